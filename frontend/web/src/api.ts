@@ -7,7 +7,11 @@ import {adviceOf} from "./remedies"
 export type Schema = components["schemas"]
 
 type Method = "get" | "post" | "put" | "patch" | "delete"
-type Entry = {[P in keyof paths]: {[M in Method]: paths[P][M] extends {responses: object} ? [`${Uppercase<M>} ${P}`, paths[P][M]] : never}[Method]}[keyof paths]
+type Entry = {
+	[P in keyof paths]: {
+		[M in Method]: paths[P][M] extends {responses: object} ? [`${Uppercase<M>} ${P}`, paths[P][M]] : never
+	}[Method]
+}[keyof paths]
 type Operations = {[E in Entry as E[0]]: E[1]}
 export type Route = keyof Operations
 
@@ -17,12 +21,16 @@ type PathOf<O> = O extends {parameters: {path: infer P}} ? P : unknown
 type QueryOf<O> = O extends {parameters: {query?: infer Q}} ? {query?: Q} : unknown
 
 // Options are the parameters of the path by their names, and the rest of a request.
-export type Options<R extends Route> = PathOf<Operations[R]> & QueryOf<Operations[R]> & BodyOf<Operations[R]> & {
-	version?: string // of what is changed
-	node?: string // the node of the cluster that answers; the default is the one that the page shows
-}
+export type Options<R extends Route> = PathOf<Operations[R]> &
+	QueryOf<Operations[R]> &
+	BodyOf<Operations[R]> & {
+		version?: string // of what is changed
+		node?: string // the node of the cluster that answers; the default is the one that the page shows
+	}
 export type Arguments<R extends Route> = {} extends Options<R> ? [Options<R>?] : [Options<R>]
-export type Answer<R extends Route> = Operations[R] extends {responses: infer A} ? JSONOf<A[keyof A & (200 | 201 | 202)]> : never
+export type Answer<R extends Route> = Operations[R] extends {responses: infer A}
+	? JSONOf<A[keyof A & (200 | 201 | 202)]>
+	: never
 
 // Refused is an answer that is no success. Its status is 0 if there was no answer.
 export class Refused extends Error {
@@ -31,8 +39,16 @@ export class Refused extends Error {
 	readonly code?: string
 	readonly remedy?: Schema["Remedy"]
 
-	constructor(readonly status: number, body: Partial<Schema["Error"]>, readonly headers = new Headers()) {
-		super([body.found, adviceOf(body)].flatMap(text => text ? [sentence(text).replace(/(?<![.!?\n])$/, ".")] : []).join(" "))
+	constructor(
+		readonly status: number,
+		body: Partial<Schema["Error"]>,
+		readonly headers = new Headers(),
+	) {
+		super(
+			[body.found, adviceOf(body)]
+				.flatMap(text => (text ? [sentence(text).replace(/(?<![.!?\n])$/, ".")] : []))
+				.join(" "),
+		)
 		this.problems = body.problems ?? []
 		this.found = body.found ?? ""
 		this.code = body.code
@@ -65,17 +81,25 @@ interface Parts extends Record<string, unknown> {
 }
 
 function pathOf(route: Route, parts: Parts): string {
-	let path = route.slice(route.indexOf(" ") + 1).replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(String(parts[name])))
+	let path = route
+		.slice(route.indexOf(" ") + 1)
+		.replace(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(String(parts[name])))
 	const node = parts.node ?? target.node
 	if (node && !unforwarded.test(path)) path = path.replace("/v1/", `/v1/nodes/${encodeURIComponent(node)}/`)
-	const query = Object.entries(parts.query ?? {}).filter(([, v]) => v != null && v !== "").map(([k, v]) => [k, String(v)])
+	const query = Object.entries(parts.query ?? {})
+		.filter(([, v]) => v != null && v !== "")
+		.map(([k, v]) => [k, String(v)])
 	return query.length ? `${path}?${new URLSearchParams(query)}` : path
 }
 
 // url is the address of an operation, for links, event streams and WebSockets.
-export const url = <R extends Route>(route: R, ...[options]: Arguments<R>): string => pathOf(route, (options ?? {}) as Parts)
+export const url = <R extends Route>(route: R, ...[options]: Arguments<R>): string =>
+	pathOf(route, (options ?? {}) as Parts)
 
-const conflict = {found: "Somebody else has changed this since it was shown, so nothing was done", do: "Close this, look at how it is now, and try again."}
+const conflict = {
+	found: "Somebody else has changed this since it was shown, so nothing was done",
+	do: "Close this, look at how it is now, and try again.",
+}
 
 // A 503 with Retry-After says that the node has not begun the request.
 const isBusy = (e: unknown): e is Refused => hasStatus(e, 503) && e.headers.has("Retry-After")
@@ -101,27 +125,46 @@ let logins = 0
 async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {
 	const {body, version} = parts
 	const headers: Record<string, string> = {}
-	if (body) headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
+	if (body)
+		headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
 	if (version) headers["If-Match"] = version === any ? any : `"${version}"`
-	const isLogin = route.endsWith("/login"), loginsBefore = logins
+	const isLogin = route.endsWith("/login"),
+		loginsBefore = logins
 	let answer: Response, text: string
 	try {
-		answer = await fetch(pathOf(route, parts), {method: route.split(" ")[0], headers, body: body instanceof Blob ? body : JSON.stringify(body)})
+		answer = await fetch(pathOf(route, parts), {
+			method: route.split(" ")[0],
+			headers,
+			body: body instanceof Blob ? body : JSON.stringify(body),
+		})
 		text = await answer.text()
 	} catch {
-		throw new Refused(0, {found: "The node does not answer", do: "Look at its console, or at the network between it and this browser."})
+		throw new Refused(0, {
+			found: "The node does not answer",
+			do: "Look at its console, or at the network between it and this browser.",
+		})
 	}
 	if (route === "GET /v1/cluster") target.stale = answer.headers.has("Ringo-Stale")
 	let data = null
 	try {
 		data = text ? JSON.parse(text) : null
-	} catch { /* what is no JSON comes from a proxy between here and the node */ }
+	} catch {
+		/* what is no JSON comes from a proxy between here and the node */
+	}
 	if (answer.ok && isLogin) logins++
 	if (answer.ok) return data
 	if (answer.status === 401 && !isLogin && logins === loginsBefore) target.loggedOut()
-	if (data?.code === "no-route") throw new Refused(404, {found: "The node runs an earlier version of Ringo, which cannot do that", do: "Update it first."})
+	if (data?.code === "no-route")
+		throw new Refused(404, {
+			found: "The node runs an earlier version of Ringo, which cannot do that",
+			do: "Update it first.",
+		})
 	if (answer.status === 412) throw new Refused(412, conflict)
-	throw new Refused(answer.status, data?.found ? data : {found: `The answer is ${answer.status} ${answer.statusText}`}, answer.headers)
+	throw new Refused(
+		answer.status,
+		data?.found ? data : {found: `The answer is ${answer.status} ${answer.statusText}`},
+		answer.headers,
+	)
 }
 
 export const pause = (ms: number): Promise<void> => new Promise(done => setTimeout(done, ms))
@@ -138,8 +181,8 @@ export const awaited = new Set<string>()
 // finished waits for a task, and fails if that does.
 export async function finished(id: string, node?: string): Promise<Schema["Task"]> {
 	awaited.add(id)
-	for (;; await pause(300)) {
-		const task = await api("GET /v1/tasks/{id}", {id, node}).catch(e => isBusy(e) ? null : Promise.reject(e))
+	for (; ; await pause(300)) {
+		const task = await api("GET /v1/tasks/{id}", {id, node}).catch(e => (isBusy(e) ? null : Promise.reject(e)))
 		if (!task) continue
 		if (task.state === "done") return task
 		if (task.state !== "running") throw new Error(failureOf(task))
@@ -147,7 +190,7 @@ export async function finished(id: string, node?: string): Promise<Schema["Task"
 }
 
 // inPool splits POOL/NAME into the parameters of a path.
-export function inPool(name: string): {pool: string, volume: string} {
+export function inPool(name: string): {pool: string; volume: string} {
 	const at = name.indexOf("/")
 	return {pool: name.slice(0, at), volume: name.slice(at + 1)}
 }

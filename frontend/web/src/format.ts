@@ -19,15 +19,26 @@ export function exactSize(n: number): string {
 export const MiB = 2 ** 20
 export const GiB = 2 ** 30
 
-export const rate = (n: number): string => size(n) + "/s"
+export const rate = (n: number): string => `${size(n)}/s`
 export const percent = (n: number): string => `${n < 10 ? n.toFixed(1) : Math.round(n)} %`
 export const count = (n: number): string => n.toLocaleString("en")
 
 // span writes seconds with the two largest units.
 export function span(seconds: number): string {
-	const all = [[seconds / 86400, "d"], [seconds / 3600 % 24, "h"], [seconds / 60 % 60, "min"], [seconds % 60, "s"]] as const
+	const all = [
+		[seconds / 86400, "d"],
+		[(seconds / 3600) % 24, "h"],
+		[(seconds / 60) % 60, "min"],
+		[seconds % 60, "s"],
+	] as const
 	const first = all.findIndex(([n]) => n >= 1)
-	return first < 0 ? "0 s" : all.slice(first, first + 2).filter(([n]) => n >= 1).map(([n, unit]) => `${Math.floor(n)} ${unit}`).join(" ")
+	return first < 0
+		? "0 s"
+		: all
+				.slice(first, first + 2)
+				.filter(([n]) => n >= 1)
+				.map(([n, unit]) => `${Math.floor(n)} ${unit}`)
+				.join(" ")
 }
 
 // moment writes YYYY-MM-DD HH:MM:SS in the browser's time zone.
@@ -44,20 +55,25 @@ export const byTime = (a: string, b: string): number => Date.parse(a) - Date.par
 // clock leaves today's date out.
 export const clock = (time: string | number): string => moment(time).replace(moment(Date.now()).slice(0, 11), "")
 
-export const stateName = (state: string): string => state === "created" ? "stopped" : state
+export const stateName = (state: string): string => (state === "created" ? "stopped" : state)
 
 // join makes an enumeration of the parts that are there.
-export const join = (...parts: (string | number | false | null | undefined)[]): string => parts.filter(Boolean).join(", ")
+export const join = (...parts: (string | number | false | null | undefined)[]): string =>
+	parts.filter(Boolean).join(", ")
 
 // words splits what a user has typed as a list.
 export const words = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean)
-export const lines = (text: string): string[] => text.split("\n").map(l => l.trim()).filter(Boolean)
+export const lines = (text: string): string[] =>
+	text
+		.split("\n")
+		.map(l => l.trim())
+		.filter(Boolean)
 
 // to gives the address of a view.
-export const to = (...path: string[]): string => "#/" + path.map(encodeURIComponent).join("/")
+export const to = (...path: string[]): string => `#/${path.map(encodeURIComponent).join("/")}`
 
 // dropped is a number of dropped frames with their reasons.
-export function dropped(t: {dropped: number, drops?: Record<string, number | undefined>}): string {
+export function dropped(t: {dropped: number; drops?: Record<string, number | undefined>}): string {
 	const reasons = Object.entries(t.drops ?? {}).map(([reason, n]) => `${count(n ?? 0)} ${reason}`)
 	return count(t.dropped) + (reasons.length ? ` (${reasons.join(", ")})` : "")
 }
@@ -65,12 +81,26 @@ export function dropped(t: {dropped: number, drops?: Record<string, number | und
 // sentence begins a message of the node with a capital letter, unless it begins with a name or a key.
 export const sentence = (text: string): string => text.replace(/^[a-z](?=[a-z]*( |$))/, c => c.toUpperCase())
 
-const roleNames: Record<string, string> = {administer: "Administrator", own: "Owner", operate: "Operator", view: "Viewer", monitor: "Monitor"}
+const roleNames: Record<string, string> = {
+	administer: "Administrator",
+	own: "Owner",
+	operate: "Operator",
+	view: "Viewer",
+	monitor: "Monitor",
+}
 export const roleName = (role = ""): string => roleNames[role] ?? role
 
 // stateOf is the state of a VM as lists show it.
-export const stateOf = (vm: Marked & {failure?: string, reason?: string}): string =>
-	isTemplate(vm) ? "template" : vm.reverting ? "reverting" : vm.failure ? "start failed" : isHibernated(vm) ? "hibernated" : stateName(vm.state)
+export const stateOf = (vm: Marked & {failure?: string; reason?: string}): string =>
+	isTemplate(vm)
+		? "template"
+		: vm.reverting
+			? "reverting"
+			: vm.failure
+				? "start failed"
+				: isHibernated(vm)
+					? "hibernated"
+					: stateName(vm.state)
 
 // Marked is a VM of a node, or of the cluster's overview.
 export interface Marked {
@@ -82,5 +112,5 @@ export interface Marked {
 
 export const isTemplate = (vm: Marked): boolean => !!(vm.template ?? vm.definition?.template)
 
-
-export const isHibernated = (vm: {state: string, reason?: string, hibernated?: boolean}): boolean => !!vm.hibernated || vm.reason === "hibernated"
+export const isHibernated = (vm: {state: string; reason?: string; hibernated?: boolean}): boolean =>
+	!!vm.hibernated || vm.reason === "hibernated"

@@ -17,7 +17,12 @@ let shown: {expired: boolean} | null = null // the shell
 function showShell(expired: boolean): void {
 	shown = {expired}
 	// An expired login covers the views and dialogs, which keep their input.
-	show(<>{expired && <LoginDialog then={start}/>}<Shell logout={logout}/></>)
+	show(
+		<>
+			{expired && <LoginDialog then={start} />}
+			<Shell logout={logout} />
+		</>,
+	)
 }
 
 function leave(content: Content): void {
@@ -30,7 +35,7 @@ function leave(content: Content): void {
 async function logout(): Promise<void> {
 	await api("POST /v1/logout").catch(say)
 	disconnect()
-	leave(<LoginPage then={start}/>)
+	leave(<LoginPage then={start} />)
 }
 
 // start asks who the user is, and shows the node.
@@ -51,11 +56,16 @@ async function start(): Promise<void> {
 		showShell(false)
 	} catch (e) {
 		if (number !== starts) return
-		if (!hasStatus(e, 401)) leave(<main class="login">
-			<h1>Ringo</h1><Wrong>{(e as Error).message}</Wrong><Button run={start}>Try again</Button>
-			{target.node && <Button run={() => visit(serving)}>Back to the node that answers</Button>}
-		</main>)
-		else if (!shown) leave(<LoginPage then={start}/>)
+		if (!hasStatus(e, 401))
+			leave(
+				<main class="login">
+					<h1>Ringo</h1>
+					<Wrong>{(e as Error).message}</Wrong>
+					<Button run={start}>Try again</Button>
+					{target.node && <Button run={() => visit(serving)}>Back to the node that answers</Button>}
+				</main>,
+			)
+		else if (!shown) leave(<LoginPage then={start} />)
 	}
 }
 

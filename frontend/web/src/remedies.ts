@@ -33,20 +33,23 @@ const words: Record<string, string | null> = {
 	"end-delete-protection": "turn that off first, in the VM's tab Options",
 	"end-failover-test": "end the test under Replicas",
 	"end-fault-tolerance": "turn that off first, under Fault tolerance",
-	"finalize": "once the new version has proven itself, choose Finalize under \"The upgrade is not final\"",
+	finalize: 'once the new version has proven itself, choose Finalize under "The upgrade is not final"',
 	"finalize-before-join": "remove that, or first finalize the cluster's upgrade",
 	"fix-sectors-or-upload-raw": null,
 	"force-promotion": "repeat it when that node is back; or declare the source lost here, and force the promotion",
-	"force-reversal": "if it is the right VM, force the reversal: this one is deleted with its TPM, its volumes stay, and all is copied",
+	"force-reversal":
+		"if it is the right VM, force the reversal: this one is deleted with its TPM, its volumes stay, and all is copied",
 	"free-host-memory": "stop a VM or migrate one away, and look at the memory under Node",
 	"give-discovery-chap": "enter Discovery user and Discovery secret, or allow that initiator on the array",
 	"give-host-key": "compare it with ssh-keygen -l on the server, and enter it as Host key",
-	"give-member-address": "give an address at which the joining node reaches a member; Create a cluster makes the first member",
+	"give-member-address":
+		"give an address at which the joining node reaches a member; Create a cluster makes the first member",
 	"give-recovery-key": "enter it as Recovery key",
 	"give-root-certificate": "for a private CA, register the account with its root certificate",
 	"give-thumbprint": "if tang-show-keys prints the same on that server, enter it as Thumbprint",
 	"give-vlan": "enter it as VLAN, where 0 is none",
-	"install-agent-or-keep-test-copy": "install qemu-guest-agent in the guest, or turn Guest agent off for the VM, and back it up again",
+	"install-agent-or-keep-test-copy":
+		"install qemu-guest-agent in the guest, or turn Guest agent off for the VM, and back it up again",
 	"keep-fewer-points": "free space in the pool, or edit the replica {subject} to keep fewer recovery points",
 	"keep-test-copy": null,
 	"leave-cluster": "remove it from that cluster first, under Cluster",
@@ -80,18 +83,22 @@ const words: Record<string, string | null> = {
 	"name-successor-or-remove-lun": "name the successor, or first remove {item} from the pool {subject}",
 	"power-off-each-node": "choose Power off on each node",
 	"promote-or-delete-points": "repeat the promotion; or delete them with the replica {subject}",
-	"promote-or-delete-replica": "repeat the promotion before you start it; or do without, and delete the replica {subject}",
+	"promote-or-delete-replica":
+		"repeat the promotion before you start it; or do without, and delete the replica {subject}",
 	"promote-unplanned": "if the source is lost, say so in the dialog Promote",
 	"reduce-failover-capacity": "make room, or give up that capacity in the settings of the cluster",
 	"register-acme": "register one under ACME",
-	"remove-unknown-key": "the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key in the VM's tab YAML",
+	"remove-unknown-key":
+		"the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key in the VM's tab YAML",
 	"rename-on-other-node": "open the node of that VM, and rename the volume there",
 	"rename-or-reverse-replica": "give the replica another name; for the way back from a promotion, choose Reverse",
 	"restore-discarding-tpm": "restore under another name, or back the VM up and then choose to discard its TPM",
 	"restore-settings": null,
-	"resync-or-promote": "if the source's disks are right, choose Resync; if they are lost, choose Promote and say so there",
+	"resync-or-promote":
+		"if the source's disks are right, choose Resync; if they are lost, choose Promote and say so there",
 	"reverse-or-delete-replica": "repeat it, or keep the VM by deleting the replica {subject}",
-	"revert-or-discard-saved-state": "revert {subject} to its snapshot {item}; or choose Discard saved state, and boot it anew",
+	"revert-or-discard-saved-state":
+		"revert {subject} to its snapshot {item}; or choose Discard saved state, and boot it anew",
 	"rotate-keys": null,
 	"send-to-syslog": "a syslog server keeps it elsewhere; set one under Time, syslog and UPS",
 	"set-cluster-services": "change or remove that in Time, syslog and UPS under Cluster",
@@ -102,9 +109,10 @@ const words: Record<string, string | null> = {
 	"shut-down-to-rename": "shut it down first",
 	"skip-disk": "a backup job leaves out what is listed under Excluded disks, here {subject}:{item}",
 	"start-or-discard-saved-state": "start it first, or give up its memory with Discard saved state",
-	"stop-source-or-force": "shut it down, and promote without declaring the source lost; or force the promotion, and have two of it",
-	"unlock": "the pool under Storage says why; choose Unlock there",
-	"unprotect": "stop it, and turn High availability off",
+	"stop-source-or-force":
+		"shut it down, and promote without declaring the source lost; or force the promotion, and have two of it",
+	unlock: "the pool under Storage says why; choose Unlock there",
+	unprotect: "stop it, and turn High availability off",
 }
 
 // adviceOf says what helps against an error. For a remedy that the page lacks, it has the node's words, which are for ringoctl.

@@ -2,7 +2,7 @@
 import {api, hasStatus, serving, target, url, type Schema} from "./api"
 
 export type VM = Schema["VM"] & {since: number} // when it was started, by the browser's clock
-export type Task = Schema["Task"] & {old?: boolean, endSeen?: number}
+export type Task = Schema["Task"] & {old?: boolean; endSeen?: number}
 
 export const state = {
 	session: null as Schema["Session"] | null,
@@ -45,7 +45,7 @@ export function listen(f: (...event: Event) => void): () => void {
 }
 
 export function changed<K extends Kind>(kind: K, data?: Events[K]): void {
-	for (const f of [...listeners]) f(...[kind, data] as Event)
+	for (const f of [...listeners]) f(...([kind, data] as Event))
 }
 
 export const idleLoad: Schema["Load"] = {cpu: 0, memory: 0, read: 0, written: 0, received: 0, sent: 0}
@@ -56,12 +56,13 @@ let retry = 0
 // connect opens the stream, which reopens by itself when it breaks.
 export function connect(): void {
 	disconnect()
-	const source = stream = new EventSource(url("GET /v1/events", {query: {log: 200}}))
-	const on = <K extends Kind>(kind: K, f: (data: Events[K]) => void) => source.addEventListener(kind, e => {
-		const data = JSON.parse(e.data)
-		f(data)
-		changed(kind, data)
-	})
+	const source = (stream = new EventSource(url("GET /v1/events", {query: {log: 200}})))
+	const on = <K extends Kind>(kind: K, f: (data: Events[K]) => void) =>
+		source.addEventListener(kind, e => {
+			const data = JSON.parse(e.data)
+			f(data)
+			changed(kind, data)
+		})
 	on("vm", vm => state.vms.set(vm.name, Object.assign(vm, {since: Date.now() - 1000 * vm.uptime})))
 	on("gone", ({vm}) => state.vms.delete(vm))
 	on("task", task => {
@@ -109,15 +110,17 @@ export function disconnect(): void {
 	state.connected = false
 }
 
-let polls = 0, newestPoll = 0
+let polls = 0,
+	newestPoll = 0
 
 // poll renews the node and its cluster.
 export async function poll(): Promise<void> {
-	const asked = target.node, number = ++polls
+	const asked = target.node,
+		number = ++polls
 	// If the shown node has failed, the serving one tells what has become of its VMs.
 	const [node, cluster] = await Promise.all([
 		api("GET /v1/node").catch(e => state.node ?? Promise.reject(e)),
-		api("GET /v1/cluster", {node: state.lost ? serving : asked}).catch(e => hasStatus(e, 404) ? null : state.cluster),
+		api("GET /v1/cluster", {node: state.lost ? serving : asked}).catch(e => (hasStatus(e, 404) ? null : state.cluster)),
 	])
 	if (asked !== target.node || number < newestPoll) return
 	newestPoll = number
@@ -128,16 +131,17 @@ export async function poll(): Promise<void> {
 // visit shows a view of another node of the cluster.
 export function visit(node: string, view = location.hash): void {
 	if (node === serving || node !== state.node?.name) {
-		sessionStorage.setItem("node", target.node = node)
+		sessionStorage.setItem("node", (target.node = node))
 		changed("visit")
 	}
 	location.hash = view
 }
 
 export const roles = ["monitor", "view", "operate", "own", "administer"] as const
-export type Role = typeof roles[number]
+export type Role = (typeof roles)[number]
 
-export const may = (role: Role): boolean => !!state.session && !state.session["needs-totp"] && roles.indexOf(state.session.role as Role) >= roles.indexOf(role)
+export const may = (role: Role): boolean =>
+	!!state.session && !state.session["needs-totp"] && roles.indexOf(state.session.role as Role) >= roles.indexOf(role)
 
 // seesNode is false for a role that is limited to some VMs, which gets no storage, networks, settings or log.
 export const seesNode = (): boolean => may("view") && !state.session?.tags?.length

@@ -7,23 +7,60 @@ import {ACME} from "./acme"
 import {reportChange} from "./change"
 import {Keys} from "./keys"
 
-const add = () => dialog({
-	title: "Upload a TLS certificate", yes: "Upload", values: {files: [] as File[]},
-	body: f => f.files("files", "PEM files", {multiple: true, field: "pem", help: "The server's certificate with its issuers, and its private key, in one file or in several."}),
-	submit: async v => reportChange(await api("POST /v1/certificates", {body: {pem: (await Promise.all(v.files.map(f => f.text()))).join("\n")}})),
-})
+const add = () =>
+	dialog({
+		title: "Upload a TLS certificate",
+		yes: "Upload",
+		values: {files: [] as File[]},
+		body: f =>
+			f.files("files", "PEM files", {
+				multiple: true,
+				field: "pem",
+				help: "The server's certificate with its issuers, and its private key, in one file or in several.",
+			}),
+		submit: async v =>
+			reportChange(
+				await api("POST /v1/certificates", {body: {pem: (await Promise.all(v.files.map(f => f.text()))).join("\n")}}),
+			),
+	})
 
-const remove = (name: string) => warn(`Delete the certificate for ${name}?`, "Browsers get the installation's own certificate again.", "Delete",
-	() => api("DELETE /v1/certificates/{name}", {name}).then(reportChange))
+const remove = (name: string) =>
+	warn(`Delete the certificate for ${name}?`, "Browsers get the installation's own certificate again.", "Delete", () =>
+		api("DELETE /v1/certificates/{name}", {name}).then(reportChange),
+	)
 
-export const Certificates = () => <><BrowserCertificates/><Keys/></>
+export const Certificates = () => (
+	<>
+		<BrowserCertificates />
+		<Keys />
+	</>
+)
 
 function BrowserCertificates() {
-	const certificates = useLoad(() => api("GET /v1/certificates")), acme = useLoad(() => api("GET /v1/acme"))
+	const certificates = useLoad(() => api("GET /v1/certificates")),
+		acme = useLoad(() => api("GET /v1/acme"))
 	const reload = () => [certificates, acme].forEach(x => x.reload())
-	return <><Section title="TLS certificates" actions={<Admin run={() => add().then(reload)}>Upload a certificate</Admin>}>
-		<Await from={certificates}>{all => <Table head={["Hosts", "Issuer", "Expires", ""]} none="Browsers get the certificate of the installation's own CA." rows={all.map(c => [
-			c.hosts.join(", "), c.issuer, <time>{moment(c.expires)}</time>, <Admin label={`Delete ${c.name}`} run={() => remove(c.name).then(reload)}>Delete</Admin>,
-		])}/>}</Await>
-	</Section>{acme.data && <ACME acme={acme.data} reload={reload}/>}</>
+	return (
+		<>
+			<Section title="TLS certificates" actions={<Admin run={() => add().then(reload)}>Upload a certificate</Admin>}>
+				<Await from={certificates}>
+					{all => (
+						<Table
+							head={["Hosts", "Issuer", "Expires", ""]}
+							none="Browsers get the certificate of the installation's own CA."
+							rows={all.map(c => [
+								c.hosts.join(", "),
+								c.issuer,
+								<time>{moment(c.expires)}</time>,
+								<Admin label={`Delete ${c.name}`} run={() => remove(c.name).then(reload)}>
+									Delete
+								</Admin>,
+							])}
+						/>
+					)}
+				</Await>
+			</Section>
+			{acme.data && <ACME acme={acme.data} reload={reload} />}
+		</>
+	)
 }

@@ -4,11 +4,21 @@ import {inform} from "../ui/dialog"
 import {say} from "../ui/notes"
 import {Button, Hint} from "../ui/parts"
 
-export const Secret = ({text}: {text: string}) => <p class="secret">
-	<code>{text}</code><Button run={() => navigator.clipboard.writeText(text).then(() => say("Copied."))}>Copy</Button>
-</p>
+export const Secret = ({text}: {text: string}) => (
+	<p class="secret">
+		<code>{text}</code>
+		<Button run={() => navigator.clipboard.writeText(text).then(() => say("Copied."))}>Copy</Button>
+	</p>
+)
 
-export const showOnce = (title: string, secret: string): void => void inform(title, <><Secret text={secret}/><Hint>Copy it now: it is not shown again.</Hint></>)
+export const showOnce = (title: string, secret: string): void =>
+	void inform(
+		title,
+		<>
+			<Secret text={secret} />
+			<Hint>Copy it now: it is not shown again.</Hint>
+		</>,
+	)
 
 // reportChange shows the nodes that lack a change, and the password that it has generated for a user.
 export function reportChange(change: Schema["AccessChange"], user?: string): void {

@@ -11,20 +11,39 @@ const date = (time?: string) => time && <time dateTime={time}>{moment(time).slic
 // Keys shows the certificates by which nodes know each other. Only the key folder can rotate them.
 export function Keys() {
 	const keys = useLoad(() => api("GET /v1/keys"), [], refresh)
-	return <Section title="Node keys">
-		<Await from={keys}>{all => <>
-			<Table head={["Node", "State", "Certificate expires", "CA", "CA expires"]} rows={all.map(k => [
-				k.node + (k.witness ? " (witness)" : ""),
-				k.problem ? `Unknown: ${k.problem}` : join(
-					k.phase ? phases[k.phase] : k.generation ? "Rotated" : "Never rotated",
-					all.some(other => other.generation > k.generation) && "behind other nodes",
-					k.stateless && "no node.state to store new keys"),
-				date(k.expires), k.authority, date(k["authority-expires"]),
-			])}/>
-			{all.some(k => k.phase || !k.problem && k.generation !== all[0]?.generation) &&
-				<Hint>A rotation is not finished. <code>ringoctl key resume</code> finishes it.</Hint>}
-		</>}</Await>
-		<Hint>Keys are rotated while VMs run, from the PC with the key folder: <code>ringoctl key rotate NODE</code> for a node,
-			and <code>ringoctl key rotate-ca</code> for the CA and all nodes.</Hint>
-	</Section>
+	return (
+		<Section title="Node keys">
+			<Await from={keys}>
+				{all => (
+					<>
+						<Table
+							head={["Node", "State", "Certificate expires", "CA", "CA expires"]}
+							rows={all.map(k => [
+								k.node + (k.witness ? " (witness)" : ""),
+								k.problem
+									? `Unknown: ${k.problem}`
+									: join(
+											k.phase ? phases[k.phase] : k.generation ? "Rotated" : "Never rotated",
+											all.some(other => other.generation > k.generation) && "behind other nodes",
+											k.stateless && "no node.state to store new keys",
+										),
+								date(k.expires),
+								k.authority,
+								date(k["authority-expires"]),
+							])}
+						/>
+						{all.some(k => k.phase || (!k.problem && k.generation !== all[0]?.generation)) && (
+							<Hint>
+								A rotation is not finished. <code>ringoctl key resume</code> finishes it.
+							</Hint>
+						)}
+					</>
+				)}
+			</Await>
+			<Hint>
+				Keys are rotated while VMs run, from the PC with the key folder: <code>ringoctl key rotate NODE</code> for a
+				node, and <code>ringoctl key rotate-ca</code> for the CA and all nodes.
+			</Hint>
+		</Section>
+	)
 }

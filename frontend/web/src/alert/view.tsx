@@ -10,15 +10,27 @@ import {silence, Silences} from "./silences"
 
 const every = 5000 // ms
 
-const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced">}) => <>
-	<span class={`state ${of.severity === "critical" ? "crashed" : "waiting"}`}>{of.severity}</span>{of.silenced && <span class="tag">silenced</span>}
-</>
+const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced">}) => (
+	<>
+		<span class={`state ${of.severity === "critical" ? "crashed" : "waiting"}`}>{of.severity}</span>
+		{of.silenced && <span class="tag">silenced</span>}
+	</>
+)
 
 // AlertsLink has a badge with the number of open alerts that are not silenced.
 export function AlertsLink({current}: {current: boolean}) {
-	const open = useLoad(() => api("GET /v1/alerts"), [useEvents("visit")], 2 * every).data?.open.filter(a => !a.silenced) ?? []
-	return <a href={to("alerts")} aria-current={current ? "page" : undefined} data-count={open.length || undefined}
-		class={open.some(a => a.severity === "critical") ? "critical" : undefined}>Alerts</a>
+	const open =
+		useLoad(() => api("GET /v1/alerts"), [useEvents("visit")], 2 * every).data?.open.filter(a => !a.silenced) ?? []
+	return (
+		<a
+			href={to("alerts")}
+			aria-current={current ? "page" : undefined}
+			data-count={open.length || undefined}
+			class={open.some(a => a.severity === "critical") ? "critical" : undefined}
+		>
+			Alerts
+		</a>
+	)
 }
 
 export function AlertsView() {
@@ -28,24 +40,57 @@ export function AlertsView() {
 		alerts.reload()
 		silences.reload()
 	}
-	return <>
-		<Head title="Alerts"/>
-		<Section title="Open">
-			<Await from={alerts}>{({open}) => <Table head={["Severity", "Kind", "Object", "Node", "Since", "Problem", ""]} none="There are no open alerts." rows={open.map(a => [
-				<Severity of={a}/>, a.kind, a.object, a.node, <time>{moment(a.since)}</time>, a.text,
-				may("operate") && !a.silenced && <Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>Silence</Button>,
-			])}/>}</Await>
-		</Section>
-		{/* They come after the alerts, so that no button moves under the pointer. */}
-		{[alerts, silences].every(from => from.data || from.error) && <>
-			<Silences from={silences} changed={reload}/>
-			<Rules every={every}/>
-			<Receivers every={every}/>
-		</>}
-		<Section title="History">
-			{alerts.data && <Table head={["Time", "Event", "Severity", "Kind", "Object", "Node", "Problem"]} none="No alert was raised so far." rows={alerts.data.history.map(e => [
-				<time>{moment(e.time)}</time>, e.event, <Severity of={e}/>, e.kind, e.object, e.node, e.text,
-			])}/>}
-		</Section>
-	</>
+	return (
+		<>
+			<Head title="Alerts" />
+			<Section title="Open">
+				<Await from={alerts}>
+					{({open}) => (
+						<Table
+							head={["Severity", "Kind", "Object", "Node", "Since", "Problem", ""]}
+							none="There are no open alerts."
+							rows={open.map(a => [
+								<Severity of={a} />,
+								a.kind,
+								a.object,
+								a.node,
+								<time>{moment(a.since)}</time>,
+								a.text,
+								may("operate") && !a.silenced && (
+									<Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>
+										Silence
+									</Button>
+								),
+							])}
+						/>
+					)}
+				</Await>
+			</Section>
+			{/* They come after the alerts, so that no button moves under the pointer. */}
+			{[alerts, silences].every(from => from.data || from.error) && (
+				<>
+					<Silences from={silences} changed={reload} />
+					<Rules every={every} />
+					<Receivers every={every} />
+				</>
+			)}
+			<Section title="History">
+				{alerts.data && (
+					<Table
+						head={["Time", "Event", "Severity", "Kind", "Object", "Node", "Problem"]}
+						none="No alert was raised so far."
+						rows={alerts.data.history.map(e => [
+							<time>{moment(e.time)}</time>,
+							e.event,
+							<Severity of={e} />,
+							e.kind,
+							e.object,
+							e.node,
+							e.text,
+						])}
+					/>
+				)}
+			</Section>
+		</>
+	)
 }

@@ -17,52 +17,120 @@ type Backup = Schema["Backup"]
 const nameOf = (b: Backup) => b.id.slice(0, b.id.indexOf("/"))
 const titleOf = (b: Backup) => `${nameOf(b)} of ${moment(b.made)}`
 const nodeOf = (vm: string) => allVMs().find(v => v.name === vm)?.node || undefined
-const shownMember = () => state.cluster ? state.node?.name : undefined
+const shownMember = () => (state.cluster ? state.node?.name : undefined)
 
 // report shows the result of a task that goes on without its dialog.
-const report = (title: string, task: Schema["Task"], node?: string) => void finished(task.id, node).then(
-	t => inform(title, <ul>{t.result?.split("\n").map(line => <li>{line}</li>)}</ul>),
-	say,
-)
+const report = (title: string, task: Schema["Task"], node?: string) =>
+	void finished(task.id, node).then(
+		t =>
+			inform(
+				title,
+				<ul>
+					{t.result?.split("\n").map(line => (
+						<li>{line}</li>
+					))}
+				</ul>,
+			),
+		say,
+	)
 
 async function restore(target: string, b: Backup): Promise<void> {
-	const r = await resources(), exists = (name: string) => allVMs().some(v => v.name === name)
+	const r = await resources(),
+		exists = (name: string) => allVMs().some(v => v.name === name)
 	await dialog({
-		title: `Restore ${titleOf(b)}`, yes: "Restore",
-		values: {name: nameOf(b), pool: "", network: "", "new-identity": false, replace: false, "discard-tpm": false, local: false},
-		body: f => <>
-			<div onInput={e => f.set({"new-identity": (e.target as HTMLInputElement).value !== nameOf(b), replace: false})}>{f.text("name", "Name", asName)}</div>
-			{exists(f.values.name) ? <>{f.check("replace", `Replace the VM ${f.values.name}`)}<Hint>The name is taken: replace that VM, or choose another. It must be stopped, and those of its volumes that the backup replaces go to the trash.</Hint></>
-				: <Hint>The VM is made on {state.node?.name}, and is not started. With another name, UUID or origin it does not start with the node either; otherwise that is as in the backup.</Hint>}
-			{f.values.replace && f.check("discard-tpm", "Discard its TPM for good, if the backup has another or none")}
-			<div class="pair">{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{f.select("network", "Network", [["", "As in the backup"], ...r.networks])}</div>
-			{f.check("new-identity", "New UUID and MAC addresses")}
-			{state.cluster && !f.values.replace && f.check("local", "Without high availability, even if it had it")}
-		</>,
+		title: `Restore ${titleOf(b)}`,
+		yes: "Restore",
+		values: {
+			name: nameOf(b),
+			pool: "",
+			network: "",
+			"new-identity": false,
+			replace: false,
+			"discard-tpm": false,
+			local: false,
+		},
+		body: f => (
+			<>
+				<div onInput={e => f.set({"new-identity": (e.target as HTMLInputElement).value !== nameOf(b), replace: false})}>
+					{f.text("name", "Name", asName)}
+				</div>
+				{exists(f.values.name) ? (
+					<>
+						{f.check("replace", `Replace the VM ${f.values.name}`)}
+						<Hint>
+							The name is taken: replace that VM, or choose another. It must be stopped, and those of its volumes that
+							the backup replaces go to the trash.
+						</Hint>
+					</>
+				) : (
+					<Hint>
+						The VM is made on {state.node?.name}, and is not started. With another name, UUID or origin it does not
+						start with the node either; otherwise that is as in the backup.
+					</Hint>
+				)}
+				{f.values.replace && f.check("discard-tpm", "Discard its TPM for good, if the backup has another or none")}
+				<div class="pair">
+					{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}
+					{f.select("network", "Network", [["", "As in the backup"], ...r.networks])}
+				</div>
+				{f.check("new-identity", "New UUID and MAC addresses")}
+				{state.cluster && !f.values.replace && f.check("local", "Without high availability, even if it had it")}
+			</>
+		),
 		async submit({network, ...v}) {
 			const node = v.replace ? nodeOf(v.name) : shownMember()
-			const body = {...v, "discard-tpm": v.replace && v["discard-tpm"] || undefined, backup: b.id, networks: network ? {"": network} : undefined}
-			report(`${v.name} is restored`, await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body}), node)
+			const body = {
+				...v,
+				"discard-tpm": (v.replace && v["discard-tpm"]) || undefined,
+				backup: b.id,
+				networks: network ? {"": network} : undefined,
+			}
+			report(
+				`${v.name} is restored`,
+				await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body}),
+				node,
+			)
 		},
 	})
 }
 
 async function restoreDisk(target: string, b: Backup): Promise<void> {
-	const r = await resources(), vm = nameOf(b)
+	const r = await resources(),
+		vm = nameOf(b)
 	await dialog({
-		title: `Restore a disk of ${titleOf(b)}`, yes: "Restore", values: {disk: String(b.disks[0]?.number), pool: "", replace: false},
-		body: f => <>
-			<div class="pair">
-				{f.select("disk", "Disk", b.disks.map(d => [String(d.number), `${d.number}: ${d.source}, ${size(d.size)}`]))}
-				{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}
-			</div>
-			{allVMs().some(v => v.name === vm) && f.check("replace", `Replace that disk of the VM ${vm}`)}
-			<Hint>{f.values.replace ? "The VM must be stopped. The old volume goes to the trash, and its other disks stay as they are." : "The disk becomes a new volume, and no VM is changed."}</Hint>
-		</>,
+		title: `Restore a disk of ${titleOf(b)}`,
+		yes: "Restore",
+		values: {disk: String(b.disks[0]?.number), pool: "", replace: false},
+		body: f => (
+			<>
+				<div class="pair">
+					{f.select(
+						"disk",
+						"Disk",
+						b.disks.map(d => [String(d.number), `${d.number}: ${d.source}, ${size(d.size)}`]),
+					)}
+					{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}
+				</div>
+				{allVMs().some(v => v.name === vm) && f.check("replace", `Replace that disk of the VM ${vm}`)}
+				<Hint>
+					{f.values.replace
+						? "The VM must be stopped. The old volume goes to the trash, and its other disks stay as they are."
+						: "The disk becomes a new volume, and no VM is changed."}
+				</Hint>
+			</>
+		),
 		async submit({disk, ...v}) {
-			const request = {name: target, node: v.replace ? nodeOf(vm) : shownMember(), body: {...v, backup: b.id, disks: [+disk]}}
+			const request = {
+				name: target,
+				node: v.replace ? nodeOf(vm) : shownMember(),
+				body: {...v, backup: b.id, disks: [+disk]},
+			}
 			const {volumes} = await api("POST /v1/backup-targets/{name}/restore-plans", request)
-			report(`The disk is restored as ${volumes[0]}`, await api("POST /v1/backup-targets/{name}/restores", request), request.node)
+			report(
+				`The disk is restored as ${volumes[0]}`,
+				await api("POST /v1/backup-targets/{name}/restores", request),
+				request.node,
+			)
 		},
 	})
 }
@@ -70,72 +138,163 @@ async function restoreDisk(target: string, b: Backup): Promise<void> {
 async function verify(target: string, backup: string, reload: () => void): Promise<void> {
 	const task = await api("POST /v1/backup-targets/{name}/verifications", {name: target, body: {backup}})
 	say(`${backup} is being read back.`)
-	void finished(task.id).then(t => say(t.result ?? ""), say).finally(reload)
+	void finished(task.id)
+		.then(t => say(t.result ?? ""), say)
+		.finally(reload)
 }
 
 const pathOf = (target: string, b: Backup) => ({name: target, vm: nameOf(b), time: b.id.slice(nameOf(b).length + 1)})
-const keep = (target: string, b: Backup) => api("PATCH /v1/backup-targets/{name}/backups/{vm}/{time}", {...pathOf(target, b), body: {kept: !b.kept}})
+const keep = (target: string, b: Backup) =>
+	api("PATCH /v1/backup-targets/{name}/backups/{vm}/{time}", {...pathOf(target, b), body: {kept: !b.kept}})
 
 async function test(target: string, b: Backup): Promise<void> {
-	const r = await resources(), node = shownMember()
+	const r = await resources(),
+		node = shownMember()
 	await dialog({
-		title: `Test ${titleOf(b)}`, yes: "Test", values: {pool: "", keep: false},
-		body: f => <>
-			<p>{state.node?.name} restores a copy, boots it without a network until its guest agent answers, and deletes it.</p>
-			{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{f.check("keep", "Leave the copy running")}
-		</>,
-		submit: async v => report(`The backup ${titleOf(b)} has passed`, await api("POST /v1/backup-targets/{name}/tests", {name: target, node, body: {...v, backup: b.id}}), node),
+		title: `Test ${titleOf(b)}`,
+		yes: "Test",
+		values: {pool: "", keep: false},
+		body: f => (
+			<>
+				<p>
+					{state.node?.name} restores a copy, boots it without a network until its guest agent answers, and deletes it.
+				</p>
+				{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}
+				{f.check("keep", "Leave the copy running")}
+			</>
+		),
+		submit: async v =>
+			report(
+				`The backup ${titleOf(b)} has passed`,
+				await api("POST /v1/backup-targets/{name}/tests", {name: target, node, body: {...v, backup: b.id}}),
+				node,
+			),
 	})
 }
 
-const attach = (target: string, b: Backup) => dialog({
-	title: `Attach the disks of ${titleOf(b)}`, yes: "Attach", values: {vm: allVMs().some(v => v.name === nameOf(b)) ? nameOf(b) : ""},
-	body: f => <>
-		<p>The VM gets them read-only, so that you can copy files from them.</p>
-		{f.select("vm", "To the VM", allVMs().map(v => v.name), {required: true})}
-	</>,
-	async submit({vm}) {
-		const {pending} = await api("POST /v1/vms/{name}/backup-disks", {name: vm, node: nodeOf(vm), body: {target, backup: b.id}})
-		changed("edited")
-		say(`${vm} ${pending ? "gets the disks at its next start" : "has the disks"}.`)
-	},
-})
+const attach = (target: string, b: Backup) =>
+	dialog({
+		title: `Attach the disks of ${titleOf(b)}`,
+		yes: "Attach",
+		values: {vm: allVMs().some(v => v.name === nameOf(b)) ? nameOf(b) : ""},
+		body: f => (
+			<>
+				<p>The VM gets them read-only, so that you can copy files from them.</p>
+				{f.select(
+					"vm",
+					"To the VM",
+					allVMs().map(v => v.name),
+					{required: true},
+				)}
+			</>
+		),
+		async submit({vm}) {
+			const {pending} = await api("POST /v1/vms/{name}/backup-disks", {
+				name: vm,
+				node: nodeOf(vm),
+				body: {target, backup: b.id},
+			})
+			changed("edited")
+			say(`${vm} ${pending ? "gets the disks at its next start" : "has the disks"}.`)
+		},
+	})
 
-const remove = (target: string, b: Backup) => warn(`Delete the backup ${b.id}?`, "The other backups stay whole.", "Delete", async () => {
-	const task = await api("DELETE /v1/backup-targets/{name}/backups/{vm}/{time}", pathOf(target, b))
-	await finished(task.id)
-})
+const remove = (target: string, b: Backup) =>
+	warn(`Delete the backup ${b.id}?`, "The other backups stay whole.", "Delete", async () => {
+		const task = await api("DELETE /v1/backup-targets/{name}/backups/{vm}/{time}", pathOf(target, b))
+		await finished(task.id)
+	})
 
 // Backups lists those of a VM on a target, the newest first. It asks again when newest changes.
-export function Backups({target, vm, newest}: {target: string, vm: string, newest?: string}) {
+export function Backups({target, vm, newest}: {target: string; vm: string; newest?: string}) {
 	const backups = useLoad(() => api("GET /v1/backup-targets/{name}/backups/{vm}", {name: target, vm}), [newest])
-	return <Await from={backups}>{all => <Table head={["Made", "By", "Disks", "Added", "Not included", "State", ""]} none="No backups" rows={[...all].reverse().map(b => [
-		b.error ? b.id : <time>{moment(b.made)}</time>, b.origin, join(...b.disks.map(d => size(d.size))), size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
-		<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
-		<>{b.kept && "kept"} {b.damage && <span class="long wrong">Damaged: {b.damage.replace(/^damaged: /, "")}</span>}</>,
-		<Buttons>
-			{!b.error && vm !== settings && <>
-				<Button label={`Restore ${b.id}`} run={() => restore(target, b)}>Restore</Button>
-				<Button label={`Restore a disk of ${b.id}`} disabled={!b.disks.length} run={() => restoreDisk(target, b)}>One disk</Button>
-				<Button label={`Verify ${b.id}`} run={() => verify(target, b.id, backups.reload)}>Verify</Button>
-				<Button label={`Test ${b.id}`} run={() => test(target, b)}>Test</Button>
-				<Button label={`Attach ${b.id}`} disabled={!b.disks.length} run={() => attach(target, b)}>Attach</Button>
-			</>}
-			{(!b.error || b.kept) && <Button label={`${b.kept ? "Release" : "Keep"} ${b.id}`} run={() => keep(target, b).then(backups.reload)}>{b.kept ? "Release" : "Keep"}</Button>}
-			<Button label={`Delete ${b.id}`} disabled={b.kept} run={() => remove(target, b).then(backups.reload)}>Delete</Button>
-		</Buttons>,
-	])}/>}</Await>
+	return (
+		<Await from={backups}>
+			{all => (
+				<Table
+					head={["Made", "By", "Disks", "Added", "Not included", "State", ""]}
+					none="No backups"
+					rows={[...all].reverse().map(b => [
+						b.error ? b.id : <time>{moment(b.made)}</time>,
+						b.origin,
+						join(...b.disks.map(d => size(d.size))),
+						size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
+						<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
+						<>
+							{b.kept && "kept"}{" "}
+							{b.damage && <span class="long wrong">Damaged: {b.damage.replace(/^damaged: /, "")}</span>}
+						</>,
+						<Buttons>
+							{!b.error && vm !== settings && (
+								<>
+									<Button label={`Restore ${b.id}`} run={() => restore(target, b)}>
+										Restore
+									</Button>
+									<Button
+										label={`Restore a disk of ${b.id}`}
+										disabled={!b.disks.length}
+										run={() => restoreDisk(target, b)}
+									>
+										One disk
+									</Button>
+									<Button label={`Verify ${b.id}`} run={() => verify(target, b.id, backups.reload)}>
+										Verify
+									</Button>
+									<Button label={`Test ${b.id}`} run={() => test(target, b)}>
+										Test
+									</Button>
+									<Button label={`Attach ${b.id}`} disabled={!b.disks.length} run={() => attach(target, b)}>
+										Attach
+									</Button>
+								</>
+							)}
+							{(!b.error || b.kept) && (
+								<Button
+									label={`${b.kept ? "Release" : "Keep"} ${b.id}`}
+									run={() => keep(target, b).then(backups.reload)}
+								>
+									{b.kept ? "Release" : "Keep"}
+								</Button>
+							)}
+							<Button label={`Delete ${b.id}`} disabled={b.kept} run={() => remove(target, b).then(backups.reload)}>
+								Delete
+							</Button>
+						</Buttons>,
+					])}
+				/>
+			)}
+		</Await>
+	)
 }
 
 // Catalog lists the VMs of which a target has backups, also those that no longer exist.
 export function Catalog({target}: {target: string}) {
 	const [wanted, setWanted] = useState("")
 	const names = useLoad(() => api("GET /v1/backup-targets/{name}/backups", {name: target}))
-	return <>
-		<Head title={`Backups on ${target}`}><Search label="Find a VM" value={wanted} set={setWanted}/></Head>
-		<section><Await from={names}>{all => <Table head={["VM", "Backups", "Newest"]} none="No backups" rows={all.filter(x => x.name.toLowerCase().includes(wanted.toLowerCase())).map(x => [
-			<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>,
-			<>{x.backups} {!!x.damaged && <span class="wrong">{x.damaged} damaged</span>}</>, x.made && <time>{moment(x.made)}</time>,
-		])}/>}</Await></section>
-	</>
+	return (
+		<>
+			<Head title={`Backups on ${target}`}>
+				<Search label="Find a VM" value={wanted} set={setWanted} />
+			</Head>
+			<section>
+				<Await from={names}>
+					{all => (
+						<Table
+							head={["VM", "Backups", "Newest"]}
+							none="No backups"
+							rows={all
+								.filter(x => x.name.toLowerCase().includes(wanted.toLowerCase()))
+								.map(x => [
+									<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>,
+									<>
+										{x.backups} {!!x.damaged && <span class="wrong">{x.damaged} damaged</span>}
+									</>,
+									x.made && <time>{moment(x.made)}</time>,
+								])}
+						/>
+					)}
+				</Await>
+			</section>
+		</>
+	)
 }

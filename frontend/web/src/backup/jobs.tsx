@@ -19,64 +19,181 @@ const periods = ["last", "daily", "weekly", "monthly", "yearly"] as const
 
 const days = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"].map(day => [day, sentence(day)] as const)
 
-const selection = (j: Job) => (join(...j.vms ?? [], ...j.tags?.map(t => `tag ${t}`) ?? []) || "all") + (j["except-tags"] ? ` except tag ${join(...j["except-tags"])}` : "")
-const schedule = (j: Job) => j.every ? `every ${j.every}` : `${join(...j.days ?? []) || "daily"} at ${join(...j.at ?? [])} ${j.zone}`
+const selection = (j: Job) =>
+	(join(...(j.vms ?? []), ...(j.tags?.map(t => `tag ${t}`) ?? [])) || "all") +
+	(j["except-tags"] ? ` except tag ${join(...j["except-tags"])}` : "")
+const schedule = (j: Job) =>
+	j.every ? `every ${j.every}` : `${join(...(j.days ?? [])) || "daily"} at ${join(...(j.at ?? []))} ${j.zone}`
 const retention = (j: Job) => join(...periods.map(p => j[`keep-${p}`] && `${j[`keep-${p}`]} ${p}`)) || "all"
-const checks = (j: Job) => join(j["verify-within"] !== "never" && `verifies within ${j["verify-within"] ?? "28d"}`, j["test-every"] && `tests every ${j["test-every"]}`) || "none"
+const checks = (j: Job) =>
+	join(
+		j["verify-within"] !== "never" && `verifies within ${j["verify-within"] ?? "28d"}`,
+		j["test-every"] && `tests every ${j["test-every"]}`,
+	) || "none"
 
 function edit(targets: Target[], old?: Job) {
-	const j: Job = old ?? {target: targets[0]?.name ?? "", at: ["02:00"], zone: Intl.DateTimeFormat().resolvedOptions().timeZone, "keep-daily": 7, "keep-weekly": 4}
-	const text = (all?: string[]) => all?.join(", ") ?? "", kept = (p: typeof periods[number]) => String(j[`keep-${p}`] ?? "")
+	const j: Job = old ?? {
+		target: targets[0]?.name ?? "",
+		at: ["02:00"],
+		zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+		"keep-daily": 7,
+		"keep-weekly": 4,
+	}
+	const text = (all?: string[]) => all?.join(", ") ?? "",
+		kept = (p: (typeof periods)[number]) => String(j[`keep-${p}`] ?? "")
 	return dialog({
-		title: old ? `Backup job ${old.name}` : "New backup job", yes: old ? "Save" : "Add",
+		title: old ? `Backup job ${old.name}` : "New backup job",
+		yes: old ? "Save" : "Add",
 		values: {
-			name: j.name ?? "", target: j.target, vms: text(j.vms), tags: text(j.tags), "except-tags": text(j["except-tags"]), "skip-disks": text(j["skip-disks"]), settings: j.settings ?? true,
-			kind: j.every ? "every" : "at", at: text(j.at), days: text(j.days), every: j.every ?? "4h", zone: j.zone ?? "", rate: j.rate ?? 0, "warn-after": j["warn-after"] ?? "",
-			"verify-within": j["verify-within"] ?? "", "test-every": j["test-every"] ?? "", "test-pool": j["test-pool"] ?? "",
-			"keep-last": kept("last"), "keep-daily": kept("daily"), "keep-weekly": kept("weekly"), "keep-monthly": kept("monthly"), "keep-yearly": kept("yearly"),
+			name: j.name ?? "",
+			target: j.target,
+			vms: text(j.vms),
+			tags: text(j.tags),
+			"except-tags": text(j["except-tags"]),
+			"skip-disks": text(j["skip-disks"]),
+			settings: j.settings ?? true,
+			kind: j.every ? "every" : "at",
+			at: text(j.at),
+			days: text(j.days),
+			every: j.every ?? "4h",
+			zone: j.zone ?? "",
+			rate: j.rate ?? 0,
+			"warn-after": j["warn-after"] ?? "",
+			"verify-within": j["verify-within"] ?? "",
+			"test-every": j["test-every"] ?? "",
+			"test-pool": j["test-pool"] ?? "",
+			"keep-last": kept("last"),
+			"keep-daily": kept("daily"),
+			"keep-weekly": kept("weekly"),
+			"keep-monthly": kept("monthly"),
+			"keep-yearly": kept("yearly"),
 		},
-		body: f => <>
-			<div class="pair">{!old && f.text("name", "Name", asName)}{f.select("target", "Target", targets.map(t => t.name!), {required: true})}</div>
-			{f.several("vms", "VMs", allVMs().map(vm => vm.name))}{f.text("tags", "VMs with the tags")}
-			<Hint>With neither, the job takes all VMs, also later ones.</Hint>
-			<div class="pair">{f.text("except-tags", "Except those with the tags")}{f.text("skip-disks", "Excluded disks", {placeholder: "VM:VOLUME"})}</div>
-			{f.check("settings", "Include the host configuration")}
-			<div class="pair">{f.select("kind", "Runs", [["at", "At times of day"], ["every", "At an interval"]])}{f.text("zone", "Time zone")}</div>
-			{f.values.kind === "every" ? f.text("every", "Interval", {required: true})
-				: <>{f.text("at", "Times", {required: true, placeholder: "HH:MM"})}{f.several("days", "Days", days, {help: "With none ticked: every day."})}</>}
-			<div class="pair">{periods.map(p => f.number(`keep-${p}`, `Keep ${p}`, 0, 1000))}</div>
-			<Hint>A backup stays if any of these keeps it. With none, all stay.</Hint>
-			<div class="pair">{f.text("verify-within", "Read all data back within", {placeholder: "28d, or never"})}{f.text("test-every", "Boot a restored copy every", {placeholder: "such as 7d"})}</div>
-			{f.values["test-every"] && f.text("test-pool", "Pool for the copies", {placeholder: "as in the backup"})}
-			<div class="pair">{f.size("rate", "Rate per node and second", 1024, {placeholder: "no limit", unit: 2 ** 20})}{f.text("warn-after", "Warn when overdue for", {placeholder: "12h"})}</div>
-		</>,
-		submit: ({kind, ...v}) => api("PUT /v1/backup-jobs/{name}", {name: v.name, body: {
-			...v, vms: words(v.vms), tags: words(v.tags), "except-tags": words(v["except-tags"]), "skip-disks": words(v["skip-disks"]),
-			"verify-within": v["verify-within"] || undefined, "test-every": v["test-every"] || undefined, "test-pool": v["test-every"] && v["test-pool"] || undefined,
-			...kind === "every" ? {at: [], days: []} : {at: words(v.at), days: words(v.days), every: ""},
-			"keep-last": +v["keep-last"], "keep-daily": +v["keep-daily"], "keep-weekly": +v["keep-weekly"], "keep-monthly": +v["keep-monthly"], "keep-yearly": +v["keep-yearly"],
-		}}).then(reportChange),
+		body: f => (
+			<>
+				<div class="pair">
+					{!old && f.text("name", "Name", asName)}
+					{f.select(
+						"target",
+						"Target",
+						targets.map(t => t.name!),
+						{required: true},
+					)}
+				</div>
+				{f.several(
+					"vms",
+					"VMs",
+					allVMs().map(vm => vm.name),
+				)}
+				{f.text("tags", "VMs with the tags")}
+				<Hint>With neither, the job takes all VMs, also later ones.</Hint>
+				<div class="pair">
+					{f.text("except-tags", "Except those with the tags")}
+					{f.text("skip-disks", "Excluded disks", {placeholder: "VM:VOLUME"})}
+				</div>
+				{f.check("settings", "Include the host configuration")}
+				<div class="pair">
+					{f.select("kind", "Runs", [
+						["at", "At times of day"],
+						["every", "At an interval"],
+					])}
+					{f.text("zone", "Time zone")}
+				</div>
+				{f.values.kind === "every" ? (
+					f.text("every", "Interval", {required: true})
+				) : (
+					<>
+						{f.text("at", "Times", {required: true, placeholder: "HH:MM"})}
+						{f.several("days", "Days", days, {help: "With none ticked: every day."})}
+					</>
+				)}
+				<div class="pair">{periods.map(p => f.number(`keep-${p}`, `Keep ${p}`, 0, 1000))}</div>
+				<Hint>A backup stays if any of these keeps it. With none, all stay.</Hint>
+				<div class="pair">
+					{f.text("verify-within", "Read all data back within", {placeholder: "28d, or never"})}
+					{f.text("test-every", "Boot a restored copy every", {placeholder: "such as 7d"})}
+				</div>
+				{f.values["test-every"] && f.text("test-pool", "Pool for the copies", {placeholder: "as in the backup"})}
+				<div class="pair">
+					{f.size("rate", "Rate per node and second", 1024, {placeholder: "no limit", unit: 2 ** 20})}
+					{f.text("warn-after", "Warn when overdue for", {placeholder: "12h"})}
+				</div>
+			</>
+		),
+		submit: ({kind, ...v}) =>
+			api("PUT /v1/backup-jobs/{name}", {
+				name: v.name,
+				body: {
+					...v,
+					vms: words(v.vms),
+					tags: words(v.tags),
+					"except-tags": words(v["except-tags"]),
+					"skip-disks": words(v["skip-disks"]),
+					"verify-within": v["verify-within"] || undefined,
+					"test-every": v["test-every"] || undefined,
+					"test-pool": (v["test-every"] && v["test-pool"]) || undefined,
+					...(kind === "every" ? {at: [], days: []} : {at: words(v.at), days: words(v.days), every: ""}),
+					"keep-last": +v["keep-last"],
+					"keep-daily": +v["keep-daily"],
+					"keep-weekly": +v["keep-weekly"],
+					"keep-monthly": +v["keep-monthly"],
+					"keep-yearly": +v["keep-yearly"],
+				},
+			}).then(reportChange),
 	})
 }
 
-const remove = (j: Job) => warn(`Delete the backup job ${j.name}?`, "Its backups stay, and nothing prunes them.", "Delete", () => api("DELETE /v1/backup-jobs/{name}", {name: j.name!}).then(reportChange))
+const remove = (j: Job) =>
+	warn(`Delete the backup job ${j.name}?`, "Its backups stay, and nothing prunes them.", "Delete", () =>
+		api("DELETE /v1/backup-jobs/{name}", {name: j.name!}).then(reportChange),
+	)
 
 async function run(name: string, vms?: string[]): Promise<void> {
 	await api("POST /v1/backup-jobs/{name}/runs", {name, body: {vms}})
 	say(`The job ${name} backs up ${vms ?? "its VMs"} now.`)
 }
 
-export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>, targets?: Target[], changed(): void}) =>
-	<Section title="Jobs" actions={<Admin disabled={!targets.length} title={targets.length ? undefined : "Add a target first."} run={() => edit(targets).then(changed)}>New job</Admin>}>
-		<Await from={jobs}>{all => <Table head={["Name", "Target", "VMs", "Schedule", "Keeps", "Checks", ""]} none="There is no job, so no VM is backed up." rows={all.map(j => [
-			j.name, j.target, selection(j), schedule(j), retention(j), checks(j),
-			<Buttons>
-				<Admin label={`Run ${j.name} now`} run={() => run(j.name!).then(changed)}>Run now</Admin>
-				<Admin label={`Edit the job ${j.name}`} run={() => edit(targets, j).then(changed)}>Edit</Admin>
-				<Admin label={`Delete the job ${j.name}`} run={() => remove(j).then(changed)}>Delete</Admin>
-			</Buttons>,
-		])}/>}</Await>
+export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>; targets?: Target[]; changed(): void}) => (
+	<Section
+		title="Jobs"
+		actions={
+			<Admin
+				disabled={!targets.length}
+				title={targets.length ? undefined : "Add a target first."}
+				run={() => edit(targets).then(changed)}
+			>
+				New job
+			</Admin>
+		}
+	>
+		<Await from={jobs}>
+			{all => (
+				<Table
+					head={["Name", "Target", "VMs", "Schedule", "Keeps", "Checks", ""]}
+					none="There is no job, so no VM is backed up."
+					rows={all.map(j => [
+						j.name,
+						j.target,
+						selection(j),
+						schedule(j),
+						retention(j),
+						checks(j),
+						<Buttons>
+							<Admin label={`Run ${j.name} now`} run={() => run(j.name!).then(changed)}>
+								Run now
+							</Admin>
+							<Admin label={`Edit the job ${j.name}`} run={() => edit(targets, j).then(changed)}>
+								Edit
+							</Admin>
+							<Admin label={`Delete the job ${j.name}`} run={() => remove(j).then(changed)}>
+								Delete
+							</Admin>
+						</Buttons>,
+					])}
+				/>
+			)}
+		</Await>
 	</Section>
+)
 
 export const isBad = (s: Status): boolean => ["failed", "overdue", "damaged", "warning", "uncovered"].includes(s.state)
 
@@ -86,18 +203,66 @@ const share = (percent = 0): string => `${percent} % of the data read back`
 export const age = (time: string): string => `${moment(time)}, ${ago(time)}`
 
 // verified says when data was last read back, and how far that pass is.
-export const verified = (time?: string, percent?: number): string => time ? `${moment(time)}, ${share(percent)}` : "never"
+export const verified = (time?: string, percent?: number): string =>
+	time ? `${moment(time)}, ${share(percent)}` : "never"
 
 const stateNames: Record<string, string> = {none: "not due yet", uncovered: "no job takes it"}
 
-export const StatusTable = ({all, none, changed}: {all: Status[], none: string, changed(): void}) =>
-	<Table head={["VM", "Job", "Last backup", "Verified", "Next", "State", ""]} none={none} rows={all.map(s => [
-		s.vm === settings ? "Host configuration" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>, s.job, s.made ? <><time>{moment(s.made)}</time><div class="hint">{ago(s.made)}</div></> : "none",
-		s.made && <>
-			{s.verified ? <><time>{moment(s.verified)}</time><div class="hint">{share(s["verified-percent"])}</div></> : "never"}
-			{s.tested && <div class="hint">tested <time>{moment(s.tested)}</time></div>}
-		</>,
-		s.job && (Date.parse(s.next) > Date.parse(state.node?.time ?? "") ? <time>{moment(s.next)}</time> : s.state === "running" ? "now" : s.error ? "retry pending" : "due"),
-		<><span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span> <span class="long">{s.error ?? s.problem ?? ""}</span></>,
-		s.job && <Admin label={`Back up ${s.vm} by ${s.job} now`} disabled={s.requested || s.state === "running"} run={() => run(s.job, [s.vm]).then(changed)}>Back up now</Admin>,
-	])}/>
+export const StatusTable = ({all, none, changed}: {all: Status[]; none: string; changed(): void}) => (
+	<Table
+		head={["VM", "Job", "Last backup", "Verified", "Next", "State", ""]}
+		none={none}
+		rows={all.map(s => [
+			s.vm === settings ? "Host configuration" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>,
+			s.job,
+			s.made ? (
+				<>
+					<time>{moment(s.made)}</time>
+					<div class="hint">{ago(s.made)}</div>
+				</>
+			) : (
+				"none"
+			),
+			s.made && (
+				<>
+					{s.verified ? (
+						<>
+							<time>{moment(s.verified)}</time>
+							<div class="hint">{share(s["verified-percent"])}</div>
+						</>
+					) : (
+						"never"
+					)}
+					{s.tested && (
+						<div class="hint">
+							tested <time>{moment(s.tested)}</time>
+						</div>
+					)}
+				</>
+			),
+			s.job &&
+				(Date.parse(s.next) > Date.parse(state.node?.time ?? "") ? (
+					<time>{moment(s.next)}</time>
+				) : s.state === "running" ? (
+					"now"
+				) : s.error ? (
+					"retry pending"
+				) : (
+					"due"
+				)),
+			<>
+				<span class={isBad(s) ? "wrong" : s.state === "ok" ? "good" : ""}>{stateNames[s.state] ?? s.state}</span>{" "}
+				<span class="long">{s.error ?? s.problem ?? ""}</span>
+			</>,
+			s.job && (
+				<Admin
+					label={`Back up ${s.vm} by ${s.job} now`}
+					disabled={s.requested || s.state === "running"}
+					run={() => run(s.job, [s.vm]).then(changed)}
+				>
+					Back up now
+				</Admin>
+			),
+		])}
+	/>
+)

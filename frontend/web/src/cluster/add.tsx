@@ -14,7 +14,7 @@ const answerTime = 60_000
 const nodeAt = (address: string) => api("GET /v1/node", {node: `@${address}`})
 
 function freeName(): string {
-	const taken = [state.node?.name, ...state.cluster?.members.map(m => m.name) ?? []]
+	const taken = [state.node?.name, ...(state.cluster?.members.map(m => m.name) ?? [])]
 	for (let i = 1; ; i++) if (!taken.includes(`node${i}`)) return `node${i}`
 }
 
@@ -23,9 +23,10 @@ async function adopt(address: string, code: string, name: string, signer: File):
 	try {
 		await api("POST /v1/adoptions", {body: {address, code, name, pair: await signNode(signer, name)}})
 	} catch (e) {
-		const there = hasStatus(e, 409) && await nodeAt(address).catch(() => {})
+		const there = hasStatus(e, 409) && (await nodeAt(address).catch(() => {}))
 		if (!there) throw e
-		if (there.name !== name) throw new Refused(409, {problems: [{field: "address", message: `that is the node ${there.name}`}]})
+		if (there.name !== name)
+			throw new Refused(409, {problems: [{field: "address", message: `that is the node ${there.name}`}]})
 		return there
 	}
 	for (const end = Date.now() + answerTime; ; await pause(500)) {
@@ -45,23 +46,38 @@ async function join(address: string): Promise<void> {
 		try {
 			return await api("POST /v1/cluster/join", {node: `@${address}`, body: {member}})
 		} catch (e) {
-			if (!hasStatus(last = e, 502)) break
+			if (!hasStatus((last = e), 502)) break
 		}
 	}
 	throw last
 }
 
 export async function addNode(): Promise<void> {
-	let n: Schema["Node"] | undefined, address = ""
+	let n: Schema["Node"] | undefined,
+		address = ""
 	await dialog({
-		title: "Add a node", yes: "Adopt", values: {address, code: "", name: freeName(), signer: [] as File[], cluster: ""},
-		body: f => <>
-			<Hint>Boot the server from ringo-stock.iso. Its console shows an address and a code. You choose a disk next.</Hint>
-			{f.text("address", "Address", {required: true})}{f.text("code", "Code", {required: true, placeholder: "K7QF-2MZD-XW4B-HT6N", autocomplete: "off"})}
-			{f.text("name", "Name of the node", asName)}
-			{!state.cluster && f.text("cluster", "Name of the cluster", {...asName, help: `It is made of ${state.node?.name} and the new node.`})}
-			{f.files("signer", "Certificate authority", {field: "pair", help: "signer.pem in the key folder of ringoctl. This browser signs the node's certificate with it, and does not send it."})}
-		</>,
+		title: "Add a node",
+		yes: "Adopt",
+		values: {address, code: "", name: freeName(), signer: [] as File[], cluster: ""},
+		body: f => (
+			<>
+				<Hint>
+					Boot the server from ringo-stock.iso. Its console shows an address and a code. You choose a disk next.
+				</Hint>
+				{f.text("address", "Address", {required: true})}
+				{f.text("code", "Code", {required: true, placeholder: "K7QF-2MZD-XW4B-HT6N", autocomplete: "off"})}
+				{f.text("name", "Name of the node", asName)}
+				{!state.cluster &&
+					f.text("cluster", "Name of the cluster", {
+						...asName,
+						help: `It is made of ${state.node?.name} and the new node.`,
+					})}
+				{f.files("signer", "Certificate authority", {
+					field: "pair",
+					help: "signer.pem in the key folder of ringoctl. This browser signs the node's certificate with it, and does not send it.",
+				})}
+			</>
+		),
 		async submit(v) {
 			address = v.address.trim()
 			n = await adopt(address, v.code, v.name, v.signer[0]!)
@@ -70,18 +86,30 @@ export async function addNode(): Promise<void> {
 	})
 	if (!n) return
 	const {name, version} = n
-	const stopped = () => say(new Error(`${name} is adopted, but is not in the cluster. To go on, choose Add a node with its name and address.`))
+	const stopped = () =>
+		say(
+			new Error(
+				`${name} is adopted, but is not in the cluster. To go on, choose Add a node with its name and address.`,
+			),
+		)
 	if (n.stateless) {
 		const given = await install(n, `@${address}`)
 		if (given === undefined) return stopped()
 		address = given || address
 	}
 	const restarts = n.stateless
-	if (!await waitFor(`Waiting for ${name}`, restarts ? `It restarts, and then joins the cluster. ${bootAdvice}` : "It joins the cluster.", async () => {
-		const now = await nodeAt(address).catch(() => {})
-		if (now?.name !== name || restarts && now.version === version) return false
-		await join(address)
-		return true
-	})) return stopped()
+	if (
+		!(await waitFor(
+			`Waiting for ${name}`,
+			restarts ? `It restarts, and then joins the cluster. ${bootAdvice}` : "It joins the cluster.",
+			async () => {
+				const now = await nodeAt(address).catch(() => {})
+				if (now?.name !== name || (restarts && now.version === version)) return false
+				await join(address)
+				return true
+			},
+		))
+	)
+		return stopped()
 	say(`${name} has joined the cluster.`)
 }

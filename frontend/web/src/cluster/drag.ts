@@ -9,9 +9,17 @@ let current: HTMLElement | null = null
 
 let pressed = false
 
-const released = () => { pressed = false }
+const released = () => {
+	pressed = false
+}
 
-document.addEventListener("pointerdown", e => { pressed = e.button === 0 }, true)
+document.addEventListener(
+	"pointerdown",
+	e => {
+		pressed = e.button === 0
+	},
+	true,
+)
 document.addEventListener("click", released, true)
 document.addEventListener("contextmenu", released, true) // the menu gets what follows
 window.addEventListener("blur", released)
@@ -32,7 +40,8 @@ interface Handlers {
 // among the elements that a selector names, or null, and drop(target) at the end; end is called
 // in any case.
 export function draggable(element: HTMLElement, selector: string, {begin, over, drop, end}: Handlers): void {
-	const under = (e: PointerEvent) => document.elementFromPoint(e.clientX, e.clientY)?.closest<HTMLElement>(selector) ?? null
+	const under = (e: PointerEvent) =>
+		document.elementFromPoint(e.clientX, e.clientY)?.closest<HTMLElement>(selector) ?? null
 	element.addEventListener("pointerdown", first => {
 		if (first.button !== 0 || current) return
 		const finger = first.pointerType === "touch"
@@ -42,7 +51,7 @@ export function draggable(element: HTMLElement, selector: string, {begin, over, 
 		const place = (e: PointerEvent) => {
 			ghost!.style.transform = `translate(${e.clientX + 12}px, ${e.clientY + 8}px)`
 			const now = under(e)
-			if (now !== at) over(at = now)
+			if (now !== at) over((at = now))
 		}
 		const start = (e: PointerEvent) => {
 			clearTimeout(timer)
@@ -62,29 +71,57 @@ export function draggable(element: HTMLElement, selector: string, {begin, over, 
 			end()
 			if (dropped && at) drop(at)
 			// The click that may follow is part of the drag.
-			const swallow = (e: Event) => { e.stopPropagation(); e.preventDefault() }
+			const swallow = (e: Event) => {
+				e.stopPropagation()
+				e.preventDefault()
+			}
 			document.addEventListener("click", swallow, {capture: true, once: true})
 			setTimeout(() => document.removeEventListener("click", swallow, true))
 		}
 		const all: [string, (e: PointerEvent & KeyboardEvent) => void][] = [
-			["pointermove", e => {
-				if (e.pointerId !== first.pointerId) return
-				if (ghost) return place(e)
-				if (Math.hypot(e.clientX - first.clientX, e.clientY - first.clientY) < far) return
-				if (finger) stop() // it scrolls
-				else start(e)
-			}],
-			["pointerup", e => { if (e.pointerId === first.pointerId) stop(true) }],
-			["pointercancel", e => { if (e.pointerId === first.pointerId) stop() }],
-			["keydown", e => {
-				if (e.key !== "Escape" || !ghost) return
-				e.stopPropagation()
-				stop()
-			}],
+			[
+				"pointermove",
+				e => {
+					if (e.pointerId !== first.pointerId) return
+					if (ghost) return place(e)
+					if (Math.hypot(e.clientX - first.clientX, e.clientY - first.clientY) < far) return
+					if (finger)
+						stop() // it scrolls
+					else start(e)
+				},
+			],
+			[
+				"pointerup",
+				e => {
+					if (e.pointerId === first.pointerId) stop(true)
+				},
+			],
+			[
+				"pointercancel",
+				e => {
+					if (e.pointerId === first.pointerId) stop()
+				},
+			],
+			[
+				"keydown",
+				e => {
+					if (e.key !== "Escape" || !ghost) return
+					e.stopPropagation()
+					stop()
+				},
+			],
 		]
 		for (const [name, f] of all) document.addEventListener(name, f as EventListener, true)
 		if (finger) timer = setTimeout(() => start(first), press)
 	})
-	element.addEventListener("touchmove", e => { if (current) e.preventDefault() }, {passive: false})
-	element.addEventListener("contextmenu", e => { if (current) e.preventDefault() })
+	element.addEventListener(
+		"touchmove",
+		e => {
+			if (current) e.preventDefault()
+		},
+		{passive: false},
+	)
+	element.addEventListener("contextmenu", e => {
+		if (current) e.preventDefault()
+	})
 }

@@ -47,22 +47,38 @@ export function clusterMap(load: () => void) {
 	const news = h("ul", {class: "troubles", role: "status"})
 	const peace = h("p", {class: "hint"})
 	const sites = h("p", {class: "hint"})
-	const element = h("section", {class: "map", "aria-label": "Map"}, news, peace, sites, plan, may("administer") && h("p", {class: "hint"}, "Drag a VM to another node to migrate it."))
+	const element = h(
+		"section",
+		{class: "map", "aria-label": "Map"},
+		news,
+		peace,
+		sites,
+		plan,
+		may("administer") && h("p", {class: "hint"}, "Drag a VM to another node to migrate it."),
+	)
 	let c: Cluster // from the first update on
 	let drawn = "" // the cluster as it is shown
 	let all: Wire[] = []
 	let near = "" // the node under the pointer or with the focus
 
-	const cards = () => new Map([...place.querySelectorAll<HTMLElement>("[data-node]")].map(e => [e.dataset.node ?? "", e]))
+	const cards = () =>
+		new Map([...place.querySelectorAll<HTMLElement>("[data-node]")].map(e => [e.dataset.node ?? "", e]))
 	const lines = () => {
 		const from = plan.getBoundingClientRect()
-		const boxes = new Map([...cards()].map(([name, e]) => {
-			const r = e.getBoundingClientRect()
-			return [name, {x: r.left + r.width / 2 - from.left, y: r.top + r.height / 2 - from.top, width: r.width, height: r.height}]
-		}))
+		const boxes = new Map(
+			[...cards()].map(([name, e]) => {
+				const r = e.getBoundingClientRect()
+				return [
+					name,
+					{x: r.left + r.width / 2 - from.left, y: r.top + r.height / 2 - from.top, width: r.width, height: r.height},
+				]
+			}),
+		)
 		const dead = new Set(c.members.filter(m => m.problem).map(m => m.name))
 		const crowd = c.members.length >= rings.length
-		const shown = crowd ? all.filter(w => w.state === "lost" && !w.ends.some(e => dead.has(e))).slice(0, mostLines) : all
+		const shown = crowd
+			? all.filter(w => w.state === "lost" && !w.ends.some(e => dead.has(e))).slice(0, mostLines)
+			: all
 		draw(picture, shown, boxes, c.members.length < 7)
 	}
 	// trips shows in each card how far it is from the one that somebody looks at.
@@ -89,7 +105,11 @@ export function clusterMap(load: () => void) {
 		const found = troubles(c, all)
 		const told = found.slice(0, mostTroubles)
 		if (found.length > told.length) told.push(`and ${found.length - told.length} more, in the tables below`)
-		if ([...news.children].map(e => e.textContent).join("\n") !== told.join("\n")) fill(news, told.map(t => h("li", null, t)))
+		if ([...news.children].map(e => e.textContent).join("\n") !== told.join("\n"))
+			fill(
+				news,
+				told.map(t => h("li", null, t)),
+			)
 		text(peace, found.length ? "" : calm(all))
 		text(sites, siteSummary(c))
 		const ring = rings[c.members.length]
@@ -97,10 +117,13 @@ export function clusterMap(load: () => void) {
 		plan.className = ring ? "plan ring" : kindOf(c) === "spots" ? "plan crowd spots" : "plan crowd"
 		if (ring) {
 			let at = 0
-			refill(place, ring.map((n, i) => {
-				const edge = n === 2 && ring.length > 2 && (i === 0 || i === ring.length - 1)
-				return h("div", {class: edge ? "row inner" : "row"}, c.members.slice(at, at += n).map(make))
-			}))
+			refill(
+				place,
+				ring.map((n, i) => {
+					const edge = n === 2 && ring.length > 2 && (i === 0 || i === ring.length - 1)
+					return h("div", {class: edge ? "row inner" : "row"}, c.members.slice(at, (at += n)).map(make))
+				}),
+			)
 		} else refill(place, c.members.map(make))
 		trips()
 		lines()
@@ -120,7 +143,9 @@ export function clusterMap(load: () => void) {
 		drawn = ""
 		load()
 	})
-	const watch = new ResizeObserver(() => { if (c) lines() })
+	const watch = new ResizeObserver(() => {
+		if (c) lines()
+	})
 	watch.observe(plan)
 	return {
 		element,
@@ -147,45 +172,116 @@ function calm(all: Wire[]): string {
 	const [least, most] = [Math.min(...trips), Math.max(...trips)].map(milliseconds)
 	const which = trips.length === 1 ? "The link is" : `${none ? "" : "All "}${trips.length} links are`
 	return [
-		trips.length && `${which} up, with ${trips.length === 1 ? "a round trip" : "round trips"} of ${least === most ? least : `${least} to ${most}`}.`,
+		trips.length &&
+			`${which} up, with ${trips.length === 1 ? "a round trip" : "round trips"} of ${least === most ? least : `${least} to ${most}`}.`,
 		none && `${none} ${none === 1 ? "link is" : "links are"} not measured.`,
-	].filter(Boolean).join(" ")
+	]
+		.filter(Boolean)
+		.join(" ")
 }
 
 // part is a bar for what is in use, from 0 to 1.
-const part = (name: string, much: number, words: string) => h("span", {class: "part", title: `${name}: ${words}`}, h("span", null, name),
-	h("span", {class: much > 0.9 ? "bar full" : "bar"}, h("span", {style: `width: ${Math.round(100 * Math.min(1, much))}%`})))
+const part = (name: string, much: number, words: string) =>
+	h(
+		"span",
+		{class: "part", title: `${name}: ${words}`},
+		h("span", null, name),
+		h(
+			"span",
+			{class: much > 0.9 ? "bar full" : "bar"},
+			h("span", {style: `width: ${Math.round(100 * Math.min(1, much))}%`}),
+		),
+	)
 
 function card(c: Cluster, m: Member, map: Owner): HTMLElement {
 	const coming = [...moves.values()].filter(x => x.to === m.name)
-	const vms = c.vms.filter(vm => vm.node === m.name && !coming.some(x => x.vm === vm.name)).sort((a, b) => +!!b.failure - +!!a.failure)
+	const vms = c.vms
+		.filter(vm => vm.node === m.name && !coming.some(x => x.vm === vm.name))
+		.sort((a, b) => +!!b.failure - +!!a.failure)
 	const kind = kindOf(c)
 	const on = vms.filter(vm => vm.state === "running").length
-	const state = m.problem ? "does not answer" : m.witness ? "witness" : m.away ? "in maintenance mode" : kind === "spots" ? `${on}/${vms.length} on` : `${on} of ${vms.length} running`
+	const state = m.problem
+		? "does not answer"
+		: m.witness
+			? "witness"
+			: m.away
+				? "in maintenance mode"
+				: kind === "spots"
+					? `${on}/${vms.length} on`
+					: `${on} of ${vms.length} running`
 	const all = open.has(m.name)
 	const shown = all ? vms : vms.slice(0, most[kind])
-	const more = all ? "Less" : kind === "spots" && vms.length ? "…" : vms.length > shown.length ? `${vms.length - shown.length} more` : ""
+	const more = all
+		? "Less"
+		: kind === "spots" && vms.length
+			? "…"
+			: vms.length > shown.length
+				? `${vms.length - shown.length} more`
+				: ""
 	const used = m.memory.total ? 1 - (m.memory.free - (m.memory.overcommit?.wanted ?? 0)) / m.memory.total : 0
-	return h("article", {"data-node": m.name, "data-side": c.members.indexOf(m) % 2 ? "right" : "left", class: m.problem ? "node dead" : m.health.problems.length ? "node ill" : "node", "aria-label": m.name},
-		h("div", {class: "title"}, m.problem || m.witness ? h("strong", {title: m.name}, m.name) : button(m.name, () => visit(m.name, "#/node"), {class: "quiet", title: m.name}),
-			more && button(more, () => { open.delete(m.name) || open.add(m.name); map.show() }, {class: "quiet", "aria-label": `${all ? "Less" : "All"} VMs of ${m.name}`})),
+	return h(
+		"article",
+		{
+			"data-node": m.name,
+			"data-side": c.members.indexOf(m) % 2 ? "right" : "left",
+			class: m.problem ? "node dead" : m.health.problems.length ? "node ill" : "node",
+			"aria-label": m.name,
+		},
+		h(
+			"div",
+			{class: "title"},
+			m.problem || m.witness
+				? h("strong", {title: m.name}, m.name)
+				: button(m.name, () => visit(m.name, "#/node"), {class: "quiet", title: m.name}),
+			more &&
+				button(
+					more,
+					() => {
+						open.delete(m.name) || open.add(m.name)
+						map.show()
+					},
+					{class: "quiet", "aria-label": `${all ? "Less" : "All"} VMs of ${m.name}`},
+				),
+		),
 		h("div", {class: "how", title: m.problem || m.health.problems.join("; ")}, state, h("span", {class: "trip"})),
 		siteOf(c, m),
-		!m.problem && !m.witness && h("div", {class: "parts"}, part("CPU", m.load.cpu / 100 / Math.max(1, m.cpus), percent(m.load.cpu / Math.max(1, m.cpus))),
-			part("RAM", used, `${size(m.memory.free)} of ${size(m.memory.total)} free`)),
-		h("div", {class: "chips"}, coming.map(arriving), shown.map(vm => chip(c, vm, map, kind === "spots" && !all))),
-		h("p", {class: "why"}))
+		!m.problem &&
+			!m.witness &&
+			h(
+				"div",
+				{class: "parts"},
+				part("CPU", m.load.cpu / 100 / Math.max(1, m.cpus), percent(m.load.cpu / Math.max(1, m.cpus))),
+				part("RAM", used, `${size(m.memory.free)} of ${size(m.memory.total)} free`),
+			),
+		h(
+			"div",
+			{class: "chips"},
+			coming.map(arriving),
+			shown.map(vm => chip(c, vm, map, kind === "spots" && !all)),
+		),
+		h("p", {class: "why"}),
+	)
 }
 
 // arriving is a VM that is on its way to a node.
-const arriving = (m: Move) => h("span", {class: "chip arriving", "data-move": key(m.vm, m.from)}, h("span", null, m.vm), h("progress", {max: 1, value: m.part, "aria-label": `${m.vm} migrates to ${m.to}`}),
-	h("span", {class: "much"}, percent(100 * m.part)), m.task && may("administer") && button("×", () => cancel(m), {class: "quiet", "aria-label": `Cancel the migration of ${m.vm}`}))
+const arriving = (m: Move) =>
+	h(
+		"span",
+		{class: "chip arriving", "data-move": key(m.vm, m.from)},
+		h("span", null, m.vm),
+		h("progress", {max: 1, value: m.part, "aria-label": `${m.vm} migrates to ${m.to}`}),
+		h("span", {class: "much"}, percent(100 * m.part)),
+		m.task &&
+			may("administer") &&
+			button("×", () => cancel(m), {class: "quiet", "aria-label": `Cancel the migration of ${m.vm}`}),
+	)
 
 function chip(c: Cluster, vm: VM, map: Owner, spot: boolean): HTMLElement {
 	const leaves = moves.has(key(vm.name, vm.node ?? ""))
 	const movable = vm.state === "running" && may("administer") && !leaves
 	const e = button(vm.name, () => visit(vm.node ?? c.self, to("vms", vm.name)), {
-		class: `chip state ${vm.failure ? "crashed" : vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`, disabled: vm.state === "unknown",
+		class: `chip state ${vm.failure ? "crashed" : vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`,
+		disabled: vm.state === "unknown",
 		title: `${vm.name}: ${stateOf(vm)}, ${size(vm.memory)}${movable ? "; drag it to another node to migrate it" : ""}`,
 	})
 	if (movable) carry(e, c, vm, map)
@@ -199,7 +295,8 @@ function obstacle(m: Member, vm: VM): string {
 	if (m.witness) return "this node only votes"
 	if (vm.protection?.strict && !vm.protection.nodes?.includes(m.name)) return "it may not run on this node"
 	if (m.away) return "this node is in maintenance mode"
-	if (!vm.load?.dynamic && m.memory.free < vm.memory) return `it needs ${size(vm.memory)} of memory, and ${size(m.memory.free)} are free`
+	if (!vm.load?.dynamic && m.memory.free < vm.memory)
+		return `it needs ${size(vm.memory)} of memory, and ${size(m.memory.free)} are free`
 	return ""
 }
 
@@ -219,10 +316,15 @@ function carry(element: HTMLElement, c: Cluster, vm: VM, map: Owner): void {
 		if (found.has(name)) return
 		const now = found
 		now.set(name, null)
-		api("GET /v1/vms/{name}/obstacles", {name: vm.name, node: vm.node, query: {to: name}}).then(list => list.join("; "), (e: Error) => hasStatus(e, 404) ? null : e.message).then(why => {
-			now.set(name, why)
-			if (now === found) tell(name)
-		})
+		api("GET /v1/vms/{name}/obstacles", {name: vm.name, node: vm.node, query: {to: name}})
+			.then(
+				list => list.join("; "),
+				(e: Error) => (hasStatus(e, 404) ? null : e.message),
+			)
+			.then(why => {
+				now.set(name, why)
+				if (now === found) tell(name)
+			})
 	}
 	draggable(element, "[data-node]", {
 		begin() {

@@ -31,21 +31,38 @@ export function onMoves(f: (ended: boolean) => void): () => void {
 	return () => void listeners.delete(f)
 }
 
-const tell = (end: boolean) => { for (const f of [...listeners]) f(end) }
+const tell = (end: boolean) => {
+	for (const f of [...listeners]) f(end)
+}
 
 // send moves a VM to another node. It returns when that has begun.
-export async function send({name: vm, node}: {name: string, node?: string}, body: Schema["Move"], stopped = false): Promise<void> {
+export async function send(
+	{name: vm, node}: {name: string; node?: string},
+	body: Schema["Move"],
+	stopped = false,
+): Promise<void> {
 	const task = await api("POST /v1/vms/{name}/move", {name: vm, node, body, version: any})
 	const from = node ?? state.node?.name ?? ""
 	const k = key(vm, from)
-	const m = {vm, from, to: body.to, task: task.id, asked: node ?? target.node, part: 0, postCopy: body["post-copy"], stopped}
+	const m = {
+		vm,
+		from,
+		to: body.to,
+		task: task.id,
+		asked: node ?? target.node,
+		part: 0,
+		postCopy: body["post-copy"],
+		stopped,
+	}
 	moves.set(k, m)
 	tell(false)
-	follow(m).catch(say).finally(() => {
-		ended.add(task.id)
-		if (moves.get(k) === m) moves.delete(k)
-		tell(true)
-	})
+	follow(m)
+		.catch(say)
+		.finally(() => {
+			ended.add(task.id)
+			if (moves.get(k) === m) moves.delete(k)
+			tell(true)
+		})
 }
 
 // learn takes over what the cluster tells of moves.
@@ -55,13 +72,21 @@ export function learn(all: Schema["Moving"][]): void {
 	for (const id of ended) if (!all.some(x => x.task === id)) ended.delete(id)
 	for (const x of all) {
 		const k = key(x.vm, x.from)
-		if (x.task && ended.has(x.task) || moves.has(k) && !moves.get(k)?.told) continue
-		moves.set(k, {vm: x.vm, from: x.from, to: x.to, told: true, part: x.total ? Math.min(1, x.done / x.total) : 0, task: x.task, asked: x.from})
+		if ((x.task && ended.has(x.task)) || (moves.has(k) && !moves.get(k)?.told)) continue
+		moves.set(k, {
+			vm: x.vm,
+			from: x.from,
+			to: x.to,
+			told: true,
+			part: x.total ? Math.min(1, x.done / x.total) : 0,
+			task: x.task,
+			asked: x.from,
+		})
 	}
 }
 
 async function follow(m: Move & {task: string}): Promise<void> {
-	for (let silent = 0; ;) {
+	for (let silent = 0; ; ) {
 		await pause(400)
 		let task
 		try {
@@ -73,7 +98,10 @@ async function follow(m: Move & {task: string}): Promise<void> {
 		}
 		if (task.state === "done") return say(`${m.vm} ${m.stopped ? "is" : "runs"} on ${m.to}.`)
 		if (task.state === "canceled") return say(`${m.vm} stays where it is.`)
-		if (task.state === "failed") throw new Error(`${m.vm} ${m.postCopy ? "was not migrated in full" : "stays where it is"}: ${task.error?.found ?? "the migration has failed"}`)
+		if (task.state === "failed")
+			throw new Error(
+				`${m.vm} ${m.postCopy ? "was not migrated in full" : "stays where it is"}: ${task.error?.found ?? "the migration has failed"}`,
+			)
 		m.part = task.total ? task.done / task.total : 0
 		tell(false)
 	}

@@ -6,12 +6,15 @@ type Cluster = Schema["Cluster"]
 type Member = Schema["Member"]
 
 // bySite orders members so that those of a site are neighbours.
-export const bySite = <M extends {site?: string}>(members: M[]): M[] => [...members].sort((a, b) => (a.site ?? "").localeCompare(b.site ?? ""))
+export const bySite = <M extends {site?: string}>(members: M[]): M[] =>
+	[...members].sort((a, b) => (a.site ?? "").localeCompare(b.site ?? ""))
 
 // siteOf is the tag of a member's site.
 export function siteOf(c: Cluster, m: Member): Child {
 	const preferred = m.site === c["preferred-site"]
-	return m.site && h("span", {class: preferred ? "site preferred" : "site"}, preferred ? `${m.site}, preferred` : m.site)
+	return (
+		m.site && h("span", {class: preferred ? "site preferred" : "site"}, preferred ? `${m.site}, preferred` : m.site)
+	)
 }
 
 // siteSummary says how the votes are spread; it is empty without sites.

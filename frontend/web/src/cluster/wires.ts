@@ -44,9 +44,12 @@ export const milliseconds = (n: number): string => `${n < 10 ? n.toFixed(1) : Ma
 // condition tells how a link is, in a few words.
 export function condition(w: Wire): string {
 	switch (w.state) {
-	case "lost": return "lost"
-	case "weak": return `${milliseconds(w.trip)}, ${Math.round(w.loss)} % lost`
-	case "up": return milliseconds(w.trip)
+		case "lost":
+			return "lost"
+		case "weak":
+			return `${milliseconds(w.trip)}, ${Math.round(w.loss)} % lost`
+		case "up":
+			return milliseconds(w.trip)
 	}
 	return "not measured"
 }
@@ -61,7 +64,9 @@ export function troubles({members, vms}: Schema["Cluster"], all: Wire[]): string
 		...vms.filter(vm => vm.unplaced).map(vm => `${vm.name} ${vm.reason}`),
 		...between.filter(w => w.state === "lost").map(w => `The link ${name(w)} is lost since ${clock(w.since)}`),
 		...vms.filter(vm => vm.failure).map(vm => `${vm.name} did not start: ${vm.failure}`),
-		...between.filter(w => w.state === "weak").map(w => `The link ${name(w)} loses ${Math.round(w.loss)} % of its packets`),
+		...between
+			.filter(w => w.state === "weak")
+			.map(w => `The link ${name(w)} loses ${Math.round(w.loss)} % of its packets`),
 	]
 }
 
@@ -74,8 +79,8 @@ const svg = (tag: string, props: Record<string, string | number>, text?: string)
 
 // edge is where a line leaves a box that begins beside its middle.
 function edge(box: Box, ox: number, oy: number, dx: number, dy: number): [number, number] {
-	const x = dx ? (Math.sign(dx) * box.width / 2 - ox) / dx : Infinity
-	const y = dy ? (Math.sign(dy) * box.height / 2 - oy) / dy : Infinity
+	const x = dx ? ((Math.sign(dx) * box.width) / 2 - ox) / dx : Infinity
+	const y = dy ? ((Math.sign(dy) * box.height) / 2 - oy) / dy : Infinity
 	const part = Math.max(0, Math.min(x, y, 0.5))
 	return [box.x + ox + dx * part, box.y + oy + dy * part]
 }
@@ -86,17 +91,20 @@ export function draw(picture: SVGElement, all: Wire[], boxes: Map<string, Box>, 
 	const pairs = new Map<string, Wire[]>()
 	for (const w of all) {
 		const key = w.ends.join("\n")
-		pairs.set(key, [...pairs.get(key) ?? [], w])
+		pairs.set(key, [...(pairs.get(key) ?? []), w])
 	}
-	const lines: SVGElement[] = [], words: SVGElement[] = []
+	const lines: SVGElement[] = [],
+		words: SVGElement[] = []
 	for (const list of pairs.values()) {
 		const [a, b] = list[0]!.ends.map(e => boxes.get(e))
 		if (!a || !b) continue
-		const dx = b.x - a.x, dy = b.y - a.y
+		const dx = b.x - a.x,
+			dy = b.y - a.y
 		const long = Math.hypot(dx, dy) || 1
 		list.forEach((w, i) => {
 			const off = 12 * (i - (list.length - 1) / 2)
-			const ox = -dy / long * off, oy = dx / long * off
+			const ox = (-dy / long) * off,
+				oy = (dx / long) * off
 			const [x1, y1] = edge(a, ox, oy, dx, dy)
 			const [x2, y2] = edge(b, ox, oy, -dx, -dy)
 			lines.push(svg("line", {"data-link": w.state, x1, y1, x2, y2}))
@@ -105,8 +113,15 @@ export function draw(picture: SVGElement, all: Wire[], boxes: Map<string, Box>, 
 		const [x2, y2] = edge(b, 0, 0, -dx, -dy)
 		const at = dx && dy ? 0.42 : 0.5 // diagonals cross in their middle
 		const told = list.filter(w => labels || w.state !== "up")
-		told.forEach((w, i) => words.push(svg("text", {"data-link": w.state, x: x1 + (x2 - x1) * at, y: y1 + (y2 - y1) * at + 4 + 16 * (i - (told.length - 1) / 2)},
-			list.length > 1 && w.network ? `${w.network}: ${condition(w)}` : condition(w))))
+		told.forEach((w, i) =>
+			words.push(
+				svg(
+					"text",
+					{"data-link": w.state, x: x1 + (x2 - x1) * at, y: y1 + (y2 - y1) * at + 4 + 16 * (i - (told.length - 1) / 2)},
+					list.length > 1 && w.network ? `${w.network}: ${condition(w)}` : condition(w),
+				),
+			),
+		)
 	}
 	picture.replaceChildren(...lines, ...words)
 }

@@ -9,37 +9,110 @@ import {Hint} from "../ui/parts"
 
 // byField gives an error about a key of the installation to the field that has it.
 function byField(e: unknown): never {
-	const [, field, message] = e instanceof Refused && /(?:^|install: )(disk|mirror|pool|address|gateway|dns)(?:es)?(?:\[\d+\])?: (.*)/.exec(e.message) || []
+	const [, field, message] =
+		(e instanceof Refused &&
+			/(?:^|install: )(disk|mirror|pool|address|gateway|dns)(?:es)?(?:\[\d+\])?: (.*)/.exec(e.message)) ||
+		[]
 	throw field && message ? new Refused((e as Refused).status, {problems: [{field, message}]}) : e
 }
 
-const unusedDisks = async (node?: string) => (await api("GET /v1/disks", {node})).filter(d => d.driver && !d.user && !d["read-only"] && !d.paths)
-const erased = (disk: string, erases: string[] = []) => erases.length ? <><p>All on {disk} is lost:</p><ul>{erases.map(e => <li>{e}</li>)}</ul></> : <p>{disk} is empty.</p>
+const unusedDisks = async (node?: string) =>
+	(await api("GET /v1/disks", {node})).filter(d => d.driver && !d.user && !d["read-only"] && !d.paths)
+const erased = (disk: string, erases: string[] = []) =>
+	erases.length ? (
+		<>
+			<p>All on {disk} is lost:</p>
+			<ul>
+				{erases.map(e => (
+					<li>{e}</li>
+				))}
+			</ul>
+		</>
+	) : (
+		<p>{disk} is empty.</p>
+	)
 
 // install gives the address that the node was given, "" for DHCP, or nothing if the user has canceled.
 export async function install(n: Schema["Node"], node?: string): Promise<string | undefined> {
 	const disks = await unusedDisks(node)
 	let given: string | undefined
 	await dialog({
-		title: `Install ${n.name}`, yes: "Install",
-		values: {disk: disks.length === 1 ? disks[0]!.name : "", mirror: "", image: [] as File[], pool: "main", network: "lan", address: "", gateway: "", dns: ""},
-		body: f => <>
-			{f.select("disk", "Disk", diskChoices(disks), {required: true, help: "It gets the boot loader, the node's settings and a pool."})}
-			{disks.length > 1 && f.select("mirror", "Mirror", [["", "None"], ...diskChoices(disks)], {help: "With a second disk, the node survives the loss of either."})}
-			{!disks.length && <Hint>The machine has no unused disk that Ringo has a driver for.</Hint>}
-			{f.files("image", "Stock image", {help: "ringo-stock.iso, from which the machine has booted."})}
-			<div class="pair">{f.text("pool", "Name of the pool", asName)}{n.adopted && f.text("network", "Name of the network", asName)}</div>
-			{n.adopted && f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.11/24", help: "With DHCP, reserve its present address there."})}
-			{f.values.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS server")}</div>}
-		</>,
+		title: `Install ${n.name}`,
+		yes: "Install",
+		values: {
+			disk: disks.length === 1 ? disks[0]!.name : "",
+			mirror: "",
+			image: [] as File[],
+			pool: "main",
+			network: "lan",
+			address: "",
+			gateway: "",
+			dns: "",
+		},
+		body: f => (
+			<>
+				{f.select("disk", "Disk", diskChoices(disks), {
+					required: true,
+					help: "It gets the boot loader, the node's settings and a pool.",
+				})}
+				{disks.length > 1 &&
+					f.select("mirror", "Mirror", [["", "None"], ...diskChoices(disks)], {
+						help: "With a second disk, the node survives the loss of either.",
+					})}
+				{!disks.length && <Hint>The machine has no unused disk that Ringo has a driver for.</Hint>}
+				{f.files("image", "Stock image", {help: "ringo-stock.iso, from which the machine has booted."})}
+				<div class="pair">
+					{f.text("pool", "Name of the pool", asName)}
+					{n.adopted && f.text("network", "Name of the network", asName)}
+				</div>
+				{n.adopted &&
+					f.text("address", "IP address", {
+						placeholder: "DHCP, or such as 192.168.1.11/24",
+						help: "With DHCP, reserve its present address there.",
+					})}
+				{f.values.address && (
+					<div class="pair">
+						{f.text("gateway", "Gateway")}
+						{f.text("dns", "DNS server")}
+					</div>
+				)}
+			</>
+		),
 		async submit({disk, mirror, image, pool, network, address, gateway, dns}) {
 			address = address.trim()
-			const query = {disk, ...mirror && {mirror}, pool, network: n.adopted && network !== "lan" ? network : "", address, ...address && {gateway: gateway.trim(), dns: dns.trim()}}
+			const query = {
+				disk,
+				...(mirror && {mirror}),
+				pool,
+				network: n.adopted && network !== "lan" ? network : "",
+				address,
+				...(address && {gateway: gateway.trim(), dns: dns.trim()}),
+			}
 			const plan = await api("GET /v1/node/install", {node, query}).catch(byField)
 			if (mirror && !plan.mirror) throw new Error(`The version of Ringo on ${n.name} installs on one disk only.`)
-			const erases = <>{erased(plan.disk, plan.erases)}{plan.mirror && erased(plan.mirror, plan["mirror-erases"])}</>
-			if (!await warn(`Erase ${mirror ? `${disk} and ${mirror}` : disk} of ${n.name}?`, <>{erases}<p>The node restarts afterwards.</p></>, "Erase and install",
-				() => api("POST /v1/node/install", {node, query: {...query, erase: plan.erases.length > 0 || !!plan["mirror-erases"]?.length}, body: image[0]!}))) throw new Error("Nothing was installed.")
+			const erases = (
+				<>
+					{erased(plan.disk, plan.erases)}
+					{plan.mirror && erased(plan.mirror, plan["mirror-erases"])}
+				</>
+			)
+			if (
+				!(await warn(
+					`Erase ${mirror ? `${disk} and ${mirror}` : disk} of ${n.name}?`,
+					<>
+						{erases}
+						<p>The node restarts afterwards.</p>
+					</>,
+					"Erase and install",
+					() =>
+						api("POST /v1/node/install", {
+							node,
+							query: {...query, erase: plan.erases.length > 0 || !!plan["mirror-erases"]?.length},
+							body: image[0]!,
+						}),
+				))
+			)
+				throw new Error("Nothing was installed.")
 			await api("POST /v1/node/restart", {node, version: n.version})
 			given = address.split("/")[0]
 		},
@@ -47,7 +120,8 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 	return given
 }
 
-export const bootAdvice = "Take the stick out, or have its firmware boot from the disk. If its console shows a code again, it has not."
+export const bootAdvice =
+	"Take the stick out, or have its firmware boot from the disk. If its console shows a code again, it has not."
 
 // installShown installs the node that the page shows.
 export async function installShown(): Promise<void> {
@@ -55,17 +129,39 @@ export async function installShown(): Promise<void> {
 	const address = await install(n)
 	if (address === undefined || !state.session) return
 	const page = `https://${address.includes(":") ? `[${address}]` : address}/`
-	await inform(`${n.name} restarts`, <><p>{bootAdvice}</p><p>{address ? <>Then log in at <a href={page}>{page}</a>.</> : "This page asks for your login when it is back."}</p></>)
+	await inform(
+		`${n.name} restarts`,
+		<>
+			<p>{bootAdvice}</p>
+			<p>
+				{address ? (
+					<>
+						Then log in at <a href={page}>{page}</a>.
+					</>
+				) : (
+					"This page asks for your login when it is back."
+				)}
+			</p>
+		</>,
+	)
 }
 
 export async function replaceBootDisk(): Promise<void> {
 	const disks = await unusedDisks()
 	await dialog({
-		title: "Replace a boot disk", yes: "Replace", danger: true, values: {disk: "", erase: false},
-		body: f => <>
-			{f.select("disk", "New disk", diskChoices(disks), {required: true, help: "It gets the boot loader, the settings and the lost disk's place in the pool."})}
-			{f.check("erase", "Also if there is data on it, which is lost")}
-		</>,
+		title: "Replace a boot disk",
+		yes: "Replace",
+		danger: true,
+		values: {disk: "", erase: false},
+		body: f => (
+			<>
+				{f.select("disk", "New disk", diskChoices(disks), {
+					required: true,
+					help: "It gets the boot loader, the settings and the lost disk's place in the pool.",
+				})}
+				{f.check("erase", "Also if there is data on it, which is lost")}
+			</>
+		),
 		async submit(body) {
 			const task = await api("POST /v1/node/boot-disk", {body})
 			void finished(task.id).then(({result}) => inform("The boot disk is replaced", <pre>{result}</pre>), say)

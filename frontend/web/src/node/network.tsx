@@ -10,53 +10,122 @@ import {NAT, natFields, noNAT} from "./nat"
 import {editEntry, entries, removeEntry, type Entry} from "./settings"
 
 const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
-const blank = {name: "", on: "", ...noUplinks, mtu: "", addresses: "", gateway: "", routes: "", dns: "", vlan: "", roles: "", "allowed-sources": "", ...noNAT}
+const blank = {
+	name: "",
+	on: "",
+	...noUplinks,
+	mtu: "",
+	addresses: "",
+	gateway: "",
+	routes: "",
+	dns: "",
+	vlan: "",
+	roles: "",
+	"allowed-sources": "",
+	...noNAT,
+}
 
 const roles = ["management", "migration", "storage", "heartbeat", "guests"]
 
 function uplinkFields(f: Form<typeof blank>, nics: Schema["NIC"][]) {
 	const {bond} = f.values
-	return <>
-		{f.several("uplinks", "Uplinks", nics.map(n => [n.name, n.up ? n.name : `${n.name} (no link)`]),
-			{help: nics.length ? "Several form a bond, which prefers the one ticked first." : "No NIC is free. Make this network a VLAN on one that has uplinks."})}
-		<div class="pair">
-			{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"], ["static", "Static port channel"]], {then: () => f.set({"lacp-rate": "", "bond-hash": ""})})}
-			{bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
-			{bond !== "active-backup" && f.select("bond-hash", "Hash", [["", "layer3+4"], "layer2+3", "layer2"])}
-		</div>
-	</>
+	return (
+		<>
+			{f.several(
+				"uplinks",
+				"Uplinks",
+				nics.map(n => [n.name, n.up ? n.name : `${n.name} (no link)`]),
+				{
+					help: nics.length
+						? "Several form a bond, which prefers the one ticked first."
+						: "No NIC is free. Make this network a VLAN on one that has uplinks.",
+				},
+			)}
+			<div class="pair">
+				{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"], ["static", "Static port channel"]], {
+					then: () => f.set({"lacp-rate": "", "bond-hash": ""}),
+				})}
+				{bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
+				{bond !== "active-backup" && f.select("bond-hash", "Hash", [["", "layer3+4"], "layer2+3", "layer2"])}
+			</div>
+		</>
+	)
 }
 
 // notWithNAT are the keys that a network with NAT has no use for.
-const notWithNAT = ["on", "uplinks", "vlan", "addresses", "gateway", "dns", "routes", "allowed-sources", "roles"] as const
+const notWithNAT = [
+	"on",
+	"uplinks",
+	"vlan",
+	"addresses",
+	"gateway",
+	"dns",
+	"routes",
+	"allowed-sources",
+	"roles",
+] as const
 
-const ownFields = (f: Form<typeof blank>) => <>
-	{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
-	<div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>
-	{f.text("routes", "Static routes", {placeholder: "none, or such as 10.8.0.0/16 via 10.9.0.1"})}
-	{f.text("allowed-sources", "Allowed sources", {placeholder: "anybody", help: "The addresses and subnets that may connect to this page and the API."})}
-	{f.several("roles", "Roles", roles, {help: `With none ticked: ${f.values.addresses ? "all" : "guests"}.`})}
-</>
-
-const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry) => editEntry("networks", "network", old, blank, f => {
-	const onlyNAT = !!f.values.nat && !notWithNAT.some(key => f.values[key])
-	const parents = networks.filter(n => !n.on && !n.nat && n.name !== old?.name)
-	return <>
-		{!onlyNAT && f.select("on", "Parent network", [["", "None: a switch of its own"], ...parents.map(n => [n.name, `A VLAN on ${n.name}`] as const)], {then: () => f.set(noUplinks)})}
-		{!onlyNAT && !f.values.on && uplinkFields(f, nics.filter(n => !n.network || n.network === old?.name))}
-		{(f.values.nat || !f.values.on && !f.values.uplinks && !f.values.addresses) && natFields(f as unknown as Form<typeof noNAT>, networks)}
+const ownFields = (f: Form<typeof blank>) => (
+	<>
+		{f.text("addresses", "Addresses of the node", {placeholder: "none, dhcp, slaac, or such as 192.168.1.5/24"})}
 		<div class="pair">
-			{!onlyNAT && f.number("vlan", !f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN", 1, 4094, f.values.on ? {required: true} : {placeholder: "untagged"})}
-			{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
+			{f.text("gateway", "Gateway")}
+			{f.text("dns", "DNS servers")}
 		</div>
-		{!onlyNAT && ownFields(f)}
-		{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
+		{f.text("routes", "Static routes", {placeholder: "none, or such as 10.8.0.0/16 via 10.9.0.1"})}
+		{f.text("allowed-sources", "Allowed sources", {
+			placeholder: "anybody",
+			help: "The addresses and subnets that may connect to this page and the API.",
+		})}
+		{f.several("roles", "Roles", roles, {help: `With none ticked: ${f.values.addresses ? "all" : "guests"}.`})}
 	</>
-})
+)
+
+const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry) =>
+	editEntry("networks", "network", old, blank, f => {
+		const onlyNAT = !!f.values.nat && !notWithNAT.some(key => f.values[key])
+		const parents = networks.filter(n => !n.on && !n.nat && n.name !== old?.name)
+		return (
+			<>
+				{!onlyNAT &&
+					f.select(
+						"on",
+						"Parent network",
+						[["", "None: a switch of its own"], ...parents.map(n => [n.name, `A VLAN on ${n.name}`] as const)],
+						{then: () => f.set(noUplinks)},
+					)}
+				{!onlyNAT &&
+					!f.values.on &&
+					uplinkFields(
+						f,
+						nics.filter(n => !n.network || n.network === old?.name),
+					)}
+				{(f.values.nat || (!f.values.on && !f.values.uplinks && !f.values.addresses)) &&
+					natFields(f as unknown as Form<typeof noNAT>, networks)}
+				<div class="pair">
+					{!onlyNAT &&
+						f.number(
+							"vlan",
+							!f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN",
+							1,
+							4094,
+							f.values.on ? {required: true} : {placeholder: "untagged"},
+						)}
+					{f.number("mtu", "MTU", 1280, 9000, {placeholder: "1500"})}
+				</div>
+				{!onlyNAT && ownFields(f)}
+				{old && <Hint>The change takes effect at once. One that cuts the node off is rolled back after 90 s.</Hint>}
+			</>
+		)
+	})
 
 const traffic = (t: Schema["Traffic"]) => [size(t["bytes-received"]), size(t["bytes-sent"]), dropped(t)]
 // The switch counts what the outside sends to it; the page shows what the uplinks receive.
-const reversed = (t: Schema["Traffic"]): Schema["Traffic"] => ({...t, "bytes-received": t["bytes-sent"], "bytes-sent": t["bytes-received"]})
+const reversed = (t: Schema["Traffic"]): Schema["Traffic"] => ({
+	...t,
+	"bytes-received": t["bytes-sent"],
+	"bytes-sent": t["bytes-received"],
+})
 const trafficHead = ["Received", "Sent", "Dropped"]
 
 // A VM's port is called VM/NUMBER.
@@ -65,45 +134,149 @@ function owner({name}: Schema["Port"]) {
 	return vm ? <a href={to("vms", vm)}>{vm}</a> : name
 }
 
-const Bond = ({bond: b}: {bond: Schema["Bond"]}) => <>
-	<Hint>Bond: {b.mode === "lacp" ? `LACP at the ${b["lacp-rate"]} rate, hashed by ${b.hash}` : b.mode === "static" ? `static port channel, hashed by ${b.hash}` : b.mode}.{b.fallback && " No LACP partner answers: it works as active-backup."}</Hint>
-	<Table head={["Uplink", "State", "LACP partner", ...trafficHead]} rows={b.members.map(({nic, state, partner: p, traffic: t}) => [nic, state, p && `${p.system}, key ${p.key}, port ${p.port}`, ...traffic(t)])}/>
-</>
+const Bond = ({bond: b}: {bond: Schema["Bond"]}) => (
+	<>
+		<Hint>
+			Bond:{" "}
+			{b.mode === "lacp"
+				? `LACP at the ${b["lacp-rate"]} rate, hashed by ${b.hash}`
+				: b.mode === "static"
+					? `static port channel, hashed by ${b.hash}`
+					: b.mode}
+			.{b.fallback && " No LACP partner answers: it works as active-backup."}
+		</Hint>
+		<Table
+			head={["Uplink", "State", "LACP partner", ...trafficHead]}
+			rows={b.members.map(({nic, state, partner: p, traffic: t}) => [
+				nic,
+				state,
+				p && `${p.system}, key ${p.key}, port ${p.port}`,
+				...traffic(t),
+			])}
+		/>
+	</>
+)
 
-const Ports = ({network: n, entry}: {network: Schema["Network"], entry?: Entry}) => <>
-	<Hint>{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}. {n.uplinks.length ? `Uplinks: ${n.uplinks.join(", ")}.` : !n.nat && "It has no uplink: its VMs reach only each other."}{n.addresses && ` The node has ${n.addresses.join(", ")}.`}</Hint>
-	<Wrong>{!n.uplinks.length && entry?.uplinks && `Its uplinks are missing, or another network has them: ${entry.uplinks}.`}</Wrong>
-	{entry && <Facts list={[["Roles", entry.roles || (entry.addresses ? "all" : "guests")], ["VLAN of the node", !n["guest-vlan"] && entry.vlan],
-		["Gateway", n.gateways?.join(", ") ?? entry.gateway], ["Static routes", n.routes?.join(", ")], ["DNS servers", n.dns?.join(", ") ?? entry.dns], ["Allowed sources", n["allowed-sources"]?.join(", ")]]}/>}
-	{n.nat && <NAT nat={n.nat}/>}
-	<Table head={["Port", "Link", ...trafficHead]} none="Nothing is plugged in." rows={[
-		...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]), ...n.uplinks.length && !n.on ? [["uplinks", "", ...traffic(reversed(n.outside))]] : [],
-	]}/>
-	{n.bond && <Bond bond={n.bond}/>}
-</>
+const Ports = ({network: n, entry}: {network: Schema["Network"]; entry?: Entry}) => (
+	<>
+		<Hint>
+			{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}.{" "}
+			{n.uplinks.length
+				? `Uplinks: ${n.uplinks.join(", ")}.`
+				: !n.nat && "It has no uplink: its VMs reach only each other."}
+			{n.addresses && ` The node has ${n.addresses.join(", ")}.`}
+		</Hint>
+		<Wrong>
+			{!n.uplinks.length && entry?.uplinks && `Its uplinks are missing, or another network has them: ${entry.uplinks}.`}
+		</Wrong>
+		{entry && (
+			<Facts
+				list={[
+					["Roles", entry.roles || (entry.addresses ? "all" : "guests")],
+					["VLAN of the node", !n["guest-vlan"] && entry.vlan],
+					["Gateway", n.gateways?.join(", ") ?? entry.gateway],
+					["Static routes", n.routes?.join(", ")],
+					["DNS servers", n.dns?.join(", ") ?? entry.dns],
+					["Allowed sources", n["allowed-sources"]?.join(", ")],
+				]}
+			/>
+		)}
+		{n.nat && <NAT nat={n.nat} />}
+		<Table
+			head={["Port", "Link", ...trafficHead]}
+			none="Nothing is plugged in."
+			rows={[
+				...n.ports.map(p => [owner(p), p.up ? "up" : "down", ...traffic(p.traffic)]),
+				...(n.uplinks.length && !n.on ? [["uplinks", "", ...traffic(reversed(n.outside))]] : []),
+			]}
+		/>
+		{n.bond && <Bond bond={n.bond} />}
+	</>
+)
 
-const neighbour = (o: Schema["Neighbour"]): string => `${o.name ?? o.chassis}, port ${o.port}${o.vlan ? `, VLAN ${o.vlan}` : ""}`
+const neighbour = (o: Schema["Neighbour"]): string =>
+	`${o.name ?? o.chassis}, port ${o.port}${o.vlan ? `, VLAN ${o.vlan}` : ""}`
 
 export function NetworkView() {
 	const changes = useEvents("settings")
 	const now = useLoad(() => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")]), [changes], 5000)
 	const defined = useLoad(() => entries("networks"), [changes]).data
-	return <>
-		<Head title="Network">{state.cluster && <span class="sum">of {state.node?.name}</span>}<Buttons><Admin run={() => edit(...now.data ?? [[], []])}>New network</Admin></Buttons></Head>
-		<Await from={now}>{([networks, nics]) => <>
-			{networks.map(n => {
-				const entry = defined?.find(e => e.name === n.name)
-				return <Section key={n.name} title={n.name} actions={entry ? <Buttons>
-					{entry.scope && <span class="tag">all nodes</span>}
-					{n.addresses && <Admin label={`Ping on ${n.name}`} run={() => ping(n)}>Ping</Admin>}
-					<Admin label={`Edit ${n.name}`} run={() => edit(networks, nics, entry)}>Edit</Admin>
-					<Admin label={`Delete ${n.name}`} run={() => removeEntry("networks", "network", n.name, n.addresses
-						? `The node can no longer be reached at ${n.addresses.join(", ")}.` : n.on ? `${n.on} keeps the uplinks.` : "Its uplinks become free.")}>Delete</Admin>
-				</Buttons> : defined && <span class="hint">is being removed</span>}><Ports network={n} entry={entry}/></Section>
-			})}
-			{!networks.length && <p class="none">There is no network yet.</p>}
-			<Section title="NICs of the node"><Table head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]} none="No driver has found a NIC in this machine."
-				rows={nics.map(n => [n.name, n.mac, n.up ? `up${n.speed ? `, ${n.speed < 1000 ? `${n.speed} Mbit/s` : `${n.speed / 1000} Gbit/s`}` : ""}` : "down", n.driver, n.network, n.neighbours?.map(neighbour).join("; ")])}/></Section>
-		</>}</Await>
-	</>
+	return (
+		<>
+			<Head title="Network">
+				{state.cluster && <span class="sum">of {state.node?.name}</span>}
+				<Buttons>
+					<Admin run={() => edit(...(now.data ?? [[], []]))}>New network</Admin>
+				</Buttons>
+			</Head>
+			<Await from={now}>
+				{([networks, nics]) => (
+					<>
+						{networks.map(n => {
+							const entry = defined?.find(e => e.name === n.name)
+							return (
+								<Section
+									key={n.name}
+									title={n.name}
+									actions={
+										entry ? (
+											<Buttons>
+												{entry.scope && <span class="tag">all nodes</span>}
+												{n.addresses && (
+													<Admin label={`Ping on ${n.name}`} run={() => ping(n)}>
+														Ping
+													</Admin>
+												)}
+												<Admin label={`Edit ${n.name}`} run={() => edit(networks, nics, entry)}>
+													Edit
+												</Admin>
+												<Admin
+													label={`Delete ${n.name}`}
+													run={() =>
+														removeEntry(
+															"networks",
+															"network",
+															n.name,
+															n.addresses
+																? `The node can no longer be reached at ${n.addresses.join(", ")}.`
+																: n.on
+																	? `${n.on} keeps the uplinks.`
+																	: "Its uplinks become free.",
+														)
+													}
+												>
+													Delete
+												</Admin>
+											</Buttons>
+										) : (
+											defined && <span class="hint">is being removed</span>
+										)
+									}
+								>
+									<Ports network={n} entry={entry} />
+								</Section>
+							)
+						})}
+						{!networks.length && <p class="none">There is no network yet.</p>}
+						<Section title="NICs of the node">
+							<Table
+								head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]}
+								none="No driver has found a NIC in this machine."
+								rows={nics.map(n => [
+									n.name,
+									n.mac,
+									n.up
+										? `up${n.speed ? `, ${n.speed < 1000 ? `${n.speed} Mbit/s` : `${n.speed / 1000} Gbit/s`}` : ""}`
+										: "down",
+									n.driver,
+									n.network,
+									n.neighbours?.map(neighbour).join("; "),
+								])}
+							/>
+						</Section>
+					</>
+				)}
+			</Await>
+		</>
+	)
 }

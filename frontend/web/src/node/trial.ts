@@ -10,12 +10,18 @@ export async function followTrial(): Promise<void> {
 	const first = await ask()
 	if (first?.state !== "on-trial") return
 	const elsewhere = first.addresses?.length && !first.addresses.includes(location.hostname) && !node
-	say(`The change is on trial: it is rolled back unless the node is reached within 90 s.${elsewhere ? ` If this page stops working, log in at ${first.addresses?.join(" or ")}.` : ""}`)
-	for (const end = Date.now() + 120_000; Date.now() < end;) {
+	say(
+		`The change is on trial: it is rolled back unless the node is reached within 90 s.${elsewhere ? ` If this page stops working, log in at ${first.addresses?.join(" or ")}.` : ""}`,
+	)
+	for (const end = Date.now() + 120_000; Date.now() < end; ) {
 		await pause(1000)
 		const now = await ask()
 		if (!now || now.state === "on-trial") continue
-		say(now.state === "kept" ? "The change of the network is kept." : new Error(`The change of the network was rolled back, for lack of ${now.missing?.join(", ")}.`))
+		say(
+			now.state === "kept"
+				? "The change of the network is kept."
+				: new Error(`The change of the network was rolled back, for lack of ${now.missing?.join(", ")}.`),
+		)
 		return changed("settings")
 	}
 }

@@ -17,74 +17,159 @@ import {Services} from "./services"
 import {editSettings} from "./settings"
 import {Upgrade} from "./upgrade"
 
-const Health = ({health}: {health: Schema["Health"]}) => <Section title="Health">
-	{health.ok ? <p class="good">There are no problems.</p> : health.problems.length ? <ul class="wrong">{health.problems.map(p => <li>{p}</li>)}</ul> : <p class="wrong">The node has problems.</p>}
-	{health.details?.some(p => p.kind === "boot-disk" && p.severity === "critical") && <Buttons><Admin run={replaceBootDisk}>Replace a boot disk</Admin></Buttons>}
-</Section>
+const Health = ({health}: {health: Schema["Health"]}) => (
+	<Section title="Health">
+		{health.ok ? (
+			<p class="good">There are no problems.</p>
+		) : health.problems.length ? (
+			<ul class="wrong">
+				{health.problems.map(p => (
+					<li>{p}</li>
+				))}
+			</ul>
+		) : (
+			<p class="wrong">The node has problems.</p>
+		)}
+		{health.details?.some(p => p.kind === "boot-disk" && p.severity === "critical") && (
+			<Buttons>
+				<Admin run={replaceBootDisk}>Replace a boot disk</Admin>
+			</Buttons>
+		)}
+	</Section>
+)
 
 // HealthView is all that the role monitor sees of a node.
 export function HealthView() {
-	return <Await from={useLoad(() => api("GET /v1/health"), [], 10_000)}>{health => <>
-		<Health health={health}/><p>Metrics for Prometheus are at <a href={url("GET /metrics")}>/metrics</a>.</p>
-	</>}</Await>
+	return (
+		<Await from={useLoad(() => api("GET /v1/health"), [], 10_000)}>
+			{health => (
+				<>
+					<Health health={health} />
+					<p>
+						Metrics for Prometheus are at <a href={url("GET /metrics")}>/metrics</a>.
+					</p>
+				</>
+			)}
+		</Await>
+	)
 }
 
-const turn = (route: "POST /v1/node/restart" | "POST /v1/node/poweroff", yes: string) => dialog({
-	title: `${yes} ${state.node?.name}?`, yes, danger: true, values: {refused: false, force: false},
-	body: f => <>
-		<p>The VMs shut down first, in reverse start order. Each is stopped after its shutdown timeout.</p>
-		{f.values.refused && f.check("force", "Also if its disk has the only current copy of a volume")}
-	</>,
-	submit: (v, f) => api(route, {query: {force: v.force || undefined}, version: any}).catch(e => {
-		if (hasStatus(e, 409)) f.set({refused: true})
-		throw e
-	}),
-})
+const turn = (route: "POST /v1/node/restart" | "POST /v1/node/poweroff", yes: string) =>
+	dialog({
+		title: `${yes} ${state.node?.name}?`,
+		yes,
+		danger: true,
+		values: {refused: false, force: false},
+		body: f => (
+			<>
+				<p>The VMs shut down first, in reverse start order. Each is stopped after its shutdown timeout.</p>
+				{f.values.refused && f.check("force", "Also if its disk has the only current copy of a volume")}
+			</>
+		),
+		submit: (v, f) =>
+			api(route, {query: {force: v.force || undefined}, version: any}).catch(e => {
+				if (hasStatus(e, 409)) f.set({refused: true})
+				throw e
+			}),
+	})
 
-const update = () => dialog({
-	title: `Update ${state.node?.name}`, yes: "Upload", values: {files: [] as File[]},
-	body: f => f.files("files", "Image of Ringo", {help: "The node boots it at its next restart, and keeps it if it runs well."}),
-	submit: v => api("POST /v1/node/update", {body: v.files[0]!}).then(() => say("The image is in place. Restart the node to run it.")),
-})
+const update = () =>
+	dialog({
+		title: `Update ${state.node?.name}`,
+		yes: "Upload",
+		values: {files: [] as File[]},
+		body: f =>
+			f.files("files", "Image of Ringo", {
+				help: "The node boots it at its next restart, and keeps it if it runs well.",
+			}),
+		submit: v =>
+			api("POST /v1/node/update", {body: v.files[0]!}).then(() =>
+				say("The image is in place. Restart the node to run it."),
+			),
+	})
 
-function Overcommit({node: {memory: {free, overcommit: o}, load: {dynamic}}}: {node: Schema["Node"]}) {
+function Overcommit({
+	node: {
+		memory: {free, overcommit: o},
+		load: {dynamic},
+	},
+}: {
+	node: Schema["Node"]
+}) {
 	const left = (all: number, used = 0) => all > 0 && `${size(all)}, ${size(Math.max(0, all - used))} free`
-	return o ? <Section title="Dynamic memory"><Facts list={[
-		["Free memory", `${size(free)}, of which dynamic VMs have ${size(o.lent)} and want ${size(o.wanted)}`], ...memoryUsage(dynamic),
-		["Swap", left(o.swap, dynamic?.["swap-backing"]) || "none"], ["May be unbacked", left(o["unbacked-limit"], dynamic?.unbacked)],
-	]}/></Section> : null
+	return o ? (
+		<Section title="Dynamic memory">
+			<Facts
+				list={[
+					["Free memory", `${size(free)}, of which dynamic VMs have ${size(o.lent)} and want ${size(o.wanted)}`],
+					...memoryUsage(dynamic),
+					["Swap", left(o.swap, dynamic?.["swap-backing"]) || "none"],
+					["May be unbacked", left(o["unbacked-limit"], dynamic?.unbacked)],
+				]}
+			/>
+		</Section>
+	) : null
 }
 
 export function NodeView() {
 	const n = useLoad(() => api("GET /v1/node"), [useEvents("polled")]).data ?? state.node
-	return n && <>
-		<Head title={n.name}><Buttons>
-			{n.stateless && <Admin run={installShown}>Install on a disk</Admin>}<Admin run={editSettings}>Edit ringo.yaml</Admin><Admin run={update}>Update</Admin>
-			<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin><Admin run={() => turn("POST /v1/node/poweroff", "Power off")}>Power off</Admin>
-		</Buttons></Head>
-		<Upgrade node={n}/>
-		<div class="columns">
-			<Section title="Machine"><Facts list={[
-				["Server", n.machine.model], ["Serial number", n.machine.serial],
-				["Processor", `${n.machine.cpus} × ${n.machine.processor}`], ["Memory", size(n.machine.memory)],
-				["Nested virtualization", n.machine.nested?.length ? "offered" : "not offered"],
-				["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`], ["Held by VMs that did not stop in time", n.memory.held > 0 && size(n.memory.held)],
-				["Uptime", span(n.uptime)], ["Clock", clock(n.time)], ["Ringo", n.software], ["UPS", n.ups],
-			]}/></Section>
-			<Health health={n.health}/>
-		</div>
-		<Charts cpus={n.machine["guest-cpus"]} memory={n.memory.total}/>
-		<Overcommit node={n}/>
-		{seesNode() && <>
-			{may("administer") && <Services/>}
-			<DriverVMs/>
-			<PCI/>
-			<USB/>
-			<Certificates/>
-			<Section title="Support and API">
-				<p><a href={url("GET /v1/node/report")} target="_blank">Report about this machine</a>, to send when something does not work.</p>
-				<p>The API is described at <a href="/v1/openapi.json">/v1/openapi.json</a>. Metrics for Prometheus are at <a href={url("GET /metrics")}>/metrics</a>.</p>
-			</Section>
-		</>}
-	</>
+	return (
+		n && (
+			<>
+				<Head title={n.name}>
+					<Buttons>
+						{n.stateless && <Admin run={installShown}>Install on a disk</Admin>}
+						<Admin run={editSettings}>Edit ringo.yaml</Admin>
+						<Admin run={update}>Update</Admin>
+						<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin>
+						<Admin run={() => turn("POST /v1/node/poweroff", "Power off")}>Power off</Admin>
+					</Buttons>
+				</Head>
+				<Upgrade node={n} />
+				<div class="columns">
+					<Section title="Machine">
+						<Facts
+							list={[
+								["Server", n.machine.model],
+								["Serial number", n.machine.serial],
+								["Processor", `${n.machine.cpus} × ${n.machine.processor}`],
+								["Memory", size(n.machine.memory)],
+								["Nested virtualization", n.machine.nested?.length ? "offered" : "not offered"],
+								["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`],
+								["Held by VMs that did not stop in time", n.memory.held > 0 && size(n.memory.held)],
+								["Uptime", span(n.uptime)],
+								["Clock", clock(n.time)],
+								["Ringo", n.software],
+								["UPS", n.ups],
+							]}
+						/>
+					</Section>
+					<Health health={n.health} />
+				</div>
+				<Charts cpus={n.machine["guest-cpus"]} memory={n.memory.total} />
+				<Overcommit node={n} />
+				{seesNode() && (
+					<>
+						{may("administer") && <Services />}
+						<DriverVMs />
+						<PCI />
+						<USB />
+						<Certificates />
+						<Section title="Support and API">
+							<p>
+								<a href={url("GET /v1/node/report")} target="_blank">
+									Report about this machine
+								</a>
+								, to send when something does not work.
+							</p>
+							<p>
+								The API is described at <a href="/v1/openapi.json">/v1/openapi.json</a>. Metrics for Prometheus are at{" "}
+								<a href={url("GET /metrics")}>/metrics</a>.
+							</p>
+						</Section>
+					</>
+				)}
+			</>
+		)
+	)
 }

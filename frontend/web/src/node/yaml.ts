@@ -6,7 +6,18 @@ import {words} from "../format"
 // Entry is an item of a list, with each value as a form shows it.
 export type Entry = {name: string} & Record<string, string | undefined>
 
-const listKeys = ["uplinks", "addresses", "gateway", "routes", "dns", "roles", "allowed-sources", "forwards", "portals", "wwpns"]
+const listKeys = [
+	"uplinks",
+	"addresses",
+	"gateway",
+	"routes",
+	"dns",
+	"roles",
+	"allowed-sources",
+	"forwards",
+	"portals",
+	"wwpns",
+]
 const schema = "failsafe" // all scalars are strings
 const style = {lineWidth: 0, flowCollectionPadding: false}
 
@@ -15,7 +26,12 @@ type Item = Record<string, unknown> & {nodes?: Record<string, object>}
 // read gives the entries as they are on a node.
 export function read(text: string, list: string, node: string): Entry[] {
 	const items: Item[] = parseDocument(text, {schema}).toJS()?.[list] || []
-	return items.map(({nodes, ...item}) => Object.fromEntries(Object.entries({...item, ...nodes?.[node]}).map(([key, value]) => [key, [value].flat().join(", ")])) as Entry)
+	return items.map(
+		({nodes, ...item}) =>
+			Object.fromEntries(
+				Object.entries({...item, ...nodes?.[node]}).map(([key, value]) => [key, [value].flat().join(", ")]),
+			) as Entry,
+	)
 }
 
 // In a cluster's settings these keys are set for one node. A new entry has its uplinks on all nodes.
@@ -24,10 +40,16 @@ const uplinkKeys = ["uplinks", "bond", "lacp-rate", "bond-hash"]
 
 // change sets keys of the entry with a name, which it adds if need be. An empty value removes its key,
 // and null the entry. node is given for a cluster's settings.
-export function change(text: string, list: string, name: string, keys: Record<string, string> | null, node?: string): string {
+export function change(
+	text: string,
+	list: string,
+	name: string,
+	keys: Record<string, string> | null,
+	node?: string,
+): string {
 	const doc = parseDocument(text, {schema})
 	const pair = pairOf(doc, list)
-	const items = isSeq(pair?.value) && pair.value.items.length ? pair.value as YAMLSeq : new YAMLSeq()
+	const items = isSeq(pair?.value) && pair.value.items.length ? (pair.value as YAMLSeq) : new YAMLSeq()
 	let at = items.items.findIndex(item => isMap(item) && item.get("name") === name)
 	if (keys) {
 		const own = !node ? [] : at < 0 ? addressKeys : [...addressKeys, ...uplinkKeys]
@@ -37,9 +59,14 @@ export function change(text: string, list: string, name: string, keys: Record<st
 		for (const [key, value] of Object.entries(keys)) {
 			if (keys.on && uplinkKeys.includes(key)) continue
 			const forwards = !!node && key === "forwards" // they are for all nodes, unless this one has its own
-			const path = own.includes(key) || forwards && entry.hasIn(["nodes", node, key]) ? ["nodes", node, key] : [key], isList = listKeys.includes(key) || !value && uplinkKeys.includes(key)
+			const path = own.includes(key) || (forwards && entry.hasIn(["nodes", node, key])) ? ["nodes", node, key] : [key],
+				isList = listKeys.includes(key) || (!value && uplinkKeys.includes(key))
 			// A node keeps what the cluster does not give, so its empty list is written out.
-			if (value || forwards || isList && own.includes(key)) entry.setIn(path, isList ? doc.createNode(key === "routes" ? routes(value) : words(value), {flow: true}) : value)
+			if (value || forwards || (isList && own.includes(key)))
+				entry.setIn(
+					path,
+					isList ? doc.createNode(key === "routes" ? routes(value) : words(value), {flow: true}) : value,
+				)
 			else if (entry.hasIn(path)) entry.deleteIn(path)
 		}
 		if (keys.on && existed) dropUplinks(entry, !!node)
@@ -48,24 +75,31 @@ export function change(text: string, list: string, name: string, keys: Record<st
 }
 
 // routes splits a list whose items have spaces.
-const routes = (text: string): string[] => text.split(",").map(route => route.trim()).filter(Boolean)
+const routes = (text: string): string[] =>
+	text
+		.split(",")
+		.map(route => route.trim())
+		.filter(Boolean)
 
 // dropUplinks is for a network that is put on another one, which is so on all nodes.
 function dropUplinks(entry: YAMLMap, shared: boolean): void {
 	const nodes = entry.get("nodes")
 	for (const key of uplinkKeys) {
 		for (const {value} of isMap(nodes) ? nodes.items : []) if (isMap(value)) value.delete(key)
-		if (shared) entry.set(key, new YAMLSeq()) // else the nodes would keep theirs
+		if (shared)
+			entry.set(key, new YAMLSeq()) // else the nodes would keep theirs
 		else entry.delete(key)
 	}
 }
 
-const topOf = (doc: Document.Parsed) => isMap(doc.contents) ? doc.contents : undefined
-const pairOf = (doc: Document.Parsed, key: string) => topOf(doc)?.items.find(p => isScalar(p.key) && p.key.value === key)
+const topOf = (doc: Document.Parsed) => (isMap(doc.contents) ? doc.contents : undefined)
+const pairOf = (doc: Document.Parsed, key: string) =>
+	topOf(doc)?.items.find(p => isScalar(p.key) && p.key.value === key)
 
 // replaceSection gives a top-level key of a text, which doc was parsed from, a new value.
 function replaceSection(text: string, doc: Document.Parsed, key: string, items: YAMLSeq | YAMLMap): string {
-	const top = topOf(doc), pair = pairOf(doc, key)
+	const top = topOf(doc),
+		pair = pairOf(doc, key)
 	if (top?.flow && top.items.length) {
 		doc.set(key, items)
 		return doc.toString(style)
@@ -78,7 +112,7 @@ function replaceSection(text: string, doc: Document.Parsed, key: string, items: 
 const upsKeys = ["server", "name", "below", "scope"] as const
 
 // Services are node.ntp, node.syslog and keys of node.ups, as a form shows them.
-export type Services = Record<"ntp" | "syslog" | typeof upsKeys[number], string>
+export type Services = Record<"ntp" | "syslog" | (typeof upsKeys)[number], string>
 
 export function readServices(text: string): Services {
 	const {ntp = [], syslog = "", ups} = parseDocument(text, {schema}).toJS()?.node || {}
@@ -88,8 +122,9 @@ export function readServices(text: string): Services {
 
 // changeServices sets the given ones. An empty value removes its key, and an empty server the UPS.
 export function changeServices(text: string, values: Partial<Services>): string {
-	const doc = parseDocument(text, {schema}), old = pairOf(doc, "node")?.value
-	const node = isMap(old) ? old as YAMLMap : new YAMLMap()
+	const doc = parseDocument(text, {schema}),
+		old = pairOf(doc, "node")?.value
+	const node = isMap(old) ? (old as YAMLMap) : new YAMLMap()
 	if (!isMap(node.get("ups"))) node.delete("ups")
 	for (const [key, value] of Object.entries(values)) {
 		const path = upsKeys.some(k => k === key) ? ["ups", key] : [key]

@@ -30,7 +30,13 @@ import {VMView} from "../vm/view"
 import {TasksView, Tray} from "./tasks"
 import {Tree} from "./tree"
 
-const views: {id: string, label: string, View: FunctionComponent<{path: string[]}>, allowed(): boolean, unlisted?: boolean}[] = [
+const views: {
+	id: string
+	label: string
+	View: FunctionComponent<{path: string[]}>
+	allowed(): boolean
+	unlisted?: boolean
+}[] = [
 	{id: "vms", label: "VMs", View: VMList, allowed: () => may("view")},
 	{id: "storage", label: "Storage", View: StorageView, allowed: seesNode},
 	{id: "backups", label: "Backups", View: BackupsView, allowed: seesNode},
@@ -61,7 +67,9 @@ export function Shell({logout}: {logout(): void}) {
 	const [path, setPath] = useState(address)
 	const [treeOpen, setTreeOpen] = useState(false) // on a phone
 	useEvents("visit")
-	useInterval(() => { if (state.connected || state.lost) poll().catch(() => {}) }, 5000) // a lost connection has its own message
+	useInterval(() => {
+		if (state.connected || state.lost) poll().catch(() => {})
+	}, 5000) // a lost connection has its own message
 	useLayoutEffect(() => {
 		const follow = () => {
 			closeDialogs()
@@ -72,7 +80,10 @@ export function Shell({logout}: {logout(): void}) {
 		addEventListener("hashchange", follow)
 		return () => removeEventListener("hashchange", follow)
 	}, [])
-	useLayoutEffect(() => void document.querySelector("nav [aria-current]")?.scrollIntoView({block: "nearest", inline: "center"}), [path[0]]) // on a phone
+	useLayoutEffect(
+		() => void document.querySelector("nav [aria-current]")?.scrollIntoView({block: "nearest", inline: "center"}),
+		[path[0]],
+	) // on a phone
 	const allowed = views.filter(v => v.allowed())
 	const view = allowed.find(v => v.id === path[0]) ?? allowed[0]!
 	const vm = view.id === "vms" && path[0] === "vms" ? path[1] : undefined
@@ -80,56 +91,128 @@ export function Shell({logout}: {logout(): void}) {
 	document.title = `${vm || view.label} - ${node ?? "Ringo"}`
 	if (path[0] === "screen" && path[1] && node) {
 		document.title = `${path[1]} - Screen`
-		return <main class="alone"><Mount make={() => ({element: errors})}/><Mount look="fills" make={() => new Screen(path[1]!, close)}/></main>
-	}
-	return <div class={treeOpen ? "shell open" : "shell"}>
-		<a class="skip" href="#main" onClick={e => {
-			e.preventDefault()
-			document.querySelector("main")?.focus()
-		}}>To the content</a>
-		<a class="skip" href="#views" onClick={e => {
-			e.preventDefault()
-			document.querySelector<HTMLElement>("nav [aria-current]")?.focus()
-		}}>To the views</a>
-		<header>
-			{may("view") && <Button look="toggle" label="Nodes and VMs" run={() => setTreeOpen(!treeOpen)}>☰</Button>}
-			<a class="brand" href={to("vms")}><img src="icon.svg" alt=""/><strong>{node ?? "Ringo"}</strong></a>
-			<Usage/>
-			<span class="who">
-				<Owner look="main" run={() => may("administer") ? createVM() : createOwn()}>New VM</Owner>
-				<a href={to("account")}>{state.session?.user} ({roleName(state.session?.role)})</a><Button look="quiet" run={logout}>Log out</Button>
-			</span>
-		</header>
-		{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)}/>}
-		<div class="work">
-			<nav aria-label="Views">{allowed.filter(v => !v.unlisted).map(v => v.id === "alerts" ? <AlertsLink current={v === view}/> : <a href={to(v.id)} aria-current={v === view ? "page" : undefined}>{v.label}</a>)}</nav>
-			<Warnings/>
-			<Stale/>
-			<Mount make={() => ({element: errors})}/>
-			<main id="main" tabIndex={-1} key={node}>
-				{may("view") && !node ? <p class="none">Loading…</p> : vm ? <VMView key={vm} name={vm} tab={path[2]}/> : <view.View path={view.id === path[0] ? path.slice(1) : []}/>}
+		return (
+			<main class="alone">
+				<Mount make={() => ({element: errors})} />
+				<Mount look="fills" make={() => new Screen(path[1]!, close)} />
 			</main>
-			<Tray/>
+		)
+	}
+	return (
+		<div class={treeOpen ? "shell open" : "shell"}>
+			<a
+				class="skip"
+				href="#main"
+				onClick={e => {
+					e.preventDefault()
+					document.querySelector("main")?.focus()
+				}}
+			>
+				To the content
+			</a>
+			<a
+				class="skip"
+				href="#views"
+				onClick={e => {
+					e.preventDefault()
+					document.querySelector<HTMLElement>("nav [aria-current]")?.focus()
+				}}
+			>
+				To the views
+			</a>
+			<header>
+				{may("view") && (
+					<Button look="toggle" label="Nodes and VMs" run={() => setTreeOpen(!treeOpen)}>
+						☰
+					</Button>
+				)}
+				<a class="brand" href={to("vms")}>
+					<img src="icon.svg" alt="" />
+					<strong>{node ?? "Ringo"}</strong>
+				</a>
+				<Usage />
+				<span class="who">
+					<Owner look="main" run={() => (may("administer") ? createVM() : createOwn())}>
+						New VM
+					</Owner>
+					<a href={to("account")}>
+						{state.session?.user} ({roleName(state.session?.role)})
+					</a>
+					<Button look="quiet" run={logout}>
+						Log out
+					</Button>
+				</span>
+			</header>
+			{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)} />}
+			<div class="work">
+				<nav aria-label="Views">
+					{allowed
+						.filter(v => !v.unlisted)
+						.map(v =>
+							v.id === "alerts" ? (
+								<AlertsLink current={v === view} />
+							) : (
+								<a href={to(v.id)} aria-current={v === view ? "page" : undefined}>
+									{v.label}
+								</a>
+							),
+						)}
+				</nav>
+				<Warnings />
+				<Stale />
+				<Mount make={() => ({element: errors})} />
+				<main id="main" tabIndex={-1} key={node}>
+					{may("view") && !node ? (
+						<p class="none">Loading…</p>
+					) : vm ? (
+						<VMView key={vm} name={vm} tab={path[2]} />
+					) : (
+						<view.View path={view.id === path[0] ? path.slice(1) : []} />
+					)}
+				</main>
+				<Tray />
+			</div>
 		</div>
-	</div>
+	)
 }
 
 function Usage() {
 	useEvents("load", "polled")
 	const {node, loads} = state
-	return node && <span class="load">
-		CPU {percent((loads?.node ?? node.load).cpu / Math.max(1, node.machine["guest-cpus"]))} · RAM for VMs: {size(node.memory.free)} of {size(node.memory.total)} free
-	</span>
+	return (
+		node && (
+			<span class="load">
+				CPU {percent((loads?.node ?? node.load).cpu / Math.max(1, node.machine["guest-cpus"]))} · RAM for VMs:{" "}
+				{size(node.memory.free)} of {size(node.memory.total)} free
+			</span>
+		)
+	)
 }
 
 function Warnings() {
 	useEvents("load", "connection", "polled")
-	if (state.node?.adopted && !state.lost) return <p class="lost" role="status">This node is not installed, and forgets everything at its restart. <Admin run={installShown}>Install on a disk</Admin></p>
-	const text = state.lost ? "No connection to the node. This page reconnects automatically." : state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
-	return text ? <p class="lost" role="status">{text}</p> : null
+	if (state.node?.adopted && !state.lost)
+		return (
+			<p class="lost" role="status">
+				This node is not installed, and forgets everything at its restart.{" "}
+				<Admin run={installShown}>Install on a disk</Admin>
+			</p>
+		)
+	const text = state.lost
+		? "No connection to the node. This page reconnects automatically."
+		: state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
+	return text ? (
+		<p class="lost" role="status">
+			{text}
+		</p>
+	) : null
 }
 
 function Stale() {
 	useEvents("connection", "polled")
-	return target.stale && !state.lost ? <p class="lost stale" role="status">The node has no quorum, so what it shows of the cluster may be outdated.</p> : null
+	return target.stale && !state.lost ? (
+		<p class="lost stale" role="status">
+			The node has no quorum, so what it shows of the cluster may be outdated.
+		</p>
+	) : null
 }

@@ -19,8 +19,20 @@ interface Branch {
 const isDown = (vm: Listed): boolean => !!vm.failure || vm.state === "crashed"
 
 function branches(wanted: string): Branch[] {
-	const members = state.cluster?.members.filter(m => !m.witness) ?? (state.node ? [{...state.node, problem: undefined, away: false}] : [])
-	const all = new Map<string, Branch>(members.map(m => [m.name, {node: m.name, reachable: !m.problem, look: m.problem ? "crashed" : m.away || !m.health.ok ? "paused" : "running", vms: []}]))
+	const members =
+		state.cluster?.members.filter(m => !m.witness) ??
+		(state.node ? [{...state.node, problem: undefined, away: false}] : [])
+	const all = new Map<string, Branch>(
+		members.map(m => [
+			m.name,
+			{
+				node: m.name,
+				reachable: !m.problem,
+				look: m.problem ? "crashed" : m.away || !m.health.ok ? "paused" : "running",
+				vms: [],
+			},
+		]),
+	)
 	for (const vm of allVMs().filter(matches(wanted))) {
 		if (!all.has(vm.node)) all.set(vm.node, {node: vm.node, reachable: false, look: "", vms: []})
 		all.get(vm.node)?.vms.push(vm)
@@ -29,28 +41,69 @@ function branches(wanted: string): Branch[] {
 }
 
 // Tree marks the VM that is shown. chosen is called when the user goes somewhere.
-export function Tree({vm: current, chosen}: {vm?: string, chosen(): void}) {
+export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 	useEvents("vm", "gone", "polled", "connection")
 	const [wanted, setWanted] = useState("")
 	const [folded, setFolded] = useState(new Map<string, boolean>()) // by the user
-	const here = state.node?.name, all = branches(wanted), many = all.length > 1 && all.reduce((n, b) => n + b.vms.length, 0) > unfolded
+	const here = state.node?.name,
+		all = branches(wanted),
+		many = all.length > 1 && all.reduce((n, b) => n + b.vms.length, 0) > unfolded
 	const isFolded = (b: Branch) => !wanted && (folded.get(b.node) ?? (many && (b.node !== here || !current)))
-	const {rows, padding, onScroll} = useWindow(all.flatMap((b): (Branch | Listed)[] => isFolded(b) ? [b] : [b, ...b.vms]), rowHeight)
-	return <aside aria-label="Nodes and VMs">
-		<Search label="Search nodes and VMs" value={wanted} set={setWanted}/>
-		<div class="tree" onScroll={onScroll} onClick={e => { if ((e.target as Element).closest("a")) chosen() }}>
-			<ul style={padding}>{rows.map(r => "vms" in r
-				? <li key={r.node} class={r.node === here ? "branch here" : "branch"}>
-					<Button look="quiet" label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`} run={() => setFolded(new Map(folded).set(r.node, !isFolded(r)))}>{isFolded(r) ? "▸" : "▾"}</Button>
-					<span class={`dot ${r.look}`}/>
-					{r.reachable ? <a href={to("node")} onClick={() => visit(r.node, to("node"))}>{r.node}</a> : <span>{r.node || "On no node"}</span>}
-					<small>{r.vms.some(isDown) && <span class="wrong">{r.vms.filter(isDown).length} failed, </span>}{r.vms.length}</small>
-				</li>
-				: <li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
-					<span class={`dot ${isTemplate(r) ? "template" : r.failure ? "crashed" : r.state}`} role="img" aria-label={stateOf(r)} title={stateOf(r)}/><VMLink vm={r}/>{isTemplate(r) && <span class="tag ha">template</span>}<Tags tags={r.tags}/>
-				</li>)}
-			</ul>
-			{!rows.length && wanted && <p class="none">Nothing matches.</p>}
-		</div>
-	</aside>
+	const {rows, padding, onScroll} = useWindow(
+		all.flatMap((b): (Branch | Listed)[] => (isFolded(b) ? [b] : [b, ...b.vms])),
+		rowHeight,
+	)
+	return (
+		<aside aria-label="Nodes and VMs">
+			<Search label="Search nodes and VMs" value={wanted} set={setWanted} />
+			<div
+				class="tree"
+				onScroll={onScroll}
+				onClick={e => {
+					if ((e.target as Element).closest("a")) chosen()
+				}}
+			>
+				<ul style={padding}>
+					{rows.map(r =>
+						"vms" in r ? (
+							<li key={r.node} class={r.node === here ? "branch here" : "branch"}>
+								<Button
+									look="quiet"
+									label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`}
+									run={() => setFolded(new Map(folded).set(r.node, !isFolded(r)))}
+								>
+									{isFolded(r) ? "▸" : "▾"}
+								</Button>
+								<span class={`dot ${r.look}`} />
+								{r.reachable ? (
+									<a href={to("node")} onClick={() => visit(r.node, to("node"))}>
+										{r.node}
+									</a>
+								) : (
+									<span>{r.node || "On no node"}</span>
+								)}
+								<small>
+									{r.vms.some(isDown) && <span class="wrong">{r.vms.filter(isDown).length} failed, </span>}
+									{r.vms.length}
+								</small>
+							</li>
+						) : (
+							<li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
+								<span
+									class={`dot ${isTemplate(r) ? "template" : r.failure ? "crashed" : r.state}`}
+									role="img"
+									aria-label={stateOf(r)}
+									title={stateOf(r)}
+								/>
+								<VMLink vm={r} />
+								{isTemplate(r) && <span class="tag ha">template</span>}
+								<Tags tags={r.tags} />
+							</li>
+						),
+					)}
+				</ul>
+				{!rows.length && wanted && <p class="none">Nothing matches.</p>}
+			</div>
+		</aside>
+	)
 }

@@ -9,12 +9,15 @@ export type Library = Schema["Library"]
 export const sharePrefix = "share:"
 
 // library is empty on an older node of the cluster.
-export const library = (node?: string): Promise<Library> => api("GET /v1/library", {node}).catch(e => hasStatus(e, 404) ? {entries: []} : Promise.reject(e))
+export const library = (node?: string): Promise<Library> =>
+	api("GET /v1/library", {node}).catch(e => (hasStatus(e, 404) ? {entries: []} : Promise.reject(e)))
 
 // offers tells whether the library has files of a kind, or may have some.
-export const offers = (l: Library, kind: "iso" | "image"): boolean => !!l.partial || l.entries.some(e => e.kind === kind)
+export const offers = (l: Library, kind: "iso" | "image"): boolean =>
+	!!l.partial || l.entries.some(e => e.kind === kind)
 
-export const choicesOf = (l: Library, kind: "iso" | "image"): Choice[] => l.entries.filter(e => e.kind === kind).map(e => [e.name, `${e.name}, ${size(e.size)}`] as const)
+export const choicesOf = (l: Library, kind: "iso" | "image"): Choice[] =>
+	l.entries.filter(e => e.kind === kind).map(e => [e.name, `${e.name}, ${size(e.size)}`] as const)
 
 // gapsOf says why the choices are not all.
 export const gapsOf = (l: Library): string | undefined => l.partial?.map(text => `${sentence(text)}.`).join(" ")

@@ -18,78 +18,206 @@ export const eraseLabel = "Also if there is data on it, which is lost"
 // addPlainPool defines a pool, and then offers to format its disk unless that holds one.
 export async function addPlainPool(): Promise<void> {
 	const {disks} = await resources()
-	const added = await editEntry("pools", "plain pool", undefined, {name: "", device: "", sector: "disk"}, f => <>
-		{f.select("device", "Disk", disks, {required: true, help: disks.length ? "A disk or partition of this node." : "All disks of this node are in use."})}
-		{f.select("sector", "Sector size", [["disk", "That of the disk"], ["512", "512 bytes"]], {help: "On a 4Kn disk, cloud images and BIOS guests need 512 bytes. It cannot be changed later."})}
-	</>)
+	const added = await editEntry("pools", "plain pool", undefined, {name: "", device: "", sector: "disk"}, f => (
+		<>
+			{f.select("device", "Disk", disks, {
+				required: true,
+				help: disks.length ? "A disk or partition of this node." : "All disks of this node are in use.",
+			})}
+			{f.select(
+				"sector",
+				"Sector size",
+				[
+					["disk", "That of the disk"],
+					["512", "512 bytes"],
+				],
+				{help: "On a 4Kn disk, cloud images and BIOS guests need 512 bytes. It cannot be changed later."},
+			)}
+		</>
+	))
 	const pool = added && (await api("GET /v1/pools")).find(p => p.name === added)
 	if (pool && pool.problem) await format(pool)
 }
 
-export const format = ({name, device}: Pool) => dialog({
-	title: `Format ${device} as the pool ${name}?`, yes: "Format", danger: true, values: {erase: false},
-	body: f => f.check("erase", eraseLabel), submit: body => api("POST /v1/pools/{name}/create", {name, body}),
-})
+export const format = ({name, device}: Pool) =>
+	dialog({
+		title: `Format ${device} as the pool ${name}?`,
+		yes: "Format",
+		danger: true,
+		values: {erase: false},
+		body: f => f.check("erase", eraseLabel),
+		submit: body => api("POST /v1/pools/{name}/create", {name, body}),
+	})
 
-const shareSize = {help: "Only for an NFS share; by default its free space. A LUN that the pool has grows to this size."}
+const shareSize = {
+	help: "Only for an NFS share; by default its free space. A LUN that the pool has grows to this size.",
+}
 
-export const createClusterPool = () => dialog({
-	title: "New cluster pool", yes: "Create", values: {name: "", luns: "", size: 0, copies: "", erase: false, ...encryptionValues},
-	body: f => <>
-		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, placeholder: "array/1 node2:sdb", help: `With spaces between them. Each is ${lunHelp}`})}
-		{f.size("size", "Size on a share", 1 << 20, shareSize)}{copiesField(f, "1 with one SAN, else 2")}{f.check("erase", eraseLabel)}{encryptionFields(f, true)}
-	</>,
-	submit: v => createPool({name: v.name, luns: words(v.luns), size: v.size || undefined, copies: +v.copies || undefined, erase: v.erase}, v),
-})
+export const createClusterPool = () =>
+	dialog({
+		title: "New cluster pool",
+		yes: "Create",
+		values: {name: "", luns: "", size: 0, copies: "", erase: false, ...encryptionValues},
+		body: f => (
+			<>
+				{f.text("name", "Name", asName)}
+				{f.text("luns", "LUNs", {
+					required: true,
+					placeholder: "array/1 node2:sdb",
+					help: `With spaces between them. Each is ${lunHelp}`,
+				})}
+				{f.size("size", "Size on a share", 1 << 20, shareSize)}
+				{copiesField(f, "1 with one SAN, else 2")}
+				{f.check("erase", eraseLabel)}
+				{encryptionFields(f, true)}
+			</>
+		),
+		submit: v =>
+			createPool(
+				{name: v.name, luns: words(v.luns), size: v.size || undefined, copies: +v.copies || undefined, erase: v.erase},
+				v,
+			),
+	})
 
 async function report(title: string, task: Schema["Task"]): Promise<void> {
 	await finished(task.id).then(({result}) => inform(title, <pre>{result}</pre>), say)
 }
 
-export const adoptPool = () => dialog({
-	title: "Adopt a pool", yes: "Adopt", values: {name: "", luns: "", force: false, key: ""},
-	body: f => <>
-		<p>This takes over the pool of a cluster that is gone, with its volumes and HA VMs, or the local pool of a reinstalled node.</p>
-		{f.text("name", "Name", asName)}{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A local pool has DISK.`})}{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
-		{f.text("key", "Recovery key", {type: "password", autocomplete: "off", help: "Only for an encrypted pool."})}
-	</>,
-	submit: async ({name, luns, force, key}) => void report(`Adoption of ${name}`, await api("POST /v1/pools/{name}/adopt", {name, body: {luns: words(luns), force, "recovery-key": key || undefined}})),
-})
+export const adoptPool = () =>
+	dialog({
+		title: "Adopt a pool",
+		yes: "Adopt",
+		values: {name: "", luns: "", force: false, key: ""},
+		body: f => (
+			<>
+				<p>
+					This takes over the pool of a cluster that is gone, with its volumes and HA VMs, or the local pool of a
+					reinstalled node.
+				</p>
+				{f.text("name", "Name", asName)}
+				{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A local pool has DISK.`})}
+				{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
+				{f.text("key", "Recovery key", {type: "password", autocomplete: "off", help: "Only for an encrypted pool."})}
+			</>
+		),
+		submit: async ({name, luns, force, key}) =>
+			void report(
+				`Adoption of ${name}`,
+				await api("POST /v1/pools/{name}/adopt", {
+					name,
+					body: {luns: words(luns), force, "recovery-key": key || undefined},
+				}),
+			),
+	})
 
-export const checkPool = ({name}: Pool) => dialog({
-	title: `Check the pool ${name}`, yes: "Check", values: {data: false}, body: f => f.check("data", "Also read and compare the copies of unused volumes"),
-	submit: async body => void report(`Check of ${name}`, await api("POST /v1/pools/{name}/check", {name, body})),
-})
+export const checkPool = ({name}: Pool) =>
+	dialog({
+		title: `Check the pool ${name}`,
+		yes: "Check",
+		values: {data: false},
+		body: f => f.check("data", "Also read and compare the copies of unused volumes"),
+		submit: async body => void report(`Check of ${name}`, await api("POST /v1/pools/{name}/check", {name, body})),
+	})
 
-export const deletePool = ({name}: Pool) => warn(`Delete the pool ${name}?`, "It must have no volumes. Its trash is lost.", "Delete", () => api("DELETE /v1/pools/{name}", {name}))
+export const deletePool = ({name}: Pool) =>
+	warn(`Delete the pool ${name}?`, "It must have no volumes. Its trash is lost.", "Delete", () =>
+		api("DELETE /v1/pools/{name}", {name}),
+	)
 
-export const addLUN = ({name}: Pool) => dialog({
-	title: `Add a LUN to ${name}`, yes: "Add", values: {lun: "", size: 0, erase: false},
-	body: f => <>{f.text("lun", "LUN", {required: true, placeholder: "array/2", help: lunHelp})}{f.size("size", "Size on a share", 1 << 20, shareSize)}{f.check("erase", eraseLabel)}</>,
-	submit: v => api("POST /v1/pools/{name}/add", {name, body: {...v, lun: v.lun.trim(), size: v.size || undefined}}),
-})
+export const addLUN = ({name}: Pool) =>
+	dialog({
+		title: `Add a LUN to ${name}`,
+		yes: "Add",
+		values: {lun: "", size: 0, erase: false},
+		body: f => (
+			<>
+				{f.text("lun", "LUN", {required: true, placeholder: "array/2", help: lunHelp})}
+				{f.size("size", "Size on a share", 1 << 20, shareSize)}
+				{f.check("erase", eraseLabel)}
+			</>
+		),
+		submit: v => api("POST /v1/pools/{name}/add", {name, body: {...v, lun: v.lun.trim(), size: v.size || undefined}}),
+	})
 
-export const removeLUN = ({name}: Pool, lun: string) => warn(`Remove ${lun} from ${name}?`, "Volumes lose the copies that they have on it. It is refused if one would lose its last.", "Remove",
-	() => api("POST /v1/pools/{name}/remove", {name, body: {lun}}))
+export const removeLUN = ({name}: Pool, lun: string) =>
+	warn(
+		`Remove ${lun} from ${name}?`,
+		"Volumes lose the copies that they have on it. It is refused if one would lose its last.",
+		"Remove",
+		() => api("POST /v1/pools/{name}/remove", {name, body: {lun}}),
+	)
 
-export const editSAN = (san?: Entry) => editEntry("san", "SAN", san, {name: "", portals: "", target: "", wwpns: "", site: "", initiator: "", user: "", secret: "", digests: ""}, f => <>
-	{(!f.values.wwpns || f.values.portals || f.values.target) && <>
-		{f.text("portals", "Portals", {required: !f.values.wwpns, placeholder: "192.168.50.10, 192.168.51.10", help: "HOST or HOST:PORT. Each is a path of its own."})}
-		{f.text("target", "Target", {required: !f.values.wwpns, help: "An IQN for iSCSI, or an NQN for NVMe/TCP."})}{f.text("initiator", "Initiator name", {placeholder: "made of the node's name"})}
-		{!f.values.target.startsWith("nqn.") && <div class="pair">{f.text("user", "CHAP user")}{f.text("secret", "CHAP secret", {type: "password", autocomplete: "new-password"})}</div>}
-		{!san && <FindTargets query={{portal: words(f.values.portals)[0] ?? "", initiator: f.values.initiator, user: f.values.user, secret: f.values.secret}}
-			pick={t => f.set({target: t.name, .../:8009\b/.test(f.values.portals) && {portals: t.portals.join(", ")}})}/>}
-		{f.select("digests", "Digests", [[f.values.digests === "true" ? "true" : "", "Required"], ["false", "Off, for a target without them"]])}
-	</>}
-	{(f.values.wwpns || !f.values.portals) && f.text("wwpns", "WWPNs", {placeholder: "50:06:01:60:3e:a0:12:34", help: "For Fibre Channel or SAS, in the place of the above: all ports of the array."})}
-	{f.text("site", "Site")}
-</>)
+export const editSAN = (san?: Entry) =>
+	editEntry(
+		"san",
+		"SAN",
+		san,
+		{name: "", portals: "", target: "", wwpns: "", site: "", initiator: "", user: "", secret: "", digests: ""},
+		f => (
+			<>
+				{(!f.values.wwpns || f.values.portals || f.values.target) && (
+					<>
+						{f.text("portals", "Portals", {
+							required: !f.values.wwpns,
+							placeholder: "192.168.50.10, 192.168.51.10",
+							help: "HOST or HOST:PORT. Each is a path of its own.",
+						})}
+						{f.text("target", "Target", {required: !f.values.wwpns, help: "An IQN for iSCSI, or an NQN for NVMe/TCP."})}
+						{f.text("initiator", "Initiator name", {placeholder: "made of the node's name"})}
+						{!f.values.target.startsWith("nqn.") && (
+							<div class="pair">
+								{f.text("user", "CHAP user")}
+								{f.text("secret", "CHAP secret", {type: "password", autocomplete: "new-password"})}
+							</div>
+						)}
+						{!san && (
+							<FindTargets
+								query={{
+									portal: words(f.values.portals)[0] ?? "",
+									initiator: f.values.initiator,
+									user: f.values.user,
+									secret: f.values.secret,
+								}}
+								pick={t =>
+									f.set({target: t.name, ...(/:8009\b/.test(f.values.portals) && {portals: t.portals.join(", ")})})
+								}
+							/>
+						)}
+						{f.select("digests", "Digests", [
+							[f.values.digests === "true" ? "true" : "", "Required"],
+							["false", "Off, for a target without them"],
+						])}
+					</>
+				)}
+				{(f.values.wwpns || !f.values.portals) &&
+					f.text("wwpns", "WWPNs", {
+						placeholder: "50:06:01:60:3e:a0:12:34",
+						help: "For Fibre Channel or SAS, in the place of the above: all ports of the array.",
+					})}
+				{f.text("site", "Site")}
+			</>
+		),
+	)
 
-export const releaseLUN = () => dialog({
-	title: "Release a LUN", yes: "Release", danger: true, values: {lun: ""},
-	body: f => f.text("lun", "LUN", {required: true, placeholder: "array/1", help: "Its reservations are removed. Do this only if the node that holds them is gone."}),
-	submit: body => api("POST /v1/disks/release", {body}),
-})
+export const releaseLUN = () =>
+	dialog({
+		title: "Release a LUN",
+		yes: "Release",
+		danger: true,
+		values: {lun: ""},
+		body: f =>
+			f.text("lun", "LUN", {
+				required: true,
+				placeholder: "array/1",
+				help: "Its reservations are removed. Do this only if the node that holds them is gone.",
+			}),
+		submit: body => api("POST /v1/disks/release", {body}),
+	})
 
-export const wipe = ({name}: Schema["Disk"]) => warn(`Wipe ${name}?`, "The pool or the settings on it are destroyed, with all volumes. This cannot be undone.", "Wipe",
-	() => api("POST /v1/disks/{name}/wipe", {name}))
+export const wipe = ({name}: Schema["Disk"]) =>
+	warn(
+		`Wipe ${name}?`,
+		"The pool or the settings on it are destroyed, with all volumes. This cannot be undone.",
+		"Wipe",
+		() => api("POST /v1/disks/{name}/wipe", {name}),
+	)

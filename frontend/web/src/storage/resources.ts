@@ -15,21 +15,31 @@ const names = (all: {name: string}[]): string[] => all.map(x => x.name)
 const unused = (d: Schema["Disk"]): boolean => !d.user && !d.paths
 
 // diskChoices tells disks apart by what their labels say.
-export const diskChoices = (disks: Schema["Disk"][]) => disks.map(d => [d.name, join(d.name, size(d.size), d.model, d.serial)] as const)
+export const diskChoices = (disks: Schema["Disk"][]) =>
+	disks.map(d => [d.name, join(d.name, size(d.size), d.model, d.serial)] as const)
 
 export const poolDiskChoices = async () => diskChoices((await api("GET /v1/disks")).filter(unused))
 
 export async function resources(node?: string): Promise<Resources> {
 	const [pools, volumes, disks, files, networks] = await Promise.all([
-		api("GET /v1/pools", {node}), api("GET /v1/volumes", {node}), api("GET /v1/disks", {node}), api("GET /v1/files", {node}), api("GET /v1/networks", {node}),
+		api("GET /v1/pools", {node}),
+		api("GET /v1/volumes", {node}),
+		api("GET /v1/disks", {node}),
+		api("GET /v1/files", {node}),
+		api("GET /v1/networks", {node}),
 	])
 	return {
-		pools: names(pools.filter(p => !p.problem)), volumes: volumes.filter(v => !v.snapshot && !v.swap),
+		pools: names(pools.filter(p => !p.problem)),
+		volumes: volumes.filter(v => !v.snapshot && !v.swap),
 		free: Object.fromEntries(pools.map(p => [p.name, p.free])),
-		disks: names(disks.filter(unused)), files: names(files), networks: names(networks),
+		disks: names(disks.filter(unused)),
+		files: names(files),
+		networks: names(networks),
 	}
 }
 
 // isos lists the volumes for a CD drive. An older node of the cluster cannot tell them from others.
-export const isos = (node?: string): Promise<Schema["Volume"][]> => api("GET /v1/volumes", {node, query: {content: "iso", probe: true}})
-	.catch(async e => hasStatus(e, 422) ? (await resources(node)).volumes : Promise.reject(e))
+export const isos = (node?: string): Promise<Schema["Volume"][]> =>
+	api("GET /v1/volumes", {node, query: {content: "iso", probe: true}}).catch(async e =>
+		hasStatus(e, 422) ? (await resources(node)).volumes : Promise.reject(e),
+	)

@@ -17,29 +17,62 @@ interface Extras {
 }
 
 // asName are the attributes of the name of a VM, a volume or the like.
-export const asName = {required: true, pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*", maxLength: 63, title: "Letters from a to z, digits, dots, dashes and underscores"}
+export const asName = {
+	required: true,
+	pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]*",
+	maxLength: 63,
+	title: "Letters from a to z, digits, dots, dashes and underscores",
+}
 
 const verbatim = {autocapitalize: "none", spellcheck: false} as const
 
 // concerns tells whether a path such as nics[0].vlan or tags[2] ends in a key.
-const concerns = (p: Schema["Problem"], key: string): boolean => `.${p.field?.replace(/\[\d+\]$/, "")}`.endsWith(`.${key}`)
+const concerns = (p: Schema["Problem"], key: string): boolean =>
+	`.${p.field?.replace(/\[\d+\]$/, "")}`.endsWith(`.${key}`)
 
 export class Form<V> {
 	private readonly labels = new Map<string, string>()
 
-	constructor(readonly values: V, readonly set: (change: Partial<V>) => void, private readonly problems: Schema["Problem"][] = []) {}
+	constructor(
+		readonly values: V,
+		readonly set: (change: Partial<V>) => void,
+		private readonly problems: Schema["Problem"][] = [],
+	) {}
 
 	// explain names the line or the label of each problem. The fields must have been drawn.
 	explain(): string {
-		return this.problems.map(p => {
-			const label = [...this.labels].find(([key]) => concerns(p, key))?.[1]
-			return [p.line && `Line ${p.line}`, label ?? p.field, p.message].filter(Boolean).join(": ")
-		}).join("\n")
+		return this.problems
+			.map(p => {
+				const label = [...this.labels].find(([key]) => concerns(p, key))?.[1]
+				return [p.line && `Line ${p.line}`, label ?? p.field, p.message].filter(Boolean).join(": ")
+			})
+			.join("\n")
 	}
 
-	text(key: KeyOf<V, string>, label: string, o: Extras & Partial<typeof asName> & {type?: "text" | "password" | "number" | "date", autocomplete?: string, min?: number, max?: number} = {}) {
+	text(
+		key: KeyOf<V, string>,
+		label: string,
+		o: Extras &
+			Partial<typeof asName> & {
+				type?: "text" | "password" | "number" | "date"
+				autocomplete?: string
+				min?: number
+				max?: number
+			} = {},
+	) {
 		const {help: _, field: __, type, ...attributes} = o
-		return this.field(key, label, o, <input type={type as "text"} {...verbatim} {...attributes} value={this.values[key] as string} onInput={e => this.put(key, e.currentTarget.value)}/>)
+		return this.field(
+			key,
+			label,
+			o,
+			<input
+				type={type as "text"}
+				{...verbatim}
+				{...attributes}
+				value={this.values[key] as string}
+				onInput={e => this.put(key, e.currentTarget.value)}
+			/>,
+		)
 	}
 
 	number(key: KeyOf<V, string>, label: string, min: number, max: number, o: Extras = {}) {
@@ -47,50 +80,129 @@ export class Form<V> {
 	}
 
 	area(key: KeyOf<V, string>, label: string, rows: number, o: Extras = {}) {
-		return this.field(key, label, o, <textarea {...verbatim} rows={rows} required={o.required} placeholder={o.placeholder} value={this.values[key] as string} onInput={e => this.put(key, e.currentTarget.value)}/>)
+		return this.field(
+			key,
+			label,
+			o,
+			<textarea
+				{...verbatim}
+				rows={rows}
+				required={o.required}
+				placeholder={o.placeholder}
+				value={this.values[key] as string}
+				onInput={e => this.put(key, e.currentTarget.value)}
+			/>,
+		)
 	}
 
 	// size is in bytes, and a multiple of step; 0 is an empty field, which has the given unit, or GiB.
 	size(key: KeyOf<V, number>, label: string, step: number, o: Extras & {unit?: number} = {}) {
-		return this.field(key, label, o, <Size {...o} label={label} step={step} value={this.values[key] as number} set={n => this.put(key, n)}/>)
+		return this.field(
+			key,
+			label,
+			o,
+			<Size {...o} label={label} step={step} value={this.values[key] as number} set={n => this.put(key, n)} />,
+		)
 	}
 
 	// select offers the present value too, if it is not among the choices.
-	select(key: KeyOf<V, string>, label: string, choices: readonly Choice[], o: Extras & {then?(value: string): void} = {}) {
+	select(
+		key: KeyOf<V, string>,
+		label: string,
+		choices: readonly Choice[],
+		o: Extras & {then?(value: string): void} = {},
+	) {
 		const value = this.values[key] as string
-		const all = choices.map(c => typeof c === "string" ? [c, c] as const : c)
+		const all = choices.map(c => (typeof c === "string" ? ([c, c] as const) : c))
 		if (!all.some(c => c[0] === value)) all.unshift([value, value || "Choose…"])
-		return this.field(key, label, o, <select value={value} required={o.required} onChange={e => {
-			this.put(key, e.currentTarget.value)
-			o.then?.(e.currentTarget.value)
-		}}>{all.map(([v, text]) => <option key={v} value={v}>{text}</option>)}</select>)
+		return this.field(
+			key,
+			label,
+			o,
+			<select
+				value={value}
+				required={o.required}
+				onChange={e => {
+					this.put(key, e.currentTarget.value)
+					o.then?.(e.currentTarget.value)
+				}}
+			>
+				{all.map(([v, text]) => (
+					<option key={v} value={v}>
+						{text}
+					</option>
+				))}
+			</select>,
+		)
 	}
 
 	// several has a box for each choice, and for what else the value has. That is a list with commas, in the order of ticking.
 	several(key: KeyOf<V, string>, label: string, choices: readonly Choice[], {help}: Extras = {}) {
-		const chosen = words(this.values[key] as string), all = new Map(choices.map(c => typeof c === "string" ? [c, c] as const : c))
+		const chosen = words(this.values[key] as string),
+			all = new Map(choices.map(c => (typeof c === "string" ? ([c, c] as const) : c)))
 		for (const value of chosen) if (!all.has(value)) all.set(value, value)
 		this.labels.set(key, label)
-		return <fieldset key={key} class="several"><legend>{label}</legend>
-			<div>{[...all].map(([value, text]) => <label key={value} class="check">
-				<input type="checkbox" aria-label={`${label}: ${text}`} checked={chosen.includes(value)}
-					onChange={e => this.put(key, (e.currentTarget.checked ? [...chosen, value] : chosen.filter(c => c !== value)).join(", "))}/><span>{text}</span>
-			</label>)}</div>
-			{help && <small>{help}</small>}
-		</fieldset>
+		return (
+			<fieldset key={key} class="several">
+				<legend>{label}</legend>
+				<div>
+					{[...all].map(([value, text]) => (
+						<label key={value} class="check">
+							<input
+								type="checkbox"
+								aria-label={`${label}: ${text}`}
+								checked={chosen.includes(value)}
+								onChange={e =>
+									this.put(
+										key,
+										(e.currentTarget.checked ? [...chosen, value] : chosen.filter(c => c !== value)).join(", "),
+									)
+								}
+							/>
+							<span>{text}</span>
+						</label>
+					))}
+				</div>
+				{help && <small>{help}</small>}
+			</fieldset>
+		)
 	}
 
 	check(key: KeyOf<V, boolean>, label: string) {
 		this.labels.set(key, label)
-		return <label key={key} class="check"><input type="checkbox" checked={this.values[key] as boolean} onChange={e => this.put(key, e.currentTarget.checked)}/><span>{label}</span></label>
+		return (
+			<label key={key} class="check">
+				<input
+					type="checkbox"
+					checked={this.values[key] as boolean}
+					onChange={e => this.put(key, e.currentTarget.checked)}
+				/>
+				<span>{label}</span>
+			</label>
+		)
 	}
 
-	files(key: KeyOf<V, File[]>, label: string, o: Extras & {multiple?: boolean, folder?: boolean, then?(files: File[]): void} = {}) {
-		return this.field(key, label, o, <input type="file" required multiple={o.multiple} {...o.folder && {webkitdirectory: true}} onChange={e => {
-			const files = [...e.currentTarget.files ?? []]
-			this.put(key, files)
-			o.then?.(files)
-		}}/>)
+	files(
+		key: KeyOf<V, File[]>,
+		label: string,
+		o: Extras & {multiple?: boolean; folder?: boolean; then?(files: File[]): void} = {},
+	) {
+		return this.field(
+			key,
+			label,
+			o,
+			<input
+				type="file"
+				required
+				multiple={o.multiple}
+				{...(o.folder && {webkitdirectory: true})}
+				onChange={e => {
+					const files = [...(e.currentTarget.files ?? [])]
+					this.put(key, files)
+					o.then?.(files)
+				}}
+			/>,
+		)
 	}
 
 	private put(key: string, value: unknown): void {
@@ -99,28 +211,52 @@ export class Form<V> {
 
 	private field(key: string, label: string, {help, field = key}: Extras, input: Content) {
 		this.labels.set(field, label)
-		return <label key={key} class={this.problems.some(p => concerns(p, field)) ? "invalid" : undefined}><span>{label}</span>{input}{help && <small>{help}</small>}</label>
+		return (
+			<label key={key} class={this.problems.some(p => concerns(p, field)) ? "invalid" : undefined}>
+				<span>{label}</span>
+				{input}
+				{help && <small>{help}</small>}
+			</label>
+		)
 	}
 }
 
 const units = ["KiB", "MiB", "GiB", "TiB"].map((name, i) => ({name, bytes: 1024 ** (i + 1)}))
 
 // exactly writes bytes in the largest unit that needs no fraction.
-function exactly(bytes: number, usual = 2 ** 30): {text: string, unit: number} {
-	const unit = bytes ? units.filter(u => bytes % u.bytes === 0).pop()?.bytes ?? 1024 : usual
+function exactly(bytes: number, usual = 2 ** 30): {text: string; unit: number} {
+	const unit = bytes ? (units.filter(u => bytes % u.bytes === 0).pop()?.bytes ?? 1024) : usual
 	return {text: bytes ? String(bytes / unit) : "", unit}
 }
 
-function Size(p: Extras & {label: string, step: number, unit?: number, value: number, set(bytes: number): void}) {
+function Size(p: Extras & {label: string; step: number; unit?: number; value: number; set(bytes: number): void}) {
 	const [typed, setTyped] = useState({...exactly(p.value, p.unit), bytes: p.value})
 	const shown = typed.bytes === p.value ? typed : exactly(p.value, p.unit)
 	const change = (text: string, unit: number) => {
-		const bytes = +text > 0 ? Math.max(1, Math.round(+text * unit / p.step)) * p.step : 0
+		const bytes = +text > 0 ? Math.max(1, Math.round((+text * unit) / p.step)) * p.step : 0
 		setTyped({text, unit, bytes})
 		p.set(bytes)
 	}
-	return <span class="bytes">
-		<input inputMode="decimal" pattern="[0-9]*\.?[0-9]+" title="A number, such as 2 or 0.5" required={p.required} placeholder={p.placeholder} value={shown.text} onInput={e => change(e.currentTarget.value, shown.unit)}/>
-		<select aria-label={`Unit of ${p.label}`} value={shown.unit} onChange={e => change(shown.text, +e.currentTarget.value)}>{units.map(u => <option value={u.bytes}>{u.name}</option>)}</select>
-	</span>
+	return (
+		<span class="bytes">
+			<input
+				inputMode="decimal"
+				pattern="[0-9]*\.?[0-9]+"
+				title="A number, such as 2 or 0.5"
+				required={p.required}
+				placeholder={p.placeholder}
+				value={shown.text}
+				onInput={e => change(e.currentTarget.value, shown.unit)}
+			/>
+			<select
+				aria-label={`Unit of ${p.label}`}
+				value={shown.unit}
+				onChange={e => change(shown.text, +e.currentTarget.value)}
+			>
+				{units.map(u => (
+					<option value={u.bytes}>{u.name}</option>
+				))}
+			</select>
+		</span>
+	)
 }

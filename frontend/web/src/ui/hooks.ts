@@ -10,10 +10,11 @@ export function useEvents(...kinds: Kind[]): number {
 	useLayoutEffect(() => {
 		let timer = 0
 		const end = listen((...[kind]) => {
-			if (kinds.includes(kind)) timer ||= setTimeout(() => {
-				timer = 0
-				setTurn(n => n + 1)
-			}, batch)
+			if (kinds.includes(kind))
+				timer ||= setTimeout(() => {
+					timer = 0
+					setTurn(n => n + 1)
+				}, batch)
 		})
 		return () => {
 			end()
@@ -28,7 +29,11 @@ export function useInterval(f: () => void, every: number): void {
 	const newest = useRef(f)
 	newest.current = f
 	useEffect(() => {
-		const timer = every && setInterval(() => { if (!document.hidden) newest.current() }, every)
+		const timer =
+			every &&
+			setInterval(() => {
+				if (!document.hidden) newest.current()
+			}, every)
 		return () => clearInterval(timer)
 	}, [every])
 }
@@ -42,7 +47,7 @@ export interface Loaded<T> {
 // useLoad asks the node, and asks again when one of keys changes, after a new login, and every so many
 // ms. One request runs at a time: reasons that come up meanwhile cause one more.
 export function useLoad<T>(request: () => Promise<T>, keys: unknown[] = [], every = 0): Loaded<T> {
-	const [result, setResult] = useState<{data?: T, error?: Error}>({})
+	const [result, setResult] = useState<{data?: T; error?: Error}>({})
 	const run = useRef({request, queue: Promise.resolve(), queued: false}).current
 	run.request = request
 	const reload = (): void => {
@@ -50,7 +55,10 @@ export function useLoad<T>(request: () => Promise<T>, keys: unknown[] = [], ever
 		run.queued = true
 		run.queue = run.queue.then(() => {
 			run.queued = false
-			return run.request().then(data => setResult({data}), (error: Error) => setResult(last => ({...last, error})))
+			return run.request().then(
+				data => setResult({data}),
+				(error: Error) => setResult(last => ({...last, error})),
+			)
 		})
 	}
 	useLayoutEffect(reload, [...keys, useEvents("login")])
@@ -69,7 +77,10 @@ export function useWindow<T>(all: T[], rowHeight: number) {
 	const rows = all.slice(first, first + fit)
 	return {
 		rows,
-		padding: {paddingTop: `${first * rowHeight}px`, paddingBottom: `${(all.length - first - rows.length) * rowHeight}px`},
+		padding: {
+			paddingTop: `${first * rowHeight}px`,
+			paddingBottom: `${(all.length - first - rows.length) * rowHeight}px`,
+		},
 		onScroll: (e: {currentTarget: Element}) => setTop(Math.floor(e.currentTarget.scrollTop / rowHeight)),
 	}
 }

@@ -13,8 +13,12 @@ export function say(what: string | Error): void {
 	const list = wrong ? errors : notes
 	if (!wrong && !notes.isConnected) document.body.append(notes)
 	const message = wrong ? what.message : what
-	const note: HTMLElement = h("div", {class: wrong ? "note wrong" : "note", role: wrong ? "alert" : "status"}, h("span", null, message),
-		wrong && button("×", () => note.remove(), {class: "quiet", "aria-label": "Close"}))
+	const note: HTMLElement = h(
+		"div",
+		{class: wrong ? "note wrong" : "note", role: wrong ? "alert" : "status"},
+		h("span", null, message),
+		wrong && button("×", () => note.remove(), {class: "quiet", "aria-label": "Close"}),
+	)
 	for (const old of [...list.children]) if (old.firstChild?.textContent === message) old.remove()
 	list.append(note)
 	while (list.children.length > maxNotes) list.firstChild?.remove()

@@ -18,65 +18,157 @@ interface ButtonProps {
 }
 
 // Button shows the error if what it runs fails.
-export const Button = (p: ButtonProps) =>
-	<button type="button" class={p.look} aria-label={p.label} title={p.title} disabled={p.disabled} onClick={() => void (async () => p.run())().catch(say)}>{p.children}</button>
+export const Button = (p: ButtonProps) => (
+	<button
+		type="button"
+		class={p.look}
+		aria-label={p.label}
+		title={p.title}
+		disabled={p.disabled}
+		onClick={() => void (async () => p.run())().catch(say)}
+	>
+		{p.children}
+	</button>
+)
 
 // Admin is a Button that only administrators see.
-export const Admin = (p: ButtonProps) => may("administer") ? <Button {...p}/> : null
+export const Admin = (p: ButtonProps) => (may("administer") ? <Button {...p} /> : null)
 
-export const Owner = (p: ButtonProps) => may("own") ? <Button {...p}/> : null
+export const Owner = (p: ButtonProps) => (may("own") ? <Button {...p} /> : null)
 
 export const Buttons = (p: {children: Content}) => <span class="buttons">{p.children}</span>
 
 // Menu holds the actions that are rare or risky.
-export function Menu(p: {label: string, children: Content}) {
+export function Menu(p: {label: string; children: Content}) {
 	const menu = useRef<HTMLDetailsElement>(null)
 	useLayoutEffect(() => {
-		const close = (e: Event) => { if (!menu.current?.firstChild?.contains(e.target as Node)) menu.current?.removeAttribute("open") }
+		const close = (e: Event) => {
+			if (!menu.current?.firstChild?.contains(e.target as Node)) menu.current?.removeAttribute("open")
+		}
 		document.addEventListener("click", close)
 		return () => document.removeEventListener("click", close)
 	}, [])
-	return <details class="menu" ref={menu} onKeyDown={e => { if (e.key === "Escape") e.currentTarget.open = false }}>
-		<summary class="button">{p.label}</summary><div>{p.children}</div>
-	</details>
+	return (
+		<details
+			class="menu"
+			ref={menu}
+			onKeyDown={e => {
+				if (e.key === "Escape") e.currentTarget.open = false
+			}}
+		>
+			<summary class="button">{p.label}</summary>
+			<div>{p.children}</div>
+		</details>
+	)
 }
 
-export const Head = (p: {title: string, children?: Content}) => <div class="head"><h1>{p.title}</h1>{p.children}</div>
+export const Head = (p: {title: string; children?: Content}) => (
+	<div class="head">
+		<h1>{p.title}</h1>
+		{p.children}
+	</div>
+)
 
-export const Section = (p: {title: string, look?: string, actions?: Content, children?: Content}) =>
-	<section class={p.look}><div class="head"><h2>{p.title}</h2>{p.actions}</div>{p.children}</section>
+export const Section = (p: {title: string; look?: string; actions?: Content; children?: Content}) => (
+	<section class={p.look}>
+		<div class="head">
+			<h2>{p.title}</h2>
+			{p.actions}
+		</div>
+		{p.children}
+	</section>
+)
 
-export function Table(p: {head: string[], rows: Content[][], none?: string}) {
+export function Table(p: {head: string[]; rows: Content[][]; none?: string}) {
 	if (!p.rows.length) return <p class="none">{p.none}</p>
-	return <div class="wide"><table>
-		<thead><tr>{p.head.map(c => <th scope="col">{c}</th>)}</tr></thead>
-		<tbody>{p.rows.map(r => <tr>{r.map((c, i) => <td data-head={p.head[i]}>{c}</td>)}</tr>)}</tbody>
-	</table></div>
+	return (
+		<div class="wide">
+			<table>
+				<thead>
+					<tr>
+						{p.head.map(c => (
+							<th scope="col">{c}</th>
+						))}
+					</tr>
+				</thead>
+				<tbody>
+					{p.rows.map(r => (
+						<tr>
+							{r.map((c, i) => (
+								<td data-head={p.head[i]}>{c}</td>
+							))}
+						</tr>
+					))}
+				</tbody>
+			</table>
+		</div>
+	)
 }
 
 export type Fact = [name: string, value: Content]
 
 // Facts lists names and values; those without a value are left out.
-export const Facts = (p: {list: Fact[]}) =>
-	<dl class="facts">{p.list.filter(([, v]) => v != null && v !== "" && v !== false).map(([name, value]) => <><dt>{name}</dt><dd>{value}</dd></>)}</dl>
+export const Facts = (p: {list: Fact[]}) => (
+	<dl class="facts">
+		{p.list
+			.filter(([, v]) => v != null && v !== "" && v !== false)
+			.map(([name, value]) => (
+				<>
+					<dt>{name}</dt>
+					<dd>{value}</dd>
+				</>
+			))}
+	</dl>
+)
 
-export const Wrong = (p: {children: Content}) => p.children ? <p class="wrong" role="alert">{p.children}</p> : null
+export const Wrong = (p: {children: Content}) =>
+	p.children ? (
+		<p class="wrong" role="alert">
+			{p.children}
+		</p>
+	) : null
 export const Hint = (p: {children: Content}) => <p class="hint">{p.children}</p>
-export const Tags = (p: {tags?: string[]}) => <>{p.tags?.map(t => <span class="tag">{t}</span>)}</>
+export const Tags = (p: {tags?: string[]}) => (
+	<>
+		{p.tags?.map(t => (
+			<span class="tag">{t}</span>
+		))}
+	</>
+)
 
-export const Search = (p: {label: string, value: string, set(text: string): void}) =>
-	<input type="search" placeholder={p.label} aria-label={p.label} value={p.value} onInput={e => p.set(e.currentTarget.value)}/>
+export const Search = (p: {label: string; value: string; set(text: string): void}) => (
+	<input
+		type="search"
+		placeholder={p.label}
+		aria-label={p.label}
+		value={p.value}
+		onInput={e => p.set(e.currentTarget.value)}
+	/>
+)
 
 // Await shows what was loaded, below the error of the last request if there is one.
-export const Await = <T, >({from, children}: {from: Loaded<T>, children(data: T): Content}) =>
-	<><Wrong>{from.error?.message}</Wrong>{from.data !== undefined ? children(from.data) : !from.error && <p class="none">Loading…</p>}</>
+export const Await = <T,>({from, children}: {from: Loaded<T>; children(data: T): Content}) => (
+	<>
+		<Wrong>{from.error?.message}</Wrong>
+		{from.data !== undefined ? children(from.data) : !from.error && <p class="none">Loading…</p>}
+	</>
+)
 
 export const waitsForMemory = (vm: {waiting?: string}): boolean => vm.waiting === "waiting for memory"
 
-export const Status = ({vm}: {vm: Marked & {reason?: string, failure?: string, waiting?: string, "restart-at"?: string}}) =>
-	<span class={`state ${isTemplate(vm) ? "template" : vm.failure ? "crashed" : waitsForMemory(vm) ? "waiting" : stateName(vm.state)}`} title={vm.failure ?? vm.reason}>
-		{waitsForMemory(vm) ? vm.waiting : stateOf(vm)}{vm["restart-at"] && ", restarts"}
+export const Status = ({
+	vm,
+}: {
+	vm: Marked & {reason?: string; failure?: string; waiting?: string; "restart-at"?: string}
+}) => (
+	<span
+		class={`state ${isTemplate(vm) ? "template" : vm.failure ? "crashed" : waitsForMemory(vm) ? "waiting" : stateName(vm.state)}`}
+		title={vm.failure ?? vm.reason}
+	>
+		{waitsForMemory(vm) ? vm.waiting : stateOf(vm)}
+		{vm["restart-at"] && ", restarts"}
 	</span>
+)
 
 // Widget is a part of the page that manages its own elements.
 export interface Widget {
@@ -85,7 +177,7 @@ export interface Widget {
 	close?(): void
 }
 
-export function Mount(p: {make(): Widget, look?: string}) {
+export function Mount(p: {make(): Widget; look?: string}) {
 	const place = useRef<HTMLDivElement>(null)
 	useLayoutEffect(() => {
 		const widget = p.make()
@@ -93,5 +185,5 @@ export function Mount(p: {make(): Widget, look?: string}) {
 		widget.shown?.()
 		return () => widget.close?.()
 	}, [])
-	return <div ref={place} class={p.look}/>
+	return <div ref={place} class={p.look} />
 }

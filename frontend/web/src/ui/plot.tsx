@@ -33,30 +33,52 @@ function tick(seconds: number): string {
 // painted orders series from back to front: a stacked one is the sum of those up to it, and lies behind them.
 function painted(all: Series[]): Series[] {
 	let sum: number[] = []
-	const stack = all.filter(s => s.look === "stacked").map(s => ({...s, values: sum = s.values.map((v, i) => v + (sum[i] ?? 0))}))
+	const stack = all
+		.filter(s => s.look === "stacked")
+		.map(s => ({...s, values: (sum = s.values.map((v, i) => v + (sum[i] ?? 0)))}))
 	return [...stack.reverse(), ...all.filter(s => s.look !== "stacked")]
 }
 
 function options(now: {current: Props}, pointed: (sample: number | null) => void): uPlot.Options {
 	const axis = {stroke: () => colour("soft"), grid: {stroke: () => colour("line"), width: 1}, ticks: {show: false}}
 	return {
-		width: 0, height, legend: {show: false}, cursor: {y: false, drag: {x: false}, points: {show: false}}, padding: [8, 24, 0, 0],
+		width: 0,
+		height,
+		legend: {show: false},
+		cursor: {y: false, drag: {x: false}, points: {show: false}},
+		padding: [8, 24, 0, 0],
 		hooks: {setCursor: [u => pointed(u.cursor.idx ?? null)]},
 		scales: {
-			x: {range() {
-				const end = now.current.times.at(-1) ?? Date.now() / 1000
-				return [end - now.current.seconds, end]
-			}},
+			x: {
+				range() {
+					const end = now.current.times.at(-1) ?? Date.now() / 1000
+					return [end - now.current.seconds, end]
+				},
+			},
 			y: {range: (_, __, most) => [0, Math.max(now.current.least, most ?? 0) || 1]},
 		},
 		axes: [
 			{...axis, size: 24, space: 70, values: (_, ticks) => ticks.map(tick)},
-			{...axis, size: 72, space: 25, incrs: now.current.binary ? powersOfTwo : undefined, values: (_, ticks) => ticks.map(now.current.write)},
+			{
+				...axis,
+				size: 72,
+				space: 25,
+				incrs: now.current.binary ? powersOfTwo : undefined,
+				values: (_, ticks) => ticks.map(now.current.write),
+			},
 		],
-		series: [{}, ...painted(now.current.series).map((s): uPlot.Series => ({
-			stroke: () => colour(s.colour), width: 1.5, points: {show: false}, dash: s.look === "limit" ? [5, 4] : undefined,
-			fill: s.look === "stacked" ? () => colour(s.colour) : s.look ? undefined : () => colour(s.colour) + "40",
-		}))],
+		series: [
+			{},
+			...painted(now.current.series).map(
+				(s): uPlot.Series => ({
+					stroke: () => colour(s.colour),
+					width: 1.5,
+					points: {show: false},
+					dash: s.look === "limit" ? [5, 4] : undefined,
+					fill: s.look === "stacked" ? () => colour(s.colour) : s.look ? undefined : () => `${colour(s.colour)}40`,
+				}),
+			),
+		],
 	}
 }
 
@@ -68,7 +90,11 @@ export function Plot(p: Props & {look?: string}) {
 	const [pointed, setPointed] = useState<number | null>(null)
 	useLayoutEffect(() => {
 		const parent = place.current!
-		const u = plot.current = new uPlot({...options(now, setPointed), width: parent.clientWidth}, [[], ...p.series.map(() => [])], parent)
+		const u = (plot.current = new uPlot(
+			{...options(now, setPointed), width: parent.clientWidth},
+			[[], ...p.series.map(() => [])],
+			parent,
+		))
 		const resize = new ResizeObserver(() => u.setSize({width: parent.clientWidth, height}))
 		resize.observe(parent)
 		const scheme = matchMedia("(prefers-color-scheme: dark)")
@@ -79,16 +105,25 @@ export function Plot(p: Props & {look?: string}) {
 			u.destroy()
 		}
 	}, [])
-	useLayoutEffect(() => plot.current?.setData([p.times, ...painted(p.series).map(s => s.values)]), [p.times, p.seconds, p.least])
+	useLayoutEffect(
+		() => plot.current?.setData([p.times, ...painted(p.series).map(s => s.values)]),
+		[p.times, p.seconds, p.least],
+	)
 	const at = pointed ?? p.times.length - 1
-	return <figure class={`plot ${p.look ?? ""}`}>
-		<figcaption>
-			<b>{p.title}</b>
-			<ul class="legend">
-				{pointed != null && <li>{clock(1000 * (p.times[at] ?? 0))}</li>}
-				{p.series.map(s => <li data-look={s.look ?? "area"} style={`--tone: var(--${s.colour})`}>{s.name} <b>{p.write(s.values[at] ?? 0)}</b></li>)}
-			</ul>
-		</figcaption>
-		<div ref={place} role="img" aria-label={p.title}/>
-	</figure>
+	return (
+		<figure class={`plot ${p.look ?? ""}`}>
+			<figcaption>
+				<b>{p.title}</b>
+				<ul class="legend">
+					{pointed != null && <li>{clock(1000 * (p.times[at] ?? 0))}</li>}
+					{p.series.map(s => (
+						<li data-look={s.look ?? "area"} style={`--tone: var(--${s.colour})`}>
+							{s.name} <b>{p.write(s.values[at] ?? 0)}</b>
+						</li>
+					))}
+				</ul>
+			</figcaption>
+			<div ref={place} role="img" aria-label={p.title} />
+		</figure>
+	)
 }

@@ -15,23 +15,47 @@ import {set, unset} from "./edit"
 import {allVMs} from "./inventory"
 import {act} from "./power"
 
-const list = (all: string[]) => <ul>{all.map(text => <li>{text}</li>)}</ul>
+const list = (all: string[]) => (
+	<ul>
+		{all.map(text => (
+			<li>{text}</li>
+		))}
+	</ul>
+)
 
 export async function backUp({name, definition}: Schema["VM"]): Promise<void> {
-	const disks = (definition.disks ?? []).map((d, number) => ({number, source: d.volume ?? d.san ?? d.device})).filter(d => d.source)
+	const disks = (definition.disks ?? [])
+		.map((d, number) => ({number, source: d.volume ?? d.san ?? d.device}))
+		.filter(d => d.source)
 	let lacks: string[] = []
 	await dialog({
-		title: `Back up ${name}`, yes: "Back up", values: Object.fromEntries(disks.map(d => [d.source, true])) as Record<string, boolean>,
-		body: f => <>
-			<p>The browser downloads one file with the definition, the UEFI variables and these disks, as they are at this instant. The VM runs on.</p>
-			{disks.map(d => f.check(d.source!, `Disk ${d.number}, ${d.source}`))}
-			<Hint>The file is not encrypted. The view Backups has encrypted, incremental backups on a schedule.</Hint>
-		</>,
+		title: `Back up ${name}`,
+		yes: "Back up",
+		values: Object.fromEntries(disks.map(d => [d.source, true])) as Record<string, boolean>,
+		body: f => (
+			<>
+				<p>
+					The browser downloads one file with the definition, the UEFI variables and these disks, as they are at this
+					instant. The VM runs on.
+				</p>
+				{disks.map(d => f.check(d.source!, `Disk ${d.number}, ${d.source}`))}
+				<Hint>The file is not encrypted. The view Backups has encrypted, incremental backups on a schedule.</Hint>
+			</>
+		),
 		async submit(v) {
-			const {id, omitted} = await api("POST /v1/vms/{name}/exports", {name, body: {skip: disks.filter(d => !v[d.source!]).map(d => d.number)}})
-				.catch(e => Promise.reject(suggests(e, "skip-disk") ? new Refused(e.status, {found: e.found, do: "clear its box above"}) : e))
+			const {id, omitted} = await api("POST /v1/vms/{name}/exports", {
+				name,
+				body: {skip: disks.filter(d => !v[d.source!]).map(d => d.number)},
+			}).catch(e =>
+				Promise.reject(
+					suggests(e, "skip-disk") ? new Refused(e.status, {found: e.found, do: "clear its box above"}) : e,
+				),
+			)
 			lacks = omitted ?? []
-			Object.assign(document.createElement("a"), {href: url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}), download: ""}).click()
+			Object.assign(document.createElement("a"), {
+				href: url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}),
+				download: "",
+			}).click()
 		},
 	})
 	if (lacks.length) await inform(`The backup of ${name} does not have`, list(lacks))
@@ -42,7 +66,7 @@ interface Manifest {
 	name: string
 	origin: string
 	made: string
-	vm: {protection?: object, macs?: string[], omitted?: string[], disks?: {size: number}[]}
+	vm: {protection?: object; macs?: string[]; omitted?: string[]; disks?: {size: number}[]}
 }
 
 async function describe(folder: Folder, file: string): Promise<Manifest> {
@@ -58,10 +82,16 @@ const tries = 20
 
 // feed sends a restore the files that it asks for. After a break it asks again which these are.
 async function feed(id: string, node: string, folder: Folder): Promise<void> {
-	let turn = 0, files: string[] = []
-	for (let failed = 0; ;) {
+	let turn = 0,
+		files: string[] = []
+	for (let failed = 0; ; ) {
 		try {
-			({turn, files} = await api("PATCH /v1/backup-restores/{id}", {id, node, query: {turn}, body: tarOf(files.flatMap(name => folder.has(name) ? [[name, folder.get(name)!] as const] : []))}))
+			;({turn, files} = await api("PATCH /v1/backup-restores/{id}", {
+				id,
+				node,
+				query: {turn},
+				body: tarOf(files.flatMap(name => (folder.has(name) ? [[name, folder.get(name)!] as const] : []))),
+			}))
 			if (!files.length) return
 			failed = 0
 		} catch (e) {
@@ -74,25 +104,49 @@ async function feed(id: string, node: string, folder: Folder): Promise<void> {
 function Progress({id}: {id: string}) {
 	useEvents("task")
 	const t = state.tasks.get(id)
-	return t?.state === "running" && t.total ? <p class="used"><progress max={t.total} value={t.done}/>{size(t.done)} of {size(t.total)} restored</p> : null
+	return t?.state === "running" && t.total ? (
+		<p class="used">
+			<progress max={t.total} value={t.done} />
+			{size(t.done)} of {size(t.total)} restored
+		</p>
+	) : null
 }
 
 export async function restore(): Promise<void> {
-	const r = await resources(), {node} = target
-	let name = "", notes = "", task = "", reading = 0
+	const r = await resources(),
+		{node} = target
+	let name = "",
+		notes = "",
+		task = "",
+		reading = 0
 	const done = await dialog({
-		title: `Restore a VM on ${state.node?.name}`, yes: "Restore",
+		title: `Restore a VM on ${state.node?.name}`,
+		yes: "Restore",
 		values: {
-			source: "file", chosen: [] as File[], folder: null as Folder | null, problem: "", file: "", about: null as Manifest | null,
-			name: "", newIdentity: false, pool: "", network: "", protect: false, start: false, autostart: false, task: "",
+			source: "file",
+			chosen: [] as File[],
+			folder: null as Folder | null,
+			problem: "",
+			file: "",
+			about: null as Manifest | null,
+			name: "",
+			newIdentity: false,
+			pool: "",
+			network: "",
+			protect: false,
+			start: false,
+			autostart: false,
+			task: "",
 		},
 		body(f) {
 			const {source, folder, about, problem} = f.values
 			// choose shows a backup of a folder, or its first.
 			const choose = async (open: () => Folder | Promise<Folder>, what: string, file?: string) => {
 				const mine = ++reading
-				const set: typeof f.set = change => { if (mine === reading) f.set(change) }
-				set({about: null, problem: "", ...!file && {folder: null}})
+				const set: typeof f.set = change => {
+					if (mine === reading) f.set(change)
+				}
+				set({about: null, problem: "", ...(!file && {folder: null})})
 				try {
 					const folder = await open()
 					if (!(file ??= manifests(folder)[0])) throw new Error(`${what} has no backup of a VM.`)
@@ -106,40 +160,100 @@ export async function restore(): Promise<void> {
 					set({problem: (e as Error).message})
 				}
 			}
-			return <>
-				{f.select("source", "Restore from", [["file", "A file made by Back up"], ["folder", "A folder of ringoctl backup"]], {then: () => f.set({chosen: [], folder: null, about: null, problem: ""})})}
-				<div key={source}>{source === "file"
-					? f.files("chosen", "File", {field: "manifest", then: ([file]) => file && choose(() => unpack(file), file.name)})
-					: f.files("chosen", "Folder", {field: "manifest", folder: true, then: files => choose(() => folderOf(files), "The folder")})}</div>
-				{folder && manifests(folder).length > 1 && f.select("file", "Backup", manifests(folder).map(m => [m, m.slice("backups/".length, -".json".length)]), {then: file => choose(() => folder, "", file)})}
-				<Wrong>{problem}</Wrong>
-				{!about ? !problem && f.values.chosen.length > 0 && <Hint>Reading…</Hint> : <>
-					<Facts list={[
-						["Backup", `${about.name} of ${about.origin}, ${about.made}`], ["Disks", join(...about.vm.disks?.map(d => size(d.size)) ?? [])], ["Not included", about.vm.omitted?.join("; ")],
-					]}/>
-					<div onInput={e => f.set({newIdentity: (e.target as HTMLInputElement).value !== about.name})}>{f.text("name", "Name", asName)}</div>
-					<div class="pair">
-						{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}{about.vm.macs && f.select("network", "Network", [["", "As in the backup"], ...r.networks])}
+			return (
+				<>
+					{f.select(
+						"source",
+						"Restore from",
+						[
+							["file", "A file made by Back up"],
+							["folder", "A folder of ringoctl backup"],
+						],
+						{then: () => f.set({chosen: [], folder: null, about: null, problem: ""})},
+					)}
+					<div key={source}>
+						{source === "file"
+							? f.files("chosen", "File", {
+									field: "manifest",
+									then: ([file]) => file && choose(() => unpack(file), file.name),
+								})
+							: f.files("chosen", "Folder", {
+									field: "manifest",
+									folder: true,
+									then: files => choose(() => folderOf(files), "The folder"),
+								})}
 					</div>
-					{f.check("newIdentity", "New UUID and MAC addresses")}{state.cluster && f.check("protect", "High availability")}{f.check("start", "Start afterwards")}
-					{!f.values.protect && f.check("autostart", "Start with the node")}
-					<Progress id={f.values.task}/>
-				</>}
-			</>
+					{folder &&
+						manifests(folder).length > 1 &&
+						f.select(
+							"file",
+							"Backup",
+							manifests(folder).map(m => [m, m.slice("backups/".length, -".json".length)]),
+							{then: file => choose(() => folder, "", file)},
+						)}
+					<Wrong>{problem}</Wrong>
+					{!about ? (
+						!problem && f.values.chosen.length > 0 && <Hint>Reading…</Hint>
+					) : (
+						<>
+							<Facts
+								list={[
+									["Backup", `${about.name} of ${about.origin}, ${about.made}`],
+									["Disks", join(...(about.vm.disks?.map(d => size(d.size)) ?? []))],
+									["Not included", about.vm.omitted?.join("; ")],
+								]}
+							/>
+							<div onInput={e => f.set({newIdentity: (e.target as HTMLInputElement).value !== about.name})}>
+								{f.text("name", "Name", asName)}
+							</div>
+							<div class="pair">
+								{f.select("pool", "Pool", [["", "As in the backup"], ...r.pools])}
+								{about.vm.macs && f.select("network", "Network", [["", "As in the backup"], ...r.networks])}
+							</div>
+							{f.check("newIdentity", "New UUID and MAC addresses")}
+							{state.cluster && f.check("protect", "High availability")}
+							{f.check("start", "Start afterwards")}
+							{!f.values.protect && f.check("autostart", "Start with the node")}
+							<Progress id={f.values.task} />
+						</>
+					)}
+				</>
+			)
 		},
 		async submit(v, f) {
 			if (!v.folder || !v.about) throw new Error("Choose a backup first.")
-			const {id} = await api("POST /v1/backup-restores", {node, body: {
-				file: v.file, manifest: await v.folder.get(v.file)!.text(), name: v.name, pool: v.pool, networks: v.network ? {"": v.network} : {}, "new-identity": v.newIdentity, protect: v.protect,
-			}})
-			f.set({task: task = id})
+			const {id} = await api("POST /v1/backup-restores", {
+				node,
+				body: {
+					file: v.file,
+					manifest: await v.folder.get(v.file)!.text(),
+					name: v.name,
+					pool: v.pool,
+					networks: v.network ? {"": v.network} : {},
+					"new-identity": v.newIdentity,
+					protect: v.protect,
+				},
+			})
+			f.set({task: (task = id)})
 			await feed(id, node, v.folder)
 			task = ""
-			notes = (await finished(id, node).catch(e => Promise.reject(new Error(`${v.source === "file" ? v.chosen[0]?.name : "The folder"}: ${e.message}`)))).result ?? ""
+			notes =
+				(
+					await finished(id, node).catch(e =>
+						Promise.reject(new Error(`${v.source === "file" ? v.chosen[0]?.name : "The folder"}: ${e.message}`)),
+					)
+				).result ?? ""
 			name = v.name
 			if (!v.protect) {
-				await api("PATCH /v1/vms/{name}", {name, version: any, body: {edits: v.autostart ? unset("autostart") : [set("autostart", "false")]}}).catch(say)
-				notes = notes.split("\n").filter(note => !note.includes("autostart")).join("\n")
+				await api("PATCH /v1/vms/{name}", {
+					name,
+					version: any,
+					body: {edits: v.autostart ? unset("autostart") : [set("autostart", "false")]},
+				}).catch(say)
+				notes = notes
+					.split("\n")
+					.filter(note => !note.includes("autostart"))
+					.join("\n")
 			}
 			if (v.start) await act({name, state: "stopped"}, "start").catch(() => {}) // its view shows why
 		},

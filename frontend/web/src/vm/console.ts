@@ -14,7 +14,13 @@ const most = 15000
 export function terminal(name: string): Widget {
 	const place = h("div", {class: "screen"})
 	const line = h("p", {class: "hint", role: "status"})
-	const term = new Terminal({scrollback: 10000, cursorBlink: true, fontSize: 14, lineHeight: 1.15, theme: {background: "#101418"}})
+	const term = new Terminal({
+		scrollback: 10000,
+		cursorBlink: true,
+		fontSize: 14,
+		lineHeight: 1.15,
+		theme: {background: "#101418"},
+	})
 	const fit = new FitAddon()
 	term.loadAddon(fit)
 	term.open(place)
@@ -33,7 +39,7 @@ export function terminal(name: string): Widget {
 		const query = position == null ? {lines: 500} : {from: position}
 		socket = new WebSocket(`wss://${location.host}${url("GET /v1/vms/{name}/console", {name, query})}`)
 		socket.binaryType = "arraybuffer"
-		socket.onmessage = e => typeof e.data === "string" ? tell(JSON.parse(e.data)) : show(new Uint8Array(e.data))
+		socket.onmessage = e => (typeof e.data === "string" ? tell(JSON.parse(e.data)) : show(new Uint8Array(e.data)))
 		socket.onclose = () => {
 			keyboard = false
 			if (closed) return
@@ -48,12 +54,26 @@ export function terminal(name: string): Widget {
 		live = m.live
 		keyboard = m.keyboard
 		const state = m.state === "running" ? "" : `The VM is ${stateName(m.state)}${m.reason ? ` (${m.reason})` : ""}. `
-		fill(line, state, m.lost ? `${m.lost} bytes of output are lost. ` : "",
-			keyboard ? "What you type goes to the guest. Shift-Esc releases the keyboard." : m.typist ? `${m.typist} has the keyboard. ` : "You are watching. ",
-			!keyboard && may("operate") && button("Take the keyboard", () => {
-				socket.send(JSON.stringify({take: true}))
-				term.focus()
-			}, {class: "quiet"}))
+		fill(
+			line,
+			state,
+			m.lost ? `${m.lost} bytes of output are lost. ` : "",
+			keyboard
+				? "What you type goes to the guest. Shift-Esc releases the keyboard."
+				: m.typist
+					? `${m.typist} has the keyboard. `
+					: "You are watching. ",
+			!keyboard &&
+				may("operate") &&
+				button(
+					"Take the keyboard",
+					() => {
+						socket.send(JSON.stringify({take: true}))
+						term.focus()
+					},
+					{class: "quiet"},
+				),
+		)
 	}
 	const show = (bytes: Uint8Array) => {
 		const before = position == null ? 0 : Math.max(0, Math.min(bytes.length, live - position))
@@ -65,7 +85,9 @@ export function terminal(name: string): Widget {
 		position = (position ?? 0) + bytes.length
 	}
 	// What xterm.js answers to questions in old output must not reach the guest.
-	const send = (bytes: Uint8Array<ArrayBuffer>) => { if (!old && keyboard && socket.readyState === WebSocket.OPEN) socket.send(bytes) }
+	const send = (bytes: Uint8Array<ArrayBuffer>) => {
+		if (!old && keyboard && socket.readyState === WebSocket.OPEN) socket.send(bytes)
+	}
 	term.onData(typed => send(new TextEncoder().encode(typed)))
 	term.onBinary(typed => send(Uint8Array.from(typed, c => c.charCodeAt(0))))
 
@@ -80,10 +102,27 @@ export function terminal(name: string): Widget {
 		send(new TextEncoder().encode(stty()))
 		term.focus()
 	}
-	const fullScreen = () => void (document.fullscreenElement ? document.exitFullscreen() : element.requestFullscreen()).then(() => term.focus(), say)
-	const element: HTMLElement = h("div", {class: "console viewer"}, h("div", {class: "buttons"},
-		document.fullscreenEnabled && button("Full screen", fullScreen),
-		may("operate") && button("Set the terminal size", tellSize, {title: "Types an stty command. Press Enter at a shell prompt to run it."}), dimensions), place, line)
+	const fullScreen = () =>
+		void (document.fullscreenElement ? document.exitFullscreen() : element.requestFullscreen()).then(
+			() => term.focus(),
+			say,
+		)
+	const element: HTMLElement = h(
+		"div",
+		{class: "console viewer"},
+		h(
+			"div",
+			{class: "buttons"},
+			document.fullscreenEnabled && button("Full screen", fullScreen),
+			may("operate") &&
+				button("Set the terminal size", tellSize, {
+					title: "Types an stty command. Press Enter at a shell prompt to run it.",
+				}),
+			dimensions,
+		),
+		place,
+		line,
+	)
 	releasesKeyboard(place, dimensions)
 	const watch = new ResizeObserver(resize)
 	watch.observe(place)

@@ -15,7 +15,19 @@ type Definition = Schema["Definition"]
 // Values are by key. A number is a size; "", 0 and false stand for a key that is left out.
 export type Values = Record<string, string | number | boolean>
 
-const lists: Record<string, (text: string) => string[]> = {tags: words, "boot-order": words, addresses: words, firewall: words, "extra-macs": words, address: words, gateway: words, dns: words, search: words, "nic-addresses": words, "ssh-keys": lines}
+const lists: Record<string, (text: string) => string[]> = {
+	tags: words,
+	"boot-order": words,
+	addresses: words,
+	firewall: words,
+	"extra-macs": words,
+	address: words,
+	gateway: words,
+	dns: words,
+	search: words,
+	"nic-addresses": words,
+	"ssh-keys": lines,
+}
 const trueByDefault = ["autostart"]
 
 export const set = (key: string, value: string): Edit => ({op: "set", key, value})
@@ -24,26 +36,35 @@ export const set = (key: string, value: string): Edit => ({op: "set", key, value
 export const unset = (key: string): Edit[] => [set(key, ""), {op: "remove", key}]
 
 function written(key: string, value: Values[string]): string | string[] {
-	return typeof value === "number" ? exactSize(value) : lists[key]?.(String(value)) ?? String(value)
+	return typeof value === "number" ? exactSize(value) : (lists[key]?.(String(value)) ?? String(value))
 }
 
 function editsOf(prefix: string, key: string, value: Values[string]): Edit[] {
 	const text = written(key, value)
-	if (!value && !trueByDefault.includes(key) || !text.length) return unset(prefix + key)
+	if ((!value && !trueByDefault.includes(key)) || !text.length) return unset(prefix + key)
 	return [Array.isArray(text) ? {...set(prefix + key, JSON.stringify(text)), yaml: true} : set(prefix + key, text)]
 }
 
 // append adds an entry to disks, cdroms, nics or pci.
 export function append(key: string, entry: Values): Edit {
-	const value = JSON.stringify(Object.fromEntries(Object.entries(entry).filter(([, v]) => v).map(([k, v]) => [k, written(k, v)])))
+	const value = JSON.stringify(
+		Object.fromEntries(
+			Object.entries(entry)
+				.filter(([, v]) => v)
+				.map(([k, v]) => [k, written(k, v)]),
+		),
+	)
 	return {op: "add", key, value: value.replace(/:"(\d+|true)"/g, ":$1"), yaml: true}
 }
 
 // upgrade gives a VM the machine version that has firmware and emulated devices.
-export const upgrade = (d: Definition): Edit[] => hasScreen(d.machine) ? [] : [set("machine", "ringo-3")]
+export const upgrade = (d: Definition): Edit[] => (hasScreen(d.machine) ? [] : [set("machine", "ringo-3")])
 
 function valueAt(d: Definition, path: string): unknown {
-	return path.split(/[.[\]]+/).filter(Boolean).reduce<unknown>((x, key) => (x as Record<string, unknown> | undefined)?.[key], d)
+	return path
+		.split(/[.[\]]+/)
+		.filter(Boolean)
+		.reduce<unknown>((x, key) => (x as Record<string, unknown> | undefined)?.[key], d)
 }
 
 // patcher returns a function that applies a patch, unless somebody else has changed one of some keys
@@ -54,16 +75,28 @@ export function patcher(vm: Schema["VM"]): (body: Schema["VMPatch"], keys: strin
 	return async (body, keys) => {
 		const now = await api("GET /v1/vms/{name}", {name})
 		const guarded = new Set(keys.map(k => k.replace(/\].*/, "]")))
-		const conflicts = [...guarded].filter(k => JSON.stringify(valueAt(seen, k)) !== JSON.stringify(valueAt(latest(now), k)))
-		if (conflicts.some(k => k.includes("["))) throw new Error("Somebody else has changed or removed this device meanwhile. Cancel, and look at how it is now.")
+		const conflicts = [...guarded].filter(
+			k => JSON.stringify(valueAt(seen, k)) !== JSON.stringify(valueAt(latest(now), k)),
+		)
+		if (conflicts.some(k => k.includes("[")))
+			throw new Error("Somebody else has changed or removed this device meanwhile. Cancel, and look at how it is now.")
 		if (conflicts.length) {
 			seen = latest(now)
-			const told = conflicts.map(k => [k, valueAt(seen, k)] as const).map(([k, v]) => `${k} to ${typeof v === "number" && /^memory(-min|-max)?$/.test(k) ? exactSize(v) : JSON.stringify(v) ?? "its default"}`)
-			throw new Error(`Somebody else has changed ${told.join(" and ")} meanwhile. Save again to replace that with your input.`)
+			const told = conflicts
+				.map(k => [k, valueAt(seen, k)] as const)
+				.map(
+					([k, v]) =>
+						`${k} to ${typeof v === "number" && /^memory(-min|-max)?$/.test(k) ? exactSize(v) : (JSON.stringify(v) ?? "its default")}`,
+				)
+			throw new Error(
+				`Somebody else has changed ${told.join(" and ")} meanwhile. Save again to replace that with your input.`,
+			)
 		}
-		const result = await api("PATCH /v1/vms/{name}", {name, body, version: keys.length ? now.version : any}).catch(e => {
-			throw hasStatus(e, 412) ? new Error(`${name} was changed at this very moment. Try again.`) : e
-		})
+		const result = await api("PATCH /v1/vms/{name}", {name, body, version: keys.length ? now.version : any}).catch(
+			e => {
+				throw hasStatus(e, 412) ? new Error(`${name} was changed at this very moment. Try again.`) : e
+			},
+		)
 		changed("edited")
 		say(result.pending ? "Saved. Some changes are pending." : "Saved.")
 	}
@@ -80,11 +113,27 @@ interface Editor<V> {
 	password?(values: V): string
 }
 
-export function editKeys<V extends Values>(vm: Schema["VM"], {prefix = "", stored = v => v, password: passwordOf, ...e}: Editor<V>): Promise<boolean> {
-	const patch = patcher(vm), before = stored(e.values)
-	return dialog({...e, yes: "Save", submit(values) {
-		const edits = Object.entries(stored(values)).filter(([key, value]) => value !== before[key]).flatMap(([key, value]) => editsOf(prefix, key, value))
-		const password = passwordOf?.(values) || undefined
-		return (edits.length || password) && patch({edits, password}, edits.map(e => e.key))
-	}})
+export function editKeys<V extends Values>(
+	vm: Schema["VM"],
+	{prefix = "", stored = v => v, password: passwordOf, ...e}: Editor<V>,
+): Promise<boolean> {
+	const patch = patcher(vm),
+		before = stored(e.values)
+	return dialog({
+		...e,
+		yes: "Save",
+		submit(values) {
+			const edits = Object.entries(stored(values))
+				.filter(([key, value]) => value !== before[key])
+				.flatMap(([key, value]) => editsOf(prefix, key, value))
+			const password = passwordOf?.(values) || undefined
+			return (
+				(edits.length || password) &&
+				patch(
+					{edits, password},
+					edits.map(e => e.key),
+				)
+			)
+		},
+	})
 }

@@ -34,31 +34,51 @@ const headSize = 128
 const maxDescriptor = 700 * 1024 // in base64 it fits a request
 
 const initial = (r: Resources) => ({
-	chosen: [] as File[], appliance: null as Appliance | null, problem: "", step: "",
-	name: "", pool: r.pools[0] ?? "", networks: {} as Texts, vlans: {} as Texts, properties: {} as Texts, autostart: false,
+	chosen: [] as File[],
+	appliance: null as Appliance | null,
+	problem: "",
+	step: "",
+	name: "",
+	pool: r.pools[0] ?? "",
+	networks: {} as Texts,
+	vlans: {} as Texts,
+	properties: {} as Texts,
+	autostart: false,
 })
 type Values = ReturnType<typeof initial>
 
-const base64 = async (content: Blob): Promise<string> => btoa(Array.from(new Uint8Array(await content.arrayBuffer()), b => String.fromCharCode(b)).join(""))
+const base64 = async (content: Blob): Promise<string> =>
+	btoa(Array.from(new Uint8Array(await content.arrayBuffer()), b => String.fromCharCode(b)).join(""))
 
 async function read(file: File, node: string): Promise<Appliance> {
-	if (/\.ovf$/i.test(file.name)) throw new Error(`${file.name} is a descriptor without its disks. Choose an OVA, or use ringoctl vm import.`)
+	if (/\.ovf$/i.test(file.name))
+		throw new Error(`${file.name} is a descriptor without its disks. Choose an OVA, or use ringoctl vm import.`)
 	const archive = await members(file)
 	if (!archive.size) throw new Error(`${file.name} is no OVA.`)
-	const files = await Promise.all([...archive].map(async ([name, content]) => ({
-		name, size: content.size, head: await base64(/\.(ovf|mf)$/i.test(name) && content.size <= maxDescriptor ? content : content.slice(0, headSize)) || undefined,
-	})))
+	const files = await Promise.all(
+		[...archive].map(async ([name, content]) => ({
+			name,
+			size: content.size,
+			head:
+				(await base64(
+					/\.(ovf|mf)$/i.test(name) && content.size <= maxDescriptor ? content : content.slice(0, headSize),
+				)) || undefined,
+		})),
+	)
 	return {archive, files, about: await api("POST /v1/appliance-plans", {node, body: {files}})}
 }
 
 // proposals are the values with which the fields of an appliance begin.
 export function proposals(about: Plan, r: Resources): Partial<Placement> {
-	const taken = allVMs().map(vm => vm.name), theirs = about.networks ?? []
+	const taken = allVMs().map(vm => vm.name),
+		theirs = about.networks ?? []
 	let name = about.name
 	for (let n = 2; taken.includes(name); n++) name = `${about.name}-${n}`
 	const only = r.networks.length === 1 && theirs.length === 1 && !about["isolated-networks"] ? r.networks[0]! : ""
 	return {
-		name, networks: Object.fromEntries(theirs.map(n => [n, r.networks.includes(n) ? n : only])), vlans: Object.fromEntries(theirs.map(n => [n, ""])),
+		name,
+		networks: Object.fromEntries(theirs.map(n => [n, r.networks.includes(n) ? n : only])),
+		vlans: Object.fromEntries(theirs.map(n => [n, ""])),
 		properties: Object.fromEntries(about.properties?.map(p => [p.key, p.default ?? ""]) ?? []),
 	}
 }
@@ -68,68 +88,148 @@ const part = (f: Form<Placement>, key: "networks" | "vlans" | "properties") =>
 	new Form<Texts>(f.values[key], change => f.set({[key]: {...f.values[key], ...change}}))
 
 function propertyField(f: Form<Texts>, p: Schema["ApplianceProperty"]) {
-	const label = p.label || p.key, o = {help: p.description, required: p.required}
+	const label = p.label || p.key,
+		o = {help: p.description, required: p.required}
 	if (p.type === "boolean") {
-		return new Form<Record<string, boolean>>({[p.key]: /^(true|1)$/i.test(f.values[p.key]!)}, change => f.set({[p.key]: String(change[p.key])})).check(p.key, label)
+		return new Form<Record<string, boolean>>({[p.key]: /^(true|1)$/i.test(f.values[p.key]!)}, change =>
+			f.set({[p.key]: String(change[p.key])}),
+		).check(p.key, label)
 	}
-	return p.choices ? f.select(p.key, label, p.choices, o) : f.text(p.key, label, {...o, ...p.password && {type: "password", autocomplete: "new-password"}})
+	return p.choices
+		? f.select(p.key, label, p.choices, o)
+		: f.text(p.key, label, {...o, ...(p.password && {type: "password", autocomplete: "new-password"})})
 }
 
 function Progress({step}: {step: string}) {
 	useEvents("tray")
 	const u = [...uploads].find(u => u.volume === step)
-	return step ? <p class="used">{u ? <><progress max={u.total} value={u.done}/>{step}: {size(u.done)} of {size(u.total)} uploaded</> : `Making ${step}…`}</p> : null
+	return step ? (
+		<p class="used">
+			{u ? (
+				<>
+					<progress max={u.total} value={u.done} />
+					{step}: {size(u.done)} of {size(u.total)} uploaded
+				</>
+			) : (
+				`Making ${step}…`
+			)}
+		</p>
+	) : null
 }
 
 export const systemOf = (about: Plan): string =>
-	join(about.os === "windows" ? "Windows" : "Linux or other", about.firmware.toUpperCase(), about["secure-boot"] && "Secure Boot", about.tpm && "TPM")
+	join(
+		about.os === "windows" ? "Windows" : "Linux or other",
+		about.firmware.toUpperCase(),
+		about["secure-boot"] && "Secure Boot",
+		about.tpm && "TPM",
+	)
 
 export const Remarks = ({about}: {about: Plan}) =>
-	about.notes ? <><Hint>Left out or changed:</Hint><ul>{about.notes.map(n => <li>{sentence(n.replace(/, as --skip-disk says$/, ""))}</li>)}</ul></> : null
+	about.notes ? (
+		<>
+			<Hint>Left out or changed:</Hint>
+			<ul>
+				{about.notes.map(n => (
+					<li>{sentence(n.replace(/, as --skip-disk says$/, ""))}</li>
+				))}
+			</ul>
+		</>
+	) : null
 
-const fields = (f: Form<Values>, about: Plan, r: Resources) => <div class="groups">
-	<fieldset><legend>Appliance</legend>
-		<Facts list={[
-			["System", systemOf(about)], ["vCPUs", String(about.vcpus)], ["Memory", size(about.memory)], ["Disks", join(...about.disks?.map(d => size(d)) ?? [])], ["Notes", about.annotation],
-		]}/>
-		<Remarks about={about}/>
-	</fieldset>
-	{newVMFields(f, about, r)}
-</div>
+const fields = (f: Form<Values>, about: Plan, r: Resources) => (
+	<div class="groups">
+		<fieldset>
+			<legend>Appliance</legend>
+			<Facts
+				list={[
+					["System", systemOf(about)],
+					["vCPUs", String(about.vcpus)],
+					["Memory", size(about.memory)],
+					["Disks", join(...(about.disks?.map(d => size(d)) ?? []))],
+					["Notes", about.annotation],
+				]}
+			/>
+			<Remarks about={about} />
+		</fieldset>
+		{newVMFields(f, about, r)}
+	</div>
+)
 
 // chosenTables are the networks, and the properties that the user has changed.
 export const chosenTables = (v: Placement, about: Plan) => ({
-	networks: Object.fromEntries(Object.entries(v.networks).map(([from, network]) => [from, v.vlans[from] && network !== "none" ? `${network}:${v.vlans[from]}` : network])),
-	properties: Object.fromEntries(about.properties?.flatMap(p => v.properties[p.key] === (p.default ?? "") ? [] : [[p.key, v.properties[p.key]!]]) ?? []),
+	networks: Object.fromEntries(
+		Object.entries(v.networks).map(([from, network]) => [
+			from,
+			v.vlans[from] && network !== "none" ? `${network}:${v.vlans[from]}` : network,
+		]),
+	),
+	properties: Object.fromEntries(
+		about.properties?.flatMap(p =>
+			v.properties[p.key] === (p.default ?? "") ? [] : [[p.key, v.properties[p.key]!]],
+		) ?? [],
+	),
 })
 
 // newVMFields has those of a Placement. With more fields the source is a VM, whose NICs keep their VLANs.
 export function newVMFields<V extends Placement>(form: Form<V>, about: Plan, r: Resources, more?: Content) {
-	const f = form as unknown as Form<Placement>, networks = part(f, "networks"), vlans = part(f, "vlans"), properties = part(f, "properties")
-	return <>
-		<fieldset><legend>New VM</legend>
-			{f.text("name", "Name", asName)}{f.select("pool", "Pool", r.pools, {required: true})}
-			{about.networks?.map(n => <div class="pair" key={n}>
-				{networks.select(n, n ? `Network for ${n}` : "Network", [...r.networks, ["none", "No NIC"]], {required: true, help: about["isolated-networks"]?.includes(n) ? "It was isolated from the LAN." : undefined})}
-				{networks.values[n] !== "none" && vlans.number(n, n ? `VLAN for ${n}` : "VLAN", more ? 0 : 1, 4094, {placeholder: more ? "as it was" : "untagged"})}
-			</div>)}
-			{more}
-		</fieldset>
-		{about.properties && <fieldset class="whole"><legend>Properties</legend>
-			<div class="pair">{about.properties.map(p => propertyField(properties, p))}</div>
-			{about.properties.some(p => p.password) && <Hint>The guest reads these from a CD, which has passwords in plain text. Eject and delete it once the guest no longer needs it.</Hint>}
-		</fieldset>}
-	</>
+	const f = form as unknown as Form<Placement>,
+		networks = part(f, "networks"),
+		vlans = part(f, "vlans"),
+		properties = part(f, "properties")
+	return (
+		<>
+			<fieldset>
+				<legend>New VM</legend>
+				{f.text("name", "Name", asName)}
+				{f.select("pool", "Pool", r.pools, {required: true})}
+				{about.networks?.map(n => (
+					<div class="pair" key={n}>
+						{networks.select(n, n ? `Network for ${n}` : "Network", [...r.networks, ["none", "No NIC"]], {
+							required: true,
+							help: about["isolated-networks"]?.includes(n) ? "It was isolated from the LAN." : undefined,
+						})}
+						{networks.values[n] !== "none" &&
+							vlans.number(n, n ? `VLAN for ${n}` : "VLAN", more ? 0 : 1, 4094, {
+								placeholder: more ? "as it was" : "untagged",
+							})}
+					</div>
+				))}
+				{more}
+			</fieldset>
+			{about.properties && (
+				<fieldset class="whole">
+					<legend>Properties</legend>
+					<div class="pair">{about.properties.map(p => propertyField(properties, p))}</div>
+					{about.properties.some(p => p.password) && (
+						<Hint>
+							The guest reads these from a CD, which has passwords in plain text. Eject and delete it once the guest no
+							longer needs it.
+						</Hint>
+					)}
+				</fieldset>
+			)}
+		</>
+	)
 }
 
 // makeVolume adds the volume to made as soon as it exists.
-async function makeVolume(v: Schema["ApplianceVolume"], archive: Folder, node: string, signal: AbortSignal, made: string[]): Promise<void> {
-	const file = v.content ? new Blob([Uint8Array.from(atob(v.content), c => c.charCodeAt(0))]) : v.files && new Blob(v.files.map(name => archive.get(name)!))
+async function makeVolume(
+	v: Schema["ApplianceVolume"],
+	archive: Folder,
+	node: string,
+	signal: AbortSignal,
+	made: string[],
+): Promise<void> {
+	const file = v.content
+		? new Blob([Uint8Array.from(atob(v.content), c => c.charCodeAt(0))])
+		: v.files && new Blob(v.files.map(name => archive.get(name)!))
 	if (file) await send(file, v.name, {node, signal, checksum: v.checksum})
 	else await api("POST /v1/volumes", {node, body: {name: v.name, size: v.size!}})
 	made.push(v.name)
 	const where = {...inPool(v.name), node}
-	if (v.size && (await api("GET /v1/volumes/{pool}/{volume}", where)).size < v.size) await api("PATCH /v1/volumes/{pool}/{volume}", {...where, version: any, body: {size: v.size}})
+	if (v.size && (await api("GET /v1/volumes/{pool}/{volume}", where)).size < v.size)
+		await api("PATCH /v1/volumes/{pool}/{volume}", {...where, version: any, body: {size: v.size}})
 }
 
 // removeUnused spares what a VM names: the definition may have arrived although its answer did not.
@@ -145,10 +245,25 @@ async function removeUnused(volumes: string[], node: string): Promise<void> {
 	}
 }
 
-async function carryOut(v: Values, {archive, files, about}: Appliance, node: string, signal: AbortSignal, show: (step: string) => void): Promise<void> {
-	const plan = await api("POST /v1/appliance-plans", {node, body: {files, choices: {
-		name: v.name, pool: v.pool, autostart: v.autostart, ...chosenTables(v, about),
-	}}})
+async function carryOut(
+	v: Values,
+	{archive, files, about}: Appliance,
+	node: string,
+	signal: AbortSignal,
+	show: (step: string) => void,
+): Promise<void> {
+	const plan = await api("POST /v1/appliance-plans", {
+		node,
+		body: {
+			files,
+			choices: {
+				name: v.name,
+				pool: v.pool,
+				autostart: v.autostart,
+				...chosenTables(v, about),
+			},
+		},
+	})
 	const definition = {text: plan.text!, force: true} // the volumes are yet to be made, and the VM may need an edit before it starts
 	await api("POST /v1/definitions", {node, body: {...definition, "dry-run": true}})
 	const made: string[] = []
@@ -160,7 +275,8 @@ async function carryOut(v: Values, {archive, files, about}: Appliance, node: str
 		}
 		signal.throwIfAborted()
 		const {warnings} = await api("POST /v1/definitions", {node, body: definition})
-		if (warnings?.length) say(new Error(`${v.name} is imported, but cannot start like this: ${warnings.map(w => w.message).join("; ")}`))
+		if (warnings?.length)
+			say(new Error(`${v.name} is imported, but cannot start like this: ${warnings.map(w => w.message).join("; ")}`))
 	} catch (e) {
 		await removeUnused(made, node)
 		if (!signal.aborted) throw e
@@ -170,22 +286,37 @@ async function carryOut(v: Values, {archive, files, about}: Appliance, node: str
 }
 
 export async function importOVA(): Promise<void> {
-	const r = await resources(), {node} = target, canceled = new AbortController()
-	let name = "", reading = 0
+	const r = await resources(),
+		{node} = target,
+		canceled = new AbortController()
+	let name = "",
+		reading = 0
 	const choose = async (f: Form<Values>, file?: File) => {
 		const mine = ++reading
 		f.set({appliance: null, problem: ""})
-		const change = file && await read(file, node).then(appliance => ({appliance, ...proposals(appliance.about, r)}), (e: Error) => ({problem: e.message}))
+		const change =
+			file &&
+			(await read(file, node).then(
+				appliance => ({appliance, ...proposals(appliance.about, r)}),
+				(e: Error) => ({problem: e.message}),
+			))
 		if (change && mine === reading) f.set(change)
 	}
 	const done = await dialog({
-		title: `Import an OVA to ${state.node?.name}`, yes: "Import", wide: true, values: initial(r),
-		body: f => <>
-			{f.files("chosen", "OVA file", {then: ([file]) => choose(f, file)})}
-			<Wrong>{f.values.problem}</Wrong>
-			{f.values.appliance ? fields(f, f.values.appliance.about, r) : !f.values.problem && f.values.chosen.length > 0 && <Hint>Reading…</Hint>}
-		</>,
-		footer: f => f.values.step ? <Progress step={f.values.step}/> : f.check("autostart", "Start with the node"),
+		title: `Import an OVA to ${state.node?.name}`,
+		yes: "Import",
+		wide: true,
+		values: initial(r),
+		body: f => (
+			<>
+				{f.files("chosen", "OVA file", {then: ([file]) => choose(f, file)})}
+				<Wrong>{f.values.problem}</Wrong>
+				{f.values.appliance
+					? fields(f, f.values.appliance.about, r)
+					: !f.values.problem && f.values.chosen.length > 0 && <Hint>Reading…</Hint>}
+			</>
+		),
+		footer: f => (f.values.step ? <Progress step={f.values.step} /> : f.check("autostart", "Start with the node")),
 		async submit(v, f) {
 			if (!v.appliance) throw new Error("Choose an OVA first.")
 			await carryOut(v, v.appliance, node, canceled.signal, step => f.set({step}))

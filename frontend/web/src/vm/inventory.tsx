@@ -15,25 +15,62 @@ export const byName = new Intl.Collator("en", {numeric: true}).compare
 export function allVMs(): Listed[] {
 	const node = state.node?.name ?? ""
 	const live = !state.lost || !state.cluster
-	const own = [...live ? state.vms.values() : []].map((vm): Listed => ({
-		...vm, id: `${node}/${vm.name}`, node, protected: !!vm.protected, tags: latest(vm).tags, memory: vm.definition.memory, vcpus: vm.definition.vcpus ?? 1,
-		uptime: (Date.now() - vm.since) / 1000, hasFirmware: !!vm.definition.firmware, pending: vm.pending?.length,
-	}))
-	const others = (state.cluster?.vms ?? []).filter(vm => !live || vm.node !== node && !(vm.protected && state.vms.get(vm.name)?.protected))
-	return [...own, ...others.map(vm => ({...vm, id: `${vm.node}/${vm.name}`, node: vm.node ?? ""}))].sort((a, b) => byName(a.name, b.name))
+	const own = [...(live ? state.vms.values() : [])].map(
+		(vm): Listed => ({
+			...vm,
+			id: `${node}/${vm.name}`,
+			node,
+			protected: !!vm.protected,
+			tags: latest(vm).tags,
+			memory: vm.definition.memory,
+			vcpus: vm.definition.vcpus ?? 1,
+			uptime: (Date.now() - vm.since) / 1000,
+			hasFirmware: !!vm.definition.firmware,
+			pending: vm.pending?.length,
+		}),
+	)
+	const others = (state.cluster?.vms ?? []).filter(
+		vm => !live || (vm.node !== node && !(vm.protected && state.vms.get(vm.name)?.protected)),
+	)
+	return [...own, ...others.map(vm => ({...vm, id: `${vm.node}/${vm.name}`, node: vm.node ?? ""}))].sort((a, b) =>
+		byName(a.name, b.name),
+	)
 }
 
 // matches finds the VMs that have each word in their name, node, state, tags or addresses.
 export function matches(search: string): (vm: Listed) => boolean {
 	const wanted = search.toLowerCase().split(/\s+/).filter(Boolean)
-	return vm => wanted.every(w => [vm.name, vm.node, stateName(vm.state), stateOf(vm), ...vm.tags ?? [], ...vm.addresses ?? []].some(text => text.toLowerCase().includes(w)))
+	return vm =>
+		wanted.every(w =>
+			[vm.name, vm.node, stateName(vm.state), stateOf(vm), ...(vm.tags ?? []), ...(vm.addresses ?? [])].some(text =>
+				text.toLowerCase().includes(w),
+			),
+		)
 }
 
 // show goes to a VM, on its node unless that is lost.
-export const show = (vm: {name: string, node?: string, state?: string}, ...tab: string[]): void => visit(vm.state !== "unknown" && vm.node || (state.node?.name ?? ""), to("vms", vm.name, ...tab))
+export const show = (vm: {name: string; node?: string; state?: string}, ...tab: string[]): void =>
+	visit((vm.state !== "unknown" && vm.node) || (state.node?.name ?? ""), to("vms", vm.name, ...tab))
 
-export function VMLink({vm, tab, label}: {vm: {name: string, node?: string, state: string}, tab?: string, label?: string}) {
+export function VMLink({
+	vm,
+	tab,
+	label,
+}: {
+	vm: {name: string; node?: string; state: string}
+	tab?: string
+	label?: string
+}) {
 	const path = tab ? [tab] : []
 	if (vm.state === "unknown" && state.vms.has(vm.name)) return <span>{label ?? vm.name}</span> // the address is that of its namesake
-	return <a href={to("vms", vm.name, ...path)} onClick={e => { if (!e.ctrlKey && !e.metaKey) show(vm, ...path) }}>{label ?? vm.name}</a>
+	return (
+		<a
+			href={to("vms", vm.name, ...path)}
+			onClick={e => {
+				if (!e.ctrlKey && !e.metaKey) show(vm, ...path)
+			}}
+		>
+			{label ?? vm.name}
+		</a>
+	)
 }

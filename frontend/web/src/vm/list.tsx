@@ -22,31 +22,63 @@ interface Column {
 	cell(vm: Listed): Content
 }
 
-const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number) => string): Column =>
-	({name, order: vm => isOn(vm) ? value(vm) : -1, cell: vm => isOn(vm) && write(value(vm))})
+const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number) => string): Column => ({
+	name,
+	order: vm => (isOn(vm) ? value(vm) : -1),
+	cell: vm => isOn(vm) && write(value(vm)),
+})
 
 function memory(vm: Listed, withDemand: boolean): string {
 	if (!vm.memory) return ""
 	const {memory, dynamic} = vm.load
-	return isOn(vm) ? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic && withDemand ? `, needs ${size(dynamic.demand)}` : ""}` : size(vm.memory)
+	return isOn(vm)
+		? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic && withDemand ? `, needs ${size(dynamic.demand)}` : ""}`
+		: size(vm.memory)
 }
 
 // useStorage returns the size of each VM's volumes, as far as the shown node has their pools.
 function useStorage(): (vm: Listed) => number | undefined {
-	const volumes = useLoad(async () => seesNode() ? api("GET /v1/volumes") : [], [useEvents("changed", "edited")]).data ?? []
-	const local = new Map<string, number>(), shared = new Map<string, number>()
-	for (const v of volumes) for (const vm of v["used-by"]?.length === 1 ? v["used-by"] : []) {
-		const sums = v.copies ? shared : local
-		sums.set(vm, (sums.get(vm) ?? 0) + v.size)
-	}
-	return vm => vm.node === state.node?.name || !vm.node ? (local.get(vm.name) ?? 0) + (shared.get(vm.name) ?? 0) : vm.protected ? shared.get(vm.name) : undefined
+	const volumes =
+		useLoad(async () => (seesNode() ? api("GET /v1/volumes") : []), [useEvents("changed", "edited")]).data ?? []
+	const local = new Map<string, number>(),
+		shared = new Map<string, number>()
+	for (const v of volumes)
+		for (const vm of v["used-by"]?.length === 1 ? v["used-by"] : []) {
+			const sums = v.copies ? shared : local
+			sums.set(vm, (sums.get(vm) ?? 0) + v.size)
+		}
+	return vm =>
+		vm.node === state.node?.name || !vm.node
+			? (local.get(vm.name) ?? 0) + (shared.get(vm.name) ?? 0)
+			: vm.protected
+				? shared.get(vm.name)
+				: undefined
 }
 
 const columns: Column[] = [
-	{name: "Name", order: vm => vm.name, cell: vm => <><VMLink vm={vm}/>{vm.protected && <span class="tag ha">{vm["fault-tolerance"] ? "FT" : "HA"}</span>}{!!vm.pending && <span class="tag waits" title="Some changes are not in effect yet.">pending</span>}<Tags tags={vm.tags}/></>},
-	{name: "State", order: stateOf, cell: vm => <Status vm={vm}/>},
+	{
+		name: "Name",
+		order: vm => vm.name,
+		cell: vm => (
+			<>
+				<VMLink vm={vm} />
+				{vm.protected && <span class="tag ha">{vm["fault-tolerance"] ? "FT" : "HA"}</span>}
+				{!!vm.pending && (
+					<span class="tag waits" title="Some changes are not in effect yet.">
+						pending
+					</span>
+				)}
+				<Tags tags={vm.tags} />
+			</>
+		),
+	},
+	{name: "State", order: stateOf, cell: vm => <Status vm={vm} />},
 	{name: "Node", order: vm => vm.node, cell: vm => vm.node},
-	{name: "IP address", order: vm => vm.addresses?.[0] ?? "", cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>},
+	{
+		name: "IP address",
+		order: vm => vm.addresses?.[0] ?? "",
+		cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>,
+	},
 	whileOn("CPU", vm => vm.load.cpu, percent),
 	{name: "Memory", order: vm => vm.memory, cell: vm => <span title={memory(vm, true)}>{memory(vm, false)}</span>},
 	{name: "Disks", order: vm => vm.storage ?? -1, cell: vm => !!vm.storage && size(vm.storage)},
@@ -56,14 +88,15 @@ const columns: Column[] = [
 ]
 
 // An HA VM stays selected when it goes to another node.
-const choice = (vm: Listed): string => vm.protected ? vm.name : vm.id
+const choice = (vm: Listed): string => (vm.protected ? vm.name : vm.id)
 
 export function VMList() {
 	useEvents("vm", "gone", "load", "polled", "connection")
 	const [wanted, setWanted] = useState("")
 	const [{column, sign}, setOrder] = useState({column: columns[0]!, sign: 1})
 	const [chosen, setChosen] = useState(new Set<string>())
-	const storageOf = useStorage(), all = allVMs().map(vm => ({...vm, storage: storageOf(vm)}))
+	const storageOf = useStorage(),
+		all = allVMs().map(vm => ({...vm, storage: storageOf(vm)}))
 	const found = all.filter(matches(wanted)).sort((a, b) => {
 		const [x, y] = [column.order(a), column.order(b)]
 		return sign * (typeof x === "string" ? byName(x, String(y)) : +y - x)
@@ -72,32 +105,97 @@ export function VMList() {
 	const {rows, padding, onScroll} = useWindow(found, rowHeight)
 	const shown = columns.filter(c => c.name !== "Node" || state.cluster)
 	const toggle = (vm: Listed) => setChosen(new Set(chosen.delete(choice(vm)) ? chosen : chosen.add(choice(vm))))
-	return <>
-		<Head title="VMs">
-			{all.length > 0 && <span class="sum">{all.filter(vm => vm.state === "running").length} of {all.length} running</span>}
-			<Search label="Name, tag, state or IP address" value={wanted} set={setWanted}/>
-			<Buttons><a class="button" href={to("snapshots")}>All snapshots</a><Admin run={restore}>Restore a backup</Admin><Admin run={importVMs}>Import VMs</Admin><Admin run={importOVA}>Import an OVA</Admin></Buttons>
-		</Head>
-		<div class="vms" onScroll={onScroll}><div style={padding}><table>
-			<thead><tr>
-				{may("operate") && <th class="pick"><input type="checkbox" aria-label="Select all" checked={found.length > 0 && selected.length === found.length}
-					onChange={e => setChosen(new Set(e.currentTarget.checked ? found.map(choice) : []))}/></th>}
-				{shown.map(c => <th scope="col" data-head={c.name} aria-sort={c !== column ? undefined : sign > 0 ? "ascending" : "descending"}>
-					<button type="button" aria-label={`Sort by ${c.name}`} onClick={() => setOrder({column: c, sign: c === column ? -sign : 1})}>{c.name}</button>
-				</th>)}
-				<td class="actions"/>
-			</tr></thead>
-			<tbody>{rows.map(vm => <tr key={vm.id} onClick={e => { if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString()) show(vm) }}>
-				{may("operate") && <td class="pick"><input type="checkbox" aria-label={`Select ${vm.name}`} checked={chosen.has(choice(vm))} onChange={() => toggle(vm)}/></td>}
-				{shown.map(c => <td data-head={c.name}>{c.cell(vm)}</td>)}
-				<td class="actions">
-					<Power vm={vm} only={vm["restart-at"] ? ["shutdown"] : ["start", "resume", "shutdown"]}/>
-					{vm.state !== "unknown" && <VMLink vm={vm} tab={vm.hasFirmware ? "screen" : "console"} label={vm.hasFirmware ? "Screen" : "Serial"}/>}
-				</td>
-			</tr>)}</tbody>
-		</table></div></div>
-		{/* Below the list, so that no row moves under the pointer. */}
-		{selected.length > 0 && <Bulk vms={selected}/>}
-		{!found.length && <p class="none">{all.length ? "No VM matches." : "There are no VMs yet."}</p>}
-	</>
+	return (
+		<>
+			<Head title="VMs">
+				{all.length > 0 && (
+					<span class="sum">
+						{all.filter(vm => vm.state === "running").length} of {all.length} running
+					</span>
+				)}
+				<Search label="Name, tag, state or IP address" value={wanted} set={setWanted} />
+				<Buttons>
+					<a class="button" href={to("snapshots")}>
+						All snapshots
+					</a>
+					<Admin run={restore}>Restore a backup</Admin>
+					<Admin run={importVMs}>Import VMs</Admin>
+					<Admin run={importOVA}>Import an OVA</Admin>
+				</Buttons>
+			</Head>
+			<div class="vms" onScroll={onScroll}>
+				<div style={padding}>
+					<table>
+						<thead>
+							<tr>
+								{may("operate") && (
+									<th class="pick">
+										<input
+											type="checkbox"
+											aria-label="Select all"
+											checked={found.length > 0 && selected.length === found.length}
+											onChange={e => setChosen(new Set(e.currentTarget.checked ? found.map(choice) : []))}
+										/>
+									</th>
+								)}
+								{shown.map(c => (
+									<th
+										scope="col"
+										data-head={c.name}
+										aria-sort={c !== column ? undefined : sign > 0 ? "ascending" : "descending"}
+									>
+										<button
+											type="button"
+											aria-label={`Sort by ${c.name}`}
+											onClick={() => setOrder({column: c, sign: c === column ? -sign : 1})}
+										>
+											{c.name}
+										</button>
+									</th>
+								))}
+								<td class="actions" />
+							</tr>
+						</thead>
+						<tbody>
+							{rows.map(vm => (
+								<tr
+									key={vm.id}
+									onClick={e => {
+										if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString()) show(vm)
+									}}
+								>
+									{may("operate") && (
+										<td class="pick">
+											<input
+												type="checkbox"
+												aria-label={`Select ${vm.name}`}
+												checked={chosen.has(choice(vm))}
+												onChange={() => toggle(vm)}
+											/>
+										</td>
+									)}
+									{shown.map(c => (
+										<td data-head={c.name}>{c.cell(vm)}</td>
+									))}
+									<td class="actions">
+										<Power vm={vm} only={vm["restart-at"] ? ["shutdown"] : ["start", "resume", "shutdown"]} />
+										{vm.state !== "unknown" && (
+											<VMLink
+												vm={vm}
+												tab={vm.hasFirmware ? "screen" : "console"}
+												label={vm.hasFirmware ? "Screen" : "Serial"}
+											/>
+										)}
+									</td>
+								</tr>
+							))}
+						</tbody>
+					</table>
+				</div>
+			</div>
+			{/* Below the list, so that no row moves under the pointer. */}
+			{selected.length > 0 && <Bulk vms={selected} />}
+			{!found.length && <p class="none">{all.length ? "No VM matches." : "There are no VMs yet."}</p>}
+		</>
+	)
 }

@@ -12,14 +12,22 @@ import {memoryStep} from "./settings"
 
 type VM = Schema["VM"]
 
-export const Usage = ({quota, used}: Schema["QuotaUsage"]) => <Facts list={[
-	["vCPUs", `${used.vcpus ?? 0} of ${quota.vcpus}`], ["Memory", `${size(used.memory ?? 0)} of ${size(quota.memory ?? 0)}`], ["Space", `${size(used.space ?? 0)} of ${size(quota.space ?? 0)}`],
-]}/>
+export const Usage = ({quota, used}: Schema["QuotaUsage"]) => (
+	<Facts
+		list={[
+			["vCPUs", `${used.vcpus ?? 0} of ${quota.vcpus}`],
+			["Memory", `${size(used.memory ?? 0)} of ${size(quota.memory ?? 0)}`],
+			["Space", `${size(used.space ?? 0)} of ${size(quota.space ?? 0)}`],
+		]}
+	/>
+)
 
 // createOwn makes a VM from a template, within the quota.
 export async function createOwn(from?: string): Promise<void> {
 	const [usage] = await Promise.all([api("GET /v1/session/quota"), poll()])
-	const templates = allVMs().filter(isTemplate), networks = usage.quota.networks ?? [], tags = state.session?.tags ?? []
+	const templates = allVMs().filter(isTemplate),
+		networks = usage.quota.networks ?? [],
+		tags = state.session?.tags ?? []
 	if (!usage.quota.vcpus) throw new Error("You have no quota for new VMs. Ask an administrator.")
 	if (!templates[0]) throw new Error("No template has one of your tags. Ask an administrator.")
 	const sizeOf = (name: string) => {
@@ -28,27 +36,76 @@ export async function createOwn(from?: string): Promise<void> {
 	}
 	let name = ""
 	const done = await dialog({
-		title: "New VM", yes: "Create",
-		values: {name: "", ...sizeOf(from ?? templates[0].name), disk: 0, network: networks[0] ?? "none", tag: tags[0] ?? "", user: "", password: "", keys: "", address: "", gateway: "", dns: "", start: true},
-		body: f => <>
-			{f.text("name", "Name", asName)}{f.select("from", "Template", templates.map(t => t.name), {then: name => f.set(sizeOf(name))})}
-			<div class="pair">
-				{f.number("vcpus", "vCPUs", 1, 64, {required: true})}{f.size("memory", "Memory", memoryStep, {required: true})}
-				{f.size("disk", "Disk size", 4096, {placeholder: "as template"})}{f.select("network", "Network", [...networks, ["none", "No NIC"]])}
-			</div>
-			{tags.length > 1 && f.select("tag", "Tag", tags)}
-			<div class="pair">{f.text("user", "User", {placeholder: "as in the template", autocomplete: "off"})}{f.text("password", "Password", {type: "password", autocomplete: "new-password"})}</div>
-			{f.area("keys", "SSH public keys", 2, {field: "ssh-keys"})}{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
-			{f.values.address && <div class="pair">{f.text("gateway", "Gateway")}{f.text("dns", "DNS servers")}</div>}
-			{f.check("start", "Start now")}
-			<fieldset><legend>Quota in use</legend><Usage {...usage}/></fieldset>
-		</>,
+		title: "New VM",
+		yes: "Create",
+		values: {
+			name: "",
+			...sizeOf(from ?? templates[0].name),
+			disk: 0,
+			network: networks[0] ?? "none",
+			tag: tags[0] ?? "",
+			user: "",
+			password: "",
+			keys: "",
+			address: "",
+			gateway: "",
+			dns: "",
+			start: true,
+		},
+		body: f => (
+			<>
+				{f.text("name", "Name", asName)}
+				{f.select(
+					"from",
+					"Template",
+					templates.map(t => t.name),
+					{then: name => f.set(sizeOf(name))},
+				)}
+				<div class="pair">
+					{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
+					{f.size("memory", "Memory", memoryStep, {required: true})}
+					{f.size("disk", "Disk size", 4096, {placeholder: "as template"})}
+					{f.select("network", "Network", [...networks, ["none", "No NIC"]])}
+				</div>
+				{tags.length > 1 && f.select("tag", "Tag", tags)}
+				<div class="pair">
+					{f.text("user", "User", {placeholder: "as in the template", autocomplete: "off"})}
+					{f.text("password", "Password", {type: "password", autocomplete: "new-password"})}
+				</div>
+				{f.area("keys", "SSH public keys", 2, {field: "ssh-keys"})}
+				{f.text("address", "IP address", {placeholder: "DHCP, or such as 192.168.1.7/24"})}
+				{f.values.address && (
+					<div class="pair">
+						{f.text("gateway", "Gateway")}
+						{f.text("dns", "DNS servers")}
+					</div>
+				)}
+				{f.check("start", "Start now")}
+				<fieldset>
+					<legend>Quota in use</legend>
+					<Usage {...usage} />
+				</fieldset>
+			</>
+		),
 		async submit(v) {
 			const node = templates.find(t => t.name === v.from)?.node || undefined
-			const {id} = await api("POST /v1/vms/{name}/provision", {name: v.from, node, body: {
-				name: name = v.name, vcpus: +v.vcpus, memory: v.memory, disk: v.disk, network: v.network, tags: [v.tag], start: v.start,
-				user: v.user.trim(), password: v.password, "ssh-keys": lines(v.keys), ...v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)},
-			}})
+			const {id} = await api("POST /v1/vms/{name}/provision", {
+				name: v.from,
+				node,
+				body: {
+					name: (name = v.name),
+					vcpus: +v.vcpus,
+					memory: v.memory,
+					disk: v.disk,
+					network: v.network,
+					tags: [v.tag],
+					start: v.start,
+					user: v.user.trim(),
+					password: v.password,
+					"ssh-keys": lines(v.keys),
+					...(v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}),
+				},
+			})
 			await finished(id, node)
 		},
 	})
@@ -61,25 +118,44 @@ export async function insertOwn({name}: VM, drive: number): Promise<void> {
 	const media = await api("GET /v1/vms/{name}/media", {name})
 	if (!media[0]) throw new Error("There is no ISO in a pool or on a share. Ask an administrator.")
 	await dialog({
-		title: `Insert into CD drive ${drive} of ${name}`, yes: "Insert", values: {volume: media[0]},
+		title: `Insert into CD drive ${drive} of ${name}`,
+		yes: "Insert",
+		values: {volume: media[0]},
 		body: f => f.select("volume", "ISO", media),
-		submit: ({volume}) => api("PUT /v1/vms/{name}/cdroms/{drive}", {name, drive, body: volume.startsWith(sharePrefix) ? {share: volume.slice(sharePrefix.length)} : {volume}, version: any})
-			.then(() => changed("edited")),
+		submit: ({volume}) =>
+			api("PUT /v1/vms/{name}/cdroms/{drive}", {
+				name,
+				drive,
+				body: volume.startsWith(sharePrefix) ? {share: volume.slice(sharePrefix.length)} : {volume},
+				version: any,
+			}).then(() => changed("edited")),
 	})
 }
 
 export async function restoreInPlace({name}: VM): Promise<void> {
 	const all = await api("GET /v1/vms/{name}/backups", {name})
 	if (!all.length) throw new Error(`No backup of ${name} was found on a backup target.`)
-	if (await dialog({
-		title: `Restore ${name}?`, yes: "Restore", danger: true, values: {chosen: "0"},
-		body: f => <>
-			{f.select("chosen", "Backup", all.map((b, i) => [String(i), `${moment(b.made)}, on ${b.target}${b.damage ? ", damaged" : ""}`] as const))}
-			<Hint>The VM gets the definition and the disks of the backup. Its present disks go to the trash.</Hint>
-		</>,
-		async submit(v) {
-			const {id: backup, target} = all[+v.chosen]!
-			await finished((await api("POST /v1/vms/{name}/restore", {name, body: {backup, target}})).id)
-		},
-	})) say(`${name} is restored.`)
+	if (
+		await dialog({
+			title: `Restore ${name}?`,
+			yes: "Restore",
+			danger: true,
+			values: {chosen: "0"},
+			body: f => (
+				<>
+					{f.select(
+						"chosen",
+						"Backup",
+						all.map((b, i) => [String(i), `${moment(b.made)}, on ${b.target}${b.damage ? ", damaged" : ""}`] as const),
+					)}
+					<Hint>The VM gets the definition and the disks of the backup. Its present disks go to the trash.</Hint>
+				</>
+			),
+			async submit(v) {
+				const {id: backup, target} = all[+v.chosen]!
+				await finished((await api("POST /v1/vms/{name}/restore", {name, body: {backup, target}})).id)
+			},
+		})
+	)
+		say(`${name} is restored.`)
 }

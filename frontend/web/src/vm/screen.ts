@@ -16,14 +16,21 @@ const noSymbol = 0 // the keysym of a key that its code alone names
 
 // A key is its X11 keysym and its code.
 type Key = [keysym: number, code: string]
-const ctrl: Key = [0xffe3, "ControlLeft"], alt: Key = [0xffe9, "AltLeft"], windows: Key = [0xffeb, "MetaLeft"]
+const ctrl: Key = [0xffe3, "ControlLeft"],
+	alt: Key = [0xffe9, "AltLeft"],
+	windows: Key = [0xffeb, "MetaLeft"]
 const functionKey = (n: number): Key => [0xffbd + n, `F${n}`]
 
 // combinations are those that the browser or its system keeps for itself.
 const combinations: Record<string, Key[]> = {
 	...Object.fromEntries([1, 2, 3, 4, 5, 6, 7].map(n => [`Ctrl-Alt-F${n}`, [ctrl, alt, functionKey(n)]])),
-	"Ctrl-Alt-Backspace": [ctrl, alt, [0xff08, "Backspace"]], "Ctrl-Esc": [ctrl, [0xff1b, "Escape"]], "Alt-Tab": [alt, [0xff09, "Tab"]], "Alt-F4": [alt, functionKey(4)],
-	"Windows": [windows], "Windows-R": [windows, [0x72, "KeyR"]], "Print Screen": [[0xff61, "PrintScreen"]],
+	"Ctrl-Alt-Backspace": [ctrl, alt, [0xff08, "Backspace"]],
+	"Ctrl-Esc": [ctrl, [0xff1b, "Escape"]],
+	"Alt-Tab": [alt, [0xff09, "Tab"]],
+	"Alt-F4": [alt, functionKey(4)],
+	Windows: [windows],
+	"Windows-R": [windows, [0x72, "KeyR"]],
+	"Print Screen": [[0xff61, "PrintScreen"]],
 }
 
 // hasScreen tells whether a VM of that machine version has one.
@@ -31,8 +38,10 @@ export const hasScreen = (machine?: string): boolean => !!machine && !["ringo-1"
 
 // nodesOf names the nodes of the cluster that have a VM of that name; null if that is unknown.
 function nodesOf(name: string): Promise<string[] | null> {
-	return api("GET /v1/cluster", {node: serving})
-		.then(cluster => cluster.vms.filter(vm => vm.name === name).map(vm => vm.node ?? ""), () => null)
+	return api("GET /v1/cluster", {node: serving}).then(
+		cluster => cluster.vms.filter(vm => vm.name === name).map(vm => vm.node ?? ""),
+		() => null,
+	)
 }
 
 // Screen is the tab of a VM's view.
@@ -57,23 +66,49 @@ export class Screen {
 	})
 
 	// deleted is called if the VM is found nowhere in the cluster.
-	constructor(private readonly name: string, private readonly deleted: () => void) {
+	constructor(
+		private readonly name: string,
+		private readonly deleted: () => void,
+	) {
 		const scale = button("Actual size", () => {
 			this.scaled = !this.scaled
 			scale.textContent = this.scaled ? "Actual size" : "Fit to window"
 			if (this.rfb) this.rfb.scaleViewport = this.scaled
 			this.focus()
 		})
-		const keys: HTMLSelectElement = h("select", {"aria-label": "Keys to send"}, Object.keys(combinations).map(name => h("option", null, name)))
+		const keys: HTMLSelectElement = h(
+			"select",
+			{"aria-label": "Keys to send"},
+			Object.keys(combinations).map(name => h("option", null, name)),
+		)
 		const alone = location.hash.startsWith(to("screen"))
-		this.element = h("div", {class: "viewer", onfullscreenchange: () => this.showNode()},
-			h("div", {class: "buttons"},
-				may("operate") && [button("Ctrl-Alt-Del", () => this.ctrlAltDel()), keys, button("Send", () => this.press(combinations[keys.value]!)), button("Paste", () => this.paste())],
-				scale, document.fullscreenEnabled && button("Full screen", () => this.fullScreen()),
-				!alone && button("New window", () => void open(to("screen", name), `screen ${state.node?.name} ${name}`, "popup, width=1060, height=860")), this.line),
-			this.place)
+		this.element = h(
+			"div",
+			{class: "viewer", onfullscreenchange: () => this.showNode()},
+			h(
+				"div",
+				{class: "buttons"},
+				may("operate") && [
+					button("Ctrl-Alt-Del", () => this.ctrlAltDel()),
+					keys,
+					button("Send", () => this.press(combinations[keys.value]!)),
+					button("Paste", () => this.paste()),
+				],
+				scale,
+				document.fullscreenEnabled && button("Full screen", () => this.fullScreen()),
+				!alone &&
+					button(
+						"New window",
+						() => void open(to("screen", name), `screen ${state.node?.name} ${name}`, "popup, width=1060, height=860"),
+					),
+				this.line,
+			),
+			this.place,
+		)
 		releasesKeyboard(this.place, scale)
-		void nodesOf(name).then(nodes => { this.follows = nodes?.length === 1 })
+		void nodesOf(name).then(nodes => {
+			this.follows = nodes?.length === 1
+		})
 		this.changed()
 	}
 
@@ -84,9 +119,16 @@ export class Screen {
 	// changed renews the line of status.
 	private changed(): void {
 		const now = state.vms.get(this.name)?.state ?? "running"
-		fill(this.line, now !== "running" ? `The VM is ${stateName(now)}.`
-			: !this.connected ? "Connecting to the screen..."
-			: may("operate") ? "Keys and pointer go to the guest. Shift-Esc releases the keyboard." : "You are watching.")
+		fill(
+			this.line,
+			now !== "running"
+				? `The VM is ${stateName(now)}.`
+				: !this.connected
+					? "Connecting to the screen..."
+					: may("operate")
+						? "Keys and pointer go to the guest. Shift-Esc releases the keyboard."
+						: "You are watching.",
+		)
 	}
 
 	close(): void {
@@ -99,7 +141,10 @@ export class Screen {
 	private async connect(): Promise<void> {
 		const noVNC = await import("/novnc/core/rfb.js")
 		if (this.closed) return
-		const rfb = this.rfb = new noVNC.default(this.place, `wss://${location.host}${url("GET /v1/vms/{name}/screen", {name: this.name, node: this.node || undefined})}`)
+		const rfb = (this.rfb = new noVNC.default(
+			this.place,
+			`wss://${location.host}${url("GET /v1/vms/{name}/screen", {name: this.name, node: this.node || undefined})}`,
+		))
 		rfb.viewOnly = !may("operate")
 		rfb.scaleViewport = this.scaled
 		rfb.showDotCursor = true // the guest draws its own pointer, or none
@@ -161,17 +206,25 @@ export class Screen {
 	private paste(): void {
 		const d = state.vms.get(this.name)?.definition
 		void dialog({
-			title: `Paste into ${this.name}`, yes: "Type it", values: {text: "", keyboard: d?.keyboard as string ?? "en-us"},
-			body: f => [f.area("text", "Text", 5, {required: true, help: "It is typed key by key."}), f.select("keyboard", "Keyboard layout of the guest", keyboards)],
+			title: `Paste into ${this.name}`,
+			yes: "Type it",
+			values: {text: "", keyboard: (d?.keyboard as string) ?? "en-us"},
+			body: f => [
+				f.area("text", "Text", 5, {required: true, help: "It is typed key by key."}),
+				f.select("keyboard", "Keyboard layout of the guest", keyboards),
+			],
 			submit: ({text, keyboard}) => {
-				if (text.length > maxPaste) throw new Error(`Text: it has ${text.length} characters; at most ${maxPaste} are typed.`)
+				if (text.length > maxPaste)
+					throw new Error(`Text: it has ${text.length} characters; at most ${maxPaste} are typed.`)
 				if (this.pasting) throw new Error("The last text is still being typed.")
 				const layout = layouts[keyboard]!
-				void this.type([...text.normalize()].flatMap(c => {
-					const strokes = strokesOf(c, layout, d?.os === "windows")
-					if (!strokes) throw new Error(`The layout ${layout.label} has no key for "${c}".`)
-					return strokes
-				}))
+				void this.type(
+					[...text.normalize()].flatMap(c => {
+						const strokes = strokesOf(c, layout, d?.os === "windows")
+						if (!strokes) throw new Error(`The layout ${layout.label} has no key for "${c}".`)
+						return strokes
+					}),
+				)
 			},
 		}).then(() => this.focus())
 	}

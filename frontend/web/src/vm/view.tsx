@@ -23,76 +23,202 @@ import {Placement, protect, unprotect} from "./protection"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
 
-const tabs = {overview: "Overview", screen: "Screen", console: "Serial console", hardware: "Hardware", "cloud-init": "Cloud-init", options: "Options", snapshots: "Snapshots", backups: "Backups", tasks: "Tasks", log: "Log", yaml: "YAML"}
-
-function Actions({vm}: {vm: Schema["VM"]}) {
-	const stopped = !isOn(vm), whyNot = stopped ? undefined : "The VM must be stopped."
-	const undeletable = !!(vm.next ?? vm.definition)["delete-protection"]
-	return <Buttons>
-		<Power vm={vm} only={["start", "resume", "shutdown", "reboot", "stop"]}/>
-		{state.cluster && <Admin disabled={!canMigrate(vm)} title={canMigrate(vm) ? undefined : offHA} run={() => migrate(vm)}>Migrate</Admin>}
-		{isTemplate(vm) && <Owner look="main" run={() => (may("administer") ? createVM : createOwn)(vm.name)}>New VM from template</Owner>}
-		<Admin run={() => backUp(vm)}>Back up</Admin>
-		{may("operate") && <Menu label="More">
-			{stopped && vm.definition.firmware && !vm.hibernated && <Button run={() => bootOnce(vm)}>Start from…</Button>}
-			<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]}/>
-			{!stopped && hasScreen(vm.definition.machine) && <a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>Screenshot</a>}
-			{!state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
-			<GuestActions vm={vm}/>
-			<Admin run={() => moveStorage(vm)}>Move storage</Admin>
-			<Admin run={() => clone(vm)}>Clone</Admin>
-			<Admin disabled={!stopped} title={whyNot} run={() => convert(vm)}>{isTemplate(vm) ? "Convert to VM" : "Convert to template"}</Admin>
-			<Admin run={() => rename(vm)}>Rename</Admin>
-			{state.cluster && <Admin run={() => (vm.protected ? unprotect : protect)(vm)}>{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}</Admin>}
-			<Owner disabled={!stopped} title={whyNot} run={() => restoreInPlace(vm)}>Restore a backup</Owner>
-			<Owner disabled={!stopped || undeletable} title={undeletable ? "Delete protection is on; see Options." : whyNot} run={() => remove(vm)}>Delete</Owner>
-		</Menu>}
-	</Buttons>
+const tabs = {
+	overview: "Overview",
+	screen: "Screen",
+	console: "Serial console",
+	hardware: "Hardware",
+	"cloud-init": "Cloud-init",
+	options: "Options",
+	snapshots: "Snapshots",
+	backups: "Backups",
+	tasks: "Tasks",
+	log: "Log",
+	yaml: "YAML",
 }
 
-export function VMView({name, tab = "overview"}: {name: string, tab?: string}) {
+function Actions({vm}: {vm: Schema["VM"]}) {
+	const stopped = !isOn(vm),
+		whyNot = stopped ? undefined : "The VM must be stopped."
+	const undeletable = !!(vm.next ?? vm.definition)["delete-protection"]
+	return (
+		<Buttons>
+			<Power vm={vm} only={["start", "resume", "shutdown", "reboot", "stop"]} />
+			{state.cluster && (
+				<Admin disabled={!canMigrate(vm)} title={canMigrate(vm) ? undefined : offHA} run={() => migrate(vm)}>
+					Migrate
+				</Admin>
+			)}
+			{isTemplate(vm) && (
+				<Owner look="main" run={() => (may("administer") ? createVM : createOwn)(vm.name)}>
+					New VM from template
+				</Owner>
+			)}
+			<Admin run={() => backUp(vm)}>Back up</Admin>
+			{may("operate") && (
+				<Menu label="More">
+					{stopped && vm.definition.firmware && !vm.hibernated && <Button run={() => bootOnce(vm)}>Start from…</Button>}
+					<Power vm={vm} only={["pause", "hibernate", "discard", "reset", "nmi"]} />
+					{!stopped && hasScreen(vm.definition.machine) && (
+						<a class="button" href={url("GET /v1/vms/{name}/screenshot", {name: vm.name})} download={`${vm.name}.png`}>
+							Screenshot
+						</a>
+					)}
+					{!state.cluster && <Admin run={() => migrate(vm)}>Migrate to another server</Admin>}
+					<GuestActions vm={vm} />
+					<Admin run={() => moveStorage(vm)}>Move storage</Admin>
+					<Admin run={() => clone(vm)}>Clone</Admin>
+					<Admin disabled={!stopped} title={whyNot} run={() => convert(vm)}>
+						{isTemplate(vm) ? "Convert to VM" : "Convert to template"}
+					</Admin>
+					<Admin run={() => rename(vm)}>Rename</Admin>
+					{state.cluster && (
+						<Admin run={() => (vm.protected ? unprotect : protect)(vm)}>
+							{vm.protected ? "Unprotect (HA)" : "Protect (HA)"}
+						</Admin>
+					)}
+					<Owner disabled={!stopped} title={whyNot} run={() => restoreInPlace(vm)}>
+						Restore a backup
+					</Owner>
+					<Owner
+						disabled={!stopped || undeletable}
+						title={undeletable ? "Delete protection is on; see Options." : whyNot}
+						run={() => remove(vm)}
+					>
+						Delete
+					</Owner>
+				</Menu>
+			)}
+		</Buttons>
+	)
+}
+
+export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 	useEvents("vm", "gone", "load", "polled")
 	const live = state.vms.get(name)
 	// An HA VM that is on no node has no events.
-	const details = useLoad(() => api("GET /v1/vms/{name}", {name}), [live?.version, live?.state, useEvents("edited", "polled")])
-	const elsewhere = live || !state.connected ? [] : state.cluster?.vms.filter(vm => vm.name === name && vm.node && vm.node !== state.node?.name && vm.state !== "unknown") ?? []
+	const details = useLoad(
+		() => api("GET /v1/vms/{name}", {name}),
+		[live?.version, live?.state, useEvents("edited", "polled")],
+	)
+	const elsewhere =
+		live || !state.connected
+			? []
+			: (state.cluster?.vms.filter(
+					vm => vm.name === name && vm.node && vm.node !== state.node?.name && vm.state !== "unknown",
+				) ?? [])
 	// The screen follows a migration by itself, so that it can stay in full screen.
 	const follow = elsewhere.length === 1 && tab !== "screen" && elsewhere[0]?.node
-	useEffect(() => { if (follow) visit(follow) }, [follow])
+	useEffect(() => {
+		if (follow) visit(follow)
+	}, [follow])
 	const absent = hasStatus(details.error, 404) || hasStatus(details.error, 403)
 	const vm = live ?? (absent && tab !== "screen" ? undefined : details.data)
 	const lost = !live && state.cluster?.vms.find(vm => vm.name === name && vm.state === "unknown")
-	if (lost) return <>
-		<Head title={name}><Status vm={lost}/><span><Tags tags={lost.tags}/></span></Head>
-		<p class="failure" role="alert">Its node {lost.node} does not answer, so it is not known whether the VM runs. {lost.protected
-			? "If the node stays away, the cluster restarts the VM on another." : "It has no HA, and can be managed again when the node is back."}</p>
-	</>
-	if (!vm) return <><Head title={name}/>{absent ? <p>There is no VM of this name. <a href={to("vms")}>All VMs</a></p> : <Wrong>{details.error?.message}</Wrong>}</>
+	if (lost)
+		return (
+			<>
+				<Head title={name}>
+					<Status vm={lost} />
+					<span>
+						<Tags tags={lost.tags} />
+					</span>
+				</Head>
+				<p class="failure" role="alert">
+					Its node {lost.node} does not answer, so it is not known whether the VM runs.{" "}
+					{lost.protected
+						? "If the node stays away, the cluster restarts the VM on another."
+						: "It has no HA, and can be managed again when the node is back."}
+				</p>
+			</>
+		)
+	if (!vm)
+		return (
+			<>
+				<Head title={name} />
+				{absent ? (
+					<p>
+						There is no VM of this name. <a href={to("vms")}>All VMs</a>
+					</p>
+				) : (
+					<Wrong>{details.error?.message}</Wrong>
+				)}
+			</>
+		)
 	const deleted = () => {
 		say(`${name} was deleted.`)
 		location.hash = to("vms")
 	}
 	const uptime = live ? (Date.now() - live.since) / 1000 : vm.uptime
-	const reason = vm.reverting || isTemplate(vm) ? "" : isOn(vm) ? `up ${span(uptime)}` : !vm.failure && vm.reason !== stateOf(vm) && vm.reason
-	const offered = (id: string) => id === "screen" ? hasScreen(vm.definition.machine) : id !== "log" || seesNode()
-	return <>
-		<div class="top">
-			<Head title={name}>
-				<Status vm={vm}/>
-				<span class="hint">{[reason, !waitsForMemory(vm) && vm.waiting, vm.protected && "HA VM"].filter(Boolean).join(" · ")}</span>
-				<span><Tags tags={latest(vm).tags}/></span><Actions vm={vm}/>
-			</Head>
-			<div class="tabs">{Object.entries(tabs).filter(([id]) => offered(id)).map(([id, label]) =>
-				<a href={id === "overview" ? to("vms", name) : to("vms", name, id)} aria-current={id === tab ? "page" : undefined}>{label}</a>)}</div>
-		</div>
-		{vm.failure && <p class="failure" role="alert"><b>The last start failed.</b> {sentence(vm.failure)}.</p>}
-		{tab === "screen" ? <Mount key={tab} look="fills" make={() => new Screen(name, deleted)}/>
-			: tab === "console" ? <Mount key={tab} look="fills" make={() => terminal(name)}/>
-			: tab === "tasks" ? <VMTasks vm={vm}/> : tab === "log" ? <VMLog name={name}/>
-			: <>
-				<Pending vm={vm}/>
-				{tab === "hardware" ? <Hardware vm={vm}/> : tab === "cloud-init" ? <CloudInit vm={vm}/> : tab === "options" ? <><Options vm={vm}/>{vm.protected && <Placement name={name}/>}</>
-					: tab === "snapshots" ? <Snapshots vm={vm}/> : tab === "backups" ? <VMBackups vm={vm}/> : tab === "yaml" ? <YAML vm={vm}/> : <Overview vm={vm} details={details.data}/>}
-			</>}
-	</>
+	const reason =
+		vm.reverting || isTemplate(vm)
+			? ""
+			: isOn(vm)
+				? `up ${span(uptime)}`
+				: !vm.failure && vm.reason !== stateOf(vm) && vm.reason
+	const offered = (id: string) => (id === "screen" ? hasScreen(vm.definition.machine) : id !== "log" || seesNode())
+	return (
+		<>
+			<div class="top">
+				<Head title={name}>
+					<Status vm={vm} />
+					<span class="hint">
+						{[reason, !waitsForMemory(vm) && vm.waiting, vm.protected && "HA VM"].filter(Boolean).join(" · ")}
+					</span>
+					<span>
+						<Tags tags={latest(vm).tags} />
+					</span>
+					<Actions vm={vm} />
+				</Head>
+				<div class="tabs">
+					{Object.entries(tabs)
+						.filter(([id]) => offered(id))
+						.map(([id, label]) => (
+							<a
+								href={id === "overview" ? to("vms", name) : to("vms", name, id)}
+								aria-current={id === tab ? "page" : undefined}
+							>
+								{label}
+							</a>
+						))}
+				</div>
+			</div>
+			{vm.failure && (
+				<p class="failure" role="alert">
+					<b>The last start failed.</b> {sentence(vm.failure)}.
+				</p>
+			)}
+			{tab === "screen" ? (
+				<Mount key={tab} look="fills" make={() => new Screen(name, deleted)} />
+			) : tab === "console" ? (
+				<Mount key={tab} look="fills" make={() => terminal(name)} />
+			) : tab === "tasks" ? (
+				<VMTasks vm={vm} />
+			) : tab === "log" ? (
+				<VMLog name={name} />
+			) : (
+				<>
+					<Pending vm={vm} />
+					{tab === "hardware" ? (
+						<Hardware vm={vm} />
+					) : tab === "cloud-init" ? (
+						<CloudInit vm={vm} />
+					) : tab === "options" ? (
+						<>
+							<Options vm={vm} />
+							{vm.protected && <Placement name={name} />}
+						</>
+					) : tab === "snapshots" ? (
+						<Snapshots vm={vm} />
+					) : tab === "backups" ? (
+						<VMBackups vm={vm} />
+					) : tab === "yaml" ? (
+						<YAML vm={vm} />
+					) : (
+						<Overview vm={vm} details={details.data} />
+					)}
+				</>
+			)}
+		</>
+	)
 }
