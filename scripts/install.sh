@@ -27,7 +27,7 @@
 #   firmware     OVMF and SeaBIOS for guests, from Debian's packages, into boot/firmware/images
 #   tpm          the reference implementation of TPM 2.0, translated to Go by scripts/tpm.sh, into
 #                devices/tpm/translated; it installs clang and lld
-#   typescript   the compiler, the bundler and the bundled libraries of the node's page, by npm,
+#   typescript   the compiler, the bundler, the linter and the bundled libraries of the node's page, by npm,
 #                into build/typescript, as frontend/web/package-lock.json pins them
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
 #                modules for virtio devices, the host's clock, CDs, UEFI variables, and KVM

@@ -2,7 +2,9 @@
 # The node's page. "make page" and "make lint" install what this needs, and run it.
 #
 #   build   bundles frontend/web/src into frontend/web/static/app, compressed as browsers take it
-#   check   generates the API's types from its OpenAPI file, and checks the sources against them
+#   format  formats the sources, and orders their imports
+#   check   runs the formatter and the linter, generates the API's types from its OpenAPI file, and checks
+#           the sources against them
 set -eu
 
 cd "$(dirname "$0")/../frontend/web"
@@ -21,13 +23,20 @@ build)
 		echo
 	done >static/app/LICENSE
 	;;
+format)
+	node_modules/.bin/biome check --write --linter-enabled=false
+	;;
 check)
+	node_modules/.bin/biome check --error-on-warnings || {
+		echo '"scripts/page.sh format" fixes the formatting and the order of imports' >&2
+		exit 1
+	}
 	RINGO_OPENAPI="$build/openapi.json" go test -vet off -count 1 -run TestWriteDescription .
 	node_modules/.bin/openapi-typescript "$build/openapi.json" --default-non-nullable=false -o src/openapi.d.ts
 	"$build/bin/tsc" -p .
 	;;
 *)
-	echo "usage: $0 build|check" >&2
+	echo "usage: $0 build|format|check" >&2
 	exit 2
 	;;
 esac

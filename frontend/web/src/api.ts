@@ -27,7 +27,7 @@ export type Options<R extends Route> = PathOf<Operations[R]> &
 		version?: string // of what is changed
 		node?: string // the node of the cluster that answers; the default is the one that the page shows
 	}
-export type Arguments<R extends Route> = {} extends Options<R> ? [Options<R>?] : [Options<R>]
+export type Arguments<R extends Route> = Record<never, never> extends Options<R> ? [Options<R>?] : [Options<R>]
 export type Answer<R extends Route> = Operations[R] extends {responses: infer A}
 	? JSONOf<A[keyof A & (200 | 201 | 202)]>
 	: never

@@ -27,7 +27,10 @@ export const fill = (e: Element, ...children: Child[]): void => e.replaceChildre
 // refill is fill that gives the keyboard's focus to the equal element at the same position.
 export function refill(e: Element, ...children: Child[]): void {
 	const last = document.activeElement
-	if (!last || last === e || !e.contains(last)) return fill(e, children)
+	if (!last || last === e || !e.contains(last)) {
+		fill(e, children)
+		return
+	}
 	const way: number[] = []
 	for (let x = last; x !== e; x = x.parentElement!) way.unshift([...x.parentElement!.children].indexOf(x))
 	fill(e, children)

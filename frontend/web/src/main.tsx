@@ -6,7 +6,7 @@ import {Shell} from "./shell/shell"
 import {changed, connect, disconnect, listen, may, poll, state, visit} from "./state"
 import {closeDialogs} from "./ui/dialog"
 import {errors, say} from "./ui/notes"
-import {Button, Wrong, type Content} from "./ui/parts"
+import {Button, type Content, Wrong} from "./ui/parts"
 
 const root = document.body.appendChild(document.createElement("div"))
 const show = (content: Content): void => render(content, root)

@@ -1,5 +1,5 @@
 // What the node is doing now. Its event stream keeps this up to date; only the cluster is polled.
-import {api, hasStatus, serving, target, url, type Schema} from "./api"
+import {api, hasStatus, type Schema, serving, target, url} from "./api"
 
 export type VM = Schema["VM"] & {since: number} // when it was started, by the browser's clock
 export type Task = Schema["Task"] & {old?: boolean; endSeen?: number}
@@ -56,7 +56,8 @@ let retry = 0
 // connect opens the stream, which reopens by itself when it breaks.
 export function connect(): void {
 	disconnect()
-	const source = (stream = new EventSource(url("GET /v1/events", {query: {log: 200}})))
+	const source = new EventSource(url("GET /v1/events", {query: {log: 200}}))
+	stream = source
 	const on = <K extends Kind>(kind: K, f: (data: Events[K]) => void) =>
 		source.addEventListener(kind, e => {
 			const data = JSON.parse(e.data)
@@ -131,7 +132,8 @@ export async function poll(): Promise<void> {
 // visit shows a view of another node of the cluster.
 export function visit(node: string, view = location.hash): void {
 	if (node === serving || node !== state.node?.name) {
-		sessionStorage.setItem("node", (target.node = node))
+		target.node = node
+		sessionStorage.setItem("node", node)
 		changed("visit")
 	}
 	location.hash = view

@@ -39,7 +39,10 @@ export const Certificates = () => (
 function BrowserCertificates() {
 	const certificates = useLoad(() => api("GET /v1/certificates")),
 		acme = useLoad(() => api("GET /v1/acme"))
-	const reload = () => [certificates, acme].forEach(x => x.reload())
+	const reload = () => {
+		certificates.reload()
+		acme.reload()
+	}
 	return (
 		<>
 			<Section title="TLS certificates" actions={<Admin run={() => add().then(reload)}>Upload a certificate</Admin>}>

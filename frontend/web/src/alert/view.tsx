@@ -6,7 +6,7 @@ import {useEvents, useLoad} from "../ui/hooks"
 import {Await, Button, Head, Section, Table} from "../ui/parts"
 import {Receivers} from "./receivers"
 import {Rules} from "./rules"
-import {silence, Silences} from "./silences"
+import {Silences, silence} from "./silences"
 
 const every = 5000 // ms
 

@@ -1,6 +1,7 @@
 // The schedules by which the nodes back up, and how far they are.
-import {api, type Schema} from "../api"
+
 import {reportChange} from "../access/change"
+import {api, type Schema} from "../api"
 import {join, moment, sentence, span, to, words} from "../format"
 import {state} from "../state"
 import {dialog, warn} from "../ui/dialog"

@@ -1,7 +1,8 @@
 // The S3 buckets, SFTP directories and shares to which the nodes back up.
-import {api, type Schema, suggests} from "../api"
+
 import {reportChange} from "../access/change"
 import {storeSecret} from "../access/secrets"
+import {api, type Schema, suggests} from "../api"
 import {to} from "../format"
 import {may} from "../state"
 import {FindShares, hasSMBUser} from "../storage/discovery"

@@ -6,7 +6,7 @@ import {changed, latest, may} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Head, Hint, Search, Section} from "../ui/parts"
 import {Backups, Catalog} from "./catalog"
-import {isBad, Jobs, settings, StatusTable} from "./jobs"
+import {isBad, Jobs, StatusTable, settings} from "./jobs"
 import {Targets} from "./targets"
 
 const refresh = 3000
@@ -20,7 +20,14 @@ function Summary() {
 		<>
 			<Head title="Backups" />
 			<Targets targets={targets} />
-			<Jobs jobs={jobs} targets={targets.data} changed={() => [jobs, status].forEach(x => x.reload())} />
+			<Jobs
+				jobs={jobs}
+				targets={targets.data}
+				changed={() => {
+					jobs.reload()
+					status.reload()
+				}}
+			/>
 			<Section title="Last backups" actions={<Search label="Find a VM or a state" value={wanted} set={setWanted} />}>
 				<Await from={status}>
 					{all => (

@@ -46,7 +46,8 @@ async function join(address: string): Promise<void> {
 		try {
 			return await api("POST /v1/cluster/join", {node: `@${address}`, body: {member}})
 		} catch (e) {
-			if (!hasStatus((last = e), 502)) break
+			last = e
+			if (!hasStatus(e, 502)) break
 		}
 	}
 	throw last

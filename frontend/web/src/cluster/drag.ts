@@ -51,7 +51,9 @@ export function draggable(element: HTMLElement, selector: string, {begin, over, 
 		const place = (e: PointerEvent) => {
 			ghost!.style.transform = `translate(${e.clientX + 12}px, ${e.clientY + 8}px)`
 			const now = under(e)
-			if (now !== at) over((at = now))
+			if (now === at) return
+			at = now
+			over(at)
 		}
 		const start = (e: PointerEvent) => {
 			clearTimeout(timer)

@@ -6,9 +6,9 @@ import {percent, size, stateOf, to} from "../format"
 import {may, visit} from "../state"
 import {say} from "../ui/notes"
 import {busy, draggable} from "./drag"
-import {cancel, key, learn, moves, onMoves, send, type Move} from "./moves"
+import {cancel, key, learn, type Move, moves, onMoves, send} from "./moves"
 import {bySite, siteOf, siteSummary} from "./sites"
-import {draw, milliseconds, troubles, wires, type Wire} from "./wires"
+import {draw, milliseconds, troubles, type Wire, wires} from "./wires"
 
 type Cluster = Schema["Cluster"]
 type Member = Schema["Member"]
@@ -121,7 +121,9 @@ export function clusterMap(load: () => void) {
 				place,
 				ring.map((n, i) => {
 					const edge = n === 2 && ring.length > 2 && (i === 0 || i === ring.length - 1)
-					return h("div", {class: edge ? "row inner" : "row"}, c.members.slice(at, (at += n)).map(make))
+					const members = c.members.slice(at, at + n)
+					at += n
+					return h("div", {class: edge ? "row inner" : "row"}, members.map(make))
 				}),
 			)
 		} else refill(place, c.members.map(make))

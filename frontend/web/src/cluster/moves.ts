@@ -1,6 +1,6 @@
 // VMs on their way to other nodes: those that were begun on this page, which it follows, and all
 // others that the cluster tells of.
-import {any, api, hasStatus, pause, target, type Schema} from "../api"
+import {any, api, hasStatus, pause, type Schema, target} from "../api"
 import {state} from "../state"
 import {say} from "../ui/notes"
 
@@ -88,7 +88,7 @@ export function learn(all: Schema["Moving"][]): void {
 async function follow(m: Move & {task: string}): Promise<void> {
 	for (let silent = 0; ; ) {
 		await pause(400)
-		let task
+		let task: Schema["Task"]
 		try {
 			task = await api("GET /v1/tasks/{id}", {id: m.task, node: m.asked})
 			silent = 0

@@ -1,6 +1,6 @@
 // The sites of a cluster on its map.
 import type {Schema} from "../api"
-import {h, type Child} from "../dom"
+import {type Child, h} from "../dom"
 
 type Cluster = Schema["Cluster"]
 type Member = Schema["Member"]

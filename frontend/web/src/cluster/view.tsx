@@ -1,30 +1,30 @@
 // The cluster: its map, its nodes, and the VMs of all of them.
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
-import {api, url, type Schema} from "../api"
+import {api, type Schema, url} from "../api"
 import {isHibernated, join, moment, percent, size, span, to} from "../format"
-import {editSharedSettings} from "../node/settings"
-import {editSharedServices} from "../node/services"
 import {check} from "../node/check"
+import {editSharedServices} from "../node/services"
+import {editSharedSettings} from "../node/settings"
 import {Upgrade} from "../node/upgrade"
 import {may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
-import {canMigrate, migrate} from "../vm/migrate"
 import {VMLink} from "../vm/inventory"
+import {canMigrate, migrate} from "../vm/migrate"
 import {act, Power} from "../vm/power"
 import {protect, unprotect} from "../vm/protection"
 import {
 	balance,
 	create,
 	drain,
-	resume,
 	joinCluster,
 	leave,
 	powerOn,
 	preferSite,
 	quorumDisk,
 	remove,
+	resume,
 	shutDown,
 	suspendHA,
 	update,

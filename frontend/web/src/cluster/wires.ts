@@ -113,15 +113,15 @@ export function draw(picture: SVGElement, all: Wire[], boxes: Map<string, Box>, 
 		const [x2, y2] = edge(b, 0, 0, -dx, -dy)
 		const at = dx && dy ? 0.42 : 0.5 // diagonals cross in their middle
 		const told = list.filter(w => labels || w.state !== "up")
-		told.forEach((w, i) =>
+		for (const [i, w] of told.entries()) {
 			words.push(
 				svg(
 					"text",
 					{"data-link": w.state, x: x1 + (x2 - x1) * at, y: y1 + (y2 - y1) * at + 4 + 16 * (i - (told.length - 1) / 2)},
 					list.length > 1 && w.network ? `${w.network}: ${condition(w)}` : condition(w),
 				),
-			),
-		)
+			)
+		}
 	}
 	picture.replaceChildren(...lines, ...words)
 }

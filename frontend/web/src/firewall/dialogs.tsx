@@ -1,6 +1,6 @@
 // The dialogs of firewall groups, their rules, address sets and the test.
 import {reportChange} from "../access/change"
-import {api, serving, type Schema} from "../api"
+import {api, type Schema, serving} from "../api"
 import {to, words} from "../format"
 import {changed, state} from "../state"
 import {dialog, warn} from "../ui/dialog"

@@ -5,16 +5,16 @@ import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Button, Buttons, Facts, Head, Hint, Section, Table, Tags, Wrong} from "../ui/parts"
 import {
+	type Direction,
 	deleteGroup,
 	deleteSet,
 	editGroup,
 	editRule,
 	editSet,
+	type Group,
 	moveRule,
 	removeRule,
 	testPacket,
-	type Direction,
-	type Group,
 } from "./dialogs"
 
 const rules = (list: unknown[] = []): string =>

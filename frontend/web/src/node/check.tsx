@@ -28,7 +28,9 @@ function Ping({network: n, form: f}: {network: Schema["Network"]; form: Form<typ
 				{f.number("port", "TCP port", 1, 65535, {placeholder: "none: ICMP"})}
 			</div>
 			<p>
-				<button disabled={busy}>Send</button>
+				<button type="submit" disabled={busy}>
+					Send
+				</button>
 			</p>
 			{found instanceof Error ? (
 				<Wrong>{found.message}</Wrong>

@@ -27,6 +27,7 @@ function Lines({entries}: {entries: Entry[]}) {
 	})
 	if (!entries.length) return <p class="none">No entries</p>
 	return (
+		// biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll the log
 		<ol class="log" ref={list} tabIndex={0} aria-label="Entries">
 			{entries.map(e => (
 				<li key={keyOf(e)} class={e.level}>

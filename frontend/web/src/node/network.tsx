@@ -7,7 +7,7 @@ import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
 import {ping} from "./check"
 import {NAT, natFields, noNAT} from "./nat"
-import {editEntry, entries, removeEntry, type Entry} from "./settings"
+import {type Entry, editEntry, entries, removeEntry} from "./settings"
 
 const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
 const blank = {
@@ -43,7 +43,7 @@ function uplinkFields(f: Form<typeof blank>, nics: Schema["NIC"][]) {
 			)}
 			<div class="pair">
 				{f.select("bond", "Bond mode", ["active-backup", ["lacp", "LACP"], ["static", "Static port channel"]], {
-					then: () => f.set({"lacp-rate": "", "bond-hash": ""}),
+					onChange: () => f.set({"lacp-rate": "", "bond-hash": ""}),
 				})}
 				{bond === "lacp" && f.select("lacp-rate", "LACP rate", [["", "slow"], "fast"])}
 				{bond !== "active-backup" && f.select("bond-hash", "Hash", [["", "layer3+4"], "layer2+3", "layer2"])}
@@ -92,7 +92,7 @@ const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry)
 						"on",
 						"Parent network",
 						[["", "None: a switch of its own"], ...parents.map(n => [n.name, `A VLAN on ${n.name}`] as const)],
-						{then: () => f.set(noUplinks)},
+						{onChange: () => f.set(noUplinks)},
 					)}
 				{!onlyNAT &&
 					!f.values.on &&

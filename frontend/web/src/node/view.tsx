@@ -1,6 +1,6 @@
 // The machine itself.
 import {Certificates} from "../access/certificates"
-import {any, api, hasStatus, url, type Schema} from "../api"
+import {any, api, hasStatus, type Schema, url} from "../api"
 import {clock, size, span} from "../format"
 import {may, seesNode, state} from "../state"
 import {Charts} from "../ui/charts"
@@ -12,10 +12,10 @@ import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown, replaceBootDisk} from "./install"
 import {PCI} from "./pci"
-import {USB} from "./usb"
 import {Services} from "./services"
 import {editSettings} from "./settings"
 import {Upgrade} from "./upgrade"
+import {USB} from "./usb"
 
 const Health = ({health}: {health: Schema["Health"]}) => (
 	<Section title="Health">
@@ -157,7 +157,7 @@ export function NodeView() {
 						<Certificates />
 						<Section title="Support and API">
 							<p>
-								<a href={url("GET /v1/node/report")} target="_blank">
+								<a href={url("GET /v1/node/report")} target="_blank" rel="noopener">
 									Report about this machine
 								</a>
 								, to send when something does not work.

@@ -1,6 +1,7 @@
 // The dialogs with a replica's settings: to add one, to change it, and to make one of a VM.
-import {api, type Schema} from "../api"
+
 import {setSecret} from "../access/secrets"
+import {api, type Schema} from "../api"
 import {lines, words} from "../format"
 import {isOn, state} from "../state"
 import {dialog, inform} from "../ui/dialog"

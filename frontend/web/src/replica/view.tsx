@@ -6,7 +6,7 @@ import {dialog, warn} from "../ui/dialog"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Await, Button, Buttons, Head, Hint, Table} from "../ui/parts"
-import {pointChoices, Points} from "./points"
+import {Points, pointChoices} from "./points"
 import {editReplica, reverse, showNotes} from "./settings"
 
 type Replica = Schema["Replica"]

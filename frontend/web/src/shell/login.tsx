@@ -17,6 +17,7 @@ function takeRefusal(): string {
 			.find(c => c.startsWith(name))
 			?.slice(name.length)
 	if (!text) return ""
+	// biome-ignore lint/suspicious/noDocumentCookie: not every supported browser has the Cookie Store API
 	document.cookie = `${name}; Path=/; Secure; Max-Age=0`
 	return sentence(decodeURIComponent(text))
 }
@@ -91,7 +92,7 @@ function Login({then}: Props) {
 			<p class="wrong" role="alert">
 				{values.error}
 			</p>
-			<button class="main" disabled={values.busy}>
+			<button type="submit" class="main" disabled={values.busy}>
 				Log in
 			</button>
 			{methods

@@ -21,11 +21,11 @@ import {closeDialogs} from "../ui/dialog"
 import {useEvents, useInterval} from "../ui/hooks"
 import {errors} from "../ui/notes"
 import {Admin, Button, Mount, Owner} from "../ui/parts"
-import {createOwn} from "../vm/owner"
+import {AllSnapshots} from "../vm/allsnapshots"
 import {createVM} from "../vm/create"
 import {VMList} from "../vm/list"
+import {createOwn} from "../vm/owner"
 import {Screen} from "../vm/screen"
-import {AllSnapshots} from "../vm/allsnapshots"
 import {VMView} from "../vm/view"
 import {TasksView, Tray} from "./tasks"
 import {Tree} from "./tree"
@@ -100,6 +100,7 @@ export function Shell({logout}: {logout(): void}) {
 	}
 	return (
 		<div class={treeOpen ? "shell open" : "shell"}>
+			{/* biome-ignore lint/a11y/useValidAnchor: the fragment names the view, so the link must not be followed */}
 			<a
 				class="skip"
 				href="#main"
@@ -110,6 +111,7 @@ export function Shell({logout}: {logout(): void}) {
 			>
 				To the content
 			</a>
+			{/* biome-ignore lint/a11y/useValidAnchor: as above */}
 			<a
 				class="skip"
 				href="#views"

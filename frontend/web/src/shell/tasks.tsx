@@ -92,7 +92,13 @@ export function Tray() {
 								{failureOf(t)}
 								{alike(t).length > 1 && ` (${alike(t).length} times)`}
 							</span>
-							<Button look="quiet" label="Close" run={() => alike(t).forEach(({id}) => dismiss(id))}>
+							<Button
+								look="quiet"
+								label="Close"
+								run={() => {
+									for (const {id} of alike(t)) dismiss(id)
+								}}
+							>
 								×
 							</Button>
 						</li>
@@ -137,7 +143,7 @@ type Placed = Task & {node?: string} // absent: the one that is shown
 
 // past returns a node's ended tasks and power actions, of one VM or of all. An older node of the cluster knows less.
 async function past(node?: string, vm?: string): Promise<Placed[]> {
-	const older = (then: () => Promise<Task[]>) => (e: unknown) => (hasStatus(e, 422) ? then() : Promise.reject(e))
+	const older = (ask: () => Promise<Task[]>) => (e: unknown) => (hasStatus(e, 422) ? ask() : Promise.reject(e))
 	const all = await api("GET /v1/tasks", {node, query: {all: true, actions: true, vm}})
 		.catch(older(async () => (vm ? [] : api("GET /v1/tasks", {node, query: {all: true}}))))
 		.catch(older(async () => []))

@@ -4,7 +4,7 @@ import {isTemplate, stateOf, to} from "../format"
 import {state, visit} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
 import {Button, Search, Tags} from "../ui/parts"
-import {allVMs, matches, VMLink, type Listed} from "../vm/inventory"
+import {allVMs, type Listed, matches, VMLink} from "../vm/inventory"
 
 const rowHeight = 30
 const unfolded = 40 // VMs up to which all nodes show theirs at first
@@ -56,6 +56,7 @@ export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 	return (
 		<aside aria-label="Nodes and VMs">
 			<Search label="Search nodes and VMs" value={wanted} set={setWanted} />
+			{/* biome-ignore lint/a11y: the clicks are those on the links inside, which the keyboard makes too */}
 			<div
 				class="tree"
 				onScroll={onScroll}

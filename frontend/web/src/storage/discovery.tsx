@@ -2,7 +2,7 @@
 import {useState} from "preact/hooks"
 import {api, type Schema, suggests} from "../api"
 import {size} from "../format"
-import {Button, Hint, Table, Wrong, type Content} from "../ui/parts"
+import {Button, type Content, Hint, Table, Wrong} from "../ui/parts"
 
 interface Found {
 	choices: {name: string; about: Content; pick(): void}[]

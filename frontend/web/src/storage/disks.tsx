@@ -5,6 +5,7 @@ import {ask, dialog, inform, warn} from "../ui/dialog"
 import {Admin, Button, Buttons, Hint, Table} from "../ui/parts"
 import {removeLUN} from "./pools"
 import {poolDiskChoices} from "./resources"
+import {unreachable} from "./routes"
 
 type Pool = Schema["PoolDetails"]
 type LUN = Schema["PoolLUN"]
@@ -123,9 +124,6 @@ const rebuild = ({name}: Pool) =>
 		"Rebuild",
 		() => api("POST /v1/pools/{name}/rebuild", {name}),
 	)
-
-// unreachable tells whether no node that answers reaches a LUN.
-export const unreachable = (l: LUN): boolean => l.routes.every(r => r.outdated || r.state === "none")
 
 function State({lun: l}: {lun: LUN}) {
 	const e = l.evacuation

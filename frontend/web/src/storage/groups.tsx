@@ -3,7 +3,7 @@ import {useState} from "preact/hooks"
 import {inPool, type Schema} from "../api"
 import {count, join, size} from "../format"
 import {Button, Table} from "../ui/parts"
-import {allVMs, byName, VMLink, type Listed} from "../vm/inventory"
+import {allVMs, byName, type Listed, VMLink} from "../vm/inventory"
 import {Actions, Copies} from "./volumes"
 
 type Volume = Schema["Volume"]

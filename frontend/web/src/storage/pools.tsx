@@ -1,7 +1,7 @@
 // The dialogs of pools, SANs and the node's disks.
 import {api, finished, type Schema} from "../api"
 import {words} from "../format"
-import {editEntry, type Entry} from "../node/settings"
+import {type Entry, editEntry} from "../node/settings"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
@@ -36,7 +36,7 @@ export async function addPlainPool(): Promise<void> {
 		</>
 	))
 	const pool = added && (await api("GET /v1/pools")).find(p => p.name === added)
-	if (pool && pool.problem) await format(pool)
+	if (pool?.problem) await format(pool)
 }
 
 export const format = ({name, device}: Pool) =>

@@ -3,9 +3,11 @@ import {inPool, type Schema} from "../api"
 import {bySite} from "../cluster/sites"
 import {percent, size} from "../format"
 import {Hint, Table} from "../ui/parts"
-import {unreachable} from "./disks"
 
 type LUN = Schema["PoolLUN"]
+
+// unreachable tells whether no node that answers reaches a LUN.
+export const unreachable = (l: LUN): boolean => l.routes.every(r => r.outdated || r.state === "none")
 
 const isDisk = (l: LUN): boolean => !l.name.includes("/")
 

@@ -1,6 +1,7 @@
 // The NFS exports and SMB shares that the nodes know by name, their folders, and the library.
-import {api, type Schema} from "../api"
+
 import {reportChange} from "../access/change"
+import {api, type Schema} from "../api"
 import {moment, size, to} from "../format"
 import {may} from "../state"
 import {dialog, warn} from "../ui/dialog"

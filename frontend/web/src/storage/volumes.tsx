@@ -1,5 +1,5 @@
 // The dialogs and buttons of volumes.
-import {any, api, inPool, url, type Schema} from "../api"
+import {any, api, inPool, type Schema, url} from "../api"
 import {GiB, join, size} from "../format"
 import {changed, may} from "../state"
 import {dialog, inform, warn} from "../ui/dialog"
@@ -46,7 +46,7 @@ export const uploadImage = (p: Pool) =>
 			<>
 				{f.files("files", "Image", {
 					multiple: true,
-					then: files => f.set({name: f.values.name || volumeName(files)}),
+					onChange: files => f.set({name: f.values.name || volumeName(files)}),
 					help: "ISO, raw, qcow2, VMDK, VHD, VHDX or VDI, also compressed. For a VMDK of several files, choose them all.",
 				})}
 				{f.text("name", "Name of the volume", asName)}

@@ -4,7 +4,7 @@ import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import {pause, Refused} from "../api"
 import {Form} from "./form"
 import {say} from "./notes"
-import {Wrong, type Content} from "./parts"
+import {type Content, Wrong} from "./parts"
 
 interface Dialog<V> {
 	title: string
@@ -85,7 +85,7 @@ function Body<V>({d, end}: {d: Dialog<V>; end(done: boolean): void}) {
 						{d.stays ? "Close" : "Cancel"}
 					</button>
 				)}
-				<button class={d.danger ? "danger" : "main"} disabled={busy}>
+				<button type="submit" class={d.danger ? "danger" : "main"} disabled={busy}>
 					{d.yes}
 				</button>
 			</div>

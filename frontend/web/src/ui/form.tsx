@@ -110,7 +110,7 @@ export class Form<V> {
 		key: KeyOf<V, string>,
 		label: string,
 		choices: readonly Choice[],
-		o: Extras & {then?(value: string): void} = {},
+		o: Extras & {onChange?(value: string): void} = {},
 	) {
 		const value = this.values[key] as string
 		const all = choices.map(c => (typeof c === "string" ? ([c, c] as const) : c))
@@ -124,7 +124,7 @@ export class Form<V> {
 				required={o.required}
 				onChange={e => {
 					this.put(key, e.currentTarget.value)
-					o.then?.(e.currentTarget.value)
+					o.onChange?.(e.currentTarget.value)
 				}}
 			>
 				{all.map(([v, text]) => (
@@ -185,7 +185,7 @@ export class Form<V> {
 	files(
 		key: KeyOf<V, File[]>,
 		label: string,
-		o: Extras & {multiple?: boolean; folder?: boolean; then?(files: File[]): void} = {},
+		o: Extras & {multiple?: boolean; folder?: boolean; onChange?(files: File[]): void} = {},
 	) {
 		return this.field(
 			key,
@@ -199,7 +199,7 @@ export class Form<V> {
 				onChange={e => {
 					const files = [...(e.currentTarget.files ?? [])]
 					this.put(key, files)
-					o.then?.(files)
+					o.onChange?.(files)
 				}}
 			/>,
 		)
@@ -212,6 +212,7 @@ export class Form<V> {
 	private field(key: string, label: string, {help, field = key}: Extras, input: Content) {
 		this.labels.set(field, label)
 		return (
+			// biome-ignore lint/a11y/noLabelWithoutControl: input is the control
 			<label key={key} class={this.problems.some(p => concerns(p, field)) ? "invalid" : undefined}>
 				<span>{label}</span>
 				{input}

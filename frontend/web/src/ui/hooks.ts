@@ -1,6 +1,6 @@
 // What keeps views up to date.
 import {useEffect, useLayoutEffect, useRef, useState} from "preact/hooks"
-import {listen, type Kind} from "../state"
+import {type Kind, listen} from "../state"
 
 const batch = 40 // ms in which events are collected, since a connection begins with one for each VM
 

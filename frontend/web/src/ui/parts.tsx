@@ -1,7 +1,7 @@
 // The parts of views. Preact makes text nodes of all strings, so what users or guests wrote stays text.
 import type {ComponentChildren as Content} from "preact"
 import {useLayoutEffect, useRef} from "preact/hooks"
-import {isTemplate, stateName, stateOf, type Marked} from "../format"
+import {isTemplate, type Marked, stateName, stateOf} from "../format"
 import {may} from "../state"
 import type {Loaded} from "./hooks"
 import {say} from "./notes"

@@ -35,7 +35,10 @@ function painted(all: Series[]): Series[] {
 	let sum: number[] = []
 	const stack = all
 		.filter(s => s.look === "stacked")
-		.map(s => ({...s, values: (sum = s.values.map((v, i) => v + (sum[i] ?? 0)))}))
+		.map(s => {
+			sum = s.values.map((v, i) => v + (sum[i] ?? 0))
+			return {...s, values: sum}
+		})
 	return [...stack.reverse(), ...all.filter(s => s.look !== "stacked")]
 }
 
@@ -90,11 +93,12 @@ export function Plot(p: Props & {look?: string}) {
 	const [pointed, setPointed] = useState<number | null>(null)
 	useLayoutEffect(() => {
 		const parent = place.current!
-		const u = (plot.current = new uPlot(
+		const u = new uPlot(
 			{...options(now, setPointed), width: parent.clientWidth},
 			[[], ...p.series.map(() => [])],
 			parent,
-		))
+		)
+		plot.current = u
 		const resize = new ResizeObserver(() => u.setSize({width: parent.clientWidth, height}))
 		resize.observe(parent)
 		const scheme = matchMedia("(prefers-color-scheme: dark)")

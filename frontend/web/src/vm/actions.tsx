@@ -46,7 +46,7 @@ export async function clone(vm: VM, snapshot?: string) {
 				{others.length > 0 &&
 					f.select("node", "Target node", [["", "Same as source"], ...others], {
 						field: "to",
-						then: () => f.set({pool: ""}),
+						onChange: () => f.set({pool: ""}),
 					})}
 				{f.values.mode === "full" && <ClonePool f={f} own={pools} />}
 				<Hint>

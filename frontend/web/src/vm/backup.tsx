@@ -1,5 +1,5 @@
 // The dialogs that back a VM up into a file on this PC, and restore one.
-import {any, api, finished, pause, Refused, target, url, type Schema, suggests} from "../api"
+import {any, api, finished, pause, Refused, type Schema, suggests, target, url} from "../api"
 import {join, moment, size, to} from "../format"
 import {poll, state} from "../state"
 import {tarOf} from "../storage/images"
@@ -10,8 +10,8 @@ import {asName} from "../ui/form"
 import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Facts, Hint, Wrong} from "../ui/parts"
-import {folderOf, manifests, unpack, type Folder} from "./folder"
 import {set, unset} from "./edit"
+import {type Folder, folderOf, manifests, unpack} from "./folder"
 import {allVMs} from "./inventory"
 import {act} from "./power"
 
@@ -149,7 +149,8 @@ export async function restore(): Promise<void> {
 				set({about: null, problem: "", ...(!file && {folder: null})})
 				try {
 					const folder = await open()
-					if (!(file ??= manifests(folder)[0])) throw new Error(`${what} has no backup of a VM.`)
+					file ??= manifests(folder)[0]
+					if (!file) throw new Error(`${what} has no backup of a VM.`)
 					set({folder, file})
 					const about = await describe(folder, file)
 					const taken = allVMs().map(vm => vm.name)
@@ -169,18 +170,18 @@ export async function restore(): Promise<void> {
 							["file", "A file made by Back up"],
 							["folder", "A folder of ringoctl backup"],
 						],
-						{then: () => f.set({chosen: [], folder: null, about: null, problem: ""})},
+						{onChange: () => f.set({chosen: [], folder: null, about: null, problem: ""})},
 					)}
 					<div key={source}>
 						{source === "file"
 							? f.files("chosen", "File", {
 									field: "manifest",
-									then: ([file]) => file && choose(() => unpack(file), file.name),
+									onChange: ([file]) => file && choose(() => unpack(file), file.name),
 								})
 							: f.files("chosen", "Folder", {
 									field: "manifest",
 									folder: true,
-									then: files => choose(() => folderOf(files), "The folder"),
+									onChange: files => choose(() => folderOf(files), "The folder"),
 								})}
 					</div>
 					{folder &&
@@ -189,7 +190,7 @@ export async function restore(): Promise<void> {
 							"file",
 							"Backup",
 							manifests(folder).map(m => [m, m.slice("backups/".length, -".json".length)]),
-							{then: file => choose(() => folder, "", file)},
+							{onChange: file => choose(() => folder, "", file)},
 						)}
 					<Wrong>{problem}</Wrong>
 					{!about ? (
@@ -234,7 +235,8 @@ export async function restore(): Promise<void> {
 					protect: v.protect,
 				},
 			})
-			f.set({task: (task = id)})
+			task = id
+			f.set({task})
 			await feed(id, node, v.folder)
 			task = ""
 			notes =

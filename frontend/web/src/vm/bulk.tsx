@@ -8,7 +8,7 @@ import {Admin, Button, Hint} from "../ui/parts"
 import {deleteVM} from "./actions"
 import type {Listed} from "./inventory"
 import {canMigrate} from "./migrate"
-import {act, actions, nodeOf, type Action} from "./power"
+import {type Action, act, actions, nodeOf} from "./power"
 
 const atOnce = 4
 const named = 10

@@ -1,7 +1,7 @@
 // A VM's serial console, in xterm.js.
 import {FitAddon} from "/xterm/addon-fit.mjs"
 import {Terminal} from "/xterm/xterm.mjs"
-import {url, type Schema} from "../api"
+import {type Schema, url} from "../api"
 import {button, fill, h, releasesKeyboard, text} from "../dom"
 import {stateName} from "../format"
 import {may} from "../state"

@@ -2,8 +2,8 @@
 import {any, api, finished, hasStatus, inPool, Refused, type Schema} from "../api"
 import {GiB, isTemplate, lines, MiB, size, to, words} from "../format"
 import {poll, state, visit} from "../state"
-import {choicesOf, gapsOf, library, offers, sharePrefix, type Library} from "../storage/library"
-import {isos, resources, type Resources} from "../storage/resources"
+import {choicesOf, gapsOf, type Library, library, offers, sharePrefix} from "../storage/library"
+import {isos, type Resources, resources} from "../storage/resources"
 import {upload, uploads} from "../storage/upload"
 import {dialog} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
@@ -226,7 +226,7 @@ function nodeField(f: Form<Values>) {
 	return (
 		nodes.length > 1 &&
 		f.select("node", "Node", nodes, {
-			then(chosen) {
+			onChange(chosen) {
 				placeOf(chosen).then(
 					place =>
 						f.set({
@@ -251,7 +251,7 @@ function fields(f: Form<Values>) {
 		id === "share-iso" ? offers(shared, "iso") : id !== "share-image" || offers(shared, "image"),
 	)
 	const source = f.select("source", "Install from", offered, {
-		then: source => f.set({from: "", shared: "", ...(source === "from" && {autostart: false})}),
+		onChange: source => f.set({from: "", shared: "", ...(source === "from" && {autostart: false})}),
 	})
 	if (v.source === "yaml")
 		return (
@@ -289,7 +289,7 @@ function fields(f: Form<Values>) {
 						help: gapsOf(shared) ?? "The node copies it to the VM's disk.",
 					})}
 				{v.source === "template" &&
-					f.select("template", "Image", volumes, {required: true, then: name => f.set({pool: inPool(name).pool})})}
+					f.select("template", "Image", volumes, {required: true, onChange: name => f.set({pool: inPool(name).pool})})}
 				{v.source === "from" &&
 					f.select(
 						"from",
@@ -304,7 +304,7 @@ function fields(f: Form<Values>) {
 						originals(true).map(vm => vm.name),
 						{
 							required: true,
-							then: from => void lookAtTemplate({...v, from}).then(f.set, say),
+							onChange: from => void lookAtTemplate({...v, from}).then(f.set, say),
 							help: originals(true).length
 								? nodeOfOriginal(v) && `The VM is made on the template's node, ${nodeOfOriginal(v)}.`
 								: "There is none yet. Convert a stopped VM under More.",
@@ -322,7 +322,7 @@ function fields(f: Form<Values>) {
 						<div class="pair">
 							{/* Windows 11 asks for so much. */}
 							{f.select("os", "Operating system", systems, {
-								then: os =>
+								onChange: os =>
 									os === "windows" &&
 									f.set({
 										tpm: v.firmware === "uefi",
@@ -494,7 +494,10 @@ export async function createVM(from?: string): Promise<void> {
 		footer: choices,
 		async submit(v) {
 			node = nodeOfNew(v)
-			if (v.source === "yaml") return (address = to("vms", await define(v)))
+			if (v.source === "yaml") {
+				address = to("vms", await define(v))
+				return
+			}
 			await provision(v)
 			address = v.source.endsWith("iso") && v.firmware ? to("vms", v.name, "screen") : to("vms", v.name)
 		},

@@ -5,7 +5,7 @@ import {changed, isOn, latest} from "../state"
 import {decrypting} from "../storage/encryption"
 import {volumeName} from "../storage/images"
 import {choicesOf, gapsOf, library, offers} from "../storage/library"
-import {isos, resources, type Resources} from "../storage/resources"
+import {isos, type Resources, resources} from "../storage/resources"
 import {upload} from "../storage/upload"
 import {resize} from "../storage/volumes"
 import {ask, dialog, warn} from "../ui/dialog"
@@ -52,7 +52,7 @@ const only = <T,>(offered: unknown, choice: T): T[] => (offered ? [choice] : [])
 // uploadFields choose a file of this PC, and its volume.
 const uploadFields = (f: Form<{files: File[]; pool: string; name: string}>, r: Resources, label: string) => (
 	<>
-		{f.files("files", label, {multiple: true, then: files => f.set({name: f.values.name || volumeName(files)})})}
+		{f.files("files", label, {multiple: true, onChange: files => f.set({name: f.values.name || volumeName(files)})})}
 		{f.select("pool", "Pool", r.pools)}
 		{f.text("name", "Name of the volume", asName)}
 	</>
@@ -93,7 +93,7 @@ export async function addDisk(vm: VM): Promise<void> {
 							...only(r.files.length, ["image", "Image of the bundle"] as const),
 							["ram", "RAM disk"],
 						],
-						{then: () => f.set({source: ""})},
+						{onChange: () => f.set({source: ""})},
 					)}
 					{kind === "new" && f.select("pool", "Pool", r.pools)}
 					{(kind === "new" || kind === "ram") && f.size("size", "Size", 4096, {required: true})}
@@ -117,7 +117,8 @@ export async function addDisk(vm: VM): Promise<void> {
 					v.kind === "new"
 						? (await api("POST /v1/volumes", {body: {name: `${v.pool}/${vm.name}-disk${n}`, size: v.size}})).name
 						: await upload(v.files, `${v.pool}/${v.name}`)
-				f.set((v = {...v, kind: "volume", source})) // a second attempt takes the same volume
+				v = {...v, kind: "volume", source}
+				f.set(v) // a second attempt takes the same volume
 			}
 			return patch({edits: [...edits, append("disks", {[v.kind]: v.kind === "ram" ? v.size : v.source, bus})]}, [])
 		},
@@ -185,7 +186,7 @@ export async function moveDisk(vm: VM, d: Disk, disk: number) {
 						["san", "LUN"],
 						["device", "Disk of the node"],
 					],
-					{then: () => f.set({target: ""})},
+					{onChange: () => f.set({target: ""})},
 				)}
 				{f.values.kind === "volume" ? (
 					<div class="pair">
@@ -258,7 +259,7 @@ export async function insert({name}: VM, drive: number): Promise<void> {
 		values: {kind: kinds[0][0] as string, source: "", files: [] as File[], pool: r.pools[0] ?? "", name: ""},
 		body: f => (
 			<>
-				{f.select("kind", "Medium", kinds, {then: () => f.set({source: ""})})}
+				{f.select("kind", "Medium", kinds, {onChange: () => f.set({source: ""})})}
 				{f.values.kind === "upload"
 					? uploadFields(f, r, "ISO file")
 					: f.values.kind === "share"
@@ -267,7 +268,10 @@ export async function insert({name}: VM, drive: number): Promise<void> {
 			</>
 		),
 		async submit(v, f) {
-			if (v.kind === "upload") f.set((v = {...v, kind: "volume", source: await upload(v.files, `${v.pool}/${v.name}`)}))
+			if (v.kind === "upload") {
+				v = {...v, kind: "volume", source: await upload(v.files, `${v.pool}/${v.name}`)}
+				f.set(v)
+			}
 			await api("PUT /v1/vms/{name}/cdroms/{drive}", {name, drive, body: {[v.kind]: v.source}, version: any})
 			changed("edited")
 		},
@@ -331,7 +335,7 @@ const nicFields =
 				networks.map(n => n.name),
 				{
 					required: true,
-					then: name => {
+					onChange: name => {
 						if (networks.some(n => n.name === name && n.on)) f.set({vlan: "", trunk: ""})
 					},
 				},

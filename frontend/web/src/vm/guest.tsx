@@ -1,5 +1,5 @@
 // What the guest agent reports, and the dialogs that reach into a guest by it.
-import {api, pause, Refused, url, type Schema} from "../api"
+import {api, pause, Refused, type Schema, url} from "../api"
 import {h} from "../dom"
 import {size} from "../format"
 import {dialog} from "../ui/dialog"

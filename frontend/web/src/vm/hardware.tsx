@@ -4,8 +4,7 @@ import {join, rate, size, span} from "../format"
 import {isOn, latest, may, seesNode} from "../state"
 import {MissingVolume} from "../storage/trash"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Buttons, Facts, Hint, Owner, Section, Table, type Content} from "../ui/parts"
-import {insertOwn} from "./owner"
+import {Admin, Await, Buttons, type Content, Facts, Hint, Owner, Section, Table} from "../ui/parts"
 import {editText} from "../ui/text"
 import {
 	addDisk,
@@ -24,8 +23,8 @@ import {
 	resizeDisk,
 	sourceOf,
 } from "./devices"
+import {insertOwn} from "./owner"
 import {addPCI, editPCI} from "./pci"
-import {addUSB, AssignedUSB} from "./usb"
 import {
 	editBoot,
 	editCloudInit,
@@ -37,6 +36,7 @@ import {
 	resizeMemory,
 } from "./settings"
 import {editUnattend} from "./unattend"
+import {AssignedUSB, addUSB} from "./usb"
 
 interface Props {
 	vm: Schema["VM"]

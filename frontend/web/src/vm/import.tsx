@@ -1,15 +1,15 @@
 // The import of an OVA. The node reads the descriptor; the browser uploads the archive's disks.
-import {any, api, inPool, target, type Schema} from "../api"
+import {any, api, inPool, type Schema, target} from "../api"
 import {join, sentence, size, to} from "../format"
 import {poll, state} from "../state"
-import {resources, type Resources} from "../storage/resources"
+import {type Resources, resources} from "../storage/resources"
 import {send, uploads} from "../storage/upload"
 import {dialog} from "../ui/dialog"
 import {asName, Form} from "../ui/form"
 import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Facts, Hint, Wrong, type Content} from "../ui/parts"
-import {members, type Folder} from "./folder"
+import {type Content, Facts, Hint, Wrong} from "../ui/parts"
+import {type Folder, members} from "./folder"
 import {allVMs} from "./inventory"
 
 type Plan = Schema["AppliancePlan"]
@@ -309,7 +309,7 @@ export async function importOVA(): Promise<void> {
 		values: initial(r),
 		body: f => (
 			<>
-				{f.files("chosen", "OVA file", {then: ([file]) => choose(f, file)})}
+				{f.files("chosen", "OVA file", {onChange: ([file]) => choose(f, file)})}
 				<Wrong>{f.values.problem}</Wrong>
 				{f.values.appliance
 					? fields(f, f.values.appliance.about, r)

@@ -1,14 +1,14 @@
 // The import of VMs from vSphere or from a share. The node reads them, in a task.
-import {api, target, type Schema} from "../api"
+import {api, type Schema, target} from "../api"
 import {join, sentence, size} from "../format"
 import {state} from "../state"
-import {resources, type Resources} from "../storage/resources"
+import {type Resources, resources} from "../storage/resources"
 import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Await, Button, Facts, Hint, Wrong} from "../ui/parts"
-import {chosenTables, newVMFields, proposals, Remarks, systemOf, type Placement} from "./import"
+import {chosenTables, newVMFields, type Placement, proposals, Remarks, systemOf} from "./import"
 
 type Request = Schema["NewImport"]
 type Source = Pick<Request, "vsphere" | "share">
@@ -63,7 +63,10 @@ async function chooseSource(node: string): Promise<{source: Source; vms?: Schema
 			</>
 		),
 		async submit(v, f) {
-			if (v.from !== onServer) return (chosen = {source: {share: v.from}})
+			if (v.from !== onServer) {
+				chosen = {source: {share: v.from}}
+				return
+			}
 			const vsphere = {
 				host: v.host.trim(),
 				user: v.user.trim(),
@@ -71,7 +74,10 @@ async function chooseSource(node: string): Promise<{source: Source; vms?: Schema
 				thumbprint: v.trust && v.untrusted?.host === v.host ? v.untrusted.thumbprint : undefined,
 			}
 			const {vms, untrusted} = await api("POST /v1/vsphere-searches", {node, body: {vsphere, pattern: "*"}})
-			if (!untrusted) return (chosen = {source: {vsphere}, vms})
+			if (!untrusted) {
+				chosen = {source: {vsphere}, vms}
+				return
+			}
 			f.set({untrusted: {...untrusted, host: v.host}, trust: false})
 			throw new Error("The server's certificate is not trusted, so it was sent nothing. Compare its thumbprint.")
 		},
@@ -177,7 +183,7 @@ function fields(f: Form<Values>, about: Schema["ImportPlan"], r: Resources, rere
 						["Notes", about.annotation],
 					]}
 				/>
-				{about.running && f.select("method", "The VM is running", methods, {then: method => reread({method})})}
+				{about.running && f.select("method", "The VM is running", methods, {onChange: method => reread({method})})}
 				{about.slots?.map(slot => (
 					<label key={slot} class="check">
 						<input
@@ -263,7 +269,7 @@ export async function importVMs(): Promise<void> {
 							"path",
 							"VM",
 							vms.map(vm => [vm.path, vm.running ? `${vm.path} (running)` : vm.path] as const),
-							{required: true, then: path => read(f, {path})},
+							{required: true, onChange: path => read(f, {path})},
 						)}
 					</div>
 				) : (

@@ -59,7 +59,7 @@ export async function createOwn(from?: string): Promise<void> {
 					"from",
 					"Template",
 					templates.map(t => t.name),
-					{then: name => f.set(sizeOf(name))},
+					{onChange: name => f.set(sizeOf(name))},
 				)}
 				<div class="pair">
 					{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
@@ -89,11 +89,12 @@ export async function createOwn(from?: string): Promise<void> {
 		),
 		async submit(v) {
 			const node = templates.find(t => t.name === v.from)?.node || undefined
+			name = v.name
 			const {id} = await api("POST /v1/vms/{name}/provision", {
 				name: v.from,
 				node,
 				body: {
-					name: (name = v.name),
+					name,
 					vcpus: +v.vcpus,
 					memory: v.memory,
 					disk: v.disk,

@@ -1,6 +1,6 @@
 // Starting and stopping VMs.
 import {any, api, finished} from "../api"
-import {isHibernated, isTemplate, sentence, to, type Marked} from "../format"
+import {isHibernated, isTemplate, type Marked, sentence, to} from "../format"
 import {isOn, may, poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {say} from "../ui/notes"

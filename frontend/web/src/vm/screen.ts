@@ -141,10 +141,11 @@ export class Screen {
 	private async connect(): Promise<void> {
 		const noVNC = await import("/novnc/core/rfb.js")
 		if (this.closed) return
-		const rfb = (this.rfb = new noVNC.default(
+		const rfb = new noVNC.default(
 			this.place,
 			`wss://${location.host}${url("GET /v1/vms/{name}/screen", {name: this.name, node: this.node || undefined})}`,
-		))
+		)
+		this.rfb = rfb
 		rfb.viewOnly = !may("operate")
 		rfb.scaleViewport = this.scaled
 		rfb.showDotCursor = true // the guest draws its own pointer, or none

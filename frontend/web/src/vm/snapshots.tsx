@@ -96,7 +96,11 @@ export function Snapshots({vm}: {vm: VM}) {
 					{!!support.orphans && (
 						<Admin
 							title="Take over the snapshots that earlier VMs of this name have left"
-							run={() => adopt(vm).then(() => [all, limits].forEach(x => x.reload()))}
+							run={async () => {
+								await adopt(vm)
+								all.reload()
+								limits.reload()
+							}}
 						>
 							Adopt
 						</Admin>
