@@ -23,7 +23,7 @@ func (c *Control) newReplicas(cluster *peers.Cluster, dial outbound.Dialer) *rep
 		Answers: func(ctx context.Context, node string) bool {
 			ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 			defer cancel()
-			_, err := cluster.Peers.API(cluster.SystemUser(), node).Replicas(ctx)
+			_, err := cluster.Peers.API(cluster.SystemUser(), node).Replicas().List(ctx)
 			return err == nil
 		},
 		DeleteVM: c.Editor.Remove,

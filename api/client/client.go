@@ -17,7 +17,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 )
 
 // Config says which node to talk to, and as whom.
@@ -61,11 +61,13 @@ func (f *dialFunc) DialContext(ctx context.Context, network, address string) (ne
 
 // Client talks to one node. Any goroutine may use it.
 type Client struct {
-	host    string
-	via     string
-	token   string
-	retry   time.Duration
-	http    *http.Client
+	host  string
+	via   string
+	token string
+	retry time.Duration
+	http  *http.Client
+	// relayed marks a client of Over.
+	relayed bool
 	stale   *atomic.Bool
 	missing *atomic.Pointer[string]
 }
@@ -96,6 +98,20 @@ func New(c Config) *Client {
 		DialContext:     c.Dial.DialContext,
 		TLSClientConfig: c.tlsConfig(), TLSHandshakeTimeout: dialTime, ResponseHeaderTimeout: answerTime, IdleConnTimeout: idleTime,
 	}}}
+}
+
+// Over makes a client whose transport finds the node by its name, and authenticates each request. One node asks
+// another that way. Such a client makes one attempt at a request and follows no redirect, because its caller is
+// serving a request itself, and has little time.
+func Over(transport http.RoundTripper, node string) *Client {
+	return &Client{
+		host:    node,
+		retry:   time.Second,
+		http:    &http.Client{Transport: transport},
+		relayed: true,
+		stale:   new(atomic.Bool),
+		missing: new(atomic.Pointer[string]),
+	}
 }
 
 func (c *Config) tlsConfig() *tls.Config {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ringo/api/rolling"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/wait"
 )
 
@@ -40,11 +40,11 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 		return c.delegateUpdate(ctx, plan, x.Self, image, report)
 	}
 	for _, name := range plan.Others {
-		if err := plan.Update(ctx, name, updated{c.On(name)}, image); err != nil {
+		if err := plan.Update(ctx, name, c.On(name).Rolling(), image); err != nil {
 			return err
 		}
 	}
-	return plan.Update(ctx, x.Self, updated{c}, image)
+	return plan.Update(ctx, x.Self, c.Rolling(), image)
 }
 
 // delegateUpdate has the node self coordinate. It cannot verify its own restart, so this client does.
@@ -67,14 +67,14 @@ func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self st
 		}
 		return err
 	}
-	return plan.Verify(ctx, self, updated{c}, &before)
+	return plan.Verify(ctx, self, c.Rolling(), &before)
 }
 
 // followUpdate reports the steps of the task id, until the coordinator self has restarted.
 func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.Node, report func(string)) error {
 	last := rolling.RestartStep(self)
 	for step, heard := "", time.Now(); wait.Sleep(ctx, rolling.PollInterval); {
-		n, err := rolling.Poll(ctx, updated{c})
+		n, err := rolling.Poll(ctx, c.Rolling())
 		var refusal *v1.Error
 		switch {
 		case errors.As(err, &refusal) && refusal.Status == http.StatusUnauthorized:
@@ -104,22 +104,24 @@ func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.N
 	return ctx.Err()
 }
 
-// updated is a client as package rolling uses it.
-type updated struct{ c *Client }
+// Rolling returns the calls by which a rolling update installs an image on the node, restarts it, and watches it.
+func (c *Client) Rolling() rolling.Node { return rollingNode{c} }
+
+type rollingNode struct{ c *Client }
 
 // Status implements rolling.Node.
-func (u updated) Status(ctx context.Context) (v1.Node, error) { return u.c.Node().Get(ctx) }
+func (n rollingNode) Status(ctx context.Context) (v1.Node, error) { return n.c.Node().Get(ctx) }
 
 // Cluster implements rolling.Node.
-func (u updated) Cluster(ctx context.Context) (v1.Cluster, error) { return u.c.Cluster().Get(ctx) }
+func (n rollingNode) Cluster(ctx context.Context) (v1.Cluster, error) { return n.c.Cluster().Get(ctx) }
 
 // Install implements rolling.Node.
-func (u updated) Install(ctx context.Context, image []byte) error {
-	return u.c.Node().Update(ctx, bytes.NewReader(image), int64(len(image)))
+func (n rollingNode) Install(ctx context.Context, image []byte) error {
+	return n.c.Node().Update(ctx, bytes.NewReader(image), int64(len(image)))
 }
 
 // Restart implements rolling.Node.
-func (u updated) Restart(ctx context.Context, version string) error {
-	_, err := u.c.Node().Restart(ctx, version)
+func (n rollingNode) Restart(ctx context.Context, version string) error {
+	_, err := n.c.Node().Restart(ctx, version)
 	return err
 }

@@ -32,7 +32,7 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 	for tries := 1; ; tries++ {
 		a, err := c.sendOnce(r)
 		busy, ok := errors.AsType[busyError](err)
-		if !ok || tries == busyTries || r.Body != nil && r.GetBody == nil {
+		if !ok || c.relayed || tries == busyTries || r.Body != nil && r.GetBody == nil {
 			return a, err
 		}
 		if !wait.Sleep(r.Context(), busy.after) {
@@ -47,7 +47,11 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 }
 
 func (c *Client) sendOnce(r *http.Request) (*http.Response, error) {
-	a, err := c.http.Do(r)
+	do := c.http.Do
+	if c.relayed {
+		do = c.http.Transport.RoundTrip
+	}
+	a, err := do(r)
 	if err != nil {
 		return nil, err
 	}

@@ -44,7 +44,7 @@ func (a *Reader) List(ctx context.Context, u users.User, q v1.AuditQuery) v1.Aud
 	all := a.own(q)
 	for _, name := range others {
 		asking.Go(func() {
-			x, err := a.Cluster.Peers.API(u, name).Audit(ctx, q)
+			x, err := a.Cluster.Peers.API(u, name).Access().Audit(ctx, q)
 			if err != nil {
 				x.Warnings = []string{fmt.Sprintf("the entries of node %s are missing: %s", name, fault.Summary(err))}
 			}

@@ -13,7 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/backupjob"
@@ -197,7 +197,7 @@ func (s *backupSession) addCluster(ctx context.Context, x *backup.Settings) erro
 	x.Cluster, x.Shared, x.Pools = &cluster, shared.Text, backup.ClusterPools(s.Volumes.Pools())
 	for _, node := range s.Cluster.OtherNodes() {
 		limited, cancel := context.WithTimeout(ctx, 3*peers.Timeout)
-		own, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), node).Settings(limited)
+		own, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), node).Settings().Get(limited)
 		cancel()
 		if err != nil {
 			x.Omitted = append(x.Omitted, fmt.Sprintf("the settings of node %s: %s", node, fault.Summary(err)))

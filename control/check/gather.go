@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/host"
 	"ringo/control/networks"
@@ -52,6 +52,11 @@ type self struct{ *Checker }
 
 func (s self) Status(context.Context) (v1.Node, error) { return s.Host.Status(), nil }
 
+// other is another node as a participant.
+type other struct{ peers.API }
+
+func (o other) Status(ctx context.Context) (v1.Node, error) { return o.Node().Get(ctx) }
+
 // Check validates the cluster, or this node if it is in none.
 func (c *Checker) Check(ctx context.Context, u users.User) (v1.ClusterCheck, error) {
 	s := &survey{}
@@ -70,7 +75,7 @@ func (c *Checker) Check(ctx context.Context, u users.User) (v1.ClusterCheck, err
 		if name == c.Cluster.Self {
 			return self{c}
 		}
-		return c.Cluster.Peers.API(u, name)
+		return other{c.Cluster.Peers.API(u, name)}
 	})
 	return judge(s), ctx.Err()
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 )
 
@@ -21,7 +21,7 @@ func (s *Shared) confirmByPeers(ctx context.Context) {
 	var asking sync.WaitGroup
 	for _, name := range s.Cluster.OtherNodes() {
 		asking.Go(func() {
-			if x, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), name).NetworkChange(ctx); err == nil && x.State == v1.NetworksKept {
+			if x, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), name).Settings().NetworkChange(ctx); err == nil && x.State == v1.NetworksKept {
 				guard.Reached()
 			}
 		})

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/internal/wait"
@@ -19,7 +19,7 @@ const spreadPause = 100 * time.Millisecond
 func (m *Manager) awaitNodes(ctx context.Context, u users.User, has func(v1.Firewall) bool) (warnings []string) {
 	for a := range peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, api peers.API) (lacks bool, err error) {
 		for {
-			x, err := api.Firewall(ctx)
+			x, err := api.OwnFirewall(ctx)
 			if err != nil {
 				return lacks, err
 			}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/peers"
 	"ringo/control/users"
@@ -19,7 +19,7 @@ func (m *Manager) Get(ctx context.Context, u users.User) (x v1.Firewall) {
 	if x = m.Local(); len(x.Groups) == 0 {
 		return x
 	}
-	for a := range peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, api peers.API) (v1.Firewall, error) { return api.Firewall(ctx) }) {
+	for a := range peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, api peers.API) (v1.Firewall, error) { return api.OwnFirewall(ctx) }) {
 		if a.Err != nil {
 			x.Missing = append(x.Missing, a.Node)
 			continue

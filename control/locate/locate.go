@@ -40,7 +40,7 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 		return l.other(ha.Owner), nil, nil
 	}
 	awaited := l.recordedOn(u, name)
-	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VM(ctx, name) }) {
+	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VMs().Get(ctx, name) }) {
 		if a.Err == nil && !a.Value.Protected && u.Sees(a.Value.Latest().Tags) {
 			found[a.Node] = []v1.VM{a.Value}
 		}
@@ -83,7 +83,7 @@ func (l *Locator) other(node string) string {
 // List returns the VMs of all members that a user sees, as they describe them to that user.
 func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	found := map[string][]v1.VM{l.Cluster.Self: l.VMs.List()}
-	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.VM, error) { return api.VMs(ctx) }) {
+	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
 		if a.Err == nil {
 			found[a.Node] = a.Value
 		}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/users"
 )
@@ -33,7 +33,9 @@ func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (al
 		}
 	}
 	if cluster {
-		for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Snapshot, error) { return api.Snapshots(ctx) }) {
+		for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Snapshot, error) {
+			return api.Snapshots().ListAll(ctx, false)
+		}) {
 			all = append(all, a.Value...)
 			if a.Err != nil {
 				missing = append(missing, a.Node)

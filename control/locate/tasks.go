@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/users"
 )
 
 // NodeOfTask returns the other member that has a task; "" if none that answers does.
 func (l *Locator) NodeOfTask(ctx context.Context, id string) string {
-	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.Task, error) { return api.Task(ctx, id) }) {
+	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.Task, error) { return api.Tasks().Get(ctx, id) }) {
 		if a.Err == nil {
 			return a.Node
 		}
@@ -29,7 +29,7 @@ func (l *Locator) Tasks(ctx context.Context, u users.User, own []v1.Task, query 
 		}
 	}
 	add(l.Cluster.Self, own)
-	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Task, error) { return api.Tasks(ctx, query) }) {
+	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.Task, error) { return api.OwnTasks(ctx, query) }) {
 		add(a.Node, a.Value)
 		if a.Err != nil {
 			missing = append(missing, a.Node)

@@ -108,7 +108,7 @@ func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, 
 	}
 	// Of two nodes that start at once, at least one sees the other here, since each has announced its update.
 	for _, name := range plan.Others {
-		n, err := rolling.Poll(ctx, r.Cluster.Peers.API(u, name))
+		n, err := rolling.Poll(ctx, r.Cluster.Peers.API(u, name).Rolling())
 		if err != nil {
 			return fmt.Errorf("node %s: %w", name, err)
 		}
@@ -118,7 +118,7 @@ func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, 
 	}
 	total := t.Status().Total
 	for i, name := range plan.Others {
-		if err := plan.Update(ctx, name, r.Cluster.Peers.API(u, name), image); err != nil {
+		if err := plan.Update(ctx, name, r.Cluster.Peers.API(u, name).Rolling(), image); err != nil {
 			return err
 		}
 		t.Progress(uint64((i+1)*len(image)), total)

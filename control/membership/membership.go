@@ -72,10 +72,10 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 			fmt.Sprintf("the cluster has the level of release %v, which does not know what this node's ringo.yaml has: %s", level, strings.Join(later, ", ")),
 			remedy.FinalizeBeforeJoin)
 	}
-	i, err := peer.Invite(ctx, self)
+	i, err := peer.Cluster().Invite(ctx, self)
 	if v1.CodeOf(err).Status() == errcode.Invalid.Status() {
 		self.Processor = nil // an earlier version does not know of it
-		i, err = peer.Invite(ctx, self)
+		i, err = peer.Cluster().Invite(ctx, self)
 	}
 	if err != nil {
 		return errCannotJoin(to, err)

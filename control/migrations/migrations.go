@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/client"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
@@ -118,7 +119,7 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	}
 	if !v.IsHA() {
 		if len(o.Networks) > 0 {
-			theirs, _ := m.Cluster.Peers.API(u, o.To).Networks(ctx) // without them the precheck names the NIC's vlan
+			theirs, _ := m.Cluster.Peers.API(u, o.To).Node().Networks(ctx) // without them the precheck names the NIC's vlan
 			o.VLANNetworks = v1.VLANNetworks(theirs)
 		}
 		o.SharesStorage = to != "" && m.Node.Level() >= release.Level04
@@ -141,7 +142,7 @@ func (m *Manager) Between(ctx context.Context, u users.User, name, from, to stri
 		return m.Migrate(ctx, u, v, "", migration.Options{To: to, Check: check, Options: migrate.Options{Progress: progress}})
 	}
 	source := m.Cluster.Peers.API(u, from)
-	t, err := source.Migrate(ctx, name, v1.Move{To: to, Check: check})
+	t, err := source.VMs().Migrate(ctx, name, client.Any, v1.Move{To: to, Check: check})
 	if err != nil {
 		return err
 	}
@@ -157,10 +158,10 @@ func (m *Manager) Between(ctx context.Context, u users.User, name, from, to stri
 		case <-ctx.Done():
 			last, end := context.WithTimeout(context.WithoutCancel(ctx), peers.Timeout)
 			defer end()
-			_ = source.CancelTask(last, t.ID) // if this fails, the migration goes on
+			_ = source.Tasks().Cancel(last, t.ID) // if this fails, the migration goes on
 			return ctx.Err()
 		}
-		now, err := source.Task(ctx, t.ID)
+		now, err := source.Tasks().Get(ctx, t.ID)
 		switch no := (*v1.Error)(nil); {
 		case err == nil:
 			t, heard = now, time.Now()

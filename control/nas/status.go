@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/users"
 	"ringo/internal/limits"
@@ -117,7 +117,7 @@ func describe(s bundle.Share) v1.Share {
 }
 
 func (m *Manager) askOthers(ctx context.Context, u users.User) iter.Seq[peers.Answer[[]v1.ShareStatus]] {
-	return peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, a peers.API) ([]v1.ShareStatus, error) { return a.Shares(ctx) })
+	return peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, a peers.API) ([]v1.ShareStatus, error) { return a.OwnShares(ctx) })
 }
 
 // List is Local with what the other nodes find. missing are those that have not answered.

@@ -76,7 +76,7 @@ func (k *Manager) ask(ctx context.Context, u users.User, m v1.NodeKeys) v1.NodeK
 	if m.Witness {
 		x, err = k.Cluster.Member.WitnessKeys(ctx, m.Node, nil)
 	} else {
-		x, err = k.Cluster.Peers.API(u, m.Node).Keys(ctx)
+		x, err = k.Cluster.Peers.API(u, m.Node).OwnKeys(ctx)
 	}
 	refusal, refused := errors.AsType[*v1.Error](err)
 	switch {

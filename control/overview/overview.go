@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
 	"ringo/control/fault"
@@ -129,8 +129,8 @@ func (o *Collector) status(ctx context.Context, u users.User, name string) (n v1
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
 	peer := o.Cluster.Peers.API(u, name)
-	if n, err = peer.Status(ctx); err == nil {
-		vms, err = peer.VMs(ctx)
+	if n, err = peer.Node().Get(ctx); err == nil {
+		vms, err = peer.VMs().List(ctx)
 	}
 	return n, vms, err
 }

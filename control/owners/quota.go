@@ -9,7 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/peers"
 	"ringo/control/task"
@@ -26,7 +26,7 @@ func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error
 		return q, nil
 	}
 	sizes := map[string]map[string]uint64{"": sizesOf(m.Volumes.List())} // by node, and "" for this one
-	for a := range peers.AskAll(ctx, m.Cluster, m.Cluster.SystemUser(), func(ctx context.Context, api peers.API) ([]v1.Volume, error) { return api.Volumes(ctx) }) {
+	for a := range peers.AskAll(ctx, m.Cluster, m.Cluster.SystemUser(), func(ctx context.Context, api peers.API) ([]v1.Volume, error) { return api.Volumes().List(ctx) }) {
 		if a.Err == nil {
 			sizes[a.Node] = sizesOf(a.Value)
 		}

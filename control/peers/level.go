@@ -1,21 +1,21 @@
-package proxy
+package peers
 
 import (
 	"context"
 	"net/http"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/release"
 )
 
-// Level implements peers.API.
-func (p peer) Level(ctx context.Context) (release.Level, error) {
-	n, err := p.Status(ctx)
+// Level returns the node's level. For a release that has no levels, it returns the level of that release.
+func (a API) Level(ctx context.Context) (release.Level, error) {
+	n, err := a.Node().Get(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return levelOf(n, func(path string) error { return p.do(ctx, http.MethodGet, path, nil, nil) })
+	return levelOf(n, func(path string) error { return a.Do(ctx, http.MethodGet, path, "", nil, nil) })
 }
 
 // levelOf tells the releases up to 0.3, which report no level, by the routes that they have.

@@ -6,13 +6,11 @@ import (
 	"time"
 
 	"ringo/api/keys"
-	"ringo/api/rolling"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/member"
 	"ringo/control/replicated"
 	"ringo/control/users"
-	"ringo/internal/release"
 	"ringo/node/migration"
 )
 
@@ -31,38 +29,6 @@ type Transport interface {
 	Adopt(ctx context.Context, address, code string, k *keys.Node) error
 	// CloseUntrusted ends the connections to nodes whose certificates the present keys refuse.
 	CloseUntrusted()
-}
-
-// API is the part of another node's API that this node uses.
-type API interface {
-	rolling.Node
-	Checks
-	VMs(ctx context.Context) ([]v1.VM, error)
-	VM(ctx context.Context, name string) (v1.VM, error)
-	Tasks(ctx context.Context, query string) ([]v1.Task, error)
-	Snapshots(ctx context.Context) ([]v1.Snapshot, error)
-	// Level is the node's level, or its release if that has no levels.
-	Level(ctx context.Context) (release.Level, error)
-	Volumes(ctx context.Context) ([]v1.Volume, error)
-	Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, error)
-	CheckQuorumDisk(ctx context.Context, lun string) error
-	Pools(ctx context.Context) ([]v1.Pool, error)
-	LUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error)
-	AddLUN(ctx context.Context, pool string, l v1.AddLUN) error
-	Migrate(ctx context.Context, vm string, m v1.Move) (v1.Task, error)
-	Task(ctx context.Context, id string) (v1.Task, error)
-	CancelTask(ctx context.Context, id string) error
-	Settings(ctx context.Context) (v1.Settings, error)
-	CheckShared(ctx context.Context, text string) (v1.SharedChanges, error)
-	NetworkChange(ctx context.Context) (v1.NetworkChange, error)
-	Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error)
-	Keys(ctx context.Context) (v1.NodeKeys, error)
-	Replicas(ctx context.Context) ([]v1.Replica, error)
-	Networks(ctx context.Context) ([]v1.Network, error)
-	// Shares has what the node itself finds.
-	Shares(ctx context.Context) ([]v1.ShareStatus, error)
-	// Firewall has the node's own hits and VMs.
-	Firewall(ctx context.Context) (v1.Firewall, error)
 }
 
 // Checks is a node's part in a check of its cluster.

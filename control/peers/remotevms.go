@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
 )
 
 // RemoteVMs asks the other members for their VMs without HA. After an error it has those of the nodes that answered.
 func (c *Cluster) RemoteVMs(ctx context.Context) (all []v1.VM, err error) {
-	for a := range AskAll(ctx, c, c.SystemUser(), func(ctx context.Context, api API) ([]v1.VM, error) { return api.VMs(ctx) }) {
+	for a := range AskAll(ctx, c, c.SystemUser(), func(ctx context.Context, api API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
 		if a.Err != nil {
 			err = errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", a.Node, fault.Summary(a.Err))
 		}

@@ -75,7 +75,7 @@ func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string)
 
 func (p *Manager) awaitUnlocked(ctx context.Context, u users.User, node, pool string) bool {
 	for {
-		pools, _ := p.Cluster.Peers.API(u, node).Pools(ctx) // it is asked again
+		pools, _ := p.Cluster.Peers.API(u, node).Volumes().Pools(ctx) // it is asked again
 		if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == pool && !x.Locked }) {
 			return true
 		}
@@ -182,7 +182,7 @@ func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) 
 // sealedOn asks one node, which may not know yet that the last volume is gone.
 func (p *Manager) sealedOn(ctx context.Context, u users.User, node, pool string) (vms []string, err error) {
 	for {
-		pools, err := p.Cluster.Peers.API(u, node).Pools(ctx)
+		pools, err := p.Cluster.Peers.API(u, node).Volumes().Pools(ctx)
 		if i := slices.IndexFunc(pools, func(x v1.Pool) bool { return x.Name == pool && x.Volumes == 0 }); i >= 0 {
 			for _, vm := range pools[i].SealedVMs.List() {
 				vms = append(vms, vm+" on node "+node)

@@ -116,7 +116,7 @@ func (p *Manager) checkName(ctx context.Context, u users.User, name string) erro
 			if n.Self {
 				pools = p.Volumes.Pools()
 			} else {
-				pools, _ = p.Cluster.Peers.API(u, n.Name).Pools(ctx) // one that is down reports the clash later, as a problem
+				pools, _ = p.Cluster.Peers.API(u, n.Name).Volumes().Pools(ctx) // one that is down reports the clash later, as a problem
 			}
 			if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == name && !x.Cluster }) {
 				taken[i] = errcode.Conflict.New("name: the ringo.yaml of node "+n.Name+" has a pool "+name, "choose another name")
@@ -180,7 +180,7 @@ func (p *Manager) add(ctx context.Context, u users.User, m *clusterpool.Manager,
 	a.LUN = l.String()
 	if l.Node != "" && l.Node != p.Cluster.Self {
 		a.Size = 0
-		if err := p.Cluster.Peers.API(u, l.Node).AddLUN(ctx, pool, a); err != nil {
+		if err := p.Cluster.Peers.API(u, l.Node).Pools().Add(ctx, pool, a); err != nil {
 			if v1.CodeOf(err) == "" { // that node has not answered
 				err = errcode.PeerFailed.Wrap(err, "look at that node, or at the network between the nodes")
 			}
@@ -265,7 +265,7 @@ func (p *Manager) Get(ctx context.Context, u users.User, name string) (v1.PoolDe
 			continue
 		}
 		all.Go(func() {
-			own, err := p.Cluster.Peers.API(u, r.Node).LUNs(ctx, name)
+			own, err := p.Cluster.Peers.API(u, r.Node).OwnLUNs(ctx, name)
 			for _, l := range d.LUNs {
 				if now, ok := routeOf(own, l.Name, r.Node); ok {
 					l.Routes[i] = now

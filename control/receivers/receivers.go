@@ -116,7 +116,7 @@ func (a *Manager) ask(ctx context.Context, m alert.Member) (alert.Report, error)
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	n, err := a.Cluster.Peers.API(a.Cluster.SystemUser(), m.Name).Status(ctx)
+	n, err := a.Cluster.Peers.API(a.Cluster.SystemUser(), m.Name).Node().Get(ctx)
 	if err != nil {
 		return alert.Report{}, errors.New(fault.Summary(err))
 	}

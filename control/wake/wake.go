@@ -119,6 +119,6 @@ func (w *Waker) wake(ctx context.Context, t *task.Task, name string, within time
 func (w *Waker) answers(ctx context.Context, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	status, err := w.Cluster.Peers.API(w.Cluster.SystemUser(), name).Status(ctx)
+	status, err := w.Cluster.Peers.API(w.Cluster.SystemUser(), name).Node().Get(ctx)
 	return err == nil && !slices.Contains(status.Health.Cluster, rolling.GoingDown)
 }

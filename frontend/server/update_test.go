@@ -3,9 +3,11 @@ package server_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -15,8 +17,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/peers"
 	"ringo/control/users"
@@ -131,9 +134,8 @@ func TestRollingUpdateNamesTheNodeThatRefuses(t *testing.T) {
 
 // rebooting plays peers that come back from a restart with the other slot.
 type rebooting struct {
-	peers.API // nil: an update needs no more
-	name      string
-	cluster   *rebootingCluster
+	name    string
+	cluster *rebootingCluster
 }
 
 type rebootingCluster struct {
@@ -158,21 +160,38 @@ func (c *rebootingCluster) Exchange(context.Context, string, keys.Exchange) (key
 }
 
 func (c *rebootingCluster) API(_ users.User, name string) peers.API {
-	return rebooting{name: name, cluster: c}
+	return peers.API{Client: client.Over(rebooting{name: name, cluster: c}, name)}
 }
 
-func (c *rebootingCluster) note(what string) error {
+func (c *rebootingCluster) note(what string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.history = append(c.history, what)
-	return nil
 }
 
-func (r rebooting) Install(context.Context, []byte) error { return r.cluster.note("install " + r.name) }
-func (r rebooting) Restart(context.Context, string) error { return r.cluster.note("restart " + r.name) }
-func (r rebooting) VMs(context.Context) ([]v1.VM, error)  { return nil, nil }
+// RoundTrip answers the requests that an update makes.
+func (r rebooting) RoundTrip(request *http.Request) (*http.Response, error) {
+	var answer any
+	switch request.URL.Path {
+	case "/v1/node/update":
+		r.cluster.note("install " + r.name)
+	case "/v1/node/restart":
+		r.cluster.note("restart " + r.name)
+	case "/v1/node":
+		answer = r.status()
+	case "/v1/cluster":
+		r.cluster.note("rejoin " + r.name)
+		answer = v1.Cluster{Members: []v1.Member{{Votes: true}, {Votes: true}, {Votes: true}}}
+	case "/v1/vms":
+	default:
+		return nil, fmt.Errorf("an update does not need %s", request.URL.Path)
+	}
+	w := httptest.NewRecorder()
+	err := json.NewEncoder(w).Encode(answer)
+	return w.Result(), err
+}
 
-func (r rebooting) Status(context.Context) (v1.Node, error) {
+func (r rebooting) status() v1.Node {
 	r.cluster.mu.Lock()
 	defer r.cluster.mu.Unlock()
 	restarted := fmt.Sprint(slices.Contains(r.cluster.history, "restart "+r.name))
@@ -183,11 +202,7 @@ func (r rebooting) Status(context.Context) (v1.Node, error) {
 		}
 		r.cluster.asked = true
 	}
-	return n, nil
-}
-
-func (r rebooting) Cluster(context.Context) (v1.Cluster, error) {
-	return v1.Cluster{Members: []v1.Member{{Votes: true}, {Votes: true}, {Votes: true}}}, r.cluster.note("rejoin " + r.name)
+	return n
 }
 
 // coordinator returns the node b of three, and a control layer of it that sees the others through peers.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/client"
+	v1 "ringo/api/v1"
 	"ringo/control/users"
 )
 
@@ -35,7 +35,7 @@ func (r *memberRoute) dial(ctx context.Context, network, to string) (net.Conn, e
 		ctx, cancel := context.WithTimeout(ctx, routeTimeout)
 		defer cancel()
 		var err error
-		r.addresses, err = call[[]string](ctx, peer{p, r.user, r.name}, http.MethodGet, ArrivalsPath, nil)
+		r.addresses, err = client.Get[[]string](ctx, p.API(r.user, r.name).Client, ArrivalsPath)
 		// A node of release 0.1 refuses this, and takes migrations on management alone.
 		if _, refused := errors.AsType[*v1.Error](err); err != nil && !refused {
 			p.cfg.Warnf("node %s has not listed its migration networks, so a live migration tries the management network: %v", r.name, err)

@@ -1,0 +1,74 @@
+package peers
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+)
+
+// API is the management API of another node. It adds the requests that only nodes make to the public client.
+type API struct{ *client.Client }
+
+// OwnTasks lists the node's tasks that match a query of GET /v1/tasks.
+func (a API) OwnTasks(ctx context.Context, query string) ([]v1.Task, error) {
+	return client.Get[[]v1.Task](ctx, a.Client, "/v1/tasks?"+query)
+}
+
+// OwnLUNs lists the LUNs of a pool with the node's own routes to them.
+func (a API) OwnLUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
+	return client.Get[[]v1.PoolLUN](ctx, a.Client, "/v1/pools/"+url.PathEscape(pool)+"/luns")
+}
+
+// OwnShares lists the shares as the node itself finds them.
+func (a API) OwnShares(ctx context.Context) ([]v1.ShareStatus, error) {
+	return client.Get[[]v1.ShareStatus](ctx, a.Client, "/v1/shares?local=true")
+}
+
+// OwnFirewall returns the firewall with the hits and the VMs of that node alone.
+func (a API) OwnFirewall(ctx context.Context) (v1.Firewall, error) {
+	return client.Get[v1.Firewall](ctx, a.Client, "/v1/firewall?local=true")
+}
+
+// OwnKeys describes the node's keys.
+func (a API) OwnKeys(ctx context.Context) (v1.NodeKeys, error) {
+	all, err := client.Get[[]v1.NodeKeys](ctx, a.Client, "/v1/keys?local=true")
+	if err != nil {
+		return v1.NodeKeys{}, err
+	}
+	if len(all) != 1 {
+		return v1.NodeKeys{}, fmt.Errorf("it has described the keys of %d nodes", len(all))
+	}
+	return all[0], nil
+}
+
+// CheckQuorumDisk fails if the node could not use a LUN as the quorum disk.
+func (a API) CheckQuorumDisk(ctx context.Context, lun string) error {
+	return a.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", client.Any, v1.TieBreak{Unit: lun, Check: true}, nil)
+}
+
+// CheckShared returns what new settings of the cluster would change on the node.
+func (a API) CheckShared(ctx context.Context, text string) (changes v1.SharedChanges, err error) {
+	err = a.Do(ctx, http.MethodPost, "/v1/cluster/settings/check", client.Any, v1.NewSettings{Text: text}, &changes)
+	return changes, err
+}
+
+// Facts implements Checks.
+func (a API) Facts(ctx context.Context) (v1.CheckFacts, error) {
+	return client.Get[v1.CheckFacts](ctx, a.Client, "/v1/cluster/check/facts")
+}
+
+// Probe implements Checks.
+func (a API) Probe(ctx context.Context, p v1.Probes) (results []v1.PingResult, err error) {
+	err = a.Do(ctx, http.MethodPost, "/v1/cluster/check/pings", client.Any, p, &results)
+	return results, err
+}
+
+// Beacons implements Checks.
+func (a API) Beacons(ctx context.Context, b v1.Beacons) (heard []v1.BeaconsHeard, err error) {
+	err = a.Do(ctx, http.MethodPost, "/v1/cluster/check/beacons", client.Any, b, &heard)
+	return heard, err
+}
