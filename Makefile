@@ -31,7 +31,8 @@ AS_IMAGE = $(PROFILE) $(FLAGS)
 # The compiler takes a quarter less time without garbage collection, and few packages need that much memory.
 NO_GC := GOGC=off GOMEMLIMIT=1GiB
 BUILD := $(NO_GC) go build
-GOTEST := go test -json -count 1 -vet off
+GOTEST := go test -json -vet off
+STAGE := scripts/stage.sh
 RACE_TESTS := TestStorm$$|TestRandom
 RACE_PACKAGES := ./hv ./node ./frontend/console
 QUICK_FLAGS = $(shell sed -n "s/^-.*/'&'/p" testkit/tier/quick.flags)
@@ -82,19 +83,25 @@ cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM
 # chain, so it begins before lint.
 SOURCES := need-tpm tools build/bin/testreport page need-firmware need-packages
 QUICK_GUESTS := $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio
+SLOWEST := ./node/nodesim ./frontend/server ./cmd/ringoctl
+# A cached result counts only under the same PATH, so this one names the checkout only if that has a toolchain.
+TEST_PATH = $(if $(wildcard build/toolchain),$(PATH),$(subst $(CURDIR)/build/toolchain/bin:,,$(PATH)))
 TESTED := release lint ringoctl need-iso need-tgt need-linux-headers test-image $(QUICK_GUESTS)
 
 test lint: export GOFLAGS := $(GOFLAGS) $(QUICK_FLAGS)
 test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
 test: export RINGO_ACCEL := $(ACCEL)
-# Unit tests, then emulated machines, which want both cores. The node simulation takes longest, so it is first.
+# Go's test cache skips the unit tests that a change cannot affect (docs/internals/testing.md). The slowest come first,
+# so that no core is idle at the end. Emulated machines want both cores, and always run.
 test: need-go ## lint, unit tests, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
-	@$(MAKE) $(AT_ONCE) $(SOURCES)
-	@$(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) $(TESTED)
-	packages=$$(go list ./node/nodesim ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
-	{ $(GOTEST) -timeout 30m -p 4 $$packages && \
-	$(GOTEST) -timeout 4h ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
+	@rm -f build/stage-times
+	@$(STAGE) "tools and generated sources" $(MAKE) $(AT_ONCE) $(SOURCES)
+	@$(STAGE) "images and linters" $(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) $(TESTED)
+	@packages=$$(go list $(SLOWEST) ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
+	{ PATH="$(TEST_PATH)" $(STAGE) "unit tests" $(GOTEST) -timeout 30m -p 4 $$packages && \
+	$(STAGE) "emulated machines" $(GOTEST) -count 1 -timeout 4h ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
+	@echo && cat build/stage-times
 
 # cmd/testrun/suites.go has the parts of both targets, and what each part needs.
 TESTRUN = build/bin/testrun -parts "$(PART)" $(if $(LIST),-list) $(if $(FRESH),-fresh) $(if $(BUDGET),-budget $(BUDGET))
@@ -217,7 +224,7 @@ released: need-go need-page # the images and ringoctl of the earlier releases, f
 
 guests: $(QUICK_GUESTS) $(CACHE)/initramfs-test32.cpio ## build what the guests boot
 
-lint: need-go need-staticcheck page ## gofmt, go vet, staticcheck, and the types of the page
+lint: need-go need-staticcheck page ## gofmt, go vet and staticcheck; the page's format, linter and types
 	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	GOGC=400 go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
 	GOGC=400 build/bin/staticcheck -tags lint ./...

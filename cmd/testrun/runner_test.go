@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/testkit/tier"
 )
 
 // sampleTests note their names in build/ran. Each fails while build/fail-NAME exists, and hangs with a child
@@ -269,6 +271,7 @@ func TestPrerequisitesAreTargets(t *testing.T) {
 	for _, p := range append(testAll(options{}).parts, soak(options{}).parts...) {
 		args = append(append(args, p.needs...), p.wants...)
 	}
+	tier.DependsOn(t, "../../Makefile")
 	out, err := exec.Command("make", args...).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }

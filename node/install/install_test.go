@@ -27,13 +27,16 @@ import (
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/part"
 	"ringo/storage/ram"
+	"ringo/testkit/tier"
 )
 
 func TestStockRefusesImageLargerThanSlot(t *testing.T) {
 	mediumtest.NeedGRUB(t)
 	image := filepath.Join(t.TempDir(), "ringo")
 	require.NoError(t, os.WriteFile(image, make([]byte, 32<<20+1), 0o600))
-	out, err := exec.Command("../../scripts/iso.sh", "-u", image+".iso", image).CombinedOutput()
+	const script = "../../scripts/iso.sh"
+	tier.DependsOn(t, script)
+	out, err := exec.Command(script, "-u", image+".iso", image).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "larger than a boot slot")
 }

@@ -30,7 +30,7 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("scripts/installer.sh", "")
 	m.script("scripts/page.sh", "")
 	m.script("cmd/ringo/calls.pgo", "")
-	for _, name := range []string{"Makefile", "demo", "testkit", "cmd/ringo/build.flags"} {
+	for _, name := range []string{"Makefile", "demo", "testkit", "cmd/ringo/build.flags", "scripts/stage.sh"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
 	}
 	return m
@@ -135,4 +135,15 @@ func TestMakeTestFailsWithAnyPart(t *testing.T) {
 		out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go")
 		require.Equal(t, passes, err == nil, "go %s fails: %s", failing, out)
 	}
+}
+
+func TestMakeTestPrintsTheTimeOfEachStage(t *testing.T) {
+	m := newMakeTree(t)
+	m.script("build/bin/testreport", "cat")
+	m.script("build/toolchain/bin/go", `echo "ringo/unit: go $*"`)
+	out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go")
+	require.NoError(t, err, out)
+	require.Regexp(t, `(stage +\d+ min \d\d s  .+\n){4}`, out)
+	require.Regexp(t, `go test -json -vet off -timeout \w+ -p`, out, "unit tests use Go's cache")
+	require.Regexp(t, `go test .*-count 1 .*./qemu-tests/cases`, out, "emulated machines do not")
 }

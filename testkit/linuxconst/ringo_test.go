@@ -151,6 +151,7 @@ func TestEveryCommentIsChecked(t *testing.T) {
 	for _, a := range slices.Concat(processor, drivers) {
 		checked = append(checked, strings.Fields(a.packages)...)
 	}
+	tier.DependsOn(t, root)
 	out, err := exec.Command("git", "-C", root, "grep", "-lE", `^\s*(const )?\w+( +[[:alnum:].]+)? += .*(//|;) Linux: [A-Z0-9]`, "--", "*.go", ":!*_test.go").Output()
 	if err != nil {
 		t.Skip("this is no git checkout:", err)

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/testkit/tier"
 )
 
 // link builds a program of this module into a temporary folder.
 func link(t *testing.T, pkg string, flags ...string) *Image {
 	t.Helper()
+	tier.DependsOn(t, "../..")
 	out := filepath.Join(t.TempDir(), "image")
 	args := append([]string{"build", "-trimpath", "-o", out}, flags...)
 	cmd := exec.Command("go", append(args, pkg)...)

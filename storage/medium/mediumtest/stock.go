@@ -25,6 +25,7 @@ func Stock(t *testing.T) []byte {
 	module, err := exec.Command("go", "env", "GOMOD").Output()
 	require.NoError(t, err)
 	script := filepath.Join(filepath.Dir(strings.TrimSpace(string(module))), "scripts/iso.sh")
+	tier.DependsOn(t, script)
 	image, iso := filepath.Join(t.TempDir(), "ringo"), filepath.Join(t.TempDir(), "stock.iso")
 	require.NoError(t, os.WriteFile(image, Image('a', 64<<10), 0o600))
 	out, err := exec.Command(script, "-u", iso, image).CombinedOutput()

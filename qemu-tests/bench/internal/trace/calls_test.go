@@ -12,11 +12,14 @@ import (
 
 	"github.com/google/pprof/profile"
 	"github.com/stretchr/testify/require"
+
+	"ringo/testkit/tier"
 )
 
 // buildCalls builds the program of testdata with its debug information.
 func buildCalls(t *testing.T) *Source {
 	t.Helper()
+	tier.DependsOn(t, "testdata/calls")
 	program := filepath.Join(t.TempDir(), "calls")
 	cmd := exec.Command("go", "build", "-gcflags=-dwarf=true", "-o", program, "./testdata/calls")
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH=amd64")

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+)
+
+// onTestNode connects the provider and a client to the node that ctl/tofutest has started. The node is not in
+// this process, so that the provider's module need not require the server.
+func onTestNode(t *testing.T) (*fakeTofu, *client.Client) {
+	keys, node := os.Getenv("RINGO_TEST_KEYS"), os.Getenv("RINGO_TEST_NODE")
+	if node == "" {
+		t.Skip("TestProviderWithoutTofu in ctl/tofutest runs this")
+	}
+	config, err := client.Keys(keys)
+	require.NoError(t, err)
+	config.Node, config.Address, _ = strings.Cut(node, "=")
+	c := client.New(config)
+	t.Cleanup(c.Close)
+	return newFakeTofu(t, fmt.Sprintf(`{"config": %q, "nodes": [%q], "shutdown_timeout": 0}`, keys, node)), c
+}
+
+func TestLifeOfAVM(t *testing.T) {
+	tofu, c := onTestNode(t)
+	network := tofu.resource("ringo_network")
+	volume := tofu.resource("ringo_volume")
+	vm := tofu.resource("ringo_vm")
+	shop := func(notes string) string {
+		return fmt.Sprintf(`{"name": "shop", "memory": "8M", "kernel": "talk", "notes": %q,
+			"disks": {"1": {"volume": "main/root"}}, "nics": {"1": {"network": "dmz"}}}`, notes)
+	}
+	onNode := func() v1.VM {
+		v, err := c.VMs().Get(t.Context(), "shop")
+		require.NoError(t, err)
+		return v
+	}
+
+	network.apply(`{"name": "dmz", "mtu": 1400}`)
+	volume.apply(`{"name": "main/root", "size": "2M"}`)
+	vm.apply(shop("first"))
+	created := onNode()
+	require.Equal(t, v1.StateRunning, created.State)
+	require.Equal(t, "main/root", created.Definition.Disks[0].Volume)
+	require.Equal(t, "dmz", created.Definition.NICs[0].Network)
+
+	vm.apply(shop("second"))
+	require.Equal(t, "second", onNode().Latest().Notes)
+	require.Equal(t, created.Starts, onNode().Starts, "the change needs no restart")
+
+	_, err := c.VMs().Patch(t.Context(), "shop", client.Any, v1.VMPatch{Edits: []v1.Edit{{Op: v1.EditSet, Key: "notes", Value: "by hand"}}})
+	require.NoError(t, err)
+	require.True(t, vm.differs(shop("second")), "a change by hand is noticed")
+	vm.apply(shop("second"))
+	require.Equal(t, "second", onNode().Latest().Notes)
+
+	require.False(t, tofu.imported("ringo_vm", "shop").differs(shop("second")))
+
+	_, err = volume.plan(`{"name": "main/root", "size": "1M"}`)
+	require.ErrorContains(t, err, "would cut off data")
+
+	vm.destroy()
+	_, err = c.VMs().Get(t.Context(), "shop")
+	require.Equal(t, errcode.NoVM, v1.CodeOf(err))
+	volume.destroy()
+	trash, err := c.Volumes().Trash(t.Context())
+	require.NoError(t, err)
+	require.Len(t, trash, 1)
+	network.destroy()
+	settings, err := c.Settings().Get(t.Context())
+	require.NoError(t, err)
+	require.NotContains(t, settings.Text, "dmz")
+}
