@@ -105,7 +105,7 @@ func TestSANComesLater(t *testing.T) {
 	web := n.VMs.List()[0]
 	require.Equal(t, hv.StateCreated, web.Status().State)
 	log := strings.Join(nodetest.Logged(n), "\n")
-	require.Contains(t, log, "vms[0].disks[0]: the storage is unavailable: LUN array/1: ")
+	require.Contains(t, log, "vms[0].disks[0]: cannot be opened: the storage is unavailable: LUN array/1: ")
 	require.Contains(t, log, "no target of this name")
 	require.Contains(t, log, "VM web: starts again in 1s (until its SAN is there)")
 	require.Contains(t, log, "VM db: starts again in 1s (until its SAN is there)")

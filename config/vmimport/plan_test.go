@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 func TestNetworks(t *testing.T) {
@@ -32,7 +35,8 @@ func TestNetworks(t *testing.T) {
 	_, err := NetworkMap{Known: []string{"lan"}, Theirs: []string{"DMZ", "Office"}}.connect(s)
 	require.ErrorContains(t, err, "--network DMZ=NETWORK")
 	_, err = NetworkMap{Known: []string{"lan"}}.connect(s)
-	require.ErrorContains(t, err, "DMZ=lan:VLAN")
+	require.ErrorContains(t, err, "the VLAN of a network is not known")
+	require.Equal(t, remedy.GiveVLAN.For("DMZ=lan:VLAN"), errcode.Find(err).Remedy)
 }
 
 func TestLongNotesAreCut(t *testing.T) {
