@@ -32,7 +32,7 @@ const (
 	VHD   Format = "vhd"
 	VHDX  Format = "vhdx"
 	VDI   Format = "vdi"
-	Raw   Format = "raw" // only for OpenChain
+	Raw   Format = "raw" // only OpenChain accepts it
 )
 
 var readers = map[Format]func(File) (*Image, error){Qcow2: openQcow2, VMDK: openVMDK, VHD: openVHD, VHDX: openVHDX, VDI: openVDI}
@@ -56,9 +56,9 @@ type Image struct {
 	Data uint64
 
 	stored uint64 // bytes of its files
-	id     string // by which a child knows this state of it; "" if the format has none
+	id     string // a child image names its parent by this ID; "" if the format has none
 	parent *parent
-	flat   bool // it has no tables
+	flat   bool // the image has no allocation tables
 	// walk reports the data of the disk in ascending order.
 	walk func(*walker) error
 }
@@ -83,7 +83,7 @@ func Open(f File, format Format) (*Image, error) {
 	return m, nil
 }
 
-// check walks the tables of an image whose files have so many bytes.
+// check validates the size and the tables of an image, and counts its data. stored is the total size of its files.
 func (m *Image) check(stored uint64) error {
 	if m.Size == 0 || m.Size > maxSize {
 		return corrupt("a disk of %d bytes", m.Size)
@@ -101,8 +101,8 @@ type extent struct {
 	// open gives at least length bytes. They are valid until the next extent is opened.
 	open     func() (io.Reader, error)
 	deflated *deflated // nil for other data
-	stored   File      // the data, if a file has it as it is
-	part     uint64    // the same for all extents of one file
+	stored   File      // where the data lies, if it is not compressed
+	part     uint64    // identifies the file that the extent lies in
 }
 
 func (m *Image) extents(emit func(extent) error) error {
@@ -112,7 +112,7 @@ func (m *Image) extents(emit func(extent) error) error {
 // walker is one pass over the tables of an image.
 type walker struct {
 	emit func(extent) error
-	// zero, if not nil, is told of the ranges that read as zeroes whatever a parent has.
+	// zero, if not nil, is called for each range that reads as zeroes even if the parent has data there.
 	zero func(at, length uint64) error
 	// The part of the disk that the tables describe: all of it, or an extent of a VMDK.
 	base, size uint64

@@ -38,7 +38,8 @@ func openQcow2(f File) (*Image, error) {
 		m.parent = &parent{
 			refusal: unsupported("the qcow2 image needs another, %s, as its backing file; merge them with: qemu-img convert -O qcow2 FILE disk.qcow2", limits.Quote(layout.Backing)),
 			link: func() (link, error) {
-				// A raw disk holds what a guest has written, so its content must not decide its format.
+				// A guest controls the content of a raw disk and could make it look like an image. So the parent's
+				// format is never guessed from its content.
 				return link{paths: []string{layout.Backing}, format: cmp.Or(Format(layout.BackingFormat), FormatOf(layout.Backing))}, nil
 			},
 		}
@@ -62,7 +63,8 @@ func (q *qcow2Image) walk(w *walker) error {
 	})
 }
 
-// report reports the data of a cluster. One state of an image names no cluster twice.
+// report passes the data and the zeroes of a cluster to the walker. Without internal snapshots no two entries may point
+// at the same cluster.
 func (q *qcow2Image) report(w *walker, entry []byte, at uint64) error {
 	c, err := q.Locate(entry)
 	if err != nil {

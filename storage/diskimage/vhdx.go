@@ -111,8 +111,8 @@ func vhdxCopies(f File, what, signature string, first, n uint64) (valid [][]byte
 	return valid, nil
 }
 
-// readVHDXHeader returns the DataWriteGuid. It refuses an unknown version, and a log with entries: the
-// tables may lack them.
+// readVHDXHeader returns the DataWriteGuid. It refuses an unknown version. It also refuses a log with entries, because
+// those may not have been applied to the tables.
 func readVHDXHeader(f File) (id string, err error) {
 	headers, err := vhdxCopies(f, "VHDX header", "head", 64<<10, 4096)
 	if err != nil {

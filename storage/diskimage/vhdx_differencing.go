@@ -45,7 +45,8 @@ func vhdxLink(locator File) (l link, err error) {
 	return l, nil
 }
 
-// vhdxBitmap returns the n bytes of the sector bitmap for the block of an entry of the table.
+// vhdxBitmap returns the n bytes of the sector bitmap that describe one block. entry is the block's index in the
+// allocation table.
 func vhdxBitmap(f, bat File, entry, chunk, n uint64) ([]byte, error) {
 	inChunk := entry % (chunk + 1)
 	b, err := bat.read("its block allocation table", (entry-inChunk+chunk)*8, 8)

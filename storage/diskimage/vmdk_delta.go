@@ -50,7 +50,8 @@ const seSparseGrain = 4096
 // seSparse has the regions of an SEsparse extent, as offsets in bytes.
 type seSparse struct{ directory, tables, grains uint64 }
 
-// readSESparse refuses all that is not known, since the format has no specification.
+// readSESparse reads the header of an SEsparse extent. The format has no specification, so any value that has not been
+// seen in real files is refused.
 func readSESparse(f File, size uint64) (s seSparse, err error) {
 	const magic, volatileMagic, version = 0xcafebabe, 0xcafecafe, 0x2_0000_0001
 	h, err := f.read("its SEsparse header", 0, sector)

@@ -41,7 +41,7 @@ func (d *descriptor) isDelta() bool {
 	return d.parentCID != "" && d.parentCID != "ffffffff" || d.parentName != ""
 }
 
-// whole returns the extents of a disk that needs nothing else.
+// whole returns the extents of a disk. It fails if the disk is a delta and so needs a parent.
 func (d *descriptor) whole() ([]vmdkExtent, error) {
 	if d.isDelta() || slices.ContainsFunc(d.extents, func(e vmdkExtent) bool { return e.kind >= extentVMFSSparse }) {
 		return nil, errVMDKDelta()
@@ -49,7 +49,7 @@ func (d *descriptor) whole() ([]vmdkExtent, error) {
 	return d.extents, nil
 }
 
-// describe gives an image its ID and its parent.
+// describe sets the ID and the parent of an image from the descriptor.
 func (d *descriptor) describe(m *Image) *Image {
 	m.id = d.cid
 	if d.isDelta() {
@@ -78,7 +78,7 @@ func IsDescriptor(head []byte) bool {
 // isUTF16 reports whether a text of mostly ASCII has two bytes for each of its first characters.
 func isUTF16(text []byte) bool { return len(text) >= 6 && bytes.Count(text[2:6], []byte{0}) == 2 }
 
-// readExtents reads the descriptor of a disk that needs nothing else.
+// readExtents reads a descriptor and returns its extents. It fails for a delta.
 func readExtents(f File) ([]vmdkExtent, error) {
 	d, err := readDescriptor(f)
 	if err != nil {
@@ -105,7 +105,7 @@ func readDescriptor(f File) (*descriptor, error) {
 	}
 	all := d.extents
 	if len(all) == 0 && d.isDelta() {
-		return d, nil // its disk has no bytes, which is refused
+		return d, nil // the caller refuses it as a disk of size 0
 	} else if len(all) == 0 {
 		return nil, incomplete("the VMDK descriptor names no extent")
 	}
@@ -131,7 +131,7 @@ var splitName = lazyregexp.New(`-[sf]\d{3,}\.vmdk$`)
 // split reports whether the extent is named as one of a series.
 func (e *vmdkExtent) split() bool { return splitName.MatchString(e.name) }
 
-// parseDescriptor keeps no reference to its text.
+// parseDescriptor parses a descriptor. It clones the strings that it keeps, so that the text can be freed.
 func parseDescriptor(text string) (*descriptor, error) {
 	d := &descriptor{}
 	text, _, _ = strings.Cut(text, "\x00")

@@ -89,7 +89,7 @@ func vmdkFooter(f File) ([]byte, error) {
 	return end[sector : 2*sector], nil
 }
 
-// descriptor gives the embedded descriptor; an empty one if there is none.
+// descriptor returns the embedded descriptor, or an empty one if there is none.
 func (s *sparseExtent) descriptor() (*descriptor, error) {
 	if s.descriptorAt == 0 {
 		return &descriptor{}, nil
@@ -136,7 +136,8 @@ func (s *sparseExtent) walk(w *walker) error {
 	return err
 }
 
-// absent reports the range of an entry without an offset, if that stands for zeroes.
+// absent handles a table entry without an offset. An entry of 0 leaves the range to the parent. Any other entry means
+// zeroes.
 func (s *sparseExtent) absent(w *walker, entry []byte, at, length uint64) error {
 	if le.Uint32(entry) == 0 {
 		return nil

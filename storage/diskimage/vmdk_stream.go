@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// ApplyStream writes the grains of a stream-optimized VMDK image, which is read once and without its tables,
-// to a disk of a size that holds zeroes.
+// ApplyStream writes a stream-optimized VMDK image to a disk of the given size, which must read as zeroes. It reads the
+// image once from start to end, and skips its tables.
 func ApplyStream(from io.Reader, size uint64, to Target) error {
 	s := &vmdkStream{r: bufio.NewReaderSize(from, 64<<10), size: size}
 	err := s.readHeader()
@@ -57,7 +57,7 @@ func (s *vmdkStream) skip(sectors uint64) error {
 	return err
 }
 
-// next handles a marker, and reports whether it is the last.
+// next processes one marker and its data, and reports whether it was the end-of-stream marker.
 func (s *vmdkStream) next(to Target) (end bool, err error) {
 	marker, err := s.r.Peek(sector)
 	if err != nil {

@@ -7,21 +7,22 @@ import (
 	"ringo/storage/block"
 )
 
-// NVMe is the model disk of the benchmarks, for simulated time. A read takes 80 µs and any other command 20. Its
-// controller needs 1 µs for a command, reads 6 GB/s and writes 3.
+// NVMe is the model disk of the benchmarks, for simulated time. A read takes 80 µs and any other command 20 µs. Its
+// controller needs 1 µs for a command, reads 6 GB/s and writes 3 GB/s.
 type NVMe struct {
-	block.Disk      // has the content
-	NoZeroes   bool // it has no WriteZeroes
-	// Void lets timed requests have no effect on Disk.
+	block.Disk      // stores the content
+	NoZeroes   bool // do not offer WriteZeroes
+	// Void completes timed requests without passing them to Disk.
 	Void bool
 
 	mu    sync.Mutex
 	timed bool
-	idle  time.Time // of the controller
+	idle  time.Time // when the controller finishes its queued work
 	moved uint64    // bytes
 }
 
-// SetTimed has requests take their time, or none. It returns the bytes that timed ones have moved since its last call.
+// SetTimed turns the simulated latency on or off. It returns the bytes that timed requests have transferred since the
+// previous call.
 func (d *NVMe) SetTimed(timed bool) (moved uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

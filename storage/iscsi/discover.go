@@ -13,11 +13,11 @@ import (
 	"ringo/storage/scsi"
 )
 
-// The most bytes and PDUs of a list of targets.
+// Limits for a list of targets, in bytes and in PDUs.
 const maxTargetText, maxTextPDUs = 256 << 10, 1024
 
-// Discover asks the first portal for the targets that it shows this initiator (SendTargets). Auth is that of the
-// discovery session, and Target is ignored.
+// Discover asks the first portal which targets it offers to this initiator (SendTargets). c.Auth authenticates the
+// discovery session. c.Target is ignored.
 func Discover(ctx context.Context, c Config) ([]block.Target, error) {
 	c.timeouts, c.Target = cmp.Or(c.timeouts, scsi.DiskTimeouts), ""
 	if err := c.check(); err != nil {
@@ -80,9 +80,9 @@ func (l *link) sendTargets() (pdu.Keys, error) {
 	return nil, errors.New("the portal's answer has no end")
 }
 
-// targetsOf leaves out the names and addresses that no configuration could have.
+// targetsOf parses the answer to SendTargets. It skips names and addresses that would be invalid in a configuration.
 func targetsOf(keys pdu.Keys) (all []block.Target) {
-	valid := false // the last name
+	valid := false // whether the latest TargetName was valid
 	for _, k := range keys {
 		address, _, _ := strings.Cut(k.Value, ",") // without the portal group tag
 		switch portal := withPort(address); {

@@ -261,7 +261,7 @@ func (d *negotiation) offer() pdu.Keys {
 		{Name: "MaxRecvDataSegmentLength", Value: strconv.Itoa(maxReceive)},
 		{Name: "DefaultTime2Wait", Value: "0"}, {Name: "DefaultTime2Retain", Value: "0"}, {Name: "ErrorRecoveryLevel", Value: "0"},
 	}
-	if d.c.Target == "" { // the others are irrelevant to a discovery session
+	if d.c.Target == "" { // the other keys are irrelevant to a discovery session
 		return keys
 	}
 	return append(keys, pdu.Keys{
@@ -320,7 +320,7 @@ func (d *negotiation) negotiate(keys pdu.Keys) (reply pdu.Keys, err error) {
 // place of a value.
 func declined(k pdu.Key) bool { return k.Value == "Irrelevant" || k.Value == "Reject" }
 
-// ErrDigests says that a target has none.
+// ErrDigests means that digests are required and the target does not offer them.
 var ErrDigests = errors.New("the target does not check data by CRC32C digests; turn HeaderDigest and DataDigest on there, or turn digests off here and trust the network (ringoctl san set NAME --digests false)")
 
 func (d *negotiation) digest(k pdu.Key) error {

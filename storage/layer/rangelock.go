@@ -37,7 +37,7 @@ func (l *RangeLock) Acquire(first, last uint64, cancel <-chan struct{}) *Range {
 	return r
 }
 
-// TryAcquire is Acquire that returns nil instead of waiting.
+// TryAcquire locks a range if that is possible without waiting. Otherwise it returns nil.
 func (l *RangeLock) TryAcquire(first, last uint64) *Range {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,7 +69,7 @@ func (l *RangeLock) Release(r *Range) {
 	close(r.released)
 }
 
-// Busy reports whether a number is held or wanted.
+// Busy reports whether n lies in a range that is locked or being waited for.
 func (l *RangeLock) Busy(n uint64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"ringo/storage/iso9660"
 )
 
-// files returns where the image of a slot is, and its driver pack if the disk has room for one.
+// files returns the locations of a slot's image and, if the disk has room for one, of its driver pack.
 func (m *Medium) files(slot int) ([]fileRange, error) {
 	at, size, err := iso9660.Find(m.disk, "BOOT/PACK_"+strings.ToUpper(Slots[slot]))
 	if errors.Is(err, iso9660.ErrAbsent) {
@@ -18,7 +18,7 @@ func (m *Medium) files(slot int) ([]fileRange, error) {
 	return []fileRange{m.images[slot], {at, size}}, err
 }
 
-// Digest identifies the image in a slot.
+// Digest returns the SHA-256 of the image in a slot.
 func (m *Medium) Digest(slot int) (sum [sha256.Size]byte, err error) {
 	h := sha256.New()
 	err = m.eachPiece(m.images[slot], func(at uint64, buf, inRange []byte) error {
@@ -29,7 +29,7 @@ func (m *Medium) Digest(slot int) (sum [sha256.Size]byte, err error) {
 	return [sha256.Size]byte(h.Sum(nil)), err
 }
 
-// CopySlot gives a slot the image and the driver pack that it has on another disk of the same installation.
+// CopySlot copies the image and the driver pack of a slot from another boot disk of the same installation.
 func (m *Medium) CopySlot(from *Medium, slot int) error {
 	sources, err1 := from.files(slot)
 	targets, err2 := m.files(slot)

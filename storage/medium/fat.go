@@ -21,8 +21,8 @@ type fatVolume struct {
 	reads                    int
 }
 
-// IsFATBoot reports whether a FAT volume has ringo, ringo.efi or ringo.bundle in its root, or below
-// boot or EFI. What cannot be read counts as empty.
+// IsFATBoot reports whether a FAT volume has ringo, ringo.efi or ringo.bundle in its root, or below boot or EFI.
+// Unreadable sectors are treated as empty.
 func IsFATBoot(r io.ReaderAt) bool {
 	v, le := &fatVolume{r: r, bits: 32}, binary.LittleEndian
 	b := v.read(0, 512)
@@ -73,9 +73,9 @@ func (v *fatVolume) searchChain(cluster int64, depth int) bool {
 	return false
 }
 
-// search goes by short names: that of ringo.bundle is RINGO~1.BUN.
+// search looks for Ringo's files among directory entries. It compares 8.3 names, in which ringo.bundle is RINGO~1.BUN.
 func (v *fatVolume) search(entries []byte, depth int) bool {
-	const label, directory, deleted = 0x08, 0x10, 0xe5 // the entries of long names are labels too
+	const label, directory, deleted = 0x08, 0x10, 0xe5 // entries of long names have the label bit too
 	for e := range slices.Chunk(entries, fatEntrySize) {
 		name, _, _ := strings.Cut(strings.TrimSpace(string(e[:8])), "~")
 		switch {

@@ -17,7 +17,7 @@ const (
 	// second before it boots.
 	varDefault = "slot"
 	varOnce    = "once"
-	// varMenu is the seconds for which the stock image shows its menu.
+	// varMenu is how many seconds the stock image shows its boot menu.
 	varMenu = "menu"
 )
 

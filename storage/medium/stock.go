@@ -64,9 +64,9 @@ func SetBundle(d block.Disk, bundle []byte) error {
 // comparedBytes bounds what HasOtherBundle reads. It is the room for the bundle of an installed node.
 const comparedBytes = 2 << 20
 
-var bundlePaths = []string{"BOOT/BUNDLE", "BOOT/RINGO.BUN"} // the second is ringo.bundle
+var bundlePaths = []string{"BOOT/BUNDLE", "BOOT/RINGO.BUN"} // the second is the 8.3 name of ringo.bundle
 
-// HasBundle reports whether the disk has a file for one.
+// HasBundle reports whether the disk has a bundle file.
 func (m *Medium) HasBundle() bool {
 	return slices.ContainsFunc(bundlePaths, func(path string) bool {
 		_, _, err := iso9660.Find(m.disk, path)

@@ -59,7 +59,7 @@ func connect(ctx context.Context, config *Config, portal string, host hostID) (*
 	return connectBy(ctx, config, portal, host, (*controller).start)
 }
 
-// connectBy makes a controller, which start initializes.
+// connectBy creates a controller and calls start to initialize it.
 func connectBy(ctx context.Context, config *Config, portal string, host hostID, start func(*controller, func()) (namespace, error)) (*controller, namespace, error) {
 	c := &controller{config: config, portal: portal, host: host, recheck: make(signal, 1), crowded: make(signal, 1)}
 	c.life, c.fail = context.WithCancelCause(context.Background())

@@ -14,7 +14,7 @@ import (
 const (
 	discoveryNQN = "nqn.2014-08.org.nvmexpress.discovery"
 	logDiscovery = 0x70
-	// recordSize is that of the log's header, and of each entry.
+	// recordSize is the size of the log's header, and of each entry.
 	recordSize, maxRecords = 1024, 255
 )
 
@@ -39,7 +39,7 @@ func Discover(ctx context.Context, config Config) ([]block.Target, error) {
 	return subsystemsOf(log), nil
 }
 
-// readDiscoveryLog returns the entries.
+// readDiscoveryLog returns the log's entries. It first reads the header to learn how many there are.
 func (c *controller) readDiscoveryLog(step func()) ([]byte, error) {
 	for size := recordSize; ; {
 		step()

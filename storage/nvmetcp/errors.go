@@ -15,7 +15,8 @@ var (
 	ErrUnusable    = errors.New("the target cannot be used")
 )
 
-// ErrDigests comes with ErrUnusable.
+// ErrDigests means that digests are required and the target does not offer them. It is returned together with
+// ErrUnusable.
 var ErrDigests = errors.New("it has no CRC-32C digests; turn them off to use it without")
 
 // ErrNoPath says that all paths to the target were down for too long.

@@ -7,10 +7,11 @@ import (
 	"ringo/storage/block"
 )
 
-// state is the block.Path.State of a path that is up.
+// state returns the block.Path.State for a connected path with this access.
 func (a access) state() string { return [...]string{"active", "slower", "standby"}[a] }
 
-// List returns the active namespaces up to a number, as the first portal shows them. It changes nothing.
+// List returns the active namespaces with IDs up to last, as seen through the first portal. It changes nothing on the
+// target.
 func List(ctx context.Context, config Config, last uint16) (all []block.Unit, err error) {
 	config.Namespace = 1
 	if err := config.check(); err != nil {

@@ -87,7 +87,7 @@ func (p *Pool) Rename(name, next string) error {
 	return p.commits.commit()
 }
 
-// RenameWithSnapshots gives an unused volume and its snapshots NAME@... another name, all or none.
+// RenameWithSnapshots atomically renames an unused volume and its snapshots (NAME@...).
 func (p *Pool) RenameWithSnapshots(name, next string) error {
 	if err := p.writable(); err != nil {
 		return err

@@ -29,7 +29,7 @@ type demand struct {
 	volumes int // snapshots included
 	runs    int // of all snapshots, in packed records
 	repeats int // how often an extent is mapped again by another writable volume
-	added   int // state.addedRuns, when runs was counted
+	added   int // the value of state.addedRuns when runs was counted
 }
 
 // stateBlocks is how much of an area the state may take. The rest is for changes.
@@ -57,7 +57,8 @@ func (ad *admission) limitPartials() {
 	}
 }
 
-// withTrash adds the trash to a demand, which includes restored, and the runs of merges since it was counted. The caller holds metadata.mu.
+// withTrash adds to a demand the volumes in the trash, and the runs that merges have added since the demand was
+// counted. It skips restored, which the demand already includes. The caller holds metadata.mu.
 func (ad *admission) withTrash(d demand, restored *volume) demand {
 	d.runs += ad.meta.state.addedRuns - d.added
 	for _, v := range ad.meta.state.trash {
@@ -91,8 +92,8 @@ func (ad *admission) admitsSnapshots(snapshots, runs int) bool {
 	return (ad.elastic != nil || ad.fitsPlain(2*runs)) && ad.admits(snapshots, runs)
 }
 
-// admitsRepeats reports whether the worst case fits after a revert, or with a linked clone or a volume
-// restored from the trash. runs are those of the snapshots to revert to. The caller holds Pool.admin.
+// admitsRepeats reports whether the worst case still fits into the journal after a revert, a linked clone or a restore
+// from the trash. runs counts the runs of the snapshots to revert to. The caller holds Pool.admin.
 func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
 	if ad.elastic != nil {
 		return ad.growJournal(0, runs, repeats)
@@ -139,9 +140,9 @@ func (ad *admission) demand(repeats int) demand {
 	return d
 }
 
-// countRepeats returns demand.repeats as it would be with these volumes reverted to these
-// snapshots, and with one linked or restored. Nothing else raises it. The caller holds Pool.admin
-// or has exclusive use of the pool.
+// countRepeats predicts demand.repeats after the given volumes are reverted to the given snapshots, and restored is
+// linked or taken from the trash. No other operation raises that number. The caller holds Pool.admin or has exclusive
+// use of the pool.
 func (ad *admission) countRepeats(reverted map[*volume]*volume, restored *volume) (n int) {
 	ad.meta.mu.Lock()
 	seen := make([]uint64, len(ad.meta.state.all.taken))

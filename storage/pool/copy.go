@@ -68,7 +68,8 @@ func (d *Disk) copy(from *Disk, progress func(uint64) error) error {
 	return nil
 }
 
-// OpenResting opens a volume for reading. It may be in use, if its user writes nothing until the disk is closed.
+// OpenResting opens a volume for reading. The volume may be in use, but its user must not write until the returned disk
+// is closed.
 func (p *Pool) OpenResting(name string) (block.Disk, error) {
 	d, done, err := p.source(name, true)
 	if err != nil {

@@ -91,7 +91,8 @@ func (l *layout) blockOffset(area, side int, n uint32) uint64 {
 	return uint64(n/shareBlocks)*l.groupBytes() + inHead*unit
 }
 
-// blockAt is the inverse of blockOffset. It reports whether a journal block lies at an offset.
+// blockAt returns the journal area and the block number at an offset: the inverse of blockOffset. ok is false if no
+// journal block lies there.
 func (l *layout) blockAt(offset uint64) (area int, n uint32, ok bool) {
 	inHead := offset % l.groupBytes()
 	i := inHead%(groupHead/2)/unit - 1

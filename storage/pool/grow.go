@@ -18,9 +18,9 @@ type grower struct {
 	meta *metadata
 
 	growing     *growth
-	announced   uint64 // at least Needs
-	journalArea int    // that has the last change
-	journalEnd  uint32 // the block after it
+	announced   uint64 // never less than Needs
+	journalArea int    // the area that holds the latest change
+	journalEnd  uint32 // the first unused block of that area
 	repeats     int    // a copy of admission.repeats
 }
 

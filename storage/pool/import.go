@@ -19,11 +19,12 @@ func (p *Pool) Import(name string, size uint64, r io.Reader) error {
 	return p.fillNew("import", name, size, 0, func(d *Disk) error { return d.fill(r, size) })
 }
 
-// Amend changes the content of a volume that is being imported. checkReserve fails with ErrReserve if the
-// stream is Foreign, and another extent would come out of the reserve.
+// Amend changes the content of a volume that is being imported. For a Foreign stream, checkReserve fails with
+// ErrReserve if another extent would come out of the pool's reserve.
 type Amend func(d block.Disk, checkReserve func() error) error
 
-// ImportAmended is Import for a volume that is complete only once amend has ended without an error.
+// ImportAmended imports a volume and then calls amend on it. The volume counts as complete only once amend has
+// succeeded.
 func (p *Pool) ImportAmended(name string, size uint64, r io.Reader, amend Amend) error {
 	return p.fillNew("import", name, size, 0, func(d *Disk) error {
 		if err := d.fill(r, size); err != nil {

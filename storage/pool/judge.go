@@ -6,18 +6,20 @@ import (
 	"sync/atomic"
 )
 
-// Judge tells a mirror below an elastic pool which of its copies of a metadata block is right. The pool alone
-// cannot tell a damaged last block of its journal from one that was never written.
+// Judge tells a mirror below an elastic pool which of its copies of a metadata block is right. This has to happen in
+// the mirror: the pool sees only one copy, and cannot tell a damaged last block of its journal from one that was never
+// written.
 //
-// Copies also differ after a crash. Each block may then be the old or the new one, so any choice is right.
+// Copies also differ after a crash. The write was then never acknowledged, so both the old and the new block are valid
+// choices.
 type Judge struct {
 	layout layout
-	id     atomic.Pointer[[16]byte] // nil until a superblock was ranked; zero if two differ
+	id     atomic.Pointer[[16]byte] // the pool's ID: nil until a superblock is ranked, zero if two superblocks disagree
 }
 
-// NewJudge returns the judge for one pool with extents of a size.
+// NewJudge returns a judge for one pool with the given extent size.
 func NewJudge(extent uint64) *Judge {
-	l, _ := planElastic(extent, [16]byte{}) // no pool has an extent that it refuses
+	l, _ := planElastic(extent, [16]byte{}) // an existing pool has a valid extent size
 	return &Judge{layout: l}
 }
 
@@ -28,7 +30,8 @@ func (j *Judge) Next(offset uint64) (start, end uint64) {
 	return start, start + groupHead
 }
 
-// Rank is 0 for a block of 4096 bytes that is damaged or blank, and higher for a newer one.
+// Rank rates a copy of a 4096-byte metadata block. A damaged or blank block gets 0, and a newer block ranks higher than
+// an older one.
 func (j *Judge) Rank(offset uint64, b []byte) uint64 {
 	if slices.Contains(superblocks[:], offset) {
 		return j.rankSuperblock(b)
@@ -42,7 +45,7 @@ func (j *Judge) Rank(offset uint64, b []byte) uint64 {
 	switch h, whole := l.parseBlock(b, n); {
 	case !ok || !whole:
 		return 0
-	case known == nil: // it may be another pool's, whose generation means nothing
+	case known == nil: // the block may belong to another pool, so its generation cannot be compared
 		return 1
 	default:
 		return 1 + h.generation>>32

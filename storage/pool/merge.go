@@ -12,9 +12,9 @@ import (
 	"ringo/storage/layer"
 )
 
-// merger joins partial extents with a parent that no volume keeps any more, so that one of the two is
-// freed. It copies the one with fewer granules into the other (mergedown.go). It works in the background, an extent at a time, and for whoever finds
-// the pool full.
+// merger joins a partial extent with its parent once no volume keeps the parent, so that one of the two can be freed.
+// It copies the extent with fewer granules into the other (mergedown.go). It runs in the background, one extent at a
+// time, and also on demand when an allocation finds the pool full.
 type merger struct {
 	*device
 	meta    *metadata
@@ -170,7 +170,8 @@ func (mg *merger) mergeNext() (bool, error) {
 	return false, nil
 }
 
-// mergeAllDown calls mergeDown for as long as that is needed and possible, and returns the extent that is left.
+// mergeAllDown repeats mergeDown along a chain of parents while needed says so and the merge succeeds. It returns the
+// extent that remains.
 func (mg *merger) mergeAllDown(extent uint32, needed func(uint32, partial) bool) uint32 {
 	for {
 		var wanted bool

@@ -7,25 +7,28 @@ import (
 	"ringo/storage/layer"
 )
 
-// A partial extent has few granules as a rule, and its parent many. So the merger copies the child into a parent that
-// only this child needs, and gives the parent the child's place in all maps. The granules that it overwrites are dead
-// in the journal too: a parent counts as kept until the deletion of its last snapshot is stable.
+// A partial extent usually has few granules, and its parent many. So if only this child needs the parent, the merger
+// copies the child into the parent, and puts the parent in the child's place in all maps.
+//
+// This overwrites granules of the parent, which is safe across a power cut: a parent counts as kept until the deletion
+// of its last snapshot is stable, so the journal on the disk does not refer to those granules either.
 
-// referrers is all that refers to an extent.
+// referrers lists the volumes and the partial extents that refer to an extent.
 type referrers struct {
-	volumes  []*volume // that map it
+	volumes  []*volume // the volumes that map the extent
 	children []uint32
 }
 
-// prefersDown reports whether that moves fewer granules than a merge into the child. The caller holds metadata.mu.
+// prefersDown reports whether copying the child into its parent is allowed, and moves fewer granules than the opposite
+// direction. The caller holds metadata.mu.
 func (mg *merger) prefersDown(x partial) bool {
 	s := mg.meta.state
 	present, wanted := mg.allGranules()&^x.missing, x.missing&^s.partials.get(x.parent-1).missing
 	return bits.OnesCount64(present) < bits.OnesCount64(wanted) && !s.all.shared(x.parent-1)
 }
 
-// mergeDown replaces an extent by its parent, and returns that. It changes nothing that is read if the extent is
-// busy, or has references that it cannot replace. The caller holds merger.mu.
+// mergeDown copies an extent into its parent, replaces it by the parent, and returns the parent. It fails if the extent
+// is busy or has references that cannot be replaced. Readers then see no change. The caller holds merger.mu.
 func (mg *merger) mergeDown(extent uint32) (parent uint32, ok bool) {
 	m, s := mg.meta, mg.meta.state
 	var x partial
@@ -64,22 +67,22 @@ func (mg *merger) mergeDown(extent uint32) (parent uint32, ok bool) {
 	mg.awaitRequests()
 	m.record(nil, func(*pendingChanges) {
 		m.merged.Store(m.commitNumber)
-		s.markReplaced(extent) // now, so that the parent can be written in place
+		s.markReplaced(extent) // before the next commit, so that the parent can already be written in place
 		gone.parents = append(gone.parents, extent)
 		m.pendingFree.add(gone)
 	})
 	return parent, true
 }
 
-// awaitRequests waits for those that may have read the maps before.
+// awaitRequests waits for the requests in flight, which may still use the old mapping.
 func (mg *merger) awaitRequests() {
 	for _, d := range mg.meta.openDisks() {
 		d.gate.Wait()
 	}
 }
 
-// pin ends all writes to an extent, and gives it one more reference. It returns its number in the volumes, and the
-// function that lets their writes go on; that is nil if it has failed.
+// pin stops all writes to an extent and takes a reference to it. It returns the extent's index within the volumes, and
+// a function that lets their writes continue. On failure the function is nil.
 func (mg *merger) pin(extent uint32, x partial) (n uint32, release func()) {
 	s := mg.meta.state
 	var writers []*Disk
@@ -99,7 +102,7 @@ func (mg *merger) pin(extent uint32, x partial) (n uint32, release func()) {
 			if !v.writer {
 				continue
 			}
-			// Its holder may be waiting for this merger.
+			// Do not wait: the holder of the lock may be waiting for this merger.
 			lock := v.disk.change.TryAcquire(uint64(n), uint64(n))
 			if lock == nil {
 				unlock()
@@ -122,8 +125,8 @@ func (mg *merger) pin(extent uint32, x partial) (n uint32, release func()) {
 	return n, release
 }
 
-// referrersOf finds the references to an extent that stands for extent n of the volumes. It reports whether those are
-// all, besides some of the caller's: captures and pending frees have others.
+// referrersOf finds the references to an extent that is mapped at index n of the volumes. own is how many references
+// the caller holds. all is false if further references exist, which captures and pending frees can hold.
 func (s *state) referrersOf(extent, n uint32, own int) (r referrers, all bool) {
 	type use struct {
 		leaf  *leaf
@@ -158,13 +161,14 @@ func (s *state) referrersOf(extent, n uint32, own int) (r referrers, all bool) {
 	return r, found > 0 && s.all.count(extent) == found+own && !slices.ContainsFunc(leaves, func(u use) bool { return u.users != u.leaf.users })
 }
 
-// fits reports whether the parent can take the place of an extent. The caller holds metadata.mu.
+// fits reports whether the parent can replace an extent: it must be unshared, and the journal must have room for the
+// runs that the change adds. The caller holds metadata.mu.
 func (mg *merger) fits(r referrers, n, extent, parent uint32) bool {
 	s, more := mg.meta.state, r.addedRuns(n, extent, parent)
 	switch {
 	case s.all.shared(parent):
 		return false
-	case more <= runsPerMap: // they take the room of the partial extent
+	case more <= runsPerMap: // the runs fit into the room that the partial extent's record frees
 		return true
 	case mg.elastic != nil:
 		return mg.grower.worstCase(0, more) <= mg.below.Info().Size
@@ -177,7 +181,8 @@ const runsPerMap = mapSize / runSize
 
 func mapsFor(runs int) int { return (runs + runsPerMap - 1) / runsPerMap }
 
-// addedRuns is how many more runs the snapshots have with another extent. The journal has room for those of the others.
+// addedRuns returns how many runs the snapshots gain if extent is replaced by another. Writable volumes do not count,
+// because the journal already has room for their worst case.
 func (r referrers) addedRuns(n, extent, by uint32) (runs int) {
 	for _, v := range r.volumes {
 		if v.flags != 0 || v.trashed {
@@ -187,7 +192,7 @@ func (r referrers) addedRuns(n, extent, by uint32) (runs int) {
 	return max(runs, 0)
 }
 
-// joinsWith counts the neighbours of extent n that an extent of the pool would be contiguous with.
+// joinsWith returns how many of the two neighbours of index n would be contiguous with extent, if it were mapped there.
 func (v *volume) joinsWith(n, extent uint32) (joins int) {
 	if n > 0 && extent > 0 && v.slot(n-1) == extent {
 		joins++
@@ -198,7 +203,7 @@ func (v *volume) joinsWith(n, extent uint32) (joins int) {
 	return joins
 }
 
-// replace gives all references to an extent to another one, which has the same content. The caller holds metadata.mu.
+// replace moves all references from one extent to another with the same content. The caller holds metadata.mu.
 func (m *metadata) replace(r referrers, n, extent, by uint32) {
 	s, more := m.state, r.addedRuns(n, extent, by)
 	s.addedRuns, s.partials.limit = s.addedRuns+more, s.partials.limit-mapsFor(more)
@@ -209,7 +214,7 @@ func (m *metadata) replace(r referrers, n, extent, by uint32) {
 	}
 	for _, v := range r.volumes {
 		old := v.leaf(n)
-		if v.slot(n) == extent+1 { // else it shares the leaf with an earlier one
+		if v.slot(n) == extent+1 { // otherwise an earlier volume with the same leaf has already changed it
 			l := s.withSlot(old, n%leafSize, (by+1)|shared)
 			for _, user := range r.volumes {
 				user.leaves()[n/leafSize].CompareAndSwap(old, l)
@@ -234,7 +239,8 @@ func (m *metadata) replace(r referrers, n, extent, by uint32) {
 	}
 }
 
-// withSlot changes a slot of a leaf. A frozen one is copied, and the copy takes over its references.
+// withSlot changes a slot of a leaf and returns the leaf. A frozen leaf is copied first, and the copy takes over its
+// references.
 func (s *state) withSlot(l *leaf, i, slot uint32) *leaf {
 	if l.frozen.Load() {
 		next := &leaf{users: l.users, keepers: l.keepers, used: l.used, slots: l.slots}
@@ -247,8 +253,8 @@ func (s *state) withSlot(l *leaf, i, slot uint32) *leaf {
 	return l
 }
 
-// indexPartials finds out for which extent of the volumes each partial one stands, once after the pool was opened. The
-// journal does not say that. The caller holds merger.mu.
+// indexPartials finds the index at which each partial extent is mapped in its volumes. The journal does not record
+// that, so it is computed once after the pool is opened. The caller holds merger.mu.
 func (mg *merger) indexPartials() {
 	if mg.indexed {
 		return
@@ -259,7 +265,7 @@ func (mg *merger) indexPartials() {
 	mg.meta.locked(func() { volumes = append(s.sorted(), s.trash...) })
 	for i, more := uint32(0), true; more; i += leafSize {
 		more = false
-		var last *leaf // snapshots follow their volume
+		var last *leaf // snapshots are sorted after their volume, and often share its leaves
 		for _, v := range volumes {
 			more = more || int(i/leafSize) < len(v.leaves())
 			if l := v.leaf(i); l != nil && l != last {
@@ -270,7 +276,8 @@ func (mg *merger) indexPartials() {
 	}
 }
 
-// indexLeaf notes the positions of the partial extents that the leaf with extent first reads from.
+// indexLeaf records the positions of all partial extents that one leaf reads from. first is the index of the leaf's
+// first extent.
 func (t *partials) indexLeaf(v *volume, first uint32) {
 	for n := first; n < first+leafSize && !v.forgotten; n++ {
 		for slot := v.slot(n); hasExtent(slot) && t.get(slot-1).missing != 0; slot = t.get(slot - 1).parent {

@@ -20,7 +20,7 @@ const (
 	// maxDepth is the most partial extents that a read goes through.
 	maxDepth = 16
 
-	partialsPerPage  = 255 // one size class of the heap
+	partialsPerPage  = 255 // so that a page fills a size class of the heap
 	partialPageBytes = 4096
 )
 
@@ -59,7 +59,7 @@ type partials struct {
 type partialPage struct {
 	missing [partialsPerPage]atomic.Uint64
 	parent  [partialsPerPage]atomic.Uint32
-	// position is the extent of the volumes for which each stands. It is a hint, under metadata.mu.
+	// position is the index at which each extent is mapped in its volumes. It is only a hint. metadata.mu protects it.
 	position [partialsPerPage]uint32
 	used     int
 }
@@ -99,7 +99,7 @@ func (t *partials) position(extent uint32) uint32 {
 	return 0
 }
 
-// setPosition is for an extent that is partial.
+// setPosition records where a partial extent is mapped. It must not be called for a whole extent.
 func (t *partials) setPosition(extent, n uint32) { t.page(extent).position[extent%partialsPerPage] = n }
 
 // each visits the partial extents of a page.

@@ -60,7 +60,7 @@ func (r *refs) shared(e uint32) bool {
 	return page != nil && page.counts[e%pageCounts] > 0
 }
 
-// count returns the references of an extent.
+// count returns the number of references to an extent.
 func (r *refs) count(e uint32) int {
 	switch {
 	case !r.has(e):

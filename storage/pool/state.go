@@ -21,9 +21,10 @@ type state struct {
 	all  refs   // by leaves, pending frees and requests
 	kept refs   // the same without the references of the trash
 	hint uint32 // where to look for a free extent; in an elastic pool none is below it
-	// unmapped are the extents of an elastic pool that writes in flight have taken.
+	// unmapped lists the extents of an elastic pool that writes in flight have allocated but not yet mapped.
 	unmapped []uint32
-	// replaced are the extents that a merge down has left for the next commit to free. They look whole, and are not.
+	// replaced holds the extents that mergeDown has replaced and the next commit will free. They are no longer listed
+	// as partial, but still lack granules.
 	replaced map[uint32]bool
 
 	stale  []uint64 // a bit for each extent that was freed and not trimmed; nil if nothing is trimmed
@@ -32,7 +33,7 @@ type state struct {
 	partials partials
 	// addedRuns counts the runs that merges have added to snapshots.
 	addedRuns int
-	tracking  int64 // heap of the epochs
+	tracking  int64 // bytes of heap that the epochs use
 
 	replaying    bool // until endReplay
 	sharing      bool // the journal may have recordShares
@@ -189,7 +190,7 @@ func (s *state) markReplaced(e uint32) {
 	s.replaced[e] = true
 }
 
-// endAllocation takes a run of extents off those that are unmapped.
+// endAllocation removes a run of extents from unmapped.
 func (s *state) endAllocation(first, count uint32) {
 	s.unmapped = slices.DeleteFunc(s.unmapped, func(e uint32) bool { return e-first < count })
 }

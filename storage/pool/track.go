@@ -129,8 +129,8 @@ func (s *state) beginEpoch(v *volume, snapshots ...*volume) {
 	v.epoch.Store(e)
 }
 
-// replaceOrigin follows a merge that has given extent n another slot, in an epoch and those before it. The old content
-// of that slot is gone. The epoch may be nil.
+// replaceOrigin updates an epoch and all earlier ones after a merge has replaced slot by another at index n. The merge
+// overwrote the other slot, so an origin that named it is invalidated. e may be nil.
 func (e *epoch) replaceOrigin(n, slot, by uint32) {
 	const none = hasOrigin | (zeroMark - 1) // no slot is that high
 	for ; e != nil && int(n/leafSize) < len(e.pages); e = e.previous {

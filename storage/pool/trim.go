@@ -17,7 +17,7 @@ type trimmer struct {
 	running bool
 	paused  bool
 	busy    uint32    // extents of the request under way; they have a reference meanwhile
-	first   uint32    // of them
+	first   uint32    // the first of the busy extents
 	next    int       // word of state.stale to look at
 	done    sync.Cond // a request has ended
 }

@@ -2,12 +2,12 @@ package pool
 
 import "slices"
 
-// Unused reports whether a range of an elastic pool's disk holds nothing, so that a copy of the disk may leave
-// it out: free extents, the missing granules of partial ones, and blocks of heads outside the journal. Whoever
-// takes any of these writes it before it is read.
+// Unused reports whether a range of an elastic pool's disk holds nothing, so that a copy of the disk may skip it. That
+// is true of free extents, the missing granules of partial extents, and the blocks of a group's head outside the
+// journal. All of these are written before they are next read.
 //
-// A commit in flight is not known yet. So of a head only one block at a time counts, which the caller has just
-// failed to read, and which therefore was not just written.
+// A commit in flight may be writing head blocks that still look unused. So within a head Unused answers only for a
+// single block. The caller asks about a block that it has just failed to read, which therefore was not just written.
 func (p *Pool) Unused(offset, length uint64) bool {
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
@@ -26,8 +26,8 @@ func (p *Pool) Unused(offset, length uint64) bool {
 	return true
 }
 
-// Holds reports whether the block of 4096 bytes at an offset is certain to have been written for its present use. A
-// block that is being written for the first time is neither that nor Unused.
+// Holds reports whether the 4096-byte block at an offset has certainly been written for its present use. While a block
+// is written for the first time, both Holds and Unused return false.
 func (p *Pool) Holds(offset uint64) bool {
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()

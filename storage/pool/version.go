@@ -79,6 +79,6 @@ func (cm *committer) superblock() (l layout, places [2]uint64) {
 	return l, places
 }
 
-// AllowPartialExtents lets small writes fill a part of a new extent while allowed returns true, which
+// AllowPartialExtents lets small writes fill only a part of a new extent, for as long as allowed returns true. allowed
 // must not block. Releases up to 0.2 refuse a pool that has such extents.
 func (p *Pool) AllowPartialExtents(allowed func() bool) { p.allowPartial.Store(&allowed) }

@@ -15,7 +15,7 @@ type placement struct {
 	first      uint32   // extent of the volume
 	fresh      []uint32 // extents that are new, plus one
 	partial    bool     // the first one is to be partial, and room for that is reserved
-	sparing    bool     // as little as possible is read around the write
+	sparing    bool     // read as little old data as possible, because some of it is unreadable
 	filling    []*layer.Range
 }
 
@@ -29,11 +29,11 @@ func (t *task) write(r *block.Request, release func()) error {
 	return err
 }
 
-// errOldContent marks a failure to read what a write has to keep of an extent that it replaces.
+// errOldContent marks a failure to read the old data that a copy-on-write has to carry over into the new extent.
 var errOldContent = errors.New("the old content of the extent")
 
-// writeSparingly is for a write at or near a bad sector. The extents at both of its ends become partial ones if
-// they can, which only the first extent of a placement does.
+// writeSparingly retries a write at or near a bad sector without copying the old data around it. Only the first extent
+// of a placement can become partial, so the write is split in two to make the extents at both ends partial.
 func (t *task) writeSparingly(r *block.Request) error {
 	end := r.Offset + r.Length
 	cut := max(end-end%t.disk.pool.extent, r.Offset)
@@ -134,8 +134,8 @@ func (x *placement) reservePartial() (ok bool) {
 	return ok
 }
 
-// allocate takes the new extents. A pool of a fixed size first copies those that are written in part,
-// through buffers that it has been charged for; a sparing write is padded instead.
+// allocate takes the new extents. In a pool of fixed size, an extent that the write covers only in part is first
+// copied, through buffers that are already charged to the pool. A sparing write is padded instead.
 func (x *placement) allocate(t *task) error {
 	d, p := x.disk, x.disk.pool
 	if p.elastic != nil {

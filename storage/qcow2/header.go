@@ -172,7 +172,8 @@ func (h *header) readExtensions(b []byte) error {
 	return nil
 }
 
-// withSnapshots, among the known features, admits internal snapshots. It is no bit of a header.
+// withSnapshots can be added to the set of known features to accept internal snapshots. It is not a feature bit of the
+// format.
 const withSnapshots = 1 << 63
 
 // refuse fails for an image that needs an unsupported feature.

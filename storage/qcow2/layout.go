@@ -29,8 +29,8 @@ type Layout struct {
 	header *header
 }
 
-// ReadLayout reads the header of a file, and checks that the file has its refcount structures. It is
-// that of the present state, whatever internal snapshots the file has.
+// ReadLayout reads the header of a file, and checks that the file contains its refcount structures. The layout
+// describes the image's current state, and ignores internal snapshots.
 func ReadLayout(file io.ReaderAt, length uint64) (Layout, error) {
 	c := fileCheck{file: file, length: length}
 	err := c.within("its header", 0, lengthV3)
@@ -63,8 +63,8 @@ type Location struct {
 	Offset uint64
 	// Compressed is the most bytes that a compressed cluster takes; 0 for any other.
 	Compressed uint64
-	// Allocated has a bit for each subcluster with data, the first one lowest. Zeroes has one for each
-	// that reads as zeroes. The others are those of the backing file, or zeroes without one.
+	// Allocated has a bit for each subcluster with data, the first one lowest. Zeroes has a bit for each subcluster
+	// that reads as zeroes. All other subclusters come from the backing file, or read as zeroes if there is none.
 	Allocated, Zeroes uint32
 }
 

@@ -133,7 +133,7 @@ func transfer(op block.Op, p []byte, at uint64) block.Request {
 	return block.Request{Op: op, Offset: at, Length: uint64(len(p)), Pieces: [][]byte{p}}
 }
 
-// update is write for the parts that KeepEqual does not spare.
+// update writes p to the destination. With KeepEqual it writes only the parts that differ.
 func (m *Move) update(op *operation, p []byte, at uint64) error {
 	if !m.KeepEqual {
 		return m.write(op, p, at)

@@ -16,7 +16,8 @@ var ErrClosed = errors.New("the disk was closed")
 
 // Move is a disk on its way to another backend.
 type Move struct {
-	// KeepEqual, set before Copy, leaves alone what the destination has already: it shares that with snapshots.
+	// KeepEqual skips data that the destination already has, so that the destination keeps sharing it with its
+	// snapshots. Set it before Copy.
 	KeepEqual bool
 
 	handle   *block.Handle

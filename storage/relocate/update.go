@@ -11,13 +11,13 @@ import (
 // compareUnit is the unit in which data is compared with what a destination has.
 const compareUnit = 16 << 10
 
-// Sink takes ranges of a disk.
+// Sink receives the data and the holes of a disk.
 type Sink interface {
 	Write(at uint64, p []byte) error
 	Zero(at, n uint64) error
 }
 
-// Send gives a sink a range of a disk, and does not read its holes.
+// Send passes a range of a disk to a sink. Holes are passed as Zero without being read.
 func Send(ctx context.Context, d block.Disk, at, length uint64, to Sink) error {
 	end := at + length
 	buf := make([]byte, min(length, maxCopy))
@@ -84,7 +84,8 @@ func (u *Updater) Zero(at, n uint64) error {
 	}
 }
 
-// zero leaves a range alone that reads as zeroes: it may lie in an extent that has other data.
+// zero writes zeroes to a range unless it already reads as zeroes. The range may lie in an extent that also has data,
+// and a needless write would unshare that extent.
 func (u *Updater) zero(at, n uint64) error {
 	old := make([]byte, min(n, maxCopy))
 	for done := uint64(0); done < n; done += maxCopy {
@@ -99,7 +100,7 @@ func (u *Updater) zero(at, n uint64) error {
 	return nil
 }
 
-// eachDifference calls f for the runs of units in which two slices of one length differ.
+// eachDifference compares two slices of equal length in steps of compareUnit, and calls f for each run that differs.
 func eachDifference(old, p []byte, f func(from, to int) error) error {
 	differs := func(at int) bool {
 		end := min(at+compareUnit, len(p))

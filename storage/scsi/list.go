@@ -7,7 +7,8 @@ import (
 	"ringo/storage/block"
 )
 
-// List logs in at the first portal, and returns the disks that the target shows there. It changes nothing.
+// List logs in at the first portal, and returns the disks that the target shows there. It changes nothing on the
+// target.
 func List(ctx context.Context, c Config) (all []block.Unit, err error) {
 	d, err := newDisk(c)
 	if err != nil {
@@ -44,7 +45,8 @@ func List(ctx context.Context, c Config) (all []block.Unit, err error) {
 	return all, nil
 }
 
-// describe reads what the session's present LUN tells of itself. A LUN that fails counts as a disk.
+// describe queries the LUN that the session currently addresses. A LUN that fails to answer is reported as a disk whose
+// path is down.
 func (s *Session) describe() (_ block.Unit, isDisk bool) {
 	var u lunInfo
 	var port uint16

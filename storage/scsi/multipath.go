@@ -105,7 +105,7 @@ func (d *Disk) noPath() error {
 // Path is the status of one path to a LUN.
 type Path = block.Path
 
-// state is the Path.State of a path that is up.
+// state returns the Path.State for a connected path of this rank.
 func (r rank) state() string { return [...]string{"active", "slower", "standby"}[r] }
 
 // Paths returns the multipath status. A portal is up while one of its sessions is.

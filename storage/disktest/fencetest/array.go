@@ -33,10 +33,10 @@ type Array[D block.Disk] struct {
 // NewArray makes an Array inside a synctest bubble. Its aborts fail after abortLimit, unless that is 0.
 type NewArray[D block.Disk] func(t *testing.T, abortLimit time.Duration) Array[D]
 
-// suite runs tests, each on an array of its own.
+// suite runs each test against a new array.
 type suite[D block.Disk] struct {
 	newArray NewArray[D]
-	// beside has the tests that run at once in real time; nil if each has a fake clock.
+	// beside waits for tests that run in parallel in real time. If it is nil, each test runs with a fake clock.
 	beside *sync.WaitGroup
 }
 

@@ -20,7 +20,7 @@ func Registry(t *testing.T, newArray NewArray[block.Registry]) {
 	testRegistry(t, suite[block.Registry]{newArray: newArray})
 }
 
-// RegistryInRealTime is Registry for a real target, with all tests at once. It takes about a minute.
+// RegistryInRealTime runs the tests of Registry against a real target, all in parallel. It takes about a minute.
 func RegistryInRealTime(t *testing.T, newArray NewArray[block.Registry]) {
 	var tests sync.WaitGroup
 	defer tests.Wait()

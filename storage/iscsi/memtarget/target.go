@@ -55,7 +55,7 @@ type Target struct {
 	// BlindCompare has a fault of LIO in Linux 6.1: a COMPARE AND WRITE that is refused for a
 	// unit attention or an ALUA state still writes if it expects zeroes.
 	BlindCompare bool
-	// SendTargets is its answer to that request; "": its name.
+	// SendTargets is the answer to a SendTargets request. If it is empty, the target answers with its own name.
 	SendTargets string
 	// Initiator is the only initiator name that may log in; "": any.
 	Initiator string

@@ -2,7 +2,7 @@ package memtarget
 
 const discoveryName = "nqn.2014-08.org.nvmexpress.discovery"
 
-// discoveryLog has entries for the discovery subsystem and for the target, as that of Linux has.
+// discoveryLog lists the discovery subsystem and the target, as Linux's nvmet does.
 func (t *Target) discoveryLog() []byte {
 	const tcp, ipv4, subsystem, currentDiscovery = 3, 1, 2, 3
 	log := make([]byte, 3*1024)

@@ -17,7 +17,7 @@ const (
 
 // Target is a subsystem whose namespace has the ID 1. Set its fields before Serve.
 type Target struct {
-	// ExtraRecords is how many entries its discovery log announces and lacks.
+	// ExtraRecords makes the discovery log announce this many more entries than it has.
 	ExtraRecords uint64
 
 	Name   string
