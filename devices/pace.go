@@ -7,10 +7,10 @@ import (
 
 // Work that may not begin yet waits in a lane: a list with one timer, so that waiting costs nothing.
 //
-//   - A deferred turn needs the allowance of its lane, which applies without a cap too, and that
-//     of all work.
+//   - A deferred turn needs the allowance of its lane, which applies without a cap too, and the
+//     allowance of all work.
 //   - A timer needs either the allowance of its lane, a reserve that keeps the guest's clocks going
-//     beside busy queues, or that of all work while no turn waits for it.
+//     beside busy queues, or the allowance of all work while no turn waits for it.
 
 const (
 	// wholeCPU is the unit of an allowance's share.

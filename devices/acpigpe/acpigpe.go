@@ -7,7 +7,7 @@ import (
 	"ringo/snapshot"
 )
 
-// Size is that of the block in bytes: the status register, then the enable register.
+// Size is the length of the register block in bytes: the status register, then the enable register.
 const Size = 16
 
 // Block is the device. It serves Size ports.

@@ -94,7 +94,7 @@ func (c *Controller) Reset() {
 	c.reset()
 }
 
-// reset is that of the HBA, which keeps the ports' base addresses.
+// reset resets the HBA. The ports keep their base addresses.
 func (c *Controller) reset() {
 	c.control, c.pending = 0, 0
 	for _, p := range c.ports {

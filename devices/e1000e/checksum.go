@@ -105,8 +105,8 @@ func (p *parser) checksumContext(frame []byte) (c offloadContext) {
 	return c
 }
 
-// segmentation turns the prototype header of TCP segmentation, which has no lengths, into that of
-// one large packet, as the link takes it (section 7.3 "TCP Segmentation").
+// segmentation converts the prototype header of TCP segmentation, which has no lengths, into the header of one large
+// packet, which the link expects (section 7.3 "TCP Segmentation").
 func (p *parser) segmentation(frame []byte, mss uint16) (o ether.Offload, ok bool) {
 	t, ok := p.open(frame)
 	if !ok || t.Protocol != packet.ProtocolTCP || t.At+packet.TCPSize > len(frame) || mss == 0 || len(frame)-p.Network > 0xFFFF {

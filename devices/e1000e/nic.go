@@ -86,16 +86,16 @@ func powerManagement() pci.Capability {
 	return pci.Capability{ID: id, Body: []byte{version, 0, noSoftReset, 0, 0, 0}, Writable: []byte{0, 0, powerState}}
 }
 
-// Name is that of the Config.
+// Name returns the name from the NIC's Config.
 func (n *NIC) Name() string { return n.cfg.Name }
 
 // Function is the NIC on its bus.
 func (n *NIC) Function() *pci.Function { return &n.function }
 
-// Reset is that of the machine or of the PCI function.
+// Reset resets the whole NIC, when the machine or the PCI function is reset.
 func (n *NIC) Reset() { n.reset(true) }
 
-// reset is a software reset, which leaves the PHY alone, or that of everything.
+// reset resets the NIC. Without all it is a software reset, which leaves the PHY alone.
 func (n *NIC) reset(all bool) {
 	n.turn.Lock()
 	defer n.turn.Unlock()

@@ -22,7 +22,7 @@ const (
 	maxReceiveDescriptors = (maxLongFrame + fcsSize) / smallestBuffer
 )
 
-// format is that of receive descriptors (sections 7.1.3 to 7.1.5).
+// format is the layout of receive descriptors (sections 7.1.3 to 7.1.5).
 type format int
 
 const (

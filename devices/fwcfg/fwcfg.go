@@ -112,7 +112,7 @@ func (d *Device) file() *file {
 	return nil
 }
 
-// content is that of the selected item. One that does not exist is empty.
+// content returns the data of the selected item, which is empty if the item does not exist.
 func (d *Device) content() []byte {
 	const traditional, dma = 1 << 0, 1 << 1
 	switch d.selected {

@@ -7,7 +7,7 @@ import (
 	"ringo/devices"
 )
 
-// Size is that of the register window in bytes.
+// Size is the length of the register window in bytes.
 const Size = 0x400
 
 const (

@@ -13,7 +13,7 @@ import (
 type Enlightened struct {
 	// VMCALL reports whether the host's processor has that instruction, and not VMMCALL.
 	VMCALL bool
-	// FlushTLBs is that of vcpu.VM.
+	// FlushTLBs flushes the TLBs of a set of vCPUs; see vcpu.VM.
 	FlushTLBs func(set uint64)
 }
 

@@ -59,7 +59,7 @@ type Config struct {
 	Enlightened *Enlightened
 }
 
-// Interface is that of one VM.
+// Interface is the Hyper-V interface of one VM.
 type Interface struct {
 	devices.Passive
 	cfg       Config
@@ -111,7 +111,7 @@ func (h *Interface) Close() error {
 	return nil
 }
 
-// ReadMSR is RDMSR on a vCPU; ok is false for #GP.
+// ReadMSR emulates RDMSR on a vCPU. If ok is false, the guest gets a #GP.
 func (h *Interface) ReadMSR(cpu, msr uint32) (v uint64, ok bool) {
 	switch {
 	case msr == msrVPIndex:
@@ -148,7 +148,7 @@ func (h *Interface) shared(msr uint32) *uint64 {
 	return nil
 }
 
-// WriteMSR is WRMSR on a vCPU; false is #GP.
+// WriteMSR emulates WRMSR on a vCPU. If it returns false, the guest gets a #GP.
 func (h *Interface) WriteMSR(cpu, msr uint32, v uint64) bool {
 	field := h.shared(msr)
 	switch {

@@ -29,7 +29,7 @@ const messageTimerExpired = 0x8000_0010
 type timer struct {
 	config, count uint64
 	due           uint64 // the reference time of the next expiry, while it is enabled
-	expired       uint64 // that of an expiry whose message waits for its slot; 0: none
+	expired       uint64 // the time of an expiry whose message waits for its slot, or 0
 }
 
 func (t *timer) source() uint8 { return uint8(t.config>>timerSourceShift) % sources }

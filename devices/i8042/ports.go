@@ -31,8 +31,8 @@ const (
 	cmdToMouse      = 0xD4
 )
 
-// inputInterval is the time between two key events or packets, about that of a real cable. A
-// paste that came faster would overrun the 15 keys that a BIOS buffers.
+// inputInterval is the time between two key events or packets, about as long as on a real cable. A paste that came
+// faster would overrun the 15 keys that a BIOS buffers.
 const inputInterval = 4 * time.Millisecond
 
 // ports are the keyboard and the mouse of a controller, whose lock guards them.

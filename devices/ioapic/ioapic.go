@@ -95,8 +95,8 @@ func (x *IOAPIC) due() {
 	}
 }
 
-// Pin is input i, 0 to Pins-1. The level is that of the signal as asserted;
-// the polarity bit of the entry is kept but means nothing.
+// Pin returns input i, 0 to Pins-1. A high level means asserted. The polarity bit of the entry is stored but has no
+// effect.
 func (x *IOAPIC) Pin(i int) devices.Line {
 	_ = x.entries[i]
 	return devices.LineFunc(func(level bool) { x.set(i, level) })

@@ -175,8 +175,7 @@ func (c *Clock) agree() bool {
 	return true
 }
 
-// ReadMSR is RDMSR on vCPU cpu; ok is false for an MSR that is not the
-// clock's.
+// ReadMSR emulates RDMSR on a vCPU. ok is false if the MSR does not belong to the clock.
 func (c *Clock) ReadMSR(cpu, msr uint32) (v uint64, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -191,8 +190,8 @@ func (c *Clock) ReadMSR(cpu, msr uint32) (v uint64, ok bool) {
 	return 0, false
 }
 
-// WriteMSR is WRMSR on vCPU cpu; ok is false for #GP: an MSR that is not the
-// clock's, or an address that is not RAM.
+// WriteMSR emulates WRMSR on a vCPU. ok is false, and the guest gets a #GP, if the MSR does not belong to the clock or
+// the address is not RAM.
 func (c *Clock) WriteMSR(cpu, msr uint32, v uint64) (ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

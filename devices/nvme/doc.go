@@ -1,8 +1,8 @@
-// Package nvme is an NVM Express controller with one namespace, over any block.Disk. Each
-// submission queue is a queue of diskio.
+// Package nvme is an NVM Express controller with one namespace, over any block.Disk. Each submission queue is a queue
+// of diskio.
 //
-// Locks, in their order: Controller.switching, held while the controller is enabled or disabled;
-// those of diskio, the admin queue's first; Controller.mu; completionQueue.mu; Controller.pinMu.
+// Lock order: Controller.switching, held while the controller is enabled or disabled; the locks of the diskio queues,
+// the admin queue's first; Controller.mu; completionQueue.mu; Controller.pinMu.
 //
 // Imports allowed: devices, devices/diskio, devices/dma, devices/pci, memory, snapshot,
 // storage/block.

@@ -103,7 +103,7 @@ func New(h dma.Host, cfg Config) *Controller {
 // Function is the controller on its bus.
 func (c *Controller) Function() *pci.Function { return &c.function }
 
-// Reset is that of the machine or of the PCI function.
+// Reset resets the controller, when the machine or the PCI function is reset.
 func (c *Controller) Reset() {
 	c.switching.Lock()
 	defer c.switching.Unlock()

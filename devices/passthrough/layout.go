@@ -191,8 +191,8 @@ func msiCapability(control uint16) (*pci.Capability, uint32) {
 	return c, size
 }
 
-// expressCapability is that of an emulated function, in the hardware's version. So the guest sees no
-// link, and its payload sizes reach no hardware.
+// expressCapability returns an emulated PCI Express capability with the same version as the hardware's. The guest thus
+// sees no link, and the payload sizes that it sets do not reach the hardware.
 func expressCapability(flags uint16, canReset bool) (*pci.Capability, uint32) {
 	const versionMask, integrated, flrByte, flrBit = 0xf, 9, 5, 1 << 4
 	c := pci.ExpressCapability()

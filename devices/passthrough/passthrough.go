@@ -49,8 +49,8 @@ func New(c Config) (*Devices, error) {
 	return d, nil
 }
 
-// Plug puts the functions on a bus. Those of one device keep their numbers, by which some drivers tell
-// a card's ports apart, if function 0 is among them. nextSlot returns a free slot.
+// Plug puts the functions on a bus. Functions of one device keep their numbers if function 0 is among them, because
+// some drivers tell a card's ports apart by number. nextSlot returns a free slot.
 func (d *Devices) Plug(root *pci.Root, nextSlot func() int) error {
 	slots := map[uint32]int{}
 	for _, first := range []bool{true, false} {

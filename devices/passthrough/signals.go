@@ -7,7 +7,7 @@ import (
 	"ringo/internal/passthrough"
 )
 
-// msiVector stands for the vector of MSI, beside those of MSI-X.
+// msiVector is the index used for the MSI vector. It follows the MSI-X vectors.
 const msiVector = passthrough.MaxVectors
 
 // signals passes a function's interrupts to the guest, or keeps them while that is paused.

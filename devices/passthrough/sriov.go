@@ -114,8 +114,8 @@ func (f *function) unwatch() {
 	}
 }
 
-// setPresent keeps the guest running while its VF is absent: the BARs read as ones, as those of an
-// unplugged device do. A VF that is back gets the guest's bus mastering and interrupts again.
+// setPresent keeps the guest running while its VF is absent: the BARs read as all ones, like an unplugged device. When
+// the VF returns, the guest's bus mastering and interrupts are applied to it again.
 func (f *function) setPresent(present bool) {
 	resume := f.suspend()
 	f.absent, f.lost = !present, f.lost && !present // it comes back in its reset state

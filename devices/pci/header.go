@@ -83,7 +83,7 @@ type Aperture interface {
 // where the capabilities are, which take the room from 40H on.
 type Register struct {
 	Offset int
-	// Value is that after a reset. Writable has a bit for each bit that the guest may change,
-	// and may be shorter.
+	// Value is the register's content after a reset. Writable has a bit for each bit that the guest may change, and may
+	// be shorter.
 	Value, Writable []byte
 }

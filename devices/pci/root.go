@@ -34,7 +34,7 @@ type Config struct {
 	Low, High Window
 	// Ports is where I/O BARs may be.
 	Ports Window
-	// Q35 makes the host bridge that of Intel's Q35, which puts ECAM on the MMIO bus itself.
+	// Q35 makes the host bridge an Intel Q35, which puts ECAM on the MMIO bus itself.
 	Q35 *Q35
 	// Unconfigured leaves the assignment of BARs and interrupts to the guest's firmware.
 	Unconfigured bool
@@ -52,7 +52,7 @@ type Root struct {
 	index     uint32                     // CONFIG_ADDRESS
 }
 
-// bridgeID is that of a host bridge to which no driver attaches quirks.
+// bridgeID identifies a generic host bridge, for which no guest driver has quirks.
 var bridgeID = ID{Vendor: 0x1B36, Device: 0x0008, SubVendor: 0x1AF4, Subsystem: 0x1100, Class: 0x06_00_00}
 
 // New makes a root complex with a host bridge. A function that is added after Start
@@ -149,8 +149,7 @@ func (r *Root) Start() error {
 	return r.powerOn()
 }
 
-// Reset is Start for a machine that was on. The functions' devices are reset by
-// the machine.
+// Reset restarts the bus of a machine that was on; see Start. The machine resets the functions' devices itself.
 func (r *Root) Reset() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -102,7 +102,7 @@ func (r *Root) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	return nil
 }
 
-// load reads a function's state, and refuses that of another one.
+// load reads a function's state. It refuses a state that was saved by a different function.
 func (f *Function) load(d *snapshot.Decoder) *state {
 	s := &state{vectors: make([]vector, len(f.msix.vectors))}
 	config := d.Bytes("config", configSize)
@@ -111,7 +111,7 @@ func (f *Function) load(d *snapshot.Decoder) *state {
 	}
 	for i, v := range config {
 		if own := f.config[i]; (v^own)&^f.writable[i] != 0 {
-			d.Refuse("config", "byte %#x is %#x, that of %s here %#x: is it another device?", i, v, f.Name, own)
+			d.Refuse("config", "byte %#x is %#x, but %s has %#x here: is it another device?", i, v, f.Name, own)
 		}
 	}
 	copy(s.config[:], config)

@@ -27,7 +27,7 @@ type phase uint8
 
 const (
 	finished  phase = iota // or there is none
-	executing              // the buffer has the command, and the state is that before it
+	executing              // the buffer has the command, and the saved state predates it
 	storing                // the buffer has the response, which the guest cannot read yet
 )
 
@@ -45,8 +45,8 @@ type Device struct {
 	presence [PresenceSize]byte
 	state    State
 	phase    phase
-	// unstored is set until a Store of the present NV memory has succeeded. That of a new or restored
-	// device may differ from what the node has.
+	// unstored is set until a Store of the current NV memory has succeeded. It starts out set, because the NV memory of
+	// a new or restored device may differ from the node's copy.
 	unstored bool
 	store    *int          // identifies the Store under way, if any
 	repaid   time.Duration // when a whole burst of writes is allowed again

@@ -6,7 +6,7 @@ import (
 	"ringo/memory"
 )
 
-// PixelSize is that of a rendered pixel, whose bytes are blue, green, red and one without meaning.
+// PixelSize is the size of a rendered pixel. Its bytes are blue, green, red and an unused one.
 const PixelSize = 4
 
 // The size of a blank screen that has no mode.
@@ -87,7 +87,7 @@ func (f *Frame) blank() bool {
 
 func (f *Frame) text() bool { return !f.vbe.on() && f.gc[gcMisc]&gcMiscGraphics == 0 }
 
-// Size is that of the screen in pixels. A VGA mode has the size of its signal: 320x200 is 640x400.
+// Size returns the size of the screen in pixels. A VGA mode has the size of its signal: 320x200 is 640x400.
 func (f *Frame) Size() (width, height int) {
 	if f.vbe.on() {
 		return int(f.vbe[vbeWidth]), int(f.vbe[vbeHeight])

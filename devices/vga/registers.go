@@ -1,6 +1,6 @@
 package vga
 
-// Ports. Those of the CRT controller are 20H lower in monochrome modes.
+// I/O ports. In monochrome modes the CRT controller's ports are 20H lower.
 const (
 	portAttribute     = 0x3C0
 	portAttributeRead = 0x3C1

@@ -64,8 +64,7 @@ func (w *Watcher) Poll() (*Frame, error) {
 // Close stops the dirty log.
 func (w *Watcher) Close() error { return w.device.logs.stop(w.log) }
 
-// dirtyLogs are those of the Watchers, which must not outlive the VM's memory. No vCPU takes
-// their lock.
+// dirtyLogs holds the Watchers' dirty logs, which must not outlive the VM's memory. No vCPU takes their lock.
 type dirtyLogs struct {
 	mu      sync.Mutex
 	running map[memory.DirtyLog]bool

@@ -112,7 +112,7 @@ type window struct {
 	offset, length uint32
 }
 
-// configAccess is that capability.
+// configAccess implements the PCI configuration access capability.
 type configAccess struct {
 	device *Device
 	mu     sync.Mutex

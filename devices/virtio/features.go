@@ -22,8 +22,8 @@ const TransportV1 = FeatureIndirect | FeatureEvent | FeatureVersion1 | FeaturePa
 // supported are the transport features that this package implements.
 const supported = TransportV1
 
-// FeatureSet has the feature bits that a machine version lets its devices offer: those of the
-// transport, and those of each device type. A device offers the ones that it implements.
+// FeatureSet has the feature bits that a machine version lets its devices offer, for the transport and for each device
+// type. A device offers the ones that it implements.
 type FeatureSet struct {
 	Transport                                uint64
 	Block, Net, Balloon, Console, Vsock, Mem uint64

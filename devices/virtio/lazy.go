@@ -27,7 +27,7 @@ const lookEvery = 8
 type lazy struct {
 	on       bool // the chains that are shown now can wait
 	owed     bool
-	since    position // where the first is that is owed
+	since    position // the first used entry that the driver has not been told of
 	slots    int      // that were shown since
 	batches  int      // that were shown since the reminder was set, or the driver was asked
 	ringing  bool     // the reminder is set

@@ -10,9 +10,9 @@ func (q *Queue) Pop() *Chain {
 	return one[0]
 }
 
-// PopBatch is Pop for up to len(list) chains, which is at least 1, and returns how many it has
-// stored there. Only 0 says that there are no more. A Model that pins memory for a chain asks
-// Continues before the next, and puts the rest back with Unpop if that is false.
+// PopBatch pops up to len(list) chains, which must be at least 1, and returns how many it stored. Only a result of 0
+// means that the queue is empty. A Model that pins memory for a chain asks Continues before the next, and puts the rest
+// back with Unpop if that is false.
 func (q *Queue) PopBatch(list []*Chain) int {
 	if q.spent() {
 		q.over = true

@@ -13,7 +13,7 @@ func (q *Queue) Push(c *Chain, written uint32, more bool) {
 	q.push(c, more)
 }
 
-// PushStatus is Push for a chain whose last byte is its status.
+// PushStatus writes a status into the last byte of a chain, and pushes the chain.
 func (q *Queue) PushStatus(c *Chain, status uint8, written uint32, more bool) {
 	c.SetStatus(status, written)
 	q.push(c, more)
@@ -24,7 +24,7 @@ func (c *Chain) SetStatus(status uint8, written uint32) {
 	c.written, c.tail, c.tailed = written, status, true
 }
 
-// PushBatch is PushStatus for several chains, of which the driver hears together, and with those
+// PushBatch pushes several chains whose status is set. The driver gets one notification for them and for any chains
 // that were pushed with more.
 func (q *Queue) PushBatch(chains []*Chain) {
 	q.mu.Lock()
@@ -193,13 +193,13 @@ func (q *Queue) Keep(c *Chain) {
 	q.release(1)
 }
 
-// Requeue is Keep for a chain that needs another turn, which is scheduled.
+// Requeue keeps a chain that needs another turn, and schedules that turn.
 func (q *Queue) Requeue(c *Chain) {
 	q.Keep(c)
 	q.ReplayLater()
 }
 
-// ReplayLater is Replay in a deferred turn.
+// ReplayLater schedules a deferred turn that calls Replay.
 func (q *Queue) ReplayLater() {
 	q.requeued.Store(true)
 	q.Later()

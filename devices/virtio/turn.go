@@ -21,9 +21,9 @@ func (q *Queue) Begin() bool {
 	return q.begin(false)
 }
 
-// TryBegin is Begin for a foreign thread: one that also works for others. Neither it nor Pop,
-// WriteNow and Push in that turn wait or fault memory in. If another goroutine has the turn it
-// says busy: the caller stores its data and calls Later.
+// TryBegin starts a turn on a foreign thread, which also works for others and so must not block. Neither it nor Pop,
+// WriteNow and Push in that turn wait or fault memory in. If another goroutine has the turn, busy is true: the caller
+// then stores its data and calls Later.
 func (q *Queue) TryBegin() (ok, busy bool) {
 	if !q.serving.TryLock() {
 		return false, q.device.running.Load()

@@ -9,7 +9,7 @@ const (
 	maxEndpoint     = 31
 )
 
-// States of a slot. The others are those of its context, which has 0 for both of the first two.
+// States of a slot. The slot context has the same states, except that it uses 0 for both of the first two.
 const (
 	slotDisabled = iota
 	slotEnabled

@@ -30,7 +30,7 @@ type block struct {
 	length uint32
 }
 
-// blocks returns those of a kind that the machine has in I/O space.
+// blocks returns the register blocks of one kind that the machine has in I/O space.
 func blocks(fadt []byte, fields []blockFields, minLength uint32) (all []block) {
 	const extendedSize, systemIO = 12, 1
 	for _, f := range fields {

@@ -15,7 +15,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Class is that of AHCI host adapters.
+// Class is the PCI class of AHCI host adapters.
 const Class = 0x010601
 
 // adapter is a host adapter with its ports.

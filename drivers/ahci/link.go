@@ -126,7 +126,7 @@ func (p *port) probe() (disk bool, err error) {
 	case sigATAPI, sigEnclosure:
 		return false, nil
 	default:
-		return false, fmt.Errorf("the device has the signature %#08x, not that of an ATA disk", sig)
+		return false, fmt.Errorf("the device is not an ATA disk: its signature is %#08x", sig)
 	}
 }
 

@@ -48,7 +48,7 @@ type port struct {
 	active  uint32 // started
 	ended   uint32 // of those, through
 	failed  uint32 // ended with an error
-	err     error  // that of failed
+	err     error  // why the port has failed
 	stopped bool
 	status  statusQuery
 }

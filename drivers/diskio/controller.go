@@ -155,8 +155,7 @@ func (c *Controller) drain() {
 	}
 }
 
-// reset is Reset for whoever holds the lock. With count it counts as one of the tries
-// that each command has.
+// reset resets the controller. The caller holds the lock. With count, the reset uses up one of each command's tries.
 func (c *Controller) reset(count bool) error {
 	for _, q := range c.queues {
 		q.pause(true)

@@ -5,7 +5,7 @@ import (
 	"ringo/network/packet"
 )
 
-// Advanced descriptors, those of the igb family, are like the others but for what is here.
+// The igb family uses advanced descriptors. They differ from legacy descriptors only in what this file defines.
 
 var advancedWriteBack = writeBack{length: 32, done: 1 << 0, last: 1 << 1, errors: 1 << 31, summed: 1 << 5, wrong: 3 << 29}
 
@@ -14,7 +14,7 @@ const (
 	advContext = 2 << 20 // types
 	advData    = 3 << 20
 	advTSE     = 1 << 31
-	advPAYLEN  = 1 << 46 // the frame's length, or with segmentation that of its payload
+	advPAYLEN  = 1 << 46 // the length of the frame, or of its payload with segmentation
 )
 
 // Words of a context.

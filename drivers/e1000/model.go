@@ -7,8 +7,7 @@ import (
 	"ringo/network/packet"
 )
 
-// Product IDs of vendor 8086H. Those of the igb family are the ones with a PHY of
-// their own for copper.
+// Product IDs of vendor 8086H. Of the igb family, only cards with their own copper PHY are listed.
 const (
 	vendorIntel    = 0x8086
 	product82540EM = 0x100E
@@ -76,9 +75,9 @@ func writeBackOf(d *pci.Device) *writeBack {
 	return &advancedWriteBack
 }
 
-// family is what differs between the cards of Match and those of MatchIGB.
+// family holds what differs between the cards that Match and MatchIGB accept.
 type family struct {
-	mask, unmask uint32                           // registers that keep interrupts back, and let them come
+	mask, unmask uint32                           // the registers that disable and enable interrupts
 	causes       func(c *card, vector int) uint32 // what is written there
 
 	mrqc      uint32 // turns on RSS, and the hash of TCP over IPv6

@@ -45,7 +45,7 @@ func (r *receiver) Receive(b *nicio.Batch) {
 		if n == 0 {
 			return
 		}
-		var state uint64 // the last one's is that of the frame
+		var state uint64 // the last descriptor has the status of the frame
 		fits := true
 		for range n {
 			state = r.state(r.next)

@@ -31,7 +31,7 @@ const (
 	regRETA    = 0x5C00 // a byte for each of retaEntries
 	regRSSRK   = 0x5C80
 
-	queueStride = 0x100 // from the registers of a ring to those of the next queue; Linux: none
+	queueStride = 0x100 // distance between the ring registers of two queues; Linux has no name for it
 	retaEntries = 128   // Linux: none
 )
 
@@ -117,7 +117,7 @@ const (
 	regEIAC     = 0x152C // vectors whose causes go away when the interrupt is sent
 	regEITR0    = 0x1680 // Linux: E1000_EITR(0)
 	regIVAR0    = 0x1700 // the vectors of the first queues
-	regIVARMISC = 0x1740 // and those of what ICR tells of
+	regIVARMISC = 0x1740 // the vectors of the other causes in ICR
 	regSRRCTL   = 0x280C
 	regRLPML    = 0x5004
 	regSWSM     = 0x5B50

@@ -17,7 +17,7 @@ const (
 // ring is a ring of descriptors with the memory for its frames.
 type ring struct {
 	regs    pci.Registers
-	base    uint32          // the first of its registers; those of all rings have the same order
+	base    uint32          // its first register; all rings have the same register layout
 	size    uint32          // a power of two
 	words   []atomic.Uint64 // two for each descriptor
 	at      uint64          // as the card knows it

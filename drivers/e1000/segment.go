@@ -59,7 +59,7 @@ func (c *card) cuts(p *packet.Packet) bool {
 	return p.Segment != ether.Whole && p.SegmentSize >= minSegment && !extended && !c.slow.Load()
 }
 
-// makePrototype takes all lengths out of a frame's headers: the card adds those of each segment.
+// makePrototype takes all lengths out of a frame's headers, because the card adds each segment's own.
 func makePrototype(frame []byte, p *packet.Packet) {
 	ip := frame[p.Network:]
 	if p.Segment == ether.TCP4 {

@@ -7,7 +7,7 @@ import (
 
 const (
 	swsmSWESMBI = 1 << 1
-	firmware    = 16 // SW_FW_SYNC: the firmware's bits are so far above those of drivers
+	firmware    = 16 // SW_FW_SYNC: the firmware's bits are the drivers' bits shifted by this much
 )
 
 // sharing is held while SWSM is, which the ports of a chip have in common.

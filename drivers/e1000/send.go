@@ -8,8 +8,8 @@ import (
 // maxData is the most bytes that a transmit descriptor is given.
 const maxData = 4096
 
-// sender is the nicio.Sender. A frame takes a descriptor for each 4 KiB, and one more if its
-// context is not that of the one before.
+// sender implements nicio.Sender. A frame takes a descriptor for each 4 KiB, and one more if its context differs from
+// the previous frame's.
 type sender struct {
 	ring
 	card    *card

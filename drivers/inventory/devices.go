@@ -45,7 +45,7 @@ func Names(all []*pci.Device) map[pci.Address]string {
 	return names
 }
 
-// registers returns where the firmware has put those of a device.
+// registers describes where the firmware has mapped a device's registers.
 func registers(d *pci.Device) string {
 	var s strings.Builder
 	if d.Gone() {

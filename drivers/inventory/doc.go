@@ -1,10 +1,8 @@
-// Package inventory writes down what a machine has, in the plain text that a user sends
-// when something does not work (docs/reference/hardware.md): the processor by its numbers, the
-// firmware's memory map and ACPI tables, the devices on PCI. Nothing in it tells one
-// machine of a series from another.
+// Package inventory describes a machine in the plain text that a user sends when something does not work
+// (docs/reference/hardware.md): the processor's CPUID and MSRs, the firmware's memory map and ACPI tables, and the PCI
+// devices. It contains nothing that tells one machine of a series from another.
 //
-// It reads through functions that its user gives it, so that tests describe machines that
-// nobody has.
+// It reads through functions that the caller supplies, so that tests can describe any machine.
 //
 // Imports allowed: drivers/pci, internal/pcinames, x86.
 //

@@ -88,7 +88,7 @@ type msr struct {
 	name   string
 }
 
-// vmxMSRs are those of VT-x. Older processors lack some.
+// vmxMSRs lists the MSRs that describe VT-x. Older processors lack some.
 var vmxMSRs = []msr{
 	{x86.MSRFeatureControl, "FEATURE_CONTROL"}, {x86.MSRVMXBasic, "VMX_BASIC"}, {0x481, "VMX_PINBASED"}, {0x482, "VMX_PROCBASED"},
 	{0x483, "VMX_EXIT"}, {0x484, "VMX_ENTRY"}, {0x485, "VMX_MISC"},

@@ -61,8 +61,8 @@ func (a *amd) remaps() bool {
 	return false
 }
 
-// spare leaves the interrupts of I/O APICs and timers alone, and those of the unit
-// itself. All others need an entry from now on.
+// spare exempts from remapping the interrupts of I/O APICs, of timers and of the unit itself. All others need an entry
+// from now on.
 func (a *amd) spare() {
 	for i := 2; i < len(a.devices); i += 4 {
 		a.devices[i].Or(amdInterrupts)
@@ -81,8 +81,8 @@ func (a *amd) spare() {
 	}
 }
 
-// isSpared reports whether a requester's interrupts pass unchanged. A PCI function can have such an
-// ID too, as the SMBus controller has that of the I/O APIC.
+// isSpared reports whether a requester's interrupts pass unchanged. A PCI function can have such an ID too: the SMBus
+// controller shares its ID with the I/O APIC.
 func (a *amd) isSpared(requester uint16) bool { return slices.Contains(a.spared, requester) }
 
 // sendersOf gives the table of a domain.

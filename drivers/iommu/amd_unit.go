@@ -67,7 +67,7 @@ const (
 	amdAllPages     = 0x7fffffffff000 | amdMany | amdTables // Linux: none
 )
 
-// amdFormat is that of host page tables. All that devices do is coherent.
+// amdFormat describes AMD's host page tables. All device accesses are coherent.
 var amdFormat = format{
 	read: 1 << 61, write: 1 << 62, present: 1 | 1<<60,
 	table: [6]uint64{1: amdRights | 1<<9 | 1, 2: amdRights | 2<<9 | 1, 3: amdRights | 3<<9 | 1, 4: amdRights | 4<<9 | 1, 5: amdRights | 5<<9 | 1},

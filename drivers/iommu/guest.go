@@ -10,8 +10,8 @@ import (
 	"ringo/internal/passthrough"
 )
 
-// System is the machine's IOMMUs at work. It moves devices between their own domains, which are empty
-// while they have no driver, and those of VMs.
+// System controls the machine's running IOMMUs. It moves a device between its own domain, which is empty while it has
+// no driver, and the domain of a VM.
 type System struct {
 	mu sync.Mutex
 	s  *starter

@@ -13,8 +13,8 @@ type Span struct{ From, To uint64 }
 // space hands out a domain's addresses.
 type space []Span // what is free, in order, no two of which touch
 
-// newSpace has those of list that lie below the address top, and above the first MiB:
-// an address of 0 is none to some devices.
+// newSpace returns the parts of list that lie above the first MiB and below top. Some devices treat address 0 as no
+// address.
 func newSpace(list []Span, top uint64) space {
 	const bottom = 1 << 20
 	s := space{}

@@ -18,8 +18,8 @@ type Config struct {
 	// RAM is where the machine has memory. Devices get their addresses from there: a
 	// bridge passes on what lies among a neighbour's registers without asking anybody.
 	RAM []Span
-	// X2APIC says that APIC IDs have 32 bits. IOAPICs are the machine's, with their pins,
-	// and RoutePins has those go by the IOMMU.
+	// X2APIC says that APIC IDs have 32 bits. IOAPICs has the pin count of each I/O APIC,
+	// and RoutePins routes those pins through the IOMMU.
 	X2APIC    bool
 	IOAPICs   map[uint8]uint32
 	RoutePins func(nucleus.PinRouter) error

@@ -53,8 +53,8 @@ func (s *strays) note(now time.Time, requester uint16, what string) string {
 	return fmt.Sprintf("%s %s%s", s.name(requester), what, more)
 }
 
-// name is that of the device with a requester's number, else of all who may be behind
-// it, with their drivers.
+// name names the device with a requester ID. If there is none, it lists all devices that may be behind that ID, with
+// their drivers.
 func (s *strays) name(requester uint16) string {
 	if len(s.devices) == 0 {
 		return "a device that nobody has found"

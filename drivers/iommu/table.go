@@ -70,7 +70,7 @@ func (t *tables) written(e entries) {
 // leaf gives the entries of the pages from an address on, as far as one table has them.
 func (t *tables) leaf(at uint64) (entries, error) { return t.at(at, 1) }
 
-// at is leaf for the tables of any level.
+// at returns the table of level last that covers an address; see leaf.
 func (t *tables) at(at uint64, last int) (entries, error) {
 	n := t.root
 	for level := t.levels; level > last; level-- {
@@ -109,7 +109,8 @@ func (t *tables) mapRange(s Span, host uint64, rights uint64) error {
 
 const largeBytes = 2 << 20
 
-// mapLarge is mapRange with pages of 2 MiB where both addresses allow. Nothing of the span is mapped yet.
+// mapLarge maps a span, with 2 MiB pages where both addresses are aligned for them. No part of the span may be mapped
+// yet.
 func (t *tables) mapLarge(s Span, host uint64, rights uint64) error {
 	for s.From < s.To {
 		n := min(s.To-s.From, largeBytes-s.From%largeBytes)

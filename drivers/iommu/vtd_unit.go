@@ -16,11 +16,11 @@ const (
 	cmdRemap      = 1 << 25 // Linux: DMA_GCMD_IRE
 	cmdRemapTable = 1 << 24 // Linux: DMA_GCMD_SIRTP
 	cmdCompatible = 1 << 23 // Linux: DMA_GCMD_CFI
-	// cmdLasting are those that stay.
+	// cmdLasting are the command bits that stay set.
 	cmdLasting = cmdTranslate | cmdQueue | cmdRemap | cmdCompatible
 )
 
-// vtdFormat is that of second-stage tables.
+// vtdFormat describes VT-d's second-stage page tables.
 var vtdFormat = format{read: 1, write: 2, large: 1 << 7, table: [6]uint64{1: 3, 2: 3, 3: 3, 4: 3, 5: 3}}
 
 // vtd is a VT-d unit at work.
@@ -49,7 +49,7 @@ func newVTD(u *unit, c Config) (*vtd, error) {
 	return v, err
 }
 
-// table is that of the unit, with its zeros written back for a unit that does not snoop the caches.
+// table allocates a zeroed table. If the unit does not snoop the caches, the zeroes are written back to memory.
 func (v *vtd) table(bytes int) (entries, uint64, error) {
 	e, at, err := v.unit.table(bytes)
 	v.written(e)
@@ -302,7 +302,7 @@ func (v *vtd) forgetSpans(domain uint16, list []Span, hint uint64) error {
 	return v.queue.finish()
 }
 
-// order is that of a span's pages, as a power of two.
+// order returns the base-2 logarithm of the number of pages in a span.
 func order(s Span) int { return bits.TrailingZeros64((s.To - s.From) / pageBytes) }
 
 // added implements hardware.

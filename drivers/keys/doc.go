@@ -1,5 +1,5 @@
-// Package keys is what all keyboards have in common: which keys there are, what is held
-// and locked, and what each key types, as a terminal sends it. The layout is that of the US.
+// Package keys is what all keyboards have in common: which keys there are, what is held and locked, and what each key
+// types, as a terminal sends it. It uses the US layout.
 //
 // Imports allowed: none.
 //

@@ -8,7 +8,7 @@ import (
 const (
 	// batchBuffers fill a batch. They hold 64 KiB that came at an MTU of 1500.
 	batchBuffers = 64
-	// MaxBuffers is how many buffers one frame may have: the largest frame in those of 2 KiB.
+	// MaxBuffers is how many buffers one frame may have: enough for the largest frame in buffers of 2 KiB.
 	MaxBuffers = 33
 )
 

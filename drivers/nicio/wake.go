@@ -1,6 +1,6 @@
 package nicio
 
-// Waker is Hardware with Wake-on-LAN.
+// Waker is implemented by Hardware that supports Wake-on-LAN.
 type Waker interface {
 	// ArmWake puts a stopped card into the low-power state in which a magic packet wakes the machine.
 	ArmWake()

@@ -12,7 +12,7 @@ import (
 	"ringo/drivers/pci"
 )
 
-// Class is that of NVMe controllers.
+// Class is the PCI class of NVMe controllers.
 const Class = 0x010802
 
 // Controller is an NVMe controller with its namespaces.

@@ -8,7 +8,7 @@ import (
 // vectorsPerCPU is the share of VMs' devices in a CPU's 192 interrupt vectors.
 const vectorsPerCPU = 96
 
-// NewHost is New for the machine that this program runs on. wanted is false with iommu=off.
+// NewHost calls New with the configuration of the machine that this program runs on. wanted is false with iommu=off.
 func NewHost(m iommu.Machine, wanted bool) *Host {
 	c := Config{Devices: m.Devices, Vectors: vectorsPerCPU * nucleus.CPUs()}
 	switch {

@@ -41,9 +41,8 @@ func AddressOf(segment, requester uint16) Address {
 	return Address{Segment: segment, Bus: uint8(requester >> 8), Device: uint8(requester >> 3 & 31), Function: uint8(requester & 7)}
 }
 
-// Requesters are the numbers by which the device's requests may arrive at the host. The
-// last is that of the bridge nearest to the host that speaks for others: devices that
-// share it cannot be told apart.
+// Requesters returns the IDs under which the device's requests may arrive at the host. The last belongs to the bridge
+// nearest to the host that substitutes its own ID. Devices that share it cannot be told apart.
 func (d *Device) Requesters() []uint16 {
 	list := []uint16{d.Requester()}
 	if d.Function != 1 && usesFunction1(d) {

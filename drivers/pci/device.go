@@ -119,7 +119,7 @@ func (d *Device) DisableASPM() {
 	}
 }
 
-// EnableRegisters is Enable without the use of memory.
+// EnableRegisters makes the device's registers accessible, but does not allow it DMA.
 func (d *Device) EnableRegisters() {
 	for _, b := range d.Bridges {
 		d.bridge(b).command(commandMemory|commandMaster, 0)
@@ -149,8 +149,7 @@ const (
 // Capability returns where the first capability with an ID begins in Config, or 0.
 func (d *Device) Capability(id uint8) uint32 { return d.NextCapability(id, 0) }
 
-// NextCapability is Capability for those after the one at from. The list of a
-// broken device may be a ring.
+// NextCapability finds the next capability with an ID after the one at from. The list of a broken device may loop.
 func (d *Device) NextCapability(id uint8, from uint32) uint32 {
 	const hasList = 1 << 4
 	if d.Gone() || d.Config.Load16(regStatus)&hasList == 0 {

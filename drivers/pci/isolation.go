@@ -116,7 +116,7 @@ func switchOf(b Bridge) isolationKey {
 	return isolationKey{Address: Address{Segment: b.Segment, Bus: b.Bus}, wholeBus: true}
 }
 
-// leakingSwitches are those with a device at a port without ACS, which reaches all other ports.
+// leakingSwitches finds the switches that have a device on a port without ACS. Such a device can reach all other ports.
 func leakingSwitches(devices []*Device) map[isolationKey]bool {
 	leaking := map[isolationKey]bool{}
 	for _, d := range devices {

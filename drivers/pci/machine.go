@@ -19,8 +19,7 @@ func (a Address) String() string {
 	return fmt.Sprintf("%04x:%02x:%02x.%x", a.Segment, a.Bus, a.Device, a.Function)
 }
 
-// Registers are those of a device. Each call is one access of its width. Off and
-// width lie inside, or the call panics.
+// Registers gives access to a device's registers. Each call is one access of its width. An access out of range panics.
 type Registers interface {
 	Load8(off uint32) uint8
 	Load16(off uint32) uint16

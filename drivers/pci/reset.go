@@ -50,7 +50,7 @@ func (d *Device) flrControl() func() {
 // addresses. It takes 100 ms. Devices without it give ErrAbsent.
 func (d *Device) Reset() error { return d.FLR(d.Save()) }
 
-// FLR is Reset, after which the function gets a saved configuration.
+// FLR does a function level reset, and then restores a saved configuration.
 func (d *Device) FLR(s *State) error {
 	start := d.flrControl()
 	if start == nil {
@@ -159,7 +159,7 @@ func (d *Device) ResetsInD3() bool {
 	return c != 0 && d.Config.Load16(c+powerControl)&powerNoReset == 0 && !ignoresD3(d)
 }
 
-// ResetByD3 is FLR for such a function.
+// ResetByD3 resets a function by a round trip through D3hot, and then restores a saved configuration.
 func (d *Device) ResetByD3(s *State) error {
 	d.Drain()
 	if err := d.PowerCycle(); err != nil {

@@ -71,7 +71,7 @@ type VFDriver interface {
 	VFState(i int) (string, error)
 }
 
-// routing places the requester IDs of VFs after that of their PF.
+// routing gives the requester IDs of the VFs, relative to the ID of their PF.
 type routing struct{ offset, stride int }
 
 // PrepareSRIOV sets Device.SRIOV of the PFs among all of a machine's devices. It disables the VFs that an
@@ -241,7 +241,7 @@ func (s *SRIOV) Disable() {
 	}
 }
 
-// vfBAR is BAR for a VF, whose BARs are slices of those in its PF's capability.
+// vfBAR returns a BAR of a VF, which is a slice of the corresponding BAR in the PF's SR-IOV capability.
 func (d *Device) vfBAR(i int) (BAR, error) {
 	b := d.PF.SRIOV.bars[i]
 	if b.Size == 0 {

@@ -3,6 +3,6 @@
 //
 // Imports allowed: drivers/diskio, drivers/dma, drivers/pci, drivers/scsi, internal/scsiproto, storage/block.
 //
-// Sources: VMware publishes no specification. The interface is that of the Linux kernel's
+// Sources: VMware publishes no specification. The interface follows the Linux kernel's
 // drivers/scsi/vmw_pvscsi.h.
 package pvscsi

@@ -1,7 +1,7 @@
 package screen
 
-// Style is how a character looks: the attribute of a VGA's text mode, less that of
-// ordinary text. Its upper half is the background, without the bit that may blink.
+// Style is how a character looks: a VGA text attribute, relative to the attribute of ordinary text. Its upper half is
+// the background, without the bit that may blink.
 type Style uint8
 
 const ordinary = 0x07
@@ -38,7 +38,7 @@ var (
 
 // pen is how the next characters of a terminal look.
 type pen struct {
-	ink, paper  uint8 // exclusive or with those of ordinary text, which are 7 and 0
+	ink, paper  uint8 // XORed with the colours of ordinary text, which are 7 and 0
 	bold, faint bool
 	reverse     bool
 	concealed   bool
@@ -146,7 +146,7 @@ func indexed(n int) uint8 {
 	return nearest(grey, grey, grey)
 }
 
-// nearest finds the colour whose parts are on where those of the wanted one are strong.
+// nearest approximates an RGB colour: it turns on each component that is strong in the original.
 func nearest(red, green, blue int) uint8 {
 	most := max(red, green, blue)
 	if most < 64 {

@@ -26,7 +26,7 @@ func (t *Terminal) control(b byte) {
 	}
 }
 
-// choose is ESC with an intermediate byte: character sets are what matters.
+// choose handles ESC with an intermediate byte. Only the selection of character sets is implemented.
 func (t *Terminal) choose(which, set byte) {
 	if which == '(' || which == ')' {
 		t.cursor.graphics[which-'('] = set == '0'

@@ -119,7 +119,7 @@ func newGraphics(f *framebuffer, pixels []uint32) *graphics {
 	return g
 }
 
-// colours mixes those of a style when it is used first.
+// colours returns the shades of a style, and computes them on first use.
 func (g *graphics) colours(s Style) *[256]uint32 {
 	if g.shades[s] != nil {
 		return g.shades[s]

@@ -119,7 +119,7 @@ func (x *Screen) set(column, row int, c cell) {
 // Terminal makes a terminal that fills the screen but for its last row.
 func (x *Screen) Terminal() *Terminal { return NewTerminal(x.columns, x.rows-1) }
 
-// ShowTerminal is Show for such a terminal with a row below it.
+// ShowTerminal shows a terminal's picture with one more row below it.
 func (x *Screen) ShowTerminal(t *Terminal, last Row) {
 	cells := t.picture()
 	for y := range min(t.rows, x.rows-1) {

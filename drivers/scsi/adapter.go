@@ -44,7 +44,7 @@ type Adapter struct {
 	Device  diskio.Device
 	Queues  []Queue
 	Targets int
-	// Limits are those of the adapter. The limits of its disks lower them.
+	// Limits are the adapter's limits. Each disk's own limits may lower them.
 	Limits diskio.Limits
 	// Silence ends the device's DMA and interrupts. Free then frees the driver's memory.
 	Silence, Free func()

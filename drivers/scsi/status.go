@@ -31,7 +31,7 @@ const (
 	ascTargetChanged  = 0x3f
 )
 
-// Conditions that errors.Is finds in the error of a command, beside those of storage/block.
+// Conditions that errors.Is finds in the error of a command, in addition to the errors of storage/block.
 var (
 	ErrNoMedium      = errors.New("no medium")
 	ErrMediumChanged = errors.New("the medium may have changed")

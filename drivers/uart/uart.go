@@ -45,7 +45,7 @@ var (
 	errNoRest = errors.New("it shows interrupts without end")
 )
 
-// registers are those of one port, by their numbers.
+// registers accesses the registers of one port by number.
 type registers interface {
 	in(r uint16) uint8
 	out(r uint16, v uint8)

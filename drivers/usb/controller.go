@@ -59,8 +59,8 @@ type Controller interface {
 	Attach(at Place, gone <-chan struct{}) (Link, error)
 }
 
-// Link is a device with an address. Its methods are for any goroutine, and end in time, but
-// those of a Pipe.
+// Link is a device with an address. Any goroutine may call its methods. They all time out, but the methods of a Pipe do
+// not.
 type Link interface {
 	// Control sends a request with data, or one for data if the request says so. It gives
 	// the length of what came.

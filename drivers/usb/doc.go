@@ -1,7 +1,6 @@
-// Package usb finds the devices at a USB host controller, those behind hubs too, as they
-// come and go. A Controller is below it (drivers/usb/xhci), and drivers of devices are above
-// (drivers/usb/hid, drivers/usb/storage, drivers/usb/registry). Devices are taken for hostile: what they say of themselves is checked,
-// and whatever is asked of them ends in time.
+// Package usb enumerates the devices of a USB host controller as they come and go, also behind hubs. A Controller is
+// below it (drivers/usb/xhci), and device drivers are above it (drivers/usb/hid, drivers/usb/storage,
+// drivers/usb/registry). Devices are untrusted: their descriptors are checked, and every request to them has a timeout.
 //
 // Imports allowed: internal/usbdev.
 //

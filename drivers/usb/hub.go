@@ -45,7 +45,7 @@ const (
 	trainTime   = 500 * time.Millisecond
 )
 
-// hubPorts are those of a hub.
+// hubPorts controls the ports of an external hub.
 type hubPorts struct {
 	*Device
 	count int
@@ -122,8 +122,8 @@ func (d *hubPorts) tell(r Request) error {
 	return nil
 }
 
-// status reads that of a port, and takes back the changes from one on that it tells of. A port
-// that the hub refuses to know is empty.
+// status reads a port's status, and clears the change bits that it reports, starting at bit from. A port that the hub
+// rejects counts as empty.
 func (d *hubPorts) status(port, from int) (uint32, error) {
 	var b [4]byte
 	n, err := d.Control(Request{Type: ToHost | Class | toOther, Code: getStatus, Index: uint16(port)}, b[:])

@@ -51,7 +51,7 @@ type tree struct {
 	startup startup
 }
 
-// hub looks after ports: those of the controller, or of a device.
+// hub manages a set of ports: the controller's root ports, or the ports of an external hub.
 type hub struct {
 	*tree
 	ports Ports

@@ -9,7 +9,7 @@ import (
 	"ringo/drivers/pci"
 )
 
-// Vendor is that of all virtio devices.
+// Vendor is the PCI vendor ID of all virtio devices.
 const Vendor = 0x1af4
 
 // Features that this package uses.
@@ -124,8 +124,8 @@ func (v *Device) Reset() error {
 	return nil
 }
 
-// Agree resets the device and agrees upon features: those of want that it has. After
-// it the configuration can be read and queues be made.
+// Agree resets the device and negotiates the features in want that it offers. Afterwards the configuration can be read
+// and queues can be created.
 func (v *Device) Agree(want uint64) error {
 	if err := v.Reset(); err != nil {
 		return err

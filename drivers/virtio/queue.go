@@ -183,7 +183,7 @@ func (q *Queue) Offer(slot int, addr uint64, bytes uint32) {
 	q.Again(slot)
 }
 
-// Again is Send for a queue whose chains are one descriptor.
+// Again makes a slot available again, in a queue whose chains have one descriptor each.
 func (q *Queue) Again(slot int) {
 	q.ring[uint32(q.next)&(q.size-1)] = uint16(slot)
 	q.next++
@@ -220,7 +220,8 @@ func (q *Queue) Next() (slot int, bytes uint32, ok bool) {
 	return head, bytes, true
 }
 
-// Poll is Next for a queue whose chains are one descriptor, and asks for no interrupt.
+// Poll returns the next used slot of a queue whose chains have one descriptor each. Unlike Next, it does not ask for an
+// interrupt.
 func (q *Queue) Poll() (slot int, bytes uint32, ok bool) {
 	if ok = q.pending(); ok {
 		slot, bytes = q.take()
@@ -228,8 +229,8 @@ func (q *Queue) Poll() (slot int, bytes uint32, ok bool) {
 	return slot, bytes, ok
 }
 
-// PollInTurn is Poll for as long as the slots come in turn from one on, at most limit times, and
-// says how many did. The queue has as many slots as entries.
+// PollInTurn takes up to limit used slots for as long as they come in order, beginning with slot, and returns their
+// number. The queue must have as many slots as entries.
 func (q *Queue) PollInTurn(slot, limit int) (n int) {
 	used, mask, taken := q.used, q.size-1, uint32(q.taken)
 	limit = min(limit, int(uint16(used[wordIndex].Load()>>16)-q.taken))

@@ -12,8 +12,8 @@ const (
 	descriptorSize = 16
 )
 
-// ring is a ring of descriptors or completions. Positions count on beyond its end. An entry is
-// valid if its generation bit is that of its position: 1 in the first round, then alternating.
+// ring is a ring of descriptors or completions. Positions keep counting beyond its end. An entry is valid if its
+// generation bit matches its position: 1 in the first round, then alternating.
 type ring struct {
 	words []atomic.Uint64 // two for each entry
 	addr  uint64

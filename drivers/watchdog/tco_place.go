@@ -24,8 +24,7 @@ var sidebandTCO = []products{
 	{0xa123, 0xa123}, {0x9d23, 0x9d23}, {0xa1a3, 0xa1a3}, {0xa223, 0xa223}, {0xa2a3, 0xa2a3}, {0xa3a3, 0xa3a3},
 }
 
-// controlTCO are those of the 300 series and later, and of C740, which have it in a
-// register of the timer.
+// controlTCO lists the chip sets that have the bit in a register of the timer: the 300 series and later, and C740.
 var controlTCO = []products{
 	{0xa323, 0xa323}, {0x9da3, 0x9da3}, {0x1bc9, 0x1bc9}, {0x18df, 0x18df}, {0x34a3, 0x34a3}, {0x38a3, 0x38a3},
 	{0x02a3, 0x02a3}, {0x06a3, 0x06a3}, {0x43a3, 0x43a3}, {0xa0a3, 0xa0a3}, {0x4da3, 0x4da3}, {0x4b23, 0x4b23},
@@ -43,8 +42,8 @@ func among(p uint16, list []products) bool {
 
 var errOff = errors.New("the firmware has given its registers no address")
 
-// bridge finds the timer of an LPC bridge: its ports follow those of power management,
-// and the bit is in the chip set's general control and status register.
+// bridge finds the timer of an LPC bridge. Its ports follow the power management ports, and the bit is in the chip
+// set's general control and status register.
 func bridge(m pci.Machine, d *pci.Device) (*tco, error) {
 	const (
 		powerBase, powerControl, powerOn = 0x40, 0x44, 1 << 7

@@ -1,10 +1,8 @@
-// Package dhcp is a DHCP client for IPv4. It gets an address, keeps it as long as a
-// server lets it, and asks again for ever when there is none. It also has the messages of a
-// server, whose leases package network/nat keeps.
+// Package dhcp is a DHCP client for IPv4. It gets an address, keeps it as long as a server lets it, and asks again for
+// ever when there is none. It also has the messages of a server, whose leases package network/nat keeps.
 //
-// It makes and reads whole Ethernet frames, because the node has no address to send
-// from yet. Time is that of package time, so tests run it in a bubble of
-// testing/synctest.
+// It makes and reads whole Ethernet frames, because the node has no address to send from yet. It uses the clock of
+// package time, so tests run it under testing/synctest.
 //
 // Imports allowed: network/ether.
 //

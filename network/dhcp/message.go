@@ -161,7 +161,7 @@ func (m *message) addresses(option byte) []netip.Addr {
 	return list
 }
 
-// usable reports whether an address can be that of one machine on a network.
+// usable reports whether an address can be assigned to a single machine.
 func usable(a netip.Addr) bool {
 	return a.Is4() && !a.IsUnspecified() && !a.IsMulticast() && !a.IsLoopback() && a != netip.AddrFrom4([4]byte{255, 255, 255, 255})
 }

@@ -29,9 +29,8 @@ const (
 // Offload is what the sender has left to do for whoever has hardware for it, or
 // for the last one who needs the frame as it is on a wire.
 type Offload struct {
-	// Checksum: the 16 bits at CsumStart+CsumOffset hold the sum of the
-	// pseudo-header, and the sum over all from CsumStart on belongs there. It is that of
-	// TCP or UDP; package network/packet refuses others.
+	// Checksum: the 16 bits at CsumStart+CsumOffset hold the sum of the pseudo-header, and the sum over all from
+	// CsumStart on belongs there. It must be a TCP or UDP checksum; package network/packet refuses others.
 	Checksum   bool
 	CsumStart  uint16
 	CsumOffset uint16

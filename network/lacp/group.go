@@ -40,8 +40,8 @@ const (
 	Aggregated
 )
 
-// Status is that of a link. The actor's flags say whether frames are to be taken from it
-// (Collecting) and sent on it (Distributing).
+// Status describes one link. The actor's flags say whether frames are to be taken from it (Collecting) and sent on it
+// (Distributing).
 type Status struct {
 	State          State
 	Actor, Partner Info

@@ -47,8 +47,8 @@ type known struct {
 // New makes an agent, which does nothing before Run.
 func New(c Config) *Agent { return &Agent{config: c, arrived: make(chan []byte, most)} }
 
-// Receive takes a frame from the cable; others than those of LLDP are left alone. It
-// never waits: what comes too fast is dropped.
+// Receive takes a frame from the cable, and ignores it unless it is LLDP. It never waits: frames that come too fast are
+// dropped.
 func (a *Agent) Receive(f *ether.Frame) {
 	if f.Len > largest {
 		return
@@ -109,7 +109,7 @@ func (a *Agent) forget() {
 	a.neighbours = slices.DeleteFunc(a.neighbours, func(k known) bool { return !time.Now().Before(k.until) })
 }
 
-// Neighbours are those that were heard and are still believed.
+// Neighbours returns the neighbours whose announcements have not expired.
 func (a *Agent) Neighbours() (all []Neighbour) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

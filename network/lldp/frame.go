@@ -13,7 +13,7 @@ import (
 	"ringo/network/ether"
 )
 
-// EtherType is that of LLDP.
+// EtherType identifies LLDP frames.
 const EtherType = 0x88CC
 
 // nearest is the address of who is at the other end of the cable, whatever it is.

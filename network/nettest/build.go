@@ -27,9 +27,8 @@ func Tag(frame []byte, tci uint16) []byte {
 	return slices.Insert(slices.Clone(frame), 12, 0x81, 0, byte(tci>>8), byte(tci))
 }
 
-// IP puts an IPv4 or IPv6 header before a payload. Options are those of IPv4, in
-// words of 4 bytes, or whole extension headers of IPv6, of which the first has the
-// number given and the last names protocol.
+// IP puts an IPv4 or IPv6 header before a payload. options holds IPv4 options in words of 4 bytes, or whole IPv6
+// extension headers. In the latter case first is the type of the first header, and the last one names protocol.
 func IP(from, to netip.Addr, first, protocol byte, options, payload []byte) []byte {
 	if from.Is6() {
 		next := protocol
@@ -49,8 +48,8 @@ func IP(from, to netip.Addr, first, protocol byte, options, payload []byte) []by
 	return append(h, payload...)
 }
 
-// Segment is a TCP header, with 12 bytes of options, and its payload. The checksum
-// is that of the pseudo-header only, as with checksum offload.
+// Segment returns a TCP header, with 12 bytes of options, and its payload. The checksum covers only the pseudo-header,
+// as with checksum offload.
 func Segment(from, to netip.Addr, sequence uint32, flags byte, payload []byte) []byte {
 	h := make([]byte, 20, 32)
 	be.PutUint16(h, 40000)

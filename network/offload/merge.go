@@ -122,7 +122,7 @@ func (m *Merger) follows(f *ether.Frame, seq uint32, id uint16) bool {
 	return int(get16(ip[2:])) == f.Len-m.ip && (ip[6]&dontFragment != 0 || get16(ip[4:]) == id)
 }
 
-// addresses is where those of IP begin. The TCP header follows them.
+// addresses returns the offset of the IP addresses. The TCP header follows them.
 func (m *Merger) addresses() int {
 	if m.v6 {
 		return m.ip + 8

@@ -26,8 +26,8 @@ func (p *Packet) checkOffload(checked bool) error {
 	return nil
 }
 
-// sumsUp reports whether the checksum to compute is that of the TCP or UDP header. Written
-// anywhere else, it would change what was checked: an address, say.
+// sumsUp reports whether the checksum to compute lies in the TCP or UDP header. Written anywhere else, it could change
+// a field that was already checked, such as an address.
 func (p *Packet) sumsUp(t Transport) bool {
 	if t.At != int(p.CsumStart) || t.At+int(p.CsumOffset)+2 > len(p.Head) {
 		return false

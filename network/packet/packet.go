@@ -48,7 +48,7 @@ type Packet struct {
 
 	ether.Offload
 	Flow     uint32
-	Priority bool // for the frame that is made of it; Open does not take that of the sender
+	Priority bool // for the frame built from this packet; Open does not copy it from the sender
 
 	start int // of Head in room
 	room  [TagSize + HeadSize]byte

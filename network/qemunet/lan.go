@@ -58,7 +58,7 @@ func (l *LAN) accept() {
 	}
 }
 
-// Arguments are those of QEMU for a card of a machine, by its number from 0.
+// Arguments returns QEMU's arguments for the NIC of a machine. Machines are numbered from 0.
 func (l *LAN) Arguments(machine int) []string {
 	return []string{
 		"-netdev", "socket,id=lan,connect=" + l.listener.Addr().String(),

@@ -113,8 +113,7 @@ func (c *conn) Close() (err error) {
 	return err
 }
 
-// SetLinger is that of net.TCPConn. With 0, Close drops what has not been acknowledged,
-// where it otherwise goes on sending.
+// SetLinger works like net.TCPConn.SetLinger. With 0, Close drops unacknowledged data instead of continuing to send it.
 func (c *conn) SetLinger(seconds int) error {
 	c.endpoint.SocketOptions().SetLinger(tcpip.LingerOption{Enabled: seconds >= 0, Timeout: time.Duration(max(seconds, 0)) * time.Second})
 	return nil

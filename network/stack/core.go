@@ -25,11 +25,10 @@ import (
 // nic is the only NIC of a netstack, the link.
 const nic = 1
 
-// Buffers of a TCP connection, in bytes. A node may have a thousand clients and has a
-// small heap, so they begin small; netstack enlarges those of clients that are served.
-// A quarter of the smallest one must hold a frame with what is kept beside it:
-// otherwise frames that came out of order can fill the buffer, the one that is missing
-// finds no room, and the connection stands still for ever.
+// Buffers of a TCP connection, in bytes. A node may have a thousand clients and has a small heap, so the buffers begin
+// small, and netstack enlarges them for clients that are served. A quarter of the smallest one must hold a frame with
+// its overhead. Otherwise frames that came out of order can fill the buffer, the missing one finds no room, and the
+// connection stalls for ever.
 const (
 	minBuffer     = 16 << 10
 	receiveBuffer = 32 << 10

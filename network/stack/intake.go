@@ -32,8 +32,8 @@ type arrival struct {
 	sound bool
 }
 
-// intake is the queue of the frames for netstack. Who sends copies the frame and goes on;
-// netstack works on a goroutine of its own, not on that of a guest or a driver.
+// intake queues frames for netstack. The sender copies the frame and continues. Netstack runs on its own goroutine, so
+// it never holds up a guest or a driver.
 type intake struct {
 	features ether.Features
 	counts   *counts

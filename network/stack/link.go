@@ -117,8 +117,8 @@ func (l *link) dispatcher() stack.NetworkDispatcher {
 	return l.in
 }
 
-// The others of stack.LinkEndpoint. Address and MTU are those of the port; nobody in
-// netstack changes them.
+// The remaining methods of stack.LinkEndpoint. The address and the MTU come from the port, and netstack never changes
+// them.
 func (l *link) IsAttached() bool                      { return l.dispatcher() != nil }
 func (l *link) MTU() uint32                           { return uint32(l.takes.MTU) }
 func (*link) SetMTU(uint32)                           {}

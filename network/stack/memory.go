@@ -23,7 +23,7 @@ const (
 	lastLook    = 10 * time.Second
 )
 
-// accounts are those of one stack.
+// accounts holds the memory accounts of one stack.
 type accounts struct{ all, clients *budget.Account }
 
 func newAccounts(a *budget.Account, limit uint64) accounts {

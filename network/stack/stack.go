@@ -25,7 +25,7 @@ type Stack struct {
 
 	mu        sync.Mutex
 	core      *core
-	static    settings    // those of Config, or of SetStatic
+	static    settings    // from Config or SetStatic
 	lease     *dhcp.Lease // nil without one
 	settings  settings    // both together
 	learned   learned
@@ -198,7 +198,7 @@ func (s *Stack) setRoutes() {
 
 var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 
-// Addresses are those that the node has now, from wherever they come.
+// Addresses returns the node's current addresses, whether static or assigned.
 func (s *Stack) Addresses() []netip.Prefix {
 	var list []netip.Prefix
 	for _, a := range s.now().AllAddresses()[nic] {

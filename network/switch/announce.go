@@ -9,8 +9,8 @@ import (
 	"ringo/network/packet"
 )
 
-// A port's first announceBurst addresses are announced at once. The others follow in bursts of that
-// size, since those of a trunk are more than a NIC's ring holds.
+// A port's first announceBurst addresses are announced at once. The others follow in bursts of that size, because a
+// trunk can have more addresses than a NIC's ring holds frames.
 const (
 	announceBurst = 64
 	announcePause = time.Millisecond

@@ -51,7 +51,7 @@ type PortConfig struct {
 	// Addresses are the only IP addresses that it uses; none is any. It then carries
 	// ARP, IPv4 and IPv6 only, and is neither a router nor a DHCP server.
 	Addresses []netip.Prefix
-	// VLAN is that of frames without a tag; 0 is the network without VLANs.
+	// VLAN is the VLAN of untagged frames. 0 is the network without VLANs.
 	VLAN uint16
 	// Tagged are the VLANs whose frames have tags on this port.
 	Tagged []uint16

@@ -128,7 +128,7 @@ func (g *guard) ipv6(p *packet.Packet, t packet.Transport) bool {
 	return !icmp || g.neighbour(p.Head[t.At:], t.Fragment, sender)
 }
 
-// ports returns those of a UDP datagram; 0 of anything else.
+// ports returns the ports of a UDP datagram, and zeroes for any other packet.
 func ports(p *packet.Packet, t packet.Transport) (source, destination uint16) {
 	udp := p.Head[t.At:]
 	if t.Protocol != packet.ProtocolUDP || t.Rest || len(udp) < packet.UDPSize {

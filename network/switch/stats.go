@@ -13,7 +13,7 @@ const (
 	passed Drop = iota
 	// By what the sender did.
 	Malformed      // lengths, headers or offload words that are not true
-	TooLarge       // for the network's MTU, or for that of the receiver
+	TooLarge       // for the MTU of the network or of the receiver
 	WrongVLAN      // one that the port does not carry, or two tags
 	Reserved       // for the next bridge only: 01:80:C2:00:00:00 to 0F
 	SpoofedMAC     // a source that the port may not use

@@ -12,13 +12,13 @@ import (
 // Switch carries frames between its ports.
 type Switch struct {
 	config Config
-	mtu    atomic.Int64  // in the place of that of config
+	mtu    atomic.Int64  // overrides config's MTU
 	hash   atomic.Uint32 // likewise
 	table  table
 	ports  atomic.Pointer[[]*Port] // never changed, only replaced
 	works  sync.Pool               // of *work
 
-	promiscuous atomic.Pointer[[]*Port] // those of ports; nil if there is none
+	promiscuous atomic.Pointer[[]*Port] // the promiscuous ports; nil if there is none
 
 	outside *Port // all uplinks together; they share what is known of the outside
 	bond    atomic.Pointer[bond]

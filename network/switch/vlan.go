@@ -7,7 +7,7 @@ const (
 	priorityBits = 0xF000 // with the drop-eligible bit
 )
 
-// vlans are those that a port carries.
+// vlans is the set of VLANs that a port carries.
 type vlans struct {
 	untagged uint16
 	tagged   [(vlanBits + 1) / 64]uint64

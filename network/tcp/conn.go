@@ -94,8 +94,8 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// Borrow is Read without a copy. It gives a part of the receive buffer, which lasts until the next call.
-// Only one goroutine may call it, and none Read meanwhile.
+// Borrow reads without copying. It returns a part of the receive buffer, which stays valid until the next call. Only
+// one goroutine may call it, and none may call Read meanwhile.
 func (c *Conn) Borrow() (p []byte, err error) {
 	c.mu.Lock()
 	defer c.leave(&err)
@@ -215,8 +215,8 @@ func (c *Conn) shutdown() {
 	}
 }
 
-// SetLinger is that of net.TCPConn. With 0, Close drops what has not been acknowledged, and resets.
-// It waits for a goroutine that is sending, so no data reaches the link after it has returned.
+// SetLinger works like net.TCPConn.SetLinger. With 0, Close drops unacknowledged data and resets the connection. It
+// waits for a goroutine that is sending, so no data reaches the link after it has returned.
 func (c *Conn) SetLinger(seconds int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,8 +21,8 @@ type timestamps struct {
 
 func (t *timestamps) at(now time.Duration) uint32 { return t.offset + uint32(now>>20) }
 
-// input takes the first frame, which is open in s, and those of this connection that follow it. It
-// answers them all at once, and returns their number.
+// input processes the first frame, already parsed in s, and the following frames of the same connection. It answers
+// them all at once, and returns their number.
 func (c *Conn) input(s *segment, frames []ether.Frame) (n int) {
 	c.mu.Lock()
 	defer c.leave(nil)

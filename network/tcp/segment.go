@@ -42,7 +42,7 @@ var be = binary.BigEndian
 
 // key names a connection, in the order of a segment that arrives.
 type key struct {
-	addresses [4]uint64 // remote and local; those of IPv4 are both in the first
+	addresses [4]uint64 // remote and local; for IPv4 both are in the first word
 	ports     uint32    // remote and local
 	v6        bool
 }
@@ -238,5 +238,5 @@ func (s *segment) copyTo(r *ring, at int64, skip, n int) {
 	}
 }
 
-// offsetOf converts a sequence number to the offset that is closest to near. base is that of offset 0.
+// offsetOf converts a sequence number to the offset that is closest to near. base is the sequence number of offset 0.
 func offsetOf(seq, base uint32, near int64) int64 { return near + int64(int32(seq-base-uint32(near))) }

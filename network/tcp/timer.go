@@ -10,7 +10,7 @@ const never = time.Duration(math.MaxInt64)
 const (
 	// A silent peer is probed after keepaliveIdle, every keepaliveInterval, and given up after maxSilence.
 	keepaliveIdle, keepaliveInterval, maxSilence = time.Minute, 15 * time.Second, 3 * time.Minute
-	// lingerTime is that of TIME-WAIT, and how long a closed connection waits for the peer's FIN.
+	// lingerTime is the length of TIME-WAIT, and how long a closed connection waits for the peer's FIN.
 	lingerTime = time.Minute
 )
 

@@ -100,7 +100,7 @@ func ExplainAbsent(p interface{ Trash() []pool.Trashed }, volume string, err err
 	return fmt.Errorf("volume %s: %w; make it with: volume create %[1]s SIZE", volume, pool.ErrAbsent)
 }
 
-// Pools are those in which the volumes lie.
+// Pools returns the pools that hold the volumes.
 func (s *Backends) Pools() *Pools { return s.pools }
 
 // inRAM returns a disk whose content lives as long as the node, over an image of the
@@ -205,7 +205,7 @@ func inSlot(v *bundle.VM, slot int) *bundle.Disk {
 	return nil
 }
 
-// FreeRAMDisks frees those of a definition.
+// FreeRAMDisks frees the RAM disks of a VM definition.
 func (s *Backends) FreeRAMDisks(d *bundle.VM) { s.MoveRAMDisks(d, &bundle.VM{}) }
 
 // Throttled is for how long a VM's requests have waited for its share of the host's disks.

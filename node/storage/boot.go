@@ -29,7 +29,7 @@ type volumeFile struct {
 	close func() error
 }
 
-// Size is that of the volume.
+// Size returns the volume's size.
 func (f *volumeFile) Size() int64 { return int64(f.disk.Info().Size) }
 
 // volumeFile opens a volume to read what boots. The caller closes it.

@@ -48,8 +48,8 @@ func errOpenVolumes(pool string, volumes []string, users func(volume string) []s
 	return fmt.Errorf("pool %s is %w: these volumes are open: %s", pool, errdefs.ErrInUse, strings.Join(volumes, ", "))
 }
 
-// Apply changes the pools to those of a list; calls do not overlap. One that cannot be opened is listed
-// with its error. One that has come into use since Check stays until the next call.
+// Apply opens and closes pools to match a list. Calls must not overlap. A pool that cannot be opened is listed with its
+// error. A pool that has come into use since Check stays until the next call.
 func (s *Pools) Apply(list []bundle.Pool) error {
 	return errors.Join(s.applyPlain(slices.DeleteFunc(slices.Clone(list), func(d bundle.Pool) bool { return d.ID != "" })), s.applyLocals(list))
 }

@@ -25,7 +25,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// Pools are those of a node. Any goroutine may use them.
+// Pools is the set of a node's pools. It is safe for concurrent use.
 type Pools struct {
 	// Level returns the node's release level. It is set before the first use.
 	Level func() release.Level
@@ -101,7 +101,7 @@ func poolOf(volume string) string {
 	return name
 }
 
-// Stores lists the pools that can be used: those of ringo.yaml, then those of the cluster.
+// Stores lists the usable pools: first the ones in ringo.yaml, then the cluster's.
 func (s *Pools) Stores() (all []NamedStore) {
 	for _, p := range s.List() {
 		if open, err := p.Use(); err == nil {
@@ -167,7 +167,7 @@ func (s *Pools) FillVolume(full string, from block.Disk, through func(io.Reader)
 	return s.FillVolumeRaw(full, from, through)
 }
 
-// FillVolumeRaw is FillVolume for any content.
+// FillVolumeRaw fills a volume like FillVolume, but accepts any content.
 func (s *Pools) FillVolumeRaw(full string, from block.Disk, through func(io.Reader) io.Reader) error {
 	p, name, err := s.Volume(full)
 	if err != nil {

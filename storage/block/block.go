@@ -44,7 +44,7 @@ func (o Op) String() string {
 type Request struct {
 	Op     Op
 	Offset uint64 // first byte
-	Length uint64 // bytes; for Read and Write that of all Pieces together
+	Length uint64 // bytes; for Read and Write, the total length of Pieces
 	// Pieces is the scatter-gather list. Each piece has any address and length; only Offset and
 	// Length must be multiples of the sector. The disk must not keep them after Done. A guest may
 	// change the data during a write, so a layer that checks it or reads it twice works on a copy.

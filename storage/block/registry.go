@@ -70,7 +70,7 @@ var ErrLateWrite = errors.New("the server carries out writes of a node after it 
 // RegistryState counts the paths of a Registry.
 type RegistryState struct {
 	Up int // paths that are connected and take reads and writes
-	// Registered are those of them that have the key of the last Register. A path stops counting
-	// when it reconnects, or finds that the key or the reservation is gone.
+	// Registered counts the paths that have the key of the last Register. A path stops counting when it reconnects, or
+	// finds that the key or the reservation is gone.
 	Registered int
 }

@@ -62,7 +62,7 @@ func (s *State) RaiseCopies(pool string, copies int) error {
 		return err
 	}
 	if copies < p.Copies {
-		return fmt.Errorf("%w: copies: pool %s has %d; lower those of a volume with ringoctl volume copies", ErrInvalid, pool, p.Copies)
+		return fmt.Errorf("%w: copies: pool %s has %d; to keep fewer copies of one volume, use ringoctl volume copies", ErrInvalid, pool, p.Copies)
 	}
 	s.Clock++
 	s.each(func(v *Volume) bool { return v.Pool == pool && v.Listed() && v.Copies == p.Copies }, func(v *Volume) {

@@ -187,8 +187,8 @@ type Share struct {
 	End    bool   `json:"end,omitempty"`
 }
 
-// ReaderToken returns the nth token of a node. An odd one is that of a reader that only tasks use: when the
-// node's lease has expired, the cluster may end it in the node's name.
+// ReaderToken returns the nth token of a node. An odd token marks a reader that only tasks use: when the node's lease
+// has expired, the cluster may end that reader in the node's name.
 func ReaderToken(n uint64, revocable bool) uint64 {
 	if revocable {
 		return 2*n + 1

@@ -27,8 +27,8 @@ const (
 	hang = 3 * time.Minute
 )
 
-// configuration takes the cluster's ID, the monitor's address, the cluster's folder and that of
-// Ceph's libraries.
+// configuration is a template. Its arguments are the cluster's ID, the monitor's address, the cluster's folder and the
+// folder of Ceph's libraries.
 const configuration = `[global]
 fsid = %[1]s
 mon host = v2:%[2]s

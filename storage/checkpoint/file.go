@@ -55,7 +55,7 @@ func (f *File) Disk(i int, at uint64, p []byte) error {
 	return block.WriteAt(f.disk, p, f.disks[i]+at)
 }
 
-// ZeroDisk is ZeroMemory for a disk.
+// ZeroDisk makes a range of disk i read as zeroes.
 func (f *File) ZeroDisk(i int, at, n uint64) error { return f.zero(f.disks[i]+at, n) }
 
 func (f *File) zero(at, n uint64) error {

@@ -101,7 +101,7 @@ func (m *Manager) answers(ctx context.Context, s *catalog.State, v *catalog.Volu
 
 // NewLUN names a LUN of a SAN, or a disk of this node.
 type NewLUN struct {
-	Name  string // SAN/NUMBER, or that of the disk
+	Name  string // SAN/NUMBER, or the disk's name
 	Local bool   // it is a disk
 	Site  string
 	Erase bool // it may hold data, which is lost

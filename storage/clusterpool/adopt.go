@@ -118,10 +118,11 @@ func (c *candidate) enterPool(ctx context.Context) error {
 // Adoption is the result of Adopt.
 type Adoption struct {
 	Volumes int // without those in the trash
-	// Definitions are those of the VMs that last had the volumes, each once and the newest first. A VM has
-	// several if the cluster was lost while they changed.
+	// Definitions holds the definitions of the VMs that last had the volumes, without duplicates and the newest first.
+	// A VM has several if the cluster was lost while they changed.
 	Definitions []string
-	// Identities are those of the VMs, and Carriers the volumes in whose headers each was found, by definition.
+	// Identities maps each definition to its VM's identity. Carriers maps it to the volumes in whose headers it was
+	// found.
 	Identities map[string]string
 	Carriers   map[string][]string
 	Warnings   []string
@@ -156,7 +157,7 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 			f.Definition = openDefinition(key, f.Definition)
 		}
 		if f.Damage == nil && (f.Key == "") != (key == nil) {
-			f.Damage = errors.New("its header and that of its LUN disagree on encryption")
+			f.Damage = errors.New("its header and its LUN's header disagree on encryption")
 		}
 		if twin := m.State().Volumes[f.ID]; twin != nil {
 			f.Damage = fmt.Errorf("it is in pool %s already", twin.Pool)

@@ -168,7 +168,7 @@ func (p *Pool) CopiesFor(copies int) int {
 	return max(p.record().Copies, min(copies, p.manager.State().MostCopies(p.name)))
 }
 
-// KeepWith is Keep with a number of copies; 0 takes the pool's.
+// KeepWith works like Keep, but sets the number of copies. 0 means the pool's default.
 func (p *Pool) KeepWith(name string, size uint64, copies int, fill func(block.Disk) error) error {
 	if err := pool.CheckName(name); err != nil {
 		return err
@@ -200,7 +200,7 @@ func (p *Pool) Copy(from, to string, o pool.CopyOptions) error {
 	return p.make(d, complete(false, func(inner *pool.Pool) error { return inner.Create(mainName, v.Size) }))
 }
 
-// CopyWhole is Copy, but never makes a linked clone.
+// CopyWhole copies all data of a volume or snapshot. Unlike Copy, it never makes a linked clone.
 func (p *Pool) CopyWhole(from, to string, o pool.CopyOptions) error {
 	v, snapshot, err := p.Find(from)
 	if err != nil {

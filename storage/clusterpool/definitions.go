@@ -13,7 +13,7 @@ import (
 // Definition describes an HA VM for the day on which its pool is adopted.
 type Definition struct{ Text, Identity string }
 
-// definitions are those of a cluster at an index of its log.
+// definitions holds the cluster's VM definitions as of one index of its log.
 type definitions struct {
 	index    uint64
 	byVolume map[string]Definition

@@ -31,7 +31,7 @@ type legSet struct {
 	end       context.CancelFunc
 	stamper   stamper
 	findings  findings
-	// storeBadRanges is that of the owner; nil for a reader, which never writes.
+	// storeBadRanges stores the bad ranges through the owner. It is nil for a reader, which never writes.
 	storeBadRanges func() error
 
 	following sync.Mutex // serializes follow, so that slabs never go back to an older state

@@ -25,8 +25,8 @@ var (
 	errFailedByHand = errors.New("an administrator has failed the disk or LUN")
 )
 
-// monitor drops the legs that have failed, those of all volumes in one entry of the log. It takes no
-// lock of a volume: whoever holds one may be waiting for such a leg.
+// monitor drops failed legs, for all volumes in one log entry. It takes no volume's lock, because the holder of one may
+// be waiting for such a leg.
 func (m *Manager) monitor() {
 	routes, failures := m.routes.Watch(), m.failures.Watch()
 	defer routes.Close()

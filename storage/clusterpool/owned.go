@@ -123,7 +123,7 @@ func (o *owned) update(u catalog.Update) error {
 	return m.propose(m.life, &catalog.Change{Update: &u})
 }
 
-// commit is update for a caller that does not hold updating.
+// commit takes updating and calls update.
 func (o *owned) commit(u catalog.Update) error {
 	o.updating.Lock()
 	defer o.updating.Unlock()

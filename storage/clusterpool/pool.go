@@ -15,8 +15,8 @@ import (
 	"ringo/storage/pool"
 )
 
-// Pool is a cluster pool as this node uses it. Its methods are those of pool.Pool where that has them,
-// with the same errors. A snapshot is VOLUME@SNAPSHOT, and lies in the slabs of its volume.
+// Pool is a cluster pool as this node uses it. Methods that pool.Pool has too behave the same and return the same
+// errors. A snapshot is VOLUME@SNAPSHOT, and lies in the slabs of its volume.
 type Pool struct {
 	manager *Manager
 	name    string
@@ -91,7 +91,7 @@ func (p *Pool) Volumes() (all []pool.Info) {
 	return all
 }
 
-// Find returns the record of a volume, and the snapshot if the name is that of one.
+// Find returns the record of a volume. If name is VOLUME@SNAPSHOT, it also returns the snapshot.
 func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error) {
 	s := p.manager.State()
 	if v = s.Find(p.name, name); v == nil {
@@ -107,7 +107,7 @@ func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error)
 	return v, snapshot, nil
 }
 
-// findVolume is Find for a name that must not be a snapshot's.
+// findVolume returns the record of a volume. It refuses the name of a snapshot.
 func (p *Pool) findVolume(name string) (*catalog.Volume, error) {
 	v, snapshot, err := p.Find(name)
 	if err == nil && snapshot != "" {
@@ -131,8 +131,8 @@ func checkWritable(v *catalog.Volume) error {
 	return nil
 }
 
-// holdToWrite is hold for a task that changes a volume, which may have become a template since it was
-// found.
+// holdToWrite holds a volume for a task that changes it. It checks again that the volume is writable, because it may
+// have become a template since it was found.
 func (m *Manager) holdToWrite(id catalog.ID) (*owned, error) {
 	o, err := m.hold(id, task, "")
 	if err != nil {

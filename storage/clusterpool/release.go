@@ -14,8 +14,8 @@ const releaseWait = 2 * time.Second
 // others would wait as long as it does.
 var anyReader catalog.Holder
 
-// releases runs those of VMs' volumes. Without quorum they end in the background. A VM closes its disks
-// one by one within a time limit, so it must not wait for each.
+// releases runs the releases of VMs' volumes. Without quorum they finish in the background. A VM closes its disks one
+// by one within a time limit, so it must not wait for each.
 type releases struct {
 	overdue sync.Map // has the holders of the releases that have outlasted releaseWait
 }
@@ -43,8 +43,8 @@ func (r *releases) run(holder catalog.Holder, release func()) {
 	}
 }
 
-// releaseSoon is release for a VM, whose disk is closed.
+// releaseSoon releases a volume whose VM has closed its disk. It waits only briefly; see releases.
 func (o *owned) releaseSoon() { o.manager.releases.run(o.holder, o.release) }
 
-// releaseSoon is release for a VM's CD, read-only disk or template.
+// releaseSoon releases a VM's CD, read-only disk or template. It waits only briefly; see releases.
 func (r *shared) releaseSoon() { r.manager.releases.run(anyReader, r.release) }

@@ -53,7 +53,7 @@ type arrival struct {
 	done     chan struct{} // closed when the volume is active, or never will be
 }
 
-// OpenForVM opens a volume as its owner. definition is that of the VM, for the volume's headers until
+// OpenForVM opens a volume as its owner. definition is the VM's definition, which goes into the volume's headers until
 // SetDefinitions is called.
 func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) (*Disk, error) {
 	v, err := p.findWritable(name)

@@ -1,10 +1,10 @@
-// Package diskimage reads the disk that an image file stands for, once and from its beginning to
-// its end, for a conversion: VMDK, VHD, VHDX, VDI and qcow2. Open refuses by name what it cannot
-// read whole, such as a differencing image. OpenChain reads such an image with its parents.
+// Package diskimage reads the virtual disk in an image file once from start to end, in order to convert it. It knows
+// VMDK, VHD, VHDX, VDI and qcow2. Open refuses an image that it cannot read completely, such as a differencing image,
+// and says what kind it is. OpenChain reads such an image with its parents.
 //
-// Files are untrusted. Tables are read in pieces, so that no field decides how much memory is
-// used, and an image whose tables and blocks take more bytes than its file has is refused, so that
-// the work and the data follow the file's length.
+// Files are untrusted. Tables are read in pieces, so that no field decides how much memory is used. An image whose
+// tables and blocks add up to more bytes than its file has is refused, so the work and the output are bounded by the
+// file's length.
 //
 // Imports allowed: internal/lazyregexp, internal/limits, storage/inflate, storage/qcow2, storage/sparse.
 //

@@ -120,7 +120,7 @@ type walker struct {
 	grains     grainDecoder // shared by the extents of a VMDK
 }
 
-// claim is File.section for bytes that belong to one table or block alone.
+// claim returns a section of a file that must belong to one table or block alone.
 func (w *walker) claim(f File, what string, at, n uint64) (File, error) {
 	s, err := f.section(what, at, n)
 	if err != nil {
@@ -220,7 +220,7 @@ func units(n, unit uint64) uint64 { return n/unit + min(n%unit, 1) }
 // validBlock reports whether n is a power of two between two bounds.
 func validBlock(n, least, most uint64) bool { return n >= least && n <= most && n&(n-1) == 0 }
 
-// errorTrap keeps the error of a file apart from those of the decompressor that reads it.
+// errorTrap records a file's read error, so that it can be told from errors of the decompressor that reads the file.
 type errorTrap struct {
 	r   io.Reader
 	err error

@@ -11,8 +11,8 @@ import (
 	"ringo/testkit/tier"
 )
 
-// Ext4 makes a file system of a size such as "4M", with texts by their paths. Options are
-// those of mke2fs. Without it the test ends by tier.Missing.
+// Ext4 makes a file system of a size such as "4M". files maps paths to contents, and options are passed to mke2fs. If
+// mke2fs is not installed, tier.Missing ends the test.
 func Ext4(t testing.TB, size string, files map[string]string, options ...string) []byte {
 	t.Helper()
 	tool, err := exec.LookPath("mke2fs")

@@ -26,9 +26,8 @@ const (
 	incompatMetaBG      = 0x10
 	incompat64Bit       = 0x80
 	incompatDirData     = 0x1000
-	// incompatKnown are those that change nothing for a reader, or that are dealt with:
-	// file types, recovery, meta_bg, extents, 64bit, mmp, flex_bg, ea_inode,
-	// metadata_csum_seed, large_dir, inline_data, encrypt, casefold. The last two matter
+	// incompatKnown lists the features that this reader handles or can ignore: file types, recovery, meta_bg, extents,
+	// 64bit, mmp, flex_bg, ea_inode, metadata_csum_seed, large_dir, inline_data, encrypt, casefold. The last two matter
 	// for the files that have them.
 	incompatKnown = 0x2 | incompatRecover | incompatMetaBG | 0x40 | incompat64Bit | 0x100 | 0x200 | 0x400 | 0x2000 | 0x4000 | 0x8000 | 0x10000 | 0x20000
 )

@@ -37,8 +37,8 @@ func readTail(file io.ReaderAt, length uint64) ([]byte, error) {
 	return readAt(file, length-n, n)
 }
 
-// CheckVolume is CheckDisk for the content of a volume, which may also be a compressed kernel
-// or initial RAM disk. It is going to be copied, so a qcow2 image may not share its clusters.
+// CheckVolume checks the content of a volume like CheckDisk, but also accepts a compressed kernel or initial RAM disk.
+// The content is going to be copied, so a qcow2 image may not share its clusters.
 func CheckVolume(file io.ReaderAt, length uint64) error {
 	head, err := readAt(file, 0, min(length, compressedHead))
 	if err != nil {

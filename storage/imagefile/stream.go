@@ -13,7 +13,7 @@ import (
 // Stream is the file of an upload, which can be read only once. It yields the file's content,
 // decompressed, and skips zeroes if its source does.
 type Stream struct {
-	// Format is that of an image which has to be converted. Without one the content is the disk.
+	// Format is set if the content is an image that has to be converted. Otherwise the content is the raw disk.
 	Format diskimage.Format
 	// Size is the length of the content; 0 if that is known only at its end.
 	Size uint64

@@ -75,8 +75,8 @@ func checkRaw(f diskimage.File, head []byte) error {
 	return checkLength(head, size)
 }
 
-// CheckImageSector is CheckSector for an image, whose disk r yields. It gives a reader of all of
-// the disk.
+// CheckImageSector applies CheckSector to an image. r yields the image's disk. The returned reader yields the whole
+// disk again, including what the check consumed.
 func CheckImageSector(m *diskimage.Image, r io.Reader, sector uint32) (io.Reader, error) {
 	if m.Sector > sector {
 		return nil, fmt.Errorf("%w: it has sectors of %d bytes, and the volumes of this pool have sectors of %d; %s", ErrSector, m.Sector, sector, otherPool(m.Sector))

@@ -91,7 +91,8 @@ func (c *code) build(lengths []uint8, meaning func(symbol int) entry) bool {
 		c.sorted[next[n]] = e
 		next[n]++
 	}
-	// The table for codes of up to n bits is that for n-1 twice, with the codes of n bits in its gaps.
+	// The table for codes of up to n bits is two copies of the table for n-1 bits, with the n-bit codes filled into its
+	// gaps.
 	c.table[0] = 0
 	word, sorted := uint16(0), c.sorted[:]
 	for n := 1; n <= tableBits; n++ {
@@ -107,7 +108,7 @@ func (c *code) build(lengths []uint8, meaning func(symbol int) entry) bool {
 
 // search decodes a symbol bit by bit.
 func (c *code) search(input uint64) entry {
-	offset, first := 0, 0 // of the code among those of its length; of those in sorted
+	offset, first := 0, 0 // the code's rank among codes of its length, and where those begin in sorted
 	for _, count := range c.counts[1:] {
 		if offset = offset<<1 | int(input&1); offset < count {
 			return c.sorted[first+offset]

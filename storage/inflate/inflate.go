@@ -31,7 +31,7 @@ func (d *Decoder) Zlib(dst, src []byte) (n int, ok bool) {
 	return n, ok && len(sum) >= 4 && binary.BigEndian.Uint32(sum) == adler32.Checksum(dst[:n])
 }
 
-// Deflate is Zlib for a bare stream. It also returns how many bytes of src that takes.
+// Deflate decodes a bare stream, without zlib's framing. It also returns how many bytes of src it used.
 func (d *Decoder) Deflate(dst, src []byte) (n, used int, ok bool) {
 	d.src = src
 	d.dst = dst

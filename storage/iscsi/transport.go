@@ -70,7 +70,7 @@ func List(ctx context.Context, c Config) ([]block.Unit, error) {
 // SetAuth replaces the credentials for later logins. The sessions go on.
 func (d *Disk) SetAuth(a Auth) error { return d.transport.setAuth(a) }
 
-// SetAuth is that of a Disk.
+// SetAuth changes the credentials; see Disk.SetAuth.
 func (r *Registry) SetAuth(a Auth) error { return r.transport.setAuth(a) }
 
 // SetPortals opens paths by new portals. A path by any other portal is closed once one of these works.
@@ -78,7 +78,7 @@ func (d *Disk) SetPortals(portals []string) error {
 	return d.transport.setPortals(portals, d.Disk.SetPortals)
 }
 
-// SetPortals is that of a Disk.
+// SetPortals changes the portals; see Disk.SetPortals.
 func (r *Registry) SetPortals(portals []string) error {
 	return r.transport.setPortals(portals, r.Registry.SetPortals)
 }
@@ -86,7 +86,7 @@ func (r *Registry) SetPortals(portals []string) error {
 // transport implements scsi.Transport.
 type transport struct {
 	config Config
-	auth   atomic.Pointer[Auth] // in the place of that of config
+	auth   atomic.Pointer[Auth] // overrides config's Auth
 	// repeating is held while Reinstate repeats a login, so that repetitions do not overtake each other.
 	repeating chan struct{}
 }

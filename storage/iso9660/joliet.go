@@ -8,8 +8,8 @@ import (
 	"unicode/utf16"
 )
 
-// MakeJoliet is Make with a second directory, in which Windows finds the files' real names. The label
-// has at most 16 characters, and the directory must fit one sector.
+// MakeJoliet makes an image like Make, and adds a Joliet directory, in which Windows finds the files' real names. The
+// label has at most 16 characters, and the directory must fit one sector.
 func MakeJoliet(label string, files []File) []byte {
 	const supplementaryAt = terminatorAt
 	image := Make(label, files)

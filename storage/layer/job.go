@@ -48,7 +48,7 @@ func (j *Job) To(d block.Disk, off, n uint64) {
 // Zeroes makes the next n bytes zeroes, which only a read wants.
 func (j *Job) Zeroes(n uint64) { j.walk(n, nil) }
 
-// Copy makes the next bytes those of data, which only a read wants.
+// Copy copies data into the next bytes of the request, which must be a read.
 func (j *Job) Copy(data []byte) {
 	for len(data) > 0 && j.piece < len(j.request.Pieces) {
 		rest := j.request.Pieces[j.piece][j.off:]

@@ -28,7 +28,7 @@ func group(d block.Disk, text, id string) (*Group, error) {
 			}
 		}
 		if l.own == "" || l.extent == 0 || l.extent > 1<<32 {
-			return nil, fmt.Errorf("%w: its description is that of other disks", ErrDamaged)
+			return nil, fmt.Errorf("%w: its metadata describes other disks", ErrDamaged)
 		}
 		found := &Group{Name: name}
 		volumes := g.in("logical_volumes")

@@ -16,7 +16,7 @@ const (
 	maxName  = 128
 )
 
-// letters are those that names have.
+// letters are the characters allowed in names.
 const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.+-"
 
 // section is a part of the metadata: values and subsections by name. A value is a string, a uint64,

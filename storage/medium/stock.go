@@ -17,14 +17,14 @@ var ErrNotStock = errcode.Invalid.New("this is not the stock image of Ringo, rin
 // maxESP bounds what an uploaded image makes ESP4Kn allocate.
 const maxESP = 8 << 20
 
-// Blank reports whether a bundle is that of the stock image, or none.
+// Blank reports whether a bundle is empty or all zeroes, as in the stock image.
 func Blank(bundle []byte) bool { return bytes.Count(bundle, []byte{0}) == len(bundle) }
 
 // ESP4Kn returns the stock image's EFI system partition for disks with sectors of 4096 bytes.
 func ESP4Kn(stock block.Disk) ([]byte, error) {
 	at, size, err := iso9660.Find(stock, "BOOT/ESP_4KN")
 	if err != nil || size == 0 || size%4096 != 0 || size > maxESP {
-		return nil, errors.New("this stock image has no boot loader for sectors of 4096 bytes; take that of the version which the node runs")
+		return nil, errors.New("this stock image has no boot loader for sectors of 4096 bytes; use the stock image of the version that the node runs")
 	}
 	esp := make([]byte, size)
 	return esp, block.ReadAt(stock, esp, at)

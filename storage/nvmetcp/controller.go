@@ -240,7 +240,7 @@ func (c *controller) awaitEvents() {
 		if err != nil {
 			return
 		}
-		// Reading its log page unmasks an event. The check reads that of ANA.
+		// Reading its log page unmasks an event. The check reads the ANA page.
 		switch page := uint32(result >> 16 & 0xff); page {
 		case logChangedNamespaces:
 			_, _ = c.readLog(page, 4096)

@@ -30,7 +30,7 @@ const (
 // Lengths in bytes.
 const (
 	commonHeader  = 8
-	shortHeader   = 24 // of all PDUs but commands and those of the handshake
+	shortHeader   = 24 // of all PDUs except commands and the handshake
 	commandHeader = 72
 	handshakePDU  = 128
 	digestBytes   = 4

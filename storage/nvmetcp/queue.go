@@ -217,7 +217,7 @@ func (q *queue) read(ctx context.Context, e entry, n int) ([]byte, error) {
 	return b, nil
 }
 
-// readUpTo is read for a structure of variable length, at whose end the controller may stop.
+// readUpTo reads a structure of variable length. The controller may send fewer than n bytes.
 func (q *queue) readUpTo(ctx context.Context, e entry, n int) ([]byte, error) {
 	b := make([]byte, n)
 	c := newCommand(e, b)

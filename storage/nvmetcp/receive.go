@@ -180,7 +180,7 @@ func (r *receiver) data(read, total uint32) error {
 	return r.answer(id, 0, false, 0)
 }
 
-// fill reads data into pieces. The digest is that of the buffer, as a guest may change the pieces.
+// fill reads data into pieces. The digest is computed over the receive buffer, because a guest may change the pieces.
 func (r *receiver) fill(to *cursor, n int) error {
 	var sum uint32
 	for n > 0 {

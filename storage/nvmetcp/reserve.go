@@ -81,7 +81,7 @@ func (m *multipath) reserving(ctx context.Context, f func(reserver) error) (err 
 	return err
 }
 
-// undelivered reports whether an error is that of a path.
+// undelivered reports whether an error comes from the path, and not from the target's answer.
 func undelivered(err error) bool {
 	return errors.Is(err, block.ErrNotSent) || errors.Is(err, block.ErrUnanswered)
 }
@@ -214,7 +214,7 @@ func (r reserver) evict(action uint32, key uint64, victims []uint64) (report, er
 	return p, err
 }
 
-// among returns those of some keys that are in a list.
+// among returns the keys that are also in list.
 func among(keys, list []uint64) []uint64 {
 	return slices.DeleteFunc(slices.Clone(keys), func(k uint64) bool { return !slices.Contains(list, k) })
 }

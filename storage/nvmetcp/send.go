@@ -134,7 +134,7 @@ func (s *sender) put(header []byte, data *cursor, n int) {
 	}
 }
 
-// putData sends data and returns its digest, which is that of a copy: a guest may change the pieces.
+// putData sends data and returns its digest. The digest is computed over a copy, because a guest may change the pieces.
 func (s *sender) putData(data *cursor, n int) (sum uint32) {
 	for n > 0 && s.err == nil {
 		p := data.take(n)

@@ -28,7 +28,7 @@ func New(d block.Disk, start, size uint64) (*Disk, error) {
 	return &Disk{below: d, start: start, info: info}, nil
 }
 
-// Info is that of the disk below, but for the size.
+// Info returns the underlying disk's Info, with the size of the partition.
 func (p *Disk) Info() block.Info { return p.info }
 
 // Submit hands the requests on.

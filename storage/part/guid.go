@@ -41,7 +41,7 @@ func ParseGUID(s string) (GUID, error) {
 	return g, nil
 }
 
-// MustGUID is ParseGUID for constants.
+// MustGUID parses a constant GUID, and panics if it is invalid.
 func MustGUID(s string) GUID {
 	g, err := ParseGUID(s)
 	if err != nil {
@@ -55,7 +55,7 @@ func (g GUID) String() string {
 	return strings.ToUpper(fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:]))
 }
 
-// swap turns the order of disks into that of the text, and back.
+// swap converts between the byte order on disk and the order of the text form.
 func (g *GUID) swap() {
 	binary.LittleEndian.PutUint32(g[0:], binary.BigEndian.Uint32(g[0:]))
 	binary.LittleEndian.PutUint16(g[4:], binary.BigEndian.Uint16(g[4:]))

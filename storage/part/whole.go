@@ -18,7 +18,7 @@ type Whole struct {
 // NewWhole wraps a disk that has no other user.
 func NewWhole(d block.Settler) *Whole { return &Whole{below: d} }
 
-// Info is that of the disk.
+// Info returns the underlying disk's Info.
 func (w *Whole) Info() block.Info { return w.below.Info() }
 
 // Submit hands the requests on.

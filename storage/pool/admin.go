@@ -121,8 +121,8 @@ func (p *Pool) RenameWithSnapshots(name, next string) error {
 // Resize changes the size of a volume, also while it is in use. Data beyond a smaller size is lost.
 func (p *Pool) Resize(name string, size uint64) error { return p.resize(name, size, false) }
 
-// ResizeKeeping is Resize, but a volume that shrinks can be restored from the trash as it was,
-// if the pool has room for a snapshot of it.
+// ResizeKeeping resizes a volume. If the volume shrinks, its old state can be restored from the trash, provided that
+// the pool has room for a snapshot of it.
 func (p *Pool) ResizeKeeping(name string, size uint64) error { return p.resize(name, size, true) }
 
 func (p *Pool) resize(name string, size uint64, keep bool) error {

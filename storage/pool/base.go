@@ -47,7 +47,7 @@ func (d *Disk) isBlank(at uint64) bool {
 	return isMark(slot) || slot == 0 && at >= d.pool.baseSize()
 }
 
-// nextDataOver is NextData for a map that may have a base and zero marks.
+// nextDataOver implements NextData for a map that may have a base and zero marks.
 func (d *Disk) nextDataOver(at, size uint64) (start, length uint64) {
 	p, sector := d.pool, uint64(d.info.Sector)
 	for at < size {
@@ -120,8 +120,8 @@ func (dv *device) markRuns(size uint64) int {
 	return int((min(size, dv.baseSize())/dv.extent + maxRun) / maxRun * min(dv.baseSize(), 1))
 }
 
-// hideBase gives zero marks to the unmapped end of a volume from an extent on, which is new space or
-// that of an import. The caller holds metadata.mu.
+// hideBase puts zero marks on the unmapped extents of a volume from first on, so that the base does not show through in
+// newly added or imported space. The caller holds metadata.mu.
 func (m *metadata) hideBase(v *volume, first uint32) {
 	if end := min(v.extents(m.extent), m.baseExtents()); first < end {
 		m.mapRun(v, first, zeroMark+first, end-first, nil)

@@ -87,7 +87,7 @@ func (ad *admission) admits(volumes, runs int) bool {
 	return ad.makeRoom(d, nil)
 }
 
-// admitsSnapshots is admits for a number of snapshots and their total of runs.
+// admitsSnapshots reports whether the journal has room for more snapshots with this many runs in all.
 func (ad *admission) admitsSnapshots(snapshots, runs int) bool {
 	return (ad.elastic != nil || ad.fitsPlain(2*runs)) && ad.admits(snapshots, runs)
 }
@@ -190,7 +190,8 @@ func fragmented(what string) error {
 	return fmt.Errorf("%s: %w: the volumes lie in too many pieces; delete snapshots, or copy a volume, which joins its pieces", what, block.ErrNoSpace)
 }
 
-// growJournal is admits for an elastic pool. The caller holds Pool.admin.
+// growJournal grows an elastic pool until its journal has room for the demand, and reports whether it succeeded. The
+// caller holds Pool.admin.
 func (ad *admission) growJournal(volumes, runs, repeats int) bool {
 	var size uint64
 	ad.meta.locked(func() {

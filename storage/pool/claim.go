@@ -9,7 +9,7 @@ import (
 // leaf of recordShares apart from its volume, and when it is complete looks for a volume that has the
 // same one.
 
-// staging is that leaf, if volume is not nil.
+// staging holds the leaf being collected. It is empty if volume is nil.
 type staging struct {
 	volume *volume
 	index  uint32
@@ -48,7 +48,7 @@ func (s *state) claim(v *volume, first, extent, count uint32, mayShare bool) err
 	return nil
 }
 
-// claimIn is claim for a range of one leaf.
+// claimIn does the work of claim within one leaf.
 func (s *state) claimIn(v *volume, first, extent, count uint32, mayShare bool) error {
 	st := &s.staged
 	if !mayShare || st.volume != v || st.index != first/leafSize {
@@ -83,7 +83,7 @@ func givenTwice(v *volume, n, extent uint32) error {
 	return fmt.Errorf("extent %d of volume %q or %d of the pool is given twice", n, v.name, extent)
 }
 
-// referRun is refer for a run, which other leaves may have too.
+// referRun adds a reference to each extent of a run, which other leaves may map too.
 func (s *state) referRun(first, count uint32) {
 	s.kept.addRun(first, count)
 	s.sharing = s.all.addRun(first, count) || s.sharing

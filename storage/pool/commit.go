@@ -41,7 +41,7 @@ func (cm *committer) commit() error {
 	return cm.writeChanges()
 }
 
-// writeChanges is commit for a caller that holds committer.mu.
+// writeChanges commits the pending changes. The caller holds committer.mu.
 func (cm *committer) writeChanges() error {
 	if cm.released.Load() {
 		return errReleased

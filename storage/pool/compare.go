@@ -12,7 +12,8 @@ type Changes struct {
 	extent, granule, size uint64
 	all                   uint64   // the granules of an extent
 	changed               []uint64 // a bit for each extent
-	// granules has those of the changed extents, for each leaf; nil if they have changed as a whole.
+	// granules has, for each leaf, the changed granules of each changed extent. It is nil for a leaf whose extents
+	// changed as a whole.
 	granules []*[leafSize]uint64
 	account  *budget.Account
 	charged  uint64

@@ -26,7 +26,7 @@ func (dv *device) capacity() uint32 {
 	return dv.extents
 }
 
-// Sector is the sector size of the volumes: that of the disk, or 512 after Create512.
+// Sector returns the sector size of the volumes: the disk's, or 512 after Create512.
 func (dv *device) Sector() uint32 { return dv.below.Info().Sector }
 
 // writable fails if the pool can take no changes.

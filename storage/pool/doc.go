@@ -18,7 +18,7 @@
 // which is evicted whenever its space is needed (trash.go).
 //
 // An elastic pool lies on a disk that grows (groups.go, grow.go). It writes new extents and the
-// journal with FUA in the place of the flushes. It can have a base (base.go), and be handed over to
+// journal with FUA instead of the flushes. It can have a base (base.go), and be handed over to
 // another node (freeze.go, follow.go).
 //
 // Pool lists the parts that do these jobs.

@@ -63,7 +63,7 @@ func (s *state) preserve(l *leaf) {
 	}
 }
 
-// preservePartials is preserve for a page of partial extents.
+// preservePartials saves a page of partial extents for the dump in progress, before the page is changed.
 func (s *state) preservePartials(p *partialPage) {
 	if w := s.view; w != nil && w.partials != nil && w.savedPartials[p] == nil {
 		w.savedPartials[p] = new(partialPage)

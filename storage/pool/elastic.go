@@ -129,8 +129,9 @@ func (cm *committer) commitUnlessFrozen(needed func() bool) (done bool, err erro
 	return true, cm.writeElastic()
 }
 
-// writeElastic is writeChanges with a journal that stays within Needs, and short enough to be read
-// quickly; but Freeze appends if at all possible, for its follower's sake. The caller holds committer.mu.
+// writeElastic commits the changes of an elastic pool. It keeps the journal within Needs, and short enough to be read
+// quickly. During Freeze it appends if at all possible, so that the follower need not read everything again. The caller
+// holds committer.mu.
 func (cm *committer) writeElastic() error {
 	e, j := cm.elastic, &cm.journal
 	cm.meta.locked(func() { j.layout.area = min(cm.areaBlocks(cm.grower.announced)-1, 2*j.base+elasticBatch) })

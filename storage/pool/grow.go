@@ -35,7 +35,7 @@ func (p *Pool) Needs() uint64 {
 	return p.grower.needs()
 }
 
-// needs is Needs for a caller that holds metadata.mu, as the next three are.
+// needs computes Needs. The caller holds metadata.mu, also for the next three functions.
 func (gr *grower) needs() uint64 { return max(gr.contentNeeds(), gr.journalNeeds()) }
 
 func (gr *grower) journalNeeds() uint64 { return gr.headsEnd(uint64(gr.journalEnd/shareBlocks) + 1) }

@@ -34,8 +34,8 @@ func (p *Pool) ImportAmended(name string, size uint64, r io.Reader, amend Amend)
 	})
 }
 
-// ImportTrimmed is Import for a stream whose end may be no part of the volume. When all of it is
-// read, keep gives the number of bytes that are, or an error that discards the volume.
+// ImportTrimmed imports a stream whose end may not belong to the volume. Once the stream is read, keep returns how many
+// bytes belong to it, or an error that discards the volume.
 func (p *Pool) ImportTrimmed(name string, size uint64, r io.Reader, keep func() (uint64, error)) error {
 	return p.fillNew("import", name, size, 0, func(d *Disk) error {
 		if err := d.fill(r, size); err != nil {
@@ -86,9 +86,9 @@ func (p *Pool) Keep(name string, size uint64, fill func(block.Disk) error) error
 	return p.fillNew("keep", name, size, flagSnapshot, func(d *Disk) error { return fill(d) })
 }
 
-// Stage calls use with a temporary volume of a size that holds the content of r, from which the
-// volume name is to be made. The size is that of Import. No other user can open the volume, and it
-// is gone when Stage returns or the power is cut.
+// Stage imports r into a temporary volume and calls use with it, so that the volume name can be made from it. size
+// means the same as in Import. No other user can open the temporary volume, and it is gone when Stage returns or the
+// power is cut.
 func (p *Pool) Stage(name string, size uint64, r io.Reader, use func(block.Disk) error) error {
 	if err := p.meta.checkNameFree(name); err != nil {
 		return fmt.Errorf("create volume: %w", err)

@@ -175,7 +175,7 @@ func (s *state) unassign(v *volume, first, count uint32, gone *pendingFree) {
 	}
 }
 
-// unassignIn is unassign for a range of one leaf.
+// unassignIn does the work of unassign within one leaf.
 func (s *state) unassignIn(v *volume, l *leaf, first, count uint32, gone *pendingFree) {
 	mapped := int32(0)
 	v.each(first, count, func(_, extent uint32) {

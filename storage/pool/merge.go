@@ -129,8 +129,8 @@ func (mg *merger) stop() {
 	}
 }
 
-// mergeForSpace is mergeNext for a request that finds the pool full. It passes over extents with medium
-// errors, and tries those again that have failed before.
+// mergeForSpace merges an extent for a request that finds the pool full. It skips extents with medium errors, and
+// retries extents whose merge has failed before.
 func (mg *merger) mergeForSpace() (bool, error) {
 	retried := false
 	for failures := 0; failures < maxMergeFailures; {

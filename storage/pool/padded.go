@@ -19,8 +19,7 @@ func zeroes(n uint64) (pieces [][]byte) {
 	return pieces
 }
 
-// How many padded writes of a pool are in flight at once: those of more than two granules,
-// and the others.
+// Limits on the padded writes of a pool that are in flight at once. A long write has more than two granules.
 const (
 	maxLongPadded  = 32
 	maxShortPadded = 256

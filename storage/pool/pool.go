@@ -58,8 +58,7 @@ func DefaultExtent(size uint64) uint64 {
 // power of two; 0 takes the default.
 func Create(d block.Disk, extent uint64) error { return createOn(d, extent, false) }
 
-// Create512 is Create for volumes with sectors of 512 bytes, which are emulated if the disk has
-// larger ones.
+// Create512 creates a pool whose volumes have 512-byte sectors. They are emulated if the disk has larger ones.
 func Create512(d block.Disk, extent uint64) error {
 	return createOn(d, extent, d.Info().Sector > sector512.Sector)
 }
@@ -95,7 +94,7 @@ func createOn(d block.Disk, extent uint64, emulated bool) error {
 	return block.Sync(d)
 }
 
-// Open is OpenCharged without a limit.
+// Open opens a pool without a memory limit; see OpenCharged.
 func Open(d block.Disk) (*Pool, error) { return OpenCharged(d, nil) }
 
 // OpenCharged reads a pool, whose memory is charged to an account until Close. It begins a new
@@ -158,8 +157,8 @@ func (p *Pool) Close() error {
 	return p.close()
 }
 
-// Release is Close for a pool of a fixed size that others may still refer to. Unless it fails with
-// ErrInUse, the pool never writes to its disk again.
+// Release closes a pool of fixed size that others may still refer to. Unless it fails with ErrInUse, the pool never
+// writes to its disk again.
 func (p *Pool) Release() error {
 	p.admin.Lock()
 	defer p.admin.Unlock()

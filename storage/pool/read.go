@@ -55,7 +55,7 @@ func (a *areaReader) copyOf(side int, n uint32) blockCopy {
 	return blockCopy{head: h, records: b[journalHead:][:h.used], whole: true}
 }
 
-// withSecond is copies for a caller that has the first one.
+// withSecond returns both copies of block n, for a caller that has already read the first.
 func (a *areaReader) withSecond(first blockCopy, n uint32) ([2]blockCopy, error) {
 	c := [2]blockCopy{first, a.copyOf(1, n)}
 	for side := range c {

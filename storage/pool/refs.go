@@ -90,7 +90,7 @@ func (r *refs) add(e uint32) {
 	*n = min(*n, math.MaxUint16-1) + 1
 }
 
-// addRun is add for consecutive extents. It reports whether one of them had a reference.
+// addRun adds a reference to each of some consecutive extents. It reports whether one of them had a reference already.
 func (r *refs) addRun(first, count uint32) (had bool) {
 	for end := first + count; first < end; {
 		n := min(end-first, 64-first%64)

@@ -25,8 +25,8 @@ type Foreign struct{ io.Reader }
 // SkipZeroes implements sparse.Skipper.
 func (f Foreign) SkipZeroes(unit uint64) uint64 { return sparse.SkipZeroes(f.Reader, unit) }
 
-// checkReserve fails if another extent of a stream would come out of the reserve. That of an elastic
-// pool is its owner's business.
+// checkReserve fails if another extent of a foreign stream would come out of the reserve. The reserve of an elastic
+// pool is enforced by its owner instead.
 func (p *Pool) checkReserve(r io.Reader) error {
 	if _, foreign := r.(Foreign); !foreign || p.elastic != nil {
 		return nil

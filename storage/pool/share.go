@@ -60,8 +60,8 @@ func (d *Disk) ownWhole(n uint32) error {
 	return d.pool.merger.complete(e)
 }
 
-// copyBuffers are those for copies between extents; each is nil until it is needed. An elastic pool
-// has none, and is charged for one while it copies.
+// copyBuffers holds the buffers for copies between extents. Each is nil until it is needed. An elastic pool has none,
+// and is charged for one while it copies.
 type copyBuffers chan []byte
 
 func newCopyBuffers() copyBuffers {

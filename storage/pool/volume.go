@@ -26,7 +26,7 @@ type volume struct {
 
 	// Under metadata.mu.
 	used      int   // extents
-	zeroes    int   // those of them that are zero marks
+	zeroes    int   // how many of them are zero marks
 	joins     int   // extents that are contiguous with the one before them
 	private   int   // leaves that are not frozen
 	writer    bool  // its disk may be written
@@ -41,7 +41,7 @@ var names = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]*(@[A-Za-z0-9][A-Za-z0-9._
 // MaxSize is the size of the largest volume in a pool with such extents.
 func MaxSize(extent uint64) uint64 { return maxExtents * extent }
 
-// CheckName says why a name cannot be that of a volume or a snapshot.
+// CheckName returns an error if name is not valid for a volume or a snapshot.
 func CheckName(name string) error {
 	if len(name) > maxName || !names.MatchString(name) {
 		return fmt.Errorf("%q cannot name a volume: a name has at most %d letters, digits, dots, dashes and underscores, and begins with a letter or digit", name, maxName)

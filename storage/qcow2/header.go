@@ -89,8 +89,8 @@ func readHeader(d block.Disk) (*header, error) {
 	return parseHeader(d.Info(), featuresKnown, func(p []byte) error { return block.ReadAt(d, p, 0) })
 }
 
-// parseHeader is readHeader for a disk whose beginning a function reads. known are the
-// incompatible features that the caller handles.
+// parseHeader parses a header, and calls read for the first bytes of the disk. known are the incompatible features that
+// the caller handles.
 func parseHeader(info block.Info, known uint64, read func([]byte) error) (*header, error) {
 	first := make([]byte, min(info.Size, max(uint64(info.Sector), 512)))
 	if len(first) < 512 {

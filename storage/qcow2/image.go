@@ -23,7 +23,7 @@ type Options struct {
 	// it returns holds the file's bytes; a qcow2 image in it is opened here. It is closed with the
 	// image.
 	Backing func(name, format string) (block.Disk, error)
-	// Account is charged for tables and full caches until Close, also for those of backing files.
+	// Account is charged until Close for the tables and full caches of the image and its backing files.
 	Account *budget.Account
 
 	depth int

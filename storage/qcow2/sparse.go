@@ -14,7 +14,7 @@ func (m *Image) NextData(at uint64) (start, length uint64) {
 	return m.info.Size, 0
 }
 
-// dataIn is NextData for a range of one L2 table.
+// dataIn finds the first data in a range within one L2 table.
 func (m *Image) dataIn(at, end uint64) (start, length uint64) {
 	s := &m.slots[at/m.covered]
 	t := s.cached.Load()
@@ -70,7 +70,7 @@ func kindOf(entry uint64) clusterKind {
 	return clusterBacking
 }
 
-// backingData is NextData for a range without clusters.
+// backingData finds the first data of the backing file in a range that has no clusters.
 func (m *Image) backingData(at, end uint64) (start, length uint64) {
 	if at >= m.backingSize {
 		return end, 0
@@ -79,7 +79,7 @@ func (m *Image) backingData(at, end uint64) (start, length uint64) {
 	if length == 0 || start >= end {
 		return end, 0
 	}
-	sector := uint64(m.info.Sector) // it may be larger than that of the backing file
+	sector := uint64(m.info.Sector) // it may be larger than the backing file's sector
 	to := min((start+length+sector-1)/sector*sector, end)
 	start = max(start/sector*sector, at)
 	return start, to - start

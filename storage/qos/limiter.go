@@ -9,7 +9,7 @@ import (
 	"ringo/storage/block"
 )
 
-// Limits are those of one disk, for reads and writes together. 0 is no limit.
+// Limits caps the I/O of one disk, for reads and writes together. 0 is no limit.
 type Limits struct {
 	IOPS  uint64 // requests a second, of any kind
 	Bytes uint64 // read and written in a second

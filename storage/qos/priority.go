@@ -4,8 +4,8 @@ import "ringo/storage/block"
 
 type priority struct{ block.Forward }
 
-// Priority returns a disk whose requests have block.Request.Priority. It is for small writes that
-// the node needs in time, such as those of the cluster's log.
+// Priority returns a disk whose requests have block.Request.Priority. It is for small writes that the node needs in
+// time, such as writes to the cluster's log.
 func Priority(d block.Disk) block.Disk { return &priority{block.Forward{Below: d}} }
 
 // Submit implements block.Disk.

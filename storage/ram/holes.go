@@ -12,7 +12,7 @@ func (d *Sparse) NextData(at uint64) (start, length uint64) {
 	return d.info.Size, 0
 }
 
-// dataIn is NextData for a range of one chunk.
+// dataIn finds the first data in a range within one chunk.
 func (d *Sparse) dataIn(at, end uint64) (start, length uint64) {
 	if d.closed.Load() {
 		return at, end - at

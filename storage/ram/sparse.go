@@ -32,8 +32,8 @@ func NewSparse(size uint64, base []byte, frames memory.PageAllocator) (*Sparse, 
 	return NewCharged(size, base, frames, nil)
 }
 
-// NewCharged is NewSparse with an account for the disk's heap, until Close. Its table of chunks
-// must fit. Chunks are charged as they come, also beyond the budget.
+// NewCharged creates a sparse disk whose heap is charged to an account until Close. Its table of chunks must fit the
+// budget. Chunks are charged as they are allocated, even beyond the budget.
 func NewCharged(size uint64, base []byte, frames memory.PageAllocator, account *budget.Account) (*Sparse, error) {
 	if size == 0 {
 		size = (uint64(len(base)) + sector - 1) / sector * sector

@@ -43,7 +43,7 @@ var DiskTimeouts = Timeouts{
 	NoPath: 2 * time.Minute, Stagger: time.Second,
 }
 
-// RegistryTimeouts give a path up sooner than those of a Disk: the user has other ways to the LUN.
+// RegistryTimeouts give up on a path sooner than DiskTimeouts, because the user has other ways to reach the LUN.
 var RegistryTimeouts = Timeouts{
 	Connect: 3 * time.Second, NopInterval: time.Second, NopTimeout: 3 * time.Second, Command: 30 * time.Second,
 	Retry: time.Second, Dial: time.Second, Poll: 10 * time.Second, Closing: 10 * time.Second, Stagger: time.Second,

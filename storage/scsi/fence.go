@@ -136,8 +136,8 @@ func (f *fence) run(ctx context.Context, s *Session) error {
 	return fmt.Errorf("%w: the target acknowledges each change of the reservation, and does not make it", block.ErrFenced)
 }
 
-// failOvertaken fails the writes of a disk that has lost the LUN unnoticed, before a Fence takes it again:
-// they are older than those of the owner in between.
+// failOvertaken fails the writes of a disk that has lost the LUN unnoticed, before a Fence takes it again. They are
+// older than what the intervening owner wrote, and must not overwrite it.
 func (d *Disk) failOvertaken(key, owner uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -40,7 +40,8 @@ func (s *Session) Exec(c CDB, in []byte, out ...[]byte) (n int, err error) {
 	return s.repeat(c, len(out) > 0, func() (int, error) { return s.ExecOnce(c, in, out...) })
 }
 
-// repeat is Exec for a caller that sees each attempt.
+// repeat calls attempt again for as long as the target reports a passing condition. Exec uses it, and so do callers
+// that must see each attempt.
 func (s *Session) repeat(c CDB, writes bool, attempt func() (int, error)) (n int, err error) {
 	end := time.Now().Add(s.d.config.Timeouts.Connect)
 	for atOnce := 0; ; {

@@ -64,8 +64,8 @@ func (d *Disk) revalidate() {
 	d.auditSoon()
 }
 
-// setOwned records that the LUN is reserved for a key. Writes that were held for that key resume;
-// those of another key fail. The disk is locked.
+// setOwned records that the LUN is reserved for a key. Writes that were held for that key resume, and writes held for
+// another key fail. The caller holds the disk's lock.
 func (d *Disk) setOwned(key uint64) {
 	if d.held != key {
 		d.failHeld()

@@ -8,8 +8,8 @@ import (
 const (
 	// MaxPortals is how many portals a disk can have had since it was opened.
 	MaxPortals = 256
-	// MaxSessions bounds the paths of a disk with several sessions for each portal. Some targets preempt
-	// one registration at a time, and keep those of lost sessions.
+	// MaxSessions bounds the paths of a disk with several sessions for each portal. Some targets preempt one
+	// registration at a time, and keep the registrations of lost sessions.
 	MaxSessions = 16
 )
 

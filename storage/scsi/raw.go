@@ -31,7 +31,7 @@ func (d *Disk) Session(path int) *Session {
 	return d.paths[path].session
 }
 
-// Session is that of a Disk.
+// Session returns the session of a path; see Disk.Session.
 func (r *Registry) Session(path int) *Session { return r.d.Session(path) }
 
 // Link returns the session's link.

@@ -15,7 +15,7 @@ var errRetired = errors.New("the portal was removed")
 // SetPortals opens paths by new portals. A path by any other portal is closed once one of these works.
 func (d *Disk) SetPortals(portals []string) error { return d.setPortals(portals, func(*path) {}) }
 
-// SetPortals is that of a Disk.
+// SetPortals changes the portals; see Disk.SetPortals.
 func (r *Registry) SetPortals(portals []string) error {
 	return r.d.setPortals(portals, func(p *path) { p.markStale(unknownPort) }) // as in OpenRegistry
 }

@@ -65,7 +65,7 @@ func (s *Session) Lock() { s.d.mu.Lock() }
 // Unlock unlocks the session, and completes the requests that have ended meanwhile.
 func (s *Session) Unlock() { s.UnlockIn(nil) }
 
-// UnlockIn is Unlock with the completions as part of a burst, which may be nil.
+// UnlockIn unlocks the session like Unlock, and delivers the completions as part of a burst, which may be nil.
 func (s *Session) UnlockIn(b *burst.Burst) {
 	over := s.ended
 	s.ended = list{}
@@ -84,7 +84,7 @@ func (s *Session) Fail(err error) {
 	s.more.Broadcast()
 }
 
-// End is Fail for a caller that does not hold the lock.
+// End takes the lock and fails the session.
 func (s *Session) End(err error) {
 	s.d.mu.Lock()
 	s.Fail(err)

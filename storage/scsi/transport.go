@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Transport connects the paths of one LUN. A path keeps its number and its portal for as long as the
-// disk is open. The number is that of its portal, plus MaxPortals for each earlier session of that portal.
+// Transport connects the paths of one LUN. A path keeps its number and its portal for as long as the disk is open. A
+// path's number is its portal's number, plus MaxPortals for each earlier session of that portal.
 type Transport interface {
 	// Connect opens a path. When it returns, the target port executes no command of the path's earlier
 	// links any more. For a Registry it is enough that the link registers no key before that is so.

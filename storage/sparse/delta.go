@@ -6,9 +6,8 @@ import (
 	"io"
 )
 
-// A delta stream has some ranges of a disk, in ascending order. Its records are those of a sparse
-// stream, each behind its offset in 8 bytes, big-endian. It ends with an empty record at the size of
-// the disk.
+// A delta stream has some ranges of a disk, in ascending order. Each record is a record of a sparse stream, preceded by
+// its offset in 8 bytes, big-endian. It ends with an empty record at the size of the disk.
 const deltaHeaderSize = 8 + headerSize
 
 // Ranges returns the first range from at on, or a length of 0 after the last one.

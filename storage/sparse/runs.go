@@ -2,7 +2,7 @@ package sparse
 
 import "bytes"
 
-// blockSize is the unit in which zeroes are looked for: that of most file systems.
+// blockSize is the unit in which zeroes are looked for. It is the block size of most file systems.
 const blockSize = 4096
 
 var zeroBlock [blockSize]byte

@@ -15,8 +15,8 @@ type Mapped interface {
 	NextData(at uint64) (start, length uint64)
 }
 
-// SkipZeroes is that of a Skipper, or passes over a hole in an io.SectionReader of a Mapped.
-// It skips nothing in any other reader.
+// SkipZeroes skips zeroes if r is a Skipper, or an io.SectionReader of a Mapped that is at a hole. It skips nothing in
+// any other reader.
 func SkipZeroes(r io.Reader, unit uint64) uint64 {
 	switch r := r.(type) {
 	case Skipper:

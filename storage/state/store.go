@@ -177,7 +177,7 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	return nil
 }
 
-// buffers has those of replaced texts. One whose write has failed is not used again.
+// buffers recycles the buffers of replaced texts. A buffer whose write has failed is not used again.
 var buffers sync.Pool
 
 // bufferFor returns whole units, with zeroes after n bytes.

@@ -12,8 +12,8 @@ const (
 	stallTime = 10 * time.Second
 )
 
-// progress is that of a device's reads, or of its writes: a disk may serve only one kind. The device's
-// lock guards it.
+// progress tracks either the reads or the writes of a device, because a failing disk may still serve one kind. The
+// device's lock guards it.
 type progress struct {
 	pending int       // requests that were begun and have not ended
 	moved   time.Time // when one last succeeded, or the first became pending

@@ -12,8 +12,8 @@ type seal struct {
 	tag   [tagSize]byte
 }
 
-// seals are those of an extent's slots, outside the heap. Each frame has 8 bytes of every seal: the
-// nonce, and the two halves of the tag.
+// seals holds the seals of an extent's slots, outside the heap. Each frame has 8 bytes of every seal: the nonce, and
+// the two halves of the tag.
 type seals struct {
 	from   memory.PageAllocator
 	frames [3]memory.HPA

@@ -125,7 +125,7 @@ func Queued(write bool, tag int, lba uint64, sectors int, regions ...Region) Com
 	return c
 }
 
-// Packet is PACKET with DMA.
+// Packet returns an ATAPI PACKET command that transfers by DMA.
 func Packet(cdb []byte, regions ...Region) Command {
 	return Command{Opcode: 0xA0, Features: 1, Packet: cdb, Regions: regions}
 }

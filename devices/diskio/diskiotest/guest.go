@@ -58,7 +58,7 @@ func NewGuest(t T) *Guest {
 	return NewGuestOn(t, space)
 }
 
-// NewGuestOn is NewGuest with a Space that has Size bytes of RAM.
+// NewGuestOn creates a guest in the given address space, which must have Size bytes of RAM.
 func NewGuestOn(t T, space *memory.Space) *Guest {
 	const ecam, slot = 0xB000_0000, 1
 	g := &Guest{Function: Function{space, devices.NewMMIOBus(), ecam + slot<<15}, Clock: clocktest.NewFake(time.Unix(1e9, 0)), t: t}

@@ -118,7 +118,7 @@ type Queue struct {
 // Submissions is the address of the submission queue.
 func (q Queue) Submissions() memory.GPA { return q.Base + memory.GPA(q.ID)*Room }
 
-// Completions is that of the completion queue.
+// Completions returns the address of the completion queue.
 func (q Queue) Completions() memory.GPA { return q.Submissions() + completionsAt }
 
 // Clear empties both.

@@ -101,7 +101,7 @@ func (e *engine) run(s tpm.State, c tpm.Command, fail bool) (next tpm.State, res
 	return next, bytes.Clone(m.response[:size]), nil
 }
 
-// memory is that of the module. An access outside of it panics.
+// memory is the module's linear memory. An access outside of it panics.
 type memory []byte
 
 func (m memory) bytes(at, size int32) []byte { return m[at:][:size:size] }

@@ -12,7 +12,7 @@ import (
 // sampleEvery is the average number of completions for each one that is timed.
 const sampleEvery = 32
 
-// timed is Complete with its time charged to the VM. The thread that submits is charged anyway.
+// timed completes a request and charges the time to the VM. The thread that submits is charged anyway.
 func (q *queue) timed(r *request, more bool) {
 	r.skip = 1 + rand.Uint32N(2*sampleEvery-1) // so that a guest cannot tell which one is next
 	meter, own := q.model.meter, q.submitting.Load()

@@ -204,7 +204,7 @@ func (m *model) Reset() {
 	m.input = m.input[:0]
 }
 
-// Save writes the input that waits. The size is that of the terminal at hand.
+// Save writes the pending input. The size is not saved: it belongs to whichever terminal is attached.
 func (m *model) Save(e *snapshot.Encoder) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

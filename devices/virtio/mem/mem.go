@@ -87,9 +87,9 @@ func (d *Mem) Request(bytes uint64) {
 // Requested returns the requested size.
 func (d *Mem) Requested() uint64 { return d.model.requested.Load() }
 
-// UnplugAll is called at the machine's reset, after that of all devices, which pin memory. A reset of
-// the device alone keeps the blocks. Those that are being evicted stay too: a driver that finds any
-// plugged begins by unplugging them.
+// UnplugAll unplugs the blocks when the machine is reset. It runs after all other devices are reset, because they pin
+// memory. A reset of this device alone keeps the blocks. Blocks that are being evicted stay too: a driver that finds
+// any plugged begins by unplugging them.
 func (d *Mem) UnplugAll() {
 	m := &d.model
 	m.requested.Store(0)

@@ -1,4 +1,4 @@
-// Package rng is the virtio entropy device. Its bytes are those of crypto/rand.
+// Package rng is the virtio entropy device. Its bytes come from crypto/rand.
 //
 // Imports allowed: devices/virtio, snapshot.
 //

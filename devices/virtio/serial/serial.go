@@ -11,7 +11,7 @@ import (
 // MaxRequest bounds what waits for the guest.
 const MaxRequest = 64 << 10
 
-// The port has number 1, since drivers expect a console at 0. Queues 0 and 1 are those of port 0.
+// The port has number 1, since drivers expect a console at 0. Queues 0 and 1 belong to port 0.
 const (
 	portID          = 1
 	controlReceive  = 2
@@ -108,7 +108,7 @@ func (p *Port) Send(request []byte) {
 // SetMark stores a bit for the host, which goes with the saved state. The guest cannot change it.
 func (p *Port) SetMark(on bool) { p.model.locked(func() { p.model.marked = on }) }
 
-// Marked returns that bit.
+// Marked reports whether the port's mark is set.
 func (p *Port) Marked() (on bool) {
 	p.model.locked(func() { on = p.model.marked })
 	return on

@@ -58,7 +58,7 @@ func Attach(t T, space *memory.Space, mmio *devices.Bus, root *pci.Root, slot in
 	return &Driver{Guest: &Guest{Space: space, MMIO: mmio, PCI: root, t: t, free: free, base: free &^ (Size - 1)}, slot: slot}
 }
 
-// AttachECAM is Attach for a machine whose configuration space is on its MMIO bus.
+// AttachECAM attaches a driver in a machine whose configuration space is on its MMIO bus.
 func AttachECAM(t T, space *memory.Space, mmio *devices.Bus, ecam uint64, slot int, free memory.GPA) *Driver {
 	d := Attach(t, space, mmio, nil, slot, free)
 	d.ecam = ecam
@@ -155,9 +155,8 @@ func (d *Driver) Reset() bool {
 	return d.Common(Status, 1) == 0
 }
 
-// Start does all that a driver does before it uses a device: it takes those of
-// the wanted features that are offered, and enables every queue with up to size
-// descriptors.
+// Start initializes the device as a driver would. It accepts the wanted features that are offered, and enables every
+// queue with up to size descriptors.
 func (d *Driver) Start(want uint64, size int) {
 	d.t.Helper()
 	d.Probe()

@@ -57,7 +57,7 @@ func New(t T) *Guest {
 	return NewOn(t, space)
 }
 
-// NewOn is New with a Space that has Size bytes of RAM.
+// NewOn creates a guest in the given address space, which must have Size bytes of RAM.
 func NewOn(t T, space *memory.Space) *Guest {
 	g := &Guest{
 		Space: space, MMIO: devices.NewMMIOBus(), Clock: clocktest.NewFake(time.Unix(1e9, 0)), t: t, free: 0x1000,

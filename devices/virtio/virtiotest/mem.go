@@ -27,7 +27,7 @@ func (d *Driver) MemSubmit(kind uint16, at memory.GPA, blocks uint16) virtio.Buf
 	return response
 }
 
-// MemAsk is MemSubmit for a request that is answered at once.
+// MemAsk submits a request that the device answers at once, and returns the answer.
 func (d *Driver) MemAsk(kind uint16, at memory.GPA, blocks uint16) (response, state int) {
 	d.t.Helper()
 	b := d.MemSubmit(kind, at, blocks)

@@ -41,7 +41,7 @@ func (c *Conn) SetReadDeadline(t time.Time) error {
 	return nil
 }
 
-// SetWriteDeadline is that for Write.
+// SetWriteDeadline sets the deadline for Write.
 func (c *Conn) SetWriteDeadline(t time.Time) error {
 	c.model.mu.Lock()
 	defer c.model.mu.Unlock()

@@ -77,7 +77,7 @@ func (l *Listener) Close() error {
 	}
 }
 
-// end is Close with the model's mu held.
+// end closes the listener. The caller holds the model's mu.
 func (l *Listener) end() {
 	if l.model.listeners[l.port] == l {
 		delete(l.model.listeners, l.port)

@@ -55,7 +55,7 @@ type model struct {
 	cid    uint64
 	moved  atomic.Bool // the guest does not know yet that its connections are gone
 
-	// The serving of the transmit queue guards taken, that of the receive queue loaded.
+	// taken is guarded by the transmit queue's turn, and loaded by the receive queue's.
 	taken, loaded memory.Pins
 
 	mu        sync.Mutex // guards what follows; never held while guest memory is waited for

@@ -27,7 +27,7 @@ type Function struct {
 	nextCap uint32
 	table   vectors
 	msix    uint32 // its capability, 0: none
-	// The same.
+	// the offsets of these capabilities; 0: none
 	power, express, lastExtended uint32
 
 	sriov *SRIOV    // of a physical function
@@ -41,7 +41,7 @@ type bar struct {
 	model Model
 }
 
-// NewFunction returns one without registers. Its interrupt line is 11.
+// NewFunction returns a function without BARs. Its interrupt line is 11.
 func NewFunction(vendor, product uint16, class uint32) *Function {
 	f := &Function{nextCap: 0x40}
 	binary.LittleEndian.PutUint16(f.Config[0:], vendor)
@@ -75,7 +75,7 @@ func (f *Function) SetBAR(i int, size uint64, ports bool, m Model) {
 	binary.LittleEndian.PutUint64(f.writable[at:], -size)
 }
 
-// SetBAR32 is SetBAR for memory below 4 GiB, which leaves the next register free.
+// SetBAR32 sets a 32-bit memory BAR, which leaves the next register free.
 func (f *Function) SetBAR32(i int, size uint32, m Model) {
 	f.bars[i] = bar{uint64(size), false, m}
 	binary.LittleEndian.PutUint32(f.Config[0x10+4*i:], 0x70000000+uint32(i)<<24)
@@ -98,7 +98,7 @@ func (f *Function) address(i int) uint64 {
 	return binary.LittleEndian.Uint64(f.Config[0x10+4*i:]) &^ 0xf
 }
 
-// AddCapability adds one with its contents after ID and link, and says where it is.
+// AddCapability adds a capability and returns its offset. body is what follows the ID and the next pointer.
 func (f *Function) AddCapability(id byte, body []byte) (at uint32) {
 	at = f.nextCap
 	f.nextCap += uint32(len(body)+2+3) &^ 3
@@ -164,7 +164,7 @@ func (f *Function) ResetItself() {
 	f.forget()
 }
 
-// forget is a reset. f.mu is held.
+// forget resets the function. The caller holds f.mu.
 func (f *Function) forget() {
 	f.Resets.Add(1)
 	if f.OnReset != nil {

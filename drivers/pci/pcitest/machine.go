@@ -105,7 +105,7 @@ func (m *Machine) Line(irq int) (pci.Interrupt, error) {
 	return m.lines[irq], nil
 }
 
-// Send is what a device writes to a CPU.
+// Send delivers a device's MSI write.
 func (m *Machine) Send(addr uint64, data uint32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -115,7 +115,7 @@ func (m *Machine) Send(addr uint64, data uint32) {
 	m.msis[data].Raise()
 }
 
-// Raise is an interrupt on a line.
+// Raise raises an interrupt line.
 func (m *Machine) Raise(irq int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -124,7 +124,7 @@ func (m *Machine) Raise(irq int) {
 	}
 }
 
-// Unmasked is how often a line was let through again.
+// Unmasked returns how often a line was unmasked.
 func (m *Machine) Unmasked(irq int) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()

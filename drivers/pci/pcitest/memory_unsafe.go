@@ -9,11 +9,10 @@ import (
 	"ringo/drivers/dma"
 )
 
-// Memory gives the memory of this process to fake devices. Its physical addresses
-// are those of the program plus a distance, so whoever mixes them up is found out.
-// Beyond each page that a driver has asked about, nothing can be reached.
+// Memory lets fake devices access the memory of this process. Its physical addresses are virtual addresses plus an
+// offset, which exposes code that confuses the two. Devices can reach only the pages that a driver has asked about.
 type Memory struct {
-	Limit uint64 // that of the last Alloc
+	Limit uint64 // the limit passed to the last Alloc
 
 	mu     sync.Mutex
 	pages  map[uint64]bool // that devices may reach

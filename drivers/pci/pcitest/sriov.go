@@ -65,7 +65,7 @@ func (s *SRIOV) SetAddress(addr uint64) {
 // Enabled returns how many VFs there are.
 func (s *SRIOV) Enabled() int { return len(s.plugged) }
 
-// reset is that of the PF, which keeps only ARI Capable Hierarchy. Its mu is held.
+// reset resets the capability together with the PF. Only ARI Capable Hierarchy survives. The caller holds the PF's mu.
 func (s *SRIOV) reset() {
 	c := s.pf.Config[s.at:]
 	c[0x08] &= 0x10

@@ -39,7 +39,7 @@ func unitOf(p *scsiring.PathInfo) unit {
 // Nexus is a path to a LUN of a SAN.
 type Nexus struct {
 	scsiring.PathInfo
-	// Queues are those of its driver VM.
+	// Queues are the queues to its driver VM.
 	Queues []*scsiring.Queue
 	// Life ends when the adapter removes the path, or the run ends.
 	Life context.Context
@@ -196,7 +196,7 @@ func (f *Fabric) found(p *scsiring.PathInfo, d *Disk) {
 // maxUnits bounds the record of local disks, since a driver VM can invent target ports.
 const maxUnits = 16 * scsiring.MaxPaths
 
-// follow serves a path as that of a local disk until its LUN is claimed, and then offers it to the SAN.
+// follow serves a path as a local disk until its LUN is claimed, and then offers it to the SAN.
 func (r *Run) follow(present context.Context, info scsiring.PathInfo, probed func()) {
 	f, u := r.card.config.Fabric, unitOf(&info)
 	if f == nil || u.target == 0 {

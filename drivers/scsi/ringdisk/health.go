@@ -37,7 +37,7 @@ func (t *task) readsLog() bool {
 	return ok
 }
 
-// prepareLogSense is prepare for a task that readsLog.
+// prepareLogSense builds the LOG SENSE command for a task that reads a log page.
 func (t *task) prepareLogSense() {
 	c, cdb := &t.command, scsi.LogSense(t.request.Done.(*logSense).page)
 	c.Op, c.Pieces, c.Length = scsiring.OpDataIn, t.request.Pieces, scsi.LogBytes

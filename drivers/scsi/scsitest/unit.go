@@ -57,7 +57,8 @@ func NewDisk(sector int, sectors uint64) *Unit {
 	return &Unit{Sector: sector, Sectors: sectors, Faults: []Reply{Check(6, 0x29, 0)}, stored: map[uint64][]byte{}}
 }
 
-// HealthLogs are the Logs of an SSD with an informational exception, and a percentage of its endurance used.
+// HealthLogs returns the log pages of an SSD with an informational exception, and with wear percent of its endurance
+// used.
 func HealthLogs(asc, ascq, wear byte) map[byte][]byte {
 	return map[byte][]byte{0: {0, 0x11, 0x2f}, 0x11: {0, 1, 3, 4, 7: wear}, 0x2f: {0, 0, 3, 4, asc, ascq, 35, 60}}
 }

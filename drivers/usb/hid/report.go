@@ -7,8 +7,7 @@ import (
 )
 
 const (
-	// reportLength is that of the boot protocol: modifiers, a byte without meaning, and
-	// the keys that are down.
+	// reportLength is the length of a boot protocol report: modifiers, a reserved byte, and the keys that are down.
 	reportLength = 8
 	firstKey     = 2
 	// lastError is the highest of the numbers that stand for no key, but for trouble: too

@@ -13,7 +13,7 @@ import (
 // for the device.
 const commandTime = 5 * time.Second
 
-// commands are those for the controller, one at a time.
+// commands sends commands to the controller, one at a time.
 type commands struct {
 	usb.Turn
 	ring

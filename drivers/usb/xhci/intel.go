@@ -8,8 +8,8 @@ const vendorIntel = 0x8086
 // their like: their ports belong to an EHCI controller until somebody takes them.
 var shared = []uint16{0x1e31, 0x8c31, 0x8cb1, 0x8d31, 0x9c31, 0x9cb1}
 
-// Registers of theirs in the configuration space: who has the wires of USB 2, and which ports
-// have those of USB 3. The one behind each has the ports that the firmware leaves to others.
+// Intel's port routing registers in the configuration space. They select which controller gets the USB 2 wires, and
+// which ports have USB 3 enabled. Each is followed by a mask of the ports that the firmware lets the OS change.
 const (
 	regXUSB2PR = 0xd0
 	regPSSEN   = 0xd8

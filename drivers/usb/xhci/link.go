@@ -36,7 +36,7 @@ type link struct {
 
 	block   dma.Block
 	spared  bool            // the block is a spare one
-	context []atomic.Uint32 // as the controller keeps it: first that of the slot
+	context []atomic.Uint32 // the controller's device context, which begins with the slot context
 	using   usb.Turn        // of control
 	control endpoint
 	listen  atomic.Pointer[endpoint]
@@ -145,7 +145,7 @@ type input struct {
 	size  int // words of a context
 }
 
-// context is that of the slot, 0, or of an endpoint.
+// context returns the slot context for i = 0, and otherwise an endpoint's context.
 func (in input) context(i int) []atomic.Uint32 { return in.words[(i+1)*in.size:][:in.size] }
 
 // configure has the controller take over the contexts that which names.

@@ -1,6 +1,6 @@
 package xhci
 
-// Class is that of the PCI devices: serial bus, USB, xHCI.
+// Class is the PCI class of the controllers: serial bus, USB, xHCI.
 const Class = 0x0c0330
 
 // Capability registers.

@@ -90,7 +90,7 @@ func (a *Adapters) Open(ctx context.Context, c Config) (*Disk, error) {
 	return &Disk{d, t}, nil
 }
 
-// OpenRegistry is Open for many writers.
+// OpenRegistry opens a LUN that many nodes write at once.
 func (a *Adapters) OpenRegistry(ctx context.Context, c Config) (*Registry, error) {
 	t, lun, err := a.newTransport(ctx, c, true)
 	if err != nil {
@@ -179,11 +179,11 @@ func (r *Registry) Close() error {
 // Paths returns the multipath status, with an entry for each target port that no adapter has seen.
 func (d *Disk) Paths() []block.Path { return append(d.Disk.Paths(), d.transport.unseen()...) }
 
-// Paths is that of a Disk.
+// Paths lists the paths, including configured targets that no adapter sees.
 func (r *Registry) Paths() []block.Path { return append(r.Registry.Paths(), r.transport.unseen()...) }
 
 // SetTargets opens paths to new target ports. A path to any other is closed once one of these works.
 func (d *Disk) SetTargets(targets []uint64) error { return d.transport.setTargets(targets) }
 
-// SetTargets is that of a Disk.
+// SetTargets changes the target ports; see Disk.SetTargets.
 func (r *Registry) SetTargets(targets []uint64) error { return r.transport.setTargets(targets) }

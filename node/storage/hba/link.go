@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// Timeouts of commands, in seconds. That of reads and writes is short, since only Linux can abort a
-	// command that another node's LUN reset has ended without a status.
+	// Timeouts of commands, in seconds. Reads and writes get a short one, since only Linux can abort a command that
+	// another node's LUN reset has ended without a status.
 	transferTimeout = 10
 	commandTimeout  = 30
 	// silence is how long a target may answer nothing while the adapter ends its commands.
@@ -49,7 +49,7 @@ type link struct {
 
 	commands     [scsi.Slots]scsiring.Command
 	sent         int // commands that a queue has
-	writes       int // those of them with data for the target
+	writes       int // how many of them carry data to the target
 	held         int // the slot of a REGISTER that waits for these, or -1
 	resetting    bool
 	lastReceived time.Time

@@ -216,7 +216,7 @@ func (t *transport) losses() map[route]*loss {
 	return all
 }
 
-// endLosses is reset for a caller that may give up.
+// endLosses calls reset, but returns early when ctx ends.
 func (t *transport) endLosses(ctx context.Context, n *ringdisk.Nexus) error {
 	result := make(chan error, 1)
 	go func() { result <- t.reset(n) }()

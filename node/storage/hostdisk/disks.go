@@ -21,7 +21,7 @@ type Disk struct {
 	block.Disk
 }
 
-// Disks are those of one host. Any goroutine may use them.
+// Disks is the set of one host's disks. It is safe for concurrent use.
 type Disks struct {
 	inventory *inventory.Current
 

@@ -89,7 +89,7 @@ func nthName(like string, n int) string {
 	return like[:min(2, len(like))] + letters
 }
 
-// covers reports whether an enumerated name is that of a record's disk or of one of its partitions.
+// covers reports whether an enumerated name refers to a record's disk or to one of its partitions.
 func covers(r inventory.Name, name string) bool {
 	_, ok := partitionNumber(name, r.Name, partitionName)
 	return ok

@@ -78,7 +78,7 @@ func (d *Disk) ids() (all []string) {
 	return all
 }
 
-// uniqueIDs are those of a disk's ids that no other disk has.
+// uniqueIDs returns the IDs of a disk that no other disk has.
 func uniqueIDs(disks []Disk, d *Disk) []string {
 	return slices.DeleteFunc(d.ids(), func(id string) bool { return len(matchID(disks, id)) > 1 })
 }

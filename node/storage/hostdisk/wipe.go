@@ -58,8 +58,8 @@ func errInClusterPool(name, done string, h Header) error {
 	return fmt.Errorf("%w: %s is not %s, because it is in the pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, done, h.lun.PoolName)
 }
 
-// OpenToErase is Open for a location that is open by no other path either, and that the cluster does not
-// have in a pool.
+// OpenToErase opens a location in order to erase it. It fails if the location is open by any path, or belongs to a pool
+// of the cluster.
 func (s *Disks) OpenToErase(l Location, user string, clusterHas func(*slab.Header) bool) (*block.Handle, error) {
 	for _, other := range s.pathsTo(l)[1:] {
 		release, err := s.claim(other, user)

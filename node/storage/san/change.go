@@ -80,7 +80,7 @@ func (m *Manager) Apply() {
 	}
 }
 
-// follow is Apply for one LUN. The lock is held.
+// follow applies the current configuration to one LUN. The caller holds the lock.
 func (m *Manager) follow(u *lun) {
 	s := u.sanIn(m.env.Bundle())
 	if s == nil {

@@ -84,7 +84,7 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 	return block.NewHandle(u.disk, false, r.close), nil
 }
 
-// OpenReserved opens a LUN for the node itself, reserved as those of its own VMs are.
+// OpenReserved opens a LUN for the node's own use, and reserves it in the same way as for one of the node's VMs.
 func (m *Manager) OpenReserved(ctx context.Context, name, user string) (*block.Handle, error) {
 	u, err := m.open(ctx, name, user)
 	if err != nil {
@@ -176,7 +176,7 @@ func (m *Manager) Sever(v *Owner) {
 	}
 }
 
-// reservation is that of one user on one LUN.
+// reservation is one user's reservation of one LUN.
 type reservation struct {
 	manager *Manager
 	lun     *lun
@@ -301,10 +301,10 @@ func (g ownGuard) Release(ctx context.Context, _ string, d block.Shared) {
 	}
 }
 
-// Release removes all reservations from a LUN that this node does not use: those of a
-// node that died, or of a cluster that is no more. inUse may refuse by the keys that it has.
+// Release removes all reservations from a LUN that this node does not use, such as the ones left by a dead node or a
+// dissolved cluster. inUse sees the registered keys, and may refuse.
 //
-// If a fence of the LUN is unproven, Release only waives that, also while the LUN is in use.
+// If a fence of the LUN is unproven, Release only waives that proof. That works also while the LUN is in use.
 func (m *Manager) Release(ctx context.Context, name string, inUse func(keys []uint64) error) (err error) {
 	if d := m.inUse(name); d != nil {
 		if waived, err := m.waive(ctx, name, d); waived || err != nil {

@@ -146,7 +146,7 @@ func (m *Mirror) skipSector(offset uint64, cause error) error {
 	return nil
 }
 
-// rewritten forgets the bad sectors of a locked range that all legs have got, and has that stored.
+// rewritten forgets the bad sectors in a locked range that was written to all legs, and stores the new list.
 func (m *Mirror) rewritten(offset, length uint64) error {
 	gone := m.bad.within(offset, length)
 	if gone == nil {

@@ -38,7 +38,7 @@ type bitmap struct {
 
 type page struct {
 	marked  [pageData]byte
-	stable  [pageData]byte // those of them that all legs have
+	stable  [pageData]byte // the bits that are stable on all legs
 	touched [pageData]byte // since the last Sweep
 	written [pageData]byte // by this mirror
 	dirty   bool           // the legs have something else than marked

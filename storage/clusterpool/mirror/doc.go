@@ -4,7 +4,7 @@
 //   - A write is copied from the guest once. The bit of its region is made stable in the write-intent
 //     bitmap of all legs, it goes to all legs with FUA, and it is answered when all have it. So a leg
 //     that loses its write cache has lost nothing, and a flush has nothing to do.
-//   - Writes that overlap, and copies between legs, take their turns by a lock of their range.
+//   - Writes that overlap, and copies between legs, are serialized by a range lock.
 //   - A read goes to the nearest current leg, and to another if that fails.
 //   - Metadata is read from all current legs. A Judge picks the best copy of each block, and the others are
 //     rewritten. Copies between legs do the same, so damage on one leg never replaces a sound block.

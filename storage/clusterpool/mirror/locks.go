@@ -11,7 +11,7 @@ const lockSpan, lockChains = 64 << 10, 128
 
 // rangeLocks gives overlapping ranges their turns in the order in which they were enqueued.
 type rangeLocks struct {
-	mu      sync.Mutex // protects the fields below, and those of the locks
+	mu      sync.Mutex // protects the fields below, and the fields of each lock
 	chains  [lockChains + 1]*rangeLock
 	waiting int // locks that are not granted
 }
@@ -34,7 +34,7 @@ func (q *rangeLocks) enqueue(offset, length uint64) *rangeLock {
 	return l
 }
 
-// add is enqueue for a lock of the caller's.
+// add queues a lock that the caller has allocated.
 func (q *rangeLocks) add(l *rangeLock, offset, length uint64) {
 	l.start, l.end = offset, offset+length
 	q.mu.Lock()

@@ -1,6 +1,6 @@
 package pooltest
 
-// These methods are for the function of LUN.OnLanding.
+// The function passed to LUN.OnLanding uses these methods to inspect or damage a write.
 
 // Page returns the first page of a write.
 func (c *Command) Page() []byte { return c.patches[0].data[:] }
@@ -12,10 +12,10 @@ func (c *Command) EachLanding(f func(page uint64, whole bool)) {
 	}
 }
 
-// Lose has the write succeed without any effect.
+// Lose makes the write succeed without any effect.
 func (c *Command) Lose() { c.landing = nil }
 
-// Misdirect has a write of one page land at another offset. replaced gets what was there.
+// Misdirect makes a write of one page land at another offset. replaced is called with the old content there.
 func (c *Command) Misdirect(offset uint64, replaced func(old []byte)) {
 	p := c.patches[0]
 	p.number = offset / pageSize

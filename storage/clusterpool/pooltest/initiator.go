@@ -273,8 +273,8 @@ func (i *initiator) close() {
 	}
 }
 
-// step sends a command about reservations by some sessions at once, and returns those on which it has
-// succeeded. f is called at the target.
+// step sends a reservation command on several sessions at once, and returns the sessions on which it succeeded. f runs
+// at the target.
 func (i *initiator) step(ctx context.Context, name string, by func() []*session, f func(*Command) error) (good []*session, err error) {
 	var results []chan error
 	var all []*session

@@ -2,7 +2,7 @@ package pooltest
 
 import "sync"
 
-// KeyStore is an unlock.Store that outlasts the starts of a node.
+// KeyStore is an unlock.Store in memory that survives the restarts of a node.
 type KeyStore struct {
 	mu   sync.Mutex
 	text []byte

@@ -23,7 +23,7 @@ type Fate struct {
 
 // Log is the ordered log of a cluster. Each start of a node has its own View of it.
 type Log struct {
-	mu      sync.Mutex // protects the fields below, and those of the views
+	mu      sync.Mutex // protects the fields below, and the fields of each view
 	state   *catalog.State
 	latest  entry
 	views   map[string]*View
@@ -114,7 +114,7 @@ func (l *Log) Reset(node string) { l.event(func() { l.state.Reset(node) }) }
 // Complete lists a new NVRAM volume, as the entry does that gives it to its VM.
 func (l *Log) Complete(id catalog.ID) { l.event(func() { l.state.Complete(id) }) }
 
-// Enter is the entry of a node's start. It returns the node's view, and ends that of its last start.
+// Enter records that a node has started. It returns the node's view, and ends the view from its previous start.
 func (l *Log) Enter(node string) *View {
 	v := &View{log: l, node: node, boot: 1, newer: make(chan struct{})}
 	l.event(func() {

@@ -21,10 +21,10 @@ const (
 	// Tgt has registrations that belong to a connection and are lost at a restart. A command that was
 	// admitted runs on after a preemption and after a new login, until the LUN is reset.
 	Tgt
-	// LIO is Standard, but when one registration of a node is preempted, it refuses the others until the
-	// node registers again.
+	// LIO behaves like Standard, except that when one registration of a node is preempted, it refuses the others until
+	// the node registers again.
 	LIO
-	// Careless is Standard, but lets anybody write.
+	// Careless behaves like Standard, except that it lets anybody write.
 	Careless
 	// Disk is a node's own. It has no reservations, and its commands end with the node's power.
 	Disk
@@ -40,7 +40,7 @@ type Command struct {
 	Step string
 
 	patches []patch
-	landing []patch // those of them that reach medium
+	landing []patch // the patches that reach medium
 	medium  *medium
 	fua     bool
 	control func(*Command) error // carries Step out

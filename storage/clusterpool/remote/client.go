@@ -27,7 +27,7 @@ type Client struct {
 	failed  chan struct{} // closed when err is set
 	ended   chan struct{} // closed when all requests have completed after the connection's end
 
-	mu      sync.Mutex // protects the fields below, and those of the calls
+	mu      sync.Mutex // protects the fields below, and the fields of each call
 	work    sync.Cond  // the sender may have something to do
 	info    block.Info
 	err     error // why the connection has ended

@@ -147,8 +147,8 @@ func (c *closer) fence(f func(context.Context) error) error {
 	return err
 }
 
-// sweep removes the keys of this node's closed routes, which lost connections keep, and that of the
-// node that added the LUN. A target has room for only so many.
+// sweep removes stale keys, because a target has room for only so many: the keys of this node's closed routes, which
+// lost connections keep, and the key of the node that added the LUN.
 func (c *closer) sweep(registry block.Registry, s *catalog.State, l *catalog.LUN) {
 	number := l.Routes[c.env.Node].Number
 	if number == c.swept {

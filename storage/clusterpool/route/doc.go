@@ -11,7 +11,7 @@
 //  4. If a write is unanswered, wait until the old route is closed.
 //  5. Repeat the requests of those volumes that the log still gives to this node.
 //
-// Each node with a direct route also closes retired routes, its own and those of others (close.go),
+// Each node with a direct route also closes retired routes, whichever node they belong to (close.go),
 // and forwards the requests of peers (forward.go).
 //
 // Imports allowed: internal/oplock, internal/wait, storage/block, storage/burst, storage/catalog, storage/clusterpool/remote.

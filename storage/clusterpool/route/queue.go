@@ -36,7 +36,7 @@ type queue struct {
 	// the writer lives, whose next flush would succeed without its writes.
 	writeThrough bool
 
-	mu      sync.Mutex // protects the fields below, and those of the ports
+	mu      sync.Mutex // protects the fields below, and the fields of each port
 	through transport  // nil while requests are held
 	number  uint32     // of the route that through belongs to, or last belonged to
 	info    block.Info // of the last transport

@@ -71,7 +71,7 @@ func (s Size) ReadLabels(d block.Disk, lun catalog.ID, count uint32, f func(slab
 	return s.readLabels(d, catalog.Run{LUN: lun, Span: catalog.Span{Count: count}}, f)
 }
 
-// readLabels is ReadLabels for any run of slabs.
+// readLabels calls f with the label of each slab in a run.
 func (s Size) readLabels(d block.Disk, r catalog.Run, f func(slab uint32, l Label)) error {
 	lun, count, end := r.LUN, r.Count, r.First+r.Count
 	sides := [2][]byte{make([]byte, min(count, labelBatch)*unit), make([]byte, min(count, labelBatch)*unit)}

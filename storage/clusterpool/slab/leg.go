@@ -133,7 +133,7 @@ type LegHeader struct {
 	Current    []uint32           `json:"current"`
 	Trashed    bool               `json:"trashed,omitempty"`
 	Unreadable []catalog.BadRange `json:"unreadable,omitempty"`
-	// Definition and Identity are those of the HA VM that writes to the volume, if there is one and it fits.
+	// Definition and Identity describe the HA VM that writes to the volume, if there is one and they fit.
 	Definition string `json:"definition,omitempty"`
 	Identity   string `json:"identity,omitempty"`
 	// Defined orders the definitions in the headers of a pool. Earlier versions leave it zero.

@@ -1,5 +1,5 @@
-// Package imagetest writes the images that qemu-img cannot make: the deltas and exports of ESXi, and the
-// checkpoints of Hyper-V. The tests of package diskimage have qemu-img read the former.
+// Package imagetest writes the images that qemu-img cannot make: the deltas and exports of ESXi, and the checkpoints of
+// Hyper-V. The tests of package diskimage check the ESXi images against qemu-img, which can read them.
 //
 // Imports allowed: none.
 //

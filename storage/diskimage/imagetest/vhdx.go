@@ -29,7 +29,7 @@ func guid(text string) []byte {
 
 func seal(b []byte) { le.PutUint32(b[4:], crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))) }
 
-// Make returns the file that some writes to a disk make. For a dynamic image that disk is all zeroes.
+// Make returns an image that records some writes to the disk before. For a dynamic image, before is all zeroes.
 func (v VHDX) Make(before []byte, writes ...Write) []byte {
 	const log, metadata, table, chunk = 1 * mib, 2 * mib, 3 * mib, 4096
 	const zero, present, partial = 2, 6, 7

@@ -45,7 +45,7 @@ const (
 	SESparse   = "SESPARSE"
 )
 
-// Descriptor returns the descriptor of a disk with one extent. Without a parent's name it is no delta.
+// Descriptor returns the descriptor of a disk with one extent. It describes a delta if parent is not empty.
 func Descriptor(kind, extent string, size int, cid uint32, parent string, parentCID uint32) []byte {
 	link := "parentCID=ffffffff\n"
 	if parent != "" {
@@ -56,7 +56,7 @@ func Descriptor(kind, extent string, size int, cid uint32, parent string, parent
 		cid, link, created, size/512, kind, extent)
 }
 
-// Delta returns the extent, of the type VMFSSparse or SESparse, that some writes to a disk make.
+// Delta returns a VMFSSparse or SESparse extent that records some writes to the disk before.
 func Delta(kind string, before []byte, writes ...Write) []byte {
 	if kind == SESparse {
 		return seSparse(Written(before, writes...), writes)
@@ -70,7 +70,7 @@ func vmfsSparse(disk []byte, writes []Write) []byte {
 	const directory = 2048
 	tables := (len(disk)/512 + perTable - 1) / perTable
 	file := make([]byte, directory+(4*tables+511)/512*512)
-	// allocate appends to the file, and enters the place at an offset.
+	// allocate appends content to the file, and stores its position in the table entry at an offset.
 	allocate := func(entry int, content []byte) {
 		le.PutUint32(file[entry:], uint32(len(file)/512))
 		file = append(file, content...)

@@ -15,13 +15,13 @@ import (
 	"ringo/storage/block"
 )
 
-// Dial is that of an initiator's configuration.
+// Dial is the type of the dial function in an initiator's configuration.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // Wired is an array behind a real initiator, whose connections a test watches.
 type Wired[D block.Disk] struct {
 	Backend
-	// Open is Array.Open with a function that wraps the node's Dial.
+	// Open works like Array.Open, and lets wrap intercept the node's Dial.
 	Open func(node int, wrap func(Dial) Dial) D
 	// Reserves reports whether a write to a connection begins with a reservation command.
 	Reserves func(p []byte) bool
@@ -31,7 +31,7 @@ type Wired[D block.Disk] struct {
 	Forget func()
 }
 
-// NewWired makes a Wired inside a synctest bubble. Its aborts fail after 10 s, as those of SPDK do.
+// NewWired makes a Wired inside a synctest bubble. Its aborts fail after 10 s, as they do with SPDK.
 type NewWired[D block.Disk] func(t *testing.T) Wired[D]
 
 // The keys of the last owner, of the node under test, and of a node that comes after it.

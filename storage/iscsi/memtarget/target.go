@@ -69,7 +69,7 @@ type Target struct {
 	// Misbehave is asked about each PDU that comes or goes; it may be nil.
 	Misbehave func(h *pdu.Header) Fault
 
-	// MisbehaveAt is Misbehave with the portal's number; it may be nil.
+	// MisbehaveAt works like Misbehave, and also gets the portal's number. It may be nil.
 	MisbehaveAt func(portal int, h *pdu.Header) Fault
 	// Override may give a command another status; it may be nil, and so may its result.
 	Override func(portal int, cdb []byte) *Status
@@ -137,7 +137,7 @@ func (t *Target) SetState(portal int, state byte) {
 	t.attentionAt(0x2a06, func(at int) bool { return first || changed && at == portal })
 }
 
-// state is that of a portal's group; ok is false if the target knows of none.
+// state returns the ALUA state of a portal's group. ok is false if the target has none.
 func (t *Target) state(portal int) (state byte, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

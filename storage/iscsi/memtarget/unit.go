@@ -25,7 +25,7 @@ func NewUnit(size int) *Unit {
 	return &Unit{Sector: 512, Thin: true, Serial: "memory-1", data: make([]byte, size), commands: map[byte]int{}}
 }
 
-// NewUnitOf is NewUnit with a content, which belongs to the unit from now on.
+// NewUnitOf creates a unit with the given content, and takes ownership of data.
 func NewUnitOf(data []byte) *Unit {
 	u := NewUnit(0)
 	u.data = data

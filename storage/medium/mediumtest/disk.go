@@ -27,7 +27,7 @@ func Image(fill byte, n int) []byte {
 // Disk is a disk to boot from, as another program has made it.
 func Disk(t *testing.T) []byte { return DiskWith(t, "boot/other", "other") }
 
-// DiskWith is Disk with a file at a path.
+// DiskWith makes a boot disk like Disk, with one more file.
 func DiskWith(t *testing.T, path, content string) []byte {
 	if _, err := exec.LookPath("xorriso"); err != nil {
 		if os.Getenv("RINGO_REQUIRE_QEMU") != "" {

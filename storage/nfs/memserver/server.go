@@ -19,7 +19,7 @@ type Export struct {
 	Path     string
 	ReadOnly bool
 	Squash   bool // the client may read, and change nothing
-	Others   bool // only other clients are listed
+	Others   bool // the export admits only other clients
 	Kerberos bool
 }
 
@@ -31,25 +31,25 @@ type Options struct {
 	NoLinks, NoReadDirPlus    bool   // NFS3ERR_NOTSUPP
 	Capacity                  uint64 // bytes; 0: a TiB
 	MaxFile                   uint64 // bytes; 0: any
-	CopyOnWrite               bool   // when it is full, it overwrites and links nothing either
-	Transfer                  int    // the most bytes of a READ or WRITE; 0: a MiB
-	Short                     bool   // it moves only a half of what is asked for
-	Fragment                  int    // the most bytes of a reply's fragment; 0: any
+	CopyOnWrite               bool   // when it is full, overwrites and links fail too
+	Transfer                  int    // the largest READ or WRITE in bytes; 0: a MiB
+	Short                     bool   // it transfers only half of what is asked for
+	Fragment                  int    // the largest fragment of a reply in bytes; 0: no limit
 	TargetSlots               int    // how many slots it wants used; 0: all
 	Grace                     time.Duration
 	WriteTime                 time.Duration
 	ReplacesBusy              bool // it ends a client without waiting for its requests, as NFS-Ganesha does
 	KeepsReplaced             bool // it serves the sessions of a client that was replaced
 	Endless                   bool // no directory's listing ends
-	Delay                     int  // so many reads and writes get NFS4ERR_DELAY
+	Delay                     int  // how many reads and writes get NFS4ERR_DELAY
 	Hang                      bool // it answers nothing
 	Tamper                    func(reply []byte) []byte
-	Withdrawn, VolatileHandle bool // all handles are stale; those from before a restart are
+	Withdrawn, VolatileHandle bool // Withdrawn makes all handles stale, VolatileHandle only handles from before a restart
 	// Fail is asked before each operation of version 4. A status other than 0 is the operation's result.
 	Fail func(operation uint32) (status uint32)
 }
 
-// Server is a NAS. Any goroutine may use it.
+// Server is a fake NAS. It is safe for concurrent use.
 type Server struct {
 	network memnet.Network
 	running sync.WaitGroup
@@ -61,7 +61,7 @@ type Server struct {
 	boot      uint32
 	off       bool
 	graceEnd  time.Time
-	conns     map[net.Conn]bool // true: a CREATE_SESSION was put off there
+	conns     map[net.Conn]bool // true if a CREATE_SESSION on the connection was told to wait
 	stallNext bool
 	stalled   chan struct{}
 	listeners []net.Listener
@@ -75,7 +75,7 @@ func New(o Options) *Server {
 	return s
 }
 
-// Set changes the options, but for the exports' paths.
+// Set changes the options, except for the exports' paths.
 func (s *Server) Set(change func(*Options)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +121,7 @@ func (s *Server) Stop() {
 	}
 }
 
-// Start follows Stop, and begins the grace period.
+// Start restarts the server after Stop, and begins the grace period.
 func (s *Server) Start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,7 +145,7 @@ func (s *Server) StallWrite() {
 	s.stallNext, s.stalled = true, make(chan struct{})
 }
 
-// FinishWrite carries that write out.
+// FinishWrite completes the write that StallWrite has held.
 func (s *Server) FinishWrite() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +156,7 @@ func (s *Server) FinishWrite() {
 	}
 }
 
-// CutAbort ends the connections of those who wait to replace a client.
+// CutAbort closes the connections that are waiting to replace a client.
 func (s *Server) CutAbort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,7 +167,7 @@ func (s *Server) CutAbort() {
 	}
 }
 
-// awaitWrite lets time pass within a write, without the lock. It reports whether the server has run all that time.
+// awaitWrite releases the lock while a write takes its time. It returns false if the server was stopped meanwhile.
 func (s *Server) awaitWrite() bool {
 	stall := s.stallNext
 	stalled := s.stalled
@@ -220,7 +220,7 @@ func readRecord(c net.Conn) (record []byte, err error) {
 	return record, err
 }
 
-// call is a request while it is carried out. The server is locked.
+// call is a request being executed. The server is locked meanwhile.
 type call struct {
 	*Server
 	conn net.Conn

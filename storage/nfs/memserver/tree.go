@@ -38,7 +38,7 @@ const pageSize = 4096
 
 type inode struct {
 	id       uint64
-	export   *Export // nil on the way to the exports
+	export   *Export // nil for the directories above the exports
 	links    int
 	modified time.Time
 	entries  map[string]*inode // nil for a file
@@ -140,7 +140,7 @@ func (s *Server) Used() uint64 {
 	return s.used
 }
 
-// Put stores a file in the place of any other, with the directories above it.
+// Put creates or replaces a file, and creates the directories above it.
 func (s *Server) Put(path string, data []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -293,14 +293,14 @@ func (s *Server) rename(dir *inode, name string, toDir *inode, toName string) st
 	return ok
 }
 
-// entry is one of a listing. Its cookie is its position plus 3.
+// entry is an entry of a directory listing. Its cookie is its position plus 3.
 type entry struct {
 	name   string
 	cookie uint64
 	*inode
 }
 
-// page returns as many entries after a cookie as fit some bytes.
+// page returns as many entries after a cookie as fit into a number of bytes.
 func (s *Server) page(dir *inode, cookie uint64, bytes uint32) (page []entry, end bool) {
 	all := slices.DeleteFunc(slices.Sorted(maps.Keys(dir.entries)), func(name string) bool { return !s.visible(dir.entries[name]) })
 	for at, size := max(cookie, 2)-2, 128; at < uint64(len(all)) || s.o.Endless; at++ {

@@ -2,7 +2,7 @@ package memserver
 
 import "cmp"
 
-// mountService is appendix I of RFC 1813.
+// mountService implements the MOUNT protocol (RFC 1813, appendix I).
 func (c *call) mountService(procedure uint32) {
 	const mnt, export, authSys, kerberos = 1, 5, 1, 390003
 	switch procedure {
@@ -69,7 +69,7 @@ func (c *call) wcc(n *inode) {
 	c.postOp(n)
 }
 
-// skipSattr3 passes new attributes.
+// skipSattr3 skips a sattr3.
 func (c *call) skipSattr3() {
 	for _, size := range []int{4, 4, 4, 8} {
 		if c.in.Bool() {

@@ -147,7 +147,7 @@ func (c *compound) onFile(code uint32, n *inode) (st status) {
 	return st
 }
 
-// withState has the operations that take a state ID.
+// withState executes the operations that take a state ID.
 func (c *compound) withState(code uint32, n *inode) status {
 	state := c.in.Fixed(16)
 	bypass := code == 25 && bytes.Count(state, []byte{255}) == 16

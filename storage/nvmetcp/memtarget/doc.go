@@ -2,7 +2,7 @@
 // reservations, a keep-alive timer and faults, and runs under testing/synctest. It shares no code
 // with the initiator, and ends a connection that breaks the protocol.
 //
-// Sources: those of package nvmetcp.
+// Sources: see package nvmetcp.
 //
 // Imports allowed: none.
 package memtarget

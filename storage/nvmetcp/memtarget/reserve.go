@@ -13,7 +13,7 @@ type registrant struct {
 	key  uint64
 }
 
-// reservation is that of the namespace.
+// reservation is the namespace's reservation state.
 type reservation struct {
 	registrants []*registrant
 	holder      *registrant

@@ -11,7 +11,7 @@ import (
 	"ringo/storage/share"
 )
 
-// Dir is a share in a directory of this PC.
+// Dir is a share backed by a local directory.
 type Dir string
 
 var _ share.FS = Dir("")

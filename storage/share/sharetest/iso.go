@@ -1,7 +1,7 @@
 package sharetest
 
-// ISO returns a file of so many blocks of 2048 bytes that passes for an ISO image. Each block begins with the
-// label, but for that of the volume descriptor.
+// ISO returns a file of 2048-byte blocks that passes for an ISO image. Each block except the volume descriptor begins
+// with the label.
 func ISO(label string, blocks int) []byte {
 	data := make([]byte, blocks*2048)
 	for i := range blocks {

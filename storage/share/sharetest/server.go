@@ -17,12 +17,12 @@ import (
 	"ringo/storage/share"
 )
 
-// Server is a NAS of any host name, whose paths are those below a directory. It can hang and fail.
+// Server is a fake NAS that answers to any host name and serves the files below Root. It can hang and fail.
 type Server struct {
 	Root     string
 	Files    share.FS // if it is set, all paths lead to it
-	Password string   // that SMB demands, if it is not empty
-	// Clients is how many are open. Reads counts the calls of ReadAt, and Waiting the operations that hang now.
+	Password string   // required for SMB, unless it is empty
+	// Clients counts the open clients, Reads the calls of ReadAt, and Waiting the operations that are hanging.
 	Clients, Reads, Waiting atomic.Int64
 
 	mu    sync.Mutex
@@ -30,7 +30,7 @@ type Server struct {
 	err   error
 }
 
-// NewServer makes one without files.
+// NewServer creates a server without files.
 func NewServer(t testing.TB) *Server { return &Server{Root: t.TempDir()} }
 
 // Put writes a file, and makes its folders.
@@ -73,7 +73,7 @@ func (s *Server) state() (awake chan struct{}, err error) {
 	return s.awake, s.err
 }
 
-// Open takes the place of mount.Open.
+// Open replaces mount.Open in tests.
 func (s *Server) Open(c share.Config) (share.FS, error) {
 	s.Clients.Add(1)
 	return &client{FS: cmp.Or[share.FS](s.Files, Dir(filepath.Join(s.Root, c.Path))), server: s, config: c, closed: make(chan struct{})}, nil
@@ -94,7 +94,7 @@ func (c *client) Close() {
 	})
 }
 
-// reach comes before each operation.
+// reach is called before each operation, and applies Hang and Fail.
 func (c *client) reach(ctx context.Context) error {
 	if awake, _ := c.server.state(); awake != nil {
 		c.server.Waiting.Add(1)

@@ -107,7 +107,7 @@ func testListing(t *testing.T, f share.FS) {
 	require.NoError(t, f.MakeDir(ctx, "many"))
 	require.NoError(t, f.MakeDir(ctx, "many/sub"))
 	for i := range 300 {
-		name := fmt.Sprintf("%0200d", i) // more than one answer holds
+		name := fmt.Sprintf("%0200d", i) // long names, so that the listing needs several answers
 		require.NoError(t, f.WriteFile(ctx, "many/"+name, make([]byte, i)))
 		want[name] = int64(i)
 	}

@@ -134,7 +134,7 @@ func (q *queue) complete(slot int) {
 	q.host.Doorbell()
 }
 
-// start gives a request to its path's Start, and reports whether there is one.
+// start passes a request to its path's Start. It returns false if the path has no Start.
 func (v *VM) start(q *queue, slot int) bool {
 	r, data, reply := q.Slot(slot)
 	v.mu.Lock()

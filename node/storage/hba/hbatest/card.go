@@ -19,9 +19,9 @@ import (
 	"ringo/storage/iscsi/memtarget"
 )
 
-// Times of the fakes.
+// Delays of the fakes.
 const (
-	Boot    = 500 * time.Millisecond // of a driver VM that is restarted
+	Boot    = 500 * time.Millisecond // for a driver VM to restart
 	relogin = 200 * time.Millisecond // after the target has dropped a link
 )
 
@@ -76,7 +76,7 @@ func NewCard(t testing.TB, f *ringdisk.Fabric, wwpn uint64, target *memtarget.Ta
 	return c
 }
 
-// exclusive runs f while no run starts or ends otherwise.
+// exclusive runs f while nothing else starts or ends a run.
 func (c *Card) exclusive(f func()) {
 	c.life <- struct{}{}
 	defer func() { <-c.life }()
@@ -253,7 +253,8 @@ func (x *Command) Send() {
 	})
 }
 
-// SendUnlessReset is Send for a command that has waited in the target's task set, which a LUN reset clears.
+// SendUnlessReset sends a command that has waited in the target's task set, unless a LUN reset has cleared that set
+// meanwhile.
 func (x *Command) SendUnlessReset() {
 	if x.card.target.Resets() == x.resets {
 		x.Send()
