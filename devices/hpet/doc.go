@@ -1,5 +1,5 @@
 // Package hpet is the high precision event timer: a counter of 64 bits at 100 MHz, and three
-// timers that interrupt through the I/O APIC, or in the place of the PIT and the RTC.
+// timers that interrupt through the I/O APIC, or instead of the PIT and the RTC.
 //
 // Imports allowed: devices, snapshot.
 //

@@ -145,7 +145,7 @@ func (p *port) Isolate() {
 	}
 }
 
-// Start implements diskio.Device. It refuses a disk that was plugged in the place of the
+// Start implements diskio.Device. It refuses a disk that was plugged in instead of the
 // first.
 func (p *port) Start() error {
 	p.powerUp()

@@ -86,7 +86,7 @@ var caps = [...]keycap{
 	0x2f: {"[", "{", ""},
 	0x30: {"]", "}", ""},
 	0x31: {"\\", "|", ""},
-	0x32: {"\\", "|", ""}, // in the place of the one before in other countries
+	0x32: {"\\", "|", ""}, // replaces the previous key in non-US layouts
 	0x33: {";", ":", ""},
 	0x34: {"'", "\"", ""},
 	0x35: {"`", "~", ""},

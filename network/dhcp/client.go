@@ -26,7 +26,7 @@ type Config struct {
 	Name string // the node's, which servers may put into DNS
 	// Send puts a frame on the network.
 	Send func(frame []byte)
-	// Apply gives the node the lease in the place of the one before; nil is none.
+	// Apply replaces the node's lease. nil removes it.
 	Apply func(*Lease)
 	// Taken reports whether another machine has the address, and which.
 	Taken func(ctx context.Context, a netip.Addr) (by string, taken bool)

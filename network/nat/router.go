@@ -27,7 +27,7 @@ var (
 // A Router tracks the connections of all NAT networks of a node. Their subnets do not overlap.
 //
 // A connection's tuple has the guest's address and port. Its translated tuple has the node's address and port, and the
-// id of the Outside in the place of a VLAN. Its Generation is the generation of the guest that it belongs to.
+// id of the Outside instead of a VLAN. Its Generation is the generation of the guest that it belongs to.
 type Router struct {
 	clock    func() time.Duration
 	failed   func(reason any, stack []byte)

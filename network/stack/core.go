@@ -178,7 +178,7 @@ func (k *core) stop() {
 	k.guard(k.Close)
 }
 
-// setAddresses gives the card these addresses in the place of those that it has.
+// setAddresses replaces the card's addresses.
 func (k *core) setAddresses(want []netip.Prefix, have []netip.Prefix) error {
 	k.addresses.Store(&want)
 	for _, a := range have {

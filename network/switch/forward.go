@@ -8,8 +8,8 @@ import (
 	"ringo/network/packet"
 )
 
-// work is what one call of Send needs.
-type work struct {
+// sendContext holds the state of one call of Send. It is pooled, so that sending allocates nothing.
+type sendContext struct {
 	sw     *Switch
 	from   *Port
 	policy *policy // of from
@@ -34,7 +34,7 @@ type lane struct {
 
 // forward delivers frames that come from a port with the policy r, and counts them in sent.
 func (s *Switch) forward(from *Port, r *policy, sent *flow, frames []ether.Frame) {
-	w := s.works.Get().(*work)
+	w := s.contexts.Get().(*sendContext)
 	w.sw = s
 	w.from = from
 	w.policy = r
@@ -61,12 +61,12 @@ func (s *Switch) forward(from *Port, r *policy, sent *flow, frames []ether.Frame
 	sent.frames.Add(uint64(count))
 	sent.bytes.Add(uint64(bytes))
 	w.from, w.policy = nil, nil
-	s.works.Put(w)
+	s.contexts.Put(w)
 }
 
 // frame takes one frame on its way, and says why if it goes nowhere. last says that the
 // call has no more.
-func (w *work) frame(f *ether.Frame, last bool) Drop {
+func (w *sendContext) frame(f *ether.Frame, last bool) Drop {
 	p := &w.packet
 	if p.Open(f) != nil {
 		return Malformed
@@ -91,7 +91,7 @@ func (w *work) frame(f *ether.Frame, last bool) Drop {
 }
 
 // prioritize lets a packet of the node go ahead of bulk data, here and in the switches outside.
-func (w *work) prioritize(p *packet.Packet, whole bool) {
+func (w *sendContext) prioritize(p *packet.Packet, whole bool) {
 	const networkControl, itsPriority = 48, 6 << 13
 	if p.DSCP() == networkControl {
 		p.Priority, w.priority = true, itsPriority
@@ -101,7 +101,7 @@ func (w *work) prioritize(p *packet.Packet, whole bool) {
 }
 
 // filters reports whether the filter of a policy drops the packet.
-func (w *work) filters(r *policy, inbound bool) bool {
+func (w *sendContext) filters(r *policy, inbound bool) bool {
 	vlan := w.vlan
 	if vlan == r.vlans.untagged {
 		vlan = 0
@@ -110,7 +110,7 @@ func (w *work) filters(r *policy, inbound bool) bool {
 }
 
 // unicast takes the packet to the port that has its destination.
-func (w *work) unicast(to *Port, last bool) Drop {
+func (w *sendContext) unicast(to *Port, last bool) Drop {
 	r := to.policy.Load()
 	if !w.policy.reaches(r) || !r.vlans.carries(w.vlan) { // it may have left the VLAN just now
 		return Unreachable
@@ -128,12 +128,12 @@ func (w *work) unicast(to *Port, last bool) Drop {
 
 // mirror gives promiscuous ports a copy of a packet for another port, and reports whether any has got
 // one. An isolated port sees nothing from or for another isolated one.
-func (w *work) mirror(to *Port, destination *policy) bool {
+func (w *sendContext) mirror(to *Port, destination *policy) bool {
 	list := w.sw.promiscuous.Load()
 	return list != nil && w.mirrorTo(*list, to, destination)
 }
 
-func (w *work) mirrorTo(list []*Port, to *Port, destination *policy) (copied bool) {
+func (w *sendContext) mirrorTo(list []*Port, to *Port, destination *policy) (copied bool) {
 	if w.from.private || to.private {
 		return false
 	}
@@ -147,7 +147,7 @@ func (w *work) mirrorTo(list []*Port, to *Port, destination *policy) (copied boo
 }
 
 // flood takes a packet for a group or for an unknown address to all ports that may have its receiver.
-func (w *work) flood() {
+func (w *sendContext) flood() {
 	to := w.packet.Destination()
 	for _, port := range *w.sw.ports.Load() {
 		r := port.policy.Load()
@@ -158,7 +158,7 @@ func (w *work) flood() {
 }
 
 // mayGet reports whether a port may get a copy of the packet.
-func (w *work) mayGet(port *Port, r *policy) bool {
+func (w *sendContext) mayGet(port *Port, r *policy) bool {
 	return port != w.from && r.vlans.carries(w.vlan) && w.policy.reaches(r) && !r.disconnected && port.up.Load()
 }
 
@@ -166,7 +166,7 @@ func (w *work) mayGet(port *Port, r *policy) bool {
 const never = math.MinInt64
 
 // time is the same for all frames of a call. Most need none.
-func (w *work) time() int64 {
+func (w *sendContext) time() int64 {
 	if w.now == never {
 		w.now = int64(w.sw.config.Now())
 	}
@@ -174,13 +174,13 @@ func (w *work) time() int64 {
 }
 
 // passes holds the packet to a rate.
-func (w *work) passes(b *bucket) bool { return b.perSecond == 0 || w.pays(b) }
+func (w *sendContext) passes(b *bucket) bool { return b.perSecond == 0 || w.pays(b) }
 
 // pays is apart from passes, so that a port without a limit costs no call.
-func (w *work) pays(b *bucket) bool { return b.take(w.time(), w.packet.Len) }
+func (w *sendContext) pays(b *bucket) bool { return b.take(w.time(), w.packet.Len) }
 
 // admit reports whether the sender may send this, and learns where it is.
-func (w *work) admit(p *packet.Packet) Drop {
+func (w *sendContext) admit(p *packet.Packet) Drop {
 	var ok bool
 	if w.vlan, w.priority, ok = w.policy.vlans.take(p); !ok {
 		return WrongVLAN
@@ -207,7 +207,7 @@ func (w *work) admit(p *packet.Packet) Drop {
 }
 
 // noteRefused keeps what LastDropped returns.
-func (w *work) noteRefused(why Drop) {
+func (w *sendContext) noteRefused(why Drop) {
 	source := w.packet.Source()
 	if why == SpoofedMAC {
 		source = w.policy.guard.refused(&w.packet)
@@ -224,7 +224,7 @@ func isReserved(m ether.MAC) bool {
 
 // give puts the packet into the batch for a port whose policy is r. With last, nothing follows for
 // any port.
-func (w *work) give(to *Port, r *policy, last bool) {
+func (w *sendContext) give(to *Port, r *policy, last bool) {
 	if to == w.sw.outside {
 		w.giveOutside(r)
 		return
@@ -260,7 +260,7 @@ func (w *work) give(to *Port, r *policy, last bool) {
 	}
 }
 
-func (w *work) begin(to *Port) bool {
+func (w *sendContext) begin(to *Port) bool {
 	if w.to != nil {
 		w.end()
 	}
@@ -274,13 +274,13 @@ func (w *work) begin(to *Port) bool {
 }
 
 // end hands over what is in the batch.
-func (w *work) end() {
+func (w *sendContext) end() {
 	w.to.received.took(w.batch.End())
 	w.to = nil
 }
 
 // giveOutside puts the packet into the batch for the uplink that has its flow.
-func (w *work) giveOutside(r *policy) {
+func (w *sendContext) giveOutside(r *policy) {
 	outside := w.sw.outside
 	if w.bond == nil {
 		w.bond = w.sw.bond.Load()
@@ -305,7 +305,7 @@ func (w *work) giveOutside(r *policy) {
 }
 
 // endLanes hands the uplinks their frames.
-func (w *work) endLanes() {
+func (w *sendContext) endLanes() {
 	for i, u := range w.bond.members {
 		if l := w.lanes[i]; l.begun {
 			l.begun = false

@@ -11,12 +11,12 @@ import (
 
 // Switch carries frames between its ports.
 type Switch struct {
-	config Config
-	mtu    atomic.Int64  // overrides config's MTU
-	hash   atomic.Uint32 // likewise
-	table  table
-	ports  atomic.Pointer[[]*Port] // never changed, only replaced
-	works  sync.Pool               // of *work
+	config   Config
+	mtu      atomic.Int64  // overrides config's MTU
+	hash     atomic.Uint32 // likewise
+	table    table
+	ports    atomic.Pointer[[]*Port] // never changed, only replaced
+	contexts sync.Pool               // of *sendContext
 
 	promiscuous atomic.Pointer[[]*Port] // the promiscuous ports; nil if there is none
 
@@ -40,7 +40,7 @@ func New(c Config) (*Switch, error) {
 	s.mtu.Store(int64(c.MTU))
 	s.hash.Store(uint32(c.Hash))
 	s.table.init(c.Age)
-	s.works.New = func() any { return new(work) }
+	s.contexts.New = func() any { return new(sendContext) }
 	s.outside = &Port{name: "uplink"}
 	s.outside.policy.Store(&policy{sw: s, mtu: &s.mtu, vlans: allVLANs(c.UplinkVLAN), guard: newGuard(PortConfig{}), mayLearn: uplinkLearn})
 	s.outside.up.Store(true)

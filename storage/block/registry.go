@@ -24,7 +24,7 @@ var (
 // on their own connections.
 type Registry interface {
 	Disk
-	// Register gives a key to each path that is up, in the place of the last one, and reserves the
+	// Register gives a key to each path that is up, replacing its previous key, and reserves the
 	// LUN if nobody has. From then on writes and flushes go by these connections only, and by none
 	// that is made later; reads go by any. No request may be in flight. It fails if no path takes the
 	// key; a LUN with a reservation of another type gives ErrFenced, one without reservations

@@ -67,7 +67,7 @@ func (r *AbortRecord) Err() error {
 	return r.last
 }
 
-// Waived reports whether the next Fence or Evict has the administrator's word in the place of a proof.
+// Waived reports whether the next Fence or Evict relies on the administrator's word instead of a proof.
 func (r *AbortRecord) Waived() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

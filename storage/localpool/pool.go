@@ -45,7 +45,7 @@ type Pool struct {
 
 	env    Env
 	name   string
-	secret uint64 // random; the headers have it in the place of a cluster's ID
+	secret uint64 // random; the headers have it instead of a cluster's ID
 	log    log
 	life   context.Context
 	end    context.CancelFunc

@@ -109,7 +109,7 @@ func TestRefuses(t *testing.T) {
 		require.Contains(t, g.Volumes[1].Why, c.want)
 	}
 	for want, change := range map[string]func(string) string{
-		"that of other disks":    func(s string) string { return strings.ReplaceAll(s, "YdbdkI", "xxxxxx") },
+		"describes other disks":  func(s string) string { return strings.ReplaceAll(s, "YdbdkI", "xxxxxx") },
 		"names no disks":         func(string) string { return "a = 1" },
 		"a text without an end":  func(string) string { return `a = "b\` },
 		"too many":               func(string) string { return strings.Repeat("a{", 100) },

@@ -141,7 +141,7 @@ func (m *multipath) current(p *path) *controller {
 
 var errReplaced = errors.New("the host identifier has changed")
 
-// reconnect gives a path a controller with the current host identifier, in the place of one with
+// reconnect gives a path a controller with the current host identifier, replacing one with
 // another.
 func (m *multipath) reconnect(ctx context.Context, p *path) error {
 	m.mu.Lock()

@@ -22,7 +22,7 @@ type areaReader struct {
 	failed     error       // the last read error
 	chunks     [2][]byte   // read-ahead of each copy
 	from       [2]uint32   // its first block
-	cache      *blockCache // of an elastic pool, in the place of chunks
+	cache      *blockCache // an elastic pool uses it instead of chunks
 }
 
 const ioBatch = 64 // blocks

@@ -20,7 +20,7 @@ type Layout struct {
 	Cluster   uint64 // bytes
 	L1Offset  uint64
 	EntrySize uint64 // of L2 entries
-	Zstd      bool   // in the place of deflate
+	Zstd      bool   // instead of deflate
 	// LeastCompressed is a size that no compressed cluster is below.
 	LeastCompressed uint64
 	Backing         string // the name of the backing file, if there is one

@@ -132,7 +132,7 @@ func (s *session) drop() {
 	}
 }
 
-// lost gives the error of a node's disk, which has no paths, in the place of a SAN's.
+// lost returns err for a SAN, and block.ErrGone for a node's own disk, which has no paths.
 func (i *initiator) lost(err error) error {
 	if i.lun.kind == Disk {
 		return block.ErrGone

@@ -48,7 +48,7 @@ type Target struct {
 	HolderCannotPreempt bool
 	// Tamper may change or replace each PDU that the target sends after ICResp. Digests are added later.
 	Tamper func(header, data []byte) (newHeader, newData []byte)
-	// Inject may give an I/O command a status, in the place of executing it.
+	// Inject may give an I/O command a status instead of executing it.
 	Inject func(opcode byte) (status uint16)
 
 	work sync.WaitGroup
