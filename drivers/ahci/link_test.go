@@ -144,7 +144,7 @@ func TestProbe(t *testing.T) {
 		"still spinning up": {set: func(f *fake) { f.ready = time.Now().Add(50 * time.Second) }, disks: 1, within: 51 * time.Second},
 		"never ready":       {set: func(f *fake) { f.ready = time.Now().Add(time.Hour) }, err: "port 1: the disk does not answer", within: 61 * time.Second},
 		"no link":           {set: func(f *fake) { f.cable = linkPresent }, err: "port 1: no SATA link", within: 4 * time.Second},
-		"port multiplier":   {set: func(f *fake) { f.set(at+regSIG, 0x96690101) }, err: "signature 0x96690101", within: time.Second},
+		"port multiplier":   {set: func(f *fake) { f.set(at+regSIG, 0x96690101) }, err: "signature is 0x96690101", within: time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
