@@ -77,12 +77,28 @@ func Install(t testing.TB) *Installation {
 	var err error
 	i.Keys, err = keys.Create(filepath.Join(t.TempDir(), "keys"))
 	require.NoError(t, err)
-	for user, role := range map[string]string{"ann": v1.RoleAdminister, "oli": v1.RoleOperate, "vic": v1.RoleView} {
-		i.Passwords[user], err = i.Keys.AddUser(user, role)
+	for _, account := range accounts() {
+		user, err := keys.UserOf(account.NewUser, account.hash)
 		require.NoError(t, err)
+		require.NoError(t, i.Keys.Merge(keys.Directory{Users: []keys.User{user}}))
+		i.Passwords[user.Name] = account.password
 	}
 	return i
 }
+
+type account struct {
+	v1.NewUser
+	password, hash string
+}
+
+// accounts are the users of every installation. Their passwords are made once, since hashing is slow on purpose.
+var accounts = sync.OnceValue(func() (all []account) {
+	for name, role := range map[string]string{"ann": v1.RoleAdminister, "oli": v1.RoleOperate, "vic": v1.RoleView} {
+		password, hash := keys.NewPassword()
+		all = append(all, account{v1.NewUser{Name: name, Role: role}, password, hash})
+	}
+	return all
+})
 
 // Site is a node with its server.
 type Site struct {

@@ -16,9 +16,10 @@ import (
 	"ringo/storage/nfs/memserver"
 	"ringo/storage/ram"
 	"ringo/testkit/memnet"
+	"ringo/testkit/zeroed"
 )
 
-// lunSize is that of each LUN and of each node's disk "data", in bytes.
+// lunSize is the size of each LUN and of each node's disk "data", in bytes.
 const lunSize = 96 << 20
 
 // sans are the names of the SANs of a Rack, and of their sites.
@@ -41,7 +42,7 @@ func (i *Installation) NewRack() *Rack {
 	r := &Rack{Serve: func(*server.Config) {}, Targets: map[string]*memtarget.Target{}, wires: map[string]*memnet.Network{}, portals: map[[2]string]int{}, opened: map[string]int{}}
 	i.More = "san:\n"
 	for _, san := range sans {
-		t := &memtarget.Target{Name: "iqn.2026-01.org.example:" + san, Unit: memtarget.NewUnit(lunSize)}
+		t := &memtarget.Target{Name: "iqn.2026-01.org.example:" + san, Unit: memtarget.NewUnitOf(zeroed.Bytes(i.t, lunSize))}
 		t.Unit.Serial = fmt.Sprint("memory-", len(r.Targets)) // its last character makes the WWN
 		i.t.Cleanup(t.Close)
 		r.Targets[san] = t
@@ -63,7 +64,7 @@ func (r *Rack) AddCluster(i *Installation, names ...string) []*Site {
 				customize(h)
 			}
 			h.DialSAN = r.wires[name].Dial
-			h.Disks = append(h.Disks, hostdisk.Disk{Name: "data", Disk: ram.NewBytes(make([]byte, lunSize), false)})
+			h.Disks = append(h.Disks, hostdisk.Disk{Name: "data", Disk: ram.NewBytes(zeroed.Bytes(t, lunSize), false)})
 		}
 		for _, san := range sans {
 			r.Connect(name, san)
