@@ -64,7 +64,8 @@ type Config struct {
 	// Member is the node's part in its cluster; nil if it cannot be in one.
 	Member *member.Member
 	Peers  peers.Transport
-	// Dial reaches the servers that ringo.yaml names, such as that of the UPS.
+	// Dial connects to the servers that ringo.yaml names, such as the UPS
+	// server.
 	Dial outbound.Dialer
 	// OpenTarget opens a backup target; nil is target.Open.
 	OpenTarget func(target.Config) (target.Store, error)
@@ -126,7 +127,8 @@ type Control struct {
 	members    *networks.Members
 }
 
-// New puts the parts together, each from those before it. It starts no goroutine.
+// New constructs all parts in the order of their dependencies. It starts no
+// goroutine.
 func New(c Config) *Control {
 	if c.OpenTarget == nil {
 		c.OpenTarget = target.Open
@@ -238,7 +240,8 @@ func New(c Config) *Control {
 	return x
 }
 
-// extendLocal gives the node and Local, which run without keys too, what needs keys or a cluster.
+// extendLocal hands the node and Local the parts that need keys or a cluster.
+// Both are constructed earlier, and also work without these parts.
 func (c *Control) extendLocal(cluster *peers.Cluster) {
 	c.Tasks.IdentifyBy(c.Users.UserID)
 	c.Snapshots.KeepRevertsIn(c.Tables.Table("revert"))

@@ -32,7 +32,7 @@ func Disk(v *bundle.VM, macs []string, read func(name string) ([]byte, error)) (
 		return nil, fmt.Errorf("network-config: %w", err)
 	}
 	hashed := network
-	if c.NetworkConfig.Empty() { // released versions wrote no via, and an upgrade must not make a guest a new instance
+	if c.NetworkConfig.Empty() { // released versions wrote no via; hash without it, or an upgrade would change the instance ID
 		hashed = viaLine.ReplaceAll(network, nil)
 	}
 	meta, err := document(c.MetaData, read, func() ([]byte, error) { return metaData(c, instanceID(cmp.Or(c.InstanceName, v.Name), user, hashed)) })
@@ -122,7 +122,7 @@ type nameservers struct {
 
 type route struct {
 	To    netip.Prefix `yaml:"to"`
-	Via   netip.Addr   `yaml:"via"` // unspecified; without the key the renderers eni and sysconfig crash
+	Via   netip.Addr   `yaml:"via"` // the unspecified address; cloud-init's renderers eni and sysconfig crash without this key
 	Scope string       `yaml:"scope"`
 }
 
@@ -142,7 +142,9 @@ type ethernet struct {
 	Nameservers *nameservers `yaml:"nameservers,omitempty"`
 }
 
-// networkConfig configures the first NIC, and those with addresses. Without it cloud-init uses DHCP on one.
+// networkConfig returns the network-config document, which covers the first NIC
+// and every NIC that has an entry in NICAddresses. It returns nil if nothing is
+// configured; cloud-init then uses DHCP on one NIC.
 func networkConfig(c *bundle.CloudInit, macs []string) ([]byte, error) {
 	if len(c.Addresses)+len(c.DNS)+len(c.Search)+len(c.NICAddresses) == 0 {
 		return nil, nil

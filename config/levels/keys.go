@@ -5,7 +5,8 @@ import (
 	"ringo/internal/release"
 )
 
-// keys has those that release 0.1 lacks, without the indices of lists. A key stands for all below it.
+// keys lists the keys added after release 0.1, by the release that added them.
+// Paths omit list indices. A key also covers the keys nested in it.
 var keys = map[release.Level][]string{
 	release.Level02: {
 		"node.site", "node.resync-rate", "node.swap", "node.memory-unbacked",
@@ -32,7 +33,7 @@ var keys = map[release.Level][]string{
 	},
 }
 
-// values has those that came later than their keys.
+// values lists the values that were added in a later release than their key.
 var values = []struct {
 	level     release.Level
 	key, what string

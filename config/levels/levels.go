@@ -12,13 +12,14 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Need is a key or a value that release 0.1 lacks. The zero Need is none.
+// Need is a key or value that requires a release later than 0.1. The zero Need
+// requires nothing.
 type Need struct {
 	Level release.Level
 	What  string // such as: the key tpm
 }
 
-// Check fails if a level is too low for a need.
+// Check returns an error if level l is too low for n.
 func (n Need) Check(l release.Level) error { return l.Require(n.Level, n.What) }
 
 var levelOfKey = func() map[string]release.Level {
@@ -31,14 +32,17 @@ var levelOfKey = func() map[string]release.Level {
 	return all
 }()
 
-// Added returns the highest need that a ringo.yaml, or the cluster's settings, has more often than the text
-// before, which may be empty. What a text has already stays possible, whatever the level.
+// Added compares two versions of a ringo.yaml, or of the cluster's settings. Of
+// the needs that occur more often in next than in last, it returns the one with
+// the highest level. Keys that last already uses thus remain allowed at any
+// level. last may be empty.
 func Added(last, next []byte) Need { return added("", last, next) }
 
-// AddedToVM is Added for the definition of one VM.
+// AddedToVM compares two versions of one VM's definition, as Added does.
 func AddedToVM(last, next []byte) Need { return added("vms", last, next) }
 
-// Above names all that a ringo.yaml has beyond a level.
+// Above describes each key and value in a ringo.yaml that requires a level
+// above l.
 func Above(l release.Level, text []byte) (all []string) {
 	for n := range needsOf("", text) {
 		if n.Level > l {
@@ -57,10 +61,11 @@ func added(path string, last, next []byte) Need {
 	})
 }
 
-// needs counts those of a text.
+// needs counts how often each Need occurs in a text.
 type needs map[Need]int
 
-// needsOf finds none in a text that is not YAML, which its parser refuses.
+// needsOf counts the needs in text, whose keys are nested in path. Invalid YAML
+// has no needs: the parser of the settings rejects it anyway.
 func needsOf(path string, text []byte) needs {
 	all := needs{}
 	if top, err := yamltext.Parse(text, yamltext.ConfigValues(text)); err == nil {

@@ -39,7 +39,8 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 	return a.verify(ctx, progress, func(string) bool { return true })
 }
 
-// VerifyDescriptor is Verify for a caller that has the other files checked by their Checksum.
+// VerifyDescriptor checks only the descriptor against the manifest. The caller
+// must check the other files itself, by their Checksum.
 func (a *Appliance) VerifyDescriptor() error {
 	return a.verify(context.Background(), func(uint64, uint64) {}, func(name string) bool { return name == a.descriptor })
 }
@@ -125,7 +126,7 @@ func readManifest(f diskimage.File, decode Decoder) (map[string]checksum, error)
 	if err != nil {
 		return nil, err
 	}
-	if converted, err := decode(text); err == nil { // else the names may still be those of the files
+	if converted, err := decode(text); err == nil { // if decoding fails, the raw names may still match the files
 		text = converted
 	}
 	all, lines := map[string]checksum{}, 0

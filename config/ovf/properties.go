@@ -16,7 +16,7 @@ const longestName = 512
 
 // property is the default value of an OVF property.
 type property struct {
-	position int // among those of the VM, and then of the collections around it
+	position int // the VM's own properties come first, then the enclosing collections'
 	value    string
 }
 
@@ -62,7 +62,8 @@ var (
 	mappedValue     = lazyregexp.New(`"([^"]*)"|([^",\s]+)`)
 )
 
-// readProperties lists the properties that the guest gets. The VM's own hide those of a collection.
+// readProperties lists the properties that the guest receives. A property of
+// the VM hides a collection's property with the same key.
 func (r *systemReader) readProperties() error {
 	seen := map[string]bool{}
 	for _, section := range r.vm.Products {
@@ -83,7 +84,7 @@ func (r *systemReader) readProperties() error {
 				Key: key, Label: strings.TrimSpace(e.Label), Description: strings.TrimSpace(e.Description), Type: fold(e.Type), Value: r.defaultOf(&e),
 				Configurable: e.Configurable.isTrue(), Password: e.Password.isTrue() || fold(e.Type) == "password",
 			}
-			if p.Value == "${"+key+"}" { // that of a collection
+			if p.Value == "${"+key+"}" { // refers to the collection's property of the same name
 				p.Value = r.expand(p.Value)
 			}
 			qualify(&p, e.Qualifiers)

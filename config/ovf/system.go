@@ -152,10 +152,10 @@ func (r *systemReader) addNIC(i *item) {
 	if kind := fold(i.ResourceSubType); kind == oVirtVirtio || strings.Contains(kind+fold(adapter.Type), "virtio") {
 		nic.Model = bundle.ModelVirtio
 	}
-	if name := strings.TrimSpace(i.ElementName); len(r.hardware.Xen) > 0 && name != "" { // its Connection is a UUID
+	if name := strings.TrimSpace(i.ElementName); len(r.hardware.Xen) > 0 && name != "" { // in Xen's descriptors, Connection is only a UUID
 		nic.Network = name
 	}
-	// These are the names of Workstation and VirtualBox.
+	// Workstation and VirtualBox use these names for isolated networks.
 	nic.Isolated = slices.Contains([]string{"hostonly", "hostonlynetwork", "host-only", "internal", "pvn"}, fold(nic.Network))
 	if name := cmp.Or(adapter.InternalNetwork.Name, adapter.HostOnlyInterface.Name); nic.Isolated && name != "" {
 		nic.Network, nic.Alias = nic.Network+"-"+name, nic.Network

@@ -15,7 +15,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// VM is the present state in a file such as /etc/pve/qemu-server/100.conf.
+// VM is the current configuration in a file such as
+// /etc/pve/qemu-server/100.conf, without snapshots and pending changes.
 type VM struct {
 	vmimport.Findings
 	settings    map[string]string
@@ -43,7 +44,7 @@ func Parse(text []byte) (*VM, error) {
 		case line[0] == '#':
 			plain, _ := url.PathUnescape(line[1:])
 			fmt.Fprintln(&description, cmp.Or(plain, line[1:]))
-		case !ok: // it may have a secret
+		case !ok: // do not quote the line, which may contain a secret
 			return nil, fmt.Errorf("line %d is not of the form KEY: VALUE", number)
 		default:
 			vm.settings[key] = strings.TrimSpace(value)
@@ -87,7 +88,8 @@ func (vm *VM) readSize() error {
 	return cmp.Or(errMemory, errCores, errSockets)
 }
 
-// options splits a value such as nas:100/vm-100-disk-0.raw,size=8G. The part without a key gets the one given.
+// options splits the value of key, such as nas:100/vm-100-disk-0.raw,size=8G,
+// into a map. The part that has no name is stored under the name first.
 func (vm *VM) options(key, first string) map[string]string {
 	all := map[string]string{}
 	for i, part := range strings.SplitN(vm.settings[key], ",", 100) {
@@ -102,7 +104,8 @@ func (vm *VM) options(key, first string) map[string]string {
 
 var numbered = lazyregexp.New(`^([a-z]+)(\d{1,3})$`)
 
-// devices returns the keys of some kinds, such as scsi0, in the order of the kinds and their numbers.
+// devices returns the keys of all devices of the given kinds, such as scsi0 for
+// scsi. They are sorted by the order of kinds, and then by number.
 func (vm *VM) devices(kinds ...string) []string {
 	rank := map[string]int{}
 	for key := range vm.settings {

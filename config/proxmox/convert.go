@@ -13,8 +13,10 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Convert returns the VM in Ringo's terms, and adds to its findings. find returns the path of the first of
-// some files that exists, or ""; they are named relative to a storage's root, or to the configuration.
+// Convert returns the VM in Ringo's terms, and records notes and obstacles in
+// its Findings. find returns the path of the first of the named files that
+// exists, or "". The names are relative to a storage's root or to the
+// configuration file. skip lists the slots of drives to leave out.
 func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, skip []string) *vmimport.System {
 	s := &vmimport.System{
 		Name: vm.settings["name"], Annotation: vm.description, UUID: strings.ToLower(vm.options("smbios1", "")["uuid"]), VCPUs: vm.vcpus, Memory: vm.memory,
@@ -53,8 +55,9 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 	return s
 }
 
-// nesting reports whether a CPU flag asks for nested virtualization. The type host alone does not: it has that
-// wherever the host's KVM allows it, and is usually chosen for speed.
+// nesting reports whether a CPU flag asks for nested virtualization. The CPU
+// type host does not count: it offers nesting wherever KVM allows it, but users
+// usually choose it for speed.
 func (vm *VM) nesting() bool {
 	cpu := vm.options("cpu", "cputype")
 	var on, off bool
@@ -70,7 +73,8 @@ func (vm *VM) nesting() bool {
 	return on
 }
 
-// bootOrder returns the keys of the devices, also of the older notation with bootdisk.
+// bootOrder returns the keys of the boot devices. It also understands the older
+// bootdisk notation.
 func (vm *VM) bootOrder() []string {
 	if order := vm.options("boot", "legacy")["order"]; order != "" {
 		return strings.SplitN(order, ";", 100)
@@ -80,7 +84,7 @@ func (vm *VM) bootOrder() []string {
 
 func (vm *VM) drivesInBootOrder() []string {
 	all, order := vm.devices("ide", "scsi", "virtio", "sata"), vm.bootOrder()
-	rank := func(slot string) uint { return uint(slices.Index(order, slot)) } // -1 is the largest
+	rank := func(slot string) uint { return uint(slices.Index(order, slot)) } // as a uint, -1 (not listed) sorts last
 	slices.SortStableFunc(all, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
 	return all
 }
@@ -112,8 +116,10 @@ func (vm *VM) drive(slot string, os bundle.OS, find func([]string) string) (d vm
 	return d, true
 }
 
-// namesakes returns the volumes that each file may stand for. Each storage numbers a VM's disks from 0, and nothing
-// says which storage a share is.
+// namesakes maps each ambiguous file to the volumes that it might belong to.
+// Volumes in different storages can have the same name, because each storage
+// numbers a VM's disks from 0, and the importer cannot tell which storage a
+// share holds.
 func (vm *VM) namesakes(find func([]string) string) map[string][]string {
 	byStem, byFile := map[string][]string{}, map[string][]string{}
 	for _, key := range vm.devices("ide", "scsi", "virtio", "sata", "unused", "efidisk", "tpmstate") {
@@ -138,20 +144,23 @@ func (vm *VM) namesakes(find func([]string) string) map[string][]string {
 	return byFile
 }
 
-// filesOf returns where a volume may lie: in a directory storage, or as a copy beside the configuration.
+// filesOf returns the paths at which a volume may be found: in a directory
+// storage, or as a copy beside the configuration.
 func filesOf(volume string) []string {
 	dir, name := path.Split(volume)
 	switch {
 	case dir == "iso/":
 		return []string{"template/iso/" + name, name}
-	case diskimage.FormatOf(name) == "": // of LVM, ZFS or Ceph
+	case diskimage.FormatOf(name) == "": // a volume of LVM, ZFS or Ceph has no extension
 		return []string{name + ".raw", name + ".qcow2"}
 	}
-	// The volume of a linked clone has that of its base before it.
+	// A linked clone's volume name starts with its base volume, so only the
+	// last directory counts.
 	return []string{"images/" + path.Base(dir) + "/" + name, name}
 }
 
-// parseSize takes bytes with an optional K, M, G or T; 0 stands for any other text.
+// parseSize parses a number of bytes with an optional suffix K, M, G or T. It
+// returns 0 for invalid text.
 func parseSize(text string) uint64 {
 	digits := strings.TrimRight(text, "KMGT")
 	n, err := strconv.ParseUint(digits, 10, 64)

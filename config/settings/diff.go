@@ -52,7 +52,7 @@ func Diff(last, next *Tree) (all []Change) {
 	return all
 }
 
-// nonEmpty is nil for a null and for an empty list or mapping.
+// nonEmpty returns n, or nil if n is null or an empty list or mapping.
 func nonEmpty(n *yaml.Node) *yaml.Node {
 	if n == nil || n.ShortTag() == "!!null" || n.Kind != yaml.ScalarNode && len(n.Content) == 0 {
 		return nil

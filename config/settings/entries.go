@@ -6,11 +6,12 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Unset is the value with which the edit of EditEntries removes a key.
+// Unset is the value that the callback of EditEntries returns to remove a key.
 const Unset = "\x00"
 
-// EditEntries calls edit for each entry of a list that a definition has, with a function that returns the entry's
-// values, and sets the keys that it returns. Without any, the result is the definition itself.
+// EditEntries calls edit for each entry of the named list in a definition. edit
+// reads the entry's values with get, and returns the keys to set. If nothing
+// changes, EditEntries returns definition unmodified.
 func EditEntries(definition []byte, list string, edit func(get func(key string) string) map[string]string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"ringo/internal/lazyregexp"
 )
 
-// Flag is a flag of ringoctl or of the console that gives a key of a definition.
+// Flag is a flag of ringoctl or the console that sets one key of a definition.
 type Flag struct {
 	Name, Key, Help string
 	List            bool // it may be repeated
@@ -52,19 +52,21 @@ var (
 	DeviceFlags = []Flag{{Name: "device", Key: "device"}}
 )
 
-// CutNode splits NODE=VALUE.
+// CutNode splits a value of the form NODE=VALUE. ok is false if text names no
+// node, or the flag takes no per-node values.
 func (f Flag) CutNode(text string) (node, value string, ok bool) {
 	node, value, ok = strings.Cut(text, "=")
-	if f.Key == "routes" || f.Key == "forwards" { // they have an equals sign of their own
+	if f.Key == "routes" || f.Key == "forwards" { // their values contain an equals sign even without a node
 		ok = ok && !strings.Contains(node, "/") && (value == "" || strings.ContainsAny(value, "=/"))
 	}
 	return node, value, ok && f.PerNode
 }
 
-// Values has those of flags by their keys, as the user has typed them.
+// Values holds the values of flags as the user typed them, by definition key.
 type Values map[string]*yaml.Node
 
-// Add adds a value, and reports whether the flag takes one more. An empty one removes the key in an Update.
+// Add records a value of flag f. It returns false if the flag cannot take
+// another value. An empty text becomes null, which makes Update remove the key.
 func (m Values) Add(f Flag, text string) bool {
 	v := &yaml.Node{Kind: yaml.ScalarNode, Value: text}
 	if strings.HasSuffix(f.Name, "-file") {
@@ -85,7 +87,8 @@ func (m Values) Add(f Flag, text string) bool {
 	return true
 }
 
-// Definition makes YAML of the values, and of those for single nodes.
+// Definition returns the YAML of a definition with the values m for all nodes,
+// and the per-node values in nodes.
 func (m Values) Definition(name string, nodes map[string]Values) ([]byte, error) {
 	return yaml.Dump(struct {
 		Name   string            `yaml:"name"`
@@ -97,7 +100,8 @@ func (m Values) Definition(name string, nodes map[string]Values) ([]byte, error)
 // placeInText matches the line and the definition in a problem of a text that the user has not seen.
 var placeInText = lazyregexp.New(`(?m)^(line \d+: ((networks|san): [^:]+: )?|ringo\.yaml:\d+: ((networks|san|pools)\[\d+\]\.?)?)`)
 
-// ByFlags makes the text of an error name flags in the place of lines and keys.
+// ByFlags rewrites an error text so that it names flags instead of YAML lines
+// and keys.
 func ByFlags(text string, flags []Flag) string {
 	text = placeInText.ReplaceAllString(text, "")
 	for _, f := range flags {

@@ -18,7 +18,7 @@ type Index struct {
 	at      int // of the list in the top mapping's Content
 	mark    placeholder
 	entries []*indexed
-	hashes  []uint32 // of their names, which find scans without a cache miss for each
+	hashes  []uint32 // of the entries' names, so that find scans without a cache miss per entry
 	text    []byte
 
 	// inner is the part of text with all entries but the first and the last; nil if there is none.
@@ -116,9 +116,12 @@ func valuesOf(entries []*indexed) (n int) {
 	return n
 }
 
-// join makes the text, and reports whether it is within the limits of Read. The outline has the comments
-// at both ends of the list; it is read back, since the library misplaces some. known is the text of
-// the entries between the first and rest.
+// join assembles x.text, and reports whether it is within the limits of Read.
+// known is the text, already joined, of the entries after the first and before
+// rest.
+//
+// The outline carries the comments at both ends of the list. join parses it
+// again, because the YAML library misplaces some comments.
 func (x *Index) join(known []byte, rest []*indexed) bool {
 	outline, n := x.tree.top, len(x.entries)
 	if n > 2 {
@@ -157,7 +160,8 @@ func (x *Index) Tree() *Tree { return x.tree }
 // Text returns the text of an index that With has made. It must not be changed.
 func (x *Index) Text() []byte { return x.text }
 
-// Get is that of the Tree for the indexed list.
+// Get returns the text of the named definition in the indexed list, or nil if
+// there is none.
 func (x *Index) Get(name string) ([]byte, error) {
 	i := x.find(name)
 	if i < 0 {

@@ -8,7 +8,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// PutJSON is Put for a definition in JSON, which it writes as a person would write YAML.
+// PutJSON adds or replaces a definition that is given in JSON. It stores the
+// definition as YAML, in the style in which a person would write it.
 func (t *Tree) PutJSON(list, name string, definition []byte) error {
 	d := json.NewDecoder(bytes.NewReader(definition))
 	d.UseNumber()
@@ -48,7 +49,7 @@ func fromJSON(d *json.Decoder) (*yaml.Node, error) {
 				return nil, err
 			}
 			n.Content = append(n.Content, c)
-			if v == '[' && c.Kind == yaml.MappingNode { // one on each line
+			if v == '[' && c.Kind == yaml.MappingNode { // write one mapping per line
 				n.Style, c.Style = 0, yaml.FlowStyle
 			}
 		}

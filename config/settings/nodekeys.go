@@ -2,8 +2,9 @@ package settings
 
 import "go.yaml.in/yaml/v4"
 
-// SetNodeKey sets a key below node, by its path such as ups, name. It takes a string or a list of
-// strings; nil removes the key.
+// SetNodeKey sets a key in the section node. For example, the path "ups",
+// "name" sets node.ups.name. v is a string, a list of strings, or nil to remove
+// the key.
 func (t *Tree) SetNodeKey(v any, path ...string) error {
 	m, last := t.top, len(path)-1
 	for _, key := range append([]string{"node"}, path[:last]...) {

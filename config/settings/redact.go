@@ -9,9 +9,12 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Redact writes mark in the place of the values of some keys of all mappings that are called
-// section, at any depth and also in the spelling section.key. Comments may hold such values
-// too, so a text with that word loses them all. more are secret keys of any mapping.
+// Redact replaces secret values in text with mark. It redacts the keys in
+// secret within every mapping called section, at any depth and also when
+// spelled section.key. It redacts the keys in more within any mapping.
+//
+// Comments may contain secrets too. Redact therefore removes all comments from
+// a text that mentions section or a key in more.
 func Redact(text []byte, section string, secret []string, mark string, more ...string) ([]byte, error) {
 	top, err := readMapping(text, yamltext.ConfigValues(text))
 	if err != nil {

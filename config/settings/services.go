@@ -9,7 +9,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// sharedServices are the keys below node that a cluster can define. In a node's text, sharedMark is above them.
+// sharedServices are the keys in the section node that a cluster can define. In
+// a node's ringo.yaml, such a key has the comment sharedMark above it.
 var sharedServices = []string{"ntp", "syslog", "ups"}
 
 // checkServices checks the section node of a cluster's text, which may be nil.
@@ -28,7 +29,8 @@ func checkServices(section *yaml.Node) error {
 // HasServices reports whether the text has the section node, which releases before 0.4 refuse.
 func (s Shared) HasServices() bool { return value(s.top, "node") != nil }
 
-// renderServices replaces each key that the cluster defines as a whole, and deletes those that it did.
+// renderServices copies the cluster's services into t, replacing each key as a
+// whole. It also deletes the services that the cluster no longer defines.
 func (s Shared) renderServices(t *Tree) {
 	defined := nonEmpty(value(s.top, "node"))
 	for _, k := range t.markedServices() {
@@ -38,7 +40,7 @@ func (s Shared) renderServices(t *Tree) {
 	}
 	for _, k := range keys(defined) {
 		own := mappingAt(t.top, "node")
-		t.top.Style, own.Style = 0, 0 // a comment needs lines
+		t.top.Style, own.Style = 0, 0 // flow style has no place for comments
 		unset(t.top, "node."+k.Value)
 		unsetBelow(t.top, "node."+k.Value)
 		unsetBelow(own, k.Value)
@@ -48,7 +50,7 @@ func (s Shared) renderServices(t *Tree) {
 	}
 }
 
-// unsetBelow removes the keys that a dot nests in another.
+// unsetBelow removes the keys of m that are spelled key.something.
 func unsetBelow(m *yaml.Node, key string) {
 	for _, k := range keys(m) {
 		if strings.HasPrefix(k.Value, key+".") {

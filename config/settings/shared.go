@@ -37,8 +37,9 @@ const (
 	sharedMark = "# defined by the cluster"
 )
 
-// Shared are the definitions of a cluster for all its nodes: those lists of a ringo.yaml, in which a
-// definition may have the key nodes, and some keys of its section node.
+// Shared holds the definitions that a cluster has for all its nodes. These are
+// some lists of ringo.yaml, whose definitions may have per-node values under
+// the key nodes, and some keys of the section node.
 type Shared struct{ *Tree }
 
 // ReadShared parses a text and checks its shape. The nodes check the values.
@@ -151,7 +152,8 @@ func (s Shared) Render(t *Tree, node string) {
 	s.renderServices(t)
 }
 
-// RenderFirewall is Render for only the firewall's lists.
+// RenderFirewall copies only the cluster's address sets and firewall groups
+// into t.
 func (s Shared) RenderFirewall(t *Tree) { s.render(t, "", []string{"address-sets", "firewall-groups"}) }
 
 func (s Shared) render(t *Tree, node string, lists []string) {
@@ -161,7 +163,7 @@ func (s Shared) render(t *Tree, node string, lists []string) {
 			_, had := findByName(value(t.top, list), nameOf(d))
 			if own := renderedOrKept(d, had, node, sharedLists[list]); list != "pools" || value(own, "device") != nil {
 				t.putAs(list, nameOf(d), own)
-				t.top.Style, value(t.top, list).Style = 0, 0 // a comment needs lines
+				t.top.Style, value(t.top, list).Style = 0, 0 // flow style has no place for comments
 				defined = append(defined, nameOf(d))
 			}
 		}
@@ -170,13 +172,14 @@ func (s Shared) render(t *Tree, node string, lists []string) {
 				t.Delete(list, nameOf(d))
 			}
 		}
-		if list == "firewall-groups" { // their order is that of their rules
+		if list == "firewall-groups" { // the order of the groups is the order in which their rules apply
 			putInOrder(value(t.top, list), defined)
 		}
 	}
 }
 
-// putInOrder sorts the definitions with some names among their places in a list.
+// putInOrder reorders the named definitions in list to match the order of
+// names. Other definitions keep their positions.
 func putInOrder(list *yaml.Node, names []string) {
 	all, next := byName(list), 0
 	for i, d := range content(list) {

@@ -67,7 +67,7 @@ func (t *Tree) Has(list, name string) bool {
 	return i >= 0
 }
 
-// AllNames returns those of a list's definitions.
+// AllNames returns the names of the definitions in a list.
 func (t *Tree) AllNames(list string) (names []string) {
 	for _, d := range content(value(t.top, list)) {
 		names = append(names, nameOf(d))
@@ -189,8 +189,9 @@ func nameOf(n *yaml.Node) string {
 	return ""
 }
 
-// CopyDefinition makes a definition as another tree has it, or deletes it if that has none. One that is added comes
-// before those that it precedes there, since the order of networks has a meaning.
+// CopyDefinition copies a definition from another tree, or deletes it if that
+// tree lacks it. A new definition is inserted before the ones that follow it in
+// from, because the order of networks matters.
 func (t *Tree) CopyDefinition(from *Tree, list, name string) {
 	at, d := findByName(value(from.top, list), name)
 	if d == nil {

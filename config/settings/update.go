@@ -25,7 +25,8 @@ func (t *Tree) Update(list, name string, changes []byte) error {
 	return nil
 }
 
-// UpdateCommon is Update for the keys that all nodes have, which leaves those of single ones.
+// UpdateCommon changes the keys that apply to all nodes. Unlike Update, it
+// keeps the per-node values of those keys.
 func (s Shared) UpdateCommon(list, name string, changes []byte) error {
 	if err := s.Tree.Update(list, name, changes); err != nil {
 		return err
@@ -34,13 +35,14 @@ func (s Shared) UpdateCommon(list, name string, changes []byte) error {
 	_, d := findByName(value(s.top, list), name)
 	for _, k := range keys(from) {
 		if slices.Contains(sharedLists[list], k.Value) {
-			set(d, k.Value, value(from, k.Value)) // an empty one too, or the nodes would keep theirs
+			set(d, k.Value, value(from, k.Value)) // store an empty value too, or the nodes would keep their own
 		}
 	}
 	return nil
 }
 
-// Update is that of a Tree, with the key nodes. A key for all nodes replaces those of single ones.
+// Update changes keys of a definition, including the per-node values under the
+// key nodes. Setting a key for all nodes removes its per-node values.
 func (s Shared) Update(list, name string, changes []byte) error {
 	if err := s.UpdateCommon(list, name, changes); err != nil {
 		return err

@@ -1,3 +1,4 @@
-// Package strict has the checks of ringo.yaml that only new values must pass. Released versions have stored
-// values that fail them, and these must still load.
+// Package strict has the checks of ringo.yaml that apply only to new values.
+// Earlier releases stored values that fail these checks, and such settings must
+// still load.
 package strict

@@ -9,10 +9,12 @@ import (
 	"ringo/internal/sshkey"
 )
 
-// Checker finds damaged SSH keys and certificates, other than those that it was told to allow.
+// Checker finds damaged SSH keys and certificates. It skips the values that
+// Allow and AllowVM have exempted.
 type Checker struct{ allowed map[string]bool }
 
-// value is a text of ringo.yaml with its key and its check.
+// value is one value in ringo.yaml, with its key and the function that checks
+// it.
 type value struct {
 	key, text string
 	check     func(string) error
@@ -37,10 +39,12 @@ func (c *Checker) allow(values []value) {
 	}
 }
 
-// Check returns the problems of a bundle. They have keys, and no lines.
+// Check returns the problems of a bundle. They name keys, but have no line
+// numbers.
 func (c *Checker) Check(b *bundle.Bundle) bundle.Problems { return c.check(valuesOf(b)) }
 
-// CheckVM is Check for one VM, with the keys of its own definition.
+// CheckVM returns the problems of one VM. Their keys are relative to the VM's
+// definition.
 func (c *Checker) CheckVM(v *bundle.VM) bundle.Problems { return c.check(valuesOfVM("", v)) }
 
 func (c *Checker) check(values []value) (all bundle.Problems) {

@@ -7,7 +7,7 @@ import (
 	v1 "ringo/api/v1"
 )
 
-// Describe returns what a client shows of a system.
+// Describe returns the summary of the system that clients show.
 func (s *System) Describe() v1.AppliancePlan {
 	p := v1.AppliancePlan{
 		Name: NameFrom(s.Name, MaxName), Annotation: s.Annotation, VCPUs: s.VCPUs, Memory: s.Memory, OS: string(s.OS),

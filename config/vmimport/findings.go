@@ -10,14 +10,15 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Findings are what the user is told of a source.
+// Findings collects what the user must be told about a source VM.
 type Findings struct {
 	Notes     []string
 	Obstacles []string // what prevents the import
-	Slots     []string // of all its drives
+	Slots     []string // the slots of all its drives
 }
 
-// maxFindings bounds the notes, and the obstacles, of a hostile source.
+// maxFindings limits the number of notes, and of obstacles, that a hostile
+// source can cause.
 const maxFindings = 200
 
 func appendFinding(all []string, format string, args []any) []string {
@@ -38,24 +39,25 @@ func (f *Findings) Refuse(format string, args ...any) {
 	f.Obstacles = appendFinding(f.Obstacles, format, args)
 }
 
-// Drive is a disk of a source, or a CD drive with an image.
+// Drive is a disk of the source VM, or a CD drive with an image.
 type Drive struct {
-	Slot     string // its place, such as scsi0:1
-	Name     string // of its file, as the source writes it
-	Path     string // of that file among the source's
+	Slot     string // where it is attached, such as scsi0:1
+	Name     string // its file name, as the source writes it
+	Path     string // the file's path within the source
 	Format   diskimage.Format
 	CD       bool
 	Bus      bundle.DiskBus // in the new VM
 	Capacity uint64         // 0 if not known
-	Parents  []string       // the paths of its parents, the nearest first; nil if only the files tell
+	Parents  []string       // paths of its parent images, nearest first; nil if only the files record them
 	Obstacle string         // why it cannot be copied
 }
 
-// Opener gives a drive its content.
+// Opener opens the content of a drive.
 type Opener func(Drive) (Disk, error)
 
-// AddDrive puts a drive into the system, and reports that; or else into a note or an obstacle. skip has the
-// slots to leave out.
+// AddDrive adds a drive to s, and reports whether it did. A drive that is left
+// out gets a note, or an obstacle if it is a disk that cannot be copied. skip
+// lists the slots that the user wants left out.
 func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool {
 	f.Slots = append(f.Slots, d.Slot)
 	if slices.Contains(skip, d.Slot) {
@@ -83,7 +85,9 @@ func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool
 	return d.Obstacle == ""
 }
 
-// UnicodeOnly takes the place of package charset on a node, whose image has no room for its tables.
+// UnicodeOnly converts UTF-8 or UTF-16 text to UTF-8, and rejects other
+// encodings. Nodes use it instead of package charset, whose tables would not
+// fit in their image.
 func UnicodeOnly(text []byte) ([]byte, error) {
 	if text = bundle.ToUTF8(text); !utf8.Valid(text) {
 		return nil, errors.New("it is in neither UTF-8 nor UTF-16; import it from a PC, with ringoctl vm import")

@@ -6,14 +6,15 @@ import (
 	"strings"
 )
 
-// Notes that several sources have.
+// Notes that apply to several kinds of source.
 const (
 	NewTPM          = "the VM gets a new TPM: a guest with BitLocker asks for its recovery key, unless BitLocker was suspended"
 	NoUEFIVariables = `the UEFI variables are left out; without its boot entry the guest needs the fallback loader \EFI\BOOT\BOOTX64.EFI`
 	SCSIToSATA      = "the boot disk %s moves from SCSI to SATA; the guest must have its AHCI driver enabled, or in its initial RAM disk"
 )
 
-// lostSettings are VMware's settings on which a guest may depend, by their keys in a .vmx file and in an OVF.
+// lostSettings lists the VMware settings that an import drops although a guest
+// may depend on them. Each has its keys in a .vmx file and in an OVF.
 var lostSettings = []struct {
 	keys []string
 	note string
@@ -42,7 +43,8 @@ var lostSettings = []struct {
 	},
 }
 
-// LostSettings returns the notes for a VM of VMware. setting returns the value of a key in lower case.
+// LostSettings returns a note for each setting of a VMware VM that the import
+// drops. setting looks up a value by its lower-case key.
 func LostSettings(setting func(key string) string) (notes []string) {
 	for _, s := range lostSettings {
 		if anySet(setting, s.keys...) {
@@ -69,7 +71,8 @@ func anySet(setting func(key string) string, keys ...string) bool {
 	})
 }
 
-// LostDiskMode returns the note for a mode of a VMware disk, such as independent-nonpersistent; "" for the usual one.
+// LostDiskMode returns the note for a VMware disk mode that the import drops,
+// such as independent-nonpersistent. It returns "" for the default mode.
 func LostDiskMode(disk, mode string) string {
 	switch mode = strings.ToLower(mode); {
 	case strings.Contains(mode, "nonpersistent") || mode == "undoable" || mode == "append":

@@ -30,10 +30,10 @@ type definedNIC struct {
 // NetworkMap says which network of the node stands for one of the source.
 type NetworkMap struct {
 	Given   map[string]string // NETWORK or NETWORK:VLAN; "" is the key for all others
-	Known   []string          // the node's
-	VLANs   []string          // those of them that are a VLAN, which takes the place of the source's
-	Theirs  []string          // those of all VMs that are imported together
-	Aliases []string          // further names by which those can be mapped
+	Known   []string          // the node's networks
+	VLANs   []string          // the node's networks that are VLANs; their VLAN replaces the source's
+	Theirs  []string          // the source's networks, for all VMs that are imported together
+	Aliases []string          // other names by which the source's networks can be mapped
 }
 
 // ParseNetworks takes mappings of the form THEIRS=TARGET or TARGET.
@@ -61,7 +61,8 @@ func (m NetworkMap) target(n NIC) string {
 	return cmp.Or(m.Given[n.Network], m.Given[n.Alias], m.Given[""])
 }
 
-// notes reports the isolated networks that a mapping for several networks applies to.
+// notes warns of NICs whose VLANs the mapping replaces, and of isolated
+// networks that a catch-all mapping or an alias connects to another network.
 func (m NetworkMap) notes(s *System) (all []string) {
 	for i, n := range s.NICs {
 		if to := cmp.Or(m.target(n), n.Network); slices.Contains(m.VLANs, to) && (n.VLAN > 0 || len(n.Trunk) > 0) {

@@ -29,11 +29,12 @@ type System struct {
 type Disk struct {
 	Bus  bundle.DiskBus
 	Name string // of its file; "" for an empty disk
-	Slot string // its place in the source's VM; "" in an appliance
-	// Its content is File, for an upload, or Chain, for a node that reads the source.
+	Slot string // where it is attached in the source VM; "" in an appliance
+	// The content comes from File in an upload, and from Chain when the node
+	// reads the source itself.
 	File  diskimage.File
 	Chain diskimage.Chain
-	Raw   bool   // File is the disk's content, whatever format that resembles
+	Raw   bool   // File is a raw disk, even if it looks like an image format
 	Size  uint64 // of an empty disk
 	// Capacity is what the source says of a disk with a file; 0 if it says nothing.
 	Capacity uint64
@@ -45,7 +46,7 @@ const UnknownVLAN = -1
 // NIC is a network adapter.
 type NIC struct {
 	Network      string // the source's name for it
-	Alias        string // a name that maps this network and others of its type, such as all LAN segments
+	Alias        string // a name that maps all networks of this type, such as all LAN segments
 	Isolated     bool   // the network did not reach the LAN
 	Model        bundle.NICModel
 	Disconnected bool

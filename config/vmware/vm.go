@@ -59,7 +59,7 @@ type Drive struct {
 	Path       string   // with slashes
 	Capacity   uint64   // 0 if not known
 	Mode       string   // such as independent-nonpersistent
-	Parents    []string // of a delta, the nearest first, as DATASTORE/PATH; nil if only its file tells
+	Parents    []string // parents of a delta disk, nearest first, as DATASTORE/PATH; nil if only its file records them
 	Obstacle   string   // why it cannot be copied
 }
 
@@ -116,7 +116,8 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 
 func (vm *VM) setting(key string) string { return vm.Settings[key] }
 
-// Common returns the drive as all sources describe one. On a server its path begins with its datastore.
+// Common converts the drive to a vmimport.Drive. For a VM on a server, the path
+// starts with the datastore.
 func (d Drive) Common() vmimport.Drive {
 	c := vmimport.Drive{Slot: d.Slot(), Name: d.File(), Path: d.Path, Format: diskimage.VMDK, CD: d.CD, Bus: bundle.BusSATA, Capacity: d.Capacity, Parents: d.Parents, Obstacle: d.Obstacle}
 	if d.Datastore != "" {

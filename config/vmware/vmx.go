@@ -43,7 +43,7 @@ func parseSettings(text []byte) (settings, error) {
 			value, _, _ = strings.Cut(value, "#")
 			value = strings.TrimSpace(value)
 		}
-		if !ok { // it may be a disk's line, and may have a secret
+		if !ok { // fail, since the line may define a disk; do not quote it, since it may contain a secret
 			return nil, fmt.Errorf(`line %d is not of the form KEY = "VALUE"`, number)
 		}
 		s[strings.ToLower(strings.TrimSpace(key))] = value
@@ -75,7 +75,8 @@ func (s settings) is(key string, otherwise bool) bool {
 	return otherwise
 }
 
-// ParseVMX reads a .vmx file in UTF-8. The paths of the drives are as the file has them, with slashes.
+// ParseVMX parses a .vmx file in UTF-8. Drive paths are returned as the file
+// has them, but with forward slashes.
 func ParseVMX(text []byte) (*VM, error) {
 	s, err := parseSettings(text)
 	if err != nil {

@@ -31,14 +31,16 @@ import (
 const (
 	accountKey     = "account"
 	accountTimeout = 25 * time.Second
-	// maxResponse bounds a response of the CA, and maxURL that of an account, in bytes.
+	// maxResponse is the size limit of a response from the CA, in bytes. maxURL
+	// is the size limit of an account's URL.
 	maxResponse = 32 << 10
 	maxURL      = 1024
-	// maxRetries is how often one request is repeated, as after a refused nonce.
+	// maxRetries is how often a request is retried, for example after a
+	// rejected nonce.
 	maxRetries = 5
 )
 
-// account is stored as JSON.
+// account is the cluster's ACME account. It is stored as JSON.
 type account struct {
 	v1.ACMEAccount
 	CA    string `json:"ca,omitempty"`
@@ -54,7 +56,8 @@ func (m *Manager) account() (account, error) {
 	return a, nil
 }
 
-// connect calls f with a client that reaches only the server of the account's directory.
+// connect calls f with an ACME client that can reach only the server of the
+// account's directory. It rewords the server's errors for the user.
 func (m *Manager) connect(a account, f func(*acme.Client) error) error {
 	directory, err := url.Parse(a.Directory)
 	if err != nil {
@@ -80,7 +83,8 @@ func (m *Manager) connect(a account, f func(*acme.Client) error) error {
 	return errcode.PeerFailed.New(text, "")
 }
 
-// backoff gives up at a rate limit, which lasts for hours.
+// backoff returns the delay before retry n, or 0 to give up. It gives up at
+// once on a rate limit, because rate limits last for hours.
 func backoff(n int, _ *http.Request, a *http.Response) time.Duration {
 	if n > maxRetries || a != nil && a.StatusCode == http.StatusTooManyRequests {
 		return 0
@@ -107,7 +111,8 @@ func newKey() (*ecdsa.PrivateKey, []byte, error) {
 	return key, der, err
 }
 
-// checkAccount returns what the CA is asked to register.
+// checkAccount validates a request, and returns the account to register with
+// the CA.
 func checkAccount(x v1.NewACMEAccount) (*acme.Account, error) {
 	if u, err := url.Parse(x.Directory); err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
 		return nil, fault.Field("directory", "expected a URL such as https://ca.example.org/acme/directory")
@@ -162,7 +167,7 @@ func (m *Manager) Register(ctx context.Context, x v1.NewACMEAccount) (done v1.Ap
 	return done, err
 }
 
-// register returns the URL of the new account.
+// register creates the account at the CA, and returns its URL.
 func register(ctx context.Context, c *acme.Client, asked *acme.Account, accept bool) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, accountTimeout)
 	defer cancel()
@@ -184,7 +189,8 @@ func register(ctx context.Context, c *acme.Client, asked *acme.Account, accept b
 	return made.URI, nil
 }
 
-// Unregister deletes the account, also if the CA cannot be told. The certificates stay, and are not renewed.
+// Unregister deletes the account, even if the CA cannot be reached to
+// deactivate it. The certificates stay installed, but are no longer renewed.
 func (m *Manager) Unregister(ctx context.Context) (done v1.Applied, err error) {
 	a, err := m.account()
 	if err != nil {

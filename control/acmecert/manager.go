@@ -27,19 +27,22 @@ import (
 )
 
 const (
-	// orderPrefix and a node's name are the key of its order.
+	// orderPrefix, followed by a node's name, is the table key of that node's
+	// order.
 	orderPrefix  = "node/"
 	orderTimeout = 5 * time.Minute
 )
 
-// Certificates has those for browsers, as users.Manager does.
+// Certificates stores the certificates that nodes present to browsers.
+// users.Manager implements it.
 type Certificates interface {
 	Keys() *keys.Node
 	SetCertificate(ctx context.Context, pem string) (name string, done v1.AccessChange, err error)
 	RemoveCertificate(ctx context.Context, name string) (v1.AccessChange, error)
 }
 
-// Manager has the ACME account, and this node's certificate.
+// Manager manages the cluster's ACME account, and orders and renews this node's
+// certificate.
 type Manager struct {
 	Self         string
 	Table        replicated.Table
@@ -52,17 +55,18 @@ type Manager struct {
 
 	ordering oplock.Mutex // held during an order
 	response atomic.Pointer[tlsResponse]
-	failure  atomic.Pointer[failure] // of the last renewal
+	failure  atomic.Pointer[failure] // set if the last renewal failed
 }
 
-// order is a node's last successful one. It is stored as JSON.
+// order is a node's last successful order, which renewals repeat. It is stored
+// as JSON.
 type order struct {
 	v1.ACMEOrder
 	Certificate string    `json:"certificate"` // its name among the Certificates
 	Issued      time.Time `json:"issued"`
 }
 
-// orders returns those of all nodes, by their keys.
+// orders returns the orders of all nodes, by table key.
 func (m *Manager) orders() map[string]order {
 	all := map[string]order{}
 	for key, text := range m.Table.All() {
@@ -87,7 +91,7 @@ func (m *Manager) Status() (x v1.ACME) {
 	return x
 }
 
-// Renews reports whether a node renews a certificate.
+// Renews reports whether any node renews the named certificate.
 func (m *Manager) Renews(certificate string) bool {
 	for _, o := range m.orders() {
 		if o.Certificate == certificate {
@@ -97,7 +101,8 @@ func (m *Manager) Renews(certificate string) bool {
 	return false
 }
 
-// Forget ends the renewal of a certificate that a user has deleted or replaced. The warnings say so.
+// Forget stops renewing a certificate that a user has deleted or replaced. If
+// it was being renewed, Forget returns a warning for the user.
 func (m *Manager) Forget(ctx context.Context, certificate string) (warnings []string) {
 	for key, o := range m.orders() {
 		if o.Certificate == certificate {
@@ -107,10 +112,12 @@ func (m *Manager) Forget(ctx context.Context, certificate string) (warnings []st
 	return warnings
 }
 
-// hostName excludes wildcards and addresses, which need other challenges.
+// hostName matches a DNS name. It rejects wildcards and IP addresses, which
+// need other challenges.
 var hostName = lazyregexp.New(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z]([a-z0-9-]*[a-z0-9])?$`)
 
-// complete checks an order, and fills in its defaults.
+// complete validates an order, and takes omitted fields from the node's last
+// order.
 func (m *Manager) complete(asked v1.ACMEOrder) (v1.ACMEOrder, error) {
 	last, _ := m.ownOrder()
 	o := v1.ACMEOrder{Challenge: cmp.Or(asked.Challenge, last.Challenge, v1.ChallengeTLSALPN)}
@@ -136,7 +143,8 @@ func (m *Manager) complete(asked v1.ACMEOrder) (v1.ACMEOrder, error) {
 	return o, nil
 }
 
-// Order starts to get a certificate for this node. After a failure the last one stays, and is still renewed.
+// Order starts a task that obtains a certificate for this node. If the task
+// fails, the previous certificate stays installed and is still renewed.
 func (m *Manager) Order(user string, asked v1.ACMEOrder) (*task.Task, error) {
 	o, err := m.complete(asked)
 	if err == nil {
@@ -156,7 +164,8 @@ func (m *Manager) Order(user string, asked v1.ACMEOrder) (*task.Task, error) {
 	})
 }
 
-// obtain gets a certificate, and installs it in the place of the last. The caller holds ordering.
+// obtain orders a certificate, and installs it in place of the previous one.
+// The caller holds m.ordering.
 func (m *Manager) obtain(ctx context.Context, o v1.ACMEOrder) (warnings []string, err error) {
 	a, err := m.account()
 	if err != nil {

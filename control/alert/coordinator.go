@@ -54,7 +54,7 @@ type Member struct {
 type Failover struct {
 	v1.FailedOverVM
 	Epoch    uint64
-	Takeover bool // by its secondary
+	Takeover bool // the VM's secondary took over
 }
 
 // Report is a member's answer.

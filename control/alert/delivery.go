@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// messageInterval is the least time between two messages to a receiver, unless they are parts of one batch.
+	// messageInterval is the minimum time between two messages to a receiver.
+	// It does not apply between the parts of one batch.
 	messageInterval = 30 * time.Second
 	// firstRetry doubles with each failure, up to lastRetry.
 	firstRetry = 10 * time.Second
@@ -31,8 +32,8 @@ type outlet struct {
 	failures int       // in a row
 	err      error     // of the last attempt
 
-	// limit is the most events in a message until the batch is delivered; 0: there is none. Only the delivery that
-	// is under way uses it.
+	// limit caps the events per message for the rest of the current batch; 0
+	// means no cap. Only the delivery in progress uses it.
 	limit int
 }
 
@@ -69,7 +70,7 @@ func (e *Engine) dispatch(ctx context.Context, c *Cluster) {
 			work = e.plan(ctx, o, queues)
 		case c != nil && !chosen:
 			*o = outlet{receiver: r}
-		case e.allFail(receivers): // the monitor of the heartbeat is the last way to reach anybody
+		case e.allFail(receivers): // withhold the heartbeat: its monitor is the last way to alert anybody
 			o.failures, o.err = 0, errWithheld
 		case !time.Now().Before(o.next):
 			work = func() {
@@ -116,7 +117,8 @@ func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 	return oldest
 }
 
-// send delivers a batch, or its first part.
+// send delivers a batch, or as much of its beginning as the receiver accepts,
+// and advances the receiver's cursor.
 func (e *Engine) send(ctx context.Context, o *outlet, q queue, b batch, a attempt) {
 	most := cmp.Or(o.limit, len(b.events))
 	if o.receiver.PerEvent() {
@@ -134,7 +136,9 @@ func (e *Engine) send(ctx context.Context, o *outlet, q queue, b batch, a attemp
 	}
 }
 
-// settle records the result of an attempt, and when the next is due. pause follows the beginning of a success.
+// settle records the result of a delivery attempt, and schedules the next one.
+// After a success, the next is due at began plus pause. After a failure, the
+// delay doubles each time.
 func (e *Engine) settle(ctx context.Context, o *outlet, err error, began time.Time, pause time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -155,7 +159,8 @@ func (e *Engine) settle(ctx context.Context, o *outlet, err error, began time.Ti
 
 var errWithheld = errors.New("the heartbeat is withheld, since all other receivers fail")
 
-// allFail reports whether there are receivers of alerts, and none gets any. It is called with mu.
+// allFail reports whether every receiver of alerts is failing, and there is at
+// least one. Heartbeat receivers do not count. The caller holds e.mu.
 func (e *Engine) allFail(receivers []bundle.Receiver) (yes bool) {
 	for _, r := range receivers {
 		if r.Heartbeat != "" {

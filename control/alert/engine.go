@@ -32,7 +32,7 @@ type Config struct {
 	Tables *replicated.Tables
 	// Cluster describes the node's cluster now; nil if it is in none.
 	Cluster func() *Cluster
-	// Problems are those of this node, and Ask returns those of another member.
+	// Problems returns this node's problems, and Ask fetches another member's.
 	Problems func() []health.Problem
 	Ask      func(ctx context.Context, m Member) (Report, error)
 

@@ -16,13 +16,14 @@ const maxEvents = 500
 type ledger struct {
 	Open   []openAlert `json:"open,omitempty"`
 	Events []event     `json:"events,omitempty"` // the oldest first
-	// Last is the Seq of the newest event, and Dropped that of the newest one that is gone.
+	// Last is the Seq of the newest event. Dropped is the Seq of the newest
+	// event that was removed from Events.
 	Last    int64 `json:"last,omitempty"`
 	Dropped int64 `json:"dropped,omitempty"`
 
 	// Epoch is the cluster's epoch up to which its ledger has the failovers.
 	Epoch uint64 `json:"epoch,omitempty"`
-	// Receivers are the names of those that a node has, in its own ledger.
+	// Receivers names the node's receivers. Only a node's own ledger has them.
 	Receivers []string `json:"receivers,omitempty"`
 }
 
@@ -32,8 +33,9 @@ type openAlert struct {
 	// Told is the highest severity that was queued for the receivers, and Seq is that event's. A silence leaves it empty.
 	Told    string    `json:"told,omitempty"`
 	Seq     int64     `json:"seq,omitempty"`
-	Written time.Time `json:"written"` // of its text
-	// Problems is the most problems that it has stood for at once; 0 if release 0.3 has stored it.
+	Written time.Time `json:"written"` // when its text was last updated
+	// Problems is the largest number of problems that the alert has covered at
+	// once. It is 0 if release 0.3 stored the alert.
 	Problems int `json:"problems,omitempty"`
 }
 

@@ -50,7 +50,7 @@ func (e *Engine) List() v1.Alerts {
 	return all
 }
 
-// Receivers describes those of this node.
+// Receivers returns the status of this node's receivers.
 func (e *Engine) Receivers() (all []v1.ReceiverStatus) {
 	queues := e.queues()
 	for _, r := range e.cfg.Receivers() {

@@ -8,7 +8,7 @@ import (
 	"ringo/api/v1"
 )
 
-// maxBatch is the most events in a message.
+// maxBatch is the maximum number of events in a message.
 const maxBatch = 200
 
 // queue is a ledger whose events this node delivers.
@@ -22,14 +22,17 @@ func (e *Engine) queue(name, source string) queue {
 	return queue{name, source, l}
 }
 
-// batch is the next events for a receiver. They may be delivered in parts.
+// batch holds the next events for a receiver. They may be delivered in several
+// messages.
 type batch struct {
 	events []v1.AlertEvent
 	after  []cursor // the receiver's cursor after each event
-	end    cursor   // after all of them, and after those that it does not want
+	end    cursor   // the cursor after the whole batch, including events that the receiver does not want
 }
 
-// batch begins with the open alerts that a receiver has not got, because it is new or their events were dropped.
+// batch returns the events that receiver r needs after the cursor at. They
+// start with the open alerts that r has missed, because r is new or because
+// their events were dropped.
 func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 	wants := func(severity string) bool { return severity == critical || severity != "" && r.Severity != critical }
 	add := func(e v1.AlertEvent, after cursor) { b.events, b.after = append(b.events, e), append(b.after, after) }
@@ -50,7 +53,7 @@ func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 		}
 		b.end.Seq = e.Seq
 		if !e.Silenced && wants(e.Severity) {
-			if e.Event == v1.AlertEscalated && r.Severity == critical { // it did not get the warning
+			if e.Event == v1.AlertEscalated && r.Severity == critical { // this receiver never got the warning
 				e.Event = v1.AlertRaised
 			}
 			add(e.AlertEvent, b.end)

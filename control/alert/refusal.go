@@ -11,9 +11,11 @@ import (
 )
 
 const (
-	// suspectAfter is after how many failures in a row a server's error is blamed on the message.
+	// suspectAfter is the number of consecutive failures after which a server
+	// error is blamed on the message.
 	suspectAfter = 3
-	// shortText is the size of an event's text after the receiver has refused it whole.
+	// shortText is the length to which an event's text is cut after the
+	// receiver has rejected the full text.
 	shortText = 80
 )
 
@@ -22,7 +24,7 @@ type attempt struct {
 	receiver bundle.Receiver
 	source   string
 	dropped  bool // earlier events are lost
-	failures int  // of the attempts before it
+	failures int  // the number of failed attempts before this one
 }
 
 // blames reports whether an error may be caused by the message, so that another one could get through.
@@ -30,9 +32,13 @@ func (a *attempt) blames(err error) bool {
 	return errors.Is(err, notify.ErrRefused) || errors.Is(err, notify.ErrServer) && a.failures >= suspectAfter
 }
 
-// deliver sends the first n of some events. It halves a message that is refused, and replaces a single event by
-// its substitutes. So no message blocks the queue, and an event leaves the queue only when the receiver has accepted
-// something for it: one that refuses everything, as with a wrong key, loses nothing.
+// deliver sends a prefix of events, and returns its length. It halves a
+// rejected message until one event is left, and then tries that event's
+// substitutes. No message can therefore block the queue.
+//
+// An event leaves the queue only when the receiver has accepted the event or a
+// substitute. A receiver that rejects everything, for example because of a
+// wrong key, loses no events.
 func (e *Engine) deliver(ctx context.Context, a attempt, events []v1.AlertEvent) (n int, err error) {
 	send := func(events ...v1.AlertEvent) error {
 		return e.cfg.Send(ctx, a.receiver, notify.NewMessage(a.source, events, a.dropped))
@@ -44,7 +50,7 @@ func (e *Engine) deliver(ctx context.Context, a attempt, events []v1.AlertEvent)
 			break
 		}
 	}
-	a.dropped = false // its note makes a message longer
+	a.dropped = false // omit the note about dropped events, to keep the message short
 	for _, substitute := range substitutes(events[0], a.receiver.Name) {
 		if again := send(substitute); accepted(again) {
 			if errors.Is(err, notify.ErrServer) && accepted(send(events[0])) { // it was an outage, which has just ended
@@ -61,8 +67,9 @@ func (e *Engine) deliver(ctx context.Context, a attempt, events []v1.AlertEvent)
 
 func accepted(err error) bool { return err == nil || errors.Is(err, notify.ErrPartly) }
 
-// substitutes stand for an event that a receiver refuses, each with less of it: a short text, no names, and then
-// only a notice like the test message.
+// substitutes returns replacements for a rejected event, in the order in which
+// to try them. The first has a shortened text, the second also has no names,
+// and the third is a bare notice like the test message.
 func substitutes(e v1.AlertEvent, receiver string) []v1.AlertEvent {
 	short := e
 	short.Text, short.VMs = notify.Line(e.Text, shortText), nil

@@ -38,7 +38,7 @@ func Kinds() []string {
 	return all
 }
 
-// List returns those in force, by their ends.
+// List returns the silences that are in force, sorted by their end.
 func (s Silences) List() (all []v1.Silence) {
 	for id := range s.table.All() {
 		if x, ok := replicated.Decode[v1.Silence](s.table, id); ok && time.Now().Before(x.Until) {

@@ -24,14 +24,16 @@ const (
 // deliveryTime is how long a full queue takes to reach a working receiver, with a change of the sender.
 const deliveryTime = 5 * time.Minute
 
-// The names in the table. A cursor's is that of its ledger, a slash, and the receiver's.
+// clusterLedger and nodeLedger return the table keys of ledgers. The key of a
+// cursor is its ledger's key, a slash, and the receiver's name.
 func clusterLedger(id uint64) string { return "cluster:" + strconv.FormatUint(id, 16) }
 func nodeLedger(node string) string  { return "node:" + node }
 
 // cursor marks what a receiver has got of a ledger.
 type cursor struct {
 	Seq int64 `json:"seq"`
-	// New says that it has yet to get the alerts that were open at Seq, but for those up to the Seq Open.
+	// New means that the receiver still needs the alerts that were open at Seq.
+	// It already has the ones whose own Seq is at most Open.
 	New  bool  `json:"new,omitempty"`
 	Open int64 `json:"open,omitempty"`
 }

@@ -39,8 +39,9 @@ type finding struct {
 	delay time.Duration // before it is raised
 	held  bool          // this ledger must not raise it now
 
-	// texts has the different problems by the nodes that report them. Two nodes may word one problem differently,
-	// so only those of one node, the lead, count.
+	// texts holds the distinct problem texts by the node that reports them. Two
+	// nodes may word one problem differently, so only the texts of one node,
+	// lead, are counted.
 	texts map[string][]string
 	lead  string
 }
@@ -89,7 +90,8 @@ type round struct {
 	silenced func(v1.Alert) bool
 	// doubt returns how much longer a problem must be gone, because a node may not know of it yet; never if it cannot be cleared.
 	doubt func(v1.Alert) time.Duration
-	// node is that of the alerts for others.
+	// node is the Node of the summary alerts, which stand for the problems
+	// beyond the limit of a kind.
 	node string
 }
 
@@ -99,7 +101,7 @@ const never = time.Duration(1 << 62)
 type tracker struct {
 	pending map[key]*candidate // seen, and not raised
 	gone    map[key]time.Time  // open, and not seen since then
-	grown   map[key]time.Time  // open, and with more problems than were sent since then
+	grown   map[key]time.Time  // since when an open alert has had more problems than were sent
 	changed bool
 }
 
@@ -211,8 +213,9 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 	}
 }
 
-// grows reports whether an open alert has stood for more problems than before for its delay. It is sent again
-// then, so that it does not hide the further ones.
+// grows reports whether an open alert has covered more problems than ever
+// before, for at least its delay. The alert is then sent again, so that it does
+// not hide the new problems.
 func (t *tracker) grows(r round, a *openAlert, f *finding) bool {
 	k := keyOf(a.Alert)
 	if a.Problems = cmp.Or(a.Problems, len(f.problems())); len(f.problems()) <= a.Problems || f.delay == never {
@@ -225,7 +228,8 @@ func (t *tracker) grows(r round, a *openAlert, f *finding) bool {
 	return r.now.Sub(t.grown[k]) >= f.delay
 }
 
-// newFirst joins texts, beginning with those that an earlier one lacks.
+// newFirst joins texts. The ones that do not occur in earlier come first, so
+// that they survive truncation.
 func newFirst(texts []string, earlier string) string {
 	var fresh, known []string
 	for _, text := range texts {

@@ -12,7 +12,8 @@ import (
 
 // The functions of this file read and edit the YAML of a definition, which a node need not be able to parse.
 
-// diskNames returns the sourceOf each disk in a definition.
+// diskNames returns the source of each disk in a definition: its volume, LUN or
+// device.
 func diskNames(definition string) (names []string) {
 	if top, err := yamltext.Parse([]byte(definition), limits.DefinitionValues); err == nil {
 		for _, disk := range get(top, "disks").Content {

@@ -21,7 +21,8 @@ type Engine struct {
 	VM     string
 	Origin string // the node's cluster, or the node
 	Job    string // "" for a PC's backup
-	// Skip has the numbers of the disks that are left out, and SkipNamed the volumes, LUNs or devices of others.
+	// Skip lists the disks to leave out by number. SkipNamed lists more by
+	// their volume, LUN or device.
 	Skip      []int
 	SkipNamed []string
 	Full      bool // read all, although there is a base
@@ -163,7 +164,7 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.deleteSnapshots(ctx, n.Base.Name, x.Snapshot.Name) // those of failed backups
+	a.deleteSnapshots(ctx, n.Base.Name, x.Snapshot.Name) // remove what failed backups left behind
 	if err := a.checkSkipped(x.Text); err != nil {
 		return nil, errors.Join(err, x.close(ctx))
 	}
@@ -182,7 +183,9 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 	return b, a.copy(ctx, x, b, !a.Full)
 }
 
-// checkSkipped fails if a number in Skip has come to name another disk since the last backup left it out.
+// checkSkipped fails if a number in Skip now refers to a different disk than in
+// the last backup. Otherwise a change in the order of disks would silently
+// exclude the wrong one.
 func (a *attempt) checkSkipped(definition string) error {
 	if a.last == nil || len(a.Skip) == 0 {
 		return nil

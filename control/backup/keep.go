@@ -10,13 +10,15 @@ import (
 	"ringo/internal/shell"
 )
 
-// keptSuffix ends the name of an empty file beside the manifest of a backup that no prune removes.
+// keptSuffix is the suffix of an empty file beside a manifest. The file
+// protects the backup from pruning.
 const keptSuffix = ".kept"
 
-// ErrKept is the error for the deletion of a backup that is kept.
+// ErrKept is returned for an attempt to delete a backup that is marked as kept.
 var ErrKept = errors.New("is kept")
 
-// KeptError is ErrKept for an ID.
+// KeptError returns an error that wraps ErrKept and says how to release the
+// backup.
 func KeptError(id string) error {
 	return fmt.Errorf("backup %s %w; ringoctl backup keep --release %s ends that", id, ErrKept, shell.Quote(id))
 }
@@ -25,7 +27,8 @@ func keptFileOf(manifest string) string {
 	return strings.TrimSuffix(manifest, manifestSuffix) + keptSuffix
 }
 
-// Keep exempts the backup with an ID from pruning and deletion, or ends that.
+// Keep protects a backup from pruning and deletion. If kept is false, it
+// removes the protection.
 func (f *Folder) Keep(id string, kept bool) error {
 	b, err := f.Find(id)
 	if err != nil {

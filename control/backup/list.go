@@ -68,7 +68,8 @@ func (f *Folder) Find(id string) (*Backup, error) {
 	return Pick(id, all, bad, f.path)
 }
 
-// NotFoundError is ErrNotFound for an ID or a name in a folder or at a URL.
+// NotFoundError reports that a folder or target has no backup with some ID or
+// name. It matches ErrNotFound.
 type NotFoundError struct{ ID, Place string }
 
 func (e *NotFoundError) Error() string {

@@ -38,8 +38,8 @@ type Backup struct {
 	Job string `json:"job,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
-	// Kept says that no prune removes it, and Damage why it cannot be restored, if that is known. Both are
-	// stored beside the manifest.
+	// Kept means that no prune removes the backup. Damage says why it cannot be
+	// restored, if that is known. Both are stored beside the manifest.
 	Kept   bool   `json:"-"`
 	Damage string `json:"-"`
 
@@ -52,7 +52,7 @@ type VM struct {
 	Definition string         `json:"definition"`
 	UUID       string         `json:"uuid"`
 	MACs       []string       `json:"macs,omitempty"`
-	Firewall   []string       `json:"firewall,omitempty"` // the groups that it had by its tags
+	Firewall   []string       `json:"firewall,omitempty"` // the firewall groups that applied to the VM through its tags
 	NVRAM      []byte         `json:"nvram,omitempty"`
 	Protection *v1.Protect    `json:"protection,omitempty"`
 	Omitted    []string       `json:"omitted,omitempty"`
@@ -113,7 +113,8 @@ func ClusterPools(all []v1.Pool) (pools []Pool) {
 // is or was wrong then.
 func IsAhead(made time.Time) bool { return time.Until(made) > time.Minute }
 
-// Supersedes reports whether a complete backup, which may be nil, makes a partial one of its VM useless.
+// Supersedes reports whether the complete backup b makes a partial backup of
+// the same VM obsolete. b may be nil.
 func (b *Backup) Supersedes(partial *Backup) bool {
 	return b != nil && (b.VM.Snapshot == partial.VM.Snapshot && b.VM.Snapshot.Name != "" || !b.Made.Before(partial.Made) && !IsAhead(b.Made))
 }
@@ -172,7 +173,8 @@ func CheckName(name string) error {
 // dirOf is the directory with the backups of a name.
 func dirOf(name string) (string, error) { return path.Join(backupsDir, name), CheckName(name) }
 
-// envelope is the file of a manifest. The checksum is that of the bytes of Backup as they stand there.
+// envelope is the content of a manifest file. SHA256 covers the bytes of Backup
+// exactly as they appear in the file.
 type envelope struct {
 	Version int             `json:"version"`
 	SHA256  Sum             `json:"sha256"`

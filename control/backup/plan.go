@@ -25,13 +25,14 @@ const maxVolumeName = 63
 // Target describes the VM that a restore creates, and the node's pools and networks.
 type Target struct {
 	Name        string
-	Pool        string            // "": that of each volume
+	Pool        string            // "": each volume's original pool
 	Networks    map[string]string // by the backup's names; "" is the key for all others
 	NewIdentity bool              // a new UUID and new MAC addresses
-	Replace     bool              // it takes the place of the VM of its name, and keeps the disks that the backup has skipped
+	Replace     bool              // replace the VM of this name, keeping the disks that the backup skipped
 	DiscardTPM  bool              // with Replace: that VM's TPM may be lost
-	Isolated    bool              // it is a copy for a test: see isolate
-	// Disks has the numbers of the only disks that are restored. They make no VM, but may Replace those of one.
+	Isolated    bool              // restore a copy for a test; see isolate
+	// Disks restricts the restore to the disks with these numbers. No VM is
+	// created then, but with Replace they replace disks of the existing VM.
 	Disks []int
 
 	Site     string   // the name of the cluster, or of the node
@@ -39,9 +40,10 @@ type Target struct {
 	Volumes  []string // POOL/NAME
 	Switches []string // its networks
 	Shares   []string
-	// VLANs has the VLAN of each of them that is on another network.
+	// VLANs maps each of the node's networks that is a VLAN on another network
+	// to its VLAN ID.
 	VLANs map[string]int
-	// Groups has the tags of each of its firewall groups.
+	// Groups maps each of the node's firewall groups to its tags.
 	Groups map[string][]string
 }
 
@@ -55,18 +57,19 @@ func (e *TargetError) Error() string { return e.Problem + ", with " + e.Flag }
 
 // Plan is a VM to restore.
 type Plan struct {
-	v1.RestoreVM // Volumes are in the order of Disks; without a Text only they are made
+	v1.RestoreVM // Volumes is parallel to Disks; if Text is empty, only the volumes are created
 	Disks        []Disk
 	Notes        []string
 	// IsCopy says that the original may still run, so the VM does not start with the node.
 	IsCopy bool
 
-	stems  []string // of Volumes: their names without pool and suffix
-	former []string // the diskNames of the backup's definition
+	stems  []string // the names of Volumes, without pool and numeric suffix
+	former []string // the sources of the disks in the backup's definition
 }
 
-// NewPlan chooses the volumes for the disks of a backup, and rewrites its definition. A plan that
-// replaces a VM needs Fit too.
+// NewPlan chooses a volume for each disk of a backup, and rewrites the backup's
+// definition for the target. If the plan replaces a VM, the caller must also
+// call Fit.
 func NewPlan(b *Backup, t Target) (*Plan, error) {
 	top, err := yamltext.Parse([]byte(b.VM.Definition), limits.DefinitionValues)
 	if err != nil {
@@ -182,7 +185,7 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	return nil
 }
 
-// placeSome makes each of Target.Disks a new volume.
+// placeSome plans a new volume for each disk in t.Disks.
 func (p *Plan) placeSome(b *Backup, t *Target, top *yaml.Node) error {
 	if len(t.Networks) > 0 || t.DiscardTPM {
 		return &TargetError{"disks", "single disks change neither the networks nor the TPM of a VM; restore all of it, or leave those options out", "--disk"}
@@ -205,7 +208,8 @@ func (p *Plan) placeSome(b *Backup, t *Target, top *yaml.Node) error {
 	return nil
 }
 
-// Select returns the disks with some numbers.
+// Select returns the disks with the given numbers. It fails if the backup lacks
+// one of them.
 func (b *Backup) Select(numbers []int) ([]Disk, error) {
 	var has []string
 	for _, d := range b.Disks() {
@@ -247,7 +251,8 @@ func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 	set(top, "boot-order", strings.Join(all, ", "))
 }
 
-// addVolume finds an unused name for a disk that was a volume, or else has none.
+// addVolume chooses a pool and an unused volume name for disk d. was is the
+// disk's former volume, or "" if it was not a volume.
 func (p *Plan) addVolume(b *Backup, t *Target, d Disk, was string) error {
 	n := d.Number
 	pool, name, _ := strings.Cut(was, "/")

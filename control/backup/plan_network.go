@@ -12,8 +12,10 @@ import (
 	"ringo/internal/shell"
 )
 
-// fitVLAN takes vlan and trunk from NIC i, which was in the network from, if its network is a VLAN now. Unless that
-// is the NIC's VLAN, the user must have chosen the network.
+// fitVLAN removes the keys vlan and trunk from NIC i if its new network is
+// itself a VLAN other than the NIC's. Since that moves the NIC to another VLAN,
+// fitVLAN fails unless the user chose the network. from is the NIC's network in
+// the backup.
 func (p *Plan) fitVLAN(t *Target, nic *yaml.Node, i int, from string) error {
 	to, own := word(nic, "network"), word(nic, "vlan")
 	vlan, isVLAN := t.VLANs[to]
@@ -30,7 +32,8 @@ func (p *Plan) fitVLAN(t *Target, nic *yaml.Node, i int, from string) error {
 	return nil
 }
 
-// noteLostGroups warns of the firewall groups that the VM had by its tags, and does not get on this node.
+// noteLostGroups adds a note for each firewall group that applied to the VM
+// through its tags, and does not apply on this node.
 func (p *Plan) noteLostGroups(b *Backup, t *Target, top *yaml.Node) {
 	tags := strings.Split(word(top, "tags"), ",")
 	for _, n := range get(top, "tags").Content {

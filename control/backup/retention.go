@@ -17,8 +17,10 @@ import (
 // the last days, weeks, months and years that have any. A backup may count for several of these.
 type Retention struct{ Last, Daily, Weekly, Monthly, Yearly int }
 
-// Expired returns those of some backups, in the order of List, that do not stay. VMs of one name count
-// separately if they have another origin or UUID. Backups that are kept or from the future stay, and replace none.
+// Expired returns the backups that the retention rules do not keep. all must be
+// in the order of List. VMs of the same name count separately if their origin
+// or UUID differs. A backup that is marked as kept or dated in the future never
+// expires, and does not count toward any rule.
 func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backup) {
 	rules := []struct {
 		count  int

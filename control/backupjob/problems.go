@@ -12,7 +12,8 @@ import (
 	"ringo/node/health"
 )
 
-// Problems returns those of the VMs that this node backs up.
+// Problems returns the problems of this node's backups: unusable targets,
+// failing or damaged backups, and VMs that no node backs up.
 func (s *Scheduler) Problems() (all []health.Problem) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,7 +43,8 @@ func (s *Scheduler) Problems() (all []health.Problem) {
 	return all
 }
 
-// object is that of a subject's problems. Each job of a VM has alerts of its own.
+// object names the VM and job to which an alert refers. Each job of a VM thus
+// has its own alerts.
 func (s subject) object() string {
 	if s.vm == backup.SettingsName {
 		return "settings job " + s.job
@@ -57,7 +59,7 @@ func (s subject) what() string {
 	return "the VM " + s.vm
 }
 
-// failures returns the problem of a job that makes no backups, if it has one.
+// failures returns a problem if the job is overdue or keeps failing.
 func (r record) failures(x subject, j *bundle.BackupJob) []health.Problem {
 	var p health.Problem
 	switch {
@@ -74,7 +76,8 @@ func (r record) failures(x subject, j *bundle.BackupJob) []health.Problem {
 	return []health.Problem{p}
 }
 
-// defects returns the problems that a job can have although it makes its backups.
+// defects returns the problems that a job can have even while its backups
+// succeed: damage, and failures to test, verify, prune or skip a disk.
 func (r record) defects(x subject, j *bundle.BackupJob) (all []health.Problem) {
 	warn := func(kind health.Kind, format, why string) {
 		if why != "" {

@@ -31,7 +31,8 @@ type record struct {
 	Node   string `json:"n"`
 	Target string `json:"t"`
 	Since  int64  `json:"s"` // when the job first selected the VM for that target
-	// Series is random. It tells the VM's backups from those of an earlier VM of its name, which may have had its UUID.
+	// Series is a random ID. It separates this VM's backups from the backups of
+	// an earlier VM with the same name, which may even have had the same UUID.
 	Series string `json:"i"`
 
 	Last  string `json:"l,omitempty"` // the ID of the last good backup
@@ -45,27 +46,27 @@ type record struct {
 
 	PruneError string `json:"p,omitempty"` // of the last prune
 
-	Skipped   string `json:"k,omitempty"`  // the bindings of bindSkipped
-	SkipError string `json:"ke,omitempty"` // about a disk that the job should skip, and the VM does not have
+	Skipped   string `json:"k,omitempty"`  // which disk each number in skip-disks means; see resolveSkipped
+	SkipError string `json:"ke,omitempty"` // set if the job should skip a disk that the VM does not have
 
-	// A pass verifies all data, in a share at each run.
+	// A verification pass reads back all data, one share per run of the job.
 	PassBegan   int64   `json:"vb,omitempty"`
-	PassOffset  uint64  `json:"vo,omitempty"` // where its next share begins
-	PassDone    float32 `json:"vd,omitempty"` // the fraction before that; 0 when it has ended
-	Verified    int64   `json:"v,omitempty"`  // when the last share has ended
-	AllVerified int64   `json:"va,omitempty"` // when the last pass has
+	PassOffset  uint64  `json:"vo,omitempty"` // where the next share begins
+	PassDone    float32 `json:"vd,omitempty"` // the fraction done so far; 0 once the pass has ended
+	Verified    int64   `json:"v,omitempty"`  // when the last share ended
+	AllVerified int64   `json:"va,omitempty"` // when the last complete pass ended
 	VerifyError string  `json:"ve,omitempty"`
 
-	Damaged     int    `json:"d,omitempty"`  // backups
-	Damage      string `json:"de,omitempty"` // of the newest of them
+	Damaged     int    `json:"d,omitempty"`  // the number of damaged backups
+	Damage      string `json:"de,omitempty"` // what is wrong with the newest of them
 	LastDamaged bool   `json:"dl,omitempty"`
 
 	TestTried int64  `json:"xt,omitempty"` // when the last test began
-	Tested    int64  `json:"x,omitempty"`  // when one has last passed
+	Tested    int64  `json:"x,omitempty"`  // when a test last passed
 	TestError string `json:"xe,omitempty"`
 }
 
-// timeOf converts the time of a record, in which 0 is none.
+// timeOf converts a record's Unix seconds to a time. 0 becomes the zero time.
 func timeOf(seconds int64) time.Time {
 	if seconds == 0 {
 		return time.Time{}
@@ -73,7 +74,8 @@ func timeOf(seconds int64) time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-// verifiedPercent is how much of its pass the last share has completed.
+// verifiedPercent returns how much of the current verification pass is done, or
+// 100 if the last share completed a pass.
 func (r record) verifiedPercent() int {
 	if r.Verified != 0 && r.PassDone == 0 {
 		return 100

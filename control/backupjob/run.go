@@ -25,11 +25,13 @@ const (
 	maxError = 300
 	// progressUnit is a task's progress for one VM.
 	progressUnit = 1000
-	// migrationPatience is how long a backup waits for the end of its VM's migration.
+	// migrationPatience is how long a backup waits for its VM's migration to
+	// end.
 	migrationPatience = time.Minute
 )
 
-// ErrMigrating is a Session's error for a VM that is being migrated, or has just left.
+// ErrMigrating is returned by a Session if the VM is being migrated, or has
+// just left the node.
 var ErrMigrating = errors.New("the VM is busy, or has left the node")
 
 var errMoved = errors.New("the VM has left the node, or the job")
@@ -196,7 +198,8 @@ func (r *run) stillReachable(ctx context.Context) bool {
 	return err == nil
 }
 
-// one backs up and prunes a VM, when no other job uses the target.
+// one backs up a VM, and then verifies and prunes its backups. It first waits
+// until no other job uses the target.
 func (r *run) one(ctx context.Context, session Session, vm string, progress func(done, total uint64)) (summary string, err error) {
 	select {
 	case r.target.turn <- struct{}{}:
@@ -208,10 +211,10 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 	defer abandon(nil)
 	x, began := subject{r.job.Name, vm}, time.Now()
 	var request []byte
-	var former string // owner
+	var former string // the previous Owner, if the repository has changed
 	var series string
 	var skip []string
-	var j *bundle.BackupJob // as it is now
+	var j *bundle.BackupJob // the job's current definition
 	r.locked(func() {
 		request = r.request(x)
 		j = r.selected[x]
@@ -241,7 +244,7 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 		if !errors.Is(err, ErrMigrating) || time.Now().After(patientUntil) {
 			break
 		}
-		r.Wake() // it abandons a VM that has left, whose new node then serves the request
+		r.Wake() // the scheduler abandons a VM that has left; its new node then serves the request
 	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -251,7 +254,7 @@ func (r *run) one(ctx context.Context, session Session, vm string, progress func
 		summary += r.verify(ctx, session, x, series, request != nil)
 	}
 	if ctx.Err() == nil {
-		summary += r.prune(ctx, session, x, series) // also after a failure, which a full target may have caused
+		summary += r.prune(ctx, session, x, series) // even after a failure, which a full target may have caused
 	}
 	r.locked(func() {
 		r.vm = ""
@@ -287,7 +290,8 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 	}
 }
 
-// jobOf returns the present definition of a subject's job; nil if the subject is no longer the run's.
+// jobOf returns the current definition of a subject's job. It returns nil if
+// this node no longer backs up the subject to the run's target.
 func (r *run) jobOf(x subject) (j *bundle.BackupJob) {
 	r.locked(func() { j = r.selected[x] })
 	if j == nil || j.Target != r.job.Target {
@@ -296,7 +300,8 @@ func (r *run) jobOf(x subject) (j *bundle.BackupJob) {
 	return j
 }
 
-// note changes the record of a subject, unless its work has ended: then the record may be another node's.
+// note updates a subject's record. It does nothing once ctx has ended, because
+// the record may then belong to another node.
 func (r *run) note(ctx context.Context, x subject, change func(*record)) {
 	r.locked(func() {
 		if ctx.Err() == nil {
@@ -305,7 +310,8 @@ func (r *run) note(ctx context.Context, x subject, change func(*record)) {
 	})
 }
 
-// prune returns a remark for the task's result.
+// prune deletes the backups that the job no longer keeps, and records the
+// damage that it finds. It returns a remark for the task's result.
 func (r *run) prune(ctx context.Context, session Session, x subject, series string) (remark string) {
 	j := r.jobOf(x)
 	if j == nil {

@@ -39,7 +39,8 @@ type Share struct {
 	Departed func(node string) bool
 	// Elsewhere reports whether the cluster has an HA VM of a name.
 	Elsewhere func(vm string) bool
-	// Disks returns the bundle.Disk.Name of each disk of one of VMs, if that is known.
+	// Disks returns the bundle.Disk.Name of each disk of a VM in VMs. known is
+	// false if its definition is not available.
 	Disks func(vm string) (names []string, known bool)
 }
 
@@ -58,9 +59,11 @@ type Host interface {
 type Session interface {
 	// Owner is the target's ID in the names of snapshots.
 	Owner() string
-	// Backup backs up a VM without some disks, and returns the ID and a line for the task's result.
+	// Backup backs up a VM, without the disks named in skip. It returns the
+	// backup's ID and a line for the task's result.
 	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error)
-	// Verify reads back a share of the backups of a series. The next Prune reports what is damaged.
+	// Verify reads back one share of the backups of a series. The next Prune
+	// reports any damage.
 	Verify(ctx context.Context, vm string, s repository.Share) (repository.Verified, error)
 	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
 	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error)
@@ -81,20 +84,20 @@ type Scheduler struct {
 	cfg      Config
 	host     Host // set by Run
 	records  records
-	requests replicated.Table // of users, by subject; each value is another
+	requests replicated.Table // users' requests for a backup, by subject; each request has a distinct value
 	wake     chan struct{}
 	interval time.Duration // tick, except in tests that simulate months
 
 	mu       sync.Mutex
-	selected map[subject]*bundle.BackupJob // on this node, at the last look
-	stranded map[subject]*bundle.BackupJob // HA VMs whose new node has not taken their records over
+	selected map[subject]*bundle.BackupJob // what this node backs up, as of the last look
+	stranded map[subject]*bundle.BackupJob // HA VMs whose new node has not yet taken over their records
 	runs     map[string]*run               // by job
 	targets  map[string]*targetState       // by name
 	retries  map[subject]*backoff
 	unserved map[subject]time.Time // since when a VM that a job names has had no record
 	missing  map[subject]time.Time // since when a record of this node has had no VM
-	disks    map[string][]string   // of the VMs that have some to skip, at the last look
-	testing  subject               // whose backup is being tested; zero if none is
+	disks    map[string][]string   // the disks of the VMs with skipped disks, as of the last look
+	testing  subject               // the subject whose backup is being tested; zero if none
 }
 
 // New makes a scheduler. It starts no goroutine.

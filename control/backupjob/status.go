@@ -40,7 +40,8 @@ func (s *Scheduler) leaving(x subject) (yes bool) {
 	return yes
 }
 
-// lastOf returns the record with a VM's last backup. One that is not damaged goes first.
+// lastOf returns the record with a VM's most recent backup, among all jobs. An
+// undamaged backup is preferred to a newer damaged one.
 func (s *Scheduler) lastOf(vm string) (last record) {
 	for _, j := range s.cfg.Jobs() {
 		r, _ := s.records.get(subject{j.Name, vm})
@@ -51,7 +52,7 @@ func (s *Scheduler) lastOf(vm string) (last record) {
 	return last
 }
 
-// Describe adds to a VM what is known of its last backup.
+// Describe fills in the fields of x about the VM's last backup.
 func (s *Scheduler) Describe(x *v1.VM) {
 	r := s.lastOf(x.Name)
 	x.LastBackup = timeOf(r.Made)
@@ -117,7 +118,7 @@ func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]string {
 	return vms
 }
 
-// updateAll changes the records of a VM in the jobs of a target.
+// updateAll applies change to a VM's record in every job that uses the target.
 func (s *Scheduler) updateAll(target, vm string, change func(subject, *record)) {
 	for x, r := range s.records.all() {
 		if x.vm == vm && r.Target == target {

@@ -11,7 +11,7 @@ import (
 	"ringo/node/log"
 )
 
-// testRetry is the longest wait after a test that has failed.
+// testRetry is the longest wait before a failed test is repeated.
 const testRetry = 24 * time.Hour
 
 // testDue reports whether the last backup of a record should be tested now.
@@ -23,8 +23,8 @@ func (r record) testDue(j *bundle.BackupJob) bool {
 	return j.TestEvery != 0 && r.Last != "" && !r.LastDamaged && !r.Running && (time.Since(last) >= wait || backup.IsAhead(last))
 }
 
-// startTest begins the test that has waited longest. A node runs one at a time, beside its backups. It is
-// called with mu.
+// startTest starts the due test that has waited longest. A node runs one test
+// at a time, concurrently with its backups. The caller holds s.mu.
 func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 	if s.testing != (subject{}) {
 		return
@@ -57,7 +57,7 @@ func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 	})
 }
 
-// Tested takes note of the outcome of a backup's test.
+// Tested records the outcome of testing a backup.
 func (s *Scheduler) Tested(target, id string, err error) {
 	s.updateAll(target, path.Dir(id), func(_ subject, r *record) {
 		r.TestError = describe(err)

@@ -12,9 +12,10 @@ import (
 	"ringo/node/log"
 )
 
-// verify reads back what must be read before the job's next run, so that each pass ends within the job's
-// VerifyWithin. A run that a user has requested also reads if the pass is ahead of that plan. It returns a remark
-// for the task's result.
+// verify reads back as much data as is due before the job's next run, so that
+// each pass completes within the job's VerifyWithin. A run that a user
+// requested reads something even if the pass is ahead of schedule. verify
+// returns a remark for the task's result.
 func (r *run) verify(ctx context.Context, session Session, x subject, series string, requested bool) (remark string) {
 	j := r.jobOf(x)
 	if j == nil || j.NoVerify {
@@ -45,7 +46,7 @@ func (r *run) verify(ctx context.Context, session Session, x subject, series str
 	return fmt.Sprintf("; %.1f MiB read back", float64(done.Read)/(1<<20))
 }
 
-// endPass takes note that all data has been read, and begins the next pass.
+// endPass records that all data has been verified, and starts the next pass.
 func (r *record) endPass() {
 	now := time.Now().Unix()
 	r.Verified = now
@@ -56,8 +57,9 @@ func (r *record) endPass() {
 	r.VerifyError = ""
 }
 
-// noteDamage takes what an inspection has found among all backups of the VM. A manifest that cannot be read may
-// be that of any job.
+// noteDamage records the damaged backups of this record's series. all covers
+// every backup of the VM. An unreadable manifest always counts, because it
+// could belong to any job.
 func (r *record) noteDamage(x subject, all []repository.Damage) {
 	r.Damaged, r.Damage, r.LastDamaged = 0, "", false
 	for _, d := range all {
@@ -67,7 +69,8 @@ func (r *record) noteDamage(x subject, all []repository.Damage) {
 	}
 }
 
-// forgetBackups removes what a record says about the backups in a repository that its target no longer has.
+// forgetBackups clears what the record says about stored backups. It is called
+// when the target turns out to hold a different repository.
 func (r *record) forgetBackups() {
 	*r = record{
 		Node: r.Node, Target: r.Target, Since: r.Since, Series: r.Series, Made: r.Made, Canceled: r.Canceled, Error: r.Error, Failures: r.Failures,
@@ -75,8 +78,8 @@ func (r *record) forgetBackups() {
 	}
 }
 
-// Inspected takes note of the damage that a user's task has found among all backups of a VM on a target.
-// verified says that it has read all their data.
+// Inspected records the damage that a user's task found among all backups of a
+// VM on a target. verified means that the task read all their data.
 func (s *Scheduler) Inspected(target, vm string, damage []repository.Damage, verified bool) {
 	s.updateAll(target, vm, func(x subject, r *record) {
 		r.noteDamage(x, damage)

@@ -28,7 +28,7 @@ import (
 	"ringo/node/vm"
 )
 
-// Host is the node as the scheduler of backups sees it.
+// Host implements backupjob.Host for this node.
 type Host struct {
 	Node       *node.Node
 	Cluster    *peers.Cluster
@@ -87,7 +87,8 @@ func (h *Host) Share() backupjob.Share {
 	return share
 }
 
-// disksOf goes by the definition that an export would have.
+// disksOf returns the names of a VM's disks, from the definition that an export
+// would use now.
 func (h *Host) disksOf(name string) (names []string, known bool) {
 	var d *bundle.VM
 	if v, err := h.Node.VMs.Find(name); err == nil {
@@ -96,7 +97,7 @@ func (h *Host) disksOf(name string) (names []string, known bool) {
 			d = v.Latest()
 		}
 	} else if x := h.VMs.HAVM(name); x != nil {
-		d, _ = h.Node.VMs.Validate(name, []byte(x.Definition)) // else its backup fails too
+		d, _ = h.Node.VMs.Validate(name, []byte(x.Definition)) // if it is invalid, the backup fails too
 	}
 	if d == nil {
 		return nil, false

@@ -25,7 +25,7 @@ import (
 
 const jobsList = "backup-jobs"
 
-// Jobs defines the jobs, and shows how far they are.
+// Jobs defines backup jobs, and reports their status.
 type Jobs struct {
 	*backupjob.Scheduler
 	Node        *node.Node
@@ -120,10 +120,11 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 	return v1.BackupsRequested{VMs: selected}, s.Request(context.WithoutCancel(ctx), name, selected)
 }
 
-// Coverage is Status with a row for each VM that no job takes.
+// Coverage returns the rows of Status, plus one row for each VM that no job
+// backs up.
 func (s *Jobs) Coverage(ctx context.Context) []v1.BackupStatus {
 	all, jobs := s.Status(), s.Node.Config.Bundle().BackupJobs
-	covered := map[string]bool{} // also by a job in the ringo.yaml of another node
+	covered := map[string]bool{} // includes jobs in another node's ringo.yaml
 	for _, x := range all {
 		covered[x.VM] = true
 	}
@@ -135,7 +136,8 @@ func (s *Jobs) Coverage(ctx context.Context) []v1.BackupStatus {
 	return all
 }
 
-// allVMs returns the VMs of the cluster's nodes that answer, or else those of this node.
+// allVMs returns the VMs of all nodes that answer. If the cluster's overview is
+// unavailable, it returns this node's VMs.
 func (s *Jobs) allVMs(ctx context.Context) (all []backupjob.VM) {
 	if c, err := s.Overview.Get(ctx, s.Cluster.SystemUser()); err == nil {
 		for _, v := range c.VMs {

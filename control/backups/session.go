@@ -50,7 +50,7 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 	}()
 	if err := s.checkNoNamesake(ctx, vm); err != nil {
 		if v, absent := s.Node.VMs.Find(vm); absent == nil {
-			err = cmp.Or(v.Busy(), err) // both nodes of a migration list the VM
+			err = cmp.Or(v.Busy(), err) // not a real namesake: during a migration, both nodes list the VM
 		}
 		return "", "", err
 	}
@@ -77,11 +77,12 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 	return b.ID, strings.Join(append([]string{summary}, notes...), "; "), nil
 }
 
-// checkNoNamesake refuses a VM whose backups would be mixed with those of another node's local VM.
+// checkNoNamesake fails if another node has a local VM of the same name, since
+// the backups of the two would be mixed up.
 func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 	isNamesake := func(v v1.VM) bool { return v.Name == vm }
-	if time.Since(s.asked) >= remoteVMsTTL || slices.ContainsFunc(s.remote, isNamesake) { // it may have migrated since
-		s.remote, _ = s.Cluster.RemoteVMs(ctx) // a node that does not answer stops no backups
+	if time.Since(s.asked) >= remoteVMsTTL || slices.ContainsFunc(s.remote, isNamesake) { // ask again before failing: the VM may have migrated here since
+		s.remote, _ = s.Cluster.RemoteVMs(ctx) // an unreachable node must not stop backups
 		s.asked = time.Now()
 	}
 	if i := slices.IndexFunc(s.remote, isNamesake); i >= 0 {

@@ -18,7 +18,8 @@ import (
 	"ringo/node/storage"
 )
 
-// Disks gives VMs the disks of backups, read-only. What a guest reads is fetched from the target.
+// Disks attaches the disks in backups to VMs, read-only. Data is fetched from
+// the target as the guest reads it.
 type Disks struct {
 	Heap    *budget.Account
 	Log     *log.Source

@@ -1,2 +1,3 @@
-// Package backuptarget defines and opens backup targets, and has the operations on their backups.
+// Package backuptarget defines and opens backup targets, and lists, verifies
+// and protects the backups on them.
 package backuptarget

@@ -37,7 +37,7 @@ const (
 	listingHeap = 16 << 20
 )
 
-// Manager has the places of the node's backups.
+// Manager defines and opens the node's backup targets.
 type Manager struct {
 	Node        *node.Node
 	Tasks       *task.Manager
@@ -49,7 +49,8 @@ type Manager struct {
 	OpenStore   func(target.Config) (target.Store, error)
 }
 
-// Connection is a repository with its connections.
+// Connection is an open repository together with its store, which Close
+// releases.
 type Connection struct {
 	*repository.Repository
 	name  string
@@ -73,7 +74,7 @@ func (s *Manager) List() (all []v1.BackupTarget) {
 // empty one.
 func (s *Manager) Put(ctx context.Context, u users.User, name string, given v1.BackupTarget) (v1.Applied, error) {
 	var t any = given
-	if given.Secret == "" { // the API always has the field, and ringo.yaml takes no empty name
+	if given.Secret == "" { // omit the key: ringo.yaml rejects an empty secret name
 		t = struct {
 			v1.BackupTarget
 			Secret string `json:"secret,omitempty"`
@@ -123,7 +124,7 @@ func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opene
 	if nas, err := s.Node.Shares.Config(t.URL, ""); err == nil && t.Proxy == "" {
 		dial = nas.Dial
 	}
-	if dial != nil && !strings.HasPrefix(t.URL, "nfs:") { // that client needs the TCP connection itself, and encrypts nothing
+	if dial != nil && !strings.HasPrefix(t.URL, "nfs:") { // the NFS client needs the bare TCP connection, and does no encryption
 		dial = inBackground(dial)
 	}
 	key, err := s.Secrets.Value(t.Key)
@@ -147,7 +148,8 @@ func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opene
 	return &Connection{r, t.Name, store}, nil
 }
 
-// Explain names the target in one of its errors, and gives the error a code.
+// Explain prefixes an error with the name of the target, and gives it an error
+// code and advice.
 func Explain(name string, err error) error {
 	if err == nil {
 		return nil
@@ -160,7 +162,7 @@ func Explain(name string, err error) error {
 	case fault.HasCode(err):
 		return err
 	case errors.Is(err, backup.ErrNotFound):
-		if e, ok := errors.AsType[*backup.NotFoundError](err); ok { // its own advice is for a PC that has the credentials
+		if e, ok := errors.AsType[*backup.NotFoundError](err); ok { // drop its advice, which is meant for a PC with the credentials
 			text = prefix + fmt.Sprintf("%v: %q", backup.ErrNotFound, e.ID)
 		}
 		return errcode.NotFound.Suggest(text, remedy.ListBackupsOfTarget.For(name))
@@ -192,7 +194,8 @@ func (s *Manager) query(ctx context.Context, name string, f func(context.Context
 	return Explain(name, err)
 }
 
-// FormatTime writes a duration as ringo.yaml takes it, in its largest whole unit; "" for 0.
+// FormatTime formats a duration for ringo.yaml, in the largest unit that
+// divides it. It returns "" for 0.
 func FormatTime(d time.Duration) string {
 	switch {
 	case d == 0:
@@ -207,7 +210,8 @@ func FormatTime(d time.Duration) string {
 	return d.String()
 }
 
-// inBackground makes the transfers of a dialer's connections background work.
+// inBackground wraps a dialer so that transfers on its connections run as
+// background work.
 func inBackground(dial outbound.Dialer) outbound.Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)

@@ -20,17 +20,19 @@ import (
 	"ringo/node"
 )
 
-// The limits of the steps, which together are less than a client waits.
+// The time limits of the steps add up to less than a client's timeout.
 const (
 	askTime   = 10 * time.Second
 	probeTime = 60 * time.Second
-	// minOverlap is how long all nodes must have sent beacons at once for their silence to mean something.
+	// minOverlap is how long all nodes must have sent beacons simultaneously
+	// before a missing beacon counts as a fault.
 	minOverlap = time.Second
-	// maxPings is that of v1.Probes.
+	// maxPings is the most pings in one v1.Probes request.
 	maxPings = 512
 )
 
-// Checker runs checks, and takes part in those of other nodes. Any goroutine may use it.
+// Checker runs checks, and takes part in the checks of other nodes. It is safe
+// for concurrent use.
 type Checker struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
@@ -80,7 +82,8 @@ func (c *Checker) Check(ctx context.Context, u users.User) (v1.ClusterCheck, err
 	return judge(s), ctx.Err()
 }
 
-// gather fills in the survey of nodes that have only their names.
+// gather collects each node's facts, and then runs the probes and beacons. On
+// entry, s.nodes holds only the names.
 func (s *survey) gather(ctx context.Context, find func(name string) participant) {
 	each := func(nodes []*nodeInfo, limit time.Duration, f func(*nodeInfo, context.Context, participant)) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -116,11 +119,13 @@ func (s *survey) gather(ctx context.Context, find func(name string) participant)
 		defer mu.Unlock()
 		took = time.Since(began)
 	})
-	// Each node's window lies within took, so any two overlap by this much.
+	// Each node's window of beaconTime lies within took, so any two windows
+	// overlap by at least 2*beaconTime-took.
 	s.late = 2*beaconTime-took < minOverlap
 }
 
-// ask gets a node's status and facts, and compares its clock.
+// ask fetches a node's status and facts. It also measures the node's clock
+// offset, using the fastest of three round trips.
 func (n *nodeInfo) ask(ctx context.Context, p participant) {
 	for range 3 {
 		asked := time.Now()
@@ -141,7 +146,7 @@ func (n *nodeInfo) ask(ctx context.Context, p participant) {
 	n.facts = &facts
 }
 
-// probe has a node run its probes.
+// probe asks a node to run its probes, and stores the results.
 func (n *nodeInfo) probe(ctx context.Context, p participant) {
 	for part := range slices.Chunk(n.probes, maxPings) {
 		var request v1.Probes

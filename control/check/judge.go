@@ -12,7 +12,7 @@ import (
 // report collects the findings about a survey.
 type report struct {
 	*survey
-	check    string // that is running
+	check    string // the name of the check that is running
 	findings []v1.Finding
 	broken   map[string]bool // the networks on which a path between nodes fails
 }
@@ -22,7 +22,9 @@ func judge(s *survey) v1.ClusterCheck {
 	r := &report{survey: s, findings: []v1.Finding{}, broken: map[string]bool{}}
 	for _, c := range []struct {
 		name string
-		// run returns what it has tested, for the finding if all is well; "" if nothing applies.
+		// run adds its findings. It returns a summary of what it tested, which
+		// is reported if it found nothing wrong, or "" if the check does not
+		// apply.
 		run func() string
 	}{
 		{"nodes", r.members}, {"uplinks", r.uplinks}, {"addresses", r.duplicates}, {"paths", r.paths}, {"vlans", r.vlans}, {"networks", r.networks},
@@ -43,7 +45,8 @@ func judge(s *survey) v1.ClusterCheck {
 	}
 }
 
-// add makes a finding, once. Its texts may come from other nodes.
+// add records a finding, unless it is a duplicate. It makes the texts
+// printable, because they may come from other nodes.
 func (r *report) add(state, node, fix, format string, args ...any) {
 	f := v1.Finding{State: state, Check: r.check, Node: node, Text: log.Printable(fmt.Sprintf(format, args...)), Fix: log.Printable(fix)}
 	if !slices.Contains(r.findings, f) {
@@ -60,7 +63,7 @@ func names(nodes []*nodeInfo) (all []string) {
 
 func list(nodes []*nodeInfo) string { return strings.Join(names(nodes), ", ") }
 
-// counted is the text for a number of tests that have passed; "" for none.
+// counted returns the summary for n passed tests, or "" if n is 0.
 func counted(what string, n int) string {
 	if n == 0 {
 		return ""
@@ -68,8 +71,9 @@ func counted(what string, n int) string {
 	return fmt.Sprintf("%s: %d", what, n)
 }
 
-// differences describes the values of nodes, as "9000 on a, b; 1500 on c"; "" if all are equal. A node with
-// the value "" does not count.
+// differences describes how a value differs between nodes, such as "9000 on a,
+// b; 1500 on c". It returns "" if all values are equal. Nodes whose value is ""
+// are ignored.
 func differences(nodes []*nodeInfo, value func(*nodeInfo) string) string {
 	var values, parts []string
 	by := map[string][]*nodeInfo{}

@@ -20,13 +20,14 @@ import (
 const (
 	// parallelPings is how many pings of one request run at once.
 	parallelPings = 32
-	// maxRequests bounds the requests for pings and beacons that a node works on.
+	// maxRequests limits the concurrent ping and beacon requests on a node.
 	maxRequests = 8
 	// beaconTime is how long a node sends beacons, and listens.
 	beaconTime = 3 * time.Second
 )
 
-// begin admits a request that sends probes.
+// begin admits a request that sends probes, unless maxRequests are already
+// running. The caller must call end.
 func (c *Checker) begin() (end func(), err error) {
 	if c.requests.Add(1) > maxRequests {
 		c.requests.Add(-1)
@@ -45,7 +46,7 @@ func (c *Checker) Ping(ctx context.Context, network string, p v1.Ping) (v1.PingR
 	return c.Pinger.Ping(ctx, network, p)
 }
 
-// Facts describes this node.
+// Facts returns what the checking node needs to know about this node.
 func (c *Checker) Facts(ctx context.Context) (v1.CheckFacts, error) {
 	m := c.Node.Networks
 	f := v1.CheckFacts{
@@ -76,7 +77,8 @@ func (c *Checker) Facts(ctx context.Context) (v1.CheckFacts, error) {
 	return f, nil
 }
 
-// Probe runs pings from this node. One that cannot run has a result without an outcome.
+// Probe runs pings from this node. A ping that cannot be run gets a result with
+// an explanation but no Outcome.
 func (c *Checker) Probe(ctx context.Context, p v1.Probes) ([]v1.PingResult, error) {
 	end, err := c.begin()
 	if err != nil {

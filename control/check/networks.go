@@ -11,7 +11,8 @@ import (
 	"ringo/node/network"
 )
 
-// networks compares the definitions of the nodes, and reports those that are not in effect. It follows the tests of paths.
+// networks compares the nodes' network definitions, and reports settings that
+// are not in effect. It must run after paths and vlans, which fill in r.broken.
 func (r *report) networks() string {
 	for _, n := range r.answering() {
 		for _, p := range n.problems(health.Settings, health.NAT) {
@@ -33,7 +34,8 @@ func (r *report) networks() string {
 	return counted("networks that are alike on "+list(r.checked()), len(r.networkNames()))
 }
 
-// compareNodes reports the nodes that lack a network, or its uplinks or an address on it.
+// compareNodes reports each node that lacks a network, an uplink for it, or an
+// address on it, while other nodes have one.
 func (r *report) compareNodes(name string, have []*nodeInfo) {
 	some := func(f func(*v1.Network) bool) bool {
 		return slices.ContainsFunc(have, func(n *nodeInfo) bool { return f(n.network(name)) })
@@ -59,7 +61,9 @@ func (r *report) compareNodes(name string, have []*nodeInfo) {
 	}
 }
 
-// compareKeys reports what differs. Sites may have their own VLANs and subnets, so those fail only with a path.
+// compareKeys reports the settings of a network that differ between nodes.
+// Sites may have their own VLANs and subnets, so these differences are only
+// warnings unless a path on the network is broken.
 func (r *report) compareKeys(name string, nodes []*nodeInfo) {
 	byPaths := v1.CheckWarning
 	if r.broken[name] {
@@ -96,7 +100,8 @@ func subnetsOf(w *v1.Network) string {
 	return strings.Join(slices.Compact(all), "+")
 }
 
-// duplicates reports addresses that two nodes have, or a node and another machine.
+// duplicates reports each address that a node shares with another node or
+// another machine.
 func (r *report) duplicates() string {
 	type address struct{ network, host string }
 	owners, tested := map[address][]*nodeInfo{}, 0
@@ -118,7 +123,8 @@ func (r *report) duplicates() string {
 	return counted("addresses of nodes for which no other machine answers", tested)
 }
 
-// uplinks judges the bonds.
+// uplinks checks the links and bonds of each node, and warns if heartbeats
+// depend on a single NIC.
 func (r *report) uplinks() string {
 	count := 0
 	for _, n := range r.checked() {
@@ -132,7 +138,7 @@ func (r *report) uplinks() string {
 				count += len(w.Bond.Members)
 				r.bond(n, &w)
 			}
-			for _, p := range n.problems(health.Bond, health.NoLink) { // what the node has found over time
+			for _, p := range n.problems(health.Bond, health.NoLink) { // problems that the node's own monitoring has found
 				if p.Object == "network "+w.Name && len(r.findings) == before {
 					found, fix, _ := strings.Cut(p.Text, "; ")
 					r.add(v1.CheckFailed, n.name, strings.TrimPrefix(fix+"; see ringoctl net show "+w.Name, "; "), "%s", found)

@@ -12,10 +12,12 @@ import (
 	"ringo/node/health"
 )
 
-// Differences between clocks.
+// clockWarning and clockFailure are the clock differences between nodes above
+// which the check warns or fails.
 const clockWarning, clockFailure = 2 * time.Second, time.Minute
 
-// members reports the nodes that take no part, or not a full one.
+// members reports the nodes that could not be checked completely, or are not
+// ready.
 func (r *report) members() string {
 	for _, n := range r.nodes {
 		switch {
@@ -37,7 +39,7 @@ func (r *report) members() string {
 	return "answering: " + list(r.nodes)
 }
 
-// problems are those of some kinds that the node reports by itself.
+// problems returns the node's own health problems of the given kinds.
 func (n *nodeInfo) problems(kinds ...health.Kind) []v1.HealthProblem {
 	return slices.DeleteFunc(slices.Clone(n.status.Health.Details), func(p v1.HealthProblem) bool { return !slices.Contains(kinds, health.Kind(p.Kind)) })
 }

@@ -10,7 +10,7 @@ import (
 	"ringo/control/networks"
 )
 
-// planned calls f for the probes with a purpose.
+// planned calls f for each probe that has the purpose why.
 func (r *report) planned(why purpose, f func(*nodeInfo, *probe)) {
 	for _, n := range r.checked() {
 		for i := range n.probes {
@@ -21,7 +21,8 @@ func (r *report) planned(why purpose, f func(*nodeInfo, *probe)) {
 	}
 }
 
-// ran is planned for those with a result, and counts them. members reports the others.
+// ran calls f for each probe that has the purpose why and a result, and returns
+// their number. Probes without a result are reported by the check members.
 func (r *report) ran(why purpose, f func(*nodeInfo, *probe)) (count int) {
 	r.planned(why, func(n *nodeInfo, p *probe) {
 		if p.result != nil {
@@ -32,7 +33,8 @@ func (r *report) ran(why purpose, f func(*nodeInfo, *probe)) (count int) {
 	return count
 }
 
-// judgePing reports a ping that has failed or lost packets, and returns whether it has failed.
+// judgePing adds a finding for a ping that failed or lost packets. It returns
+// true if the ping failed.
 func (r *report) judgePing(n *nodeInfo, p *probe, where string) bool {
 	x := p.result
 	if x.Outcome != v1.PingOK {
@@ -56,7 +58,8 @@ func filtered(x *v1.PingResult) bool {
 	return x.Outcome == v1.PingTimeout || x.Outcome == v1.PingUnreachable
 }
 
-// gateways need not answer ping.
+// gateways checks the paths to gateways. A gateway that filters pings is not a
+// fault.
 func (r *report) gateways() string {
 	return counted("paths to gateways that work", r.ran(gatewayPath, func(n *nodeInfo, p *probe) {
 		if !filtered(p.result) || p.result.Gateway != "" {
@@ -77,7 +80,7 @@ func (r *report) storage() string {
 		from *nodeInfo
 		host string
 	}
-	open := map[path]bool{} // one of the host's portals
+	open := map[path]bool{} // at least one portal on the host accepts connections
 	count := r.ran(portalPort, func(n *nodeInfo, p *probe) {
 		if !r.judgePing(n, p, "to the SAN "+p.of) {
 			open[path{n, p.Host}] = true
@@ -85,7 +88,7 @@ func (r *report) storage() string {
 	})
 	r.ran(portalMTU, func(n *nodeInfo, p *probe) {
 		switch {
-		case !open[path{n, p.Host}]: // it has a finding
+		case !open[path{n, p.Host}]: // already reported above
 		case filtered(p.result):
 			r.add(v1.CheckWarning, n.name, "let the array answer ping, or test the MTU from its side", "the MTU to the SAN %s is unknown: %s does not answer ping", p.of, p.Host)
 		default:
@@ -95,7 +98,7 @@ func (r *report) storage() string {
 	return counted("paths to portals that take connections and carry the full MTU", count)
 }
 
-// vlans judges the beacons of the networks for guests.
+// vlans checks the beacons on the guests' networks.
 func (r *report) vlans() string {
 	count := 0
 	for _, n := range r.checked() {
@@ -110,7 +113,8 @@ func (r *report) vlans() string {
 	return counted("paths between nodes in guests' VLANs that carry the full MTU", count)
 }
 
-// vlan judges what a node has heard on a network, and returns from how many peers it should have.
+// vlan checks the beacons that a node heard on one network. It returns the
+// number of peers that the node should have heard.
 func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
 	var heard v1.BeaconsHeard
 	if i := slices.IndexFunc(n.heard, func(h v1.BeaconsHeard) bool { return h.Network == w.Name }); i >= 0 {
@@ -127,7 +131,7 @@ func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
 		case slices.Contains(heard.Full, peer.name):
 		case !slices.Contains(heard.Small, peer.name):
 			silent = append(silent, peer)
-		case other.MTU == w.MTU: // else that difference has a finding
+		case other.MTU == w.MTU: // different MTUs are reported elsewhere
 			small = append(small, peer)
 		}
 	}
@@ -155,8 +159,8 @@ func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
 	return peers
 }
 
-// isTrunk reports whether a node sends tagged frames of its own by a network's uplinks, which then may have no
-// untagged VLAN.
+// isTrunk reports whether the node itself sends tagged frames over a network's
+// uplinks. Their switch ports may then have no untagged VLAN.
 func isTrunk(n *nodeInfo, w *v1.Network) bool {
 	return w.VLAN != 0 || slices.ContainsFunc(n.facts.Networks, func(o v1.Network) bool { return o.On == w.Name })
 }

@@ -11,12 +11,13 @@ import (
 	"ringo/api/v1"
 )
 
-// survey is all that is known of the nodes.
+// survey holds everything that a check has learned about the nodes.
 type survey struct {
 	nodes []*nodeInfo
 	// cluster is nil on a single node.
 	cluster *v1.Cluster
-	// late says that the nodes may not have sent their beacons at the same time.
+	// late means that the nodes may not have sent their beacons at the same
+	// time.
 	late bool
 }
 
@@ -24,17 +25,19 @@ type survey struct {
 type nodeInfo struct {
 	name   string
 	status *v1.Node       // nil if it does not answer
-	facts  *v1.CheckFacts // nil if it does not give them
-	// absent says why one of those is nil; old, that its release has no facts.
+	facts  *v1.CheckFacts // nil if it did not return them
+	// absent says why status or facts is nil. old means that the node's release
+	// cannot report facts.
 	absent string
 	old    bool
-	// ahead is its clock minus that of the node that checks, give or take uncertainty.
+	// ahead is the node's clock minus the checking node's clock, accurate to
+	// within uncertainty.
 	ahead, uncertainty time.Duration
 
 	probes      []probe
-	probeError  string // why some have no result
+	probeError  string // why some probes have no result
 	heard       []v1.BeaconsHeard
-	beaconError string // why heard says nothing
+	beaconError string // why heard is missing
 }
 
 // purpose is what a probe tests.
@@ -48,25 +51,26 @@ const (
 	portalMTU
 )
 
-// probe is a ping by a node.
+// probe is a ping that one node sends.
 type probe struct {
 	purpose purpose
-	of      string // the peer or the SAN
+	of      string // the name of the peer or SAN that is pinged
 	v1.NetworkPing
 	result *v1.PingResult // nil if it has not run
 }
 
-// checked are the nodes that have given their facts.
+// checked returns the nodes whose facts are known.
 func (s *survey) checked() []*nodeInfo {
 	return slices.DeleteFunc(slices.Clone(s.nodes), func(n *nodeInfo) bool { return n.facts == nil })
 }
 
-// answering are the nodes whose status is known.
+// answering returns the nodes whose status is known.
 func (s *survey) answering() []*nodeInfo {
 	return slices.DeleteFunc(slices.Clone(s.nodes), func(n *nodeInfo) bool { return n.status == nil })
 }
 
-// networkNames are those of all nodes, in the order of their ringo.yaml.
+// networkNames returns the names of all nodes' networks, in the order of their
+// ringo.yaml.
 func (s *survey) networkNames() (names []string) {
 	for _, n := range s.checked() {
 		for _, w := range n.facts.Networks {
@@ -78,7 +82,7 @@ func (s *survey) networkNames() (names []string) {
 	return names
 }
 
-// network returns one of the node's, or nil.
+// network returns the node's network with the given name, or nil.
 func (n *nodeInfo) network(name string) *v1.Network {
 	if i := slices.IndexFunc(n.facts.Networks, func(w v1.Network) bool { return w.Name == name }); i >= 0 {
 		return &n.facts.Networks[i]
@@ -86,12 +90,13 @@ func (n *nodeInfo) network(name string) *v1.Network {
 	return nil
 }
 
-// hasUplink reports whether a network, which may be nil, leads out of its node.
+// hasUplink reports whether a network has an uplink. w may be nil.
 func hasUplink(w *v1.Network) bool { return w != nil && len(w.Uplinks) > 0 }
 
 func hasRole(w *v1.Network, r bundle.Role) bool { return slices.Contains(w.Roles, string(r)) }
 
-// addresses are the node's on a network, without the link-local ones of IPv6.
+// addresses returns the node's addresses on a network, except IPv6 link-local
+// ones.
 func addresses(w *v1.Network) (all []netip.Prefix) {
 	for _, text := range w.Addresses {
 		if p, err := netip.ParsePrefix(text); err == nil && (p.Addr().Is4() || !p.Addr().IsLinkLocalUnicast()) {
@@ -101,7 +106,7 @@ func addresses(w *v1.Network) (all []netip.Prefix) {
 	return all
 }
 
-// plan returns the probes of a node that has given its facts.
+// plan returns the probes that a node should run. Its facts must be known.
 func (s *survey) plan(n *nodeInfo) (all []probe) {
 	add := func(why purpose, of, network string, p v1.Ping) {
 		all = append(all, probe{purpose: why, of: of, NetworkPing: v1.NetworkPing{Network: network, Ping: p}})
@@ -136,7 +141,9 @@ func (s *survey) plan(n *nodeInfo) (all []probe) {
 	return all
 }
 
-// targets are the addresses of a peer in the versions of IP that a node has, but for those that it has itself.
+// targets returns the peer's addresses that a node should ping. It omits
+// addresses of an IP version that the node lacks, and addresses that the node
+// has itself.
 func targets(own, peer []netip.Prefix) (all []netip.Addr) {
 	for _, p := range peer {
 		a := p.Addr()
@@ -148,7 +155,9 @@ func targets(own, peer []netip.Prefix) (all []netip.Addr) {
 	return all
 }
 
-// needsBeacons reports whether a network is for guests on two nodes, and pings between those do not test their VLAN.
+// needsBeacons reports whether two nodes must test a network with beacons. That
+// is so if guests use it on both, and pings between the nodes would not cover
+// the guests' VLAN.
 func needsBeacons(a, b *v1.Network) bool {
 	if !hasUplink(a) || !hasUplink(b) || !hasRole(a, bundle.RoleGuests) || !hasRole(b, bundle.RoleGuests) {
 		return false
@@ -156,7 +165,7 @@ func needsBeacons(a, b *v1.Network) bool {
 	return a.VLAN != a.GuestVLAN || b.VLAN != b.GuestVLAN || targets(addresses(a), addresses(b)) == nil
 }
 
-// beaconNetworks are those on which a node exchanges beacons.
+// beaconNetworks returns the networks on which a node must exchange beacons.
 func (s *survey) beaconNetworks(n *nodeInfo) (names []string) {
 	for _, w := range n.facts.Networks {
 		if slices.ContainsFunc(s.checked(), func(peer *nodeInfo) bool { return peer != n && needsBeacons(&w, peer.network(w.Name)) }) {

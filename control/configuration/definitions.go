@@ -34,7 +34,7 @@ type Definitions struct {
 func (d *Definitions) Put(ctx context.Context, u users.User, list, name string, value any) (v1.Applied, error) {
 	defer d.Locks.Lock("definitions")()
 	put := func(t *settings.Tree) error { return PutValue(t, list, name, value) }
-	if next, err := d.Preview(put); err == nil { // edit reports what is wrong
+	if next, err := d.Preview(put); err == nil { // if Preview fails, edit reports the error
 		if err := d.Shared.checkNewBundle(next); err != nil {
 			return v1.Applied{}, byFields(err)
 		}
@@ -42,7 +42,9 @@ func (d *Definitions) Put(ctx context.Context, u users.User, list, name string, 
 	return d.edit(ctx, u, list, d.Cluster.Joined(), put)
 }
 
-// Change edits the text that Put would. change also gets this node's configuration as that text makes it.
+// Change applies change to the cluster's settings, or to ringo.yaml if the node
+// is in no cluster. change also receives this node's configuration as it
+// follows from that text.
 func (d *Definitions) Change(ctx context.Context, u users.User, list string, change func(*bundle.Bundle, *settings.Tree) error) (v1.Applied, error) {
 	defer d.Locks.Lock("definitions")()
 	shared := d.Cluster.Joined()
@@ -51,7 +53,7 @@ func (d *Definitions) Change(ctx context.Context, u users.User, list string, cha
 		if !shared {
 			return change(b, t)
 		}
-		r, err := d.Shared.render(settings.Shared{Tree: t}) // the node may not have followed the cluster yet
+		r, err := d.Shared.render(settings.Shared{Tree: t}) // this node may not have applied the cluster's latest settings yet
 		if err == nil && !d.Node.Config.Is(r.text) {
 			b, err = d.Node.Config.Parse(r.text)
 		}
@@ -62,7 +64,8 @@ func (d *Definitions) Change(ctx context.Context, u users.User, list string, cha
 	})
 }
 
-// PutValue adds or replaces an entry of a list.
+// PutValue adds or replaces an entry of a list. The JSON encoding of value
+// supplies its keys.
 func PutValue(t *settings.Tree, list, name string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -71,7 +74,8 @@ func PutValue(t *settings.Tree, list, name string, value any) error {
 	return t.PutJSON(list, name, text)
 }
 
-// Preview returns what this node's ringo.yaml would be after a change.
+// Preview returns the configuration that this node would have after change,
+// without storing anything.
 func (d *Definitions) Preview(change func(*settings.Tree) error) (*bundle.Bundle, error) {
 	text, _, err := d.Node.Config.Text()
 	if err != nil {
@@ -102,7 +106,8 @@ func (d *Definitions) Delete(ctx context.Context, u users.User, list, name strin
 	})
 }
 
-// CheckUnused names the VMs of this node's ringo.yaml that keep an entry from being deleted.
+// CheckUnused fails if VMs in this node's ringo.yaml use an entry. The error
+// names them.
 func (d *Definitions) CheckUnused(list, name string) error {
 	var vms []*bundle.VM
 	for _, v := range d.Current().VMs {
@@ -158,12 +163,13 @@ func byFields(err error) error {
 	})
 }
 
-// Current is the configuration in effect. It is empty if the node has none.
+// Current returns the configuration in effect, or an empty one if the node has
+// none.
 func (d *Definitions) Current() *bundle.Bundle {
 	return cmp.Or(d.Node.Config.Bundle(), &bundle.Bundle{})
 }
 
-// Needing names the entries that use a secret.
+// Needing returns a description of each entry that uses a secret.
 func (d *Definitions) Needing(secret string) (all []string) {
 	b := d.Current()
 	for _, r := range b.Receivers {

@@ -11,8 +11,9 @@ import (
 	"ringo/config/settings"
 )
 
-// OwnDefinitions makes the networks, SANs and pools that a former cluster has defined the node's own.
-// The next cluster would delete them.
+// OwnDefinitions turns the networks, SANs and pools that came from a former
+// cluster into the node's own definitions. Otherwise the next cluster that the
+// node joins would delete them.
 func (s *Shared) OwnDefinitions() error {
 	defer s.Locks.Lock("settings")()
 	text, _, err := s.Node.Config.Text()
@@ -28,8 +29,10 @@ func (s *Shared) OwnDefinitions() error {
 	})
 }
 
-// refuseLost refuses the first text of a cluster if it deletes something. Then it is not the first: a
-// member with release 0.1 has dropped the earlier one from the state.
+// refuseLost fails if the changes delete anything. It is called when the
+// cluster seems to have no settings yet. A deletion then shows that it did have
+// some, and that a member running release 0.1 dropped them from the cluster's
+// state.
 func refuseLost(changes []v1.NodeChange) error {
 	var lost []string
 	for _, c := range changes {

@@ -19,7 +19,7 @@ func (s *Shared) checkHAVMs(changes []settings.Change) error {
 	if !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Action == settings.Deleted }) {
 		return nil
 	}
-	known, _ := s.Cluster.HAVMs() // the commit fails without them
+	known, _ := s.Cluster.HAVMs() // if they are unavailable, the commit fails anyway
 	var vms []*bundle.VM
 	for name, v := range known {
 		if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
@@ -29,8 +29,8 @@ func (s *Shared) checkHAVMs(changes []settings.Change) error {
 	return refuseDeletions(errcode.Conflict, changes, vms)
 }
 
-// checkHANICs refuses a change of networks after which the definition of an HA VM would be invalid. text is this
-// node's ringo.yaml with the change.
+// checkHANICs refuses a network change that would make an HA VM's definition
+// invalid. text is this node's ringo.yaml with the change applied.
 func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 	now := s.Node.Config.Bundle()
 	if now == nil || !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Key == "networks" }) {
@@ -40,7 +40,7 @@ func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 	if err != nil {
 		return nil // checkAll reports it
 	}
-	known, _ := s.Cluster.HAVMs() // the commit fails without them
+	known, _ := s.Cluster.HAVMs() // if they are unavailable, the commit fails anyway
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		definition := []byte(known[name].Definition)
 		_, err := next.ParseVM(definition)
@@ -53,8 +53,9 @@ func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 	return nil
 }
 
-// checkSANs refuses the deletion of a SAN or a share that has the quorum disk or a LUN of a cluster pool.
-// The nodes know only of the LUNs that they have open.
+// checkSANs refuses to delete a SAN or share that holds the quorum disk or a
+// LUN of a cluster pool. The check uses the cluster's state, because a node
+// knows only the LUNs that it has open.
 func (s *Shared) checkSANs(changes []settings.Change) error {
 	users := map[string]string{} // by LUN
 	s.Cluster.View(func(v agent.View) {
@@ -77,8 +78,10 @@ func (s *Shared) checkSANs(changes []settings.Change) error {
 	return nil
 }
 
-// explainRefusal names the deletion if a ringo.yaml was refused because it lacks what the VMs or networks use
-// which it leaves as they are. The node's own error has only the lines of those.
+// explainRefusal improves the error for a ringo.yaml that deletes something
+// which unchanged VMs or networks still use. The original error points only at
+// the lines of those VMs or networks; the new one names the deletion. Any other
+// refusal is returned as it is.
 func (s *Shared) explainRefusal(text []byte, refusal error) error {
 	wrong, _ := errors.AsType[bundle.Problems](refusal)
 	if len(wrong) == 0 {
@@ -104,14 +107,15 @@ func (s *Shared) explainRefusal(text []byte, refusal error) error {
 	}
 	var vms []*bundle.VM
 	for _, v := range s.Node.Config.Bundle().VMs {
-		if !changed[v.Name] && !changed[""] { // the list as a whole, if an entry has no name
+		if !changed[v.Name] && !changed[""] { // "" means that the whole list changed, because an entry has no name
 			vms = append(vms, &v)
 		}
 	}
 	return cmp.Or(refuseDeletions(errcode.Invalid, changes, vms), refusal)
 }
 
-// refuseNetworkDeletions names the unchanged networks of b that are on a deleted one, or have it as their way out.
+// refuseNetworkDeletions fails if a deleted network is still used by an
+// unchanged network of b, through the key on or nat-via.
 func refuseNetworkDeletions(changes []settings.Change, b *bundle.Bundle) error {
 	for _, c := range changes {
 		if c.Key != "networks" || c.Action != settings.Deleted || b == nil {

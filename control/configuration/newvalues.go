@@ -7,9 +7,11 @@ import (
 	"ringo/control/peers"
 )
 
-// This file applies package strict to what users give the node. Restores and migrations do not pass here.
+// This file applies the checks of package strict to input from users. Restores
+// and migrations are not subject to them.
 
-// Strictly runs a check that allows the values which the node or its cluster has already.
+// Strictly runs check with a Checker that allows the values already stored in b
+// or in the cluster's HA VMs.
 func Strictly(b *bundle.Bundle, cluster *peers.Cluster, check func(*strict.Checker) bundle.Problems) bundle.Problems {
 	c := new(strict.Checker)
 	if check(c) == nil {
@@ -25,7 +27,8 @@ func Strictly(b *bundle.Bundle, cluster *peers.Cluster, check func(*strict.Check
 	return check(c)
 }
 
-// checkNewValues refuses a ringo.yaml with a new damaged key or certificate. It leaves other problems to the editor.
+// checkNewValues refuses a ringo.yaml that adds a damaged key or certificate.
+// It ignores other problems, which the editor reports.
 func (s *Shared) checkNewValues(text []byte) error {
 	next, err := s.Node.Config.Parse(text)
 	if err != nil {

@@ -11,15 +11,18 @@ import (
 	"ringo/node/install"
 )
 
-// NetworkRepair is a change of a network by a user at the node's console.
+// NetworkRepair is a change to a network that a user makes at the node's
+// console.
 type NetworkRepair struct {
 	Name   string
 	Create bool
 	Values settings.Values
 }
 
-// Apply makes the change at once, and without a trial: its user has a way in whatever it does, and a rollback might
-// restore what has cut the node off. shared says that the cluster defines the network; see settings.Tree.Override.
+// Apply makes the change immediately, with no trial period and no rollback. The
+// user at the console cannot be locked out, and a rollback might restore the
+// settings that cut the node off. shared reports that the cluster defines the
+// network; see settings.Tree.Override.
 func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, err error) {
 	const list = "networks"
 	defer locks.Lock("settings")()
@@ -38,7 +41,7 @@ func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, e
 		err = errcode.Conflict.New(fmt.Sprintf("there is a network %s already; net set changes it", r.Name), "")
 	case r.Create:
 		if b := n.Config.Bundle(); b != nil && r.Values["uplinks"] != nil && r.Values["addresses"] != nil {
-			install.DropPlaceholders(t, b) // on a blank machine they have all NICs
+			install.DropPlaceholders(t, b) // on a blank machine, the placeholder networks hold all NICs
 		}
 		err = t.Put(list, r.Name, fmt.Appendf(nil, "name: %q\n", r.Name))
 	case had == nil:
@@ -60,7 +63,8 @@ func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, e
 	return shared, n.Rollback.WithoutTrial(func() error { return n.Editor.Apply(text, seen) })
 }
 
-// overridden is the problem of a ringo.yaml with repairs that the cluster lacks, or nil.
+// overridden returns the text of a health problem if networks were changed at
+// the console and differ from the cluster's. Otherwise it returns nil.
 func overridden(t *settings.Tree) *string {
 	names := t.Overridden("networks")
 	if names == nil {

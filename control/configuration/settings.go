@@ -107,7 +107,7 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 	}
 	t, err := settings.Read(text)
 	if err != nil {
-		return text, nil, nil // the node says what is wrong with it
+		return text, nil, nil // the node's editor reports the error later
 	}
 	all, _ := s.Cluster.HAVMs() // none outside a cluster
 	found := false

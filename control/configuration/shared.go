@@ -56,7 +56,8 @@ type Shared struct {
 	trial   atomic.Pointer[time.Time] // the deadline of the last network change that has come from another node
 }
 
-// Problems says why this node's ringo.yaml does not follow the cluster's text.
+// Problems reports why this node's ringo.yaml differs from the cluster's
+// settings, if it does.
 func (s *Shared) Problems() []health.Problem {
 	if why := s.problem.Load(); why != nil {
 		return []health.Problem{health.Warningf(health.Settings, "", "%s", *why)}
@@ -106,7 +107,7 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 	if err := cmp.Or(s.checkHAVMs(changes), s.checkSANs(changes)); err != nil {
 		return v1.SharedChanges{}, err
 	}
-	if r, err := s.render(next); err == nil { // checkAll reports what is wrong
+	if r, err := s.render(next); err == nil { // if render fails, checkAll reports the error
 		if err := s.checkNewValues(r.text); err != nil {
 			return v1.SharedChanges{}, errcode.Invalid.New(s.explain(err, next, r.tree), "")
 		}
@@ -128,7 +129,7 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 	if err := s.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error { return m.SetSettings(ctx, last, string(text)) }); err != nil {
 		return v1.SharedChanges{}, err
 	}
-	_ = s.follow() // it is among the node's problems
+	_ = s.follow() // a failure appears among the node's problems
 	return done, nil
 }
 
@@ -320,7 +321,9 @@ func (s *Shared) follow() error {
 	}
 }
 
-// followFirewall is follow for only the firewall. VMs must not run without it because of a network or a pool.
+// followFirewall applies only the cluster's firewall settings. It is the
+// fallback when the full settings cannot be applied: a problem with a network
+// or pool must not leave VMs without their firewall.
 func (s *Shared) followFirewall(shared settings.Shared) error {
 	text, seen, err := s.Node.Config.Text()
 	if err != nil {

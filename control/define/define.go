@@ -45,7 +45,8 @@ func (s *Editor) parse(text []byte) (*draft, error) {
 	return d, nil
 }
 
-// parseAs is parse for the text of a VM that keeps its name.
+// parseAs parses the definition of the VM with the given name. It fails if the
+// text names another VM.
 func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
 	if x, err := bundle.ReadDefinition(text); err == nil && x.Name != name && x.Name != "" {
 		return nil, fault.Fields(v1.Problem{Line: settings.LineOf(x.Source, x.Prefix+"name"), Field: "name",
@@ -54,7 +55,7 @@ func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
 	return s.parse(text)
 }
 
-// CheckNameFree refuses the name of a VM of this node or of an HA VM.
+// CheckNameFree fails if a VM on this node, or an HA VM, already has the name.
 func (s *Editor) CheckNameFree(name string) error {
 	if _, err := s.Node.VMs.Identity(name); err == nil {
 		return fmt.Errorf("VM %s: %w", name, vm.ErrExists)
@@ -288,7 +289,8 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	return s.stored(result)
 }
 
-// VersionIs refuses the change of a VM that was changed meanwhile through another node.
+// VersionIs returns a precondition that the VM still has the version seen. It
+// detects a concurrent change through another node.
 func VersionIs(seen string) version.Precondition {
 	return func(current string) error {
 		if current != seen {
@@ -355,7 +357,7 @@ func (s *Editor) choosePool(asked string, shared bool) (string, error) {
 	return fit[0], nil
 }
 
-// Discard deletes the volumes that a failed operation has made.
+// Discard deletes the volumes that a failed operation created.
 func (s *Editor) Discard(volumes []string) error {
 	defer s.Events.Changed("volumes")
 	return s.Node.Pools.DeleteVolumes(volumes)
@@ -380,7 +382,8 @@ func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
 	}, keep...)
 }
 
-// checkNewVM refuses a definition with a new damaged key or certificate, or with fault tolerance that cannot begin.
+// checkNewVM refuses a definition that adds a damaged key or certificate, or
+// enables fault tolerance where it cannot start.
 func (s *Editor) checkNewVM(d *draft) error {
 	if err := s.checkFaultTolerance(d.vm); err != nil {
 		return err

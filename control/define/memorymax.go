@@ -9,9 +9,11 @@ import (
 )
 
 const (
-	// memoryMaxFactor times a VM's memory is the default of memory-max, on a node that has so much.
+	// The default memory-max is memoryMaxFactor times the VM's memory, capped
+	// by the node's memory.
 	memoryMaxFactor = 4
-	// minHotAddMemory is the least memory for that default. With hot-add Linux sets 64 MiB aside for bounce buffers.
+	// minHotAddMemory is the smallest VM that gets hot-add by default. With
+	// hot-add, Linux reserves 64 MiB for bounce buffers.
 	minHotAddMemory = 1 << 30
 )
 
@@ -19,8 +21,9 @@ func defaultMemoryMax(memory, nodeMemory uint64) uint64 {
 	return max(min(memoryMaxFactor*memory, nodeMemory&^(bundle.MemoryStep-1), bundle.MaxMemory), memory)
 }
 
-// allowHotAdd returns the edits that let a new VM get more memory while it runs. Its memory stays reserved, and does
-// not grow by itself. open reports whether the user has left a key out.
+// allowHotAdd returns the edits that enable manual memory hot-add for a new VM.
+// The VM's memory stays fully reserved, and does not grow automatically. open
+// reports whether the user has left a key unset.
 func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit {
 	most := defaultMemoryMax(d.Memory, s.memoryForVMs(d.Name))
 	if !open("memory-max") || !open("memory-min") || !open("memory-hot-add") || s.Node.Level() < release.Level04 ||
@@ -30,7 +33,9 @@ func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit
 	return []v1.Edit{setKey("memory-max", bundle.FormatSize(most)), setKey("memory-hot-add", string(bundle.HotAddManual))}
 }
 
-// raiseMemoryMax returns the edit that keeps such a limit from refusing more memory. last may be nil.
+// raiseMemoryMax returns an edit that raises memory-max if the user's edits set
+// memory above it. This applies only to VMs with manual hot-add. last is the
+// stored definition, and may be nil.
 func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) []v1.Edit {
 	find := func(key string) int { return slices.IndexFunc(edits, func(e v1.Edit) bool { return e.Key == key }) }
 	if last == nil || last.MemoryHotAdd != bundle.HotAddManual || last.MemoryMax == 0 || find("memory") < 0 || find("memory-max") >= 0 {
@@ -43,8 +48,10 @@ func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) [
 	return []v1.Edit{setKey("memory-max", bundle.FormatSize(defaultMemoryMax(size, s.memoryForVMs(name))))}
 }
 
-// endHotAdd returns the edits that keep the default limit from refusing a PCI device or fault tolerance. Any other
-// limit may be the user's choice, and stays. last may be nil.
+// endHotAdd returns edits that turn default hot-add off if the user's edits add
+// a PCI device or fault tolerance, which conflict with it. A memory-max other
+// than the default may be the user's choice, and is left alone. last may be
+// nil.
 func endHotAdd(last *bundle.VM, nodeMemory uint64, edits []v1.Edit) []v1.Edit {
 	excludes := func(e v1.Edit) bool {
 		return e.Key == "pci" && e.Op == v1.EditAdd || e.Key == "fault-tolerant" && e.Value == "true"

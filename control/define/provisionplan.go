@@ -101,8 +101,9 @@ func (p *provisioning) plan(uploaded bool) error {
 	return nil
 }
 
-// withDefaults gives a new VM the guest agent, hot-add and the newest machine, unless the user has set
-// them, or a member of the cluster does not know them. It removes agent: false, for the sake of those.
+// withDefaults gives a new VM the guest agent, hot-add and the newest machine.
+// It skips a key that the user has set, or that some member of the cluster does
+// not know. It removes agent: false, because such members would reject the key.
 func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
 	open := func(key string) bool {
@@ -136,7 +137,9 @@ func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	return p.parseAs(p.Name, p.text)
 }
 
-// base is the definition before the user's options: that of a clone, or the defaults.
+// base returns the definition to which the user's options are applied, as a
+// text and edits to it. For a clone it derives from the original, and otherwise
+// from the defaults.
 func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err error) {
 	if p.From != "" {
 		if p.Pool != "" {
@@ -150,7 +153,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 		if p.fromTemplate() {
 			return p.clone.Definition(), nil, p.planFromTemplate()
 		}
-		if original, absent := p.Node.VMs.Find(p.From); p.Start && absent == nil && original.Latest().Autostart { // it is meant to run beside it
+		if original, absent := p.Node.VMs.Find(p.From); p.Start && absent == nil && original.Latest().Autostart { // the clone is meant to run beside the original
 			edits = []v1.Edit{{Op: v1.EditRemove, Key: "autostart"}}
 		}
 		return p.clone.Definition(), edits, nil
@@ -195,14 +198,15 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 
 var notInNames = lazyregexp.New(`[^A-Za-z0-9._-]+`)
 
-// isoVolume names the volume of an ISO after its file. Before the upload it avoids the names that are taken.
+// isoVolume derives the name of an ISO's volume from its file name. Before the
+// upload, it appends a number if the name is taken.
 func (p *provisioning) isoVolume(pool string, uploaded bool) string {
 	name := strings.TrimLeft(notInNames.ReplaceAllString(p.FileName, "-"), "._-")
 	if name == "" {
 		return volumeName(pool, p.Name, "-iso")
 	}
 	stem, extension := name, ""
-	if i := strings.LastIndex(strings.ToLower(name), ".iso"); i >= 0 { // also of FILE.iso.xz, which is unpacked
+	if i := strings.LastIndex(strings.ToLower(name), ".iso"); i >= 0 { // also matches FILE.iso.xz, which is stored unpacked
 		stem, extension = strings.TrimRight(name[:i], "-"), ".iso"
 	}
 	volume := volumeName(pool, stem, extension)
@@ -262,7 +266,8 @@ func (p *provisioning) options() (edits []v1.Edit) {
 	return edits
 }
 
-// ListEdits set a key to a list, unless that is empty.
+// ListEdits returns the edits that set a key to a list of values. It returns
+// none for an empty list.
 func ListEdits(key string, values []string) (edits []v1.Edit) {
 	if len(values) > 0 {
 		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: key, Value: "[]", YAML: true})
@@ -273,8 +278,9 @@ func ListEdits(key string, values []string) (edits []v1.Edit) {
 	return edits
 }
 
-// ReplacedNIC is the NIC of an original whose place the only NIC of a clone in some network takes: the one in that
-// network, else the first.
+// ReplacedNIC returns the NIC of the original that a clone's single NIC in
+// network replaces. That is the original's NIC in the same network, or else its
+// first NIC.
 func ReplacedNIC(original *bundle.VM, network string) bundle.NIC {
 	if len(original.NICs) == 0 {
 		return bundle.NIC{}

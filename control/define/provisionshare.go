@@ -12,7 +12,8 @@ import (
 	"ringo/node/storage/shares"
 )
 
-// checkShares refuses a medium or an image that its share lacks. From here on, an image is planned like an upload.
+// checkShares fails if the ISO or image is missing from its share. It then
+// marks an image as an upload, since both are planned alike.
 func (p *provisioning) checkShares() error {
 	if full, ok := strings.CutPrefix(p.ISO, bundle.SharePrefix); ok {
 		if _, err := p.Node.Shares.Probe(full); err != nil {
@@ -40,7 +41,8 @@ func (p *provisioning) checkShares() error {
 	return nil
 }
 
-// fetchImage copies the image to the disk. It returns a new plan, since firmware and size depend on the content.
+// fetchImage copies the image from its share to the VM's disk. It returns a new
+// plan, because the firmware and the disk's size depend on the image's content.
 func (p *provisioning) fetchImage(ctx context.Context, t *task.Task, n v1.Provision) (*provisioning, error) {
 	if err := p.Fetches.Run(ctx, t, v1.Fetch{Volume: p.disk, URL: n.Image}); err != nil {
 		p.Fetches.Discard(p.disk)

@@ -15,7 +15,8 @@ import (
 	"ringo/node/vm"
 )
 
-// StartRename renames a VM, in a task, since its snapshots are rewritten.
+// StartRename starts a task that renames a VM. It takes a task because the VM's
+// snapshots must be rewritten.
 func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version.Precondition) (*task.Task, error) {
 	to := r.Name
 	work := func(ctx context.Context, _ *task.Task) error { return s.rename(ctx, name, to) }
@@ -51,12 +52,12 @@ func (s *Editor) rename(ctx context.Context, name, to string) error {
 	defer s.Events.Changed("volumes")
 	defer s.Locks.VM(min(name, to))()
 	defer s.Locks.VM(max(name, to))()
-	if s.VMs.HAVM(name) != nil { // a node that is cut off stops here, with nothing changed
+	if s.VMs.HAVM(name) != nil { // a node that is cut off fails here, before anything changes
 		if err := s.Node.HA.Confirm(ctx); err != nil {
 			return err
 		}
 	}
-	known := s.VMs.HAVM(name) // first, so that a later change makes the rename fail
+	known := s.VMs.HAVM(name) // read this first, so that any later change makes the rename fail
 	text, err := s.stoppedText(name, nil)
 	if err == nil {
 		text, err = s.planRename(name, text, to)
@@ -95,7 +96,8 @@ func (s *Editor) planRename(name string, text []byte, to string) ([]byte, error)
 	return s.Node.VMs.Renamed(name, text, to)
 }
 
-// isOn reports whether a VM is on here, or the cluster has it on or assigned.
+// isOn reports whether a VM is on at this node, or is on or assigned to a node
+// according to the cluster.
 func (s *Editor) isOn(name string) bool {
 	v, absent := s.Node.VMs.Find(name)
 	known := s.VMs.HAVM(name)

@@ -14,14 +14,16 @@ import (
 	"ringo/control/version"
 )
 
-// follower is a VM that names a volume, with its definition after the volume's rename.
+// follower is a VM that refers to a renamed volume. text is its definition with
+// the new name.
 type follower struct {
 	name string
 	text []byte
 }
 
-// RenameVolume gives a volume another name in its pool, and in the definitions of the stopped VMs that name it.
-// If a failure leaves the volume renamed and a VM unchanged, the same request completes it.
+// RenameVolume renames a volume within its pool, and updates the definitions of
+// the VMs that use it, which must be stopped. If a failure leaves the volume
+// renamed but a VM unchanged, repeating the request completes the rename.
 func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.Precondition) (r v1.RenamedVolume, err error) {
 	r.Name = s.interruptedRename(full, to)
 	resumed := r.Name != ""
@@ -62,7 +64,9 @@ func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.
 	return r, s.follow(ctx, followers, full, r.Name)
 }
 
-// interruptedRename returns the POOL/NAME of to if that exists, while full is gone and VMs still name it.
+// interruptedRename detects a rename from full to to that was interrupted: the
+// new volume exists, the old one is gone, and VMs still refer to it. It returns
+// the new name as POOL/NAME, or else "".
 func (s *Editor) interruptedRename(full, to string) string {
 	in, _, _ := strings.Cut(full, "/")
 	to = in + "/" + strings.TrimPrefix(to, in+"/")
@@ -85,13 +89,14 @@ func (s *Editor) planFollower(name, from, to string, resumed bool) (follower, er
 	if err == nil {
 		next, err = s.parseAs(name, text)
 	}
-	if err == nil && resumed { // the volume may be another VM's
+	if err == nil && resumed { // the volume with the new name might belong to another VM
 		err = s.admit(next, s.obstacles(next, last.vm, nil), false)
 	}
 	return follower{name, text}, fault.WithoutLines(err, nil)
 }
 
-// renamedIn returns the edits that give a volume another name in a definition.
+// renamedIn returns the edits that replace the volume from with to throughout a
+// definition.
 func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
 	_, name, _ := strings.Cut(from, "/")
 	for i, k := range d.Disks {
@@ -99,7 +104,7 @@ func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
 			continue
 		}
 		edits = append(edits, setKey(fmt.Sprintf("disks[%d].volume", i), to))
-		if k.Serial == "" && k.Bus != bundle.BusSATA && k.Bus != bundle.BusNVMe { // it defaults to the name, and guests mount by it
+		if k.Serial == "" && k.Bus != bundle.BusSATA && k.Bus != bundle.BusNVMe { // the serial defaults to the volume's name, and guests mount by it
 			edits = append(edits, setKey(fmt.Sprintf("disks[%d].serial", i), name[:min(len(name), bundle.MaxSerial)]))
 		}
 	}
@@ -120,9 +125,9 @@ func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
 	return edits
 }
 
-// follow changes the definitions after a volume's rename.
+// follow stores the followers' definitions after the volume has been renamed.
 func (s *Editor) follow(ctx context.Context, followers []follower, from, to string) error {
-	sameDisks := func(_, _ *bundle.VM) error { return nil } // so delete protection allows it
+	sameDisks := func(_, _ *bundle.VM) error { return nil } // the disks stay the same, so delete protection does not apply
 	for _, f := range followers {
 		if _, err := s.storeVM(context.WithoutCancel(ctx), f.name, f.text, nil, sameDisks); err != nil {
 			return errcode.Unavailable.New(fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.name, fault.Summary(err)), "repeat the rename")

@@ -14,7 +14,7 @@ import (
 	"ringo/control/version"
 )
 
-// Convert makes a stopped VM a template, or a template a VM.
+// Convert turns a stopped VM into a template, or a template back into a VM.
 func (s *Editor) Convert(ctx context.Context, name string, template bool, pre version.Precondition) (v1.VM, error) {
 	edits := []v1.Edit{setKey("template", "true")}
 	if !template {
@@ -26,7 +26,9 @@ func (s *Editor) Convert(ctx context.Context, name string, template bool, pre ve
 	return s.VMs.Find(name)
 }
 
-// prepareConversion is the part of a change of the key template that comes before it is stored.
+// prepareConversion runs before a change of the key template is stored. It
+// checks that a VM can become a template, or unseals a template that becomes a
+// VM.
 func (s *Editor) prepareConversion(d *bundle.VM) error {
 	if _, err := s.stoppedText(d.Name, nil); err != nil {
 		return err
@@ -40,9 +42,12 @@ func (s *Editor) prepareConversion(d *bundle.VM) error {
 
 func (p *provisioning) fromTemplate() bool { return p.clone != nil && p.clone.Source().Template }
 
-// planFromTemplate completes the request for a clone of a template.
+// planFromTemplate checks that the clone's name is free on all nodes. It also
+// copies the template's gateways that fit the clone's addresses, unless the
+// user gave any.
 func (p *provisioning) planFromTemplate() error {
-	// The VM is made on the template's node, which the user has not chosen.
+	// The clone is created on the template's node, which the user did not
+	// choose. So check the name against all nodes.
 	others := p.Locator.List(context.Background(), p.Cluster.SystemUser())
 	if i := slices.IndexFunc(others, func(v v1.VM) bool { return v.Name == p.Name && !v.Protected }); i >= 0 {
 		return fault.Field("name", "the node %s has a VM %s already", others[i].Node, p.Name)
@@ -62,10 +67,11 @@ func (p *provisioning) planFromTemplate() error {
 	return nil
 }
 
-// undo deletes a clone of a template that does not start. An HA VM may be waiting for a node.
+// undo deletes a clone of a template that failed to start. It stops the VM
+// first, because an HA VM may still be waiting for a node.
 func (p *provisioning) undo(ctx context.Context, u users.User, why error) error {
 	ctx = context.WithoutCancel(ctx)
-	_, _ = p.Power.Act(ctx, u, p.Name, v1.ActionStop, nil) // else it is off
+	_, _ = p.Power.Act(ctx, u, p.Name, v1.ActionStop, nil) // fails if the VM is already off
 	if err := p.Remove(ctx, p.Name); err != nil {
 		return errcode.Conflict.New("the VM "+p.Name+" does not start: "+fault.Summary(why)+"; it stays, since it cannot be deleted: "+fault.Summary(err), "")
 	}

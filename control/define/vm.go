@@ -24,7 +24,8 @@ import (
 	"ringo/node/vm"
 )
 
-// Editor changes the definitions of VMs. Those of HA VMs are in the cluster's state.
+// Editor changes the definitions of VMs. A local VM's definition is in
+// ringo.yaml, and an HA VM's is in the cluster's state.
 type Editor struct {
 	Node      *node.Node
 	Cluster   *peers.Cluster
@@ -76,7 +77,7 @@ func (s *Editor) CreateVM(name string, text []byte) (v1.VM, error) {
 // refused after a concurrent change.
 func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
-	if d, err := s.parseAs(name, text); err == nil { // changeVM reports what is wrong
+	if d, err := s.parseAs(name, text); err == nil { // if parsing fails, changeVM reports the error
 		if err := s.checkNewVM(d); err != nil {
 			return v1.VM{}, err
 		}
@@ -88,7 +89,9 @@ func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre ver
 	return s.storeVM(ctx, name, text, pre, vm.CheckKeepsDisks)
 }
 
-// storeVM is changeVM with a check of the stored definition against the next one.
+// storeVM replaces a VM's definition, provided that check accepts the change
+// from the stored definition. It then waits for the resulting hotplug
+// operations.
 func (s *Editor) storeVM(ctx context.Context, name string, text []byte, pre version.Precondition, check func(was, is *bundle.VM) error) (v1.VM, error) {
 	known := s.VMs.HAVM(name)
 	last, err := s.VMs.FindChecked(name, pre)
@@ -132,7 +135,8 @@ func (s *Editor) DeleteVM(ctx context.Context, name string, discardTPM bool, pre
 	return s.deleteVM(ctx, name, pre)
 }
 
-// Remove deletes a stopped VM that the node has made for itself, with its TPM.
+// Remove deletes a stopped VM that the node itself created, even if it has a
+// TPM.
 func (s *Editor) Remove(ctx context.Context, name string) error {
 	defer s.Locks.VM(name)()
 	return s.deleteVM(ctx, name, nil)

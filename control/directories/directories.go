@@ -32,7 +32,7 @@ type Directories struct {
 	Secrets        *secrets.Manager
 }
 
-// New gives the directories their login manager.
+// New completes l with a login manager, and returns it.
 func New(l Directories, dial outbound.Dialer) *Directories {
 	l.Manager = login.New(login.Config{
 		Logins: l.defined, Secret: l.Secrets.Value, Dial: dial,

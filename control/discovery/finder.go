@@ -7,14 +7,14 @@ import (
 	"ringo/node/log"
 )
 
-// heapBytes is the host memory for one discovery.
+// heapBytes is the host memory that one discovery reserves.
 const heapBytes = 8 << 20
 
-// Finder runs discoveries. Any goroutine may use it.
+// Finder discovers shares and SAN targets. It is safe for concurrent use.
 type Finder struct {
 	Node *node.Node
 	Heap *budget.Account
 }
 
-// text bounds what a server has said, and makes it printable.
+// text truncates a string from a server, and makes it printable.
 func text(s string) string { return log.Printable(limits.Cut(s, 256)) }

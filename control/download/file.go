@@ -16,33 +16,37 @@ import (
 	"ringo/internal/wait"
 )
 
-// maxRetries is how often in a row a connection is made again, after 1, 2, 4 and so on seconds.
+// maxRetries is the number of consecutive attempts to reconnect. The delay
+// starts at one second, and doubles each time.
 const maxRetries = 5
 
 var (
-	// ErrInterrupted says that the server has failed for a while. A later Read tries again.
+	// ErrInterrupted means that all attempts to reconnect have failed. A later
+	// Read tries again.
 	ErrInterrupted = errors.New("the download is interrupted")
-	// ErrChanged says that the server has another file now.
+	// ErrChanged means that the file on the server has changed.
 	ErrChanged = errors.New("the file has changed on the server during the download")
 )
 
-// File is a download. One goroutine at a time may use it.
+// File is a download in progress. It is not safe for concurrent use.
 type File struct {
 	// Size is the length that the server has announced.
 	Size uint64
-	// Verified says that the caller compares a checksum. The download then resumes also where the server does not
-	// prove that the file is the same, as at another mirror.
+	// Verified means that the caller checks a checksum. The download may then
+	// resume even if the server cannot prove that the file is unchanged, as on
+	// another mirror.
 	Verified bool
 
 	ctx         context.Context
 	config      outbound.Config
-	first, last *url.URL // as given, and where the file has come from
+	first, last *url.URL // the URL as given, and after redirects
 	validator   string   // a strong ETag, or else Last-Modified, or empty
 	body        io.ReadCloser
-	at, skip    uint64 // skip is how much of body lies before at
+	at, skip    uint64 // at is the read offset; skip is how many bytes of body precede it
 }
 
-// Open requests a file. ctx ends all of the download.
+// Open requests a file. ctx applies to the whole download, including later
+// reads.
 func Open(ctx context.Context, c outbound.Config, u *url.URL) (*File, error) {
 	a, err := get(ctx, c, u, u, header())
 	if err != nil {
@@ -55,7 +59,7 @@ func Open(ctx context.Context, c outbound.Config, u *url.URL) (*File, error) {
 		err = errors.New("the server does not tell the size of the file; the URL may be that of a web page")
 	case a.ContentLength == 0:
 		err = errors.New("the file is empty")
-	case encoding != "" && !strings.Contains("identity gzip x-gzip zstd", strings.ToLower(encoding)): // a file's own compression is often announced so
+	case encoding != "" && !strings.Contains("identity gzip x-gzip zstd", strings.ToLower(encoding)): // servers often announce a compressed file as an encoding
 		err = fmt.Errorf("the server sends the file in the encoding %s", limits.Quote(encoding))
 	default:
 		return &File{Size: uint64(a.ContentLength), ctx: ctx, config: c, first: u, last: a.Request.URL, validator: validatorOf(a), body: a.Body}, nil
@@ -128,7 +132,8 @@ func (f *File) read(p []byte) (int, error) {
 	return n, cmp.Or(unexpected(err), err)
 }
 
-// unexpected returns an error for the end of a body, which no caller may take for the end of the file.
+// unexpected turns io.EOF from a response body into an error, so that no caller
+// mistakes it for the end of the file. It returns nil for any other error.
 func unexpected(err error) error {
 	if err == io.EOF {
 		return errors.New("the server has closed the connection")
@@ -136,7 +141,8 @@ func unexpected(err error) error {
 	return nil
 }
 
-// resume requests the rest. A server without ranges sends all again.
+// resume requests the rest of the file from u. If the server ignores the range
+// and sends the whole file, read skips the part that it already has.
 func (f *File) resume(u *url.URL) error {
 	h := header()
 	h.Set("Range", fmt.Sprintf("bytes=%d-", f.at))
@@ -159,7 +165,7 @@ func (f *File) resume(u *url.URL) error {
 		sameKind := now != "" && strings.HasPrefix(now, `"`) == strings.HasPrefix(f.validator, `"`)
 		if err != nil || from > f.at {
 			err = errors.New("the server answers with another part of the file than was asked for")
-		} else if size != f.Size || sameKind && now != f.validator && !f.Verified { // it may ignore If-Range
+		} else if size != f.Size || sameKind && now != f.validator && !f.Verified { // the server may have ignored If-Range
 			err = ErrChanged
 		}
 	case http.StatusRequestedRangeNotSatisfiable:

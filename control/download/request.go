@@ -16,10 +16,11 @@ import (
 
 const maxRedirects = 10
 
-// errRedirect says that a redirect is not followed.
+// errRedirect marks a redirect that is refused.
 var errRedirect = errors.New("the server redirects")
 
-// ParseURL checks a URL from a user. Its errors do not quote it.
+// ParseURL parses a URL from a user. Its errors do not quote the URL, which may
+// contain a secret.
 func ParseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
@@ -28,8 +29,8 @@ func ParseURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// get requests a URL, and follows redirects. Only the origin of first gets its credentials. The answer's Request has
-// the URL that has answered.
+// get requests u, and follows redirects. The credentials in first are sent only
+// to the origin of first. The response's Request holds the final URL.
 func get(ctx context.Context, c outbound.Config, first, u *url.URL, header http.Header) (*http.Response, error) {
 	c.Forward = true
 	for range maxRedirects + 1 {
@@ -55,7 +56,8 @@ func get(ctx context.Context, c outbound.Config, first, u *url.URL, header http.
 	return nil, fmt.Errorf("%w more than %d times", errRedirect, maxRedirects)
 }
 
-// redirected returns where an answer to a request for from leads.
+// redirected returns the target of a redirect from the URL from. It refuses
+// redirects from https to http, and from another host to a local address.
 func redirected(from *url.URL, a *http.Response) (*url.URL, error) {
 	to, err := a.Location()
 	switch {
@@ -69,7 +71,8 @@ func redirected(from *url.URL, a *http.Response) (*url.URL, error) {
 	return to, nil
 }
 
-// isLocal reports whether a URL has an address that means nothing beyond the machine or the link of its reader.
+// isLocal reports whether a URL's host is localhost or an address that is not
+// global unicast, such as a loopback or link-local one.
 func isLocal(u *url.URL) bool {
 	a, err := netip.ParseAddr(u.Hostname())
 	return err == nil && !a.Unmap().IsGlobalUnicast() || strings.EqualFold(strings.TrimSuffix(u.Hostname(), "."), "localhost")

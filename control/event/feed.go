@@ -58,7 +58,7 @@ func (e *Event) Redacted() *Event { return cmp.Or(e.redacted, e) }
 func encode(data any) []byte {
 	text, err := json.Marshal(data)
 	if err != nil {
-		panic(err) // the types are those of v1
+		panic(err) // data is a type of package v1, which always encodes
 	}
 	return text
 }
@@ -69,7 +69,8 @@ func NewFeed() *Feed { return &Feed{events: map[string]*Event{}, more: make(chan
 // Publish replaces the event about the object key.
 func (f *Feed) Publish(key, name string, data any) { f.publish(key, newEvent(name, data)) }
 
-// PublishSecret is Publish for data with secrets of guests.
+// PublishSecret publishes an event whose data contains secrets of guests.
+// Subscribers who may not see them get redacted instead.
 func (f *Feed) PublishSecret(key, name string, data, redacted any) {
 	e := newEvent(name, data)
 	e.redacted = newEvent(name, redacted)

@@ -37,7 +37,7 @@ const (
 
 var errExportEnded = errcode.NotFound.New("there is no such export, or not any more", "begin another")
 
-// Manager has the VMs that are open for a backup or an export.
+// Manager tracks the VMs that are open for a backup or an export.
 type Manager struct {
 	Node    *node.Node
 	Cluster *peers.Cluster

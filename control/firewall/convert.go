@@ -23,7 +23,7 @@ func findSet(b *bundle.Bundle, name string) *bundle.AddressSet {
 	return nil
 }
 
-// peersOf yields the peers of all rules of a group.
+// peersOf yields the peers of all rules in a group.
 func peersOf(g *bundle.FirewallGroup) iter.Seq[bundle.Peer] {
 	return func(yield func(bundle.Peer) bool) {
 		for _, r := range slices.Concat(g.In, g.Out) {
@@ -36,7 +36,8 @@ func peersOf(g *bundle.FirewallGroup) iter.Seq[bundle.Peer] {
 	}
 }
 
-// PeerTags are the tags that the rules of some groups name, sorted.
+// PeerTags returns the tags that the groups' rules use as peers, sorted and
+// without duplicates.
 func PeerTags(groups ...bundle.FirewallGroup) (tags []string) {
 	for i := range groups {
 		for p := range peersOf(&groups[i]) {
@@ -99,7 +100,8 @@ func describeSet(s *bundle.AddressSet) v1.AddressSet {
 	return x
 }
 
-// storedGroup is a group as it is written into the settings, where room is short.
+// storedGroup is the compact form in which a group is written into the
+// settings, whose size is limited.
 type storedGroup struct {
 	Tags []string     `json:"tags,omitempty"`
 	In   []storedRule `json:"in,omitempty"`
@@ -107,7 +109,9 @@ type storedGroup struct {
 	Log  bool         `json:"log,omitempty"`
 }
 
-// storedRule keeps an empty list, which the settings refuse: without its key the rule would match any peer.
+// storedRule is the stored form of a rule. It omits nil lists but keeps empty
+// ones, so that validation rejects them. Dropping the key of an empty list
+// would make the rule match any peer.
 type storedRule struct {
 	Allow   words  `json:"allow,omitzero"`
 	Deny    words  `json:"deny,omitzero"`

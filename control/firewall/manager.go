@@ -27,7 +27,8 @@ const (
 	setList   = "address-sets"
 )
 
-// Manager runs the operations on the firewall. Any goroutine may use it.
+// Manager edits and describes the firewall's groups and address sets. It is
+// safe for concurrent use.
 type Manager struct {
 	Node        *node.Node
 	Cluster     *peers.Cluster
@@ -36,10 +37,10 @@ type Manager struct {
 
 	mu         sync.Mutex
 	sharedText string          // the cluster's settings, as last seen
-	shared     map[string]bool // the groups that they define
+	shared     map[string]bool // the groups that sharedText defines
 }
 
-// CreateGroup adds a group; in a cluster, to all nodes.
+// CreateGroup adds a group. In a cluster, it is added to all nodes.
 func (m *Manager) CreateGroup(ctx context.Context, u users.User, g v1.FirewallGroup) (v1.Applied, error) {
 	return m.putGroup(ctx, u, g, func(b *bundle.Bundle) error {
 		if findGroup(b, g.Name) != nil {
@@ -49,7 +50,8 @@ func (m *Manager) CreateGroup(ctx context.Context, u users.User, g v1.FirewallGr
 	})
 }
 
-// ChangeGroup replaces a group. In a cluster, one of this node alone becomes one of all nodes.
+// ChangeGroup replaces a group. In a cluster, a group that only this node had
+// is then defined for all nodes.
 func (m *Manager) ChangeGroup(ctx context.Context, u users.User, g v1.FirewallGroup, pre version.Precondition) (v1.Applied, error) {
 	return m.putGroup(ctx, u, g, func(b *bundle.Bundle) error {
 		if now := findGroup(b, g.Name); now != nil {
@@ -64,7 +66,7 @@ func (m *Manager) putGroup(ctx context.Context, u users.User, g v1.FirewallGroup
 		if err := check(b); err != nil {
 			return err
 		}
-		for _, s := range b.AddressSets { // those of this node alone go along to the cluster
+		for _, s := range b.AddressSets { // copy this node's own sets to the cluster if the group uses them
 			names := func(r v1.FirewallRule) bool { return slices.Contains(r.From, s.Name) || slices.Contains(r.To, s.Name) }
 			if (slices.ContainsFunc(g.In, names) || slices.ContainsFunc(g.Out, names)) && !t.Has(setList, s.Name) {
 				if err := configuration.PutValue(t, setList, s.Name, describeSet(&s)); err != nil {
@@ -99,7 +101,7 @@ func (m *Manager) DeleteGroup(ctx context.Context, u users.User, name string) (v
 	return m.Definitions.Delete(ctx, u, groupList, name)
 }
 
-// CreateSet adds an address set; in a cluster, to all nodes.
+// CreateSet adds an address set. In a cluster, it is added to all nodes.
 func (m *Manager) CreateSet(ctx context.Context, u users.User, s v1.AddressSet) (v1.Applied, error) {
 	return m.putSet(ctx, u, s, func(b *bundle.Bundle) error {
 		if findSet(b, s.Name) != nil {
@@ -147,7 +149,7 @@ func (m *Manager) DeleteSet(ctx context.Context, u users.User, name string) (v1.
 	return m.Definitions.Delete(ctx, u, setList, name)
 }
 
-// some lists the first few names.
+// some joins the first few names, and says how many more there are.
 func some(names []string) string {
 	const shown = 8
 	if len(names) > shown {

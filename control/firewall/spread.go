@@ -11,11 +11,12 @@ import (
 	"ringo/internal/wait"
 )
 
-// spreadPause is between two questions to a node that does not have a change yet.
+// spreadPause is the interval at which a node is polled until it has a change.
 const spreadPause = 100 * time.Millisecond
 
-// awaitNodes waits until the other nodes have a change, for peers.Timeout at most, and warns of those that lack it.
-// The change itself has warned of those that do not answer.
+// awaitNodes waits up to peers.Timeout for the other nodes to have a change,
+// and returns a warning for each that does not. It ignores unreachable nodes,
+// because storing the change has already warned of them.
 func (m *Manager) awaitNodes(ctx context.Context, u users.User, has func(v1.Firewall) bool) (warnings []string) {
 	for a := range peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, api peers.API) (lacks bool, err error) {
 		for {

@@ -5,13 +5,16 @@ import "errors"
 var (
 	// ErrPartly says that a mail has reached some of its recipients, and that the server refuses the others for good.
 	ErrPartly = errors.New("only some recipients got the mail")
-	// ErrRefused says that the server has refused a message, perhaps for its size or content.
+	// ErrRefused means that the server rejected a message, perhaps because of
+	// its size or content.
 	ErrRefused = errors.New("the server refuses the message")
-	// ErrServer says that the server has failed when it got a message. That is an outage, or caused by the message.
+	// ErrServer means that the server reported an error of its own. The cause
+	// may be an outage, or the message.
 	ErrServer = errors.New("the server fails at the message")
 )
 
-// classified is an error that also is ErrRefused or ErrServer, without their texts.
+// classified wraps an error so that it also matches ErrRefused or ErrServer,
+// without changing its text.
 type classified struct {
 	error
 	class error

@@ -50,7 +50,8 @@ func NewMessage(source string, events []v1.AlertEvent, dropped bool) v1.AlertMes
 
 const droppedNote = "Earlier events were dropped, because they could not be delivered in time. ringoctl alert list shows the open alerts."
 
-// urgency chooses the event for the title and the severity of a message.
+// urgency ranks an event. The most urgent event determines the title and
+// severity of a message.
 func urgency(e v1.AlertEvent) int {
 	switch {
 	case e.Event == v1.AlertCleared:

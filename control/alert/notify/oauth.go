@@ -33,7 +33,7 @@ func accessToken(ctx context.Context, route outbound.Config, r bundle.Receiver, 
 	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	a, err := exchange(route, q, false)
 	if err != nil {
-		return "", fmt.Errorf("token-url: %v", err) // not wrapped here and below: the message is not to blame
+		return "", fmt.Errorf("token-url: %v", err) // %v here and below: these errors must not count as a rejection of the message
 	}
 	defer a.Body.Close()
 	var answer struct {

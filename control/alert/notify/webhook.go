@@ -81,7 +81,8 @@ func statusError(status int) error {
 	return classified{err, ErrServer}
 }
 
-// independent are the statuses that no other message would change.
+// independent lists the HTTP statuses that do not depend on the message, so
+// that sending a different one would not help.
 var independent = []int{
 	http.StatusUnauthorized, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusProxyAuthRequired, http.StatusRequestTimeout,
 	http.StatusGone, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable,
@@ -112,7 +113,7 @@ func render(template string, m v1.AlertMessage, secret string) []byte {
 		text, _ := json.Marshal(s)
 		return string(text[1 : len(text)-1])
 	}
-	e, action := m.Events[0], "trigger" // a template that needs it gets one event at a time
+	e, action := m.Events[0], "trigger" // a template that uses these fields gets one event per message
 	if e.Event == v1.AlertCleared {
 		action = "resolve"
 	}

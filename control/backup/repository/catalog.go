@@ -33,12 +33,14 @@ const (
 	partialID  = "partial"
 	// maxDocument bounds a manifest, and a list of condemned packs.
 	maxDocument = 16 << 20
-	// maxDocuments bounds the objects in a VM's directory, and maxCatalog those of all VMs. A bucket may also
-	// have checkpoints that its default retention has kept.
+	// maxDocuments limits the objects in one VM's directory, and maxCatalog the
+	// objects of all VMs. They leave room for old checkpoints that a bucket's
+	// default retention has preserved.
 	maxDocuments = 2 * target.MaxDirectory
 	maxCatalog   = 1 << 18
-	// maxBackups keeps a VM's directory small enough for any store. A backup has up to four objects there,
-	// and the rest is for checkpoints and prunes.
+	// maxBackups keeps a VM's directory small enough for any store. A backup
+	// has up to four objects there; the remaining entries are for checkpoints
+	// and prunes.
 	maxBackups = (target.MaxDirectory - 768) / 4
 )
 
@@ -74,8 +76,8 @@ func (d documents) committed() []string {
 	return slices.DeleteFunc(d.with(manifestSuffix), func(name string) bool { return !d.has(markerOf(name)) })
 }
 
-// lost returns the names of the manifests that are missing although their backups are kept. Any other backup
-// without a manifest counts as deleted.
+// lost returns the names of missing manifests whose backups are marked as kept.
+// Any other backup without a manifest counts as deleted.
 func (d documents) lost() (manifests []string) {
 	for _, mark := range d.with(keptSuffix) {
 		if manifest := sibling(mark, manifestSuffix); !d.has(manifest) {
@@ -92,15 +94,18 @@ func sibling(document, suffix string) string {
 
 func markerOf(manifest string) string { return sibling(manifest, committedSuffix) }
 
-// runTag is the part of a run's ID that ends the name of its manifest.
+// runTag returns the prefix of a run's ID with which the name of its manifest
+// ends.
 func runTag(run runID) string { return hex.EncodeToString(run[:4]) }
 
 func tagOf(manifest string) string {
 	return strings.TrimSuffix(manifest[len(timeFormat)+1:], manifestSuffix)
 }
 
-// checkpoints returns the last checkpoint of each run that is not committed. The others are stale: a failure
-// or a bucket's default retention has kept them. Each group of these is in the order of their age.
+// checkpoints sorts the checkpoints into live and stale ones. The last
+// checkpoint of each uncommitted run is live. All others are stale: they remain
+// because a deletion failed, or because of a bucket's default retention. Within
+// a run, stale checkpoints are listed oldest first.
 func (d documents) checkpoints() (live []string, stale [][]string) {
 	runs := map[string][]string{} // by runTag
 	for _, name := range d.with(partialSuffix) {
@@ -157,7 +162,8 @@ func (n *namespace) putDocument(ctx context.Context, name string, text []byte, l
 	return n.store.Put(ctx, object, sealed, target.PutOptions{LockUntil: lock})
 }
 
-// drop deletes an object that does no harm if a bucket's default retention keeps it.
+// drop deletes an object, and ignores a refusal because of an object lock. Use
+// it only for objects that are harmless if they remain.
 func (r *Repository) drop(ctx context.Context, object string) error {
 	if err := r.store.Delete(ctx, object); !errors.Is(err, target.ErrLocked) {
 		return err
@@ -177,7 +183,8 @@ func (n *namespace) idOf(document string) string {
 	return n.name + "/" + strings.TrimSuffix(document, manifestSuffix)
 }
 
-// manifestOf is the reverse for a complete backup.
+// manifestOf returns the name of the manifest of the complete backup with an
+// ID.
 func manifestOf(id string) string { return path.Base(id) + manifestSuffix }
 
 func (n *namespace) manifest(ctx context.Context, d documents, name string) (*backup.Backup, error) {
@@ -222,9 +229,9 @@ func latest(partials map[string]*backup.Backup) *backup.Backup {
 type Summary struct {
 	Name    string
 	Backups int       // complete ones
-	Damaged int       // those of them that are marked as damaged
-	Newest  string    // the ID of the newest; "" if there is none
-	Made    time.Time // of that one, to the second
+	Damaged int       // how many of them are marked as damaged
+	Newest  string    // the ID of the newest backup; "" if there is none
+	Made    time.Time // when the newest was made, to the second
 }
 
 // Catalog summarizes each name, in sorted order, from one listing. It reads no manifest, so only the
@@ -311,8 +318,9 @@ func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.B
 	return all, bad, err
 }
 
-// Partials returns the newest partial backup of some names, or of all, unless a later one is complete.
-// Their IDs are NAME/partial.
+// Partials returns the newest partial backup of each name, unless a complete
+// backup supersedes it. Without names it covers the whole repository. The IDs
+// have the form NAME/partial.
 func (r *Repository) Partials(ctx context.Context, names ...string) (all []*backup.Backup, err error) {
 	err = r.each(ctx, names, func(n *namespace, d documents) error {
 		partials, err := n.partials(ctx, d)

@@ -59,7 +59,8 @@ func (n *namespace) confirm(ctx context.Context, manifest string, b *backup.Back
 	return n.putMarker(ctx, manifest, needs, b.LockedUntil)
 }
 
-// secure checks that all packs of a backup are usable, and returns them.
+// secure checks that every pack that a backup needs is usable, and returns the
+// list of these packs.
 func (n *namespace) secure(ctx context.Context, b *backup.Backup) (*packList, error) {
 	needs := new(packList)
 	if b.VM == nil {
@@ -75,9 +76,12 @@ func (n *namespace) secure(ctx context.Context, b *backup.Backup) (*packList, er
 	})
 }
 
-// lockEnd returns when the locks of a backup that begins now end, or zero. It is rounded up, so that the locks
-// of the packs that backups share are extended once in several days: to half of the duration up to four days,
-// and beyond that to an eighth.
+// lockEnd returns when the object locks of a backup that starts now should
+// expire, or the zero time if the store does not lock.
+//
+// The time is rounded up, so that the locks of shared packs are extended only
+// once in several days. The step is half the lock duration, capped at four
+// days, but at least an eighth of the duration.
 func lockEnd(store target.Store) time.Time {
 	lock := store.Lock()
 	if lock == 0 {

@@ -230,7 +230,7 @@ func (n *namespace) survey(ctx context.Context) (*inventory, error) {
 	return n.surveyOf(ctx, d)
 }
 
-// surveyOf is survey after a listing of the documents.
+// surveyOf lists the packs, and flags the ones that a list in d condemns.
 func (n *namespace) surveyOf(ctx context.Context, d documents) (*inventory, error) {
 	var condemned packRanges
 	for _, name := range d.with(condemnedSuffix) {

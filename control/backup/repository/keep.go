@@ -9,7 +9,8 @@ import (
 	"ringo/control/backup/target"
 )
 
-// Keep exempts the backup with an ID from pruning and deletion, or ends that.
+// Keep protects a backup from pruning and deletion. If kept is false, it
+// removes the protection.
 func (r *Repository) Keep(ctx context.Context, id string, kept bool) error {
 	return r.each(ctx, []string{path.Dir(id)}, func(n *namespace, d documents) error {
 		manifest, gone := manifestOf(id), &backup.NotFoundError{ID: id, Place: r.store.String()}
@@ -26,7 +27,7 @@ func (r *Repository) Keep(ctx context.Context, id string, kept bool) error {
 			return err
 		}
 		d, err := n.documents(ctx)
-		if err == nil && !d.has(manifest) { // a prune was faster
+		if err == nil && !d.has(manifest) { // a concurrent prune has removed the backup
 			return cmp.Or(n.dropDocument(ctx, mark), error(gone))
 		}
 		return err

@@ -23,7 +23,8 @@ import (
 const (
 	labelObject = "ringo-backup.json"
 	maxLabel    = 4 << 10
-	// maxCopies is how many copies of a lost label are tried.
+	// maxCopies is how many markers findLabel tries when it looks for a copy of
+	// the label.
 	maxCopies = 16
 )
 
@@ -32,7 +33,7 @@ type label struct {
 	Version int    `json:"version"`
 	Owner   string `json:"owner"`
 	Key     []byte `json:"key"` // an age file with the data key
-	MAC     []byte `json:"mac"` // proves that the holder of the recovery key has chosen it, which age does not
+	MAC     []byte `json:"mac"` // proves that the holder of the recovery key chose Key; age does not authenticate the sender
 }
 
 func (l label) mac(id *age.X25519Identity) []byte {
@@ -48,9 +49,9 @@ var ownerText = lazyregexp.New(`^[a-z0-9]{4}$`)
 
 var errNewerFormat = errors.New("take a newer one")
 
-// unlocked is a label that the recovery key has opened.
+// unlocked is a label whose data key has been decrypted with the recovery key.
 type unlocked struct {
-	label []byte // one line
+	label []byte // the encoded label, which is one line
 	owner string
 	key   secret
 }
@@ -62,7 +63,7 @@ func unlock(id *age.X25519Identity, text []byte) (unlocked, error) {
 	switch authentic := hmac.Equal(l.MAC, l.mac(id)); {
 	case l.Version == backup.Version && !authentic:
 		return unlocked{}, errors.New("it is a folder of format 1, which is not encrypted")
-	case l.Version > Version && !authentic: // a later format has another MAC, so else the number is damaged
+	case l.Version > Version && !authentic: // a newer format has a different MAC; with a valid MAC, the version number is merely damaged
 		return unlocked{}, fmt.Errorf("it has format %d, and this version of Ringo knows %d; %w", l.Version, Version, errNewerFormat)
 	case err != nil || l.Version != Version || !ownerText.MatchString(l.Owner):
 		return unlocked{}, fmt.Errorf("%s is %w", labelObject, backup.ErrDamaged)
@@ -80,8 +81,10 @@ func unlock(id *age.X25519Identity, text []byte) (unlocked, error) {
 	return u, nil
 }
 
-// putLabel begins a repository. The data key is derived from the recovery key, so clients that do this at the
-// same moment agree on it, even if the server lets all their exclusive writes succeed.
+// putLabel creates a repository by writing its label. The data key is derived
+// from the recovery key. Clients that race to create the repository therefore
+// agree on the data key, even if the server lets all their exclusive writes
+// succeed.
 func putLabel(ctx context.Context, store target.Store, recoveryKey string) error {
 	id, _ := parseKey(recoveryKey) // Open has checked it
 	var wrapped bytes.Buffer
@@ -97,8 +100,9 @@ func putLabel(ctx context.Context, store target.Store, recoveryKey string) error
 	return store.Put(ctx, labelObject, l.encode(), target.PutOptions{Exclusive: true, LockUntil: lockEnd(store)})
 }
 
-// readLabel opens the label with which an object begins. unusable says why that is not possible, and err
-// is a failure of the target.
+// readLabel reads and unlocks the label at the start of an object. unusable
+// reports a label that is missing, damaged or cannot be unlocked. err reports a
+// failure of the target.
 func (r *Repository) readLabel(ctx context.Context, object string) (u unlocked, unusable, err error) {
 	err = r.read(ctx, object, 0, make([]byte, maxLabel), func(text []byte) error {
 		if object != labelObject {
@@ -113,7 +117,8 @@ func (r *Repository) readLabel(ctx context.Context, object string) (u unlocked, 
 	return u, nil, err
 }
 
-// findLabel opens the label, or else a copy of it.
+// findLabel unlocks the repository's label. If that is unusable, findLabel
+// looks for a copy in the markers of backups.
 func (r *Repository) findLabel(ctx context.Context) (u unlocked, isCopy bool, err error) {
 	u, lost, err := r.readLabel(ctx, labelObject)
 	if lost == nil {
@@ -143,7 +148,9 @@ func (r *Repository) findLabel(ctx context.Context) (u unlocked, isCopy bool, er
 	return u, false, lost
 }
 
-// checkLabel fails if the store no longer has a repository with the data key that it was opened with.
+// checkLabel fails unless the store still holds a repository with the data key
+// that r was opened with. isCopy reports that only a copy of the label was
+// usable.
 func (r *Repository) checkLabel(ctx context.Context) (isCopy bool, err error) {
 	u, isCopy, err := r.findLabel(ctx)
 	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, ErrWrongKey) || err == nil && !bytes.Equal(u.key, r.key) {
@@ -152,7 +159,8 @@ func (r *Repository) checkLabel(ctx context.Context) (isCopy bool, err error) {
 	return isCopy, err
 }
 
-// repairLabel is checkLabel that writes a lost label again. What was in its place is set aside.
+// repairLabel calls checkLabel, and restores a missing or damaged label from a
+// copy. It first saves the damaged label under another name.
 func (r *Repository) repairLabel(ctx context.Context, note func(string, ...any)) error {
 	if isCopy, err := r.checkLabel(ctx); err != nil || !isCopy {
 		return err

@@ -12,18 +12,21 @@ import (
 	"ringo/control/backup/target"
 )
 
-// A marker makes a manifest a backup by its mere existence. Its content is redundant: a copy of the label, and
-// then a sealed packList, which saves a prune from reading the backup's pages.
+// A marker commits a manifest merely by existing. Its content is redundant: a
+// copy of the label, followed by a sealed packList. The list saves a prune from
+// reading the backup's pages.
 const (
-	// emptyMarker is the size of the markers of release 0.3, which have neither.
+	// emptyMarker is the size of the markers that release 0.3 wrote, which
+	// contain neither label nor list.
 	emptyMarker = 1
 	// maxPackList is enough for about 8 TiB in full packs. A longer list is left out.
 	maxPackList = 4 << 20
 	maxMarker   = maxLabel + saltSize + maxPackList + tagSize
 )
 
-// packList encodes the packs that a backup needs. Each has three numbers: the position of its run, its own
-// number, and its end. The ID of a run follows the first use of its position.
+// packList encodes the packs that a backup needs. Each pack is three numbers:
+// the index of its run, its number within the run, and the end of the bytes in
+// use. The first use of a run's index is followed by the run's ID.
 type packList struct {
 	text []byte
 	runs map[runID]int
@@ -48,7 +51,8 @@ func (l *packList) add(u packUse) {
 	l.text = binary.AppendUvarint(binary.AppendUvarint(l.text, uint64(u.pack.number)), uint64(u.end))
 }
 
-// decodePackList calls f for each pack, until that fails.
+// decodePackList calls f for each pack in text, and stops at the first error.
+// valid is false if text is malformed.
 func decodePackList(text []byte, f func(packUse) error) (valid bool, err error) {
 	var runs []runID
 	p := parser{text: text}
@@ -74,7 +78,8 @@ func (n *namespace) putMarker(ctx context.Context, manifest string, needs *packL
 	return n.store.Put(ctx, object, content, target.PutOptions{LockUntil: lock})
 }
 
-// readMarker calls f for the packs in the list of a backup's marker, if that has a sound one.
+// readMarker calls f for each pack listed in a backup's marker. listed is false
+// if the marker has no intact list.
 func (n *namespace) readMarker(ctx context.Context, d documents, manifest string, f func(packUse) error) (listed bool, err error) {
 	object, size := n.backups+"/"+markerOf(manifest), d[markerOf(manifest)]
 	if size <= emptyMarker || size > maxMarker {

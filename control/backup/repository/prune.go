@@ -19,7 +19,8 @@ type PruneOptions struct {
 	Zone *time.Location // of Keep's periods; nil is UTC
 	// Origin restricts Keep to the backups of one cluster or node, if it is not "".
 	Origin string
-	// Job restricts Keep to the backups of one job, or if it is "" to those of PCs, unless AnyJob is set.
+	// Job restricts Keep to the backups of one job; "" selects the backups made
+	// by PCs. AnyJob lifts the restriction.
 	Job    string
 	AnyJob bool
 	// Delete has IDs, or NAME/partial.
@@ -32,15 +33,17 @@ type PruneOptions struct {
 type Pruned struct {
 	Removed []string // IDs
 	Locked  []string // the IDs that would be removed but for their locks
-	// Damaged is what Inspect finds in the backups that stay. They replace no good one.
+	// Damaged lists the remaining backups that are damaged, as Inspect would. A
+	// damaged backup never causes a good one to expire.
 	Damaged []Damage
-	// Inspected says that the prune has got far enough to know Damaged.
+	// Inspected reports that the prune got far enough to fill in Damaged.
 	Inspected bool
 	Freed     uint64 // bytes
 }
 
-// Prune removes backups of one name, and then the packs that no other one needs. It may run at any time,
-// beside backups and other prunes, and also on a target that is full.
+// Prune removes backups of one name, and then the packs that no remaining
+// backup needs. It may run concurrently with backups and other prunes, and also
+// works on a full target.
 func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (result Pruned, err error) {
 	if _, err := r.checkLabel(ctx); err != nil {
 		return result, err
@@ -98,7 +101,7 @@ func (n *namespace) settle(ctx context.Context, d documents) error {
 			if !b.LockedUntil.After(time.Now()) { // a server refuses a lock in the past
 				b.LockedUntil = time.Time{}
 			}
-			if n.putMarker(ctx, name, needs, b.LockedUntil) == nil { // else the target is full, and a later prune does
+			if n.putMarker(ctx, name, needs, b.LockedUntil) == nil { // on failure the target is probably full; a later prune writes the marker
 				d[markerOf(name)] = emptyMarker
 			}
 		case errors.Is(err, errMissing):
@@ -113,8 +116,10 @@ func (n *namespace) settle(ctx context.Context, d documents) error {
 	return nil
 }
 
-// dropStale deletes stale checkpoints, in each group up to the first that is still locked. It returns the
-// tags of the runs that keep some. Their manifests must stay as long, or the runs would look interrupted.
+// dropStale deletes stale checkpoints, stopping in each group at the first one
+// that is still locked. It returns the tags of the runs that still have some.
+// The manifests of those runs must remain too, or the runs would look
+// interrupted.
 func (n *namespace) dropStale(ctx context.Context, d documents) (retained map[string]bool, err error) {
 	retained = map[string]bool{}
 	_, stale := d.checkpoints()
@@ -133,7 +138,8 @@ func (n *namespace) dropStale(ctx context.Context, d documents) (retained map[st
 	return retained, nil
 }
 
-// expire removes the manifests of the backups that go, and marks the damaged ones among the others.
+// expire deletes the manifests of the backups that o selects, and updates the
+// damage marks.
 func (n *namespace) expire(ctx context.Context, d documents, retained map[string]bool, o PruneOptions, result *Pruned) error {
 	all, bad, err := n.list(ctx, d)
 	if err != nil {
@@ -145,7 +151,7 @@ func (n *namespace) expire(ctx context.Context, d documents, retained map[string
 	}
 	ids, err := choose(ctx, all, damage, o)
 	if err == nil && len(ids) > 0 {
-		d, err = n.documents(ctx) // a user may have kept one meanwhile
+		d, err = n.documents(ctx) // list again: a user may have marked one as kept meanwhile
 	}
 	if err != nil {
 		return err
@@ -185,7 +191,7 @@ func choose(ctx context.Context, all []*backup.Backup, damage []Damage, o PruneO
 		failed[x.ID] = x
 	}
 	expired, _, err := o.Keep.Choose(ctx, all, cmp.Or(o.Zone, time.UTC), func(b *backup.Backup) error { return failed[b.ID] },
-		func(context.Context, *backup.Backup, *backup.Backup) error { return nil }) // downloads cost money; verifications mark what they find
+		func(context.Context, *backup.Backup, *backup.Backup) error { return nil }) // read no data: downloads cost money, and verifications mark the damage that they find
 	for _, b := range expired {
 		ids = append(ids, b.ID)
 	}
@@ -203,7 +209,8 @@ func (n *namespace) documentsOf(d documents, id string) []string {
 	return nil
 }
 
-// remove deletes the manifest of a backup. sweep takes its other objects.
+// remove deletes a backup's manifest, and records the outcome in result. sweep
+// deletes the backup's other objects later.
 func (n *namespace) remove(ctx context.Context, d documents, id string, locked, dryRun bool, result *Pruned) error {
 	for _, name := range n.documentsOf(d, id) {
 		if locked || dryRun {

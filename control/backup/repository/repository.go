@@ -43,7 +43,8 @@ type Repository struct {
 	unlocked
 }
 
-// Open opens a repository with the text of its recovery key. If its label is lost, it takes a copy.
+// Open opens a repository with the text of its recovery key. If the label is
+// missing or damaged, Open uses a copy from a marker.
 func Open(ctx context.Context, store target.Store, recoveryKey string) (*Repository, error) {
 	id, err := parseKey(recoveryKey)
 	if err != nil {
@@ -100,8 +101,10 @@ func archived(object string) error {
 	return fmt.Errorf("%w: %s is in an archive storage class; exempt the backups from the bucket's lifecycle rules", backup.ErrDamaged, object)
 }
 
-// coordinates reports whether an object keeps backups and prunes apart. A damaged one is ignored, so one that
-// another client may be able to read must not count as damaged.
+// coordinates reports whether an object is a checkpoint or a list of condemned
+// packs, which keep backups and prunes from harming each other. Damaged objects
+// of these kinds are ignored. Such an object must therefore not count as
+// damaged if another client might be able to read it.
 func coordinates(object string) bool {
 	return strings.HasSuffix(object, partialSuffix) || strings.HasSuffix(object, condemnedSuffix)
 }

@@ -86,7 +86,8 @@ func (s *session) Newest(origin string) (*backup.Backup, error) {
 	return s.newest, err
 }
 
-// newestOf reads the manifests from the last one back. One from the future is the newest only if there is no other.
+// newestOf returns the newest complete backup from origin, or nil. A backup
+// dated in the future is returned only if there is no other.
 func (n *namespace) newestOf(ctx context.Context, d documents, origin string) (newest *backup.Backup, _ error) {
 	names := d.committed()
 	if i := slices.IndexFunc(names, isAhead); i >= 0 {
@@ -164,7 +165,8 @@ func (s *session) Start(b *backup.Backup, o backup.StartOptions) error {
 	if err != nil {
 		return err
 	}
-	// A prune that has removed the base before this checkpoint was there may delete its packs without a list.
+	// If a prune removed the base before this checkpoint existed, it may delete
+	// the base's packs without condemning them first. Reuse none of them.
 	if fresh && s.newest != nil && !d.has(manifestOf(s.newest.ID)) {
 		s.noteDamage(fmt.Errorf("backup %s was removed meanwhile", s.newest.ID))
 		s.usable = new(inventory)

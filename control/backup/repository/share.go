@@ -9,26 +9,30 @@ import (
 	"ringo/control/backup"
 )
 
-// minShare is how many bytes of data a share has at least, unless its pass ends.
+// minShare is the minimum number of bytes that a share reads, unless it reaches
+// the end of the pass.
 const minShare = packSize
 
-// Share is a part of a pass, which verifies all backups of a job from the start of their disks to the end.
+// Share is one portion of a verification pass. A pass verifies all backups of a
+// job, from the start of their disks to the end, and is spread over several
+// runs.
 type Share struct {
 	Origin, Job string
-	From        uint64  // the offset in the disks at which the last share has ended
+	From        uint64  // the disk offset at which the previous share ended
 	Until       float64 // the fraction of the pass that must be done afterwards
 	Rate        uint64  // bytes a second; 0 is no limit
 }
 
 // Verified is the result of a Share.
 type Verified struct {
-	Next uint64  // From of the next share
+	Next uint64  // the value of From for the next share
 	Done float64 // the fraction of the pass that is done; 1 at its end
 	Read uint64  // bytes
 }
 
-// VerifyShare is Verify for a share of the backups of a name. Inspect and Prune report the damage that it
-// finds. After a failure, the result says how far it has got.
+// VerifyShare verifies one portion of the backups of a name, and marks the
+// damaged packs. Inspect and Prune then report the affected backups. The result
+// shows the progress even if there is an error.
 func (r *Repository) VerifyShare(ctx context.Context, name string, s Share) (result Verified, err error) {
 	result.Next = s.From
 	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
@@ -47,8 +51,9 @@ func (r *Repository) VerifyShare(ctx context.Context, name string, s Share) (res
 	return result, err
 }
 
-// share reads up to a fraction of the pass. Each span costs the pages of all backups, so it goes further
-// until it has read more data than pages.
+// share verifies regions until the fraction until of the pass is done. Every
+// span requires reading the pages of all backups. To keep that overhead small,
+// share continues until it has read at least as much data as pages.
 func (v *verifier) share(ctx context.Context, until float64, result *Verified) error {
 	used, at := usedRegions(v.backups), result.Next/regionSize
 	total, done := used.count(), used.before(at)
@@ -66,7 +71,7 @@ func (v *verifier) share(ctx context.Context, until float64, result *Verified) e
 			result.Read = v.read
 			if err != nil {
 				return err
-			} else if v.markError != nil { // no backup would know of the damage
+			} else if v.markError != nil { // without the mark, Inspect would never report the damage
 				return fmt.Errorf("data is %w, and cannot be marked: %w", backup.ErrDamaged, v.markError)
 			}
 			done, at = done+end-at, end
@@ -77,7 +82,7 @@ func (v *verifier) share(ctx context.Context, until float64, result *Verified) e
 	return nil
 }
 
-// pageBytes returns the size of the different pages of a span.
+// pageBytes returns the total size of the distinct pages that cover a span.
 func (v *verifier) pageBytes(s span) (n uint64) {
 	seen := map[backup.Sum]bool{}
 	for _, b := range v.backups {

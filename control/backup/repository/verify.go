@@ -11,18 +11,23 @@ import (
 	"ringo/control/backup/target"
 )
 
-// maxVerified is how many chunks a verifier remembers. One that it has forgotten is read again.
+// maxVerified is how many chunks a verifier remembers. A forgotten chunk is
+// simply read again.
 const maxVerified = 1 << 18
 
-// Verify downloads and authenticates all data of some backups. It returns the damage of each, or nil, and
-// err for a failure of the target. It marks each damaged pack, so that the VM's next backup reads its
-// regions again, and Inspect finds the backups that need it. With all backups of a name, it also removes
-// the marks of packs that are sound again.
+// Verify downloads and authenticates all data of the given backups. damage has
+// an entry for each backup, which is nil if the backup is intact. err reports a
+// failure of the target.
+//
+// Verify marks each damaged pack. The VM's next backup then reads the affected
+// regions again, and Inspect finds the backups that need the pack. If Verify is
+// given all backups of a name, it also unmarks packs that are intact again.
 func (r *Repository) Verify(ctx context.Context, all []*backup.Backup) (damage []error, err error) {
 	return r.VerifyWithProgress(ctx, all, func(done, total uint64) {})
 }
 
-// VerifyWithProgress is Verify that reports how far it is with each name.
+// VerifyWithProgress works like Verify, and also reports its progress. The
+// progress starts over for each name.
 func (r *Repository) VerifyWithProgress(ctx context.Context, all []*backup.Backup, progress func(done, total uint64)) (damage []error, err error) {
 	byName, found := map[string][]*backup.Backup{}, map[string]error{}
 	for _, b := range all {
@@ -56,13 +61,15 @@ func (r *Repository) VerifyWithProgress(ctx context.Context, all []*backup.Backu
 	return damage, nil
 }
 
-// span is the regions from first to before end, all of one page. They are counted from the start of a disk.
+// span is the range of regions [first, end), all within one page. Regions are
+// numbered from the start of a disk.
 type span struct{ first, end uint64 }
 
 // spans are in ascending order.
 type spans []span
 
-// usedRegions returns a span for each page in which any disk of some backups has data.
+// usedRegions returns one span for each page number at which any disk of the
+// given backups has data.
 func usedRegions(all []*backup.Backup) (used spans) {
 	ends := map[uint64]uint64{}
 	for _, b := range all {
@@ -82,7 +89,7 @@ func usedRegions(all []*backup.Backup) (used spans) {
 	return used
 }
 
-// before counts the regions below one.
+// before returns how many regions of the spans lie below region.
 func (all spans) before(region uint64) (n uint64) {
 	for _, s := range all {
 		n += min(max(region, s.first), s.end) - s.first
@@ -98,7 +105,7 @@ type place struct {
 	offset uint32
 }
 
-// verifier reads some backups of one name.
+// verifier verifies backups that all have the same name.
 type verifier struct {
 	*fetcher
 	backups []*backup.Backup
@@ -107,7 +114,7 @@ type verifier struct {
 
 	damage    map[string]error // by ID
 	read      uint64           // bytes of chunks
-	failed    map[packID]bool  // true for the packs that have failed; false for the marked ones that were read without
+	failed    map[packID]bool  // true: the pack failed; false: it is marked as damaged, but its reads succeeded
 	markError error            // why the first mark could not be written
 
 	pages  map[backup.Sum]error // of the current span
@@ -119,7 +126,9 @@ func (n *namespace) verifier(ctx context.Context, all []*backup.Backup, damage m
 	return &verifier{fetcher: newFetcher(n), backups: all, packs: packs, damage: damage, failed: map[packID]bool{}}, err
 }
 
-// span verifies some regions of all disks. Backups share chunks only between the same regions of a disk.
+// span verifies the regions in s on all disks of all backups. Backups share
+// chunks only within the same region of a disk, so the caches can be reset for
+// each span.
 func (v *verifier) span(ctx context.Context, s span) error {
 	v.pages, v.chunks = map[backup.Sum]error{}, map[place]error{}
 	for _, b := range v.backups {
@@ -161,7 +170,7 @@ func (v *verifier) region(ctx context.Context, r *region) (first error) {
 	}
 	unknown := slices.DeleteFunc(r.chunks, func(c chunk) bool {
 		err, known := v.chunks[place{c.pack, c.offset}]
-		if !known { // an object that cannot be read is not asked for, once for each chunk
+		if !known { // check the inventory first, to avoid one failing request per chunk of an unreadable pack
 			err = v.require(v.packs, packUse{c.pack, c.end()}, 0)
 		}
 		first = cmp.Or(first, err)
@@ -185,8 +194,9 @@ func (v *verifier) region(ctx context.Context, r *region) (first error) {
 	return cmp.Or(v.limit.Wait(ctx, bytes), first)
 }
 
-// note takes the outcome of a read, and marks a pack in the target when it first fails. One that a listing
-// shows as missing or archived needs no mark.
+// note records the outcome of reading a pack, and marks the pack as damaged in
+// the target on its first failure. A missing or archived pack needs no mark,
+// since any listing shows that.
 func (v *verifier) note(ctx context.Context, p packID, err error) {
 	state := v.packs.state(p)
 	switch {
@@ -203,7 +213,8 @@ func (v *verifier) note(ctx context.Context, p packID, err error) {
 	}
 }
 
-// unmark removes the marks of the packs that have passed, as after a repair from a copy of the target.
+// unmark removes the damage marks of the packs that passed, for example after
+// they were repaired from a copy of the target.
 func (v *verifier) unmark(ctx context.Context) {
 	for p, failed := range v.failed {
 		if !failed {

@@ -37,7 +37,8 @@ type fileStore struct {
 	// use runs an operation that moves some bytes, and may repeat it.
 	use   func(ctx context.Context, bytes int, operation func(fileSystem) error) error
 	close func()
-	// large is set once a batch of directories has had too many entries. From then on each is read by itself.
+	// large is set once a batch of directories has exceeded the limit on
+	// entries. From then on, directories are read one per batch.
 	large atomic.Bool
 }
 

@@ -17,11 +17,13 @@ const (
 	minRate     = 32 << 10 // bytes a second
 	// listTime bounds a whole listing.
 	listTime = 30 * time.Minute
-	// outageTime is how long operations wait for a server that has answered before, and now fails.
+	// outageTime is how long operations keep retrying a failing server that has
+	// answered before.
 	outageTime = 10 * time.Minute
 )
 
-// pauses precede the further attempts of an operation. During an outage the last one is repeated.
+// pauses are the delays before each retry. During an outage the last one
+// repeats.
 var pauses = []time.Duration{0, time.Second, 4 * time.Second, 10 * time.Second}
 
 // transient marks a failure that another attempt may not have.
@@ -32,15 +34,18 @@ func (t transient) Unwrap() error { return t.error }
 // timeFor returns the time limit of an attempt that moves some bytes.
 func timeFor(bytes int) time.Duration { return requestTime + time.Duration(bytes/minRate)*time.Second }
 
-// retrier repeats the operations of one store. A server that has never answered fails within seconds, since
-// its address may be wrong. One that has is given outageTime, since hours of work may depend on it.
+// retrier retries the operations of one store. If the server has never
+// answered, it gives up within seconds, because the address may be wrong.
+// Otherwise it keeps trying for outageTime, because hours of work may depend on
+// the server.
 type retrier struct {
 	mu       sync.Mutex
 	answered bool
-	failing  time.Time // since when no operation has been answered; zero if the last one was
+	failing  time.Time // when the current series of failures began; zero after an answer
 }
 
-// retry runs an operation with a time limit for each attempt, and again after a transient failure.
+// retry runs try, and repeats it after a transient failure. limit bounds each
+// attempt.
 func (r *retrier) retry(ctx context.Context, limit time.Duration, try func(context.Context) error) error {
 	began := time.Now()
 	for n := 0; ; n++ {
@@ -61,7 +66,7 @@ func (r *retrier) retry(ctx context.Context, limit time.Duration, try func(conte
 		slow := late || time.Since(began) >= shareTimeout
 		if patient := r.noteFailure(began); !patient && (slow || n >= len(pauses)-1) {
 			return err
-		} else if end, ok := ctx.Deadline(); ok && time.Until(end) <= pause { // the cause says more than the deadline
+		} else if end, ok := ctx.Deadline(); ok && time.Until(end) <= pause { // the failure is more informative than a deadline error
 			return err
 		} else if !wait.Sleep(ctx, pause) {
 			return ctx.Err()
@@ -75,7 +80,8 @@ func (r *retrier) noteAnswer() {
 	r.answered, r.failing = true, time.Time{}
 }
 
-// noteFailure reports whether an operation that began at some time still waits for the server.
+// noteFailure records a failure, and reports whether the operation that started
+// at began should keep waiting for the server.
 func (r *retrier) noteFailure(began time.Time) (patient bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,9 +11,11 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// Get tells a server that has lost an object from one that is down, although both answer with 500 or 503, or break
-// off: the former lists the object, and then fails to read it again. Before the first such verdict it waits as for
-// an outage.
+// Get implements Store. It must tell a lost object from an outage, although the
+// server answers both with 500 or 503, or breaks the connection. The object is
+// lost, and the error is ErrUnreadable, if the server lists it and then fails
+// to read it once more. Until the first object has proved unreadable, Get first
+// retries as it would in an outage.
 func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p []byte) (n int, err error) {
 	request := func(ctx context.Context) (err error) {
 		n, err = s.getRange(ctx, name, version, offset, p)
@@ -47,14 +49,15 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 	return n, describe(s, "read", name, err)
 }
 
-// maybeLost reports whether a read has failed transiently, and neither by throttling nor by an endless answer.
+// maybeLost reports whether a read error might mean a lost object. That is any
+// transient error except throttling, a 4xx status or an oversized answer.
 func maybeLost(err error) bool {
 	_, is := errors.AsType[transient](err)
 	r, _ := errors.AsType[refusal](err)
 	return is && r.code != "SlowDown" && r.status/100 != 4 && !errors.Is(err, errTooLong)
 }
 
-// lists reports whether the server answers a listing, and has an object in it.
+// lists reports whether a listing succeeds and contains the object.
 func (s *s3Store) lists(ctx context.Context, name string) (has bool) {
 	versions, err := s.hasVersions(ctx)
 	return err == nil && s.scan(ctx, s.prefix+name, versions, func() string { return "" }, func(e minio.ObjectInfo) error {
@@ -63,7 +66,7 @@ func (s *s3Store) lists(ctx context.Context, name string) (has bool) {
 	}) == nil && has
 }
 
-// getRange makes one request.
+// getRange reads part of an object in a single request, without retries.
 func (s *s3Store) getRange(ctx context.Context, name, version string, offset int64, p []byte) (n int, err error) {
 	o := minio.GetObjectOptions{VersionID: version}
 	if err := o.SetRange(offset, offset+int64(max(len(p), 1))-1); err != nil {
@@ -80,7 +83,7 @@ func (s *s3Store) getRange(ctx context.Context, name, version string, offset int
 	if info.Size >= 0 && info.Size < int64(len(p)) {
 		return io.ReadFull(body, p[:info.Size])
 	}
-	for n < len(p) && err == nil { // unlike io.ReadFull, this tells the end from a broken connection
+	for n < len(p) && err == nil { // unlike io.ReadFull, this distinguishes the end of the body from a broken connection
 		var more int
 		more, err = body.Read(p[n:])
 		n += more

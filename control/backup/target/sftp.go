@@ -182,14 +182,14 @@ func (p *sessionPool) connect(ctx context.Context) (*session, error) {
 	return nil, errors.New(limits.Cut(err.Error(), 400))
 }
 
-// startSFTP starts the subsystem, whose packets pass a meter.
+// startSFTP starts the SFTP subsystem. The server's packets are counted by m.
 func startSFTP(c *ssh.Client, m *meter) (*sftp.Client, error) {
 	channel, requests, err := c.OpenChannel("session", nil)
 	if err != nil {
 		return nil, err
 	}
 	go ssh.DiscardRequests(requests)
-	go func() { _, _ = io.Copy(io.Discard, channel.Stderr()) }() // it shares the window
+	go func() { _, _ = io.Copy(io.Discard, channel.Stderr()) }() // unread stderr would use up the channel's window
 	ok, err := channel.SendRequest("subsystem", true, ssh.Marshal(struct{ Name string }{"sftp"}))
 	if err != nil || !ok {
 		return nil, cmp.Or(err, errors.New("the SSH server does not offer SFTP"))
@@ -231,5 +231,6 @@ func (p *sessionPool) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) erro
 	return fmt.Errorf("the server's host key is %s, which is not the configured one", found)
 }
 
-// ErrNoHostKey says that an SFTP target lacks the key by which its server is recognized.
+// ErrNoHostKey means that an SFTP target has no host key with which to
+// authenticate its server.
 var ErrNoHostKey = errors.New("no host key is configured")

@@ -8,20 +8,23 @@ import (
 )
 
 const (
-	// sessionAllowance is what a server may send during an operation beside the data that was asked for, and
-	// beside entryAllowance for each entry of a directory. OpenSSH takes about 175 bytes for one.
+	// During one operation, a server may send the requested data, plus
+	// sessionAllowance bytes, plus entryAllowance bytes per directory entry.
+	// OpenSSH uses about 175 bytes per entry.
 	sessionAllowance, entryAllowance = 512 << 10, 400
 	// fxpName is the type of the SFTP packet that has directory entries.
 	fxpName = 104
 )
 
-// meter bounds what a server sends during one operation: its bytes, and the directory entries among them.
+// meter limits the bytes and the directory entries that a server may send
+// during one operation.
 type meter struct {
 	net.Conn
-	bytes, entries atomic.Int64 // that are left
+	bytes, entries atomic.Int64 // the remaining allowance
 }
 
-// reset begins an operation that moves some bytes.
+// reset sets the allowance for an operation that transfers the given number of
+// bytes.
 func (m *meter) reset(bytes int) {
 	m.bytes.Store(int64(sessionAllowance + bytes + bytes/8))
 	m.entries.Store(MaxDirectory)
@@ -37,14 +40,15 @@ func (m *meter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// packetReader passes the SFTP packets of a server on, and counts the entries in them.
+// packetReader passes on a server's SFTP packets, and counts the directory
+// entries in them.
 type packetReader struct {
 	from  io.Reader
 	meter *meter
 
 	buffer [13]byte // length, type, request ID, and for fxpName the count
-	head   []byte   // what is left of it
-	body   int64    // bytes of the packet that follow
+	head   []byte   // the unread part of buffer
+	body   int64    // the unread bytes of the packet after its head
 }
 
 func (r *packetReader) Read(p []byte) (n int, err error) {

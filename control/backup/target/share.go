@@ -17,25 +17,31 @@ import (
 )
 
 const (
-	// shareTimeout lets the client name the cause before an attempt ends, and outlasts the grace period of an NFS server.
+	// shareTimeout is the timeout of the NFS or SMB client. It is shorter than
+	// an attempt, so that the client can report the cause, and longer than the
+	// grace period of an NFS server.
 	shareTimeout = requestTime - 10*time.Second
-	// Directories with more than smallDirectory entries are read one at a time. Together with listBytes, which
-	// is for one operation, that bounds the memory of a listing.
+	// Directories with more than smallDirectory entries are read one at a time,
+	// and one operation lists at most listBytes. Together these bound the
+	// memory of a listing.
 	smallDirectory = 512
 	listBytes      = MaxDirectory * 256
-	entryBytes     = 96 // beside its name
+	entryBytes     = 96 // the cost of an entry, excluding its name
 )
 
-// errVanished keeps a NAS that has lost its volume from looking like a repository without objects.
+// errVanished is returned when a folder that held objects is missing or empty.
+// Without it, a NAS that has lost its volume would look like an empty
+// repository.
 var errVanished = errors.New("its files have vanished; check that the volume of the NAS is mounted and exported")
 
-// IsShare reports whether a URL is that of an NFS export or an SMB share.
+// IsShare reports whether a URL refers to an NFS export or an SMB share.
 func IsShare(url string) bool {
 	scheme, _, _ := strings.Cut(strings.ToLower(url), ":")
 	return scheme == share.NFS || scheme == share.SMB
 }
 
-// NeedsSecret is false for NFS, and for SMB without a user.
+// NeedsSecret reports whether a target needs a secret. Only NFS, and SMB
+// without a user, need none.
 func NeedsSecret(url string) bool {
 	a, err := share.ParseURL(url)
 	return err != nil || a.User != ""
@@ -112,11 +118,12 @@ func (n *nas) use(ctx context.Context, bytes int, operation func(fileSystem) err
 type shareFiles struct {
 	*nas
 	ctx    context.Context
-	abort  context.CancelCauseFunc // makes its further steps fail at once
+	abort  context.CancelCauseFunc // makes the attempt's remaining steps fail at once
 	listed atomic.Int64            // bytes
 }
 
-// checked aborts the attempt if the server or the repository is gone.
+// checked returns the error of a step. It also aborts the whole attempt if the
+// server is unreachable or the repository has vanished.
 func (f *shareFiles) checked(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		if gone := f.checkOccupied(); gone != nil {
@@ -154,7 +161,7 @@ func (f *shareFiles) syncDir(string) error       { return nil } // each change o
 
 func (f *shareFiles) remove(name string) error {
 	err := f.checked(f.fs.Remove(f.ctx, name))
-	if err == nil && !strings.Contains(name, "/") && !strings.HasSuffix(name, TempSuffix) { // it may have been the last
+	if err == nil && !strings.Contains(name, "/") && !strings.HasSuffix(name, TempSuffix) { // it may have been the last object
 		f.occupied.Store(false)
 	}
 	return err

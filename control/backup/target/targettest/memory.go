@@ -34,14 +34,14 @@ type Operation struct {
 	Kind, Name string
 }
 
-// Faults are those of one client.
+// Faults describes the faults that one client of the store experiences.
 type Faults struct {
 	// Capacity is the bucket's size in bytes, if not 0. A Put beyond it fails with ErrFull.
 	Capacity int64
 	// Delay precedes each operation.
 	Delay time.Duration
-	// Hanging operations wait for their context, or for the next SetFaults. They fail after HangTime, as
-	// those of a real store do.
+	// Hanging makes operations block until their context ends or SetFaults is
+	// called again. Like a real store's, they time out, after HangTime.
 	Hanging bool
 	// Vanished fails all operations with ErrVanished.
 	Vanished bool
@@ -163,7 +163,8 @@ func (m *Memory) Archive(name string, archived bool) {
 	m.objects[name][0].cold = archived
 }
 
-// SetDefaultRetention has the bucket lock each new object that has no lock of its own.
+// SetDefaultRetention makes the bucket lock each new object for d, unless the
+// object is written with a lock of its own.
 func (m *Memory) SetDefaultRetention(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
