@@ -49,8 +49,8 @@ type board struct {
 	all      deviceList
 	waker    func(a *vcpu.Area) // wake, as a value that is made only once
 
-	departure atomic.Pointer[Departure] // the latest outgoing migration, or nil
-	missing   *Missing                  // of the post-copy migration by which it came, or nil
+	migration atomic.Pointer[preCopy] // the latest outgoing migration, or nil
+	missing   *Missing                // of the post-copy migration by which it came, or nil
 
 	output        *output.Gate
 	primaries     atomic.Pointer[[]*Primary] // one for each secondary; replaced, never changed
@@ -144,13 +144,11 @@ func (b *board) close() error {
 	if b.missing != nil {
 		b.missing.Finish()
 	}
-	if d := b.departure.Load(); d != nil {
-		_, _ = d.end() // the dirty log is not needed any more
-		d.sweep.stop()
+	if p := b.migration.Load(); p != nil {
+		p.close()
 	}
 	for _, p := range b.allPrimaries() {
-		_, _ = p.end()
-		p.sweep.stop()
+		p.preCopy.close()
 	}
 	if b.poisoned.Load() {
 		b.vm.host.Log("VM %s: what it held besides its RAM stays in use", b.vm.cfg.Name)

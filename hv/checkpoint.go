@@ -57,7 +57,7 @@ func (s *saver) isHot(g memory.GPA) bool { return s.pages != nil && s.pages.IsHo
 // After an error only Stay may be called.
 func (p *Primary) Checkpoint(ctx context.Context, pages PageSink) (c Checkpoint, err error) {
 	for {
-		err = p.vm.operate("checkpoint", func() error {
+		err = p.preCopy.vm.operate("checkpoint", func() error {
 			p.pages = pages
 			return p.checkpoint(ctx, &c)
 		})
@@ -73,9 +73,9 @@ func (p *Primary) Checkpoint(ctx context.Context, pages PageSink) (c Checkpoint,
 }
 
 func (p *Primary) checkpoint(ctx context.Context, c *Checkpoint) error {
-	vm, b := p.vm, p.board
+	vm, b := p.preCopy.vm, p.preCopy.board
 	switch {
-	case vm.board != b || vm.state == StateCrashed || p.ended.Load():
+	case vm.board != b || vm.state == StateCrashed || !p.isActive():
 		return fmt.Errorf("VM %s: checkpoint: %w: it was powered off, or has lost its secondary", vm.cfg.Name, ErrState)
 	case b.poweredOff.Load() && b.ending.Load() == endStop:
 		c.PoweredOff = true
@@ -83,7 +83,7 @@ func (p *Primary) checkpoint(ctx context.Context, c *Checkpoint) error {
 	case b.ending.Load() != endNone:
 		return errEnding
 	}
-	c.Last = p.frozen
+	c.Last = p.preCopy.frozen != notFrozen
 	c.Running = vm.state == StateRunning || vm.reason.Cause == CauseDeadline || vm.moving && b.runsAfterMove
 	if vm.state != StateRunning {
 		return p.capture(c)
@@ -107,17 +107,17 @@ func (p *Primary) checkpoint(ctx context.Context, c *Checkpoint) error {
 // capture reads a paused board.
 func (p *Primary) capture(c *Checkpoint) (err error) {
 	if p.sections == nil {
-		tpm, err := p.vm.unusedTPMSections()
+		tpm, err := p.preCopy.vm.unusedTPMSections()
 		if err != nil {
 			return err
 		}
-		p.sections = state.NewSections(boardState{p.board}.parts(), tpm)
+		p.sections = state.NewSections(boardState{p.preCopy.board}.parts(), tpm)
 	}
 	if c.Sections, err = p.sections.Save(); err == nil {
 		err = p.copyPages()
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s: checkpoint: %w", p.vm.cfg.Name, err)
+		return fmt.Errorf("VM %s: checkpoint: %w", p.preCopy.vm.cfg.Name, err)
 	}
 	p.holdNVRAM()
 	p.endStall()
@@ -126,7 +126,7 @@ func (p *Primary) capture(c *Checkpoint) (err error) {
 }
 
 func (p *Primary) copyPages() (err error) {
-	b := p.board
+	b := p.preCopy.board
 	page := func(g memory.GPA) {
 		if err == nil {
 			err = p.pages.CopyPage(b.space, g)
@@ -140,13 +140,13 @@ func (p *Primary) copyPages() (err error) {
 			}
 		}
 	}
-	failed := p.dirty.Harvest(page)
+	failed := p.preCopy.dirty.Harvest(page)
 	return errors.Join(failed, err)
 }
 
 // holdNVRAM has the NVRAM of a paused board stored when this epoch is released.
 func (p *Primary) holdNVRAM() {
-	n, gate := &p.vm.nvram, p.board.output
+	n, gate := &p.preCopy.vm.nvram, p.preCopy.board.output
 	if !n.dirty.Swap(false) && gate.IsHolding() {
 		return
 	}

@@ -43,12 +43,19 @@ func (r receiver) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, e
 	if r.prepared != nil {
 		r.prepared()
 	}
-	return a, err
+	return unconnected{Arrival: a}, err
+}
+
+// unconnected is an incoming VM without a switch.
+type unconnected struct {
+	*hv.Arrival
+	migrate.NoNetwork
 }
 
 // rounds calls before ahead of each round, while the VM runs and once it is frozen.
 type rounds struct {
 	*hv.Departure
+	migrate.NoNetwork
 	frozen bool
 	before func(frozen bool)
 }

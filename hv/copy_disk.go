@@ -20,7 +20,7 @@ const (
 type span struct{ from, to uint64 }
 
 // disk sends a whole disk in the first round, and its changed ranges in later ones.
-func (c *copier) disk(l *leaving) error {
+func (c *copier) disk(l *trackedDisk) error {
 	if !c.again {
 		return c.spans(l, []span{{0, l.disk.Info().Size}})
 	}
@@ -47,7 +47,7 @@ func (c *copier) disk(l *leaving) error {
 //
 // One result of NextData serves several ranges, since the search can be long. All ranges must have
 // been harvested before it: only then is a write that the result misses sent in the next round.
-func (c *copier) spans(l *leaving, list []span) error {
+func (c *copier) spans(l *trackedDisk, list []span) error {
 	var data span // the next extent with data
 	for _, s := range list {
 		for at := s.from; at < s.to; {
@@ -83,7 +83,7 @@ func nextData(d block.Disk, at uint64) span {
 }
 
 // diskPiece reads p from a disk and sends it.
-func (c *copier) diskPiece(l *leaving, at uint64, p []byte) error {
+func (c *copier) diskPiece(l *trackedDisk, at uint64, p []byte) error {
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}

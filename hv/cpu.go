@@ -55,10 +55,7 @@ func newCPU(b *board, id uint32) (*cpu, error) {
 		c.regs.Nester = v.(vcpu.Nester)
 	}
 	c.emul = newEmulator(c)
-	c.notify = v.Kick
-	if n, ok := v.(vcpu.Notifier); ok {
-		c.notify = n.Notify
-	}
+	c.notify = v.Notify
 	return c, nil
 }
 

@@ -35,7 +35,7 @@ func (vm *VM) hotplug(change func(b *board) error) error {
 		if err := b.checkUnprotected(op); err != nil {
 			return err
 		}
-		if b.departure.Load().underWay() {
+		if b.migration.Load().isActive() {
 			return fmt.Errorf("VM %s: %w", vm.cfg.Name, ErrMoving)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), vm.patience)

@@ -14,7 +14,7 @@ import (
 )
 
 // script is a VCPU that gives the same exit again and again, and a kick at the
-// end. Its state is that of the vCPU which it stands in for.
+// end. It has the state of the vCPU that it replaces.
 type script struct {
 	vcpu.VCPU
 	left int
@@ -59,6 +59,7 @@ func scripted(t testing.TB, exit vcpu.Exit) (*cpu, *script) {
 		vm: b.vm, policy: b.policy, gate: newGate(), space: b.space, mmio: b.mmio, pio: b.pio, machine: b.machine,
 		backVM: b.backVM,
 	}
+	copied.board.share.Store(c.share)
 	copied.board.gate.set(modeQuit)
 	return &copied, s
 }

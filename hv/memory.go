@@ -56,7 +56,7 @@ func (vm *VM) SetMemoryTargets(t MemoryTargets) (set bool) {
 	}
 	defer vm.ctl.unlock()
 	_ = vm.guard("resize", func() error {
-		if vm.in("resize", StateRunning) != nil || vm.board.departure.Load().underWay() {
+		if vm.in("resize", StateRunning) != nil || vm.board.migration.Load().isActive() {
 			return nil
 		}
 		if d := vm.board.machine.Balloon(); d != nil {

@@ -43,7 +43,7 @@ func (b *board) installment() uint64 {
 
 // pay charges the vCPU's debt. Its own goroutine calls it, outside Run.
 func (c *cpu) pay() {
-	if v, ok := c.v.(vcpu.Charger); ok && c.owed.Load() != 0 {
-		v.Charge(c.owed.Swap(0))
+	if c.owed.Load() != 0 {
+		c.v.Charge(c.owed.Swap(0))
 	}
 }

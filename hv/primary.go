@@ -19,11 +19,11 @@ const MaxNewPages = 4096
 // ErrFaultTolerant refuses a change that a secondary would miss.
 var ErrFaultTolerant = errors.New("the VM is fault-tolerant")
 
-// Primary is a fault-tolerant VM's side toward one secondary. Its owner runs a pre-copy as with a
-// Departure, calls Converge, and from then on Checkpoint and Acknowledge in turns. Output is held from
-// the first checkpoint until Stay.
+// Primary is a fault-tolerant VM's side toward one secondary. Its owner seeds the secondary by rounds of
+// CopyContext, and calls Converge before the last round. From then on it calls Checkpoint and Acknowledge in turns.
+// The VM's output is held from the first checkpoint until Abort.
 type Primary struct {
-	*Departure
+	preCopy preCopy
 	hold    *output.Hold
 	limited atomic.Bool                   // by MaxNewPages
 	stall   atomic.Pointer[chan struct{}] // nil unless the vCPUs wait for a checkpoint
@@ -33,7 +33,7 @@ type Primary struct {
 // Protect starts dirty logging for a new secondary of a powered-on VM. For the first one it pauses
 // the VM briefly. All writable disks must be on shared storage.
 func (vm *VM) Protect() (*Primary, error) {
-	p := &Primary{Departure: &Departure{vm: vm}}
+	p := &Primary{preCopy: preCopy{vm: vm}}
 	var cached []block.Disk
 	err := vm.operate("protect", func() error {
 		if err := vm.in("move", StateRunning, StatePaused); err != nil {
@@ -68,8 +68,10 @@ func (vm *VM) Protect() (*Primary, error) {
 
 // start attaches p to a board. The caller holds the operation lock.
 func (p *Primary) start(b *board) (err error) {
-	p.board, p.hold, p.run = b, b.output.NewHold(), b.runs.Load()
-	p.dirty = b.space.NewCheckpointLog(fmt.Sprintf("secondary %p", p), memory.CheckpointPolicy{
+	p.preCopy.board = b
+	p.hold = b.output.NewHold()
+	p.run = b.runs.Load()
+	p.preCopy.dirty = b.space.NewCheckpointLog(fmt.Sprintf("secondary %p", p), memory.CheckpointPolicy{
 		IsHot: p.isHot, Limit: MaxNewPages, OnLimit: p.stallGuest,
 	})
 	if !b.output.IsEngaged() {
@@ -81,15 +83,15 @@ func (p *Primary) start(b *board) (err error) {
 		})
 	}
 	if err == nil {
-		err = p.dirty.Start()
+		err = p.preCopy.dirty.Start()
 	}
 	if err != nil {
 		p.hold.End()
 		return err
 	}
 	all := slices.DeleteFunc(slices.Clone(b.allPrimaries()), func(old *Primary) bool {
-		old.sweep.stop() // the new log's sweep will cover the remaining pages
-		return !old.underWay()
+		old.preCopy.sweep.stop() // the new log's sweep will cover the remaining pages
+		return !old.isActive()
 	})
 	b.primaries.Store(new(append(all, p)))
 	return nil
@@ -112,21 +114,36 @@ func (b *board) demandCheckpoint() {
 
 // checkUnprotected refuses op while the VM has a secondary.
 func (b *board) checkUnprotected(op string) error {
-	if slices.ContainsFunc(b.allPrimaries(), (*Primary).underWay) {
+	if slices.ContainsFunc(b.allPrimaries(), (*Primary).isActive) {
 		return fmt.Errorf("VM %s: cannot %s: %w: %w", b.vm.cfg.Name, op, ErrState, ErrFaultTolerant)
 	}
 	return nil
 }
 
+// isActive is false after Abort, and once the VM is off.
+func (p *Primary) isActive() bool { return p.preCopy.isActive() }
+
+// Size returns an upper bound for the bytes of the first round of the pre-copy.
+func (p *Primary) Size() uint64 { return p.preCopy.size() }
+
+// CopyContext runs one round of the pre-copy, and returns the number of bytes read. It must not be called after the
+// first checkpoint, which uses the same dirty log.
+func (p *Primary) CopyContext(ctx context.Context, to Content) (uint64, error) {
+	return p.preCopy.copyRound(ctx, to)
+}
+
+// Slow limits the VM to percent of its CPU time, until Converge or Abort.
+func (p *Primary) Slow(percent uint32) error { return p.preCopy.throttle(percent) }
+
 // Converge replaces the throttling of Slow by the limit of MaxNewPages, before the last round of the
 // pre-copy.
 func (p *Primary) Converge() error {
 	p.limited.Store(true)
-	return p.vm.operate("protect", func() error {
-		if err := p.here(StateRunning, StatePaused); err != nil {
+	return p.preCopy.vm.operate("protect", func() error {
+		if err := p.preCopy.checkState(StateRunning, StatePaused); err != nil {
 			return err
 		}
-		return p.board.changeShare(p.vm.cpus().share())
+		return p.preCopy.board.changeShare(p.preCopy.vm.cpus().share())
 	})
 }
 
@@ -134,8 +151,8 @@ func (p *Primary) Converge() error {
 // checkpoint. Output is held from now on.
 func (p *Primary) SkipPreCopy() {
 	p.limited.Store(true)
-	_ = p.vm.operate("protect", func() error {
-		p.again = true
+	_ = p.preCopy.vm.operate("protect", func() error {
+		p.preCopy.rounds++
 		p.holdNVRAM()
 		p.hold.Cut()
 		return nil
@@ -148,7 +165,7 @@ func (p *Primary) stallGuest() {
 		return
 	}
 	p.hold.Demand()
-	p.board.kickAll()
+	p.preCopy.board.kickAll()
 	if !p.limited.Load() { // Stay was called meanwhile
 		p.endStall()
 	}
@@ -165,7 +182,7 @@ func (p *Primary) Wanted() <-chan struct{} { return p.hold.Wanted() }
 
 // Acknowledge releases the output before a checkpoint that the secondary has received.
 func (p *Primary) Acknowledge(c *Checkpoint) {
-	defer p.board.survive("the release of output")
+	defer p.preCopy.board.survive("the release of output")
 	if c.PoweredOff {
 		p.endHold()
 	} else {
@@ -175,11 +192,11 @@ func (p *Primary) Acknowledge(c *Checkpoint) {
 
 func (p *Primary) endHold() {
 	p.hold.End()
-	p.vm.nvram.changed()
+	p.preCopy.vm.nvram.changed()
 }
 
 // Freeze pauses the VM for a switchover. The next checkpoint is the last.
-func (p *Primary) Freeze(ctx context.Context) error { return p.freeze(ctx) }
+func (p *Primary) Freeze(ctx context.Context) error { return p.preCopy.freeze(ctx) }
 
 // Stay gives up a secondary that can no longer take over. It releases the output, and resumes the VM if
 // Freeze paused it.
@@ -187,5 +204,5 @@ func (p *Primary) Stay() error {
 	p.limited.Store(false)
 	p.endStall()
 	p.endHold()
-	return p.Departure.Stay()
+	return p.preCopy.abort()
 }

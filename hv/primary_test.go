@@ -101,7 +101,7 @@ func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM
 		require.NoError(t, err)
 		v.primary, err = v.Protect()
 		require.NoError(t, err)
-		_, err = v.primary.Copy(v.standby)
+		_, err = v.primary.CopyContext(t.Context(), v.standby)
 		require.NoError(t, err)
 		require.NoError(t, v.primary.Converge())
 		v.primary.Acknowledge(v.checkpoint())

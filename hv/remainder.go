@@ -11,7 +11,7 @@ import (
 // Remainder is the source side of post-copy: the pages that the destination fetches after the
 // switchover. The VM stays frozen meanwhile.
 type Remainder struct {
-	departure *Departure
+	preCopy   *preCopy
 	ranges    []memory.Range
 	committed atomic.Bool
 	done      chan struct{}
@@ -20,9 +20,9 @@ type Remainder struct {
 
 // Postpone switches a migration to post-copy, after its first round. Copy then sends only disks, and
 // once the VM is frozen it leaves the dirty pages to the Remainder.
-func (d *Departure) Postpone() *Remainder {
-	r := &Remainder{departure: d, done: make(chan struct{})}
-	d.remainder.Store(r)
+func (s *Departure) Postpone() *Remainder {
+	r := &Remainder{preCopy: &s.preCopy, done: make(chan struct{})}
+	s.preCopy.remainder.Store(r)
 	return r
 }
 
@@ -48,12 +48,12 @@ func (r *Remainder) Ranges() []memory.Range { return r.ranges }
 
 // ReadAt reads pages as they were when the VM was frozen. It fails once the VM has resumed or is off.
 func (r *Remainder) ReadAt(p []byte, g memory.GPA) error {
-	d := r.departure
-	if err := d.board.space.ReadAt(p, g); err != nil {
+	source := r.preCopy
+	if err := source.board.space.ReadAt(p, g); err != nil {
 		return err
 	}
-	if d.ended.Load() {
-		return fmt.Errorf("VM %s: %w: it is no longer frozen", d.vm.cfg.Name, ErrState)
+	if source.ended.Load() {
+		return fmt.Errorf("VM %s: %w: it is no longer frozen", source.vm.cfg.Name, ErrState)
 	}
 	return nil
 }
@@ -61,12 +61,12 @@ func (r *Remainder) ReadAt(p []byte, g memory.GPA) error {
 // Commit records that the VM never runs here again. Its NICs are disconnected, so that its
 // neighbours reach it at the destination, and Stop is refused until Close.
 func (r *Remainder) Commit() error {
-	d := r.departure
-	return d.vm.operate("move", func() error {
-		if r.committed.Swap(true) || d.vm.board != d.board {
+	source := r.preCopy
+	return source.vm.operate("move", func() error {
+		if r.committed.Swap(true) || source.vm.board != source.board {
 			return nil
 		}
-		return d.board.unplug()
+		return source.board.unplug()
 	})
 }
 
@@ -81,10 +81,10 @@ func (r *Remainder) Done() <-chan struct{} { return r.done }
 
 // needed returns an error while another node still fetches memory from the board, which may be nil.
 func (b *board) needed() error {
-	if b == nil || b.departure.Load() == nil {
+	if b == nil || b.migration.Load() == nil {
 		return nil
 	}
-	r := b.departure.Load().remainder.Load()
+	r := b.migration.Load().remainder.Load()
 	if !r.Committed() {
 		return nil
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-
-	"ringo/vcpu"
 )
 
 // A guest may reset itself without limit, and each reset reloads its kernel. The first quickResets
@@ -114,8 +112,6 @@ func (vm *VM) pause(ctx context.Context) error {
 func (b *board) charge(since uint64) {
 	part := (b.hostTSC() - since) / uint64(len(b.present()))
 	for _, c := range b.present() {
-		if v, ok := c.v.(vcpu.Charger); ok {
-			v.Charge(part)
-		}
+		c.v.Charge(part)
 	}
 }

@@ -79,7 +79,7 @@ func BenchmarkScaleSnapshotPause(b *testing.B) {
 				c.Drop()
 				require.NoError(b, last.Flush())
 				require.GreaterOrEqual(b, len(to.calls), lastRound/4096)
-				<-d.sweep.done
+				<-d.preCopy.sweep.done
 				b.StartTimer()
 			}
 		})

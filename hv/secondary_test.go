@@ -47,7 +47,7 @@ func (p *ftPair) Write(b []byte) (int, error) {
 func (*ftPair) Rejoin(string) (func(io.ReadWriteCloser), error) { return nil, io.EOF }
 
 func (p *ftPair) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWriteCloser) bool {
-	p.follower = ft.NewReceiver(vm.(ft.Standby), ft.Options{Heap: p.heap})
+	p.follower = ft.NewReceiver(vm.(unconnected), ft.Options{Heap: p.heap})
 	p.received <- p.follower.Run(p.t.Context(), conn)
 	return true
 }

@@ -36,10 +36,10 @@ func (b *board) applyShare() {
 // followShare tells the backend of a changed share, outside Run.
 func (c *cpu) followShare() {
 	s := c.board.share.Load()
-	if v, ok := c.v.(vcpu.Sharer); ok && s != c.share {
+	if s != c.share {
 		c.pay() // under the old cap
 		c.share = s
-		v.SetShare(*s)
+		c.v.SetShare(*s)
 	}
 }
 

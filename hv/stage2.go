@@ -57,10 +57,10 @@ func (c *cpu) transfer(e *vcpu.Exit) bool {
 		return false
 	}
 	if q := c.board.polls.Take(); q != nil {
-		if v, ok := c.v.(vcpu.Poller); ok && q == dma.InFlight {
-			v.ExpectCompletion()
-		} else if ok && q.Begin() {
-			v.Poll(q.Poll)
+		if q == dma.InFlight {
+			c.v.ExpectCompletion()
+		} else if q.Begin() {
+			c.v.Poll(q.Poll)
 		}
 	}
 	return true

@@ -44,9 +44,7 @@ func (s *Stats) add(c *cpu) {
 		s.Fast[k] += atomic.LoadUint64(&a.Fast[k])
 	}
 	s.HostTicks += atomic.LoadUint64(&a.HostTicks)
-	if v, ok := c.v.(vcpu.Poller); ok {
-		s.HostTicks += v.HaltPollTicks()
-	}
+	s.HostTicks += c.v.HaltPollTicks()
 	s.ReflectedExits += atomic.LoadUint64(&a.ReflectedExits)
 	s.ShadowFaults += atomic.LoadUint64(&a.ShadowFaults)
 	s.Moves += atomic.LoadUint64(&a.Moves)
@@ -55,18 +53,14 @@ func (s *Stats) add(c *cpu) {
 
 // guestTicks returns the time that the vCPU has spent in the guest.
 func (c *cpu) guestTicks() uint64 {
-	v, ok := c.v.(vcpu.Stayer)
-	if !ok {
-		return atomic.LoadUint64(&c.area.GuestTicks)
-	}
 	for range 3 {
-		since := v.InsideSince()
+		since := c.v.InsideSince()
 		ticks := atomic.LoadUint64(&c.area.GuestTicks)
 		if since == 0 {
 			return ticks
 		}
 		now := c.board.tsc()
-		if since == v.InsideSince() { // no exit has added this stay meanwhile
+		if since == c.v.InsideSince() { // no exit has added this time to GuestTicks meanwhile
 			return ticks + max(now, since) - since
 		}
 	}

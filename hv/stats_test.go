@@ -8,20 +8,21 @@ import (
 	"ringo/vcpu"
 )
 
-// stayVCPU is a vCPU that says how long it has been inside.
-type stayVCPU struct {
+// timedVCPU is a vCPU that says how long it has been inside.
+type timedVCPU struct {
 	vcpu.VCPU
 	since func() uint64
 }
 
-func (v stayVCPU) InsideSince() uint64 { return v.since() }
+func (v timedVCPU) InsideSince() uint64 { return v.since() }
+func (timedVCPU) HaltPollTicks() uint64 { return 0 }
 
 // TestGuestTicks: the time since the last exit counts, once.
 func TestGuestTicks(t *testing.T) {
 	area := &vcpu.Area{GuestTicks: 1000}
 	host := &Host{TSC: func() uint64 { return 700 }}
 	ask := func(since func() uint64) uint64 {
-		c := &cpu{area: area, board: &board{vm: &VM{host: host}}, v: stayVCPU{since: since}}
+		c := &cpu{area: area, board: &board{vm: &VM{host: host}}, v: timedVCPU{since: since}}
 		var s Stats
 		s.add(c)
 		return s.GuestTicks
@@ -35,9 +36,4 @@ func TestGuestTicks(t *testing.T) {
 		return 100 + calls
 	}), "an exit each time")
 	require.LessOrEqual(t, calls, uint64(10))
-	require.EqualValues(t, 1000, func() uint64 {
-		var s Stats
-		s.add(&cpu{area: area, v: struct{ vcpu.VCPU }{}})
-		return s.GuestTicks
-	}(), "a backend that does not tell")
 }

@@ -89,7 +89,7 @@ func newLargeVM(t testing.TB, gib uint64) largeVM {
 func (v largeVM) depart(t testing.TB) *Departure {
 	d, err := v.Depart(nil)
 	require.NoError(t, err)
-	d.again = true
+	d.preCopy.rounds = 1
 	return d
 }
 
@@ -131,7 +131,7 @@ func TestPauseDoesNotGrowWithMemory(t *testing.T) {
 		require.NoError(t, d.Stay())
 		require.Equal(t, StateRunning, v.State())
 		require.EqualValues(t, 3, paused.Load(), "edits with %d GiB", gib)
-		<-d.sweep.done
+		<-d.preCopy.sweep.done
 		require.Zero(t, v.protectedChunks())
 	}
 }
@@ -150,8 +150,8 @@ func stalledSweep(t *testing.T, v largeVM) *sweep {
 	}))
 	require.NoError(t, d.Stay())
 	<-reached
-	known <- d.sweep
-	return d.sweep
+	known <- d.preCopy.sweep
+	return d.preCopy.sweep
 }
 
 func TestStopDuringSweep(t *testing.T) {
@@ -177,7 +177,7 @@ func TestDepartDuringSweep(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, to.calls, "memory 4831838208 4096 1")
 	require.NoError(t, d.Stay())
-	<-d.sweep.done
+	<-d.preCopy.sweep.done
 	require.Zero(t, v.protectedChunks(), "also what the first sweep has left")
 }
 

@@ -39,7 +39,6 @@ type Backing struct {
 // calls Space.Wake when another try may succeed.
 type FrameSource interface {
 	PageAllocator
-	Splitter
 	// Overdraw is Alloc of 4 KiB that may take the node's emergency reserve.
 	Overdraw() (HPA, error)
 }
@@ -98,8 +97,8 @@ func NewDynamicSpace(b Backing, stage2 Stage2, slots []Slot) (*Space, error) {
 	s.pager.backing, s.frames.source, s.waiters.dynamic = &b, b.Frames, true
 	s.pager.records.frames = b.Records
 	s.SetPinQuota(b.PinQuota)
-	if t, ok := stage2.(AccessTracker); ok && t.TracksAccess() {
-		s.reclaimer.tracker = t
+	if stage2 != nil && stage2.TracksAccess() {
+		s.reclaimer.tracker = stage2
 	}
 	return s, s.addSlots(slots)
 }

@@ -31,6 +31,9 @@ type PageAllocator interface {
 	// Free gives back a frame that Alloc returned with the same size. The
 	// caller knows that no translation to it is left anywhere.
 	Free(HPA, PageSize)
+	// Split turns an allocated frame of 2 MiB into 512 frames of 4 KiB, which are
+	// freed one by one. It returns false if it cannot, with nothing changed.
+	Split(HPA) bool
 	// Pointer gives this program's address of host-physical memory. It is
 	// valid to the end of the frame that contains a, and must not be used
 	// after Free.
@@ -72,6 +75,7 @@ type Mapping struct {
 // several goroutines at once; entries change by compare-and-swap, so that the
 // nucleus may map at the same time.
 type Stage2 interface {
+	AccessTracker
 	// Map enters one page of size s. An existing equal mapping is no error;
 	// a different one is ErrOverlap.
 	Map(g GPA, h HPA, s PageSize, p Prot, t Type) error
@@ -89,10 +93,17 @@ type Stage2 interface {
 	// Flush returns when no CPU can use a translation older than the call.
 	// The caller holds no lock that an exit needs.
 	Flush()
+	// OnFlush sets the function by which Flush makes the vCPUs drop their
+	// translations; nil removes it. It is called while no vCPU runs.
+	OnFlush(func())
 	// Enter opens a Section for a reader in Go, which Flush waits for as it does for a CPU:
 	// what Lookup finds stays the guest's until Leave.
 	Enter() Section
 	Leave(Section)
+	// MaxPage returns the largest page size that Map takes.
+	MaxPage() PageSize
+	// Walker returns the means by which the run loop reads the table.
+	Walker() Walker
 	// Root is what nCR3 or the EPT pointer takes (address only).
 	Root() HPA
 	// Tables is how many bytes the tables themselves take.
@@ -117,7 +128,7 @@ type WriteLogger interface {
 	Collect()
 }
 
-// AccessTracker is a further ability of a Stage2: it tells which pages the guest accesses.
+// AccessTracker is the part of a Stage2 that tells which pages the guest accesses.
 type AccessTracker interface {
 	// TracksAccess is false if the processor sets no accessed bits.
 	TracksAccess() bool

@@ -45,9 +45,10 @@ func (c cpu) access(g memory.GPA, write bool) (memory.HPA, bool) {
 	}
 }
 
-// plain hides that an arena can split frames.
+// plain is an arena that cannot split frames.
 type plain struct{ a *memorytest.Arena }
 
 func (p plain) Alloc(s memory.PageSize) (memory.HPA, error) { return p.a.Alloc(s) }
 func (p plain) Free(h memory.HPA, s memory.PageSize)        { p.a.Free(h, s) }
+func (p plain) Split(memory.HPA) bool                       { return false }
 func (p plain) Pointer(h memory.HPA) unsafe.Pointer         { return p.a.Pointer(h) }

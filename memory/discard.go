@@ -2,10 +2,6 @@ package memory
 
 import "errors"
 
-// Splitter is a PageAllocator that can make 512 frames of 4 KiB of one of
-// 2 MiB that is out. Split returns false if it cannot, with nothing changed.
-type Splitter interface{ Split(HPA) bool }
-
 // Discard frees the frames of [g, g+n), whose content the guest does not need: it reads as zeros from
 // now on. It returns when no CPU can reach them. Pinned frames stay, and are reported as ErrPinned after
 // the rest is done. The caller holds no lock that an exit needs.

@@ -92,7 +92,7 @@ func TestDiscardedChunkIsLargeAgain(t *testing.T) {
 	require.Equal(t, memory.Page2M, got.Size)
 }
 
-func TestDiscardWithoutSplitterClears(t *testing.T) {
+func TestDiscardWithoutSplitClears(t *testing.T) {
 	a := newArena(t, 4*mib)
 	s, err := memory.NewSpace(plain{a}, nil, []memory.Slot{ram(0, 2*mib)}, 0)
 	require.NoError(t, err)

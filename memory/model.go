@@ -74,12 +74,6 @@ func (m *Model) Flushed(cpu, asid uint32) {
 	m.since[uint64(cpu)*uint64(m.asids)+uint64(asid)].Store(0)
 }
 
-// Split passes on to the allocator.
-func (m *Model) Split(h HPA) bool {
-	s, ok := m.PageAllocator.(Splitter)
-	return ok && s.Split(h)
-}
-
 // Free checks that nobody can reach the frame, and frees it.
 func (m *Model) Free(h HPA, s PageSize) {
 	m.check(h, s)

@@ -14,3 +14,9 @@ func (noStage2) Tables() uint64                           { return 0 }
 func (noStage2) Close() error                             { return nil }
 func (noStage2) Enter() Section                           { return 0 }
 func (noStage2) Leave(Section)                            {}
+func (noStage2) OnFlush(func())                           {}
+func (noStage2) MaxPage() PageSize                        { return Page2M }
+func (noStage2) Walker() Walker                           { return Walker{} }
+func (noStage2) TracksAccess() bool                       { return false }
+func (noStage2) Accessed(GPA, bool) PageSet               { return PageSet{} }
+func (noStage2) Split(GPA) error                          { return nil }

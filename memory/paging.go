@@ -278,7 +278,7 @@ func (pg *pager) pagesOf(c *chunk) *[entryCount]cell {
 // breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
 // A pageable chunk never has a whole frame.
 func (pg *pager) breakWhole(c *chunk, h HPA) bool {
-	if split, ok := pg.frames.alloc.(Splitter); !ok || !split.Split(h) {
+	if !pg.frames.alloc.Split(h) {
 		return false
 	}
 	p := new([entryCount]cell)

@@ -43,7 +43,7 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 	if stage2 == nil {
 		stage2 = noStage2{}
 	}
-	s := &Space{stage2: stage2, large: true}
+	s := &Space{stage2: stage2, large: stage2.MaxPage() >= Page2M}
 	s.waiters = waitQueue{closed: &s.closed, made: time.Now()}
 	s.frames = frameAccount{alloc: alloc, stage2: stage2, waiters: &s.waiters, records: &s.pager.records, quota: quota}
 	s.pager = pager{frames: &s.frames, waiters: &s.waiters, remote: &s.postCopy.source, made: time.Now()}
@@ -51,9 +51,6 @@ func NewSpace(alloc PageAllocator, stage2 Stage2, slots []Slot, quota uint64) (*
 	s.logs.slots = &s.slots
 	s.logs.writes, _ = stage2.(WriteLogger)
 	s.reclaimer.space, s.postCopy.space, s.hotplug.space = s, s, s
-	if m, ok := stage2.(interface{ MaxPage() PageSize }); ok {
-		s.large = m.MaxPage() >= Page2M
-	}
 	s.slots.list.Store(new([]*slot))
 	if err := s.addSlots(slots); err != nil {
 		return nil, err

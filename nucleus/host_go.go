@@ -94,7 +94,7 @@ func (frames) Alloc(s memory.PageSize) (memory.HPA, error) {
 
 func (frames) Free(p memory.HPA, s memory.PageSize) { FreeContiguous(p, uint64(s)) }
 
-// Split implements memory.Splitter. The buddy allocator records nothing of blocks that are out.
+// Split implements memory.PageAllocator. The buddy allocator records nothing of blocks that are out.
 func (frames) Split(memory.HPA) bool { return true }
 
 func (frames) Pointer(p memory.HPA) unsafe.Pointer { return unsafe.Pointer(physPtr(p)) }

@@ -133,7 +133,7 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	}
 }
 
-// ExitName implements vcpu.Namer. An exit that no intercept made has no code,
+// ExitName implements vcpu.VCPU. An exit that no intercept made has no code,
 // and 0 is that of a read of CR0.
 func (v *VCPU) ExitName(e *vcpu.Exit) string {
 	code := ExitCode(e.Raw[0])

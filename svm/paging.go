@@ -5,7 +5,7 @@ import (
 	"ringo/x86"
 )
 
-// Paging implements vcpu.Pager.
+// Paging implements vcpu.VCPU.
 func (v *VCPU) Paging(p *vcpu.Paging) {
 	c := v.c
 	if c == nil {

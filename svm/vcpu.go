@@ -20,8 +20,7 @@ const maxTries = 1000
 // errBusy is returned where an event waits that must be delivered first.
 var errBusy = errors.New("another event waits for delivery")
 
-var _ vcpu.Sharer = (*VCPU)(nil)
-var _ vcpu.Charger = (*VCPU)(nil)
+var _ vcpu.VCPU = (*VCPU)(nil)
 
 // VCPU is one virtual processor; see vcpu.VCPU for who may call what.
 type VCPU struct {
@@ -316,10 +315,10 @@ func (v *VCPU) Pending() (vcpu.Event, bool) {
 	return ev, true
 }
 
-// SetShare implements vcpu.Sharer.
+// SetShare implements vcpu.VCPU.
 func (v *VCPU) SetShare(s vcpu.Share) { v.c.guest.SetShare(s.Weight, s.CapPercent, s.VCPUs) }
 
-// Charge implements vcpu.Charger.
+// Charge implements vcpu.VCPU.
 func (v *VCPU) Charge(ticks uint64) { v.c.guest.Charge(ticks) }
 
 // Window asks for KindIntrWindow as soon as the guest can take an interrupt.
@@ -336,7 +335,7 @@ func (v *VCPU) Window(on bool) {
 // Kick makes the vCPU leave the guest or a halt and look at its Area.
 func (v *VCPU) Kick() { v.wake(kickGuest) }
 
-// Notify implements vcpu.Notifier.
+// Notify implements vcpu.VCPU.
 func (v *VCPU) Notify() { v.wake(interruptGuest) }
 
 func (v *VCPU) wake(how func(*nucleus.Guest)) {

@@ -40,9 +40,9 @@ type VM interface {
 	Close() error
 }
 
-// VCPU is one virtual processor. Run, Load, Store, Inject, Pending, Window and
-// Close belong to the goroutine that runs the vCPU; Kick may be called from
-// anywhere.
+// VCPU is one virtual processor. Its methods belong to the goroutine that runs
+// the vCPU, and are called outside Run. Only Kick, Notify, InsideSince and
+// HaltPollTicks may be called by any goroutine at any time before Close.
 type VCPU interface {
 	// Area is the vCPU's shared memory, valid until Close.
 	Area() *Area
@@ -75,6 +75,39 @@ type VCPU interface {
 	// Kick makes a running or halted guest leave (Exit.Kind KindKick) or
 	// look at its APIC page again, as Area.Request says. It is never lost.
 	Kick()
+	// Notify is a cheaper Kick, for a caller that has only delivered an interrupt
+	// through package apic. The guest may take that interrupt without an exit, or
+	// together with later ones.
+	Notify()
+
+	// Paging returns the registers that a page walk needs, at less cost than Store.
+	Paging(*Paging)
+	// ExitName returns the name that the vendor's manual has for the last exit, or
+	// another detail of it; "" if Exit.Kind says all. Only reports need it, so Run
+	// does not look it up.
+	ExitName(*Exit) string
+
+	// SetShare sets the vCPU's share of CPU time. A changed cap starts without debt.
+	SetShare(Share)
+	// Charge counts ticks of the host's TSC against the vCPU's share and cap. They
+	// are the work that other threads have done for its guest.
+	Charge(ticks uint64)
+	// InsideSince returns the host TSC at which the guest was entered, or 0 while it
+	// is not running. A guest on a CPU of its own may not exit for hours, and the
+	// Area's counters change only at an exit.
+	InsideSince() uint64
+
+	// Poll has the vCPU's thread poll a device's queue, so that the guest need not
+	// exit to notify the device. The next Run calls poll(false) at short intervals,
+	// until that returns false. If the guest halts, loses its CPU or needs Go before,
+	// Run calls poll(true) instead, for the last time.
+	Poll(poll func(last bool) (more bool))
+	// ExpectCompletion is a hint that the last exit has begun a request. If the guest
+	// usually halts then, the next Run may wait briefly for an interrupt before it enters.
+	ExpectCompletion()
+	// HaltPollTicks returns the time that CPUs have spun while the guest halted.
+	HaltPollTicks() uint64
+
 	Close() error
 }
 

@@ -106,7 +106,7 @@ type Exit struct {
 	InsnLen uint8
 
 	// Raw is the vendor's own view for reports: exit code, then up to three
-	// words of information in the manual's order. Namer has its name.
+	// words of information in the manual's order. VCPU.ExitName has its name.
 	Raw [4]uint64
 }
 

@@ -234,7 +234,7 @@ func fillCR(c *vcpuMem, e *vcpu.Exit) {
 	e.Reg = uint8(q >> crRegShift & crRegMask)
 }
 
-// ExitName implements vcpu.Namer. An exit that no VM exit made has no reason.
+// ExitName implements vcpu.VCPU. An exit that no VM exit made has no reason.
 func (v *VCPU) ExitName(e *vcpu.Exit) string {
 	switch {
 	case e.Kind == vcpu.KindInvalid && e.Raw[0] == 0:

@@ -5,7 +5,7 @@ import (
 	"ringo/x86"
 )
 
-// Paging implements vcpu.Pager. What 64-bit code needs was read at the exit.
+// Paging implements vcpu.VCPU. What 64-bit code needs was read at the exit.
 func (v *VCPU) Paging(p *vcpu.Paging) {
 	*p = vcpu.Paging{}
 	c := v.c

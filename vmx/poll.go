@@ -1,12 +1,12 @@
 package vmx
 
-// Poll implements vcpu.Poller.
+// Poll implements vcpu.VCPU.
 func (v *VCPU) Poll(poll func(last bool) bool) { v.poll = poll }
 
-// ExpectCompletion implements vcpu.Poller.
+// ExpectCompletion implements vcpu.VCPU.
 func (v *VCPU) ExpectCompletion() { v.c.guest.ExpectCompletion() }
 
-// HaltPollTicks implements vcpu.Poller.
+// HaltPollTicks implements vcpu.VCPU.
 func (v *VCPU) HaltPollTicks() uint64 { return v.c.guest.PollTicks.Load() }
 
 // enterPolling is the first entry after Poll.

@@ -113,7 +113,7 @@ const (
 	partExit = partIP | partFlags | partMode
 	// partAR is all access rights.
 	partAR = partARExtra | partCode | partARData
-	// partPaging is what vcpu.Pager tells of 64-bit code.
+	// partPaging is what VCPU.Paging returns for 64-bit code.
 	partPaging = partCR | partCode | partInterrupt
 )
 

@@ -18,13 +18,8 @@ import (
 var errBusy = errors.New("another event waits for delivery")
 
 var (
-	_ vcpu.VM       = (*VM)(nil)
-	_ vcpu.VCPU     = (*VCPU)(nil)
-	_ vcpu.Sharer   = (*VCPU)(nil)
-	_ vcpu.Charger  = (*VCPU)(nil)
-	_ vcpu.Pager    = (*VCPU)(nil)
-	_ vcpu.Namer    = (*VCPU)(nil)
-	_ vcpu.Notifier = (*VCPU)(nil)
+	_ vcpu.VM   = (*VM)(nil)
+	_ vcpu.VCPU = (*VCPU)(nil)
 )
 
 // VCPU is one virtual processor; see vcpu.VCPU for who may call what.
@@ -272,10 +267,10 @@ func (v *VCPU) Pending() (vcpu.Event, bool) {
 	return ev, true
 }
 
-// SetShare implements vcpu.Sharer.
+// SetShare implements vcpu.VCPU.
 func (v *VCPU) SetShare(s vcpu.Share) { v.c.guest.SetShare(s.Weight, s.CapPercent, s.VCPUs) }
 
-// Charge implements vcpu.Charger.
+// Charge implements vcpu.VCPU.
 func (v *VCPU) Charge(ticks uint64) { v.c.guest.Charge(ticks) }
 
 // Window asks for KindIntrWindow as soon as the guest can take an interrupt.
@@ -301,7 +296,7 @@ func (v *VCPU) Kick() {
 // Behind implements group.Member. A vCPU that has left has no memory to ask.
 func (v *VCPU) Behind(g uint64) bool { return v.c.active.Load() != 0 && v.c.ack.Load() < g }
 
-// Notify implements vcpu.Notifier.
+// Notify implements vcpu.VCPU.
 func (v *VCPU) Notify() {
 	v.lock.RLock()
 	defer v.lock.RUnlock()

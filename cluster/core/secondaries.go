@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
 )
 
@@ -71,30 +70,19 @@ func (q *secondaryScheduler) plan(s *state.State, up func(node string) bool, now
 	}
 	var vms []*state.VM
 	for _, v := range s.VMs {
-		if v.FaultTolerant && v.On && v.Owner != "" && up(v.Owner) && v.Successor().ID == 0 {
+		if v.FaultTolerant && v.On && v.Owner != "" && up(v.Owner) {
 			vms = append(vms, v)
 		}
 	}
 	slices.SortFunc(vms, func(a, b *state.VM) int {
 		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Name, b.Name))
 	})
-	var nodes []*place.Node
+	planner := secondaryPlanner{state: s, up: up}
 	for _, v := range vms {
 		failed := q.failuresOf(v, now)
-		if id := surplus(s, v); id != 0 {
-			all = append(all, state.SecondaryChange{Op: state.DropSecondary, VM: v.Name, Epoch: v.Epoch, ID: id})
-		}
-		if len(v.Secondaries) > 1 || len(v.Secondaries) == 1 && wellPlaced(s, v, v.Secondaries[0]) {
-			continue
-		}
-		if nodes == nil {
-			nodes = roomForSecondaries(s, up)
-		}
-		candidates := slices.DeleteFunc(secondaryCandidates(nodes, v, s.Members[v.Owner].Site), func(n *place.Node) bool {
-			return failed.order[n.Name] != 0 && now < failed.next
-		})
-		if to := placeSecondary(candidates, v, s.Storage.Hosts(), failed.order); to != "" {
-			all = append(all, state.SecondaryChange{Op: state.AddSecondary, VM: v.Name, Epoch: v.Epoch, Node: to})
+		inBackoff := func(node string) bool { return failed.order[node] != 0 && now < failed.next }
+		if change, _ := planner.next(v, inBackoff, failed.order); change.Op != "" {
+			all = append(all, change)
 		}
 	}
 	return all
@@ -122,25 +110,4 @@ func (q *secondaryScheduler) failuresOf(v *state.VM, now Time) refusals {
 		f.record(v.Dropped.Node, now)
 	}
 	return f.refusals
-}
-
-// surplus returns the ID of a secondary that another has replaced, or 0.
-func surplus(s *state.State, v *state.VM) uint64 {
-	if len(v.Secondaries) < 2 {
-		return 0
-	}
-	drop, keep := v.Secondaries[0], v.Secondaries[1]
-	if wellPlaced(s, v, drop) && !wellPlaced(s, v, keep) {
-		drop, keep = keep, drop
-	}
-	if !keep.Protected {
-		return 0
-	}
-	return drop.ID
-}
-
-// wellPlaced reports whether a secondary can stay. Any other stays only while there is no better node.
-func wellPlaced(s *state.State, v *state.VM, x state.Secondary) bool {
-	m := s.Members[x.Node]
-	return m != nil && !m.Maintenance && SitesSuit(v, s.Members[v.Owner].Site, m.Site)
 }

@@ -92,8 +92,8 @@ func TestTheChoiceOfASecondary(t *testing.T) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			p := newPairs(t)
 			c.change(p)
-			node, why := NodeForSecondary(p.State, p.db, p.up, nil)
-			require.Equal(t, c.node, node)
+			change, why := PlanSecondary(p.State, p.db, p.up, "", nil)
+			require.Equal(t, c.node, change.Node)
 			require.Contains(t, why, c.why)
 			p.round(c.node)
 			p.round(c.node)

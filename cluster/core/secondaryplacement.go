@@ -62,17 +62,81 @@ func placeSecondary(nodes []*place.Node, v *state.VM, hosts map[string][]string,
 	return best.Name
 }
 
-// NodeForSecondary returns the best node for another secondary of a VM that has an owner, or why there is none.
-func NodeForSecondary(s *state.State, v *state.VM, up func(node string) bool, except []string) (node, why string) {
-	if s.Suspension.Active() {
+// secondaryPlanner decides how to get each VM exactly one well-placed secondary. It replaces a secondary without a
+// gap: it adds the new one first, and drops the old one when the new one is protected. The leader's scheduler and a
+// drain both use it. One planner serves one state, and keeps count of the room that it has given away.
+type secondaryPlanner struct {
+	state *state.State
+	up    func(node string) bool
+	// leaving is a node that is treated as if it were in maintenance mode; "" if there is none.
+	leaving string
+	room    []*place.Node // nil until a VM needs a node
+}
+
+// PlanSecondary returns the next change for the secondaries of a VM that has an owner. The change has no Op if the VM
+// needs none now, or if no node can take the secondary that it needs. In the second case why says what is missing.
+//
+// A secondary on the node leaving is to be replaced. The nodes in except get no new secondary.
+func PlanSecondary(s *state.State, v *state.VM, up func(node string) bool, leaving string, except []string) (change state.SecondaryChange, why string) {
+	p := secondaryPlanner{state: s, up: up, leaving: leaving}
+	return p.next(v, func(node string) bool { return slices.Contains(except, node) }, nil)
+}
+
+// next returns the same results as PlanSecondary. excluded selects the nodes that get no new secondary, and failed is
+// passed to placeSecondary.
+func (p *secondaryPlanner) next(v *state.VM, excluded func(node string) bool, failed map[string]int) (change state.SecondaryChange, why string) {
+	change = state.SecondaryChange{VM: v.Name, Epoch: v.Epoch}
+	switch {
+	case v.Successor().ID != 0: // the switchover changes the list itself
+	case len(v.Secondaries) > 1:
+		if change.ID = p.replaced(v); change.ID != 0 {
+			change.Op = state.DropSecondary
+		}
+	case len(v.Secondaries) == 0 || !p.isWellPlaced(v, v.Secondaries[0]):
+		if change.Node, why = p.chooseNode(v, excluded, failed); change.Node != "" {
+			change.Op = state.AddSecondary
+		}
+	}
+	return change, why
+}
+
+// replaced returns the ID of the one of two secondaries that is no longer needed. It returns 0 while the other is
+// not protected yet.
+func (p *secondaryPlanner) replaced(v *state.VM) uint64 {
+	drop, keep := v.Secondaries[0], v.Secondaries[1]
+	if p.isWellPlaced(v, drop) && !p.isWellPlaced(v, keep) {
+		drop, keep = keep, drop
+	}
+	if !keep.Protected {
+		return 0
+	}
+	return drop.ID
+}
+
+// isWellPlaced reports whether a secondary can stay. Any other secondary stays only while there is no better node.
+func (p *secondaryPlanner) isWellPlaced(v *state.VM, x state.Secondary) bool {
+	m := p.state.Members[x.Node]
+	return m != nil && !m.Maintenance && x.Node != p.leaving && SitesSuit(v, p.siteOfPrimary(v), m.Site)
+}
+
+func (p *secondaryPlanner) siteOfPrimary(v *state.VM) string {
+	return cmp.Or(p.state.Members[v.Owner], &state.Member{}).Site
+}
+
+// chooseNode reserves room for another secondary on the best node, or says why no node can take it.
+func (p *secondaryPlanner) chooseNode(v *state.VM, excluded func(node string) bool, failed map[string]int) (node, why string) {
+	if p.state.Suspension.Active() {
 		return "", "HA is suspended"
 	}
-	site := cmp.Or(s.Members[v.Owner], &state.Member{}).Site
-	free := slices.DeleteFunc(roomForSecondaries(s, up), func(n *place.Node) bool {
-		return n.Name == v.Owner || v.SecondaryOn(n.Name).ID != 0 || slices.Contains(except, n.Name)
+	if p.room == nil {
+		p.room = roomForSecondaries(p.state, p.up)
+	}
+	site := p.siteOfPrimary(v)
+	free := slices.DeleteFunc(slices.Clone(p.room), func(n *place.Node) bool {
+		return n.Name == v.Owner || v.SecondaryOn(n.Name).ID != 0 || excluded(n.Name)
 	})
 	candidates := secondaryCandidates(free, v, site)
-	switch node = placeSecondary(candidates, v, s.Storage.Hosts(), nil); {
+	switch node = placeSecondary(candidates, v, p.state.Storage.Hosts(), failed); {
 	case node != "":
 		return node, ""
 	case len(free) == 0:

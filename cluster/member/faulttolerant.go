@@ -25,16 +25,16 @@ func (m *Member) checkFaultTolerant(d *bundle.VM) error {
 	return nil
 }
 
-// NodeForSecondary is core.NodeForSecondary by this node's view.
-func (m *Member) NodeForSecondary(v *state.VM, except ...string) (node, why string) {
+// PlanSecondary calls core.PlanSecondary with this node's copy of the state, and the members whose heartbeats it gets.
+func (m *Member) PlanSecondary(v *state.VM, leaving string, except []string) (change state.SecondaryChange, why string) {
 	why = ErrNoCluster.Error()
 	if s := m.session(); s != nil {
 		up := s.upByHeartbeats()
 		_ = s.agent.View(func(view agent.View) {
 			if view.State != nil {
-				node, why = core.NodeForSecondary(view.State, v, up, except)
+				change, why = core.PlanSecondary(view.State, v, up, leaving, except)
 			}
 		})
 	}
-	return node, why
+	return change, why
 }

@@ -14,9 +14,9 @@ import (
 
 var errSwitchoverOptions = errcode.Conflict.New("a fault-tolerant VM moves by a switchover, which takes no limit, pools or networks", "leave them out")
 
-// AddSecondary has a node keep a secondary of a VM, if that is still in the epoch of v. The primary then seeds it.
-func (m *Member) AddSecondary(ctx context.Context, v *state.VM, node string) error {
-	return m.propose(ctx, state.Change{Secondary: &state.SecondaryChange{Op: state.AddSecondary, VM: v.Name, Epoch: v.Epoch, Node: node}})
+// ChangeSecondary commits a change that PlanSecondary has returned. The VM's primary then seeds a new secondary.
+func (m *Member) ChangeSecondary(ctx context.Context, change state.SecondaryChange) error {
+	return m.propose(ctx, state.Change{Secondary: &change})
 }
 
 // SetDialer says how primaries connect to the nodes of their secondaries.

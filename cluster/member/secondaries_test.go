@@ -103,7 +103,7 @@ func TestSecondaryTakesOverAndIsProtectedAgain(t *testing.T) {
 		next := p.all[first.Node]
 		require.Len(t, next.Node.VMs.List(), 1, "a standby is not listed")
 		require.Equal(t, p.a.Node.HA.Allocatable(), next.Node.HA.Allocatable(), "and counts like an HA VM")
-		require.NotZero(t, p.a.vm("web").Checkpoints()[0].Checkpoints)
+		require.NotZero(t, p.a.vm("web").Checkpoints()["b"].Checkpoints)
 		p.a.flushed("web", 0, 'a')
 		p.a.cut()
 		time.Sleep(2 * time.Second) // a was the leader

@@ -73,7 +73,8 @@ func (m *Drainer) moveSecondaries(ctx context.Context, check bool) (lines []stri
 		if k.SecondaryOn(m.Cluster.Self).ID == 0 {
 			continue
 		}
-		to, why := m.Cluster.Member.NodeForSecondary(&k)
+		change, why := m.Cluster.Member.PlanSecondary(&k, m.Cluster.Self, nil)
+		to := change.Node
 		verb := "can move"
 		if !check {
 			verb = "has moved"
@@ -90,7 +91,9 @@ func (m *Drainer) moveSecondaries(ctx context.Context, check bool) (lines []stri
 	return lines, err
 }
 
-// moveSecondary tries each node once. The leader drops the secondary on this node when a newer one is protected.
+// moveSecondary proposes the planner's changes until a VM has no secondary on this node. The leader runs the same
+// planner, but knows only of maintenance mode, and a restart drains without that. Unlike the leader, a drain must come
+// to an end, so it tries each node once.
 func (m *Drainer) moveSecondary(ctx context.Context, name string) (to, why string, err error) {
 	var tried, failures []string
 	for {
@@ -104,16 +107,18 @@ func (m *Drainer) moveSecondary(ctx context.Context, name string) (to, why strin
 			}
 			return to, "", nil
 		}
-		if len(k.Secondaries) == 1 {
-			if text := k.Dropped.Node + ": " + k.Dropped.Why; k.Dropped.ID != 0 && !slices.Contains(failures, text) {
-				failures = append(failures, text)
-			}
-			next, why := m.Cluster.Member.NodeForSecondary(k, tried...)
-			if next == "" {
-				return "", strings.Join(append(failures, why), "; "), nil
-			}
-			tried = append(tried, next)
-			err := m.Cluster.Commit(ctx, func(ctx context.Context, c *member.Member) error { return c.AddSecondary(ctx, k, next) })
+		if failure := k.Dropped.Node + ": " + k.Dropped.Why; k.Dropped.ID != 0 && !slices.Contains(failures, failure) {
+			failures = append(failures, failure)
+		}
+		change, why := m.Cluster.Member.PlanSecondary(k, m.Cluster.Self, tried)
+		if why != "" {
+			return "", strings.Join(append(failures, why), "; "), nil
+		}
+		if change.Op == state.AddSecondary {
+			tried = append(tried, change.Node)
+		}
+		if change.Op != "" {
+			err := m.Cluster.Commit(ctx, func(ctx context.Context, c *member.Member) error { return c.ChangeSecondary(ctx, change) })
 			if err != nil && !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrInUse) { // else the leader was first
 				return "", "", err
 			}

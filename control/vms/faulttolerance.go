@@ -6,6 +6,7 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
+	"ringo/hv/ft"
 	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/node/vm"
@@ -34,7 +35,7 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 		lost = "its memory is being copied to a new secondary on " + f.Secondary
 	}
 	if f.State == v1.FTUnprotected {
-		_, why := s.Cluster.Member.NodeForSecondary(k)
+		_, why := s.Cluster.Member.PlanSecondary(k, "", nil)
 		if lost == "" {
 			lost = why
 		} else if why != "" {
@@ -46,7 +47,7 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 }
 
 // describeSecondaries shows the oldest secondary that can take over, or else the oldest.
-func describeSecondaries(all []state.Secondary, streams []vm.CheckpointStats) *v1.FaultTolerance {
+func describeSecondaries(all []state.Secondary, streams map[string]ft.Stats) *v1.FaultTolerance {
 	f := &v1.FaultTolerance{State: v1.FTUnprotected}
 	for _, x := range all {
 		switch {
@@ -58,15 +59,13 @@ func describeSecondaries(all []state.Secondary, streams []vm.CheckpointStats) *v
 			f.MovingTo = x.Node
 		}
 	}
-	for _, c := range streams {
-		if c.Node == f.Secondary {
-			f.Checkpoints = c.Checkpoints
-			f.Bytes = c.Bytes
-			f.CheckpointRate = c.Rate
-			f.Traffic = c.Traffic
-			f.AddedLatency, f.Pause = c.Latency.Seconds(), c.Pause.Seconds()
-		}
-	}
+	stats := streams[f.Secondary]
+	f.Checkpoints = stats.Checkpoints
+	f.Bytes = stats.Bytes
+	f.CheckpointRate = stats.Rate
+	f.Traffic = stats.Traffic
+	f.AddedLatency = stats.Latency.Seconds()
+	f.Pause = stats.Pause.Seconds()
 	return f
 }
 

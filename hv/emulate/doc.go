@@ -7,7 +7,7 @@
 //
 // The files by topic:
 //   - emulator: the type, its Config, and injection of exceptions;
-//   - transfer, code, pager: the fast path for a plain MOV to or from a device;
+//   - transfer, code: the fast path for a plain MOV to or from a device;
 //   - exits, machine, control_registers, pdpte: the general path through x86/insn;
 //   - nested: the guest of a hypervisor in the VM;
 //   - foreign, fastcall: SYSCALL, SYSENTER and hypercalls after a cross-vendor migration.

@@ -31,8 +31,7 @@ type Config struct {
 type Emulator struct {
 	machine machine // what x86/insn executes on; Transfer shares its buses
 
-	pager  vcpu.Pager
-	paging vcpu.Paging // scratch for the pager
+	paging vcpu.Paging // scratch, so that the fast path does not allocate
 	regs   *vcpu.Registers
 	tsc    func() uint64
 	code   codeCache // instructions that access devices
@@ -54,7 +53,6 @@ func New(cfg Config) *Emulator {
 	c.code.space, c.code.paging = cfg.Space, *paging
 	c.machine.second = secondStage{nester: cfg.Registers.Nester, space: cfg.Space}
 	c.code.second.nester = cfg.Registers.Nester
-	c.setPager()
 	return c
 }
 

@@ -30,7 +30,8 @@ func (c *Emulator) Transfer(e *vcpu.Exit) bool {
 	if r == nil && !onAPIC {
 		return false
 	}
-	p := c.look()
+	p := &c.paging
+	c.regs.VCPU.Paging(p)
 	if !p.Plain || !p.Flat {
 		return false
 	}

@@ -236,21 +236,18 @@ func TestAPICPageTransfer(t *testing.T) {
 	require.EqualValues(t, 0x40, after.GPR[x86.RAX])
 }
 
-// plainVCPU hides what a VCPU can do besides.
-type plainVCPU struct{ vcpu.VCPU }
-
-// TestPagerOfAnyBackend: a backend that is no Pager gives the same Paging.
-func TestPagerOfAnyBackend(t *testing.T) {
+// The fast path relies on VCPU.Paging saying the same as Store and Pending.
+func TestPagingAgreesWithStore(t *testing.T) {
 	b := newRig(t)
 	r := random{rand.New(rand.NewPCG(7, 8)), b}
-	own := b.v
 	for range 200 {
 		b.load(r.state())
-		b.setPager()
-		want := *b.look()
-		b.regs.VCPU = plainVCPU{own}
-		b.setPager()
-		require.Equal(t, want, *b.look())
-		b.regs.VCPU = own
+		var want, got vcpu.Paging
+		state := b.regs.Store(x86.GroupIP | x86.GroupCR | x86.GroupSeg | x86.GroupInterrupt)
+		want.Set(state)
+		_, event := b.v.Pending()
+		want.Plain = !event && !state.Interrupt.STIShadow && !state.Interrupt.MovSSShadow
+		b.v.Paging(&got)
+		require.Equal(t, want, got)
 	}
 }

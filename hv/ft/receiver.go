@@ -18,8 +18,9 @@ import (
 // spareBodies is how many unused buffers a Receiver keeps, besides those of the last checkpoint.
 const spareBodies = 4
 
-// Standby is the paused VM of a secondary: an hv.Arrival. It may also be a migrate.NetworkSink.
+// Standby is the paused VM of a secondary. An hv.Arrival has all methods but the network's.
 type Standby interface {
+	migrate.NetworkSink
 	Memory(at memory.GPA, p []byte) error
 	ZeroMemory(at memory.GPA, n uint64) error
 	CatchUp(age time.Duration, running bool)
@@ -94,17 +95,14 @@ func (r *Receiver) Load() (running bool, err error) {
 	vm := r.replica.vm
 	var state bytes.Buffer
 	w, err := snapshot.NewWriter(&state)
-	sink, _ := vm.(migrate.NetworkSink)
 	for i := 0; i < len(r.replica.sections) && err == nil; i++ {
-		switch s := &r.replica.sections[i]; {
-		case s.Schema != schemaConnections && s.Schema != schemaAddresses:
-			err = w.Section(s)
-		case sink == nil:
-			err = errors.New("the secondary cannot take the state of the VM's switch ports")
-		case s.Schema == schemaConnections:
-			err = sink.ExpectConnections(s.Payload)
+		switch s := &r.replica.sections[i]; s.Schema {
+		case schemaConnections:
+			err = vm.ExpectConnections(s.Payload)
+		case schemaAddresses:
+			err = vm.ExpectAddresses(s.Payload)
 		default:
-			err = sink.ExpectAddresses(s.Payload)
+			err = w.Section(s)
 		}
 	}
 	if err = errors.Join(err, w.Close()); err != nil {

@@ -11,9 +11,7 @@ func pollEnds(code func(*asm.Asm)) func(*rig) {
 	return func(r *rig) {
 		r.start(mode64, code)
 		polls, ends := 0, 0
-		v, ok := r.cpus[0].(vcpu.Poller)
-		want(r, "the vCPU is a Poller", ok, true)
-		v.Poll(func(last bool) bool {
+		r.cpus[0].Poll(func(last bool) bool {
 			polls++
 			if !last && polls < 3 {
 				return true

@@ -33,20 +33,26 @@ type fakeCPU struct {
 	why      string     // more about it, for reports
 }
 
-// SetShare implements vcpu.Sharer.
+// SetShare implements vcpu.VCPU.
 func (v *fakeCPU) SetShare(s vcpu.Share) {
 	v.vm.fake.Cap.Store(s.CapPercent)
 	v.vm.fake.Weight.Store(s.Weight)
 	v.vm.fake.CapParts.Store(s.VCPUs)
 }
 
+// Notify implements vcpu.VCPU.
+func (v *fakeCPU) Notify() { v.Kick() }
+
+// InsideSince implements vcpu.VCPU. The fake reports only the time that the Area counts.
+func (v *fakeCPU) InsideSince() uint64 { return 0 }
+
 // Area implements vcpu.VCPU.
 func (v *fakeCPU) Area() *vcpu.Area { return v.area }
 
-// Charge implements vcpu.Charger.
+// Charge implements vcpu.VCPU.
 func (v *fakeCPU) Charge(ticks uint64) { v.vm.fake.Charged.Add(ticks) }
 
-// ExitName implements vcpu.Namer.
+// ExitName implements vcpu.VCPU.
 func (v *fakeCPU) ExitName(*vcpu.Exit) string { return v.why }
 
 // Load implements vcpu.VCPU.

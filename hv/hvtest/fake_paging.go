@@ -2,7 +2,7 @@ package hvtest
 
 import "ringo/vcpu"
 
-// Paging implements vcpu.Pager.
+// Paging implements vcpu.VCPU.
 func (v *fakeCPU) Paging(p *vcpu.Paging) {
 	v.s.RFLAGS = v.area.RFLAGS
 	p.Set(&v.s)

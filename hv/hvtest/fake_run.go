@@ -44,13 +44,13 @@ func (v *fakeCPU) Run(e *vcpu.Exit) error {
 // pollSteps is the interval of Poll, in instructions.
 const pollSteps = 256
 
-// Poll implements vcpu.Poller.
+// Poll implements vcpu.VCPU.
 func (v *fakeCPU) Poll(poll func(last bool) bool) { v.poll = poll }
 
-// ExpectCompletion implements vcpu.Poller.
+// ExpectCompletion implements vcpu.VCPU.
 func (v *fakeCPU) ExpectCompletion() {}
 
-// HaltPollTicks implements vcpu.Poller.
+// HaltPollTicks implements vcpu.VCPU.
 func (v *fakeCPU) HaltPollTicks() uint64 { return 0 }
 
 func (v *fakeCPU) pollQueue(last bool) {

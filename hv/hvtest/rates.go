@@ -19,7 +19,7 @@ type Interrupts struct {
 func (i Interrupts) Measure(b vcpu.Backend, env Env) (exits, polled uint64, err error) {
 	c := Case{run: func(r *rig) {
 		i.run(r)
-		exits, polled = r.area().Exits[vcpu.KindExtInt], r.cpus[0].(vcpu.Poller).HaltPollTicks()
+		exits, polled = r.area().Exits[vcpu.KindExtInt], r.cpus[0].HaltPollTicks()
 	}}
 	err = c.Try(b, env)
 	return exits, polled, err
@@ -50,7 +50,7 @@ func (i Interrupts) run(r *rig) {
 		if r.env.TSC() >= next {
 			n, next, taken = n+1, next+gap, r.count(vector)
 			apic.SetIRR(r.area(), vector, false)
-			r.cpus[0].(vcpu.Notifier).Notify()
+			r.cpus[0].Notify()
 		}
 	}
 	time.Sleep(time.Millisecond)

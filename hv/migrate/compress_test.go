@@ -109,7 +109,7 @@ func TestTimeBetweenRoundsIsNoTrial(t *testing.T) {
 		_, err := vm.CopyContext(t.Context(), l)
 		require.NoError(t, err)
 		time.Sleep(10 * time.Second)
-		require.Error(t, stopAndCopy(t.Context(), l, vm, nil, &Options{}), "nobody answers")
+		require.Error(t, stopAndCopy(t.Context(), l, vm, &Options{}), "nobody answers")
 		require.Greater(t, written.Load(), int64(3*trialBytes), "nothing is compressed")
 	})
 }

@@ -15,10 +15,11 @@ import (
 	"ringo/memory/budget"
 )
 
-// Incoming is a VM that can be received: an hv.Arrival.
+// Incoming is a VM that can be received. An hv.Arrival has all methods but the network's.
 type Incoming interface {
 	// Memory and ZeroMemory are called by several connections at once, also beside Disk and ZeroDisk.
 	hv.Content
+	NetworkSink
 	// MayWait reports whether Memory may wait for frames. Cancel ends that.
 	MayWait() bool
 	// Postpone marks the pages that post-copy will bring, before State.
@@ -48,6 +49,12 @@ type Host interface {
 	Ended(h *Hello, runs bool)
 	// Forget is called when the source will not ask about a committed migration again.
 	Forget(id string) error
+
+	// Follow receives the checkpoints of a fault-tolerant VM after its pre-copy, and reports whether this node has
+	// taken over.
+	Follow(h *Hello, vm Incoming, conn io.ReadWriteCloser) (runs bool)
+	// Rejoin finds the secondary whose Hello had that ID. serve receives the checkpoints of its new primary.
+	Rejoin(id string) (serve func(io.ReadWriteCloser), err error)
 }
 
 // Destination receives VMs. The zero value with a Host is ready.

@@ -5,21 +5,38 @@ import (
 	"iter"
 )
 
-// NetworkSource is an Outgoing whose NICs have state in the node's switches. Only settings that earlier versions
-// refuse lead to that, so they never get the messages.
+// NetworkSource gives the state that a VM's NICs have in the node's switches. A VM has such state only with settings
+// that earlier releases refuse, so those releases never get the messages.
 type NetworkSource interface {
-	// Addresses encodes the MAC addresses that the frozen VM has in use besides those of its definition; nil if there
+	// Addresses encodes the MAC addresses that the frozen VM uses besides the ones in its definition; nil if there
 	// are none.
 	Addresses() []byte
-	// Connections encodes those that its firewall tracks, in messages of up to 2 MiB. Each is valid until the next.
+	// Connections encodes the connections that the VM's firewall tracks, in messages of up to 2 MiB. Each message is
+	// valid until the next.
 	Connections() iter.Seq[[]byte]
 }
 
-// NetworkSink is an Incoming that takes that state before it is activated.
+// NetworkSink takes the messages of a NetworkSource, before the VM is activated.
 type NetworkSink interface {
 	ExpectAddresses(p []byte) error
 	ExpectConnections(p []byte) error
 }
+
+// NoNetwork is the NetworkSource and NetworkSink of a VM that has no ports in a switch, such as a stopped one. It
+// sends nothing, and discards what it gets.
+type NoNetwork struct{}
+
+// Addresses implements NetworkSource.
+func (NoNetwork) Addresses() []byte { return nil }
+
+// Connections implements NetworkSource.
+func (NoNetwork) Connections() iter.Seq[[]byte] { return func(func([]byte) bool) {} }
+
+// ExpectAddresses implements NetworkSink.
+func (NoNetwork) ExpectAddresses([]byte) error { return nil }
+
+// ExpectConnections implements NetworkSink.
+func (NoNetwork) ExpectConnections([]byte) error { return nil }
 
 func sendNetwork(l *stream, s NetworkSource) error {
 	for p := range s.Connections() {
@@ -33,11 +50,7 @@ func sendNetwork(l *stream, s NetworkSource) error {
 	return nil
 }
 
-func receiveNetwork(vm Incoming, k kind, p []byte) error {
-	s, ok := vm.(NetworkSink)
-	if !ok {
-		return nil
-	}
+func receiveNetwork(s NetworkSink, k kind, p []byte) error {
 	expect := s.ExpectAddresses
 	if k == kindConnections {
 		expect = s.ExpectConnections

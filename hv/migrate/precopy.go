@@ -24,7 +24,7 @@ const (
 // precopy sends rounds until the next one fits into the downtime and they no longer shrink. A guest
 // that dirties memory as fast as it is sent is throttled, unless there is postpone: after that only
 // its disks have to converge.
-func precopy(ctx context.Context, l *stream, vm Outgoing, o *Options, postpone func() error) error {
+func precopy(ctx context.Context, l *stream, vm PreCopier, o *Options, postpone func() error) error {
 	limit := o.Downtime
 	if limit == 0 {
 		limit = DefaultDowntime

@@ -18,6 +18,7 @@ import (
 
 // guest is a VM with 4 pages on one side. It writes each time that it is copied.
 type guest struct {
+	NoNetwork
 	mu     sync.Mutex
 	pages  [4][]byte
 	runs   bool
@@ -114,6 +115,9 @@ type place struct {
 	forgot    []string
 	stateless bool
 }
+
+func (p *place) Follow(*Hello, Incoming, io.ReadWriteCloser) bool { return false }
+func (p *place) Rejoin(string) (func(io.ReadWriteCloser), error)  { return nil, errors.ErrUnsupported }
 
 func (p *place) Name() string { return "here" }
 func (p *place) Forget(id string) error {

@@ -12,17 +12,9 @@ const secondaryVersion = 6
 
 // Primary is a VM that can be copied to a secondary: an hv.Primary.
 type Primary interface {
-	Outgoing
+	PreCopier
 	// Converge bounds what the guest dirties from now on.
 	Converge() error
-}
-
-// SecondaryHost is a Host that can be the secondary of a fault-tolerant VM.
-type SecondaryHost interface {
-	// Follow receives checkpoints after the pre-copy, and reports whether this node has taken over.
-	Follow(h *Hello, vm Incoming, conn io.ReadWriteCloser) (runs bool)
-	// Rejoin finds the secondary of the Hello with that ID. serve receives a new primary's checkpoints.
-	Rejoin(id string) (serve func(io.ReadWriteCloser), err error)
 }
 
 // Seed copies a running VM's memory to a new secondary. The connection is then ready for package ft.
@@ -63,19 +55,18 @@ func Rejoin(c io.ReadWriter, id, target string) error {
 // errFollow ends the pre-copy of a secondary.
 var errFollow = fmt.Errorf("%w: checkpoints in a migration", ErrProtocol)
 
-// secondary returns the Host and the connection for checkpoints. Neither side's stream has read ahead:
-// the primary sends nothing before the answer, and the secondary nothing before the primary.
-func (t *Destination) secondary(l *stream) (SecondaryHost, io.ReadWriteCloser, error) {
-	host, ok := t.Host.(SecondaryHost)
-	conn, closes := l.conn.(io.ReadWriteCloser)
-	if !ok || !closes {
-		return nil, nil, errors.New("this node cannot be a secondary")
+// checkpointConn returns the connection for package ft. Neither side's stream has read ahead: the primary
+// sends nothing before the answer, and the secondary sends nothing before the primary.
+func (l *stream) checkpointConn() (io.ReadWriteCloser, error) {
+	conn, ok := l.conn.(io.ReadWriteCloser)
+	if !ok {
+		return nil, errors.New("checkpoints need a connection that can be closed")
 	}
-	return host, conn, nil
+	return conn, nil
 }
 
 func (t *Destination) follow(l *stream, h *Hello, vm Incoming) (runs bool, err error) {
-	host, conn, err := t.secondary(l)
+	conn, err := l.checkpointConn()
 	if err != nil {
 		return false, errors.Join(err, l.refuse(err))
 	}
@@ -83,14 +74,14 @@ func (t *Destination) follow(l *stream, h *Hello, vm Incoming) (runs bool, err e
 		return false, err
 	}
 	l.heap.Give(contentCost)
-	return host.Follow(h, vm, conn), nil
+	return t.Host.Follow(h, vm, conn), nil
 }
 
 func (t *Destination) rejoin(l *stream, q question) error {
-	host, conn, err := t.secondary(l)
+	conn, err := l.checkpointConn()
 	var serve func(io.ReadWriteCloser)
 	if err == nil {
-		serve, err = host.Rejoin(q.ID)
+		serve, err = t.Host.Rejoin(q.ID)
 	}
 	if err != nil {
 		return errors.Join(err, l.refuse(err))

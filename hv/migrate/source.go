@@ -106,17 +106,27 @@ type PrecheckError []string
 
 func (o PrecheckError) Error() string { return strings.Join(o, "; ") }
 
-// Outgoing is a VM that can be sent: an hv.Departure.
-type Outgoing interface {
-	// Size is how many bytes the first round gives at most.
+// PreCopier is a running VM whose memory and disks can be copied in rounds.
+type PreCopier interface {
+	// Size returns the most bytes that the first round copies.
 	Size() uint64
+	// CopyContext runs one round, and returns the number of bytes read.
 	CopyContext(context.Context, hv.Content) (uint64, error)
-	// Slow throttles the VM to the given percentage of its time.
+	// Slow limits the VM to the given percentage of its CPU time.
 	Slow(percent uint32) error
+}
+
+// Outgoing is a VM that can be sent. An hv.Departure has all methods but the network's.
+type Outgoing interface {
+	PreCopier
+	NetworkSource
 	// Postpone switches to post-copy.
 	Postpone() *hv.Remainder
+	// Freeze pauses the VM for the last round.
 	Freeze(context.Context) error
+	// Ran reports whether the frozen VM was running before.
 	Ran() bool
+	// State returns the state of the frozen VM's vCPUs and devices.
 	State() ([]byte, error)
 }
 
@@ -228,7 +238,6 @@ func (l *stream) expectOK() (a answer, err error) {
 func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options) error {
 	l := newStream(c)
 	size := vm.Size
-	network, _ := vm.(NetworkSource) // a fanOut has only the methods of Outgoing
 	l.progress = func(sent uint64) {
 		if o.Progress != nil {
 			o.Progress(sent, max(sent, o.PartBytes+size()))
@@ -268,7 +277,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 		}
 	}
 	frozenAt := time.Now()
-	if err := stopAndCopy(ctx, l, vm, network, &o); err != nil {
+	if err := stopAndCopy(ctx, l, vm, &o); err != nil {
 		return err
 	}
 	run := byte(0)
@@ -300,8 +309,8 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	}
 }
 
-// stopAndCopy freezes the VM, and sends the last round and its state. network may be nil.
-func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, network NetworkSource, o *Options) error {
+// stopAndCopy freezes the VM, and sends the last round and its state.
+func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, o *Options) error {
 	frozen, cancel := context.WithTimeout(ctx, freezeTimeout)
 	defer cancel()
 	if err := vm.Freeze(frozen); err != nil {
@@ -315,8 +324,8 @@ func stopAndCopy(ctx context.Context, l *stream, vm Outgoing, network NetworkSou
 	if err == nil && o.PostCopy.Remainder() != nil {
 		err = o.PostCopy.announce(l, o.Progress)
 	}
-	if err == nil && network != nil {
-		err = sendNetwork(l, network)
+	if err == nil {
+		err = sendNetwork(l, vm)
 	}
 	var state []byte
 	if err == nil {

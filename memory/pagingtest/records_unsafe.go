@@ -47,6 +47,9 @@ func (r *Records) Alloc(s memory.PageSize) (memory.HPA, error) {
 	return r.last, nil
 }
 
+// Split implements memory.PageAllocator. There are no large frames.
+func (r *Records) Split(memory.HPA) bool { return false }
+
 // poison reads as the record of a Present page in a frame that no arena has.
 const poison = 1<<63 | uint64(memory.Present)
 

@@ -45,22 +45,6 @@ func (in *incoming) ZeroDisk(i int, at, n uint64) error {
 	return in.Incoming.ZeroDisk(i, at, n)
 }
 
-// ExpectAddresses implements migrate.NetworkSink.
-func (in *incoming) ExpectAddresses(p []byte) error {
-	if in.live == nil {
-		return nil
-	}
-	return in.live.ExpectAddresses(p)
-}
-
-// ExpectConnections implements migrate.NetworkSink.
-func (in *incoming) ExpectConnections(p []byte) error {
-	if in.live == nil {
-		return nil
-	}
-	return in.live.ExpectConnections(p)
-}
-
 // Activate commits the migration of a local VM, and lets the VM run.
 func (in *incoming) Activate(run bool) error {
 	_, err := in.records.SetStage(in.id, store.Received)

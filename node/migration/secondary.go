@@ -14,16 +14,12 @@ import (
 type Secondaries interface {
 	// Admit fails unless the cluster wants this secondary here.
 	Admit(*migrate.Hello) error
-	// Follow and Rejoin are those of migrate.SecondaryHost.
+	// Follow and Rejoin do the work of the methods of migrate.Host with these names.
 	Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteCloser) (runs bool)
 	Rejoin(id string) (serve func(io.ReadWriteCloser), err error)
 }
 
-var (
-	_ migrate.SecondaryHost = (*destination)(nil)
-
-	errNoCluster = errors.New("this node is in no cluster")
-)
+var errNoCluster = errors.New("this node is in no cluster")
 
 // SetSecondaries lets the node take secondaries; nil ends that.
 func (m *Manager) SetSecondaries(s Secondaries) {
@@ -61,13 +57,13 @@ func (d *destination) admitSecondary(h *migrate.Hello) error {
 	return nil
 }
 
-// Follow implements migrate.SecondaryHost.
+// Follow implements migrate.Host.
 func (d *destination) Follow(h *migrate.Hello, _ migrate.Incoming, conn io.ReadWriteCloser) bool {
 	s := d.cluster()
 	return s != nil && s.Follow(h, d.find(h).live, conn)
 }
 
-// Rejoin implements migrate.SecondaryHost.
+// Rejoin implements migrate.Host.
 func (d *destination) Rejoin(id string) (func(io.ReadWriteCloser), error) {
 	s := d.cluster()
 	if s == nil {

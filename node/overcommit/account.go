@@ -70,12 +70,6 @@ func (a *account) Free(h memory.HPA, size memory.PageSize) {
 	a.pool.wake()
 }
 
-// Split implements memory.Splitter.
-func (a *account) Split(h memory.HPA) bool {
-	s, ok := a.PageAllocator.(memory.Splitter)
-	return ok && s.Split(h)
-}
-
 func (a *account) give(size memory.PageSize) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/hv"
+	"ringo/hv/ft"
 	"ringo/storage/clusterpool"
 )
 
@@ -20,19 +21,11 @@ const dropTimeout = 5 * time.Second
 // ErrRedefined says that the definition in effect is not the one that was described to another node.
 var ErrRedefined = errors.New("its definition has changed meanwhile")
 
-// CheckpointStats describe the stream from a fault-tolerant VM to one secondary.
-type CheckpointStats struct {
-	Node               string
-	Copied, Total      uint64        // bytes of the pre-copy
-	Checkpoints, Bytes uint64        // totals
-	Rate, Traffic      float64       // checkpoints and bytes per second, recently
-	Latency, Pause     time.Duration // recent means
-}
-
-// Checkpoints has an entry for each secondary to which the VM is sending, the oldest first.
-func (v *VM) Checkpoints() (all []CheckpointStats) {
+// Checkpoints describes the stream to each of the VM's secondaries, by the secondary's node.
+func (v *VM) Checkpoints() map[string]ft.Stats {
+	all := map[string]ft.Stats{}
 	for _, p := range v.state().primaries {
-		all = append(all, p.stats())
+		all[p.secondary] = p.stats()
 	}
 	return all
 }
@@ -41,14 +34,15 @@ func (v *VM) Checkpoints() (all []CheckpointStats) {
 // methods do not take VM.op, whose holder may be waiting for End.
 type Primary struct {
 	*hv.Primary
-	vm    *VM
-	stats func() CheckpointStats
-	ended chan struct{}
+	vm        *VM
+	secondary string // its node
+	stats     func() ft.Stats
+	ended     chan struct{}
 }
 
-// Protect begins to track a VM for a secondary that is built from the described definition.
-func (v *VM) Protect(described *bundle.VM, stats func() CheckpointStats) (*Primary, error) {
-	p := &Primary{vm: v, stats: stats, ended: make(chan struct{})}
+// Protect begins to track a VM for a secondary on a node, which is built from the described definition.
+func (v *VM) Protect(described *bundle.VM, node string, stats func() ft.Stats) (*Primary, error) {
+	p := &Primary{vm: v, secondary: node, stats: stats, ended: make(chan struct{})}
 	v.op.Lock()
 	defer v.op.Unlock()
 	if j := v.state().job; j == movingDisk || j == switching {

@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/hv/migrate"
 	"ringo/memory"
 	"ringo/storage/block"
 	"ringo/storage/relocate"
@@ -65,12 +66,15 @@ func (s *stoppedJob) end() error {
 }
 
 // StoppedOutgoing is a stopped VM as a migrate.Outgoing.
-type StoppedOutgoing struct{ *stoppedJob }
+type StoppedOutgoing struct {
+	*stoppedJob
+	migrate.NoNetwork
+}
 
 // DepartStopped is Depart for a stopped VM.
 func (v *VM) DepartStopped(disks []int) (StoppedOutgoing, error) {
 	s, err := v.beginStopped(outgoing, disks)
-	return StoppedOutgoing{s}, err
+	return StoppedOutgoing{stoppedJob: s}, err
 }
 
 // LockDefinition is that of Outgoing.
@@ -124,12 +128,15 @@ func (o StoppedOutgoing) ShutDownIfClosing() error { return nil }
 func (o StoppedOutgoing) Leave(string) error { return o.closeDisks() }
 
 // StoppedIncoming is a stopped VM as a migrate.Incoming.
-type StoppedIncoming struct{ *stoppedJob }
+type StoppedIncoming struct {
+	*stoppedJob
+	migrate.NoNetwork
+}
 
 // ArriveStopped is Arrive for a VM that stays off.
 func (v *VM) ArriveStopped(disks []int) (StoppedIncoming, error) {
 	s, err := v.beginStopped(incoming, disks)
-	return StoppedIncoming{s}, err
+	return StoppedIncoming{stoppedJob: s}, err
 }
 
 var errNoMemory = fmt.Errorf("%w: a stopped VM has no memory", hv.ErrState)

@@ -56,14 +56,11 @@ type secondaryHost struct {
 }
 
 func (h *secondaryHost) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWriteCloser) bool {
-	h.arrival = vm.(*hv.Arrival)
-	h.receiver = ft.NewReceiver(h.arrival, h.options)
+	standby := vm.(incomingVM)
+	h.arrival = standby.Arrival
+	h.receiver = ft.NewReceiver(standby, h.options)
 	h.result = h.receiver.Run(context.Background(), conn)
 	return true
-}
-
-func (*secondaryHost) Rejoin(string) (func(io.ReadWriteCloser), error) {
-	return nil, errors.ErrUnsupported
 }
 
 type duplex struct {

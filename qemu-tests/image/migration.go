@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"time"
 
@@ -90,7 +91,7 @@ func migrateOnce(busy int) (*migration, error) {
 		return nil, err
 	}
 	m := &migration{}
-	err = migrate.Send(context.Background(), a, migrate.Hello{ID: "one"}, d, migrate.Options{
+	err = migrate.Send(context.Background(), a, migrate.Hello{ID: "one"}, outgoingVM{Departure: d}, migrate.Options{
 		ReportDowntime: func(t time.Duration) { m.stood = t },
 		BeforeFreeze: func(migrate.Target) error {
 			m.unused = 1000 - int(a.out.busy*1000/time.Since(there.ready))
@@ -109,6 +110,17 @@ func migrateOnce(busy int) (*migration, error) {
 	return m, d.Leave("target")
 }
 
+// outgoingVM and incomingVM are the two ends of a migration that carries no state of a switch.
+type outgoingVM struct {
+	*hv.Departure
+	migrate.NoNetwork
+}
+
+type incomingVM struct {
+	*hv.Arrival
+	migrate.NoNetwork
+}
+
 // taker is a target that takes one VM.
 type taker struct {
 	vm    *hv.VM
@@ -119,8 +131,13 @@ func (t *taker) Name() string                      { return "target" }
 func (t *taker) Obstacles(*migrate.Hello) []string { return nil }
 func (t *taker) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, error) {
 	defer func() { t.ready = time.Now() }()
-	return t.vm.Arrive()
+	a, err := t.vm.Arrive()
+	return incomingVM{Arrival: a}, err
 }
+
+func (t *taker) Follow(*migrate.Hello, migrate.Incoming, io.ReadWriteCloser) bool { return false }
+func (t *taker) Rejoin(string) (func(io.ReadWriteCloser), error)                  { return nil, errors.ErrUnsupported }
+
 func (t *taker) Ended(*migrate.Hello, bool)  {}
 func (t *taker) Forget(string) error         { return nil }
 func (t *taker) Hold(*migrate.Hello, bool)   {}

@@ -15,7 +15,6 @@ import (
 // compressor is an hv.Pager with all the machine's frames, and a store for compressed pages.
 type compressor struct {
 	memory.PageAllocator
-	memory.Splitter
 	store *zpool.Client
 	space *memory.Space
 }
@@ -27,7 +26,7 @@ func (c *compressor) Close()                        { c.store.Close() }
 
 func (n *nestedRun) newPager() (hv.Pager, error) {
 	frames := theHost.Frames
-	n.pager = &compressor{PageAllocator: frames, Splitter: frames.(memory.Splitter), store: zpool.New(frames, n.config.Memory).NewClient("")}
+	n.pager = &compressor{PageAllocator: frames, store: zpool.New(frames, n.config.Memory).NewClient("")}
 	return n.pager, nil
 }
 

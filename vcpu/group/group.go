@@ -33,21 +33,14 @@ type Group[V Member] struct {
 	members []V
 }
 
-// flusher is a stage-2 table that asks its users to forget translations.
-type flusher interface{ OnFlush(func()) }
-
 // Open begins a group without vCPUs. area is zeroed memory that stays until
 // Close, tscHz the frequency of the host's time stamp counter.
 func (g *Group[V]) Open(s2 memory.Stage2, area *vcpu.VMArea, tscHz uint64) {
 	g.stage2, g.area = s2, area
 	area.TSCPerSec = tscHz
 	area.Stage2Generation.Store(s2.Generation())
-	if t, ok := s2.(flusher); ok {
-		t.OnFlush(g.flush)
-	}
-	if t, ok := s2.(interface{ Walker() memory.Walker }); ok {
-		area.Memory = t.Walker()
-	}
+	s2.OnFlush(g.flush)
+	area.Memory = s2.Walker()
 	groups.Store(area, g.ask)
 }
 
@@ -105,8 +98,6 @@ func (g *Group[V]) Close() error {
 	}
 	groups.Delete(g.area)
 	g.area = nil
-	if t, ok := g.stage2.(flusher); ok {
-		t.OnFlush(nil)
-	}
+	g.stage2.OnFlush(nil)
 	return nil
 }

@@ -19,8 +19,9 @@ type table struct {
 	flush      func()
 }
 
-func (t *table) Generation() uint64 { return t.generation.Load() }
-func (t *table) OnFlush(f func())   { t.flush = f }
+func (t *table) Generation() uint64    { return t.generation.Load() }
+func (t *table) OnFlush(f func())      { t.flush = f }
+func (t *table) Walker() memory.Walker { return memory.Walker{} }
 
 // cpu is a vCPU that acknowledges a generation when it is kicked, after it has
 // been asked for a number of times.

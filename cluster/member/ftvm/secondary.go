@@ -206,7 +206,7 @@ func (s *secondary) takeOver(v *state.VM) error {
 func (s *secondary) inherit(v *state.VM, x state.Secondary) (err error) {
 	next := s.m.newStream(v, x)
 	next.vm = s.in.VM()
-	if next.primary, err = next.vm.Protect(next.vm.Definition(), next.stats); err != nil {
+	if next.primary, err = next.vm.Protect(next.vm.Definition(), next.to, next.stats); err != nil {
 		return s.m.DropSecondaries(s.m.life, s.name)
 	}
 	next.primary.SkipPreCopy()

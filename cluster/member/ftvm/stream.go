@@ -167,7 +167,7 @@ func (s *stream) seed(ctx context.Context, conn io.ReadWriteCloser) error {
 	for {
 		hello, described, err := s.m.env.Node.Migrations.Describe(ctx, s.vm)
 		if err == nil {
-			s.primary, err = s.vm.Protect(described, s.stats)
+			s.primary, err = s.vm.Protect(described, s.to, s.stats)
 		}
 		if errors.Is(err, vm.ErrRedefined) {
 			continue
@@ -207,16 +207,10 @@ func (s *stream) send(ctx context.Context, conn io.ReadWriteCloser) error {
 	return <-ended
 }
 
-func (s *stream) stats() vm.CheckpointStats {
-	all := vm.CheckpointStats{Node: s.to, Copied: s.copied.Load(), Total: s.total.Load()}
+// stats returns zeros during the pre-copy.
+func (s *stream) stats() ft.Stats {
 	if sender := s.sender.Load(); sender != nil {
-		x := sender.Stats()
-		all.Checkpoints = x.Checkpoints
-		all.Bytes = x.Bytes
-		all.Rate = x.Rate
-		all.Traffic = x.Traffic
-		all.Latency = x.Latency
-		all.Pause = x.Pause
+		return sender.Stats()
 	}
-	return all
+	return ft.Stats{}
 }

@@ -2,9 +2,7 @@ package svm
 
 import "ringo/vcpu"
 
-var _ vcpu.Stayer = (*VCPU)(nil)
-
-// InsideSince implements vcpu.Stayer. Where the host's clock is not the TSC, the time of an entry
+// InsideSince implements vcpu.VCPU. Where the host's clock is not the TSC, the time of an entry
 // is not known before the exit.
 func (v *VCPU) InsideSince() uint64 {
 	c := v.c

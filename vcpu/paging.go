@@ -16,13 +16,6 @@ type Paging struct {
 	Plain bool
 }
 
-// Pager is a further ability of a VCPU: it tells its Paging at less cost than
-// a Store of the groups that hold it. It is called while the vCPU is outside
-// Run.
-type Pager interface {
-	Paging(*Paging)
-}
-
 // Set takes over what s says; Plain is left to the caller, because State holds
 // no events.
 func (p *Paging) Set(s *x86.State) {
