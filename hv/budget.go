@@ -22,8 +22,8 @@ func (c *Config) HostMemory(disks, nics int) uint64 {
 	return fixed + shared
 }
 
-// hostMemory is HostMemory in two parts: fixed is charged for as long as the VM is on, and
-// shared is left for its devices to borrow.
+// hostMemory returns the VM's host memory in two parts. fixed is charged for as long as the VM is on, and shared is
+// left for its devices to borrow.
 func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
 	fixed, shared = c.shape(disks, nics).HostMemory()
 	hotAdd := (max(c.MemoryMax, c.Memory) - c.Memory) / uint64(memory.Page2M) * chunkBytes

@@ -2,7 +2,7 @@ package hv
 
 import "ringo/memory"
 
-// Buffered is a Content that buffers one round of a Departure until Flush, so that a frozen VM does
+// Buffered is a Content that buffers one round of a MigrationSource until Flush, so that a frozen VM does
 // not wait for a disk. Pieces that do not fit are passed on immediately. That reorders them, which
 // is safe because the pieces of one round do not overlap.
 type Buffered struct {

@@ -12,7 +12,7 @@ import (
 	"ringo/snapshot"
 )
 
-// resetPoll is how often a checkpoint looks whether a guest's reset is done.
+// resetPoll is how often a checkpoint checks whether the guest's reset is done.
 const resetPoll = 5 * time.Millisecond
 
 // errEnding says that the guest has asked for a reset or a power-off during the attempt.
@@ -28,7 +28,7 @@ type PageSink interface {
 
 // Checkpoint is the state of a VM without its memory.
 type Checkpoint struct {
-	// Sections make the stream for Arrival.State. They are valid until the next checkpoint.
+	// Sections make the stream for MigrationDestination.State. They are valid until the next checkpoint.
 	Sections []snapshot.Section
 	// Running says that the VM must run after a takeover.
 	Running bool
@@ -38,7 +38,7 @@ type Checkpoint struct {
 	PoweredOff bool
 	// Pause is how long the guest was stopped.
 	Pause time.Duration
-	// Wanted is since when output has waited for it, or zero.
+	// Wanted is the time since which output has waited for this checkpoint; zero if none has.
 	Wanted time.Time
 
 	epoch output.Epoch
@@ -54,7 +54,7 @@ type saver struct {
 func (s *saver) isHot(g memory.GPA) bool { return s.pages != nil && s.pages.IsHot(g) }
 
 // Checkpoint pauses the VM, without waiting for its disks, and takes its state and its dirty pages.
-// After an error only Stay may be called.
+// After an error only Abort may be called.
 func (p *Primary) Checkpoint(ctx context.Context, pages PageSink) (c Checkpoint, err error) {
 	for {
 		err = p.preCopy.vm.operate("checkpoint", func() error {
@@ -144,7 +144,8 @@ func (p *Primary) copyPages() (err error) {
 	return errors.Join(failed, err)
 }
 
-// holdNVRAM has the NVRAM of a paused board stored when this epoch is released.
+// holdNVRAM copies the NVRAM of a paused board, and has the copy stored when this epoch is released. Stored NVRAM is
+// output, which a takeover must not roll back.
 func (p *Primary) holdNVRAM() {
 	n, gate := &p.preCopy.vm.nvram, p.preCopy.board.output
 	if !n.dirty.Swap(false) && gate.IsHolding() {
@@ -156,7 +157,8 @@ func (p *Primary) holdNVRAM() {
 	gate.Defer(0, func() { n.commit(gate, content, err) })
 }
 
-// resumeUnnoticed is resume with no time lost on any clock, however often it is called.
+// resumeUnnoticed resumes the board as if it had not been paused: no clock loses time, and the guest is not told of the
+// pause. Checkpoints are so frequent that even small losses would add up.
 func (b *board) resumeUnnoticed() error {
 	b.catchUp()
 	b.clock.CatchUp()
@@ -171,9 +173,9 @@ func (b *board) resumeUnnoticed() error {
 	return nil
 }
 
-// CatchUp is called before State, if that is of a checkpoint of the given age. The guest's clocks skip
-// the time from then until Activate.
-func (a *Arrival) CatchUp(age time.Duration, running bool) {
+// CatchUp prepares the takeover from a checkpoint of the given age, before State. The guest's clocks will skip the time
+// from that checkpoint until Activate.
+func (a *MigrationDestination) CatchUp(age time.Duration, running bool) {
 	_ = a.vm.operate("arrive", func() error {
 		b := a.board
 		now := b.hostTSC()

@@ -33,7 +33,7 @@ func (b *board) startCollapser() (stop func()) {
 	}
 }
 
-// collapse sets no timer unless work is left.
+// collapse runs passes until ctx ends. It sets a timer only while work is left, so an idle VM causes no wake-ups.
 func (b *board) collapse(ctx context.Context) {
 	var retry <-chan time.Time
 	for interval := collapseInterval; ; wait.Sleep(ctx, collapseInterval) {

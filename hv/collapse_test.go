@@ -95,15 +95,15 @@ func (v *splitVM) fragmented(f func()) {
 // migrate moves v to w. The chunk is rewritten after the first round.
 func (v *splitVM) migrate(w *splitVM, postCopy bool) {
 	t := v.t
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	_, err = d.Copy(a)
 	require.NoError(t, err)
 	var rest *Remainder
 	if postCopy {
-		rest = d.Postpone()
+		rest = d.StartPostCopy()
 	}
 	require.NoError(t, v.board.space.WriteAt(make([]byte, halfChunk), v.at+halfChunk))
 	require.NoError(t, d.Freeze(t.Context()))
@@ -112,7 +112,7 @@ func (v *splitVM) migrate(w *splitVM, postCopy bool) {
 	state, err := d.State()
 	require.NoError(t, err)
 	if postCopy {
-		m, err := a.Postpone(rest.Ranges())
+		m, err := a.StartPostCopy(rest.Ranges())
 		require.NoError(t, err)
 		defer func() {
 			require.NoError(t, rest.Commit())
@@ -153,10 +153,10 @@ func (v *splitVM) inflate() (deflate func()) {
 // splits are the ways to small pages. Each returns the VM that then has the guest.
 var splits = map[string]func(t *testing.T, v *splitVM) *splitVM{
 	"cancelled migration or live snapshot": func(t *testing.T, v *splitVM) *splitVM {
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
 		v.settlesAt(memory.Page4K)
-		require.NoError(t, d.Stay())
+		require.NoError(t, d.Abort())
 		return v
 	},
 	"pre-copy to a fragmented host": func(t *testing.T, v *splitVM) *splitVM {
@@ -183,11 +183,11 @@ var splits = map[string]func(t *testing.T, v *splitVM) *splitVM{
 	},
 	"deflation during a migration": func(t *testing.T, v *splitVM) *splitVM {
 		deflate := v.inflate()
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
 		deflate()
 		v.settlesAt(memory.Page4K)
-		require.NoError(t, d.Stay())
+		require.NoError(t, d.Abort())
 		return v
 	},
 	"deflation beside a pinned page": func(t *testing.T, v *splitVM) *splitVM {

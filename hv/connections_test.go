@@ -39,22 +39,22 @@ func (receiver) Obstacles(*migrate.Hello) []string { return nil }
 func (receiver) Ended(*migrate.Hello, bool)        {}
 
 func (r receiver) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, error) {
-	a, err := r.vm.Arrive()
+	a, err := r.vm.ReceiveMigration()
 	if r.prepared != nil {
 		r.prepared()
 	}
-	return unconnected{Arrival: a}, err
+	return unconnected{MigrationDestination: a}, err
 }
 
 // unconnected is an incoming VM without a switch.
 type unconnected struct {
-	*hv.Arrival
+	*hv.MigrationDestination
 	migrate.NoNetwork
 }
 
 // rounds calls before ahead of each round, while the VM runs and once it is frozen.
 type rounds struct {
-	*hv.Departure
+	*hv.MigrationSource
 	migrate.NoNetwork
 	frozen bool
 	before func(frozen bool)
@@ -62,12 +62,12 @@ type rounds struct {
 
 func (r *rounds) Freeze(ctx context.Context) error {
 	r.frozen = true
-	return r.Departure.Freeze(ctx)
+	return r.MigrationSource.Freeze(ctx)
 }
 
 func (r *rounds) CopyContext(ctx context.Context, to hv.Content) (uint64, error) {
 	r.before(r.frozen)
-	return r.Departure.CopyContext(ctx, to)
+	return r.MigrationSource.CopyContext(ctx, to)
 }
 
 // timed is a connection that fails when it is idle, as a node's does.
@@ -153,7 +153,7 @@ func (p *dynamicPair) evict(to memory.Tier, pages int) {
 }
 
 func (p *dynamicPair) migrate() error {
-	d, err := p.from.Depart(nil)
+	d, err := p.from.StartMigration(nil)
 	require.NoError(p.t, err)
 	target := &migrate.Destination{Host: receiver{vm: p.to, prepared: p.prepared}}
 	var serving sync.WaitGroup
@@ -171,13 +171,13 @@ func (p *dynamicPair) migrate() error {
 	}
 	c, _ := dial(p.t.Context())
 	defer c.Close()
-	out := &rounds{Departure: d, before: func(frozen bool) {
+	out := &rounds{MigrationSource: d, before: func(frozen bool) {
 		p.change()
 		p.before(frozen)
 	}}
 	err = migrate.Send(p.t.Context(), c, migrate.Hello{ID: "one"}, out, migrate.Options{Downtime: 5 * time.Second, Connections: 4, Dial: dial})
 	if err != nil {
-		require.NoError(p.t, d.Stay())
+		require.NoError(p.t, d.Abort())
 	}
 	return err
 }
@@ -326,7 +326,7 @@ func (*queued) ZeroMemory(memory.GPA, uint64) error { return nil }
 
 func TestConnectionsThatWaitForSwapTogetherCountOnce(t *testing.T) {
 	inDynamicPair(t, func(t *testing.T, p *dynamicPair) {
-		d, err := p.from.Depart(nil)
+		d, err := p.from.StartMigration(nil)
 		require.NoError(t, err)
 		p.evict(memory.SwapResident, 1<<20)
 		require.NoError(t, d.Freeze(t.Context()))
@@ -350,6 +350,6 @@ func TestConnectionsThatWaitForSwapTogetherCountOnce(t *testing.T) {
 		time.Sleep(time.Minute) // for the link
 		require.NoError(t, read(6<<20, 4*time.Second))
 		require.ErrorIs(t, read(8<<20, 4*time.Second), hv.ErrSwapStalled)
-		require.NoError(t, d.Stay())
+		require.NoError(t, d.Abort())
 	})
 }

@@ -16,7 +16,7 @@ func (vm *VM) operate(name string, f func() error) error {
 	return vm.guard(name, f)
 }
 
-// turnOff is operate for a power-off, which waits for the lock with a timeout.
+// turnOff runs a power-off under the operation lock. Unlike operate it waits for the lock only until a timeout.
 func (vm *VM) turnOff(name string, f func() error) error {
 	holder, ok := vm.ctl.lockWithin(name, 2*vm.patience)
 	if !ok {

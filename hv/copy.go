@@ -17,7 +17,7 @@ const maxFrozenWait = 10 * time.Second
 // ErrSwapStalled means that the last round of a copy has waited too long for swap.
 var ErrSwapStalled = errcode.Timeout.New("swap stalls, and the VM cannot stay paused for it", "see the node's health")
 
-// copier reads a VM's memory and disks for a Departure.
+// copier reads a VM's memory and disks for a MigrationSource.
 type copier struct {
 	to  Content
 	buf []byte

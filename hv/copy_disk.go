@@ -72,7 +72,7 @@ func (c *copier) spans(l *trackedDisk, list []span) error {
 	return nil
 }
 
-// nextData is Disk.NextData, rounded outwards to holeAlign. Everything past the end of the disk
+// nextData returns the disk's next range of data, rounded outwards to holeAlign. Everything past the end of the disk
 // counts as data, so that a read fails if the disk has shrunk.
 func nextData(d block.Disk, at uint64) span {
 	start, length := d.NextData(at)

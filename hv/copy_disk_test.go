@@ -52,7 +52,7 @@ func sparseDisk(t *testing.T, size uint64) block.Disk {
 // copyRounds returns a function that copies the next round from one disk to another.
 func copyRounds(t *testing.T, from *block.Handle, to block.Disk) func() {
 	l := &trackedDisk{disk: from, changes: from.Watch()}
-	target := &Arrival{board: &board{backends: &machine.Backends{Disks: []machine.Disk{{Disk: to}}}}}
+	target := &MigrationDestination{board: &board{backends: &machine.Backends{Disks: []machine.Disk{{Disk: to}}}}}
 	c := &copier{RoundReader: &RoundReader{ctx: t.Context()}, to: target, buf: make([]byte, state.Piece)}
 	return func() {
 		require.NoError(t, c.disk(l))

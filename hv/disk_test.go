@@ -159,10 +159,10 @@ func TestDepartWaitsForRequests(t *testing.T) {
 	require.Eventually(t, func() bool { return disk.Count(block.Read).Requests > 0 }, time.Minute, time.Millisecond)
 	departed := make(chan error, 1)
 	go func() {
-		d, err := v.Depart([]int{0})
+		d, err := v.StartMigration([]int{0})
 		if err == nil {
 			assert.NotNil(t, disk.Watched())
-			err = d.Stay()
+			err = d.Abort()
 		}
 		departed <- err
 	}()

@@ -71,7 +71,7 @@ func (*replayedSecondary) Close() error                                    { ret
 func (*replayedSecondary) Rejoin(string) (func(io.ReadWriteCloser), error) { return nil, io.EOF }
 
 func (s *replayedSecondary) Prepare(*migrate.Hello, migrate.NextPart) (_ migrate.Incoming, err error) {
-	s.standby.Arrival, err = s.vm.Arrive()
+	s.standby.MigrationDestination, err = s.vm.ReceiveMigration()
 	return &s.standby, err
 }
 
@@ -83,7 +83,7 @@ func (s *replayedSecondary) Follow(_ *migrate.Hello, _ migrate.Incoming, conn io
 
 // recordingStandby keeps the state of the VM's switch ports.
 type recordingStandby struct {
-	*hv.Arrival
+	*hv.MigrationDestination
 	connections, addresses string
 }
 

@@ -95,9 +95,9 @@ func TestMigrationFollowsAnUnplug(t *testing.T) {
 	require.Empty(t, w.Misses(traits))
 	require.Equal(t, []string{"the guest has a memory-max of 32 MiB, this VM of 8 MiB"}, newHotAddVM(t, 0).Misses(traits))
 
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	_, err = d.Copy(a)
 	require.NoError(t, err)

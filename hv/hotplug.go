@@ -108,7 +108,7 @@ func (vm *VM) PlugDisk(at int, d machine.Disk) error {
 	return nil
 }
 
-// PlugNIC is PlugDisk for a NIC.
+// PlugNIC adds a NIC to a powered-on VM, under the same rules as PlugDisk.
 func (vm *VM) PlugNIC(at int, n machine.NIC) error {
 	if err := vm.hotplug(func(b *board) error { return b.machine.PlugNIC(at, n) }); err != nil {
 		return errors.Join(err, n.Close())
@@ -116,7 +116,7 @@ func (vm *VM) PlugNIC(at int, n machine.NIC) error {
 	return nil
 }
 
-// PlugUSB is PlugDisk for the controller of the host's USB devices.
+// PlugUSB adds the controller for the host's USB devices to a powered-on VM, under the same rules as PlugDisk.
 func (vm *VM) PlugUSB(a usbdev.Assignment) error {
 	if err := vm.hotplug(func(b *board) error { return b.machine.PlugUSB(a) }); err != nil {
 		return errors.Join(err, a.Close())

@@ -166,7 +166,7 @@ func (b *board) end(r Reason) {
 	go b.vm.finish(b, b.runs.Load(), r)
 }
 
-// restart is end for a reset that the guest asks for.
+// restart ends the guest's run for a reset that the guest has asked for.
 func (b *board) restart() {
 	if !b.ending.CompareAndSwap(endNone, endReset) {
 		return
@@ -176,7 +176,7 @@ func (b *board) restart() {
 	go b.vm.guestReset(b, b.runs.Load())
 }
 
-// expire is end for the run-until deadline: the VM is only paused.
+// expire has the VM paused because its run-until deadline has passed.
 func (b *board) expire() {
 	if b.expired.Swap(true) {
 		return

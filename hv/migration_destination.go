@@ -11,21 +11,21 @@ import (
 	"ringo/storage/block"
 )
 
-// Arrival is the destination side of a live migration. As a Content it receives the memory and
-// disks that a Departure sends; then State restores the vCPUs and devices, and Activate commits.
+// MigrationDestination is the destination side of a live migration. As a Content it receives the memory and
+// disks that a MigrationSource sends; then State restores the vCPUs and devices, and Activate commits.
 // Until then the VM shows as paused, and only Stop and Close can change it. Ranges of memory that do
 // not overlap may be written at the same time.
-type Arrival struct {
+type MigrationDestination struct {
 	vm    *VM
 	board *board
 }
 
-var _ Content = (*Arrival)(nil)
+var _ Content = (*MigrationDestination)(nil)
 
-// Arrive prepares a VM that is off as the destination of a live migration. Its definition must
+// ReceiveMigration prepares a VM that is off as the destination of a live migration. Its definition must
 // match the source's. nested is the source's Traits.Nested.
-func (vm *VM) Arrive(nested ...string) (*Arrival, error) {
-	a := &Arrival{vm: vm}
+func (vm *VM) ReceiveMigration(nested ...string) (*MigrationDestination, error) {
+	a := &MigrationDestination{vm: vm}
 	err := vm.operate("arrive", func() error {
 		if err := vm.in("arrive", StateCreated, StateStopped, StateCrashed); err != nil {
 			return err
@@ -45,16 +45,20 @@ func (vm *VM) Arrive(nested ...string) (*Arrival, error) {
 }
 
 // Memory implements Content.
-func (a *Arrival) Memory(at memory.GPA, p []byte) error { return a.board.space.WriteROM(p, at) }
+func (a *MigrationDestination) Memory(at memory.GPA, p []byte) error {
+	return a.board.space.WriteROM(p, at)
+}
 
 // MayWait reports whether Memory may block until the node has free frames.
-func (a *Arrival) MayWait() bool { return a.board.space.Dynamic() }
+func (a *MigrationDestination) MayWait() bool { return a.board.space.Dynamic() }
 
 // ZeroMemory implements Content.
-func (a *Arrival) ZeroMemory(at memory.GPA, n uint64) error { return a.board.space.Clear(at, n) }
+func (a *MigrationDestination) ZeroMemory(at memory.GPA, n uint64) error {
+	return a.board.space.Clear(at, n)
+}
 
 // Disk implements Content.
-func (a *Arrival) Disk(i int, at uint64, p []byte) error {
+func (a *MigrationDestination) Disk(i int, at uint64, p []byte) error {
 	d, err := a.disk(i)
 	if err != nil {
 		return err
@@ -63,7 +67,7 @@ func (a *Arrival) Disk(i int, at uint64, p []byte) error {
 }
 
 // ZeroDisk implements Content.
-func (a *Arrival) ZeroDisk(i int, at, n uint64) error {
+func (a *MigrationDestination) ZeroDisk(i int, at, n uint64) error {
 	d, err := a.disk(i)
 	if err != nil {
 		return err
@@ -72,7 +76,7 @@ func (a *Arrival) ZeroDisk(i int, at, n uint64) error {
 }
 
 // disk finds a disk by an untrusted index from the migration stream.
-func (a *Arrival) disk(i int) (block.Disk, error) {
+func (a *MigrationDestination) disk(i int) (block.Disk, error) {
 	c := a.board.backends
 	if c == nil || i < 0 || i >= len(c.Disks) {
 		return nil, fmt.Errorf("%w: this VM has no disk %d", ErrConfig, i)
@@ -80,10 +84,10 @@ func (a *Arrival) disk(i int) (block.Disk, error) {
 	return c.Disks[i], nil
 }
 
-// State restores the vCPU and device state from Departure.State.
-func (a *Arrival) State(p []byte) error {
+// State restores the vCPU and device state from MigrationSource.State.
+func (a *MigrationDestination) State(p []byte) error {
 	return a.vm.operate("arrive", func() error {
-		if err := a.here(); err != nil {
+		if err := a.checkState(); err != nil {
 			return err
 		}
 		s, err := snapshot.NewReader(bytes.NewReader(p))
@@ -103,7 +107,7 @@ func (a *Arrival) State(p []byte) error {
 }
 
 // restoreRest reads what follows the devices.
-func (a *Arrival) restoreRest(s *snapshot.Reader) error {
+func (a *MigrationDestination) restoreRest(s *snapshot.Reader) error {
 	section, next := s.Next()
 	if next == nil && section.Schema == unusedTPM {
 		if err := a.vm.nvram.restoreUnusedTPM(section); err != nil {
@@ -122,9 +126,9 @@ func StateCost(n uint64) uint64 { return n + min(n, snapshot.MaxPayload) }
 
 // NewGeneration changes the guest's generation ID. It is called after State when the VM is reverted
 // rather than migrated.
-func (a *Arrival) NewGeneration() error {
+func (a *MigrationDestination) NewGeneration() error {
 	return a.vm.operate("arrive", func() error {
-		if err := a.here(); err != nil {
+		if err := a.checkState(); err != nil {
 			return err
 		}
 		defer a.vm.nvram.changed()
@@ -134,9 +138,9 @@ func (a *Arrival) NewGeneration() error {
 
 // Activate commits the migration on the destination. The VM runs if run is set, and else stays
 // paused.
-func (a *Arrival) Activate(run bool) error {
+func (a *MigrationDestination) Activate(run bool) error {
 	return a.vm.operate("arrive", func() error {
-		if err := a.here(); err != nil {
+		if err := a.checkState(); err != nil {
 			return err
 		}
 		if run {
@@ -151,7 +155,7 @@ func (a *Arrival) Activate(run bool) error {
 
 // Cancel aborts the migration and frees what was received. It does nothing if the VM was powered
 // off meanwhile.
-func (a *Arrival) Cancel() error {
+func (a *MigrationDestination) Cancel() error {
 	return a.vm.turnOff("arrive", func() error {
 		if a.vm.board != a.board || !a.vm.moving {
 			return nil
@@ -162,7 +166,7 @@ func (a *Arrival) Cancel() error {
 	})
 }
 
-func (a *Arrival) here() error {
+func (a *MigrationDestination) checkState() error {
 	if a.vm.board != a.board {
 		return fmt.Errorf("VM %s: arrive: %w: it was turned off meanwhile", a.vm.cfg.Name, ErrState)
 	}

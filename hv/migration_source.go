@@ -24,22 +24,22 @@ type Content interface {
 	ZeroDisk(i int, at, n uint64) error
 }
 
-// Departure is the source side of a live migration, or of a snapshot of a running VM. Its owner calls Copy until
+// MigrationSource is the source side of a live migration, or of a snapshot of a running VM. Its owner calls Copy until
 // little is dirty, then Freeze, Copy and State, and finally Commit or Abort.
 //
 // Copy does not take the operation lock, so the VM may be stopped or paused at any time. Copy or a later call then
 // fails with ErrState or memory.ErrClosed.
-type Departure struct {
+type MigrationSource struct {
 	preCopy preCopy
 }
 
-// Depart starts dirty logging for a live migration of a powered-on VM. disks are the indices of the disks to
+// StartMigration starts dirty logging for a live migration of a powered-on VM. disks are the indices of the disks to
 // copy; the others are on shared storage. If there are any to copy, the VM is paused briefly.
 //
 // A VM with PCI devices of the host gets no dirty log. It can be frozen for a snapshot of its disks, but Copy and State
 // fail.
-func (vm *VM) Depart(disks []int) (*Departure, error) {
-	s := &Departure{preCopy: preCopy{vm: vm}}
+func (vm *VM) StartMigration(disks []int) (*MigrationSource, error) {
+	s := &MigrationSource{preCopy: preCopy{vm: vm}}
 	err := vm.operate("move", func() error { return s.start(disks) })
 	if err != nil {
 		return nil, fmt.Errorf("VM %s: migrate: %w", vm.cfg.Name, err)
@@ -48,7 +48,7 @@ func (vm *VM) Depart(disks []int) (*Departure, error) {
 }
 
 // start attaches s to the VM's board. The caller holds the operation lock.
-func (s *Departure) start(disks []int) error {
+func (s *MigrationSource) start(disks []int) error {
 	p := &s.preCopy
 	vm := p.vm
 	if err := vm.in("move", StateRunning, StatePaused); err != nil {
@@ -85,29 +85,31 @@ func (s *Departure) start(disks []int) error {
 
 // Copy runs one pre-copy round: all memory and disks the first time, then what was dirtied since
 // the last call. It returns the number of bytes read.
-func (s *Departure) Copy(to Content) (uint64, error) { return s.CopyContext(context.Background(), to) }
+func (s *MigrationSource) Copy(to Content) (uint64, error) {
+	return s.CopyContext(context.Background(), to)
+}
 
-// CopyContext is Copy with cancellation, which also interrupts a wait for swap. After an error only
-// Abort may be called.
-func (s *Departure) CopyContext(ctx context.Context, to Content) (uint64, error) {
+// CopyContext runs one round like Copy, and can be cancelled, even while it waits for swap. After an error only Abort
+// may be called.
+func (s *MigrationSource) CopyContext(ctx context.Context, to Content) (uint64, error) {
 	return s.preCopy.copyRound(ctx, to)
 }
 
 // Size returns an upper bound for the bytes of the first Copy: populated memory and the copied disks.
-func (s *Departure) Size() uint64 { return s.preCopy.size() }
+func (s *MigrationSource) Size() uint64 { return s.preCopy.size() }
 
 // HotplugEnd returns the end address of the hot-added memory; 0 if there is none.
-func (s *Departure) HotplugEnd() uint64 { return uint64(s.preCopy.board.layout.Hotplug.End()) }
+func (s *MigrationSource) HotplugEnd() uint64 { return uint64(s.preCopy.board.layout.Hotplug.End()) }
 
-// Slow limits the VM to percent of its CPU time (auto-converge), so that the guest dirties
+// Throttle limits the VM to percent of its CPU time (auto-converge), so that the guest dirties
 // memory more slowly than the link carries it. It pauses the VM briefly. Abort restores the cap.
-func (s *Departure) Slow(percent uint32) error { return s.preCopy.throttle(percent) }
+func (s *MigrationSource) Throttle(percent uint32) error { return s.preCopy.throttle(percent) }
 
 // Freeze pauses the VM for the stop-and-copy phase. Afterwards only Commit, Abort and Stop can
 // change its state, and Copy fails with ErrSwapStalled instead of waiting long.
 //
 // For a fault-tolerant VM it also waits until the secondaries have this state, since a snapshot is output too.
-func (s *Departure) Freeze(ctx context.Context) error {
+func (s *MigrationSource) Freeze(ctx context.Context) error {
 	if err := s.preCopy.freeze(ctx); err != nil {
 		return err
 	}
@@ -115,10 +117,10 @@ func (s *Departure) Freeze(ctx context.Context) error {
 }
 
 // Ran reports whether the frozen VM was running before, and so must run on the destination.
-func (s *Departure) Ran() bool { return s.preCopy.frozen == frozenWhileRunning }
+func (s *MigrationSource) Ran() bool { return s.preCopy.frozen == frozenWhileRunning }
 
 // State returns the frozen VM's state without its memory, as a snapshot stream.
-func (s *Departure) State() ([]byte, error) {
+func (s *MigrationSource) State() ([]byte, error) {
 	p := &s.preCopy
 	var stream bytes.Buffer
 	err := p.vm.operate("move", func() error {
@@ -131,8 +133,8 @@ func (s *Departure) State() ([]byte, error) {
 	return stream.Bytes(), err
 }
 
-// Leave powers the source VM off after the destination has taken over.
-func (s *Departure) Leave(destination string) error {
+// Commit powers the source VM off after the destination has taken over.
+func (s *MigrationSource) Commit(destination string) error {
 	p := &s.preCopy
 	return p.vm.turnOff("move", func() error {
 		if err := p.checkState(StatePaused); err != nil {
@@ -144,7 +146,7 @@ func (s *Departure) Leave(destination string) error {
 	})
 }
 
-// Stay ends the migration, and resumes the VM if Freeze paused it. It does nothing if the VM was
+// Abort ends the migration, and resumes the VM if Freeze paused it. It does nothing if the VM was
 // powered off meanwhile. A VM whose lease has expired stays paused, with CauseDeadline. The write
 // protection of its memory is removed afterwards, in the background.
-func (s *Departure) Stay() error { return s.preCopy.abort() }
+func (s *MigrationSource) Abort() error { return s.preCopy.abort() }

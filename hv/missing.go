@@ -30,11 +30,11 @@ type Missing struct {
 	rest   []memory.Range // in the order of the background transfer
 }
 
-// Postpone marks pages as missing, before State. Finish or Lose must follow.
-func (a *Arrival) Postpone(ranges []memory.Range) (*Missing, error) {
+// StartPostCopy marks pages as missing, before State. Finish or Lose must follow.
+func (a *MigrationDestination) StartPostCopy(ranges []memory.Range) (*Missing, error) {
 	m := &Missing{board: a.board, demand: make(chan struct{}, 1), done: make(chan struct{}), rest: ranges}
 	err := a.vm.operate("arrive", func() error {
-		if err := a.here(); err != nil {
+		if err := a.checkState(); err != nil {
 			return err
 		}
 		a.board.missing = m

@@ -24,7 +24,7 @@ func printsMore(t *testing.T, v *testVM) {
 }
 
 // send copies all that a VM still has to give, frozen at the end.
-func send(t *testing.T, d *Departure, a *Arrival) {
+func send(t *testing.T, d *MigrationSource, a *MigrationDestination) {
 	t.Helper()
 	for range 3 {
 		_, err := d.Copy(a)
@@ -55,11 +55,11 @@ func TestMove(t *testing.T) {
 	require.NoError(t, v.Start())
 	printsMore(t, v)
 
-	d, err := v.Depart([]int{0})
+	d, err := v.StartMigration([]int{0})
 	require.NoError(t, err)
-	_, err = v.Depart(nil)
+	_, err = v.StartMigration(nil)
 	require.ErrorIs(t, err, ErrMoving)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	require.Equal(t, StatePaused, w.State())
 	require.ErrorIs(t, w.Resume(), ErrMoving)
@@ -74,7 +74,7 @@ func TestMove(t *testing.T) {
 	last := inOrder(t, v.printed(), 0)
 
 	require.NoError(t, a.Activate(true))
-	require.NoError(t, d.Leave("node2"))
+	require.NoError(t, d.Commit("node2"))
 	require.Equal(t, "moved: node2", v.Reason().String())
 	require.Equal(t, StateStopped, v.State())
 	printsMore(t, w)
@@ -93,15 +93,15 @@ func TestMove(t *testing.T) {
 func TestSlow(t *testing.T) {
 	v := newTestVM(t, func(c *Config) { c.CapPercent = 60 }, counter)
 	require.NoError(t, v.Start())
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
 	for percent, want := range map[uint32]uint32{50: 30, 1: 1} {
-		require.NoError(t, d.Slow(percent))
+		require.NoError(t, d.Throttle(percent))
 		require.EqualValues(t, want, v.host.fake.Cap.Load())
 		printsMore(t, v)
 	}
 	require.NoError(t, d.Freeze(t.Context()))
-	require.NoError(t, d.Stay())
+	require.NoError(t, d.Abort())
 	require.EqualValues(t, 60, v.host.fake.Cap.Load())
 	require.Equal(t, StateRunning, v.State())
 	printsMore(t, v)
@@ -115,9 +115,9 @@ func TestMoveIsCanceled(t *testing.T) {
 	require.NoError(t, v.Start())
 	for step := range 4 {
 		w := newTestVM(t, nil, counter)
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
-		a, err := w.Arrive()
+		a, err := w.ReceiveMigration()
 		require.NoError(t, err)
 		if step > 0 {
 			_, err = d.Copy(a)
@@ -134,17 +134,17 @@ func TestMoveIsCanceled(t *testing.T) {
 		require.NoError(t, a.Cancel())
 		require.NoError(t, a.Cancel(), "again")
 		require.Equal(t, StateStopped, w.State())
-		require.NoError(t, d.Stay())
+		require.NoError(t, d.Abort())
 		require.Equal(t, StateRunning, v.State())
 		printsMore(t, v)
 		w.close(t)
 	}
 	require.NoError(t, v.Pause(t.Context()))
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
 	require.NoError(t, d.Freeze(t.Context()))
 	require.False(t, d.Ran())
-	require.NoError(t, d.Stay())
+	require.NoError(t, d.Abort())
 	require.Equal(t, StatePaused, v.State(), "it was paused before")
 	inOrder(t, v.printed(), 0)
 	v.close(t)
@@ -168,7 +168,7 @@ func (s stuck) ZeroDisk(int, uint64, uint64) error  { return nil }
 func TestStopWhileItMoves(t *testing.T) {
 	v := newTestVM(t, nil, counter)
 	require.NoError(t, v.Start())
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
 	s := stuck{make(chan struct{}), make(chan struct{})}
 	copied := make(chan error)
@@ -187,8 +187,8 @@ func TestStopWhileItMoves(t *testing.T) {
 	require.ErrorIs(t, d.Freeze(t.Context()), ErrState)
 	_, err = d.State()
 	require.ErrorIs(t, err, ErrState)
-	require.ErrorIs(t, d.Leave("nowhere"), ErrState)
-	require.NoError(t, d.Stay())
+	require.ErrorIs(t, d.Commit("nowhere"), ErrState)
+	require.NoError(t, d.Abort())
 	require.Equal(t, StateStopped, v.State())
 	v.close(t)
 }
@@ -196,7 +196,7 @@ func TestStopWhileItMoves(t *testing.T) {
 // TestStopWhileItArrives: who sends on gets an error, and nothing is held.
 func TestStopWhileItArrives(t *testing.T) {
 	w := newTestVM(t, nil, counter)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	require.NoError(t, a.Memory(0x10_0000, make([]byte, 4096)))
 	require.ErrorIs(t, a.Disk(0, 0, nil), ErrConfig)
@@ -214,9 +214,9 @@ func TestZerosMove(t *testing.T) {
 	require.NoError(t, v.Start())
 	const at = memory.GPA(0x40_0000)
 	require.NoError(t, v.board.space.WriteAt([]byte("once"), at))
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	_, err = d.Copy(a)
 	require.NoError(t, err)
@@ -228,7 +228,7 @@ func TestZerosMove(t *testing.T) {
 	require.NoError(t, w.board.space.ReadAt(p, at))
 	require.Equal(t, make([]byte, 4), p)
 	require.NoError(t, a.Activate(d.Ran()))
-	require.NoError(t, d.Leave(""))
+	require.NoError(t, d.Commit(""))
 	v.close(t)
 	w.close(t)
 }

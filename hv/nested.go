@@ -29,14 +29,15 @@ func (b builder) enableNesting() error {
 	return nil
 }
 
-// resetNesting precedes the load of a vCPU's registers at RESET and INIT.
+// resetNesting leaves L2 and turns virtualization off. It is called at RESET and INIT, before the vCPU's registers are
+// loaded.
 func (c *cpu) resetNesting(keepMSRs bool) {
 	if n := c.regs.Nester; n != nil {
 		n.ResetNesting(keepMSRs)
 	}
 }
 
-// readNestedMSR reads one of the MSRs of virtualization, which the backend has.
+// readNestedMSR reads one of the MSRs for virtualization, which the backend implements.
 func (c *cpu) readNestedMSR(number uint32) (v uint64, r msr.Result, known bool) {
 	if c.regs.Nester == nil {
 		return 0, msr.Unknown, false

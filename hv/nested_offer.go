@@ -8,7 +8,8 @@ import (
 	"ringo/hv/cpuid"
 )
 
-// Nested is vcpu.Caps.Nested, unless the host forbids nested virtualization.
+// Nested returns the virtualization features that the host can offer to a guest; nil if it forbids nested
+// virtualization.
 func (h *Host) Nested() []string {
 	if h.NoNesting || h.Backend == nil {
 		return nil
@@ -16,8 +17,8 @@ func (h *Host) Nested() []string {
 	return h.Backend.Caps().Nested
 }
 
-// CheckNesting returns why a guest with nested virtualization cannot run on this host. seen and tscHz
-// are its Traits, or zero for one that boots.
+// CheckNesting returns why a guest with nested virtualization cannot run on this host. seen and tscHz come from the
+// Traits of a running guest, and are zero for a guest that boots.
 func (h *Host) CheckNesting(seen []string, tscHz uint64) error {
 	switch lacks := cpuid.NestingLacks(h.Nested(), seen); {
 	case h.NoNesting:
@@ -32,8 +33,9 @@ func (h *Host) CheckNesting(seen []string, tscHz uint64) error {
 	return nil
 }
 
-// policyAsSeen is newPolicy for a run. A guest that goes on keeps the features of nested virtualization that
-// it has seen, although the host may have more. Only a run needs any, so that a VM stays defined on a host without.
+// policyAsSeen makes the CPUID policy for one run of a VM. A guest that continues from saved state keeps the
+// virtualization features that it has seen, although this host may have more. Nesting is checked only here, so that a
+// VM can stay defined on a host that cannot nest.
 func policyAsSeen(h *Host, c Config, seen []string) (*cpuid.Policy, error) {
 	if c.Nested {
 		if err := h.CheckNesting(seen, 0); err != nil {
@@ -48,7 +50,8 @@ func policyAsSeen(h *Host, c Config, seen []string) (*cpuid.Policy, error) {
 	return newPolicy(h, &c)
 }
 
-// Nested is Traits.Nested; nil while the VM is off. It does not take the operation lock.
+// Nested returns the virtualization features that the guest sees; nil while the VM is off. It does not take the
+// operation lock.
 func (vm *VM) Nested() []string {
 	vm.mu.Lock()
 	defer vm.mu.Unlock()

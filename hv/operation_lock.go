@@ -30,7 +30,7 @@ func (l *operationLock) lock(name string) {
 	l.setHolder(name)
 }
 
-// tryLock is lock that fails instead of waiting.
+// tryLock takes the lock if it is free, and reports whether it has.
 func (l *operationLock) tryLock(name string) bool {
 	select {
 	case l.token <- struct{}{}:
@@ -41,8 +41,8 @@ func (l *operationLock) tryLock(name string) bool {
 	}
 }
 
-// lockWithin is lock with the timeout d, during which the waits of other operations are cancelled.
-// After a timeout it returns the holder's name.
+// lockWithin waits up to d for the lock, and cancels the waits of other operations meanwhile. After a timeout it
+// returns the holder's name.
 func (l *operationLock) lockWithin(name string, d time.Duration) (holder string, ok bool) {
 	l.addUrgent(1)
 	defer l.addUrgent(-1)

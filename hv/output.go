@@ -16,7 +16,8 @@ type AgentPort struct {
 	gate *output.Gate
 }
 
-// SetReceiver is that of the serial.Port.
+// SetReceiver sets the function that gets the agent's messages. While the VM has a secondary, each message waits for
+// the next acknowledged checkpoint.
 func (a *AgentPort) SetReceiver(f func([]byte)) {
 	if f == nil {
 		a.Port.SetReceiver(nil)

@@ -68,11 +68,11 @@ func TestEvictedVMMigratesWithoutFrames(t *testing.T) {
 		require.NoError(t, v.Resume())
 		p.awaitStall(t)
 
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
 		require.NotZero(t, d.Size())
 		require.False(t, v.SetMemoryTargets(MemoryTargets{}), "the balloon stands still")
-		a, err := w.Arrive()
+		a, err := w.ReceiveMigration()
 		require.NoError(t, err)
 		send(t, d, a)
 		require.LessOrEqual(t, p.space.Used(), pageSize, "the pause may overdraw for the vCPU's fault")

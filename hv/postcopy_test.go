@@ -15,16 +15,16 @@ import (
 const counted = 0x20_0000
 
 // switchOver freezes v and activates w, which lacks the dirty pages: that of the counter and extra ones behind it.
-func switchOver(t *testing.T, v, w *testVM, extra []byte) (*Departure, *Remainder, *Missing) {
+func switchOver(t *testing.T, v, w *testVM, extra []byte) (*MigrationSource, *Remainder, *Missing) {
 	require.NoError(t, v.Start())
 	printsMore(t, v)
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	_, err = d.Copy(a)
 	require.NoError(t, err)
-	r := d.Postpone()
+	r := d.StartPostCopy()
 	require.NoError(t, v.board.space.WriteAt(extra, counted+0x10_0000))
 	printsMore(t, v)
 	n, err := d.Copy(a)
@@ -36,7 +36,7 @@ func switchOver(t *testing.T, v, w *testVM, extra []byte) (*Departure, *Remainde
 	require.NoError(t, err)
 	state, err := d.State()
 	require.NoError(t, err)
-	m, err := a.Postpone(r.Ranges())
+	m, err := a.StartPostCopy(r.Ranges())
 	require.NoError(t, err)
 	require.EqualValues(t, len(extra)+4096, m.Left())
 	require.NoError(t, a.State(state))
@@ -59,7 +59,7 @@ func TestPostCopy(t *testing.T) {
 	defer w.close(t)
 	d, r, m := switchOver(t, v, w, extra)
 	require.NoError(t, r.Commit())
-	require.Error(t, d.Stay())
+	require.Error(t, d.Abort())
 
 	<-m.Demand()
 	require.Equal(t, []memory.Range{{GPA: counted, Size: 4096}}, m.Wanted(1<<20))
@@ -90,7 +90,7 @@ func TestResumedSourceGivesNoPages(t *testing.T) {
 	defer v.close(t)
 	defer w.close(t)
 	d, r, m := switchOver(t, v, w, nil)
-	require.NoError(t, d.Stay())
+	require.NoError(t, d.Abort())
 	err := r.ReadAt(make([]byte, 4096), counted)
 	require.ErrorIs(t, err, ErrState)
 	m.Lose(err)
@@ -101,7 +101,7 @@ func TestResumedSourceGivesNoPages(t *testing.T) {
 
 func TestCancelEndsAnArrivalThatWaitsForFrames(t *testing.T) {
 	w, p := newDynamicVM(t, counter)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	require.True(t, a.MayWait())
 	p.parts.Frames.SetLimit(0)

@@ -13,7 +13,7 @@ import (
 	"ringo/storage/block"
 )
 
-// preCopy copies the memory and disks of a running VM in rounds, and freezes the VM at the end. A Departure
+// preCopy copies the memory and disks of a running VM in rounds, and freezes the VM at the end. A MigrationSource
 // and a Primary each have one. Several may work on one board, such as a snapshot of a VM with two secondaries.
 type preCopy struct {
 	vm    *VM

@@ -57,7 +57,7 @@ func (vm *VM) Protect() (*Primary, error) {
 	})
 	for i := 0; i < len(cached) && err == nil; i++ { // later writes have FUA
 		if err = block.Do(cached[i], &block.Request{Op: block.Flush}); err != nil {
-			err = errors.Join(err, p.Stay())
+			err = errors.Join(err, p.Abort())
 		}
 	}
 	if err != nil {
@@ -97,7 +97,7 @@ func (p *Primary) start(b *board) (err error) {
 	return nil
 }
 
-// allPrimaries includes those that have ended. Any goroutine may call it.
+// allPrimaries returns the board's primaries, including some that have ended. Any goroutine may call it.
 func (b *board) allPrimaries() []*Primary {
 	if all := b.primaries.Load(); all != nil {
 		return *all
@@ -105,7 +105,8 @@ func (b *board) allPrimaries() []*Primary {
 	return nil
 }
 
-// demandCheckpoint has the secondaries learn at once of an operation that causes no output.
+// demandCheckpoint asks for a checkpoint at once. It is for operations that cause no output, such as a pause, of which
+// the secondaries would otherwise learn late.
 func (b *board) demandCheckpoint() {
 	for _, p := range b.allPrimaries() {
 		p.hold.Demand()
@@ -132,11 +133,11 @@ func (p *Primary) CopyContext(ctx context.Context, to Content) (uint64, error) {
 	return p.preCopy.copyRound(ctx, to)
 }
 
-// Slow limits the VM to percent of its CPU time, until Converge or Abort.
-func (p *Primary) Slow(percent uint32) error { return p.preCopy.throttle(percent) }
+// Throttle limits the VM to percent of its CPU time, until Converge or Abort.
+func (p *Primary) Throttle(percent uint32) error { return p.preCopy.throttle(percent) }
 
-// Converge replaces the throttling of Slow by the limit of MaxNewPages, before the last round of the
-// pre-copy.
+// Converge ends the throttling, and limits the guest to MaxNewPages of dirty memory instead. It is called before the
+// last round of the pre-copy.
 func (p *Primary) Converge() error {
 	p.limited.Store(true)
 	return p.preCopy.vm.operate("protect", func() error {
@@ -147,8 +148,8 @@ func (p *Primary) Converge() error {
 	})
 }
 
-// SkipPreCopy is for a VM that has not run since a switchover, and a secondary that has the same
-// checkpoint. Output is held from now on.
+// SkipPreCopy starts to hold output at once. It is for a VM that has not run since a switchover, and whose secondary
+// has the same checkpoint.
 func (p *Primary) SkipPreCopy() {
 	p.limited.Store(true)
 	_ = p.preCopy.vm.operate("protect", func() error {
@@ -166,7 +167,7 @@ func (p *Primary) stallGuest() {
 	}
 	p.hold.Demand()
 	p.preCopy.board.kickAll()
-	if !p.limited.Load() { // Stay was called meanwhile
+	if !p.limited.Load() { // Abort was called meanwhile
 		p.endStall()
 	}
 }
@@ -177,10 +178,11 @@ func (p *Primary) endStall() {
 	}
 }
 
-// Wanted has a token when output or the guest waits for a checkpoint.
+// Wanted returns a channel that has a token while output or the guest waits for a checkpoint.
 func (p *Primary) Wanted() <-chan struct{} { return p.hold.Wanted() }
 
-// Acknowledge releases the output before a checkpoint that the secondary has received.
+// Acknowledge records that the secondary has received a checkpoint, and releases the output from before that
+// checkpoint.
 func (p *Primary) Acknowledge(c *Checkpoint) {
 	defer p.preCopy.board.survive("the release of output")
 	if c.PoweredOff {
@@ -198,9 +200,9 @@ func (p *Primary) endHold() {
 // Freeze pauses the VM for a switchover. The next checkpoint is the last.
 func (p *Primary) Freeze(ctx context.Context) error { return p.preCopy.freeze(ctx) }
 
-// Stay gives up a secondary that can no longer take over. It releases the output, and resumes the VM if
-// Freeze paused it.
-func (p *Primary) Stay() error {
+// Abort gives up the secondary. It releases the output, and resumes the VM if Freeze paused it. The caller must know
+// that the secondary can no longer take over.
+func (p *Primary) Abort() error {
 	p.limited.Store(false)
 	p.endStall()
 	p.endHold()

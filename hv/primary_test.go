@@ -59,7 +59,7 @@ type protectedVM struct {
 	firmwareVM
 	primary   *Primary
 	secondary *testVM
-	standby   *Arrival
+	standby   *MigrationDestination
 	disk      []byte
 	link      countingLink
 	cd        slowMedium
@@ -97,7 +97,7 @@ func withProtectedVM(t *testing.T, uefi bool, test func(*testing.T, *protectedVM
 		defer v.secondary.close(t)
 		v.boot(t, v.Start)
 		var err error
-		v.standby, err = v.secondary.Arrive()
+		v.standby, err = v.secondary.ReceiveMigration()
 		require.NoError(t, err)
 		v.primary, err = v.Protect()
 		require.NoError(t, err)
@@ -217,7 +217,7 @@ var outputs = map[string]func(*protectedVM) func() bool{
 	},
 	"snapshot": func(v *protectedVM) func() bool {
 		var left atomic.Bool
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(v.t, err)
 		go func() { left.Store(d.Freeze(v.t.Context()) == nil) }()
 		return left.Load
@@ -244,7 +244,7 @@ func TestOutputWaitsForALaterCheckpoint(t *testing.T) {
 						require.NoError(t, v.Stop())
 						fallthrough
 					default:
-						require.NoError(t, v.primary.Stay())
+						require.NoError(t, v.primary.Abort())
 					}
 					synctest.Wait()
 					require.Equal(t, end != "fenced", hasLeft())

@@ -18,15 +18,15 @@ type Remainder struct {
 	once      sync.Once // closes done
 }
 
-// Postpone switches a migration to post-copy, after its first round. Copy then sends only disks, and
+// StartPostCopy switches a migration to post-copy, after its first round. Copy then sends only disks, and
 // once the VM is frozen it leaves the dirty pages to the Remainder.
-func (s *Departure) Postpone() *Remainder {
+func (s *MigrationSource) StartPostCopy() *Remainder {
 	r := &Remainder{preCopy: &s.preCopy, done: make(chan struct{})}
 	s.preCopy.remainder.Store(r)
 	return r
 }
 
-// add records dirty pages. Discarded pages, and those of ROM and video memory, are sent immediately.
+// add records dirty pages for post-copy. Discarded pages, ROM and video memory are sent at once instead.
 func (r *Remainder) add(c *copier, g memory.GPA, n uint64) (err error) {
 	for n > 0 && err == nil {
 		size, held := c.space.Stretch(g, n)

@@ -62,7 +62,7 @@ func (c *cpu) crash(cause Cause, detail string) bool {
 	return false
 }
 
-// tryReport is report for a vCPU whose state may be unreadable.
+// tryReport makes the report of a vCPU whose state may be unreadable.
 func (c *cpu) tryReport() (r *Report) {
 	defer func() {
 		if recover() != nil {

@@ -63,7 +63,7 @@ func (vm *VM) resetBy(b *board, run uint32, f func() error) {
 	}
 }
 
-// reload is reboot, with the CPU time charged to the guest.
+// reload reboots the board, and charges the CPU time for that to the guest.
 func (vm *VM) reload(b *board) error {
 	return vm.reboot(b, modeRun, func() error {
 		defer b.charge(b.hostTSC())
@@ -92,8 +92,8 @@ func (vm *VM) reboot(b *board, m mode, reset func() error) error {
 	return nil
 }
 
-// pause is board.pause, except that a pending guest reset is carried out first; the VM is then
-// paused before its first instruction.
+// pause pauses the board. A pending reset by the guest is carried out first, and the VM is then paused before its first
+// instruction.
 func (vm *VM) pause(ctx context.Context) error {
 	ctx, done := vm.ctl.cancellable(ctx)
 	defer done()

@@ -111,9 +111,9 @@ func TestFirmwareMigrates(t *testing.T) {
 		v, w := newFirmwareVM(t, machine.Firmware{Kind: machine.UEFI}), newFirmwareVM(t, machine.Firmware{Kind: machine.UEFI})
 		w.host.Firmware = func(string) (io.Reader, error) { return nil, firmware.ErrMissing }
 		v.boot(t, v.Start)
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
-		a, err := w.Arrive()
+		a, err := w.ReceiveMigration()
 		require.NoError(t, err)
 		_, err = d.Copy(a)
 		require.NoError(t, err)

@@ -55,12 +55,12 @@ func migrateTimed(b *testing.B, from, to hv.IdleVM, connections int, before func
 			}
 		})
 	}
-	d, err := from.Depart(nil)
+	d, err := from.StartMigration(nil)
 	require.NoError(b, err)
 	c, err := dial(b.Context())
 	require.NoError(b, err)
 	var guest time.Duration
-	out := &rounds{Departure: d, before: func(frozen bool) { guest += cputime.OfGoroutine(func() { before(frozen) }) }}
+	out := &rounds{MigrationSource: d, before: func(frozen bool) { guest += cputime.OfGoroutine(func() { before(frozen) }) }}
 	s.all = cputime.Of(func() {
 		s.dispatcher = cputime.OfGoroutine(func() {
 			err = migrate.Send(b.Context(), c, migrate.Hello{ID: "one"}, out, migrate.Options{Downtime: time.Hour, Connections: connections, Dial: dial})

@@ -57,7 +57,7 @@ func BenchmarkScaleSnapshotPause(b *testing.B) {
 			}
 			for b.Loop() {
 				b.StopTimer()
-				d := v.depart(b)
+				d := v.startMigration(b)
 				write((gib - 4) << 9)
 				_, err := d.Copy(&recorded{})
 				require.NoError(b, err)
@@ -73,7 +73,7 @@ func BenchmarkScaleSnapshotPause(b *testing.B) {
 				require.NoError(b, err)
 				c, err := p.Capture(pool.Pair{Volume: "disk", Snapshot: "disk@1"})
 				require.NoError(b, err)
-				require.NoError(b, d.Stay())
+				require.NoError(b, d.Abort())
 
 				b.StopTimer()
 				c.Drop()

@@ -83,11 +83,11 @@ func TestAutoConvergeThrottlesTheDevicesToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := startTicking(t)
 		fastTimers["hpet"](v)
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
-		require.NoError(t, d.Slow(50))
+		require.NoError(t, d.Throttle(50))
 		require.InEpsilon(t, 1.6, chargedPercent(v), 0.15)
-		require.NoError(t, d.Stay())
+		require.NoError(t, d.Abort())
 		require.InEpsilon(t, 3.2, chargedPercent(v), 0.15)
 	})
 }

@@ -12,7 +12,7 @@ type SaveOptions struct {
 	// Memory also writes guest RAM and the RAM disks. Live migration sends them separately.
 	Memory bool
 
-	unusedTPM bool // only Arrival.State reads that section
+	unusedTPM bool // only MigrationDestination.State reads that section
 }
 
 // Save writes the state of a paused VM to w as a snapshot stream. The VM stays
@@ -34,8 +34,8 @@ func (vm *VM) Save(w io.Writer, o SaveOptions) error {
 	})
 }
 
-// Restore turns the VM on in the state that Save wrote, paused. The definition
-// must be that of the saved VM. After an error the VM is off.
+// Restore turns the VM on in the state that Save wrote, and leaves it paused. The VM must have the same definition as
+// the saved one. After an error the VM is off.
 func (vm *VM) Restore(r io.Reader) error {
 	return vm.operate("restore", func() error {
 		if err := vm.in("restore", StateCreated, StateStopped, StateCrashed); err != nil {

@@ -8,13 +8,13 @@ import (
 
 // Stats are a VM's counters since its last start.
 type Stats struct {
-	// Exits by kind, and those of them that the nucleus finished without Go.
+	// Exits counts the exits by kind, and Fast counts the ones that the nucleus finished without Go.
 	Exits, Fast [vcpu.NumKinds]uint64
 	// GuestTicks and HostTicks are TSC ticks spent in the guest and for it.
 	GuestTicks, HostTicks uint64
 	// Moves and Recalls count how vCPUs changed CPUs; see vcpu.Area.
 	Moves, Recalls uint64
-	// ReflectedExits and ShadowFaults are those of nested virtualization; see vcpu.Area.
+	// ReflectedExits and ShadowFaults count the work of nested virtualization; see vcpu.Area.
 	ReflectedExits, ShadowFaults uint64
 	// UnknownMSRs counts accesses to registers that do not exist.
 	UnknownMSRs uint64

@@ -28,9 +28,9 @@ func TestArrivalWaitsToUnplugABlockThatIsBeingEvicted(t *testing.T) {
 	p.parts = pagingtest.New(w.host.arena)
 	defer w.close(t)
 
-	d, err := v.Depart(nil)
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
-	a, err := w.Arrive()
+	a, err := w.ReceiveMigration()
 	require.NoError(t, err)
 	_, err = d.Copy(a)
 	require.NoError(t, err)
@@ -108,9 +108,9 @@ func TestMigrationWhileBothSidesEvict(t *testing.T) {
 		require.NoError(t, v.Start())
 		work(p.space, 3000)
 		stopSource := p.keepEvicting()
-		d, err := v.Depart(nil)
+		d, err := v.StartMigration(nil)
 		require.NoError(t, err)
-		a, err := w.Arrive()
+		a, err := w.ReceiveMigration()
 		require.NoError(t, err)
 		stopDestination := q.keepEvicting()
 		for range 3 {
@@ -121,7 +121,7 @@ func TestMigrationWhileBothSidesEvict(t *testing.T) {
 		}
 		var r *Remainder
 		if postCopy {
-			r = d.Postpone()
+			r = d.StartPostCopy()
 		}
 		require.NoError(t, d.Freeze(t.Context()))
 		_, err = d.Copy(a)
@@ -131,7 +131,7 @@ func TestMigrationWhileBothSidesEvict(t *testing.T) {
 		fetched := make(chan struct{})
 		close(fetched)
 		if postCopy {
-			m, err := a.Postpone(r.Ranges())
+			m, err := a.StartPostCopy(r.Ranges())
 			require.NoError(t, err)
 			fetched = make(chan struct{})
 			go func() {

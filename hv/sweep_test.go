@@ -85,9 +85,9 @@ func newLargeVM(t testing.TB, gib uint64) largeVM {
 	return largeVM{vm, backend}
 }
 
-// depart begins a departure that skips the first round, which only reads.
-func (v largeVM) depart(t testing.TB) *Departure {
-	d, err := v.Depart(nil)
+// startMigration begins a migration that skips the first round, which only reads.
+func (v largeVM) startMigration(t testing.TB) *MigrationSource {
+	d, err := v.StartMigration(nil)
 	require.NoError(t, err)
 	d.preCopy.rounds = 1
 	return d
@@ -110,7 +110,7 @@ func (v largeVM) protectedChunks() (n int) {
 func TestPauseDoesNotGrowWithMemory(t *testing.T) {
 	for _, gib := range []uint64{5, 20} {
 		v := newLargeVM(t, gib)
-		d := v.depart(t)
+		d := v.startMigration(t)
 		require.NotZero(t, v.protectedChunks())
 		require.NoError(t, d.Freeze(t.Context()))
 		_, err := d.Copy(&recorded{}) // what the guest itself has written
@@ -128,7 +128,7 @@ func TestPauseDoesNotGrowWithMemory(t *testing.T) {
 		require.NoError(t, err)
 		_, err = d.State()
 		require.NoError(t, err)
-		require.NoError(t, d.Stay())
+		require.NoError(t, d.Abort())
 		require.Equal(t, StateRunning, v.State())
 		require.EqualValues(t, 3, paused.Load(), "edits with %d GiB", gib)
 		<-d.preCopy.sweep.done
@@ -139,7 +139,7 @@ func TestPauseDoesNotGrowWithMemory(t *testing.T) {
 // stalledSweep cancels a migration. The sweep that follows stands at its first edit until
 // somebody wants to stop it.
 func stalledSweep(t *testing.T, v largeVM) *sweep {
-	d := v.depart(t)
+	d := v.startMigration(t)
 	reached, known := make(chan struct{}), make(chan *sweep, 1)
 	v.backend.onEdit.Store(new(func() {
 		v.backend.onEdit.Store(nil)
@@ -148,7 +148,7 @@ func stalledSweep(t *testing.T, v largeVM) *sweep {
 			runtime.Gosched()
 		}
 	}))
-	require.NoError(t, d.Stay())
+	require.NoError(t, d.Abort())
 	<-reached
 	known <- d.preCopy.sweep
 	return d.preCopy.sweep
@@ -168,7 +168,7 @@ func TestDepartDuringSweep(t *testing.T) {
 	stalledSweep(t, v)
 	const early, late = highRAM, highRAM + 1<<29
 	require.NoError(t, v.board.space.Fault(early, memory.Write))
-	d := v.depart(t)
+	d := v.startMigration(t)
 	m, _ := v.board.stage2.Lookup(early)
 	require.Zero(t, m.Prot&memory.Write, "the new log protects it again")
 	require.NoError(t, v.board.space.Fault(late, memory.Write))
@@ -176,7 +176,7 @@ func TestDepartDuringSweep(t *testing.T) {
 	_, err := d.Copy(&to)
 	require.NoError(t, err)
 	require.Contains(t, to.calls, "memory 4831838208 4096 1")
-	require.NoError(t, d.Stay())
+	require.NoError(t, d.Abort())
 	<-d.preCopy.sweep.done
 	require.Zero(t, v.protectedChunks(), "also what the first sweep has left")
 }

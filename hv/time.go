@@ -43,7 +43,7 @@ func (b *board) startTime() error {
 	return b.resumeDevices()
 }
 
-// resumeDevices is startTime at the tick at which the time stands.
+// resumeDevices starts the board's time again, from the tick at which it stands.
 func (b *board) resumeDevices() error {
 	for i, d := range b.all {
 		if err := d.Resume(); err != nil {

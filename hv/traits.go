@@ -56,7 +56,7 @@ func Offer(h *Host) (cpuid.Baseline, error) {
 
 // Misses is the migration precheck on the destination: it lists each trait in t that this VM
 // cannot provide on this host. Some guests need the same TSC frequency for reasons that only their
-// saved state shows; Arrival.State reports those. Host.CheckNesting comes first.
+// saved state shows; MigrationDestination.State reports those. Host.CheckNesting comes first.
 func (vm *VM) Misses(t *Traits) []string {
 	var all []string
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }

@@ -58,8 +58,8 @@ func (n *NVRAM) AwaitCommit(ctx context.Context) error {
 	return nil
 }
 
-// awaitCommit is AwaitCommit for a vCPU, which also waits for an overdue checkpoint, and can be paused
-// meanwhile. It reports whether the vCPU continues.
+// awaitCommit makes a vCPU wait until its UEFI variables are stored, and for an overdue checkpoint. The vCPU can be
+// paused meanwhile. It reports whether the vCPU continues.
 func (c *cpu) awaitCommit() bool {
 	b := c.board
 	for b.gate.pass() {

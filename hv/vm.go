@@ -29,7 +29,7 @@ type VM struct {
 	vsock       atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
 	agent       atomic.Pointer[AgentPort]   // likewise
 	output      atomic.Pointer[output.Gate] // of the last start
-	changedCPUs atomic.Pointer[CPUs]        // nil while those of cfg hold
+	changedCPUs atomic.Pointer[CPUs]        // nil while the values in cfg hold
 	// patience is restTimeout, except in tests.
 	patience time.Duration
 
@@ -146,7 +146,7 @@ func (vm *VM) Held() uint64 {
 // expired, the VM is paused before its first instruction, with CauseDeadline.
 func (vm *VM) Start() error { return vm.StartFrom("") }
 
-// StartFrom is Start with another first choice of the firmware, until the next reset.
+// StartFrom starts the VM with another first boot device, which holds until the next reset.
 func (vm *VM) StartFrom(first machine.BootOnce) error {
 	return vm.operate("start", func() error {
 		vm.bootOnce = first
@@ -346,7 +346,7 @@ func sooner(a, b uint64) uint64 {
 	return a
 }
 
-// Close powers the VM off, if it is on, and frees its resources. Errors are those of Stop.
+// Close powers the VM off, if it is on, and frees its resources. It returns the same errors as Stop.
 func (vm *VM) Close() error {
 	return vm.turnOff("close", func() error {
 		err := vm.release()

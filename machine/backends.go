@@ -55,14 +55,14 @@ const (
 // Disk is a disk of the guest.
 type Disk struct {
 	block.Disk
-	// Limited is Disk under the guest's limits, or nil if there are none. Only the guest's device
-	// uses it: booting, saving and live migration are not throttled.
+	// Limited is the same disk behind the guest's I/O limits, or nil if there are none. Only the guest's device uses
+	// it: booting, saving and live migration are not throttled.
 	Limited block.Disk
 
 	Name   string // of the backend, for messages
 	Serial string
 	Bus    Bus
-	Slot   int // on the PCI bus, 1 to 16; 0: that of its position
+	Slot   int // on the PCI bus, 1 to 16; 0: by its position in the list
 	// Hold retries failed requests until the disk is back; otherwise the guest gets the error.
 	Hold bool
 	// OnHold is called with the error each time a request is held. It must not block, and may be nil.
@@ -96,7 +96,7 @@ type NIC struct {
 	ether.Link
 	MAC   ether.MAC
 	Model Model
-	Slot  int // on the PCI bus, 17 to 24; 0: that of its position
+	Slot  int // on the PCI bus, 17 to 24; 0: by its position in the list
 	// Coalesce batches what a busy guest sends. It is for a virtio NIC that is never plugged or unplugged.
 	Coalesce bool
 }

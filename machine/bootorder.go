@@ -20,7 +20,7 @@ type BootOnce string
 // BootSetup opens the setup of UEFI.
 const BootSetup BootOnce = "setup"
 
-// before returns a Firmware.BootOrder with o at its beginning.
+// before returns a Firmware.BootOrder with o in front.
 func (o BootOnce) before(names []string) []string {
 	return slices.Concat([]string{string(o)}, orDefault(names))
 }

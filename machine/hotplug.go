@@ -79,7 +79,7 @@ func (m *Machine) PlugDisk(at int, d Disk) error {
 	return err
 }
 
-// PlugNIC is PlugDisk for a NIC.
+// PlugNIC adds a NIC to the machine, under the same rules as PlugDisk.
 func (m *Machine) PlugNIC(at int, n NIC) error {
 	err := m.plug(n.Slot, func() error { return m.addNIC(n) })
 	if err == nil {

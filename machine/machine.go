@@ -61,7 +61,7 @@ type Config struct {
 	Clock     devices.Clock
 	Layout    *layout.Layout
 	Memory    *memory.Space
-	Stage2    memory.Stage2 // that of Memory, for the BARs of assigned devices
+	Stage2    memory.Stage2 // the stage-2 table of Memory, for the BARs of assigned devices
 	Areas     []*vcpu.Area  // the vCPUs' shared memory by number
 	// AddressBits is the width of the guest's physical addresses.
 	AddressBits uint
@@ -80,7 +80,7 @@ type Config struct {
 	// interrupt message to the local APICs and reports whether one has accepted it.
 	LINT0   devices.Line
 	Deliver func(apic.Message) bool
-	// VMCALL and FlushTLBs are those of hyperv.Enlightened.
+	// VMCALL and FlushTLBs are passed to hyperv.Enlightened.
 	VMCALL    bool
 	FlushTLBs func(set uint64)
 

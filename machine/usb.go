@@ -15,7 +15,7 @@ const AssignedUSBSlot = layout.LastHotplugSlot
 // AssignedUSBMemory is the worst-case heap of that controller.
 const AssignedUSBMemory = xhci.PassthroughMemory
 
-// ErrAssignedUSB is part of the error for what a VM with that controller cannot do.
+// ErrAssignedUSB is wrapped by the errors of operations that this controller prevents.
 var ErrAssignedUSB = xhci.ErrAssigned
 
 func (m *Machine) addAssignedUSB() error {
@@ -33,7 +33,7 @@ func (m *Machine) addUSBController(a usbdev.Assignment) error {
 	return m.occupy(AssignedUSBSlot, xhci.NewPassthrough(m.cfg.Memory, m.cfg.Clock, a, m.cfg.Log))
 }
 
-// PlugUSB is PlugDisk for that controller.
+// PlugUSB adds the controller for the host's USB devices, under the same rules as PlugDisk.
 func (m *Machine) PlugUSB(a usbdev.Assignment) error {
 	err := m.plug(AssignedUSBSlot, func() error { return m.addUSBController(a) })
 	if err == nil {

@@ -28,7 +28,7 @@ type Version struct {
 	Name string
 	// Layout returns the guest-physical memory map for a RAM size.
 	Layout func(ram uint64) (*layout.Layout, error)
-	// Devices are the machine's devices in addition to those of a PC.
+	// Devices are the devices that the machine has in addition to a PC's.
 	Devices DeviceSet
 	// Virtio are the features that its virtio devices offer.
 	Virtio virtio.FeatureSet

@@ -25,8 +25,8 @@ func (s *Space) translate(g GPA) (h HPA, left uint64, sl *slot, ok bool) {
 // as zeros and gets no frame, nor does a whole page that is compressed or in swap.
 func (s *Space) ReadAt(p []byte, a GPA) error { return s.ReadAtUnless(p, a, nil) }
 
-// ReadAtUnless is ReadAt for a reader that can give up. While it waits for a page it calls abort four
-// times a second, and fails with the first error of that.
+// ReadAtUnless reads guest memory like ReadAt, but can give up. While it waits for a page it calls abort four times a
+// second, and fails with the first error that abort returns.
 func (s *Space) ReadAtUnless(p []byte, a GPA, abort func() error) error {
 	for len(p) > 0 {
 		at := a
@@ -73,7 +73,8 @@ func (s *Space) reason() error {
 // ErrReadOnly.
 func (s *Space) WriteAt(p []byte, a GPA) error { return s.writeAt(p, a, false) }
 
-// WriteROM is WriteAt for the VM's owner: it also writes ROM, and plugs the memory that it writes to.
+// WriteROM writes guest memory on behalf of the VM's owner. Unlike WriteAt it also writes ROM, and plugs the hot-added
+// memory that it writes to.
 func (s *Space) WriteROM(p []byte, a GPA) error {
 	if err := s.hotplug.plugOwned(a, uint64(len(p))); err != nil {
 		return err

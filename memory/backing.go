@@ -39,7 +39,7 @@ type Backing struct {
 // calls Space.Wake when another try may succeed.
 type FrameSource interface {
 	PageAllocator
-	// Overdraw is Alloc of 4 KiB that may take the node's emergency reserve.
+	// Overdraw allocates a frame of 4 KiB, and may take it from the node's emergency reserve.
 	Overdraw() (HPA, error)
 }
 
@@ -87,8 +87,8 @@ type SwapWrite interface {
 	Start(done func(error))
 }
 
-// NewDynamicSpace is NewSpace for a VM whose pages may be evicted. It keeps a record and an age
-// for each 4 KiB that was touched.
+// NewDynamicSpace makes the memory of a VM whose pages may be evicted. It keeps a record and an age for each 4 KiB that
+// was touched.
 func NewDynamicSpace(b Backing, stage2 Stage2, slots []Slot) (*Space, error) {
 	s, err := NewSpace(b.Frames, stage2, nil, 0)
 	if err != nil {

@@ -6,7 +6,7 @@ import "sync/atomic"
 type CheckpointPolicy struct {
 	// IsHot selects the pages that stay dirty and writable at a Harvest, which saves the guest a fault.
 	IsHot func(GPA) bool
-	// OnLimit is called for each page beyond Limit that becomes dirty between two harvests.
+	// Once more than Limit pages are dirty, OnLimit is called for each further one until the next Harvest.
 	Limit   int64
 	OnLimit func()
 }
@@ -28,7 +28,8 @@ func (l *dirtyLimit) count() {
 	}
 }
 
-// keepHot marks the hot pages of a harvested chunk again, and returns the others.
+// keepHot marks the hot pages of a harvested chunk as dirty again. It returns the other pages, which are to be
+// write-protected.
 func (l *dirtyLimit) keepHot(p *logPart, dirty *dirtyChunk) PageSet {
 	cold := dirty.pages
 	for i := range dirty.pages.all() {

@@ -1,12 +1,12 @@
 package memory
 
 const (
-	// maxReleased pages of a chunk may have been discarded or evicted for it to be collapsed. More
-	// would undo the work of the balloon or of an eviction.
+	// A chunk is collapsed only if at most maxReleased of its pages were discarded or evicted. Collapsing more would
+	// undo the work of the balloon or of an eviction.
 	maxReleased = entryCount / 8
 	// stepChunks is how many chunks a step examines at most.
 	stepChunks = 64
-	// passLoads is for how many chunks a pass reads from swap: the faults of all VMs queue behind that.
+	// passLoads limits the chunks that a pass loads from swap, since the faults of all VMs queue behind those loads.
 	passLoads = 32
 )
 
@@ -21,16 +21,15 @@ func (rc *Reclaimer) WantCollapse() {
 	}
 }
 
-// noteSmall is called when the small pages around g have come closer to a collapse. In a dynamic Space
-// the next Scan decides.
+// noteSmall is called when the chunk of g may have become collapsible. In a dynamic Space the next Scan decides.
 func (s *Space) noteSmall(sl *slot, g GPA) {
 	if s.pager.backing == nil && s.large && sl.plainRAM() && sl.holds2M(g) {
 		s.reclaimer.WantCollapse()
 	}
 }
 
-// CollapsePass goes once over a Space, and copies chunks from small frames into frames of 2 MiB. In a
-// dynamic Space it takes only warm chunks, and none while the node is short of memory.
+// CollapsePass scans a Space once, and copies chunks from small frames into frames of 2 MiB. In a dynamic Space it
+// collapses only warm chunks, and none while the node is short of memory.
 type CollapsePass struct {
 	Collapsed int // chunks
 	// Deferred says that a later pass may do more: a chunk was pinned, logged or in swap, or no large

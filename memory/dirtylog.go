@@ -190,7 +190,7 @@ func (d *dirtyLog) Stop() error {
 	return err
 }
 
-// End is Stop, but leaves the write protection for the caller to remove.
+// End stops the log like Stop, but leaves the write protection for the caller to remove.
 func (d *dirtyLog) End() (*Unprotector, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -77,7 +77,7 @@ func (dl *dirtyLogs) mark(g GPA, n uint64) {
 	}
 }
 
-// markLogs is mark for a write that outdates no shadow table.
+// markLogs marks a range in the dirty logs. Unlike mark it makes no shadow table stale.
 func (dl *dirtyLogs) markLogs(g GPA, n uint64) {
 	views := dl.views.Load()
 	if views == nil {

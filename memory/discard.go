@@ -11,8 +11,8 @@ func (s *Space) Discard(g GPA, n uint64) error {
 	return d.Add(g, n)
 }
 
-// Clear is Discard, except that a part of a large frame is zeroed in place, so that the frame stays large,
-// and that small pages can still be collapsed.
+// Clear makes a range read as zeros. Unlike Discard it zeroes a part of a large frame in place, so that the frame stays
+// large, and small pages can still be collapsed.
 func (s *Space) Clear(g GPA, n uint64) error {
 	d := Discarder{space: s, keepLarge: true}
 	defer d.Finish()
@@ -35,7 +35,7 @@ func (s *Space) Reuse(g GPA) {
 	}
 }
 
-// Discarder is Discard for many ranges, which share TLB flushes.
+// Discarder discards many ranges with shared TLB flushes.
 type Discarder struct {
 	space     *Space
 	keepLarge bool
@@ -48,7 +48,7 @@ func (s *Space) NewDiscarder() Discarder { return Discarder{space: s} }
 // discardBatch is the number of frames that share one flush.
 const discardBatch = 1024
 
-// Add is Discard, except that a CPU may reach the frames until Finish.
+// Add discards a range. A CPU may still reach its frames until Finish.
 func (d *Discarder) Add(g GPA, n uint64) error {
 	s := d.space
 	if (uint64(g)|n)&pageMask != 0 {
@@ -118,7 +118,7 @@ func (d *Discarder) chunk(sl *slot, g, end GPA) error {
 	return err
 }
 
-// locked is chunk where there is something to take and c is locked.
+// locked discards [g, end) within a chunk that has something to free. The caller holds c's lock.
 func (d *Discarder) locked(sl *slot, c *chunk, g, end GPA) error {
 	s := d.space
 	whole := c.whole.load()

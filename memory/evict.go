@@ -29,7 +29,7 @@ var evictors = sync.Pool{New: func() any { return new(evictor) }}
 func (e *evictor) pick(sl *slot, c *chunk, base GPA) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// The extent of a chunk that is not all in the slot could be that of a neighbouring slot too.
+	// The extent of a chunk that is not all in the slot could belong to a neighbouring slot too.
 	p := c.paging
 	if p == nil || e.to >= SwapIncompressible && !sl.holds2M(base) {
 		return
@@ -89,7 +89,7 @@ func (p *paging) pagesFor(to Tier) PageSet {
 	return p.resident
 }
 
-// candidates returns those of the tier's pages in a locked chunk that the eviction may take.
+// candidates returns which of the tier's pages in a locked chunk the eviction may take.
 func (e *eviction) candidates(c *chunk, base GPA, pages PageSet) PageSet {
 	s, p := e.space, c.paging
 	if pages = pages.and(p.ages.atLeast(e.age)); pages.empty() || e.to == SwapCompressed {

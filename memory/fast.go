@@ -60,7 +60,7 @@ type Spot struct {
 	gpa   GPA
 }
 
-// Locate is View for bytes that may be written with Put.
+// Locate finds n bytes of guest memory like View, for a caller that writes them with Put.
 func (s *Space) Locate(g GPA, n uint64) (Spot, bool) {
 	h, left, sl, ok := s.translate(g)
 	if !ok || n > left || sl.ReadOnly {
@@ -79,7 +79,7 @@ func (s *Space) Put(to Spot, off int, p []byte) {
 // are freed only after it has changed and the Sections open then have ended.
 func (s *Space) Generation() uint64 { return s.frames.freed.Load() }
 
-// TryRead is ReadAt that never waits: false if some of it is not present.
+// TryRead reads guest memory without waiting. It reports false if a page is not present.
 func (s *Space) TryRead(p []byte, a GPA) bool {
 	section := s.Enter()
 	defer s.Leave(section)
@@ -94,8 +94,8 @@ func (s *Space) TryRead(p []byte, a GPA) bool {
 	return true
 }
 
-// TryWrite is WriteAt that never waits: false if some of it is not present or
-// may not be written; what comes before it has been written.
+// TryWrite writes guest memory without waiting. It reports false if a page is not present or may not be written; the
+// bytes before that page have been written then.
 func (s *Space) TryWrite(p []byte, a GPA) bool {
 	section := s.Enter()
 	defer s.Leave(section)

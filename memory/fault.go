@@ -16,7 +16,7 @@ func (s *Space) Fault(g GPA, access Prot) error {
 	return s.fault(sl, g, access)
 }
 
-// fault is Fault in a slot, which may be nil, by the slot's own addresses.
+// fault serves a stage-2 fault in a slot, which may be nil. g is one of the slot's own addresses.
 func (s *Space) fault(sl *slot, g GPA, access Prot) error {
 	if sl == nil {
 		return ErrNotRAM
@@ -41,8 +41,8 @@ func (s *Space) fault(sl *slot, g GPA, access Prot) error {
 	return err
 }
 
-// populate finds or makes the frame behind g, as it is to be mapped. c is locked. The load is as
-// that of pageIn.
+// populate finds or makes the frame behind g, as it is to be mapped. c is locked. The load has the same meaning as the
+// one that pageIn returns.
 func (s *Space) populate(sl *slot, c *chunk, g GPA) (frame, *load, error) {
 	if s.closed.Load() {
 		return frame{}, nil, ErrClosed

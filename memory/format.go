@@ -18,9 +18,8 @@ type Format struct {
 	// are split for them.
 	NeverLarge uint64
 
-	// Types are the bits of a 4 KiB page for each memory type, LargeTypes
-	// those of a larger page. TypesKnown has bit 1<<t for each type t that
-	// can be said.
+	// Types has the bits of a 4 KiB page for each memory type, and LargeTypes has the bits of a larger page. TypesKnown
+	// has bit 1<<t for each type t that the format can express.
 	Types, LargeTypes [8]uint64
 	TypesKnown        uint8
 

@@ -22,7 +22,7 @@ type Movable struct {
 // nowhere is the aperture of a Movable that the guest does not see.
 const nowhere = ^GPA(0)
 
-// AddMovable is AddSlot for a Movable, which has no aperture yet. home is aligned to 2 MiB.
+// AddMovable adds the slot of a Movable, which has no aperture yet. home is aligned to 2 MiB.
 func (s *Space) AddMovable(home Slot) (*Movable, error) {
 	if home.GPA&largeMask != 0 {
 		return nil, rangeError("slot "+home.Name, home.GPA, home.Size, ErrAlignment)

@@ -275,8 +275,8 @@ func (pg *pager) pagesOf(c *chunk) *[entryCount]cell {
 	return c.pages.Load()
 }
 
-// breakWhole gives a chunk without page records those of the 2 MiB frame h, if the allocator can split it.
-// A pageable chunk never has a whole frame.
+// breakWhole splits the 2 MiB frame h of a chunk without page records, and gives the chunk a record for each page. It
+// reports false if the allocator cannot split the frame. A pageable chunk never has a whole frame.
 func (pg *pager) breakWhole(c *chunk, h HPA) bool {
 	if !pg.frames.alloc.Split(h) {
 		return false

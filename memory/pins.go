@@ -51,7 +51,7 @@ func (p *Pins) Add(s *Space, a GPA, n uint64, write bool) error {
 	return nil
 }
 
-// addFrames is Add frame by frame.
+// addFrames pins a range frame by frame.
 func (p *Pins) addFrames(a GPA, n uint64, write bool) error {
 	s := p.space
 	if err := s.slots.contains(a, n, write); err != nil {

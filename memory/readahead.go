@@ -17,8 +17,8 @@ func (pg *pager) readAhead(c *chunk, l *load) {
 	p.nextFault = uint16(i)
 }
 
-// doneAhead completes a load with those that it has read ahead. After an error each is read by itself,
-// since it may be that of only one, or of one that was discarded.
+// doneAhead completes a load, and the loads that it has read ahead. After an error each page is read again by itself,
+// since the error may concern only one page, or one that was discarded.
 func (l *load) doneAhead(p []byte, err error) {
 	all := append([]*load{l}, l.ahead...)
 	l.ahead = nil

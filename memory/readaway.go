@@ -103,7 +103,7 @@ func (r *swapRead) done(p []byte, err error) {
 	r.waiters.wake()
 }
 
-// pending is ErrPaging until the read has completed.
+// pending returns ErrPaging until the read has completed.
 func (r *swapRead) pending() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -23,7 +23,7 @@ type recentFrame struct {
 // NewRecent makes one that remembers nothing yet.
 func (s *Space) NewRecent() *Recent { return &Recent{space: s} }
 
-// ReadAt is Space.ReadAt.
+// ReadAt reads guest memory like Space.ReadAt, through the remembered frames.
 func (r *Recent) ReadAt(p []byte, a GPA) error {
 	if r.TryRead(p, a) {
 		return nil
@@ -31,7 +31,7 @@ func (r *Recent) ReadAt(p []byte, a GPA) error {
 	return r.space.ReadAt(p, a)
 }
 
-// WriteAt is Space.WriteAt.
+// WriteAt writes guest memory like Space.WriteAt, through the remembered frames.
 func (r *Recent) WriteAt(p []byte, a GPA) error {
 	if r.TryWrite(p, a) {
 		return nil
@@ -59,7 +59,7 @@ func (r *Recent) TryWrite(p []byte, a GPA) bool {
 	return ok
 }
 
-// TryGather is TryWrite of n bytes: head, and then pieces.
+// TryGather writes n bytes without waiting: head, and then pieces. It fails as TryWrite does.
 func (r *Recent) TryGather(head []byte, pieces [][]byte, n int, a GPA) bool {
 	section := r.space.Enter()
 	f := r.find(a, uint64(n))
@@ -96,7 +96,7 @@ func (r *Recent) Refresh() {
 	}
 }
 
-// Cached is Peek for the frames that are remembered, and is inlined.
+// Cached returns the bytes at a if their frame is remembered. It is the part of Peek that is inlined.
 func (r *Recent) Cached(a GPA, n uint64) []byte {
 	f := r.place(a)
 	if off := uint64(a - f.gpa); off < f.size && n <= f.size-off {
@@ -105,7 +105,8 @@ func (r *Recent) Cached(a GPA, n uint64) []byte {
 	return nil
 }
 
-// CachedByte is Cached for a byte to write; nil for ROM too. Mark follows the store.
+// CachedByte returns a byte to write, if its frame is remembered and is not ROM; otherwise nil. The caller calls Mark
+// after the store.
 func (r *Recent) CachedByte(a GPA) *byte {
 	if f := r.place(a); uint64(a-f.gpa) < f.size && !f.readOnly {
 		return &f.bytes(a, 1)[0]
@@ -120,7 +121,7 @@ func (r *Recent) Mark(a GPA) {
 	}
 }
 
-// Poke is TryWrite within a Section.
+// Poke writes like TryWrite, for a caller that is in a Section already.
 func (r *Recent) Poke(p []byte, a GPA) bool {
 	f := r.find(a, uint64(len(p)))
 	if f == nil || f.readOnly {

@@ -47,8 +47,8 @@ type Reclaimer struct {
 	oldest [numTiers]Age
 }
 
-// Hold makes Scan, Evict and a CollapsePass do nothing, from its return until it is called with false.
-// They flush the stage-2 table, which must not happen while its vCPUs are made or closed.
+// Hold(true) suspends Scan, Evict and CollapsePass until Hold(false). They flush the stage-2 table, which must not
+// happen while its vCPUs are created or closed.
 func (rc *Reclaimer) Hold(hold bool) {
 	rc.mu.Lock()
 	defer rc.mu.Unlock()

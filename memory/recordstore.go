@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// recordStore allocates the page records and paging states of a Space. Those of evictable chunks are in
-// frames, which the garbage collector neither scans nor counts; the others are on the heap.
+// recordStore allocates the page records and paging states of a Space. The records of evictable chunks are in frames,
+// which the garbage collector neither scans nor counts. The other records are on the heap.
 type recordStore struct {
 	frames PageAllocator // nil: all are on the heap
 	bytes  atomic.Uint64

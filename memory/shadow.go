@@ -55,8 +55,8 @@ type ShadowRoot struct {
 	HPA        HPA
 }
 
-// ShadowBudget is the host memory for the shadows of a VM with that much RAM. It is enough to map all
-// of it once in pages of 4 KiB.
+// ShadowBudget returns the host memory for the shadows of a VM with that much RAM. It is enough to map all of the RAM
+// once in pages of 4 KiB.
 func ShadowBudget(ram uint64) uint64 { return ram/128 + 2<<20 }
 
 // NewShadow gives the table its Shadow, before a vCPU runs. state is zeroed, and outlives the Shadow.
@@ -94,8 +94,8 @@ func (s *Shadow) Close() {
 	t.freeTable(s.state.Empty)
 }
 
-// AttachShadow connects the Shadow of the Space's stage-2 table, before a vCPU or a dirty log runs. The
-// logs then see L2's writes, and the Shadow sees those of devices.
+// AttachShadow connects the Shadow of the Space's stage-2 table, before a vCPU or a dirty log runs. The logs then see
+// L2's writes, and the Shadow sees the devices' writes.
 func (s *Space) AttachShadow(shadow *Shadow) {
 	shadow.logWrite = func(g GPA) {
 		if s.logs.running() {
@@ -109,8 +109,8 @@ func (s *Space) AttachShadow(shadow *Shadow) {
 	s.logs.attach(shadow)
 }
 
-// Touch does to the entry of a page of RAM what the processor does at an access, so that
-// Walker.Page finds it. It reports false if the page needs a stage-2 fault first.
+// Touch sets the accessed and dirty flags of a page of RAM, as the processor would at an access, so that Walker.Page
+// finds the page. It reports false if the page needs a stage-2 fault first.
 func (s *Shadow) Touch(g GPA, access Prot) bool {
 	t := s.table
 	t.change.Lock()
@@ -123,8 +123,8 @@ func (s *Shadow) Touch(g GPA, access Prot) bool {
 	return true
 }
 
-// use records an access that bypasses the Table. With the dirty flag set, Table.Clean revokes the
-// right to write, and the next write is logged again.
+// use records an access that bypasses the Table, in the Table's flags and in the dirty logs. Since the dirty flag is
+// set, Table.Clean later revokes the shadow's right to write, and the next write is logged again.
 func (s *Shadow) use(p leaf, g GPA, access Prot) {
 	flags := s.table.format.Accessed
 	if access&Write != 0 {

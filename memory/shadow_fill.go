@@ -53,8 +53,8 @@ func (s *Shadow) tryFill(key uint64, g GPA, access Prot, exclude GPA) (_ Transla
 	return w.Translation, ShadowRoot{key, s.state.Epoch.Load(), top.frames[0]}, false
 }
 
-// source is what a shadow entry of level l is made from: L1's entry, or below L1's large page the address
-// of a part of that.
+// source returns what a shadow entry of level l is derived from. That is L1's entry of the same level, or, inside one
+// of L1's large pages, the address of the part that the shadow entry covers.
 func (w *guestWalk) source(l int) uint64 {
 	if l < w.level {
 		return uint64(w.GPA) &^ (span(l) - 1)
@@ -121,8 +121,8 @@ func (s *Shadow) setPage(n *shadowTable, i, source, entry uint64) {
 
 // dropEntry removes the page of entry i, or makes its table an orphan.
 //
-// It causes no flush. A TLB may keep L1's old translation until L1 flushes, and the Table's entry still
-// allows all that was cached: a change of that one raises the generation.
+// It needs no flush. A TLB may keep L1's old translation until L1 flushes. And the Table's entry still allows all that
+// was cached, because a change of that entry raises the generation.
 func (s *Shadow) dropEntry(n *shadowTable, i uint64) {
 	e := n.entries[i].Load()
 	if !s.table.format.isPage(e, n.level) {
@@ -153,15 +153,16 @@ func (s *Shadow) dropTable(n *shadowTable) {
 	s.pool.retire(n)
 }
 
-// locked runs one bounded step of a longer work. The node's reclaimer needs the lock in between.
+// locked runs one bounded step of a longer task under Table.change. The node's reclaimer needs that lock between the
+// steps.
 func (s *Shadow) locked(step func()) {
 	s.table.change.Lock()
 	defer s.table.change.Unlock()
 	step()
 }
 
-// dropOrphans drops the tables that have lost their parent, and so all below them. Other vCPUs cannot
-// prolong that for ever: the caller holds flushing, so no table is freed meanwhile.
+// dropOrphans drops the tables that have lost their parent, and all tables below them. Other vCPUs cannot prolong this
+// for ever: the caller holds flushing, so no table is freed and reused meanwhile.
 func (s *Shadow) dropOrphans() {
 	for more := true; more; {
 		s.locked(func() {
@@ -176,7 +177,8 @@ func (s *Shadow) dropOrphans() {
 	}
 }
 
-// recycle frees the retired tables, and the oldest ones with them if those are few.
+// recycle frees the retired tables. If they are few, it retires the oldest tables first, so that the flush is worth its
+// cost.
 func (s *Shadow) recycle() {
 	s.flushing.Lock()
 	defer s.flushing.Unlock()
@@ -189,7 +191,8 @@ func (s *Shadow) recycle() {
 	})
 }
 
-// flush is Table.Flush, and frees the retired tables. It releases Table.change meanwhile.
+// flush makes all CPUs drop their translations, and then frees the retired tables. The caller holds Table.change, which
+// flush releases meanwhile.
 func (s *Shadow) flush() {
 	t, retired := s.table, s.pool.takeRetired()
 	if len(retired) != 0 {

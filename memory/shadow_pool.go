@@ -11,7 +11,7 @@ type shadowTable struct {
 
 	id             uint32
 	level          int
-	used, children int    // entries, and those of them that lead to a table
+	used, children int    // the number of entries, and how many of them lead to a table
 	flags          uint64 // L1's accessed and dirty flags
 
 	parent *shadowTable
@@ -30,7 +30,8 @@ func (n *shadowTable) detach() {
 	}
 }
 
-// agrees reports whether entry i is still right for an entry of L1: that has at most gained flags.
+// agrees reports whether entry i is still right for an entry of L1. L1's entry may only have gained accessed and dirty
+// flags.
 func (n *shadowTable) agrees(i, source uint64) bool { return n.sources[i]|source&n.flags == source }
 
 const (
@@ -111,8 +112,8 @@ func (p *shadowPool) freeFrames(frames []HPA) {
 	}
 }
 
-// victim returns the next table to recycle, or nil when enough are retired. Ids are reused in order, so
-// it is about the oldest of those that have none below them.
+// victim returns the next table to recycle, or nil when enough are retired. Only a table without children is taken. IDs
+// are reused in order, so it is roughly the oldest such table.
 func (p *shadowPool) victim() *shadowTable {
 	if len(p.retired) >= min(p.live/recycleShare, maxRecycle) {
 		return nil

@@ -1,28 +1,28 @@
 package memory
 
-// This file is the reverse map, from a page of the VM to the shadow entries that map it, and what the
-// Table does through it.
+// This file has the reverse map, which leads from a page of the VM to the shadow entries that map it. The Table uses it
+// to pass its own changes on to the shadows.
 
 import "sync/atomic"
 
 // shadowLink names the neighbours of an entry in its list, each by its table's id and its index; 0 is none.
 type shadowLink struct{ previous, next uint32 }
 
-// maxChunkEntries bounds the work of a change of one chunk, however often L1 maps its pages. At that number
-// all its entries are dropped.
+// maxChunkEntries bounds the work for a change of one chunk, however often L1 maps its pages. When a chunk reaches that
+// many shadow entries, all of them are dropped.
 const maxChunkEntries = 32 * entryCount
 
-// shadowChunk is what a Shadow knows of 2 MiB of the VM.
+// shadowChunk is the reverse map for 2 MiB of the VM's memory.
 type shadowChunk struct {
 	entries int                 // in all its lists
 	large   uint32              // the first entry that maps all of it
 	small   *[entryCount]uint32 // the first for each page; nil until there is one
-	// protected are those of L1's tables that Sync has write-protected. Devices read it without a lock.
+	// protected has a bit for each of L1's tables that Sync has write-protected. Devices read it without a lock.
 	protected [wordsPerChunk]atomic.Uint64
 	tables    PageSet // all of L1's tables
 }
 
-// shadowIndex finds chunks without a lock. It has only those that the Table has mapped at some time.
+// shadowIndex finds chunks without a lock. It has only the chunks that the Table has mapped at some time.
 type (
 	radix[T any] [entryCount]atomic.Pointer[T]
 	shadowIndex  struct {
@@ -109,8 +109,8 @@ func (s *Shadow) each(entry uint32, f func(n *shadowTable, i uint64)) {
 	}
 }
 
-// restrict follows a change of the Table's entry for the page of level l at g: its shadow entries keep at
-// most the rights of the new entry, and the right to write only if that is dirty.
+// restrict is called after a change of the Table's entry for the page of level l at g. The page's shadow entries keep
+// at most the rights of the new entry. They stay writable only if that entry is dirty.
 func (s *Shadow) restrict(g GPA, l int, entry uint64) {
 	f := &s.table.format
 	rights := f.prot(entry)
@@ -141,15 +141,15 @@ func (s *Shadow) restrict(g GPA, l int, entry uint64) {
 	}
 }
 
-// split follows the split of the Table's large page at g.
+// split drops the shadow entries that map the Table's large page at g, after that page was split.
 func (s *Shadow) split(g GPA) {
 	if c := s.chunks.find(g); c != nil {
 		s.each(c.large, s.dropEntry)
 	}
 }
 
-// accessed is Table.Accessed for what L2 uses of the chunk at g, L1's tables included. Where the
-// processor sets no flags, a reset drops the entries, and Fill reports their next use.
+// accessed returns the pages of the chunk at g that L2 has used, and L1's tables in it. If the processor sets no
+// accessed flags, a reset drops the entries instead, and Fill reports their next use.
 func (s *Shadow) accessed(g GPA, reset bool) (pages PageSet) {
 	c, t := s.chunks.find(g), s.table
 	if c == nil {

@@ -1,6 +1,6 @@
 package memory
 
-// This file follows L1's changes of its tables.
+// This file keeps the shadows in step with L1's changes of its tables.
 
 import (
 	"maps"
@@ -90,8 +90,8 @@ func (c *shadowChunk) unprotect(g GPA) {
 	c.protected[pageIndex(g)/64].And(^(uint64(1) << (pageIndex(g) % 64)))
 }
 
-// written makes L1's tables in [g, g+n) stale. It follows a device's write, and precedes a change of the
-// Table after which the guest could write without a fault.
+// written marks L1's tables in [g, g+n) as stale. It is called after a device's write, and before any change of the
+// Table that would let the guest write without a fault.
 func (s *Shadow) written(g GPA, n uint64) {
 	for end := g + GPA(n); g < end; {
 		c, next := s.chunks.find(g), min(end, g&^largeMask+GPA(Page2M))
@@ -104,8 +104,8 @@ func (s *Shadow) written(g GPA, n uint64) {
 	}
 }
 
-// Sync drops what L1's tables no longer say. It is the part of L1's TLB flush that all vCPUs share; the
-// caller flushes its own TLB too. The caller holds no lock that an exit needs.
+// Sync drops the shadow entries that L1's tables no longer justify. It is the part of L1's TLB flush that all vCPUs
+// share; the caller also flushes its own TLB. The caller holds no lock that an exit needs.
 func (s *Shadow) Sync() {
 	s.flushing.Lock()
 	defer s.flushing.Unlock()
@@ -128,7 +128,7 @@ func (s *Shadow) Sync() {
 	s.dropOrphans()
 }
 
-// protect write-protects one of L1's tables, or leaves it stale.
+// protect write-protects one of L1's tables. If it cannot, the table stays stale.
 func (s *Shadow) protect(g GPA) {
 	if s.sources[g] == nil {
 		return
@@ -142,8 +142,8 @@ func (s *Shadow) protect(g GPA) {
 	setBit(s.chunks.get(g).protected[:], pageIndex(g))
 }
 
-// compare drops the entries of a mirror that differ from L1's table. The mirror is dropped whole if it is
-// left empty, since L1 may use the page for data now, or if the table cannot be read.
+// compare drops the entries of a mirror that differ from L1's table. It drops the whole mirror if L1's table cannot be
+// read, or if no entry is left, since L1 may use the page for data now.
 func (s *Shadow) compare(n *shadowTable) {
 	table := s.table.walker.ram(n.source)
 	for i, left := uint64(0), n.used; table != nil && left > 0; i++ {

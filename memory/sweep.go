@@ -1,6 +1,6 @@
 package memory
 
-// sweep goes once round the chunks of plain RAM that have page records. It is not safe for concurrent use.
+// sweep visits each chunk of plain RAM with page records once. It is not safe for concurrent use.
 type sweep struct {
 	slots []*slot // all
 	start GPA

@@ -65,7 +65,7 @@ func (q *waitQueue) endRound() {
 	q.wake()
 }
 
-// Wake makes all accesses that wait try again, except those of parked vCPUs.
+// Wake makes all accesses that wait try again. Parked vCPUs stay parked.
 func (s *Space) Wake() { s.waiters.wake() }
 
 func (q *waitQueue) wake() {
@@ -74,7 +74,8 @@ func (q *waitQueue) wake() {
 	q.mu.Unlock()
 }
 
-// loaded is wake after the load of a page has ended, which also unparks the vCPUs that wait for it.
+// loaded wakes the waiting accesses after the load of a page has ended, and also unparks the vCPUs that wait for that
+// page.
 func (q *waitQueue) loaded(page GPA) {
 	q.mu.Lock()
 	q.unpark(func(x *parked) bool { return x.page == page })
@@ -155,13 +156,13 @@ func (q *waitQueue) waitFor(try, abort func() error) error {
 	}
 }
 
-// Demand is Fault for an access from Go: it waits until the page is present. Only a Space that is
-// not dynamic fails with ErrNoFrames, since nobody would reclaim a frame for it.
+// Demand makes a page present for an access from Go, and waits until it is. Only a Space that is not dynamic fails with
+// ErrNoFrames, since nobody would reclaim a frame for it.
 func (s *Space) Demand(g GPA, access Prot) error {
 	return s.waiters.insist(func() error { return s.Fault(g, access) }, nil)
 }
 
-// demand is Demand by the slots' own addresses.
+// demand does the work of Demand, for one of the slots' own addresses.
 func (s *Space) demand(g GPA) error {
 	return s.waiters.insist(func() error { return s.fault(s.slots.find(g), g, Read) }, nil)
 }

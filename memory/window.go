@@ -48,7 +48,7 @@ func (w *Windows) Open() (Section, error) {
 	return w.find(section)
 }
 
-// TryOpen is Open that neither waits nor faults: false if a page has no frame.
+// TryOpen opens the windows without waiting or faulting. It reports false if a page has no frame.
 func (w *Windows) TryOpen() (Section, bool) {
 	s := w.space
 	section := s.Enter()

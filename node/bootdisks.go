@@ -14,7 +14,7 @@ import (
 	"ringo/storage/medium"
 )
 
-// mirrorReview is how often the disks of a mirrored node.state are looked at.
+// mirrorReview is how often the disks of a mirrored node.state are checked.
 const mirrorReview = 15 * time.Second
 
 // bootDisk is a disk with two images of Ringo.
@@ -23,7 +23,7 @@ type bootDisk struct {
 	name string
 }
 
-// bootDisks are those of one node: one, or those of an installation on two disks.
+// bootDisks lists the disks that a node boots from: one, or two for a mirrored installation.
 type bootDisks []bootDisk
 
 func (all bootDisks) String() string {
@@ -34,7 +34,7 @@ func (all bootDisks) String() string {
 	return strings.Join(names, " and ")
 }
 
-// each stops at the first disk for which f fails.
+// each calls f for each disk, and stops at the first error.
 func (all bootDisks) each(f func(bootDisk) error) error {
 	for _, d := range all {
 		if err := f(d); err != nil {
@@ -44,7 +44,7 @@ func (all bootDisks) each(f func(bootDisk) error) error {
 	return nil
 }
 
-// withDefault returns those whose default is a slot.
+// withDefault returns the disks that have a slot as their default.
 func (all bootDisks) withDefault(slot string) (some bootDisks, err error) {
 	err = all.each(func(d bootDisk) error {
 		usual, err := d.Default()
@@ -56,7 +56,7 @@ func (all bootDisks) withDefault(slot string) (some bootDisks, err error) {
 	return some, err
 }
 
-// agreeOn reports whether all have the same image in a slot.
+// agreeOn reports whether all disks have the same image in a slot.
 func (all bootDisks) agreeOn(slot string) (bool, error) {
 	if len(all) == 1 {
 		return true, nil
@@ -121,8 +121,8 @@ func (n *Node) mayHaveBooted(m *medium.Medium) bool {
 	return err == nil && !other
 }
 
-// commonDefault returns the default slot of all disks. One that has missed an update first gets the running
-// image as its default. The caller holds updating.
+// commonDefault returns the default slot of all disks. A disk that has missed an update first gets the running image as
+// its default. The caller holds updating.
 func (n *Node) commonDefault(all bootDisks) (string, error) {
 	usual, err := all[0].Default()
 	if err != nil {
@@ -191,9 +191,9 @@ func (n *Node) bootDiskProblems() []health.Problem {
 		return nil
 	}
 	switch have, unequal := m.Partitions(), n.unequalBootDisks.Load(); {
-	case len(have) == 1 && m.Rival() != "":
+	case len(have) == 1 && m.Diverged() != "":
 		return []health.Problem{health.Criticalf(health.BootDisk, "",
-			"the settings on %s and %s differ, since each was used while the other was missing; the node uses the first, and ringoctl node replace-boot-disk overwrites the second", have[0], m.Rival())}
+			"the settings on %s and %s differ, since each was used while the other was missing; the node uses the first, and ringoctl node replace-boot-disk overwrites the second", have[0], m.Diverged())}
 	case len(have) == 1:
 		return []health.Problem{health.Criticalf(health.BootDisk, "",
 			"only %s is left of the two boot disks; give the node another with ringoctl node replace-boot-disk", n.Disks.Describe(have[0].Whole()))}

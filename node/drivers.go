@@ -37,7 +37,7 @@ const (
 
 // drivers is the state of the node's start as far as driver VMs go.
 type drivers struct {
-	pack    *driverpack.Pack // that of the boot loader, once it is parsed
+	pack    *driverpack.Pack // the pack that the boot loader has passed, once it is parsed
 	packErr error
 	began   time.Time
 	// The configuration's lock guards these after Load.
@@ -275,7 +275,7 @@ func (n *Node) addPorts(records []inventory.Name) (added bool) {
 	return added
 }
 
-// addLatePorts is addPorts after Load.
+// addLatePorts adds the ports that appear after Load.
 func (n *Node) addLatePorts() {
 	defer n.Log.Recover("a new NIC")
 	tx := n.Config.Lock()

@@ -59,8 +59,8 @@ type Host struct {
 	// SteerClock moves the machine's clock by step, and lets it run faster by so many
 	// billionths. Without it no time server is asked.
 	SteerClock func(step time.Duration, perBillion int64)
-	// Slot is that of the image that runs, on a disk with two (package medium); empty if it
-	// came another way.
+	// Slot is the slot of the running image, on a disk with two slots (package medium); empty if the node was booted in
+	// another way.
 	Slot string
 	// BootBundle is the bundle that the boot loader has passed, if that is known. It tells the boot
 	// disk from others with two slots.
@@ -72,7 +72,7 @@ type Host struct {
 	Report func() string
 	// DialSAN connects to a portal of a SAN, or to a NAS; nil: by the node's networks.
 	DialSAN func(ctx context.Context, protocol, address string) (net.Conn, error)
-	// OpenShare returns the client of a share on a NAS; nil: that of NFS or SMB.
+	// OpenShare returns the client of a share on a NAS. If it is nil, the node uses its NFS or SMB client.
 	OpenShare func(share.Config) (share.FS, error)
 	// Disks and NICs are the machine's own.
 	Disks []hostdisk.Disk

@@ -19,9 +19,9 @@ const trialLimit = 5 * ProofTime
 // ImageOnTrial reports whether the running image was booted once, and is not the default yet.
 func (n *Node) ImageOnTrial() bool { return n.onTrial.Load() }
 
-// Prove is called when the node provides all that its bundle configures. It makes the running image the
-// default after ProofTime, as soon as the node is a full member of its cluster if it has one, and its
-// driver VMs are ready. It does not while the node goes down, since a restart is the way back.
+// Prove ends the trial of the running image. It is called when the node provides all that its bundle configures. It
+// waits for ProofTime, for the node's driver VMs, and until the node is a full member of its cluster, if it has one.
+// Then it makes the image the default. It does not while the node goes down, since a restart is the way back.
 func (n *Node) Prove(member func() bool) {
 	n.detectTrial()
 	if !wait.Sleep(n.life, ProofTime) {
@@ -45,7 +45,7 @@ func (n *Node) Prove(member func() bool) {
 	n.Pools.ImageProven()
 }
 
-// trialWait says what the end of a trial waits for; empty if nothing.
+// trialWait returns what the end of the trial waits for; "" if nothing.
 func (n *Node) trialWait(member func() bool) string {
 	switch {
 	case !member():
@@ -88,7 +88,7 @@ func (n *Node) detectTrial() {
 	}
 }
 
-// keepImage makes the running image the default if it may, or says why it is not that afterwards.
+// keepImage makes the running image the default. If the image is not the default afterwards, it returns why.
 func (n *Node) keepImage() (why string) {
 	n.updating.Lock()
 	defer n.updating.Unlock()

@@ -13,8 +13,8 @@ import (
 	"ringo/storage/localpool"
 )
 
-// NewPoolDisks checks that nothing in ringo.yaml has some disks or partitions, and describes them for a local
-// pool. No two may lie on one disk, also with those of the pool, which may be nil.
+// NewPoolDisks describes some disks or partitions for a local pool. It refuses one that anything in ringo.yaml uses. No
+// two may lie on the same disk, nor on a disk that the pool has already. pool may be nil.
 func (n *Node) NewPoolDisks(pool *localpool.Pool, names []string, erase bool) (all []clusterpool.NewLUN, err error) {
 	tx := n.Config.Lock()
 	b, vms := tx.Bundle(), n.VMs.DiskUsers(tx)
@@ -91,7 +91,7 @@ func (n *Node) CheckNotInCluster(disk string) error {
 	return nil
 }
 
-// DefinePool puts a local pool into ringo.yaml, in the place of one of its name that cannot be used.
+// DefinePool adds a local pool to ringo.yaml, replacing an unusable pool of the same name.
 func (n *Node) DefinePool(d *storage.Draft) error {
 	return d.Define(func() error {
 		return n.Editor.Change(func(t *settings.Tree) error {

@@ -223,16 +223,16 @@ func (n *Node) checkPCI(tx store.Tx, next *bundle.Bundle) error {
 	return nil
 }
 
-// unbindStored is unbindPCI at the node's start.
+// unbindStored takes the devices of the stored node.pci from Ringo's own drivers, at the node's start.
 func (n *Node) unbindStored() {
 	tx := n.Config.Lock()
 	defer tx.Unlock()
 	n.unbindPCI(tx, true)
 }
 
-// unbindPCI takes the devices of node.pci from Ringo's own drivers. Those of the bundle's entries never
-// had one; the stored entries are known only after the drivers have started. A device goes to a driver
-// VM, or leaves the driver that serves its virtual functions, only at the node's start.
+// unbindPCI takes the devices of node.pci from Ringo's own drivers. The devices that the bundle names never had a
+// driver, but the stored entries are known only after the drivers have started. A device goes to a driver VM, or leaves
+// the driver that serves its virtual functions, only at the node's start.
 func (n *Node) unbindPCI(tx store.Tx, starting bool) {
 	b := tx.Bundle()
 	for _, d := range n.pciDevices() {

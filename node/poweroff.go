@@ -17,7 +17,7 @@ func (n *Node) PowerOff(ctx context.Context) error {
 	return n.shutDown(ctx, "powering off", n.host.PowerOff)
 }
 
-// Restart is PowerOff with a reboot.
+// Restart shuts the node down like PowerOff, and reboots the machine.
 func (n *Node) Restart(ctx context.Context) error {
 	if n.host.Restart == nil {
 		return fmt.Errorf("%w: it has no way to restart the machine", ErrHost)
@@ -25,7 +25,8 @@ func (n *Node) Restart(ctx context.Context) error {
 	return n.shutDown(ctx, "restarting", n.host.Restart)
 }
 
-// EndBy is PowerOff, or Restart if the machine can, that does not wait for VMs and storage beyond a time.
+// EndBy powers the node off, or restarts it if restart is set and the machine can. It waits for VMs and storage only
+// until end.
 func (n *Node) EndBy(ctx context.Context, end time.Time, restart bool) error {
 	what, last := "powering off", n.host.PowerOff
 	if restart && n.host.Restart != nil {
@@ -39,8 +40,8 @@ func (n *Node) EndBy(ctx context.Context, end time.Time, restart bool) error {
 	return n.shutDown(ctx, what, last)
 }
 
-// once is sync.OnceFunc for a function that takes time. Later callers wait on a channel, since a
-// simulation's clock stands still while a goroutine waits for a mutex.
+// once returns a function that calls f only once, like sync.OnceFunc, for an f that takes time. Later callers wait on a
+// channel, since a simulation's clock stands still while a goroutine waits for a mutex.
 func once(f func()) func() {
 	var called atomic.Bool
 	done := make(chan struct{})

@@ -94,7 +94,7 @@ func (n *Node) watchProblems() {
 	}
 }
 
-// logMemoryProblems logs those of dynamic memory that are new.
+// logMemoryProblems logs the new problems of dynamic memory.
 func (n *Node) logMemoryProblems(last, now []health.Problem) {
 	for _, p := range now {
 		if (p.Kind == health.MemoryShort || p.Kind == health.Swap) && !slices.Contains(last, p) {

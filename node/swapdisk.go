@@ -14,7 +14,7 @@ import (
 // sanSwapTime bounds the opening of a LUN as swap, which the start of a VM may wait for.
 const sanSwapTime = 20 * time.Second
 
-// memorySettings is overcommit.Env.Settings.
+// memorySettings returns the node's settings for dynamic memory.
 func (n *Node) memorySettings() overcommit.Settings {
 	c := n.Config.Node()
 	s := overcommit.Settings{Node: c.Name, Unbacked: c.MemoryUnbacked}

@@ -10,13 +10,13 @@ import (
 	"ringo/storage/medium"
 )
 
-// ErrNoMedium says that another image of Ringo has no place to be put to.
+// ErrNoMedium says that the node has no slot for another image of Ringo.
 var ErrNoMedium = errcode.Conflict.New("this node was not started from a disk with two images of Ringo", "")
 
-// Slot is where the image that runs lies on a disk with two; empty if it came another way.
+// Slot returns the slot of the running image on its boot disk; "" if the node was booted in another way.
 func (n *Node) Slot() string { return n.host.Slot }
 
-// Level is the release whose formats and features the node uses.
+// Level returns the release whose formats and features the node uses.
 func (n *Node) Level() release.Level { return n.Config.Store().Level() }
 
 // CanGoBack reports whether the node's upgrade is known not to be final.

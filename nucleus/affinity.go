@@ -8,7 +8,7 @@ type cpuSet = [MaxCPUs / 64]atomic.Uint64
 var (
 	// noCPUs stays empty, and guestFree has the CPUs that run no guests.
 	noCPUs, guestFree cpuSet
-	// firstGuestCPU is the first CPU that does.
+	// firstGuestCPU is the first CPU that runs guests.
 	firstGuestCPU uint32
 )
 

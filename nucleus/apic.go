@@ -127,7 +127,7 @@ func interruptInService() bool {
 func startTimer() {
 	if tscDeadline {
 		apicWrite(apicLVTTimer, lvtTSCDeadline|vectorTimer)
-		reg.Fence() // the deadline's register does not wait for that of a page
+		reg.Fence() // a write to the deadline MSR is not ordered after a write to the APIC's page
 		return
 	}
 	apicWrite(apicLVTTimer, vectorTimer)

@@ -17,9 +17,9 @@ import (
 
 const (
 	reservedMicros = 100
-	// Reserved turns take one of so many parts of a CPU.
+	// Reserved turns take at most 1/reservedParts of a CPU.
 	reservedParts = 3
-	// One is due so many slices after the last background turn at the latest.
+	// A reserved turn is due at most maxGapSlices slices after the last background turn.
 	maxGapSlices = 20
 )
 
@@ -41,8 +41,8 @@ var background struct {
 	spare cpuSet
 }
 
-// inBackground reports whether t belongs to the class now. While the runtime stops the world, all wait for
-// every thread, so none does.
+// inBackground reports whether t is in the background class now. No thread is while the runtime stops the world, since
+// everything then waits for every thread.
 func (t *Thread) inBackground() bool { return (t.background != 0 || t.collects()) && !worldStops() }
 
 func pushBackground(t *Thread) {
@@ -73,7 +73,7 @@ func popBackground(turn uint32) (t *Thread) {
 	return t
 }
 
-// readyBackground queues t, and has an idle CPU run it, or else c, the calling one, in a reserved turn.
+// readyBackground queues t and wakes an idle CPU for it. If none is idle, the calling CPU c runs it in a reserved turn.
 func (c *CPU) readyBackground(t *Thread) {
 	pushBackground(t)
 	n, ok := takeIdle(t.cpu, &background.spare)
@@ -130,7 +130,7 @@ func (c *CPU) spareThread() *Thread {
 	return popBackground(turnSpare)
 }
 
-// beginBackgroundTurn is the end of dispatch for a thread from popBackground.
+// beginBackgroundTurn completes the dispatch of a thread from popBackground.
 func (c *CPU) beginBackgroundTurn(t *Thread) {
 	c.turn, t.turn, c.turnStart = t.turn, turnOrdinary, t.started
 	if c.turn == turnSpare {
@@ -144,7 +144,7 @@ func (c *CPU) beginBackgroundTurn(t *Thread) {
 	c.armBy(c.sliceEnd)
 }
 
-// endBackgroundTurn puts the next reserved turn off. Spare time counts towards the share, but builds up no debt.
+// endBackgroundTurn postpones the next reserved turn. Spare time counts towards the share, but builds up no debt.
 func (c *CPU) endBackgroundTurn(now uint64) {
 	if c.interleaving.displaced == 0 { // else it is part of that
 		c.chargeBackground(c.reservedAt, now-c.turnStart)
@@ -157,13 +157,14 @@ func (c *CPU) endBackgroundTurn(now uint64) {
 	c.turn = turnOrdinary
 }
 
-// chargeBackground makes the next reserved turn due when ticks are no more than their share of the time since from.
+// chargeBackground charges ticks of background work: the next reserved turn is due once they are no more than the
+// class's share of the time since from.
 func (c *CPU) chargeBackground(from, ticks uint64) {
 	c.reservedAt = min(from+reservedParts*ticks, c.turnStart+maxGapSlices*reservedSlice())
 }
 
-// scheduleReview has c look again whether its thread has joined the class, at doubling intervals: the runtime
-// turns any thread into a collector's without a system call.
+// scheduleReview makes c check, at doubling intervals, whether its thread has joined the class. The runtime can make
+// any thread a GC worker without a system call.
 func (c *CPU) scheduleReview(now uint64) {
 	c.reviewAt, c.staleTimer = now+c.reviewAfter, 1
 	c.reviewAfter = min(2*c.reviewAfter, sliceMicros*ticksPerUs)

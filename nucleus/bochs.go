@@ -6,8 +6,7 @@ import (
 	"ringo/x86/emulator"
 )
 
-// unannouncedEmulator reports whether this is Bochs, which lacks CPUID's hypervisor bit. ecx is that
-// of leaf 1.
+// unannouncedEmulator reports whether this is Bochs, which lacks CPUID's hypervisor bit. ecx is ECX of leaf 1.
 func unannouncedEmulator(ecx uint32) bool {
 	return ecx&x86.CPUID1ECXVMX != 0 && uint32(reg.ReadMSR(x86.MSRVMXBasic)) == emulator.BochsRevision
 }

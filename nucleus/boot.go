@@ -123,8 +123,8 @@ func ramTop() (top phys) {
 // frameBytes is the size of the frame table for memory up to top, in whole frames.
 func frameBytes(top phys) phys { return (top>>pageShift + pageSize - 1) &^ (pageSize - 1) }
 
-// growFrames makes the RAM above 4 GiB allocatable. The table for it lies there too:
-// that of a large machine has no room below.
+// growFrames makes the RAM above 4 GiB allocatable. The frame table for it lies above 4 GiB too, since a large
+// machine's table has no room below.
 func growFrames() {
 	top, low := ramTop(), frameBytes(frameTop)
 	if top <= frameTop {

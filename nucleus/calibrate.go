@@ -6,11 +6,10 @@ import (
 	"ringo/nucleus/reg"
 )
 
-// The frequencies of the TSC and of the local APIC timer are measured against a timer
-// whose own is known: the HPET, the ACPI timer or the PIT, the first that is there and
-// counts. All three are sampled together, in windows of 10 ms; a sample that took
-// long, because the processor was away in firmware or under a hypervisor, is taken
-// again. Where CPUID names the crystal's frequency, that of the TSC follows exactly.
+// The frequencies of the TSC and of the local APIC timer are measured against a timer of known frequency: the first of
+// the HPET, the ACPI timer and the PIT that is there and counts. All three counters are sampled together, in windows of
+// 10 ms. A sample that took long, because the processor was away in firmware or under a hypervisor, is taken again.
+// Where CPUID names the crystal's frequency, the TSC's frequency follows exactly.
 
 const (
 	pitHz       = 1193182
@@ -165,8 +164,7 @@ func (w *clockWindow) add(s clockSample) bool {
 	return w.complete() && precise || w.still >= maxStill
 }
 
-// frequencies are those of the TSC and the APIC timer in Hz; 0 if the source did
-// not count to the end.
+// frequencies returns the frequencies of the TSC and the APIC timer in Hz; 0 if the source did not count to the end.
 func (w *clockWindow) frequencies() (tsc, apic uint64) {
 	if !w.complete() || w.ticks == 0 {
 		return 0, 0
@@ -245,11 +243,11 @@ func apicFrequency(tscHz uint64) uint64 {
 	return mulDiv(ticks, tscHz, passed)
 }
 
-// chooseTSC takes the frequency that CPUID claims if it is exact and a hundredth off the
-// measured one at most. Under an emulator or a hypervisor that passes the leaf on, it is that
-// of another machine; and where somebody has changed the clock that both are derived from,
-// only the timer knows. A base frequency is not exact: a processor of 4000 MHz has a TSC of
-// 4008, and guests whose time is wrong by 0.2 % cannot mend that by NTP.
+// chooseTSC takes the frequency that CPUID claims, if that is an exact one and within 1 % of the measured one.
+//
+// Under an emulator or a hypervisor that passes the leaf on, the claim describes another machine. And where somebody
+// has changed the base clock, only the timer shows the true frequency. A base frequency is not exact: a processor of
+// 4000 MHz has a TSC of 4008, and guests whose time is wrong by 0.2 % cannot mend that by NTP.
 func chooseTSC(measured, claimed uint64, exact bool) uint64 {
 	if !exact || max(claimed, measured)-min(claimed, measured) > measured/100 {
 		return measured

@@ -20,8 +20,8 @@ func SetGuestWanted(wanted func(*Guest) bool) { guestWantedFn = wanted }
 
 const (
 	capPeriodMicros = 50_000
-	// minQuotaMicros is the least run time in a period. A smaller share gets a longer
-	// period: the cost of a shorter turn would be mostly that of scheduling it.
+	// minQuotaMicros is the least run time in a period. A smaller share gets a longer period, because a shorter turn
+	// would mostly be spent on scheduling it.
 	minQuotaMicros = 100
 )
 

@@ -32,7 +32,7 @@ func (g *Guest) use(ticks uint64) {
 	g.vtime += g.weighted(ticks)
 }
 
-// weighted is run time in units that count equal for equal shares.
+// weighted scales run time by the guest's weight, so that guests that have had their shares have equal values.
 func (g *Guest) weighted(ticks uint64) uint64 {
 	if g.Weight == 100 || g.Weight == 0 {
 		return ticks

@@ -8,11 +8,11 @@ import "sync/atomic"
 
 const (
 	coalesceMicros = 50
-	// Coalescing begins after so many interrupts in a row, each within half that time.
+	// Coalescing begins after coalesceAfter interrupts in a row, each within half a period of the one before.
 	coalesceAfter = 4
 )
 
-// coalescing is a CPU's part of this.
+// coalescing is the per-CPU state of interrupt coalescing.
 type coalescing struct {
 	guest  atomic.Uintptr // whose interrupts are collected, or 0
 	until  uint64         // TSC at which that happens next, or 0
@@ -28,7 +28,7 @@ func (g *Guest) coalesced() bool {
 	return c.coalescing.guest.Load() == g.addr() && atomic.LoadUintptr(&c.guest) == g.addr()
 }
 
-// noteInterrupts follows an IPI that has ended an entry of g on c.
+// noteInterrupts is called after an IPI has forced an exit of g on c.
 func (c *CPU) noteInterrupts(g *Guest, now uint64) {
 	s := &c.coalescing
 	if s.until != 0 || g.interrupts.Load() == 0 {

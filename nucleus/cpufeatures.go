@@ -51,7 +51,7 @@ var (
 	lacking, lackingWord uint32
 )
 
-// readFeatures reads those of the calling CPU. A leaf that it does not have counts as 0.
+// readFeatures reads the CPUID features of the calling CPU. A leaf that it does not have counts as 0.
 func readFeatures(f *features) {
 	for i := range featureWords {
 		w := &featureWords[i]

@@ -26,7 +26,7 @@ var deadlineErrata = [...]deadlineErratum{
 	{0x50665, 0, 0x0e000003},
 	{0x50653, 0, 0x01000136}, // Skylake servers
 	{0x50654, 0, 0x02000014},
-	{0x306c0, 15, 0x22}, // and those of each generation for desks and laps
+	{0x306c0, 15, 0x22}, // and each generation's models for desktops and laptops
 	{0x40650, 15, 0x20},
 	{0x40660, 15, 0x17},
 	{0x306d0, 15, 0x25},

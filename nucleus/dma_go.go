@@ -11,8 +11,8 @@ import (
 
 // Memory as devices see it: by host-physical addresses, unless an IOMMU stands between.
 
-// AllocBelow is AllocContiguous for a device that reaches addresses below limit
-// only; 0 is no limit. FreeContiguous gives it back.
+// AllocBelow allocates contiguous memory for a device that reaches only addresses below limit; 0 is no limit.
+// FreeContiguous gives it back.
 func AllocBelow(n, limit uint64) (memory.HPA, error) {
 	order := orderFor(n)
 	if n == 0 || order > maxOrder {

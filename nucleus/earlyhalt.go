@@ -19,7 +19,7 @@ const (
 	probeEvery = 16
 )
 
-// earlyHalt is a guest's part of this.
+// earlyHalt is the per-guest state of early halts.
 type earlyHalt struct {
 	streak  uint32 // requests in a row that the guest has waited for
 	probing bool   // it was entered after the last one, and has not halted soon
@@ -27,7 +27,8 @@ type earlyHalt struct {
 	until   uint64 // TSC at which the early halt ends that is about to begin, or 0
 }
 
-// haltsEarly decides on a request of g, which ran on c. A guest that shares c keeps its turn.
+// haltsEarly reports whether g, which ran on c, halts at once for its request. It never does if it shares c, where it
+// would lose its turn.
 func (c *CPU) haltsEarly(g *Guest, now uint64) bool {
 	e := &g.early
 	if g.kicked.Load()|c.guestCount.Load() != 0 || g.limited() {

@@ -11,9 +11,8 @@ import (
 // Enter lets the guest run until its run function returns VerdictExit. The
 // calling goroutine is locked to its thread.
 //
-// The first call is hopeful: it keeps the P, and comes back after
-// quickTurns at the latest. A guest that needs no Go in that time, or halts, gets the
-// patient form, which gives the P to other goroutines at once; leaving that to
+// The first call is the quick form: it keeps the P, and returns after quickTurns at the latest. A guest that needs no
+// Go in that time, or halts, gets the patient form, which releases the P to other goroutines at once. Leaving that to
 // sysmon would keep them waiting for 20 us to 10 ms.
 func (g *Guest) Enter() error {
 	for {
@@ -44,8 +43,8 @@ func (g *Guest) ExpectCompletion() {
 // Intervals of EnterPolling. Where guests share a CPU they wait for whole slices anyway.
 const pollMicros, sharedPollMicros = 100, 500
 
-// EnterPolling is Enter that calls poll at intervals until that returns false, or else for the last time when the
-// quick form ends. So nothing is left unpolled while the guest waits.
+// EnterPolling enters the guest like Enter, and calls poll at intervals until that returns false. If the quick entry
+// ends first, it calls poll for the last time. So nothing is left unpolled while the guest waits.
 func (g *Guest) EnterPolling(poll func(last bool) (more bool)) error {
 	for more := true; more; {
 		interval := uint64(pollMicros)

@@ -39,7 +39,7 @@ func readSources(nmi bool) (found bool) {
 // PollSources reads the sources that send no NMI. Nucleus code, on the first CPU only.
 func PollSources() { readSources(false) }
 
-// readNMISources is readSources for an NMI.
+// readNMISources reads the firmware's error sources that notify by NMI.
 func readNMISources() bool {
 	if !readingNMI.CompareAndSwap(0, 1) {
 		return true

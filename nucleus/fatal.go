@@ -88,7 +88,7 @@ func leaveVMX() {
 	}
 }
 
-// thisCPUSafe is thisCPU, or nil before GS is set up.
+// thisCPUSafe returns the calling CPU's record, or nil before GS is set up.
 func thisCPUSafe() *CPU {
 	if reg.ReadMSR(x86.MSRGSBase) == 0 {
 		return nil

@@ -50,7 +50,8 @@ func OpenFirmwareErrors() (old []cper.Error, every time.Duration, err error) {
 	return old, every, err
 }
 
-// TakeFirmwareErrors is TakeErrors for errors that the firmware reports. The same goroutine calls it.
+// TakeFirmwareErrors returns the errors that the firmware has reported since the last call. It is called by the
+// goroutine that calls TakeErrors.
 func TakeFirmwareErrors() []HardwareError {
 	for i := range errorSources[:nSources.Load()] {
 		if _, size := cper.Open(errorSources[i].block); size != 0 && !errorSources[i].nmi {

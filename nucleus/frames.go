@@ -76,8 +76,7 @@ func takeFree(p phys, order uint) {
 // undefined.
 func allocBlock(order uint) phys { return allocBelow(order, 0) }
 
-// allocBelow is allocBlock for a block that ends at or below limit, for devices
-// that do not reach all of memory; 0 is no limit.
+// allocBelow allocates a block that ends at or below limit, for devices that do not reach all of memory; 0 is no limit.
 func allocBelow(order uint, limit phys) phys {
 	for {
 		p := takeBelow(order, limit)

@@ -1,8 +1,8 @@
 package nucleus
 
-// glyphs are the characters of ASCII from blank on: a byte for each line, the leftmost dot
-// highest. They are those of the font that drivers/screen uses, without its shades:
-// Inconsolata, by Raph Levien and Cyreal, as golang.org/x/image has it under Go's licence.
+// glyphs are the characters of ASCII from blank on: a byte for each line, the leftmost dot highest. They come from the
+// font that drivers/screen uses, without its shades: Inconsolata, by Raph Levien and Cyreal, as golang.org/x/image has
+// it under Go's licence.
 var glyphs = [95][16]uint8{
 	0:          {0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00},
 	'!' - ' ':  {0x00, 0x00, 0x00, 0x10, 0x10, 0x10, 0x10, 0x10, 0x10, 0x10, 0x10, 0x00, 0x10, 0x10, 0x00, 0x00},

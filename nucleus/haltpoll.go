@@ -34,7 +34,7 @@ func (c *CPU) pollHalt(g *Guest, start, wake uint64) {
 	g.PollTicks.Add(spun)
 }
 
-// adaptHaltPoll takes the length of a halt, and whether another CPU has ended it.
+// adaptHaltPoll adapts the polling window to the last halt: how long it lasted, and whether another CPU ended it.
 func (g *Guest) adaptHaltPoll(halted uint64, woken bool) {
 	switch {
 	case halted > maxHaltPollMicros*ticksPerUs:

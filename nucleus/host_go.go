@@ -14,9 +14,9 @@ import (
 
 // What ordinary Go code may ask of the nucleus.
 
-// Kick is Wake for Go code. A guest whose owner runs Go sees the flag when it is
-// entered: that is where most interrupts of devices come from. So does one that
-// waits for a CPU, unless the host wants its thread back.
+// Kick wakes a guest from Go code. If the guest's owner is running Go, which is where most interrupts of devices come
+// from, the guest sees the flag at its next entry. So does a guest that waits for a CPU, unless the host wants its
+// thread back.
 func (g *Guest) Kick() {
 	g.kicked.Store(1)
 	state := g.state.Load()
@@ -29,7 +29,8 @@ func (g *Guest) Kick() {
 	}
 }
 
-// Interrupt is Kick for an interrupt of a device model, which may wait for a moment while g runs.
+// Interrupt wakes a guest for an interrupt of a device model. Unlike a Kick it may be delayed for a moment while g
+// runs.
 func (g *Guest) Interrupt() {
 	g.kicked.Store(1)
 	if state := g.state.Load(); state != guestIdle && (state != guestRunning || !g.coalesced()) {
@@ -37,7 +38,8 @@ func (g *Guest) Interrupt() {
 	}
 }
 
-// NotifyFromGo is Notify for Go code, which cannot be held up inside it.
+// NotifyFromGo sends the notification of a posted interrupt from Go code. It runs in the nucleus, so the caller cannot
+// be preempted halfway.
 func NotifyFromGo(d *posted.Descriptor) (done bool) {
 	r, _, _ := syscall.RawSyscall(callNotify, uintptr(unsafe.Pointer(d)), 0, 0)
 	return r != 0
@@ -54,10 +56,10 @@ func OnEachCPU(f func()) {
 	syscall.RawSyscall(callEachCPU, 0, 0, 0)
 }
 
-// OnCPU is OnEachCPU for one CPU, by its number. It disturbs no other.
+// OnCPU runs f on the CPU with a number, under the rules of OnEachCPU. It disturbs no other CPU.
 func OnCPU(f func(), cpu uint32) { onCPUs(f, cpu, cpu) }
 
-// onCPUs is OnCPU for two CPUs at once.
+// onCPUs runs f on two CPUs at once.
 func onCPUs(f func(), a, b uint32) {
 	eachCPU.Lock()
 	defer eachCPU.Unlock()
@@ -111,7 +113,7 @@ func FreeContiguous(p memory.HPA, n uint64) {
 // MapMMIO returns an uncached mapping of n bytes of device registers.
 func MapMMIO(p memory.HPA, n uintptr) (unsafe.Pointer, error) { return mapDevice(p, n, uncached) }
 
-// MapFramebuffer is MapMMIO with write-combining.
+// MapFramebuffer maps device memory with write-combining.
 func MapFramebuffer(p memory.HPA, n uintptr) (unsafe.Pointer, error) {
 	return mapDevice(p, n, writeCombining)
 }

@@ -33,7 +33,7 @@ func SetEfficiencyCores(is []bool) {
 	cores.hybrid = true
 }
 
-// takeIdleCore is takeIdleOf for the first thread of a core, of a performance core if possible.
+// takeIdleCore claims an idle CPU that is the first thread of a core, and of a performance core if possible.
 func takeIdleCore(except *cpuSet) (uint32, bool) {
 	if n, ok := takeIdleOf(&cores.performance, except); ok {
 		return n, true

@@ -1,14 +1,16 @@
 package nucleus
 
-// Background work causes work of ordinary host threads, such as the TCP segments of a backup, which cannot be told
-// from that for guests and for the cluster. So while a CPU runs background turns, all the time for which host threads
-// displace its guests puts the next reserved turn off. And guests are interleaved with a long run of host threads:
-// those keep three quarters of the CPU, and wait for half a slice at most.
+// Background work also causes work in ordinary host threads, such as the TCP segments of a backup. That cannot be told
+// apart from work for guests or for the cluster. So while a CPU runs background turns, all the time for which host
+// threads displace its guests postpones the next reserved turn.
+//
+// Guests are also interleaved with a long run of host threads. The threads keep three quarters of the CPU, and wait for
+// half a slice at most.
 
-// activeSlices is for how many slices after a background turn this applies.
+// Interleaving applies for activeSlices slices after a background turn.
 const activeSlices = 100
 
-// interleaving is a CPU's part of this.
+// interleaving is the per-CPU state of interleaving.
 type interleaving struct {
 	displaced uint64 // TSC since when host threads have kept a guest waiting, or 0
 	// A displacement that follows another closely continues it: carried has the ticks so far, ended their end.
@@ -27,7 +29,7 @@ func maxDisplacement() uint64 { return reservedSlice() * 3 / 2 }
 // due is when the current displacement has lasted that long.
 func (s *interleaving) due() uint64 { return s.displaced + maxDisplacement() - s.carried }
 
-// noteDisplacement is called while a host thread runs on c that is no guest's.
+// noteDisplacement is called while c runs a host thread that is not a vCPU's.
 func (c *CPU) noteDisplacement(now uint64) {
 	s := &c.interleaving
 	switch {
@@ -81,7 +83,7 @@ func (c *CPU) holdThreads(now uint64) {
 	c.armBy(s.until)
 }
 
-// releaseThreads ends it, when its time is up or no guest is left.
+// releaseThreads ends the guests' turn, when its time is up or no guest is left.
 func (c *CPU) releaseThreads() {
 	s := &c.interleaving
 	c.lock.lock()

@@ -37,8 +37,8 @@ func (c *CPU) interrupt(vector uint32) {
 		c.timerDue()
 	case vectorResched:
 		c.resched.Store(1)
-		// A quick entry ends: somebody wants its thread, by a signal, or the
-		// CPU, and the patient form of Enter sorts it out.
+		// End a quick entry: a signal wants its thread, or another thread the CPU. The patient form of Enter handles
+		// both.
 		c.guestOver |= c.quick
 		if c.expects.Load() != 0 && (c.busy.Load() != 0 || c.guest != 0) {
 			c.passOver()

@@ -9,7 +9,7 @@ import (
 // 2, chapter 9 "Machine Check Architecture"): what the error banks say is judged by
 // whom it hits. Only a processor whose own state is lost stops the machine.
 
-// Bits of a bank's STATUS. Those of Intel and AMD that differ have the vendor's name.
+// Bits of a bank's STATUS. A bit that differs between Intel and AMD has the vendor's name.
 const (
 	mcValid     = 1 << 63 // Linux: MCI_STATUS_VAL
 	mcOverflow  = 1 << 62 // Linux: MCI_STATUS_OVER
@@ -35,9 +35,8 @@ const (
 	featureControlLMCE = 1 << 20 // of IA32_FEATURE_CONTROL; Linux: FEAT_CTL_LMCE_ENABLED
 )
 
-// The registers of a bank: CTL, STATUS, ADDR, MISC. Those of AMD's scalable
-// architecture have room for any number of banks; the others end where VMX's
-// capabilities begin.
+// The registers of a bank: CTL, STATUS, ADDR, MISC. AMD's scalable architecture has room for any number of banks; the
+// ordinary registers end where VMX's capabilities begin.
 const (
 	mcBank0     = 0x400      // Linux: MSR_IA32_MC0_CTL
 	mcScalable0 = 0xc0002000 // Linux: MSR_AMD64_SMCA_MC0_CTL
@@ -49,7 +48,7 @@ const (
 	mcSTATUS
 	mcADDR
 	mcMISC
-	// Those of a scalable bank alone.
+	// Only a scalable bank has these.
 	mcCONFIG
 	mcIPID
 	mcDESTAT = 8 // a deferred error that STATUS has no room for, or is not to have

@@ -11,9 +11,9 @@ package nucleus
 // goroutine.
 const monitorSleep = 20_000
 
-// monitorSlack is the monitor's timer slack, in nanoseconds. It looks for what has lasted ten
-// milliseconds, and for a P in a system call that blocks: guests give theirs up by themselves. Each of its
-// turns costs a guest an exit.
+// monitorSlack is sysmon's timer slack, in nanoseconds. Each wake-up of sysmon costs a guest an exit, and it need not
+// be punctual: it only looks for work that has lasted ten milliseconds, and for a P in a blocking system call, which
+// guests release by themselves.
 const monitorSlack = 8_000_000
 
 // noteSleep identifies the monitor thread from a sleep of t, and returns how long the sleep may take.

@@ -6,11 +6,11 @@ import "math/bits"
 type Node struct {
 	CPUs         []int
 	Memory, Free uint64 // bytes of RAM
-	// Distance of each node's memory from these CPUs; 10 is that of their own.
+	// Distance has the distance of each node's memory from these CPUs; their own memory has 10.
 	Distance []int
 }
 
-// Nodes are those that the firmware names; none if there is one.
+// Nodes returns the NUMA nodes that the firmware names; nil if there is only one.
 func Nodes() []Node {
 	all := make([]Node, numa.count)
 	for i := range all {

@@ -30,8 +30,8 @@ var (
 	mxcsrMask uint32 = 0xffff
 )
 
-// STAR and SFMASK for the nucleus's SYSCALL: selectors, and the flags that it clears.
-// Linux has the same values, so they need not be exchanged with those of most guests.
+// STAR and SFMASK for the nucleus's SYSCALL: its selectors, and the flags that it clears. Linux has the same values, so
+// for most guests these MSRs need not be switched.
 const (
 	syscallSelectors = 0x23<<48 | selCode<<32 // there is no SYSRET
 	syscallClears    = 0x257fd5               // every flag but VM, VIF and VIP

@@ -5,13 +5,13 @@ import "sync"
 // Processor is a CPU by its number. Its methods run on that CPU, and are slow.
 type Processor uint32
 
-// ReadMSR is ReadMSRSafe on p.
+// ReadMSR reads an MSR on p, and reports false if that raises #GP.
 func (p Processor) ReadMSR(msr uint32) (uint64, bool) {
 	r := p.access(registerAccess{kind: accessRead, number: msr})
 	return r.value, r.ok
 }
 
-// WriteMSR is WriteMSRSafe on p.
+// WriteMSR writes an MSR on p, and reports false if that raises #GP.
 func (p Processor) WriteMSR(msr uint32, v uint64) bool {
 	return p.access(registerAccess{kind: accessWrite, number: msr, value: v}).ok
 }

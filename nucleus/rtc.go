@@ -2,7 +2,7 @@ package nucleus
 
 import "ringo/nucleus/reg"
 
-// RTC is readRTC for one goroutine.
+// RTC reads the CMOS clock. Only one goroutine may call it.
 func RTC() uint64 { return readRTC() }
 
 // readRTC reads the time of day from the CMOS clock, in seconds of the epoch,

@@ -34,8 +34,8 @@ func nextQueued(from uint32) uint32 {
 func setIdle(n uint32)   { idleMask[n/64].Or(1 << (n % 64)) }
 func clearIdle(n uint32) { idleMask[n/64].And(^uint64(1 << (n % 64))) }
 
-// takeIdle finds an idle CPU, prefer first and then its neighbours on the same node, and
-// claims it by clearing its bit. It takes none of except.
+// takeIdle claims an idle CPU that is not in except, by clearing its bit. It tries prefer first, and then its
+// neighbours on the same NUMA node.
 func takeIdle(prefer uint32, except *cpuSet) (uint32, bool) {
 	if nCPU.Load() <= 64 && idleMask[0].Load()&^except[0].Load() == 0 {
 		return 0, false
@@ -62,7 +62,7 @@ func takeIdle(prefer uint32, except *cpuSet) (uint32, bool) {
 	return takeIdleOf(nil, except)
 }
 
-// takeIdleOf is takeIdle for the CPUs of a mask, nil for all.
+// takeIdleOf claims an idle CPU among the CPUs in mask, or among all if mask is nil.
 func takeIdleOf(mask, except *cpuSet) (uint32, bool) {
 	for i := uint32(0); i <= nCPU.Load()/64 && i < uint32(len(idleMask)); i++ {
 		allowed := ^except[i].Load()
@@ -143,10 +143,9 @@ func ready(t *Thread) {
 	}
 }
 
-// wakeIdle pokes an idle CPU, but none of except, for work that was just queued on
-// CPU n. A CPU may have gone idle since the queue was chosen; one that goes idle
-// later sees the work itself (mayHalt): it announces itself before it looks, and
-// the work was queued before this looks.
+// wakeIdle wakes an idle CPU that is not in except, for work that was just queued on CPU n. A CPU may have gone idle
+// since the queue was chosen. One that goes idle later finds the work itself (mayHalt): it announces that it is idle
+// before it checks the queues, and the work was queued before wakeIdle reads the announcements.
 func wakeIdle(n uint32, except *cpuSet, self *CPU) {
 	if i, ok := takeIdle(n, except); ok {
 		poke(&cpus[i], self)

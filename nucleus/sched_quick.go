@@ -21,10 +21,10 @@ const quickMicros = 100
 // P, and while nobody has one to spare nobody polls for events.
 const quickTurns = 10
 
-// limitQuick ends the quick entry of g that runs at the end of quickMicros, if it
-// is still the same one then. That timer costs an exit, so unless the CPU is contended
-// it is set only for the end of quickTurns, and if no guest waits anywhere, for that of a
-// host thread's slice. Most guests have a timer of their own before.
+// limitQuick ends g's running quick entry after quickMicros, if it is still the same entry then.
+//
+// That timer costs an exit. So unless the CPU is contended, it is set only for the end of quickTurns. If no guest waits
+// anywhere, it is set for the end of a host thread's slice. Most guests have a timer of their own before.
 func (c *CPU) limitQuick(g *Guest, now uint64) {
 	step := quickMicros * ticksPerUs
 	if g.turns == 0 {

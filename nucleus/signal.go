@@ -272,8 +272,8 @@ func threadTrap(t *Thread, vector, code uint64) *Thread {
 	case 16, 19:
 		info.sig, info.code, info.addr = uint32(linux.SIGFPE), 0, t.Regs.RIP
 	case x86.VectorMC:
-		// With an address like that of a nil pointer the runtime makes it a panic of
-		// the goroutine. The log has the true one.
+		// The runtime turns a fault at an address near 0 into a panic of the goroutine, as for a nil pointer. The log
+		// has the true address.
 		info.sig, info.code = uint32(linux.SIGBUS), 2
 	default:
 		info.sig, info.code = uint32(linux.SIGSEGV), 0x80 // SI_KERNEL

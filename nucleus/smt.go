@@ -71,8 +71,8 @@ func SharesCores() bool {
 // parked is how many processors are. They have the last records.
 var parked uint32
 
-// parkCPU starts a processor that is not to be used, for machine checks alone. Those of Intel's
-// processors go to all, and one that has not turned them on resets the machine.
+// parkCPU starts a processor that is not to be used, only for the sake of machine checks. Intel broadcasts them to all
+// processors, and one that has not enabled them resets the machine.
 func parkCPU(id uint32) {
 	parked++
 	n := MaxCPUs - parked

@@ -131,8 +131,8 @@ func (g *Guest) serveSoftirqs() {
 	g.left.ticks += reg.ReadTSC() - start
 }
 
-// failSoftirq makes a panic of a driver what it is on the driver's own goroutine: the
-// end of the program, and not that of the VM whose thread has met it.
+// failSoftirq ends the program after a driver's panic, as that panic would on the driver's own goroutine. Otherwise it
+// would end only the VM whose thread ran the handler.
 func failSoftirq() {
 	if p := recover(); p != nil {
 		go panic(fmt.Sprintf("%v\n\n%s", p, debug.Stack()))

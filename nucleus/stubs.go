@@ -18,11 +18,10 @@ func breakpoint()
 // vmxoff ends VMX operation, in which the CPU is.
 func vmxoff()
 
-// ReadMSRSafe is reg.ReadMSR for a register that the processor may lack: it reports false
-// where that raises #GP.
+// ReadMSRSafe reads an MSR that the processor may lack. It reports false if that raises #GP.
 func ReadMSRSafe(msr uint32) (v uint64, ok bool)
 
-// WriteMSRSafe is reg.WriteMSR for a register, or bits of one, that the processor may lack.
+// WriteMSRSafe writes an MSR that the processor may lack, or may lack bits of. It reports false if that raises #GP.
 func WriteMSRSafe(msr uint32, v uint64) (ok bool)
 
 // clearBuffers executes VERW of a data segment in memory, which does it.
@@ -31,7 +30,8 @@ func clearBuffers()
 func openWindow()
 func haltWindow()
 
-// mwaitWindow is haltWindow in the C-state that hint names. It monitors the cache line of an address.
+// mwaitWindow waits for an interrupt like haltWindow, in the C-state that hint names. It also monitors the cache line
+// of an address.
 func mwaitWindow(line uintptr, hint uint32)
 func pause()
 func lgdt(limit uint16, base uintptr)

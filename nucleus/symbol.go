@@ -15,8 +15,7 @@ const (
 	pclntabEntries = 64
 )
 
-// symbolTable is the address of runtime.pclntab, textStart that of
-// runtime.text.
+// symbolTable returns the address of runtime.pclntab, and textStart returns the address of runtime.text.
 func symbolTable() uintptr
 func textStart() uintptr
 

@@ -40,8 +40,8 @@ func ACPITable(signature string) []byte {
 	return nil
 }
 
-// mapped reports whether the pages of n bytes at v are there: those of a table are, if it lies where the
-// firmware's memory map has something.
+// mapped reports whether the pages of n bytes at v are mapped. A table's pages are, if it lies within the firmware's
+// memory map.
 func mapped(v, n uintptr) bool {
 	for page := v &^ (pageSize - 1); page < v+n; page += pageSize {
 		if pageAt(page) == 0 {
@@ -69,7 +69,7 @@ type FirmwareRange struct {
 	Kind uint32 // ACPI 6.5, table "Address Range Types"
 }
 
-// FirmwareMap is that map, as far as Ringo reaches, in the firmware's order.
+// FirmwareMap returns the firmware's memory map in the firmware's order, as far as Ringo reaches.
 func FirmwareMap() (all []FirmwareRange) {
 	for _, r := range bootInfo.ranges[:bootInfo.nRanges] {
 		all = append(all, FirmwareRange{Range{r.from, r.to}, r.kind})

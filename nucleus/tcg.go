@@ -8,10 +8,9 @@ import (
 	"ringo/x86/emulator"
 )
 
-// Ways around faults of QEMU's emulator (TCG). Real processors and other
-// emulators never come here but for a test of pollAt and runsGuests. One way costs
-// nothing and stands where it is: maskPICs comes before initAPIC, since a request that
-// LINT0 no longer passes on stays pending.
+// Workarounds for faults of QEMU's emulator (TCG). On real processors and other emulators they cost only a test of
+// pollAt and runsGuests. One more is free, and so is always applied: maskPICs comes before initAPIC, since a request
+// that LINT0 no longer passes on stays pending.
 
 // pollAt is the address of the local APIC's task-priority register if each
 // exit of a guest must be followed by AfterExit's write, pollByMSR if that register is an
@@ -28,8 +27,8 @@ const pollByMSR = 1
 // lock the word (cpu_clear_ignne in target/i386/tcg/sysemu/fpu_helper.c). The
 // flags that say whether nested paging is on are in the same word. If the first
 // processor enters or leaves a guest in that moment, it may have the old ones
-// again: then a guest runs on the memory of the host, or the host on that of a
-// guest. See docs/internals/decisions/0005.
+// again: then a guest runs on the host's memory, or the host on a
+// guest's. See docs/internals/decisions/0005.
 var sparedCPUs uint32
 
 // emulated reports whether QEMU emulates this processor.
@@ -45,7 +44,7 @@ func emulated() bool {
 // use one up with the switch to its thread.
 var slowdown uint
 
-// noteSpeed sets that, unless the TSC counts instructions.
+// noteSpeed sets slowdown, unless the TSC counts instructions.
 func noteSpeed() {
 	if !emulated() {
 		return

@@ -12,7 +12,7 @@ func RemapIsRacy() bool { return slowdown != 0 && CPUs() > 1 }
 // RemapByMMIO writes a register of MapMMIO while no other CPU accesses a device.
 func RemapByMMIO(p unsafe.Pointer, v uint16) { remap(uintptr(p), 0, v) }
 
-// RemapByPort is RemapByMMIO for an I/O port.
+// RemapByPort does what RemapByMMIO does, by a write to an I/O port.
 func RemapByPort(port, v uint16) { remap(0, port, v) }
 
 var remapMutex sync.Mutex

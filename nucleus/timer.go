@@ -167,7 +167,7 @@ func (c *CPU) armBy(when uint64) {
 	}
 }
 
-// refreshTimer sets the timer anew before a guest runs, which is cheaper than the exit for a needless interrupt.
+// refreshTimer reprograms the timer before a guest runs, which is cheaper than the exit for a needless interrupt.
 func (c *CPU) refreshTimer() {
 	c.armed, c.staleTimer = 0, 0
 	c.reserveTurn()

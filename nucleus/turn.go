@@ -182,7 +182,7 @@ func (c *CPU) guestTimer(now uint64) {
 	}
 }
 
-// alarmTime is when the timer must end the guest's stay, or 0. A guest whose
+// alarmTime is when the timer must end the guest's turn, or 0. A guest whose
 // time has come and that has been told so needs no timer. One that has a kick
 // of another CPU waiting does: looking at that does not arm it.
 func (g *Guest) alarmTime(now uint64) uint64 {
@@ -199,7 +199,7 @@ func (c *CPU) armGuest() {
 	}
 }
 
-// guestDue returns when that guest needs the timer, or 0. It gets a slice if others have come to wait.
+// guestDue returns when the running guest needs the timer, or 0. Its time slice begins once others are waiting.
 func (c *CPU) guestDue() uint64 {
 	if c.guest == 0 {
 		return c.guestSlice

@@ -159,7 +159,7 @@ func (d *Decoder) header() (k kind, name string, rest []byte) {
 	return kind(d.buf[0]), string(d.buf[2:n]), d.buf[n:]
 }
 
-// matches is header without making a string: the usual case.
+// matches reads the header of the expected field without making a string, which is the usual case.
 func (d *Decoder) matches(k kind, name string) bool {
 	return len(d.buf) >= 2 && kind(d.buf[0]) == k && int(d.buf[1]) == len(name) &&
 		len(d.buf)-2 >= len(name) && string(d.buf[2:2+len(name)]) == name

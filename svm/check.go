@@ -34,10 +34,9 @@ type rule struct {
 	show   func(*VMCB) string
 }
 
-// rules are the illegal guest states in the order of APM volume 2, section
-// 15.5.1 "Basic Operation", "Canonicalization and Consistency Checks", then
-// those of sections 15.20 "Event Injection" and 15.25.4 "Nested Paging and
-// VMRUN/#VMEXIT".
+// rules lists the illegal guest states in the order of APM volume 2, section 15.5.1 "Basic Operation",
+// "Canonicalization and Consistency Checks". The rules of sections 15.20 "Event Injection" and 15.25.4 "Nested Paging
+// and VMRUN/#VMEXIT" follow.
 var rules = [...]rule{
 	{"EFER.SVME is zero", func(v *VMCB, _ limits) bool { return v.Save.EFER&x86.EFERSVME == 0 }, showEFER},
 	{"CR0.CD is zero and CR0.NW is set", func(v *VMCB, _ limits) bool {

@@ -1,8 +1,7 @@
 package svm
 
-// This file is part of the loop in the nucleus. It gives guests a TSC where that of the
-// processor cannot be trusted, and the host's clock is a timer (nucleus.Clock). A guest then
-// leaves at each RDTSC.
+// This file is part of the loop in the nucleus. It gives guests a TSC when the processor's TSC cannot be trusted, and
+// the host's clock is a timer (nucleus.Clock). A guest then exits at each RDTSC.
 
 import (
 	"ringo/nucleus"
@@ -40,6 +39,6 @@ func (c *vcpuMem) exitTSC(withAux bool) (nucleus.Verdict, bool) {
 	return 0, false
 }
 
-// timeStay puts the clock in the place of what the stub has read. The guest's stay counts
-// from the last time that is known.
-func (c *vcpuMem) timeStay() { c.entered, c.left = c.now, reg.ReadTSC() }
+// timeEntryByClock replaces the TSC values that the stub has read by the host's clock. The guest's time counts from the
+// loop's last reading of that clock.
+func (c *vcpuMem) timeEntryByClock() { c.entered, c.left = c.now, reg.ReadTSC() }

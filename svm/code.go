@@ -24,7 +24,7 @@ func (c *vcpuMem) place() code.Place {
 	}
 }
 
-// source is place for the Go side, under the present generation of stage 2.
+// source tells Go where to fetch the guest's instruction, under the present generation of stage 2.
 func (v *VCPU) source() code.Source {
 	s := &v.c.vmcb.Save
 	p := v.c.place()

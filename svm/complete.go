@@ -44,7 +44,7 @@ func (c *vcpuMem) writeCR8(n uint8) (step bool) {
 		c.raise(x86.VectorGP, true, 0)
 		return false
 	}
-	if c.inL2 && c.nested().controls.masks() {
+	if c.inL2 && c.nested().controls.masksInterrupts() {
 		k := &c.nested().controls
 		k.vintr = k.vintr&^VTPRMask | v
 	} else {

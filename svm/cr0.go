@@ -39,5 +39,5 @@ func (c *vcpuMem) setCR0(v uint64) {
 	ctl.dirty(CleanCRx)
 }
 
-// cr0 is CR0 as the guest has set it.
+// cr0 returns CR0 as the guest has set it, with the bits that the host keeps from the processor.
 func (c *vcpuMem) cr0() uint64 { return c.vmcb.Save.CR0 | c.hiddenCR0 }

@@ -30,5 +30,5 @@ func (c *vcpuMem) setCR4(v uint64) {
 	ctl.dirty(CleanCRx)
 }
 
-// cr4 is CR4 as the guest has set it.
+// cr4 returns CR4 as the guest has set it, without the bits that the host forces.
 func (c *vcpuMem) cr4() uint64 { return c.vmcb.Save.CR4 &^ c.hiddenCR4 }

@@ -17,9 +17,8 @@ const (
 	ioPortShift = 16
 )
 
-// Bits of EXITINFO1 of VMEXIT_NPF (APM volume 2, section 15.25.6 "Nested
-// versus Guest Page Faults, Fault Ordering"), beside those of a page fault's
-// error code.
+// Bits of EXITINFO1 of VMEXIT_NPF (APM volume 2, section 15.25.6 "Nested versus Guest Page Faults, Fault Ordering"). It
+// also has the bits of a page fault's error code.
 const (
 	npfFinal = 1 << 32 // in the guest's own access
 	npfTable = 1 << 33 // in the walk of the guest's page tables
@@ -133,8 +132,8 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	}
 }
 
-// ExitName implements vcpu.VCPU. An exit that no intercept made has no code,
-// and 0 is that of a read of CR0.
+// ExitName implements vcpu.VCPU. An exit that no intercept caused has no exit code. Its 0 must not be named, since 0 is
+// the code for a read of CR0.
 func (v *VCPU) ExitName(e *vcpu.Exit) string {
 	code := ExitCode(e.Raw[0])
 	if code == ExitCRRead && e.Kind != vcpu.KindCR {

@@ -108,7 +108,7 @@ var (
 	excp    = rangeNames("VMEXIT_EXCP", "")
 )
 
-// rangeNames is prefix, a number from 0 to 31, suffix.
+// rangeNames returns 32 names, each made of prefix, a number from 0 to 31, and suffix.
 func rangeNames(prefix, suffix string) (names [32]string) {
 	for i := range names {
 		names[i] = prefix + strconv.Itoa(i) + suffix

@@ -76,9 +76,9 @@ const (
 	InterceptCR4Read = 1 << 4
 )
 
-// Writes of control registers in ControlArea.InterceptCRWrite. That of CR4 is always
-// set: the processor would take bits that the guest's CPUID does not have. That of
-// CR8 is set only while a virtual interrupt waits, and that of CR0 with its read.
+// The intercepts of writes to control registers, in ControlArea.InterceptCRWrite. CR4 is always intercepted, because
+// the processor would accept bits that the guest's CPUID does not have. CR8 is intercepted only while a virtual
+// interrupt waits. Writes of CR0 are intercepted together with its reads.
 const (
 	InterceptCR0Write = 1 << 0 // Linux: 1 << (INTERCEPT_CR0_WRITE - 16)
 	InterceptCR4Write = 1 << 4 // Linux: 1 << (INTERCEPT_CR4_WRITE - 16)

@@ -53,7 +53,7 @@ type vcpuHead struct {
 	ack    atomic.Uint64
 	active atomic.Uint32
 
-	// entered and left are the TSC around the last stay in the guest; now is
+	// entered and left are the TSC at the last entry and at its exit; now is
 	// the latest TSC value known, good enough for timers and deadlines.
 	entered, left, now uint64
 	// times is what guest.WakeTSC was made of.

@@ -1,7 +1,8 @@
 package svm
 
-// This file is part of the loop in the nucleus: what is taken of L1's VMCB, and its checks (APM volume 2,
-// section 15.5.1 "Basic Operation"). Each field is read once, and only the copy is checked and used.
+// This file is part of the loop in the nucleus. It copies the fields of L1's VMCB that Ringo uses, and checks them (APM
+// volume 2, section 15.5.1 "Basic Operation"). Another vCPU may change that VMCB at any moment, so each field is read
+// once, and only the copy is checked and used.
 
 import (
 	"ringo/memory/npt"
@@ -34,8 +35,8 @@ func (k *nestedControls) copyFrom(ctl *ControlArea) {
 	k.paging = ctl.NestedControl&NPEnable != 0
 }
 
-// sanitize drops what is not offered, and reports whether VMRUN accepts the rest. L1's nested page
-// tables have the format of its own, and only that of long mode is supported.
+// sanitize clears the bits that L1 is not offered, and reports whether VMRUN accepts the rest. L1's nested page tables
+// have the format of L1's own paging mode, and Ringo supports only long mode's.
 func (k *nestedControls) sanitize(o *nestedOffer, l1EFER uint64) bool {
 	k.intercepts[2] &= offeredMisc2 | offeredMisc3<<32
 	k.vintr &= offeredVIntr
@@ -48,10 +49,10 @@ func (k *nestedControls) sanitize(o *nestedOffer, l1EFER uint64) bool {
 		(!k.paging || k.ncr3 < end && l1EFER&x86.EFERLMA != 0)
 }
 
-// masks reports whether L2's IF and CR8 apply to virtual interrupts only.
-func (k *nestedControls) masks() bool { return k.vintr&VINTRMasking != 0 }
+// masksInterrupts reports whether L1 has set V_INTR_MASKING. L2's IF and CR8 then apply to virtual interrupts only.
+func (k *nestedControls) masksInterrupts() bool { return k.vintr&VINTRMasking != 0 }
 
-// key names L1's nested page table in the memory.Shadow.
+// key identifies L1's nested page table in the memory.Shadow. It includes EFER.NXE, which changes the table's format.
 func (n *nestedState) key() uint64 {
 	if n.l1.efer&x86.EFERNXE != 0 {
 		return n.controls.ncr3 | npt.KeyNX
@@ -59,7 +60,7 @@ func (n *nestedState) key() uint64 {
 	return n.controls.ncr3
 }
 
-// levelState are the registers that VMRUN exchanges.
+// levelState holds the registers that VMRUN and #VMEXIT exchange.
 type levelState struct {
 	es, cs, ss, ds, gdtr, idtr SegmentRegister
 	efer, cr0, cr2, cr3, cr4   uint64
@@ -88,7 +89,7 @@ func (l *levelState) copyFrom(s *SaveArea) {
 	l.cpl = s.CPL
 }
 
-// copyTo leaves PAT out, which is L2's own only with nested paging.
+// copyTo stores the registers in a save area. It omits PAT, since L2 has a PAT of its own only with nested paging.
 func (l *levelState) copyTo(s *SaveArea) {
 	s.ES = l.es
 	s.CS = l.cs
@@ -109,12 +110,13 @@ func (l *levelState) copyTo(s *SaveArea) {
 	s.CPL = l.cpl & 3
 }
 
-// offered reports whether the state uses only features of L1's processor. cr4 has those of CR4.
+// offered reports whether EFER and CR4 have only bits that L1's processor supports. cr4 is the mask of these bits in
+// CR4.
 func (l *levelState) offered(o *nestedOffer, cr4 uint64) bool {
 	return l.efer&^o.efer == 0 && l.cr4&^cr4 == 0
 }
 
-// consistent makes VMRUN's other checks; check.go has their texts.
+// consistent makes the remaining consistency checks of VMRUN. check.go describes each of them.
 func (l *levelState) consistent(o *nestedOffer) bool {
 	if l.efer&x86.EFERSVME == 0 || l.cr0&cachingCR0 == x86.CR0NW || (l.cr0|l.dr6|l.dr7)&highHalf != 0 {
 		return false
@@ -129,13 +131,13 @@ func (l *levelState) consistent(o *nestedOffer) bool {
 		l.cr4&x86.CR4PAE != 0 && l.cr0&x86.CR0PE != 0 && l.cs.Attrib&(attribL|attribDB) != attribL|attribDB
 }
 
-// storeLevel copies the running level's registers as it has set them.
+// storeLevel copies the running level's registers into l, without the bits that the host forces or hides.
 func (c *vcpuMem) storeLevel(l *levelState) {
 	l.copyFrom(&c.vmcb.Save)
 	l.cr0, l.cr4, l.efer = c.cr0(), c.cr4(), c.efer()
 }
 
-// loadLevel is the reverse, for a level that has EFER.SVME set.
+// loadLevel loads the registers of a level, which must have EFER.SVME set.
 func (c *vcpuMem) loadLevel(l *levelState) {
 	l.copyTo(&c.vmcb.Save)
 	c.vmcb.Save.GPAT = l.pat

@@ -13,7 +13,8 @@ import (
 // cpuidAddressCheck is SvmeAddrChk in leaf 8000_000AH EDX: the intercept comes first.
 const cpuidAddressCheck = 1 << 28 // Linux: none
 
-// exitGP is part of the loop. It passes on a #GP that cannot be the erratum's.
+// exitGP handles an intercepted #GP, as part of the loop. It leaves one that the erratum may have caused to Go, and
+// raises any other in the guest.
 func (c *vcpuMem) exitGP() (nucleus.Verdict, bool) {
 	ctl, s := &c.vmcb.Control, &c.vmcb.Save
 	if !c.inL2 && s.CPL == 0 && ctl.ExitInfo1|ctl.ExitIntInfo&EventV|s.RAX%pageSize == 0 {
@@ -25,7 +26,9 @@ func (c *vcpuMem) exitGP() (nucleus.Verdict, bool) {
 	return 0, false
 }
 
-// resolveGP is resolve for any other. It makes it the exit of its instruction, if that is one of the three.
+// resolveGP decodes the instruction that raised a suspect #GP. VMRUN, VMLOAD and VMSAVE are turned into their own
+// exits, and any other instruction gets its #GP. It reports true if e is a stage-2 fault that the owner must serve
+// first.
 func (v *VCPU) resolveGP(e *vcpu.Exit) bool {
 	c, code := v.c, ExitInvalid
 	n, ok := v.length(e)

@@ -1,10 +1,10 @@
 package svm
 
-// This file is part of the loop in the nucleus: which level gets an event, and when (APM volume 2,
-// sections 15.13 "Interrupt Intercepts", 15.17 and 15.21.1 "Physical (INTR) Interrupt Masking in EFLAGS").
+// This file is part of the loop in the nucleus. It decides which level gets an event, and when (APM volume 2, sections
+// 15.13 "Interrupt Intercepts", 15.17 and 15.21.1 "Physical (INTR) Interrupt Masking in EFLAGS").
 //
-// An event on its way, such as one that L1 has injected, comes before any new one. An interrupt, NMI or INIT
-// that L1 intercepts stays pending, and L1 takes it after its STGI.
+// An event whose delivery has begun, such as one that L1 has injected, comes before any new event. An interrupt, NMI or
+// INIT that L1 intercepts stays pending, and L1 takes it after its STGI.
 
 import (
 	"ringo/nucleus"
@@ -12,8 +12,8 @@ import (
 	"ringo/x86"
 )
 
-// prepareNested is the part of prepareAll for a vCPU with two levels. With ordinary, the vCPU is an L1
-// that takes events as any guest does.
+// prepareNested routes events, finishes a pending exit to L1, and asks Go for what the next entry lacks. stop says that
+// the loop must return v. ordinary says that L1 runs next with GIF set, and so takes events as any guest does.
 func (c *vcpuMem) prepareNested() (v nucleus.Verdict, stop, ordinary bool) {
 	n, a := c.nested(), &c.area
 	if a.Parked.Load() != 0 {
@@ -50,16 +50,17 @@ func (c *vcpuMem) prepareNested() (v nucleus.Verdict, stop, ordinary bool) {
 	return nucleus.VerdictExit, true, false
 }
 
-// routeEvents decides on the vCPU's events while L2 runs with GIF set.
+// routeEvents injects a pending event into L2, or turns it into an exit to L1 if L1 intercepts it. It is called while
+// L2 runs with GIF set, and reports true if the loop must return the verdict.
 func (c *vcpuMem) routeEvents() (nucleus.Verdict, bool) {
 	n, a, s := c.nested(), &c.area, &c.vmcb.Save
 	k := &n.controls
 	vector, irq := apic.Pending(a)
 	ext := a.ExtINT.Load() != 0 && apic.ExtINT(a) || c.window != 0
-	irq = (irq || ext) && (!k.masks() || n.l1.rflags&x86.FlagIF != 0)
+	irq = (irq || ext) && (!k.masksInterrupts() || n.l1.rflags&x86.FlagIF != 0)
 	nmi := c.nmi.pending != 0 && !c.nmi.masked(s.RIP)
 	if a.Activity != uint32(x86.ActivityRunning) {
-		if !(c.event != 0 || n.initHeld || nmi || irq && k.masks() || s.RFLAGS&x86.FlagIF != 0 && (irq || k.virtualDue())) {
+		if !(c.event != 0 || n.initHeld || nmi || irq && k.masksInterrupts() || s.RFLAGS&x86.FlagIF != 0 && (irq || k.virtualDue())) {
 			return nucleus.VerdictHalt, true
 		}
 		a.Activity = uint32(x86.ActivityRunning)
@@ -84,7 +85,7 @@ func (c *vcpuMem) routeEvents() (nucleus.Verdict, bool) {
 	switch {
 	case !irq || c.event != 0 || c.step.on != 0:
 		n.forceExit = irq && c.event != 0
-	case !k.masks() && !c.open():
+	case !k.masksInterrupts() && !c.open():
 		c.openWindow(vector, ext)
 		return 0, false
 	case k.intercepts.has(ExitINTR):
@@ -107,8 +108,9 @@ func (k *nestedControls) virtualDue() bool {
 	return v&VIRQ != 0 && (v&VIgnTPR != 0 || v&VINTRPrioMask>>VINTRPrioShift > v&0xF)
 }
 
-// reflectException turns an exception that the host raises in L2 into an exit, if L1 intercepts it. That
-// comes before it combines with another, and before it changes CR2.
+// reflectException turns an exception that the host raises in L2 into an exit to L1, if L1 intercepts it, and reports
+// whether an exit is pending. As on a processor, the intercept comes before the exception combines with another, and
+// before it changes CR2.
 func (c *vcpuMem) reflectException(vector uint8, code uint32, cr2 uint64) bool {
 	n, exit := c.nested(), ExitExcp+ExitCode(vector)
 	if n.controls.intercepts.has(exit) {
@@ -118,7 +120,7 @@ func (c *vcpuMem) reflectException(vector uint8, code uint32, cr2 uint64) bool {
 	return n.exit.pending
 }
 
-// shutDown follows a triple fault that the host has found.
+// shutDown handles a triple fault that the host has detected. In L2 it is an exit to L1, if L1 intercepts shutdowns.
 func (c *vcpuMem) shutDown() {
 	c.busy, c.event = 1, 0
 	if c.inL2 && c.nested().controls.intercepts.has(ExitShutdown) {

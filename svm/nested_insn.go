@@ -1,7 +1,7 @@
 package svm
 
-// This file is part of the loop in the nucleus: the SVM instructions of a guest, and its GIF (APM volume
-// 2, sections 15.5 "VMRUN Instruction" and 15.17 "Global Interrupt Flag, STGI and CLGI Instructions").
+// This file is part of the loop in the nucleus. It emulates a guest's SVM instructions and its GIF (APM volume 2,
+// sections 15.5 "VMRUN Instruction" and 15.17 "Global Interrupt Flag, STGI and CLGI Instructions").
 
 import (
 	"ringo/nucleus"
@@ -10,8 +10,8 @@ import (
 	"ringo/x86/insn"
 )
 
-// exitSVM executes an SVM instruction of L1, or one of L2 that L1 does not intercept. One that needs a
-// missing page has no effect, and runs again.
+// exitSVM emulates an SVM instruction of L1, or one of L2 that L1 does not intercept. If the instruction needs a page
+// that is missing, it has no effect, and runs again after the fault.
 func (c *vcpuMem) exitSVM(code ExitCode) (nucleus.Verdict, bool) {
 	next, ok := c.nextRIP()
 	if !ok {
@@ -83,11 +83,11 @@ func (c *vcpuMem) awaitGIF() {
 	c.vmcb.Control.dirty(CleanI)
 }
 
-// efer is EFER as the guest has set it.
+// efer returns EFER as the guest has set it, without the SVME bit that the host forces.
 func (c *vcpuMem) efer() uint64 { return c.vmcb.Save.EFER &^ c.hiddenEFER }
 
-// setEFER gives EFER the guest's value, with the SVME that VMRUN requires. The manual leaves open what
-// becomes of L2 when it clears that bit; here L1 gets a shutdown.
+// setEFER stores the guest's EFER, and adds the SVME bit that VMRUN requires. The manual leaves open what happens when
+// L2 clears that bit; here L1 gets a shutdown exit.
 func (c *vcpuMem) setEFER(v uint64) {
 	c.vmcb.Save.EFER = v | x86.EFERSVME
 	switch hidden := ^v & x86.EFERSVME; {
@@ -103,8 +103,8 @@ func (c *vcpuMem) setEFER(v uint64) {
 	}
 }
 
-// useAssists lets the processor execute L1's STGI, CLGI, VMLOAD and VMSAVE, as far as it can (section
-// 15.33 "Nested Virtualization"). While SVME is clear they must exit, for their #UD.
+// useAssists lets the processor execute L1's STGI, CLGI, VMLOAD and VMSAVE without an exit, where it has these assists
+// (section 15.33 "Nested Virtualization"). While L1's SVME is clear they must exit, so that the host can raise #UD.
 func (c *vcpuMem) useAssists(on bool) {
 	ctl := &c.vmcb.Control
 	ctl.InterceptMisc2 |= interceptMisc2
@@ -124,7 +124,7 @@ func (c *vcpuMem) useAssists(on bool) {
 	}
 }
 
-// flushTLB drops the guest's own translations, of both levels.
+// flushTLB drops the cached translations of both levels: each gets a new ASID at its next entry.
 func (c *vcpuMem) flushTLB() {
 	c.asid.asid = 0
 	if c.nesting {

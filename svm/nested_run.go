@@ -1,28 +1,29 @@
 package svm
 
-// This file is part of the loop in the nucleus: one stay in L2, and whose its exit is.
+// This file is part of the loop in the nucleus. It enters L2 once, and decides whether L1 or Ringo handles the exit.
 //
-// L1's controls are in the VMCB only for that stay. Outside it the VMCB has the host's own, so the rest of
-// the loop treats both levels alike and cannot clear an intercept of L1.
+// L1's controls are in the VMCB only from that entry to its exit. At all other times the VMCB has the host's own
+// controls, so the rest of the loop treats both levels alike and cannot clear an intercept of L1.
 
 import (
 	"ringo/nucleus"
 	"ringo/x86"
 )
 
-// hostControls are the host's controls while L1's are merged in.
+// hostControls saves the host's controls while L1's are merged into the VMCB.
 type hostControls struct {
 	intercepts       intercepts
 	vintr, tscOffset uint64
 	assists          uint64
 	pauseFilter      uint16
-	// window says that the host has the virtual interrupt, or steps: L1's must wait.
+	// window says that the host uses V_IRQ for an interrupt window, or is single-stepping. L1's virtual interrupt must
+	// wait then.
 	window bool
 	// event was injected at rip.
 	event, rip uint64
 }
 
-// runL2 enters L2. It reports true if the exit is not the host's to serve.
+// runL2 enters L2 once. It reports true if the exit is dealt with, and false if the host must handle it like one of L1.
 func (c *vcpuMem) runL2() bool {
 	var host hostControls
 	c.mergeControls(&host)
@@ -35,7 +36,7 @@ func (c *vcpuMem) runL2() bool {
 	return c.afterL2(&host)
 }
 
-// mergeControls adds L1's controls to the host's. It only ever adds intercepts, and takes no address.
+// mergeControls adds L1's controls to the host's. It only ever adds intercepts, and copies no address from L1.
 func (c *vcpuMem) mergeControls(host *hostControls) {
 	n, ctl := c.nested(), &c.vmcb.Control
 	k, all := &n.controls, ctl.intercepts()
@@ -53,7 +54,7 @@ func (c *vcpuMem) mergeControls(host *hostControls) {
 		ctl.PauseFilterCount = 0
 	}
 	var fromL1 uint64
-	if k.masks() {
+	if k.masksInterrupts() {
 		fromL1 = VTPRMask
 	}
 	if !host.window {
@@ -76,7 +77,7 @@ func (c *vcpuMem) mergeControls(host *hostControls) {
 	}
 }
 
-// afterL2 takes L1's controls out again, and reports as runL2 does.
+// afterL2 restores the host's controls, and reflects the exit to L1 if L1 intercepts it. Its result is runL2's.
 func (c *vcpuMem) afterL2(host *hostControls) bool {
 	n, ctl := c.nested(), &c.vmcb.Control
 	k, stepped := &n.controls, c.step.on != 0
@@ -87,7 +88,7 @@ func (c *vcpuMem) afterL2(host *hostControls) bool {
 		k.vintr &^= ^ctl.VIntr & VIRQ
 	}
 	k.vintr = k.vintr&^VTPRMask | ctl.VIntr&VTPRMask
-	if !k.masks() {
+	if !k.masksInterrupts() {
 		host.vintr = host.vintr&^VTPRMask | ctl.VIntr&VTPRMask
 	}
 	*ctl.intercepts(), ctl.VIntr, ctl.TSCOffset = host.intercepts, host.vintr, host.tscOffset
@@ -129,8 +130,8 @@ func (c *vcpuMem) afterL2(host *hostControls) bool {
 	return true
 }
 
-// exitUndefined serves the exits after which the VMCB's state is undefined. After a refused entry it
-// may be the host's, which L1 must not see.
+// exitUndefined handles a refused entry or a shutdown, after which the state in the VMCB is undefined. After a refused
+// entry it may be the host's state, which L1 must not see.
 func (c *vcpuMem) exitUndefined(code ExitCode) bool {
 	n := c.nested()
 	c.event = 0

@@ -1,7 +1,7 @@
 package svm
 
-// This file is part of the loop in the nucleus: VMRUN and #VMEXIT as L1 sees them (APM volume 2, sections
-// 15.5 and 15.6).
+// This file is part of the loop in the nucleus. It emulates VMRUN and #VMEXIT for L1 (APM volume 2, sections 15.5 and
+// 15.6).
 
 import (
 	"ringo/nucleus/reg"
@@ -61,8 +61,8 @@ func (c *vcpuMem) vmrun(vmcb *VMCB, gpa, next uint64) {
 	}
 }
 
-// followFlush carries out the TLB_CONTROL of L1's VMRUN. All of L1's ASIDs share one of the host, so
-// another one is a flush too.
+// followFlush carries out the TLB_CONTROL of L1's VMRUN. All ASIDs that L1 assigns share one host ASID, so a change of
+// the ASID or of the nested page table needs a flush too.
 func (c *vcpuMem) followFlush(tlbControl uint8) {
 	n, key := c.nested(), ^uint64(0)
 	if n.controls.paging {
@@ -79,7 +79,8 @@ func (c *vcpuMem) followFlush(tlbControl uint8) {
 	n.syncDue = n.syncDue || c.area.VMArea().Shadow.Stale.Load() != 0
 }
 
-// switchLevel changes all but the registers.
+// switchLevel gives the VMCB the other level's ASID, stage-2 table and MSR permission map, and clears the pending
+// event. The caller exchanges the registers.
 func (c *vcpuMem) switchLevel(toL2 bool) {
 	n, ctl, ack := c.nested(), &c.vmcb.Control, c.ack.Load()
 	cpu := c.asid.cpu
@@ -110,7 +111,8 @@ func (c *vcpuMem) switchLevel(toL2 bool) {
 // shadowed reports whether the running level is an L2 under L1's nested page table.
 func (c *vcpuMem) shadowed() bool { return c.codeTag != 0 }
 
-// leaveL2 begins an exit to L1 that the processor has not made. An event on its way goes to L1.
+// leaveL2 begins an exit to L1 that the processor has not made. An event that was being delivered is reported to L1 in
+// EXITINTINFO.
 func (c *vcpuMem) leaveL2(code ExitCode, info1, info2 uint64) {
 	x := &c.nested().exit
 	if x.pending {
@@ -126,7 +128,7 @@ func (c *vcpuMem) leaveL2(code ExitCode, info1, info2 uint64) {
 	c.busy = 1
 }
 
-// reflect begins an exit to L1 that is the processor's last one.
+// reflect begins an exit to L1 with the information of the processor's last exit.
 func (c *vcpuMem) reflect() {
 	ctl, x := &c.vmcb.Control, &c.nested().exit
 	x.pending = true
@@ -143,7 +145,8 @@ func (c *vcpuMem) reflect() {
 	c.busy = 1
 }
 
-// finishExit completes the pending exit, unless L1's VMCB is missing.
+// finishExit writes the pending exit and L2's registers to L1's VMCB, and switches to L1. If that page is missing, the
+// exit stays pending.
 func (c *vcpuMem) finishExit() {
 	n, s := c.nested(), &c.vmcb.Save
 	vmcb := c.guestVMCB(n.vmcb, true)

@@ -1,7 +1,7 @@
 package svm
 
-// This file is part of the loop in the nucleus: the state of a vCPU that can run a hypervisor (L1) and
-// its guest (L2). Both levels use the one VMCB. L1's own VMCB is only data, which is copied in and out.
+// This file is part of the loop in the nucleus. It has the state of a vCPU that can run a hypervisor (L1) and its guest
+// (L2). Both levels use the vCPU's one VMCB. The VMCB that L1 passes to VMRUN is only data, which is copied in and out.
 
 import (
 	"unsafe"
@@ -10,14 +10,14 @@ import (
 	"ringo/vcpu/nest"
 )
 
-// nestedMem follows the vcpuMem of such a vCPU, at the next page.
+// nestedMem is the additional memory of such a vCPU. It begins at the first page boundary behind the vcpuMem.
 type nestedMem struct {
 	msrpm [MSRPMSize]byte // L2's: it intercepts what the host or L1 does
 	nestedState
 
 	offer nestedOffer
 	cache nest.Cache
-	// passed are the bytes of the host's MSRPM that let an access pass, up to one with all bits set.
+	// passed lists the bytes of the host's MSRPM that let some access pass. An entry with all bits set ends the list.
 	passed [16]struct {
 		offset uint16
 		bits   uint8
@@ -25,20 +25,21 @@ type nestedMem struct {
 	// Host-physical addresses.
 	l1Root, l1MSRPM, l2MSRPM uint64
 
-	// parked is the ASID of the level that does not run, and parkedAck the generation that it knows.
+	// parked is the ASID of the level that does not run. parkedAck is the stage-2 generation for which that ASID is
+	// valid.
 	parked    guestASID
 	parkedAck uint64
-	// lastASID and lastKey are those of the controls under which L2's ASID was last used.
+	// lastASID and lastKey are the ASID and the nested page table with which L1 last ran L2.
 	lastASID uint32
 	lastKey  uint64
 
 	syncDue   bool // L1 has flushed its TLB, and the shadow tables have stale sources
-	mergeDue  bool // msrpm is that of an earlier entry
-	pageDue   bool // Go shall provide the page that cache has missed
-	forceExit bool // something waits for the delivery of this entry's event
+	mergeDue  bool // msrpm was merged for an earlier entry
+	pageDue   bool // Go must provide the page that cache has missed
+	forceExit bool // another event waits, so L2 must exit right after the delivery of this entry's event
 }
 
-// nestedState is the architectural part, which snapshots carry.
+// nestedState is the architectural part of nestedMem, which snapshots carry.
 type nestedState struct {
 	hsave    uint64 // VM_HSAVE_PA. As on newer processors, nothing is stored there.
 	gifClear bool   // unless the VMCB holds GIF
@@ -66,19 +67,20 @@ const (
 	nestedVCPUBytes = nestedOffset + uint64(unsafe.Sizeof(nestedMem{}))
 )
 
-// nested is valid if c.nesting is set.
+// nested returns the vCPU's nestedMem, which exists only if c.nesting is set.
 func (c *vcpuMem) nested() *nestedMem {
 	return (*nestedMem)(unsafe.Add(unsafe.Pointer(c), nestedOffset))
 }
 
-// intercepts are all intercept bits of a VMCB. The number of each is its exit code.
+// intercepts holds all intercept bits of a VMCB. The number of each bit is the code of its exit.
 type intercepts [3]uint64
 
 func (ctl *ControlArea) intercepts() *intercepts { return (*intercepts)(unsafe.Pointer(ctl)) }
 
 func (i *intercepts) has(code ExitCode) bool { return code/64 < 3 && i[code/64]>>(code%64)&1 != 0 }
 
-// guestPage returns a page of L1's memory. If that is nil, the next prepare has Go provide it.
+// guestPage returns a page of L1's memory. If the page is missing, it returns nil, and the next prepare has Go provide
+// it.
 func (c *vcpuMem) guestPage(gpa uint64, write bool) *[pageSize]byte {
 	n := c.nested()
 	p := n.cache.Page(c.area.VMArea(), memory.GPA(gpa), write)
@@ -88,7 +90,7 @@ func (c *vcpuMem) guestPage(gpa uint64, write bool) *[pageSize]byte {
 	return (*[pageSize]byte)(p)
 }
 
-// guestVMCB is guestPage for a VMCB. Another vCPU may change it at any moment.
+// guestVMCB returns L1's VMCB at gpa, or nil as guestPage does. Another vCPU may change the VMCB at any moment.
 func (c *vcpuMem) guestVMCB(gpa uint64, write bool) *VMCB {
 	return (*VMCB)(unsafe.Pointer(c.guestPage(gpa, write)))
 }

@@ -18,7 +18,8 @@ var (
 	_ vcpu.Nester    = (*VCPU)(nil)
 )
 
-// nestedFeatures are what an inner hypervisor can be offered. Clean bits are only hints, and ignored.
+// nestedFeatures returns the features that an inner hypervisor can be offered. Clean bits are only hints, so Ringo
+// offers them and ignores them.
 func (p *processor) nestedFeatures() []string {
 	all := []string{"svm", "npt", "vmcb_clean", "flushbyasid"}
 	if p.has(x86.CPUID8000000AEDXNRIPS) {
@@ -74,7 +75,8 @@ func (v *VCPU) initNesting() {
 	passed[0].bits = 0xFF
 }
 
-// resolveNested is resolve for the reasons of nesting.
+// resolveNested does the work that the loop has left to Go because of nesting. It reports true if e is an exit for the
+// owner, and false if the loop may continue.
 func (v *VCPU) resolveNested(e *vcpu.Exit) bool {
 	c := v.c
 	switch c.reason {
@@ -98,7 +100,7 @@ func (v *VCPU) resolveNested(e *vcpu.Exit) bool {
 	return t.Outcome == memory.MissingTable || t.Outcome == memory.MissingPage
 }
 
-// faultCode is EXITINFO1 of a nested page fault for L1 (APM volume 2, section 15.25.6).
+// faultCode returns the EXITINFO1 with which L1 gets a nested page fault (APM volume 2, section 15.25.6).
 func faultCode(access memory.Prot, walk bool, t memory.Translation) uint64 {
 	code := uint64(x86.PFUser | npfFinal)
 	if walk {

@@ -9,7 +9,7 @@ import (
 type savedNesting struct {
 	nestedState
 	inL2 bool
-	// The event on its way into L2.
+	// The event that waits for delivery in L2.
 	event, eventRIP, eventCR2 uint64
 	eventSoft, eventHasCR2    uint8
 }
@@ -120,7 +120,7 @@ func (v *VCPU) RestoreNesting(d *snapshot.Decoder) error {
 	return nil
 }
 
-// check refuses what VMRUN could not have led to. c has the registers of the running level.
+// check refuses a state that no VMRUN could have led to. c has the registers of the running level.
 func (s *savedNesting) check(c *vcpuMem, d *snapshot.Decoder) {
 	o, cr4, controls := &c.nested().offer, c.area.VMArea().CR4, s.controls
 	var l2 levelState

@@ -36,7 +36,7 @@ func (r *SegmentRegister) flat(mask, want uint16) bool {
 	return r.Base == 0 && r.Limit == 0xFFFF_FFFF && r.Attrib&mask == want
 }
 
-// flatData is flat for a writable data segment that does not expand down.
+// flatData reports whether the segment is flat, writable data that does not expand down.
 func (r *SegmentRegister) flatData() bool {
 	return r.flat(x86.AttrP|x86.AttrS|x86.TypeCode|x86.TypeWritable|x86.TypeExpandDown, x86.AttrP|x86.AttrS|x86.TypeWritable)
 }

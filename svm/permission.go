@@ -83,7 +83,8 @@ func (p *processor) commands() (all []uint32) {
 // SYSEXIT MSRs").
 var foreignMSRs = [...]uint32{x86.MSRSysenterESP, x86.MSRSysenterEIP}
 
-// fillForeignMSRPM is fillMSRPM for a VM that acts foreign.
+// fillForeignMSRPM fills the MSR permission map of a guest that expects an Intel processor. It adds foreignMSRs to the
+// usual intercepts.
 func fillForeignMSRPM(p []byte, specCtrl bool, commands []uint32) {
 	fillMSRPM(p, specCtrl, commands)
 	for _, msr := range foreignMSRs {

@@ -4,7 +4,7 @@ package svm
 // MSR_KVM_PV_EOI_EN), and Hyper-V's EOI assist, which works alike.
 //
 // While an EOI would only end an edge-triggered interrupt, the loop sets a flag
-// in the guest's memory. The guest clears it in the place of writing the EOI register, which saves
+// in the guest's memory. The guest clears it instead of writing the EOI register, which saves
 // an exit, and the loop ends the interrupt at the next one.
 //
 // The flag is set only while the guest runs, in a page that stage 2 lets it write. Whoever copies,

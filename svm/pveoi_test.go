@@ -31,9 +31,9 @@ func newEOIRig(t *testing.T) eoiRig {
 	return r
 }
 
-// stay goes through one entry and exit as the loop does. The guest ends an interrupt as Linux does,
+// enter goes through one entry and exit as the loop does. The guest ends an interrupt as Linux does,
 // if it is told to. The result is whether it has found the flag set.
-func (r eoiRig) stay(t *testing.T, end bool) (offered bool) {
+func (r eoiRig) enter(t *testing.T, end bool) (offered bool) {
 	t.Helper()
 	r.entered(t)
 	r.c.ack.Store(r.vm.Area().Stage2Generation.Load())
@@ -65,35 +65,35 @@ func (r eoiRig) lookUp(t *testing.T) {
 
 func TestPVEOIEndsInterrupt(t *testing.T) {
 	r := newEOIRig(t)
-	require.False(t, r.stay(t, false), "nothing is in service")
+	require.False(t, r.enter(t, false), "nothing is in service")
 	apic.SetIRR(&r.c.area, 0x41, false)
-	require.True(t, r.stay(t, false))
+	require.True(t, r.enter(t, false))
 	require.True(t, inService(r.rig, 0x41), "the handler was left before its EOI")
-	require.True(t, r.stay(t, true))
+	require.True(t, r.enter(t, true))
 	require.False(t, inService(r.rig, 0x41))
 	require.Zero(t, *r.c.area.APIC.Reg(vcpu.APICPPR))
-	require.False(t, r.stay(t, false))
+	require.False(t, r.enter(t, false))
 }
 
 func TestPVEOIEndsOnlyTheHighest(t *testing.T) {
 	r := newEOIRig(t)
 	apic.SetIRR(&r.c.area, 0x41, true)
-	require.False(t, r.stay(t, false), "the I/O APIC waits for a level-triggered one")
+	require.False(t, r.enter(t, false), "the I/O APIC waits for a level-triggered one")
 	apic.SetIRR(&r.c.area, 0xE0, false)
-	require.True(t, r.stay(t, true))
+	require.True(t, r.enter(t, true))
 	require.False(t, inService(r.rig, 0xE0))
 	require.True(t, inService(r.rig, 0x41))
-	require.False(t, r.stay(t, true))
+	require.False(t, r.enter(t, true))
 }
 
 // An interrupt that waits for the EOI would stay undelivered until some exit.
 func TestPVEOIIsNotOfferedWhileAnotherWaits(t *testing.T) {
 	r := newEOIRig(t)
 	apic.SetIRR(&r.c.area, 0x51, false)
-	require.True(t, r.stay(t, false))
+	require.True(t, r.enter(t, false))
 	apic.SetIRR(&r.c.area, 0x41, false)
-	require.False(t, r.stay(t, true))
-	require.True(t, r.stay(t, true))
+	require.False(t, r.enter(t, true))
+	require.True(t, r.enter(t, true))
 	require.False(t, inService(r.rig, 0x41) || inService(r.rig, 0x51))
 }
 
@@ -102,7 +102,7 @@ func TestPVEOIFollowsStage2(t *testing.T) {
 	r := newEOIRig(t)
 	interrupt := func() bool {
 		apic.SetIRR(&r.c.area, 0x41, false)
-		return r.stay(t, true)
+		return r.enter(t, true)
 	}
 	protect := func(p memory.Prot) {
 		require.NoError(t, r.vm.Stage2().Protect(eoiFlagAt&^0xFFF, 0x1000, p))

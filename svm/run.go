@@ -62,7 +62,7 @@ func run(g *nucleus.Guest, words *nucleus.VendorWords) nucleus.Verdict {
 	return v
 }
 
-// wanted tells the nucleus that run would return to Go at once.
+// wanted reports to the nucleus whether run would return to Go at once.
 func wanted(g *nucleus.Guest) bool {
 	return guestMem(g).area.Request.Load()&vcpu.RequestExit != 0
 }
@@ -136,7 +136,7 @@ func (c *vcpuMem) beginTurn(p *perCPU) {
 			reg.WriteMSR(x86.MSRPredCmd, x86.PredCmdIBPB)
 		}
 		if c.features&featureFXLeak != 0 {
-			forgetFPUPointers() // so were those of the x87
+			forgetFPUPointers() // the x87's instruction and data pointers are that guest's too
 		}
 		p.lastVCPU = c.id
 	}
@@ -190,15 +190,15 @@ func (c *vcpuMem) timeDue() bool {
 	return c.now > c.times.Quiet || c.area.VMArea().RunUntil.Load() != c.times.Until
 }
 
-// prepareAll is prepare without the short cut. It leaves busy set where the
-// next entry differs from this one without a cause that sets it.
+// prepareAll makes all checks before an entry: requests, deadlines, halts and events. It leaves busy set if the next
+// entry needs these checks again although nothing else will set it.
 func (c *vcpuMem) prepareAll() (nucleus.Verdict, bool) {
 	a := &c.area
 	c.busy = 1
 	if a.Request.Load() != 0 && c.takeRequests() {
 		return nucleus.VerdictExit, true
 	}
-	if (c.now > c.times.Quiet || c.times.Changed(a)) && c.lookAtTimes() {
+	if (c.now > c.times.Quiet || c.times.Changed(a)) && c.checkDeadlines() {
 		return nucleus.VerdictExit, true
 	}
 	if c.pvEOI.stale != 0 {
@@ -243,8 +243,8 @@ func (c *vcpuMem) prepareAll() (nucleus.Verdict, bool) {
 	return 0, false
 }
 
-// takeRequests serves what other CPUs asked for. It reports true if Go has to
-// act; what it has not looked at then stays for the next time.
+// takeRequests serves the requests of other CPUs. It reports true if Go has to act; the remaining requests then stay
+// pending.
 func (c *vcpuMem) takeRequests() (toGo bool) {
 	if reg.TimerIsClock() && c.features&featureTimer == 0 {
 		c.leaveTSC()
@@ -275,10 +275,10 @@ func (c *vcpuMem) takeRequests() (toGo bool) {
 	return asked != 0
 }
 
-// lookAtTimes fires the APIC timer, checks the VM's deadline, and sets when the
-// nucleus must call again. It reports true if the deadline has passed.
-func (c *vcpuMem) lookAtTimes() (toGo bool) {
-	wake, changed, due := c.times.Look(&c.area, c.now)
+// checkDeadlines fires the APIC timer, checks the VM's run-until deadline, and sets when the nucleus must call again.
+// It reports true if that deadline has passed.
+func (c *vcpuMem) checkDeadlines() (toGo bool) {
+	wake, changed, due := c.times.Check(&c.area, c.now)
 	if due {
 		c.reason = reasonDeadline
 	}
@@ -310,7 +310,7 @@ func (c *vcpuMem) wakes() bool {
 func (c *vcpuMem) afterExit() {
 	ctl := &c.vmcb.Control
 	if c.features&featureTimer != 0 {
-		c.timeStay()
+		c.timeEntryByClock()
 	}
 	c.now = c.left
 	c.area.GuestTicks += c.left - c.entered

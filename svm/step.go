@@ -65,8 +65,8 @@ func (c *vcpuMem) endStep(completed bool) (guests bool) {
 	return save.DR6&(x86.DR6B0|x86.DR6B1|x86.DR6B2|x86.DR6B3|x86.DR6BS|x86.DR6BT) != 0
 }
 
-// cancelStep ends a step whose instruction has not completed. If the exit is one of the step's own
-// intercepts, the event is no longer deferred, and the exit becomes that of an open window.
+// cancelStep ends a step whose instruction has not completed. If the exit is one of the step's own intercepts, the
+// event is no longer deferred, and the exit is treated as an open interrupt window.
 func (c *vcpuMem) cancelStep() {
 	c.endStep(false)
 	ctl := &c.vmcb.Control

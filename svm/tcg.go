@@ -11,8 +11,8 @@ import (
 	"ringo/x86/emulator"
 )
 
-// emulated reports whether QEMU emulates the processor. As it does not speculate, auto
-// mitigates nothing then. ecx is that of CPUID leaf 1.
+// emulated reports whether QEMU emulates the processor. QEMU does not speculate, so auto mitigates nothing then. ecx is
+// ECX of CPUID leaf 1.
 func emulated(cpuid cpuidFunc, ecx uint32) bool {
 	if ecx&x86.CPUID1ECXHypervisor == 0 {
 		return false

@@ -5,7 +5,7 @@ package svm
 // uses the same means on all processors.
 //
 // QEMU's VMRUN delivers an interrupt of EVENTINJ itself, but leaves its vector
-// in the place of an exception that is still to be delivered (helper_vmrun,
+// instead of an exception that is still to be delivered (helper_vmrun,
 // target/i386/tcg/sysemu/svm_helper.c). Whenever another of its threads then
 // asks this processor to look up before the guest's next exit or exception,
 // QEMU delivers the vector once more, whatever IF says: at the first

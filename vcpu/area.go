@@ -16,7 +16,7 @@ const (
 	RequestINIT                // INIT was received
 	RequestSIPI                // a start-up IPI was received; vector in Area.SIPI
 	RequestFlush               // forget the guest's own cached translations
-	RequestNextNMI             // deliver another NMI behind that of RequestNMI
+	RequestNextNMI             // deliver another NMI after RequestNMI's
 
 	RequestNMIs = RequestNMI | RequestNextNMI
 )
@@ -194,8 +194,8 @@ func (a *Area) PostNMI() {
 	}
 }
 
-// HeldNMIs is how many NMIs wait in a vCPU where some did and those of requests, bits of
-// RequestNMIs, come: one while another is served (blocked), and else two.
+// HeldNMIs returns how many NMIs wait in a vCPU, if some waited before and requests has new ones as bits of
+// RequestNMIs. At most one waits while another is served (blocked), and else two.
 func HeldNMIs(some uint8, requests uint32, blocked bool) uint8 {
 	some += uint8(requests/RequestNMI&1 + requests/RequestNextNMI&1)
 	if blocked {
@@ -245,8 +245,7 @@ func (v *VMArea) Vcpu(i uint32) *Area {
 	return *(**Area)(unsafe.Pointer(&v.Areas[i]))
 }
 
-// Put adds a to the Areas of the VM, as that of vCPU a.ID, below MaxVCPUs. It
-// does not keep a alive.
+// Put registers a as the Area of vCPU a.ID, which is below MaxVCPUs. It does not keep a alive.
 func (v *VMArea) Put(a *Area) {
 	v.Areas[a.ID] = uintptr(unsafe.Pointer(a))
 	v.NumVCPUs = max(v.NumVCPUs, a.ID+1)

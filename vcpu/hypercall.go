@@ -47,7 +47,7 @@ func HyperVFlushSet(input *[3]uint64) uint64 {
 	return ^uint64(0) // Windows Server 2012 means all by an empty set
 }
 
-// HypercallRAX is v as RAX holds it: code of 32 bits has no more.
+// HypercallRAX returns v as RAX holds it: cut to 32 bits outside 64-bit mode.
 func HypercallRAX(v uint64, mode64 bool) uint64 {
 	if !mode64 {
 		v &= 0xFFFF_FFFF

@@ -36,8 +36,8 @@ const (
 	MSRFault
 )
 
-// Nester is a vCPU with two levels. Load, Store, Inject, Pending and the Area's registers are those of
-// the running level, which only Run, ResetNesting and RestoreNesting change.
+// Nester is a vCPU with two levels. Load, Store, Inject, Pending and the Area's registers refer to the running level,
+// which only Run, ResetNesting and RestoreNesting change.
 //
 // Run returns an exit of L2 only if L1 does not intercept it, and the owner serves it as one of L1.
 // An exception that the owner injects becomes L1's exit if L1 intercepts it.
@@ -55,9 +55,9 @@ type Nester interface {
 	// ResetNesting leaves L2 and turns virtualization off; the owner then loads all register groups.
 	// INIT keeps the MSRs.
 	ResetNesting(keepMSRs bool)
-	// SaveNesting writes all that Store lacks. In L2 that includes the event of Pending.
+	// SaveNesting writes the virtualization state that Store does not return. In L2 that includes the event of Pending.
 	SaveNesting(*snapshot.Encoder)
-	// RestoreNesting follows ResetNesting and the Load of the level that was running. It checks the
+	// RestoreNesting is called after ResetNesting, and after the Load of the level that was running. It checks the
 	// state as an entry would, and reads no guest memory.
 	RestoreNesting(*snapshot.Decoder) error
 }

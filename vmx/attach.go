@@ -122,8 +122,8 @@ func (c *vcpuMem) buildVMCS() {
 		vmwrite(uint64(vmcs.FieldPLEWindow), pleWindow)
 	}
 	if c.features&featureClosed != 0 {
-		c.stayIn = c.stay
-		vmwrite(uint64(vmcs.FieldPreemptionTimer), c.stay)
+		c.timerValue = c.entryLimit
+		vmwrite(uint64(vmcs.FieldPreemptionTimer), c.entryLimit)
 	}
 	if c.shadowPA != 0 {
 		c.buildShadowing()
@@ -237,9 +237,8 @@ func (c *vcpuMem) unloadRare() {
 // not enabled SYSCALL has no use of them, and within a turn only loadMode changes that.
 func (c *vcpuMem) syscallLive() bool { return c.loaded != 0 && c.regs[regEFER]&eferSCE != 0 }
 
-// exchangeSyscall brings the registers from what old says to what is in next. Those of
-// the host are chosen so that most guests have the same but for LSTAR. CSTAR stays:
-// Intel's processors have no SYSCALL outside of 64-bit code.
+// exchangeSyscall writes the SYSCALL MSRs in which next differs from old. The host's values are chosen so that most
+// guests differ only in LSTAR. CSTAR is not switched: Intel's processors have no SYSCALL outside of 64-bit code.
 func exchangeSyscall(old, next *syscallMSRs) {
 	if next.star != old.star {
 		reg.WriteMSR(x86.MSRSTAR, next.star)

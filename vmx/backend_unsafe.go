@@ -33,8 +33,7 @@ type Options struct {
 	PatchText func(addr uintptr, code []byte) error
 	// Without names VMX controls, as the manual does, that count as absent.
 	Without []string
-	// With names those of Extras that are to be used; the processor must have
-	// them.
+	// With names the Extras that are to be used; the processor must have them.
 	With []string
 }
 

@@ -43,7 +43,7 @@ func fillBitmap(p []byte) {
 
 // passVirtualAPIC passes what the processor virtualizes of an APIC in x2APIC
 // mode: reads of all registers that are not computed, and writes of the three
-// whose meaning it knows, selfIPI among them unless it is false (closed.go).
+// whose meaning it knows, selfIPI among them unless it is false (bochs_closed.go).
 func passVirtualAPIC(p []byte, selfIPI bool) {
 	for r := range uint32(x2APICLast - x2APICFirst + 1) {
 		if apic.ReadsPlain(r) {
@@ -70,8 +70,7 @@ func passWrite(p []byte, msr uint32) {
 	}
 }
 
-// bitmapPosition finds the byte and the bit of an MSR's reads; those of its
-// writes are bitmapWrite bytes further.
+// bitmapPosition finds the byte and the bit for reads of an MSR. The bit for writes is bitmapWrite bytes further.
 func bitmapPosition(msr uint32) (at int, bit byte, ok bool) {
 	switch {
 	case msr < bitmapRange:

@@ -1,11 +1,10 @@
 package vmx
 
-// This file is part of the loop in the nucleus: ways around three faults of Bochs.
+// This file is part of the loop in the nucleus. It works around three faults of Bochs.
 //
-// With external-interrupt exiting an interrupt of the host ends the guest
-// whatever RFLAGS.IF of the guest is. Bochs 2.7 gets that right when the guest
-// clears IF, but not when it is entered with IF clear: no interrupt comes then
-// until the guest changes IF. There the VMX-preemption timer bounds the stay.
+// With external-interrupt exiting, a host interrupt causes an exit whatever the guest's RFLAGS.IF is. Bochs 2.7 gets
+// that right when the guest clears IF, but not when it is entered with IF clear: no interrupt comes then until the
+// guest changes IF. So the VMX-preemption timer limits such entries.
 //
 // After the guest has cleared IF, even if it was clear already, an interrupt of
 // the host makes Bochs 2.7 look for a virtual interrupt first, and it delivers
@@ -33,11 +32,11 @@ func (p *processor) holdsInterrupts() bool {
 // virtualTooEarly says why with= refuses what it cannot have there.
 const virtualTooEarly = "Bochs, which gives a guest virtual interrupts that it is closed to"
 
-// closedStays is how many stays with IF clear fit in a second, and longStays how
-// many of those that begin where the timer has ended one.
+// An entry with IF clear lasts at most 1/shortEntriesPerSecond s, or 1/longEntriesPerSecond s if the timer has ended
+// the entry before it.
 const (
-	closedStays = 50_000
-	longStays   = 2_000
+	shortEntriesPerSecond = 50_000
+	longEntriesPerSecond  = 2_000
 )
 
 // preemptionShift are the bits of IA32_VMX_MISC that say how many times slower
@@ -47,58 +46,56 @@ const preemptionShift = 0x1F
 // flagIFShift is the number of RFLAGS.IF.
 const flagIFShift = 9
 
-// never in vcpuHead.closedBy is no time.
+// never in vcpuHead.closedBy means that there is no deadline.
 const never = ^uint64(0)
 
-// neverTimed in vcpuHead.timed is no value of RFLAGS.IF.
+// neverTimed in vcpuHead.timed matches neither value of RFLAGS.IF.
 const neverTimed = 2
 
-// boundStay makes the preemption timer run exactly for entries with IF clear.
-// Where it has just ended a stay, the guest may be in for a long time with IF
-// clear, as kernels that boot are, and the next stay is a long one; the entry
-// behind that comes here again.
-func (c *vcpuMem) boundStay() {
+// limitEntry makes the preemption timer run exactly for entries with IF clear. If the timer has just expired, the guest
+// may keep IF clear for long, as booting kernels do. The next entry then gets the long limit, and the one after it
+// calls limitEntry again.
+func (c *vcpuMem) limitEntry() {
 	pin := c.controls.pin
 	c.timed, c.closedBy = 0, never
 	if c.regs[regRFLAGS]&x86.FlagIF == 0 {
 		pin |= vmcs.PinPreemptionTimer
-		stay := c.stay
-		c.timed, c.closedBy = 1, c.now+stay<<c.stayShift
+		ticks := c.entryLimit
+		c.timed, c.closedBy = 1, c.now+ticks<<c.timerShift
 		if c.exitReason == uint32(vmcs.ExitReasonPreemptionTimer) {
-			stay = longStay(c.area.VMArea().TSCPerSec, reg.ReadTSC(), nucleus.TimerDue())>>c.stayShift + 1
+			ticks = longEntryLimit(c.area.VMArea().TSCPerSec, reg.ReadTSC(), nucleus.TimerDue())>>c.timerShift + 1
 			c.timed = 0
 		}
-		if stay != c.stayIn {
-			c.stayIn = stay
-			vmwrite(uint64(vmcs.FieldPreemptionTimer), stay)
+		if ticks != c.timerValue {
+			c.timerValue = ticks
+			vmwrite(uint64(vmcs.FieldPreemptionTimer), ticks)
 		}
 	}
 	vmwrite(uint64(vmcs.FieldPinBasedControls), uint64(pin))
 }
 
-// letIn lets the host's interrupts in before an entry, because the guest has had
-// IF clear for long: each entry begins the timer's count anew.
-func (c *vcpuMem) letIn() {
-	c.closedBy = c.now + c.stay<<c.stayShift
+// takeHostInterrupts handles pending host interrupts before an entry, when the guest has had IF clear for long. Each
+// entry restarts the timer, so a guest that exits often would otherwise block them for ever.
+func (c *vcpuMem) takeHostInterrupts() {
+	c.closedBy = c.now + c.entryLimit<<c.timerShift
 	c.saveCR2()
 	nucleus.TakeInterrupts()
 }
 
-// stayOver follows an exit by the timer: the next entry sets it anew.
-func (c *vcpuMem) stayOver() {
+// limitExpired is called after an exit by the timer, so that the next entry sets the timer again.
+func (c *vcpuMem) limitExpired() {
 	c.timed = uint8(c.regs[regRFLAGS] >> flagIFShift & 1)
 }
 
-// stayTicks is the value of the preemption timer that bounds a stay.
-func stayTicks(tscPerSec, misc uint64) uint64 {
-	return max(tscPerSec/closedStays>>(misc&preemptionShift), 1)
+// entryLimitTicks returns the preemption timer's value for the short limit.
+func entryLimitTicks(tscPerSec, misc uint64) uint64 {
+	return max(tscPerSec/shortEntriesPerSecond>>(misc&preemptionShift), 1)
 }
 
-// longStay is how many ticks of the TSC a long stay may take: until the timer
-// of this CPU is due, which is what most often ends the turn of a guest, and no
-// longer than other interrupts of the host may wait.
-func longStay(tscPerSec, now, due uint64) uint64 {
-	ticks := tscPerSec / longStays
+// longEntryLimit returns the long limit in TSC ticks. It ends when this CPU's timer is due, which is what most often
+// ends a time slice, and at the latest when other host interrupts must be served.
+func longEntryLimit(tscPerSec, now, due uint64) uint64 {
+	ticks := tscPerSec / longEntriesPerSecond
 	switch {
 	case due == 0:
 		return ticks

@@ -166,29 +166,29 @@ func TestPostedLater(t *testing.T) {
 	<-posted
 }
 
-// TestLongStay: a long stay ends with the host's timer, and early enough for
+// TestLongEntryLimit: a long stay ends with the host's timer, and early enough for
 // other interrupts of the host.
-func TestLongStay(t *testing.T) {
+func TestLongEntryLimit(t *testing.T) {
 	const hz, now = 400_000_000, 1_000_000
 	for _, c := range []struct{ due, want uint64 }{
-		{0, hz / longStays},
-		{now + hz, hz / longStays},
+		{0, hz / longEntriesPerSecond},
+		{now + hz, hz / longEntriesPerSecond},
 		{now + 5_000, 5_000},
 		{now, 0},
 		{now - 1, 0},
 	} {
-		require.Equal(t, c.want, longStay(hz, now, c.due))
+		require.Equal(t, c.want, longEntryLimit(hz, now, c.due))
 	}
 }
 
-// TestStayOver: after an exit by the timer the next entry sets it anew, be it
+// TestLimitExpired: after an exit by the timer the next entry sets it anew, be it
 // with IF clear, for a long stay, or set, for none.
-func TestStayOver(t *testing.T) {
+func TestLimitExpired(t *testing.T) {
 	r := ready(t)
 	for _, flags := range []uint64{flagsIF, x86.FlagReserved1} {
 		r.left(vmcs.ExitReasonPreemptionTimer, 0)
 		r.c.regs[regRFLAGS] = flags
-		r.c.stayOver()
+		r.c.limitExpired()
 		require.EqualValues(t, flags&x86.FlagIF>>flagIFShift, r.c.timed)
 	}
 }

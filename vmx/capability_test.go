@@ -107,8 +107,8 @@ func TestCaps(t *testing.T) {
 	b, err = newBackend(skylakeCPUID, reader(m), nil)
 	require.NoError(t, err)
 	require.NotZero(t, b.features&featureClosed, "Bochs")
-	require.EqualValues(t, 625, stayTicks(1e9, 5))
-	require.EqualValues(t, 1, stayTicks(0, 5), "0 would exit before the first instruction")
+	require.EqualValues(t, 625, entryLimitTicks(1e9, 5))
+	require.EqualValues(t, 1, entryLimitTicks(0, 5), "0 would exit before the first instruction")
 }
 
 func TestStatusErrors(t *testing.T) {

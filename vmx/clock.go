@@ -1,8 +1,7 @@
 package vmx
 
-// This file is part of the loop in the nucleus. It gives guests a TSC where that of the
-// processor cannot be trusted, and the host's clock is a timer (nucleus.Clock). A guest then
-// leaves at each RDTSC.
+// This file is part of the loop in the nucleus. It gives guests a TSC when the processor's TSC cannot be trusted, and
+// the host's clock is a timer (nucleus.Clock). A guest then exits at each RDTSC.
 
 import (
 	"ringo/nucleus/reg"
@@ -30,9 +29,9 @@ func (c *vcpuMem) exitTSC(withAux bool) {
 	c.stepOver()
 }
 
-// timeStay puts the clock in the place of what the stub has read. The guest's stay counts
-// from the last time that is known.
-func (c *vcpuMem) timeStay() {
+// timeEntryByClock replaces the TSC values that the stub has read by the host's clock. The guest's time counts from the
+// loop's last reading of that clock.
+func (c *vcpuMem) timeEntryByClock() {
 	c.entered, c.now = c.clock, reg.ReadTSC()
 	c.clock = c.now
 }

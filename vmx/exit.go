@@ -189,7 +189,7 @@ func fill(c *vcpuMem, e *vcpu.Exit) {
 	}
 }
 
-// taskCauses are those of a task switch's qualification: CALL, IRET, JMP, and a gate in the IDT.
+// taskCauses decodes the source in a task switch's exit qualification: CALL, IRET, JMP, or a gate in the IDT.
 var taskCauses = [4]vcpu.TaskCause{vcpu.TaskCall, vcpu.TaskReturn, vcpu.TaskJump, vcpu.TaskCall}
 
 func fillPIO(c *vcpuMem, e *vcpu.Exit) {

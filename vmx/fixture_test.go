@@ -142,7 +142,7 @@ func (r *rig) exit(reason vmcs.ExitReason, length uint32, f func(*vcpuMem)) {
 	}
 }
 
-// left is what a stay in the guest leaves that ended with a reason.
+// left sets the state after an exit with that reason.
 func (r *rig) left(why vmcs.ExitReason, length uint32) {
 	c := r.c
 	c.exitReason, c.exitLength, c.exit = uint32(why), length, exitInfo{}

@@ -47,7 +47,7 @@ func (c *vcpuMem) basic() vmcs.ExitReason { return vmcs.ExitReason(c.exitReason)
 // noteExit notes what is the same for all exits.
 func (c *vcpuMem) noteExit() {
 	if c.features&featureTimer != 0 {
-		c.timeStay()
+		c.timeEntryByClock()
 	}
 	c.area.GuestTicks += c.now - c.entered
 	c.valid, c.stepped, c.dirty = partExit, 0, 0
@@ -73,7 +73,7 @@ func (c *vcpuMem) afterExit() (again bool) {
 	r := c.basic()
 	if r == vmcs.ExitReasonExternalInterrupt || r == vmcs.ExitReasonINIT || r == vmcs.ExitReasonPreemptionTimer {
 		if r == vmcs.ExitReasonPreemptionTimer {
-			c.stayOver()
+			c.limitExpired()
 		}
 		c.area.CountFast(vcpu.KindExtInt)
 		c.saveCR2()
@@ -356,7 +356,7 @@ func (c *vcpuMem) stepTo(rip uint64) {
 	}
 }
 
-// step is stepTo but for settleStep, which it asks for.
+// step moves the guest to rip like stepTo, but leaves the rest to the caller: it reports true if settleStep is needed.
 func (c *vcpuMem) step(rip uint64) (more bool) {
 	c.regs[regRIP] = rip
 	c.dirty |= partIP // it is always valid

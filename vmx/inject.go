@@ -125,7 +125,7 @@ func (c *vcpuMem) freshWindow() bool {
 
 // pullInterrupts gives the guest the interrupt that waits in its APIC, or asks
 // for an exit as soon as it can take one; from a virtual APIC the processor
-// takes it, unless it is held (closed.go). It reports true if Go has to act: an
+// takes it, unless it is held (bochs_closed.go). It reports true if Go has to act: an
 // interrupt of the PIC, which Go acknowledges, or a window that Go asked for.
 func (c *vcpuMem) pullInterrupts() (toGo bool) {
 	a := &c.area

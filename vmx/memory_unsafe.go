@@ -45,8 +45,8 @@ type vcpuHead struct {
 	// Host-physical addresses: of the VMCS, the virtual-APIC page, the
 	// APIC-access page or 0, and the MSR bitmap. eptp is the EPT pointer.
 	vmcsPA, apicPA, accessPA, bitmapPA, eptp uint64
-	// descriptorPA is that of area.Descriptor, and target where notifications
-	// reach the CPU of hostOf.
+	// descriptorPA is the host-physical address of area.Descriptor. target is where notifications reach the CPU of
+	// hostOf.
 	descriptorPA uint64
 	target       posted.Target
 	// hostRSP is what the VMCS has as the host's RSP.
@@ -67,7 +67,7 @@ type vcpuHead struct {
 	saveMask, xcr0, xss uint64
 	mxcsr               uint32 // bits of MXCSR that the processor has
 	linearBits          uint8  // of an address
-	// hostXCR0 and hostSyscall are those of the CPU that has the VMCS.
+	// hostXCR0 and hostSyscall are the host's values on the CPU that has the VMCS.
 	hostXCR0         uint64
 	hostSyscall      syscallMSRs
 	tscAux, specCtrl uint64 // specCtrl only while specOn is 0
@@ -116,16 +116,16 @@ type vcpuHead struct {
 	// EOI-exit bitmap that the VMCS has.
 	requested uint8
 	eoiExit   [4]uint64
-	// stay is the preemption timer's usual value for closed.go, stayIn what the
-	// VMCS has, and stayShift how the timer's ticks relate to the TSC's.
-	stay, stayIn uint64
-	stayShift    uint8
+	// entryLimit is the preemption timer's usual value (bochs_closed.go), and timerValue the value in the VMCS. A tick
+	// of the timer is 1<<timerShift ticks of the TSC.
+	entryLimit, timerValue uint64
+	timerShift             uint8
 	// offered is the virtual interrupt that the processor got last, to deliver it at
-	// once, and offeredAt the guest's RIP then: closed.go.
+	// once, and offeredAt the guest's RIP then: bochs_closed.go.
 	offered   uint8
 	offeredAt uint64
 	// closedBy is the TSC from which on the loop lets the host's interrupts in
-	// before it enters the guest: closed.go.
+	// before it enters the guest: bochs_closed.go.
 	closedBy uint64
 	tpr      uint8 // the task priority that PPR was computed from
 
@@ -138,12 +138,12 @@ type vcpuHead struct {
 	stepped   uint8 // RIP has moved: an interrupt shadow that was there has ended
 	nmi       uint8 // how many NMIs wait
 	inNMI     uint8 // the guest may be in an NMI handler: bochs_strayblock.go
-	timed     uint8 // RFLAGS.IF for which the preemption timer is set wrong: closed.go
+	timed     uint8 // RFLAGS.IF for which the preemption timer is set wrong: bochs_closed.go
 	apicMode  uint8 // who serves the APIC from the next entry on: virtualapic.go
 	modeIn    uint8 // who does so in the VMCS
 	virtual   uint8 // of these modes one in which the processor delivers interrupts
 	statusDue uint8 // what of it the VMCS does not have
-	held      uint8 // the processor has the APIC, but not what IRR requests: closed.go
+	held      uint8 // the processor has the APIC, but not what IRR requests: bochs_closed.go
 	wantParts uint32
 
 	// event is the interruption information for the next entry, or 0.

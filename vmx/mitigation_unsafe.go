@@ -38,7 +38,7 @@ func (p *processor) mitigations() []mitigation.Mitigation {
 		// loop itself reads nothing but what is the guest's.
 		{Name: "L1D", Why: "a guest could read the first-level cache (L1TF)",
 			Slot: mitigation.Early, Code: mitigation.WhenZero(loaded, mitigation.FlushL1D()), Needed: p.l1tf(), Possible: p.flushCmd},
-		{Name: "IBRS off in guests", Why: "the guest's own branches would be slow by that of the host, and those of the other thread",
+		{Name: "IBRS off in guests", Why: "the host's IBRS would slow down the branches of the guest and of the other thread",
 			Slot: mitigation.Early, Code: mitigation.SpecCtrl(0), Needed: !enhanced, Possible: p.ibpb && !enhanced},
 		{Name: "code in pages of 4 KiB", Why: "a guest could stop the processor by changing the size of a page with code (CVE-2018-12207)",
 			Flag: featureSmallCode, Needed: !p.has(archPageSizeNo) && !p.simple(), Possible: true},

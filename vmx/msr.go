@@ -113,7 +113,7 @@ func (c *vcpuMem) x2APICWrite(msr uint32, v uint64) loop.Result {
 // actAPIC does what follows from a write of a register of the local APIC.
 func (c *vcpuMem) actAPIC(act apic.Action) loop.Result {
 	a := &c.area
-	if act&(apic.ActionTimer|apic.ActionLook) != 0 {
+	if act&(apic.ActionTimer|apic.ActionCheckPending) != 0 {
 		c.busy = 1 // an interrupt to oneself is seen without it
 	}
 	c.reasonData = uint64(act.Vector())

@@ -1,8 +1,8 @@
 package vmx
 
-// This file is part of the loop in the nucleus: the processor's controls for each level. Those for L2 are
-// the host's, and a list of L1's that add exits or restrict L2. The pin-based, VM-exit and VM-entry controls
-// are always the host's.
+// This file is part of the loop in the nucleus. It writes the processor's controls for each level. L2 runs with the
+// host's controls, plus a fixed list of L1's controls that can only add exits or restrict L2. The pin-based, VM-exit
+// and VM-entry controls are always the host's.
 
 import (
 	"ringo/x86"
@@ -37,7 +37,8 @@ const (
 	numControls
 )
 
-// levelControls are the fields that differ between the levels, and that no single entry changes.
+// levelControls holds the VMCS fields that differ between the two levels, and that stay the same from one entry to the
+// next.
 type levelControls [numControls]uint64
 
 var levelFields = [numControls]vmcs.Field{
@@ -91,8 +92,8 @@ func (n *nestedMem) l2Controls(l *levelControls, eptp uint64) {
 
 func (n *nestedMem) l2Primary() uint32 { return n.wantPrimary | n.v12.Primary&primaryOfL1 }
 
-// l2EPTP is the EPT pointer for L2. The generation of stage 2 is acknowledged. The flags follow L1's, since
-// they make the processor's page walks writes.
+// l2EPTP returns the EPT pointer for L2. The caller has acknowledged the generation of stage 2. Accessed and dirty
+// flags are on if L1 has them on, because they make the processor's page walks count as writes.
 func (n *nestedMem) l2EPTP() uint64 {
 	v := &n.v12
 	if !v.UsesEPT() {
@@ -101,7 +102,7 @@ func (n *nestedMem) l2EPTP() uint64 {
 	return uint64(n.cache.Root(n.area.VMArea(), v.EPTP)) | vmcs.EPTPWalk4 | vmcs.EPTPWriteBack | v.EPTP&vmcs.EPTPAccessed
 }
 
-// l2TSCOffset is what L2's TSC is ahead of L1's.
+// l2TSCOffset returns how far L2's TSC is ahead of L1's.
 func (n *nestedMem) l2TSCOffset() uint64 {
 	if n.v12.Primary&vmcs.PrimaryUseTSCOffsetting == 0 {
 		return 0
@@ -109,7 +110,8 @@ func (n *nestedMem) l2TSCOffset() uint64 {
 	return n.v12.TSCOffset
 }
 
-// writeL2Controls is writeControls for L2.
+// writeL2Controls brings the hardware VMCS's controls up to date before an entry into L2. It reports false if the page
+// of L1's MSR bitmap is missing.
 func (n *nestedMem) writeL2Controls() (done bool) {
 	if n.specDue != 0 {
 		n.passSpecCtrl()
@@ -141,7 +143,7 @@ func (n *nestedMem) writeL2Controls() (done bool) {
 	return true
 }
 
-// passedBytes are the bytes of an MSR bitmap in which the host passes an MSR that is not the APIC's.
+// passedBytes lists the offsets in an MSR bitmap at which the host passes some MSR, other than the APIC's.
 var passedBytes = [...]uint16{
 	x86.MSRSpecCtrl / 8, bitmapWrite + x86.MSRSpecCtrl/8, bitmapWrite + x86.MSRFlushCmd/8,
 	x86.MSRSysenterCS / 8, bitmapWrite + x86.MSRSysenterCS/8,
@@ -149,7 +151,8 @@ var passedBytes = [...]uint16{
 	bitmapBytes + (x86.MSRFSBase-bitmapHigh)/8, bitmapWrite + bitmapBytes + (x86.MSRFSBase-bitmapHigh)/8,
 }
 
-// mergeBitmaps passes to L2 the MSRs that both L1 and the host pass.
+// mergeBitmaps lets L2 access an MSR without an exit only if both L1 and the host allow that. It reports false if the
+// page of L1's bitmap is missing.
 func (n *nestedMem) mergeBitmaps() (done bool) {
 	if n.v12.Primary&vmcs.PrimaryUseMSRBitmaps == 0 {
 		for _, at := range &passedBytes {

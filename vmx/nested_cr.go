@@ -1,10 +1,9 @@
 package vmx
 
-// This file is part of the loop in the nucleus: the control registers in VMX operation.
+// This file is part of the loop in the nucleus. It handles the control registers in VMX operation.
 //
-// The owner's emulator knows nothing of L1's masks, so the processor executes L2's writes, mode switches
-// included. regCR0Shadow and regCR4Shadow have L2's true values, which the hardware VMCS gets merged with
-// L1's read shadows.
+// The emulator in hv knows nothing of L1's masks, so the processor executes L2's writes, mode switches included.
+// regCR0Shadow and regCR4Shadow hold L2's true values. The hardware VMCS gets them merged with L1's read shadows.
 
 import (
 	"ringo/vmx/vmcs12"
@@ -12,7 +11,7 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// hiddenCR0 are the bits in which the processor's CR0 may differ from L2's; in CR4 those are alwaysCR4.
+// hiddenCR0 has the bits in which the processor's CR0 may differ from L2's. alwaysCR4 has the same for CR4.
 const hiddenCR0 = cachingCR0 | x86.CR0NE
 
 // merge takes the bits of mask from a, and the others from b.
@@ -34,7 +33,7 @@ func (n *nestedMem) loadMode(cr0, cr3, cr4, efer uint64) {
 	}
 }
 
-// noteMode follows what L2 has changed without an exit.
+// noteMode updates the copies of CR0, CR4 and EFER.LMA after L2 has run, since L2 can change them without an exit.
 func (n *nestedMem) noteMode() {
 	r := &n.regs
 	n.fetch(partCR)
@@ -59,7 +58,8 @@ func (n *nestedMem) writeReadShadows() {
 // The type and the number in the exit qualification of a MOV to these registers.
 const movToCR0, movToCR4 = 0, 4
 
-// crAccess returns those of the last exit, and the value of a MOV to a register.
+// crAccess returns the type and the register number of the last exit's access, and the value if it is a MOV to that
+// register.
 func (n *nestedMem) crAccess() (access, value uint64) {
 	q := vmread(uint64(vmcs.FieldExitQualification))
 	value = n.gpr(q >> crRegShift & crRegMask)
@@ -75,8 +75,9 @@ func (n *nestedMem) clearsFixedBit() bool {
 	return access == movToCR0 && !vmcs12.ValidCR0(value) || access == movToCR4 && !n.caps.ValidCR4(value)
 }
 
-// exitL2CR serves L2's access to a control register. The host's masks cause an exit only for a MOV that
-// changes a hidden bit. That bit goes to the read shadow, and L2 repeats the MOV.
+// exitL2CR handles L2's access to a control register. If L1's masks caused the exit, it is reflected. The host's masks
+// cause an exit only for a MOV that changes a hidden bit. That bit goes to the read shadow, and L2 repeats the MOV,
+// which then does not exit.
 func (n *nestedMem) exitL2CR() {
 	v, valid := &n.v12, false
 	switch access, value := n.crAccess(); {

@@ -1,6 +1,6 @@
 package vmx
 
-// This file is part of the loop in the nucleus: L1's VM entry (SDM volume 3C, chapter 27).
+// This file is part of the loop in the nucleus. It emulates L1's VM entry (SDM volume 3C, chapter 27).
 
 import (
 	"sync/atomic"
@@ -18,7 +18,7 @@ const (
 	invalidLink = 4
 )
 
-// vmEntry is VMLAUNCH or VMRESUME.
+// vmEntry emulates VMLAUNCH or VMRESUME. If a page of L1 is missing, it has no effect, and L1 repeats the instruction.
 func (n *nestedMem) vmEntry(launch bool) {
 	if n.caps.Enlightened && !n.takeEnlightened() {
 		return
@@ -120,7 +120,7 @@ func (n *nestedMem) failEntry(r vmcs.ExitReason, qualification uint64) {
 	n.setPhase(phaseExiting)
 }
 
-// loadGuestState makes the copies L2's (section 27.3.2).
+// loadGuestState loads L2's registers from the guest-state area of v12 (section 27.3.2).
 func (n *nestedMem) loadGuestState(pdptes *[4]uint64) {
 	v, r := &n.v12, &n.regs
 	r[regRIP], r[regRFLAGS], r[regRSP] = v.RIP, v.RFLAGS, v.RSP
@@ -162,13 +162,13 @@ func (n *nestedMem) loadGuestState(pdptes *[4]uint64) {
 	n.timerEnd = n.area.GuestTSC(n.now) + uint64(v.PreemptionTimer)<<vmcs12.TimerShift
 }
 
-// loadBlocking sets the interruptibility state of a level that begins.
+// loadBlocking sets the interruptibility state of the level that is about to run.
 func (n *nestedMem) loadBlocking(bits uint64) {
 	n.regs[regInterruptibility], n.regs[regPendingDebug] = bits, 0
 	n.stepped, n.inNMI = 0, uint8(bits/vmcs.BlockingNMI&1)
 }
 
-// injectForL1 gives the processor the event of L1's entry.
+// injectForL1 passes the event that L1 injects with its entry on to the processor.
 func (n *nestedMem) injectForL1() {
 	v := &n.v12
 	vmwrite(uint64(vmcs.FieldEntryInterruptionInfo), uint64(v.EntryEvent))

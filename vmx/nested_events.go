@@ -1,7 +1,7 @@
 package vmx
 
-// This file is part of the loop in the nucleus: L1's events while L2 runs (SDM volume 3C, section 26.2).
-// Each is an exit to L1 if L1 intercepts it, and otherwise goes to L2.
+// This file is part of the loop in the nucleus. It routes the events that arrive for L1 while L2 runs (SDM volume 3C,
+// section 26.2). Each becomes an exit to L1 if L1 intercepts it, and otherwise goes to L2.
 
 import (
 	"ringo/nucleus"
@@ -11,7 +11,8 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// prepareL2 is prepare for L2. It may begin an exit to L1 instead.
+// prepareL2 checks requests, deadlines and events before an entry into L2. An event that L1 intercepts begins an exit
+// to L1 instead. stop says that the loop must return v.
 func (n *nestedMem) prepareL2() (v nucleus.Verdict, stop bool) {
 	a := &n.area
 	if a.Request.Load() != 0 && n.takeRequests() {
@@ -20,7 +21,7 @@ func (n *nestedMem) prepareL2() (v nucleus.Verdict, stop bool) {
 		}
 		return nucleus.VerdictExit, true
 	}
-	if (n.now > n.times.Quiet || n.times.Changed(a)) && n.lookAtTimes() {
+	if (n.now > n.times.Quiet || n.times.Changed(a)) && n.checkDeadlines() {
 		return nucleus.VerdictExit, true
 	}
 	if a.Parked.Load() != 0 {
@@ -61,8 +62,9 @@ func (n *nestedMem) prepareL2() (v nucleus.Verdict, stop bool) {
 	return v, false
 }
 
-// pendingInterrupt is apic.Pending. In L2 the loop serves L1's APIC, but it takes that over from the processor
-// only when an interrupt waits or L2 can change the APIC: most entries end in an exit to L1 before.
+// pendingInterrupt returns the interrupt that L1's APIC would deliver next. While L2 runs, the software APIC has to
+// stand in for the processor's virtual APIC. That switch is put off until an interrupt waits or L2 can change the APIC,
+// because most entries end in an exit to L1 before.
 func (n *nestedMem) pendingInterrupt() (vector uint8, ok bool) {
 	a := &n.area
 	if n.virtual != 0 && n.phase == phaseEntering && n.v12.UsesTPRShadow() && a.PendingIRQ.Load() == 0 && !apic.Requested(a) {
@@ -121,17 +123,18 @@ func (n *nestedMem) deliverToL2() (v nucleus.Verdict, stop bool) {
 	return nucleus.VerdictExit, !n.interceptsInterrupts() && n.pullInterrupts()
 }
 
-// wakesL2 is wakes for L2. An interrupt for L1 that has just arrived must find L2 halted.
+// wakesL2 ends L2's halt if an event for L2 is due. An interrupt that L1 intercepts does not count: its exit must
+// report L2 as halted.
 func (n *nestedMem) wakesL2() bool {
 	return (!n.interceptsInterrupts() || n.nmi != 0 && !n.nmiBlocked()) && n.wakes()
 }
 
-// timerLeft is the time to the expiry of L1's preemption timer, in ticks of L1's TSC.
+// timerLeft returns the time until L1's preemption timer expires, in ticks of L1's TSC.
 func (n *nestedMem) timerLeft() uint64 {
 	return uint64(max(int64(n.timerEnd-n.area.GuestTSC(n.now)), 0))
 }
 
-// timeLimit is how many ticks of the host's TSC L2 may run, or never.
+// timeLimit returns for how many ticks of the host's TSC L2 may run, or never.
 func (n *nestedMem) timeLimit() uint64 {
 	switch {
 	case n.exitAtOnce:
@@ -142,8 +145,9 @@ func (n *nestedMem) timeLimit() uint64 {
 	return n.area.VMArea().HostTicks(n.timerLeft())
 }
 
-// exceptionExits begins the exit for an exception that the host raises in L2, if L1 intercepts it. It comes
-// before the exception combines with another, or changes CR2 or DR6; qualification has their news.
+// exceptionExits begins an exit to L1 for an exception that the host raises in L2, if L1 intercepts it. As on a
+// processor, that comes before the exception combines with another, or changes CR2 or DR6. qualification has what those
+// registers would have got.
 func (c *vcpuMem) exceptionExits(vector uint8, code uint32, qualification uint64) bool {
 	if !c.nesting {
 		return false

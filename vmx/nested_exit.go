@@ -1,6 +1,6 @@
 package vmx
 
-// This file is part of the loop in the nucleus: L1's VM exit (SDM volume 3C, chapter 28).
+// This file is part of the loop in the nucleus. It emulates a VM exit to L1 (SDM volume 3C, chapter 28).
 
 import (
 	"ringo/vmx/vmcs12"
@@ -8,8 +8,8 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// beginExit records an exit to L1, with the event whose delivery it cuts short. It needs no VMCS, so Go
-// may call it too.
+// beginExit records an exit to L1, with the event whose delivery it interrupts. It does not touch the hardware VMCS, so
+// Go may call it too.
 func (n *nestedMem) beginExit(r vmcs.ExitReason, qualification uint64) {
 	v := &n.v12
 	v.ExitReason, v.Qualification, v.InstructionLength = uint32(r), qualification, n.exitLength
@@ -21,7 +21,7 @@ func (n *nestedMem) beginExit(r vmcs.ExitReason, qualification uint64) {
 	n.setPhase(phaseExiting)
 }
 
-// reflect gives L1 the last exit as the processor has described it.
+// reflect begins an exit to L1 with the information of the processor's last exit.
 func (n *nestedMem) reflect() {
 	v, r := &n.v12, n.basic()
 	n.beginExit(r, vmread(uint64(vmcs.FieldExitQualification)))
@@ -38,7 +38,8 @@ func (n *nestedMem) reflect() {
 	}
 }
 
-// finishExit is phaseExiting.
+// finishExit stores L2's MSRs and registers, and loads L1's host state. It reports false if it has to wait for Go, and
+// is then called again.
 func (n *nestedMem) finishExit() (done bool) {
 	v := &n.v12
 	entered := v.ExitReason&vmcs.EntryFailure == 0
@@ -114,7 +115,7 @@ func (n *nestedMem) saveGuestState() {
 		v.Pin&vmcs.PinVirtualNMIs == 0 && v.Interruptibility&vmcs.BlockingNMI != 0
 }
 
-// loadHostState makes the copies L1's (section 28.5).
+// loadHostState loads L1's registers from the host-state area of v12 (section 28.5).
 func (n *nestedMem) loadHostState() {
 	const data, tssLimit = x86.AttrData | x86.AttrDB | x86.AttrG, 0x67
 	v, r := &n.v12, &n.regs

@@ -1,6 +1,7 @@
 package vmx
 
-// This file is part of the loop in the nucleus: who serves an exit of L2 (SDM volume 3C, section 26.1).
+// This file is part of the loop in the nucleus. It decides whether L1 or Ringo handles an exit of L2 (SDM volume 3C,
+// section 26.1).
 
 import (
 	"ringo/nucleus"
@@ -9,7 +10,7 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// exitL2 follows an entry into L2. limited is enterFor's.
+// exitL2 handles an exit of L2. limited says that the preemption timer was armed by enterFor.
 func (n *nestedMem) exitL2(p *perCPU, limited bool) (v nucleus.Verdict, stop bool) {
 	r := n.basic()
 	switch {
@@ -42,7 +43,7 @@ func (n *nestedMem) exitL2(p *perCPU, limited bool) (v nucleus.Verdict, stop boo
 	return v, stop
 }
 
-// refusedL2 follows an entry that the processor has refused for L2's state.
+// refusedL2 handles an entry that the processor has refused. If L2's state was invalid, L1's entry fails.
 func (n *nestedMem) refusedL2() (v nucleus.Verdict, stop bool) {
 	vmwrite(uint64(vmcs.FieldEntryInterruptionInfo), 0)
 	n.afterExit()
@@ -53,7 +54,8 @@ func (n *nestedMem) refusedL2() (v nucleus.Verdict, stop bool) {
 	return v, false
 }
 
-// intercepted reports whether L1 has asked for the last exit. If it lacks a page to tell, it leaves reasonPage.
+// intercepted reports whether L1's controls ask for the last exit. If the page of a bitmap is missing, it reports false
+// and sets reasonPage.
 func (n *nestedMem) intercepted(r vmcs.ExitReason) bool {
 	v, control := &n.v12, uint32(0)
 	switch r {
@@ -116,7 +118,7 @@ func (n *nestedMem) interceptsPort() bool {
 	return false
 }
 
-// interceptsMSR looks in the half of the bitmap at that offset.
+// interceptsMSR looks the MSR in RCX up in L1's bitmap. half is the offset of the part for reads or for writes.
 func (n *nestedMem) interceptsMSR(half int) bool {
 	at, bit, ok := bitmapPosition(uint32(n.area.GPR[x86.RCX]))
 	if !ok || n.v12.Primary&vmcs.PrimaryUseMSRBitmaps == 0 {
@@ -154,7 +156,7 @@ func (n *nestedMem) serveL2(r vmcs.ExitReason) (v nucleus.Verdict, stop bool) {
 	return v, false
 }
 
-// completed follows an instruction that was emulated.
+// completed is called after the emulation of an instruction, and makes the monitor trap due if L1 has asked for it.
 func (n *nestedMem) completed() {
 	n.monitorTrap = n.phase == phaseL2 && n.v12.Primary&vmcs.PrimaryMonitorTrapFlag != 0
 }

@@ -1,7 +1,7 @@
 package vmx
 
-// This file is part of the loop in the nucleus: L1's VMX instructions (SDM volume 3C, chapter 31). Each gets
-// all its pages before it changes anything, so that L1 can repeat it after Go has provided one.
+// This file is part of the loop in the nucleus. It emulates L1's VMX instructions (SDM volume 3C, chapter 31). Each
+// gets all its pages before it changes anything, so that L1 can repeat it after Go has provided a missing page.
 
 import (
 	"ringo/vcpu"
@@ -86,7 +86,8 @@ func (n *nestedMem) conclude(flags uint64) {
 	n.stepOver()
 }
 
-// fail is the manual's VMfail.
+// fail ends the instruction with the manual's VMfail: VMfailValid with the error e if there is a current VMCS, and else
+// VMfailInvalid.
 func (n *nestedMem) fail(e vmcs.InstructionError) {
 	if !n.hasCurrent {
 		n.conclude(failedInvalid)
@@ -96,7 +97,8 @@ func (n *nestedMem) fail(e vmcs.InstructionError) {
 	}
 }
 
-// current returns where the current VMCS is while L1 runs, as l1Memory does.
+// current returns the current VMCS: the private copy, or L1's page if the VMCS is an enlightened one. It returns nil if
+// that page is missing.
 func (n *nestedMem) current(write bool) *vmcs12.VMCS {
 	if n.enlightened {
 		return l1Memory[vmcs12.VMCS](n, n.currentAt, write)
@@ -230,7 +232,8 @@ func (n *nestedMem) exitVMWRITE(o operands) {
 	}
 }
 
-// exitINVEPT is complete before Go synchronizes the shadows, so that other vCPUs' writes cannot starve it.
+// exitINVEPT emulates INVEPT. It completes the instruction before Go synchronizes the shadows. If L1 had to repeat it
+// until no table is stale, other vCPUs' writes could starve it.
 func (n *nestedMem) exitINVEPT(how, eptp uint64) {
 	if how != inveptAll && (how != inveptSingle || !n.caps.ValidEPTP(eptp)) {
 		n.fail(vmcs.ErrorInvalidation)

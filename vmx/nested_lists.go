@@ -1,8 +1,8 @@
 package vmx
 
-// This file is part of the loop in the nucleus: L1's MSR lists (SDM volume 3C, sections 27.4, 28.4 and
-// 28.6). The processor never sees them. Each entry is an RDMSR or a WRMSR of the running level, which the
-// owner serves like any other.
+// This file is part of the loop in the nucleus. It serves L1's lists of MSRs to load and store (SDM volume 3C, sections
+// 27.4, 28.4 and 28.6). The processor never sees them. Each entry is treated as an RDMSR or a WRMSR of the running
+// level, which hv serves like any other.
 
 import (
 	"sync/atomic"
@@ -23,7 +23,7 @@ func (n *nestedMem) serveList(list int, next phase) (done bool) {
 	return true
 }
 
-// serveEntry serves the entry at listIndex. Its failure ends the phase.
+// serveEntry serves the entry at listIndex. An entry that faults ends the phase.
 func (n *nestedMem) serveEntry(list int) (done bool) {
 	store := list == vmcs12.ExitStore
 	e := l1Memory[[2]atomic.Uint64](n, n.v12.ListAddress[list]+uint64(n.listIndex)*vmcs12.ListEntrySize, store)
@@ -53,7 +53,7 @@ func (n *nestedMem) serveEntry(list int) (done bool) {
 	return true
 }
 
-// tryEntry makes an entry the listed one, and serves it if that takes only a few instructions.
+// tryEntry stores an entry in n.listed, and serves it if the loop can. It returns MSRUnknown if Go must serve it.
 func (n *nestedMem) tryEntry(number, value uint64, store bool) vcpu.MSRResult {
 	msr, r := uint32(number), loop.ToGo
 	switch p := n.syscallMSR(msr); {

@@ -1,7 +1,7 @@
 package vmx
 
-// This file is part of the loop in the nucleus: the operands of L1's VMX instructions, in 64-bit mode. An
-// access that is not done has raised an exception, or left reasonPage, after which L1 repeats the instruction.
+// This file is part of the loop in the nucleus. It reads and writes the operands of L1's VMX instructions, in 64-bit
+// mode. An access that is not done has either raised an exception, or set reasonPage; L1 then repeats the instruction.
 
 import (
 	"sync/atomic"
@@ -37,7 +37,7 @@ func (c *vcpuMem) gpr(i uint64) uint64 {
 	return c.regs[regRSP]
 }
 
-// address is the linear address of the memory operand.
+// address returns the linear address of the memory operand.
 func (n *nestedMem) address(o operands) uint64 {
 	a := vmread(uint64(vmcs.FieldExitQualification))
 	if o&operandNoBase == 0 {
@@ -130,7 +130,7 @@ func (n *nestedMem) linearPage(a uint64, write bool) *[pageSize]byte {
 	}
 }
 
-// reservedBits are those of an entry that covers 1<<shift bytes.
+// reservedBits returns the bits that must be clear in a page table entry that covers 1<<shift bytes.
 func (n *nestedMem) reservedBits(shift uint, isPage bool) uint64 {
 	bits, size := uint64(1)<<x86.MaxPhysBits-1<<n.caps.PhysAddrBits, uint64(1)<<shift
 	if n.regs[regEFER]&x86.EFERNXE == 0 {

@@ -1,7 +1,7 @@
 package vmx
 
-// This file is part of the loop in the nucleus: the turn of a vCPU with two levels. Its functions that
-// report whether they are done leave in reason what Go must do first.
+// This file is part of the loop in the nucleus. It runs a vCPU with two levels. A function here that reports that it is
+// not done has set reason to what Go must do first.
 
 import (
 	"ringo/nucleus"
@@ -12,7 +12,7 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// turn is loop for both levels.
+// turn runs the vCPU through its phases, in L1 and in L2, until the nucleus or Go has to act.
 func (n *nestedMem) turn(p *perCPU) (v nucleus.Verdict) {
 	if n.timerWakes {
 		n.timerWakes = false
@@ -46,7 +46,8 @@ func (n *nestedMem) advance() (done bool) {
 	return n.finishExit()
 }
 
-// suspend leaves for Go in such a phase. Pauses and the lease come first, since a page may never arrive.
+// suspend returns to Go from a phase that cannot advance. A pause or an expired lease is reported first, since the
+// missing page may never arrive.
 func (n *nestedMem) suspend() nucleus.Verdict {
 	a := &n.area
 	n.guest.Seen()
@@ -54,7 +55,7 @@ func (n *nestedMem) suspend() nucleus.Verdict {
 	case a.Request.Load()&vcpu.RequestExit != 0:
 		a.Request.And(^uint32(vcpu.RequestExit))
 		n.reason = reasonKick
-	case !n.lookAtTimes() && a.Parked.Load() != 0:
+	case !n.checkDeadlines() && a.Parked.Load() != 0:
 		return nucleus.VerdictHalt
 	}
 	return nucleus.VerdictExit
@@ -82,7 +83,7 @@ func (n *nestedMem) switchLevel(to phase) {
 	n.want(windows, false)
 }
 
-// runL1 is the loop of any guest, up to an exit that concerns VMX operation.
+// runL1 runs L1 in the ordinary loop, and emulates the exits that concern VMX operation.
 func (n *nestedMem) runL1(p *perCPU) (v nucleus.Verdict, stop bool) {
 	if p.lastVCPU != n.id {
 		p.lastVCPU = n.id
@@ -116,13 +117,14 @@ func (n *nestedMem) runL1(p *perCPU) (v nucleus.Verdict, stop bool) {
 	return v, true
 }
 
-// writeRegisters is writeBack for all parts.
+// writeRegisters writes all copies of registers to the VMCS, which is faster than writeBack when all parts are dirty.
 func (n *nestedMem) writeRegisters() {
 	vmwriteRegisters(&fieldOf, &n.regs)
 	n.dirty = 0
 }
 
-// fetchRegisters is fetch for all parts. The VMCS has the read shadows merged with L1's.
+// fetchRegisters reads all registers from the VMCS. It keeps the copies of the read shadows, because the VMCS has them
+// merged with L1's.
 func (n *nestedMem) fetchRegisters() {
 	if n.valid == partAll || n.dirty != 0 || n.stepped != 0 {
 		n.fetch(partAll)
@@ -137,10 +139,10 @@ func (n *nestedMem) fetchRegisters() {
 	}
 }
 
-// runL2 is one round of loop for L2.
+// runL2 enters L2 once, and handles the exit.
 func (n *nestedMem) runL2(p *perCPU) (v nucleus.Verdict, stop bool) {
 	if n.now > n.closedBy {
-		n.letIn()
+		n.takeHostInterrupts()
 	}
 	if nucleus.PreemptOn(p.words()) {
 		return nucleus.VerdictPreempt, true
@@ -169,7 +171,7 @@ func (n *nestedMem) runL2(p *perCPU) (v nucleus.Verdict, stop bool) {
 	}
 	n.writeL2State()
 	if uint8(n.regs[regRFLAGS]>>flagIFShift&1) == n.timed {
-		n.boundStay()
+		n.limitEntry()
 	}
 	p.lastVCPU = n.id
 	status, limited := n.enterFor(n.timeLimit())
@@ -212,16 +214,16 @@ func (n *nestedMem) enterFor(ticks uint64) (status uint64, limited bool) {
 		return enter(&n.vcpuMem), false
 	}
 	if ticks != 0 {
-		ticks = min(ticks>>n.stayShift+2, 1<<32-1) // some processors miscount from 1
+		ticks = min(ticks>>n.timerShift+2, 1<<32-1) // some processors miscount from 1
 	}
 	pin := vmread(uint64(vmcs.FieldPinBasedControls))
-	if pin&vmcs.PinPreemptionTimer != 0 && n.stayIn < ticks { // boundStay has an earlier one
+	if pin&vmcs.PinPreemptionTimer != 0 && n.timerValue < ticks { // limitEntry has armed an earlier one
 		return enter(&n.vcpuMem), false
 	}
 	vmwrite(uint64(vmcs.FieldPinBasedControls), pin|vmcs.PinPreemptionTimer)
 	vmwrite(uint64(vmcs.FieldPreemptionTimer), ticks)
 	status = enter(&n.vcpuMem)
 	vmwrite(uint64(vmcs.FieldPinBasedControls), pin)
-	vmwrite(uint64(vmcs.FieldPreemptionTimer), n.stayIn)
+	vmwrite(uint64(vmcs.FieldPreemptionTimer), n.timerValue)
 	return status, true
 }

@@ -1,15 +1,15 @@
 package vmx
 
-// This file is part of the loop in the nucleus: VMCS shadowing (SDM volume 3C, section 25.10). L1 reaches
-// the fields that it uses at most exits in a shadow VMCS, without an exit.
+// This file is part of the loop in the nucleus. It uses VMCS shadowing (SDM volume 3C, section 25.10): the fields that
+// L1 needs at most exits are in a shadow VMCS, where its VMREAD and VMWRITE cause no exit.
 
 import (
 	"ringo/vmx/vmcs12"
 	"ringo/x86/vmcs"
 )
 
-// shadowedFields may be read by L1, and the first shadowWritable of them written. Those have 32 bits or the
-// natural width.
+// shadowedFields are the fields that L1 reads from the shadow VMCS. It may also write the first shadowWritable of them,
+// which all have 32 bits or the natural width.
 var shadowedFields = [...]vmcs.Field{
 	vmcs.FieldGuestRIP, vmcs.FieldGuestRSP, vmcs.FieldGuestRFLAGS, vmcs.FieldGuestInterruptibility, vmcs.FieldGuestPendingDebug,
 	vmcs.FieldPrimaryControls, vmcs.FieldTPRThreshold, vmcs.FieldPreemptionTimer,
@@ -41,7 +41,7 @@ var shadowed = func() (list [len(shadowedFields)]shadowField) {
 // shadowing reports whether L1 runs with the shadow VMCS.
 func (n *nestedMem) shadowing() bool { return n.shadowPA != 0 && n.hasCurrent && !n.enlightened }
 
-// buildShadowing is its part of buildVMCS.
+// buildShadowing clears the shadow VMCS, and enters the VMREAD and VMWRITE bitmaps in a new VMCS.
 func (c *vcpuMem) buildShadowing() {
 	vmclear(&c.shadowPA)
 	vmwrite(uint64(vmcs.FieldVMREADBitmap), c.vmcsPA+toVMREADBitmap)
@@ -60,7 +60,7 @@ func (n *nestedMem) fillShadow() {
 	vmptrld(&n.vmcsPA)
 }
 
-// drainShadow brings v12 up to date.
+// drainShadow copies what L1 may have written from the shadow VMCS back to v12.
 func (n *nestedMem) drainShadow() {
 	if !n.shadowLive {
 		return

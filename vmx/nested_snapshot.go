@@ -92,7 +92,7 @@ func (v *nestedVCPU) RestoreNesting(d *snapshot.Decoder) error {
 	return nil
 }
 
-// check refuses a state that L1's instructions cannot reach. tpr is L2's.
+// check refuses a state that L1's instructions cannot reach. tpr is L2's task priority.
 func (s *nestedState) check(d *snapshot.Decoder, caps *vmcs12.Caps, tpr uint32) {
 	v, runs := &s.v12, s.phase >= phaseEntryLoad && s.phase <= phaseL2
 	switch {

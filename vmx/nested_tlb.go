@@ -1,14 +1,15 @@
 package vmx
 
-// This file is part of the loop in the nucleus: L2's cached translations. L2 has one VPID, whichever L1
-// has chosen. Translations under a shadow's root are dropped before its next use, not when they go stale.
+// This file is part of the loop in the nucleus. It invalidates L2's cached translations. L2 always runs with one host
+// VPID, whichever VPID L1 has chosen. Translations under a shadow's root are dropped before the root's next use, not
+// when they go stale.
 
 import (
 	"ringo/vcpu"
 	"ringo/x86/vmcs"
 )
 
-// l2TLB is what is known of them, on the CPU of vcpuHead.tlbOf. The zero value trusts none.
+// l2TLB records which of L2's translations are still valid on the CPU of vcpuHead.tlbOf. The zero value trusts none.
 type l2TLB struct {
 	roots [4]uint64 // EPT pointers without stale translations
 	vpid  uint16    // L1's VPID that the linear translations belong to, or 0
@@ -16,8 +17,8 @@ type l2TLB struct {
 
 func (n *nestedMem) l2VPID() uint64 { return uint64(n.vpid) + vcpu.MaxVCPUs }
 
-// flushedL1 follows useTLB's INVEPT, whose causes concern the shadows too, or its INVVPID. In L2 it is the
-// owner's change of L2's control registers that has asked for that.
+// flushedL1 is called after useTLB has flushed. The causes of an INVEPT concern the shadows too. An INVVPID concerns L2
+// only while L2 runs, when hv has changed L2's control registers.
 func (n *nestedMem) flushedL1(onlyVPID bool) {
 	if !onlyVPID {
 		n.l2TLB = l2TLB{}
@@ -26,7 +27,7 @@ func (n *nestedMem) flushedL1(onlyVPID bool) {
 	}
 }
 
-// useL2TLB makes the CPU's translations fit for an entry into L2.
+// useL2TLB invalidates the translations that L2 must not use, before an entry.
 func (n *nestedMem) useL2TLB() {
 	t, vpid := &n.l2TLB, n.v12.VPID
 	tagged := n.v12.Secondary()&vmcs.SecondaryVPID != 0
@@ -46,7 +47,8 @@ func (n *nestedMem) useL2TLB() {
 	}
 }
 
-// use reports whether the translations under an EPT pointer are good. They count as good from now on.
+// use reports whether the translations under an EPT pointer are valid. If they are not, the caller must drop them,
+// since they count as valid from now on.
 func (t *l2TLB) use(eptp uint64) bool {
 	for _, root := range &t.roots {
 		if root == eptp {
@@ -57,8 +59,9 @@ func (t *l2TLB) use(eptp uint64) bool {
 	return false
 }
 
-// followEPTP is part of an entry. L1 owes no INVEPT on a processor that has not used its table since the last
-// one, but the shadow may have what another vCPU has cached.
+// followEPTP synchronizes stale shadows when an entry uses another EPT pointer. L1 owes no INVEPT on a processor that
+// has not used the table since its last one. But all vCPUs share the shadow, which may hold what another vCPU has
+// cached.
 func (n *nestedMem) followEPTP() {
 	if !n.v12.UsesEPT() || n.v12.EPTP == n.lastEPTP {
 		return

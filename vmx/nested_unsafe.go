@@ -10,8 +10,8 @@ import (
 	"ringo/x86"
 )
 
-// nestedMem is the memory of a vCPU that may run a hypervisor (L1) and its guest (L2). Both levels share
-// the one hardware VMCS, and the copies in vcpuHead.regs are those of the running level.
+// nestedMem is the memory of a vCPU that may run a hypervisor (L1) and its guest (L2). Both levels share the one
+// hardware VMCS, and vcpuHead.regs holds the registers of the running level.
 type nestedMem struct {
 	vcpuMem
 	_ [pageSize - unsafe.Sizeof(vcpuMem{})%pageSize]byte
@@ -25,7 +25,7 @@ type nestedMem struct {
 	nestedState
 	caps  vmcs12.Caps
 	cache nest.Cache
-	// passed has what the host's MSR bitmaps say in the bytes of passedBytes: without and with SPEC_CTRL.
+	// passed holds the host's MSR bitmaps at the offsets in passedBytes: first without SPEC_CTRL passed, then with it.
 	passed [2][len(passedBytes)]byte
 
 	// checked says that v12 has passed Caps.Check with these primary controls, and that L1 has since written
@@ -47,7 +47,7 @@ type nestedState struct {
 	phase       phase
 	vmxOn       bool
 	hasCurrent  bool
-	enlightened bool // the current VMCS is an enlightened one, whose truth is in L1's memory between entries
+	enlightened bool // the current VMCS is an enlightened one, which lives in L1's memory between entries
 	initHeld    bool // an INIT waits for L2 or for VMXOFF
 	monitorTrap bool // an emulated instruction of L2 has ended under the monitor trap flag
 
@@ -60,7 +60,7 @@ type nestedState struct {
 	enteredTPR uint32 // what L1's virtual-APIC page had at the entry
 	timerEnd   uint64 // L1's TSC at which its preemption timer expires
 
-	// listed is the entry of an MSR list that is being served, and answer how that has ended.
+	// listed is the entry of an MSR list that is being served, and answer is its result.
 	listed listEntry
 	answer vcpu.MSRResult
 
@@ -97,8 +97,9 @@ const (
 	toVMWRITEBitmap = uint64(unsafe.Offsetof(nestedMem{}.vmwriteBitmap) - unsafe.Offsetof(vcpuMem{}.vmcs))
 )
 
-// l1Memory returns the T at a physical address of L1, whose alignment the caller has checked, so that it
-// lies within a page. Other vCPUs may change it at any moment. With nil the loop must leave for reasonPage.
+// l1Memory returns the T at a physical address of L1. The caller has checked the alignment, so that the T lies within
+// one page. Other vCPUs may change it at any moment. If the page is missing, l1Memory sets reasonPage and returns nil,
+// and the loop must return to Go.
 func l1Memory[T any](n *nestedMem, gpa uint64, write bool) *T { return (*T)(n.pointer(gpa, write)) }
 
 func (n *nestedMem) pointer(gpa uint64, write bool) unsafe.Pointer {

@@ -17,7 +17,7 @@ type nestedVCPU struct {
 	memory nest.Memory
 }
 
-// Run is VCPU.Run, and serves what only nesting needs Go for.
+// Run implements vcpu.VCPU. It does the Go side's work for nesting itself, so that only ordinary exits reach the owner.
 func (v *nestedVCPU) Run(e *vcpu.Exit) error {
 	if v.c == nil {
 		return vcpu.ErrClosed
@@ -40,7 +40,7 @@ func (v *nestedVCPU) Run(e *vcpu.Exit) error {
 	}
 }
 
-// complete is begin for both levels.
+// complete takes the owner's result for the last exit, which may be an entry of an MSR list or a fault of L2.
 func (v *nestedVCPU) complete(e *vcpu.Exit) {
 	n := v.n
 	if e.Raw[0] == uint64(vmcs.ExitReasonMSRLoading) {
@@ -90,7 +90,7 @@ func (v *nestedVCPU) serve(e *vcpu.Exit) bool {
 	return false
 }
 
-// eptBits are rights, or an access, as the exit qualification of an EPT violation has them.
+// eptBits converts rights or an access to the bits in the exit qualification of an EPT violation.
 func eptBits(p memory.Prot) (bits uint64) {
 	if p&memory.Read != 0 {
 		bits |= eptRead
@@ -114,7 +114,7 @@ func (n *nestedMem) exitForEPT(gpa memory.GPA, access uint64, t memory.Translati
 	}
 }
 
-// Inject is VCPU.Inject, unless the event is an exit to L1.
+// Inject implements vcpu.VCPU. An event for L2 that L1 intercepts becomes an exit to L1.
 func (v *nestedVCPU) Inject(ev vcpu.Event) error {
 	switch n := v.n; {
 	case v.c == nil, n.phase == phaseL1, ev.Type == vcpu.EventNMI, ev.Type == vcpu.EventNone:
@@ -122,7 +122,7 @@ func (v *nestedVCPU) Inject(ev vcpu.Event) error {
 		if ev.Type != vcpu.EventException {
 			return errBusy
 		}
-		return nil // of an MSR list, whose Exit tells of the failure
+		return nil // an entry of an MSR list has faulted, which complete learns from the Exit
 	case ev.Type == vcpu.EventInterrupt && n.interceptsInterrupts():
 		n.exitForInterrupt(ev.Vector)
 		return nil

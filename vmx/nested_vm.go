@@ -15,7 +15,8 @@ import (
 
 var _ vcpu.NestingVM = (*VM)(nil)
 
-// nested is vcpu.Caps.Nested. The preemption timer ends an entry into L2 that only delivers an event.
+// nested returns the features that an inner hypervisor can be offered; nil if the processor cannot nest. The preemption
+// timer is required, since it ends an entry into L2 that only delivers an event.
 func (p *processor) nested() []string {
 	if p.controls.pin&vmcs.PinPreemptionTimer == 0 || p.basic&vmcs.BasicStringInfo == 0 {
 		return nil
@@ -29,7 +30,8 @@ func (p *processor) nested() []string {
 	return names
 }
 
-// shadowsVMCS reports whether there is VMCS shadowing, of the exit information too.
+// shadowsVMCS reports whether the processor has VMCS shadowing, and lets the host write the exit information to a
+// shadow VMCS.
 func (p *processor) shadowsVMCS() bool {
 	return p.secondary(vmcs.SecondaryVMCSShadowing) && p.misc&vmcs.MiscWritesAnyField != 0
 }
@@ -52,7 +54,7 @@ func (vm *VM) EnableNesting(cfg vcpu.NestedConfig) (*memory.Shadow, error) {
 	return shadow, nil
 }
 
-// vcpuSize is the memory of one vCPU in bytes.
+// vcpuSize returns how many bytes of memory one vCPU takes.
 func (vm *VM) vcpuSize() uint64 {
 	if vm.shadow != nil {
 		return nestedBytes
@@ -60,7 +62,7 @@ func (vm *VM) vcpuSize() uint64 {
 	return vcpuBytes
 }
 
-// initNested follows initVCPU.
+// initNested turns a vCPU that initVCPU has prepared into one with two levels.
 func (vm *VM) initNested(v *VCPU) *nestedVCPU {
 	n := v.c.nested()
 	n.nesting, n.caps = true, vmcs12.NewCaps(vm.nesting, vm.Area().CR4)

@@ -30,8 +30,7 @@ func (c *vcpuMem) syncLog() {
 	}
 }
 
-// setSecondary sets or clears a secondary control beside those of the virtual
-// APIC.
+// setSecondary sets or clears a secondary control, and keeps the controls of the virtual APIC.
 func (c *vcpuMem) setSecondary(bit uint32, on bool) {
 	c.controls.secondary &^= bit
 	if on {
@@ -48,6 +47,6 @@ func (c *vcpuMem) publishLog() {
 	}
 }
 
-// publish puts the number of the log beside its index, so that nobody takes an
-// earlier log's index for that of the present one.
+// publish stores the log's index together with the log's number, so that nobody mistakes an earlier log's index for the
+// present one.
 func (c *vcpuMem) publish(index uint64) { c.logIndex.Store(uint64(c.logging)<<16 | index&0xFFFF) }

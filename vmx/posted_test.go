@@ -152,7 +152,7 @@ func (p *postedRig) act(t require.TestingT, what int, vector uint8) {
 		p.process(t)
 	case 7:
 		p.exit()
-	case 8: // an interrupt of the host ends the stay
+	case 8: // an interrupt of the host causes an exit
 		p.exit()
 		p.interrupts()
 	case 9: // the end of the turn, after which the CPU takes interrupts

@@ -103,7 +103,7 @@ func wanted(g *nucleus.Guest) bool {
 func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 	for {
 		if c.now > c.closedBy {
-			c.letIn()
+			c.takeHostInterrupts()
 		}
 		if nucleus.PreemptOn(p.words()) {
 			return nucleus.VerdictPreempt
@@ -129,7 +129,7 @@ func (c *vcpuMem) loop(p *perCPU) nucleus.Verdict {
 			c.writeControls()
 		}
 		if uint8(c.regs[regRFLAGS]>>flagIFShift&1) == c.timed {
-			c.boundStay()
+			c.limitEntry()
 		}
 		if c.dirty&^partIP != 0 {
 			c.writeBack()
@@ -207,7 +207,7 @@ func (c *vcpuMem) prepare() (nucleus.Verdict, bool) {
 	if a.Request.Load() != 0 && c.takeRequests() {
 		return nucleus.VerdictExit, true
 	}
-	if (c.now > c.times.Quiet || c.times.Changed(a)) && c.lookAtTimes() {
+	if (c.now > c.times.Quiet || c.times.Changed(a)) && c.checkDeadlines() {
 		return nucleus.VerdictExit, true
 	}
 	if c.tripleFault != 0 {
@@ -284,10 +284,10 @@ func (c *vcpuMem) takeRequests() (toGo bool) {
 	return asked != 0
 }
 
-// lookAtTimes fires the APIC timer, checks the VM's deadline, and sets when the
-// nucleus must call again. It reports true if the deadline has passed.
-func (c *vcpuMem) lookAtTimes() (toGo bool) {
-	wake, changed, due := c.times.Look(&c.area, c.now)
+// checkDeadlines fires the APIC timer, checks the VM's run-until deadline, and sets when the nucleus must call again.
+// It reports true if that deadline has passed.
+func (c *vcpuMem) checkDeadlines() (toGo bool) {
+	wake, changed, due := c.times.Check(&c.area, c.now)
 	if due {
 		c.reason = reasonDeadline
 	}

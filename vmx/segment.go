@@ -2,7 +2,7 @@ package vmx
 
 import "ringo/x86"
 
-// attrMask are the bits of State's access rights, which are those of the VMCS.
+// attrMask has the valid bits of State's access rights, which have the same layout as in the VMCS.
 const attrMask = x86.AttrDescriptor | x86.AttrUnusable
 
 // granular is the largest limit that a segment without G can have.

@@ -22,7 +22,7 @@ type listEntry struct {
 // exit: some kernels change it in every system call.
 const specMany = 16
 
-// specCtrlBits are those of SPEC_CTRL that guests may use.
+// specCtrlBits returns the bits of SPEC_CTRL that guests may use.
 func (p *processor) specCtrlBits() (bits uint64) {
 	if p.ibpb {
 		bits |= x86.SpecCtrlIBRS

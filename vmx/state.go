@@ -26,8 +26,7 @@ const (
 	cachingCR0 = x86.CR0CD | x86.CR0NW
 )
 
-// transfer moves one register group; parts are those of the VMCS that it is
-// made of.
+// transfer moves one register group. parts are the parts of the VMCS that make up the group.
 type transfer struct {
 	group       x86.Groups
 	parts       uint32
@@ -93,8 +92,8 @@ func storeGPR(c *vcpuMem, s *x86.State) { s.GPR = c.area.GPR }
 func loadIP(c *vcpuMem, s *x86.State)  { c.area.LoadIP(s) }
 func storeIP(c *vcpuMem, s *x86.State) { s.RIP, s.RFLAGS = c.area.RIP, c.area.RFLAGS }
 
-// loadCR also drops the guest's own translations: VM entry keeps those of a
-// VPID.
+// loadCR loads the control registers. It also drops the guest's own translations, since a VM entry keeps the ones that
+// are tagged with a VPID.
 func loadCR(c *vcpuMem, s *x86.State) {
 	c.regs[regCR0] = s.CR0&^cachingCR0 | alwaysCR0
 	c.regs[regCR0Shadow] = s.CR0
@@ -152,7 +151,7 @@ func storeDebug(c *vcpuMem, s *x86.State) {
 	s.DR6, s.DR7, s.DebugCtl = c.dr[4], c.regs[regDR7], c.regs[regDebugCtl]
 }
 
-// loadSeg makes the privilege level that of SS, which is where VT-x has it.
+// loadSeg loads the segments. It stores the privilege level as the DPL of SS, which is where VT-x keeps it.
 func loadSeg(c *vcpuMem, s *x86.State) {
 	for i := range s.Seg {
 		c.setSegment(i, &s.Seg[i])

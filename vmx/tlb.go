@@ -3,14 +3,15 @@ package vmx
 // This file is part of the loop in the nucleus: translations that the CPU has
 // cached (SDM volume 3C, section 29.4 "Caching Translation Information").
 //
-// With EPT the processor caches guest-physical translations, tagged with the
-// EPT pointer, and combined ones, tagged with the VPID as well. VMs differ by
-// the pointer, the vCPUs of one VM by the VPID. INVEPT drops both kinds, which
-// is right when the stage-2 table has changed, and when the vCPU comes from
-// another CPU: the pointer may be that of a VM that is gone, and what the guest
-// has invalidated was on the other CPU. When only the guest's own translations
-// must go, INVVPID drops those of the vCPU. Without VPID nothing has to be done
-// then, because VM entries and exits drop them.
+// With EPT the processor caches two kinds of translations. Guest-physical ones are tagged with the EPT pointer, and
+// combined ones with the VPID as well. VMs differ by the pointer, and the vCPUs of one VM by the VPID.
+//
+// INVEPT drops both kinds. It is needed when the stage-2 table has changed. It is also needed when the vCPU comes from
+// another CPU: a VM that is gone may have used the same pointer here, and the guest's own invalidations ran on the
+// other CPU.
+//
+// When only the guest's own translations must go, INVVPID drops the vCPU's. Without VPID nothing has to be done then,
+// because VM entries and exits drop them.
 
 import "ringo/x86/vmcs"
 

@@ -104,8 +104,8 @@ func (v *VCPU) begin(e *vcpu.Exit) {
 	}
 }
 
-// settleStep is that of the loop. A single step needs the debug registers, which Go cannot read itself. If
-// the nucleus refuses that entry, it refuses Run's too.
+// settleStep does in Go what the loop's settleStep does. A single step needs the debug registers, which Go cannot read
+// itself. If the nucleus refuses that entry, it refuses Run's too.
 func (v *VCPU) settleStep() {
 	if v.c.regs[regRFLAGS]&x86.FlagTF == 0 || v.need(partDebug) == nil {
 		v.c.settleStep()

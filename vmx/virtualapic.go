@@ -28,8 +28,7 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// Secondary controls of a virtualized APIC. Those of a mode are used together or
-// not at all.
+// Secondary controls of a virtualized APIC. The controls of one mode are used together or not at all.
 const (
 	virtualX2APIC = vmcs.SecondaryVirtualizeX2APIC | vmcs.SecondaryAPICRegister | vmcs.SecondaryVirtualInterrupt
 	apicPage      = vmcs.SecondaryVirtualizeAPIC | vmcs.SecondaryAPICRegister

@@ -113,7 +113,7 @@ func (vm *VM) initVCPU(v *VCPU, id uint32) {
 	}
 	c.wantPrimary = c.controls.primary | vmcs.PrimaryMOVDRExiting
 	c.closedBy = never
-	c.stay, c.stayShift = stayTicks(vm.Area().TSCPerSec, b.cpu.misc), uint8(b.cpu.misc&preemptionShift)
+	c.entryLimit, c.timerShift = entryLimitTicks(vm.Area().TSCPerSec, b.cpu.misc), uint8(b.cpu.misc&preemptionShift)
 	c.id, c.vpid = b.nextID.Add(1), id+1
 	c.area.ID = id
 	c.area.Sched = uintptr(unsafe.Pointer(&c.guest))

@@ -5,11 +5,11 @@ import "slices"
 // This file lists the vulnerabilities of Intel's processors that IA32_ARCH_CAPABILITIES does not
 // enumerate, by the model numbers of family 6 (Linux, arch/x86/kernel/cpu/common.c).
 
-// simpleCores are those of Silvermont, Airmont and Goldmont. They have no bits for it, but
-// neither L1TF nor the machine check of CVE-2018-12207.
+// simpleCores are the models of Silvermont, Airmont and Goldmont. They have neither L1TF nor the machine check of
+// CVE-2018-12207, but no bits that would say so.
 var simpleCores = []uint32{0x37, 0x4A, 0x4C, 0x4D, 0x5A, 0x5C, 0x5F, 0x75, 0x7A}
 
-// goldmonts are those of them without MDS. The others leave data in their store buffers.
+// goldmonts are the simpleCores without MDS. The others leave data in their store buffers.
 var goldmonts = []uint32{0x5C, 0x5F, 0x7A}
 
 func (i *vulnerabilities) simple() bool { return slices.Contains(simpleCores, i.model) }
@@ -27,10 +27,9 @@ var registerModels = []uint32{0x5C, 0x5F, 0x7A, 0x86, 0x96, 0x9A, 0x9C, 0xBA, 0x
 // with E-cores. Xeon E parts share the model numbers and have none.
 var hybridRegisterModels = []uint32{0x97, 0xB7}
 
-// targetModels are those on which enhanced IBRS does not keep guests from training branches
-// and returns of the host (indirect target selection), each with its first stepping: Cascade
-// Lake and Cooper Lake, Whiskey Lake, Coffee Lake's last ones, and Comet Lake. Ice Lake has
-// the vulnerability only between programs of one mode.
+// targetModels lists the models, each with its first affected stepping, on which enhanced IBRS does not keep guests
+// from training the host's branches and returns (indirect target selection): Cascade Lake and Cooper Lake, Whiskey
+// Lake, the last Coffee Lakes, and Comet Lake. Ice Lake has the vulnerability only between programs of one mode.
 var targetModels = []struct{ model, stepping uint32 }{{0x55, 6}, {0x8E, 0xC}, {0x9E, 0xD}, {0xA5, 0}, {0xA6, 0}}
 
 // selectsTargets reports whether the processor is one of those.

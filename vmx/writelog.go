@@ -24,7 +24,7 @@ var (
 	_ memory.WriteLogger = (*stage2)(nil)
 )
 
-// use makes the table that of a VM, or of none.
+// use attaches the table to a VM, or detaches it if vm is nil.
 func (s *stage2) use(vm *VM) {
 	s.lock.Lock()
 	defer s.lock.Unlock()
@@ -86,8 +86,7 @@ func (s *stage2) drain(v *VCPU) {
 	if uint32(published>>16) != s.times || s.noted == nil {
 		return // an earlier log's
 	}
-	// The index is that of the next entry that the processor writes; below 0
-	// the log is full.
+	// The index names the next entry that the processor writes; below 0 the log is full.
 	for next := max(int(int16(published)), -1); v.told > next; v.told-- {
 		s.noted(memory.GPA(v.c.log[v.told] &^ (pageSize - 1)))
 	}

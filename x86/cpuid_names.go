@@ -1,8 +1,7 @@
 package x86
 
-// Features names every feature bit, in the order of leaf, subleaf, register
-// and bit. Names are those of Linux where it has one, so that administrators
-// find them in /proc/cpuinfo; each is unique.
+// Features names every feature bit, in the order of leaf, subleaf, register and bit. A feature has Linux's name where
+// there is one, so that administrators find it in /proc/cpuinfo. Each name is unique.
 var Features = []Feature{
 	// CPUID leaf 1 ECX
 	{1, 0, ECX, CPUID1ECXSSE3, "pni"},

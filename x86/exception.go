@@ -42,8 +42,8 @@ func HasErrorCode(v uint8) bool {
 	return v < NumExceptions && hasErrorCode>>v&1 != 0
 }
 
-// faults has a bit for each exception that is a fault. #DB is not among them: of its
-// faults, those of instruction breakpoints push RF as it is.
+// faults has a bit for each exception that is a fault. #DB is not among them, because an instruction breakpoint pushes
+// RF as it is.
 const faults = 1<<VectorDE | 1<<VectorBR | 1<<VectorUD | 1<<VectorNM | 1<<VectorCSO | 1<<VectorTS | 1<<VectorNP |
 	1<<VectorSS | 1<<VectorGP | 1<<VectorPF | 1<<VectorMF | 1<<VectorAC | 1<<VectorXM | 1<<VectorVE | 1<<VectorCP |
 	1<<VectorVC | 1<<VectorSX

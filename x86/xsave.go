@@ -30,8 +30,8 @@ const (
 // XSaveCompact is the bit of XCOMP_BV that marks the compacted format.
 const XSaveCompact = 1 << 63
 
-// MXCSRValid are the bits of MXCSR that every 64-bit processor has. Those of a
-// certain processor are in the MXCSR_MASK that FXSAVE stores.
+// MXCSRValid are the bits of MXCSR that every 64-bit processor has. The MXCSR_MASK that FXSAVE stores has the bits of a
+// particular processor.
 const MXCSRValid = 0xFFFF
 
 // MXCSRMM is the bit of misaligned SSE mode, which AMD's processors have (APM

@@ -1,6 +1,6 @@
-// Package acpi makes the guest's ACPI tables: RSDP, RSDT, XSDT, FADT, FACS, MADT
-// and a DSDT, with the addresses of boot/layout; and for systems without ACPI the MP
-// tables. Those of a Q35 are relocatable, so that the guest's firmware can place them.
+// Package acpi makes the guest's ACPI tables: RSDP, RSDT, XSDT, FADT, FACS, MADT and a DSDT, with the addresses of
+// boot/layout. It also makes the MP tables, for systems without ACPI. The tables of a Q35 are relocatable, so that the
+// guest's firmware can place them.
 //
 // The machine always is in ACPI mode (no SMI command port), has a fixed
 // hardware power button, a PM timer, a reset register and the legacy devices.

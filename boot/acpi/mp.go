@@ -75,7 +75,7 @@ type mpHeader struct {
 
 type mpProcessorEntry struct {
 	Type, APIC, Version, Flags uint8
-	// Signature and Features are those of CPUID, which says them itself.
+	// Signature and Features repeat what the guest can also read from CPUID.
 	Signature, Features uint32
 	_                   [8]uint8
 }
@@ -125,7 +125,7 @@ func mpEntries(c *Config) []any {
 		mpInterruptEntry{mpLocalInterrupt, mpNMI, intiConforms, isa, 0, mpAllAPICs, nmiLINT})
 }
 
-// mpISA are the interrupts of the ISA bus, all but that of the cascaded PIC.
+// mpISA returns the interrupts of the ISA bus, except the line that cascades the PICs.
 func mpISA(bus uint8) (list []any) {
 	const cascade = 2
 	for irq := range uint8(isaInterrupts) {
@@ -143,7 +143,7 @@ func mpISA(bus uint8) (list []any) {
 	return list
 }
 
-// mpInterrupts are those of bus 0, as routes has them.
+// mpInterrupts returns the interrupts of PCI bus 0, with the same wiring as routes.
 func (p *PCI) mpInterrupts() (list []any) {
 	for slot := 1; slot < pciSlots; slot++ {
 		for pin := range pciPins {

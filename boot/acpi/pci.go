@@ -6,8 +6,7 @@ import (
 	"ringo/memory"
 )
 
-// PCI describes the root complex, whose addresses and interrupts are those of
-// boot/layout.
+// PCI describes the root complex. boot/layout has its addresses and interrupts.
 type PCI struct {
 	// High is the window for BARs above all RAM; empty if there is none.
 	High layout.Range

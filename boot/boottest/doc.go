@@ -3,5 +3,5 @@
 //
 // Imports allowed: boot/layout, testkit/tier, memory, x86, x86/asm.
 //
-// Sources: those of the packages that it tests.
+// Sources: the same as the packages have that it tests.
 package boottest

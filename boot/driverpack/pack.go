@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Version is that of the packs that Write makes.
+// Version is the format version of the packs that Write makes.
 const Version = 1
 
 // MaxSize is the size of a pack slot on a boot disk.

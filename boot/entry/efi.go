@@ -4,8 +4,8 @@ import (
 	. "ringo/x86/asm"
 )
 
-// Offsets in EFI's tables and protocols (UEFI specification 2.10, chapters 4
-// "EFI System Table", 7 "Services — Boot Services" and those of the protocols).
+// Offsets in EFI's tables and protocols (UEFI specification 2.10, chapters 4 "EFI System Table" and 7 "Services — Boot
+// Services", and the chapters on the protocols).
 const (
 	systemConOut       = 0x40
 	systemBootServices = 0x60

@@ -24,7 +24,7 @@ const (
 	// readMost is what some firmware reads in one call without fault.
 	readMost = 1 << 20
 
-	// netName is the bundle's name on a server, in the place of the memory map, which comes later.
+	// netName is the bundle's name on a server. It shares the buffer of the later memory map.
 	netName = varMap + 0x1000
 )
 
@@ -71,7 +71,7 @@ func (e *efi) bundleFailed() {
 	e.Jmp("fail.text")
 }
 
-// besideName puts the bundle's name in the place of the last part of a path or URL, of up to
+// besideName substitutes the bundle's name for the last part of a path or URL, of up to
 // ECX characters at RSI. The result is at netName.
 func (e *efi) besideName(name string) {
 	e.Lea(RDI, e.variable(netName))

@@ -12,7 +12,7 @@ func (e *efi) data() {
 	e.text("text.memory", "Ringo: the firmware has no free memory below 4 GiB for the image\r\n")
 }
 
-// bundleData is those that it takes to find the bundle.
+// bundleData emits the data that the stub needs to find the bundle.
 func (e *efi) bundleData() {
 	e.Align(8, 0)
 	e.guid("guid.image", 0x5b1b31a1, 0x9562, 0x11d2, 0x8e, 0x3f, 0x00, 0xa0, 0xc9, 0x69, 0x72, 0x3b)

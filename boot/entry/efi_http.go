@@ -32,7 +32,7 @@ const (
 	urlPatience   = 60 * 10_000_000 // a minute
 )
 
-// Structures for the firmware, in the place of the memory map, which comes later.
+// Structures for the firmware. They share the buffer of the later memory map.
 const (
 	webConfig  = varMap        // version, time limit, family, access point
 	webAccess  = varMap + 0x20 // default or not, address, subnet, port

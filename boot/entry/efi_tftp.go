@@ -66,9 +66,9 @@ func (e *efi) fromTFTP() {
 	e.Jmp("bundle.end")
 }
 
-// bootFile reads the DHCP packet at RSI as firmware does. The file is that of option 67,
-// where dnsmasq puts it, else that of the header: up to ECX characters at RSI. varServer is the
-// header's next server, else the DHCP server itself (RFC 2131, section 2; RFC 2132, section 9).
+// bootFile reads the DHCP packet at RSI as firmware does. It takes the file's name from option 67, where dnsmasq puts
+// it, or else from the header. The name is then up to ECX characters at RSI. varServer is the header's next server, or
+// else the DHCP server itself (RFC 2131, section 2; RFC 2132, section 9).
 func (e *efi) bootFile() {
 	e.Mov(EAX, Ptr(RSI, dhcpServer))
 	e.Mov(e.variable(varServer), RAX)

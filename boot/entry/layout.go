@@ -12,8 +12,7 @@ const (
 	headSize       = stackTop
 )
 
-// Boot page tables, in offsets from their start. Those of the second set
-// differ from the first in the image's pages.
+// Boot page tables, in offsets from their start. The second set differs from the first in the image's pages.
 const (
 	tablePML4  = 0x0000
 	tablePDPT  = 0x1000

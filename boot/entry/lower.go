@@ -11,10 +11,10 @@ const (
 	keptEnd     = keptCommand + commandLineMax + 1
 )
 
-// lower brings the image below 4 GiB, where the way to the host leads through 32-bit
-// mode. The 64-bit protocol lets a loader put image, boot_params and command line
-// anywhere, and newer kexecs prefer the end of memory. RBP is the load address, RSI
-// boot_params; both are those of the copy behind it, at label "low". The initrd stays.
+// lower copies the image below 4 GiB, because the way to the host leads through 32-bit mode. The 64-bit protocol lets a
+// loader put image, boot_params and command line anywhere, and newer kexecs prefer the end of memory. RBP is the load
+// address, and RSI points to boot_params. Afterwards, at the label "low", both refer to the copy. The initrd stays
+// where it is.
 //
 // The loader's page tables may lie where the copy goes, so that tables of our own, in the
 // place of the boot page tables, come first.

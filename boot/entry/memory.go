@@ -55,7 +55,7 @@ func setupMemory(a *Asm) {
 	setupAddRange(a, count)
 }
 
-// linkSetupData puts that piece in front of those of the loader.
+// linkSetupData puts that piece at the front of the loader's list of setup_data.
 func linkSetupData(a *Asm) {
 	a.Xor(EAX, EAX)
 	a.Mov(AX, DS)

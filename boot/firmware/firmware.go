@@ -22,7 +22,7 @@ var images embed.FS
 const (
 	UEFICode            = "OVMF_CODE_4M.fd"
 	UEFIVariables       = "OVMF_VARS_4M.fd"
-	SecureBootVariables = "OVMF_VARS_4M.ms.fd" // with Debian's keys and Microsoft's; Open adds those of 2023
+	SecureBootVariables = "OVMF_VARS_4M.ms.fd" // with Debian's keys and Microsoft's; Open adds Microsoft's certificates of 2023
 	BIOS                = "bios-256k.bin"
 	VGABIOS             = "vgabios-stdvga.bin"
 	Licences            = "LICENCES"

@@ -12,7 +12,7 @@ func (r *Request) ForLinux() *Request {
 	if r.Layout.Hotplug.Size == 0 {
 		return r
 	}
-	end, quoted := 0, false // end is that of the kernel's own options: what follows -- is for init
+	end, quoted := 0, false // end is where the kernel's own options end: what follows -- is for init
 	options := strings.FieldsFuncSeq(r.Cmdline, func(c rune) bool {
 		quoted = quoted != (c == '"')
 		return !quoted && (c == ' ' || c == '\t' || c == '\n')

@@ -7,8 +7,7 @@ import (
 	"ringo/x86"
 )
 
-// Selectors of the boot GDT: those of the Linux boot protocol, which the other
-// protocols leave open.
+// Selectors of the boot GDT. The Linux boot protocol prescribes them, and the other protocols leave them open.
 const (
 	SelCode = 0x10 // __BOOT_CS
 	SelData = 0x18 // __BOOT_DS

@@ -13,7 +13,7 @@ const (
 	pciHighSize              = 1 << 36
 )
 
-// PCIGSI is the I/O APIC's input for INTA#; those of INTB# to INTD# follow.
+// PCIGSI is the I/O APIC's input for INTA#; the inputs for INTB# to INTD# follow.
 const PCIGSI = 16
 
 // PCIIRQ are the inputs of the PIC for INTA# to INTD#, for a guest that does

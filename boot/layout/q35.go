@@ -65,10 +65,10 @@ const (
 // LPCSlot holds the ICH9's LPC bridge, and as function 2 its SATA controller.
 const LPCSlot = 31
 
-// Q35PCIIRQ is PCIIRQ as the firmware of a Q35 tells it.
+// Q35PCIIRQ has the PIC's IRQ for each of the four PCI interrupt lines, as the firmware of a Q35 assigns them.
 var Q35PCIIRQ = [4]uint8{10, 10, 11, 11}
 
-// NewQ35 is New for ringo-3.
+// NewQ35 returns the layout of a machine with a Q35 chipset and that much RAM.
 func NewQ35(ram uint64) (*Layout, error) {
 	l, err := newLayout(ram, Q35HoleStart)
 	if err == nil {

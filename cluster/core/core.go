@@ -180,8 +180,8 @@ func Create(first state.Member) *Stored {
 	return CreateFrom(state.New(first))
 }
 
-// CreateFrom is Create with a given state. Of the members that have an ID, voterCount become voters
-// and the rest learners.
+// CreateFrom returns the log of a new cluster that begins with a given state. Of the members that have an ID,
+// voterCount become voters and the rest learners.
 func CreateFrom(s *state.State) *Stored {
 	conf := &raftpb.ConfState{}
 	for id := uint64(1); id <= s.LastID; id++ {

@@ -49,8 +49,8 @@ func (l *leaderState) assignVMs(c *Core) {
 	}
 }
 
-// survivor returns the node of a protected secondary that is not lost; empty if there is none. That node
-// restarts the VM if it cannot take over.
+// survivor returns the node of a protected secondary that is not lost; "" if there is none. If that secondary cannot
+// take over, its node restarts the VM.
 func (l *leaderState) survivor(v *state.VM) string {
 	for _, x := range v.Secondaries {
 		if x.Protected && !l.peer(x.Node).lost {
@@ -134,8 +134,8 @@ type Failover struct {
 // keptFailovers is how many a node remembers.
 const keptFailovers = 2048
 
-// Failovers returns the latest ones of the log entries that this node has applied since its start. The
-// caller must not keep or change the result.
+// Failovers returns the latest failovers among the log entries that this node has applied since its start. The caller
+// must not keep or change the result.
 func (c *Core) Failovers() []Failover { return c.failovers }
 
 // ownersBefore returns the owners of the VMs that an assignment or a takeover moves.

@@ -11,23 +11,25 @@ import (
 const (
 	// secondaryInterval is how often the leader looks at the secondaries.
 	secondaryInterval = 200 * time.Millisecond
-	// formerPrimaryBackoff keeps the next secondary from the node that a VM has just left. After a takeover that
-	// is not yet known to be down.
+	// formerPrimaryBackoff is how long the node that a VM has just left gets no secondary of it. Right after a
+	// takeover, the leader does not know yet that this node is down.
 	formerPrimaryBackoff = 3 * time.Second
-	// failureMemory is how long after its backoff a failed secondary still lengthens the next one.
+	// failureMemory is how long after the end of its backoff a failure still lengthens the next backoff.
 	failureMemory = 10 * time.Minute
 )
 
-// secondaryScheduler gives each fault-tolerant VM one secondary. It replaces one by adding the next first.
-// Whether a node has the VM's CPU features, networks and volumes is found by the precheck of the primary,
-// which drops the secondary if not.
+// secondaryScheduler is the leader's part in giving each fault-tolerant VM one secondary. It proposes the changes of a
+// secondaryPlanner, and backs off from nodes on which a secondary has failed.
+//
+// It does not know whether a node has the VM's CPU features, networks and volumes. The primary's precheck finds that
+// out, and drops the secondary if not.
 type secondaryScheduler struct {
 	next     Time
 	pending  []state.SecondaryChange       // proposed, and not yet applied
 	failures map[string]*secondaryFailures // by VM
 }
 
-// secondaryFailures are the recent ones of a VM.
+// secondaryFailures records the recent failures of one VM's secondaries.
 type secondaryFailures struct {
 	refusals
 	last  uint64 // the ID of the last secondary that was counted
@@ -47,7 +49,8 @@ func (l *leaderState) assignSecondaries(c *Core) {
 	}
 }
 
-// applied ends a pending change, and the backoff of a VM or node that has changed.
+// applied removes a change from the pending ones. A VM that was redefined, or a node that has restarted, also loses its
+// backoff.
 func (q *secondaryScheduler) applied(change *state.Change) {
 	switch {
 	case change.Secondary != nil:

@@ -21,11 +21,11 @@ func SitesSuit(v *state.VM, primary, secondary string) bool {
 	return secondary == v.SecondarySite
 }
 
-// standbyOf is what a secondary takes of its node. Its vCPUs do not run.
+// standbyOf returns what a secondary takes of its node. That is only memory, since its vCPUs do not run.
 func standbyOf(v *state.VM) *place.VM { return &place.VM{Name: v.Name, Memory: v.TotalMemory()} }
 
-// roomForSecondaries returns the nodes with their VMs, and with those that are about to come to them. A takeover
-// precedes the failover of a lost node's other VMs, whose room the next secondary must not take.
+// roomForSecondaries returns the nodes with their VMs, and with the VMs that are about to fail over to them. A takeover
+// comes before the failover of a lost node's other VMs, and the next secondary must not take their room.
 func roomForSecondaries(s *state.State, up func(node string) bool) []*place.Node {
 	nodes, byName := placementNodes(s, up)
 	addOwned(byName, maps.Values(s.VMs))
@@ -46,8 +46,8 @@ func secondaryCandidates(nodes []*place.Node, v *state.VM, site string) []*place
 	})
 }
 
-// placeSecondary adds a secondary to the node on which the VM would best run after a takeover, and names that;
-// "" if none has room. failed orders the nodes on which one has failed, which come last.
+// placeSecondary reserves room for a secondary on the node where the VM would best run after a takeover. It returns
+// that node's name, or "" if none has room. The nodes in failed come last, in the order of their failures.
 func placeSecondary(nodes []*place.Node, v *state.VM, hosts map[string][]string, failed map[string]int) string {
 	p := placementOf(v)
 	p.Near, p.Refused, p.RefusalOrder = v.Near(hosts), map[string]string{}, failed

@@ -10,9 +10,10 @@ import (
 // countdownInterval is how often the leader commits the remaining time of a suspension, for members that restart.
 const countdownInterval = 10 * time.Second
 
-// suspensionState places state.Suspension on this node's clock. Its last change was committed after the
-// request of the last lease in use was sent, and before this node applied it. The VMs' deadline counts from the
-// former, and the leader's countdown from the latter.
+// suspensionState converts the durations of state.Suspension to this node's clock. They count from a commit whose time
+// this node does not know. But that commit came after the node sent the request for its last lease in use, and before
+// the node applied the change. The VMs' deadline counts from the earlier bound, and the leader's countdown from the
+// later one, so both err on the safe side.
 type suspensionState struct {
 	serial       uint64
 	applied      Time // when this node applied serial
@@ -20,7 +21,7 @@ type suspensionState struct {
 	nextProposal Time
 }
 
-// runUntil is the deadline of this node's VMs.
+// runUntil returns the deadline of this node's VMs.
 func (c *Core) runUntil() Time { return max(c.lease.end, c.suspension.end) }
 
 // follow adjusts the VMs' deadline after a change of the state.

@@ -100,7 +100,7 @@ func (l *localVMs) reconcile(c *Core, name string) {
 	}
 }
 
-// reconcileAll is reconcile for every VM, after a snapshot was restored.
+// reconcileAll reconciles every VM, after a snapshot was restored.
 func (l *localVMs) reconcileAll(c *Core) {
 	for _, name := range slices.Sorted(maps.Keys(l.byName)) {
 		l.reconcile(c, name)

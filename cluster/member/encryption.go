@@ -10,7 +10,7 @@ import (
 	"ringo/storage/clusterpool/unlock"
 )
 
-// unlockSources lets only members have the keys of pools, and no witness.
+// unlockSources lists who may exchange pool keys: the members, but no witness.
 func (s *session) unlockSources() unlock.Sources {
 	sources := s.m.c.Node.Pools.UnlockSources()
 	sources.Members = func() (names []string) {

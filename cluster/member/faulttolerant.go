@@ -7,7 +7,8 @@ import (
 	"ringo/cluster/core/state"
 )
 
-// checkFaultTolerant refuses what a definition alone does not show.
+// checkFaultTolerant makes the checks of a fault-tolerant VM that need more than its definition: its networks, and its
+// secondary's site.
 func (m *Member) checkFaultTolerant(d *bundle.VM) error {
 	if !d.FaultTolerant {
 		return nil

@@ -16,7 +16,8 @@ import (
 // announceTime is how long a member that has just joined or started may take to announce its features.
 const announceTime = 3 * time.Second
 
-// requireKnown fails unless all members know some features. lack ends the error: what an earlier version cannot do.
+// requireKnown fails unless all members have announced some features. lack completes the error's text with what an
+// earlier version cannot do.
 func (s *session) requireKnown(lack string, features ...string) error {
 	for end := time.Now().Add(announceTime); ; time.Sleep(20 * time.Millisecond) {
 		var old []string
@@ -34,7 +35,7 @@ func (s *session) requireKnown(lack string, features ...string) error {
 	}
 }
 
-// require is requireKnown for a feature, which also needs its level.
+// require fails unless all members have announced a feature, and the cluster's level allows it.
 func (s *session) require(feature, lack string) error {
 	if err := s.requireKnown(lack, feature); err != nil {
 		return err
@@ -42,7 +43,7 @@ func (s *session) require(feature, lack string) error {
 	return s.m.level().Require(state.LevelOf(feature), "that")
 }
 
-// requireNeed is require for a key or a value of ringo.yaml.
+// requireNeed fails unless all members know a key or a value of ringo.yaml, and the cluster's level allows it.
 func (s *session) requireNeed(n levels.Need) error {
 	if err := s.requireKnown("does not know "+n.What, state.FeaturesOf(n.Level)...); err != nil {
 		return err
@@ -59,7 +60,8 @@ func (m *Member) AllKnow(feature string) bool {
 	return known
 }
 
-// requireTPM is require for a VM that has a TPM in its NVRAM, which it may not use.
+// requireTPM fails if a VM's NVRAM holds a TPM and some member would drop that. The NVRAM may hold one although the
+// definition has none.
 func (s *session) requireTPM(name string, content []byte) error {
 	if !nvram.HasTPM(content) {
 		return nil
@@ -70,7 +72,7 @@ func (s *session) requireTPM(name string, content []byte) error {
 	return nil
 }
 
-// requireKeys is requireNeed for what a VM's definition has beyond its last one, which may be nil.
+// requireKeys checks the keys and values that a VM's definition adds to its last one, which may be nil.
 func (s *session) requireKeys(name string, last *state.VM, definition []byte) error {
 	if err := s.requireNeed(levels.AddedToVM([]byte(cmp.Or(last, new(state.VM)).Definition), definition)); err != nil {
 		return fmt.Errorf("VM %s: %w", name, err)
@@ -78,7 +80,7 @@ func (s *session) requireKeys(name string, last *state.VM, definition []byte) er
 	return nil
 }
 
-// CheckDefinition says why a VM could not be an HA VM of this cluster.
+// CheckDefinition returns why a VM could not be an HA VM of this cluster, or nil.
 func (m *Member) CheckDefinition(name string, definition []byte) error {
 	s := m.session()
 	if s == nil {
@@ -96,8 +98,8 @@ func (m *Member) CheckDefinition(name string, definition []byte) error {
 	return s.requireKeys(name, m.VM(name), definition)
 }
 
-// featureSettle is how long all members must have known a feature before stored data depends on it. Nodes
-// without node.state have no level to go by, and may still fall back to their last image.
+// featureSettle is how long all members must have announced a feature before stored data may depend on it. Nodes
+// without node.state have no level, and may still fall back to their previous image.
 const featureSettle = 2 * node.ProofTime
 
 // settling tells when stored data may depend on a feature.

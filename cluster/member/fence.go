@@ -38,7 +38,7 @@ func (h *host) Fence(v *state.VM) error {
 	return h.fence(g, v)
 }
 
-// fence is Fence for a caller that holds op.
+// fence does the work of Fence. The caller holds op.
 func (h *host) fence(g *haVM, v *state.VM) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()
@@ -68,8 +68,7 @@ func (h *host) fence(g *haVM, v *state.VM) (err error) {
 	return nil
 }
 
-// fenceLUN preempts the reservations of a VM's earlier owners on a LUN, but never that of another
-// VM.
+// fenceLUN preempts the reservations of a VM's earlier owners on a LUN. It never preempts another VM's reservation.
 func (h *host) fenceLUN(ctx context.Context, vm string, d block.Shared, epoch uint64) (err error) {
 	for range 1 + fenceTries { // the last owner may change something at the same time
 		err = shared.Fence(ctx, d, epoch, func(keys []uint64) error {

@@ -18,14 +18,14 @@ import (
 
 // Confirm implements vm.Cluster.
 func (s *session) Confirm(ctx context.Context) error {
-	// An empty change goes through the log as any other, and all versions refuse it there.
+	// An empty change is committed like any other, and every release then rejects it as invalid.
 	if err := s.agent.Propose(ctx, state.Change{}); !errors.Is(err, state.ErrInvalid) {
 		return noAnswer(ctx)
 	}
 	return nil
 }
 
-// noAnswer is the error of a proposal that changes nothing, whenever it is committed.
+// noAnswer returns the timeout error for a proposal that has no effect even if it is committed later.
 func noAnswer(ctx context.Context) error {
 	return fmt.Errorf("%w: this node is cut off, or there is no quorum: %w", ErrNoAnswer, cmp.Or(ctx.Err(), agent.ErrStopped))
 }
@@ -42,7 +42,7 @@ func (s *session) Leads() (leads bool) {
 // newReceipt returns an even number, so that the next one is free for the change that follows.
 func newReceipt() uint64 { return rand.Uint64()>>2<<1 + 2 }
 
-// finishChanges completes, once a second, what failures have left between two commits.
+// finishChanges runs once a second, and completes the operations that a failure has interrupted between two commits.
 func (s *session) finishChanges(sessionCtx context.Context) {
 	twins := twinWatch{behind: true}
 	for wait.Sleep(sessionCtx, time.Second) {
@@ -56,8 +56,8 @@ func (s *session) finishChanges(sessionCtx context.Context) {
 	}
 }
 
-// leaderChanges returns what the leader proposes for other nodes: the end of their renames, and of the
-// reading of those that are lost. Under a leader of an earlier version, which ends no rename, every member does.
+// leaderChanges returns what the leader proposes on behalf of other nodes: it finishes their renames, and ends the
+// reads of lost nodes. A leader of an earlier release finishes no renames, so then every member does.
 func (s *session) leaderChanges() (changes []state.Change) {
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil || v.Leader != s.m.Self() && !slices.Contains(v.Lacking(state.FeatureReaderTokens), v.Leader) {

@@ -83,7 +83,7 @@ func (h *host) find(name string) *haVM {
 	return h.vms[name]
 }
 
-// lockVM returns a VM with op locked, and sets its epoch to that of v.
+// lockVM returns a VM with op locked, and gives it the epoch of v.
 func (h *host) lockVM(v *state.VM) *haVM {
 	h.mu.Lock()
 	g := h.lookup(v.Name)

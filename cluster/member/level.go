@@ -14,11 +14,11 @@ import (
 // levelReview is how often a member compares its level with the cluster's.
 const levelReview = 2 * time.Second
 
-// level is this node's, which followLevel keeps equal to the cluster's.
+// level returns this node's level, which followLevel keeps equal to the cluster's.
 func (m *Member) level() release.Level { return m.c.Node.Level() }
 
-// followLevel gives this node the cluster's level. A cluster that earlier releases have made has none. Its
-// members then keep their own, and the leader records that once no member would drop it.
+// followLevel keeps this node at the cluster's level. A cluster that an earlier release has made has none recorded. Its
+// members then infer the level, and the leader records it once no member would drop the field.
 func (s *session) followLevel(ctx context.Context) {
 	formats := settling{feature: state.FeaturePartialExtents}
 	for wait.Sleep(ctx, levelReview) {
@@ -37,7 +37,7 @@ func (s *session) followLevel(ctx context.Context) {
 	}
 }
 
-// takeLevel gives this node the cluster's level, and returns that; 0 if it has not learned the state yet.
+// takeLevel sets this node's level to the cluster's, and returns it; 0 if the node has no cluster state yet.
 func (s *session) takeLevel() (level release.Level) {
 	store, own := s.m.c.Node.Config.Store(), s.m.level()
 	known := store.KnowsLevel()
@@ -55,7 +55,7 @@ func (s *session) takeLevel() (level release.Level) {
 	return level
 }
 
-// CheckFinalize says why the cluster's upgrade cannot be final yet.
+// CheckFinalize returns why the cluster's upgrade cannot be final yet, or nil.
 func (m *Member) CheckFinalize() error {
 	s := m.session()
 	if s == nil {

@@ -34,7 +34,7 @@ import (
 // Port is where members of a cluster talk to each other.
 const Port = 7443
 
-// Config holds the dependencies of a Member. Functions that are nil default to those of Node.
+// Config holds the dependencies of a Member. For a function that is nil, the Member uses the Node's.
 type Config struct {
 	Node *node.Node
 	Keys *keys.Node // of the bundle
@@ -49,7 +49,7 @@ type Config struct {
 	Endpoints func() state.Endpoints // this node's current addresses
 	// OpenLUN opens a LUN of a SAN.
 	OpenLUN func(name string) (d block.Shared, free func() error, err error)
-	// Drift is that of agent.Config.
+	// Drift is passed to agent.Config.
 	Drift float64
 	// CheckpointTimeout is the Timeout of ftvm.Env.
 	CheckpointTimeout time.Duration
@@ -209,7 +209,7 @@ func (m *Member) takeSession() *session {
 	return s
 }
 
-// self is this node as a new member.
+// self returns this node's record as a new member.
 func (m *Member) self() state.Member {
 	return state.Member{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Processor: m.Offer().At(m.level()), Endpoints: m.c.Endpoints()}
 }
@@ -250,8 +250,8 @@ type Invitation struct {
 	Cluster uint64
 	Name    string
 	Members map[string][]string // addresses by name
-	// Level is that of the member that has invited; 0 if it is not known. The state of a cluster of release 0.1
-	// does not tell it.
+	// Level is the level of the member that has invited; 0 if it is not known. The state of a cluster of release 0.1
+	// does not tell the level.
 	Level release.Level
 }
 

@@ -50,8 +50,9 @@ func (m *Member) claimNVRAM(v *state.VM) {
 	}
 }
 
-// renameUnclaimedNVRAM renames the unclaimed volumes that have the name of an HA VM with an NVRAM of its own, in
-// the pools of its disks. Otherwise that VM could get no volume, and the next adoption would give it the old one.
+// renameUnclaimedNVRAM renames unclaimed NVRAM volumes whose name belongs to an HA VM that already has its own NVRAM.
+// It searches the pools of that VM's disks. Otherwise the VM could not create its volume, and the next adoption would
+// give it the stale one.
 func (s *session) renameUnclaimedNVRAM(vms map[string]state.NVRAM, disks map[string][]*catalog.Volume) {
 	unclaimed := map[string]map[string]catalog.ID{}
 	for _, name := range slices.Sorted(maps.Keys(vms)) {

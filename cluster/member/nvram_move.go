@@ -26,9 +26,11 @@ const (
 	nvramPause = 2 * nvramTimeout
 )
 
-// placeNVRAMs keeps the NVRAM of each HA VM on a volume beside its disks, or in the state if it has none
-// in a cluster pool. It always moves to or from the state. The VM's owner moves it, since only that can
-// pause the guest's writes, each of which fails a move. The leader moves that of a VM without an owner.
+// placeNVRAMs keeps the NVRAM of each HA VM on a volume beside its disks, or in the state if the VM has no disk in a
+// cluster pool. NVRAM always moves to or from the state, never between two volumes.
+//
+// The VM's owner moves it: each write of the guest fails a move, and only the owner can pause those writes. The leader
+// moves the NVRAM of a VM without an owner.
 func (s *session) placeNVRAMs(ctx context.Context) {
 	feature, failed := settling{feature: state.FeatureNVRAMVolumes}, map[string]time.Time{}
 	for wait.Sleep(ctx, nvramReview) {

@@ -120,12 +120,12 @@ func TestLiveMigrationFailsWhileAVariableIsBeingStored(t *testing.T) {
 			require.NoError(t, guest.NVRAM().AwaitCommit(t.Context()))
 			took = time.Since(began)
 		}
-		out := must(v.Depart(nil))
+		out := must(v.StartMigration(nil))
 		setVariable()
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		require.ErrorContains(t, out.AwaitCluster().Freeze(ctx), "a UEFI variable is being stored")
-		require.NoError(t, out.Stay())
+		require.NoError(t, out.Abort())
 		require.NoError(t, guest.NVRAM().AwaitCommit(t.Context()))
 	})
 }

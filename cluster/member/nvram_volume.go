@@ -17,7 +17,7 @@ import (
 	slots "ringo/storage/state"
 )
 
-// nvramSize is that of an NVRAM volume: two slots for a header and nvram.MaxRecord.
+// nvramSize is the size of an NVRAM volume: two slots, each for a header and nvram.MaxRecord.
 const nvramSize = 256 << 10
 
 // whileMoving repeats f for up to nvramTimeout while it fails because the NVRAM is being moved.
@@ -187,8 +187,9 @@ func (g *haVM) closeNVRAM() {
 	}
 }
 
-// pauseNVRAM closes the NVRAM volume of a VM, if this node has the VM, and delays its writes until resume
-// is called or nvramPause has passed. A move needs that only to succeed: the state refuses outdated content.
+// pauseNVRAM closes a VM's NVRAM volume, if this node has the VM, and delays its writes until resume is called or
+// nvramPause has passed. This only helps a move to succeed. Safety does not depend on it, since the state refuses
+// outdated content.
 func (h *host) pauseNVRAM(name string) (resume func()) {
 	var n *nvramStore
 	if g := h.find(name); g != nil {

@@ -68,13 +68,13 @@ func (s *session) processors() Processors {
 	return p
 }
 
-// baseline returns that of an HA VM which starts on this node now, or nil.
+// baseline returns the CPU baseline for an HA VM that starts on this node now, or nil.
 func (s *session) baseline(nested bool) *cpuid.Baseline {
 	p := s.processors()
 	if !nested || p.Common == nil {
 		return p.Common
 	}
-	own, err := s.m.c.Node.VMs.Offer() // the cluster may still have that of this node's last start
+	own, err := s.m.c.Node.VMs.Offer() // the cluster may still have the offer of this node's last start
 	if err != nil {
 		return nil
 	}

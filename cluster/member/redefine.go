@@ -26,8 +26,8 @@ func (s *session) syncDefinitions() {
 	}
 }
 
-// Latest is VM for a caller that is about to change the VM: if the VM is on this node, the node has
-// its current definition on return.
+// Latest returns a VM's record to a caller that is about to change the VM. If the VM is on this node, the node has its
+// current definition on return.
 func (m *Member) Latest(name string) *state.VM {
 	s := m.session()
 	if s == nil {

@@ -19,7 +19,7 @@ func (m *Member) ChangeSecondary(ctx context.Context, change state.SecondaryChan
 	return m.propose(ctx, state.Change{Secondary: &change})
 }
 
-// SetDialer says how primaries connect to the nodes of their secondaries.
+// SetDialer sets how primaries connect to the nodes of their secondaries.
 func (m *Member) SetDialer(dial func(node string) migration.Dialer) { m.dial.Store(&dial) }
 
 func (m *Member) dialer(node string) migration.Dialer {
@@ -46,7 +46,7 @@ func (h *host) owned(name string) (*vm.VM, uint64) {
 	return nil, 0
 }
 
-// switchOver is Migrate for a VM that has a secondary.
+// switchOver moves a VM that has a secondary to another node, after the precheck of a live migration.
 func (s *session) switchOver(ctx context.Context, v *state.VM, open migration.Dialer, o migration.Options) error {
 	n := s.m.c.Node
 	running, err := n.VMs.Find(v.Name)

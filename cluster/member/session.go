@@ -59,7 +59,7 @@ type session struct {
 	leasedAt      time.Time // when the node last had a lease
 	armedAt       time.Time // when the quorum disk was last armed, or not needed
 	disarmed      string    // the problem, once it has been unarmed for too long
-	suspension    string    // describes that of HA
+	suspension    string    // describes the suspension of HA
 	mayRun        bool      // as in agent.View
 	siteProblems  []string
 	quorumDiskErr error // of the last access to it

@@ -14,7 +14,7 @@ import (
 	"ringo/internal/wait"
 )
 
-// SuspendHA lets the HA VMs run without quorum, and keeps them from failing over, for a time from now. 0 ends that.
+// SuspendHA suspends HA for the time d: HA VMs run without quorum, and do not fail over. 0 ends a suspension.
 func (m *Member) SuspendHA(ctx context.Context, d time.Duration) error {
 	s := m.session()
 	if s == nil {
@@ -38,7 +38,7 @@ func (m *Member) SuspendHA(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// awaitConfirmations gives the nodes the time of a lease to confirm the end of a suspension.
+// awaitConfirmations waits up to one lease time for the nodes to confirm the end of a suspension.
 func (s *session) awaitConfirmations(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, core.DefaultLease)
 	defer cancel()
@@ -56,7 +56,7 @@ func SuspensionEnd(v agent.View) time.Time {
 	return time.Now().Add(left - v.SuspensionAge).Round(time.Second)
 }
 
-// describeSuspension is empty while HA is in effect.
+// describeSuspension describes the suspension of HA; "" if there is none.
 func describeSuspension(v agent.View) string {
 	switch s := v.Suspension; {
 	case v.SuspensionAge >= s.Wait:

@@ -31,7 +31,7 @@ func (m *Member) Protect(ctx context.Context, x state.VM) error {
 	return m.transfer(ctx, t, 0, nil)
 }
 
-// checkProtectRunning finds the refusals for which a VM need not be paused.
+// checkProtectRunning makes the checks that can refuse HA for a running VM before the VM is paused.
 func (m *Member) checkProtectRunning(v *vm.VM, x state.VM) error {
 	if err := cmp.Or(m.checkSwitch(), x.CheckNode(m.Self())); err != nil {
 		return err
@@ -52,7 +52,8 @@ func (m *Member) checkSwitch() error {
 	return m.level().Require(release.Level04, "turning HA on or off while the VM is on")
 }
 
-// Unprotect makes an HA VM this node's own, if it still has the version of x. It is off, or on this node.
+// Unprotect turns an HA VM into a local VM of this node, if its record still has x's version. The VM must be off, or
+// run on this node.
 func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
 	n, t := m.c.Node, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version}
 	if x.Owner == m.Self() {
@@ -84,7 +85,7 @@ func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
 	})
 }
 
-// transfer stores a record, lets prepare do its part, and commits.
+// transfer stores the record t, calls prepare if that is not nil, and commits the cluster's part.
 func (m *Member) transfer(ctx context.Context, t store.Transfer, previous uint64, prepare func(*store.Transfer) error) error {
 	s := m.session()
 	if s == nil {
@@ -111,8 +112,8 @@ func (m *Member) transfer(ctx context.Context, t store.Transfer, previous uint64
 	return s.commitTransfer(ctx, t, true)
 }
 
-// commitTransfer proposes the cluster's part, and ends the transfer if there is an answer. Only the first
-// proposal can be sure that no other is on its way.
+// commitTransfer proposes the cluster's part, and ends the transfer if there is an answer. A refusal is final only for
+// the first proposal: after a later one, an earlier proposal may have been committed.
 func (s *session) commitTransfer(ctx context.Context, t store.Transfer, first bool) error {
 	change, err := state.Change{Receipt: t.Receipt + 1}, error(nil)
 	if t.Stage == store.Protecting {
@@ -177,7 +178,7 @@ func (s *session) wasCommitted(t store.Transfer) (done bool) {
 	return done
 }
 
-// endTransfer leaves the VM to the side that has it, and deletes the record.
+// endTransfer settles the VM with its owner, the cluster or ringo.yaml, and deletes the transfer's record.
 func (s *session) endTransfer(t store.Transfer, done bool) error {
 	n := s.m.c.Node
 	switch v, err := n.VMs.Find(t.VM); {
@@ -193,7 +194,7 @@ func (s *session) endTransfer(t store.Transfer, done bool) error {
 	return n.Config.Store().EndTransfer(t.VM)
 }
 
-// detach calls begin. If epoch is not 0, the VM runs here in that epoch, and the host lets go of it.
+// detach calls begin. If epoch is not 0, the VM runs here in that epoch, and the host stops managing it.
 func (h *host) detach(name string, epoch uint64, begin func() error) error {
 	if epoch == 0 {
 		return begin()
@@ -215,7 +216,7 @@ func (h *host) detach(name string, epoch uint64, begin func() error) error {
 	return err
 }
 
-// readopt takes a VM back that was detached, and that the cluster still wants here in the same epoch.
+// readopt manages a detached VM again, if the cluster still assigns it to this node in the same epoch.
 func (h *host) readopt(name string) {
 	var record *state.VM
 	h.view(func(st *state.State) {

@@ -65,7 +65,7 @@ func (m *Member) CatchUp(ctx context.Context) error {
 	return nil
 }
 
-// find is VM for a VM that should exist.
+// find returns a VM's record, or an error if there is no such VM.
 func (m *Member) find(name string) (*state.VM, error) {
 	if v := m.VM(name); v != nil {
 		return v, nil
@@ -87,8 +87,8 @@ func (m *Member) Define(ctx context.Context, v state.VM) error {
 	return m.define(ctx, v, state.Change{}, v.Name)
 }
 
-// define is Define by a change that may have InEpoch or Receipt. The VM may have the disks of the
-// VM replaces.
+// define validates a VM, and proposes it in change, which may have InEpoch or Receipt set. The VM may use the disks of
+// the VM named replaces.
 func (m *Member) define(ctx context.Context, v state.VM, change state.Change, replaces string) error {
 	d, err := m.validate(&v, replaces)
 	if err != nil {

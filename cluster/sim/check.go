@@ -70,7 +70,7 @@ func (c *check) checkExclusive(n *node, name string, g *guest) {
 	r.node, r.epoch = n, g.epoch
 }
 
-// checkResume is called when a frozen VM gets a new epoch: its memory must be that of its last run.
+// checkResume is called when a frozen VM gets a new epoch. Its memory must come from the VM's last run.
 func (c *check) checkResume(n *node, name string, g *guest) {
 	if r := c.epochs[name]; r != nil && (r.node != n || r.epoch != g.epoch) {
 		c.sim.fail("%s goes on on %s with its memory of epoch %d, after it ran on %s in epoch %d", name, n.name, g.epoch, r.node.name, r.epoch)
@@ -88,7 +88,7 @@ func (c *check) recordRun(n *node, name string, g *guest) {
 	}
 }
 
-// checkAgreement compares a node's state with that of the others at the same log index.
+// checkAgreement checks that a node has the same state as the other nodes had at the same log index.
 func (c *check) checkAgreement(n *node) {
 	s, at := n.core.State(), n.core.Applied()
 	if s == nil || at == n.seen {

@@ -68,7 +68,7 @@ func (h *Host) Share() backupjob.Share {
 		}
 	}
 	for _, v := range h.Node.VMs.List() {
-		if !v.IsHA() && !v.IsArriving() && !h.Tester.IsCopy(v.Name()) {
+		if !v.IsHA() && !v.IsIncoming() && !h.Tester.IsCopy(v.Name()) {
 			names = append(names, v.Name())
 		}
 	}

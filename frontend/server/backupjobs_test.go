@@ -67,7 +67,7 @@ func TestARequestedBackupWaitsForAMigration(t *testing.T) {
 		require.NoError(t, s.do(http.MethodPost, "/v1/vms/demo/start", nil, nil))
 		v, err := s.Node.VMs.Find("demo")
 		require.NoError(t, err)
-		migration, err := v.Depart(nil)
+		migration, err := v.StartMigration(nil)
 		require.NoError(t, err)
 		backups := s.As("ann").Backups()
 		_, err = backups.Run(t.Context(), "nightly", []string{"demo"})
@@ -79,7 +79,7 @@ func TestARequestedBackupWaitsForAMigration(t *testing.T) {
 			return []any{all[0].Requested, all[0].Error}
 		}
 		require.Equal(t, []any{true, ""}, status())
-		require.NoError(t, migration.Stay())
+		require.NoError(t, migration.Abort())
 		require.Equal(t, []any{false, ""}, status())
 	})
 }

@@ -158,11 +158,11 @@ func testGuestEjects(t *testing.T) {
 	require.Equal(t, "Debian", s.Drive("desk", 0).Label())
 
 	// The definition cannot change while the VM is copied, and follows afterwards.
-	out, err := s.Desktop("desk").Depart(nil)
+	out, err := s.Desktop("desk").StartMigration(nil)
 	require.NoError(t, err)
 	s.Drive("desk", 0).Eject()
 	refused(t, http.StatusConflict, s.insert("desk", 0, tools))
-	require.NoError(t, out.Stay())
+	require.NoError(t, out.Abort())
 	s.act("desk", "stop")
 	eventually(t, "the definition follows", func() bool { return s.details("desk").Definition.CDROMs[0] == noMedium })
 }

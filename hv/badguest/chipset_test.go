@@ -266,9 +266,9 @@ func (w *world) chipsetSteps(g *chipsetGuest, n int) {
 
 // migrate moves the guest, which goes on between the rounds, to another VM.
 func (w *world) migrate(g *chipsetGuest, to *vm) {
-	d, err := g.Depart(nil)
+	d, err := g.StartMigration(nil)
 	w.must(err)
-	a, err := to.Arrive()
+	a, err := to.ReceiveMigration()
 	w.must(err)
 	for _, between := range []func(){
 		func() {}, func() { w.chipsetSteps(g, 15) },
@@ -296,7 +296,7 @@ func (w *world) migrate(g *chipsetGuest, to *vm) {
 			}
 		}
 	}
-	w.withDisk(func() { w.must(d.Leave("the other VM")) })
+	w.withDisk(func() { w.must(d.Commit("the other VM")) })
 	w.must(a.Activate(true))
 	if n := g.Config().Budget.Used(); n != 0 {
 		w.broken("the source has %d bytes charged", n)

@@ -62,7 +62,7 @@ func Offer(host Host, physBits uint8, hide ...string) (Baseline, error) {
 	return OfferOf(host, Config{PhysAddrBits: physBits, Hide: hide})
 }
 
-// OfferOf is Offer with what ARCH_CAPABILITIES of the host says.
+// OfferOf returns the features that a host can present, including what its ARCH_CAPABILITIES says.
 func OfferOf(host Host, cfg Config) (Baseline, error) {
 	cfg.VCPUs = 1
 	p, err := newOffer(host, cfg)
@@ -185,8 +185,8 @@ func (b Baseline) String() string {
 	return fmt.Sprintf("%s, %d address bits: %s", b.Vendor, b.PhysAddrBits, strings.Join(b.Features, " "))
 }
 
-// minPhysAddrBits is that of the first processors with PAE (SDM volume 3A,
-// section 4.1.4); 52 is the most that page tables hold.
+// The first processors with PAE had 36 bits of physical address (SDM volume 3A, section 4.1.4), and page tables hold at
+// most 52.
 const minPhysAddrBits, maxPhysAddrBits = 36, 52
 
 // check refuses a baseline that describes no processor.

@@ -43,7 +43,7 @@ func featureDiff(a, b []vcpu.CPUIDEntry) (names []string) {
 	return names
 }
 
-// featureBits are those of a feature in a table.
+// featureBits returns the bits that a table has for a feature.
 func featureBits(table []vcpu.CPUIDEntry, f x86.Feature) uint32 {
 	e := Lookup(table, f.Leaf, f.Subleaf)
 	return [...]uint32{x86.EAX: e.EAX, x86.EBX: e.EBX, x86.ECX: e.ECX, x86.EDX: e.EDX}[f.Register] & f.Mask

@@ -46,7 +46,7 @@ func (p *Policy) hyperVLeaves(t *table) {
 	for i, r := range []registers{
 		{last, 0x7263_694D, 0x666F_736F, 0x7648_2074}, // "Microsoft Hv"
 		{0x3123_7648},     // "Hv#1"
-		{14393, 10 << 16}, // build and version: those of Server 2016
+		{14393, 10 << 16}, // build and version, as Windows Server 2016 reports them
 		{privileges, 0, 0, features},
 		{advice, spins},
 		{vcpu.MaxVCPUs, vcpu.MaxVCPUs},

@@ -2,9 +2,8 @@ package cpuid
 
 import "strings"
 
-// The features of the baselines that have names, each with those of the one before. The
-// names are those of the levels of the x86-64 psABI; what else all servers of that time
-// have is there too.
+// The features of the named baselines. Each baseline also has the features of the one before. They are named after the
+// levels of the x86-64 psABI, and also have what else all servers of that time had.
 const (
 	level2 = `fpu de pse tsc msr pae mce cx8 apic sep mtrr pge mca cmov pat pse36 clflush mmx fxsr sse sse2
 		syscall nx lm pni ssse3 cx16 sse4_1 sse4_2 popcnt lahf_lm

@@ -54,8 +54,8 @@ func (b Baseline) nestedOn(vendor Vendor, offer []string) (Baseline, error) {
 	return b.Without(hiddenFromHypervisors(b.Nested)...), nil
 }
 
-// CommonNested is Common for a guest that may run a hypervisor and starts on the host own. Only hosts that
-// offer the same vendor's nested virtualization count, since it can migrate to no other.
+// CommonNested returns the cluster's baseline for a guest that may run a hypervisor, and starts on the host own. Only
+// hosts that offer the same vendor's nested virtualization count, since the guest can migrate to no other.
 func CommonNested(own Baseline, all []Baseline) Baseline {
 	c := own
 	for _, b := range all {

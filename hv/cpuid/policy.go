@@ -36,7 +36,8 @@ type Config struct {
 	Hypercalls, VirtualAPIC bool
 	// PVEOI adds the paravirtual end of interrupt to KVM's features.
 	PVEOI bool
-	// Nested is vcpu.Caps.Nested for a guest that may run a hypervisor. Hide applies to it.
+	// Nested lists the virtualization features that the backend offers, for a guest that may run a hypervisor. Hide
+	// applies to them.
 	Nested []string
 }
 
@@ -59,7 +60,7 @@ type Policy struct {
 	xcr0       uint64 // components that the guest may enable
 	areas      []component
 	nested     []string
-	nestedBits map[word]uint32 // those of nested that CPUID shows
+	nestedBits map[word]uint32 // the features in nested that CPUID shows
 	frozen     bool            // made of a Baseline
 	foreign    bool            // it says another vendor than the host's
 }

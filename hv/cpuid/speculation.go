@@ -59,7 +59,7 @@ func immunity(name string) uint64 {
 	return 0
 }
 
-// immunityBits are those of all names that are one.
+// immunityBits returns the bits of ARCH_CAPABILITIES for some names. It skips names that are no such bit.
 func immunityBits(names []string) (bits uint64) {
 	for _, n := range names {
 		bits |= immunity(n)
@@ -67,7 +67,7 @@ func immunityBits(names []string) (bits uint64) {
 	return bits
 }
 
-// immunityNames are those of the bits set in v.
+// immunityNames returns the names of the bits that are set in v.
 func immunityNames(v uint64) (names []string) {
 	for _, i := range immunities {
 		if v&i.bit != 0 {
@@ -100,7 +100,7 @@ func (p *Policy) WithArchCapabilities(seen uint64) *Policy {
 	return &other
 }
 
-// SpecCtrlBits are those that the guest may set in SPEC_CTRL, 0 if it has none.
+// SpecCtrlBits returns the bits that the guest may set in SPEC_CTRL; 0 if it has no such MSR.
 func (p *Policy) SpecCtrlBits() (bits uint64) {
 	for _, f := range []struct {
 		names []string

@@ -19,9 +19,9 @@ var owners = []struct {
 	{x86.XCR0PKRU, "pku"},
 }
 
-// findComponents settles which components the guest may enable: those of the
-// host that a visible feature needs, that x86.State has room for, and that
-// XSETBV accepts: a host may lack a component that another one needs.
+// findComponents decides which XSAVE components the guest may enable. A component qualifies if the host has it, a
+// visible feature needs it, x86.State has room for it, and XSETBV accepts it. The last can fail because a host may lack
+// a component that another one needs.
 func (p *Policy) findComponents() {
 	p.xcr0 = x86.XCR0X87
 	if !p.Has("xsave") {

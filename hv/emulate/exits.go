@@ -98,8 +98,8 @@ func (c *Emulator) emulate(e *vcpu.Exit, changed x86.Groups) error {
 	return nil
 }
 
-// cannotEmulate ends what cannot be carried out: a program or an inner guest gets #UD, and
-// an instruction of the VM's kernel stops the VM.
+// cannotEmulate handles an instruction that cannot be emulated. A user program or an inner guest gets #UD. An
+// instruction of the VM's kernel stops the VM.
 func (c *Emulator) cannotEmulate(e *vcpu.Exit, err error) error {
 	if c.machine.second.inL2() || errors.Is(err, insn.ErrUnsupported) && (e.Kind == vcpu.KindInsn || c.regs.State.CPL == 3) {
 		return c.RaiseUD(e)
@@ -108,8 +108,8 @@ func (c *Emulator) cannotEmulate(e *vcpu.Exit, err error) error {
 		c.regs.State.RIP, uint64(e.GPA), err))
 }
 
-// raiseFault injects what the emulator found. Its #DB is that of DR7.GD, a fault that
-// has changed the debug registers.
+// raiseFault injects the fault that the emulator has found. The emulator raises #DB only for DR7.GD, which is a fault
+// that has changed the debug registers.
 func (c *Emulator) raiseFault(e *vcpu.Exit, f *insn.Fault) error {
 	if f.Vector == x86.VectorDB {
 		c.regs.Load(x86.GroupDR)

@@ -32,8 +32,7 @@ func syscall(s *x86.State, f *foreignCall) *insn.Fault {
 	return nil
 }
 
-// STAR's selector for SYSRET is that of 32-bit code; data and 64-bit code
-// follow in the GDT.
+// STAR's selector for SYSRET names the 32-bit code segment; data and 64-bit code follow in the GDT.
 const (
 	sysretShift  = 48
 	sysretCode64 = 16

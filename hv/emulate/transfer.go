@@ -14,8 +14,8 @@ import (
 // the Area, and a Paging. The emulator does the rest, and would do the same
 // with these.
 
-// unusualFlags are those of RFLAGS that make an instruction do more: a trap, a
-// check of alignment, or a change of RF.
+// unusualFlags are the bits of RFLAGS under which an instruction has further effects: a trap, a check of alignment, or
+// a change of RF.
 const unusualFlags = x86.FlagTF | x86.FlagRF | x86.FlagAC | x86.FlagVM
 
 // Transfer serves the access if it is a plain one to a device. If it says

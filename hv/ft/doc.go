@@ -6,8 +6,7 @@
 // compares and sends them while the guest runs. The Receiver stages a checkpoint, acknowledges it when
 // it is whole, and then applies it. It keeps the state of vCPUs and devices encoded until a takeover.
 //
-// A message has a kind (1 byte), a length (4 bytes, little-endian) and a body of whole records. A
-// record has a tag (1 byte) and unsigned varints; see records.go. The primary speaks first.
+// docs/internals/fault-tolerance.md has the invariants, the failure cases and the format of the stream.
 //
 // Imports allowed: hv, hv/migrate, internal/oplock, memory, memory/budget, snapshot.
 package ft

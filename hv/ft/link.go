@@ -36,7 +36,7 @@ const (
 	beats = 4
 )
 
-// link frames messages, and watches the peer.
+// link frames the messages on a connection, and detects a peer that has gone silent.
 type link struct {
 	conn io.ReadWriteCloser
 	r    *bufio.Reader
@@ -73,8 +73,8 @@ func (l *link) Read(p []byte) (int, error) {
 	return l.conn.Read(p)
 }
 
-// watch closes the connection when the link ends, and ends it when one read has waited for the timeout.
-// It counts ticks, so that a stall of this node is not blamed on the peer.
+// watch fails the link when one read has waited for the timeout, and closes the connection when the link ends. It
+// counts ticks instead of time, so that a stall of this node is not blamed on the peer.
 func (l *link) watch(timeout time.Duration) {
 	var last uint64
 	silent := 0
@@ -94,7 +94,7 @@ func (l *link) watch(timeout time.Duration) {
 	go l.conn.Close() // TLS may wait seconds to tell a dead peer
 }
 
-// startHeartbeats sends one in each interval without another message.
+// startHeartbeats sends a heartbeat in each interval in which no other message was sent.
 func (l *link) startHeartbeats(timeout time.Duration) {
 	l.tasks.Go(func() {
 		m := make([]byte, headerSize)
@@ -130,7 +130,7 @@ func (l *link) send(k kind, m []byte) error {
 	return err
 }
 
-// next reads the header of the next message that is no heartbeat.
+// next reads the header of the next message, and skips heartbeats.
 func (l *link) next() (k kind, size int, err error) {
 	for {
 		if _, err := io.ReadFull(l.r, l.head[:]); err != nil {

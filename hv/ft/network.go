@@ -8,13 +8,14 @@ import (
 	"ringo/snapshot"
 )
 
-// The state of a migrate.NetworkSource travels as sections after those of the VM.
+// The state of a migrate.NetworkSource travels as sections that follow the VM's own sections.
 var (
 	schemaConnections = snapshot.Schema{Name: "switch-connections", Version: 1}
 	schemaAddresses   = snapshot.Schema{Name: "switch-addresses", Version: 1}
 )
 
-// network samples that state, with every checkpoint unless it is large.
+// network samples the state of the VM's switch ports. A small state is sampled with every checkpoint. A large one is
+// sampled less often, so that it takes only a small share of the time.
 type network struct {
 	source   migrate.NetworkSource // or nil
 	sections []snapshot.Section

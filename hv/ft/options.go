@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// DefaultTimeout can be short, because a false suspicion is harmless.
+	// DefaultTimeout is how long a peer may be silent. It can be short, because a false suspicion only costs a new
+	// pre-copy.
 	DefaultTimeout = 200 * time.Millisecond
-	// slowTimeouts is how many times the Timeout a checkpoint may take until it is acknowledged.
+	// slowTimeouts is how long a checkpoint may wait for its acknowledgement, as a multiple of the Timeout.
 	slowTimeouts = 25
 )
 
@@ -24,7 +25,7 @@ var (
 	ErrSwitchover = errors.New("the last checkpoint of a switchover is acknowledged")
 )
 
-// Options of either side.
+// Options configures a Sender or a Receiver.
 type Options struct {
 	// Timeout is how long the peer may be silent, the same on both sides; 0 is DefaultTimeout.
 	Timeout time.Duration

@@ -9,14 +9,14 @@ import (
 
 const (
 	pageSize = 4096
-	// cachePages is how many pages are kept as the secondary has them.
+	// cachePages is how many pages the primary keeps as the secondary has them, so that it can send only their changes.
 	cachePages = 8192
-	// hotAge is for how many checkpoints a page stays writable without a change, once it was dirty twice within
-	// as many. So many needless copies cost about as much as one write fault.
+	// A page becomes hot when it is dirty twice within hotAge checkpoints. It then stays writable until it has not
+	// changed for hotAge checkpoints. That many needless copies cost about as much as one write fault.
 	hotAge = 3
-	// coldAge is after how many checkpoints without a change a page may be evicted.
+	// coldAge is the number of checkpoints without a change after which a page may be evicted from the cache.
 	coldAge = 16
-	// sparePages is how many unused buffers are kept, besides those of the last checkpoint.
+	// sparePages is how many unused buffers are kept, beyond the number that the last checkpoint needed.
 	sparePages = 256
 )
 
@@ -24,7 +24,7 @@ type page = [pageSize]byte
 
 var zeroPage page
 
-// cachedPage is a page as the secondary has it.
+// cachedPage is a copy of a page as the secondary has it.
 type cachedPage struct {
 	gpa     memory.GPA
 	content *page
@@ -39,7 +39,7 @@ type dirtyPage struct {
 	content *page
 }
 
-// pages is the hv.PageSink of a Sender.
+// pages is a Sender's hv.PageSink. It copies the dirty pages during the pause, and sends their changes afterwards.
 type pages struct {
 	heap       *budget.Account
 	checkpoint uint64

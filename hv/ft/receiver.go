@@ -15,10 +15,10 @@ import (
 	"ringo/snapshot"
 )
 
-// spareBodies is how many unused buffers a Receiver keeps, besides those of the last checkpoint.
+// spareBodies is how many unused buffers a Receiver keeps, beyond the number that the last checkpoint needed.
 const spareBodies = 4
 
-// Standby is the paused VM of a secondary. An hv.Arrival has all methods but the network's.
+// Standby is the paused VM of a secondary. An hv.MigrationDestination has all methods but the network's.
 type Standby interface {
 	migrate.NetworkSink
 	Memory(at memory.GPA, p []byte) error
@@ -112,14 +112,14 @@ func (r *Receiver) Load() (running bool, err error) {
 	return r.running, vm.State(state.Bytes())
 }
 
-// staging holds the messages of one checkpoint.
+// staging buffers the messages of one checkpoint, so that nothing is applied before the checkpoint is whole.
 type staging struct {
 	heap   *budget.Account
 	bodies [][]byte
 	used   int
 }
 
-// receive replaces the content by the next checkpoint, and returns the kind of its last message.
+// receive reads the next checkpoint into the buffers, and returns the kind of its last message.
 func (s *staging) receive(l *link) (end kind, began time.Time, err error) {
 	if len(s.bodies) > s.used+spareBodies {
 		s.bodies = resize(s.bodies, len(s.bodies)-1)

@@ -20,7 +20,7 @@ const (
 	tagData    = 'd' // offset, string: overwrites part of what is selected
 )
 
-// maxRecord is the size of a record with a page of data.
+// maxRecord is the size of the largest record, which has a page of data.
 const maxRecord = pageSize + 32
 
 // writer sends records. The first error sticks.
@@ -63,7 +63,7 @@ func (w *writer) data(p []byte, from, to int) {
 	}
 }
 
-// lines sends the changed lines of p from at on.
+// lines sends the lines of p that have a bit in changed. Bit 0 stands for the line at offset at.
 func (w *writer) lines(p []byte, at int, changed uint64) {
 	for changed != 0 {
 		first := bits.TrailingZeros64(changed)
@@ -73,7 +73,7 @@ func (w *writer) lines(p []byte, at int, changed uint64) {
 	}
 }
 
-// difference sends what turns old into p, which is not shorter.
+// difference sends the records that turn old into p. p is at least as long as old.
 func (w *writer) difference(old, p []byte) {
 	for at := 0; at < len(old); at += pageSize {
 		end := min(at+pageSize, len(old))

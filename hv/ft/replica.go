@@ -8,7 +8,7 @@ import (
 	"ringo/snapshot"
 )
 
-// Limits of what a primary can make its secondary keep or address.
+// Limits of what a primary can make its secondary store or address.
 const (
 	maxSections = 1024
 	maxState    = 64 << 20
@@ -58,7 +58,7 @@ func (v *replica) apply(body []byte) error {
 	return r.err
 }
 
-// zero clears pages. Those of ROM, which is sent after a reset, cannot be freed.
+// zero clears pages. Pages of ROM, which a primary sends after a reset, cannot be freed, and are overwritten instead.
 func (v *replica) zero(at memory.GPA, n uint64) error {
 	if err := v.vm.ZeroMemory(at, n); !errors.Is(err, memory.ErrReadOnly) {
 		return err

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// Without output the next checkpoint comes after idleFactor times the duration of the last, within
-	// these bounds.
+	// While no output waits, the next checkpoint comes after idleFactor times the duration of the last one, but within
+	// minInterval and maxInterval.
 	idleFactor  = 30
 	minInterval = 200 * time.Millisecond
 	maxInterval = 2 * time.Second
@@ -39,7 +39,7 @@ func NewSender(vm *hv.Primary, o Options) *Sender {
 // Protected is closed when the secondary has acknowledged the first checkpoint.
 func (s *Sender) Protected() <-chan struct{} { return s.protected }
 
-// Stats may be called at any time.
+// Stats describes the checkpoints so far. Any goroutine may call it at any time.
 func (s *Sender) Stats() Stats { return s.meter.get() }
 
 // Switchover freezes the VM, and waits until the secondary has its last checkpoint.
@@ -63,7 +63,7 @@ func (s *Sender) Switchover(ctx context.Context) error {
 }
 
 // Run sends checkpoints until an error, and closes conn. The VM's output stays held until
-// hv.Primary.Stay. It is called once.
+// hv.Primary.Abort. It is called once.
 func (s *Sender) Run(ctx context.Context, conn io.ReadWriteCloser) error {
 	defer close(s.ended)
 	heap := budget.From(s.options.Heap)

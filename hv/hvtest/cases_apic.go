@@ -75,8 +75,7 @@ func (r *rig) sendSelf(a *asm.Asm, vector int64) {
 	}
 }
 
-// reachedAPIC is reached for a guest whose accesses to APIC registers may come
-// out.
+// reachedAPIC expects the guest to come to mark(n), and serves the exits of its accesses to APIC registers on the way.
 func (r *rig) reachedAPIC(n uint8) { r.reachedOn(0, n) }
 
 func (r *rig) reachedOn(cpu int, n uint8) {
@@ -196,8 +195,7 @@ func apicRegisters(r *rig) {
 	want(r, "APIC ID", gpr[x86.RDI], id)
 }
 
-// apicLevel: the end of a level-triggered interrupt is told, that of an
-// edge-triggered one is not.
+// apicLevel: the EOI of a level-triggered interrupt is reported, and the EOI of an edge-triggered one is not.
 func apicLevel(r *rig) {
 	const level, edge = 0x25, 0x2B
 	r.start(mode64, func(a *asm.Asm) {

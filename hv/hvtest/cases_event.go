@@ -97,8 +97,7 @@ func pageFault(r *rig) {
 	want(r, "CR2 in the guest", r.area().GPR[x86.RBX], 0x7FFF_1234_5000)
 }
 
-// resumeFlag: the flags that a fault pushes have RF set; those of a trap, an NMI and
-// an interrupt have it as it was.
+// resumeFlag: a fault pushes the flags with RF set. A trap, an NMI and an interrupt push RF as it was.
 func resumeFlag(r *rig) {
 	events := []struct {
 		ev vcpu.Event

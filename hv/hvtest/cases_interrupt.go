@@ -170,7 +170,7 @@ func taskPriority(r *rig) {
 	want(r, "interrupts taken", r.count(vector), 1)
 }
 
-// reachedOver is reached for a guest whose moves to CR8 may come out.
+// reachedOver expects the guest to come to mark(n), and allows exits for its moves to CR8 on the way.
 func (r *rig) reachedOver(n uint8) {
 	r.t.Helper()
 	for {

@@ -20,7 +20,7 @@ func sharedCases() []Case {
 // keepsPAT: what a guest writes to PAT is in its state. A backend may leave the write to its
 // owner.
 func keepsPAT(r *rig) {
-	const value = 0x0407_0506_0007_0106 // that of Linux
+	const value = 0x0407_0506_0007_0106 // as Linux sets it
 	r.start(mode64, func(a *asm.Asm) {
 		a.Mov(asm.ECX, asm.Imm(x86.MSRPAT))
 		a.Mov(asm.EAX, asm.Imm(value&0xFFFF_FFFF))

@@ -54,7 +54,7 @@ const nestedPhysBits = 36
 
 func (r *rig) nester(cpu int) vcpu.Nester { return r.cpus[cpu].(vcpu.Nester) }
 
-// runNested is Run, and serves the faults in RAM.
+// runNested runs a vCPU until an exit that is not a fault in RAM. It serves those faults itself.
 func (r *rig) runNested(cpu int) {
 	r.t.Helper()
 	v, e := r.cpus[cpu], r.exits[cpu]

@@ -1,7 +1,7 @@
 package hvtest
 
-// This file is a minimal hypervisor for AMD-V. Its code only repeats VMRUN; a case reads and writes its VMCB
-// in between. The numbers are those of APM volume 2, appendices B and C, and not taken from package svm.
+// This file is a minimal hypervisor for AMD-V. Its code only repeats VMRUN; a case reads and writes its VMCB in
+// between. The numbers come from APM volume 2, appendices B and C, and not from package svm, which they test.
 
 import (
 	"ringo/vcpu"

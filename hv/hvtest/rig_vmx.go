@@ -220,7 +220,7 @@ func (r *vmxRig) skip() {
 	r.set(vmcs.FieldGuestRIP, r.field(vmcs.FieldGuestRIP)+r.field(vmcs.FieldExitInstructionLength))
 }
 
-// registers are those of the running level.
+// registers returns the registers of the running level.
 func (r *vmxRig) registers() *x86.State {
 	s := new(x86.State)
 	r.must(r.cpus[0].Store(x86.GroupAll&^x86.GroupTSC, s), "Store")

@@ -15,15 +15,15 @@ import (
 	"ringo/memory/budget"
 )
 
-// Incoming is a VM that can be received. An hv.Arrival has all methods but the network's.
+// Incoming is a VM that can be received. An hv.MigrationDestination has all methods but the network's.
 type Incoming interface {
 	// Memory and ZeroMemory are called by several connections at once, also beside Disk and ZeroDisk.
 	hv.Content
 	NetworkSink
 	// MayWait reports whether Memory may wait for frames. Cancel ends that.
 	MayWait() bool
-	// Postpone marks the pages that post-copy will bring, before State.
-	Postpone([]memory.Range) (*hv.Missing, error)
+	// StartPostCopy marks the pages that post-copy will bring, before State.
+	StartPostCopy([]memory.Range) (*hv.Missing, error)
 	State([]byte) error
 	// Activate commits the migration: it durably makes the VM this node's, and resumes it. After an
 	// error it is not committed, except that ErrUnrecorded leaves that open.
@@ -33,7 +33,7 @@ type Incoming interface {
 
 // Host is the node on the destination side.
 type Host interface {
-	// Name is that of the node.
+	// Name returns the node's name.
 	Name() string
 	// Stateless reports whether a restart of the node loses its records of migrations.
 	Stateless() bool
@@ -219,7 +219,7 @@ func (t *Destination) receive(l *stream, h *Hello) (err error) {
 		return err
 	}
 	if k != kindGo || len(p) != 1 {
-		return fmt.Errorf("%w: %q in the place of go", ErrProtocol, k)
+		return fmt.Errorf("%w: %q instead of go", ErrProtocol, k)
 	}
 	decide, _ := t.begin(h.ID)
 	if decide == nil {

@@ -15,7 +15,7 @@ import (
 
 var errEnded = errors.New("the destination does not wait for this migration")
 
-// fanIn takes the content of a migration from its connections: one, or those of a fanOut. Each decrypts,
+// fanIn takes the content of a migration from one connection, or from all connections of a fanOut. Each decrypts,
 // decompresses and writes to the VM's memory on its own goroutine. Disks get one write at a time.
 type fanIn struct {
 	vm         Incoming
@@ -145,7 +145,7 @@ func (f *fanIn) join(i int) (*joined, error) {
 	return f.joined[i], nil
 }
 
-// await takes the barrier of the first connection, and waits for those of the others.
+// await takes the barrier of the first connection, and waits until all other connections have delivered theirs.
 func (f *fanIn) await(body []byte) error {
 	if len(body) != 1 || body[0] > MaxConnections {
 		return fmt.Errorf("%w: a barrier for %v connections", ErrProtocol, body)

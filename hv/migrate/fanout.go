@@ -38,7 +38,7 @@ type fanOut struct {
 
 var _ hv.ParallelContent = (*fanOut)(nil)
 
-// batch is some chunks, with a copy of those that have been read.
+// batch holds the chunks that go to one connection together, and a copy of the data that has been read already.
 type batch struct {
 	chunks []chunk
 	bytes  []byte
@@ -53,7 +53,7 @@ type chunk struct {
 	from  *hv.RoundReader // of memory that is still to be read
 }
 
-// openFanOut makes do with the connections that it gets.
+// openFanOut opens the further connections. If one cannot be opened, it continues with those that it has.
 func openFanOut(ctx context.Context, l *stream, vm Outgoing, o *Options, q question) *fanOut {
 	f := &fanOut{Outgoing: vm, streams: []*stream{l}}
 	for q.Connection = 1; q.Connection < min(o.Connections, MaxConnections); q.Connection++ {

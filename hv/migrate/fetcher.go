@@ -29,7 +29,7 @@ type fetcher struct {
 	watchdog *time.Timer
 }
 
-// newFetcher makes that of a migration, for which the source may open channels from now on.
+// newFetcher makes the fetcher of a migration. From now on the source may open channels for it.
 func (t *Destination) newFetcher(id string) *fetcher {
 	f := &fetcher{started: make(chan struct{}), ended: make(chan struct{})}
 	f.expire = func() {
@@ -93,7 +93,7 @@ func (f *fetcher) start(vm Incoming) error {
 	if f == nil || len(f.ranges) == 0 {
 		return nil
 	}
-	m, err := vm.Postpone(f.ranges)
+	m, err := vm.StartPostCopy(f.ranges)
 	f.ranges = nil
 	if err != nil {
 		return err
@@ -223,7 +223,7 @@ func (f *fetcher) fetch(l *stream, m *hv.Missing, list []memory.Range, buf []byt
 		f.lose(fmt.Errorf("the source cannot read them: %w", PrecheckError(refusal.Obstacles)))
 		return nil
 	case k != kindPages || uint64(len(p)) != sizeOf(list):
-		return fmt.Errorf("%w: %q of %d bytes in the place of pages", ErrProtocol, k, len(p))
+		return fmt.Errorf("%w: %q of %d bytes instead of pages", ErrProtocol, k, len(p))
 	}
 	f.heard()
 	if m == nil {

@@ -72,7 +72,7 @@ func (l *stream) beatWhile(waiting func() bool, broken func()) (stop func()) {
 // discardHeartbeats reads a further connection until it ends. Each heartbeat keeps a blocked write alive.
 func (l *stream) discardHeartbeats() { _, _, _ = l.receiveAlive(nil, func() {}) }
 
-// receiveAlive is receive that passes heartbeats to beat.
+// receiveAlive reads the next message that is not a heartbeat, and calls beat for each heartbeat before it.
 func (l *stream) receiveAlive(buf []byte, beat func()) (kind, []byte, error) {
 	for {
 		k, p, err := l.receive(buf)

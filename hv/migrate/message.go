@@ -176,7 +176,7 @@ func (l *stream) begin(k kind, n int, parts ...[]byte) error {
 	return err
 }
 
-// sendNow is send with a flush, for messages that the peer waits for.
+// sendNow sends a message and flushes it. It is for messages that the peer waits for.
 func (l *stream) sendNow(k kind, parts ...[]byte) error {
 	l.sending.Lock()
 	defer l.sending.Unlock()
@@ -233,7 +233,7 @@ func (l *stream) expect(k kind, v any) error {
 	case err != nil:
 		return err
 	case got != k:
-		return fmt.Errorf("%w: %q in the place of %q", ErrProtocol, got, k)
+		return fmt.Errorf("%w: %q instead of %q", ErrProtocol, got, k)
 	}
 	if err := jsonscan.Unmarshal(p, limits.MigrationValues, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)

@@ -199,7 +199,7 @@ func TestNobodyKnows(t *testing.T) {
 	a, b := pair(-1)
 	go func() { _ = target.Serve(b) }()
 	_, err = Ask(a, "one", Target{Name: "here"})
-	require.ErrorContains(t, err, "has to be restarted")
+	require.ErrorContains(t, err, "must be restarted")
 	require.Empty(t, p.ended)
 	require.True(t, p.vm.canceled)
 }

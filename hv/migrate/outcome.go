@@ -14,7 +14,7 @@ const refusalExpiry = 24 * time.Hour
 
 // ErrUnrecorded says that the destination could not record the commit, so only its restart shows
 // whether it owns the VM. The source asks until then.
-var ErrUnrecorded = errors.New("this node cannot note whether the VM is its own, and has to be restarted")
+var ErrUnrecorded = errors.New("this node cannot record whether it owns the VM, and must be restarted")
 
 // outcome is the result of a migration.
 type outcome struct {
@@ -24,8 +24,8 @@ type outcome struct {
 	err  error // ErrUnrecorded or nil
 }
 
-// begin lets one caller decide the outcome of a migration; the others wait for it. So once Ask was
-// told that a VM does not run here, it never will.
+// begin lets one caller decide the outcome of a migration; later callers get that outcome, and wait for it. So once Ask
+// was told that a VM does not run here, it never will.
 func (t *Destination) begin(id string) (decide func(runs bool, err error), known *outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,7 +117,7 @@ func (t *Destination) track(id string) (end func()) {
 	}
 }
 
-// forgotten reports whether a migration may have been committed before this node's restart: the node
+// forgotten reports whether a migration may have been committed before this node's restart, without a trace: the node
 // stored no records then, or has none now.
 func (t *Destination) forgotten(q question) bool {
 	stateless := q.Stateless || t.Host.Stateless()

@@ -146,7 +146,7 @@ func (s *PageServer) serve(c channel, buf []byte) error {
 		case k == kindFetched:
 			return errFetched
 		case k != kindFetch:
-			return fmt.Errorf("%w: %q in the place of a fetch", ErrProtocol, k)
+			return fmt.Errorf("%w: %q instead of a fetch", ErrProtocol, k)
 		}
 		s.heard()
 		if err := s.answer(c.stream, p, buf); err != nil {

@@ -7,8 +7,8 @@ import (
 	"ringo/memory"
 )
 
-// confirmEvery is after how many bytes of a part the source waits for an answer, so that it learns why the
-// destination has failed.
+// confirmEvery is the number of bytes of a part after which the source waits for an answer. So it learns soon if the
+// destination has failed, and why.
 const confirmEvery = 64 << 20
 
 // Sink takes the ranges of a part.
@@ -21,7 +21,7 @@ type Sink = interface {
 // destination what the parts are.
 type Part func(context.Context, Sink) error
 
-// NextPart gives a sink the next part.
+// NextPart receives the next part into a sink.
 type NextPart func(Sink) error
 
 // sendParts sends all parts. The destination answers before each, and after the last one as it does to a Hello
@@ -71,7 +71,8 @@ func (s *partSender) Zero(at, n uint64) error {
 	return s.stream.flushIfDue()
 }
 
-// partReceiver is the NextPart of a connection. Unless that breaks, it returns when the source waits for an answer.
+// partReceiver returns the NextPart of a connection. Unless the connection breaks, each call returns at a point where
+// the source waits for an answer.
 func (l *stream) partReceiver(ready answer) NextPart {
 	var in contentReader
 	return func(to Sink) error {
@@ -96,7 +97,8 @@ func (l *stream) partReceiver(ready answer) NextPart {
 	}
 }
 
-// partContent is a Sink as an hv.Content. It discards what follows an error.
+// partContent adapts a Sink to hv.Content. After an error it discards the content, so that the source can be told of
+// the error.
 type partContent struct {
 	to  Sink
 	err error

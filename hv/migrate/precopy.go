@@ -70,7 +70,7 @@ func precopy(ctx context.Context, l *stream, vm PreCopier, o *Options, postpone 
 			err, postponed = postpone(), true
 		case stuck && speed > 1:
 			speed /= 2
-			err = vm.Slow(speed)
+			err = vm.Throttle(speed)
 		}
 		if err != nil {
 			return err
@@ -94,7 +94,7 @@ func (l *stream) roundTrip() (time.Duration, error) {
 func (l *stream) awaitRoundAck() error {
 	k, _, err := l.receive(nil)
 	if err == nil && k != kindRound {
-		err = fmt.Errorf("%w: %q in the place of the end of a round", ErrProtocol, k)
+		err = fmt.Errorf("%w: %q instead of the end of a round", ErrProtocol, k)
 	}
 	return err
 }

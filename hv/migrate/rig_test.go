@@ -54,7 +54,7 @@ func (g *guest) Freeze(context.Context) error {
 	g.runs = false
 	return g.wrong
 }
-func (g *guest) Slow(percent uint32) error {
+func (g *guest) Throttle(percent uint32) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.speed = percent
@@ -197,9 +197,9 @@ func ask(t *testing.T, target *Destination) bool {
 	return runs
 }
 
-func (g *guest) Postpone() *hv.Remainder { panic("this guest has no post-copy") }
+func (g *guest) StartPostCopy() *hv.Remainder { panic("this guest has no post-copy") }
 
 func (c *copied) MayWait() bool { return false }
-func (c *copied) Postpone([]memory.Range) (*hv.Missing, error) {
+func (c *copied) StartPostCopy([]memory.Range) (*hv.Missing, error) {
 	return nil, errors.New("this guest has no post-copy")
 }

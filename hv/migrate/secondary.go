@@ -46,7 +46,8 @@ func Seed(ctx context.Context, c io.ReadWriter, h Hello, vm Primary, o Options) 
 	return err
 }
 
-// Rejoin takes the place of Seed for a secondary that has kept its checkpoint through a switchover.
+// Rejoin connects a new primary to a secondary that has kept its checkpoint through a switchover. No Seed is needed
+// then.
 func Rejoin(c io.ReadWriter, id, target string) error {
 	_, err := query(c, kindRejoin, question{ID: id, Node: target})
 	return err

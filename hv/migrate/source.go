@@ -14,7 +14,7 @@ import (
 	"ringo/memory"
 )
 
-// Version is that of the protocol.
+// Version is the version of the protocol for a plain migration. A Hello that needs more has a higher one.
 const Version = 3
 
 // postCopyVersion is in the Hello of a migration that may use post-copy, so that a destination without
@@ -31,7 +31,7 @@ type Hello struct {
 	From       string `json:"from"`
 	VM         string `json:"vm"`
 	Definition string `json:"definition"` // as in ringo.yaml
-	// Machine describes the guest's CPU and clock (hv.Departure.Machine).
+	// Machine describes the guest's CPU and clock (hv.MigrationSource.Machine).
 	Machine []byte `json:"machine"`
 	// Disks says which disks come with the VM, by number, and their sizes.
 	Disks map[int]uint64 `json:"disks,omitempty"`
@@ -93,11 +93,11 @@ type answer struct {
 type question struct {
 	ID   string `json:"id"`
 	Node string `json:"node"`
-	// Stateless is that of the answer to hello. The node may have got a store since.
+	// Stateless is what the destination said in its answer to hello. It may have got a store since.
 	Stateless bool `json:"stateless,omitempty"`
 	// Urgent marks the channel of post-copy that is for the pages which the VM waits for.
 	Urgent bool `json:"urgent,omitempty"`
-	// Connection numbers those of a fanOut.
+	// Connection is the number of a connection that joins a fanOut.
 	Connection int `json:"connection,omitempty"`
 }
 
@@ -112,16 +112,16 @@ type PreCopier interface {
 	Size() uint64
 	// CopyContext runs one round, and returns the number of bytes read.
 	CopyContext(context.Context, hv.Content) (uint64, error)
-	// Slow limits the VM to the given percentage of its CPU time.
-	Slow(percent uint32) error
+	// Throttle limits the VM to the given percentage of its CPU time.
+	Throttle(percent uint32) error
 }
 
-// Outgoing is a VM that can be sent. An hv.Departure has all methods but the network's.
+// Outgoing is a VM that can be sent. An hv.MigrationSource has all methods but the network's.
 type Outgoing interface {
 	PreCopier
 	NetworkSource
-	// Postpone switches to post-copy.
-	Postpone() *hv.Remainder
+	// StartPostCopy switches to post-copy.
+	StartPostCopy() *hv.Remainder
 	// Freeze pauses the VM for the last round.
 	Freeze(context.Context) error
 	// Ran reports whether the frozen VM was running before.
@@ -130,7 +130,7 @@ type Outgoing interface {
 	State() ([]byte, error)
 }
 
-// Options of a migration.
+// Options configures a migration.
 type Options struct {
 	// Downtime is how long the VM may be frozen. With 0 it is DefaultDowntime, to which the latency of
 	// a long link is added.
@@ -173,7 +173,7 @@ var (
 	ErrNotConverging = errcode.Conflict.New("the guest writes memory faster than the link to the destination carries it; allow a longer downtime, or migrate it when it has less to do", "")
 	// ErrInDoubt says that the connection broke after "go": only the destination knows whether the
 	// VM runs there. Ask resolves it.
-	ErrInDoubt = errors.New("the line broke when the other node was about to take the VM")
+	ErrInDoubt = errors.New("the connection broke just before the other node was to take over the VM")
 	// ErrForgotten says that an in-doubt migration can never be resolved.
 	ErrForgotten = errcode.Conflict.New("the destination has restarted without node.state, and does not know whether the VM has run there", "")
 )
@@ -264,7 +264,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	}
 	var postpone func() error
 	if h.PostCopy {
-		postpone = func() error { return o.PostCopy.start(ctx, vm.Postpone(), question{ID: h.ID, Node: a.Node}) }
+		postpone = func() error { return o.PostCopy.start(ctx, vm.StartPostCopy(), question{ID: h.ID, Node: a.Node}) }
 	}
 	if !h.Stopped {
 		if err := precopy(ctx, l, vm, &o, postpone); err != nil {

@@ -71,7 +71,7 @@ func (c *CPU) Save(e *snapshot.Encoder) error {
 	return e.Err()
 }
 
-// pending returns the event that waits for delivery. That of an inner guest is in the section of Nested.
+// pending returns the event that waits for delivery. An inner guest's event is saved in the section of Nested instead.
 func (c *CPU) pending() (ev vcpu.Event) {
 	if n := c.regs.Nester; n == nil || !n.InL2() {
 		ev, _ = c.regs.VCPU.Pending()

@@ -75,7 +75,7 @@ func validPAT(_ Model, v uint64) uint64 {
 // step on branches.
 func validDebugCtl(_ Model, v uint64) uint64 { return v & (x86.DebugCtlLBR | x86.DebugCtlBTF) }
 
-// validSpecCtrl takes the bits that CPUID names, and that of VIRT_SPEC_CTRL.
+// validSpecCtrl keeps the bits that CPUID names, and the bit that VIRT_SPEC_CTRL has.
 func validSpecCtrl(c Model, v uint64) uint64 {
 	p := c.Policy
 	if v == 0 {

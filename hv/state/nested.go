@@ -9,8 +9,8 @@ import (
 
 var schemaNested = snapshot.Schema{Name: "nested", Version: 1}
 
-// Nested is the snapshot.Snapshotter of a vCPU's virtualization state. It follows the vCPU's section,
-// which has the registers of the level that was running. The backend writes all fields but the first.
+// Nested is the snapshot.Snapshotter of a vCPU's virtualization state. Its section follows the vCPU's own, which has
+// the registers of the level that was running. The first field is the vendor, and the backend writes the others.
 type Nested struct {
 	Vendor string // "svm" or "vmx"
 	VCPU   vcpu.Nester

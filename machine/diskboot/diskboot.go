@@ -17,8 +17,7 @@ import (
 // ErrNothing says that a disk has nothing that can be started from here.
 var ErrNothing = errors.New("it has no Linux that can be started")
 
-// Memory is what the boot configuration has saved for later starts of a VM. The zero value
-// is that of a new one.
+// Memory is what the boot configuration has saved for later starts of a VM. A new VM has the zero value.
 type Memory struct{ grub grub.Saved }
 
 // Kernel is what a disk starts.

@@ -2,8 +2,8 @@
 // disk would do: it finds the boot configuration of the Linux that is installed there, and
 // gives the kernel, the initial RAM disk and the command line that it chooses.
 //
-// It reads the disk and never writes to it. What it reads is the guest's; limits are those
-// of storage/ext4 and boot/loader/grub.
+// It reads the disk and never writes to it. What it reads is the guest's, and so untrusted; storage/ext4 and
+// boot/loader/grub set the limits.
 //
 // Imports allowed: boot/image, boot/loader, boot/loader/extlinux, boot/loader/grub, storage/block,
 // storage/ext4, storage/lvm, storage/part.

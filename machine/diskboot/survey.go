@@ -50,7 +50,7 @@ const (
 	maxVolumes = 32  // file systems
 )
 
-// surveyor is who looks at a disk, part by part.
+// surveyor examines a disk, part by part.
 type surveyor struct {
 	budget  ext4.Budget
 	volumes []*volume

@@ -11,17 +11,17 @@ import (
 	"ringo/snapshot"
 )
 
-// VariablesSize is that of the flash with the UEFI variables.
+// VariablesSize is the size of the flash with the UEFI variables.
 const VariablesSize = 0x84000
 
 // MaxStored is the largest encoded record that a node stores, not counting its TPM. Secure Boot's
 // keys take 7 KiB, and a current revocation list 20 more.
 const MaxStored = 64 << 10
 
-// MaxRecord is MaxStored with the largest state of a TPM.
+// MaxRecord is the size of the largest record: MaxStored, and the largest state of a TPM.
 const MaxRecord = MaxStored + TPMSize + 1<<10
 
-// Record is the content of a machine's NVRAM. The zero Record is that of a new VM.
+// Record is the content of a machine's NVRAM. A new VM has the zero Record.
 type Record struct {
 	// Generation is the VM generation ID; zero means that the next power-on makes one.
 	Generation [16]byte

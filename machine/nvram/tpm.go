@@ -8,7 +8,7 @@ import (
 	"ringo/snapshot"
 )
 
-// TPMSize is that of a TPM's NV memory.
+// TPMSize is the size of a TPM's NV memory.
 const TPMSize = 32 << 10
 
 var tpmSchema = snapshot.Schema{Name: "tpm-nv", Version: 1}

@@ -12,8 +12,8 @@ import (
 // Limits of what a Gate holds, in bytes.
 const (
 	maxFrames = 4 << 20   // further frames are dropped
-	maxInput  = 256 << 10 // of frames that reach a NIC during a checkpoint; likewise
-	maxData   = 8 << 20   // of Defer; likewise
+	maxInput  = 256 << 10 // frames that reach a NIC during a checkpoint; further ones are dropped
+	maxData   = 8 << 20   // data of Defer; further calls are dropped
 	maxWrites = 8 << 20   // further writes wait for a later checkpoint
 
 	itemCost = 128 // is counted for each frame or call besides its data
@@ -44,7 +44,7 @@ type Gate struct {
 	shutDown bool
 }
 
-// batch is the output of an epoch.
+// batch is the output of one epoch.
 type batch struct {
 	epoch  Epoch
 	frames frames
@@ -91,8 +91,8 @@ func (g *Gate) EndPause() {
 	}
 }
 
-// Defer calls f, which keeps size bytes and must not block, when the output so far is released. It
-// drops f if that exceeds the limit, but never for size 0.
+// Defer calls f when the output so far is released, or at once if nothing is held. f must not block. size is the memory
+// that f keeps alive. If that would exceed the limit, f is dropped; with size 0 it never is.
 func (g *Gate) Defer(size int, f func()) {
 	if !g.lockIfHolding() {
 		f()
@@ -129,7 +129,7 @@ func (g *Gate) Commit(ctx context.Context) error {
 	}
 }
 
-// lockIfHolding returns true with mu locked, or false without.
+// lockIfHolding reports whether output is held. If it is, mu is locked on return.
 func (g *Gate) lockIfHolding() bool {
 	if !g.holding.Load() {
 		return false
@@ -166,7 +166,7 @@ func (g *Gate) endEpoch(n int) Epoch {
 	return epoch
 }
 
-// release lets out the epochs that no Hold waits for.
+// release lets out the output of all epochs that no Hold waits for.
 func (g *Gate) release() {
 	g.releasing.Lock()
 	defer g.releasing.Unlock()
@@ -183,7 +183,7 @@ func (g *Gate) release() {
 	}
 }
 
-// next takes the oldest epoch if it may be released. After the last Hold it opens the Gate.
+// next removes and returns the oldest epoch, if it may be released. When no Hold is left, it opens the Gate.
 func (g *Gate) next() *batch {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -198,7 +198,8 @@ func (g *Gate) next() *batch {
 		}
 	}
 	if upTo == all && len(g.ended) == 0 {
-		// Frames and writes may be overtaken, so a guest that keeps sending cannot keep the Gate shut.
+		// Held frames and writes may be overtaken by new ones. Otherwise a guest that keeps sending would keep the Gate
+		// holding for ever.
 		g.holding.Store(len(g.open.calls) > 0)
 		g.engaged.Store(g.engaged.Load() && len(g.holds) > 0)
 		g.endEpoch(len(g.writes))

@@ -26,7 +26,7 @@ func (g *Gate) NewHold() *Hold {
 	return h
 }
 
-// Wanted has a token when something waits for a checkpoint.
+// Wanted returns a channel that has a token while something waits for a checkpoint.
 func (h *Hold) Wanted() <-chan struct{} { return h.wanted }
 
 // Demand asks for a checkpoint.
@@ -40,8 +40,8 @@ func (h *Hold) Demand() {
 	}
 }
 
-// Cut ends the epoch at a checkpoint, while the VM is paused. It also returns since when the
-// checkpoint was wanted, or the zero time.
+// Cut ends the epoch at a checkpoint, while the VM is paused, and copies the data of the waiting disk writes. It also
+// returns since when the checkpoint was wanted, or the zero time.
 func (h *Hold) Cut() (e Epoch, wanted time.Time) {
 	g := h.gate
 	g.mu.Lock()
@@ -68,7 +68,8 @@ func (h *Hold) Cut() (e Epoch, wanted time.Time) {
 	return e, wanted
 }
 
-// Acknowledge says that the secondary has the checkpoint that ended an epoch.
+// Acknowledge records that the secondary has the checkpoint that ended epoch e, and releases what no other Hold waits
+// for.
 func (h *Hold) Acknowledge(e Epoch) {
 	g := h.gate
 	g.mu.Lock()

@@ -10,7 +10,7 @@ import (
 // sendBatch is how many frames are passed on together.
 const sendBatch = 32
 
-// frames are copies of frames.
+// frames holds copies of frames, in buffers that are reused.
 type frames struct {
 	list   []ether.Frame
 	pieces [][]byte
@@ -105,7 +105,7 @@ func (l *Link) Connect(to ether.Port) {
 	}
 }
 
-// input passes incoming frames to a NIC, or queues them while that is paused.
+// input passes incoming frames to a NIC, or queues them while the NIC is paused.
 type input struct {
 	connected bool // to the link; belongs to the caller of Connect
 	nic       atomic.Pointer[ether.Port]
@@ -116,7 +116,7 @@ type input struct {
 	queue  frames
 }
 
-// set pauses for nil, and else delivers the queue.
+// set delivers the queue to a NIC, and passes later frames to it. With nil it starts to queue.
 func (in *input) set(to ether.Port) {
 	in.state.Lock()
 	defer in.state.Unlock()

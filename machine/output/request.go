@@ -27,10 +27,11 @@ func newRequest(d *Disk, queue int, guest *block.Request) *request {
 	return r
 }
 
-// buffers has the unused copies of 1<<i bytes at index i.
+// buffers[i] pools the buffers of 1<<i bytes for copies of writes.
 var buffers [bits.UintSize]sync.Pool
 
-// copyData separates a write from guest memory, and returns the bytes that this takes.
+// copyData copies a write's data out of guest memory, and returns the size of the buffer. The guest may change its
+// memory before the write is released, and the disk must get what the checkpoint has.
 func (r *request) copyData() int {
 	if r.Op != block.Write || r.Length == 0 {
 		return 0
@@ -77,7 +78,7 @@ func submit(list []*request) {
 	}
 }
 
-// abort gives held requests back to their devices.
+// abort returns held requests to their devices without running them.
 func abort(list []*request) {
 	for _, r := range list {
 		r.Err = block.ErrAborted
@@ -85,7 +86,7 @@ func abort(list []*request) {
 	}
 }
 
-// byGuest adapts a selection of the guest's requests to those that the backend has.
+// byGuest turns a filter on the guest's requests into a filter on the requests that stand in for them at the backend.
 func byGuest(mine func(*block.Request) bool) func(*block.Request) bool {
 	return func(r *block.Request) bool {
 		if own, ok := r.Done.(*request); ok {

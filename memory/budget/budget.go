@@ -39,7 +39,7 @@ func (a *Account) SetLimit(limit uint64) { a.limit.Store(limit) }
 // From makes an account that grows for as long as its source has memory.
 func From(s Source) *Account { return &Account{source: s} }
 
-// Capped is From with a limit.
+// Capped returns an account that takes from s, and never holds more than limit.
 func Capped(s Source, limit uint64) *Account { return From(both{Fixed(limit), s}) }
 
 // both is a source that charges two.
@@ -91,8 +91,8 @@ func (a *Account) Take(n uint64) bool {
 // largeBlock is more than the garbage collector's headroom on the smallest node.
 const largeBlock = 8 << 20
 
-// TakeBlock is Take for one allocation, by a caller that may wait. Before a large one it collects
-// garbage: the runtime would allocate first, while the last such block still takes the same memory.
+// TakeBlock takes n bytes for one allocation, for a caller that may wait. Before a large allocation it collects
+// garbage. The runtime would allocate first, while the last such block still occupies the same memory.
 func (a *Account) TakeBlock(n uint64) bool {
 	ok := a.Take(n)
 	if ok && a != nil && n >= largeBlock {

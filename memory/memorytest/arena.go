@@ -74,7 +74,7 @@ func (a *Arena) InUse() uint64 {
 // Alloc returns a zeroed frame.
 func (a *Arena) Alloc(s memory.PageSize) (memory.HPA, error) { return a.AllocTimed(s, func() {}) }
 
-// AllocTimed is Alloc that calls unlocked between its locked part and the clearing of the frame.
+// AllocTimed allocates a frame, and calls unlocked after it has released its lock and before it clears the frame.
 func (a *Arena) AllocTimed(s memory.PageSize, unlocked func()) (memory.HPA, error) {
 	off, stale, ok := a.take(s)
 	unlocked()

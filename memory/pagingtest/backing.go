@@ -27,7 +27,7 @@ func New(a *memorytest.Arena) *Backing {
 	return &Backing{f, &Records{}, &Store{pages: map[memory.Handle][]byte{}}, &Swap{extents: map[memory.GPA]*extent{}}}
 }
 
-// Backing is b for memory.NewDynamicSpace. The caller passes the Space's Wake to Frames.OnFree.
+// Backing returns the argument for memory.NewDynamicSpace. The caller passes the Space's Wake to Frames.OnFree.
 func (b *Backing) Backing() memory.Backing {
 	return memory.Backing{Frames: b.Frames, Records: b.Records, Store: b.Store, Swap: b.Swap, PinQuota: math.MaxUint64}
 }

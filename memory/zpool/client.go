@@ -23,8 +23,7 @@ type group struct {
 	clients int
 }
 
-// NewClient makes the store of a VM. Its pages are deduplicated with those of its trust group,
-// unless that is "".
+// NewClient makes the store of a VM. Its pages are deduplicated within its trust group, unless the group's name is "".
 func (p *Pool) NewClient(name string) *Client {
 	c := &Client{pool: p}
 	if name == "" {

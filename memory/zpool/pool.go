@@ -32,8 +32,8 @@ const (
 	_ uint = 1<<shardBits - classes*maxStripes
 )
 
-// Pool is the store of one node. Any goroutine may use it and its clients. A page takes no lock but
-// that of its shard.
+// Pool is the store of one node. Any goroutine may use it and its clients. The work on a page takes only its shard's
+// lock.
 type Pool struct {
 	frames  memory.PageAllocator
 	seed    maphash.Seed

@@ -123,7 +123,7 @@ func (c *Controller) decide(check func() error) error {
 	return err
 }
 
-// fits is Fits for who holds mu.
+// fits does the work of Fits. The caller holds mu.
 func (c *Controller) fits(ram, overhead uint64) error {
 	u := c.usage()
 	if err := u.Shortage(); err != nil {

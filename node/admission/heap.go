@@ -55,7 +55,7 @@ type heapGauge struct {
 	collected time.Time
 }
 
-// used is by the last measurement.
+// used returns the size of the heap, according to the last measurement.
 func (g *heapGauge) used() uint64 { return g.charged.Load() + max(ownHeap, g.uncharged.Load()) }
 
 // measure looks at the runtime.

@@ -44,14 +44,14 @@ func (c *Controller) Usage() Usage {
 	return c.usage()
 }
 
-// usage is by the last measurement. The caller holds mu.
+// usage returns the node's use of memory, according to the last measurement. The caller holds mu.
 func (c *Controller) usage() Usage {
 	c.lastHeld = c.held()
 	c.setLimit()
 	return c.lastUsage()
 }
 
-// lastUsage is usage with the held memory that was seen last.
+// lastUsage returns the use of memory without asking for the held memory again.
 func (c *Controller) lastUsage() Usage {
 	u := Usage{Total: c.total, Held: c.lastHeld}
 	h := &u.Heap

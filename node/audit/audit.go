@@ -22,7 +22,7 @@ const (
 	maxWaiting = 1024
 	// diskTimeout is how long anybody waits for the disk.
 	diskTimeout = time.Second
-	// DefaultLimit is that of a query without one.
+	// DefaultLimit is how many entries a query without a limit returns.
 	DefaultLimit = 200
 )
 

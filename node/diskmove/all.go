@@ -9,8 +9,8 @@ import (
 	"ringo/node/snapshot"
 )
 
-// StorageMove is the planned move of all volumes of a VM to one pool, one after the other. Run makes it, and Close
-// gives it up.
+// StorageMove is a planned move of all of a VM's volumes to one pool, one at a time. Run carries it out, and Close
+// releases it.
 type StorageMove struct {
 	manager    *Manager
 	name, pool string
@@ -20,7 +20,7 @@ type StorageMove struct {
 	unpin      func()
 }
 
-// PlanAll checks the move of each volume that is not in the pool yet. o names no destination.
+// PlanAll plans the move of each volume that is not in the pool yet. o must not name a destination volume.
 func (m *Manager) PlanAll(name, pool string, o Options) (*StorageMove, error) {
 	if _, _, err := m.Pools.Volume(pool + "/"); err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (m *Manager) PlanAll(name, pool string, o Options) (*StorageMove, error) {
 	return s, nil
 }
 
-// plan plans the move of one disk. The volume keeps its name, unless the pool has that already.
+// plan plans the move of one disk. The volume keeps its name, unless that name is taken in the pool.
 func (s *StorageMove) plan(disk int) (*Move, error) {
 	m := s.manager
 	v, err := m.VMs.Find(s.name)
@@ -75,7 +75,7 @@ func (s *StorageMove) plan(disk int) (*Move, error) {
 	return m.Plan(s.name, disk, o)
 }
 
-// Size is the total of Run's progress.
+// Size returns the total bytes that Run reports as progress.
 func (s *StorageMove) Size() uint64 { return s.size }
 
 // Close ends the move.

@@ -54,7 +54,7 @@ type Move struct {
 	chain       *chain.Chain          // nil without any
 }
 
-// find returns a VM of this node. A stopped HA VM comes here until unpin is called.
+// find returns a VM of this node. A stopped HA VM is assigned to this node until unpin is called.
 func (m *Manager) find(name string) (v *vm.VM, unpin func(), err error) {
 	if v, err = m.VMs.Find(name); err == nil {
 		return v, func() {}, nil
@@ -68,7 +68,7 @@ func (m *Manager) find(name string) (v *vm.VM, unpin func(), err error) {
 // Close ends the move.
 func (m *Move) Close() { m.release() }
 
-// Size is the total of Run's progress.
+// Size returns the total bytes that Run reports as progress.
 func (m *Move) Size() uint64 { return m.snapshotBytes() + m.Info().Size }
 
 // Plan checks a move, and keeps other jobs from the VM until its end.
@@ -158,7 +158,7 @@ func (m *Move) create() error {
 	return p.Create(name, size)
 }
 
-// checkDestination refuses what a definition names, also that of a VM that is off.
+// checkDestination refuses a destination that any VM's definition names, even if that VM is off.
 func (m *Move) checkDestination() error {
 	if err := m.manager.Pools.CheckStaysEncrypted(m.From.Volume, m.To.Volume); err != nil && !m.options.Decrypt {
 		return err
@@ -189,8 +189,8 @@ func (m *Move) checkDestination() error {
 	return nil
 }
 
-// Run moves the disk with its snapshots. After an error, or when ctx ends first, the VM has its source and the new
-// volume is gone; but see vm.ErrInDoubt.
+// Run moves the disk with its snapshots. After an error or a cancellation, the VM keeps its old volume and the new one
+// is deleted. The exception is vm.ErrInDoubt.
 func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error {
 	defer m.Close()
 	pools := m.manager.Pools

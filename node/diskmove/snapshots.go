@@ -18,8 +18,8 @@ import (
 	"ringo/storage/relocate"
 )
 
-// The snapshots of a volume are copied before the volume itself, with their checkpoints. The change of the VM's
-// definition then makes the copies count, and supersedes the originals.
+// A volume's snapshots and their checkpoints are copied before the volume itself. The change of the VM's definition is
+// the commit point: from then on the copies are valid, and the originals are superseded.
 
 // planSnapshots finds the snapshots that move with the disk, and refuses those that cannot.
 func (m *Move) planSnapshots() error {
@@ -84,8 +84,8 @@ func (m *Move) snapshotBytes() (n uint64) {
 	return n
 }
 
-// copySnapshots gives the new volume the snapshots. The checkpoints come first, so that a restart finds all that
-// was made.
+// copySnapshots copies the snapshots to the new volume. It creates the checkpoints first, so that the clean-up after a
+// restart finds everything that was created.
 func (m *Move) copySnapshots(ctx context.Context, progress func(done uint64)) error {
 	snapshots, done := m.manager.Snapshots, uint64(0)
 	counted := func(to relocate.Sink) relocate.Sink {
@@ -115,7 +115,8 @@ func (m *Move) copySnapshots(ctx context.Context, progress func(done uint64)) er
 	return err
 }
 
-// copyOf describes a checkpoint that names the new volume. One that lies beside the old volume goes to the new pool.
+// copyOf describes the copy of a checkpoint, which refers to the new volume. A checkpoint in the old volume's pool
+// moves to the new pool.
 func (m *Move) copyOf(c snapshot.Checkpoint) (*snapshot.Copy, error) {
 	from, to := m.From.Volume, m.To.Volume
 	moved := &snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(c.Volume), Size: c.Size, Volumes: maps.Clone(c.About.Volumes)}

@@ -28,8 +28,8 @@ type Disks struct {
 	scanned bool
 }
 
-// NewDisks returns the service of a VM. added is called once for each disk: for those of the first
-// scan in the order of their addresses, so that their names do not depend on timing.
+// NewDisks returns the disk service of a driver VM. added is called once for each disk. The disks of the first scan
+// come in the order of their addresses, so that their names do not depend on timing.
 func NewDisks(v *VM, fabric *ringdisk.Fabric, added func(block.Disk)) *Disks {
 	s := &Disks{vm: v, added: added}
 	s.card = ringdisk.NewCard(ringdisk.Config{

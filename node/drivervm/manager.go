@@ -21,8 +21,8 @@ import (
 const (
 	defaultMemory = 512 << 20
 	defaultVCPUs  = 2
-	// functionMemory is added for each further function. Fast NICs and storage adapters keep their firmware's
-	// contexts in the host's memory, for each port: bnxt_en those of 65,536 RDMA queue pairs.
+	// functionMemory is added for each further PCI function. Fast NICs and storage adapters keep their firmware's
+	// contexts in the host's memory, for each port. bnxt_en, for example, keeps contexts for 65,536 RDMA queue pairs.
 	functionMemory = 192 << 20
 )
 

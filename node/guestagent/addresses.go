@@ -11,7 +11,7 @@ import (
 // MaxAddresses is how many of a guest's addresses are taken.
 const MaxAddresses = 32
 
-// Addresses returns the guest's IP addresses that others can reach, those of IPv4 first.
+// Addresses returns the guest's IP addresses that others can reach, IPv4 addresses first.
 func (c *Client) Addresses(ctx context.Context) ([]netip.Addr, error) {
 	var all addresses
 	err := c.converse(ctx, func(call caller) error {

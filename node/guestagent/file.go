@@ -92,7 +92,7 @@ type fileWriter struct {
 	size   int
 }
 
-var errShortWrite = errors.New("it has written only a part")
+var errShortWrite = errors.New("it was written only partly")
 
 func (w *fileWriter) Write(p []byte) (int, error) {
 	w.size += len(p)

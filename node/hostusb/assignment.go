@@ -16,7 +16,7 @@ type Assignment struct {
 	sockets [usbdev.MaxDevices]*socket
 }
 
-// socket is an entry of a VM's usb. It keeps its place when other entries come and go.
+// socket is one entry of a VM's key usb. It keeps its port when other entries are added or removed.
 type socket struct {
 	assignment *Assignment
 	selector   bundle.AssignedUSB
@@ -35,8 +35,8 @@ func (m *Manager) Open(vm string, selectors []bundle.AssignedUSB) *Assignment {
 	return a
 }
 
-// Select changes the entries. When it returns, the guest has lost the devices of those that are removed.
-// After Close it has no effect.
+// Select replaces the entries. The devices of removed entries are detached before it returns. After Close it has no
+// effect.
 func (a *Assignment) Select(selectors []bundle.AssignedUSB) {
 	a.manager.mu.Lock()
 	defer a.manager.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 // DiskDriver is the driver's name in the node's list of disks.
 const DiskDriver = "usb-storage"
 
-// UpdateDisks adds the disks that have come to the node's list, and removes those that are gone. One that
-// is open stays, and fails. If it is plugged in again it may have been changed elsewhere, so it is added only
-// after its user has closed the old one. Before Run, the node's start calls it.
+// UpdateDisks adds new USB disks to the node's list, and removes unplugged ones. An unplugged disk that is open stays
+// listed, and its requests fail. If it is plugged in again it may have been changed elsewhere, so it is added only
+// after its user has closed the old one. The node calls UpdateDisks once at its start, before Run.
 func (m *Manager) UpdateDisks() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -59,7 +59,7 @@ func (m *Manager) addDisk(d registry.Device, k block.Disk, lost []block.Info) {
 	m.disks[k] = true
 }
 
-// knows reports whether UpdateDisks has seen all of some disks, without which Refusal would miss them.
+// knows reports whether UpdateDisks has seen all these disks. Until then Refusal cannot check them.
 func (m *Manager) knows(disks []block.Disk) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -69,7 +69,7 @@ func (m *Manager) knows(disks []block.Disk) bool {
 	})
 }
 
-// listed returns those of some disks that are on the node's list.
+// listed returns which of some disks are on the node's list.
 func (m *Manager) listed(disks []block.Disk) []hostdisk.Disk {
 	return slices.DeleteFunc(slices.Clone(m.env.Disks.List()), func(k hostdisk.Disk) bool { return !slices.Contains(disks, k.Disk) })
 }

@@ -1,6 +1,6 @@
-// Package hostusb decides who has each USB device of the machine: a running VM whose definition selects
-// it, or else the node, for which it is a disk or nothing.
+// Package hostusb assigns the machine's USB devices. A device belongs to a running VM whose definition selects it, or
+// else to the node, which uses only disks.
 //
-// One goroutine hands devices out, since it reads a disk before a VM gets it. Taking a device from a VM
-// is immediate, and needs neither the guest nor the device.
+// One goroutine assigns the devices, since a disk must be read and checked before a VM gets it. Taking a device from a
+// VM is immediate, and waits for neither the guest nor the device.
 package hostusb

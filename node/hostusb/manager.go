@@ -33,7 +33,7 @@ type Env struct {
 	Disks *hostdisk.Disks
 	// DiskRefusal says why the node keeps one of its disks; "" if a VM may have it.
 	DiskRefusal func(hostdisk.Disk) string
-	// Changed is called when a device or a disk may have come, gone, or changed its owner.
+	// Changed is called when a device or a disk may have been added, removed or reassigned.
 	Changed func()
 }
 
@@ -58,7 +58,7 @@ func New(env Env) *Manager {
 	return m
 }
 
-// Run follows the bus and the assignments until ctx ends.
+// Run applies the changes of the bus and of the assignments until ctx ends.
 func (m *Manager) Run(ctx context.Context) {
 	defer m.env.Log.Recover("the assignment of USB devices")
 	w := m.env.Bus.Watch()
@@ -83,10 +83,10 @@ func (m *Manager) wake() {
 	}
 }
 
-// ID returns a device's vendor and product as ringo.yaml has them.
+// ID formats a device's vendor and product ID as in ringo.yaml.
 func ID(d *registry.Device) string { return bundle.FormatPCIID(d.Vendor, d.Product) }
 
-// assign gives each socket without a device the first one that it may have.
+// assign connects each empty socket to the first device that it selects and may have.
 func (m *Manager) assign() {
 	all := m.env.Bus.Devices()
 	for _, s := range m.emptySockets(all) {
@@ -105,8 +105,8 @@ func (m *Manager) assign() {
 	}
 }
 
-// emptySockets disconnects the devices that are gone. Sockets that name a port come first, since the others
-// have more choice.
+// emptySockets disconnects unplugged devices, and returns the sockets without one. Sockets that name a port come first,
+// since the others have more choice.
 func (m *Manager) emptySockets(present []registry.Device) []*socket {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,7 +125,7 @@ func (m *Manager) emptySockets(present []registry.Device) []*socket {
 	return append(byPort, others...)
 }
 
-// sockets iterates over those of all assignments. The caller holds mu.
+// sockets iterates over the sockets of all assignments. The caller holds mu.
 func (m *Manager) sockets(yield func(*socket) bool) {
 	for _, a := range m.assignments {
 		for _, s := range a.sockets {
@@ -136,7 +136,8 @@ func (m *Manager) sockets(yield func(*socket) bool) {
 	}
 }
 
-// connect gives a socket a device, or says why not. One that is starting gets its turn when it is ready.
+// connect connects a device to a socket, or returns why it cannot. A device that is still starting is connected in a
+// later pass.
 func (m *Manager) connect(s *socket, d registry.Device) (why string) {
 	if owner := m.Owner(d); owner != "" {
 		return fmt.Sprintf("VM %s has it", owner)
@@ -200,8 +201,8 @@ func (m *Manager) Refusal(d registry.Device) string {
 	return ""
 }
 
-// Obstacle returns a refusal if an entry selects only refused devices. One that selects none may get its
-// device later.
+// Obstacle returns a refusal if all devices that an entry selects are refused. An entry that selects none is fine: its
+// device may be plugged in later.
 func (m *Manager) Obstacle(a bundle.AssignedUSB) (obstacle string) {
 	for _, d := range m.Devices() {
 		if a.Matches(ID(&d), d.Port()) {

@@ -40,7 +40,7 @@ func Placeholder(nics []network.NIC) (*bundle.Bundle, error) {
 // IsPlaceholder reports whether a bundle is that, with whatever settings.
 func IsPlaceholder(b *bundle.Bundle) bool { return b.Keys() == nil && len(b.Files()) == 1 }
 
-// DropPlaceholders deletes the networks of the Placeholder that nobody has changed, if b is that.
+// DropPlaceholders deletes the unchanged networks of the Placeholder, if b is the Placeholder.
 func DropPlaceholders(t *settings.Tree, b *bundle.Bundle) {
 	for _, w := range b.Networks {
 		plain := bundle.Network{Name: w.Name, Uplinks: []string{w.Name}, MTU: w.MTU, Own: bundle.Own{DHCP: true}}
@@ -70,8 +70,8 @@ func archive(files []bundle.File) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// bundle is what the installed node boots with: the present settings, files and users, with the
-// value of node.state and the keys of its pool.
+// bundle builds the installed node's first bundle: the present settings, files and users, plus the value of node.state
+// and the pool's keys.
 func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte, error) {
 	b, name := i.Node.Config.Bundle(), poolName(q)
 	switch {
@@ -123,8 +123,8 @@ func put(t *settings.Tree, list, name string, keys ...string) error {
 	return t.Put(list, name, fmt.Appendf(nil, "name: %q\n%s\n", name, strings.Join(keys, "\n")))
 }
 
-// setNetwork replaces the networks of the Placeholder by the one on which the node is reached, with what its console
-// has given that. If that is not known they stay.
+// setNetwork replaces the Placeholder's networks by the one on which the node was reached, including the settings made
+// on the console. If that network is unknown, they are kept.
 func (i Installer) setNetwork(t *settings.Tree, b *bundle.Bundle, q v1.Install) error {
 	var reached *network.Network
 	var placeholders []string

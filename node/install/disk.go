@@ -23,7 +23,7 @@ const (
 	stateSize = 64 * mib
 	// minDisk leaves the pool room for the cluster log and a small volume.
 	minDisk = MaxImage + stateSize + 128*mib
-	// sector is that of the stock image's partition table and boot code.
+	// sector is the sector size that the stock image's partition table and boot code assume.
 	sector    = 512
 	sector4Kn = 4096
 )
@@ -53,7 +53,7 @@ func (i Installer) Plan(q v1.Install) (v1.InstallPlan, error) {
 	return plan, errors.Join(err, closeAll(targets))
 }
 
-// openAll takes the disk of an installation, and its mirror if it has one.
+// openAll opens the disk of an installation, and its mirror if it has one.
 func (i Installer) openAll(q v1.Install) ([]*target, error) {
 	first, err := i.open("disk", q.Disk)
 	if err != nil || q.Mirror == "" {
@@ -75,7 +75,7 @@ func closeAll(targets []*target) (err error) {
 	return err
 }
 
-// open takes the disk in a field of the request, if nothing uses it.
+// open opens the disk that a field of the request names. It fails if the disk is in use.
 func (i Installer) open(field, name string) (*target, error) {
 	n := i.Node
 	at, err := n.Disks.Find(name)
@@ -187,7 +187,7 @@ func (i Installer) Install(q v1.Install, image []byte) (err error) {
 	return nil
 }
 
-// write erases the disks, has create make the pool, and then lets them boot.
+// write erases the disks, calls create to make the pool, and then makes them bootable.
 func write(targets []*target, create func() error) error {
 	for _, t := range targets {
 		if err := t.layout.erase(t.disk); err != nil {

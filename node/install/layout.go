@@ -29,7 +29,7 @@ type layout struct {
 	espAt uint64
 }
 
-// layOut gives the partitions of the stock image, and behind them those of the state and the pool.
+// layOut returns the partitions of the stock image, followed by the partitions for the state and the pool.
 func layOut(image []byte, d block.Disk) (*layout, error) {
 	notStock := fmt.Errorf("%w: %w", ErrRefused, medium.ErrNotStock)
 	if len(image) < mib || len(image) > MaxImage || len(image)%sector != 0 {
@@ -60,7 +60,7 @@ func layOut(image []byte, d block.Disk) (*layout, error) {
 	return l, nil
 }
 
-// copyLayout is layOut for a disk that gets the boot medium of an installed one.
+// copyLayout returns the layout for a disk that gets the boot medium of an installed disk.
 func copyLayout(source block.Disk, t *part.Table, d block.Disk) *layout {
 	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: source, bootSize: MaxImage}
 	for _, p := range t.Partitions {
@@ -90,7 +90,7 @@ func (l *layout) add(name string, kind part.GUID, start, size uint64) part.Parti
 	return p
 }
 
-// erase clears the old table and headers, and where an earlier installation has had its settings.
+// erase clears the old partition table, the old headers, and the settings of an earlier installation.
 func (l *layout) erase(d block.Disk) error {
 	zeros, state := make([]byte, mib), l.state.Start
 	for _, at := range []uint64{0, d.Info().Size - mib, state, state + stateSize/2, state + stateSize - mib, l.pool.Start} {
@@ -134,7 +134,7 @@ func (l *layout) writeBoot(d block.Disk) error {
 	return writeChecked(d, bootSector(buf, d.Info().Size), 0)
 }
 
-// bootSector is the image's, with a protective partition that covers a disk of some size.
+// bootSector returns the image's boot sector, with its protective partition extended to a disk of the given size.
 func bootSector(image []byte, size uint64) []byte {
 	const entries, entrySize, protective = 446, 16, 0xEE
 	first := bytes.Clone(image[:sector])

@@ -16,7 +16,7 @@ import (
 	"ringo/storage/part"
 )
 
-// Replacement is a disk that is about to take the place of a lost boot disk. It ends with Run or Close.
+// Replacement is the planned replacement of a lost boot disk. Run carries it out, or Close abandons it.
 type Replacement struct {
 	installer Installer
 	target    *target
@@ -79,11 +79,11 @@ func (r *Replacement) plan(source hostdisk.Location, erase bool) (err error) {
 	return nil
 }
 
-// Close gives the disk back.
+// Close closes the new disk.
 func (r *Replacement) Close() error { return r.target.disk.Close() }
 
-// Run gives the disk the boot medium, the settings, and the lost disk's place in the pool. It returns what it has
-// done; the pool's copies are rebuilt afterwards.
+// Run writes the boot medium and the settings to the new disk, and replaces the lost disk in the pool. It returns the
+// steps that it has done. The pool's copies are rebuilt afterwards.
 func (r *Replacement) Run(ctx context.Context) (report []string, err error) {
 	t, n := r.target, r.installer.Node
 	err = n.WithoutUpdates(func() error {

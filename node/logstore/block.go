@@ -25,7 +25,7 @@ type header struct {
 	Magic   [8]byte
 	Sum     uint32 // of the rest of the block
 	Version uint8
-	Closed  bool // the boot has ended in order
+	Closed  bool // the boot has ended with a clean shutdown
 	Count   uint16
 	Boot    uint64
 	Number  uint64 // identifies the block: the Serial of its first version
@@ -97,7 +97,8 @@ func decode(p []byte) *logBlock {
 	return b
 }
 
-// newest returns the latest block that the disks of a mirror have at an offset, or nil.
+// newest returns the newest valid version of the block at an offset, among the copies of a mirror; nil if there is
+// none.
 func newest(copies [][]byte, offset int) (best *logBlock) {
 	for _, p := range copies {
 		if b := decode(p[offset:][:blockSize]); b != nil && (best == nil || b.Serial > best.Serial) {

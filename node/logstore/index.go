@@ -74,7 +74,8 @@ func (x *index) add(s summary) {
 	}
 }
 
-// allocate returns a free position among so many, at least 2. It drops a block if there is none, but never the last.
+// allocate returns a free position in an area of that many blocks, which are at least 2. If none is free it drops a
+// block, but never the newest.
 func (x *index) allocate(blocks int) int {
 	used, sizes := make([]bool, blocks), map[uint64]int{}
 	for _, s := range *x {

@@ -10,15 +10,15 @@ import (
 	"ringo/node/log"
 )
 
-// errChanged says that a block is not on the disk as the index has it.
+// errChanged means that a block on the disk does not match the index.
 var errChanged = errors.New("a block is damaged, or was just overwritten")
 
-// Boot is what the store had of one boot when Boots was called.
+// Boot describes the stored log of one boot, as of the call of Boots.
 type Boot struct {
 	Number        uint64 // ascending
 	First, Last   time.Time
 	Kept, Missing uint64 // entries
-	Closed        bool   // it has ended in order
+	Closed        bool   // it has ended with a clean shutdown
 
 	disk   Disk
 	blocks []summary
@@ -63,10 +63,10 @@ func (b *Boot) count(x summary) {
 // Range selects entries. A zero time is no limit.
 type Range struct {
 	Since, Until time.Time
-	Before       uint64 // the Seq that they are below
+	Before       uint64 // selects the entries with a lower Seq
 }
 
-// Overlaps reports whether a period has a part in the range.
+// Overlaps reports whether the range overlaps a period.
 func (r Range) Overlaps(first, last time.Time) bool {
 	return !last.Before(r.Since) && (r.Until.IsZero() || !first.After(r.Until))
 }

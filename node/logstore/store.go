@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// batchDelay is how long an entry waits for others.
+	// batchDelay is how long an entry is buffered, so that one write stores several.
 	batchDelay = 2 * time.Second
 	// One block is written each writeInterval on average, and up to burstWrites at once.
 	writeInterval = 30 * time.Second
@@ -51,7 +51,7 @@ type Store struct {
 	next   uint64   // Seq of the first entry that is not stored
 }
 
-// New returns a store that has only the log's memory until Open.
+// New returns a store that serves only the in-memory log until Open.
 func New(l *log.Log) *Store { return &Store{log: l, err: ErrNoDisk} }
 
 // Open begins to store the log, in the background, until Close. It is called at most once.
@@ -75,7 +75,7 @@ func (s *Store) Open(d Disk) {
 	}()
 }
 
-// Close stores the last entries, and marks the boot as ended in order.
+// Close stores the last entries, and marks the boot as shut down cleanly.
 func (s *Store) Close() {
 	s.mu.Lock()
 	stop := s.stop
@@ -151,7 +151,7 @@ func (s *Store) load() error {
 	return nil
 }
 
-// finish is the last writing of a boot.
+// finish stores the newest entries that wait, and marks the boot as ended in order.
 func (s *Store) finish() {
 	pending, size := s.log.Since(s.next), 0
 	for i, e := range slices.Backward(pending) {

@@ -84,7 +84,7 @@ func (d *destination) Ended(h *migrate.Hello, runs bool) {
 	}
 	if runs && h.Epoch == 0 {
 		if err := d.Snapshots.DeleteSuperseded(h.VM); err != nil {
-			d.Log.Warnf("VM %s: what its snapshots have left behind is deleted later: %v", h.VM, err)
+			d.Log.Warnf("VM %s: the leftovers of its snapshots will be deleted later: %v", h.VM, err)
 		}
 		in.endMove()
 	}

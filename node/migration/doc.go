@@ -2,6 +2,6 @@
 // destination do with the VM and its volumes and snapshots, and the recovery of a migration that a restart or a
 // lost connection has left in doubt. hv/migrate has the protocol and the copying.
 //
-// The migration of a local VM is committed by the destination's record (incoming.Activate). That
-// of an HA VM is committed by an entry of the cluster log (Manager.MigrateHA).
+// The destination's record commits the migration of a local VM (incoming.Activate). An entry of the cluster log commits
+// the migration of an HA VM (Manager.MigrateHA). docs/internals/migration-protocol.md has the failure cases.
 package migration

@@ -7,7 +7,7 @@ import (
 	"ringo/node/snapshot"
 )
 
-// describeEncryption notes where the volumes and checkpoints of encrypted pools go.
+// describeEncryption lists the destination's pools that will get data from encrypted pools.
 func (p *plan) describeEncryption() {
 	m := &p.manifest
 	add := func(from, to string) {
@@ -25,7 +25,7 @@ func (p *plan) describeEncryption() {
 	}
 }
 
-// checkEncryption looks whether the VM's pools are unlocked here, and encrypted where they have to be.
+// checkEncryption checks that the VM's pools are unlocked here, and encrypted where they must be.
 func (d *destination) checkEncryption(m *manifest, def *bundle.VM) (found findings) {
 	for _, pool := range m.Encrypted {
 		if _, _, err := d.Pools.Volume(pool + "/"); err == nil && !d.Pools.Encrypted(pool) {

@@ -54,14 +54,14 @@ func (in *incoming) Activate(run bool) error {
 	if err == nil {
 		return nil
 	}
-	// The stored record decides after a restart, and the source must not be told anything else.
+	// After a restart the stored record decides, so the answer to the source must agree with it.
 	if _, undo := in.records.SetStage(in.id, store.Receiving); undo != nil {
 		return fmt.Errorf("%w: %w", migrate.ErrUnrecorded, errors.Join(err, undo))
 	}
 	return err
 }
 
-// addDisks completes the manifest of a source of an earlier version.
+// addDisks adds the copied disks to a manifest, since a source of an earlier release does not list them.
 func (d *destination) addDisks(m *manifest, h *migrate.Hello, def *bundle.VM) {
 	for i, k := range def.Disks {
 		if size, copied := h.Disks[i]; copied && k.Volume != "" && m.volume(k.Volume) == nil {
@@ -70,7 +70,8 @@ func (d *destination) addDisks(m *manifest, h *migrate.Hello, def *bundle.VM) {
 	}
 }
 
-// prepareLocal stores the record first, so that a restart finds all that was created.
+// prepareLocal creates a local VM with its volumes and snapshots. It stores the migration's record first, so that a
+// restart finds all that was created.
 func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming, next migrate.NextPart) (err error) {
 	def, err := d.VMs.Validate(h.VM, []byte(h.Definition))
 	if err != nil {
@@ -117,7 +118,7 @@ func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming,
 		return err
 	}
 	if h.Stopped {
-		in.Incoming, err = in.vm.ArriveStopped(slices.Collect(maps.Keys(h.Disks)))
+		in.Incoming, err = in.vm.ReceiveStopped(slices.Collect(maps.Keys(h.Disks)))
 		return err
 	}
 	if t.CPU != nil && def.CPUID.Baseline == "" {
@@ -174,9 +175,9 @@ func (d *destination) define(h *migrate.Hello, m *manifest, in *incoming) (err e
 	return d.VMs.SetIdentity(h.VM, *m.Identity)
 }
 
-// arrive makes a VM ready for its memory, and gives it its pending changes.
+// arrive prepares a VM to receive its memory, and stores its pending definition.
 func (d *destination) arrive(m *manifest, in *incoming, nested []string) (err error) {
-	if in.live, err = in.vm.ArriveFromPeer(nested); err != nil {
+	if in.live, err = in.vm.ReceiveFromPeer(nested); err != nil {
 		return err
 	}
 	in.Incoming, in.updaters = in.live, map[int]*relocate.Updater{}
@@ -193,7 +194,7 @@ func (d *destination) arrive(m *manifest, in *incoming, nested []string) (err er
 	return err
 }
 
-// discard deletes what was created for a local VM that does not arrive.
+// discard deletes what was created for a local VM whose migration has failed.
 func (d *destination) discard(in *incoming) (err error) {
 	defer in.endMove()
 	if in.vm != nil {

@@ -11,12 +11,13 @@ import (
 	"ringo/node/storage/chain"
 )
 
-// manifest is migrate.Hello.Manifest: what a VM without HA takes along. The parts are sent in this order: each
-// checkpoint that is copied; then for each volume its snapshots, and its content unless that goes in the rounds.
+// manifest describes what a VM without HA takes along; it travels in migrate.Hello.Manifest. The parts are sent in this
+// order: each checkpoint that is copied; then for each volume its snapshots, and its content unless that goes in the
+// rounds.
 type manifest struct {
 	// Pending is the definition for the VM's next start, if that is not the one in effect.
 	Pending string `json:"pending,omitempty"`
-	// Identity is that of a VM which has snapshots, or bases of backups.
+	// Identity is the VM's identity, if it has snapshots or bases of backups.
 	Identity  *string          `json:"identity,omitempty"`
 	Snapshots []movingSnapshot `json:"snapshots,omitempty"`
 	Volumes   []movingVolume   `json:"volumes,omitempty"`
@@ -26,25 +27,25 @@ type manifest struct {
 	Stored bool `json:"stored,omitempty"`
 }
 
-// movingSnapshot is a snapshot as it is on the destination.
+// movingSnapshot describes a snapshot, with the names that it gets on the destination.
 type movingSnapshot struct {
 	snapshot.Copy
 	From   string `json:"from"`             // POOL/NAME of its checkpoint
-	Stays  bool   `json:"stays,omitempty"`  // that lies in a cluster pool, and is not copied
-	Bytes  uint64 `json:"bytes,omitempty"`  // that it takes
+	Stays  bool   `json:"stays,omitempty"`  // the checkpoint is in a cluster pool, and is not copied
+	Bytes  uint64 `json:"bytes,omitempty"`  // the checkpoint's size
 	Usable bool   `json:"usable,omitempty"` // its definition is valid on the source
-	// Files are the checksums of the files with which it has run, if it has memory.
+	// Files are the checksums of the files that the VM used, for a snapshot with memory.
 	Files map[string]string `json:"files,omitempty"`
 }
 
 // movingVolume is a volume of a local pool.
 type movingVolume struct {
 	chain.Chain
-	// Live says that the running VM writes to it, so that its content goes in the rounds.
+	// Live means that the running VM writes to it, so its content is sent in the pre-copy rounds.
 	Live bool `json:"live,omitempty"`
 }
 
-// manifestOf is empty for a source of an earlier version.
+// manifestOf decodes the manifest of a Hello. A source of an earlier release sends none, and the result is then empty.
 func manifestOf(h *migrate.Hello) (*manifest, error) {
 	m := new(manifest)
 	if len(h.Manifest) > 0 {

@@ -11,7 +11,7 @@ import (
 	"ringo/node/storage"
 )
 
-// Mapping gives the names that pools or networks have on the destination. The key "" stands for all others.
+// Mapping maps the source's pools or networks to their names on the destination. The key "" is the default.
 type Mapping map[string]string
 
 // ParseMapping reads entries of the forms FROM=TO and TO. field names them in an error.
@@ -33,7 +33,7 @@ func ParseMapping(field string, entries []string) (Mapping, error) {
 	return m, nil
 }
 
-// mapper applies the mappings of a migration, and notes the entries that have had an effect.
+// mapper applies the mappings of a migration, and records which entries were used.
 type mapper struct {
 	pools, networks Mapping
 	vlanNetworks    []string
@@ -88,7 +88,7 @@ func (m *mapper) definition(text []byte) (_ string, err error) {
 	return string(text), nil
 }
 
-// unused names the entries that have had no effect.
+// unused returns the entries that matched nothing.
 func (m *mapper) unused() (found []string) {
 	for _, x := range []struct {
 		kind, text string

@@ -10,7 +10,7 @@ import (
 // sharedMedium is the fingerprint of an ISO image on a share.
 type sharedMedium struct {
 	shares.ISO
-	// Down says that the source cannot read it either, so that an outage is no reason to stay there.
+	// Down means that the source cannot read it either. An outage of the share then does not block the migration.
 	Down bool `json:"down,omitempty"`
 }
 
@@ -22,7 +22,7 @@ func describeShared(m *shares.Manager, full string) (string, bool) {
 	return string(text), known
 }
 
-// checkShared is the destination's part.
+// checkShared checks on the destination that the image has the source's fingerprint.
 func checkShared(m *shares.Manager, full, fingerprint string) error {
 	var want sharedMedium
 	if err := json.Unmarshal([]byte(fingerprint), &want); err != nil {

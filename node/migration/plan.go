@@ -21,7 +21,7 @@ import (
 	"ringo/storage/relocate"
 )
 
-// plan is what the source sends. Making it is the source's part of the precheck.
+// plan lists what the source will send. Building it is the source's part of the precheck.
 type plan struct {
 	*Env
 	vm            *vm.VM
@@ -247,10 +247,10 @@ func (p *plan) finishHello() (err error) {
 	return err
 }
 
-// disks returns those that go in the rounds.
+// disks returns the indices of the disks that are sent in the pre-copy rounds.
 func (p *plan) disks() []int { return slices.Sorted(maps.Keys(p.hello.Disks)) }
 
-// leaving lists what is deleted here after the commit.
+// leaving returns the volumes that are deleted here after the commit.
 func (p *plan) leaving() (volumes []string) {
 	for _, v := range p.manifest.Volumes {
 		for _, l := range v.Layers() {
@@ -265,8 +265,8 @@ func (p *plan) leaving() (volumes []string) {
 	return volumes
 }
 
-// lock keeps others from the volumes that the VM does not have open, until unlock. The VM has its job, so that
-// no snapshot is taken any more.
+// lock opens the volumes that the VM does not have open, so that nobody changes them until unlock. The VM's job already
+// prevents new snapshots.
 func (p *plan) lock() error {
 	if p.vm.IsHA() {
 		return nil
@@ -316,7 +316,7 @@ func (p *plan) checkSizes() (err error) {
 	return err
 }
 
-// parts returns them in the order of the manifest, and about how much data they have.
+// parts returns the unchanging data in the manifest's order, and an estimate of its size.
 func (p *plan) parts() (all []migrate.Part, bytes uint64) {
 	add := func(n uint64, part migrate.Part) { all, bytes = append(all, part), bytes+n }
 	for _, s := range p.manifest.Snapshots {

@@ -176,11 +176,11 @@ func TestWhileMemoryFollows(t *testing.T) {
 		require.Less(t, h.first.Memory.Usage().Free, uint64(60*mib), "the source keeps its admission")
 		require.ErrorIs(t, h.source.Stop(), hv.ErrMoving)
 		require.Error(t, h.source.Resume())
-		out, err := w.Depart(nil)
+		out, err := w.StartMigration(nil)
 		require.NoError(t, err)
 		_, err = out.Copy(nil)
 		require.ErrorContains(t, err, "still on their way here", "as for a snapshot")
-		require.NoError(t, out.Stay())
+		require.NoError(t, out.Abort())
 
 		short, end := context.WithTimeout(t.Context(), 5*time.Second)
 		defer end()

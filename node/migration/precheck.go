@@ -101,7 +101,7 @@ func (d *destination) awaitName(name string) bool {
 	}
 }
 
-// checkBaseline is hv.VM.Misses for a VM with the CPU baseline of a cluster.
+// checkBaseline returns what this node lacks for a VM that has the CPU baseline of a cluster.
 func (d *destination) checkBaseline(h *migrate.Hello, t *hv.Traits) []string {
 	own, err := d.VMs.Offer()
 	if err != nil {
@@ -140,7 +140,7 @@ func (d *destination) checkDisks(h *migrate.Hello, m *manifest, def *bundle.VM) 
 	return append(found, d.checkVolumes(h, m)...)
 }
 
-// checkVolumes looks whether the volumes and checkpoints of a VM can be made here.
+// checkVolumes checks that the VM's volumes and checkpoints can be created here.
 func (d *destination) checkVolumes(h *migrate.Hello, m *manifest) (found findings) {
 	need := map[string]uint64{}
 	for _, s := range m.Snapshots {
@@ -183,7 +183,7 @@ func (d *destination) checkVolumes(h *migrate.Hello, m *manifest) (found finding
 	return found
 }
 
-// checkLater looks whether the VM could have its pending changes here, and be reverted to its snapshots.
+// checkLater checks that the VM's pending definition and its snapshots would be usable here.
 func (d *destination) checkLater(h *migrate.Hello, m *manifest) (found findings) {
 	check := func(what, definition string) {
 		_, err := d.VMs.Validate(h.VM, []byte(definition))
@@ -214,7 +214,7 @@ func (d *destination) checkLater(h *migrate.Hello, m *manifest) (found findings)
 	return found
 }
 
-// problemsOf lists what is wrong with a definition, without its lines.
+// problemsOf lists the errors of a definition, without their line numbers.
 func problemsOf(err error) (found findings) {
 	if wrong, ok := errors.AsType[bundle.Problems](err); ok {
 		for _, p := range wrong {
@@ -226,7 +226,7 @@ func problemsOf(err error) (found findings) {
 	return found
 }
 
-// checkMachine looks whether a VM that is on can go on here.
+// checkMachine checks that a powered-on VM can continue on this node.
 func (d *destination) checkMachine(h *migrate.Hello, def *bundle.VM, dry *hv.VM) (found findings) {
 	if err := d.VMs.Fits(def); err != nil {
 		found.add("%v", err)

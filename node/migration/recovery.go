@@ -64,20 +64,20 @@ func (m *Manager) resolveInDoubt(v *vm.VM, dial Dialer, r *store.Migration) (run
 
 // leaveInDoubt powers off a VM whose disks may be newer than its memory, and keeps it from starting,
 // as a restart of this node would.
-func (m *Manager) leaveInDoubt(v *vm.VM, out departure) error {
+func (m *Manager) leaveInDoubt(v *vm.VM, out outgoing) error {
 	if err := v.Stop(); err != nil && vm.IsOn(v.Machine().State()) {
 		return err
 	}
 	m.env.VMs.MarkInDoubt(v)
-	return out.Stay()
+	return out.Abort()
 }
 
 // cleanupSource deletes a VM that runs at its destination, with its volumes. v and out may be nil.
 // After an error, the rest is deleted at the node's next start.
-func (m *Manager) cleanupSource(v *vm.VM, out departure, dial Dialer, r *store.Migration) error {
+func (m *Manager) cleanupSource(v *vm.VM, out outgoing, dial Dialer, r *store.Migration) error {
 	known, err := m.records.SetStage(r.ID, store.Committed)
 	if out != nil {
-		err = errors.Join(err, out.Leave(r.Address))
+		err = errors.Join(err, out.Commit(r.Address))
 	}
 	m.env.Log.Infof("VM %s: runs on %s now", r.VM, r.Address)
 	if v != nil {
@@ -98,7 +98,7 @@ func (m *Manager) cleanupSource(v *vm.VM, out departure, dial Dialer, r *store.M
 	return nil
 }
 
-// deleteVolumes deletes those of a VM that is not here, except what another VM has.
+// deleteVolumes deletes the volumes of a VM that is not on this node, except the ones that another VM uses.
 func (m *Manager) deleteVolumes(r *store.Migration) error {
 	users := m.env.VMs.VolumeUsers()
 	return m.env.Pools.DeleteVolumes(slices.DeleteFunc(slices.Clone(r.Volumes), func(volume string) bool {
@@ -119,8 +119,8 @@ func (m *Manager) ack(dial Dialer, r *store.Migration) {
 	}
 }
 
-// Recover goes on with the migrations that the node's last run has left, as far as it can without
-// the network. It is called before any VM starts. The store has dropped the definitions already.
+// Recover continues the migrations that the node's last run has left, as far as it can without the network. It is
+// called before any VM starts. The store has already dropped the definitions of the VMs that are not here.
 func (m *Manager) Recover() {
 	for _, stage := range []store.Stage{store.Receiving, store.Committed} {
 		for _, r := range m.records.Migrations(stage) {
@@ -146,7 +146,7 @@ func (m *Manager) Recover() {
 	}
 }
 
-// FollowUp is the part of Recover that needs other nodes. Only its first call counts.
+// FollowUp continues the migrations whose recovery needs another node. Only its first call counts.
 func (m *Manager) FollowUp(dialer func(address string) Dialer) {
 	m.followUp.Do(func() {
 		for _, r := range m.records.Migrations(store.InDoubt) {

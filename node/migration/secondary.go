@@ -21,7 +21,7 @@ type Secondaries interface {
 
 var errNoCluster = errors.New("this node is in no cluster")
 
-// SetSecondaries lets the node take secondaries; nil ends that.
+// SetSecondaries makes the node accept secondaries; with nil it refuses them.
 func (m *Manager) SetSecondaries(s Secondaries) {
 	d := m.target.Host.(*destination)
 	d.mu.Lock()
@@ -44,7 +44,8 @@ func (d *destination) cluster() Secondaries {
 	return d.secondaries
 }
 
-// admitSecondary also makes room, since the standby of a primary that was lost in the pre-copy lingers.
+// admitSecondary checks that the cluster wants the secondary here. It also discards an earlier standby of the VM, which
+// lingers if its primary was lost during the pre-copy.
 func (d *destination) admitSecondary(h *migrate.Hello) error {
 	s := d.cluster()
 	if s == nil {

@@ -16,7 +16,7 @@ import (
 	"ringo/node/vm"
 )
 
-// Options are those of one live migration.
+// Options configures one live migration.
 type Options struct {
 	migrate.Options
 	To    string // address of the destination
@@ -29,7 +29,7 @@ type Options struct {
 	KeepStored bool
 	// SharesStorage says that the destination is a member of the same cluster, and can take shared disks over.
 	SharesStorage bool
-	// Pools and Networks map those of a VM without HA to the destination's.
+	// Pools and Networks map the pools and networks of a VM without HA to the destination's.
 	Pools, Networks Mapping
 	// VLANNetworks are the destination's networks that are a VLAN. A NIC that is mapped to one loses vlan and trunk.
 	VLANNetworks []string
@@ -40,7 +40,8 @@ type Options struct {
 // minSpread is the least memory of a VM that gets several connections.
 const minSpread = 128 << 20
 
-// connections gives a migration each CPU of a small node, and at most half of those of a large one.
+// connections returns how many connections a migration uses: one for each CPU of a small node, and at most one for
+// every two CPUs of a large one.
 func connections(cpus int) int { return min(cpus, max(4, cpus/2), migrate.MaxConnections) }
 
 func (o *Options) spread(v *vm.VM, dial Dialer) {
@@ -71,7 +72,7 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 		o.spread(v, dial)
 		defer o.preparePostCopy(dial).Close()
 	}
-	return m.begin(ctx, p, dial, o, func(conn io.ReadWriter, out departure) error {
+	return m.begin(ctx, p, dial, o, func(conn io.ReadWriter, out outgoing) error {
 		r := &store.Migration{ID: p.hello.ID, VM: name, Stage: store.InDoubt, Address: o.To, Volumes: p.leaving()}
 		if err := m.env.Snapshots.DeleteSuperseded(name); err != nil {
 			return errors.Join(err, m.abort(v, out, r, err))
@@ -119,9 +120,9 @@ func (m *Manager) Migrate(ctx context.Context, name string, dial Dialer, o Optio
 	})
 }
 
-// MigrateHA sends a running HA VM, which this node has in an epoch, to another node. commit is
-// that of migrate.Options: it proposes the entry of the cluster log. From that call on, only the
-// cluster says where the VM runs. After an earlier error it runs on here.
+// MigrateHA sends a running HA VM, which this node owns in an epoch, to another node. commit proposes the entry of the
+// cluster log; see migrate.Options.Commit. From that call on, only the cluster says where the VM runs. After an earlier
+// error it runs on here.
 func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial Dialer, o Options, commit func(context.Context, error) error) error {
 	v, err := m.env.VMs.Find(name)
 	if err != nil {
@@ -137,7 +138,7 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 	p.hello.Epoch = epoch
 	o.spread(v, dial)
 	defer o.preparePostCopy(dial).Close()
-	return m.begin(ctx, p, dial, o, func(conn io.ReadWriter, out departure) error {
+	return m.begin(ctx, p, dial, o, func(conn io.ReadWriter, out outgoing) error {
 		proposed := false
 		o.Commit = func(ctx context.Context, why error) error {
 			proposed = true
@@ -164,17 +165,17 @@ func (m *Manager) MigrateHA(ctx context.Context, name string, epoch uint64, dial
 	})
 }
 
-// departure is a VM that has the job of leaving: a *vm.Outgoing, or a vm.StoppedOutgoing.
-type departure interface {
+// outgoing is a VM that is reserved for its migration: a *vm.Outgoing, or a vm.StoppedOutgoing.
+type outgoing interface {
 	migrate.Outgoing
 	LockDefinition(described *bundle.VM) bool
-	Stay() error
+	Abort() error
 	ShutDownIfClosing() error
-	Leave(address string) error
+	Commit(address string) error
 }
 
 // begin connects, and then runs either the precheck or send.
-func (m *Manager) begin(ctx context.Context, p *plan, dial Dialer, o Options, send func(io.ReadWriter, departure) error) error {
+func (m *Manager) begin(ctx context.Context, p *plan, dial Dialer, o Options, send func(io.ReadWriter, outgoing) error) error {
 	v := p.vm
 	conn, err := dial(ctx)
 	if err != nil {
@@ -185,11 +186,11 @@ func (m *Manager) begin(ctx context.Context, p *plan, dial Dialer, o Options, se
 	if o.Check {
 		return migrate.Check(conn, p.hello)
 	}
-	var out departure
+	var out outgoing
 	if p.hello.Stopped {
-		out, err = v.DepartStopped(p.disks())
+		out, err = v.StartStoppedMigration(p.disks())
 	} else {
-		out, err = v.Depart(p.disks())
+		out, err = v.StartMigration(p.disks())
 	}
 	if err != nil {
 		return err
@@ -201,16 +202,16 @@ func (m *Manager) begin(ctx context.Context, p *plan, dial Dialer, o Options, se
 		err = p.lock()
 	}
 	if err != nil {
-		return errors.Join(err, out.Stay(), out.ShutDownIfClosing())
+		return errors.Join(err, out.Abort(), out.ShutDownIfClosing())
 	}
 	v.Log().Logf(log.LevelInfo, "VM %s: migrates to %s", v.Name(), o.To)
 	return send(conn, out)
 }
 
-// abort lets a VM run on here whose migration has failed.
-func (m *Manager) abort(v *vm.VM, out departure, r *store.Migration, why error) error {
+// abort resumes a VM on this node after its migration has failed.
+func (m *Manager) abort(v *vm.VM, out outgoing, r *store.Migration, why error) error {
 	v.Log().Logf(log.LevelWarn, "VM %s: stays here: %v", v.Name(), why)
-	err := out.Stay()
+	err := out.Abort()
 	if r.Node != "" { // the record was stored
 		if err := m.records.DeleteMigration(r.ID); err != nil {
 			v.Log().Logf(log.LevelWarn, "VM %s: after a restart this node will ask %s once more for it: %v", v.Name(), r.Address, err)

@@ -12,8 +12,8 @@ import (
 	"ringo/node/errdefs"
 )
 
-// Apply changes the networks to those of a list. VMs stay on their switches, and bonds and the node's
-// connections go on where their keys allow it. The error says what was left out.
+// Apply replaces the node's networks by the ones in list. VMs stay on their switches. Bonds and the node's connections
+// go on where their settings allow it. The error says what was left out.
 func (m *Manager) Apply(list []bundle.Network) error {
 	m.changing.Lock()
 	defer m.changing.Unlock()
@@ -21,7 +21,7 @@ func (m *Manager) Apply(list []bundle.Network) error {
 	return errors.Join(err, m.replace(next))
 }
 
-// replace starts networks in the place of the present ones. changing is held.
+// replace replaces the present networks by new ones. The caller holds changing.
 func (m *Manager) replace(next []*Network) (err error) {
 	last := m.List()
 	keepUnchanged(last, next)
@@ -58,7 +58,7 @@ func (m *Manager) replace(next []*Network) (err error) {
 	return errors.Join(err, m.guests.updateAll(), m.updateListeners(), m.updateNAT())
 }
 
-// keepUnchanged puts the networks that go on as they are into next, in the place of their equals.
+// keepUnchanged replaces each unchanged network in next by its running instance from last.
 func keepUnchanged(last, next []*Network) {
 	unchanged := func(w *Network) *Network {
 		if old := byName(last, w.Name); old != nil && reflect.DeepEqual(old.def, w.def) && old.sameNICs(w) && old.linkMTU == w.linkMTU {
@@ -126,8 +126,8 @@ func (m *Manager) handOver(old, next *Network) (err error) {
 	return err
 }
 
-// keepsSwitch reports whether the switch of a network can serve its successor. New uplinks must get no frames of
-// VMs in their former VLAN, or of a gateway; with another switch, each port moves when it is ready.
+// keepsSwitch reports whether the network's next definition can reuse its switch. It cannot if new uplinks would get
+// frames from VMs in their former VLAN, or from a gateway. With a new switch, each port moves when it is ready.
 func (w *Network) keepsSwitch(next *Network) bool {
 	return w.parent == nil && next.parent == nil &&
 		(w.sameNICs(next) || w.GuestVLAN() == next.GuestVLAN() && w.def.NAT.Enabled() == next.def.NAT.Enabled())
@@ -149,7 +149,7 @@ func (w *Network) Users() (names []string) {
 func (m *Manager) Check(list []bundle.Network) error {
 	last := m.List()
 	next, unusable := newNetworks(list, m.NICs(), last)
-	var moved error // being cut off is said first
+	var moved error // a loss of reachability is reported first
 	for _, old := range last {
 		w := byName(next, old.Name)
 		if users := old.Users(); len(users) > 0 && (w == nil || old.def.Has(bundle.RoleGuests) && !w.def.Has(bundle.RoleGuests)) {
@@ -189,8 +189,8 @@ func (m *Manager) Endangered(list []bundle.Network, role bundle.Role) (names []s
 	return names
 }
 
-// reachability is a network's definition with the uplinks of its carrier, and without the keys that cannot cut
-// the node off.
+// reachability reduces a network's definition to what can cut the node off: it adds the carrier's uplinks, and clears
+// the other keys.
 func reachability(w *Network) bundle.Network {
 	d, carrier := w.def, &w.Carrier().def
 	d.On, d.Uplinks, d.Bond = carrier.Name, carrier.Uplinks, carrier.Bond.Complete()

@@ -12,8 +12,8 @@ import (
 // connectionsAtOnce bounds a message of Connections.
 const connectionsAtOnce = 16384
 
-// Connections encodes those that the firewall of a VM tracks, for the destination of its live migration. Each
-// message has the index of a NIC, and records of package conntrack. It is valid until the next one.
+// Connections encodes the connections that a VM's firewall tracks, for the destination of a live migration. Each
+// message has a NIC's index and records of package conntrack. It is valid until the next one.
 func (m *Manager) Connections(v *bundle.VM) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var message []byte
@@ -31,7 +31,7 @@ func (m *Manager) Connections(v *bundle.VM) iter.Seq[[]byte] {
 	}
 }
 
-// ExpectConnections takes a message of Connections. A NIC without rules here needs none.
+// ExpectConnections imports a message of Connections. It ignores one for a NIC that has no rules here.
 func (m *Manager) ExpectConnections(v *bundle.VM, message []byte) error {
 	if len(message) == 0 || int(message[0]) >= len(v.NICs) {
 		return fmt.Errorf("a list of connections is for none of the %d NICs", len(v.NICs))

@@ -28,7 +28,7 @@ func (r *dropReport) isDue(count uint64) bool {
 	return count != r.count && (r.count == 0 || time.Since(r.at) >= dropLogPause)
 }
 
-// dropReports are those of a port.
+// dropReports records what was reported about one port's dropped frames.
 type dropReports struct {
 	byReason [len(loggedDrops)]dropReport
 	firewall firewallReports

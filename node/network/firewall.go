@@ -10,8 +10,8 @@ import (
 	"ringo/network/firewall"
 )
 
-// SetFirewall takes the groups and address sets of a ringo.yaml, and the tags of its VMs. Their NICs get their groups
-// in the same step, so that none is open while a tag is renamed.
+// SetFirewall applies the groups, address sets and VM tags of a ringo.yaml. The NICs get their groups in the same step,
+// so that none is unfiltered while a tag is renamed.
 func (m *Manager) SetFirewall(b *bundle.Bundle) {
 	local, vms := Tagged{}, map[string]*bundle.VM{}
 	for i := 0; i < len(b.VMs) && len(b.FirewallGroups) > 0; i++ {
@@ -21,13 +21,13 @@ func (m *Manager) SetFirewall(b *bundle.Bundle) {
 	m.guests.changeRules(vms, func(r *rules) { r.definitions, r.sets, r.local = b.FirewallGroups, b.AddressSets, local })
 }
 
-// SetClusterTags takes the tags of the cluster's VMs that are not in the node's ringo.yaml. It keeps the map.
+// SetClusterTags sets the tags of the cluster's VMs that are not in this node's ringo.yaml. It retains the map.
 func (m *Manager) SetClusterTags(others Tagged) {
 	m.guests.changeRules(nil, func(r *rules) { r.others = others })
 }
 
-// SetGroups gives the NICs of a powered-on VM the groups of its next definition. Those by tags and those by name change
-// together, so that no NIC is open while one replaces the other.
+// SetGroups applies the groups of a powered-on VM's next definition to its NICs. Groups selected by tag and by name
+// change together, so that no NIC is unfiltered while one replaces the other.
 func (m *Manager) SetGroups(v *bundle.VM) {
 	g := &m.guests
 	g.mu.Lock()
@@ -41,7 +41,7 @@ func (m *Manager) SetGroups(v *bundle.VM) {
 	}
 }
 
-// takeGroups notes the keys of a VM's definition that choose the NIC's groups, and reports whether they have changed.
+// takeGroups copies the keys of a VM's definition that select the NIC's groups, and reports whether they have changed.
 func (n *guestNIC) takeGroups(v *bundle.VM) (changed bool) {
 	changed, n.tags = !slices.Equal(n.tags, v.Tags), v.Tags
 	for i := range v.NICs {
@@ -54,7 +54,7 @@ func (n *guestNIC) takeGroups(v *bundle.VM) (changed bool) {
 	return changed
 }
 
-// changeRules changes the rules, and takes the groups of some VMs, by their names.
+// changeRules changes the rules, and updates the groups of the VMs in vms, which is keyed by name.
 func (g *guests) changeRules(vms map[string]*bundle.VM, change func(*rules)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -72,8 +72,8 @@ func (g *guests) changeRules(vms map[string]*bundle.VM, change func(*rules)) {
 	}
 }
 
-// updateFirewall gives a NIC the filter for its groups. With force, it gets one even if memory is short, since
-// rules must not be left out; its table then has the default size at most. The lock is held.
+// updateFirewall installs the filter for a NIC's groups. With force it does so even if memory is short, since rules
+// must never be skipped; the connection table then has at most the default size. The caller holds mu.
 func (g *guests) updateFirewall(n *guestNIC, force bool) error {
 	p, size := g.rules.policyOf(&n.def, n.tags), cmp.Or(n.def.Connections, bundle.DefaultConnections)
 	switch {
@@ -90,7 +90,7 @@ func (g *guests) updateFirewall(n *guestNIC, force bool) error {
 		}
 		f := firewall.New(p, size, g.manager.coarse.now)
 		if n.firewall != nil {
-			_, _ = f.Import(n.firewall.Export()) // what a smaller table has no room for is meant to be lost
+			_, _ = f.Import(n.firewall.Export()) // connections that do not fit a smaller table are dropped
 		}
 		n.dropFirewall()
 		n.firewall, n.tracked, n.asked = f, size, asked

@@ -14,7 +14,7 @@ import (
 // GroupStatus is a group of the firewall as it is in effect on this node.
 type GroupStatus struct {
 	bundle.FirewallGroup
-	// InHits and OutHits count for each rule since it or another of its direction was changed.
+	// InHits and OutHits count the matches of each rule, since the last change of any rule in that direction.
 	InHits, OutHits []uint64
 }
 
@@ -34,7 +34,7 @@ func (m *Manager) FirewallGroups() (all []GroupStatus) {
 	return all
 }
 
-// PeerAddresses are those that a peer of a rule stands for now.
+// PeerAddresses returns the addresses that a rule's peer stands for now.
 func (m *Manager) PeerAddresses(p bundle.Peer) []netip.Prefix {
 	m.guests.mu.Lock()
 	defer m.guests.mu.Unlock()
@@ -71,7 +71,7 @@ func (m *Manager) FirewallStats(v *bundle.VM, i int) (s firewall.Stats, ok bool)
 	return s, false
 }
 
-// problems are the NICs that name a group which the node lacks, or whose keys are not in effect.
+// problems reports the NICs that name a missing group, or whose keys are not in effect.
 func (g *guests) problems() (all []health.Problem) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -41,7 +41,7 @@ type guestNIC struct {
 	asked    int // the size that it was made for
 }
 
-// placement is what a port has from outside its NIC's definition.
+// placement holds the settings of a port that come from its network, not from its NIC's definition.
 type placement struct {
 	sw        *vswitch.Switch
 	mtu, vlan int
@@ -51,7 +51,7 @@ type placement struct {
 
 func (g *guests) init(m *Manager) { g.manager, g.nics = m, map[string]*guestNIC{} }
 
-// add makes the port of a NIC. It is down until it has its place and its firewall.
+// add creates a NIC's port. The port stays down until it is on its switch and has its firewall.
 func (g *guests) add(n *guestNIC) error {
 	w, err := g.networkOf(&n.def)
 	if err != nil {
@@ -77,7 +77,7 @@ func (g *guests) add(n *guestNIC) error {
 	return nil
 }
 
-// admit is update for a new definition, which fails without the memory for its firewall. The lock is held.
+// admit applies a new definition to a NIC. It fails if there is no memory for the NIC's firewall. The lock is held.
 func (g *guests) admit(n *guestNIC) error {
 	if err := g.updateFirewall(n, false); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (g *guests) networkOf(d *bundle.NIC) (*Network, error) {
 	return nil, fmt.Errorf("%w: the network %s could not be made", errdefs.ErrNoDevice, d.Network)
 }
 
-// redefine gives a NIC another definition. After an error it has the last one.
+// redefine changes a NIC's definition. After an error it keeps the old one.
 func (g *guests) redefine(d bundle.NIC, c vswitch.PortConfig) error {
 	defer g.manager.refreshNAT()
 	g.mu.Lock()
@@ -118,19 +118,19 @@ func (g *guests) redefine(d bundle.NIC, c vswitch.PortConfig) error {
 		return errors.Join(err, g.update(n))
 	}
 	if n.applied.mtu != mtu {
-		g.manager.env.Log.Warnf("VM %s: is told of the MTU %d of network %s at its next start", n.vm, n.applied.mtu, d.Network)
+		g.manager.env.Log.Warnf("VM %s: learns the MTU %d of network %s at its next start", n.vm, n.applied.mtu, d.Network)
 	}
 	return nil
 }
 
-// updateAll follows a change of the networks.
+// updateAll updates all ports after a change of the networks.
 func (g *guests) updateAll() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.updateEach()
 }
 
-// updateEach is update for all NICs. The lock is held.
+// updateEach updates all NICs. The lock is held.
 func (g *guests) updateEach() (err error) {
 	for _, n := range g.nics {
 		if failed := g.update(n); failed != nil {
@@ -140,7 +140,7 @@ func (g *guests) updateEach() (err error) {
 	return err
 }
 
-// update gives a NIC its firewall and its place on a switch. The lock is held.
+// update installs a NIC's firewall, and puts its port on the right switch. The caller holds mu.
 func (g *guests) update(n *guestNIC) error {
 	w, err := g.networkOf(&n.def)
 	if err != nil {
@@ -148,7 +148,8 @@ func (g *guests) update(n *guestNIC) error {
 	}
 	_ = g.updateFirewall(n, true) // it cannot fail then
 	now := placement{w.Switch, w.MTU, cmp.Or(n.def.VLAN, w.GuestVLAN()), false, n.firewall}
-	// ringo.yaml refuses this only with the key on, and not for the definition that a VM still runs with.
+	// The check of ringo.yaml catches this only for a network with the key "on", and not for the older definition with
+	// which a VM may still run.
 	if w.parent != nil && (now.vlan != w.GuestVLAN() || len(n.def.Trunk) > 0) {
 		now.vlan, now.confined = w.GuestVLAN(), true
 	}
@@ -168,7 +169,7 @@ func (g *guests) update(n *guestNIC) error {
 	return nil
 }
 
-// find returns a port and its firewall; nil for what there is not.
+// find returns a port and its firewall. Either may be nil.
 func (g *guests) find(port string) (*vswitch.Port, *firewall.Filter) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -13,7 +13,8 @@ import (
 	vswitch "ringo/network/switch"
 )
 
-// learnedSize is that of an encoded address: the NIC's index 1, the VLAN 2, the MAC address 6.
+// learnedSize is the length of an encoded address: 1 byte for the NIC's index, 2 for the VLAN, and 6 for the MAC
+// address.
 const learnedSize = 9
 
 // Learned encodes the extra MAC addresses that a VM has in use, for the destination of its live

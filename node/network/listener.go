@@ -157,7 +157,7 @@ func (d *listener) Close() error {
 	return nil
 }
 
-// Addr implements net.Listener. It is that of the first network.
+// Addr implements net.Listener. It returns the address on the first network.
 func (d *listener) Addr() net.Addr {
 	d.mu.Lock()
 	defer d.mu.Unlock()

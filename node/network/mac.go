@@ -77,9 +77,9 @@ func SharesMAC(all, versions []bundle.VM) bool {
 	return false
 }
 
-// inheritedMACs gives, for each NIC without an address, that of the NIC which it was: the one
-// that has not changed, else the next on the same VLAN or network, else the one at its position.
-// last is nil for a new VM.
+// inheritedMACs returns an address for each NIC of next that has none: the address of the NIC in last from which it
+// descends. That is the NIC that has not changed, or else the next one on the same VLAN or network, or else the one at
+// the same position. last is nil for a new VM.
 func inheritedMACs(last, next *bundle.VM, taken map[string]bool) []string {
 	macs := make([]string, len(next.NICs))
 	if last == nil {

@@ -83,7 +83,7 @@ func (m *Manager) List() []*Network {
 	return m.networks
 }
 
-// NICs are those of the host, used or not.
+// NICs returns the host's NICs, used or not.
 func (m *Manager) NICs() []NIC { return *m.nics.Load() }
 
 // Linkless names the networks that have uplinks, but none with a link.

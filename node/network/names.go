@@ -108,7 +108,7 @@ func (m *Manager) replaceMissingNICs(networks []*Network, records []inventory.Na
 			}
 			if user := slices.IndexFunc(networks, func(o *Network) bool { return slices.Contains(o.Uplinks, nic.Name) }); user < 0 {
 				w.addNIC(nic)
-				m.env.Log.Warnf("network %s: uses %s (%s) in the place of %s, so that the node can be managed", w.Name, nic.Name, nic.MAC, name)
+				m.env.Log.Warnf("network %s: uses %s (%s) instead of %s, so that the node can be managed", w.Name, nic.Name, nic.MAC, name)
 			} else if other == nil {
 				other = networks[user]
 			}

@@ -20,13 +20,12 @@ type gateways struct {
 	account  *budget.Account // of router
 	byName   map[string]*gateway
 	outsides map[*own]*nat.Outside
-	defined  []bundle.VM // those of ringo.yaml
+	defined  []bundle.VM // the VMs in ringo.yaml
 	portals  []netip.AddrPort
 	closed   bool
 }
 
-// SetNAT takes the VMs of a ringo.yaml, whose leases are kept while they are off, and its SANs, which guests
-// must not reach.
+// SetNAT applies a ringo.yaml: its VMs keep their leases while they are off, and its SANs are blocked for guests.
 func (m *Manager) SetNAT(b *bundle.Bundle) {
 	m.gateways.mu.Lock()
 	m.gateways.defined, m.gateways.portals = b.VMs, portalsOf(b)
@@ -34,7 +33,7 @@ func (m *Manager) SetNAT(b *bundle.Bundle) {
 	m.refreshNAT()
 }
 
-// refreshNAT is updateNAT for a caller that has not changed the networks.
+// refreshNAT updates the NAT networks, for a caller that has not changed the networks themselves.
 func (m *Manager) refreshNAT() {
 	if err := m.updateNAT(); err != nil {
 		m.env.Log.Errorf("%v", err)
@@ -84,7 +83,8 @@ func (m *Manager) closeNAT() {
 	m.refreshNAT()
 }
 
-// updateGateway gives a network its gateway, and notes in used through which stack that leaves. The lock is held.
+// updateGateway creates or reconfigures a network's gateway, and records in used the stack through which its traffic
+// leaves. The caller holds gateways.mu.
 func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) (err error) {
 	s := &m.gateways
 	if s.router == nil {
@@ -100,7 +100,7 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 		}
 		s.byName[w.Name] = g
 	}
-	via := wayOut(w, all)
+	via := outsideNetwork(w, all)
 	settings := m.natSettings(w, via, all)
 	if via != nil {
 		settings.Via, used[via.own] = m.outsideOf(via), true
@@ -110,8 +110,8 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 	return m.serveNames(g, w)
 }
 
-// wayOut is the network through which the guests of a NAT network leave; nil if there is none.
-func wayOut(w *Network, all []*Network) *Network {
+// outsideNetwork returns the network through which a NAT network's traffic leaves; nil if there is none.
+func outsideNetwork(w *Network, all []*Network) *Network {
 	var list []bundle.Network
 	for _, o := range all {
 		if o.def.Own.Any() {

@@ -20,7 +20,7 @@ import (
 // GatewayPort is the switch's name for the port of a NAT network's gateway.
 const GatewayPort = "gateway"
 
-// gateway is the node on a NAT network. It lasts while the switch and the subnet stay.
+// gateway is the node's port on a NAT network. It is replaced when the switch or the subnet changes.
 type gateway struct {
 	*nat.Inside
 	manager *Manager
@@ -59,7 +59,7 @@ func (m *Manager) goNames(f func()) {
 	}()
 }
 
-// serveNames gives a gateway a stack for its network's MTU, unless it has one.
+// serveNames starts the gateway's stack and DNS server, unless it has a stack with the network's MTU.
 func (m *Manager) serveNames(g *gateway, w *Network) error {
 	if g.stack != nil && g.mtu == w.MTU {
 		return nil
@@ -114,12 +114,12 @@ func (g *gateway) close() error {
 	return errors.Join(g.port.Close(), g.closeStack())
 }
 
-// upstreams lists the name servers for the guests of a network: those of its way out, else those of the
-// management networks.
+// upstreams lists the name servers for the guests of a network. They come from the network through which it reaches the
+// outside, or else from the management networks.
 func (m *Manager) upstreams(name string) (found []dns.Upstream) {
 	all, list := m.List(), m.withRole(bundle.RoleManagement)
-	if w := byName(all, name); w != nil && wayOut(w, all) != nil {
-		list = slices.Insert(list, 0, wayOut(w, all))
+	if w := byName(all, name); w != nil && outsideNetwork(w, all) != nil {
+		list = slices.Insert(list, 0, outsideNetwork(w, all))
 	}
 	for i := 0; i < len(list) && len(found) == 0; i++ {
 		for _, a := range list[i].own.DNS() {

@@ -11,7 +11,7 @@ import (
 	"ringo/storage/share"
 )
 
-// natSettings describes a NAT network, but for its Via. via may be nil. The lock of the gateways is held.
+// natSettings returns a NAT network's settings, without Via. via may be nil. The caller holds gateways.mu.
 func (m *Manager) natSettings(w, via *Network, all []*Network) nat.Settings {
 	s := nat.Settings{MTU: w.MTU, Domain: w.Domain(), NICs: m.natNICs(w)}
 	for _, f := range w.def.NAT.Forwards {
@@ -54,13 +54,13 @@ func (m *Manager) natSettings(w, via *Network, all []*Network) nat.Settings {
 
 func single(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) }
 
-// Domain is that of the names of a NAT network's VMs.
+// Domain returns the DNS domain in which a NAT network's VMs have their names.
 func (w *Network) Domain() string {
 	return strings.Trim(strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(w.Name)), "-") + ".internal"
 }
 
-// natNICs lists the NICs of a network: those of ringo.yaml in its order, so that a new VM displaces no
-// older one's lease, and then the other running ones.
+// natNICs lists the NICs of a network. The NICs in ringo.yaml come first, in its order, so that a new VM does not take
+// an older one's lease. The NICs of other running VMs follow.
 func (m *Manager) natNICs(w *Network) (all []nat.NIC) {
 	running := m.guests.runningOn(w)
 	for i := range m.gateways.defined {
@@ -97,7 +97,7 @@ func (g *guests) runningOn(w *Network) (all []nat.NIC) {
 	return all
 }
 
-// natNIC adds the addresses of a definition. Its single ones and those of cloud-init are reserved.
+// natNIC adds the addresses of a NIC's definition. Its single addresses and the ones from cloud-init are reserved.
 func natNIC(n nat.NIC, d *bundle.NIC, seeded []netip.Addr) nat.NIC {
 	n.Allowed, n.Seeded = d.Addresses, seeded
 	for _, p := range d.Addresses {

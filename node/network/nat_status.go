@@ -27,7 +27,7 @@ func (w *Network) NAT() *NATStatus {
 		return nil
 	}
 	s := &NATStatus{Status: g.Status(), DNS: g.names.Stats()}
-	if via := wayOut(w, g.manager.List()); via != nil {
+	if via := outsideNetwork(w, g.manager.List()); via != nil {
 		s.Via, s.Addresses = via.Name, via.ipv4Addresses()
 	}
 	for _, u := range g.names.Upstreams() {
@@ -45,7 +45,7 @@ func (w *Network) ipv4Addresses() (all []netip.Addr) {
 	return all
 }
 
-// natProblems are those of the NAT networks whose guests lack a way out, names or addresses.
+// natProblems reports the NAT networks whose guests lack a route to the outside, name service, or addresses.
 func (m *Manager) natProblems() (problems []health.Problem) {
 	all := m.List()
 	for _, w := range all {
@@ -61,7 +61,8 @@ func (m *Manager) natProblems() (problems []health.Problem) {
 	return problems
 }
 
-// wayOutProblems returns sentences without their subject. With nat-via, a network without a gateway is taken as meant.
+// wayOutProblems returns why guests cannot reach the outside, as sentences without a subject. With nat-via, a network
+// without a gateway is assumed to be intended.
 func (g *gateway) wayOutProblems(w *Network, all []*Network) (texts []string) {
 	say := func(format string, args ...any) { texts = append(texts, fmt.Sprintf(format, args...)) }
 	for _, o := range all {
@@ -69,7 +70,7 @@ func (g *gateway) wayOutProblems(w *Network, all []*Network) (texts []string) {
 			say("overlaps the subnet of network %s; give it another one than %v", o.Name, g.subnet)
 		}
 	}
-	via := wayOut(w, all)
+	via := outsideNetwork(w, all)
 	if via == nil {
 		say("has no way out, since the node has no IPv4 address on a management network; set nat-via")
 		return texts

@@ -33,7 +33,7 @@ func (n *NIC) Queues() []ether.QueueStats {
 	return nil
 }
 
-// Speed is that of the NIC's link in Mbit/s; 0 if its driver does not know it.
+// Speed returns the speed of the NIC's link in Mbit/s; 0 if its driver does not know it.
 func (n *NIC) Speed() int {
 	if r, ok := n.Link.(ether.Rated); ok {
 		return r.Speed()
@@ -55,7 +55,7 @@ type Network struct {
 	linkMTU int
 	nics    []*NIC   // in the order of Uplinks
 	own     *own     // nil if the node has no address here
-	ownVia  *Network // has the node's own port in the place of this one; see replaceMissingNICs
+	ownVia  *Network // carries the node's own port instead of this network; see replaceMissingNICs
 	bonded
 
 	gateway atomic.Pointer[gateway] // nil without NAT
@@ -70,7 +70,7 @@ func switchConfig(w *Network) vswitch.Config {
 	return vswitch.Config{MTU: w.linkMTU, Aggregate: b.Mode == bundle.BondLACP, Static: b.Mode == bundle.BondStatic, Hash: hashLayers[b.Hash]}
 }
 
-// Ports lists those of the switch that are in this network.
+// Ports lists the switch's ports that are in this network.
 func (w *Network) Ports() []*vswitch.Port {
 	return slices.DeleteFunc(w.Switch.Ports(), func(p *vswitch.Port) bool { return cmp.Or(p.Group(), w.Carrier().Name) != w.Name })
 }
@@ -83,12 +83,12 @@ func (w *Network) UplinkStats() vswitch.Stats {
 	return w.Switch.UplinkStats()
 }
 
-// Definition is that of ringo.yaml. It must not be changed.
+// Definition returns the network's entry in ringo.yaml. It must not be changed.
 func (w *Network) Definition() *bundle.Network { return &w.def }
 
-// newNetworks gives networks their NICs, or their parents, and no switches yet. One of last whose uplinks are written
-// as before keeps its NICs. An uplink that is missing or that another network has is an error, and
-// the network goes on without it.
+// newNetworks resolves the networks' NICs or parents, but creates no switches. A network whose uplinks are spelled as
+// in last keeps its NICs. An uplink that is missing or belongs to another network is reported as an error, and the
+// network works without it.
 func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network, error) {
 	all := make([]*Network, len(list))
 	var errs []error

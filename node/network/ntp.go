@@ -34,7 +34,7 @@ func (m *Manager) timeProblems() []health.Problem {
 	return nil
 }
 
-// timeServers are those of ringo.yaml, else those that DHCP tells of.
+// timeServers returns the time servers in ringo.yaml, or else the ones that DHCP names.
 func (m *Manager) timeServers() []string {
 	if list := m.env.Node().NTP; len(list) > 0 {
 		return slices.Clone(list)

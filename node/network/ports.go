@@ -44,7 +44,7 @@ func (m *Manager) Reconfigure(v *bundle.VM, i int) error {
 	return m.guests.redefine(v.NICs[i], c)
 }
 
-// portConfig is what a NIC's own keys say. Its network and its firewall add to that.
+// portConfig returns the port settings from a NIC's own keys. Its network and its firewall add more.
 func portConfig(v *bundle.VM, i int) (vswitch.PortConfig, error) {
 	d := &v.NICs[i]
 	mac, err := MACOf(v, i)

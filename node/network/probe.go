@@ -27,7 +27,7 @@ func (w *Network) HasLink() bool {
 	return c.ownVia != nil || len(c.links) > 0 && !c.linkless()
 }
 
-// beaconPorts numbers the ports of beacons, of which two checks at once have two.
+// beaconPorts numbers the ports of beacons, so that concurrent checks get different ones.
 var beaconPorts atomic.Uint32
 
 // Beacon runs a test of the VLAN of a network's guests until ctx ends, on a port like theirs. It fills in b's MAC

@@ -28,7 +28,7 @@ type strays struct {
 	last   time.Time
 }
 
-// Problems are those of the bonds, as of the last CheckBonds, and of missing uplinks and time servers.
+// Problems reports faulty bonds, as of the last CheckBonds, and missing uplinks and time servers.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, w := range m.List() {
 		if texts := w.problems.Load(); texts != nil {

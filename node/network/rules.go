@@ -27,7 +27,7 @@ func (t Tagged) Add(v *bundle.VM) {
 type rules struct {
 	definitions []bundle.FirewallGroup
 	sets        []bundle.AddressSet
-	// local is of the VMs in the node's ringo.yaml, and others of the rest of the cluster's.
+	// local describes the VMs in the node's ringo.yaml, and others describes the cluster's other VMs.
 	local, others Tagged
 	groups        []*group
 	named         map[bundle.Peer]*firewall.Set // the address sets and tags that rules name
@@ -43,8 +43,8 @@ func rulesOf(d *bundle.FirewallGroup) [2][]bundle.FirewallRule {
 	return [2][]bundle.FirewallRule{conntrack.In: d.In, conntrack.Out: d.Out}
 }
 
-// compile follows the definitions and the addresses, and reports whether a group has changed. A direction keeps its
-// hits while only addresses change.
+// compile rebuilds the groups from the definitions and addresses, and reports whether any has changed. A direction
+// keeps its hit counts if only addresses have changed.
 func (r *rules) compile() (changed bool) {
 	var all []*group
 	lastSets := r.named
@@ -76,7 +76,8 @@ func sameRule(a, b bundle.FirewallRule) bool {
 		slices.EqualFunc(a.Services, b.Services, func(x, y bundle.Service) bool { return slices.Equal(x.Ranges, y.Ranges) })
 }
 
-// resolveSets adds the address sets and tags of some rules to named, and reports whether all are as in last.
+// resolveSets adds the address sets and tags that the rules refer to into named, and reports whether all are unchanged
+// from last.
 func (r *rules) resolveSets(list []bundle.FirewallRule, last map[bundle.Peer]*firewall.Set) (same bool) {
 	same = true
 	for _, d := range list {
@@ -123,7 +124,7 @@ func (r *rules) resolve(list []bundle.FirewallRule) (all []firewall.Rule) {
 	return all
 }
 
-// addresses are those that a peer stands for, in order.
+// addresses returns the addresses that a peer stands for, in order.
 func (r *rules) addresses(p bundle.Peer) (all []netip.Prefix) {
 	if p.Prefix.IsValid() {
 		return []netip.Prefix{p.Prefix}
@@ -136,7 +137,8 @@ func (r *rules) addresses(p bundle.Peer) (all []netip.Prefix) {
 	return slices.Compact(all)
 }
 
-// groupsOf lists the groups of a NIC in the order of their rules, and those that it names in vain.
+// groupsOf returns a NIC's groups in the order in which their rules apply, and the names of its groups that do not
+// exist.
 func (r *rules) groupsOf(d *bundle.NIC, tags []string) (all []*group, missing []string) {
 	for _, name := range d.Firewall {
 		if g := r.group(name); g == nil {
@@ -153,7 +155,7 @@ func (r *rules) groupsOf(d *bundle.NIC, tags []string) (all []*group, missing []
 	return all, missing
 }
 
-// closed stands in for a group that is missing, since that may have denied anything.
+// closed replaces a missing group. It denies everything, since the missing group may have denied anything.
 var closed = firewall.Compile("", nil, nil)
 
 // policyOf returns the chains of a NIC.

@@ -8,7 +8,7 @@ import (
 	"ringo/node/errdefs"
 )
 
-// Carrier is the network that has this one's switch and uplinks: its parent, or itself.
+// Carrier returns the network that owns this one's switch and uplinks: its parent, or itself.
 func (w *Network) Carrier() *Network {
 	if w.parent != nil {
 		return w.parent
@@ -16,8 +16,8 @@ func (w *Network) Carrier() *Network {
 	return w
 }
 
-// GuestVLAN is the VLAN of the NICs that name none. Where the node has addresses and the network its own
-// uplinks, the key vlan is only the node's.
+// GuestVLAN returns the VLAN for NICs that name none. On a network with its own uplinks and with addresses of the node,
+// the key vlan applies only to the node.
 func (w *Network) GuestVLAN() int {
 	if w.parent == nil && w.def.Own.Any() {
 		return 0
@@ -25,8 +25,9 @@ func (w *Network) GuestVLAN() int {
 	return w.def.Own.VLAN
 }
 
-// holderOfUplinks returns the one of the earlier networks that has all uplinks of a network with a VLAN; nil if
-// there is none. A later one would not have them after a restart. Of a NIC that is missing, it must have the name.
+// holderOfUplinks returns the earlier network that already has all uplinks of w, a network with a VLAN; nil if there is
+// none. Only earlier networks count, since they get their NICs first after a restart. A missing NIC is matched by its
+// name.
 func holderOfUplinks(earlier []*Network, w *Network, nics []NIC) *Network {
 	if w.def.Own.VLAN == 0 || len(w.def.Uplinks) == 0 {
 		return nil
@@ -46,7 +47,7 @@ func holderOfUplinks(earlier []*Network, w *Network, nics []NIC) *Network {
 	return nil
 }
 
-// linkParents follows the keys on, and gives each switch the MTU of its largest network.
+// linkParents resolves each network's key "on", and sets each switch's MTU to the largest MTU of its networks.
 func linkParents(all []*Network) {
 	for _, w := range all {
 		if on := byName(all, w.def.On); on != nil && w.def.On != "" {
@@ -73,7 +74,7 @@ func checkGuestVLAN(old, w *Network) error {
 		return fmt.Errorf("VLAN %d of network %s is %w for VMs, which would become untagged: with addresses and uplinks of its own, vlan is only "+
 			"the node's; keep the uplinks in another network, and put this one on that", old.GuestVLAN(), w.Name, errdefs.ErrInUse)
 	case w.parent == nil && old.def.Has(bundle.RoleGuests):
-		return fmt.Errorf("network %s is %w for untagged VMs, which would move into VLAN %d: without addresses, vlan is that of the VMs; "+
+		return fmt.Errorf("network %s is %w for untagged VMs, which would move into VLAN %d: without addresses, vlan applies to the VMs; "+
 			"remove vlan too", w.Name, errdefs.ErrInUse, w.GuestVLAN())
 	}
 	return nil
@@ -82,7 +83,7 @@ func checkGuestVLAN(old, w *Network) error {
 // HasGuestOnlyVLAN reports whether the network has a vlan without addresses, which releases before 0.4 refuse.
 func (w *Network) HasGuestOnlyVLAN() bool { return w.def.Own.VLAN != 0 && !w.def.Own.Any() }
 
-// AddsVLANNetwork reports whether a list makes a network a VLAN for its VMs that is none now, or only for them.
+// AddsVLANNetwork reports whether list newly makes some network a VLAN for its VMs, or a VLAN for them alone.
 func (m *Manager) AddsVLANNetwork(list []bundle.Network) bool {
 	last := m.List()
 	next, _ := newNetworks(list, m.NICs(), last)

@@ -10,7 +10,7 @@ import (
 	"ringo/network/packet"
 )
 
-// ManagementPort is that of the page and the API.
+// ManagementPort is the TCP port of the page and the API.
 const ManagementPort = bundle.ManagementPort
 
 // sourceFilter lets only the allowed sources and the cluster's members reach the management port. It has no state,

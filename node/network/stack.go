@@ -32,8 +32,8 @@ type own struct {
 	started time.Time
 }
 
-// updateStack gives the node its own addresses on a network, if it is to have any. announce tells the
-// neighbours of new ones.
+// updateStack configures the node's own addresses on a network, if it has any. With announce, new addresses are
+// announced to the neighbours.
 func (m *Manager) updateStack(w *Network, announce bool) error {
 	o := &w.def.Own
 	if w.own != nil {
@@ -105,8 +105,8 @@ func (m *Manager) keepsStack(w, next *Network) bool {
 		was.VLAN == is.VLAN && was.DHCP == is.DHCP && was.SLAAC == is.SLAAC && was.HasIPv6() == is.HasIPv6()
 }
 
-// ownMAC is the address of the network's first uplink, so that the node is known by the label on
-// its NIC. A network on another one derives its own from that, and one without an uplink from names.
+// ownMAC returns the node's MAC address on a network. It is the first uplink's address, which is printed on the NIC. A
+// network on a parent derives its address from the parent's, and a network without uplinks derives it from names.
 func (m *Manager) ownMAC(w *Network) ether.MAC {
 	if uplinks := w.Carrier().Uplinks; len(uplinks) > 0 {
 		if nic, err := findNIC(m.NICs(), uplinks[0]); err == nil && w.parent == nil {
@@ -118,7 +118,7 @@ func (m *Manager) ownMAC(w *Network) ether.MAC {
 	return derivedMAC(fmt.Sprintf("ringo node %s on %s", m.env.Node().Name, w.Name))
 }
 
-// Addresses are those that the node has on the network now.
+// Addresses returns the addresses that the node has on the network now.
 func (w *Network) Addresses() []netip.Prefix {
 	if w.own == nil {
 		return nil
@@ -173,8 +173,8 @@ func (m *Manager) UplinksFor(role bundle.Role) (all []*NIC) {
 // Bulk is the network for Dial of a TCP connection that carries disks or memory.
 const Bulk = stack.Bulk
 
-// Dial connects to HOST:PORT by the networks of a role. TCP for storage and migration is Bulk, and that for
-// heartbeat is marked as network control.
+// Dial connects to HOST:PORT over the networks of a role. TCP connections for storage and migration are Bulk. Heartbeat
+// connections are marked as network control.
 func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -192,8 +192,9 @@ func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address s
 	return route(list, host).own.Dial(ctx, network, address)
 }
 
-// DialNAS is Dial by the networks with the role storage or management: a NAS for ISOs and backups is often on the
-// latter only. If neither has the host's subnet or a route to it, a gateway of the former is preferred.
+// DialNAS connects to a NAS through a network with the role storage or management. A NAS for ISOs and backups is often
+// only on a management network. If no such network has the host's subnet or a route to it, a storage network's gateway
+// is preferred.
 func (m *Manager) DialNAS(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {

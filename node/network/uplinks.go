@@ -18,7 +18,7 @@ type UnusableUplink struct {
 	Err     error
 }
 
-// unusable lists the uplinks of the i-th network that it has not got.
+// unusable returns the uplinks that network i names but did not get.
 func unusable(all []*Network, i int, nics []NIC) (found []UnusableUplink) {
 	if w := all[i]; w.parent != nil {
 		if w.def.Bond != (bundle.Bond{}) && w.def.Bond.Complete() != w.parent.def.Bond.Complete() {
@@ -31,7 +31,7 @@ func unusable(all []*Network, i int, nics []NIC) (found []UnusableUplink) {
 		nic, err := findNIC(nics, name)
 		for j, other := range all {
 			if err == nil && j != i && slices.Contains(other.Uplinks, nic.Name) {
-				err = fmt.Errorf("%w by network %s; to share its uplinks, give this network a vlan, and on: %[2]s in the place of uplinks", errdefs.ErrInUse, other.Name)
+				err = fmt.Errorf("%w by network %s; to share its uplinks, give this network a vlan, and on: %[2]s instead of uplinks", errdefs.ErrInUse, other.Name)
 			}
 		}
 		if err != nil {
@@ -41,7 +41,7 @@ func unusable(all []*Network, i int, nics []NIC) (found []UnusableUplink) {
 	return found
 }
 
-// NewUnusable lists the unusable uplinks that a list adds to the present networks.
+// NewUnusable returns the uplinks that are unusable in list, but not in the present networks.
 func (m *Manager) NewUnusable(list []bundle.Network) (found []UnusableUplink) {
 	last, nics := m.List(), m.NICs()
 	next, _ := newNetworks(list, nics, last)
@@ -56,7 +56,7 @@ func (m *Manager) NewUnusable(list []bundle.Network) (found []UnusableUplink) {
 	return found
 }
 
-// uplinkProblems are those of the networks that have got none of their uplinks. The NIC of a driver VM comes late.
+// uplinkProblems reports the networks that have none of their uplinks. The NIC of a driver VM appears late.
 func (m *Manager) uplinkProblems() (problems []health.Problem) {
 	all := m.List()
 	for i, w := range all {

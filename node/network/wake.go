@@ -19,7 +19,8 @@ func (m *Manager) Wake(targets []ether.MAC) (networks []string) {
 	return networks
 }
 
-// wake sends in the node's own VLAN, or without an address in that of the guests.
+// wake sends the wake-up frames in the node's own VLAN. If the node has no address on the network, it uses the guests'
+// VLAN.
 func (w *Network) wake(from ether.MAC, targets []ether.MAC) error {
 	var frames []ether.Frame
 	for _, to := range targets {

@@ -6,6 +6,6 @@
 // All of it runs in a bubble of testing/synctest: the guest waits by HLT, so
 // that synctest.Wait returns when nothing is left to be done.
 //
-// Sources: those of hv/hvtest; Multiboot Specification 0.6.96 section 3.1 "OS
-// image format"; Intel 8259A datasheet, "Initialization Command Words".
+// Sources: the same as hv/hvtest has; Multiboot Specification 0.6.96 section 3.1 "OS image format"; Intel 8259A
+// datasheet, "Initialization Command Words".
 package nodetest

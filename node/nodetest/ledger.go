@@ -13,7 +13,7 @@ type LedgerRecord struct {
 	Logged uint32
 	Boot   uint32 // the first Request since the guest's start
 	Count  uint32 // of requests since then
-	Writes uint32 // those of them that were Logged
+	Writes uint32 // how many of them were Logged
 	Errors uint32 // stale pages, stale reads of sector 0, and failed disk requests
 	TSC    uint64
 	// Hashes[n%64] is a hash of the first n requests and their times.

@@ -25,7 +25,7 @@ import (
 // arenaSize is the least that a machine has for VMs, tables and vCPUs together.
 const arenaSize = 256 << 20
 
-// diskSize is that of sda, the machine's disk.
+// diskSize is the size of sda, the machine's disk.
 const diskSize = 16 << 20
 
 // Machine is a node's machine.

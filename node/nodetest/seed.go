@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Seed is a new one for a random test, or that of RINGO_SEED, which repeats what
-// a failure has printed as far as the scheduler does.
+// Seed returns a new seed for a random test, or the value of RINGO_SEED. The seed that a failure has printed repeats
+// that failure, as far as the scheduler does.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
 	seed := rand.Uint64()

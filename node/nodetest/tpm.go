@@ -13,7 +13,7 @@ import (
 	"ringo/node"
 )
 
-// TPM returns the guest's side of the TPM of a VM that is on. Its engine is that of tpmtest.
+// TPM returns the guest's side of a powered-on VM's TPM, which has tpmtest's engine.
 func TPM(t *testing.T, n *node.Node, name string) tpmtest.Driver {
 	v, err := n.VMs.Find(name)
 	require.NoError(t, err)

@@ -132,7 +132,7 @@ func (m *Manager) explain(s *Spec, size uint64, g grant, err error) error {
 	}
 	unswapped := g.ram - s.Device - s.Min
 	if unswapped == 0 {
-		return &Refusal{r.Error() + "; lower its memory-min, or that of other VMs"}
+		return &Refusal{r.Error() + "; lower the memory-min of this VM or of others"}
 	}
 	why := fmt.Sprintf("swap has %s left for its %s", mib(m.available(nil).swap), mib(size))
 	if problem := m.swap.problem(); problem != nil && m.swap.get() == nil {

@@ -103,8 +103,8 @@ func (g *Guest) wantedSize(p balance.Plan) (size uint64) {
 	return size
 }
 
-// mayGrow is canGrow for the balancer, which logs the first of a row of refusals. A refusal may cost a
-// garbage collection, so it is not repeated at once.
+// mayGrow asks canGrow on behalf of the balancer, and logs the first of a row of refusals. A refusal may cost a garbage
+// collection, so the question is not repeated at once.
 func (g *Guest) mayGrow(size uint64) bool {
 	if time.Since(g.refusedAt) < refusalTime {
 		return false

@@ -37,7 +37,7 @@ type Env struct {
 	RandomEviction bool
 }
 
-// Settings are those of the node.
+// Settings are the node's settings for dynamic memory.
 type Settings struct {
 	Node     string
 	Swap     string // describes the swap; "" for none

@@ -48,8 +48,8 @@ var coldSteps = []step{
 	{memory.SwapResident, memory.ColdAge},
 }
 
-// stepsOf are those from one tier to another, for pages of at least each age. Compressed pages go to swap
-// after resident ones of the same age were compressed, since a refault from swap costs most.
+// stepsOf returns the steps from one tier to another, for pages of at least each age. Compressed pages go to swap only
+// after resident pages of the same age were compressed, since a refault from swap costs most.
 func stepsOf(first, last memory.Tier, ages ...memory.Age) (steps []step) {
 	for _, age := range ages {
 		for to := first; to <= last; to++ {
@@ -71,8 +71,8 @@ var (
 	warmSteps     = slices.Concat(zeroSteps, compressOlder, swapOlder, idleSteps, hotSteps)
 )
 
-// idlePasses take idle pages, the older first: beyond targets, and then within those of VMs that do not
-// refault. The latter compress all their idle pages before any go to swap, which may be slow.
+// idlePasses take idle pages, the older first. They begin with memory beyond the VMs' targets, and then go within the
+// targets of VMs that do not refault. Such VMs compress all their idle pages before any go to swap, which may be slow.
 var idlePasses = []struct {
 	allowed excess
 	steps   []step

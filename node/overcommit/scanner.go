@@ -30,7 +30,7 @@ func (m *Manager) scan(ctx context.Context) {
 	}
 }
 
-// evictRandomly is Env.RandomEviction.
+// evictRandomly evicts random pages, as Env.RandomEviction asks.
 func (m *Manager) evictRandomly(ctx context.Context) {
 	const randomTime = 50 * time.Millisecond
 	for allowed := (map[*Guest]time.Duration{}); wait.Sleep(ctx, randomTime); {

@@ -16,7 +16,7 @@ import (
 	"ringo/node/store"
 )
 
-// Times are those of a trial.
+// Times has the durations of a trial.
 type Times struct {
 	Delay  time.Duration // between the change and its effect
 	Settle time.Duration // from then until the cluster has noticed that a link is gone

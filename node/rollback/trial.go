@@ -152,9 +152,9 @@ func (t *trial) changed() (names []string) {
 	return names
 }
 
-// Withhold keeps a ringo.yaml that is made again and again, as that of a cluster, from repeating the
-// change that was rolled back: those networks become as they are in now. It gives the reason for
-// that, or nothing if next does not repeat the change.
+// Withhold keeps a change that was rolled back from returning. A cluster generates a node's ringo.yaml again and again,
+// and would repeat the change. Withhold resets those networks in next to what they are in now. It returns the reason,
+// or "" if next does not repeat the change.
 func (g *Guard) Withhold(now, next *settings.Tree) string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -20,7 +20,7 @@ func (m *Machine) env() hvtest.Env {
 	return hvtest.Env{Frames: m.HV.Frames, TSC: m.HV.TSC, TSCHz: m.HV.TSCHz}
 }
 
-// on calls f while guests run only on some CPUs. It returns an error if they have not run there.
+// on confines guests to cpus while it calls f. It fails if no guest has run there.
 func (m *Machine) on(cpus []int, f func() error) error {
 	ticks := func() (sum uint64) {
 		for _, cpu := range cpus {
@@ -39,7 +39,7 @@ func (m *Machine) on(cpus []int, f func() error) error {
 
 func (c Cores) String() string { return fmt.Sprintf("%s (%s)", cpuList(c.CPUs), c.Kind) }
 
-// cpuList names ascending CPUs by their ranges.
+// cpuList formats ascending CPU numbers as ranges.
 func cpuList(cpus []int) string {
 	if len(cpus) == 1 {
 		return fmt.Sprint("CPU ", cpus[0])

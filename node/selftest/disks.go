@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// A disk is read at so many places from its start to its end.
+	// samples is the number of places, spread over a disk, at which it is read.
 	samples     = 8
 	sampleBytes = 1 << 20
 	// pieceBytes is the size of the parallel requests that read each sample again.
@@ -72,7 +72,7 @@ func checkDisk(d block.Disk) (Status, string) {
 		return Warning, "it has no medium"
 	}
 	size, sector := min(sampleBytes, info.Size), uint64(info.Sector)
-	// A disk that hangs keeps its buffers, so it gets a small one first.
+	// A hung request keeps its buffer for ever, so the first read is small.
 	if err := block.ReadAt(d, make([]byte, sector), 0); err != nil && !errors.Is(err, block.ErrFenced) {
 		return Failed, fmt.Sprintf("at byte 0: %v", err)
 	}

@@ -27,7 +27,7 @@ type Finding struct {
 	Detail string // lines for developers
 }
 
-// Findings collects those of a check. Any goroutine may use it.
+// Findings collects the findings of one check. Any goroutine may use it.
 type Findings struct {
 	check string
 	mu    sync.Mutex

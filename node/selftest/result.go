@@ -20,7 +20,7 @@ type Result struct {
 	Summary, Details string
 }
 
-// Status is that of the worst finding.
+// Status returns the status of the worst finding.
 func (r *Result) Status() Status { return worst(r.Findings) }
 
 // Verdict is the result in a few words.

@@ -14,7 +14,7 @@ const (
 	// lateTimer is well above the exit from any C-state.
 	lateTimer = 2 * time.Millisecond
 
-	// The clock is compared with so many seconds of the RTC, and may differ by rateTolerance.
+	// The clock is compared with the RTC over rtcSeconds, and may differ by rateTolerance.
 	rtcSeconds    = 3
 	rateTolerance = 0.005
 )

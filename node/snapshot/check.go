@@ -37,7 +37,7 @@ func (m *Manager) Support(vmName string) (maxName int, obstacle, err error) {
 	if len(m.env.Pools.Stores()) == 0 {
 		obstacle = errNoPool(vmName)
 	} else if maxName == 0 {
-		obstacle = fmt.Errorf("VM %s: %w: its name, or that of a volume, leaves no room for a snapshot's", vmName, bundle.ErrValue)
+		obstacle = fmt.Errorf("VM %s: %w: its name or a volume's name leaves no room for a snapshot's", vmName, bundle.ErrValue)
 	}
 	return maxName, obstacle, nil
 }
@@ -81,7 +81,8 @@ func errNoPool(vmName string) error {
 	return fmt.Errorf("VM %s: %w: a snapshot lies in one; name a disk for it in ringo.yaml: pools", vmName, storage.ErrNoPool)
 }
 
-// maxNameOf is what the names of a VM's checkpoint and volumes leave for that of a snapshot.
+// maxNameOf returns how long the name of a VM's snapshot may be. It must fit into the names of the checkpoint and of
+// the volumes' snapshots.
 func maxNameOf(d *bundle.VM) int {
 	longest := len(d.Name) + len(suffix) + 1
 	for i := range d.Disks {

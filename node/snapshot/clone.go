@@ -41,7 +41,7 @@ type Clone struct {
 	volumes    []copied
 }
 
-// copied is a volume and the name of its copy, both with that of the pool.
+// copied names a volume and its copy, both as POOL/NAME.
 type copied struct {
 	from, to string
 	readOnly bool
@@ -51,7 +51,7 @@ type copied struct {
 // CloneOptions say what is cloned, and how.
 type CloneOptions struct {
 	Snapshot string // "": the VM as it is
-	Pool     string // of the new volumes; "": those of the originals
+	Pool     string // of the new volumes; "": each stays in its original's pool
 	Linked   bool   // share the data of a template
 	Decrypt  bool   // volumes of an encrypted pool may go to a plain one
 }
@@ -91,10 +91,10 @@ func (c *Clone) Close() {
 // Source is the definition of the original.
 func (c *Clone) Source() *bundle.VM { return c.source }
 
-// Notes are what the user has to know of the clone, after Run.
+// Notes returns remarks for the user. It is called after Run.
 func (c *Clone) Notes() []string { return c.notes }
 
-// Definition is that of the clone.
+// Definition returns the clone's definition.
 func (c *Clone) Definition() []byte { return c.definition }
 
 // SetDefinition replaces it, before Run.
@@ -202,7 +202,8 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 	return nil
 }
 
-// snapshot takes one of the running original's disks. It expires, in case the node fails before it is deleted.
+// snapshot snapshots the running original's disks. The snapshot has an expiry, in case the node fails before it is
+// deleted.
 func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
 	if !vm.SameDevices(c.source, c.of.Definition()) {
 		return "", fmt.Errorf("VM %s: %w: it was changed just now; try again", c.of.Name(), hv.ErrState)

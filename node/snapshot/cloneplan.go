@@ -104,8 +104,8 @@ func (c *Clone) planDisk(i int) error {
 	return err
 }
 
-// copyName finds an unused name for the copy of a volume: the clone's name replaces that of the
-// original in it, or goes before it.
+// copyName finds an unused name for the copy of a volume. If the volume's name begins with the original VM's name, the
+// clone's name replaces that part. Otherwise the clone's name is put in front.
 func (c *Clone) copyName(in, name string) (string, error) {
 	in += "/"
 	p, _, err := c.env.Pools.Volume(in)
@@ -126,9 +126,11 @@ func (c *Clone) copyName(in, name string) (string, error) {
 	}
 }
 
-// rename makes the clone's definition from the original's. It loses its UUID and its MAC addresses, so
-// that it gets new ones. That of a VM does not start with the node, since the guest still has the original's
-// IP addresses and jobs. That of a template loses the host name and the addresses instead.
+// rename makes the clone's definition from the original's. The clone loses the UUID and the MAC addresses, so that it
+// gets new ones.
+//
+// The clone of a VM does not start with the node, since its guest still has the original's IP addresses and jobs. The
+// clone of a template loses the host name and the IP addresses instead.
 func (c *Clone) rename(text []byte) ([]byte, error) {
 	top, err := yamltext.Parse(text, yamltext.ConfigValues(text))
 	if err != nil {

@@ -397,7 +397,7 @@ func (e *Export) Disk(i int, from uint64, changes bool) (func(io.Writer) error, 
 	return func(w io.Writer) error { return sparse.WriteDelta(w, d, from, size, ranges) }, nil
 }
 
-// AbortReads fails the reads that wait for their disks. Those of a guest that shares one go on.
+// AbortReads fails the export's reads that wait for their disks. The reads of a guest that uses the same disk go on.
 func (e *Export) AbortReads() {
 	for _, d := range e.disks {
 		d.Disk.Abort(func(r *block.Request) bool {

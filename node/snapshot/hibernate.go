@@ -21,10 +21,12 @@ import (
 	"ringo/storage/pool"
 )
 
-// A hibernated VM has the snapshot v1.SavedState, with memory. It is deleted before the guest runs on, so a state is
-// never resumed twice. The snapshots of the disks tell whether something else has written to those meanwhile.
+// A hibernated VM has the snapshot v1.SavedState, with memory. That snapshot is deleted before the guest runs on, so a
+// state is never resumed twice. Its snapshots of the disks show whether something else has written to the disks
+// meanwhile. docs/internals/hibernation.md has the steps and the failure cases.
 
-// probe names the snapshots of volumes that are compared with those of the saved state. It is no longer than that name.
+// probe is the name of the temporary snapshots that are compared with the saved state's. It is not longer than
+// v1.SavedState, so it fits wherever that name does.
 const probe = "saved+probe"
 
 // Hibernate saves the memory and devices of a VM that is on, and powers it off.
@@ -58,7 +60,7 @@ func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
 	return err
 }
 
-// CheckHibernate finds what would make Hibernate fail at once.
+// CheckHibernate returns the error with which Hibernate would fail at once, or nil.
 func (m *Manager) CheckHibernate(v *vm.VM) error {
 	d := v.Definition()
 	switch err := vm.CheckSavable(d); {
@@ -106,8 +108,8 @@ func (m *Manager) savedStatesIn(vm string) (all []storage.NamedStore) {
 	return all
 }
 
-// isSavedByNamesake reports whether the saved state in a pool is known to be another VM's. That takes a list of the
-// VM's snapshots, or Tidy.
+// isSavedByNamesake reports whether the saved state in a pool is known to belong to another VM of the same name. It
+// waits for no disk, so it knows that only after a list of the VM's snapshots, or Tidy, has read the header.
 func (m *Manager) isSavedByNamesake(in, vm string) bool {
 	p, name := m.env.Pools.ClusterPool(in), checkpointName(vm, v1.SavedState)
 	if v, err := m.env.VMs.Find(vm); p == nil || err != nil || v.IsHA() {
@@ -122,8 +124,8 @@ func (m *Manager) isSavedByNamesake(in, vm string) bool {
 	return a != nil && err == nil && o.leavesToNamesake(a)
 }
 
-// CheckProtect refuses HA to a VM whose saved state only this node can read. It would boot on another node, and
-// resume that old state when it is back.
+// CheckProtect refuses HA for a VM whose saved state only this node can read. The VM would boot on another node, and
+// then resume the stale state when it returns here.
 func (m *Manager) CheckProtect(name string) error {
 	if slices.ContainsFunc(m.savedStatesIn(name), func(p storage.NamedStore) bool { return m.env.Pools.ClusterPool(p.Name) == nil }) {
 		return vm.ErrHibernated(name, "turn HA on while its memory is in a local pool")
@@ -146,7 +148,7 @@ func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
 	defer m.jobs.begin(v.Name())()
 	s, err := m.find(v.Name(), v1.SavedState)
 	switch {
-	case errors.Is(err, ErrNotFound): // it is that of a namesake
+	case errors.Is(err, ErrNotFound): // the saved state belongs to another VM of this name
 		return false, nil
 	case err != nil:
 		return false, err
@@ -175,7 +177,7 @@ func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
 	if err := restoreCPU(v, s.about); err != nil {
 		return err
 	}
-	in, err := v.ArriveAs([]byte(s.about.Definition), s.about.Nested)
+	in, err := v.ReceiveSavedState([]byte(s.about.Definition), s.about.Nested)
 	if err != nil {
 		return err
 	}
@@ -198,7 +200,7 @@ func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
 	return err
 }
 
-// load gives a VM the memory and the devices of a checkpoint.
+// load restores a VM's memory and devices from a checkpoint.
 func (m *Manager) load(in *vm.Incoming, full string) error {
 	p, volume, err := m.env.Pools.Volume(full)
 	if err != nil {

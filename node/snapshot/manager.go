@@ -130,13 +130,14 @@ func errForeign(vm, name string) error {
 		"or give this VM all such snapshots with: ringoctl snapshot adopt %[1]s", vm, name, errdefs.ErrInUse)
 }
 
-// listByName lists the snapshots of all VMs that have had a name, except those of namesakes.
+// listByName lists the snapshots of all VMs that have had a name. It omits the snapshots of another node's VM with that
+// name.
 func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 	all, _, err := m.listCheckpoints(vm)
 	return all, err
 }
 
-// listCheckpoints is listByName, and also returns the superseded checkpoints.
+// listCheckpoints returns the same snapshots as listByName, and also the superseded checkpoints.
 func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 	o, err := m.owner(vm)
 	if err != nil {
@@ -178,7 +179,7 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 	return all, others, nil
 }
 
-// findParts sums up the snapshots of the disks, and notes one that is not among the volumes.
+// findParts adds up the sizes of the disks' snapshots, and records one that is missing.
 func (s *Snapshot) findParts(used map[string]uint64) {
 	if s.about == nil {
 		return
@@ -260,7 +261,8 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 	return nil, fmt.Errorf("VM %s: %w: %q; there are: %s", vm, ErrNotFound, name, strings.Join(names, ", "))
 }
 
-// usable describes a snapshot that a user or a schedule has taken, and that has all its parts.
+// usable returns the description of a snapshot that a user or a schedule has taken. It fails unless the snapshot has
+// all its parts.
 func (m *Manager) usable(vm, name string) (*checkpoint.About, error) {
 	switch s, err := m.find(vm, name); {
 	case err != nil:
@@ -276,7 +278,8 @@ func (m *Manager) usable(vm, name string) (*checkpoint.About, error) {
 	}
 }
 
-// definitionOf is usable with the snapshot's definition.
+// definitionOf returns the definition in a snapshot, and the snapshot's description. It fails if the snapshot is not
+// usable.
 func (m *Manager) definitionOf(v *vm.VM, name string) (*bundle.VM, *checkpoint.About, error) {
 	about, err := m.usable(v.Name(), name)
 	if err != nil {
@@ -307,7 +310,7 @@ func (m *Manager) Delete(vm, name string) error {
 	return m.remove(s.volume)
 }
 
-// remove is Delete by the POOL/NAME of the checkpoint.
+// remove deletes the snapshot whose checkpoint is the volume POOL/NAME.
 func (m *Manager) remove(full string) error {
 	p, volume, err := m.env.Pools.Volume(full)
 	if err != nil {

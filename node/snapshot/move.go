@@ -16,10 +16,10 @@ import (
 	"ringo/storage/relocate"
 )
 
-// Snapshots move with their VM or with one of its disks. A checkpoint never changes, so it is copied with the new
-// names in it. See superseded.go for the time in which both exist.
+// Snapshots move with their VM or with one of its disks. A checkpoint never changes, so a move makes a copy that has
+// the new names of the volumes. superseded.go decides which of the two counts while both exist.
 
-// ErrMoving says that a snapshot must stay until it has moved.
+// ErrMoving means that a snapshot cannot be deleted while it is being moved.
 var ErrMoving = errcode.Conflict.New("its snapshots are being moved", "wait for the end of that, or cancel the task")
 
 // Checkpoint describes the volume that has a snapshot's definition and memory.
@@ -31,8 +31,8 @@ type Checkpoint struct {
 	Problem    string
 }
 
-// Checkpoints lists those of a VM's snapshots, the oldest first. The bases of backups do not move: without one,
-// the next backup is a full one.
+// Checkpoints lists the checkpoints of a VM's snapshots, the oldest first. It omits the bases of backups, which do not
+// move: without its base, the next backup is a full one.
 func (m *Manager) Checkpoints(vm string) (all []Checkpoint, err error) {
 	list, err := m.List(vm)
 	for _, s := range list {
@@ -48,7 +48,7 @@ func (m *Manager) Checkpoints(vm string) (all []Checkpoint, err error) {
 	return all, err
 }
 
-// Check says why the snapshot cannot move.
+// Check returns why the snapshot cannot move, or nil.
 func (c *Checkpoint) Check(vm string) error {
 	if c.Problem == "" {
 		return nil
@@ -66,7 +66,7 @@ func Parts(all []Checkpoint, volume string) (parts []string) {
 	return parts
 }
 
-// BeginMove keeps users and the clean-up from deleting the snapshots of a VM, until end is called.
+// BeginMove protects a VM's snapshots from deletion, by users or by the clean-up, until end is called.
 func (m *Manager) BeginMove(vm string) (end func()) {
 	done, move := m.jobs.begin(vm), new(int)
 	m.moving.Store(move, vm)
@@ -84,7 +84,7 @@ func (m *Manager) isMoving(vm string) (is bool) {
 	return is
 }
 
-// SendCheckpoint gives a sink the content of a checkpoint.
+// SendCheckpoint writes the content of a checkpoint to a sink.
 func (m *Manager) SendCheckpoint(ctx context.Context, full string, size uint64, to relocate.Sink) error {
 	p, name, err := m.env.Pools.Volume(full)
 	if err != nil {
@@ -133,7 +133,7 @@ const (
 	ThisNode // its VM migrates here
 )
 
-// WriteCopy makes the copy of a checkpoint under a name, from what SendCheckpoint gives to fill's sink.
+// WriteCopy creates the copy of a checkpoint under a name. fill writes the content, as SendCheckpoint has sent it.
 func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(relocate.Sink) error) error {
 	p, name, err := m.env.Pools.Volume(full)
 	if err != nil {
@@ -165,7 +165,8 @@ func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(rel
 	})
 }
 
-// Strangers returns the checkpoints that a VM without an identity would take for its own on this node, except some.
+// Strangers returns the checkpoints on this node that a VM without an identity would mistake for its own, apart from
+// the ones in except.
 func (m *Manager) Strangers(vm string, except []string) (all []string) {
 	for _, c := range m.checkpoints() {
 		if _, ok := nameIn(vm, c.Info); !ok || isBackup(c.name) || slices.Contains(except, c.full()) {
@@ -181,8 +182,8 @@ func (m *Manager) Strangers(vm string, except []string) (all []string) {
 	return all
 }
 
-// DeleteBases deletes those bases of a VM's backups for which lost returns true, given their checkpoint and their
-// volumes. One that a backup reads stays.
+// DeleteBases deletes some bases of a VM's backups. lost gets the volumes and the checkpoint of each base, and returns
+// true to delete it. A base that a backup is reading stays.
 func (m *Manager) DeleteBases(vm string, lost func(volumes []string) bool) {
 	all, _ := m.List(vm)
 	for _, s := range all {

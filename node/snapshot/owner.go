@@ -50,8 +50,9 @@ func (o *owner) leavesToNamesake(a *checkpoint.About) bool {
 	return a.Node != "" || o.twin
 }
 
-// namesakeUsing names a namesake that has a volume of a snapshot, of which the VM has none. It is for the
-// checkpoints that do not tell whose they are, as those of earlier versions and of VMs that have migrated. The VM may be gone.
+// namesakeUsing returns another VM of the same name that uses a volume of a snapshot, if this VM uses none of them. It
+// is for checkpoints that do not say whose they are: earlier versions wrote such checkpoints, and a VM that has
+// migrated leaves them. This VM may be gone.
 func (m *Manager) namesakeUsing(vm string, a *checkpoint.About) (string, error) {
 	if o, _ := m.owner(vm); a == nil || o.hasVolumeOf(a) {
 		return "", nil
@@ -109,7 +110,7 @@ type listed struct {
 
 func (c *listed) full() string { return c.pool.Name + "/" + c.Name }
 
-// checkpoints lists those of all VMs.
+// checkpoints lists the checkpoints of all VMs.
 func (m *Manager) checkpoints() (all []listed) {
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
@@ -121,8 +122,8 @@ func (m *Manager) checkpoints() (all []listed) {
 	return all
 }
 
-// ReleaseVolume prepares the rename of a volume. It refuses one that the snapshot of a VM names, and otherwise
-// deletes the bases of backups that have it. It returns the VMs of those.
+// ReleaseVolume prepares the rename of a volume. It fails if a VM's snapshot refers to the volume. Otherwise it deletes
+// the backup bases that include the volume, and returns their VMs.
 func (m *Manager) ReleaseVolume(full string) (vms []string, err error) {
 	var bases []string
 	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {

@@ -45,7 +45,7 @@ func (q *Quota) limit(t *taking, home *storage.NamedStore) (storage.Store, error
 		all, before := home.Space()
 		check = func() error {
 			if _, free := home.Space(); taken+before-min(free, before) > all/poolShare {
-				return fmt.Errorf("%w: those of the user's VMs would take more than %d %% of the pool", ErrQuota, 100/poolShare)
+				return fmt.Errorf("%w: the snapshots of the user's VMs would take more than %d %% of the pool", ErrQuota, 100/poolShare)
 			}
 			return checkMark(home)
 		}

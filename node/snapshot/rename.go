@@ -43,8 +43,8 @@ func (m *Manager) CheckRename(vm, to string) error {
 	return err
 }
 
-// Rename copies the checkpoints of a VM to another name, calls rename, and deletes the originals.
-// So the VM has all its snapshots whenever the node may fail. Those of its volumes stay as they are.
+// Rename copies the checkpoints of a VM to another name, calls rename, and deletes the originals. So the VM has all its
+// snapshots whenever the node may fail. The snapshots of its volumes stay as they are.
 func (m *Manager) Rename(ctx context.Context, vm, to string, rename func() error) error {
 	defer m.jobs.begin(vm, to)()
 	all, err := m.List(vm)

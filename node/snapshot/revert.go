@@ -25,7 +25,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// ErrStopped says that a VM was stopped while it got the memory of a snapshot.
+// ErrStopped means that a VM was stopped while a snapshot's memory was being restored.
 var ErrStopped = errcode.Conflict.New("the VM was stopped meanwhile; it has the snapshot's disks, but not its memory", "start it, or revert again")
 
 // ordinaryState is the length of a state that the charge of its task covers.
@@ -133,7 +133,7 @@ func (m *Manager) checkNesting(a *checkpoint.About) error {
 	return nil
 }
 
-// checkRevert finds what would make a revert fail, before anything is changed.
+// checkRevert is the precheck of a revert. It changes nothing.
 func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.About) error {
 	if err := errors.Join(m.checkFiles(a), m.checkNesting(a)); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (m *Manager) checkRevert(ctx context.Context, s *Snapshot, a *checkpoint.Ab
 	return m.checkVolumes(ctx, a)
 }
 
-// checkFaultTolerant refuses a snapshot with whose definition the VM could not stay fault-tolerant.
+// checkFaultTolerant refuses a snapshot whose definition does not allow the VM to stay fault-tolerant.
 func (m *Manager) checkFaultTolerant(a *checkpoint.About) error {
 	text, err := settings.CopyKeys([]byte(a.Definition), []byte("fault-tolerant: true"), "fault-tolerant")
 	if err == nil {
@@ -254,7 +254,7 @@ func (m *Manager) revertVolumes(v *vm.VM, a *checkpoint.About) (begun bool, err 
 func restoreCPU(v *vm.VM, a *checkpoint.About) error {
 	var cpu *cpuid.Baseline
 	if json.Unmarshal(a.CPU, &cpu) != nil {
-		return nil // it does not say
+		return nil // the checkpoint records no CPU
 	}
 	return v.SetBaseline(cpu)
 }
@@ -264,7 +264,7 @@ func restoreMemory(ctx context.Context, v *vm.VM, f *checkpoint.File, progress f
 	if err := restoreCPU(v, &f.About); err != nil {
 		return err
 	}
-	in, err := v.Arrive(f.About.Nested)
+	in, err := v.ReceiveMigration(f.About.Nested)
 	if err != nil {
 		return err
 	}

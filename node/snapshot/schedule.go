@@ -82,7 +82,7 @@ func (m *Manager) followSchedule(ctx context.Context, v *vm.VM) error {
 	return nil
 }
 
-// expire deletes the snapshots whose time is over, of the VMs that this node looks after.
+// expire deletes the expired snapshots of the VMs for which this node is responsible.
 func (m *Manager) expire() (problems []health.Problem) {
 	for _, c := range m.checkpoints() {
 		if !m.looksAfter(c.vm) || m.unreachable(c) {
@@ -92,7 +92,7 @@ func (m *Manager) expire() (problems []health.Problem) {
 			continue
 		}
 		m.jobs.ifIdle(c.vm, func() {
-			if s, err := m.find(c.vm, c.name); err != nil || s.volume != c.full() { // a namesake's
+			if s, err := m.find(c.vm, c.name); err != nil || s.volume != c.full() { // it belongs to another VM with that name
 				return
 			}
 			if err := m.Delete(c.vm, c.name); err != nil {

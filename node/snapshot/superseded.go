@@ -9,10 +9,10 @@ import (
 	"ringo/storage/checkpoint"
 )
 
-// While a snapshot moves it has two checkpoints, and a failure may leave both. What commits the move of the disk or
-// of the VM also decides which of them counts. The other one is superseded.
+// While a snapshot moves it has two checkpoints, and a failure may leave both. The commit of the disk's or the VM's
+// move also decides which one is valid. The other is superseded.
 
-// isCopyOf reports whether two checkpoints are of one snapshot.
+// isCopyOf reports whether s is a later copy of the same snapshot as other.
 func (s *Snapshot) isCopyOf(other *Snapshot) bool {
 	return s.about != nil && other.about != nil && s.Name == other.Name && s.Made.Equal(other.Made) && s.about.Moved.Count > other.about.Moved.Count
 }
@@ -28,12 +28,12 @@ func (o *owner) prefersCopy(copied, original *Snapshot) bool {
 	return slices.ContainsFunc(o.volumes, func(v string) bool { return Names(copied.about, v) && !Names(original.about, v) })
 }
 
-// Names reports whether a volume is a disk in a snapshot, even if that lacks its content.
+// Names reports whether a snapshot's definition has a volume as a disk, even if the snapshot omits its content.
 func Names(a *checkpoint.About, volume string) bool {
 	return a.Volumes[volume] != "" || slices.Contains(DiskVolumes(a), volume)
 }
 
-// superseded is a checkpoint that does not count, with the snapshots of disks that only it has.
+// superseded is a checkpoint that is no longer valid, with the disk snapshots that only it refers to.
 type superseded struct {
 	volume string
 	parts  []string
@@ -64,7 +64,8 @@ func (o *owner) split(all []Snapshot) (current []Snapshot, others []superseded) 
 	}), others
 }
 
-// DeleteSuperseded deletes what the move of a VM's snapshots has left behind. No such move may be undecided.
+// DeleteSuperseded deletes the leftovers of a move of a VM's snapshots. It must not be called while the outcome of such
+// a move is open.
 func (m *Manager) DeleteSuperseded(vm string) error {
 	_, others, err := m.listCheckpoints(vm)
 	for _, s := range others {
@@ -78,7 +79,8 @@ func (m *Manager) DeleteSuperseded(vm string) error {
 	return err
 }
 
-// deleteSupersededIfDecided is DeleteSuperseded for a caller that does not know whether a move is in progress.
+// deleteSupersededIfDecided deletes a VM's superseded checkpoints, unless a move may still be in progress on this node
+// or on another.
 func (m *Manager) deleteSupersededIfDecided(vm string) error {
 	if _, others, err := m.listCheckpoints(vm); err != nil || len(others) == 0 {
 		return nil

@@ -21,7 +21,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// Options are those of Take.
+// Options configures Take.
 type Options struct {
 	DisksOnly bool // without memory: after a revert the VM boots as after a power cut
 	Notes     string
@@ -31,8 +31,8 @@ type Options struct {
 	// Keep is the time after which the node deletes it; 0: it stays.
 	Keep time.Duration
 
-	own       bool  // the node has made the name
-	hibernate bool  // the VM does not run on, and is powered off
+	own       bool  // the name is generated, not the user's
+	hibernate bool  // the VM is powered off instead of resumed
 	whole     bool  // it has the volumes with snapshot: false too
 	frozen    *bool // if not nil, is set when the guest's agent has frozen the file systems
 }
@@ -162,7 +162,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 		home = &storage.NamedStore{Name: in, Store: p}
 	}
 	if all := env.Pools.Stores(); home == nil && len(all) > 0 {
-		// That of an HA VM is of more use where all nodes read it.
+		// The checkpoint of an HA VM is of more use in a pool that all nodes can read.
 		shared := slices.IndexFunc(all, func(p storage.NamedStore) bool { return t.vm.IsHA() && env.Pools.ClusterPool(p.Name) != nil })
 		home = &all[max(shared, 0)]
 	}
@@ -206,7 +206,7 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		t.about.Memory, ramDisks = v.Definition().Memory, t.ramDisks
 		t.about.CPU, _ = json.Marshal(v.CPU()) // it cannot fail
 	}
-	out, err := v.Depart(ramDisks)
+	out, err := v.StartMigration(ramDisks)
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,9 @@ import (
 	"ringo/node/storage"
 )
 
-// A template is a VM with the key template. A linked clone in a local pool shares extents with it, and does not
-// depend on it. One in a cluster pool reads from the template's volume, which its first linked clone seals.
+// A template is a VM with the key template. A linked clone in a local pool shares extents with the template, and does
+// not depend on it. A linked clone in a cluster pool reads from the template's volume, so the first such clone seals
+// that volume.
 
 // seal seals the cluster volumes of a template that get linked clones.
 func (m *Manager) seal(template string, volumes []copied) error {
@@ -40,7 +41,7 @@ func (m *Manager) seal(template string, volumes []copied) error {
 	return nil
 }
 
-// CheckTemplate says why a VM cannot become a template with a definition.
+// CheckTemplate returns why a VM with this definition cannot become a template, or nil.
 func (m *Manager) CheckTemplate(d *bundle.VM) error {
 	if i := slices.IndexFunc(d.Disks, func(k bundle.Disk) bool { return k.SAN+k.Device != "" }); i >= 0 {
 		return errcode.Conflict.New(fmt.Sprintf("disk %d of VM %s is %s, which cannot be cloned", i, d.Name, d.Disks[i].Source()), "move the disk to a volume, or remove it")

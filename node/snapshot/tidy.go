@@ -135,8 +135,8 @@ func (m *Manager) orphans() (all []string) {
 	return all
 }
 
-// wouldSeeCheckpoint reports whether this node would list the checkpoint of a volume's snapshot. That of a
-// local VM may lie in a pool of its node, and a member of an earlier version may be writing one.
+// wouldSeeCheckpoint reports whether this node would list the checkpoint of a volume's snapshot. A local VM's
+// checkpoint may lie in a pool of its own node, and a member of an earlier version may be writing one.
 func (m *Manager) wouldSeeCheckpoint(volume, name string) bool {
 	if m.env.Pools.ClusterPool(volume) == nil {
 		return true
@@ -159,7 +159,7 @@ func (m *Manager) seesAllPools() bool {
 
 // DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted, and its saved state.
 func (m *Manager) DeleteBackups(vm string) {
-	kept, _ := m.List(vm) // those of a twin
+	kept, _ := m.List(vm) // the snapshots of a twin
 	for _, c := range m.checkpoints() {
 		if _, ok := nameIn(vm, c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState || slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
 			continue

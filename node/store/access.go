@@ -15,8 +15,8 @@ type accessRecord struct {
 	keys.Directory
 }
 
-// Access returns the stored changes. Those of another installation do not count: a new key folder
-// ends all access by the old one.
+// Access returns the stored changes of the user directory. Changes that were made under another installation do not
+// count: a new key folder ends all access by the old one.
 func (s *Store) Access(k *keys.Node) (keys.Directory, error) {
 	var r accessRecord
 	text := s.accessText()

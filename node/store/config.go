@@ -30,7 +30,7 @@ func Version(text []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// Secrets are those of ringo.yaml, which nobody is shown.
+// Secrets describes the values in ringo.yaml that nobody is shown.
 var Secrets = settings.Secrets{Lists: []string{"san", "shares"}, Keys: bundle.SecretKeys(), Mark: bundle.HiddenSecret}
 
 // Config is a node's configuration. Any goroutine may use it.
@@ -93,7 +93,7 @@ func (c *Config) Validate(text []byte) error {
 	return err
 }
 
-// Parse reads a ringo.yaml whose secrets may be hidden, as those of Text are.
+// Parse reads a ringo.yaml whose secrets may be hidden, as Text hides them.
 func (c *Config) Parse(text []byte) (*bundle.Bundle, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

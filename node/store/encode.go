@@ -9,16 +9,16 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// encoder has what one write of the record can reuse of the last.
+// encoder keeps the buffers and encoded texts of one write of the record for the next.
 type encoder struct {
 	out                  []byte
 	bundle, node, tables literal
 }
 
-// encoders lets an idle node free that memory.
+// encoders is a sync.Pool so that an idle node frees the encoders' buffers.
 var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
-// encode is that of a new encoder.
+// encode serializes the record without reusing anything.
 func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
 	return new(encoder).encode(r, bundle, node, tables)
 }

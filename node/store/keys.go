@@ -19,8 +19,8 @@ func (s *Store) storedKeys() storedKeys {
 	return storedKeys{}
 }
 
-// Keys returns the keys in effect, with the users of the bundle: the stored ones if they are newer. Those
-// of another installation or node name do not count. With an error it gives those of the bundle.
+// Keys returns the keys in effect, with the users of the bundle. Stored keys win if they are newer, unless they belong
+// to another installation or node name. With an error it returns the bundle's keys.
 func (s *Store) Keys(ofBundle *keys.Node) (*keys.Node, error) {
 	text := s.storedKeys().text
 	if text == "" {

@@ -8,11 +8,12 @@ import (
 	"ringo/internal/release"
 )
 
-// unknownLevel is that of a node that cannot read its node.state.
+// unknownLevel is the stored level of a node that cannot read its node.state.
 const unknownLevel = -1
 
-// Level is the release whose formats and features the node uses. One without node.state cannot remember it,
-// and begins each start with the newest. One that does not know it has the lowest, which all releases read.
+// Level returns the release whose formats and features the node uses. A node without node.state cannot remember its
+// level, and begins each start with the newest. A node that does not know its level uses the lowest, whose formats all
+// releases read.
 func (s *Store) Level() release.Level {
 	return max(cmp.Or(release.Level(s.level.Load()), release.Newest), release.Level01)
 }
@@ -35,15 +36,16 @@ func (s *Store) SetLevel(l release.Level) error {
 	return nil
 }
 
-// FollowLevel takes the level of the node's cluster, even if it cannot be stored: the cluster keeps it too.
+// FollowLevel sets the level of the node's cluster. It takes effect even if it cannot be stored, since the cluster
+// keeps it too.
 func (s *Store) FollowLevel(l release.Level) {
 	if s.SetLevel(l) != nil {
 		s.level.Store(int32(l))
 	}
 }
 
-// levelOf returns the level in a record, which may be nil. Releases up to 0.3 store none, and are told apart by
-// what they have written: 0.1 has no seal, and before 0.3 the format came first.
+// levelOf returns the level in a record, which may be nil. Releases up to 0.3 store none, and are told apart by what
+// they have written: 0.1 writes no seal, and before 0.3 the key format came first.
 func (s *Store) levelOf(r *record) release.Level {
 	switch {
 	case r != nil && r.Level != 0:

@@ -19,8 +19,8 @@ type sectionEnd struct{ text, lines int }
 // sectionSize is rounded up to whole lines.
 const sectionSize = 2048
 
-// appendTo appends a key with a text, which must not change afterwards. It returns a text that such a
-// scalar cannot hold.
+// appendTo appends a key and its text, which must not change afterwards. A text that a literal scalar cannot hold is
+// returned instead.
 func (l *literal) appendTo(out []byte, key string, text []byte) (_ []byte, unwritten string) {
 	if len(bytes.TrimSpace(text)) == 0 || !l.set(text) {
 		return out, string(text)

@@ -32,7 +32,7 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	old, err := s.read()
 	inv.Lost = b.Node.State != "" && (s.disk == nil || err != nil)
 	if created {
-		s.saveInventory(inv.Get()) // with the newest level; an empty store is that of an earlier release
+		s.saveInventory(inv.Get()) // it stores the newest level; an empty store would count as an earlier release's
 	} else if inv.Lost {
 		s.level.Store(unknownLevel)
 	} else if s.disk != nil {
@@ -89,7 +89,7 @@ func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) (created bool) {
 	return created && err == nil
 }
 
-// user is what the node is called as the user of the device in node.state.
+// user is the name under which the node claims the device of node.state.
 const user = "the node's settings"
 
 func (s *Store) openDevice(disks *hostdisk.Disks, name string) (created bool, err error) {

@@ -8,7 +8,7 @@ type Migration struct {
 	ID    string `yaml:"id"`
 	VM    string `yaml:"vm"`
 	Stage Stage  `yaml:"stage"`
-	// Node and Address are those of the other node.
+	// Node and Address name the other node.
 	Node    string   `yaml:"node"`
 	Address string   `yaml:"address,omitempty"`
 	Volumes []string `yaml:"volumes,omitempty"` // that migrate with the VM
@@ -16,10 +16,10 @@ type Migration struct {
 	Stateless bool `yaml:"stateless,omitempty"`
 }
 
-// Stage is how far a migration has come. The values are those of the stored format.
+// Stage is how far a migration has come. The values are stored, so they never change.
 type Stage string
 
-// The stages of the source, and those of the destination.
+// The stages of the source, and then the stages of the destination.
 const (
 	InDoubt   Stage = "leaves" // only the destination knows whether the VM runs there
 	Committed Stage = "left"   // it does; the source's copy is to be deleted
@@ -80,7 +80,7 @@ func (s *Store) DeleteMigration(id string) error {
 	})
 }
 
-// Migrations are the records in a stage.
+// Migrations returns the records in a stage.
 func (s *Store) Migrations(stage Stage) (some []Migration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,7 +92,7 @@ func (s *Store) Migrations(stage Stage) (some []Migration) {
 	return some
 }
 
-// MigrationsOf are the records of a VM.
+// MigrationsOf returns the records of a VM.
 func (s *Store) MigrationsOf(vm string) []Migration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -26,10 +26,10 @@ const (
 	MirrorCopies = 2
 )
 
-// NewMirrorName returns a value of node.state for an installation on two disks.
+// NewMirrorName returns a new value of node.state for an installation on two disks.
 func NewMirrorName() string { return mirrorPrefix + strings.ToLower(rand.Text()[:12]) }
 
-// IsMirrorName reports whether a value of node.state is one of NewMirrorName.
+// IsMirrorName reports whether a value of node.state names a mirror.
 func IsMirrorName(name string) bool { return strings.HasPrefix(name, mirrorPrefix) }
 
 // CreateMirror writes the first settings of a node with a bundle to empty partitions.
@@ -62,18 +62,18 @@ type Mirror struct {
 
 	mu     sync.Mutex // protects the fields below
 	halves []*half
-	rival  string // a partition that has gone on alone
+	rival  string // a partition whose settings have diverged from the mirror's
 	closed bool
 }
 
-// half is a partition of a Mirror.
+// half is one of the partitions of a Mirror.
 type half struct {
 	at     hostdisk.Location
 	device block.Disk
 	copy   *state.Copy
 }
 
-// Mirror returns nil unless node.state is mirrored and could be read.
+// Mirror returns the mirror of the settings; nil unless node.state is mirrored and could be read.
 func (s *Store) Mirror() *Mirror { return s.mirror }
 
 // sealed lists the partitions with this node's settings.
@@ -89,7 +89,8 @@ func (m *Mirror) sealed() (all []hostdisk.Location) {
 	return all
 }
 
-// openMirror is open for a mirrored node.state.
+// openMirror opens all partitions that have the node's seal, and repairs the outdated ones. It leaves a diverged one as
+// it is.
 func (s *Store) openMirror(disks *hostdisk.Disks) error {
 	m := &Mirror{store: s, disks: disks}
 	newest, err := m.openAll()
@@ -149,7 +150,7 @@ func (m *Mirror) open(at hostdisk.Location) (*half, error) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", at, err), d.Close())
 	}
 	h.copy.Lost = func(why error) {
-		m.store.log.Errorf("node.state: goes on without %s: %v", at, why)
+		m.store.log.Errorf("node.state: continues without %s: %v", at, why)
 		m.drop(h)
 	}
 	return h, nil
@@ -170,7 +171,7 @@ func (m *Mirror) drop(h *half) {
 	go h.device.Close()
 }
 
-// Partitions lists those that have the latest settings.
+// Partitions lists the partitions that have the latest settings.
 func (m *Mirror) Partitions() (all []hostdisk.Location) {
 	for _, h := range m.list() {
 		all = append(all, h.at)
@@ -178,14 +179,14 @@ func (m *Mirror) Partitions() (all []hostdisk.Location) {
 	return all
 }
 
-// Rival names a partition that was last found to have gone on alone; empty if there is none.
-func (m *Mirror) Rival() string {
+// Diverged names the partition that was last found to have diverged; "" if there is none.
+func (m *Mirror) Diverged() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.rival
 }
 
-// Review drops the partitions that cannot be read, and takes back those that work again.
+// Review drops the partitions that cannot be read, and rejoins the ones that work again.
 func (m *Mirror) Review() {
 	for _, h := range m.list() {
 		if _, _, err := state.Probe(h.device); err != nil && !errors.Is(err, block.ErrMedium) && len(m.list()) > 1 {

@@ -125,7 +125,7 @@ func (s *Store) writeNVRAMs(changes []*nvramChange) error {
 	for _, c := range changes {
 		grown := size - uint64(len(next[c.vm])) + uint64(len(c.text))
 		if grown > max(limit, size) {
-			c.err = fmt.Errorf("%w: those of all VMs may take %d KiB of node.state", state.ErrTooMuch, limit>>10)
+			c.err = fmt.Errorf("%w: the NVRAM of all VMs may take %d KiB of node.state", state.ErrTooMuch, limit>>10)
 			continue
 		}
 		next[c.vm], size, fits = c.text, grown, true

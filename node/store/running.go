@@ -8,7 +8,7 @@ func (s *Store) Running() []string {
 	return s.running
 }
 
-// SetRunning replaces them.
+// SetRunning stores the names that Running returns.
 func (s *Store) SetRunning(vms []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

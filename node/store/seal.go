@@ -52,7 +52,7 @@ func readStored(l hostdisk.Location) (text []byte, generation uint64) {
 	return nil, 0
 }
 
-// readStore is state.Open for a disk whose header may announce any length.
+// readStore opens the settings on an untrusted disk, whose header may announce any length.
 func readStore(d block.Disk) (*state.Store, error) {
 	if _, length, err := state.Probe(d); err == nil && length > maxRecord {
 		return nil, fmt.Errorf("%w: their header announces %d bytes", state.ErrDamaged, length)
@@ -64,7 +64,7 @@ func readStore(d block.Disk) (*state.Store, error) {
 type sealedCopy struct {
 	at         hostdisk.Location
 	generation uint64
-	original   bool // they remember this very disk as that of node.state
+	original   bool // the settings name this very disk as node.state
 }
 
 // newestCopy chooses among copies the one that was changed last, then the original, then the one

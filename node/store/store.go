@@ -22,11 +22,11 @@ import (
 // ErrUnusable says that the settings on a disk cannot be used.
 var ErrUnusable = errcode.Unavailable.New("the settings that this node has kept cannot be used", "the node's log says what is wrong with the disk of the settings")
 
-// formatVersion is that of record.
+// formatVersion is the value of record.Format.
 const formatVersion = 1
 
-// record is what the node writes on its disk: its ringo.yaml, and that of the bundle from which
-// it was made, for a three-way merge with the next bundle.
+// record is what the node writes on its disk. It has the node's ringo.yaml, and the bundle's ringo.yaml from which that
+// was made, for a three-way merge with the next bundle. docs/internals/settings.md describes each key.
 type record struct {
 	Format     int         `yaml:"format"`
 	Bundle     string      `yaml:"bundle,omitempty"`
@@ -97,8 +97,8 @@ func (s *Store) Err() error {
 // Device is the name in node.state with which the node was started.
 func (s *Store) Device() string { return s.bundle.Node.State }
 
-// save stores ringo.yaml, from which some VMs were deleted. stays tells which were there
-// before and still are.
+// save stores a new ringo.yaml. deleted names the VMs that it no longer has, and stays reports whether a VM was there
+// before and still is.
 func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, ids Identities) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,7 +155,7 @@ func (s *Store) saveInventory(v inventory.Inventory) {
 	}
 }
 
-// fail lets nothing be written any more if there is an error, which it returns.
+// fail forbids all further writes if err is not nil, and returns err.
 func (s *Store) fail(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

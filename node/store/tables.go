@@ -48,7 +48,8 @@ func (s *Store) OpenTables(k *keys.Node) ([]byte, error) {
 	return nil, fmt.Errorf("%w: they were encrypted with other keys", ErrUnusable)
 }
 
-// SetTables replaces that text without waiting for the disk. The next write has it.
+// SetTables replaces the text of the replicated tables, without waiting for the disk. The next write of the record
+// stores it.
 func (s *Store) SetTables(text []byte) { s.tables.plain.Store(&text) }
 
 // text returns what the record holds.

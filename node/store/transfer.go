@@ -7,7 +7,8 @@ import "slices"
 type Transfer struct {
 	VM    string        `yaml:"vm"`
 	Stage TransferStage `yaml:"stage"`
-	// Receipt is that of a change of the cluster from before the transfer. The transfer's own has the next number.
+	// Receipt is the receipt of a change that was committed just before the transfer. The transfer's own change has the
+	// next number.
 	Receipt uint64 `yaml:"receipt"`
 
 	Version uint64 `yaml:"version,omitempty"` // of the HA VM that is unprotected
@@ -23,7 +24,7 @@ type Transfer struct {
 	Preferred string `yaml:"preferred,omitempty"`
 }
 
-// TransferStage is how far a transfer has come. The values are those of the stored format.
+// TransferStage is how far a transfer has come. The values are stored, so they never change.
 type TransferStage string
 
 // The stages.
@@ -54,7 +55,7 @@ func (s *Store) Transfer(vm string) (Transfer, bool) {
 // SetTransfer stores the record of a VM.
 func (s *Store) SetTransfer(t Transfer) error { return s.replaceTransfer(t.VM, t) }
 
-// EndTransfer removes it.
+// EndTransfer removes the record of a VM.
 func (s *Store) EndTransfer(vm string) error { return s.replaceTransfer(vm) }
 
 func (s *Store) replaceTransfer(vm string, by ...Transfer) error {

@@ -25,7 +25,7 @@ func (c *Config) Lock() Tx {
 // Unlock ends the transaction. It undoes nothing.
 func (tx Tx) Unlock() { tx.c.mu.Unlock() }
 
-// Bundle is that of Config.
+// Bundle returns the bundle in effect.
 func (tx Tx) Bundle() *bundle.Bundle { return tx.c.Bundle() }
 
 // Complete reports whether Bundle has all VMs of ringo.yaml.
@@ -137,8 +137,8 @@ func (tx Tx) Draft(change Change) (*Draft, error) {
 	return d, err
 }
 
-// DraftVM is Draft for a change of one VM, and neither serializes nor parses the others. only has that VM
-// alone, or none for its deletion. The result is nil if it takes Draft to make or to refuse the change.
+// DraftVM drafts a change of one VM, without serializing or parsing the other VMs. only has that VM alone, or no VM to
+// delete it. The result is nil if only Draft can make or refuse the change.
 func (tx Tx) DraftVM(name string, only *settings.Tree) *Draft {
 	c := tx.c
 	if c.tree == nil || !tx.Complete() || name == "" {
@@ -204,7 +204,7 @@ func (tx Tx) ParseVM(name string, definition []byte) (*bundle.Bundle, *bundle.VM
 	if i := d.Bundle.VMIndex(name); i >= 0 {
 		return d.Bundle, &d.Bundle.VMs[i], nil
 	}
-	return nil, nil, fmt.Errorf("%w: the definition is not that of %s", errdefs.ErrNoVM, name)
+	return nil, nil, fmt.Errorf("%w: the definition does not have the name %s", errdefs.ErrNoVM, name)
 }
 
 // Diff lists what a draft changes.

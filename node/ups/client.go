@@ -94,7 +94,7 @@ func read(s session, u bundle.UPS) (r Reading, err error) {
 	if err != nil {
 		return r, err
 	}
-	// The status counts whatever becomes of the other variables: it may be the last that the server sends.
+	// The status is used even if reading the other variables fails: it may be the server's last answer.
 	r = Reading{Flags: strings.Fields(status), Runtime: -1, Charge: -1}
 	if seconds, ok := s.number(u.Name, "battery.runtime", 1e7); ok {
 		r.Runtime = time.Duration(seconds) * time.Second

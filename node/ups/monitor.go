@@ -36,12 +36,12 @@ type Monitor struct {
 	history
 }
 
-// history is what the readings of one UPS have shown.
+// history is the state derived from the readings of one UPS.
 type history struct {
 	last          Reading
 	lastRead      time.Time
 	low, failures int // readings in a row
-	// While it is on battery, cut is since when, and empty is the end of the last runtime that it has reported.
+	// On battery, cut is when the mains failed, and empty is when the last reported runtime ends.
 	cut, empty time.Time
 }
 
@@ -121,7 +121,7 @@ func (m *Monitor) note(u bundle.UPS, r Reading, err error) (Reading, bool) {
 	return r, m.low >= confirmations
 }
 
-// isLow judges a UPS that is on battery. It is called with mu.
+// isLow reports whether a UPS on battery is about to run out. The caller holds mu.
 func (m *Monitor) isLow(r Reading, now time.Time) bool {
 	u, lost := m.ups, m.err != nil
 	switch {
@@ -135,7 +135,7 @@ func (m *Monitor) isLow(r Reading, now time.Time) bool {
 	return r.Runtime >= 0 && r.Runtime < u.Below
 }
 
-// condition changes when the set of problems does.
+// condition returns a text that changes whenever the set of problems does.
 func (m *Monitor) condition() (text string) {
 	for _, p := range m.Problems() {
 		text += fmt.Sprintln(p.Object, p.Severity)

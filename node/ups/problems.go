@@ -9,7 +9,8 @@ import (
 	"ringo/node/health"
 )
 
-// ordinaryFlags are those of ups.status that are no fault, or have a problem of their own. Any other is reported.
+// ordinaryFlags are the flags in ups.status that are no fault, or that have a problem of their own. Any other flag is
+// reported.
 var ordinaryFlags = []string{"OL", "OB", "LB", "HB", "RB", "FSD", "CHRG", "DISCHRG", "CAL", "TEST", "TRIM", "BOOST", "ECO", "HE"}
 
 var flagFaults = map[string]string{
@@ -41,7 +42,7 @@ func (r Reading) faults() (all []string) {
 	return all
 }
 
-// warning is a problem beside a power cut. Each topic is an alert of its own, so that none hides the next power cut.
+// warning is a problem other than a power cut. Each topic has its own alert, so that none hides the next power cut.
 type warning struct{ topic, text string }
 
 // warnings is called with mu, after a reading has succeeded.
@@ -99,7 +100,7 @@ func (m *Monitor) Problems() (all []health.Problem) {
 	switch {
 	case m.last.OnBattery() || m.last.has("FSD"):
 		all = append(all, health.Criticalf(health.UPS, object, "the UPS %s", m.describe()).OfCluster())
-	case m.failures >= confirmations: // the way to the server is each node's own
+	case m.failures >= confirmations: // each node has its own path to the server
 		all = append(all, health.Warningf(health.UPS, object, "the UPS %s", m.describe()))
 	}
 	if m.lastRead.IsZero() || m.failures >= confirmations {

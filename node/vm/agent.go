@@ -22,7 +22,7 @@ const (
 	agentTick = time.Second
 	// addressInterval is the interval at which the guest's addresses are polled.
 	addressInterval = 10 * time.Second
-	// guestInterval is that for its system and its file systems.
+	// guestInterval is how often the agent is asked for the guest's system and file systems.
 	guestInterval = time.Minute
 )
 
@@ -119,7 +119,7 @@ func (a *agentRun) setClock(ctx context.Context) {
 	}
 }
 
-// describe polls the guest's system and file systems. What the agent does not tell is left out.
+// describe polls the guest's system information and file systems. Whatever the agent does not report is left out.
 func (a *agentRun) describe(ctx context.Context) {
 	var g v1.Guest
 	var err error

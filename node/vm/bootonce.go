@@ -10,7 +10,8 @@ import (
 	hw "ringo/machine"
 )
 
-// CheckBootOnce returns what the firmware of a VM is told for one of v1's boot targets, or why it cannot boot from that.
+// CheckBootOnce converts one of v1's boot targets for the VM's firmware. It fails if the VM cannot boot from that
+// target.
 func CheckBootOnce(d *bundle.VM, target string) (hw.BootOnce, error) {
 	first, lacks := hw.BootOnce(target), ""
 	switch {
@@ -36,7 +37,7 @@ func CheckBootOnce(d *bundle.VM, target string) (hw.BootOnce, error) {
 	return first, nil
 }
 
-// StartFrom is Start with one of v1's boot targets, which holds until the guest's first reset.
+// StartFrom starts the VM from one of v1's boot targets, which holds until the guest's first reset.
 func (v *VM) StartFrom(target string) error {
 	first, err := CheckBootOnce(v.Latest(), target)
 	if err = cmp.Or(err, v.manager.ha.admitLocal(v)); err != nil {

@@ -25,12 +25,12 @@ func (h *HA) Allocatable() uint64 { return h.Capacity().RAM }
 
 // Capacity returns the memory left for HA VMs after backing all local VMs, stopped ones included.
 //
-// The cluster's leader does not know the grants on a node. It recomputes those of the node's HA VMs
-// from their definitions, in the order of their names. The RAM is adjusted so that this computation
-// leaves the amount that is really free.
+// The cluster's leader does not know the grants on a node. It recomputes the grants of the node's HA VMs from their
+// definitions, in the order of their names. The RAM is adjusted so that this computation leaves the amount that is
+// really free.
 func (h *HA) Capacity() backing.Amounts { return h.capacity(nil) }
 
-// capacity is Capacity without one stopped local VM.
+// capacity computes the Capacity as if one stopped local VM did not exist. without may be nil.
 func (h *HA) capacity(without *VM) backing.Amounts {
 	const step = 2 << 20
 	s := h.manager.env.Overcommit.Status()

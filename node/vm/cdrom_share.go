@@ -14,11 +14,11 @@ import (
 	"ringo/storage/block"
 )
 
-// shareRetry is between two attempts to open the medium that a drive lacks.
+// shareRetry is the interval between attempts to open a missing medium.
 const shareRetry = 5 * time.Second
 
-// openShared opens an ISO image on a share. A guest that arrives with its memory has seen the medium, and keeps it
-// during an outage.
+// openShared opens an ISO image on a share. A guest that is migrated or resumed has already seen the medium, so it
+// keeps it even during an outage.
 func (m *Manager) openShared(vm, full string, arriving bool) (block.Disk, error) {
 	iso, err := m.env.Shares.ProbeQuickly(full)
 	if err != nil {
@@ -37,11 +37,11 @@ func (m *Manager) openShared(vm, full string, arriving bool) (block.Disk, error)
 	return h, nil
 }
 
-// Shares returns those of the node.
+// Shares returns the node's shares.
 func (m *Manager) Shares() *shares.Manager { return m.env.Shares }
 
-// awaitShare inserts the medium that a drive has lacked at the start, once its share has it. It ends with that run
-// of the VM, or with a change of the medium.
+// awaitShare inserts a medium that was missing at the start, once its share is back. It gives up when the VM stops or
+// the medium is changed.
 func (cd *cdDrives) awaitShare(drive int, full string, why *error) {
 	v := cd.vm
 	wanted := func() bool {
@@ -70,7 +70,7 @@ func (cd *cdDrives) awaitShare(drive int, full string, why *error) {
 	}
 }
 
-// noteISO records what a drive has just got.
+// noteISO records which image was just inserted into a drive.
 func (cd *cdDrives) noteISO(drive int, c bundle.CDROM) {
 	if c.Share != "" {
 		iso, _ := cd.vm.manager.env.Shares.Known(c.Share)
@@ -78,7 +78,7 @@ func (cd *cdDrives) noteISO(drive int, c bundle.CDROM) {
 	}
 }
 
-// isReplaced reports whether the file in a drive has another content by now.
+// isReplaced reports whether a drive's file has changed on the share since it was inserted.
 func (cd *cdDrives) isReplaced(drive int) bool {
 	full, had := cd.vm.Definition().CDROMs[drive].Share, cd.all[drive].iso.Load()
 	if full == "" || had == nil {

@@ -28,7 +28,7 @@ func settingsOf(d *bundle.VM) hv.Config {
 	}
 }
 
-// configOf is settingsOf with the CPU model and the boot files. cpu is the baseline for a
+// configOf returns the hv.Config of a definition, with its CPU model and boot files. cpu is the baseline for a
 // definition that has none; nil selects the host's processor.
 func configOf(s *storage.Backends, b *bundle.Bundle, d *bundle.VM, cpu *cpuid.Baseline) hv.Config {
 	c := settingsOf(d)

@@ -15,7 +15,8 @@ func ErrDeleteProtected(vm, operation string) error {
 		remedy.EndDeleteProtection.For(vm))
 }
 
-// CheckKeepsDisks refuses a change that takes a persistent disk from a VM that has delete-protection before and after it.
+// CheckKeepsDisks refuses a change that removes a persistent disk, if the VM has delete-protection both before and
+// after it.
 func CheckKeepsDisks(was, is *bundle.VM) error {
 	if !was.DeleteProtection || !is.DeleteProtection {
 		return nil
@@ -29,8 +30,8 @@ func CheckKeepsDisks(was, is *bundle.VM) error {
 	return nil
 }
 
-// checkProtectedStay refuses a new ringo.yaml that lacks a VM with delete-protection, or one of its disks.
-func checkProtectedStay(last, next *bundle.Bundle) error {
+// checkProtectedKept refuses a new ringo.yaml that lacks a VM with delete-protection, or one of its disks.
+func checkProtectedKept(last, next *bundle.Bundle) error {
 	for i := range last.VMs {
 		was := &last.VMs[i]
 		if !was.DeleteProtection {

@@ -24,7 +24,7 @@ const quiesceTimeout = 10 * time.Second
 // DiskMove is the job of moving one disk of a VM to another backend. The VM may be on.
 type DiskMove struct {
 	From, To bundle.Disk
-	// KeepEqual is that of relocate.Move.
+	// KeepEqual is passed to relocate.Move.
 	KeepEqual bool
 
 	editor *Editor

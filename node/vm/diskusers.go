@@ -8,8 +8,8 @@ import (
 	"ringo/node/store"
 )
 
-// DiskUsers returns all definitions that may claim a device or a volume: those in effect, pending
-// ones, and those of VMs that the node has left out.
+// DiskUsers returns all definitions that may claim a device or a volume: the ones in effect, the pending ones, and the
+// definitions of VMs that the node has left out.
 func (m *Manager) DiskUsers(tx store.Tx) (all []*bundle.VM) {
 	for _, v := range m.List() {
 		all = append(all, v.Definition(), v.Latest())
@@ -57,7 +57,7 @@ func (m *Manager) OtherUsers(ctx context.Context, except string, volumes []strin
 	return others, err
 }
 
-// RemoteUsers is OtherUsers for the local VMs of other nodes alone. It leaves out volumes without any.
+// RemoteUsers returns the local VMs of other nodes that use each of some volumes. It leaves out volumes without any.
 func (m *Manager) RemoteUsers(ctx context.Context, volumes []string) (map[string][]string, error) {
 	shared := slices.DeleteFunc(slices.Clone(volumes), func(volume string) bool { return m.env.Storage.Pools().ClusterPool(volume) == nil })
 	ask := m.remote.Load()

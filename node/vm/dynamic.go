@@ -16,7 +16,7 @@ func specOf(d *bundle.VM) overcommit.Spec {
 	}
 }
 
-// openPager is hv.Config.Pager: it admits one run of a dynamic VM. The caller holds op.
+// openPager admits one run of a dynamic VM, and returns its pager. The caller holds op.
 func (mem *Memory) openPager() (hv.Pager, error) {
 	i, manager := mem.vm.instances.current.Load(), mem.vm.manager.env.Overcommit
 	g, err := manager.Admit(specOf(i.def), i.machine)
@@ -47,8 +47,8 @@ func (mem *Memory) update(d *bundle.VM) error {
 	return nil
 }
 
-// hotAdded returns the memory of the VM's latest definition if hot-add can give it that, and else the memory at boot.
-// The definition in effect keeps the latter, since the guest's address map depends on it.
+// hotAdded returns the memory size of the VM's latest definition if hot-add can provide it, and else the size at boot.
+// The definition in effect keeps the size at boot, since the guest's address map depends on it.
 func (mem *Memory) hotAdded() uint64 {
 	d, size := mem.vm.Definition(), mem.vm.Latest().Memory
 	if size < d.Memory || size > d.MaxMemory() {
@@ -57,19 +57,19 @@ func (mem *Memory) hotAdded() uint64 {
 	return size
 }
 
-// applySize asks a running guest to have the memory of its latest definition. The caller holds op.
+// applySize asks a running guest to grow or shrink to the memory size of its latest definition. The caller holds op.
 func (mem *Memory) applySize() {
-	// More than the limit waits for the next start, and the guest keeps what it has.
+	// A size above the limit takes effect at the next start. Until then the guest keeps its memory.
 	if _, on := mem.Dynamic(); on && mem.vm.Latest().Memory <= mem.vm.Definition().MaxMemory() {
 		mem.pager.Load().Define(mem.hotAdded())
 	}
 }
 
-// ErrNotPlugged is why memory that hot-add offers is pending.
+// ErrNotPlugged means that the guest has not yet accepted the memory that hot-add offers.
 var ErrNotPlugged = errcode.Conflict.New("the guest has not taken it yet; it needs a driver for virtio-mem, and the node the memory", "")
 
-// Added reports whether the guest has the memory of its latest definition by hot-add. The error is ErrNotPlugged
-// if it is asked to.
+// Added reports whether hot-add has given the guest the memory size of its latest definition. It returns ErrNotPlugged
+// while the guest has not accepted the request.
 func (mem *Memory) Added() (bool, error) {
 	switch size := mem.hotAdded(); {
 	case size == mem.vm.Definition().Memory:

@@ -43,13 +43,13 @@ func (e *Editor) Define(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, 0)
 }
 
-// Restore is Define for a definition that a VM has run with, whose MAC addresses stay.
+// Restore stores a definition with which a VM has run before. Unlike Define it keeps the MAC addresses.
 func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
 }
 
-// Revert is Restore for an existing VM, local or HA. The VM keeps its tags, since they control
-// access to it, its delete-protection and its fault tolerance.
+// Revert gives an existing VM, local or HA, an earlier definition. The VM keeps its delete-protection and its fault
+// tolerance. It also keeps its tags, since they control access to it.
 func (e *Editor) Revert(v *VM, definition []byte) error {
 	return e.amend(v, true, func(now []byte) ([]byte, error) {
 		return settings.CopyKeys(definition, now, "tags", "delete-protection", "fault-tolerant", "secondary-site")
@@ -153,7 +153,7 @@ func (e *Editor) replacement(tx store.Tx, text []byte, seen string) (*store.Draf
 	d, err := draft(tx, 0, change)
 	if err == nil {
 		d.Bundle.UseLinesOf(written, tx.Bundle())
-		err = cmp.Or(checkProtectedStay(tx.Bundle(), d.Bundle), e.checkTPMsStay(tx, d))
+		err = cmp.Or(checkProtectedKept(tx.Bundle(), d.Bundle), e.checkTPMsStay(tx, d))
 	}
 	return d, err
 }
@@ -207,7 +207,7 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 	return e.commitDraft(tx, mode, d)
 }
 
-// commitVM is commit for a change that puts or deletes one VM, and has no other effect.
+// commitVM commits a change that puts or deletes one VM, and has no other effect.
 func (e *Editor) commitVM(tx store.Tx, name string, mode editMode, change store.Change) error {
 	if d := draftVM(tx, name, mode, change); d != nil {
 		return e.commitDraft(tx, mode, d)
@@ -215,7 +215,7 @@ func (e *Editor) commitVM(tx store.Tx, name string, mode editMode, change store.
 	return e.commit(tx, mode, change)
 }
 
-// draftVM is draft without a parse of the other VMs. It returns nil if the change has a problem or concerns them.
+// draftVM drafts a change without parsing the other VMs. It returns nil if the change has a problem or concerns them.
 func draftVM(tx store.Tx, name string, mode editMode, change store.Change) *store.Draft {
 	only, b := settings.Empty(), tx.Bundle()
 	if change(only) != nil {
@@ -320,8 +320,8 @@ func created(last *bundle.Bundle, d *store.Draft) (names []string) {
 	return names
 }
 
-// WithMACs completes the changed definition of an HA VM as Define does that of a local one. A
-// definition that this node cannot parse is returned as it is.
+// WithMACs adds MAC addresses to the changed definition of an HA VM, as Define does for a local VM. A definition that
+// this node cannot parse is returned as it is.
 func (e *Editor) WithMACs(name string, last, next []byte) ([]byte, error) {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()

@@ -31,8 +31,8 @@ type Cluster interface {
 	Decided(vm string, epoch uint64) bool
 	// Amend changes the definition of a VM of the cluster.
 	Amend(vm string, change func(definition []byte) ([]byte, error)) error
-	// AmendOwned is Amend for a VM on this node, and has no effect once the VM has left its present
-	// epoch. Its error is ErrInDoubt if the change may still be committed.
+	// AmendOwned changes the definition of a VM on this node. It has no effect once the VM has left its present epoch.
+	// Its error is ErrInDoubt if the change may still be committed.
 	AmendOwned(vm string, change func(definition []byte) ([]byte, error)) error
 	// Check returns why AmendOwned would refuse a definition.
 	Check(vm string, definition []byte) error
@@ -49,12 +49,12 @@ type Cluster interface {
 	SetIdentity(vm, id string) error
 	// ReadNVRAM returns the NVRAM of a VM that no node owns.
 	ReadNVRAM(vm string) ([]byte, error)
-	// PeekNVRAM is ReadNVRAM for a status: it is cheap to repeat, waits only briefly, and may be out of date.
+	// PeekNVRAM reads a VM's NVRAM for a status. It is cheap to repeat and waits only briefly, but may be out of date.
 	PeekNVRAM(vm string) ([]byte, error)
 	// Claim marks a VM that is still off in an epoch as on, assigned to this node. Unclaim marks it off.
 	Claim(vm string, epoch uint64) error
 	Unclaim(vm string) error
-	// DropSecondaries returns when no secondary that a VM on this node has now can take over any more.
+	// DropSecondaries waits until none of the present secondaries of a VM on this node can take over.
 	DropSecondaries(ctx context.Context, vm string) error
 	// AdmitLocal fails if a local VM would use capacity that is reserved for failover. with and without
 	// are the node's Capacity with and without that VM.
@@ -145,7 +145,7 @@ func (h *HA) ifFree(name string, f func(store.Tx) error) error {
 	return f(tx)
 }
 
-// publish adds a VM to those of the node. The caller holds the lock of the settings.
+// publish adds a VM to the node's list. The caller holds the lock of the settings.
 func (h *HA) publish(v *VM) {
 	m := h.manager
 	m.mu.Lock()
@@ -187,9 +187,9 @@ func (h *HA) Receive(name string, definition []byte, epoch uint64, t *hv.Traits)
 	return h.arrive(v, t)
 }
 
-// arrive makes a new VM ready for its content, or destroys it.
+// arrive prepares a new VM to receive its content. On an error it destroys the VM.
 func (h *HA) arrive(v *VM, t *hv.Traits) (*VM, *Incoming, error) {
-	in, err := v.ArriveFromPeer(t.Nested)
+	in, err := v.ReceiveFromPeer(t.Nested)
 	if err != nil {
 		h.Destroy(v)
 		return nil, nil, err
@@ -275,14 +275,13 @@ func (h *HA) Destroy(v *VM) {
 	m.changed.Notify()
 }
 
-// without returns a copy of a list that lacks a VM.
+// without returns a copy of all without v.
 func without(all []*VM, v *VM) []*VM {
 	return slices.DeleteFunc(slices.Clone(all), func(o *VM) bool { return o == v })
 }
 
-// GiveUp is Destroy for a VM whose onStop was called. If the VM has been started since, it stays and
-// the result is false: a caller that offers the VM to other nodes must know that it never runs here
-// again.
+// GiveUp destroys a VM whose onStop was called. If the VM has been started since, it stays and the result is false: a
+// caller that offers the VM to other nodes must know that it never runs here again.
 func (h *HA) GiveUp(v *VM) bool {
 	v.op.Lock()
 	v.mu.Lock()

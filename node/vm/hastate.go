@@ -27,7 +27,7 @@ type haState struct {
 	incoming *Incoming   // likewise, once all of the VM has arrived
 }
 
-// haState is nil for a VM of ringo.yaml, and for none.
+// haState returns nil for a local VM, and if v is nil.
 func (v *VM) haState() *haState {
 	if v == nil {
 		return nil
@@ -35,7 +35,8 @@ func (v *VM) haState() *haState {
 	return v.ha.Load()
 }
 
-// adopt hands a VM over to the cluster that has completely migrated in from an epoch, or is switching. s may be nil.
+// adopt hands a VM over to the cluster, if it has completely migrated in from the given epoch, or if its HA is being
+// turned on. s may be nil.
 func (s *haState) adopt(from uint64, onStop func(error)) bool {
 	if s == nil {
 		return false
@@ -111,7 +112,7 @@ func (s *haState) finishMigration() {
 		v.mu.Unlock()
 		switch {
 		case out != nil:
-			return out.stay()
+			return out.abort()
 		case in != nil:
 			return resumeIncoming(in)
 		case s.adopted():
@@ -145,7 +146,7 @@ func resumeIncoming(in *Incoming) error {
 // by itself. The caller holds op.
 func (s *haState) reportStopped() { s.report(false) }
 
-// reportOff is reportStopped also for a VM that has never run here.
+// reportOff tells the cluster that the VM is stopped, even if it has never run here.
 func (s *haState) reportOff() { s.report(true) }
 
 func (s *haState) report(always bool) {

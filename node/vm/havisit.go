@@ -117,7 +117,8 @@ func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 	}, nil
 }
 
-// Inspect is Visit without the quorum's confirmation, for a caller that reads neither disks nor NVRAM.
+// Inspect returns a VM like Visit, but without the quorum's confirmation. It is for a caller that reads neither disks
+// nor NVRAM.
 func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 	x, ok := m.ha.Lookup(name)
 	v, err = m.Find(name)

@@ -11,12 +11,12 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// SavedStates has the memory and devices of hibernated VMs.
+// SavedStates keeps the memory and devices of hibernated VMs.
 type SavedStates interface {
 	// IsHibernated reports whether a pool has a saved state under a VM's name. It waits for no disk.
 	IsHibernated(vm string) bool
-	// ResumeHibernated lets a VM run from its saved state, and deletes that. It returns false without an error
-	// if there is none after all.
+	// ResumeHibernated lets a VM run from its saved state, and deletes that state. It returns false without an error if
+	// there is none after all.
 	ResumeHibernated(v *VM) (resumed bool, err error)
 }
 
@@ -70,7 +70,8 @@ func (v *VM) beginResuming() {
 	}()
 }
 
-// endResuming boots a VM that had no saved state, and treats a failure as that of a start. The caller holds op.
+// endResuming boots a VM that had no saved state after all. It treats a failure like a failed start. The caller holds
+// op.
 func (v *VM) endResuming(resumed bool, err error) error {
 	v.update(func(l *lifecycle) { l.resuming = nil })
 	if !resumed && err == nil {
@@ -91,7 +92,7 @@ func (v *VM) endResuming(resumed bool, err error) error {
 	return err
 }
 
-// applyLiveChanges gives a VM that has resumed those changes of its definition that need no restart.
+// applyLiveChanges applies the changes of a resumed VM's definition that need no restart.
 func (v *VM) applyLiveChanges() {
 	tx := v.manager.env.Config.Lock()
 	defer tx.Unlock()
@@ -100,13 +101,13 @@ func (v *VM) applyLiveChanges() {
 	}
 }
 
-// ArriveAs is Arrive for SavedStates, with the definition that the VM had when it was saved. What has changed
-// since becomes pending.
-func (v *VM) ArriveAs(definition []byte, nested []string) (*Incoming, error) {
-	if err := v.goBackTo(definition); err != nil {
+// ReceiveSavedState prepares a hibernated VM for its memory and devices. It builds the VM from the definition with
+// which it was saved, and makes all later changes pending.
+func (v *VM) ReceiveSavedState(definition []byte, nested []string) (*Incoming, error) {
+	if err := v.restoreDefinition(definition); err != nil {
 		return nil, err
 	}
-	in, err := v.Arrive(nested)
+	in, err := v.ReceiveMigration(nested)
 	if err != nil {
 		return nil, err
 	}
@@ -118,8 +119,8 @@ func (v *VM) ArriveAs(definition []byte, nested []string) (*Incoming, error) {
 	return in, nil
 }
 
-// updatePorts gives the ports of an arriving VM the settings of its latest definition, so that the guest sends no
-// frame to its former network or past its new firewall.
+// updatePorts applies the latest definition to the ports of an incoming VM, so that the guest sends no frame to its
+// former network or past its new firewall.
 func (v *VM) updatePorts() error {
 	networks, saved, latest := v.manager.env.Networks, v.Definition(), v.Latest()
 	networks.SetGroups(latest)
@@ -136,7 +137,8 @@ func (v *VM) updatePorts() error {
 	return nil
 }
 
-func (v *VM) goBackTo(definition []byte) error {
+// restoreDefinition makes an earlier definition the one in effect, and the stored definition the pending one.
+func (v *VM) restoreDefinition(definition []byte) error {
 	tx := v.manager.env.Config.Lock()
 	defer tx.Unlock()
 	stored := v.instances.latest().text

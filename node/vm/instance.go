@@ -24,7 +24,7 @@ type Machine interface {
 	State() hv.State
 	// Stats counts exits and time since the last start, over all vCPUs.
 	Stats() hv.Stats
-	// CPUStats is Stats for each vCPU; nil while the VM is stopped.
+	// CPUStats returns the counts of each vCPU; nil while the VM is stopped.
 	CPUStats() []hv.Stats
 	// Listens reports whether the guest has enabled its power button.
 	Listens() bool
@@ -64,9 +64,9 @@ type machine interface {
 	AbortMemoryWaits() (end func())
 	SetMemoryTargets(hv.MemoryTargets) bool
 	NVRAM() *hv.NVRAM
-	Depart(disks []int) (*hv.Departure, error)
+	StartMigration(disks []int) (*hv.MigrationSource, error)
 	Protect() (*hv.Primary, error)
-	Arrive(nested ...string) (*hv.Arrival, error)
+	ReceiveMigration(nested ...string) (*hv.MigrationDestination, error)
 }
 
 // instance is the hv.VM of one definition. A changed definition makes a new instance, which

@@ -76,16 +76,16 @@ func (m *Manager) ClearInDoubt(v *VM) error {
 
 // Outgoing is a VM whose memory and disks are read while it runs.
 type Outgoing struct {
-	*hv.Departure
+	*hv.MigrationSource
 	vm *VM
 }
 
-// Depart begins to track the writes to memory and to some disks. End or Stay ends the job.
-func (v *VM) Depart(disks []int) (*Outgoing, error) {
+// StartMigration begins to track the writes to memory and to some disks. End or Abort ends the job.
+func (v *VM) StartMigration(disks []int) (*Outgoing, error) {
 	if err := v.operate(func() error { return v.beginJob(outgoing) }); err != nil {
 		return nil, err
 	}
-	d, err := v.machine().Depart(disks)
+	d, err := v.machine().StartMigration(disks)
 	if err != nil {
 		v.endJob(outgoing)
 		return nil, err
@@ -116,21 +116,22 @@ func (o *Outgoing) Connections() iter.Seq[[]byte] {
 	return o.vm.manager.env.Networks.Connections(o.vm.Definition())
 }
 
-// Suspend is Freeze under the VM's operation lock.
+// Suspend freezes the VM while it holds the VM's operation lock.
 func (o *Outgoing) Suspend(ctx context.Context) error {
 	return o.vm.operate(func() error { return o.Freeze(ctx) })
 }
 
 // Resume ends the tracking, and resumes a frozen VM. The job continues until End.
-func (o *Outgoing) Resume() error { return o.vm.operate(o.Departure.Stay) }
+func (o *Outgoing) Resume() error { return o.vm.operate(o.MigrationSource.Abort) }
 
 // End ends the job.
 func (o *Outgoing) End() { o.vm.endJob(outgoing) }
 
-// Stay is Resume and End.
-func (o *Outgoing) Stay() error { return o.vm.operate(o.stay) }
+// Abort resumes the VM and its cluster volumes, and ends the job.
+func (o *Outgoing) Abort() error { return o.vm.operate(o.abort) }
 
-// ShutDownIfClosing is called after Stay, because the node's shutdown request does not reach a frozen VM.
+// ShutDownIfClosing asks the guest to shut down if the node is going down. It is called after Abort, because the node's
+// own request does not reach a frozen VM.
 func (o *Outgoing) ShutDownIfClosing() error {
 	if !o.vm.manager.closing.Load() {
 		return nil
@@ -138,17 +139,17 @@ func (o *Outgoing) ShutDownIfClosing() error {
 	return askToShutDown(o.vm)
 }
 
-func (o *Outgoing) stay() error {
+func (o *Outgoing) abort() error {
 	defer o.End()
 	o.vm.backends.volumes.thaw()
-	return o.Departure.Stay()
+	return o.MigrationSource.Abort()
 }
 
-// Leave powers off a VM that runs at another address now. It can never be started again.
-func (o *Outgoing) Leave(address string) error {
+// Commit powers off a VM that now runs on the node at address. It can never be started here again.
+func (o *Outgoing) Commit(address string) error {
 	return o.vm.operate(func() (err error) {
 		if IsOn(o.vm.machine().State()) {
-			err = o.Departure.Leave(address)
+			err = o.MigrationSource.Commit(address)
 		}
 		o.vm.memory.releaseIfOff()
 		return err
@@ -157,17 +158,19 @@ func (o *Outgoing) Leave(address string) error {
 
 // Incoming is a VM whose memory, disks and state are written before it runs.
 type Incoming struct {
-	*hv.Arrival
+	*hv.MigrationDestination
 	vm       *VM
 	run      bool // see AwaitCluster
 	promoted bool // it was a standby
 }
 
-// Arrive admits a stopped VM and makes it ready for its content. nested is as for hv.VM.Arrive.
-func (v *VM) Arrive(nested []string) (*Incoming, error) { return v.arrive(false, nested) }
+// ReceiveMigration admits a stopped VM and makes it ready for its content. nested lists the virtualization features
+// that its guest has seen.
+func (v *VM) ReceiveMigration(nested []string) (*Incoming, error) { return v.arrive(false, nested) }
 
-// ArriveFromPeer is Arrive for a live migration, whose source has the shared disks until the commit.
-func (v *VM) ArriveFromPeer(nested []string) (*Incoming, error) { return v.arrive(true, nested) }
+// ReceiveFromPeer prepares the destination of a live migration. Unlike ReceiveMigration it leaves the shared disks to
+// the source until the commit.
+func (v *VM) ReceiveFromPeer(nested []string) (*Incoming, error) { return v.arrive(true, nested) }
 
 func (v *VM) arrive(fromPeer bool, nested []string) (*Incoming, error) {
 	in := &Incoming{vm: v}
@@ -188,7 +191,7 @@ func (v *VM) arrive(fromPeer bool, nested []string) (*Incoming, error) {
 		v.update(func(l *lifecycle) { l.fromPeer = fromPeer })
 		v.applyNext()
 		if err = v.memory.reserve(); err == nil {
-			in.Arrival, err = v.machine().Arrive(nested...)
+			in.MigrationDestination, err = v.machine().ReceiveMigration(nested...)
 			v.memory.releaseIfOff()
 		}
 		if err != nil {
@@ -208,7 +211,7 @@ func (in *Incoming) State(p []byte) error {
 	if err := flush(in.vm.backends.handles(func(d bundle.Disk) bool { return !in.vm.manager.IsShared(d) })); err != nil {
 		return err
 	}
-	if err := in.Arrival.State(p); err != nil {
+	if err := in.MigrationDestination.State(p); err != nil {
 		return err
 	}
 	if in.vm.IsHA() {
@@ -232,8 +235,8 @@ func (in *Incoming) ExpectConnections(p []byte) error {
 	return in.vm.manager.env.Networks.ExpectConnections(in.vm.Definition(), p)
 }
 
-// Activate makes it a running or paused VM, and ends the job. A source cannot take shared disks back, so a VM
-// that has any is restarted here if it cannot be resumed.
+// Activate commits: the VM becomes running or paused, and the job ends. The source cannot take shared disks back, so a
+// VM with any is restarted here if it cannot be resumed.
 func (in *Incoming) Activate(run bool) error {
 	v := in.vm
 	return v.operate(func() error {
@@ -272,13 +275,13 @@ func (in *Incoming) activate(run bool) error {
 	if err := v.manager.env.Networks.SetLinksUp(v.Name()); err != nil {
 		return err
 	}
-	if err := in.Arrival.Activate(run); err != nil {
+	if err := in.MigrationDestination.Activate(run); err != nil {
 		return err
 	}
 	v.fire(started)
 	v.agent.start()
 	if in.promoted {
-		v.nvram.StartFlush() // the primary may not have stored that of its last checkpoint
+		v.nvram.StartFlush() // the primary may not have stored the NVRAM of its last checkpoint
 		go v.manager.env.Networks.Reannounce(v.manager.env.Life, v.Name(), func() bool { return time.Now().Before(v.instances.leaseEnd()) })
 	}
 	in.End()
@@ -290,14 +293,14 @@ func (in *Incoming) Cancel() error { return in.vm.operate(in.cancel) }
 
 func (in *Incoming) cancel() error {
 	defer in.vm.memory.releaseIfOff()
-	return in.Arrival.Cancel()
+	return in.MigrationDestination.Cancel()
 }
 
 // End ends the job.
 func (in *Incoming) End() { in.vm.endJob(incoming) }
 
-// IsArriving reports whether the VM is the destination of a live migration, or of a revert with memory.
-func (v *VM) IsArriving() bool { return v.state().job == incoming }
+// IsIncoming reports whether the VM is the destination of a live migration, or of a revert with memory.
+func (v *VM) IsIncoming() bool { return v.state().job == incoming }
 
 // SetReverting marks the VM for the time of a revert.
 func (v *VM) SetReverting(on bool) {

@@ -51,12 +51,12 @@ const (
 type lifecycle struct {
 	phase     phase
 	job       job
-	copies    int  // that overlap, while job is copying
+	copies    int  // the number of overlapping copies, while job is copying
 	leaving   bool // the outgoing job is the migration of a local VM; see Outgoing.LockDefinition
 	fromPeer  bool // the incoming job is a live migration, whose source has the shared disks
 	transfer  liveTransfer
 	reverting bool
-	deleted   bool // or about to be; a change of the settings that fails takes it back
+	deleted   bool // set before the deletion is stored, and cleared again if that fails
 
 	resuming  *resumption // nil unless it starts from a saved state
 	primaries []*Primary  // one for each secondary; replaced, never changed in place

@@ -39,7 +39,7 @@ type Env struct {
 	Config     *store.Config
 	PCI        passthrough.Host
 	USB        *hostusb.Manager
-	// StoreEject is Editor.StoreEject.
+	// StoreEject stores that a guest has ejected a CD; see Editor.StoreEject.
 	StoreEject func(v *VM, drive int) error
 	// Life is canceled by EndLife when the node begins to power off.
 	Life    context.Context
@@ -63,7 +63,7 @@ type Manager struct {
 	clustered []*VM          // HA VMs
 	standbys  []*VM          // secondaries of fault-tolerant VMs
 	autostart []*VM          // in their start order
-	named     map[string]*VM // those of local
+	named     map[string]*VM // the VMs in local, by name
 }
 
 // NewManager makes a manager without VMs.
@@ -143,7 +143,7 @@ func (m *Manager) Find(name string) (*VM, error) {
 	return nil, fmt.Errorf("%w: %q%w", errdefs.ErrNoVM, name, errdefs.OtherVMs(strings.Join(names, ", ")))
 }
 
-// lookup is Find without an error; nil if there is no such VM.
+// lookup returns a VM by its name; nil if there is none.
 func (m *Manager) lookup(name string) *VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -206,10 +206,10 @@ func (m *Manager) Autostart() {
 // Offer returns the CPU features that this machine offers to migratable guests.
 func (m *Manager) Offer() (cpuid.Baseline, error) { return hv.Offer(&m.env.HV) }
 
-// Nested is hv.Host.Nested.
+// Nested returns the virtualization features that this node can offer to a guest.
 func (m *Manager) Nested() []string { return m.env.HV.Nested() }
 
-// CheckNesting is hv.Host.CheckNesting.
+// CheckNesting returns why a guest with nested virtualization cannot run on this node; see hv.Host.CheckNesting.
 func (m *Manager) CheckNesting(seen []string, tscHz uint64) error {
 	return m.env.HV.CheckNesting(seen, tscHz)
 }

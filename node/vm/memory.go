@@ -42,7 +42,7 @@ func (mem *Memory) reserve() error {
 	return refusal(i.def, err)
 }
 
-// fixedMemory returns the RAM that reserve takes. That of a dynamic VM is charged to its pager instead.
+// fixedMemory returns the RAM that reserve takes. A dynamic VM's RAM is charged to its pager instead.
 func fixedMemory(d *bundle.VM) uint64 {
 	if d.Dynamic() {
 		return 0

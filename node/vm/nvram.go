@@ -79,7 +79,8 @@ func (n *NVRAM) Attach(stored []byte, store func([]byte) error) {
 	}
 }
 
-// AttachLater is Attach for a powered-on VM. It does not wait for load, which returns the stored content.
+// AttachLater connects the NVRAM of a powered-on VM to its store. It does not wait for load, which returns the stored
+// content.
 func (n *NVRAM) AttachLater(load func() ([]byte, error), store func([]byte) error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -99,8 +100,8 @@ func (n *NVRAM) Set(content []byte) error {
 	})
 }
 
-// persist is Sync for content that the VM has just been given. A local VM without a TPM can do with the
-// retries of Flush. An HA VM that is off does not stay on this node for them.
+// persist stores content that the VM has just been given, and waits for that where it matters. For a local VM without a
+// TPM, the retries of Flush are enough. An HA VM that is off does not stay on this node for those retries.
 func (n *NVRAM) persist() error {
 	err := n.Sync()
 	if err == nil {
@@ -112,7 +113,7 @@ func (n *NVRAM) persist() error {
 	return fmt.Errorf("VM %s: its TPM or UEFI variables cannot be stored: %w", n.vm.Name(), err)
 }
 
-// SetCopy is Set for the content of a snapshot or of another VM, which begins a new generation.
+// SetCopy sets the content from a snapshot or from another VM, and begins a new generation.
 func (n *NVRAM) SetCopy(content []byte) error {
 	content, err := nvram.NewGeneration(content)
 	if err != nil {
@@ -162,8 +163,8 @@ func (n *NVRAM) StartFlush() <-chan struct{} {
 	return done
 }
 
-// Sync is Flush, and returns nil if the TPM's state is durable. UEFI variables that are too large
-// do not prevent that: the TPM is then stored with the last variables that were not.
+// Sync stores the content, and returns nil if the TPM's state is durable. UEFI variables that are too large do not
+// prevent that: the TPM is then stored with the last variables that fitted.
 func (n *NVRAM) Sync() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

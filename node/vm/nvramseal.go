@@ -28,7 +28,7 @@ func (n *NVRAM) open(sealed []byte) ([]byte, error) {
 	return nvram.Open(sealed, k)
 }
 
-// unseal gives the machine its record in plaintext. The caller holds op.
+// unseal replaces the machine's sealed record by its plaintext. The caller holds op.
 func (n *NVRAM) unseal() error {
 	m := n.vm.machine()
 	if IsOn(m.State()) {
@@ -42,7 +42,7 @@ func (n *NVRAM) unseal() error {
 	return nil
 }
 
-// wantedKeyID returns that for the next write. The caller holds mu.
+// wantedKeyID returns the ID of the key for the next write. The caller holds mu.
 func (n *NVRAM) wantedKeyID() string {
 	last := nvram.SealedWith(n.stored)
 	if last == "" {
@@ -58,8 +58,8 @@ func idOf(k *poolkey.Key) string {
 	return k.ID()
 }
 
-// restsSealed reports whether the record is as it was stored, and has the right key. Then Sync needs no key.
-// The caller holds mu.
+// restsSealed reports whether the record is unchanged since it was stored, and sealed with the right key. Sync then
+// needs no key. The caller holds mu.
 func (n *NVRAM) restsSealed() bool {
 	id := nvram.SealedWith(n.stored)
 	if id == "" || IsOn(n.vm.machine().State()) {
@@ -69,8 +69,8 @@ func (n *NVRAM) restsSealed() bool {
 	return id == n.wantedKeyID() && bytes.Equal(content, n.stored)
 }
 
-// chooseKey opens the stored record, and sets the key for some content. If that is another than before, the next
-// write is due even without a change. The caller holds mu.
+// chooseKey opens the stored record, and selects the key with which content is to be sealed. If the key has changed,
+// the next Sync writes even unchanged content. The caller holds mu.
 func (n *NVRAM) chooseKey(content []byte) (err error) {
 	wanted, key := n.wantedKeyID(), n.key.Load()
 	if nvram.SealedWith(n.stored) != "" {
@@ -95,7 +95,8 @@ func (n *NVRAM) chooseKey(content []byte) (err error) {
 	return nil
 }
 
-// Sealed is for the function that Attach gets: it returns its content as that is stored outside an encrypted pool.
+// Sealed returns content in the form in which it is stored outside an encrypted pool. Only the function passed to
+// Attach may call it.
 func (n *NVRAM) Sealed(content []byte) []byte {
 	if k := n.key.Load(); k != nil {
 		return nvram.Seal(content, k)

@@ -89,7 +89,7 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM, v *VM) (err error) {
 	return nil
 }
 
-// switches reports whether the change is the step of a transfer in which a VM changes its side.
+// switches reports whether this change moves v into or out of ringo.yaml as part of a transfer.
 func (p *plan) switches(v *VM) bool {
 	if p.mode&transferring != 0 && v.IsSwitching() {
 		p.switched = v

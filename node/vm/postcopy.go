@@ -16,18 +16,18 @@ type postCopy struct {
 	missing   atomic.Pointer[hv.Missing]   // to this node
 }
 
-// Postpone switches to post-copy. From then on the cluster's removal of the VM, a drain and the
+// StartPostCopy switches to post-copy. From then on the cluster's removal of the VM, a drain and the
 // node's shutdown wait until the Remainder is closed.
-func (o *Outgoing) Postpone() *hv.Remainder {
-	r := o.Departure.Postpone()
+func (o *Outgoing) StartPostCopy() *hv.Remainder {
+	r := o.MigrationSource.StartPostCopy()
 	o.vm.postCopy.remainder.Store(r)
 	o.vm.log.Logf(log.LevelInfo, "VM %s: its migration does not converge, and switches to post-copy", o.vm.Name())
 	return r
 }
 
-// Postpone marks the pages that will arrive by post-copy.
-func (in *Incoming) Postpone(ranges []memory.Range) (*hv.Missing, error) {
-	m, err := in.Arrival.Postpone(ranges)
+// StartPostCopy marks the pages that will arrive by post-copy.
+func (in *Incoming) StartPostCopy(ranges []memory.Range) (*hv.Missing, error) {
+	m, err := in.MigrationDestination.StartPostCopy(ranges)
 	in.vm.postCopy.missing.Store(m)
 	return m, err
 }
@@ -40,7 +40,7 @@ func (v *VM) AwaitMemory(ctx context.Context) error {
 	return nil
 }
 
-// retire waits until the destination of a post-copy migration needs no more of a frozen VM's memory.
+// retire waits until the destination of a post-copy migration has fetched all that it needs of the frozen VM's memory.
 func (v *VM) retire() {
 	r := v.postCopy.remainder.Load()
 	if r == nil || v.machine().State() != hv.StatePaused {

@@ -18,7 +18,7 @@ const uefiMemory = 64 << 20
 
 // Start powers the VM on, or resumes it if it is hibernated.
 func (v *VM) Start() error {
-	if v.Latest().Template { // which is no failure of a start
+	if v.Latest().Template { // not recorded as a failed start
 		return fmt.Errorf("VM %s: %w", v.Name(), ErrTemplate)
 	}
 	if err := v.manager.ha.admitLocal(v); err != nil {
@@ -70,7 +70,7 @@ func (v *VM) noteStart(err error) {
 	}
 }
 
-// checkStart returns what keeps the VM from starting now.
+// checkStart returns why the VM cannot start now.
 func (v *VM) checkStart() error {
 	if err := v.manager.Open(); err != nil {
 		return fmt.Errorf("VM %s: cannot start: %w", v.Name(), err)
@@ -143,7 +143,8 @@ func errBusy(v *VM, j job) error {
 // powerOffGrace is how long a power-off lets another operation wait for memory before it aborts that wait.
 const powerOffGrace = 10 * time.Second
 
-// turnOff is operate for a power-off. The holder of op may be a reset that waits for a failed swap device.
+// turnOff runs a power-off under op. The holder of op may be a reset that waits for a failed swap device, so waits for
+// memory are aborted after powerOffGrace.
 func (v *VM) turnOff(f func() error) error {
 	locked := make(chan struct{})
 	abort := time.AfterFunc(powerOffGrace, func() {

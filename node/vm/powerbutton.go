@@ -29,7 +29,7 @@ func (v *VM) Shutdown() error {
 	})
 }
 
-// ShutdownOptions are those of BeginShutdown.
+// ShutdownOptions configures BeginShutdown.
 type ShutdownOptions struct {
 	Timeout time.Duration // 0: the VM's shutdown-timeout
 	Force   bool          // power the VM off after the timeout
@@ -48,8 +48,8 @@ type GuestShutdown struct {
 	err    error
 }
 
-// BeginShutdown is Shutdown for a caller that waits. It resumes a paused VM. Unless it is to reboot,
-// a VM that is off is no error.
+// BeginShutdown asks the guest to shut down, for a caller that waits for the result. It resumes a paused VM. A VM that
+// is off is no error, unless it is to reboot.
 func (v *VM) BeginShutdown(o ShutdownOptions) (*GuestShutdown, error) {
 	o.Timeout = cmp.Or(o.Timeout, v.Definition().TimeToShutDown())
 	s := &GuestShutdown{ShutdownOptions: o, vm: v, done: make(chan struct{})}
@@ -145,7 +145,7 @@ func (s *GuestShutdown) giveUp(why error) error {
 	return nil
 }
 
-// powerButton repeats a request to shut down, and tells its outcome. VM.op guards it.
+// powerButton repeats a shutdown request, and reports its outcome. VM.op guards it.
 type powerButton struct {
 	vm      *VM
 	timer   *time.Timer // of the next press, or nil
@@ -155,7 +155,7 @@ type powerButton struct {
 
 func (b *powerButton) awaits(s *GuestShutdown) bool { return slices.Contains(b.awaited, s) }
 
-// press asks the guest to shut down, and again for a while. The caller holds op.
+// press asks the guest to shut down, and repeats the request for the time during. The caller holds op.
 func (b *powerButton) press(during time.Duration) error {
 	v := b.vm
 	if !v.agent.shutDown(false) {
@@ -193,8 +193,8 @@ func (b *powerButton) pressLater(run uint64, end time.Time) {
 	b.timer = time.AfterFunc(pressEvery, func() { _ = v.operate(press) })
 }
 
-// settle ends the waits whose outcome is known, and starts the VM of a reboot. It runs after each
-// operation, before the cluster can hear that the VM is off. The caller holds op.
+// settle completes the shutdown requests whose outcome is known, and restarts the VM for a reboot. It runs after each
+// operation, before the cluster can learn that the VM is off. The caller holds op.
 func (b *powerButton) settle() error {
 	v := b.vm
 	l, m := v.state(), v.machine()

@@ -18,7 +18,7 @@ import (
 // dropTimeout is how long an operation waits for the cluster to drop a VM's secondaries.
 const dropTimeout = 5 * time.Second
 
-// ErrRedefined says that the definition in effect is not the one that was described to another node.
+// ErrRedefined means that the definition in effect has changed since it was sent to another node.
 var ErrRedefined = errors.New("its definition has changed meanwhile")
 
 // Checkpoints describes the stream to each of the VM's secondaries, by the secondary's node.
@@ -30,7 +30,7 @@ func (v *VM) Checkpoints() map[string]ft.Stats {
 	return all
 }
 
-// Primary is a VM as the source of one secondary. That is no job, so snapshots and backups go on. Its
+// Primary is a VM as the source of one secondary. That is not a job, so snapshots and backups go on meanwhile. Its
 // methods do not take VM.op, whose holder may be waiting for End.
 type Primary struct {
 	*hv.Primary
@@ -64,7 +64,7 @@ func (v *VM) Protect(described *bundle.VM, node string, stats func() ft.Stats) (
 	return p, nil
 }
 
-// End is called once: after Stay, or when the VM will not go on here.
+// End removes p from the VM's primaries. It is called once: after Abort, or when the VM will not go on here.
 func (p *Primary) End() {
 	p.vm.update(func(l *lifecycle) {
 		l.primaries = slices.DeleteFunc(slices.Clone(l.primaries), func(o *Primary) bool { return o == p })
@@ -80,7 +80,8 @@ func (p *Primary) Connections() iter.Seq[[]byte] {
 	return p.vm.manager.env.Networks.Connections(p.vm.Definition())
 }
 
-// BeginSwitchover reserves the VM as a live migration does. abort is for a VM that is certain to stay.
+// BeginSwitchover reserves the VM as a live migration does. abort releases it, and may be called only when the VM is
+// certain to stay here.
 func (p *Primary) BeginSwitchover() (abort func(), err error) {
 	v := p.vm
 	if err := v.beginJob(outgoing); err != nil {
@@ -96,8 +97,8 @@ func (p *Primary) BeginSwitchover() (abort func(), err error) {
 // FreezeVolumes quiesces the cluster volumes after the last checkpoint of a switchover.
 func (p *Primary) FreezeVolumes(ctx context.Context) error { return p.vm.freezeStorage(ctx) }
 
-// dropSecondaries precedes a new run, and each change that checkpoints do not carry. The leader then
-// chooses a new secondary, which is not seeded before the caller has released op.
+// dropSecondaries is called before a new run of the VM, and before each change that checkpoints do not carry. The
+// leader then chooses a new secondary. That one is not seeded before the caller has released op.
 func (v *VM) dropSecondaries() error {
 	c := v.manager.ha.member()
 	if c == nil || !v.haState().adopted() {
@@ -117,8 +118,8 @@ func (v *VM) dropSecondaries() error {
 	return nil
 }
 
-// dropSecondariesIfOff ends those of the last run, which must not take over once the disks have changed.
-// The caller holds op.
+// dropSecondariesIfOff drops the secondaries of a stopped VM's last run, which must not take over once the disks have
+// changed. The caller holds op.
 func (v *VM) dropSecondariesIfOff() error {
 	if IsOn(v.machine().State()) {
 		return nil

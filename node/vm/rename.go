@@ -66,7 +66,7 @@ func (e *Editor) Rename(v *VM, to string, definition []byte) error {
 	return e.VMs.SetIdentity(to, id)
 }
 
-// replace commits a change that puts another VM in the place of a local one.
+// replace commits a change that replaces a local VM by another.
 func (e *Editor) replace(name string, change store.Change) error {
 	tx := e.VMs.env.Config.Lock()
 	defer tx.Unlock()

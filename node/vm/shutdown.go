@@ -77,8 +77,9 @@ func (m *Manager) ShutDown(ctx context.Context) error {
 // recordTime is how long the guests' shutdown waits for the disk of the settings.
 const recordTime = 2 * time.Second
 
-// BeginStopping prevents all further starts and incoming migrations, and stores which local VMs are on, so that
-// they start with the node. alone says that the cluster goes on, for which an HA VM that stops would count as turned off.
+// BeginStopping prevents all further starts and incoming migrations. It stores which local VMs are on, so that they
+// start again with the node. alone means that only this node stops: the rest of the cluster would count an HA VM that
+// stops here as turned off.
 func (m *Manager) BeginStopping(alone bool) {
 	m.keepsHA.Store(alone)
 	m.stopping.Store(true)
@@ -128,9 +129,10 @@ func (m *Manager) LocalStages() (stages []Stage) {
 	return stages
 }
 
-// StopGuests asks some guests to shut down, and powers each off after its shutdown-timeout. end, unless it is zero,
-// is the latest time for that, and replaces the default timeout. With an end, the deadline of ctx limits the wait
-// for power-offs. If ctx ends otherwise, the guests stay on.
+// StopGuests asks the selected guests to shut down, and powers each off after its shutdown-timeout.
+//
+// A non-zero end is the latest time for the power-offs, and replaces the default timeout. The deadline of ctx then
+// limits the wait for them. If ctx ends in any other way, the guests stay on.
 func (m *Manager) StopGuests(ctx context.Context, end time.Time, which Stage) {
 	w, begin := m.Watch(), time.Now()
 	defer w.Close()
@@ -185,7 +187,7 @@ func (m *Manager) StopGuests(ctx context.Context, end time.Time, which Stage) {
 	}
 }
 
-// stopInBackground powers a VM off, and then closes the result.
+// stopInBackground powers a VM off, and then closes the channel that it has returned.
 func stopInBackground(v *VM) chan struct{} {
 	off := make(chan struct{})
 	go func() {
@@ -226,7 +228,7 @@ func (m *Manager) Close() (err error) {
 	return err
 }
 
-// askToShutDown is Shutdown for any state. A paused guest must run to shut down.
+// askToShutDown asks a VM in any state to shut down. It resumes a paused guest, which must run to shut down.
 func askToShutDown(v *VM) error {
 	switch v.machine().State() {
 	case hv.StatePaused:

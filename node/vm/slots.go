@@ -81,7 +81,7 @@ func keepSlots(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 	return changed
 }
 
-// pinSlots is keepSlots for the n slots of one kind of devices.
+// pinSlots does the work of keepSlots for the n slots of one kind of devices.
 func pinSlots(text settings.Entry, last, next []device, first, n int) (changed bool) {
 	slots := make([]int, len(next))
 	for i, c := range next {

@@ -54,8 +54,8 @@ func (m *Manager) withStandbys() []*VM {
 // VM returns the VM that is being received.
 func (in *Incoming) VM() *VM { return in.vm }
 
-// Promote turns a standby that has loaded its checkpoint into a VM that has migrated here from an epoch, for
-// HA.Add to adopt.
+// Promote makes a standby that has loaded its checkpoint one of the node's VMs. It counts as having migrated here from
+// the given epoch, so HA.Add adopts it.
 func (in *Incoming) Promote(from uint64, run bool) error {
 	v, m := in.vm, in.vm.manager
 	return m.ha.ifFree(v.Name(), func(store.Tx) error {

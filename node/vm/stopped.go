@@ -13,8 +13,8 @@ import (
 	"ringo/storage/relocate"
 )
 
-// A stopped VM migrates like a running one that has no memory. Its state is its NVRAM, and its disks are those that
-// are neither volumes nor LUNs.
+// A stopped VM migrates like a running one that has no memory. Its state is its NVRAM. Only the disks that are neither
+// volumes nor LUNs are copied here.
 
 // stoppedJob keeps a VM from starting while it migrates.
 type stoppedJob struct {
@@ -71,13 +71,13 @@ type StoppedOutgoing struct {
 	migrate.NoNetwork
 }
 
-// DepartStopped is Depart for a stopped VM.
-func (v *VM) DepartStopped(disks []int) (StoppedOutgoing, error) {
+// StartStoppedMigration reserves a stopped VM for its migration, and opens the given disks.
+func (v *VM) StartStoppedMigration(disks []int) (StoppedOutgoing, error) {
 	s, err := v.beginStopped(outgoing, disks)
 	return StoppedOutgoing{stoppedJob: s}, err
 }
 
-// LockDefinition is that of Outgoing.
+// LockDefinition refuses changes of the VM's definition until the job ends; see Outgoing.LockDefinition.
 func (o StoppedOutgoing) LockDefinition(described *bundle.VM) bool {
 	return o.vm.lockDefinition(described)
 }
@@ -103,11 +103,11 @@ type diskSink struct {
 func (s diskSink) Write(at uint64, p []byte) error { return s.to.Disk(s.disk, at, p) }
 func (s diskSink) Zero(at, n uint64) error         { return s.to.ZeroDisk(s.disk, at, n) }
 
-// Slow implements migrate.Outgoing.
-func (o StoppedOutgoing) Slow(uint32) error { return nil }
+// Throttle implements migrate.Outgoing.
+func (o StoppedOutgoing) Throttle(uint32) error { return nil }
 
-// Postpone implements migrate.Outgoing.
-func (o StoppedOutgoing) Postpone() *hv.Remainder { return nil }
+// StartPostCopy implements migrate.Outgoing.
+func (o StoppedOutgoing) StartPostCopy() *hv.Remainder { return nil }
 
 // Freeze implements migrate.Outgoing.
 func (o StoppedOutgoing) Freeze(context.Context) error { return nil }
@@ -118,14 +118,14 @@ func (o StoppedOutgoing) Ran() bool { return false }
 // State returns the NVRAM.
 func (o StoppedOutgoing) State() ([]byte, error) { return o.vm.nvram.Get() }
 
-// Stay ends the job.
-func (o StoppedOutgoing) Stay() error { return o.end() }
+// Abort ends the job.
+func (o StoppedOutgoing) Abort() error { return o.end() }
 
 // ShutDownIfClosing has nothing to do.
 func (o StoppedOutgoing) ShutDownIfClosing() error { return nil }
 
-// Leave ends the use of a VM that is on another node now. It can never be started again.
-func (o StoppedOutgoing) Leave(string) error { return o.closeDisks() }
+// Commit closes the disks of a VM that is on another node now. It can never be started here again.
+func (o StoppedOutgoing) Commit(string) error { return o.closeDisks() }
 
 // StoppedIncoming is a stopped VM as a migrate.Incoming.
 type StoppedIncoming struct {
@@ -133,8 +133,8 @@ type StoppedIncoming struct {
 	migrate.NoNetwork
 }
 
-// ArriveStopped is Arrive for a VM that stays off.
-func (v *VM) ArriveStopped(disks []int) (StoppedIncoming, error) {
+// ReceiveStopped reserves a VM that arrives stopped and stays off, and opens the given disks.
+func (v *VM) ReceiveStopped(disks []int) (StoppedIncoming, error) {
 	s, err := v.beginStopped(incoming, disks)
 	return StoppedIncoming{stoppedJob: s}, err
 }
@@ -147,8 +147,8 @@ func (in StoppedIncoming) Memory(memory.GPA, []byte) error { return errNoMemory 
 // ZeroMemory implements hv.Content.
 func (in StoppedIncoming) ZeroMemory(memory.GPA, uint64) error { return errNoMemory }
 
-// Postpone implements migrate.Incoming.
-func (in StoppedIncoming) Postpone([]memory.Range) (*hv.Missing, error) { return nil, errNoMemory }
+// StartPostCopy implements migrate.Incoming.
+func (in StoppedIncoming) StartPostCopy([]memory.Range) (*hv.Missing, error) { return nil, errNoMemory }
 
 // MayWait implements migrate.Incoming.
 func (in StoppedIncoming) MayWait() bool { return false }

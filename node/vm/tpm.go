@@ -38,7 +38,8 @@ func (e *Editor) checkTPMsStay(tx store.Tx, d *store.Draft) error {
 	return nil
 }
 
-// Revert is SetCopy for the content of the VM's own snapshot. The VM keeps its TPM if that has none.
+// Revert sets the content from the VM's own snapshot, and begins a new generation. The VM keeps its TPM if the snapshot
+// has none.
 func (n *NVRAM) Revert(content []byte) error {
 	now, err := n.Get()
 	if err == nil && !nvram.HasTPM(content) {

@@ -18,15 +18,16 @@ import (
 // switchTimeout bounds the pause of a VM for a transfer, and each step on its LUNs.
 const switchTimeout = 10 * time.Second
 
-// liveTransfer is the part of the lifecycle that the job switching has.
+// liveTransfer is the lifecycle's state during the job switching.
 type liveTransfer struct {
 	ran      bool   // the VM is resumed afterwards
 	previous uint64 // for HA.Add, if the cluster has the VM afterwards
 }
 
-// BeginTransfer stores the record of a transfer. The VM is idle, or for an HA VM that is off not on this
-// node. previous is an HA VM's epoch before the present one. An HA VM that is switching afterwards, even
-// after an error, has to be fenced and adopted again.
+// BeginTransfer stores the record of a transfer. The VM must have no job; an HA VM that is off must not be on this
+// node. previous is an HA VM's epoch before the present one.
+//
+// An HA VM that is switching afterwards, even after an error, has to be fenced and adopted again.
 func (h *HA) BeginTransfer(t store.Transfer, previous uint64) error {
 	m := h.manager
 	tx := m.env.Config.Lock()
@@ -83,7 +84,7 @@ func (v *VM) beginSwitch(previous uint64) error {
 		}
 	}
 	v.update(func(l *lifecycle) { l.transfer = liveTransfer{ran: running || v.leaseExpired(), previous: previous} })
-	v.instances.setLease(time.Unix(1, 0)) // whatever else is asked of it, no instruction runs
+	v.instances.setLease(time.Unix(1, 0)) // an expired lease: the guest cannot run, whoever resumes it
 	if v.IsHA() {
 		v.ha.Store(&haState{vm: v, from: previous})
 	}
@@ -133,7 +134,7 @@ func (v *VM) reserveLUNsAs(ha bool) {
 	v.manager.env.SAN.SetHA(ctx, &v.backends.owner, ha)
 }
 
-// HandOver removes a VM from ringo.yaml that the cluster has. One that is switching stays on this node.
+// HandOver removes a VM from ringo.yaml after the cluster has taken it. A VM that is switching stays on this node.
 func (e *Editor) HandOver(name string) error {
 	if v := e.VMs.lookup(name); v != nil && v.IsSwitching() {
 		v.reserveLUNsAs(true)
@@ -141,8 +142,8 @@ func (e *Editor) HandOver(name string) error {
 	return e.remove(name, store.Any, keepIdentity|transferring)
 }
 
-// TakeOver adds a VM to ringo.yaml that was an HA VM. It keeps its MAC addresses, its NVRAM and its
-// snapshots. nvram is for a VM that is not switching.
+// TakeOver adds a former HA VM to ringo.yaml. It keeps its MAC addresses, its NVRAM and its snapshots. nvram is used
+// only if the VM is not switching.
 func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
 	tx := e.VMs.env.Config.Lock()
 	_, exists, err := tx.VMText(name)

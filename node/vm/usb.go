@@ -9,7 +9,7 @@ import (
 	"ringo/node/hostusb"
 )
 
-// ErrAssignedUSB is part of the error for what a VM with a USB device of the node cannot do.
+// ErrAssignedUSB is wrapped by the errors of operations that an assigned USB device prevents.
 var ErrAssignedUSB = hw.ErrAssignedUSB
 
 // CheckSavable fails if a part of a running VM's state is in devices of the node.
@@ -23,15 +23,15 @@ func CheckSavable(d *bundle.VM) error {
 	return nil
 }
 
-// openUSB begins the assignment of a VM that gets the controller for it.
+// openUSB starts the USB assignment when the VM gets its controller for host devices.
 func (s *Backends) openUSB() *hostusb.Assignment {
 	a := s.env.USB.Open(s.vm.Name(), s.vm.Latest().USB)
 	s.usb.Store(a)
 	return a
 }
 
-// selectUSB applies the latest definition to the devices at that controller. It does not wait for
-// usbStep, so a guest cannot keep a device by refusing to release the controller.
+// selectUSB assigns the devices of the latest definition. It does not wait for usbStep, so a guest cannot keep a device
+// by refusing to release the controller.
 func (s *Backends) selectUSB() {
 	if a := s.usb.Load(); a != nil {
 		a.Select(s.vm.Latest().USB)

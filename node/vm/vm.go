@@ -185,7 +185,7 @@ func (v *VM) fire(e event) bool {
 	return ok
 }
 
-// request is operate for a user's command.
+// request runs a user's command under op.
 func (v *VM) request(name string, f func() error) error {
 	v.log.Logf(log.LevelDebug, "VM %s: %s was asked for", v.Name(), name)
 	return v.operate(f)

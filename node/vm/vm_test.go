@@ -59,23 +59,25 @@ func (m *fakeMachine) Start() error {
 	m.starts++
 	return m.do(hv.StateRunning)
 }
-func (m *fakeMachine) Reset() error                          { return m.do(hv.StateRunning) }
-func (m *fakeMachine) Pause(context.Context) error           { return m.do(hv.StatePaused) }
-func (m *fakeMachine) Resume() error                         { return m.do(hv.StateRunning) }
-func (m *fakeMachine) ChangeMedium(int, block.Disk) error    { return m.do(m.state) }
-func (m *fakeMachine) Ejected(int) bool                      { return false }
-func (m *fakeMachine) NVRAM() *hv.NVRAM                      { return &hv.NVRAM{} }
-func (m *fakeMachine) NMI() error                            { return m.do(m.state) }
-func (m *fakeMachine) PowerButton() error                    { return m.do(m.state) }
-func (m *fakeMachine) Listens() bool                         { return true }
-func (m *fakeMachine) Close() error                          { return m.do(hv.StateStopped) }
-func (m *fakeMachine) Traits() (*hv.Traits, error)           { return nil, m.err }
-func (m *fakeMachine) Depart([]int) (*hv.Departure, error)   { return nil, m.err }
-func (m *fakeMachine) Arrive(...string) (*hv.Arrival, error) { return nil, m.err }
-func (m *fakeMachine) Screen() (hv.Screen, error)            { return hv.Screen{}, m.err }
-func (m *fakeMachine) Held() uint64                          { return m.held }
-func (m *fakeMachine) AbortMemoryWaits() func()              { return func() {} }
-func (m *fakeMachine) Lease(time.Time)                       {}
+func (m *fakeMachine) Reset() error                                      { return m.do(hv.StateRunning) }
+func (m *fakeMachine) Pause(context.Context) error                       { return m.do(hv.StatePaused) }
+func (m *fakeMachine) Resume() error                                     { return m.do(hv.StateRunning) }
+func (m *fakeMachine) ChangeMedium(int, block.Disk) error                { return m.do(m.state) }
+func (m *fakeMachine) Ejected(int) bool                                  { return false }
+func (m *fakeMachine) NVRAM() *hv.NVRAM                                  { return &hv.NVRAM{} }
+func (m *fakeMachine) NMI() error                                        { return m.do(m.state) }
+func (m *fakeMachine) PowerButton() error                                { return m.do(m.state) }
+func (m *fakeMachine) Listens() bool                                     { return true }
+func (m *fakeMachine) Close() error                                      { return m.do(hv.StateStopped) }
+func (m *fakeMachine) Traits() (*hv.Traits, error)                       { return nil, m.err }
+func (m *fakeMachine) StartMigration([]int) (*hv.MigrationSource, error) { return nil, m.err }
+func (m *fakeMachine) ReceiveMigration(...string) (*hv.MigrationDestination, error) {
+	return nil, m.err
+}
+func (m *fakeMachine) Screen() (hv.Screen, error) { return hv.Screen{}, m.err }
+func (m *fakeMachine) Held() uint64               { return m.held }
+func (m *fakeMachine) AbortMemoryWaits() func()   { return func() {} }
+func (m *fakeMachine) Lease(time.Time)            {}
 
 func (m *fakeMachine) Dial(context.Context, uint32) (hv.Stream, error) { return nil, m.err }
 

@@ -8,8 +8,8 @@ import (
 
 // Timer is a platform counter that can replace an unstable or unsynchronized time stamp counter.
 type Timer struct {
-	Register uintptr // of 32 bits in device memory, or 0:
-	Port     uint16  // that of 32 bits
+	Register uintptr // address of a 32-bit counter in device memory, or 0
+	Port     uint16  // I/O port of the counter, if Register is 0
 	Mask     uint64  // of the counter
 	Mul      uint64  // ticks of the TSC for one of the timer, times 2^32
 }
@@ -42,7 +42,7 @@ func UseTimer(t Timer) {
 // TimerIsClock reports whether ReadTSC reads a timer.
 func TimerIsClock() bool { return timerIsClock != 0 }
 
-// readTimer is ReadTSC then.
+// readTimer does the work of ReadTSC while a timer is the clock.
 func readTimer() uint64 {
 	last := timerCount.Load() // before the timer, which is later then
 	now := timer.count(last)

@@ -47,14 +47,14 @@ func converge(capPercent uint32, want []uint32) error {
 	}
 	defer end()
 	time.Sleep(busyTime)
-	d, err := vms[0].Depart(nil)
+	d, err := vms[0].StartMigration(nil)
 	if err != nil {
 		return err
 	}
 	for i, speed := range []uint32{50, 10} {
-		err = errors.Join(err, d.Slow(speed), expectShare(vms[0], fmt.Sprintf("cpu-cap %d, throttled to %d %%", capPercent, speed), want[i]))
+		err = errors.Join(err, d.Throttle(speed), expectShare(vms[0], fmt.Sprintf("cpu-cap %d, throttled to %d %%", capPercent, speed), want[i]))
 	}
-	return errors.Join(err, d.Stay(), expectShare(vms[0], fmt.Sprintf("cpu-cap %d, after the migration", capPercent), capPercent))
+	return errors.Join(err, d.Abort(), expectShare(vms[0], fmt.Sprintf("cpu-cap %d, after the migration", capPercent), capPercent))
 }
 
 // expectShare checks that a guest gets percent of a CPU in the next 0.2 s; 0 is all of it.

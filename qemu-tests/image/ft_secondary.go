@@ -41,7 +41,7 @@ func protect(primary, secondary *hv.VM, near, far io.ReadWriteCloser, o ft.Optio
 }
 
 // follow makes a VM a secondary, until its stream ends.
-func follow(vm *hv.VM, conn io.ReadWriteCloser, o ft.Options) (*hv.Arrival, *ft.Receiver, error) {
+func follow(vm *hv.VM, conn io.ReadWriteCloser, o ft.Options) (*hv.MigrationDestination, *ft.Receiver, error) {
 	h := &secondaryHost{taker: taker{vm: vm}, options: o}
 	err := (&migrate.Destination{Host: h}).Serve(conn)
 	return h.arrival, h.receiver, errors.Join(err, h.result)
@@ -50,14 +50,14 @@ func follow(vm *hv.VM, conn io.ReadWriteCloser, o ft.Options) (*hv.Arrival, *ft.
 type secondaryHost struct {
 	taker
 	options  ft.Options
-	arrival  *hv.Arrival
+	arrival  *hv.MigrationDestination
 	receiver *ft.Receiver
 	result   error
 }
 
 func (h *secondaryHost) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWriteCloser) bool {
 	standby := vm.(incomingVM)
-	h.arrival = standby.Arrival
+	h.arrival = standby.MigrationDestination
 	h.receiver = ft.NewReceiver(standby, h.options)
 	h.result = h.receiver.Run(context.Background(), conn)
 	return true

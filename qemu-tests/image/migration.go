@@ -86,12 +86,12 @@ func migrateOnce(busy int) (*migration, error) {
 	served := make(chan error, 1)
 	there := &taker{vm: to}
 	go func() { served <- (&migrate.Destination{Host: there}).Serve(b) }()
-	d, err := from.Depart(nil)
+	d, err := from.StartMigration(nil)
 	if err != nil {
 		return nil, err
 	}
 	m := &migration{}
-	err = migrate.Send(context.Background(), a, migrate.Hello{ID: "one"}, outgoingVM{Departure: d}, migrate.Options{
+	err = migrate.Send(context.Background(), a, migrate.Hello{ID: "one"}, outgoingVM{MigrationSource: d}, migrate.Options{
 		ReportDowntime: func(t time.Duration) { m.stood = t },
 		BeforeFreeze: func(migrate.Target) error {
 			m.unused = 1000 - int(a.out.busy*1000/time.Since(there.ready))
@@ -107,17 +107,17 @@ func migrateOnce(busy int) (*migration, error) {
 	if to.State() != hv.StateRunning {
 		return nil, fmt.Errorf("the VM is %v on the target", to.State())
 	}
-	return m, d.Leave("target")
+	return m, d.Commit("target")
 }
 
 // outgoingVM and incomingVM are the two ends of a migration that carries no state of a switch.
 type outgoingVM struct {
-	*hv.Departure
+	*hv.MigrationSource
 	migrate.NoNetwork
 }
 
 type incomingVM struct {
-	*hv.Arrival
+	*hv.MigrationDestination
 	migrate.NoNetwork
 }
 
@@ -131,8 +131,8 @@ func (t *taker) Name() string                      { return "target" }
 func (t *taker) Obstacles(*migrate.Hello) []string { return nil }
 func (t *taker) Prepare(*migrate.Hello, migrate.NextPart) (migrate.Incoming, error) {
 	defer func() { t.ready = time.Now() }()
-	a, err := t.vm.Arrive()
-	return incomingVM{Arrival: a}, err
+	a, err := t.vm.ReceiveMigration()
+	return incomingVM{MigrationDestination: a}, err
 }
 
 func (t *taker) Follow(*migrate.Hello, migrate.Incoming, io.ReadWriteCloser) bool { return false }

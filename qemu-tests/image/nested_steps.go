@@ -61,11 +61,11 @@ func (n *nestedRun) migrate(postCopy bool) error {
 	if err != nil {
 		return err
 	}
-	d, err := from.Depart(nil)
+	d, err := from.StartMigration(nil)
 	if err != nil {
 		return err
 	}
-	a, err := to.Arrive()
+	a, err := to.ReceiveMigration()
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (n *nestedRun) migrate(postCopy bool) error {
 	}
 	var rest *hv.Remainder
 	if postCopy {
-		rest = d.Postpone()
+		rest = d.StartPostCopy()
 	}
 	if err := errors.Join(d.Freeze(context.Background()), round()); err != nil {
 		return err
@@ -86,7 +86,7 @@ func (n *nestedRun) migrate(postCopy bool) error {
 	state, err := d.State()
 	var missing *hv.Missing
 	if err == nil && postCopy {
-		missing, err = a.Postpone(rest.Ranges())
+		missing, err = a.StartPostCopy(rest.Ranges())
 	}
 	if err == nil {
 		err = a.State(state)
@@ -97,7 +97,7 @@ func (n *nestedRun) migrate(postCopy bool) error {
 	if err == nil && postCopy {
 		err = n.fetch(rest, missing)
 	}
-	return errors.Join(err, d.Leave("the target"))
+	return errors.Join(err, d.Commit("the target"))
 }
 
 // fetch supplies only the pages that the VM waits for until its guest has made progress, and then all.

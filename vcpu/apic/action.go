@@ -5,11 +5,11 @@ package apic
 type Action uint32
 
 const (
-	ActionGP    Action = 1 << (8 + iota) // raise #GP(0); nothing has changed
-	ActionIPI                            // call Send with ICR
-	ActionEOI                            // a level-triggered interrupt ended: tell the I/O APIC, vector in Vector
-	ActionTimer                          // Area.TimerTSC has changed: set the wake-up again
-	ActionLook                           // what Pending or ExtINT say may have changed
+	ActionGP           Action = 1 << (8 + iota) // raise #GP(0); nothing has changed
+	ActionIPI                                   // call Send with ICR
+	ActionEOI                                   // a level-triggered interrupt ended: tell the I/O APIC, vector in Vector
+	ActionTimer                                 // Area.TimerTSC has changed: set the wake-up again
+	ActionCheckPending                          // the result of Pending or ExtINT may have changed
 )
 
 // Vector is the vector of ActionEOI.

@@ -24,9 +24,9 @@ func newVM(t require.TestingT, n int, x2 bool) *apictest.VM {
 	vm := apictest.New(n, hz)
 	for _, a := range vm.CPU {
 		if x2 {
-			require.Equal(t, apic.ActionLook, apic.WriteBase(a, x2apic|a.APICBase&x86.APICBaseBSP, 0))
+			require.Equal(t, apic.ActionCheckPending, apic.WriteBase(a, x2apic|a.APICBase&x86.APICBaseBSP, 0))
 		}
-		require.Equal(t, apic.ActionLook, apic.Write(a, vcpu.APICSVR, 0x1FF, 0))
+		require.Equal(t, apic.ActionCheckPending, apic.Write(a, vcpu.APICSVR, 0x1FF, 0))
 	}
 	return vm
 }
@@ -47,7 +47,7 @@ func TestPowerUp(t *testing.T) {
 	require.Equal(t, uint64(0xFF), read(t, a, vcpu.APICSVR))
 	require.Equal(t, uint64(0xFFFFFFFF), read(t, a, vcpu.APICDFR))
 	require.Equal(t, uint64(0x10000), read(t, a, vcpu.APICLVTLINT0))
-	require.Equal(t, apic.ActionLook, apic.Write(a, vcpu.APICLVTTimer, 0x30, 0))
+	require.Equal(t, apic.ActionCheckPending, apic.Write(a, vcpu.APICLVTTimer, 0x30, 0))
 	require.Equal(t, uint64(0x10030), read(t, a, vcpu.APICLVTTimer), "software-disabled: the mask stays")
 }
 
@@ -87,7 +87,7 @@ func TestDisableClears(t *testing.T) {
 	apic.SetIRR(a, 0x50, false)
 	apic.Write(a, vcpu.APICInitCount, 1000, 0)
 	require.NotZero(t, a.TimerTSC)
-	require.Equal(t, apic.ActionTimer|apic.ActionLook, apic.WriteBase(a, x86.APICBaseDefault, 0))
+	require.Equal(t, apic.ActionTimer|apic.ActionCheckPending, apic.WriteBase(a, x86.APICBaseDefault, 0))
 	_, ok := apic.Pending(a)
 	require.False(t, ok)
 	require.Zero(t, a.TimerTSC)
@@ -146,17 +146,17 @@ func TestPriorityAndEOI(t *testing.T) {
 	take(0x50)
 	require.Zero(t, apic.EOI(a)&apic.ActionEOI, "edge-triggered")
 	act := apic.EOI(a)
-	require.Equal(t, apic.ActionEOI|apic.ActionLook, act&^0xFF)
+	require.Equal(t, apic.ActionEOI|apic.ActionCheckPending, act&^0xFF)
 	require.Equal(t, uint8(0x41), act.Vector())
 	take(0x4F)
 	apic.EOI(a)
-	require.Equal(t, apic.ActionLook, apic.Write(a, vcpu.APICTPR, 0x30, 0))
+	require.Equal(t, apic.ActionCheckPending, apic.Write(a, vcpu.APICTPR, 0x30, 0))
 	blocked()
 	apic.Write(a, vcpu.APICTPR, 0x2F, 0)
 	take(0x35)
 	apic.EOI(a)
 	take(0x31)
-	require.Equal(t, apic.ActionLook, apic.EOI(a), "PendingIRQ is still up")
+	require.Equal(t, apic.ActionCheckPending, apic.EOI(a), "PendingIRQ is still up")
 	blocked()
 	require.Zero(t, a.PendingIRQ.Load(), "cleared when IRR is empty")
 	require.Zero(t, apic.EOI(a), "nothing in service")
@@ -259,7 +259,7 @@ func TestX2APICReservedGivesGP(t *testing.T) {
 
 func TestXAPICReservedSetsESR(t *testing.T) {
 	a := newVM(t, 1, false).CPU[0]
-	require.Equal(t, apic.ActionLook, apic.Write(a, vcpu.APICLVTError, 0x77, 0))
+	require.Equal(t, apic.ActionCheckPending, apic.Write(a, vcpu.APICLVTError, 0x77, 0))
 	require.Zero(t, read(t, a, 0x3D))
 	apic.Write(a, 0x00, 5, 0)
 	require.Zero(t, read(t, a, vcpu.APICESR), "latched by a write only")

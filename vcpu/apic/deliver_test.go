@@ -28,7 +28,7 @@ func send(t *testing.T, vm *apictest.VM, from int, icr uint64) {
 		require.Zero(t, apic.Write(a, vcpu.APICICRHigh, icr>>32, 0))
 	}
 	act := apic.Write(a, vcpu.APICICR, icr, 0)
-	if act == apic.ActionLook && icr>>18&3 == 1 {
+	if act == apic.ActionCheckPending && icr>>18&3 == 1 {
 		return // what one sends to oneself is there
 	}
 	require.Equal(t, apic.ActionIPI, act)
@@ -146,7 +146,7 @@ func TestIllegalVectors(t *testing.T) {
 	send(t, vm, 0, 1<<32|0x0F)
 	require.Equal(t, uint64(1<<5), esr(0), "send illegal vector")
 	require.Zero(t, esr(1))
-	require.Equal(t, apic.ActionLook, apic.Write(vm.CPU[0], vcpu.APICSelfIPI, 3, 0))
+	require.Equal(t, apic.ActionCheckPending, apic.Write(vm.CPU[0], vcpu.APICSelfIPI, 3, 0))
 	require.Equal(t, uint64(1<<5), esr(0))
 	apic.Deliver(vm.Shared, apic.Message{Dest: 1, Vector: 2}, vm.Wake)
 	require.Equal(t, uint64(1<<6), esr(1), "receive illegal vector")
@@ -155,7 +155,7 @@ func TestIllegalVectors(t *testing.T) {
 
 func TestSelfIPI(t *testing.T) {
 	vm := newVM(t, 2, true)
-	require.Equal(t, apic.ActionLook, apic.Write(vm.CPU[1], vcpu.APICSelfIPI, 0x99, 0))
+	require.Equal(t, apic.ActionCheckPending, apic.Write(vm.CPU[1], vcpu.APICSelfIPI, 0x99, 0))
 	require.Equal(t, []int{1}, has(vm, 0x99))
 }
 

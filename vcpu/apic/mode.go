@@ -45,13 +45,13 @@ func WriteBase(a *vcpu.Area, v, now uint64) Action {
 	if v&x86.APICBaseEnable == 0 {
 		atomic.StoreUint64(&a.APICBase, v)
 		resetRegisters(a)
-		return ActionTimer | ActionLook
+		return ActionTimer | ActionCheckPending
 	}
 	if v&x86.APICBaseX2APIC != 0 {
 		enterX2APIC(a)
 	}
 	atomic.StoreUint64(&a.APICBase, v)
-	return ActionLook
+	return ActionCheckPending
 }
 
 func validTransition(from, to uint64) bool {

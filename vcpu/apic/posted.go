@@ -16,7 +16,7 @@ import (
 	"ringo/x86/posted"
 )
 
-// post is SetIRR for a caller who wakes the vCPU in the way that Notifiable says.
+// post delivers an interrupt like SetIRR, for a caller that wakes the vCPU in the way that Notifiable says.
 func post(a *vcpu.Area, vector uint8, level bool) {
 	if !level && a.Descriptor.Open() {
 		if tmr, bit := wordOf(a, vcpu.APICTMR, vector); atomic.LoadUint32(tmr)&bit == 0 {

@@ -30,8 +30,7 @@ func Read(a *vcpu.Area, r uint32, now uint64) (v uint64, ok bool) {
 	return uint64(*a.APIC.Reg(r)), true
 }
 
-// ReadMSR is RDMSR of an x2APIC register; ok is false for #GP, which it is for
-// all of them outside x2APIC mode.
+// ReadMSR reads an x2APIC register. ok is false if RDMSR raises #GP, as it does for every register outside x2APIC mode.
 func ReadMSR(a *vcpu.Area, msr uint32, now uint64) (v uint64, ok bool) {
 	if !X2APIC(a) {
 		return 0, false

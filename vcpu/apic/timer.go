@@ -104,7 +104,7 @@ func Resume(a *vcpu.Area, now, ns uint64, armed bool) {
 	}
 }
 
-// remainingTicks is Remaining in host TSC ticks.
+// remainingTicks returns the time until the timer expires, in ticks of the host's TSC.
 func remainingTicks(a *vcpu.Area, now uint64) (ticks uint64, armed bool) {
 	switch {
 	case a.TimerTSC == 0 || timerMode(a) == timerDeadline:
@@ -202,7 +202,7 @@ func writeLVTTimer(a *vcpu.Area, lvt uint32, now uint64) Action {
 	setTimer(a, vcpu.APICLVTTimer, &a.LVTTimer, lvt)
 	mode := lvt & lvtTimerMode
 	if mode == old {
-		return ActionLook
+		return ActionCheckPending
 	}
 	if mode > timerPeriodic || old > timerPeriodic {
 		a.TSCDeadline = 0
@@ -210,7 +210,7 @@ func writeLVTTimer(a *vcpu.Area, lvt uint32, now uint64) Action {
 	} else if armed {
 		armAt(a, now, left)
 	}
-	return ActionTimer | ActionLook
+	return ActionTimer | ActionCheckPending
 }
 
 // currentCount computes the current-count register from the TSC.

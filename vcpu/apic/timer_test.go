@@ -79,7 +79,7 @@ func TestPeriodic(t *testing.T) {
 	require.True(t, apic.TimerDue(a, 1000+7*period+1))
 	require.Equal(t, uint64(1000+8*period), a.TimerTSC, "missed periods are skipped")
 
-	require.Equal(t, apic.ActionTimer|apic.ActionLook, apic.Write(a, vcpu.APICLVTTimer, timerVector, 1000+8*period-50))
+	require.Equal(t, apic.ActionTimer|apic.ActionCheckPending, apic.Write(a, vcpu.APICLVTTimer, timerVector, 1000+8*period-50))
 	require.Zero(t, a.TimerPeriod, "to one-shot in the middle of a period")
 	require.Equal(t, uint64(1000+8*period), a.TimerTSC)
 
@@ -145,7 +145,7 @@ func TestDeadline(t *testing.T) {
 	require.Zero(t, apic.WriteDeadline(a, 5000, 0), "another mode: ignored")
 	require.Zero(t, apic.ReadDeadline(a))
 	apic.Write(a, vcpu.APICInitCount, 1000, 0)
-	require.Equal(t, apic.ActionTimer|apic.ActionLook, apic.Write(a, vcpu.APICLVTTimer, 2<<17|timerVector, 0))
+	require.Equal(t, apic.ActionTimer|apic.ActionCheckPending, apic.Write(a, vcpu.APICLVTTimer, 2<<17|timerVector, 0))
 	require.Zero(t, a.TimerTSC, "the change of mode disarms")
 	require.Zero(t, apic.Write(a, vcpu.APICInitCount, 1000, 0), "ignored in this mode")
 

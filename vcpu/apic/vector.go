@@ -152,8 +152,8 @@ func Accept(a *vcpu.Area, vector uint8) {
 	*a.APIC.Reg(vcpu.APICPPR) = uint32(vector) & 0xF0
 }
 
-// TakeSole is Pending and Accept for the usual case, without the way through IRR: one interrupt
-// was posted, no other is pending, and its class is above PPR's. If it says false, Pending decides.
+// TakeSole accepts an interrupt without the way through IRR, in the usual case: one interrupt was posted, no other is
+// pending, and its class is above PPR's. If ok is false, the caller uses Pending and Accept.
 func TakeSole(a *vcpu.Area) (vector uint8, ok bool) {
 	marks := a.PendingIRQ.Load()
 	if marks&inPosted == 0 || marks&(marks-1) != 0 || !a.PendingIRQ.CompareAndSwap(marks, 0) {
@@ -193,7 +193,7 @@ func EOI(a *vcpu.Area) Action {
 	End(a, vector)
 	act := Action(0)
 	if a.PendingIRQ.Load() != 0 {
-		act = ActionLook
+		act = ActionCheckPending
 	}
 	if tmr, bit := wordOf(a, vcpu.APICTMR, vector); atomic.LoadUint32(tmr)&bit != 0 {
 		act |= ActionEOI | Action(vector)
@@ -222,7 +222,7 @@ func NextEOI(a *vcpu.Area) (vector int32, silent bool) {
 func SetTPR(a *vcpu.Area, tpr uint8) Action {
 	*a.APIC.Reg(vcpu.APICTPR) = uint32(tpr)
 	updatePPR(a, lastWord)
-	return ActionLook
+	return ActionCheckPending
 }
 
 // updatePPR computes the processor priority (section 11.8.3.1 "Task and

@@ -5,8 +5,7 @@ import (
 	"ringo/x86"
 )
 
-// WriteMSR is WRMSR of an x2APIC register, which raises #GP outside x2APIC
-// mode.
+// WriteMSR writes an x2APIC register. Outside x2APIC mode that raises #GP.
 func WriteMSR(a *vcpu.Area, msr uint32, v, now uint64) Action {
 	if !X2APIC(a) {
 		return ActionGP
@@ -80,7 +79,7 @@ func writeXAPIC(a *vcpu.Area, r, v uint32) Action {
 		// A write of a register that can only be read has no effect.
 		if r >= numRegs || (readable|obsolete)>>r&1 == 0 {
 			logError(a, esrIllegalRegister)
-			return ActionLook
+			return ActionCheckPending
 		}
 	}
 	return 0
@@ -92,12 +91,12 @@ func writeSelfIPI(a *vcpu.Area, v uint64) Action {
 	}
 	if v < minVector {
 		logError(a, esrSendIllegalVector)
-		return ActionLook
+		return ActionCheckPending
 	}
 	if accepts(a) {
 		request(a, uint8(v), false)
 	}
-	return ActionLook
+	return ActionCheckPending
 }
 
 func writeICR(a *vcpu.Area, v uint64, x2 bool) Action {
@@ -111,7 +110,7 @@ func writeICR(a *vcpu.Area, v uint64, x2 bool) Action {
 	*a.APIC.Reg(vcpu.APICICR) = low & icrMask
 	if low&(icrShorthand|7<<icrModeShift) == icrSelf && uint8(low) >= minVector && accepts(a) {
 		request(a, uint8(low), false) // an interrupt to oneself needs no message
-		return ActionLook
+		return ActionCheckPending
 	}
 	return ActionIPI
 }
@@ -129,7 +128,7 @@ func writeSVR(a *vcpu.Area, v uint64, x2 bool) Action {
 		}
 		setReg(a, vcpu.APICLVTCMCI, reg(a, vcpu.APICLVTCMCI)|lvtMasked)
 	}
-	return ActionLook
+	return ActionCheckPending
 }
 
 func writeLVT(a *vcpu.Area, r uint32, v uint64, x2 bool, now uint64) Action {
@@ -153,5 +152,5 @@ func writeLVT(a *vcpu.Area, r uint32, v uint64, x2 bool, now uint64) Action {
 		return writeLVTTimer(a, lvt, now)
 	}
 	setReg(a, r, lvt)
-	return ActionLook
+	return ActionCheckPending
 }

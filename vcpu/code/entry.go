@@ -21,7 +21,7 @@ type Place struct {
 	// Mode is what beside CR3 and CSBase decides how code is fetched and
 	// decoded, packed as the backend likes.
 	Mode uint64
-	// Generation is that of the stage-2 table.
+	// Generation is the stage-2 table's generation.
 	Generation uint64
 }
 

@@ -97,7 +97,7 @@ type Source struct {
 	Nested Translator
 }
 
-// Translator is that part of vcpu.Nester.
+// Translator is the part of vcpu.Nester that maps L2's addresses.
 type Translator interface {
 	Translate(memory.GPA, memory.Prot) memory.Translation
 }
@@ -162,8 +162,8 @@ func (f *Fetcher) Length(c *Cache, s *Source) uint8 {
 	return uint8(n)
 }
 
-// Learn is Length for an instruction that accesses the xAPIC page: if it is a
-// move of 32 bits the entry has it.
+// Learn decodes and caches an instruction that accesses the xAPIC page. If it is a move of 32 bits, the cache's entry
+// describes that move.
 func (f *Fetcher) Learn(c *Cache, s *Source) {
 	n := f.Length(c, s)
 	e := c.At(s.RIP)

@@ -12,11 +12,12 @@ import (
 // where to look first.
 type CPUIDHints [64]uint8
 
-// CPUID answers CPUID from the Area: leaf, and the subleaf in RCX. What mirrors
-// CR4, XCR0 and IA32_APIC_BASE, which the owner of the table does not see change, is
-// patched (SDM volume 3A, section 11.4.3 "Enabling or Disabling the Local APIC"). It
-// leaves EBX, ECX and EDX in the Area; EAX is that of the entry that it gives, for
-// RAX, which a backend may keep elsewhere. With nil Go must answer.
+// CPUID answers the instruction from the Area's table, for leaf and the subleaf in RCX. It patches the bits that mirror
+// CR4, XCR0 and IA32_APIC_BASE, since the table's owner does not see those registers change (SDM volume 3A, section
+// 11.4.3 "Enabling or Disabling the Local APIC").
+//
+// It stores EBX, ECX and EDX in the Area. A backend may keep RAX elsewhere, and takes EAX from the returned entry. If
+// the result is nil, Go must answer.
 func CPUID(a *vcpu.Area, h *CPUIDHints, leaf uint32, cr4, xcr0 uint64) *vcpu.CPUIDEntry {
 	sub := uint32(a.GPR[x86.RCX])
 	e := h.hinted(a, leaf, sub)
@@ -52,7 +53,7 @@ func CPUID(a *vcpu.Area, h *CPUIDHints, leaf uint32, cr4, xcr0 uint64) *vcpu.CPU
 	return e
 }
 
-// withAPIC has all bits, but for that of the local APIC while it is disabled.
+// withAPIC returns a mask of all bits, without the local APIC's feature bit while the APIC is disabled.
 func withAPIC(a *vcpu.Area) uint32 {
 	if apic.Enabled(a) {
 		return ^uint32(0)

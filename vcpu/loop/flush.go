@@ -10,8 +10,9 @@ import (
 // and one of those CPUs may itself be waiting for this one.
 const flushSpins = 500
 
-// flushTLBs is vcpu.VM.FlushTLBs for the vCPU a. A vCPU that is halted or preempted is not woken: it
-// flushes before its next entry. If a running one is slow to answer it reports false, and Go repeats the call.
+// flushTLBs flushes the TLBs of a set of vCPUs, at the request of the vCPU a. A vCPU that is halted or preempted is not
+// woken: it flushes before its next entry. If a running vCPU is slow to answer, flushTLBs reports false, and Go repeats
+// the call.
 func flushTLBs(a *vcpu.Area, set uint64, wake func(*vcpu.Area), running func(*vcpu.Area) bool) bool {
 	vm := a.VMArea()
 	var awaited uint64

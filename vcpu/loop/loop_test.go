@@ -49,7 +49,7 @@ func TestTimes(t *testing.T) {
 			until := rapid.SampledFrom([]uint64{0, now, now + 4, now + 7}).Draw(t, "until")
 			vm.Shared.RunUntil.Store(until)
 			quiet := now <= times.Quiet && !times.Changed(a)
-			wake, changed, due := times.Look(a, now)
+			wake, changed, due := times.Check(a, now)
 			require.Equal(t, until == now, due)
 			require.False(t, quiet && (due || changed))
 			if due {
@@ -62,7 +62,7 @@ func TestTimes(t *testing.T) {
 			}
 			want := min(a.TimerTSC-1, until-1) + 1 // 0 is the end of time
 			require.Equal(t, want, known)
-			_, changed, _ = times.Look(a, now)
+			_, changed, _ = times.Check(a, now)
 			require.False(t, changed, "nothing has happened since")
 			require.False(t, times.Changed(a))
 			require.Equal(t, want-1, times.Quiet)
@@ -210,7 +210,7 @@ func TestMSR(t *testing.T) {
 }
 
 func TestWritten(t *testing.T) {
-	require.Equal(t, Done, Written(apic.ActionTimer|apic.ActionLook|apic.ActionIPI))
+	require.Equal(t, Done, Written(apic.ActionTimer|apic.ActionCheckPending|apic.ActionIPI))
 	require.Equal(t, Fault, Written(apic.ActionGP))
 	require.Equal(t, DoneEOI, Written(apic.ActionEOI|0x55))
 }

@@ -7,7 +7,7 @@ import (
 	"ringo/x86/insn"
 )
 
-// UnusualFlags are those of RFLAGS that make a MOV do more.
+// UnusualFlags are the bits of RFLAGS under which a MOV has further effects.
 const UnusualFlags = x86.FlagTF | x86.FlagRF | x86.FlagAC | x86.FlagVM
 
 // OnAPICPage reports whether an address is in the page that a vCPU's APIC has in

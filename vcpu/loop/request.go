@@ -23,7 +23,8 @@ func TakeRequests(a *vcpu.Area) (do, toGo uint32) {
 	return do, take(a, vcpu.RequestExit)
 }
 
-// TakeRequestsBehindINIT is TakeRequests for a vCPU that holds an INIT back. A start-up IPI waits with it.
+// TakeRequestsBehindINIT takes the requests of a vCPU that holds an INIT back. A start-up IPI stays pending, since it
+// must follow that INIT.
 func TakeRequestsBehindINIT(a *vcpu.Area) (do, toGo uint32) {
 	take(a, vcpu.RequestINIT)
 	return take(a, vcpu.RequestFlush|vcpu.RequestNMIs), take(a, vcpu.RequestExit)

@@ -5,8 +5,8 @@ import (
 	"ringo/vcpu/apic"
 )
 
-// Times are the times at which the nucleus must call a vCPU's run function, as
-// it knows them. Zeroed memory stands for a vCPU whose times nobody has looked at.
+// Times caches the deadlines at which the nucleus must call a vCPU's run function. The zero value is valid before the
+// first Check.
 type Times struct {
 	timer uint64
 	// Until is the VM's deadline (VMArea.RunUntil), and Quiet the last TSC value
@@ -14,16 +14,16 @@ type Times struct {
 	Until, Quiet uint64
 }
 
-// Changed tells that the timer or the deadline are not what Look last saw. Look
-// has nothing to do while they are and Quiet has not passed.
+// Changed reports whether the timer or the deadline have changed since the last Check. If not, Check has nothing to do
+// until Quiet has passed.
 func (t *Times) Changed(a *vcpu.Area) bool {
 	return a.TimerTSC != t.timer || a.VMArea().RunUntil.Load() != t.Until
 }
 
-// Look fires the APIC timer if it is due at now (host TSC). due says that the
+// Check fires the APIC timer if it is due at now (host TSC). due says that the
 // VM's deadline has passed. changed says that the nucleus must call at wake from
 // now on, or at no time of its own if wake is 0.
-func (t *Times) Look(a *vcpu.Area, now uint64) (wake uint64, changed, due bool) {
+func (t *Times) Check(a *vcpu.Area, now uint64) (wake uint64, changed, due bool) {
 	if a.TimerTSC != 0 && now >= a.TimerTSC {
 		apic.TimerDue(a, now)
 	}

@@ -21,7 +21,7 @@ type Mitigation struct {
 	Barrier bool
 }
 
-// Bits are some of a model-specific register; none if MSR is 0.
+// Bits names some bits of a model-specific register; none if MSR is 0.
 type Bits struct {
 	MSR  uint32
 	Bits uint64
@@ -74,7 +74,7 @@ func (c Chosen) Has(name string) bool {
 	return slices.ContainsFunc(c, func(m Mitigation) bool { return m.Name == name })
 }
 
-// Flags are those of all.
+// Flags returns the flags of all chosen mitigations.
 func (c Chosen) Flags() (f uint32) {
 	for _, m := range c {
 		f |= m.Flag

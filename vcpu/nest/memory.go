@@ -27,7 +27,7 @@ type Memory struct {
 	Area   *vcpu.Area
 }
 
-// Provide follows a Cache.Page that has failed. It reports true if the loop may try again, and otherwise
+// Provide makes the page available that Cache.Page has missed. It reports true if the loop may try again. Otherwise it
 // makes e the stage-2 fault that the owner must serve first.
 func (m *Memory) Provide(e *vcpu.Exit) bool {
 	c := m.Cache
@@ -56,8 +56,8 @@ func (m *Memory) Fault(key uint64, e *vcpu.Exit) memory.Translation {
 	return t
 }
 
-// Refill takes the exit that the owner has served. If Fault has passed that on, it maps the page at once,
-// which saves L2 a second fault.
+// Refill is called with the exit that the owner has served. If that was a fault which Fault had passed on, it maps the
+// page in the shadow at once, which saves L2 a second fault.
 func (m *Memory) Refill(key uint64, e *vcpu.Exit) {
 	if e.Kind == vcpu.KindStage2 && !e.Emulated && !e.Control {
 		m.fill(key, e.GPA+e.L2Offset, e.Access())

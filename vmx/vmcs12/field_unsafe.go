@@ -6,7 +6,7 @@ import (
 	"ringo/x86/vmcs"
 )
 
-// Size is that of a VMCS in bytes.
+// Size is the size of a VMCS in bytes.
 const Size = int(unsafe.Sizeof(VMCS{}))
 
 // Parts of a field's encoding (SDM volume 3C, section 25.11.2).
@@ -110,7 +110,7 @@ var layout = [...]struct {
 	{vmcs.FieldHostRIP, 1, unsafe.Offsetof(VMCS{}.HostRIP)},
 }
 
-// offsets is layout by slot; 0 is no field.
+// offsets has each field's offset from layout, indexed by slot. 0 means that there is no such field.
 var offsets = func() (table [512]uint16) {
 	for _, run := range layout {
 		for i := range run.count {

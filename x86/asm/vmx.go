@@ -45,7 +45,7 @@ func (a *Asm) Invvpid(how Reg, m Mem) {
 // Vmlaunch enters the guest of a clear VMCS.
 func (a *Asm) Vmlaunch() { a.op(0x0f, 0x01, 0xc2) }
 
-// Vmresume enters that of a launched one.
+// Vmresume enters the guest of a VMCS that was launched before.
 func (a *Asm) Vmresume() { a.op(0x0f, 0x01, 0xc3) }
 
 // Vmxoff leaves VMX operation.

@@ -38,8 +38,7 @@ type Block struct {
 	next     uint64 // where in them the next one begins
 }
 
-// Open looks for a block where region begins. size is that of the whole block, or 0 if
-// there is none.
+// Open looks for a block at the start of region. size is the length of the whole block, or 0 if there is none.
 func Open(region []byte) (b Block, size int) {
 	r := bytes(region)
 	const nothing = 1<<32 - 1 // is read where there is no memory
@@ -89,7 +88,7 @@ func (b *Block) Next(e *Error) bool {
 	return true
 }
 
-// bytes are those of a record, which may be fewer than it should have.
+// bytes is the content of a record, which may be shorter than it should be.
 type bytes []byte
 
 // number reads n bytes, or gives 0 if they are not there.

@@ -47,7 +47,7 @@ var severities = [...]string{
 	Corrected: "corrected hardware error", Informational: "message of the hardware",
 }
 
-// placeNames are those of Error.place.
+// placeNames labels the elements of Error.place.
 var placeNames = [...]string{", node ", ", card ", ", module ", ", bank "}
 
 // memoryKinds are the types of memory errors.
@@ -147,7 +147,7 @@ func (e *Error) describeUnknown(l *Line) {
 	}
 }
 
-// String is Describe for Go code.
+// String returns the text of Describe, for Go code that may allocate.
 func (e Error) String() string {
 	var l Line
 	e.Describe(&l)

@@ -131,7 +131,7 @@ func (e *Emulator) codeAddress(n uint8) (uint64, error) {
 	return lin, nil
 }
 
-// append puts the low n bytes of word, 1 to 8, behind those of the window.
+// append adds the low n bytes of word, 1 to 8, to the end of the window.
 func (w *window) append(word uint64, n uint8) {
 	word &= sizeMask(n)
 	at := 8 * uint(w.n)

@@ -15,7 +15,7 @@ func Decode(code []byte, mode Mode) (Inst, error) {
 	return in, err
 }
 
-// decode is Decode in place.
+// decode decodes an instruction into in.
 func (in *Inst) decode(code []byte, mode Mode) error {
 	var l layout
 	*in = Inst{}

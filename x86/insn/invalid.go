@@ -19,7 +19,7 @@ func (l *layout) undefined() bool {
 	return false
 }
 
-// undefined1 is undefined for the one-byte map.
+// undefined1 reports whether an instruction of the one-byte map is undefined.
 func (l *layout) undefined1() bool {
 	switch l.opcode {
 	case 0x8C: // MOV r/m, Sreg
@@ -40,7 +40,7 @@ func (l *layout) undefined1() bool {
 	return false
 }
 
-// undefined0F is undefined for the two-byte map.
+// undefined0F reports whether an instruction of the two-byte map is undefined.
 func (l *layout) undefined0F() bool {
 	switch l.opcode {
 	case 0x00: // group 6

@@ -4,7 +4,7 @@ package insn
 
 import "ringo/x86"
 
-// Stage2 maps the physical addresses of an inner guest to those of Phys and Machine.
+// Stage2 maps the physical addresses of an inner guest to the addresses that Phys and Machine take.
 type Stage2 interface {
 	// Translate takes AccessWrite and AccessFetch. table says that the access is to a page table.
 	Translate(gpa uint64, access Access, table bool) (uint64, error)
@@ -31,7 +31,7 @@ func (t *nestedTables) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool)
 	return t.mem.CompareAndSwap64(gpa, old, new)
 }
 
-// nestedWalk is Walk with both translations.
+// nestedWalk translates an inner guest's address through its page tables and then through Stage2.
 func (p *PagingState) nestedWalk(mem Phys, gva uint64, access Access) (Translation, error) {
 	stage2 := p.Stage2
 	p.Stage2, p.tables = nil, nestedTables{mem: mem, stage2: stage2}

@@ -108,7 +108,7 @@ func Walk(mem Phys, p *PagingState, gva uint64, access Access) (Translation, err
 	return p.fullWalk(mem, gva, access)
 }
 
-// fullWalk is Walk with paging on, for everything that fastWalk leaves.
+// fullWalk translates an address with paging on, in all cases that fastWalk does not handle.
 func (p *PagingState) fullWalk(mem Phys, gva uint64, access Access) (Translation, error) {
 	for range walkTries {
 		w := walker{mem: mem, p: p, f: p.format(), gva: gva, access: access}

@@ -50,8 +50,8 @@ func (p *PagingState) physReserved() uint64 {
 	return x86.PTEAddrMask &^ (1<<n - 1)
 }
 
-// reserved4M is reserved for an entry that maps 4 MiB: bit 21, and those of
-// bits 20:13 that stand for address bits 39:32 beyond what the processor has.
+// reserved4M returns the reserved bits of an entry that maps 4 MiB. They are bit 21, and the part of bits 20:13 that
+// stands for address bits 39:32 which the processor does not have.
 func (w *walker) reserved4M() uint64 {
 	return 1<<21 | w.p.physReserved()>>32&0xFF<<13
 }

@@ -206,8 +206,8 @@ func (e *Emulator) enterTask(t *TaskSwitch, n *task) error {
 	return err
 }
 
-// loadTaskSegments loads CR3, the LDT and the segments. The processor must be able to enter the
-// state after any fault: CS and SS stay those of the old task unless both are valid.
+// loadTaskSegments loads CR3, the LDT and the segments. The processor must be able to enter the state after any fault,
+// so the old task's CS and SS stay unless both new ones are valid.
 func (e *Emulator) loadTaskSegments(n *task) (err error) {
 	s := e.s
 	cs := s.Seg[x86.CS]
@@ -254,7 +254,7 @@ func (e *Emulator) loadTaskSegments(n *task) (err error) {
 	return e.invalidTSS(err)
 }
 
-// virtual8086Attr is that of every segment in virtual-8086 mode.
+// virtual8086Attr is the attribute word of every segment in virtual-8086 mode.
 const virtual8086Attr = x86.AttrData | 3<<x86.AttrDPLShift
 
 func (e *Emulator) loadTaskLDT(sel uint16) error {

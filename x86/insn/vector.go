@@ -18,8 +18,8 @@ type vectorForm struct {
 	move           vectorMove
 }
 
-// vectorForms are the plain loads and stores of 128 bits or less, in the order
-// of the opcode map. Those of 128 bits also have a form of 256.
+// vectorForms are the plain loads and stores of 128 bits or less, in the order of the opcode map. Each form of 128 bits
+// also has a form of 256.
 var vectorForms = [...]vectorForm{
 	{map0F, 0x10, noPrefix, vectorMove{size: 16}},              // MOVUPS
 	{map0F, 0x10, with66, vectorMove{size: 16}},                // MOVUPD

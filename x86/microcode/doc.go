@@ -14,7 +14,7 @@
 //
 // Imports allowed: none.
 //
-// Sources: Intel SDM volume 3A, section "Microcode Update Facilities"; the Linux kernel's
-// documentation, "The Linux Microcode Loader", for the archive. AMD describes its
-// container nowhere: its layout is that of the files in the linux-firmware package.
+// Sources: Intel SDM volume 3A, section "Microcode Update Facilities"; the Linux kernel's documentation, "The Linux
+// Microcode Loader", for the archive. AMD describes its container nowhere, so its layout is taken from the files in the
+// linux-firmware package.
 package microcode

@@ -7,7 +7,7 @@ const (
 	earlyFolder = "kernel/x86/microcode/"
 )
 
-// Processor is who wants an update.
+// Processor identifies the processor for which an update is sought.
 type Processor struct {
 	AMD       bool   // else it is Intel's
 	Signature uint32 // CPUID 1 EAX

@@ -34,7 +34,7 @@ func Arg(n uint8) Term { return Term{opArg0 + n} }
 // Local is a method's variable, 0 to 7.
 func Local(n uint8) Term { return Term{opLocal0 + n} }
 
-// Serialized is Method for one that creates named objects, and so must not be entered twice.
+// Serialized returns a method that must not be entered twice at once, as one that creates named objects.
 func Serialized(path string, args uint8, body ...Term) Term {
 	const serialize = 1 << 3
 	return sized(Term{opMethod}, nameString(path), Term{args | serialize}, join(body...))

@@ -93,7 +93,7 @@ func Window32(a, n uint32) Resource {
 	return b
 }
 
-// Window64 is Window32 for any address.
+// Window64 describes n bytes of memory space from a on that a bridge passes on, at any address.
 func Window64(a, n uint64) Resource {
 	b := window(tagQWordSpace, 43, spaceMemory, readWrite)
 	for _, v := range [...]uint64{0, a, a + (n - 1), 0, n} {

@@ -22,8 +22,8 @@ var sizes = map[string]int{
 	firmware.BIOS: 256 << 10, firmware.VGABIOS: 39 << 10,
 }
 
-// Open is firmware.Open. Each file begins with its name, and is erased flash otherwise; those of
-// UEFI and the BIOS end with a program that prints F.
+// Open stands in for firmware.Open. Each file begins with its name, and is erased flash otherwise. The code of UEFI and
+// of the BIOS ends with a program that prints F.
 func Open(name string) (io.Reader, error) {
 	if sizes[name] == 0 {
 		return nil, fmt.Errorf("%w: %s", firmware.ErrMissing, name)

@@ -56,8 +56,8 @@ func Choose(config loader.Ref) (*loader.Choice, error) {
 	return c, nil
 }
 
-// read takes a menu apart, and gives the name of the entry that counts. One that is marked
-// in the menu counts before that of DEFAULT, which can be the menu's own program.
+// read parses a menu, and returns the name of the entry to boot. An entry that is marked in the menu wins over DEFAULT,
+// which may name the menu's own program.
 func read(text string) (entries []entry, wanted string) {
 	marked, options := "", ""
 	e := &entry{}

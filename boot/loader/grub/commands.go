@@ -164,7 +164,7 @@ func (m *machine) matches(v loader.Volume, by, wanted string) bool {
 	return err == nil
 }
 
-// source runs another file: in the place of this one (configfile) or as a part of it.
+// source runs another file: instead of this one (configfile) or as a part of it.
 func (m *machine) source(name string, args []string) (int, error) {
 	if len(args) == 0 {
 		if name != "normal" {

@@ -8,9 +8,8 @@ import (
 	"ringo/boot/loader"
 )
 
-// Saved is what a configuration has saved for the next start. GRUB writes it to the file
-// grubenv; here the disk stays as it is, and whoever starts the VM keeps this. The zero
-// value is that of a VM which has not started yet.
+// Saved is what a configuration has saved for the next start. GRUB writes it to the file grubenv. Here the disk stays
+// as it is, and whoever starts the VM keeps the value. A VM that has not started yet has the zero value.
 type Saved struct {
 	stamp  string            // of grubenv, when it was read last
 	disk   map[string]string // what it had
@@ -78,7 +77,7 @@ func (m *machine) loadEnv(args []string) (int, error) {
 		return 1, nil
 	}
 	values := parseEnv(text)
-	if m.env == "" { // the first one is that of the menu; others are only read
+	if m.env == "" { // the first one belongs to the menu; others are only read
 		m.env = ref.Path
 	}
 	if s, ok := f.(loader.Stamped); ok && m.env == ref.Path {

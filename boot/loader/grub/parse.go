@@ -27,7 +27,7 @@ type parser struct {
 	depth  int
 }
 
-// parse reads a script, and counts its words with those of all others.
+// parse reads a script. Its words count towards a limit that all scripts share.
 func (m *machine) parse(text string) ([]command, error) {
 	l, err := tokenize(text, maxWords-m.words)
 	if err != nil {
@@ -79,7 +79,7 @@ func (p *parser) list() (list []command, end string, err error) {
 	return list, "", nil
 }
 
-// until is list for a list that must end with a word.
+// until parses a list of commands that must end with the word want.
 func (p *parser) until(want string) ([]command, error) {
 	list, end, err := p.list()
 	if err == nil && end != want {

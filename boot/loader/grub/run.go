@@ -233,7 +233,7 @@ func (m *machine) fields(w word) (all []word, err error) {
 	return all, nil
 }
 
-// value is that of a variable or of an argument.
+// value returns the value of a variable or of an argument.
 func (m *machine) value(name string) string {
 	switch name {
 	case "?":

@@ -46,7 +46,7 @@ const (
 type beat struct {
 	link   *link
 	number uint64 // of the packet
-	index  int    // among those of the link
+	index  int    // how many beats the link had sent before this one
 	sent   time.Time
 	rtt    time.Duration // 0: no reply yet
 }

@@ -14,7 +14,7 @@ const (
 	kindAt   = 16
 	macAt    = 17
 	macSize  = 16
-	// Size is that of every packet.
+	// Size is the length of every packet.
 	Size = macAt + macSize
 
 	kindRequest = 'q'

@@ -120,7 +120,7 @@ func (b *Service) Connected(peer string, secret []byte, opened bool) {
 	b.m.Connected(time.Now(), peer, secret, opened)
 }
 
-// Revoke is Monitor.Revoke.
+// Revoke calls Monitor.Revoke under the service's lock.
 func (b *Service) Revoke(peer string, secret []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -35,7 +35,7 @@ func (l *Links) OpenStream(ctx context.Context, member string) (net.Conn, error)
 // ErrNoKeyUpdate says that a member runs a version without Config.KeyUpdate.
 var ErrNoKeyUpdate = errors.New("its version cannot rotate keys")
 
-// OpenKeyUpdate is OpenStream for Config.KeyUpdate.
+// OpenKeyUpdate opens a connection that the member's Config.KeyUpdate serves.
 func (l *Links) OpenKeyUpdate(ctx context.Context, member string) (net.Conn, error) {
 	conn, err := l.openStream(ctx, member, keyUpdateProtocol)
 	if err != nil && strings.Contains(err.Error(), "tls: no application protocol") { // the alert has no exported type

@@ -14,16 +14,7 @@ import (
 )
 
 // The record is little-endian and fills one sector. It names its writer, so no two nodes ever write
-// the same bytes. The sector is initially zero. By offset:
-//
-//	 0  "RINGOTIE"
-//	 8  CRC-32C of the rest
-//	12  version: 1
-//	16  cluster ID
-//	24  sequence number
-//	32  generation: how often a node has continued alone
-//	40  the writer's ID
-//	48  number of IDs that follow, at most 2: the nodes that may continue alone
+// the same bytes. docs/internals/cluster-formats.md has the format.
 const (
 	magic      = "RINGOTIE"
 	version    = 1

@@ -32,8 +32,8 @@ func groupsOf(vms []*VM) map[string][]*VM {
 	return groups
 }
 
-// roomForGroup returns the nodes that would take the first VM together with those of its group that follow
-// it, and that all of these prefer. It returns none if a node has VMs of the group already.
+// roomForGroup returns the nodes that have room for the first VM together with the later VMs of its affinity group, and
+// that all of these VMs prefer. It returns none if a node has VMs of the group already.
 func roomForGroup(nodes []*Node, vms []*VM) []*Node {
 	group, size := vms[0].Affinity, 1
 	if group == "" || slices.ContainsFunc(nodes, func(n *Node) bool { return n.Affinity[group] > 0 }) {
@@ -137,7 +137,7 @@ func (b *balance) unite() {
 	}
 }
 
-// bestGroupMove is bestMove for a whole affinity group.
+// bestGroupMove finds the move of a whole affinity group that relieves a node most.
 func (b *balance) bestGroupMove(from *Node) (best []step, load uint64) {
 	least, before, targets := from.currentLoad(), len(b.steps), b.lighter(from)
 	for _, unit := range b.units(from) {
@@ -156,7 +156,7 @@ func (b *balance) bestGroupMove(from *Node) (best []step, load uint64) {
 	return best, load
 }
 
-// returnGroupsToSite is returnToSite for the affinity groups of which a VM gains its site, and none loses it.
+// returnGroupsToSite moves an affinity group if one of its VMs thereby returns to its site, and none leaves its site.
 func (b *balance) returnGroupsToSite() {
 	for _, from := range b.nodes {
 		for _, unit := range b.units(from) {

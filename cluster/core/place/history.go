@@ -28,8 +28,8 @@ func (h History) Recent(now time.Time) History {
 	return slices.DeleteFunc(slices.Clone(h), func(d Departure) bool { return now.Sub(d.Time).Abs() >= Memory })
 }
 
-// Restrain leaves out the VMs that rest after a move or are not settled, and those of their affinity group on
-// the same node, which would leave them behind. It keeps the others from the nodes that they have left.
+// Restrain leaves out the VMs that rest after a move or are not settled. It also leaves out the VMs of their affinity
+// group on the same node, which would leave them behind. It keeps the other VMs from the nodes that they have left.
 func Restrain(vms []*VM, historyOf func(vm string) History, settled func(vm string) bool, now time.Time) []*VM {
 	type unit struct{ group, node, alone string }
 	unitOf := func(v *VM) unit {

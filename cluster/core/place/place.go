@@ -29,7 +29,7 @@ type Node struct {
 // VM is a VM to be placed.
 type VM struct {
 	Name         string
-	Memory       uint64   // with that of its devices
+	Memory       uint64   // including its devices' memory
 	Dynamic      *Dynamic // nil if all of Memory is reserved
 	CPUs         int
 	Priority     int
@@ -66,7 +66,7 @@ func (n *Node) back(v *VM, g backing.Amounts) {
 	n.Wanted += v.wanted(g)
 }
 
-// Count is Add for a VM whose memory is among the node's figures already.
+// Count adds a VM to the node without its memory, which the node's figures include already.
 func (n *Node) Count(v *VM) {
 	n.UsedCPUs += v.CPUs
 	count(&n.AntiAffinity, v.AntiAffinity, 1)

@@ -209,7 +209,7 @@ func (s *State) Apply(c *Change, term uint64) ([]string, error) {
 	return names, err
 }
 
-// maxReceipts is how many the state keeps.
+// maxReceipts is how many receipts the state keeps.
 const maxReceipts = 512
 
 func (s *State) apply(c *Change, term uint64) ([]string, error) {

@@ -93,7 +93,7 @@ const (
 	featureLevel05 = "0.5"
 )
 
-// features has those of each release.
+// features lists the features that each release has introduced.
 var features = map[release.Level][]string{
 	release.Level02: {FeatureClusterPools, FeatureSites, FeatureInEpoch, FeatureMemory, FeatureSnapshotSchedule, FeatureLabels, FeatureAgent, FeatureSettings},
 	release.Level03: {
@@ -104,7 +104,7 @@ var features = map[release.Level][]string{
 	release.Level05: {featureLevel05},
 }
 
-// FeaturesOf returns those that came with a release.
+// FeaturesOf returns the features that came with a release.
 func FeaturesOf(l release.Level) []string { return features[l] }
 
 // LevelOf returns the release with which a feature came.
@@ -126,8 +126,8 @@ func Features() []string {
 	return all
 }
 
-// LevelFor returns the level of a member that has had another so far. Without Policy.Level, the cluster is of
-// release 0.3 at most, and of that if it has its formats or its nodes still run it.
+// LevelFor returns the level that a member must use; own is its level so far. A cluster without Policy.Level has level
+// 0.3 at most. It has exactly 0.3 if it uses that release's formats, or if its nodes still run that release.
 func (s *State) LevelFor(own release.Level) release.Level {
 	switch {
 	case s.Policy.Level != 0:

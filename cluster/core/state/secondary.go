@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// MaxSecondaries is how many a VM may have: a new one is protected before the old one is dropped.
+// MaxSecondaries is how many secondaries a VM may have. It needs two, since a new one must be protected before the old
+// one is dropped.
 const MaxSecondaries = 2
 
 // Secondary is a standby copy of a fault-tolerant VM. While it is listed, the primary releases no output
@@ -37,7 +38,8 @@ const (
 	DropSecondary     SecondaryOp = "drop"
 	// Promote is a takeover. The VM's disks are fenced as in a failover, and no lease is waited for.
 	Promote SecondaryOp = "promote"
-	// CommitSwitchover is Promote by a primary that has frozen the VM and its volumes.
+	// CommitSwitchover promotes a secondary at the request of a primary that has frozen the VM and its volumes. So
+	// nothing has to be fenced.
 	CommitSwitchover SecondaryOp = "switchover"
 )
 
@@ -54,12 +56,12 @@ type SecondaryChange struct {
 	Keep uint64 `json:"keep,omitempty"`
 }
 
-// Secondary returns the one with an ID, or the zero value. v may be nil.
+// Secondary returns the secondary with an ID, or the zero value. v may be nil.
 func (v *VM) Secondary(id uint64) Secondary {
 	return v.findSecondary(func(x Secondary) bool { return x.ID == id })
 }
 
-// SecondaryOn returns the one on a node, or the zero value. v may be nil.
+// SecondaryOn returns the secondary on a node, or the zero value. v may be nil.
 func (v *VM) SecondaryOn(node string) Secondary {
 	return v.findSecondary(func(x Secondary) bool { return x.Node == node })
 }
@@ -89,7 +91,8 @@ func (v *VM) putSecondary(x Secondary) {
 	v.Secondaries[slices.Index(v.Secondaries, v.Secondary(x.ID))] = x
 }
 
-// dropSecondaries removes some. why is as in SecondaryChange.
+// dropSecondaries removes the secondaries that which selects. why is their failure, or "" if they are merely not
+// needed.
 func (v *VM) dropSecondaries(why string, which func(Secondary) bool) {
 	var kept []Secondary
 	for _, x := range v.Secondaries {
@@ -149,7 +152,7 @@ func (s *State) changeSecondary(c *SecondaryChange) error {
 	return nil
 }
 
-// failOver is setOwner that promotes the new owner's secondary, if it has a protected one.
+// failOver gives a VM a new owner. If that node has a protected secondary of the VM, it is promoted.
 func (s *State) failOver(v *VM, to string) {
 	x := v.SecondaryOn(to)
 	s.setOwner(v, to)

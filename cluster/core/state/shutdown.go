@@ -13,7 +13,7 @@ type Shutdown struct {
 	Within time.Duration `json:"within"`
 	// UPS has a node restart instead, if its mains are back when its guests are off.
 	UPS bool `json:"ups,omitempty"`
-	// Priorities are those of the VMs that were on, ascending. Each is a stage.
+	// Priorities lists the priorities of the VMs that were on, ascending. Each is a stage.
 	Priorities []int `json:"priorities,omitempty"`
 	// Nodes are the members that were up.
 	Nodes map[string]Stopping `json:"nodes"`

@@ -26,8 +26,8 @@ type State struct {
 
 	Suspension Suspension `json:"suspension,omitzero"`
 
-	// Receipts are those of the latest changes that had one and succeeded, the oldest first. Earlier
-	// versions drop them all.
+	// Receipts holds the receipts of the latest successful changes that had one, the oldest first. Earlier versions
+	// drop them all.
 	Receipts []uint64 `json:"receipts,omitempty"`
 
 	LastID    uint64 `json:"lastID"`    // the last Raft ID assigned
@@ -54,7 +54,8 @@ type Policy struct {
 	Settings string `json:"settings,omitempty"`
 	// Shutdown is nil while the cluster runs. It needs FeatureShutdown.
 	Shutdown *Shutdown `json:"shutdown,omitempty"`
-	// Level is that of all members; 0 until they have FeatureLevels, if an earlier release has made the cluster.
+	// Level is the level of all members. In a cluster that an earlier release has made, it is 0 until all members have
+	// FeatureLevels.
 	Level release.Level `json:"level,omitempty"`
 }
 
@@ -74,7 +75,7 @@ type Member struct {
 	// Processor is the CPU model that it offers to migratable guests; nil if it has not reported
 	// one. Members of earlier versions report none, and drop the reports of others.
 	Processor *Processor `json:"processor,omitempty"`
-	// Features are those of its current start, and Site is where it stands; see Describe.
+	// Features are what the member's current start has announced, and Site is where it stands; see Describe.
 	Features   []string   `json:"features,omitempty"`
 	Site       string     `json:"site,omitempty"`
 	Overcommit Overcommit `json:"overcommit,omitzero"`
@@ -98,7 +99,7 @@ type Processor struct {
 	Nested       []string `json:"nested,omitempty"` // needs level 0.4
 }
 
-// At returns what the state may have of a CPU model at a level. p may be nil.
+// At returns the CPU model without the parts that a level does not allow in the state. p may be nil.
 func (p *Processor) At(level release.Level) *Processor {
 	if p == nil || level >= release.Level04 {
 		return p
@@ -164,9 +165,9 @@ type VM struct {
 	// Previous is the epoch before that change. It is 0 in a snapshot from an earlier version.
 	Previous uint64 `json:"previous,omitempty"`
 
-	// Secondaries are those of this epoch, the oldest first. The list is never modified, only replaced.
+	// Secondaries lists the secondaries of this epoch, the oldest first. The list is never modified, only replaced.
 	Secondaries []Secondary `json:"secondaries,omitempty"`
-	// Dropped is the last one that has failed in this epoch, until another is protected.
+	// Dropped is the last secondary that has failed in this epoch, until another is protected.
 	Dropped Dropped `json:"dropped,omitzero"`
 	// Promoted is the ID of the secondary from which the owner continues; 0 if the epoch began otherwise.
 	Promoted uint64 `json:"promoted,omitempty"`
@@ -175,7 +176,7 @@ type VM struct {
 // MayRunOn reports whether a node is among the VM's Nodes, if it has any.
 func (v *VM) MayRunOn(node string) bool { return len(v.Nodes) == 0 || slices.Contains(v.Nodes, node) }
 
-// CheckNode is MayRunOn as an error.
+// CheckNode returns an error if the VM's placement rules forbid a node.
 func (v *VM) CheckNode(node string) error {
 	if v.MayRunOn(node) {
 		return nil

@@ -13,7 +13,8 @@ type Suspension struct {
 	Serial uint64 `json:"serial"`
 	// Left is how long an owner may run its VMs without a lease.
 	Left time.Duration `json:"left,omitempty"`
-	// Wait is when all owners have stopped doing so, even one that has missed later changes and has a slow clock.
+	// Wait is the time after which no owner runs VMs without a lease, even an owner that has missed later changes and
+	// has a slow clock.
 	Wait time.Duration `json:"wait,omitempty"`
 	// Awaited are the owners that have yet to confirm that Left is 0. It is never modified, only replaced.
 	Awaited []string `json:"awaited,omitempty"`
@@ -38,7 +39,7 @@ type Suspend struct {
 	Boot uint64 `json:"boot,omitempty"`
 }
 
-// withDrift is the most that one clock measures while another measures d. As for leases, each may be off by 1/30.
+// withDrift returns the most that one clock measures while another measures d. As for leases, each may be off by 1/30.
 func withDrift(d time.Duration) time.Duration { return d + d/14 }
 
 func (s *State) suspend(c *Suspend) error {
@@ -83,8 +84,8 @@ func (s *State) owners() []string {
 	return slices.DeleteFunc(s.Names(), func(name string) bool { return !owns[name] })
 }
 
-// SuspensionBars reports whether a start must wait for the end of the suspension. One that has not had the
-// member's log may be another machine with the same name, while the first is cut off and runs the VMs.
+// SuspensionBars reports whether a node's start must wait for the end of the suspension. A start without the member's
+// log may be another machine with the same name, while the first machine is cut off and runs the VMs.
 func (s *State) SuspensionBars(e *Register) bool {
 	m := s.Members[e.Name]
 	return s.Suspension.Covers(e.Name) && e.Boot != m.Boot && e.ID != m.ID && e.Former != m.ID && slices.Contains(s.owners(), e.Name)

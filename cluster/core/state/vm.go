@@ -51,7 +51,7 @@ func (s *State) delete(d *Delete) error {
 	return s.remove(v)
 }
 
-// defineRunning adds a VM that a node has without HA so far.
+// defineRunning adds a VM that is running on a node without HA, and makes that node its owner.
 func (s *State) defineRunning(v VM, node string) error {
 	if v.Version != 0 || s.Members[node] == nil {
 		return fmt.Errorf("%w: VM %q on node %q", ErrStale, v.Name, node)
@@ -68,7 +68,7 @@ func (s *State) defineRunning(v VM, node string) error {
 	return nil
 }
 
-// deleteRunning leaves a VM to the node that owns it in an epoch.
+// deleteRunning removes a running VM from the cluster. The node that owns it in that epoch keeps it as a local VM.
 func (s *State) deleteRunning(d *Delete, node string, epoch uint64) error {
 	v, err := s.vm(d.VM, d.Version)
 	if err != nil {

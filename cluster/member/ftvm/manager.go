@@ -21,7 +21,7 @@ import (
 	"ringo/node/vm"
 )
 
-// pollInterval is how often a wait for the node's own VM looks at it.
+// pollInterval is how often a stream checks the state of its VM on this node, while it waits for a change.
 const pollInterval = 10 * time.Millisecond
 
 // Env holds the dependencies of a Manager.
@@ -30,7 +30,7 @@ type Env struct {
 	Self  string
 	Agent *agent.Agent
 	Dial  func(node string) migration.Dialer
-	// Owned returns the node's instance of an HA VM, or nil, and the epoch in which it has it.
+	// Owned returns the node's instance of an HA VM, or nil, and the epoch in which the node owns it.
 	Owned func(name string) (*vm.VM, uint64)
 	// Timeout is the silence after which a peer is suspected; 0 is ft.DefaultTimeout.
 	Timeout time.Duration
@@ -81,7 +81,7 @@ func (m *Manager) seedNew(view agent.View) {
 	}
 }
 
-// start runs a stream, unless its secondary has one.
+// start runs a stream, unless its secondary already has one.
 func (m *Manager) start(s *stream) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -102,7 +102,7 @@ func (m *Manager) start(s *stream) {
 	})
 }
 
-// awaitStreams is called after the end of life. Its lock waits for a start that is under way.
+// awaitStreams waits for all streams, after life has ended. Taking the lock first waits for a start that is under way.
 func (m *Manager) awaitStreams() {
 	m.mu.Lock()
 	clear(m.streams)
@@ -110,7 +110,7 @@ func (m *Manager) awaitStreams() {
 	m.work.Wait()
 }
 
-// DropSecondaries drops all those of a VM on this node. It fails if one has taken over.
+// DropSecondaries drops all secondaries of a VM that runs on this node. It fails if one of them has taken over.
 func (m *Manager) DropSecondaries(ctx context.Context, name string) error {
 	v := m.record(name)
 	if !v.FaultTolerant {
@@ -135,8 +135,8 @@ func (m *Manager) propose(ctx context.Context, c state.SecondaryChange) error {
 	return m.env.Agent.Propose(ctx, state.Change{Secondary: &c})
 }
 
-// awaitLeader returns true once the leader has answered. It precedes the proposals that end a pair: a node
-// that is heard but hears nothing would win, lose its lease, and have the VM restarted.
+// awaitLeader returns true once the leader has answered. It is called before a drop or a promotion is proposed.
+// Otherwise a node that can send but not receive would win the VM, lose its lease, and have the VM restarted.
 func (m *Manager) awaitLeader(ctx context.Context) bool {
 	for patience := m.env.Timeout; ; patience = min(patience+patience/8, answerTimeout) {
 		short, cancel := context.WithTimeout(ctx, patience)
@@ -170,7 +170,7 @@ func (m *Manager) record(name string) *state.VM {
 	}
 }
 
-// while returns a context that ends once a VM's record fails a condition.
+// while returns a context that ends as soon as holds is false for the VM's record.
 func (m *Manager) while(ctx context.Context, name string, holds func(*state.VM) bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
@@ -187,13 +187,13 @@ func (m *Manager) while(ctx context.Context, name string, holds func(*state.VM) 
 	return ctx, cancel
 }
 
-// switchoverTime is how long the secondaries wait for the end of a switchover before they suspect its nodes.
+// switchoverTime returns how long the secondaries wait for the end of a switchover before they suspect its nodes.
 func (m *Manager) switchoverTime() time.Duration { return 10 * m.env.Timeout }
 
 // helloID names a secondary in the migration protocol.
 func helloID(id uint64) string { return fmt.Sprintf("secondary-%d", id) }
 
-// reason makes an error, which may be nil, short enough for the cluster log.
+// reason turns an error, which may be nil, into one line that is short enough for the cluster log.
 func reason(err error) string {
 	const most = 300
 	if err == nil {

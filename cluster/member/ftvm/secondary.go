@@ -30,7 +30,7 @@ type secondary struct {
 	receiver *ft.Receiver
 
 	rejoins  chan rejoin
-	deaf     chan struct{}  // closed when it takes no more checkpoints
+	deaf     chan struct{}  // closed when it accepts no more checkpoints
 	promoted chan *state.VM // from TakeOver
 	done     chan struct{}  // closed when it has taken over, or never will
 }
@@ -111,7 +111,7 @@ func (m *Manager) Rejoin(id string) (func(io.ReadWriteCloser), error) {
 	}, nil
 }
 
-// receive takes checkpoints, from one primary after the other, and returns why they have ended.
+// receive takes checkpoints, and returns why they have ended. After a switchover it continues with the new primary.
 func (s *secondary) receive(ctx context.Context, conn io.ReadWriteCloser) error {
 	defer close(s.deaf)
 	err := s.receiver.Run(ctx, conn)
@@ -134,7 +134,8 @@ func (s *secondary) receive(ctx context.Context, conn io.ReadWriteCloser) error 
 	return err
 }
 
-// suspect proposes the takeover, or the drop if that is impossible, until the secondary is not listed.
+// suspect proposes the secondary's promotion, or its drop if it cannot take over. It repeats that until the log no
+// longer lists the secondary.
 func (s *secondary) suspect(listed context.Context, why error) {
 	n := s.m.env.Node
 	able := s.receiver.Ready() && vm.IsOn(s.in.VM().Machine().State()) && n.VMs.Open() == nil
@@ -156,7 +157,8 @@ func (s *secondary) suspect(listed context.Context, why error) {
 	}
 }
 
-// awaitTakeover reports whether the log has promoted the secondary, and it is one of the node's VMs now.
+// awaitTakeover waits for the log's decision. It reports whether the secondary was promoted, and is now one of the
+// node's VMs.
 func (s *secondary) awaitTakeover() bool {
 	ctx, cancel := s.m.while(s.m.life, s.name, func(v *state.VM) bool { return v.On && v.Promoted == s.id })
 	defer cancel()
@@ -172,7 +174,8 @@ func (s *secondary) awaitTakeover() bool {
 	}
 }
 
-// TakeOver precedes vm.HA.Add. If the log has promoted a secondary on this node, Add then adopts it.
+// TakeOver is called before vm.HA.Add. If the log has promoted a secondary on this node, it restores that secondary's
+// checkpoint, so that Add adopts the VM instead of booting it.
 func (m *Manager) TakeOver(v *state.VM) {
 	if s := m.secondary(helloID(v.Promoted)); s != nil {
 		select {
@@ -202,7 +205,8 @@ func (s *secondary) takeOver(v *state.VM) error {
 	return s.in.Promote(v.Previous, running)
 }
 
-// inherit holds the VM's output for a secondary that has stayed through the switchover, or else drops that.
+// inherit starts the stream to a secondary that has stayed through the switchover, and holds the VM's output for it. If
+// that is impossible, it drops the secondary.
 func (s *secondary) inherit(v *state.VM, x state.Secondary) (err error) {
 	next := s.m.newStream(v, x)
 	next.vm = s.in.VM()

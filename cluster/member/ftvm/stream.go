@@ -16,7 +16,7 @@ import (
 	"ringo/node/vm"
 )
 
-// startTimeout is how long a secondary waits for its VM to be on.
+// startTimeout is how long a stream waits for its VM to be on.
 const startTimeout = time.Minute
 
 // streamKey identifies a stream. A secondary keeps its ID through a switchover.
@@ -49,7 +49,7 @@ func (s *stream) propose(ctx context.Context, c state.SecondaryChange) error {
 	return s.m.propose(ctx, c)
 }
 
-// run protects the VM until that fails or is not wanted any more, and then has the log decide.
+// run protects the VM until that fails or is no longer wanted, and then has the log drop the secondary.
 func (s *stream) run() {
 	ctx, cancel := s.m.while(s.m.life, s.name, s.listed)
 	defer cancel()
@@ -57,13 +57,13 @@ func (s *stream) run() {
 	if ctx.Err() != nil || errors.Is(err, ft.ErrPoweredOff) || errors.Is(err, ft.ErrSwitchover) || s.vm != nil && !s.isOn() {
 		err = nil
 	}
-	if !s.eligible { // that needs no quorum
+	if !s.eligible { // it cannot be promoted, so the output need not wait for the drop
 		s.release()
 	}
 	s.switching.Lock()
 	s.drop(err)
 	s.switching.Unlock()
-	if s.primary != nil && !s.stays() {
+	if s.primary != nil && !s.continuesHere() {
 		s.primary.End()
 		return
 	}
@@ -72,7 +72,8 @@ func (s *stream) run() {
 
 func (s *stream) isOn() bool { return vm.IsOn(s.vm.Machine().State()) }
 
-// drop returns when the log does not list the secondary in this epoch, or the manager stops. why may be nil.
+// drop proposes to drop the secondary. It returns when the log no longer lists it in this epoch, or when the manager
+// stops. why is the failure, or nil.
 func (s *stream) drop(why error) {
 	listed, cancel := s.m.while(s.m.life, s.name, s.listed)
 	defer cancel()
@@ -84,9 +85,10 @@ func (s *stream) drop(why error) {
 	}
 }
 
-// stays reports, after drop, whether this instance of the VM goes on. Only a node with a lease knows: one that
-// replays the log may be about to learn of a failover, and its old frames would mislead the switches.
-func (s *stream) stays() bool {
+// continuesHere reports, after drop, whether this instance of the VM goes on, and so may release its output. Only a
+// node with a lease knows that. A node that is replaying the log may be about to learn of a failover, and its old
+// frames would mislead the switches.
+func (s *stream) continuesHere() bool {
 	for {
 		if !s.isOn() {
 			v := s.m.record(s.name)
@@ -109,9 +111,9 @@ func (s *stream) release() {
 	if s.primary == nil {
 		return
 	}
-	s.switching.Lock() // Stay would resume a VM that is frozen for the other secondary
+	s.switching.Lock() // Abort would resume a VM that is frozen for the other secondary
 	defer s.switching.Unlock()
-	if err := s.primary.Stay(); err != nil && s.isOn() {
+	if err := s.primary.Abort(); err != nil && s.isOn() {
 		s.m.env.Node.Log.Errorf("VM %s: %v", s.name, err)
 	}
 	s.primary.End()
@@ -153,7 +155,7 @@ func (s *stream) awaitVM(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if v, epoch := s.m.env.Owned(s.name); v != nil && epoch == s.epoch && vm.IsOn(v.Machine().State()) && !v.IsArriving() {
+		if v, epoch := s.m.env.Owned(s.name); v != nil && epoch == s.epoch && vm.IsOn(v.Machine().State()) && !v.IsIncoming() {
 			s.vm = v
 			return nil
 		}

@@ -17,8 +17,8 @@ const (
 	answerTimeout = 5 * time.Second
 )
 
-// Switchover moves a VM of this node to another, by way of a secondary there. Another secondary goes on
-// protecting it. progress may be nil.
+// Switchover moves a VM of this node to another node, by way of a secondary there. If the VM has a second secondary,
+// that one goes on protecting it. progress may be nil.
 func (m *Manager) Switchover(ctx context.Context, v *state.VM, to string, progress func(sent, total uint64)) error {
 	short, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
@@ -47,7 +47,8 @@ func (m *Manager) Switchover(ctx context.Context, v *state.VM, to string, progre
 	return errcode.Conflict.Errorf("VM %s: it was stopped, changed or taken over during its switchover to %s", v.Name, to)
 }
 
-// withdraw undoes the request for a switchover. was is the record before it.
+// withdraw undoes the request for a switchover, and drops a secondary that the request has added. was is the VM's
+// record before the request.
 func (m *Manager) withdraw(was *state.VM, to string) {
 	ctx, cancel := context.WithTimeout(m.life, answerTimeout)
 	defer cancel()
@@ -58,7 +59,7 @@ func (m *Manager) withdraw(was *state.VM, to string) {
 	_ = m.propose(ctx, c) // it may come too late
 }
 
-// stream returns one of the VM that is in an epoch, or nil.
+// stream returns a stream of the given epoch for which is returns true, or nil. An epoch belongs to one VM.
 func (m *Manager) stream(epoch uint64, is func(*stream) bool) *stream {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -83,7 +84,8 @@ func (s *stream) awaitSwitchover(ctx context.Context) {
 	}
 }
 
-// switchOver returns false if the VM is busy, and otherwise when the log has decided.
+// switchOver tries the switchover. It returns false at once if the VM has another job, and otherwise true when the log
+// has decided.
 func (s *stream) switchOver() bool {
 	s.switching.Lock()
 	defer s.switching.Unlock()
@@ -98,7 +100,7 @@ func (s *stream) switchOver() bool {
 	}
 	// The commit may still be applied. Only the drop voids it.
 	s.drop(fmt.Errorf("switchover: %w", err))
-	if s.stays() {
+	if s.continuesHere() {
 		abort()
 	}
 	return true

@@ -58,7 +58,7 @@ func (a *Agent) State() (frozen bool, clock time.Time) {
 	return a.frozen, a.clock
 }
 
-// Commands are those that have changed the guest since the last call.
+// Commands returns the commands that have changed the guest since the last call.
 func (a *Agent) Commands() (all []string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -66,7 +66,7 @@ func (a *Agent) Commands() (all []string) {
 	return all
 }
 
-// Serve takes bytes from the host, and gives those of the answers.
+// Serve takes bytes from the host, and returns the bytes of the answers.
 func (a *Agent) Serve(p []byte) (out []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -41,7 +41,7 @@ type openFile struct {
 // OpenFiles counts the handles that are not closed.
 func (g *Guest) OpenFiles() int { return len(g.open) }
 
-// arguments has those of all commands.
+// arguments has a field for each argument of any command.
 type arguments struct {
 	ID, Time, PID, Handle int64
 	Count                 *int

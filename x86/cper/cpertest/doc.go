@@ -2,5 +2,5 @@
 //
 // Imports allowed: x86/cper.
 //
-// Sources: those of x86/cper.
+// Sources: the same as x86/cper has.
 package cpertest
