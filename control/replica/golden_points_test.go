@@ -63,6 +63,7 @@ func TestRecoveryPointsOfRelease6a4c0055GoOn(t *testing.T) {
 		require.Empty(t, standby.requireCurrent())
 		require.Zero(t, standby.list()[0].FullCopies)
 		require.Equal(t, []int{4, 3, 1}, standby.pointNumbers(), "point 2 expires, and the manifest's hold keeps point 1")
+		require.Equal(t, v1.RecoveryPoint{Number: 1, Taken: first, Held: true}, standby.points()[2], "as the manifest has it")
 		standby.requireNoLeftovers()
 		require.Equal(t, goldenPoints04[1], standby.replicatedAt(1).sum())
 	})
