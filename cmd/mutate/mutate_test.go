@@ -117,9 +117,17 @@ func TestHarmlessMutantsHaveReasons(t *testing.T) {
 }
 
 func TestAreasFitTheSource(t *testing.T) {
+	gone, err := parseHarmless(harmlessText)
+	require.NoError(t, err)
 	for _, a := range areas {
 		s, err := newSuite("../..", "", a)
 		require.NoError(t, err)
 		require.NotEmpty(t, s.mutants, a.name)
+		for _, m := range s.mutants {
+			delete(gone, m.name)
+		}
+	}
+	for name := range gone {
+		t.Errorf("harmless.txt lists a mutant that is gone: %s", name)
 	}
 }
