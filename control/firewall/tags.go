@@ -24,33 +24,39 @@ import (
 const (
 	// refreshInterval is how often the VMs and the other nodes' records are polled.
 	refreshInterval = 500 * time.Millisecond
-	// Linger is how long a tag still stands for a VM that is gone from a node or from the HA VMs. One that
-	// migrates, or becomes or ceases to be an HA VM, is in another record by then, and loses no connection.
+	// Linger is how long a tag keeps matching a VM that has disappeared from a
+	// node or from the HA VMs. A VM that migrates, or is protected or
+	// unprotected, appears in another record within that time, so it loses no
+	// connection.
 	Linger = 15 * time.Second
 )
 
-// Tags tells the node the declared addresses of the cluster's VMs, for the tags that rules name. Those of HA VMs
-// are in the cluster's state. Any goroutine may use it.
+// Tags resolves the tags that firewall rules name to the declared addresses of
+// the cluster's VMs, and passes the result to the node. The addresses of HA VMs
+// come from the cluster's state, and the others from Records. Tags is safe for
+// concurrent use.
 type Tags struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
-	// Records has a line "TAG ADDRESS..." for each tag of a member's VMs without HA. Only that member writes it.
+	// Records has one record per member, which only that member writes. A
+	// record has a line "TAG ADDRESS..." for each tag of the member's non-HA
+	// VMs.
 	Records replicated.Table
 
 	mu        sync.Mutex
 	bundle    *bundle.Bundle
-	wanted    []string // the tags that its rules name
+	wanted    []string // the tags that the rules in bundle name
 	ha        map[string]parsedVM
 	local     recent
 	protected recent
 	own       []byte            // this node's record
-	records   map[string][]byte // of the other members
+	records   map[string][]byte // the other members' records
 	warned    bool
 }
 
 type parsedVM struct {
 	text string
-	def  *bundle.VM // nil if the text is no definition
+	def  *bundle.VM // nil if the text cannot be parsed
 }
 
 // Run keeps the addresses current until ctx ends.
@@ -60,7 +66,8 @@ func (t *Tags) Run(ctx context.Context) {
 	}
 }
 
-// Refresh applies what has changed since its last call.
+// Refresh publishes this node's record, and updates the node's addresses of
+// tags if anything has changed.
 func (t *Tags) Refresh() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,7 +99,8 @@ func (t *Tags) Refresh() {
 	}
 }
 
-// othersRecords returns those of the members. The leader deletes those of former ones.
+// othersRecords returns the records of the other members. On the leader, it
+// also deletes the records of former members.
 func (t *Tags) othersRecords() map[string][]byte {
 	all, members := t.Records.All(), t.Cluster.OtherNodes()
 	delete(all, t.Cluster.Self)
@@ -118,7 +126,7 @@ func (t *Tags) publish() {
 	t.warned = err != nil
 }
 
-// haVMs returns the definitions of the HA VMs, by name.
+// haVMs returns the definitions of the HA VMs, sorted by name.
 func (t *Tags) haVMs() []*bundle.VM {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -127,7 +135,8 @@ func (t *Tags) haVMs() []*bundle.VM {
 	return all
 }
 
-// parseHA parses only the definitions that have changed. The lock is held.
+// parseHA returns the definitions of the HA VMs, and parses only the ones that
+// have changed. The caller holds t.mu.
 func (t *Tags) parseHA() (all []*bundle.VM) {
 	b, next := t.Node.Config.Bundle(), make(map[string]parsedVM, len(t.ha))
 	t.Cluster.View(func(v agent.View) {
@@ -150,7 +159,8 @@ func (t *Tags) parseHA() (all []*bundle.VM) {
 	return all
 }
 
-// recent has the VMs of a list, and those that have left it within Linger.
+// recent remembers the VMs in a list, including VMs that left the list less
+// than Linger ago.
 type recent struct{ byName map[string]sighting }
 
 type sighting struct {
@@ -158,7 +168,8 @@ type sighting struct {
 	last time.Time
 }
 
-// update takes the list as it is now, and reports whether tags or addresses have changed.
+// update records the current list, and reports whether any tags or addresses
+// have changed.
 func (r *recent) update(all []*bundle.VM, now time.Time) (changed bool) {
 	if r.byName == nil {
 		r.byName = map[string]sighting{}
@@ -173,7 +184,8 @@ func (r *recent) update(all []*bundle.VM, now time.Time) (changed bool) {
 	return changed || len(r.byName) != before
 }
 
-// tagged returns the addresses for some tags.
+// tagged returns the addresses of the remembered VMs, for each of the given
+// tags.
 func (r *recent) tagged(tags []string) network.Tagged {
 	all := network.Tagged{}
 	for _, s := range r.byName {
@@ -201,7 +213,7 @@ func encode(all network.Tagged) (record []byte) {
 	return record
 }
 
-// decode adds a record, without what it cannot read.
+// decode adds the addresses in a record to to. It skips malformed ones.
 func decode(record []byte, to network.Tagged) {
 	for line := range strings.Lines(string(record)) {
 		tag, addresses, _ := strings.Cut(line, " ")

@@ -16,12 +16,13 @@ import (
 )
 
 const (
-	// ephemeralPort is the port of the side that opens a probe's connection.
+	// ephemeralPort is the source port of the simulated connection.
 	ephemeralPort = 49152
 	protocolICMP  = 1
 )
 
-// Test returns what a NIC of a VM does with the first packet of a connection.
+// Test reports whether the firewall of a VM's NIC would allow the first packet
+// of a connection, and which rule decides. It sends nothing.
 func (m *Manager) Test(vm string, p v1.FirewallProbe) (v1.FirewallVerdict, error) {
 	d := m.Node.VMs.Stored(vm)
 	if d == nil {

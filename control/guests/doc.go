@@ -1,2 +1,3 @@
-// Package guests has the operations inside a running guest, by its agent: passwords, commands and files.
+// Package guests performs operations inside a running guest through its agent:
+// it sets passwords, runs commands and copies files.
 package guests

@@ -17,11 +17,13 @@ import (
 const (
 	maxPassword = 256  // bytes
 	maxPath     = 4096 // bytes
-	// fullPercent is the use above which a file system raises an alert.
+	// fullPercent is the usage above which a guest's file system raises an
+	// alert.
 	fullPercent = 95
 )
 
-// Manager reaches the guests of this node. Any goroutine may use it.
+// Manager talks to the guest agents of this node's VMs. It is safe for
+// concurrent use.
 type Manager struct{ Node *node.Node }
 
 func (m *Manager) agent(name string) (*guestagent.Client, error) {
@@ -65,7 +67,7 @@ func (m *Manager) Start(ctx context.Context, name string, c v1.GuestCommand) (p 
 	return p, err
 }
 
-// Process returns the state of a program of Start.
+// Process returns the state of a program that Start has started.
 func (m *Manager) Process(ctx context.Context, name string, pid int64) (v1.GuestProcess, error) {
 	a, err := m.agent(name)
 	if err != nil {
@@ -74,7 +76,8 @@ func (m *Manager) Process(ctx context.Context, name string, pid int64) (v1.Guest
 	return a.Process(ctx, pid)
 }
 
-// agentForFile is agent with a check of a file's path.
+// agentForFile checks that path is an absolute file name, and returns the VM's
+// agent.
 func (m *Manager) agentForFile(name, path string) (*guestagent.Client, error) {
 	absolute := strings.HasPrefix(path, "/") || strings.HasPrefix(path, `\\`) || len(path) > 2 && path[1] == ':'
 	switch {
@@ -107,7 +110,7 @@ func (m *Manager) WriteFile(ctx context.Context, name, path string, r io.Reader,
 	return a.WriteFile(ctx, path, r)
 }
 
-// Problems has one for each VM with full file systems.
+// Problems returns one problem for each VM that has a nearly full file system.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, v := range m.Node.VMs.List() {
 		g := v.Agent().Guest()

@@ -23,7 +23,7 @@ import (
 	"ringo/node"
 )
 
-// Manager hands VMs over to the cluster and back.
+// Manager hands VMs over to the cluster as HA VMs, and takes them back.
 type Manager struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
@@ -64,7 +64,7 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if err != nil {
 		return v1.VM{}, err
 	}
-	for v.IsSwitching() && wait.Sleep(ctx, 5*time.Millisecond) { // the cluster resumes it
+	for v.IsSwitching() && wait.Sleep(ctx, 5*time.Millisecond) { // wait until the cluster has resumed it
 	}
 	return h.VMs.Find(name)
 }
@@ -81,14 +81,15 @@ func (h *Manager) runsElsewhere(ctx context.Context, name string) string {
 	return ""
 }
 
-// Unprotect turns HA off for a VM that is on this node, or that is off and then stays here.
+// Unprotect turns an HA VM into a local VM of this node. The VM must be running
+// on this node, or be off.
 func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precondition) (v1.VM, error) {
 	m, err := h.Cluster.Membership()
 	if err != nil {
 		return v1.VM{}, err
 	}
 	defer h.Locks.VM(name)()
-	v := m.Latest(name) // before the precondition, so that a later change makes Delete fail
+	v := m.Latest(name) // read before the precondition is checked, so that any later change is detected as stale
 	x, err := h.VMs.FindChecked(name, pre)
 	if err != nil {
 		return v1.VM{}, err
@@ -117,7 +118,8 @@ func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precon
 	return h.VMs.Describe(own), nil
 }
 
-// withProtection is the reverse of vms.Protection.
+// withProtection stores the placement rules p in v. It is the inverse of
+// vms.Protection.
 func withProtection(v state.VM, p v1.Protect) (state.VM, error) {
 	nodes := slices.Compact(slices.Sorted(slices.Values(p.Nodes.List())))
 	if p.Strict && len(nodes) == 0 {

@@ -15,7 +15,7 @@ const (
 	maxSuspension = 24 * 60 * 60
 )
 
-// Set suspends HA in the whole cluster, or ends that.
+// Set suspends HA in the whole cluster for a limited time, or resumes it.
 func (h *Manager) Set(ctx context.Context, x v1.SetHA) error {
 	switch {
 	case x.On && x.For != 0:

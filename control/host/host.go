@@ -36,10 +36,10 @@ type Host struct {
 	Volumes  *volume.Manager
 	Meter    *load.Meter
 	UPS      *ups.Monitor
-	Health   *health.Registry // the problems of the other parts
+	Health   *health.Registry // collects the problems of the other packages
 	Moves    func() []v1.Moving
 	Update   func() *v1.RollingUpdate
-	Renewed  func(certificate string) bool // by ACME, which reports its own problems
+	Renewed  func(certificate string) bool // reports whether ACME renews it; ACME then reports its problems
 	Software string
 	Machine  v1.Machine
 }
@@ -204,7 +204,8 @@ func (h *Host) machine() v1.Machine {
 	return m
 }
 
-// Nested returns the features of nested virtualization; nil if the host or the level lacks it.
+// Nested returns the nested virtualization features that guests can use. It
+// returns nil if the host has none, or the node's level is below 0.4.
 func (h *Host) Nested() []string {
 	if h.Node.Level() < release.Level04 {
 		return nil
@@ -212,7 +213,9 @@ func (h *Host) Nested() []string {
 	return h.Node.VMs.Nested()
 }
 
-// NewVMMachine returns the machine version of new VMs with firmware, or "" if the level or a member lacks it.
+// NewVMMachine returns the machine version for new VMs with firmware. It
+// returns "" if the node's level is too low for that version, or a member does
+// not support it.
 func (h *Host) NewVMMachine() string {
 	if h.Node.Level() < release.Level03 || h.Cluster.Member != nil && !h.Cluster.Member.AllKnow(state.FeatureRingo4) {
 		return ""

@@ -17,18 +17,18 @@ import (
 	"ringo/node/logstore"
 )
 
-// The bounds of a v1.LogPage.
+// The size limits of a v1.LogPage.
 const (
 	pageEntries = 1024
 	pageBytes   = 256 << 10
 )
 
-// DescribeEntry converts an entry of the log.
+// DescribeEntry converts a log entry to its API form.
 func DescribeEntry(e log.Entry) v1.LogEntry {
 	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Audit: e.Audit, Repeats: e.Repeats}
 }
 
-// Boots lists the boots whose logs the node has.
+// Boots lists the boots for which the node has stored logs.
 func (h *Host) Boots() v1.Boots {
 	all, boots := v1.Boots{Warnings: h.logWarnings()}, h.Node.StoredLog.Boots()
 	for i, b := range boots {
@@ -50,7 +50,8 @@ func (h *Host) logWarnings() []string {
 	return nil
 }
 
-// LogHistory returns the newest entries that match a query. Those of the audit log are left out without audit.
+// LogHistory returns the newest log entries that match a query. Audit entries
+// are included only if audit is true.
 func (h *Host) LogHistory(ctx context.Context, q v1.LogQuery, audit bool) (v1.LogPage, error) {
 	p := logPage{LogPage: v1.LogPage{Entries: []v1.LogEntry{}, Warnings: h.logWarnings()}, audit: audit}
 	if q.Level != "" {
@@ -85,7 +86,7 @@ func (h *Host) LogHistory(ctx context.Context, q v1.LogQuery, audit bool) (v1.Lo
 	return p.LogPage, ctx.Err()
 }
 
-// logPage collects entries, the newest first.
+// logPage collects one page of log entries, newest first.
 type logPage struct {
 	v1.LogPage
 	least log.Level

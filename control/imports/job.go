@@ -26,12 +26,13 @@ type job struct {
 	plan    *plan
 	task    *task.Task
 
-	done, total uint64   // bytes of the running pass
+	done, total uint64   // bytes, in the current pass
 	askedOff    bool     // the guest was asked to shut down
-	result      []string // lines
+	result      []string // the lines of the task's result
 }
 
-// replan reads the source anew, and fails if it cannot be imported.
+// replan reads the source again and updates the plan. It fails if the VM cannot
+// be imported.
 func (j *job) replan(ctx context.Context, prepare vmsource.Prepare) (err error) {
 	p, err := j.Manager.plan(ctx, j.source, j.request, prepare)
 	if err != nil {
@@ -65,10 +66,11 @@ func (j *job) run(ctx context.Context) error {
 	return refusal(err)
 }
 
-// say shows what the task is doing.
+// say sets the task's current step, without a progress total.
 func (j *job) say(format string, args ...any) { j.beginPass(0, format, args...) }
 
-// beginPass starts the progress anew.
+// beginPass sets the task's current step, and restarts its progress with a new
+// total.
 func (j *job) beginPass(total uint64, format string, args ...any) {
 	j.done, j.total = 0, total
 	j.task.SetStep(fmt.Sprintf(format, args...), total)
@@ -110,11 +112,12 @@ func (j *job) runCold(ctx context.Context) error {
 	return j.define(ctx)
 }
 
-// define makes the VM of the complete volumes, and starts it if the user has asked for that.
+// define creates the VM from the finished volumes, and starts it if the user
+// asked for that. If the VM cannot be created, define deletes the volumes.
 func (j *job) define(ctx context.Context) error {
 	name := j.plan.Name
 	d, err := j.Editor.Define(v1.NewDefinition{Text: string(j.plan.Definition), Force: true})
-	if err != nil && d.Name != "" && j.Editor.CheckNameFree(name) != nil { // it was stored all the same
+	if err != nil && d.Name != "" && j.Editor.CheckNameFree(name) != nil { // the VM was stored despite the error, so keep its volumes
 		return err
 	} else if err != nil {
 		var volumes []string

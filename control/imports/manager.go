@@ -26,13 +26,15 @@ import (
 )
 
 const (
-	// sourceBytes is the host memory for the answers, descriptors and open files of a source.
+	// sourceBytes is the host memory reserved for a source's responses,
+	// descriptors and open files.
 	sourceBytes = 16 << 20
-	// planTime is how long a request may read a source. Clients and other nodes wait longer for an answer.
+	// planTime is how long a request may spend reading a source. It is shorter
+	// than the timeouts of clients and other nodes.
 	planTime = 50 * time.Second
 )
 
-// Manager runs the imports of a node. Any goroutine may use it.
+// Manager runs a node's imports. It is safe for concurrent use.
 type Manager struct {
 	Node      *node.Node
 	Tasks     *task.Manager
@@ -54,7 +56,7 @@ type source struct {
 
 func connect(ctx context.Context, dial outbound.Dialer, s v1.VSphere) (*vsphere.Session, error) {
 	c := vsphere.Config{Host: s.Host, User: s.User, Password: s.Password, Thumbprint: s.Thumbprint, Dial: dial, AnswerBytes: limits.VSphereNodeAnswer}
-	if len(s.Password) > v1.MaxSecret { // the check of the schema would quote it
+	if len(s.Password) > v1.MaxSecret { // checked here because the schema's error would quote the password
 		return nil, fault.Field("password", "it has more than %d bytes", v1.MaxSecret)
 	} else if s.CA != "" && s.Thumbprint != "" {
 		return nil, fault.Field("thumbprint", "give either this or ca")
@@ -64,7 +66,7 @@ func connect(ctx context.Context, dial outbound.Dialer, s v1.VSphere) (*vsphere.
 	return vsphere.Connect(ctx, c)
 }
 
-// refusal gives an error of a source a code, unless it has one.
+// refusal adds an error code to a source's error, unless it already has one.
 func refusal(err error) error {
 	if err == nil || fault.HasCode(err) {
 		return err
@@ -75,7 +77,8 @@ func refusal(err error) error {
 	return errcode.Conflict.New(err.Error(), "")
 }
 
-// briefly bounds the time and the memory of a request that reads a source.
+// briefly runs do, which reads a source for a request, within planTime and with
+// sourceBytes reserved.
 func (m *Manager) briefly(ctx context.Context, do func(context.Context) error) error {
 	if err := fault.Reserve(m.Heap, sourceBytes, "the source of an import"); err != nil {
 		return err
@@ -86,7 +89,8 @@ func (m *Manager) briefly(ctx context.Context, do func(context.Context) error) e
 	return refusal(do(ctx))
 }
 
-// Search lists VMs of a server.
+// Search lists the VMs on a vSphere server that match a pattern. An untrusted
+// certificate is reported in the result, not as an error.
 func (m *Manager) Search(ctx context.Context, q v1.VSphereSearch) (found v1.VSphereVMs, err error) {
 	err = m.briefly(ctx, func(ctx context.Context) error {
 		session, err := connect(ctx, m.Dial, q.VSphere)
@@ -171,7 +175,8 @@ func (m *Manager) openShare(ctx context.Context, n v1.NewImport) (*source, error
 	}}, nil
 }
 
-// Plan describes a source, and with choices checks its import. It changes nothing.
+// Plan describes a source VM. If the request has choices, Plan also checks
+// whether the import would work. It changes nothing.
 func (m *Manager) Plan(ctx context.Context, n v1.NewImport) (answer v1.ImportPlan, err error) {
 	err = m.briefly(ctx, func(ctx context.Context) error {
 		s, err := m.open(ctx, n)
@@ -192,7 +197,7 @@ func errRunning(name string) error {
 	return errcode.Conflict.New("a VM named "+name+" is being imported already", "wait for that task, or choose another name")
 }
 
-// Start checks an import as Plan does, and begins it.
+// Start checks an import as Plan does, and starts its task.
 func (m *Manager) Start(ctx context.Context, u users.User, n v1.NewImport) (*task.Task, error) {
 	if n.Choices == nil {
 		return nil, fault.Field("choices", "it is missing")

@@ -15,12 +15,13 @@ import (
 	"ringo/control/vmsource"
 )
 
-// plan is a source at one moment, and what its import makes.
+// plan holds the source VM as it was read at one moment, and the VM and volumes
+// that its import would create.
 type plan struct {
 	vm             *vmsource.VM
 	*vmimport.Plan // nil without choices
 	imported       bool
-	cannotStart    []string // why not, on this node
+	cannotStart    []string // reasons why the VM could not start on this node
 }
 
 func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare vmsource.Prepare) (*plan, error) {
@@ -49,7 +50,8 @@ func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare v
 	return p, nil
 }
 
-// make applies the choices to a copy of a system.
+// make plans the import of s with the user's choices. s is a copy, which make
+// modifies.
 func (m *Manager) make(s vmimport.System, c *v1.ImportChoices) (*vmimport.Plan, error) {
 	s.VCPUs, s.Memory = cmp.Or(c.VCPUs, s.VCPUs), cmp.Or(c.Memory, s.Memory)
 	s.OS, s.Firmware = cmp.Or(bundle.OS(c.OS), s.OS), cmp.Or(bundle.Firmware(c.Firmware), s.Firmware)
@@ -65,7 +67,8 @@ func (m *Manager) make(s vmimport.System, c *v1.ImportChoices) (*vmimport.Plan, 
 	return vmimport.Make(&s, o)
 }
 
-// check has the node judge the names and the definition.
+// check validates the planned definition in a dry run, and fills in
+// p.cannotStart.
 func (m *Manager) check(p *plan) error {
 	d, err := m.Editor.Define(v1.NewDefinition{Text: string(p.Definition), DryRun: true, Force: true})
 	if err != nil {
@@ -73,14 +76,14 @@ func (m *Manager) check(p *plan) error {
 	}
 	p.cannotStart = nil
 	for _, w := range d.Warnings {
-		if !strings.HasPrefix(w.Field, "disks") && !strings.HasPrefix(w.Field, "cdroms") { // the volumes are yet to be made
+		if !strings.HasPrefix(w.Field, "disks") && !strings.HasPrefix(w.Field, "cdroms") { // the volumes do not exist yet
 			p.cannotStart = append(p.cannotStart, "the VM cannot start like this: "+w.Field+": "+w.Message)
 		}
 	}
 	return nil
 }
 
-// vacant fails if the name of a volume is taken.
+// vacant fails if the name of any planned volume is taken.
 func (m *Manager) vacant(p *plan) error {
 	for _, v := range p.Volumes {
 		if err := m.Editor.Volumes.Vacant(v.Volume); err != nil {
@@ -93,7 +96,8 @@ func (m *Manager) vacant(p *plan) error {
 	return nil
 }
 
-// refuse fails if the plan cannot be carried out.
+// refuse returns an error if the plan cannot be carried out. With start, the VM
+// must also be able to start.
 func (p *plan) refuse(start bool) error {
 	switch {
 	case p.imported:

@@ -26,13 +26,15 @@ import (
 )
 
 const (
-	// removalTime bounds one try to remove the snapshots of an import. The server goes on with a removal.
+	// removalTime limits one attempt to remove an import's snapshots. The
+	// server continues a removal that has begun.
 	removalTime = 10 * time.Minute
-	// sweepInterval is the time between two tries.
+	// sweepInterval is the time between two such attempts.
 	sweepInterval = time.Minute
 )
 
-// Snapshots sees to it that the snapshots of warm imports are removed. Any goroutine may use it.
+// Snapshots ensures that the vSphere snapshots of warm imports are eventually
+// removed. It is safe for concurrent use.
 type Snapshots struct {
 	Self    string // the node's name
 	Records replicated.Table
@@ -40,11 +42,12 @@ type Snapshots struct {
 	Dial    outbound.Dialer
 
 	mu     sync.Mutex
-	active map[string]bool    // by ID, the records of running tasks
-	failed map[string]failure // and the others that were tried
+	active map[string]bool    // the IDs of the records whose task is running
+	failed map[string]failure // the last failed removal of each other record, by ID
 }
 
-// record says that a VM may have snapshots of an import. The password is a secret.
+// record notes that a VM on vSphere may have snapshots from an import. The
+// server's password is not in the record, but in a secret.
 type record struct {
 	ID     string     `json:"id"`
 	Node   string     `json:"node"`
@@ -55,13 +58,14 @@ type record struct {
 
 type failure struct {
 	err      error
-	password string // that the server has refused
+	password string // the password used in the failed attempt
 }
 
 func (r *record) prefix() string { return vmsource.SnapshotPrefix + r.ID + "-" }
 func (r *record) secret() string { return "import-" + r.ID }
 
-// begin stores a record.
+// begin stores the record and the password for a new import. It must be called
+// before the first snapshot is taken.
 func (s *Snapshots) begin(ctx context.Context, u users.User, server v1.VSphere, e vsphere.Entry) (*record, error) {
 	r := &record{ID: strings.ToLower(rand.Text()[:8]), Node: s.Self, Server: server, VM: e.ID(), Path: limits.Cut(e.Path, limits.QuotedText)}
 	s.mu.Lock()
@@ -84,7 +88,8 @@ func (s *Snapshots) begin(ctx context.Context, u users.User, server v1.VSphere, 
 	return r, nil
 }
 
-// end removes the snapshots of a task. After an error Run goes on trying.
+// end removes the snapshots of a finished import. If that fails, Run keeps
+// trying.
 func (s *Snapshots) end(r *record) error {
 	if err := s.remove(context.Background(), r); err != nil {
 		return errors.New(r.problem(err))
@@ -97,7 +102,8 @@ func (r *record) problem(err error) string {
 		r.prefix(), r.Path, r.Server.Host, fault.Summary(err), r.secret())
 }
 
-// remove logs in anew, since the task's session may be what has failed.
+// remove deletes a record's snapshots, and then the record. It opens a new
+// session, because the task's own session may be what failed.
 func (s *Snapshots) remove(ctx context.Context, r *record) error {
 	ctx, cancel := context.WithTimeout(ctx, removalTime)
 	defer cancel()
@@ -132,7 +138,8 @@ func (s *Snapshots) forget(r *record) {
 	delete(s.failed, r.ID)
 }
 
-// left returns this node's records that no task has, with their last failures.
+// left returns this node's records that no running task owns, and the last
+// failure for each.
 func (s *Snapshots) left() (records []*record, failures []failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,7 +160,7 @@ func (s *Snapshots) Run(ctx context.Context) {
 			switch r.Server.Password, err = s.Secrets.Value(r.secret()); {
 			case err != nil:
 				s.forget(r)
-			case errors.Is(failures[i].err, vsphere.ErrLogin) && failures[i].password == r.Server.Password: // another try could lock the account
+			case errors.Is(failures[i].err, vsphere.ErrLogin) && failures[i].password == r.Server.Password: // retrying the same password could lock the account
 			default:
 				_ = s.remove(ctx, r) // Problems reports it
 			}

@@ -16,7 +16,7 @@ import (
 	"ringo/storage/sparse"
 )
 
-// volume is one that is being made. It is a diskimage.Target.
+// volume is a volume that an import is filling. It implements diskimage.Target.
 type volume struct {
 	vmimport.Volume
 	job          *job
@@ -25,10 +25,10 @@ type volume struct {
 	checkReserve func() error
 }
 
-// isDisk tells disks from CDs.
+// isDisk reports whether a volume is a disk rather than a CD.
 func isDisk(v vmimport.Volume) bool { return v.Bus != "" }
 
-// dataOf returns the bytes that some layers write.
+// dataOf returns the number of data bytes in the given layers.
 func dataOf(layers diskimage.Chain) (n uint64) {
 	for _, l := range layers {
 		n += l.Data
@@ -36,8 +36,12 @@ func dataOf(layers diskimage.Chain) (n uint64) {
 	return n
 }
 
-// makeVolumes copies the plan's chains, and then calls finish, which may write more. A disk without a chain
-// is empty. The volumes remain only if all that succeeds.
+// makeVolumes creates the plan's volumes, copies their image chains, and calls
+// finish, which may write more data. A disk without a chain is left empty. The
+// volumes are kept only if everything succeeds.
+//
+// A pool completes a volume when its callback returns. The calls are therefore
+// nested, so that no volume is complete before finish has run.
 func (j *job) makeVolumes(ctx context.Context, status string, finish func([]*volume) error) error {
 	var total uint64
 	for _, v := range j.plan.Volumes {
@@ -48,7 +52,7 @@ func (j *job) makeVolumes(ctx context.Context, status string, finish func([]*vol
 	j.beginPass(total, "%s", status)
 	var open []*volume
 	var complete []string
-	var cause error // without what the pools of the outer volumes add
+	var cause error // the first error, before the enclosing calls wrap it
 	var next func() error
 	next = func() error {
 		if len(open) == len(j.plan.Volumes) {
@@ -74,7 +78,7 @@ func (j *job) makeVolumes(ctx context.Context, status string, finish func([]*vol
 	return nil
 }
 
-// explain names the volume in its error.
+// explain adds the names of the volume and its source to err.
 func (v *volume) explain(err error) error {
 	err = fmt.Errorf("%s, from %.200q: %w", v.Volume.Volume, v.Name, err)
 	if errors.Is(err, block.ErrNoSpace) {
@@ -83,7 +87,8 @@ func (v *volume) explain(err error) error {
 	return err
 }
 
-// make fills the volume, and calls then before it is complete.
+// make creates and fills the volume. It calls then while the volume is still
+// incomplete, and completes it only if then succeeds.
 func (v *volume) make(then func() error) error {
 	p, name, err := v.job.Node.Pools.Volume(v.Volume.Volume)
 	if err != nil {
@@ -104,7 +109,7 @@ func (v *volume) make(then func() error) error {
 	}
 	size, sector := max(v.Capacity, uint64(len(v.Content))), uint64(p.Sector())
 	return p.ImportAmended(name, (size+sector-1)/sector*sector, pool.Foreign{Reader: from}, func(d block.Disk, checkReserve func() error) error {
-		base.close() // the next volume needs its buffers
+		base.close() // free the reader's buffers for the next volume
 		v.disk, v.checkReserve = d, checkReserve
 		if err := v.apply(deltas); err != nil {
 			return err
@@ -113,7 +118,8 @@ func (v *volume) make(then func() error) error {
 	})
 }
 
-// checkDisks makes the disks durable, and refuses one that its guest could not read.
+// checkDisks syncs the volumes, and fails if a disk's content was made for a
+// different sector size.
 func checkDisks(all []*volume) error {
 	for _, v := range all {
 		err := block.Sync(v.disk)
@@ -146,7 +152,8 @@ func (v *volume) Write(p []byte, at uint64) error {
 	return v.write(p, at)
 }
 
-// write completes partial sectors with what the disk has.
+// write writes p at offset at. Partial sectors are read, modified and written
+// back.
 func (v *volume) write(p []byte, at uint64) error {
 	if err := errors.Join(v.ctx.Err(), v.checkReserve()); err != nil {
 		return err
@@ -169,7 +176,8 @@ func (v *volume) write(p []byte, at uint64) error {
 	return nil
 }
 
-// Zero implements diskimage.Target. It leaves the holes of the volume alone.
+// Zero implements diskimage.Target. It skips the volume's holes, which already
+// read as zeros.
 func (v *volume) Zero(at, length uint64) error {
 	sector := uint64(v.disk.Info().Sector)
 	for end := at + length; at < end; {
@@ -197,7 +205,8 @@ func (v *volume) Zero(at, length uint64) error {
 	return v.ctx.Err()
 }
 
-// progressReader counts what is read of a base image, and fails when the task is canceled.
+// progressReader reports progress while a base image is read. It fails once the
+// task is canceled.
 type progressReader struct {
 	r io.Reader
 	v *volume

@@ -18,13 +18,14 @@ import (
 )
 
 const (
-	// The passes follow each other until one has at most smallPass bytes, is no smaller than the one before, or is
-	// the last of quickPasses.
+	// Passes run back to back until one copies at most smallPass bytes, or no
+	// fewer than the pass before it, or until quickPasses have run.
 	smallPass   = 64 << 20
 	quickPasses = 5
 
 	defaultSyncInterval = 15 * time.Minute
-	// While the task waits for the user, a server may fail so often in a row, with a pause after each.
+	// While the task waits for the user, it gives up after maxFailures
+	// consecutive server errors, with failurePause between them.
 	maxFailures  = 30
 	failurePause = 20 * time.Second
 )
@@ -36,10 +37,10 @@ type warm struct {
 	entry   vsphere.Entry
 	record  *record
 
-	taken   int              // snapshots
-	copied  vsphere.Snapshot // whose content the volumes have
+	taken   int              // the number of snapshots taken
+	copied  vsphere.Snapshot // the snapshot whose content the volumes now hold
 	passes  int
-	locked  bool // the host serves no files of a snapshot while the VM runs
+	locked  bool // the host refuses to serve a snapshot's files while the VM runs
 	volumes []*volume
 }
 
@@ -94,7 +95,8 @@ func (w *warm) snapshot(ctx context.Context) (vsphere.Snapshot, error) {
 	return w.session.TakeSnapshot(ctx, w.entry, fmt.Sprint(w.record.prefix(), w.taken), "Ringo is importing this VM, and removes this snapshot afterwards.")
 }
 
-// openFirst gives the plan's disks the chains of the first snapshot, unless their files are locked.
+// openFirst opens the disks of the first snapshot, and stores their image
+// chains in the plan. If the host locks the files, it sets w.locked instead.
 func (w *warm) openFirst(ctx context.Context) (map[string]vsphere.FrozenDisk, error) {
 	frozen, err := w.session.ReadSnapshot(ctx, w.copied)
 	if err != nil {
@@ -121,7 +123,7 @@ func (w *warm) openFirst(ctx context.Context) (map[string]vsphere.FrozenDisk, er
 		} else if err != nil {
 			return nil, fmt.Errorf("the disk %s, %.200q: %w", v.Slot, d.File(), err)
 		}
-		if len(chain) == 1 { // tracking that was turned on over a snapshot misses the parent's blocks
+		if len(chain) == 1 { // only without deltas: tracking enabled on top of a snapshot misses the parent's blocks
 			chain[0].Image = chain[0].Within(w.session.Allocated(ctx, w.entry, w.copied, d))
 		}
 		chains[i] = chain
@@ -134,7 +136,8 @@ func (w *warm) openFirst(ctx context.Context) (map[string]vsphere.FrozenDisk, er
 
 var errReconfigured = errors.New("a disk was added, removed or resized during the import")
 
-// copyExport is the first pass for a host that locks the files.
+// copyExport performs the first pass from an export of the snapshot. It is used
+// if the host locks the snapshot's files.
 func (w *warm) copyExport(ctx context.Context, frozen map[string]vsphere.FrozenDisk) error {
 	explain := func(err error) error {
 		return fmt.Errorf("the host locks the disks of the running VM, and the export of their snapshot has failed: %w; without --warm they are copied once it is off", err)
@@ -165,7 +168,8 @@ func (w *warm) copyExport(ctx context.Context, frozen map[string]vsphere.FrozenD
 	return nil
 }
 
-// follow copies changes until the VM is off.
+// follow runs passes while the VM is on. It then shuts the VM down, or waits
+// for the user to do so.
 func (w *warm) follow(ctx context.Context) error {
 	for last := uint64(1 << 63); !w.locked && w.passes < quickPasses; {
 		n, err := w.pass(ctx)
@@ -179,7 +183,8 @@ func (w *warm) follow(ctx context.Context) error {
 	if !w.request.Shutdown {
 		return w.awaitOff(ctx)
 	}
-	// What has become an obstacle during the copy must not cost a shutdown.
+	// Check for new obstacles first, so that the VM is not shut down for an
+	// import that would fail.
 	now, err := w.reload(ctx, func(vmimport.Drive, diskimage.Tree) (vmimport.Disk, error) { return vmimport.Disk{}, nil })
 	if err == nil {
 		err = w.check(w.plan)
@@ -193,7 +198,8 @@ func (w *warm) follow(ctx context.Context) error {
 	return w.shutDown(ctx)
 }
 
-// awaitOff waits for the user to shut the guest down, with a pass from time to time.
+// awaitOff waits for the user to shut the guest down. Meanwhile it runs a pass
+// at each sync interval.
 func (w *warm) awaitOff(ctx context.Context) error {
 	interval := cmp.Or(time.Duration(w.request.SyncInterval)*time.Second, defaultSyncInterval)
 	for failures := 0; ; {
@@ -221,9 +227,10 @@ func (w *warm) awaitOff(ctx context.Context) error {
 	}
 }
 
-// changesOf opens the deltas of a drive over a disk of the snapshot that was copied.
+// changesOf opens the deltas that drive d has on top of over, a disk of the
+// snapshot that was last copied.
 func changesOf(d vmimport.Drive, over vsphere.FrozenDisk, open func(string, diskimage.Format, string) (diskimage.Chain, error)) (diskimage.Chain, error) {
-	if over.Capacity != d.Capacity || d.Path == over.Common().Path { // then it is not in the snapshot
+	if over.Capacity != d.Capacity || d.Path == over.Common().Path { // with the same path, the disk is excluded from snapshots
 		return nil, errReconfigured
 	}
 	chain, err := open(d.Path, diskimage.VMDK, over.Common().Path)
@@ -233,7 +240,8 @@ func changesOf(d vmimport.Drive, over vsphere.FrozenDisk, open func(string, disk
 	return chain, err
 }
 
-// pass takes a snapshot, copies what has changed since the last one, and removes that. It returns the bytes.
+// pass takes a snapshot, copies the changes since the previous snapshot, and
+// removes the previous one. It returns the number of bytes copied.
 func (w *warm) pass(ctx context.Context) (uint64, error) {
 	next, err := w.snapshot(ctx)
 	if err != nil {
@@ -248,7 +256,7 @@ func (w *warm) pass(ctx context.Context) (uint64, error) {
 	for _, v := range w.volumes {
 		d := to[v.Slot].Common()
 		changes[v.Slot], err = changesOf(d, from[v.Slot], w.source.server.Tree(ctx, d).OpenChain)
-		if w.locked = errors.Is(err, vsphere.ErrLocked); w.locked { // the last pass takes these changes
+		if w.locked = errors.Is(err, vsphere.ErrLocked); w.locked { // leave these changes to the last pass
 			return 0, w.keepOnly(ctx, w.copied)
 		} else if err != nil {
 			return 0, v.explain(err)
@@ -282,7 +290,8 @@ func (w *warm) applyChanges(changes map[string]diskimage.Chain, when string) (n 
 	return n, nil
 }
 
-// reload reads the VM, and fails unless it still has the disks that are being copied.
+// reload reads the source VM again. It fails if the VM has a new obstacle, or
+// its disks no longer match the ones being copied.
 func (w *warm) reload(ctx context.Context, prepare vmsource.Prepare) (*vmsource.VM, error) {
 	w.source.CloseFiles()
 	now, err := vmsource.Load(ctx, w.source.Source, prepare, w.request.Skip)
@@ -307,7 +316,8 @@ func (w *warm) reload(ctx context.Context, prepare vmsource.Prepare) (*vmsource.
 	return now, nil
 }
 
-// lastPass copies the changes of the VM that is off, and says what that took.
+// lastPass copies the remaining changes once the VM is off, and checks that the
+// VM did not change meanwhile. It returns a summary for the task's result.
 func (w *warm) lastPass(ctx context.Context) (string, error) {
 	began := time.Now()
 	from, err := w.session.ReadSnapshot(ctx, w.copied)
@@ -320,7 +330,7 @@ func (w *warm) lastPass(ctx context.Context) (string, error) {
 		case d.CD:
 		case changes[d.Slot] == nil:
 			changes[d.Slot], err = changesOf(d, from[d.Slot], t.OpenChain)
-		default: // only for the versions of its files
+		default: // on the second reload, only note the versions of the files
 			_, err = changesOf(d, from[d.Slot], t.Follow)
 		}
 		return disk, err

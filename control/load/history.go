@@ -20,10 +20,12 @@ const (
 	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
 	// and a map entry with the name.
 	historyBytesPerVM = 12288 + 256
-	// historyBytesPerDynamicVM come on top of that for a VM that was dynamic.
+	// historyBytesPerDynamicVM is the additional heap for a VM that has used
+	// dynamic memory.
 	historyBytesPerDynamicVM = 10240
-	// maxHistories is for how many VMs there is a history: as many as a node can have. Those of
-	// VMs that are off or gone make room for new ones.
+	// maxHistories is the number of VMs that can have a history: as many as a
+	// node can have. The histories of VMs that are off or gone make room for
+	// new ones.
 	maxHistories = bundle.MaxVMs
 )
 
@@ -45,17 +47,20 @@ type track struct {
 	dynamic *[historySize]dynamicPoint // nil until a sample has dynamic memory
 }
 
-// point has the figures of a v1.Load, in the order of lists.
+// point holds the figures of a v1.Load, in the order in which the function
+// lists returns them.
 type point [8]gauge
 
-// dynamicPoint has those of a v1.DynamicMemory, in the order of plotted.
+// dynamicPoint holds the figures of a v1.DynamicMemory, in the order in which
+// the function plotted returns them.
 type dynamicPoint [7]gauge
 
 func lists(s *v1.Series) [len(point{})]*[]float32 {
 	return [...]*[]float32{&s.CPU, &s.Memory, &s.Read, &s.Written, &s.Received, &s.Sent, &s.IOPS, &s.Latency}
 }
 
-// microseconds is the unit of a point's latency, since a gauge has no small numbers.
+// microseconds converts seconds to the unit in which a point stores latency. A
+// gauge cannot represent small fractions.
 const microseconds = 1e6
 
 func (p *point) load() v1.Load {
@@ -189,8 +194,9 @@ func (m *Meter) Average(name string) float64 {
 	return mean.CPU
 }
 
-// Mean is the mean load of a VM, or for "" of the node, over a time of up to two hours. whole is false if the VM
-// has not been on for that long.
+// Mean returns the mean load of a VM over a window of up to two hours. The name
+// "" selects the node. whole is false if the VM has not been on for the whole
+// window.
 func (m *Meter) Mean(name string, window time.Duration) (mean v1.Load, whole bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -19,8 +19,8 @@ const (
 	sampleInterval  = 2 * time.Second  // between samples
 	historyInterval = 10 * time.Second // between the samples of the history
 	historySize     = 720              // two hours
-	weekSamples     = 90               // of the history in one of the week, which thus has 7.5 days
-	timedRequests   = 16               // of each disk, for each sample
+	weekSamples     = 90               // history samples per sample of the week, which thus covers 7.5 days
+	timedRequests   = 16               // requests timed per disk and sample
 )
 
 // Meter samples the load of a node's VMs.
@@ -29,13 +29,13 @@ type Meter struct {
 	events *event.Feed
 
 	saving oplock.Mutex // guards warned
-	warned bool         // that not all is saved
+	warned bool         // a warning about an incomplete save was logged
 
 	mu      sync.Mutex // guards what follows
 	loads   v1.Loads
 	history history
 	week    history
-	mean    mean // of the samples that week has not got yet
+	mean    mean // of the samples not yet added to week
 }
 
 // NewMeter makes a meter that publishes its samples to events.
@@ -222,7 +222,8 @@ func rate(now, was uint64, seconds float64) float64 {
 	return float64(now-was) / seconds
 }
 
-// sum adds loads. Their latency is the mean by requests, in which a disk that hangs counts with one a second.
+// sum adds two loads. The latency is the mean weighted by IOPS. A hanging disk
+// completes no requests, so it is given a weight of 1.
 func sum(a, b v1.Load) v1.Load {
 	weight := func(l v1.Load) float64 {
 		if l.Latency == 0 {

@@ -10,9 +10,12 @@ import (
 	"ringo/api/v1"
 )
 
-// The histories outlast a restart in the cache of node.state. It has storedFormat, and then the week and perhaps
-// the two hours, each a historyHead with its tracks. A track is a trackHead, the VM's name, its UUID, and the
-// rings. The node's own has no name. A cache of another format is dropped.
+// storedFormat is the first byte of the histories in the cache of node.state,
+// where they survive a restart. A cache in another format is ignored.
+//
+// The week's history follows, and then optionally the two-hour history. Each is
+// a historyHead followed by its tracks. A track is a trackHead, the VM's name,
+// its UUID, and the rings of samples. The node's own track has no name.
 const storedFormat = 1
 
 type historyHead struct {
@@ -22,11 +25,11 @@ type historyHead struct {
 
 type trackHead struct {
 	First, Last uint32
-	Name, UUID  uint8 // their lengths
+	Name, UUID  uint8 // the lengths of the name and the UUID
 	Dynamic     bool
 }
 
-// closeTimeout is how long a node that goes down waits for its plots to be stored.
+// closeTimeout is how long a shutdown waits for the histories to be saved.
 const closeTimeout = 5 * time.Second
 
 // Close stores both histories.
@@ -42,10 +45,11 @@ func (m *Meter) Close() {
 	}
 }
 
-// save stores the histories, as far as there is room. The week alone is less wear.
+// save stores as much of the histories as fits. Periodic saves pass weekOnly,
+// which reduces wear on the disk.
 func (m *Meter) save(weekOnly bool) {
 	disk := m.node.Config.Store().Disk()
-	if disk == nil || m.Latest().Time.IsZero() { // Run has not restored them
+	if disk == nil || m.Latest().Time.IsZero() { // Run has not restored the histories yet, so saving would erase them
 		return
 	}
 	m.saving.Lock()
@@ -67,7 +71,8 @@ func (m *Meter) save(weekOnly bool) {
 	m.warned = err != nil || !whole
 }
 
-// restore reads what save has stored. The time since then has no load.
+// restore loads the histories that save stored. The time since then is filled
+// with samples of zero load.
 func (m *Meter) restore(now time.Time) {
 	disk := m.node.Config.Store().Disk()
 	if disk == nil {
@@ -83,7 +88,8 @@ func (m *Meter) restore(now time.Time) {
 	m.history.decode(r, now, historyInterval)
 }
 
-// encode appends the tracks that fit into a length, and reports whether that are all.
+// encode appends the history to data, with as many tracks as fit within limit
+// bytes. whole reports whether all of them fit.
 func (h *history) encode(data []byte, limit int) (_ []byte, whole bool) {
 	head, start := historyHead{Until: h.until.UnixMilli(), Samples: uint32(h.samples)}, len(data)
 	if start+binary.Size(head) > limit {
@@ -105,7 +111,7 @@ func (h *history) encode(data []byte, limit int) (_ []byte, whole bool) {
 		data = longer
 		head.Tracks++
 	}
-	_, _ = binary.Encode(data[start:], binary.LittleEndian, head) // it has its room
+	_, _ = binary.Encode(data[start:], binary.LittleEndian, head) // its space was reserved above
 	return data, whole
 }
 
@@ -131,7 +137,8 @@ func (t *track) eachGauge(f func(*gauge)) {
 	}
 }
 
-// decode reads an empty history, and adds a sample without load for each step until now.
+// decode reads a stored history into h, which must be empty. It then adds a
+// zero sample for each step between the stored time and now.
 func (h *history) decode(r *bytes.Reader, now time.Time, step time.Duration) {
 	var head historyHead
 	if binary.Read(r, binary.LittleEndian, &head) != nil {

@@ -17,7 +17,7 @@ import (
 	"ringo/node"
 )
 
-// Locator finds VMs and tasks. Any goroutine may use it.
+// Locator finds VMs and tasks. It is safe for concurrent use.
 type Locator struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
@@ -25,9 +25,10 @@ type Locator struct {
 	Tables  *replicated.Tables
 }
 
-// NodeOf returns the other member that has a VM. It is "" if this node has to answer for the VM: it has one
-// of that name, the VM is an HA VM on no node, or there is none. In the last case, silent are the members
-// that have not answered.
+// NodeOf returns the other member that has a VM. It returns "" if this node
+// should handle the request: because it has a VM of that name, because the VM
+// is an HA VM without a node, or because the VM was not found. In the last
+// case, silent lists the members that did not answer.
 func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node string, silent []string, err error) {
 	self, found := l.Cluster.Self, map[string][]v1.VM{}
 	if own, err := l.Node.VMs.Find(name); err == nil {
@@ -50,7 +51,7 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 			silent = append(silent, a.Node)
 		}
 		if at := localVMs(found); len(awaited) == 0 && len(at) > 0 && at[0].MigratingTo == "" {
-			break // a lost node must not delay what concerns others
+			break // found: do not wait for an unreachable node that is not involved
 		}
 	}
 	var nodes []string
@@ -80,7 +81,8 @@ func (l *Locator) other(node string) string {
 	return node
 }
 
-// List returns the VMs of all members that a user sees, as they describe them to that user.
+// List returns the VMs on all members that the user may see. Each member is
+// asked in that user's name.
 func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	found := map[string][]v1.VM{l.Cluster.Self: l.VMs.List()}
 	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
@@ -99,11 +101,12 @@ func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	return slices.DeleteFunc(all, func(v v1.VM) bool { return !u.Sees(v.Latest().Tags) })
 }
 
-// Merge makes the list of the cluster's VMs from those of the members that have answered. It has each VM
-// once, by name and node. A VM that no member has described has only its size and its tags.
+// Merge builds the list of the cluster's VMs from the lists of the members that
+// answered. The result has each VM once, and is sorted by name and node. A VM
+// that no member described has only its size and tags.
 func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 	all := localVMs(found)
-	ha, _ := l.Cluster.HAVMs() // after the answers: a migration's destination has the VM before it owns it
+	ha, _ := l.Cluster.HAVMs() // read after the answers: a migration's destination lists the VM before it owns it
 	for node, list := range found {
 		for _, v := range list {
 			if v.Protected && ha[v.Name].Owner == node {
@@ -136,8 +139,9 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 	return all
 }
 
-// localVMs returns the VMs without HA, with their nodes. Both ends of a migration have its VM, which counts on
-// the source until the destination has committed.
+// localVMs returns the non-HA VMs in found, with Node set. During a migration
+// both nodes list the VM. It counts for the source until the destination has
+// committed.
 func localVMs(found map[string][]v1.VM) (all []v1.VM) {
 	for node, list := range found {
 		for _, v := range list {

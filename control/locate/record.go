@@ -17,11 +17,14 @@ import (
 // recordInterval is how often a node compares its record with its VMs.
 const recordInterval = time.Second
 
-// table has a record for each member: a line "NAME VCPUS MEMORY TAG..." for each of its VMs without HA. Only
-// that member writes it, so no clock decides. The tables are small, so it has no more than a list needs.
+// table returns the table with one record per member. A record has a line "NAME
+// VCPUS MEMORY TAG..." for each of the member's non-HA VMs. Only that member
+// writes it, so there are no conflicts for clocks to resolve. Space in the
+// tables is scarce, so a record holds only what a listing needs.
 func (l *Locator) table() replicated.Table { return l.Tables.Table("local-vms") }
 
-// Run keeps this node's record current until ctx ends, and deletes those of former members.
+// Run keeps this node's record current until ctx ends. It also deletes the
+// records of former members.
 func (l *Locator) Run(ctx context.Context) {
 	for warned := false; wait.Sleep(ctx, recordInterval); {
 		err := l.record()
@@ -57,7 +60,7 @@ func (l *Locator) record() error {
 	return l.table().SetLater(self, text)
 }
 
-// Recorded returns the VMs without HA that a member had last, in the state unknown.
+// Recorded returns the non-HA VMs in a member's record. Their state is unknown.
 func (l *Locator) Recorded(node string) (all []v1.VM) {
 	text, _ := l.table().Get(node)
 	for line := range strings.Lines(string(text)) {
@@ -71,7 +74,8 @@ func (l *Locator) Recorded(node string) (all []v1.VM) {
 	return all
 }
 
-// recordedOn returns the other members whose records have a VM that a user sees.
+// recordedOn returns the other members whose records list a VM with this name
+// that the user may see.
 func (l *Locator) recordedOn(u users.User, name string) map[string]bool {
 	nodes := map[string]bool{}
 	for _, node := range l.Cluster.OtherNodes() {

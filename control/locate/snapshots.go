@@ -10,8 +10,9 @@ import (
 	"ringo/control/users"
 )
 
-// Snapshots lists those of this node's VMs and of the HA VMs that are on no node, the oldest first. With cluster
-// it adds those of the other members; missing are the ones that have not answered.
+// Snapshots lists the snapshots of this node's VMs, and of HA VMs without a
+// node, oldest first. With cluster, it also asks the other members. missing
+// lists the members that did not answer.
 func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (all []v1.Snapshot, missing []string) {
 	add := func(vm, node string) {
 		if !u.Sees(l.VMs.Tags(vm)) {
@@ -47,5 +48,5 @@ func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (al
 	}
 	slices.SortStableFunc(all, order)
 	slices.Sort(missing)
-	return slices.CompactFunc(all, func(a, b v1.Snapshot) bool { return order(a, b) == 0 }), missing // each member lists an HA VM that is off
+	return slices.CompactFunc(all, func(a, b v1.Snapshot) bool { return order(a, b) == 0 }), missing // every member lists the snapshots of an HA VM that is off
 }

@@ -27,8 +27,9 @@ func (c claims) text(name string) string {
 	return s
 }
 
-// strings reads a list, which some providers write as a string if it has one element. ZITADEL writes an
-// object that has an object for each name.
+// strings returns the values of a claim that holds a list. Some providers send
+// a single value as a plain string. ZITADEL sends an object whose keys are the
+// values, each mapped to a nested object.
 func (c claims) strings(name string) (all []string) {
 	if object, ok := c.at(name).(map[string]any); ok {
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(object)), func(key string) bool {
@@ -56,7 +57,8 @@ func (c claims) name(from string) string {
 	return cmp.Or(c.text("preferred_username"), c.text("email"))
 }
 
-// describe says what has come in the claim for groups, so that an administrator can correct the definition.
+// describe explains what the provider sent in the groups claim, so that an
+// administrator can correct the definition.
 func (c claims) describe(name string) string {
 	const most = 200 // bytes
 	switch values := c.strings(name); {

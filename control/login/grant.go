@@ -32,8 +32,8 @@ var ErrUnconfirmed = fmt.Errorf("the directory has not confirmed the user for %v
 type account struct {
 	name   string
 	id     string   // tells the user from a later one of the same name
-	groups []string // of those in the definition
-	// received describes the groups as an OIDC provider has sent them.
+	groups []string // the user's groups, limited to the ones in the definition
+	// received describes the groups that an OIDC provider sent.
 	received string
 }
 

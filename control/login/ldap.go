@@ -82,10 +82,11 @@ func (c *ldapConn) lookUp(user string, password *string) (account, error) {
 	return a, err
 }
 
-// checkPassword binds as a user. It tells apart only the refusals that need the right password, so that
-// a stranger learns nothing of an account.
+// checkPassword verifies a password by binding as the user. It reports a
+// specific reason only for refusals that require the correct password, so a
+// stranger learns nothing about an account.
 func (c *ldapConn) checkPassword(dn, password string) error {
-	const passwordExpired = 0 // of the password policy control
+	const passwordExpired = 0 // the error code in the password policy control
 	answer, err := c.conn.SimpleBind(ldap.NewSimpleBindRequest(dn, password, []ldap.Control{ldap.NewControlBeheraPasswordPolicy()}))
 	// Directories differ in how they refuse a locked account or an expired password.
 	if !ldap.IsErrorAnyOf(err, ldap.LDAPResultInvalidCredentials, ldap.LDAPResultInappropriateAuthentication, ldap.LDAPResultUnwillingToPerform, ldap.LDAPResultConstraintViolation) {
@@ -160,8 +161,9 @@ func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) 
 	return groups, cmp.Or(failures...)
 }
 
-// primaryGroup returns the DN of a user's primary group, such as Domain Users, which memberOf lacks; "" if the
-// node cannot see it. Its SID is the user's with another last part.
+// primaryGroup returns the DN of a user's primary group, such as Domain Users,
+// which memberOf omits. It returns "" if the node cannot see the group. The
+// group's SID is the user's SID with primaryGroupID as its last component.
 func (c *ldapConn) primaryGroup(user *ldap.Entry) (string, error) {
 	sid := user.GetEqualFoldRawAttributeValue("objectSid")
 	rid, err := strconv.ParseUint(user.GetEqualFoldAttributeValue("primaryGroupID"), 10, 32)

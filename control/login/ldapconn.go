@@ -41,7 +41,7 @@ type ldapConn struct {
 	directory
 	conn            *ldap.Conn
 	activeDirectory bool
-	configuration   string // the DN of a forest's configuration
+	configuration   string // the DN of the forest's configuration partition
 }
 
 // withLDAP runs f on one server after the other until one gives a definite answer. Each gets an equal share

@@ -59,10 +59,12 @@ func (c *ldapConn) searchUsers(filter, attribute string) ([]*ldap.Entry, error) 
 		"userAccountControl", "accountExpires", "nsAccountLock", "pwdAccountLockedTime", "objectSid", "primaryGroupID")
 }
 
-// compatTree matches a DN in the tree in which FreeIPA repeats its users for older clients.
+// compatTree matches a DN in FreeIPA's compatibility tree, which duplicates the
+// users for older clients.
 var compatTree = lazyregexp.New(`(?i)[^\\],cn=users,cn=compat(,dc=[^,]+)+$`)
 
-// withoutCompat drops those copies, unless there is no other entry.
+// withoutCompat drops the entries in FreeIPA's compatibility tree, unless they
+// are the only ones.
 func withoutCompat(found []*ldap.Entry) []*ldap.Entry {
 	if others := slices.DeleteFunc(slices.Clone(found), func(e *ldap.Entry) bool { return compatTree.MatchString(e.DN) }); len(others) > 0 {
 		return others
@@ -72,8 +74,10 @@ func withoutCompat(found []*ldap.Entry) []*ldap.Entry {
 
 const accountName = "sAMAccountName"
 
-// searchAccounts takes the names that Windows takes: NAME, a userPrincipalName, and else DOMAIN\NAME or
-// NAME@DOMAIN with the NetBIOS or DNS name of the account's domain.
+// searchAccounts finds Active Directory users by the names that Windows
+// accepts. It first tries NAME or a userPrincipalName. It also accepts
+// DOMAIN\NAME and NAME@DOMAIN, where DOMAIN is the NetBIOS or DNS name of the
+// account's domain.
 func (c *ldapConn) searchAccounts(user string) ([]*ldap.Entry, error) {
 	byName := func(name string) ([]*ldap.Entry, error) {
 		return c.searchUsers("(|"+equals(accountName, name)+equals("userPrincipalName", name)+")", accountName)
@@ -121,7 +125,8 @@ func domainOf(entry string) (dn, name string) {
 	return (&ldap.DN{RDNs: parsed.RDNs[len(parsed.RDNs)-len(labels):]}).String(), strings.Join(labels, ".")
 }
 
-// isDomainOf reports whether an entry's domain has a DNS or NetBIOS name.
+// isDomainOf reports whether name is the DNS or NetBIOS name of an entry's
+// domain.
 func (c *ldapConn) isDomainOf(name, entry string) (bool, error) {
 	dn, dnsName := domainOf(entry)
 	if strings.EqualFold(name, dnsName) {

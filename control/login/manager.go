@@ -40,7 +40,7 @@ const (
 	ErrNoGroup  Denied = "the user is in no group that has a role"
 	ErrNoLogin  Denied = "the node has no such directory"
 
-	// A directory gives these only for the right password.
+	// A directory returns these two only if the password is correct.
 	ErrPasswordExpired Denied = "the password has expired or must be changed"
 	ErrRestricted      Denied = "the account may not log in at this time or from this computer"
 )
@@ -51,7 +51,8 @@ func IsDenied(err error) bool {
 	return ok
 }
 
-// userFailure is an error for one user, from a directory that otherwise works.
+// userFailure is an error that affects one user, while the directory otherwise
+// works.
 type userFailure struct{ error }
 
 // ErrBusy says that a directory has too many unanswered logins.
@@ -77,7 +78,7 @@ type Manager struct {
 type state struct {
 	logins, checks chan struct{} // semaphores
 	problem        string
-	asked          time.Time // when the last request has ended, or the state was made
+	asked          time.Time // when the last request ended, or when this state was created
 	tokensFail     bool      // the token endpoint has answered the last request with an error
 	server         int       // the index of the LDAP server that is asked first
 	provider       *provider

@@ -9,12 +9,14 @@ import (
 )
 
 const (
-	// idleTime is after how long without a request a directory is probed, and probeTime that for a failing one.
+	// A directory is probed after idleTime without a request. A failing
+	// directory is probed every probeTime.
 	idleTime  = 5 * time.Minute
 	probeTime = time.Minute
 )
 
-// Run probes the directories that nobody uses, so that Problem notices a failure and its end. It returns when ctx ends.
+// Run probes idle and failing directories until ctx ends, so that Problem
+// notices failures and recoveries without any login.
 func (m *Manager) Run(ctx context.Context) {
 	for wait.Sleep(ctx, probeTime) {
 		var probes sync.WaitGroup

@@ -110,7 +110,7 @@ func (s *oidcSession) redeem(ctx context.Context, d directory, f Flow, get func(
 	answer, _ := errors.AsType[*oauth2.RetrieveError](err)
 	switch err = d.tokenError(err, !first); {
 	case !first && answer != nil && answer.Response.StatusCode == http.StatusInternalServerError && !IsDenied(err) && d.testTokens(ctx, p) == nil:
-		return account{}, userFailure{err} // as Dex answers for a disabled user
+		return account{}, userFailure{err} // Dex answers with 500 for a disabled user
 	case err != nil:
 		return account{}, err
 	case t.RefreshToken == "":
@@ -119,7 +119,7 @@ func (s *oidcSession) redeem(ctx context.Context, d directory, f Flow, get func(
 	case len(t.RefreshToken) > maxRefreshToken:
 		return account{}, errors.New("its refresh token is too long")
 	}
-	s.refreshToken = t.RefreshToken // the last one may be void now, whatever follows
+	s.refreshToken = t.RefreshToken // store it at once: the previous token may already be invalid
 	have := claims{}
 	if raw, _ := t.Extra("id_token").(string); raw != "" || first { // a refresh may come without one
 		if err := s.verify(ctx, p, d.Client, raw, f.Nonce, &have); err != nil {

@@ -91,14 +91,15 @@ func (d directory) testProvider(ctx context.Context) error {
 	d.manager.mu.Lock()
 	tokensFail := d.tokensFail
 	d.manager.mu.Unlock()
-	if tokensFail { // as with a wrong secret, which the description does not show
+	if tokensFail { // a wrong client secret does not show in the discovery document
 		return d.testTokens(ctx, p)
 	}
 	_, err = d.oauth(p, "")
 	return err
 }
 
-// testTokens sends a refresh token that is none. A working token endpoint authenticates the client, and refuses that.
+// testTokens tests the token endpoint with a bogus refresh token. A working
+// endpoint authenticates the client, and then rejects the token.
 func (d directory) testTokens(ctx context.Context, p *provider) error {
 	c, err := d.oauth(p, "")
 	if err != nil {
@@ -130,7 +131,7 @@ func (d directory) oauth(p *provider, redirect string) (*oauth2.Config, error) {
 			}
 			scopes = slices.DeleteFunc(scopes, func(s string) bool { return !slices.Contains(listed, s) })
 		}
-		if slices.Contains(p.offers.Scopes, "groups") { // Entra ID refuses it
+		if slices.Contains(p.offers.Scopes, "groups") { // only if listed: Entra ID refuses it
 			scopes = append(scopes, "groups")
 		}
 	}
@@ -177,11 +178,12 @@ func (t providerHosts) RoundTrip(q *http.Request) (*http.Response, error) {
 	return a, err
 }
 
-// tokenError words a failure of the token endpoint without its response, which may repeat the request.
-// It records the outcome, also of a success.
+// tokenError rewords an error of the token endpoint, omitting the response,
+// which may echo the request's secrets. It also records whether the endpoint
+// works, so call it after a success too.
 func (d directory) tokenError(err error, renewal bool) error {
 	e, ok := errors.AsType[*oauth2.RetrieveError](err)
-	// Dex answers invalid_request for a refresh token that is void.
+	// Dex answers invalid_request for a refresh token that is no longer valid.
 	refused := ok && (e.ErrorCode == "invalid_grant" || renewal && (e.ErrorCode == "invalid_request" || e.ErrorCode == "access_denied"))
 	if ok || err == nil {
 		d.manager.mu.Lock()

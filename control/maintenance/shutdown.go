@@ -131,7 +131,7 @@ func (s *Shutdown) current() (plan *state.Shutdown, together bool) {
 	return s.alone.Load(), false
 }
 
-// Problems are those of the UPS, and a shutdown that is under way.
+// Problems returns the problems of the UPS, and reports a shutdown in progress.
 func (s *Shutdown) Problems() []health.Problem {
 	all := s.UPS.Problems()
 	if plan, together := s.current(); together {

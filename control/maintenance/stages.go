@@ -48,7 +48,9 @@ func (x *stopping) run(ctx context.Context) {
 	x.stage(ctx, vm.AllVMs, func(ctx context.Context) { x.keepStep(ctx, len(priorities)+1, len(priorities)+1) })
 }
 
-// priorities are the cluster's, or else those of the HA VMs on this node.
+// priorities returns the VM priorities for which the shutdown has stages. For a
+// cluster shutdown they come from the plan, and otherwise from the HA VMs on
+// this node.
 func (x *stopping) priorities() (all []int) {
 	if x.together {
 		return x.plan.Priorities

@@ -134,7 +134,8 @@ func (r *Updater) report(step string) {
 	r.running.Step = step
 }
 
-// Cancel stops the update when this node goes down, so that no other node restarts meanwhile.
+// Cancel stops the rolling update. It is called when this node goes down, so
+// that no other node restarts at the same time.
 func (r *Rollout) Cancel() {
 	if u := r.Status(); u != nil {
 		if t, err := r.Tasks.Find(u.Task); err == nil {
@@ -150,7 +151,7 @@ func (r *Updater) end() {
 	r.Overview.Invalidate()
 }
 
-// Status is the update that this node coordinates, or nil.
+// Status returns the rolling update that this node coordinates, or nil.
 func (r *Rollout) Status() *v1.RollingUpdate {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,7 +18,8 @@ import (
 	"ringo/node/store"
 )
 
-// StartClone clones a VM in a task. A clone for another node is made here, and then migrates.
+// StartClone starts a task that clones a VM. A clone for another node is
+// created on this node, and then migrated.
 func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
 	o, err := optionsOf(v1.Move{To: to.To, Networks: to.Networks, Decrypt: to.Decrypt})
 	if err != nil {
@@ -42,8 +43,9 @@ func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version
 	})
 }
 
-// interimPool returns the pool for a clone whose volumes go to a local pool of another node; "" if those of the
-// original will do.
+// interimPool chooses a local pool on this node for a clone that is bound for a
+// local pool on another node. It returns "" if the original's own pools are
+// suitable.
 func (m *Manager) interimPool(name string, decrypt bool) (string, error) {
 	d := m.Node.VMs.Stored(name)
 	if d == nil || !slices.ContainsFunc(d.Disks, m.Node.VMs.InClusterPool) {
@@ -64,7 +66,8 @@ func (m *Manager) interimPool(name string, decrypt bool) (string, error) {
 	return best, nil
 }
 
-// migrateClone deletes a clone, with its volumes, if it does not reach its node.
+// migrateClone migrates a new clone to its node. If that fails, it deletes the
+// clone and its volumes.
 func (m *Manager) migrateClone(ctx context.Context, u users.User, name string, volumes []string, o migration.Options) error {
 	v, err := m.Node.VMs.Find(name)
 	if err != nil {
@@ -73,7 +76,7 @@ func (m *Manager) migrateClone(ctx context.Context, u users.User, name string, v
 	if err = m.Migrate(ctx, u, v, "", o); err == nil {
 		return nil
 	}
-	if here, _ := m.Node.VMs.Find(name); here != v || v.Busy() != nil { // it has left, or may have
+	if here, _ := m.Node.VMs.Find(name); here != v || v.Busy() != nil { // the clone has left this node, or may have
 		return err
 	}
 	left := m.Node.Editor.Delete(name, store.Any)

@@ -1,2 +1,3 @@
-// Package migrations starts and tracks migrations, also those of clones to their nodes.
+// Package migrations starts and tracks the migrations of VMs, including new
+// clones that move to their node.
 package migrations

@@ -106,8 +106,9 @@ func (m *Manager) Precheck(ctx context.Context, u users.User, name string, move 
 	return nil, err
 }
 
-// Migrate sends a VM to o.To; an HA VM goes through the cluster. taskID names the task that does
-// nothing but this, if there is one.
+// Migrate migrates a VM to the node o.To. An HA VM migrates through the
+// cluster. taskID identifies the task dedicated to this migration, and is "" if
+// there is none.
 func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID string, o migration.Options) error {
 	dial := withFallback(m.Cluster.Peers.MigrationDialer(u, o.To), m.SystemDialer(o.To))
 	to, _ := peers.FindMember(m.Cluster.Member, o.To)
@@ -119,7 +120,7 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	}
 	if !v.IsHA() {
 		if len(o.Networks) > 0 {
-			theirs, _ := m.Cluster.Peers.API(u, o.To).Node().Networks(ctx) // without them the precheck names the NIC's vlan
+			theirs, _ := m.Cluster.Peers.API(u, o.To).Node().Networks(ctx) // on failure, the precheck reports the NIC's vlan
 			o.VLANNetworks = v1.VLANNetworks(theirs)
 		}
 		o.SharesStorage = to != "" && m.Node.Level() >= release.Level04
@@ -131,8 +132,8 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	return m.Cluster.Member.Migrate(ctx, v.Name(), to, dial, o)
 }
 
-// Between migrates an HA VM between any two members, or only runs the precheck. progress may be
-// nil. The end of ctx cancels the migration.
+// Between migrates an HA VM between any two members. With check it only runs
+// the precheck. Canceling ctx cancels the migration. progress may be nil.
 func (m *Manager) Between(ctx context.Context, u users.User, name, from, to string, check bool, progress func(done, total uint64)) error {
 	if from == m.Cluster.Self {
 		v, err := m.Node.VMs.Find(name)
@@ -171,10 +172,11 @@ func (m *Manager) Between(ctx context.Context, u users.User, name, from, to stri
 	}
 }
 
-// SystemDialer connects to another node for work that no user asked for, as an administrator.
+// SystemDialer returns a dialer to another node that acts as an administrator.
+// It is for migrations that no user requested.
 func (m *Manager) SystemDialer(to string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
-		return m.Cluster.Peers.MigrationDialer(m.Cluster.SystemUser(), to)(ctx) // the administrators may change
+		return m.Cluster.Peers.MigrationDialer(m.Cluster.SystemUser(), to)(ctx) // look the user up each time: administrators may change
 	}
 }
 

@@ -1,3 +1,4 @@
-// Package nas has the operations on shares: their definitions, their state on all nodes, their folders, and the
-// library of the ISOs and disk images on them. No answer waits long for a server.
+// Package nas manages shares: their definitions, their state on all nodes,
+// their folders, and the library of ISOs and disk images on them. No request
+// waits long for a file server.
 package nas

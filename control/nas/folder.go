@@ -16,7 +16,7 @@ import (
 	"ringo/storage/share"
 )
 
-// maxListed is how many entries the list of a folder has.
+// maxListed is the maximum number of entries in a folder listing.
 const maxListed = 1000
 
 // Folder lists a folder of a share.
@@ -44,12 +44,13 @@ func (m *Manager) Folder(ctx context.Context, name, folder string) (v1.ShareFold
 	return x, nil
 }
 
-// imageName matches what a fetch makes a volume of, but for a plain ISO.
+// imageName matches the names of disk images that a fetch can turn into a
+// volume. ISOs are matched separately.
 var imageName = lazyregexp.New(`(?i)\.(qcow2|img|raw|vmdk|vhdx?|vdi)(\.(gz|xz|zst|bz2))?$`)
 
 func entryOf(i share.Info) v1.ShareEntry {
 	e := v1.ShareEntry{Name: limits.Cut(i.Name, limits.ProblemText), Kind: v1.EntryFile, Size: uint64(max(i.Size, 0))}
-	if year := i.Modified.UTC().Year(); year > 0 && year <= 9999 { // JSON has no others
+	if year := i.Modified.UTC().Year(); year > 0 && year <= 9999 { // JSON cannot encode other years
 		e.Modified = i.Modified.UTC()
 	}
 	switch {

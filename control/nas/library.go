@@ -14,10 +14,11 @@ import (
 	"ringo/node/storage/shares"
 )
 
-// libraryTime is how long a list waits for the scans.
+// libraryTime is how long List waits for the scans.
 const libraryTime = 3 * time.Second
 
-// Library lists the ISOs and disk images on the shares. Any goroutine may use it.
+// Library lists the ISOs and disk images on the shares. It is safe for
+// concurrent use.
 type Library struct {
 	Shares *shares.Manager
 
@@ -25,10 +26,12 @@ type Library struct {
 	scans map[bundle.Share]*scans
 }
 
-// scans are the newest of a share, which may be running, and the one before it.
+// scans holds a share's newest scan, which may still be running, and the
+// previous one.
 type scans struct{ newest, last *scan }
 
-// List scans the shares. Of one that takes long it has the last scan, or else what is found so far.
+// List scans the shares. For a share whose scan is too slow, it returns the
+// previous scan's result, or else what has been found so far.
 func (l *Library) List(ctx context.Context) v1.Library {
 	ctx, cancel := context.WithTimeout(ctx, libraryTime)
 	defer cancel()
@@ -53,7 +56,8 @@ func (l *Library) List(ctx context.Context) v1.Library {
 	return x
 }
 
-// begin has a scan running for each share of the library.
+// begin starts a scan of each share in the library, unless one is running, and
+// returns the scans.
 func (l *Library) begin() (all []scans) {
 	defined := l.Shares.Defined()
 	l.mu.Lock()
@@ -75,7 +79,8 @@ func (l *Library) begin() (all []scans) {
 	return all
 }
 
-// ISOs returns the full names of those of List, and the shares whose list is partial.
+// ISOs returns the full names of the ISOs in the library, and the shares whose
+// listing is incomplete.
 func (l *Library) ISOs(ctx context.Context) (names, partial []string) {
 	x := l.List(ctx)
 	for _, e := range x.Entries {
@@ -90,7 +95,8 @@ func (l *Library) ISOs(ctx context.Context) (names, partial []string) {
 	return names, partial
 }
 
-// HasISO reports whether the library has an ISO, by its last scans or else by new ones.
+// HasISO reports whether the library contains an ISO. It scans again only if
+// the latest scans did not find it.
 func (l *Library) HasISO(ctx context.Context, full string) bool {
 	d, err := l.Shares.Find(shares.NameOf(full))
 	if err != nil || d.NoLibrary {

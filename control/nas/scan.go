@@ -18,7 +18,8 @@ import (
 	"ringo/storage/share"
 )
 
-// The bounds of a scan. It goes level by level, so that they cut off the deepest files first.
+// The limits of a scan. A scan is breadth-first, so the limits cut off the
+// deepest files first.
 const (
 	scanTime    = time.Minute
 	maxDepth    = 4 // of folders below the top
@@ -29,7 +30,8 @@ const (
 )
 
 var (
-	// hiddenName matches what a NAS or a PC keeps for itself: recycle bins, snapshots, thumbnails and resource forks.
+	// hiddenName matches the housekeeping entries of a NAS or PC: recycle bins,
+	// snapshots, thumbnails and resource forks.
 	hiddenName = lazyregexp.New(`^([.#@$~]|lost\+found$|System Volume Information$)`)
 	// vmDiskName matches the disks of Proxmox's VMs, and the extents of a VMDK.
 	vmDiskName = lazyregexp.New(`^(vm|base)-\d+-|-(flat|delta|sesparse|ctk|[sf]\d{3})\.vmdk$`)
@@ -45,8 +47,8 @@ type scan struct {
 
 	mu      sync.Mutex
 	found   []v1.ShareEntry
-	gaps    map[string]string // why it is partial: one text for each cause
-	folders int               // that it has taken up
+	gaps    map[string]string // why the result is incomplete, with one text per cause
+	folders int               // the number of folders queued so far
 }
 
 func startScan(m *shares.Manager, name string) *scan {
@@ -68,7 +70,7 @@ func startScan(m *shares.Manager, name string) *scan {
 	return s
 }
 
-// readLevel reads folders, and returns those in them.
+// readLevel reads the folders at one depth, and returns their subfolders.
 func (s *scan) readLevel(ctx context.Context, f share.FS, level []string, depth int) []string {
 	var readers sync.WaitGroup
 	below := make([][]string, len(level))
@@ -84,7 +86,8 @@ func (s *scan) readLevel(ctx context.Context, f share.FS, level []string, depth 
 	return slices.Concat(below...)
 }
 
-// take notes the files of a folder, and returns the folders in it that are to be read.
+// take records a folder's ISOs and images, and returns the subfolders to read
+// next.
 func (s *scan) take(folder string, depth int, entries []share.Info, err error) (below []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +135,8 @@ func (s *scan) ended() bool {
 	}
 }
 
-// result returns what is found so far, and why that is not all.
+// result returns what the scan has found so far, and the reasons why that is
+// incomplete.
 func (s *scan) result() (found []v1.ShareEntry, gaps []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,7 +147,7 @@ func (s *scan) result() (found []v1.ShareEntry, gaps []string) {
 	return slices.Clone(s.found), gaps
 }
 
-// hasISO may be called on nil.
+// hasISO reports whether the scan has found an ISO. s may be nil.
 func (s *scan) hasISO(full string) bool {
 	if s == nil {
 		return false

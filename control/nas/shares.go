@@ -26,22 +26,25 @@ import (
 
 const (
 	sharesList = "shares"
-	// followTime is how long the other nodes get to take a change over, and to connect.
+	// followTime is how long the other nodes have to apply a change and
+	// connect.
 	followTime = 4 * time.Second
 )
 
-// Manager runs the operations on shares. Any goroutine may use it.
+// Manager defines shares, and reports their state. It is safe for concurrent
+// use.
 type Manager struct {
 	Shares      *shares.Manager
-	LUNs        *san.Manager // of the pools on shares
+	LUNs        *san.Manager // has the LUNs of pools on shares
 	Cluster     *peers.Cluster
 	Definitions *configuration.Definitions
 
 	mu     sync.Mutex
-	checks map[bundle.Share]*check // those in flight
+	checks map[bundle.Share]*check // the checks in flight
 }
 
-// Put adds or replaces a share that this node can read. It warns of the nodes that cannot.
+// Put adds or replaces a share. It fails if this node cannot read the share,
+// and warns about other nodes that cannot.
 func (m *Manager) Put(ctx context.Context, u users.User, name string, s v1.Share) (v1.Applied, error) {
 	old := m.Definitions.Current().Share(name)
 	a, _ := share.ParseURL(s.URL)
@@ -75,7 +78,8 @@ func (m *Manager) Put(ctx context.Context, u users.User, name string, s v1.Share
 	return done, err
 }
 
-// connect reads the top folder, which a share that is mounted may still refuse.
+// connect tests a share by reading its top folder. Mounting alone proves too
+// little: the server may still deny access.
 func (m *Manager) connect(ctx context.Context, s *bundle.Share) error {
 	f, err := m.Shares.Connect(s.URL, s.Secret)
 	if err != nil {
@@ -94,14 +98,15 @@ func (m *Manager) connect(ctx context.Context, s *bundle.Share) error {
 	}
 }
 
-// failingNodes says which other nodes cannot read a share that was just defined.
+// failingNodes returns a warning for each other node that cannot read a newly
+// defined share within followTime.
 func (m *Manager) failingNodes(ctx context.Context, u users.User, s *bundle.Share) (all []string) {
 	for end := time.Now().Add(followTime); wait.Sleep(ctx, followTime/8); {
 		all = nil
 		for a := range m.askOthers(ctx, u) {
 			i := slices.IndexFunc(a.Value, func(x v1.ShareStatus) bool { return x.Name == s.Name && x.URL == s.URL })
 			switch {
-			case a.Err != nil: // Put has warned of it
+			case a.Err != nil: // storing the definition has already warned of this
 			case i < 0:
 				all = append(all, fmt.Sprintf("node %s does not have the share yet", a.Node))
 			case len(a.Value[i].Problems) > 0:
@@ -116,7 +121,7 @@ func (m *Manager) failingNodes(ctx context.Context, u users.User, s *bundle.Shar
 	return all
 }
 
-// Delete removes the definition of a share, unless something names it.
+// Delete removes a share's definition, unless the share is in use.
 func (m *Manager) Delete(ctx context.Context, u users.User, name string) (v1.Applied, error) {
 	if err := m.Definitions.CheckUnused(sharesList, name); err != nil {
 		return v1.Applied{}, err
@@ -124,7 +129,8 @@ func (m *Manager) Delete(ctx context.Context, u users.User, name string) (v1.App
 	return m.Definitions.Delete(ctx, u, sharesList, name)
 }
 
-// CheckISO refuses a medium that its share lacks, unless the name is empty. It gives a NAS more time than a VM does.
+// CheckISO fails if an ISO is missing from its share. An empty name passes. It
+// waits longer for the NAS than a VM would.
 func (m *Manager) CheckISO(full string) error {
 	if full == "" {
 		return nil
@@ -133,7 +139,8 @@ func (m *Manager) CheckISO(full string) error {
 	return Explain("", err)
 }
 
-// Explain gives the error of a share or one of its files a code. The client's message stays.
+// Explain adds an error code to an error about a share or one of its files. It
+// keeps the message of the NFS or SMB client.
 func Explain(what string, err error) error {
 	code := errcode.PeerFailed
 	switch err = shares.Silence(err); {

@@ -17,17 +17,20 @@ import (
 	"ringo/storage/share"
 )
 
-// statusTime is how long a list waits for the servers. Another node waits for that list.
+// statusTime is how long a listing waits for the servers. It is below
+// peers.Timeout, because another node may be waiting for the listing.
 const statusTime = peers.Timeout * 3 / 4
 
-// check is a question to a server, which outlives the requests that wait for it.
+// check is a query of a share's space. It keeps running after the requests that
+// wait for it have given up.
 type check struct {
-	done        chan struct{} // closed when the rest is set
+	done        chan struct{} // closed once the other fields are set
 	total, free uint64
 	err         error
 }
 
-// check returns the one in flight for a share, or begins one.
+// check returns the check in flight for a share, and starts one if there is
+// none.
 func (m *Manager) check(s bundle.Share) *check {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -51,7 +54,7 @@ func (m *Manager) check(s bundle.Share) *check {
 	return c
 }
 
-// Local lists the shares as this node finds them.
+// Local lists the shares with their state as seen from this node.
 func (m *Manager) Local(ctx context.Context) (all []v1.ShareStatus) {
 	defined, checks := m.Shares.Defined(), []*check{}
 	for _, s := range defined {
@@ -73,7 +76,7 @@ func (m *Manager) Local(ctx context.Context) (all []v1.ShareStatus) {
 	return all
 }
 
-// usersOf names what keeps a share from being deleted on this node.
+// usersOf names the users of a share on this node, which prevent its deletion.
 func (m *Manager) usersOf(name string) []string {
 	all := m.Shares.Users(name)
 	for _, u := range m.LUNs.List() {
@@ -90,7 +93,8 @@ func (m *Manager) usersOf(name string) []string {
 	return slices.Compact(all)
 }
 
-// await reports whether done is closed by the end of ctx.
+// await waits until done is closed or ctx ends, and reports whether done is
+// closed.
 func await(ctx context.Context, done chan struct{}) bool {
 	select {
 	case <-done:
@@ -120,7 +124,8 @@ func (m *Manager) askOthers(ctx context.Context, u users.User) iter.Seq[peers.An
 	return peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, a peers.API) ([]v1.ShareStatus, error) { return a.OwnShares(ctx) })
 }
 
-// List is Local with what the other nodes find. missing are those that have not answered.
+// List lists the shares with their state on all nodes. missing lists the nodes
+// that did not answer.
 func (m *Manager) List(ctx context.Context, u users.User) (all []v1.ShareStatus, missing []string) {
 	if len(m.Shares.Defined()) == 0 {
 		return nil, nil

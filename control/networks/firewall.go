@@ -9,7 +9,8 @@ import (
 	"ringo/node/network"
 )
 
-// Firewall describes that of NIC i of a VM; nil if no group applies to it.
+// Firewall describes the firewall of a VM's NIC i. It returns nil if no group
+// applies to the NIC.
 func Firewall(m *network.Manager, d *bundle.VM, i int) *v1.NICFirewall {
 	if i >= len(d.NICs) {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"ringo/node/network"
 )
 
-// describeNAT is nil for a network without NAT.
+// describeNAT describes a network's NAT, or returns nil if it has none.
 func describeNAT(n *network.Network) *v1.NAT {
 	s, d := n.NAT(), &n.Definition().NAT
 	if s == nil {
@@ -49,7 +49,7 @@ func describeLease(l nat.Lease) v1.NATLease {
 	return x
 }
 
-// textOf is "" for the zero value.
+// textOf formats an address. It returns "" for the zero Addr.
 func textOf(a netip.Addr) string {
 	text, _ := a.MarshalText() // it never fails
 	return string(text)

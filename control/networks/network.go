@@ -64,7 +64,7 @@ func drops(s *vswitch.Stats) v1.Drops {
 	}
 }
 
-// describeBond is nil for a network without uplinks.
+// describeBond describes a network's bond, or returns nil if it has no uplinks.
 func describeBond(b network.Bond) *v1.Bond {
 	if len(b.Members) == 0 {
 		return nil

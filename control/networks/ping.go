@@ -24,21 +24,23 @@ import (
 const (
 	defaultSize, defaultCount, maxCount = 64, 3, 20
 	pingInterval                        = 100 * time.Millisecond
-	// defaultPatience outlasts two retransmissions of ARP, and one of a SYN.
+	// defaultPatience is long enough for two ARP retransmissions, or one SYN
+	// retransmission.
 	defaultPatience = 3 * time.Second
 	// pingTime bounds a whole ping.
 	pingTime = 30 * time.Second
 )
 
-// Pinger tests paths from the node. It sends only ARP, neighbour solicitations, echo requests and TCP
-// handshakes, to one machine.
+// Pinger tests network paths from the node. A test addresses a single machine,
+// and sends only ARP, neighbour solicitations, echo requests and TCP
+// handshakes.
 type Pinger struct {
 	Networks *network.Manager
-	// Patience is how long an answer may take; 0 is 3 s.
+	// Patience is how long to wait for an answer; 0 means 3 s.
 	Patience time.Duration
 }
 
-// ping is one run.
+// ping holds the state of one test.
 type ping struct {
 	v1.Ping
 	network *network.Network
@@ -47,8 +49,9 @@ type ping struct {
 	result  v1.PingResult
 }
 
-// Ping tests the path to a host. For an address of the node it looks for another machine that has it too. An
-// error says that the request is wrong.
+// Ping tests the path to a host. If the address is the node's own, Ping instead
+// checks that no other machine uses it. A failed test is reported in the
+// result; an error means that the request is invalid or was canceled.
 func (p Pinger) Ping(ctx context.Context, name string, request v1.Ping) (v1.PingResult, error) {
 	w := p.Networks.Find(name)
 	if w == nil {
@@ -87,7 +90,8 @@ func (x *ping) prepare(ctx context.Context) (err error) {
 	return nil
 }
 
-// lookup returns the host's first address to which there is a route, or else its first.
+// lookup resolves the host. It returns the first address that has a route, or
+// else the first address.
 func (x *ping) lookup(ctx context.Context) (netip.Addr, error) {
 	s := x.network.Stack()
 	all, err := s.Lookup(ctx, x.Host)
@@ -108,7 +112,7 @@ func (x *ping) lookup(ctx context.Context) (netip.Addr, error) {
 	return to, nil
 }
 
-// isBroadcast reports whether an address is the last of an IPv4 subnet that has a broadcast address.
+// isBroadcast reports whether a is the broadcast address of an IPv4 subnet.
 func isBroadcast(a netip.Addr, subnet netip.Prefix) bool {
 	return a.Is4() && subnet.Bits() < 31 && subnet.Contains(a) && !subnet.Contains(a.Next())
 }
@@ -122,7 +126,7 @@ func (x *ping) run(ctx context.Context) {
 	own := slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Addr() == to })
 	from, hop, routed := w.Stack().Route(to)
 	if own {
-		from, hop, x.host.Patience = to, to, x.host.Patience/3 // silence is the usual answer
+		from, hop, x.host.Patience = to, to, x.host.Patience/3 // no answer is the normal case, so wait less
 	} else if !routed {
 		x.conclude(v1.PingNoRoute, "give the network an address in that subnet, a gateway or a route, or use another network", "the network %s has no route to %s", w.Name, to)
 		return
@@ -197,7 +201,8 @@ func (x *ping) echo(ctx context.Context) {
 	}
 }
 
-// searchMTU follows echoes of which only the small ones were answered.
+// searchMTU finds the largest packet that gets through. It is called when only
+// small echo requests were answered.
 func (x *ping) searchMTU(ctx context.Context, e probe.Echoes) {
 	largest, to := x.host.Largest(ctx, x.path, x.Size), x.path.To
 	if largest == x.Size || ctx.Err() != nil {
@@ -220,7 +225,7 @@ func (x *ping) neighbourAnswers() string {
 	return ", though it is on the link"
 }
 
-// connect makes TCP connections until one fails.
+// connect opens up to x.Count TCP connections, and stops at the first failure.
 func (x *ping) connect(ctx context.Context) {
 	to := netip.AddrPortFrom(x.path.To, uint16(x.Port))
 	var trips []time.Duration
@@ -255,7 +260,8 @@ func (x *ping) handshake(ctx context.Context, to netip.AddrPort) (time.Duration,
 	return max(time.Since(began), 1), nil
 }
 
-// count sums up round trips, of which 0 is a loss.
+// count fills in the result's packet counts and mean round-trip time. A trip of
+// 0 is a lost packet.
 func (x *ping) count(trips []time.Duration) {
 	var sum time.Duration
 	for _, trip := range trips {

@@ -1,2 +1,3 @@
-// Package nodekeys describes the members' keys, and takes the steps of a key rotation.
+// Package nodekeys describes the members' keys, and performs the steps of a key
+// rotation.
 package nodekeys

@@ -25,7 +25,8 @@ import (
 // keysTimeout bounds the wait for a member to describe its keys, or for a witness to store new ones.
 const keysTimeout = 5 * time.Second
 
-// Manager describes the keys of the cluster's members, and takes the steps of a key rotation.
+// Manager describes the keys of the cluster's members, and performs the steps
+// of a key rotation.
 type Manager struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
@@ -34,7 +35,8 @@ type Manager struct {
 	updating oplock.Mutex
 }
 
-// List describes this node's keys first, and then those of the other members by name.
+// List describes this node's keys, followed by the other members' keys, sorted
+// by name.
 func (k *Manager) List(ctx context.Context, u users.User, q v1.KeysQuery) []v1.NodeKeys {
 	if q.Local {
 		return []v1.NodeKeys{k.own()}

@@ -30,12 +30,15 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 type Config struct {
 	Dial Dialer // nil: that of the operating system
 	CA   string // certificates in PEM format; "": the public CAs
-	// Pin, if it is set, judges the server's certificate in the place of authorities and names.
+	// Pin, if set, validates the server's certificate. It replaces the usual
+	// checks of the CA and the host name.
 	Pin   func(certificate []byte) error
 	Proxy string // http://HOST:PORT of a proxy that takes CONNECT; "": none
-	// Forward has the proxy forward plain HTTP, since most allow CONNECT only to the port of HTTPS.
+	// Forward makes plain HTTP requests go through the proxy without CONNECT,
+	// because most proxies allow CONNECT only to the HTTPS port.
 	Forward bool
-	// FindProxy is http.Transport.Proxy, for a program on a PC.
+	// FindProxy chooses a proxy per request, like http.Transport.Proxy. Only
+	// programs on a PC set it.
 	FindProxy func(*http.Request) (*url.URL, error)
 	// Idle is how long a connection may move no data in either direction before it fails.
 	Idle time.Duration

@@ -7,8 +7,9 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// loadPublicCAs makes Mozilla's CAs the roots of a system that has none, such as a node. Package
-// fallback would parse them at every boot.
+// loadPublicCAs installs Mozilla's CAs as the roots on a system that has none,
+// such as a node. It runs on first use; importing package fallback would
+// instead parse them at every boot.
 var loadPublicCAs = sync.OnceFunc(func() {
 	pool := x509.NewCertPool()
 	for root := range bundle.Roots() {

@@ -37,7 +37,7 @@ type Collector struct {
 	mu       oplock.Mutex // guards what follows
 	at       time.Time
 	last     v1.Cluster
-	versions map[string]uint64 // of the HA VMs in last
+	versions map[string]uint64 // the versions of the HA VMs when last was collected
 }
 
 // Invalidate makes the next Get ask the nodes again.
@@ -50,7 +50,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 		return v1.Cluster{}, err
 	}
 	if len(u.Tags) > 0 {
-		u = o.Cluster.SystemUser() // other nodes would leave VMs out
+		u = o.Cluster.SystemUser() // the result is shared, and other nodes would hide VMs from this user
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -86,7 +86,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	if err != nil {
 		return c, err
 	}
-	ctx = context.WithoutCancel(ctx) // other callers get the result too; peers.Timeout bounds it
+	ctx = context.WithoutCancel(ctx) // other callers share the result; peers.Timeout still applies
 	found, links, moves := make([][]v1.VM, len(c.Members)), make([][]v1.Link, len(c.Members)), make([][]v1.Moving, len(c.Members))
 	updates := make([]*v1.RollingUpdate, len(c.Members))
 	var all sync.WaitGroup

@@ -12,8 +12,10 @@ import (
 	"ringo/control/users"
 )
 
-// keepFirewall completes an owner's request, so that neither the choice of tags nor that of a network decides on
-// the new VM's firewall. Groups that its tags would not give it are named by its NICs.
+// keepFirewall adjusts an owner's request so that the owner cannot change the
+// new VM's firewall by choosing its tags or its network. It rejects tags that
+// would add a group, or make the VM a peer in a rule. Groups that the chosen
+// tags would not give the VM are named in its NICs instead.
 func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.VM) error {
 	b := m.Node.Config.Bundle()
 	if template == nil {
@@ -37,7 +39,7 @@ func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.V
 		adds := slices.ContainsFunc(b.GroupsByTags([]string{tag}), func(g string) bool { return !slices.Contains(groups, g) })
 		return adds || declares && slices.Contains(peerTags, tag) && !slices.Contains(template.Tags, tag)
 	}
-	if len(n.Tags) == 0 { // the template's would show the VM to all who may clone that
+	if len(n.Tags) == 0 { // not the template's tags: they would expose the VM to everyone who may clone it
 		n.Tags = u.Tags[max(slices.IndexFunc(u.Tags, func(tag string) bool { return !opens(tag) }), 0):][:1]
 	}
 	if i := slices.IndexFunc(n.Tags, opens); i >= 0 {
@@ -53,8 +55,10 @@ func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.V
 	return nil
 }
 
-// decidingTags are the tags whose firewall groups an owner's VM gets: those of the template, except for the ones that
-// only offer it to other users; and, unless one of them is the owner's and has a group, all of the owner's.
+// decidingTags returns the tags that determine the firewall groups of an
+// owner's new VM. These are the template's tags, minus the tags that belong
+// only to other users. All of the owner's tags are added, unless the template
+// already has a tag of the owner that selects a group.
 func (m *Manager) decidingTags(b *bundle.Bundle, u users.User, template *bundle.VM) []string {
 	var others []string
 	for _, x := range m.Users.Keys().Users {

@@ -24,7 +24,8 @@ import (
 	"ringo/node"
 )
 
-// Manager runs the operations of owners. Any goroutine may use it.
+// Manager checks and performs the operations of owners. It is safe for
+// concurrent use.
 type Manager struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
@@ -38,14 +39,15 @@ type Manager struct {
 	Library  *nas.Library
 
 	mu       sync.Mutex            // held while a quota is checked and used; guards creating
-	creating map[string]*task.Task // the last creation of each owner on this node
+	creating map[string]*task.Task // each owner's latest task on this node that creates a VM
 }
 
 func isOwner(u users.User) bool { return u.Role != v1.RoleAdminister }
 
 func forbid(found string) error { return errcode.Forbidden.New(found, "ask an administrator") }
 
-// CheckChange refuses that an owner changes a template: its tags only offer it for cloning.
+// CheckChange prevents an owner from changing a template. An owner's tag on a
+// template only permits cloning it.
 func (m *Manager) CheckChange(u users.User, name string) error {
 	if !isOwner(u) {
 		return nil
@@ -56,7 +58,8 @@ func (m *Manager) CheckChange(u users.User, name string) error {
 	return nil
 }
 
-// CheckDeleteSnapshot refuses an owner the snapshots that an earlier VM of the same name has left.
+// CheckDeleteSnapshot prevents an owner from deleting a snapshot left by an
+// earlier VM of the same name.
 func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error {
 	if isOwner(u) && m.Node.Snapshots.IsOrphan(name, snapshot) {
 		return forbid("the snapshot " + snapshot + " belongs to an earlier VM " + name)
@@ -64,7 +67,8 @@ func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error
 	return nil
 }
 
-// Media lists the ISO images that an owner may insert, and the shares whose list is partial.
+// Media lists the ISO images that an owner may insert, and the shares whose
+// listing is incomplete.
 func (m *Manager) Media(ctx context.Context) (names, partial []string) {
 	names = m.isoVolumes()
 	shared, partial := m.Library.ISOs(ctx)
@@ -81,7 +85,8 @@ func (m *Manager) isoVolumes() (names []string) {
 	return names
 }
 
-// CheckMedium refuses an owner all media but those of Media. Any other could be another VM's disk.
+// CheckMedium prevents an owner from inserting anything that Media does not
+// list. Any other medium could be another VM's disk.
 func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDROM) error {
 	if isOwner(u) && !slices.Contains(m.isoVolumes(), c.Volume) && !m.Library.HasISO(ctx, c.Share) {
 		return forbid("an owner inserts only ISO images in pools and in the library; ringoctl vm cdrom media lists them")
@@ -89,12 +94,14 @@ func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDR
 	return nil
 }
 
-// isOf reports whether a backup is of a VM, and not of another that had its name.
+// isOf reports whether a backup belongs to v, rather than to another VM that
+// had the same name.
 func isOf(b *backup.Backup, v *v1.VM) bool {
 	return b.VM != nil && b.Name == v.Name && b.VM.UUID == vms.UUIDOf(v.Latest())
 }
 
-// Backups lists those of a VM on all targets, the newest first. missing are the targets that have failed.
+// Backups lists a VM's backups on all targets, newest first. missing lists the
+// targets that could not be read.
 func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, missing []string, err error) {
 	v, err := m.VMs.Find(name)
 	if err != nil {
@@ -111,7 +118,8 @@ func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, mi
 	return all, missing, nil
 }
 
-// StartRestore replaces a stopped VM by one of its backups, in a task. The VM keeps its tags.
+// StartRestore starts a task that replaces a stopped VM with one of its
+// backups. The VM keeps its tags.
 func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q v1.RestoreInPlace) (*task.Task, error) {
 	all, missing, err := m.Backups(ctx, name)
 	if err != nil {
@@ -121,7 +129,7 @@ func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q
 		return b.ID == cmp.Or(q.Backup, b.ID) && b.Target == cmp.Or(q.Target, b.Target)
 	})
 	switch {
-	case len(missing) > 0 && (i < 0 || q.Backup == ""): // the newest may be there
+	case len(missing) > 0 && (i < 0 || q.Backup == ""): // the wanted backup may be on the unreadable target
 		return nil, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
 	case i < 0:
 		return nil, errcode.NotFound.Suggest("the VM "+name+" has no such backup", remedy.ListBackupsOfVM.For(name))

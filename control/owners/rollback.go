@@ -10,10 +10,13 @@ import (
 	"ringo/control/users"
 )
 
-// A revert or a restore gives a VM an earlier definition. What an administrator has taken from the VM since may be
-// another VM's by now, so an owner does not get it back that way.
+// A revert or a restore gives a VM an earlier definition. Since then, an
+// administrator may have removed a disk, device or network from the VM, and
+// given it to another. The checks in this file keep an owner from getting it
+// back that way.
 
-// CheckRevert refuses an owner a snapshot that would give the VM more than the owner may have.
+// CheckRevert prevents an owner from reverting to a snapshot that would give
+// the VM resources which the owner may not have.
 func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot string) error {
 	if !isOwner(u) {
 		return nil
@@ -29,7 +32,8 @@ func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot 
 	return m.checkRollback(ctx, u, then, replaced)
 }
 
-// checkRestore is CheckRevert for a backup.
+// checkRestore prevents an owner from restoring a backup that would give the VM
+// resources which the owner may not have.
 func (m *Manager) checkRestore(ctx context.Context, u users.User, target string, r v1.TargetRestore) error {
 	if !isOwner(u) {
 		return nil
@@ -53,7 +57,9 @@ func (m *Manager) checkRestore(ctx context.Context, u users.User, target string,
 	return m.checkRollback(ctx, u, then, replaced)
 }
 
-// checkRollback checks an earlier definition. replaced has the sizes of the volumes that get the VM's own earlier data.
+// checkRollback checks whether an owner may return a VM to the earlier
+// definition then. replaced gives the sizes of the volumes that will receive
+// the VM's own earlier data.
 func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.VM, replaced map[string]uint64) error {
 	now := m.Node.VMs.Stored(then.Name)
 	if now == nil {
@@ -79,7 +85,8 @@ func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.
 	return admit(q, more)
 }
 
-// regained names a disk, device or network that only the earlier definition reaches, or returns "".
+// regained names a disk, device or network to which the definition then has
+// access and now does not. It returns "" if there is none.
 func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quota v1.Quota) string {
 	for _, k := range then.DisksAndMedia() {
 		_, own := replaced[k.Volume]

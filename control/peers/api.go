@@ -10,7 +10,8 @@ import (
 	"ringo/api/v1"
 )
 
-// API is the management API of another node. It adds the requests that only nodes make to the public client.
+// API is a client for another node's management API. It extends the public
+// client with the requests that only nodes make.
 type API struct{ *client.Client }
 
 // OwnTasks lists the node's tasks that match a query of GET /v1/tasks.
@@ -23,7 +24,7 @@ func (a API) OwnLUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
 	return client.Get[[]v1.PoolLUN](ctx, a.Client, "/v1/pools/"+url.PathEscape(pool)+"/luns")
 }
 
-// OwnShares lists the shares as the node itself finds them.
+// OwnShares lists the shares with their state on that node alone.
 func (a API) OwnShares(ctx context.Context) ([]v1.ShareStatus, error) {
 	return client.Get[[]v1.ShareStatus](ctx, a.Client, "/v1/shares?local=true")
 }

@@ -14,14 +14,16 @@ type Answer[T any] struct {
 	Err   error
 }
 
-// AskAll asks the other members at once, each for Timeout at most, and yields the answers as they arrive.
+// AskAll calls ask for all other members concurrently, each with a limit of
+// Timeout, and yields the answers as they arrive.
 func AskAll[T any](ctx context.Context, c *Cluster, u users.User, ask func(context.Context, API) (T, error)) iter.Seq[Answer[T]] {
 	return func(yield func(Answer[T]) bool) {
 		nodes := c.OtherNodes()
 		answers := make(chan Answer[T], len(nodes))
 		for _, node := range nodes {
 			go func() {
-				// A request that is canceled closes its connection, so one whose answer is not needed runs to its end.
+				// Canceling a request would close its connection, so let it
+				// finish even if the caller no longer needs the answer.
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
 				defer cancel()
 				value, err := ask(ctx, c.Peers.API(u, node))

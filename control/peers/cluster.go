@@ -16,7 +16,8 @@ import (
 	"ringo/control/users"
 )
 
-// Cluster answers questions about the node's cluster, also if it is in none. Any goroutine may use it.
+// Cluster answers questions about the node's cluster. It also works on a node
+// that is in no cluster, and is safe for concurrent use.
 type Cluster struct {
 	Self   string         // the node's name
 	Member *member.Member // nil if the node cannot be in a cluster
@@ -38,7 +39,7 @@ func (c *Cluster) View(f func(agent.View)) {
 // CommitTimeout bounds the wait for the cluster to commit a change.
 const CommitTimeout = 15 * time.Second
 
-// Membership returns Member, or the error for an operation that needs it.
+// Membership returns c.Member, or an error if the node cannot be in a cluster.
 func (c *Cluster) Membership() (*member.Member, error) {
 	if c.Member == nil {
 		return nil, errcode.NotImplemented.New("this node cannot be in a cluster", "")
@@ -57,7 +58,8 @@ func (c *Cluster) Commit(ctx context.Context, change func(context.Context, *memb
 	return change(ctx, m)
 }
 
-// SystemUser is the administrator in whose name the node asks others for what no user may ask.
+// SystemUser returns the administrator in whose name the node makes its own
+// requests to other nodes.
 func (c *Cluster) SystemUser() users.User {
 	u := users.User{Role: v1.RoleAdminister}
 	if names := c.Users.Keys().Administrators(); len(names) > 0 {
@@ -66,7 +68,7 @@ func (c *Cluster) SystemUser() users.User {
 	return u
 }
 
-// OtherNodes are the other members of the cluster that have an API.
+// OtherNodes returns the names of the other members, excluding witnesses.
 func (c *Cluster) OtherNodes() (names []string) {
 	c.View(func(v agent.View) {
 		for _, name := range v.Names() {
@@ -83,20 +85,21 @@ func (c *Cluster) Joined() bool {
 	return c.Member != nil && !errors.Is(c.Member.View(func(agent.View) {}), member.ErrNoCluster)
 }
 
-// Leased reports whether the node has a lease. Without one its copy of the cluster's text may be old.
+// Leased reports whether the node holds a lease. Without one, its copy of the
+// cluster's settings may be out of date.
 func (c *Cluster) Leased() (yes bool) {
 	c.View(func(v agent.View) { yes = v.Leased })
 	return yes
 }
 
-// Origin is the name of the cluster, or of the node.
+// Origin returns the cluster's name, or the node's name if it is in no cluster.
 func (c *Cluster) Origin() string {
 	name := c.Self
 	c.View(func(v agent.View) { name = v.State.Name })
 	return name
 }
 
-// Processors are the CPU features of the members.
+// Processors returns the CPU features of the members.
 func (c *Cluster) Processors() member.Processors {
 	if c.Member == nil {
 		return member.Processors{}
@@ -104,7 +107,8 @@ func (c *Cluster) Processors() member.Processors {
 	return c.Member.Processors()
 }
 
-// Contacts lists what the node has of its cluster now. A change of its networks must not end any of it.
+// Contacts describes the node's working links to other members, and its lease.
+// A change of the node's networks must not break any of them.
 func (c *Cluster) Contacts() (all []string) {
 	for _, l := range c.Member.Links() {
 		if link := "a link to " + l.Peer; l.State == heartbeat.Up && !slices.Contains(all, link) {
@@ -117,20 +121,23 @@ func (c *Cluster) Contacts() (all []string) {
 	return all
 }
 
-// NodesWithTables leaves out the members of earlier versions, which would record each attempt as a refusal.
+// NodesWithTables returns the other nodes that support replicated tables. A
+// node of an earlier release would log each exchange as a refused request.
 func (c *Cluster) NodesWithTables() []string {
 	names := c.OtherNodes()
 	c.View(func(v agent.View) {
 		names = slices.DeleteFunc(names, func(name string) bool {
 			m := v.Members[name]
-			return m != nil && len(m.Features) > 0 && !slices.Contains(m.Features, state.FeatureBackupJobs) // one that starts has announced none yet
+			return m != nil && len(m.Features) > 0 && !slices.Contains(m.Features, state.FeatureBackupJobs) // a node that is starting has not announced any features yet
 		})
 	})
 	return names
 }
 
-// PingWitness returns why a witness does not answer. It has no API, and one that is not heard by UDP may
-// still vote.
+// PingWitness returns an error if a witness is unreachable. A witness has no
+// API, so it counts as reachable if its heartbeats arrive. Failing that,
+// PingWitness sends it a request, because a witness whose UDP heartbeats are
+// blocked can still vote.
 func PingWitness(ctx context.Context, m *member.Member, name string) error {
 	if slices.ContainsFunc(m.Links(), func(l member.Link) bool { return l.Peer == name && l.State == heartbeat.Up }) {
 		return nil

@@ -1,2 +1,3 @@
-// Package peers is a node's view of its cluster, and its way to the other members.
+// Package peers gives a node a view of its cluster, and access to the other
+// members.
 package peers

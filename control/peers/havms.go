@@ -13,7 +13,7 @@ import (
 	"ringo/node/log"
 )
 
-// HAVMs copies the HA VMs of the cluster's state.
+// HAVMs returns a copy of the HA VMs in the cluster's state, by name.
 func (c *Cluster) HAVMs() (map[string]state.VM, error) {
 	known := map[string]state.VM{}
 	if c.Member == nil {
@@ -29,7 +29,8 @@ func (c *Cluster) HAVMs() (map[string]state.VM, error) {
 	return known, err
 }
 
-// WhyUnplaced returns why an HA VM that should run has no node that answers; "" if it is about to get one.
+// WhyUnplaced explains why an HA VM that should run cannot be placed on any
+// reachable node. It returns "" if the VM has a node, or is about to get one.
 func (c *Cluster) WhyUnplaced(name string, members []v1.Member) (why string) {
 	c.View(func(v agent.View) { why = whyUnplaced(v.State, name, members) })
 	if why != "" {
@@ -42,14 +43,16 @@ func whyUnplaced(s *state.State, name string, members []v1.Member) string {
 	up := func(node string) bool {
 		return !slices.ContainsFunc(members, func(m v1.Member) bool { return m.Name == node && m.Problem != "" })
 	}
-	// A lost node stays the owner until another has room.
+	// A lost node remains the VM's owner until another node has room for it.
 	if v := s.VMs[name]; v != nil && v.On && (v.Owner == "" || !up(v.Owner)) {
 		return core.WhyUnschedulable(s, v, up)
 	}
 	return ""
 }
 
-// CheckBound refuses to make an HA VM, or a copy that boots, a local VM of a node on which it must not run. v may be nil.
+// CheckBound fails if an HA VM's placement rules exclude this node. Callers use
+// it before they make the VM, or a bootable copy of it, a local VM here. v may
+// be nil.
 func (c *Cluster) CheckBound(v *state.VM) error {
 	if v == nil || v.MayRunOn(c.Self) {
 		return nil

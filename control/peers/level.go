@@ -18,11 +18,12 @@ func (a API) Level(ctx context.Context) (release.Level, error) {
 	return levelOf(n, func(path string) error { return a.Do(ctx, http.MethodGet, path, "", nil, nil) })
 }
 
-// levelOf tells the releases up to 0.3, which report no level, by the routes that they have.
+// levelOf returns a node's level. Releases up to 0.3 report none, so levelOf
+// identifies them by the routes that they have.
 func levelOf(n v1.Node, get func(path string) error) (release.Level, error) {
 	if n.Level != "" {
 		l := release.Level01
-		for l < release.Newest && l.String() != n.Level { // a later one counts as the newest
+		for l < release.Newest && l.String() != n.Level { // an unknown level counts as the newest
 			l++
 		}
 		return l, nil

@@ -21,7 +21,7 @@ type Transport interface {
 	API(u users.User, node string) API
 	// MigrationDialer opens the connections of a live migration to a node.
 	MigrationDialer(u users.User, node string) migration.Dialer
-	// Exchange merges this node's changes of users with those of a member.
+	// Exchange merges this node's changes to users with a member's changes.
 	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
 	// ExchangeTables does the same for the replicated tables.
 	ExchangeTables(ctx context.Context, node string, x replicated.Exchange) (replicated.Exchange, error)
@@ -31,7 +31,7 @@ type Transport interface {
 	CloseUntrusted()
 }
 
-// Checks is a node's part in a check of its cluster.
+// Checks is the part of a cluster check that each node performs.
 type Checks interface {
 	Facts(ctx context.Context) (v1.CheckFacts, error)
 	Probe(ctx context.Context, p v1.Probes) ([]v1.PingResult, error)

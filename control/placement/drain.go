@@ -24,7 +24,7 @@ import (
 	"ringo/node/vm"
 )
 
-// Drainer empties this node of VMs, and brings them back.
+// Drainer migrates this node's VMs away, and later brings them back.
 type Drainer struct {
 	Node       *node.Node
 	Cluster    *peers.Cluster
@@ -34,8 +34,9 @@ type Drainer struct {
 	Drained    replicated.Table // for each node, where its VMs have gone
 }
 
-// Drain migrates this node's VMs to where the cluster's placement would start them. The report names those that
-// move, and those that were not to. The error names each one that cannot, and why.
+// Drain migrates this node's VMs to the nodes on which the cluster would start
+// them. The report lists the VMs that moved, and the VMs that the request left
+// out. The error lists each VM that could not move, with the reason.
 func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress func(done, total uint64)) (report string, err error) {
 	if !d.Check {
 		if err := m.Node.VMs.AwaitPostCopy(ctx); err != nil {
@@ -92,7 +93,8 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 	return strings.Join(lines, "\n"), err
 }
 
-// choose returns the VMs that a drain moves, and a line about the others of each kind.
+// choose returns the VMs that a drain should move, and lines for the report
+// that list the running and stopped VMs which stay.
 func (m *Drainer) choose(d v1.Drain) (leaving []*vm.VM, lines []string) {
 	var on, off []string
 	for _, v := range m.Node.VMs.List() {

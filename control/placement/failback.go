@@ -17,15 +17,16 @@ import (
 	"ringo/control/users"
 )
 
-// drainedVM is the record of a VM that has left.
+// drainedVM records where a drain has moved a VM.
 type drainedVM struct {
 	To   string `json:"to"`
-	UUID string `json:"uuid,omitempty"` // a VM of an early machine has none
-	// Namesakes are the nodes that had another VM of its name.
+	UUID string `json:"uuid,omitempty"` // empty for a VM of an early machine version
+	// Namesakes are the nodes that had a different VM with the same name.
 	Namesakes []string `json:"namesakes,omitempty"`
 }
 
-// recordOf describes a VM that has left this node of a cluster, as that was before.
+// recordOf returns the record of a VM that has moved to the node to. c is the
+// cluster as it was before the drain.
 func recordOf(c *v1.Cluster, d *bundle.VM, to string) drainedVM {
 	r := drainedVM{To: to, UUID: d.UUID}
 	for _, v := range c.VMs {
@@ -55,14 +56,16 @@ func (m *Drainer) setDrained(all map[string]drainedVM) {
 	}
 }
 
-// Forget ends the record of the VMs that Failback would bring back.
+// Forget deletes the record of the VMs that Failback would bring back.
 func (m *Drainer) Forget() {
 	if _, ok := m.Drained.Get(m.Cluster.Self); ok {
 		m.Drained.DeleteLater(m.Cluster.Self)
 	}
 }
 
-// Begin is called before a drain or a restart. It starts a new record, unless the node is in maintenance mode.
+// Begin must be called before a drain or a restart. It starts a new record,
+// unless the node is already in maintenance mode, so repeated drains add to one
+// record.
 func (m *Drainer) Begin() {
 	away := false
 	m.Cluster.View(func(v agent.View) { away = v.Members[m.Cluster.Self] != nil && v.Members[m.Cluster.Self].Maintenance })
@@ -71,7 +74,8 @@ func (m *Drainer) Begin() {
 	}
 }
 
-// Failback migrates the VMs back that the last drain or restart has moved away. Those that fail stay in the record.
+// Failback migrates back the VMs that the last drain or restart moved away. A
+// VM whose migration fails stays in the record, so Failback can be repeated.
 func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done, total uint64)) (report string, err error) {
 	m.Overview.Invalidate()
 	c, err := m.Overview.Get(ctx, u)
@@ -110,7 +114,8 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	return strings.Join(lines, "\n"), err
 }
 
-// locationOf returns the node of a drained VM, or "". A node that does not answer tells no UUIDs.
+// locationOf returns the node that now has a drained VM, or "". It identifies
+// the VM by its UUID, except on an unreachable node, whose UUIDs are unknown.
 func locationOf(all []v1.VM, name string, d drainedVM) (node string) {
 	for _, v := range all {
 		switch same := v.Latest().UUID == d.UUID; {

@@ -10,7 +10,8 @@ import (
 	"ringo/node/install"
 )
 
-// StartBootDisk replaces the lost boot disk of a node on two disks, in a task.
+// StartBootDisk starts a task that replaces a lost boot disk on a node that
+// boots from two disks.
 func (p *Manager) StartBootDisk(u users.User, d v1.NewBootDisk) (*task.Task, error) {
 	r, err := install.Installer{Node: p.Node}.PlanReplacement(d)
 	if err != nil {

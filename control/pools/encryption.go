@@ -22,12 +22,13 @@ import (
 )
 
 const (
-	// spreadTimeout is how long Unlock waits until the other nodes have the key, and spreadPoll how often it asks.
+	// spreadTimeout is how long Unlock waits for the other nodes to get the
+	// key. spreadPoll is how often it asks them.
 	spreadTimeout = 8 * time.Second
 	spreadPoll    = 250 * time.Millisecond
 )
 
-// NewRecoveryKey returns a random one.
+// NewRecoveryKey returns a random recovery key for a pool.
 func (p *Manager) NewRecoveryKey() v1.PoolRecoveryKey {
 	return v1.PoolRecoveryKey{RecoveryKey: poolkey.NewRecoveryKey()}
 }
@@ -36,7 +37,8 @@ func methodOf(m v1.UnlockMethod) unlock.Method {
 	return unlock.Method{Kind: catalog.UnlockKind(m.Kind), URL: m.URL, Thumbprint: strings.TrimSpace(m.Thumbprint), Passphrase: m.Passphrase}
 }
 
-// createPool enters a pool without LUNs, which is encrypted unless e is nil.
+// createPool adds a pool without LUNs to the catalog. The pool is encrypted
+// unless e is nil.
 func createPool(ctx context.Context, m *clusterpool.Manager, name string, copies int, e *v1.NewEncryption) error {
 	if e == nil {
 		return m.CreatePool(ctx, name, copies)
@@ -48,7 +50,8 @@ func createPool(ctx context.Context, m *clusterpool.Manager, name string, copies
 	return m.CreateEncryptedPool(ctx, name, copies, options)
 }
 
-// Unlock unlocks a pool on this node, and waits until the others have got the key from it.
+// Unlock unlocks a pool on this node. For a cluster pool, it then waits for the
+// other nodes to get the key, and warns about the ones that do not.
 func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string) (done v1.Applied, err error) {
 	m, err := p.existing(name)
 	if err == nil {
@@ -75,7 +78,7 @@ func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string)
 
 func (p *Manager) awaitUnlocked(ctx context.Context, u users.User, node, pool string) bool {
 	for {
-		pools, _ := p.Cluster.Peers.API(u, node).Volumes().Pools(ctx) // it is asked again
+		pools, _ := p.Cluster.Peers.API(u, node).Volumes().Pools(ctx) // on an error, ask again
 		if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == pool && !x.Locked }) {
 			return true
 		}
@@ -125,7 +128,8 @@ func onlyRecoveryKey(pool string) string {
 	return fmt.Sprintf("only its recovery key unlocks pool %s after a power failure; see ringoctl pool add-unlock", pool)
 }
 
-// unlockAdopted unlocks a pool that is being adopted, or has been. The recovery key may be empty.
+// unlockAdopted unlocks a pool during or after its adoption. It does nothing
+// without a recovery key.
 func unlockAdopted(m *clusterpool.Manager, name, recoveryKey string) error {
 	if recoveryKey == "" {
 		return nil
@@ -133,7 +137,8 @@ func unlockAdopted(m *clusterpool.Manager, name, recoveryKey string) error {
 	return m.Unlock(name, recoveryKey)
 }
 
-// adoptionWarnings says what an adopted pool needs before its VMs start by themselves.
+// adoptionWarnings says what the user must do before an adopted pool's VMs can
+// start unattended.
 func (p *Manager) adoptionWarnings(name string) []string {
 	switch {
 	case p.Node.Pools.CheckUnlocked(name) != nil:
@@ -144,7 +149,8 @@ func (p *Manager) adoptionWarnings(name string) []string {
 	return nil
 }
 
-// checkKeyUnused refuses to delete a pool whose key a VM still needs, although it has no volume there.
+// checkKeyUnused refuses to delete an empty pool whose key still encrypts a
+// VM's UEFI variables and TPM.
 func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpool.Manager, name string) error {
 	id := m.State().Pools[name].KeyID()
 	if id == "" || len(m.Pool(name).Volumes()) > 0 {
@@ -165,7 +171,8 @@ func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpo
 		"start that VM once while the pool is unlocked, or delete the VM")
 }
 
-// sealedOnPeers names the local VMs of the other nodes that need the key of a cluster pool without volumes.
+// sealedOnPeers names the other nodes' local VMs whose NVRAM is encrypted with
+// the key of an empty cluster pool.
 func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
@@ -179,7 +186,8 @@ func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) 
 	return slices.Concat(vms...), cmp.Or(errs...)
 }
 
-// sealedOn asks one node, which may not know yet that the last volume is gone.
+// sealedOn asks one node for such VMs. It repeats the question until that node
+// also sees the pool as empty.
 func (p *Manager) sealedOn(ctx context.Context, u users.User, node, pool string) (vms []string, err error) {
 	for {
 		pools, err := p.Cluster.Peers.API(u, node).Volumes().Pools(ctx)

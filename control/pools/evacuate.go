@@ -17,7 +17,8 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// Evacuate begins to move all copies off some LUNs. Like the other methods of this file, it returns those LUNs.
+// Evacuate starts to move all copies off the named LUNs. Like the other
+// operations in this file, it returns the state of the affected LUNs.
 func (p *Manager) Evacuate(ctx context.Context, pool string, names []string) ([]v1.PoolLUN, error) {
 	return p.changeLUNs(ctx, pool, names, (*clusterpool.Manager).Evacuate)
 }
@@ -27,7 +28,7 @@ func (p *Manager) Fail(ctx context.Context, pool string, names []string) ([]v1.P
 	return p.changeLUNs(ctx, pool, names, (*clusterpool.Manager).Fail)
 }
 
-// Activate takes Evacuate, Fail or Replace back.
+// Activate returns LUNs to service after Evacuate, Fail or Replace.
 func (p *Manager) Activate(ctx context.Context, pool string, names []string) ([]v1.PoolLUN, error) {
 	return p.changeLUNs(ctx, pool, names, (*clusterpool.Manager).Activate)
 }
@@ -44,7 +45,8 @@ func (p *Manager) changeLUNs(ctx context.Context, pool string, names []string, c
 	return p.Volumes.LUNsWithProgress(pool, ids...), err
 }
 
-// Rebuild has the copies on unreachable LUNs rebuilt now.
+// Rebuild starts to rebuild the copies on unreachable LUNs without further
+// delay.
 func (p *Manager) Rebuild(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
 	m, err := p.existing(pool)
 	if err != nil {
@@ -54,7 +56,8 @@ func (p *Manager) Rebuild(ctx context.Context, pool string) ([]v1.PoolLUN, error
 	return p.Volumes.LUNsWithProgress(pool, ids...), err
 }
 
-// Replace adds a successor unless the pool has it, and begins to move the copies of a LUN to it.
+// Replace starts to move a LUN's copies to a successor. It first adds the
+// successor to the pool if necessary.
 func (p *Manager) Replace(ctx context.Context, u users.User, pool string, r v1.ReplaceLUN) ([]v1.PoolLUN, error) {
 	m, err := p.existing(pool)
 	if err != nil {
@@ -65,7 +68,7 @@ func (p *Manager) Replace(ctx context.Context, u users.User, pool string, r v1.R
 		return nil, err
 	}
 	next := v1.AddLUN{LUN: cmp.Or(r.New, old.String()), Erase: r.Erase}
-	if old.Node == "" && next.LUN == old.Name && m.IsBlank(old) { // a pool has each name of a SAN once
+	if old.Node == "" && next.LUN == old.Name && m.IsBlank(old) { // a pool cannot hold the same SAN LUN name twice, so remove it first
 		if err := m.RemoveLUN(ctx, pool, r.LUN); err != nil {
 			return nil, err
 		}
@@ -83,11 +86,13 @@ func (p *Manager) Replace(ctx context.Context, u users.User, pool string, r v1.R
 	return p.Volumes.LUNsWithProgress(pool, old.ID), nil
 }
 
-// catalogWait is how long this node may take to learn of a LUN that another has added.
+// catalogWait is how long this node waits to learn of a LUN that another node
+// has added.
 const catalogWait = 10 * time.Second
 
-// addSuccessor adds the LUN that replaces another, or finds it in the pool. It tries to add it first, since
-// the pool has the names that its disks once had.
+// addSuccessor adds the LUN that replaces old, or finds it in the pool. It
+// tries to add the LUN before it searches by name, because the pool records
+// disks under names that may since have changed.
 func (p *Manager) addSuccessor(ctx context.Context, u users.User, m *clusterpool.Manager, old *catalog.LUN, a v1.AddLUN) (*catalog.LUN, error) {
 	before := m.State()
 	find := func(which func(*catalog.LUN) bool) *catalog.LUN {

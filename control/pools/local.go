@@ -20,14 +20,16 @@ import (
 	"ringo/storage/localpool"
 )
 
-// areDisks reports whether names are those of a local pool's disks: neither SAN/NUMBER nor NODE:DISK.
-// A path such as /dev/sda is meant as a disk, and is refused as one.
+// areDisks reports whether all names denote disks for a local pool, rather than
+// SAN/NUMBER or NODE:DISK. A path such as /dev/sda counts as a disk, so that it
+// gets the error for an unknown disk.
 func areDisks(names ...string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return strings.ContainsAny(name, "/:") && name[0] != '/' })
 }
 
-// checkLocalName refuses the name of a pool that this node has or sees, unless that has lost all its disks. VMs
-// may still name it then, so it cannot be detached.
+// checkLocalName fails if this node already has or sees a pool with the name. A
+// local pool that has lost all its disks does not count: VMs may still refer to
+// it, so it cannot be detached to free the name.
 func (p *Manager) checkLocalName(name string) error {
 	if errors.Is(p.Node.Pools.Unusable()[name], localpool.ErrNoDisk) {
 		return nil
@@ -38,7 +40,7 @@ func (p *Manager) checkLocalName(name string) error {
 	return nil
 }
 
-// createLocal makes a local pool, and puts it into ringo.yaml.
+// createLocal creates a local pool, and adds it to ringo.yaml.
 func (p *Manager) createLocal(ctx context.Context, n v1.NewClusterPool) error {
 	if err := p.checkLocalName(n.Name); err != nil {
 		return err
@@ -50,7 +52,7 @@ func (p *Manager) createLocal(ctx context.Context, n v1.NewClusterPool) error {
 	if n.Copies = cmp.Or(n.Copies, min(len(n.LUNs), 2)); n.Copies > len(n.LUNs) {
 		return fault.Field("copies", "each of %d needs a disk of its own, and the pool would have %d", n.Copies, len(n.LUNs))
 	}
-	if !n.Erase { // before the first is formatted
+	if !n.Erase { // check all disks before the first is formatted
 		if err := p.Node.CheckEmpty(disks); err != nil {
 			return err
 		}
@@ -97,7 +99,7 @@ func (p *Manager) addLocal(ctx context.Context, pool *storage.LocalPool, a v1.Ad
 	return open.RaiseCopies(ctx, a.Copies)
 }
 
-// startAdoptLocal takes over the local pool on some disks, in a task.
+// startAdoptLocal starts a task that adopts the local pool on the given disks.
 func (p *Manager) startAdoptLocal(u users.User, name string, a v1.Adopt) (*task.Task, error) {
 	known := p.Node.Pools.Local(name)
 	if known == nil || p.Node.Pools.Manager(name) != nil {
@@ -142,7 +144,8 @@ func (p *Manager) startAdoptLocal(u users.User, name string, a v1.Adopt) (*task.
 	})
 }
 
-// adoptLabels makes a local pool of disks that have no catalog, such as those of a cluster that is gone.
+// adoptLabels builds a local pool from disks that have labels but no catalog,
+// such as the disks of a former cluster.
 func (p *Manager) adoptLabels(ctx context.Context, name string, disks []clusterpool.NewLUN, force bool) (_ *storage.Draft, warnings []string, err error) {
 	for _, d := range disks {
 		if err := p.Node.CheckNotInCluster(d.Name); err != nil {
@@ -170,7 +173,7 @@ func (p *Manager) adoptLabels(ctx context.Context, name string, disks []clusterp
 	return draft, warnings, nil
 }
 
-// deleteLocal deletes a local pool without volumes, and takes it out of ringo.yaml.
+// deleteLocal deletes an empty local pool, and removes it from ringo.yaml.
 func (p *Manager) deleteLocal(ctx context.Context, m *clusterpool.Manager, name string) error {
 	if err := p.Node.CheckPoolUnnamed(name); err != nil {
 		return err

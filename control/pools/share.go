@@ -19,7 +19,7 @@ import (
 
 func errSize() error { return fault.Field("size", "only a LUN on an NFS share is made with a size") }
 
-// withNumbers lets the name of a share stand for its LUN 1.
+// withNumbers expands the bare name of a share to SHARE/1, its first LUN.
 func (p *Manager) withNumbers(luns ...string) []string {
 	luns = slices.Clone(luns)
 	for i, name := range luns {
@@ -39,7 +39,8 @@ func (p *Manager) onShare(lun string) bool {
 	return ok && s.IsShare()
 }
 
-// addOnShare makes the files of a LUN and adds it, or grows one that the pool has.
+// addOnShare creates the files of a LUN on a share, and adds the LUN to a pool.
+// If the pool already has the LUN, addOnShare grows it.
 func (p *Manager) addOnShare(ctx context.Context, m *clusterpool.Manager, pool string, n clusterpool.NewLUN, size uint64) error {
 	if size != 0 && hasLUN(m, pool, &catalog.LUN{Name: n.Name}) {
 		if _, err := p.Node.SAN.Create(ctx, n.Name, size); err != nil {
@@ -51,9 +52,10 @@ func (p *Manager) addOnShare(ctx context.Context, m *clusterpool.Manager, pool s
 	if err != nil {
 		return err
 	}
-	// After another error, another node may have added it meanwhile.
+	// Delete the files only after these two errors. After any other, another
+	// node may have added the LUN meanwhile.
 	if err = m.AddLUN(ctx, pool, n); made && (errors.Is(err, block.ErrLateWrite) || errors.Is(err, fenceprobe.ErrNotEnforced)) {
-		_ = p.Node.SAN.Delete(context.WithoutCancel(ctx), n.Name) // an empty LUN that stays does no harm
+		_ = p.Node.SAN.Delete(context.WithoutCancel(ctx), n.Name) // a leftover empty LUN does no harm
 	}
 	return err
 }

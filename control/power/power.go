@@ -56,11 +56,12 @@ func (s *Manager) Act(ctx context.Context, u users.User, name, action string, pr
 	return s.VMs.Describe(v), nil
 }
 
-// Boot starts a VM from one of v1's boot targets. An HA VM starts on this node.
+// Boot starts a VM once from the boot target b.From. An HA VM starts on this
+// node.
 func (s *Manager) Boot(name string, b v1.Boot, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	_, err := s.VMs.FindChecked(name, pre)
-	if d := s.Node.VMs.Stored(name); err == nil && d != nil { // before the cluster assigns it
+	if d := s.Node.VMs.Stored(name); err == nil && d != nil { // check before the cluster assigns the VM to this node
 		_, err = vm.CheckBootOnce(d, b.From)
 	}
 	if err != nil {
@@ -78,7 +79,8 @@ func (s *Manager) Boot(name string, b v1.Boot, pre version.Precondition) (v1.VM,
 	return s.VMs.Describe(v), nil
 }
 
-// actUnassigned is Act for an HA VM that no node has.
+// actUnassigned applies a power action to an HA VM that is on no node. Only
+// start and stop are possible.
 func (s *Manager) actUnassigned(ctx context.Context, u users.User, name, action string, pre version.Precondition) (v1.VM, error) {
 	x, err := s.VMs.Unassigned(name)
 	if err == nil {

@@ -19,7 +19,8 @@ import (
 
 const wasOff = "it was off already"
 
-// StartShutdown shuts a guest down, in a task that is done when the VM is off.
+// StartShutdown starts a task that shuts a guest down. The task ends when the
+// VM is off.
 func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, pre version.Precondition) (*task.Task, error) {
 	x, err := s.VMs.FindChecked(name, pre)
 	if err != nil {
@@ -40,7 +41,8 @@ func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, p
 	})
 }
 
-// StartReboot shuts a guest down and starts it with its pending changes, in a task that is done when the VM is on again.
+// StartReboot starts a task that shuts a guest down and starts it again, which
+// applies its pending changes. The task ends when the VM is on again.
 func (s *Manager) StartReboot(u users.User, name string, o v1.GuestShutdown, pre version.Precondition) (*task.Task, error) {
 	v, err := s.poweredOn(name, pre)
 	if err != nil {
@@ -55,7 +57,8 @@ func optionsOf(o v1.GuestShutdown, reboot bool) vm.ShutdownOptions {
 	return vm.ShutdownOptions{Timeout: time.Duration(o.Timeout) * time.Second, Force: o.Force, Reboot: reboot}
 }
 
-// poweredOn returns a VM of this node that is on.
+// poweredOn returns the named VM, provided that it is running on this node and
+// meets the precondition.
 func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, error) {
 	if _, err := s.VMs.FindChecked(name, pre); err != nil {
 		return nil, err
@@ -67,7 +70,7 @@ func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, erro
 	return v, nil
 }
 
-// errNotOn is the error for a VM that is not on at this node.
+// errNotOn returns the error for a VM that is off, or is on another node.
 func (s *Manager) errNotOn(name string) error {
 	return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the VM "+name+" is off", "start it first"))
 }
@@ -89,8 +92,8 @@ func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions)
 	return nil
 }
 
-// turnOff calls a function that turns a VM off. For an HA VM it then waits until the cluster has recorded that,
-// since a start would have no effect before.
+// turnOff calls off, which turns a VM off. For an HA VM it then waits until the
+// cluster has recorded that, because an earlier start would have no effect.
 func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error {
 	err := off()
 	if err != nil || !v.IsHA() || v.Status().State == hv.StateCrashed {
@@ -101,7 +104,7 @@ func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error
 	for name := v.Name(); ; {
 		now, absent := s.Node.VMs.Find(name)
 		if ha := s.Cluster.Member.VM(name); ha == nil || !ha.On && ha.Owner == "" && absent != nil || absent == nil && vm.IsOn(now.Status().State) {
-			return nil // or somebody has started it again
+			return nil // the VM is recorded as off, or has been started again
 		}
 		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return errcode.Timeout.New(fmt.Sprintf("the VM %s is off on this node, but the cluster has not recorded that, or has started it again", name), "look at its state")

@@ -45,7 +45,7 @@ type Manager struct {
 	Secrets       *secrets.Manager
 }
 
-// New gives a manager its engine.
+// New completes a with an alert engine, and returns it.
 func New(a Manager, tables *replicated.Tables, problems func() []health.Problem, dial outbound.Dialer) *Manager {
 	a.Engine = alert.New(alert.Config{
 		Node: a.Cluster.Self, Tables: tables, Cluster: a.describeCluster, Problems: problems, Ask: a.ask, Receivers: a.defined,

@@ -25,7 +25,8 @@ const (
 	spaceInterval = 16
 	// maxTries is how often a download goes on after breaks without any progress.
 	maxTries = 3
-	// compareSize is how many bytes are read at once to compare them with a record.
+	// compareSize is how many bytes are read at once to compare the disk with a
+	// record.
 	compareSize = 64 << 10
 )
 
@@ -99,7 +100,8 @@ func later(a, b time.Time) time.Time {
 // writer writes records in parallel. They do not overlap.
 type writer struct {
 	to block.Disk
-	// compare leaves equal content unwritten, so that a full copy shares its space with the earlier recovery points.
+	// compare skips writes that would not change the disk, so that a full copy
+	// keeps sharing space with earlier recovery points.
 	compare bool
 	buffers chan []byte // the free ones; each is nil until it is needed
 	running sync.WaitGroup
@@ -133,7 +135,8 @@ func (w *writer) write(at, zeroes uint64, data []byte) error {
 	return w.fail(nil)
 }
 
-// has reports whether the disk has some data at an offset. What cannot be read is written.
+// has reports whether the disk already contains data at offset at. It returns
+// false on a read error, so the range is then written.
 func (w *writer) has(data []byte, at uint64) bool {
 	old := compareBuffers.Get().(*[compareSize]byte)
 	defer compareBuffers.Put(old)
@@ -146,7 +149,7 @@ func (w *writer) has(data []byte, at uint64) bool {
 	return true
 }
 
-// hasZeroes is has for a range of zeroes.
+// hasZeroes reports whether the disk reads as zeroes from at to end.
 func (w *writer) hasZeroes(at, end uint64) bool {
 	for at < end {
 		start, n := w.to.NextData(at)

@@ -41,8 +41,9 @@ func (m *Manager) checkNoTest(name string) error {
 	return nil
 }
 
-// abandonTest is checkNoTest for a promotion or a removal. A test whose node is lost does not prevent those,
-// since it has copies of the volumes, and cannot be ended.
+// abandonTest fails if a failover test prevents a promotion or a removal. A
+// test on an unreachable node only causes a note: it uses its own copies of the
+// volumes, and could not be ended anyway.
 func (m *Manager) abandonTest(ctx context.Context, name string) (notes []string, err error) {
 	node := m.TestNode(name)
 	if node == "" || node == m.env.Self || m.env.Answers(ctx, node) {
@@ -106,7 +107,8 @@ func (h *held) test(ctx context.Context, x *instant, network string, t *task.Tas
 	return err
 }
 
-// clone copies the snapshots of an instant to some volumes.
+// clone copies the snapshots of an instant into new volumes with the given
+// names.
 func (h *held) clone(ctx context.Context, x *instant, volumes []string, t *task.Task) error {
 	var done uint64
 	for i, k := range x.Disks {

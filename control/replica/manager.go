@@ -175,7 +175,7 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	old, _ := m.find(name)
 	if old != nil {
 		s.Pool, s.VM = cmp.Or(s.Pool, old.Pool), cmp.Or(s.VM, old.VM)
-		// A client of release 0.3 leaves these out.
+		// Clients of release 0.3 omit these fields, so keep the stored values.
 		s.KeepLast, s.KeepHourly, s.KeepDaily = cmp.Or(s.KeepLast, old.KeepLast), cmp.Or(s.KeepHourly, old.KeepHourly), cmp.Or(s.KeepDaily, old.KeepDaily)
 		s.HoldAbove = cmp.Or(s.HoldAbove, old.HoldAbove)
 	}
@@ -190,7 +190,7 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	case m.hasVM(name):
 		return v1.Applied{}, errcode.Conflict.Suggest("there is a VM "+name+", and a promotion would need that name", remedy.RenameOrReverseReplica)
 	}
-	if _, _, err := m.reach(ctx, d); err != nil && old == nil { // the source of an old one may be gone for good
+	if _, _, err := m.reach(ctx, d); err != nil && old == nil { // allowed for an existing replica, whose source may be gone for good
 		return v1.Applied{}, err
 	}
 	if old == nil {
@@ -255,10 +255,12 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 
 func random(n int) string { return strings.ToLower(rand.Text()[:n]) }
 
-// isShared reports whether a pool, or that of a volume, is a cluster pool.
+// isShared reports whether name refers to a cluster pool. name is a pool or a
+// full volume name.
 func (m *Manager) isShared(name string) bool { return m.env.Node.Pools.ClusterPool(name) != nil }
 
-// hasSlabs reports whether a pool, or that of a volume, keeps snapshots within their volumes, which do not shrink.
+// hasSlabs reports whether a pool stores snapshots within their volumes, which
+// then cannot shrink. name is a pool or a full volume name.
 func (m *Manager) hasSlabs(name string) bool { return m.env.Node.Pools.SlabPool(name) != nil }
 
 func (m *Manager) networks() (names []string) {

@@ -22,18 +22,21 @@ type instant struct {
 	Text     string         `json:"text"`     // the source's definition
 	UUID     string         `json:"uuid,omitempty"`
 	MACs     []string       `json:"macs,omitempty"`
-	Firewall []string       `json:"firewall,omitempty"` // the groups that the VM has there by its tags
+	Firewall []string       `json:"firewall,omitempty"` // the firewall groups that apply through its tags at the source
 	NVRAM    []byte         `json:"nvram,omitempty"`
 	Disks    []disk         `json:"disks"`
 
-	// Number is that of its recovery point, and Others are the replica's other points. A partial one has neither.
+	// Number identifies the instant's recovery point, and Others lists the
+	// replica's other points. A partial instant has neither.
 	Number int     `json:"number,omitempty"`
 	Others []point `json:"others,omitempty"`
 	pointHold
-	// CompareFrom is the number of the first point after the last automatic hold. No sync is compared with an earlier one.
+	// CompareFrom is the number of the first point after the last automatic
+	// hold. No sync is compared with an earlier point.
 	CompareFrom int `json:"compare-from,omitempty"`
 
-	// Partial says that its sync was interrupted, and Confirmed that this was a resync.
+	// Partial means that the sync was interrupted. Confirmed means that it was
+	// a resync, which an administrator confirmed.
 	Partial   bool `json:"partial,omitempty"`
 	Confirmed bool `json:"confirmed,omitempty"`
 	// BaseOnly says that it lacks disks, and only saves the first sync after a reversal from copying all.
@@ -44,7 +47,8 @@ type instant struct {
 	manifest string // the volume, without its pool
 }
 
-// firstPoint is also the number of a manifest of release 0.3, which has none.
+// firstPoint is the number of the first recovery point. A manifest of release
+// 0.3 has no number, and gets this one.
 const firstPoint = 1
 
 // disk is a disk of an instant.
@@ -55,7 +59,7 @@ type disk struct {
 	Volume   string `json:"volume"`   // POOL/NAME
 	Snapshot string `json:"snapshot"` // of the volume, likewise
 
-	Done        uint64 `json:"done"` // bytes from the start that are those of this instant
+	Done        uint64 `json:"done"` // how many bytes, from the start, have this instant's content
 	Incremental bool   `json:"incremental,omitempty"`
 }
 

@@ -9,16 +9,20 @@ import (
 )
 
 const (
-	// maxAutomaticHolds bounds the space that the points take which syncs have held. The oldest stay, since the last
-	// good state precedes the first damage. The last hold is reserved for the loss of all disks together, so that a
-	// small one for swap cannot use them up.
+	// maxAutomaticHolds limits the number of points that syncs hold, and thus
+	// their space. Once it is reached, the existing holds stay, because the
+	// last good state precedes the first damage. The last hold is reserved for
+	// a loss across all disks, so that a small swap disk cannot use up all
+	// holds.
 	maxAutomaticHolds = 4
-	// gradualWindow is the age of the oldest point with which a sync is compared.
+	// gradualWindow is the maximum age of a point with which a sync is
+	// compared.
 	gradualWindow = 24 * time.Hour
 )
 
-// holdIfOverwritten holds one of some points if the next instant has lost much of its data, as after ransomware or
-// a wipe: the last point, or else the first of the past day.
+// holdIfOverwritten holds a recovery point if the next instant has overwritten
+// much of its data, as ransomware or a wipe would. It first compares next with
+// the latest point in all, and then with the earliest point of the past day.
 func (h *held) holdIfOverwritten(all []point, next *instant) {
 	next.CompareFrom = h.complete.CompareFrom
 	limit := uint64(valueOr(h.HoldAbove, v1.DefaultHoldAbove))
@@ -50,7 +54,8 @@ func (h *held) holdIfOverwritten(all []point, next *instant) {
 	}
 }
 
-// suddenLoss describes the first disk of a point of which the next instant lacks more than a percentage; else it is "".
+// suddenLoss returns a reason for holding p if next has overwritten more than
+// limit percent of the data on any one of its disks. Otherwise it returns "".
 func (h *held) suddenLoss(p *point, next *instant, limit uint64) string {
 	for _, k := range p.Disks {
 		if !h.isIntact(&k) {
@@ -70,8 +75,10 @@ func (h *held) suddenLoss(p *point, next *instant, limit uint64) string {
 	return ""
 }
 
-// gradualLoss is suddenLoss for an earlier point. It takes all disks together, since a small one for swap or logs
-// is rewritten within a day.
+// gradualLoss returns a reason for holding p if next has overwritten more than
+// limit percent of the data on all its disks together. Otherwise it returns "".
+// The disks are summed because a small disk for swap or logs is normally
+// rewritten within a day.
 func (h *held) gradualLoss(p *point, next *instant, limit uint64) string {
 	var allLost, allData uint64
 	for _, k := range p.Disks {
@@ -90,8 +97,9 @@ func (h *held) gradualLoss(p *point, next *instant, limit uint64) string {
 	return fmt.Sprintf("the later syncs have overwritten %.0f %% of its data", 100*float64(allLost)/float64(allData))
 }
 
-// overwritten returns how many bytes of a disk's data its successor, which may be nil, lacks, and how many it has
-// in all. It reads only the pool's maps.
+// overwritten returns how many bytes of data disk k has, and how many of them
+// differ in successor. If successor is nil, all are lost. It reads only the
+// pool's maps, not the data.
 func (m *Manager) overwritten(k disk, successor *disk) (lost, data uint64, err error) {
 	p, name, err := m.env.Node.Pools.Volume(k.Snapshot)
 	if err != nil {
@@ -99,7 +107,7 @@ func (m *Manager) overwritten(k disk, successor *disk) (lost, data uint64, err e
 	}
 	nextChange := func(at uint64) (start, length uint64) { return at, k.Size - at }
 	if successor != nil {
-		c, err := p.Compare(nameOf(successor.Snapshot), name) // in this order it covers what a shrink has cut off
+		c, err := p.Compare(nameOf(successor.Snapshot), name) // in this order, the comparison also covers what a shrink cut off
 		if err != nil {
 			return 0, 0, err
 		}
@@ -111,7 +119,7 @@ func (m *Manager) overwritten(k disk, successor *disk) (lost, data uint64, err e
 		return 0, 0, err
 	}
 	defer d.Close()
-	var from, to uint64 // the first change that may end behind at
+	var from, to uint64 // the first changed range that may end after at
 	for at, n := d.NextData(0); n > 0; at, n = d.NextData(at) {
 		data += n
 		for end := at + n; at < end; at = min(to, end) {

@@ -17,10 +17,12 @@ import (
 	"ringo/storage/pool"
 )
 
-// pointMark is in the names of the snapshots that a promotion leaves of the other recovery points.
+// pointMark is part of the names of the snapshots in which a promotion
+// preserves the other recovery points.
 const pointMark = "@point-"
 
-// point is a recovery point: a complete instant, as the newest manifest lists it.
+// point is a recovery point: a complete instant as it is listed in the newest
+// manifest.
 type point struct {
 	Number   int       `json:"number"`
 	Taken    time.Time `json:"taken"`
@@ -32,11 +34,13 @@ type point struct {
 // pointHold exempts a point from retention.
 type pointHold struct {
 	Held bool `json:"held,omitempty"`
-	// Reason is why a sync has held the point; empty if an administrator has.
+	// Reason says why a sync held the point. It is empty if an administrator
+	// did.
 	Reason string `json:"reason,omitempty"`
 }
 
-// points lists the recovery points of a complete instant, which may be nil, by their numbers.
+// points returns the recovery points of a complete instant, including its own,
+// sorted by number. x may be nil.
 func (x *instant) points() []point {
 	if x == nil || x.BaseOnly {
 		return nil
@@ -46,7 +50,8 @@ func (x *instant) points() []point {
 	return all
 }
 
-// newestNumber is that of the newest point of a complete instant; 0 if it has none.
+// newestNumber returns the number of the newest recovery point, or 0 if there
+// is none.
 func (x *instant) newestNumber() int {
 	if all := x.points(); len(all) > 0 {
 		return all[len(all)-1].Number
@@ -58,7 +63,8 @@ func errNoPoint(name string, number int) error {
 	return errcode.NotFound.Suggest(fmt.Sprintf("the replica %s has no recovery point %d", name, number), remedy.ListRecoveryPoints.For(name))
 }
 
-// at returns the instant of a recovery point, with all other points as its Others. 0 is the newest manifest's.
+// at returns the instant of a recovery point, with Others set to all other
+// points. Number 0 selects the point of the newest manifest.
 func (h *held) at(number int) (*instant, error) {
 	all := h.complete.points()
 	if len(all) == 0 {
@@ -84,7 +90,8 @@ func (h *held) at(number int) (*instant, error) {
 	return x, nil
 }
 
-// intactAt is at for a point whose disks are needed.
+// intactAt returns the instant of a recovery point like at, but fails if one of
+// its volumes or snapshots is missing.
 func (h *held) intactAt(number int) (*instant, error) {
 	x, err := h.at(number)
 	if k := x.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
@@ -93,8 +100,9 @@ func (h *held) intactAt(number int) (*instant, error) {
 	return x, err
 }
 
-// rewrite replaces the newest complete manifest by one with other points or holds, and deletes what has expired.
-// An interrupted sync keeps its progress.
+// rewrite commits x, a copy of the newest complete instant with different
+// points or holds, and deletes what has expired. A partial instant is committed
+// again after it, so an interrupted sync keeps its progress.
 func (h *held) rewrite(x instant) error {
 	partial := h.partial
 	err := h.commit(x)
@@ -107,8 +115,8 @@ func (h *held) rewrite(x instant) error {
 	return h.tidy(true, h.complete, h.partial)
 }
 
-// SetHold holds a recovery point, so that it does not expire, or releases it. Either ends the problem of a point
-// that a sync has held.
+// SetHold holds a recovery point so that it does not expire, or releases it.
+// Both clear the health problem that an automatic hold raises.
 func (m *Manager) SetHold(ctx context.Context, name string, number int, hold bool) error {
 	end, err := m.begin(ctx, name, interrupting)
 	if err != nil {
@@ -151,8 +159,9 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 	return err
 }
 
-// keepPoints turns the disks of the points other than a promoted one into plain snapshots of their volumes: all of
-// them, or only the held ones. So the choice of a wrong point loses no data. It may be repeated.
+// keepPoints turns the disks of the recovery points that were not promoted into
+// plain snapshots of their volumes. Promoting the wrong point thus loses no
+// data. Unless all is set, it keeps only the held points. It is safe to repeat.
 func (h *held) keepPoints(promoted *instant, all bool) (notes []string, err error) {
 	var kept []string
 	for _, p := range promoted.Others {
@@ -177,7 +186,9 @@ func (h *held) keepPoints(promoted *instant, all bool) (notes []string, err erro
 	return notes, h.tidy(true, &bare)
 }
 
-// keepDisk renames the snapshot of a point's disk, and returns its new name; "" if the promoted instant has its content.
+// keepDisk preserves the snapshot of a point's disk under a plain name, which
+// it returns. It returns "" if the snapshot is gone, or the promoted instant
+// has the same content.
 func (h *held) keepDisk(promoted *instant, p point, k disk) (string, error) {
 	store, volume, err := h.env.Node.Pools.Volume(k.Volume)
 	if err != nil {
@@ -202,13 +213,15 @@ func (h *held) keepDisk(promoted *instant, p point, k disk) (string, error) {
 			return "", err
 		}
 	}
-	if err := store.Delete(nameOf(k.Snapshot)); err != nil && !absent(err) { // now, since a pool has a limit of volumes
+	if err := store.Delete(nameOf(k.Snapshot)); err != nil && !absent(err) { // delete it now, because a pool can hold only so many volumes
 		return "", err
 	}
 	return full, nil
 }
 
-// holdAt is hold for a failover test or a promotion. A point that is named does not need the newest manifest.
+// holdAt locks a replica and loads its manifests for a failover test or a
+// promotion. A damaged newest manifest is tolerated if number selects an
+// earlier point.
 func (m *Manager) holdAt(d *definition, number int) (*held, error) {
 	h, err := m.acquire(d)
 	if err != nil {
@@ -228,8 +241,9 @@ func (m *Manager) holdAt(d *definition, number int) (*held, error) {
 	return h, nil
 }
 
-// listOrphans makes a point of each snapshot that only a damaged manifest names, so that a promotion keeps it: it
-// has the newest data. Such a point has no manifest.
+// listOrphans adds a point without a manifest for each snapshot that no
+// readable manifest names. These snapshots have the newest data, and a
+// promotion then keeps them.
 func (h *held) listOrphans() {
 	named := neededBy(h.Pool, h.complete, h.partial)
 	for _, p := range h.env.Node.Pools.Stores() {
@@ -243,7 +257,8 @@ func (h *held) listOrphans() {
 	}
 }
 
-// storedPoint is a point in the status. Its keys are short, since the replicated tables are small.
+// storedPoint is a recovery point in the stored status. Its JSON keys are
+// short, because space in the replicated tables is scarce.
 type storedPoint struct {
 	Number int   `json:"n"`
 	Taken  int64 `json:"t"` // in Unix seconds
@@ -259,7 +274,7 @@ func (s *storedStatus) setPoints(x *instant) {
 
 // listPoints describes the points, the newest first.
 func (s *storedStatus) listPoints() (all []v1.RecoveryPoint) {
-	if len(s.Points) == 0 && !s.Taken.IsZero() { // release 0.3 has stored the status
+	if len(s.Points) == 0 && !s.Taken.IsZero() { // the status was stored by release 0.3
 		return []v1.RecoveryPoint{{Number: firstPoint, Taken: s.Taken.UTC().Truncate(time.Second)}}
 	}
 	for _, p := range slices.Backward(s.Points) {

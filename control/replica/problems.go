@@ -17,8 +17,9 @@ func (m *Manager) Own() []v1.Replica {
 	})
 }
 
-// Problems names the replicas that do not protect their VMs, or wait for an administrator. Each cause has an object
-// of its own, so that an open alert hides no other.
+// Problems reports the replicas that do not protect their VMs, or that wait for
+// an administrator. Each cause has its own alert object, so that one open alert
+// does not hide another.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, r := range m.Own() {
 		add := func(severity health.Severity, part, format string, args ...any) {

@@ -171,7 +171,8 @@ func (h *held) makeVM(ctx context.Context, p *plan, x instant) error {
 	return err
 }
 
-// undoPromotion lets the syncs continue from the newest point.
+// undoPromotion clears the mark of a promotion, so that syncs continue from the
+// newest point.
 func (h *held) undoPromotion() error {
 	x, err := h.at(h.complete.newestNumber())
 	if err != nil {

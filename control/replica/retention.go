@@ -8,8 +8,9 @@ import (
 	"ringo/internal/release"
 )
 
-// crowdedPool is the number of volumes and snapshots from which a local pool gets no more recovery points. The
-// rest of its 1,024 is for syncs, promotions and VMs.
+// crowdedPool is the number of volumes and snapshots at which a plain pool gets
+// no additional recovery points. The remainder of its limit of 1,024 is left
+// for syncs, promotions and VMs.
 const crowdedPool = 850
 
 // retention says which recovery points a replica keeps.
@@ -26,9 +27,13 @@ func (d *definition) retention() retention {
 	return retention{valueOr(d.KeepLast, v1.DefaultKeepLast), valueOr(d.KeepHourly, v1.DefaultKeepHourly), valueOr(d.KeepDaily, v1.DefaultKeepDaily)}
 }
 
-// apply returns the points that stay beside the newest one, which is the last of all. An hour or a day (UTC) is
-// represented by its first point, so no number of syncs displaces that. Only periods with a point count, so
-// nothing expires while the source is away, or because the clock jumps.
+// apply returns the points to keep in addition to the newest, which is the last
+// element of all.
+//
+// Each hour and each UTC day is represented by its first point, so no number of
+// later syncs can displace that point. Only periods that have a point count.
+// Nothing therefore expires while the source is unreachable, or because the
+// clock jumps.
 func (r retention) apply(all []point) (others []point) {
 	keep := make([]bool, len(all))
 	for period, count := range map[time.Duration]int{time.Hour: r.hourly, 24 * time.Hour: r.daily} {
@@ -47,7 +52,8 @@ func (r retention) apply(all []point) (others []point) {
 	return others
 }
 
-// dropOne removes a point that is not held: the oldest if it is beyond the daily ones, and otherwise the newest.
+// dropOne removes one point that is not held. It takes the oldest if that is
+// older than the daily retention, and otherwise the newest.
 func (r retention) dropOne(others []point, now time.Time) []point {
 	var free []int
 	for i, p := range others {
@@ -68,17 +74,19 @@ func (r retention) dropOne(others []point, now time.Time) []point {
 // isCrowded reports whether the replica's pool is near its limit of volumes.
 func (h *held) isCrowded() bool { return !h.hasSlabs(h.Pool) && len(h.home.Volumes()) >= crowdedPool }
 
-// checkEarlierPoints fails while the node can go back to release 0.3, which deletes all points but the newest.
+// checkEarlierPoints fails while the node can still go back to release 0.3,
+// which would delete all points but the newest.
 func (m *Manager) checkEarlierPoints() error {
 	return m.env.Node.Level().Require(release.Level04, "keeping earlier recovery points")
 }
 
-// succeed makes an instant whose snapshots exist the successor of the complete one: it gets the next number, and
-// the points that stay.
+// succeed prepares x, whose snapshots already exist, to follow the current
+// complete instant. It gives x the next number, and the list of points that
+// remain.
 func (h *held) succeed(x *instant) {
 	all := h.complete.points()
 	x.Number = h.complete.newestNumber() + 1
-	if len(all) == 0 || len(all) == 1 && !all[0].Held && h.checkEarlierPoints() != nil { // a level deletes none that exist
+	if len(all) == 0 || len(all) == 1 && !all[0].Held && h.checkEarlierPoints() != nil { // a low level prevents new points, but deletes no existing ones
 		return
 	}
 	h.holdIfOverwritten(all, x)
@@ -89,7 +97,8 @@ func (h *held) succeed(x *instant) {
 	}
 }
 
-// expire applies a retention that was shortened. It needs no source, and frees space for the next sync.
+// expire applies a retention that has been shortened. It works without the
+// source, and frees space for the next sync.
 func (h *held) expire() error {
 	all := h.complete.points()
 	if len(all) == 0 {

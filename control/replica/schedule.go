@@ -30,8 +30,9 @@ type slot struct {
 	urgent    int                // the users that interrupt syncs
 	interrupt context.CancelFunc // ends the sync that is running; else nil
 
-	// failure is that of a sync that could not lock the replica. Other nodes do not learn of it: this
-	// one may be cut off, and its status out of date.
+	// failure is the error of a sync that could not lock the replica. It is not
+	// published to other nodes, because this node may be cut off and its status
+	// out of date.
 	failure string
 	failed  time.Time
 }
@@ -129,7 +130,7 @@ func (m *Manager) Run(ctx context.Context) {
 type scheduler struct {
 	*Manager
 	places  chan struct{} // has a token for each running sync
-	first   atomic.Int32  // those of them whose replicas have no complete copy
+	first   atomic.Int32  // how many of these syncs are a replica's first
 	running sync.WaitGroup
 }
 

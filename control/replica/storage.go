@@ -87,7 +87,7 @@ type held struct {
 // hold locks a replica, and reads its manifests. The caller has its slot, and calls unlock.
 func (m *Manager) hold(d *definition) (*held, error) { return m.holdAt(d, 0) }
 
-// acquire is hold without the manifests.
+// acquire locks a replica, without loading its manifests.
 func (m *Manager) acquire(d *definition) (*held, error) {
 	home, err := m.store(d.Pool)
 	if err != nil {
@@ -148,7 +148,8 @@ func (h *held) read(name string) (*instant, error) {
 	return x, nil
 }
 
-// load reads the newest manifests. After errDamaged, complete is the newest one that can be read.
+// load reads the newest complete and partial manifests. If it returns
+// errDamaged, h.complete is the newest complete manifest that could be read.
 func (h *held) load() (damaged error) {
 	for _, name := range h.manifests() {
 		switch x, err := h.read(name); {
@@ -253,7 +254,8 @@ func (h *held) revert(k *disk) error {
 	return p.Revert(pool.Pair{Volume: name, Snapshot: nameOf(k.Snapshot)})
 }
 
-// neededBy returns the volumes, snapshots and manifests of some instants, which may be nil, and of their other points.
+// neededBy returns the set of volumes, snapshots and manifests that the given
+// instants and their other points need. Instants may be nil.
 func neededBy(home string, instants ...*instant) map[string]bool {
 	needed := map[string]bool{}
 	for _, x := range instants {
@@ -270,8 +272,9 @@ func neededBy(home string, instants ...*instant) map[string]bool {
 	return needed
 }
 
-// tidy deletes all that some instants, which may be nil, and their other points do not need.
-// With disks, their volumes go to the trash.
+// tidy deletes the replica's snapshots and manifests that the instants in keep,
+// and their other points, do not need. With disks, it also moves unneeded disk
+// volumes to the trash. Instants may be nil.
 func (h *held) tidy(disks bool, keep ...*instant) error {
 	needed := neededBy(h.Pool, keep...)
 	var snapshots, volumes, manifests []string
@@ -318,8 +321,9 @@ func (h *held) tidy(disks bool, keep ...*instant) error {
 	return nil
 }
 
-// hasKeptSnapshot reports whether a snapshot that a reversal or a promotion has kept would go to the trash with a
-// volume, as those in a cluster pool do.
+// hasKeptSnapshot reports whether trashing a volume would also trash a snapshot
+// that a reversal or a promotion has preserved. That happens in pools that
+// store snapshots within their volumes.
 func (m *Manager) hasKeptSnapshot(full string) bool {
 	p, name, err := m.env.Node.Pools.Volume(full)
 	return err == nil && m.hasSlabs(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {

@@ -60,7 +60,8 @@ type syncing struct {
 	*held
 	source   *source
 	progress func(done, total uint64)
-	// confirmed says that an administrator allows full copies of disks without a common snapshot.
+	// confirmed means that an administrator allows full copies of disks that
+	// have no common snapshot.
 	confirmed bool
 
 	received   uint64
@@ -71,7 +72,7 @@ type syncing struct {
 // sync completes an interrupted sync, makes one of the present, and publishes the status.
 func (h *held) sync(ctx context.Context, confirmed bool, progress func(done, total uint64)) (notes []string, err error) {
 	s, status := &syncing{held: h, progress: progress, confirmed: confirmed}, h.storedStatus(h.definition)
-	if confirmed && status.NeedsResync { // now, since the copy may take days
+	if confirmed && status.NeedsResync { // clear it now, since the copy may take days
 		status.NeedsResync, status.Error = false, ""
 		h.setStatus(h.definition, status)
 	}

@@ -18,30 +18,33 @@ import (
 const (
 	// exchangeTimeout is how long another node may take, with the wait for its disk.
 	exchangeTimeout = 7 * time.Second
-	// retryTime is between two attempts to reach a node that lacks a change, and refusedTime the same for
-	// one whose version cannot take it.
+	// retryTime is the delay before a change is sent again to an unreachable
+	// node. refusedTime is the delay for a node whose release refuses the
+	// change.
 	retryTime   = 2 * time.Second
 	refusedTime = time.Minute
 )
 
-// Peers sends the changes of some state to each other member of a cluster: after the node's start and
-// after each change, until that has worked. Any goroutine may use it.
+// Peers keeps some state in sync with the other members of a cluster. It
+// exchanges the state with each member after this node starts and after each
+// change, and retries until that succeeds. It is safe for concurrent use.
 type Peers struct {
 	Members func() []string // the other nodes
-	Version func() uint64   // of the state; it grows with each change
-	// Exchange sends a node what it may lack, merges its answer, and returns the version that it has sent.
+	Version func() uint64   // the state's version, which grows with each change
+	// Exchange sends a node the changes that it may lack, and merges its
+	// answer. It returns the version that it sent.
 	Exchange func(ctx context.Context, node string, known Progress) (version uint64, warnings []string, err error)
-	// Refusal is the warning about a node that refuses an exchange.
+	// Refusal returns the warning for a node that refuses an exchange.
 	Refusal func(node string) string
 
 	mu  sync.Mutex // guards all and its records
 	all map[string]*peer
 }
 
-// Progress is what another node is known to have.
+// Progress records how much of the state another node is known to have.
 type Progress struct {
 	Version  uint64
-	Answered bool // since this node's start
+	Answered bool // the node has answered since this node started
 }
 
 type peer struct {
@@ -66,8 +69,9 @@ func (s *Peers) Run(ctx context.Context) {
 	}
 }
 
-// Publish sends the changes to all nodes that answer, while save stores them. It returns the warnings
-// of save, and those about the other nodes.
+// Publish sends the changes to all other nodes, and concurrently calls save to
+// store them. It returns the warnings of save, followed by the warnings about
+// other nodes.
 func (s *Peers) Publish(ctx context.Context, save func() []string) []string {
 	all := s.current()
 	warnings := make([][]string, 1+len(all))
@@ -80,7 +84,8 @@ func (s *Peers) Publish(ctx context.Context, save func() []string) []string {
 	return slices.Concat(warnings...)
 }
 
-// heard reports whether another member has answered, if there is any.
+// heard reports whether any other member has answered. It is true if there are
+// no other members.
 func (s *Peers) heard() (yes bool) {
 	all := slices.Collect(maps.Values(s.current()))
 	s.update(func() { yes = len(all) == 0 || slices.ContainsFunc(all, func(p *peer) bool { return p.Answered }) })
@@ -106,7 +111,8 @@ func (s *Peers) exchange(ctx context.Context, node string, p *peer) (warnings []
 	return warnings
 }
 
-// current returns the records of the members, and forgets all others.
+// current returns the records of the current members, and drops the records of
+// former ones.
 func (s *Peers) current() map[string]*peer {
 	members := s.Members()
 	s.mu.Lock()

@@ -46,8 +46,9 @@ func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []s
 	return t.tables.peers.Publish(ctx, t.tables.save), nil
 }
 
-// SetLater is Set without the wait: the value is stored and sent within seconds. It is for a node's own
-// records, and leaves a quarter of the room to Set: a user must be able to store the secret that ends their errors.
+// SetLater sets a value without waiting; it is stored and sent within seconds.
+// SetLater is meant for a node's own records. It leaves a quarter of the space
+// free for Set, so that such records never keep a user from storing a secret.
 func (t Table) SetLater(name string, value []byte) error { return t.set(name, value, true) }
 
 func (t Table) set(name string, value []byte, routine bool) error {
@@ -63,7 +64,8 @@ func (t Table) Delete(ctx context.Context, name string) (warnings []string) {
 	return t.tables.peers.Publish(ctx, t.tables.save)
 }
 
-// DeleteLater is Delete without the wait.
+// DeleteLater deletes a value without waiting for the deletion to be stored and
+// sent.
 func (t Table) DeleteLater(name string) {
 	_ = t.tables.change(key{t.name, name}, nil, true) // a deletion always fits
 }

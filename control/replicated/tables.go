@@ -43,14 +43,15 @@ type Entry struct {
 	Table string `json:"table"`
 	Name  string `json:"name"`
 	Value []byte `json:"value"` // nil: deleted
-	// Stamp is the time of the change in Unix milliseconds, and above that of the entry that it replaces.
+	// Stamp is the time of the change in Unix milliseconds. It is always
+	// greater than the Stamp of the entry that it replaces.
 	Stamp int64  `json:"stamp"`
 	Node  string `json:"node"`
 
 	sequence uint64 // of this node's changes
 }
 
-// size is about that in JSON.
+// size estimates the entry's size in JSON.
 func (e *Entry) size() int { return 64 + len(e.Table) + len(e.Name) + len(e.Node) + len(e.Value)*4/3 }
 
 func (e *Entry) replaces(o *Entry) bool {

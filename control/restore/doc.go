@@ -1,2 +1,3 @@
-// Package restore makes VMs of backups, and boots copies to test them.
+// Package restore restores VMs from backups, and tests backups by booting
+// copies of them.
 package restore

@@ -32,7 +32,7 @@ import (
 	"ringo/storage/sparse"
 )
 
-// Manager makes VMs of backups: from a target, or from a folder that a client has.
+// Manager restores VMs from backups on a target, or in a folder on a client.
 type Manager struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
@@ -54,8 +54,8 @@ type restoring struct {
 	backup   *backup.Backup
 	plan     *backup.Plan
 	protect  *v1.Protect // nil for a local VM
-	effects  []string    // what becomes of the volumes of a replaced VM
-	keepTags bool        // of a replaced VM
+	effects  []string    // notes on what happens to a replaced VM's volumes
+	keepTags bool        // keep the tags of the VM that is replaced
 }
 
 // diskCopier passes the data of a backup's disk to write, in ascending order.
@@ -104,7 +104,7 @@ func (r *restoring) prepare(ctx context.Context, u users.User, to backup.Target,
 	cluster, _ := r.Overview.Get(ctx, u) // it is empty outside a cluster
 	i := slices.IndexFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == to.Name })
 	switch here := r.Editor.CheckNameFree(to.Name) != nil || r.VMs.HAVM(to.Name) != nil; {
-	case !to.Replace && len(to.Disks) > 0: // it makes no VM
+	case !to.Replace && len(to.Disks) > 0: // restoring single disks creates no VM
 	case !to.Replace && (here || i >= 0):
 		return fault.Field("name", "there is a VM %s already; choose another name, or replace that one", to.Name)
 	case !here && i >= 0:
@@ -161,7 +161,8 @@ func (r *restoring) fit() error {
 	return err
 }
 
-// noteLostGroups warns of the firewall groups that the VM which is replaced has, and its backup lacks.
+// noteLostGroups adds a note for each firewall group that applies to the VM
+// being replaced, but would not apply after the restore.
 func (r *restoring) noteLostGroups(present []byte) {
 	b := r.Node.Config.Bundle()
 	now, then := b.SkimVM(present), b.SkimVM([]byte(r.plan.Text))
@@ -299,7 +300,8 @@ func (s *Manager) FromTarget(ctx context.Context, u users.User, target string, q
 	})
 }
 
-// Plan is FromTarget without the task.
+// Plan checks a restore as FromTarget does, and describes its result without
+// starting it.
 func (s *Manager) Plan(ctx context.Context, u users.User, target string, q v1.TargetRestore) (v1.RestorePlan, error) {
 	r, err := s.prepareFromTarget(ctx, u, target, q)
 	if err != nil {

@@ -46,9 +46,9 @@ type Tester struct {
 	Tasks     *task.Manager
 	Scheduler *backupjob.Scheduler
 	Restores  *Manager
-	Copies    replicated.Table // a testCopy by the name of each VM that is still to be removed
+	Copies    replicated.Table // a testCopy for each test VM not yet removed, by VM name
 
-	running sync.Map // by the names in Copies
+	running sync.Map // the names in Copies whose test is running
 }
 
 type testCopy struct {
@@ -56,7 +56,7 @@ type testCopy struct {
 	Volumes []string `json:"volumes"`
 }
 
-// IsCopy reports whether a VM belongs to a test.
+// IsCopy reports whether a VM is the temporary copy of a backup test.
 func (s *Tester) IsCopy(name string) bool {
 	_, ok := s.Copies.Get(name)
 	return ok
@@ -67,12 +67,14 @@ func (s *Tester) Start(ctx context.Context, u users.User, target string, q v1.Ba
 	return s.start(ctx, u, u.Name, "", target, q, func(error) {})
 }
 
-// StartForJob is Start for a job, whose tasks have no user. ended gets the outcome.
+// StartForJob starts the test of a backup for a backup job. The task belongs to
+// no user. ended is called with the outcome.
 func (s *Tester) StartForJob(ctx context.Context, j *bundle.BackupJob, id string, ended func(error)) (*task.Task, error) {
 	return s.start(ctx, s.Cluster.SystemUser(), "", "backup job "+j.Name+": ", j.Target, v1.BackupTest{Backup: id, Pool: j.TestPool}, ended)
 }
 
-// start runs a test with the rights of u, as a task of owner whose title begins with prefix.
+// start starts a test with the rights of u. The task belongs to owner, and its
+// title begins with prefix.
 func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target string, q v1.BackupTest, ended func(error)) (*task.Task, error) {
 	b, err := s.Restores.Targets.FindVM(ctx, target, q.Backup)
 	if err != nil {
@@ -87,7 +89,7 @@ func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target 
 		return nil, err
 	}
 	return s.Tasks.OfVM(b.Name).StartReserving(owner, prefix+"test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
-		err := errdefs.ErrInternal // after a panic
+		err := errdefs.ErrInternal // what ended gets if run panics
 		defer func() { ended(err) }()
 		if err = s.run(ctx, t, r, target, q); err == nil {
 			s.Scheduler.Tested(target, b.ID, nil)
@@ -170,7 +172,8 @@ func (s *Tester) remove(name string, c testCopy) error {
 	return nil
 }
 
-// Sweep removes the copies of tests that were interrupted, until ctx ends.
+// Sweep periodically removes the copies that interrupted tests have left, until
+// ctx ends.
 func (s *Tester) Sweep(ctx context.Context) {
 	for wait.Sleep(ctx, sweepInterval) {
 		for name := range s.Copies.All() {

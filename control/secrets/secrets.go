@@ -19,8 +19,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// Manager has the passwords and keys with which the nodes reach other servers. Users write them, and only
-// the node reads them.
+// Manager stores the passwords and keys with which the nodes reach other
+// servers. Users can write them, but only the node can read them.
 type Manager struct {
 	Events *event.Feed
 	Table  replicated.Table
@@ -33,7 +33,8 @@ type storedSecret struct {
 	Value string `json:"value"`
 }
 
-// AddUsers registers, before the first request, functions that name what needs a secret, such as "backup target nas".
+// AddUsers registers functions that name the users of a secret, such as "backup
+// target nas". It must be called before the first request.
 func (s *Manager) AddUsers(needs ...func(secret string) []string) {
 	s.needs = append(s.needs, needs...)
 }

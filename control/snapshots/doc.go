@@ -1,2 +1,3 @@
-// Package snapshots has the operations on snapshots and clones of VMs.
+// Package snapshots takes, reverts and deletes snapshots of VMs, and clones
+// VMs.
 package snapshots

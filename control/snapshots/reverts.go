@@ -42,7 +42,7 @@ func (r *reverts) forget(vm string) {
 	}
 }
 
-// Renamed notes the new name of a VM.
+// Renamed moves the record of a VM's last revert to the VM's new name.
 func (s *Manager) Renamed(from, to string) {
 	r := &s.reverts
 	r.forget(to)

@@ -21,7 +21,7 @@ import (
 	"ringo/node/vm"
 )
 
-// Manager has the operations on snapshots and clones.
+// Manager takes, reverts and deletes snapshots, and clones VMs.
 type Manager struct {
 	Node   *node.Node
 	Events *event.Feed
@@ -30,7 +30,8 @@ type Manager struct {
 	reverts reverts
 }
 
-// KeepRevertsIn sets the table of the VMs' last reverts. A node without keys has none.
+// KeepRevertsIn sets the table that records each VM's last revert. A node
+// without keys has no such table.
 func (s *Manager) KeepRevertsIn(t replicated.Table) { s.reverts.table.Store(&t) }
 
 // List returns a VM's snapshots, the oldest first.
@@ -69,7 +70,8 @@ func (s *Manager) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *
 	return s.Node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Keep: keep, Progress: progress, Quota: q})
 }
 
-// quotaOf returns the limits of a user's snapshots. tags returns those of a VM.
+// quotaOf returns the quota for a user's snapshots, or nil for an
+// administrator. tags returns the tags of a VM.
 func quotaOf(u users.User, tags func(vm string) []string) *snapshot.Quota {
 	switch {
 	case u.Role == v1.RoleAdminister:
@@ -85,7 +87,7 @@ func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags 
 	if err := s.Node.Snapshots.Check(vmName, n.Name, n.DisksOnly); err != nil {
 		return nil, err
 	}
-	if n.Keep > 0 { // an earlier release would keep it
+	if n.Keep > 0 { // an earlier release would ignore the expiry
 		if err := s.Node.Pools.Level().Require(release.Level04, "the expiry of a snapshot"); err != nil {
 			return nil, err
 		}
@@ -103,7 +105,8 @@ func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags 
 	})
 }
 
-// leftOut has a line for each disk that a snapshot lacks, and one if that has cost it the memory that was wanted.
+// leftOut returns a line for each disk that a snapshot omits. If wanted is set,
+// it adds a line when the snapshot therefore has no memory either.
 func (s *Manager) leftOut(vmName, name, prefix string, wanted bool) string {
 	var lines []string
 	all, _ := s.Node.Snapshots.List(vmName) // the VM may be deleted by now
@@ -158,10 +161,11 @@ func (s *Manager) Delete(vmName, name string) error {
 	return err
 }
 
-// NoAutostart is in the result of a task that has made a copy of a VM.
+// NoAutostart is the note in a task's result that a VM's copy has autostart
+// turned off.
 const NoAutostart = "it does not start with the node until autostart is turned on, since its original may run"
 
-// CloneResult is the result of a task that has made a clone.
+// CloneResult returns the result text of a task that has made a clone.
 func CloneResult(c *snapshot.Clone, noAutostart bool) string {
 	lines := slices.Clone(c.Notes())
 	if noAutostart {
@@ -170,10 +174,11 @@ func CloneResult(c *snapshot.Clone, noAutostart bool) string {
 	return strings.Join(lines, "\n")
 }
 
-// AfterClone is a further step in the task of a clone, which has these volumes.
+// AfterClone is an additional step at the end of a clone's task. volumes lists
+// the clone's volumes.
 type AfterClone func(ctx context.Context, t *task.Task, volumes []string) error
 
-// StartClone copies a VM and its volumes in a task. then may be nil.
+// StartClone starts a task that copies a VM and its volumes. then may be nil.
 func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone, then AfterClone) (*task.Task, error) {
 	c, err := s.Node.Snapshots.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked, Decrypt: to.Decrypt})
 	if err != nil {

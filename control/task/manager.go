@@ -30,7 +30,7 @@ type Func func(ctx context.Context, t *Task) error
 
 // Manager holds the tasks of a node. A task outlives the request that started it.
 type Manager struct {
-	Starter // of the tasks that concern no single VM
+	Starter // starts the tasks that concern no single VM
 	// Ended, if it is set before the first task, is told of each end. It must not wait.
 	Ended func(v1.Task)
 
@@ -74,7 +74,8 @@ func (s Starter) Start(user, what string, total uint64, do Func) (*Task, error) 
 	return s.manager.start(user, s.vm, what, total, do)
 }
 
-// StartReserving is Start for work that needs more host memory than other tasks.
+// StartReserving starts a task like Start, and reserves bytes of additional
+// host memory while it runs.
 func (s Starter) StartReserving(user, what string, bytes uint64, do Func) (*Task, error) {
 	if err := fault.Reserve(s.manager.heap, bytes, "the task"); err != nil {
 		return nil, err
@@ -89,7 +90,8 @@ func (s Starter) StartReserving(user, what string, bytes uint64, do Func) (*Task
 	return t, err
 }
 
-// ForceStart is Start for work that frees memory: outgoing migration and power-off.
+// ForceStart starts a task even if host memory is short. It is for work that
+// frees memory, such as an outgoing migration or a power-off.
 func (s Starter) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
 	s.manager.heap.Force(taskBytes)
 	return s.manager.start(user, s.vm, what, total, do)

@@ -43,7 +43,7 @@ func (t *Task) Status() v1.Task {
 	return t.v
 }
 
-// CountSteps says that the progress is not in bytes.
+// CountSteps marks the task's progress as counting steps rather than bytes.
 func (t *Task) CountSteps() {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
@@ -64,7 +64,8 @@ func (t *Task) Progress(done, total uint64) {
 	}
 }
 
-// SetStep says what the task does from now on. Its progress begins anew.
+// SetStep sets the description of the task's current step, and restarts its
+// progress with a new total.
 func (t *Task) SetStep(text string, total uint64) {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
@@ -129,7 +130,8 @@ func (t *Task) Track(ctx context.Context) func(io.Reader) io.Reader {
 	return func(r io.Reader) io.Reader { return Track(ctx, r, t.Status().Total, t.Progress) }
 }
 
-// Track is Task.Track for any receiver of the progress.
+// Track wraps r so that reads report their progress to a function, and fail
+// once ctx ends.
 func Track(ctx context.Context, r io.Reader, total uint64, progress func(done, total uint64)) io.Reader {
 	return &trackedReader{r: r, ctx: ctx, progress: progress, total: total}
 }

@@ -26,7 +26,8 @@ const (
 	defaultWindow = 5 * time.Minute
 )
 
-// Rules are the rules of a cluster, or of a node without one. Any goroutine may use them.
+// Rules holds the alert rules of a cluster, or of a single node. It is safe for
+// concurrent use.
 type Rules struct {
 	Node    *node.Node
 	Table   replicated.Table
@@ -35,7 +36,7 @@ type Rules struct {
 	Machine v1.Machine
 }
 
-// List returns the rules by name.
+// List returns the rules, sorted by name.
 func (r *Rules) List() (all []v1.AlertRule) {
 	for _, name := range slices.Sorted(maps.Keys(r.Table.All())) {
 		if x, ok := replicated.Decode[v1.AlertRule](r.Table, name); ok {
@@ -97,7 +98,8 @@ func (r *Rules) Delete(ctx context.Context, name string) (v1.Applied, error) {
 	return v1.Applied{Warnings: r.Table.Delete(context.WithoutCancel(ctx), name)}, nil
 }
 
-// Problems lists what exceeds a rule on this node.
+// Problems returns a problem for each VM, pool or node that exceeds a rule, as
+// seen from this node.
 func (r *Rules) Problems() (all []health.Problem) {
 	for _, x := range r.List() {
 		add := func(object, text string, cluster bool) {
@@ -129,7 +131,8 @@ func (r *Rules) Problems() (all []health.Problem) {
 	return all
 }
 
-// excess says how a VM, or for "" the node, has exceeded a rule; "" if it has not.
+// excess describes how a VM has exceeded a rule, or returns "" if it has not.
+// The VM name "" selects the node.
 func (r *Rules) excess(x v1.AlertRule, vm string, cpus int) string {
 	window := time.Duration(x.For) * time.Second
 	mean, ok := r.Meter.Mean(vm, window)

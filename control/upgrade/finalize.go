@@ -14,11 +14,12 @@ import (
 	"ringo/node"
 )
 
-// followTime is how long a finalization waits for the other nodes to take the new level, and followPoll how
-// often it asks them.
+// followTime is how long Finalize waits for the other nodes to reach the new
+// level. followPoll is how often it asks them.
 const followTime, followPoll = 15 * time.Second, 500 * time.Millisecond
 
-// begins has what each level turns on by itself, or allows beside its keys.
+// begins lists, for each level, what it turns on automatically or allows in
+// addition to its keys.
 var begins = map[release.Level][]string{
 	release.Level02: {"cluster pools, sites and the cluster's settings can be used"},
 	release.Level03: {"pools get partial extents", "the UEFI variables and TPMs of HA VMs move to cluster volumes"},
@@ -29,15 +30,17 @@ var begins = map[release.Level][]string{
 	},
 }
 
-// Finalizer raises the level.
+// Finalizer raises the release level of a node or its cluster, after which no
+// node can go back.
 type Finalizer struct {
 	Node   *node.Node
-	Member *member.Member // nil on a node that cannot be one
+	Member *member.Member // nil if the node cannot be in a cluster
 	// Cluster asks all members for their present state.
 	Cluster func(context.Context) (v1.Cluster, error)
 }
 
-// Finalize raises the level of the node, or of its cluster, to the newest. With dryRun it only checks that.
+// Finalize raises the level of the node, or of its cluster, to the newest. With
+// dryRun it only checks that this is possible.
 func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization, error) {
 	from := f.Node.Level()
 	x := v1.Finalization{From: from.String(), To: release.Newest.String()}
@@ -77,7 +80,8 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 	return x, err
 }
 
-// checkNoUpdate refuses to finalize while the cluster may be on its way back.
+// checkNoUpdate refuses to finalize during a rolling update, which might be
+// returning to the earlier release.
 func (f *Finalizer) checkNoUpdate(ctx context.Context) error {
 	c, err := f.Cluster(ctx)
 	if err == nil && c.Update != nil {
@@ -86,7 +90,8 @@ func (f *Finalizer) checkNoUpdate(ctx context.Context) error {
 	return err
 }
 
-// awaitMembers waits until the nodes that answer have the newest level, and returns all that do not.
+// awaitMembers waits up to followTime for all reachable nodes to reach the
+// newest level. It returns the nodes that have not, including unreachable ones.
 func (f *Finalizer) awaitMembers(ctx context.Context) (behind []string) {
 	for end := time.Now().Add(followTime); ; {
 		c, err := f.Cluster(ctx)

@@ -49,13 +49,14 @@ func (m *Manager) Import(ctx context.Context, d keys.Directory) (x keys.Exchange
 		news = differences(k.Directory, k.Merge(d))
 		return d, nil
 	})
-	if err := m.checkLevel(d); err != nil { // the key folder has changed already
+	if err := m.checkLevel(d); err != nil { // only warn: the key folder has already changed
 		done.Warnings = append(done.Warnings, err.Error())
 	}
 	return keys.Exchange{Changes: m.Changes(), Warnings: done.Warnings}, news
 }
 
-// checkLevel fails for users with something that a node of an earlier release would ignore.
+// checkLevel fails if the change gives a user a setting that nodes of an
+// earlier release would ignore, and the level still allows such nodes.
 func (m *Manager) checkLevel(change keys.Directory) error {
 	if !slices.ContainsFunc(change.Users, keys.User.IsNew) {
 		return nil

@@ -104,7 +104,7 @@ func (r *Registry) fits(d keys.Directory) bool {
 	return err == nil && uint64(len(text)) <= min(maxBytes, r.store.Capacity()/4)
 }
 
-// UserID returns the ID of the current user of a name, or "".
+// UserID returns the ID of the user who currently has a name, or "".
 func (r *Registry) UserID(name string) string {
 	if u := r.Keys().User(name); u != nil {
 		return u.ID
@@ -112,8 +112,8 @@ func (r *Registry) UserID(name string) string {
 	return ""
 }
 
-// Keyed turns the hash of something with secrets into a version against which no guess of
-// them can be tested.
+// Keyed turns a version that hashes secrets into an HMAC, so that a client
+// cannot use it to test guesses of those secrets.
 func (r *Registry) Keyed(version string) string {
 	h := hmac.New(sha256.New, r.Keys().Secret)
 	h.Write([]byte("version " + version))

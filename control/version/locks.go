@@ -42,5 +42,5 @@ func (s *Locks) Lock(key string) (unlock func()) {
 	}
 }
 
-// VM waits for the lock of a VM.
+// VM locks a VM, and returns the function that unlocks it.
 func (s *Locks) VM(name string) (unlock func()) { return s.Lock("vm " + name) }

@@ -12,8 +12,10 @@ import (
 	"ringo/node/vm"
 )
 
-// faultTolerance describes the protection of a VM; nil unless it is fault-tolerant and on. lost says why it has lost
-// its protection or cannot get it, and is empty during the first copy to a secondary.
+// faultTolerance describes a VM's protection. f is nil unless the VM is
+// fault-tolerant and on. lost says why the VM has lost its protection or cannot
+// get it. It is empty during the first copy to a secondary, which is no
+// problem.
 func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	if !v.Latest().FaultTolerant || !vm.IsOn(v.Machine().State()) {
 		return nil, ""
@@ -46,7 +48,8 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	return f, lost
 }
 
-// describeSecondaries shows the oldest secondary that can take over, or else the oldest.
+// describeSecondaries describes the oldest secondary that can take over, or
+// else the oldest one.
 func describeSecondaries(all []state.Secondary, streams map[string]ft.Stats) *v1.FaultTolerance {
 	f := &v1.FaultTolerance{State: v1.FTUnprotected}
 	for _, x := range all {
@@ -69,7 +72,8 @@ func describeSecondaries(all []state.Secondary, streams map[string]ft.Stats) *v1
 	return f
 }
 
-// Problems lists the fault-tolerant VMs that the loss of this node would restart.
+// Problems reports the fault-tolerant VMs that are unprotected, and would have
+// to restart if this node failed.
 func (s *Manager) Problems() (all []health.Problem) {
 	for _, v := range s.Node.VMs.List() {
 		if _, lost := s.faultTolerance(v); lost != "" {

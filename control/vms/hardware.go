@@ -90,7 +90,7 @@ func (s *Manager) StartDiskMove(u users.User, name string, disk int, to v1.DiskM
 	return s.startMove(u, name, fmt.Sprintf("move disk %d of VM %s to %s", disk, name, m.To.Source()), m)
 }
 
-// StartStorageMove moves all volumes of a VM to a pool, in a task.
+// StartStorageMove starts a task that moves all volumes of a VM to a pool.
 func (s *Manager) StartStorageMove(u users.User, name string, to v1.StorageMove, pre version.Precondition) (*task.Task, error) {
 	defer s.Locks.VM(name)()
 	if _, err := s.FindChecked(name, pre); err != nil {

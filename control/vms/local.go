@@ -11,7 +11,7 @@ import (
 	"ringo/node/vm"
 )
 
-// Local has the operations on VMs that need neither keys nor a cluster.
+// Local provides the operations on VMs that need neither keys nor a cluster.
 type Local struct {
 	Node   *node.Node
 	Locks  *version.Locks
@@ -39,8 +39,8 @@ func pause(v *vm.VM) error {
 	return v.Pause(ctx)
 }
 
-// Act applies one of v1's actions to a VM on this node. Unlike package power it does not involve the
-// cluster, so it stops an HA VM without quorum too.
+// Act applies a power action to a VM on this node. Unlike package power, it
+// bypasses the cluster, so it can stop an HA VM even without quorum.
 func (l *Local) Act(name, action string) error {
 	defer l.Locks.VM(name)()
 	v, err := l.Node.VMs.Find(name)

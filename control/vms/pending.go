@@ -125,7 +125,7 @@ func bySlot(list any, first int) map[int]*listEntry {
 	return all
 }
 
-// SizeKeys have numbers of bytes.
+// SizeKeys are the keys whose values are numbers of bytes.
 var SizeKeys = []string{"memory", "memory-min", "memory-max", "console.scrollback", "ram", "rate"}
 
 // valueText writes the value of a key as ringo.yaml has it.

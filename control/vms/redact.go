@@ -10,10 +10,11 @@ import (
 // hold passwords.
 var guestSecrets = []string{"password", "user-data", "meta-data", "network-config"}
 
-// unattendKey is hidden likewise.
+// unattendKey is the key of the Windows answer file, which is also hidden as a
+// secret.
 const unattendKey = "unattend"
 
-// Redact is a VM without the secrets of its guest.
+// Redact returns v with the secrets of its guest hidden.
 func Redact(v v1.VM) v1.VM {
 	hide := func(d v1.Definition) v1.Definition {
 		if d.CloudInit != nil {

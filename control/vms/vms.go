@@ -50,7 +50,7 @@ func (s *Manager) Find(name string) (v1.VM, error) {
 	return s.Describe(v), nil
 }
 
-// FindChecked is Find with a precondition on the VM's version.
+// FindChecked returns a VM like Find, and checks a precondition on its version.
 func (s *Manager) FindChecked(name string, pre version.Precondition) (v1.VM, error) {
 	x, err := s.Find(name)
 	if err != nil {
@@ -72,7 +72,7 @@ func (s *Manager) ClusterTags(name string) []string {
 	if s.Cluster.Member == nil {
 		return nil
 	}
-	if v := s.Cluster.Member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // saves parsing most
+	if v := s.Cluster.Member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // avoids parsing most definitions
 		if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
 			return d.Tags
 		}
@@ -80,24 +80,25 @@ func (s *Manager) ClusterTags(name string) []string {
 	return nil
 }
 
-// IsHATemplate reports whether the cluster has a template of a name.
+// IsHATemplate reports whether the named VM is a template in the cluster's
+// state.
 func (s *Manager) IsHATemplate(name string) bool {
 	return s.Cluster.Member != nil && s.Cluster.Member.IsTemplate(s.Cluster.Member.VM(name))
 }
 
-// Details is Find with the VM's counters.
+// Details returns a VM like Find, together with its counters.
 func (s *Manager) Details(name string) (v1.VMDetails, error) {
 	v, err := s.Node.VMs.Find(name)
 	if err != nil {
 		x, err := s.fromClusterState(name, err)
 		d := emptyDetails(x)
-		d.MissingCertificates, _ = s.missingCertificates(&x) // unknown is none
+		d.MissingCertificates, _ = s.missingCertificates(&x) // on an error, report none
 		return d, err
 	}
 	return s.withCounters(v, s.Describe(v)), nil
 }
 
-// StartClone copies a VM in a task.
+// StartClone checks the precondition, and starts a task that clones a VM.
 func (s *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition, then snapshots.AfterClone) (*task.Task, error) {
 	if _, err := s.FindChecked(name, pre); err != nil {
 		return nil, err
@@ -114,7 +115,8 @@ func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error)
 	return v, pre.Check(s.Describe(v).Version)
 }
 
-// CheckPlaced refuses an HA VM that is off and on no node, for an operation that needs it on one.
+// CheckPlaced fails for an HA VM that is off, and thus on no node. Operations
+// that need the VM on a node call it.
 func (s *Manager) CheckPlaced(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && !ha.On {
@@ -124,7 +126,8 @@ func (s *Manager) CheckPlaced(name string) error {
 	return nil
 }
 
-// CheckNotElsewhere refuses an HA VM that another node has. A request for it arrives here if it names this node.
+// CheckNotElsewhere fails for an HA VM that is on another node. A request for
+// such a VM gets here only if it explicitly names this node.
 func (s *Manager) CheckNotElsewhere(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && s.isOtherNode(ha.Owner) {
@@ -214,7 +217,8 @@ func (s *Manager) publish(v v1.VM) {
 	s.Events.PublishSecret("vm "+v.Name, v1.EventVM, v, Redact(v))
 }
 
-// IsRunning reports whether a VM is on here, or is an HA VM that is on anywhere or should be.
+// IsRunning reports whether a VM is on or about to restart on this node, or is
+// an HA VM that the cluster wants on.
 func (s *Manager) IsRunning(name string) bool {
 	v, err := s.Node.VMs.Find(name)
 	if err == nil {
@@ -229,7 +233,8 @@ func (s *Manager) IsRunning(name string) bool {
 	return ha != nil && ha.On
 }
 
-// HAVM returns the latest state of an HA VM; nil if the VM is not one.
+// HAVM returns the cluster's latest record of an HA VM, or nil if the VM is not
+// an HA VM.
 func (s *Manager) HAVM(name string) *state.VM {
 	if s.Cluster.Member == nil {
 		return nil

@@ -25,7 +25,8 @@ func (s *Manager) Describe(v *vm.VM) v1.VM {
 	return x
 }
 
-// withoutLoad is Describe without load and incompatible nodes.
+// withoutLoad converts a VM for the API, leaving out its load and the list of
+// incompatible nodes.
 func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
 	x := statusOf(v, st)
@@ -64,7 +65,9 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	return x
 }
 
-// describePending adds the next definition of a VM that is on, unless hot-added memory is all that differs.
+// describePending sets the next definition and the pending changes of a running
+// VM. It sets neither if the only difference is memory that has already been
+// hot-added.
 func describePending(x *v1.VM, v *vm.VM, next v1.Definition) {
 	added, why := v.Memory().Added()
 	if added {

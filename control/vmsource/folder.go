@@ -15,14 +15,15 @@ import (
 	"ringo/internal/limits"
 )
 
-// Folder is a share, or a folder on a PC. Its names are valid by fs.ValidPath, and none leads out of it.
+// Folder is a share, or a folder on a PC. File names must satisfy fs.ValidPath,
+// and cannot lead out of the folder.
 type Folder interface {
 	Files
-	// Names lists a folder in it.
+	// Names lists the entries of the subfolder dir.
 	Names(ctx context.Context, dir string) ([]string, error)
 }
 
-// inFolder is the common part of the sources that are files.
+// inFolder is the common part of all sources that consist of files in a Folder.
 type inFolder struct {
 	Folder
 	file, label string
@@ -30,10 +31,10 @@ type inFolder struct {
 
 func (s inFolder) String() string { return s.label }
 
-// stem is the name of the source's file without its extension.
+// stem returns the name of the source's file without its extension.
 func (s inFolder) stem() string { return strings.TrimSuffix(path.Base(s.file), path.Ext(s.file)) }
 
-// text reads the source's file.
+// text reads the source's file, up to limit bytes, and converts it to UTF-8.
 func (s inFolder) text(l *loader, limit uint64, toUTF8 func([]byte) ([]byte, error)) ([]byte, error) {
 	f, err := l.files.open(s.file)
 	if err != nil {
@@ -49,16 +50,17 @@ func (s inFolder) text(l *loader, limit uint64, toUTF8 func([]byte) ([]byte, err
 	return toUTF8(text)
 }
 
-// near finds a file whose name may differ in case or in its accents' encoding; "" if there is none.
+// near finds a file even if its name differs in case or in the encoding of
+// accents. It returns the actual name, or "" if there is no such file.
 func (s inFolder) near(ctx context.Context, name string) (found string) {
 	if !fs.ValidPath(name) {
 		return ""
 	}
-	if _, _, err := s.Open(ctx, name); err == nil && path.Dir(name) != "." { // the folders above it may be large
+	if _, _, err := s.Open(ctx, name); err == nil && path.Dir(name) != "." { // avoid listing the parent folders, which may be large
 		return name
 	}
 	for part := range strings.SplitSeq(name, "/") {
-		names, _ := s.Names(ctx, path.Clean(found)) // what cannot be listed has no such file
+		names, _ := s.Names(ctx, path.Clean(found)) // an unreadable folder counts as empty
 		i := slices.Index(names, part)
 		if i < 0 {
 			i = slices.IndexFunc(names, func(n string) bool { return bundle.SameLetters(n, part) })
@@ -71,7 +73,8 @@ func (s inFolder) near(ctx context.Context, name string) (found string) {
 	return found
 }
 
-// hasExtension does not count the files in which macOS keeps attributes.
+// hasExtension reports whether a name has one of the extensions. It ignores the
+// ._ files in which macOS stores attributes.
 func hasExtension(name string, extensions ...string) bool {
 	return slices.Contains(extensions, strings.ToLower(path.Ext(name))) && !strings.HasPrefix(path.Base(name), "._")
 }
@@ -80,10 +83,11 @@ func withExtension(names []string, extensions ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !hasExtension(n, extensions...) })
 }
 
-// IsVMX reports whether a name is that of a .vmx file, or of the .vmtx file of a template.
+// IsVMX reports whether name is a .vmx file, or a template's .vmtx file.
 func IsVMX(name string) bool { return hasExtension(name, ".vmx", ".vmtx") }
 
-// VMXFiles returns the .vmx files among some names, or else the templates.
+// VMXFiles returns the .vmx files among names. If there are none, it returns
+// the .vmtx files.
 func VMXFiles(names []string) []string {
 	if found := withExtension(names, ".vmx"); len(found) > 0 {
 		return found
@@ -91,7 +95,8 @@ func VMXFiles(names []string) []string {
 	return withExtension(names, ".vmtx")
 }
 
-// Find returns the VM that a file or a folder of a share stands for.
+// Find returns the source for a file or folder on a share. It recognizes the
+// hypervisor by the file names.
 func Find(ctx context.Context, share Folder, name, label string) (Source, error) {
 	if !fs.ValidPath(name) {
 		return nil, errors.New("the path has . or .. in it, or an empty name")

@@ -15,24 +15,26 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// hyperVImages are the extensions of disks, those of checkpoints first.
+// hyperVImages are the extensions of Hyper-V's disk files. The extensions of
+// checkpoints come first.
 var hyperVImages = []string{".avhdx", ".avhd", ".vhdx", ".vhd"}
 
-// hyperV is a VM of which only the disks are known, since Hyper-V's .vmcx files are not documented.
+// hyperV is a Hyper-V VM. Only its disks are read, because the format of .vmcx
+// files is not documented.
 type hyperV struct {
 	inFolder
 	dir     string // of the disks
 	pattern string // a file's name, which may have wildcards; "" for all
 }
 
-// What a VM of Hyper-V gets unless the user says otherwise.
+// The defaults for a Hyper-V VM, whose own settings are unknown.
 const (
 	hyperVCPUs    = 2
 	hyperVMemory  = 2 << 30
 	hyperVNetwork = "switch"
 )
 
-// leaf is the newest image of a disk.
+// leaf is the newest image in a disk's chain.
 type leaf struct {
 	vmimport.Drive
 	partitions
@@ -66,7 +68,7 @@ func (s *hyperV) read(l *loader) error {
 	return nil
 }
 
-// guess sets what the boot disk tells.
+// guess derives the VM's name, OS and firmware from its boot disk.
 func (s *hyperV) guess(l *loader, boot leaf) {
 	if s.pattern != "" || l.Name == "." {
 		l.Name = inFolder{file: boot.base}.stem()
@@ -83,14 +85,16 @@ func (s *hyperV) guess(l *loader, boot leaf) {
 	}
 }
 
-// leaves returns the chosen images that are no parent of another chosen one.
+// leaves returns the images that match s.pattern and are not the parent of
+// another matching image. An image gets an obstacle if it has a checkpoint that
+// does not match, since its content is then out of date.
 func (s *hyperV) leaves(l *loader) (all []leaf, err error) {
 	names, err := s.Names(l.ctx, s.dir)
 	if err != nil {
 		return nil, err
 	}
 	exact := slices.Contains(names, s.pattern)
-	var others []string // checkpoints that are not chosen
+	var others []string // checkpoints that do not match the pattern
 	parents := map[string]bool{}
 	for _, extension := range hyperVImages {
 		for _, name := range withExtension(names, extension) {
@@ -122,15 +126,18 @@ func (s *hyperV) leaves(l *loader) (all []leaf, err error) {
 	return all, nil
 }
 
-// checkpointID is what Hyper-V adds to the name of a disk.
+// checkpointID matches the suffix that Hyper-V appends to a disk's name for a
+// checkpoint.
 var checkpointID = lazyregexp.New(`_[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$`)
 
-// diskName is the part of a file's name that a disk shares with its checkpoints.
+// diskName returns the part of a file name that a disk shares with its
+// checkpoints.
 func diskName(file string) string {
 	return checkpointID.ReplaceAllString(strings.TrimSuffix(file, path.Ext(file)), "")
 }
 
-// inspect reads the headers of an image, and marks its parents. An error shows when the drive is opened.
+// inspect reads an image's headers, and adds its parents to parents. It ignores
+// errors, which resurface when the drive is opened.
 func (s *hyperV) inspect(l *loader, name string, parents map[string]bool) leaf {
 	x := leaf{Drive: vmimport.Drive{Slot: name, Name: name, Path: path.Join(s.dir, name), Format: diskimage.FormatOf(name), Bus: bundle.BusSATA}}
 	chain, err := l.files.tree(x.Drive, io.Discard).Follow(x.Path, x.Format, "")
@@ -145,7 +152,7 @@ func (s *hyperV) inspect(l *loader, name string, parents map[string]bool) leaf {
 	return x
 }
 
-// partitions is what a partition table shows.
+// partitions says which kinds of partition a disk's partition table contains.
 type partitions struct{ efi, active, windows bool }
 
 func (p partitions) rank() int {

@@ -11,7 +11,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// proxmoxVM is a configuration of Proxmox VE in or below the folder of a storage, or beside copies of its disks.
+// proxmoxVM is a Proxmox VE configuration file. It lies in or below a storage's
+// folder, or beside copies of its disks.
 type proxmoxVM struct{ inFolder }
 
 func (s *proxmoxVM) read(l *loader) error {
@@ -31,7 +32,8 @@ func (s *proxmoxVM) read(l *loader) error {
 
 const mustBeOff = "the files do not show whether the VM runs; it must be off, and the import fails if a disk is written to meanwhile"
 
-// find looks beside the configuration, and for a path also in the folders above.
+// find returns the first of the named files that exists, or "". It looks beside
+// the configuration, and for names with a directory also in the parent folders.
 func (s *proxmoxVM) find(l *loader, names []string) string {
 	for dir, own := path.Dir(s.file), true; l.ctx.Err() == nil; dir, own = path.Dir(dir), false {
 		for _, name := range names {
@@ -39,7 +41,7 @@ func (s *proxmoxVM) find(l *loader, names []string) string {
 				continue
 			}
 			if _, err := l.files.open(path.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
-				return path.Join(dir, name) // any other error is the drive's obstacle
+				return path.Join(dir, name) // any other error later becomes the drive's obstacle
 			}
 		}
 		if dir == "." {

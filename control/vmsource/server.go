@@ -14,16 +14,17 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Server is a VM on a vSphere server. The name of a file is its datastore and its path.
+// Server is a source VM on a vSphere server. Its files are named
+// DATASTORE/PATH.
 type Server struct {
 	Session *vsphere.Session
 	Host    string
 	Entry   vsphere.Entry
-	// Shutdown says that the user lets the import shut the guest down, and Warm that it copies a VM that runs.
-	// Without both, a running VM has an obstacle.
+	// Shutdown allows the import to shut the guest down. Warm allows it to copy
+	// a running VM. If neither is set, a running VM cannot be imported.
 	Shutdown, Warm bool
 
-	active atomic.Pointer[vsphere.File] // the only one with a request
+	active atomic.Pointer[vsphere.File] // the only file that may have an open request
 }
 
 func (s *Server) String() string { return path.Base(s.Entry.Path) }
@@ -47,10 +48,10 @@ func (s *Server) read(l *loader) error {
 	return nil
 }
 
-// SnapshotPrefix begins the names of the snapshots that imports take.
+// SnapshotPrefix is the prefix of the names of the snapshots that imports take.
 const SnapshotPrefix = "ringo-import-"
 
-// IsOwnSnapshot reports whether an import has taken a snapshot.
+// IsOwnSnapshot reports whether a snapshot was taken by an import.
 func IsOwnSnapshot(name string) bool { return strings.HasPrefix(name, SnapshotPrefix) }
 
 func (s *Server) judgeRunning(vm *vsphere.VM) {

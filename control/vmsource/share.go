@@ -11,15 +11,15 @@ import (
 	"ringo/storage/share"
 )
 
-// readAhead is how much of a file is read at once while the reads follow each other.
+// readAhead is how much of a file is read at once during sequential reads.
 const readAhead = 1 << 20
 
-// Share is a Folder on a NAS. One goroutine at a time may use it and its files.
+// Share is a Folder on a NAS. It and its files are not safe for concurrent use.
 type Share struct {
 	FS share.FS
 
 	files map[string]*shareFile
-	// The bytes that were read ahead last.
+	// buffer holds the bytes last read ahead, from offset at in the file of.
 	of     *shareFile
 	at     int64
 	buffer []byte
@@ -66,7 +66,7 @@ type shareFile struct {
 	ctx    context.Context
 	file   share.File
 	end    int64 // of the last read
-	streak int64 // bytes that were read in a row
+	streak int64 // bytes read sequentially so far
 }
 
 func (f *shareFile) ReadAt(p []byte, offset int64) (int, error) {
@@ -88,7 +88,8 @@ func (f *shareFile) ReadAt(p []byte, offset int64) (int, error) {
 	return copy(p, s.buffer[offset-s.at:]), f.ctx.Err()
 }
 
-// read is only asked for what the file has had, so its end is an error.
+// read fills p. Callers read only within the file's original size, so EOF means
+// that the file has shrunk.
 func (f *shareFile) read(p []byte, offset int64) (int, error) {
 	n, err := f.file.ReadAt(f.ctx, p, offset)
 	if n == len(p) {

@@ -16,11 +16,12 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Files are those of a source.
+// Files gives access to the files of a source.
 type Files interface {
-	// Open returns a file, and a text that differs for any other file or state of it. ctx ends its reads.
+	// Open opens a file. version changes whenever the file is modified or
+	// replaced. ctx also applies to later reads.
 	Open(ctx context.Context, name string) (f diskimage.File, version string, err error)
-	// CloseFiles closes those that are open.
+	// CloseFiles closes all open files.
 	CloseFiles()
 }
 
@@ -29,22 +30,25 @@ type Source interface {
 	Files
 	// String names it in messages.
 	String() string
-	// read sets what is exported of the VM, with the drives that the loader opens.
+	// read fills in the exported fields of the loader's VM, and opens its
+	// drives through the loader.
 	read(l *loader) error
 }
 
-// VM is a source at one moment.
+// VM is a source VM as it was read at one moment.
 type VM struct {
 	*vmimport.System
 	vmimport.Findings
-	Running  bool              // its disks are not open then
+	Running  bool              // the disks of a running VM are not opened
 	Versions map[string]string // of each disk, by its Name
 }
 
-// ErrChanged says that a copy is of no use.
+// ErrChanged means that the source changed during the copy, which is therefore
+// useless.
 var ErrChanged = errors.New("it was started or changed during the transfer, so the disks that have changed must be copied again")
 
-// CheckSame fails unless a VM that is off is still as it was.
+// CheckSame returns ErrChanged unless now is still off, has no obstacles, and
+// has the same disk versions as vm.
 func (vm *VM) CheckSame(now *VM) error {
 	if now.Running || len(now.Obstacles) > 0 || !maps.Equal(now.Versions, vm.Versions) {
 		return ErrChanged
@@ -52,16 +56,18 @@ func (vm *VM) CheckSame(now *VM) error {
 	return nil
 }
 
-// Prepare gives a drive its content.
+// Prepare opens the content of a drive.
 type Prepare func(vmimport.Drive, diskimage.Tree) (vmimport.Disk, error)
 
-// Chains prepares the drives for a node.
+// Chains is the Prepare function for copying on a node. It opens a drive's
+// whole image chain.
 func Chains(d vmimport.Drive, t diskimage.Tree) (vmimport.Disk, error) {
 	chain, err := t.OpenChain(d.Path, d.Format, "")
 	return diskOf(d, chain, err)
 }
 
-// Headers is Chains for a disk that is not going to be copied. It reads no tables.
+// Headers is the Prepare function for a drive that will not be copied. It reads
+// the headers of the chain, but not its tables.
 func Headers(d vmimport.Drive, t diskimage.Tree) (vmimport.Disk, error) {
 	chain, err := t.Follow(d.Path, d.Format, "")
 	return diskOf(d, chain, err)
@@ -77,7 +83,8 @@ func diskOf(d vmimport.Drive, chain diskimage.Chain, err error) (vmimport.Disk, 
 	return vmimport.Disk{Chain: chain, Capacity: chain.Size()}, nil
 }
 
-// CheckCapacity refuses a disk that is smaller than its VM says.
+// CheckCapacity fails if a disk's files are smaller than the capacity in the
+// VM's settings.
 func CheckCapacity(d vmimport.Drive, size uint64) error {
 	if size < d.Capacity {
 		return fmt.Errorf("its files have %d bytes, and the server says %d", size, d.Capacity)
@@ -85,7 +92,8 @@ func CheckCapacity(d vmimport.Drive, size uint64) error {
 	return nil
 }
 
-// maxDrives bounds the drives whose files are looked at. A VM can have fewer, and some may be skipped.
+// maxDrives limits the drives whose files are examined. It exceeds the disks
+// that a VM can have, because the user may skip some.
 const maxDrives = 4 * bundle.MaxDisks
 
 // loader reads a source once.
@@ -98,7 +106,8 @@ type loader struct {
 	drives  int
 }
 
-// Load reads a VM, and opens its disks. skip has the slots to leave out.
+// Load reads a VM, and opens its disks with prepare. skip lists the slots to
+// leave out.
 func Load(ctx context.Context, s Source, prepare Prepare, skip []string) (*VM, error) {
 	l := &loader{VM: &VM{Versions: map[string]string{}}, ctx: ctx, skip: skip, prepare: prepare, files: newOpenFiles(ctx, s)}
 	if err := s.read(l); err != nil {
@@ -107,7 +116,7 @@ func Load(ctx context.Context, s Source, prepare Prepare, skip []string) (*VM, e
 	return l.VM, ctx.Err()
 }
 
-// open is a vmimport.Opener that notes the version of the drive's files.
+// open is a vmimport.Opener that also records the version of the drive's files.
 func (l *loader) open(d vmimport.Drive) (disk vmimport.Disk, err error) {
 	l.drives++
 	if l.drives > maxDrives {
@@ -120,7 +129,8 @@ func (l *loader) open(d vmimport.Drive) (disk vmimport.Disk, err error) {
 	if err != nil || l.Running && !d.CD { // the extents of a running VM are locked
 		return vmimport.Disk{Capacity: d.Capacity}, err
 	}
-	// A descriptor's CID changes with the first write after each start.
+	// Hash the descriptor too: its CID changes with the first write after each
+	// start.
 	if _, err := io.Copy(versions, io.LimitReader(f.Reader(), 64<<10)); err != nil {
 		return disk, err
 	}
@@ -144,7 +154,8 @@ func newOpenFiles(ctx context.Context, source Files) *openFiles {
 	return &openFiles{ctx, source, map[string]openFile{}, limits.ImportFiles}
 }
 
-// tree returns the files of a drive, and writes the version of each that is opened.
+// tree returns the files of a drive. The version of each file that is opened is
+// written to versions.
 func (o *openFiles) tree(d vmimport.Drive, versions io.Writer) diskimage.Tree {
 	chain := append([]string{d.Path}, d.Parents...)
 	return diskimage.Tree{

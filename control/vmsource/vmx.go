@@ -17,7 +17,7 @@ type vmx struct {
 	inFolder
 	toUTF8    func([]byte) ([]byte, error)
 	limit     uint64
-	datastore bool // the folder may be one that ESXi is using
+	datastore bool // ESXi may be using the folder as a datastore
 }
 
 // VMX returns the VM of a .vmx file on a PC.
@@ -28,7 +28,8 @@ func VMX(f Folder, file, label string, toUTF8 func([]byte) ([]byte, error)) Sour
 var (
 	// extentFile matches the files that a VMDK descriptor names.
 	extentFile = lazyregexp.New(`(?i)-(flat|delta|sesparse|ctk|rdmp?|digest|[sf]\d{3,})\.vmdk$`)
-	// onDatastore matches what a path of ESXi has before the datastore's own folders.
+	// onDatastore matches the prefix of an ESXi path, up to the root of the
+	// datastore.
 	onDatastore = lazyregexp.New(`^/vmfs/volumes/[^/]+/`)
 )
 
@@ -62,7 +63,8 @@ func (s *vmx) read(l *loader) error {
 	return err
 }
 
-// locate finds the drives' files, also in a folder that was copied from a datastore or from Windows.
+// locate finds the drives' files, even if the folder was copied from a
+// datastore or from Windows and the paths no longer match.
 func (s *vmx) locate(l *loader, vm *vmware.VM) {
 	named, dir := slices.Clone(vm.Drives), path.Dir(s.file)
 	for i := range vm.Drives[:min(len(named), maxDrives)] {

@@ -48,7 +48,8 @@ func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) er
 	return m.node.Pools.CopyVolume(from, to.Name, kind, pool.CopyOptions{Progress: progress})
 }
 
-// StartSalvage makes a volume of a stale copy of another, or of a damaged one, in a task.
+// StartSalvage starts a task that creates a new volume from a stale or damaged
+// copy of a volume.
 func (m *Manager) StartSalvage(user, from string, s v1.Salvage) (*task.Task, error) {
 	to := s.Name
 	p, err := m.clusterPool(from, "stale copies")
@@ -98,7 +99,7 @@ func (m *Manager) startCopy(user, verb, from, to string, run func(progress func(
 		done, total := uint64(0), v.Used
 		return run(func(n uint64) error {
 			done += n
-			if done > total { // the data of a template is read too
+			if done > total { // a template's data is read too, and is not in v.Used
 				total = max(v.Size, done)
 			}
 			t.Progress(done, total)

@@ -62,7 +62,8 @@ func (m *Manager) catalog() *catalog.State {
 	return catalog.New()
 }
 
-// catalogOf is the latest one that has a pool; an empty one for a plain pool.
+// catalogOf returns the latest catalog that contains a pool. For a plain pool
+// it returns an empty catalog.
 func (m *Manager) catalogOf(pool string) *catalog.State {
 	if c := m.node.Pools.Manager(pool); c != nil {
 		return c.State()
@@ -135,8 +136,9 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	return d, nil
 }
 
-// LUNs describes those of a cluster pool, with the route of each node. For other nodes that is the last
-// one that they took, even if it has failed since.
+// LUNs describes the LUNs of a cluster pool or local pool, with each node's
+// route to them. For other nodes it shows the last route that they used, even
+// if that route has since failed.
 func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 	pools, c := m.node.Pools.Manager(pool), m.membership()
 	if pools == nil || c == nil && m.node.Pools.Local(pool) == nil {

@@ -9,14 +9,15 @@ import (
 	"ringo/node/vm"
 )
 
-// RemoteVMs returns the VMs without HA of the other nodes.
+// RemoteVMs returns the non-HA VMs of the other nodes.
 type RemoteVMs func(context.Context) ([]v1.VM, error)
 
 // SetRemoteVMs sets the function that asks the other members of a cluster.
 func (m *Manager) SetRemoteVMs(f RemoteVMs) { m.remoteVMs.Store(&f) }
 
-// checkUnprotected refuses an operation that destroys data in a disk of a VM with delete-protection. It leaves out
-// the VMs of nodes that do not answer, so that a lost node blocks no other volumes.
+// checkUnprotected refuses an operation that would destroy data on a writable
+// disk of a VM with delete-protection. It ignores the VMs of unreachable nodes,
+// so that a lost node does not block operations on all volumes.
 func (m *Manager) checkUnprotected(full, operation string) error {
 	for _, name := range m.node.VMs.VolumeUsers()[full] {
 		d := m.node.VMs.Stored(name)
@@ -32,7 +33,8 @@ func (m *Manager) checkUnprotected(full, operation string) error {
 	return nil
 }
 
-// remoteVMsFor returns the VMs of the other nodes that answer, if those can have a volume.
+// remoteVMsFor returns the VMs of the other reachable nodes. It returns none
+// unless the volume is in a cluster pool, since they could not use it.
 func (m *Manager) remoteVMsFor(full string) []v1.VM {
 	ask := m.remoteVMs.Load()
 	if ask == nil || m.node.Pools.ClusterPool(full) == nil {

@@ -30,7 +30,8 @@ func (m *Manager) Find(full string) (v1.Volume, error) {
 	return d.Volume, err
 }
 
-// Details is Find with the volume's copies, snapshots and linked clones.
+// Details returns a volume like Find, together with its copies, snapshots and
+// linked clones.
 func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 	p, name, err := m.node.Pools.Volume(full)
 	if err != nil {
@@ -50,7 +51,7 @@ type index struct {
 	catalogs map[string]*catalog.State // by pool
 	records  map[string]*catalog.Volume
 	users    map[string][]string // VMs, in any order and with repeats
-	starts   map[string][]any    // the name and the count of starts of each VM of this node that has it
+	starts   map[string][]any    // the name and start count of each VM on this node that uses the volume
 }
 
 func (m *Manager) newIndex() *index {

@@ -21,7 +21,7 @@ func (m *Manager) Unlock(pool, secret string) error {
 	return pools.Unlock(pool, secret)
 }
 
-// UnlockMethods lists those of an encrypted pool.
+// UnlockMethods lists the unlock methods of an encrypted pool.
 func (m *Manager) UnlockMethods(pool string) (all []v1.UnlockMethod) {
 	pools := m.node.Pools.Manager(pool)
 	if pools == nil {

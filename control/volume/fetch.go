@@ -21,12 +21,17 @@ import (
 	"ringo/storage/share/readahead"
 )
 
-// fetchBytes is the host memory of a fetch beside that of its task, which it may outlive.
+// fetchBytes is the host memory that a fetch reserves. It is separate from its
+// task's memory, because a fetch can outlive its task.
 const fetchBytes = 2<<20 + readahead.HeapBytes
 
-// Fetches make volumes of files that the node reads from web servers and shares. An interruption ends the task,
-// but the unfinished volume and the state of its decompressor and checksum stay for uploadIdle, so that the same
-// request continues in any format. A restart of the node discards them.
+// Fetches creates volumes from files that the node reads from web servers and
+// shares.
+//
+// An interruption ends the task, but not the fetch. The unfinished volume, and
+// the state of the decompressor and checksum, are kept for uploadIdle.
+// Repeating the request within that time resumes the fetch, whatever the
+// image's format. A restart of the node discards this state.
 type Fetches struct {
 	uploads *Uploads
 	dial    outbound.Dialer
@@ -39,7 +44,7 @@ type Fetches struct {
 type fetch struct {
 	request     v1.Fetch
 	cancel      context.CancelFunc
-	task        atomic.Pointer[task.Task] // that shows its progress
+	task        atomic.Pointer[task.Task] // the task that currently shows its progress
 	interrupted chan error
 	resume      chan struct{}
 	done        chan struct{} // closed when err is set
@@ -48,14 +53,16 @@ type fetch struct {
 	expiry *time.Timer // set while it is interrupted; guarded by Fetches.mu
 }
 
-// NewFetches makes an empty set. An upload or a new volume of the same name discards an interrupted fetch.
+// NewFetches returns an empty set of fetches, and registers it with the volume
+// manager. An upload or a new volume of the same name can then discard an
+// interrupted fetch.
 func NewFetches(u *Uploads, dial outbound.Dialer) *Fetches {
 	s := &Fetches{uploads: u, dial: dial, all: map[string]*fetch{}}
 	u.volumes.fetches.Store(s)
 	return s
 }
 
-// Start begins or continues a fetch in a task.
+// Start starts a task that begins or resumes a fetch.
 func (s *Fetches) Start(user string, q v1.Fetch) (*task.Task, error) {
 	if err := s.checkFetch(&q); err != nil {
 		return nil, err
@@ -79,7 +86,8 @@ func errFetching(full string) error {
 	return errcode.Conflict.New("there is a fetch to "+full+" already", "wait for its task, or cancel it")
 }
 
-// Run is Start within the caller's task.
+// Run begins or resumes a fetch within the caller's task t, and waits until it
+// ends or is interrupted.
 func (s *Fetches) Run(ctx context.Context, t *task.Task, q v1.Fetch) error {
 	if err := s.checkFetch(&q); err != nil {
 		return err
@@ -101,7 +109,8 @@ func (s *Fetches) Run(ctx context.Context, t *task.Task, q v1.Fetch) error {
 	}
 }
 
-// attach continues the interrupted fetch of a request, or begins one.
+// attach resumes the interrupted fetch for the same request, or starts a new
+// one. The fetch reports its progress to t.
 func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,7 +140,8 @@ func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 	return f, nil
 }
 
-// end is deferred by the goroutine of a fetch.
+// end releases a fetch's resources, and turns a panic into its error. The
+// fetch's goroutine defers it.
 func (s *Fetches) end(f *fetch) {
 	if p := recover(); p != nil {
 		f.err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
@@ -156,7 +166,8 @@ func (s *Fetches) Discard(full string) {
 	}
 }
 
-// discard keeps a fetch of the same request.
+// discard ends the interrupted fetch to a volume, unless its request equals
+// same. same may be nil.
 func (s *Fetches) discard(full string, same *v1.Fetch) {
 	s.mu.Lock()
 	f := s.all[full]
@@ -198,7 +209,8 @@ func (s *Fetches) transfer(ctx context.Context, f *fetch) error {
 	return s.uploads.store(ctx, file, patientReader{ctx, f, from}, func(done, total uint64) { f.task.Load().Progress(done, total) }, func(string) {})
 }
 
-// sourceError blames the server for an error that has no code.
+// sourceError attributes an error without a code to the server that has the
+// file.
 func sourceError(err error) error {
 	switch {
 	case err == io.EOF || errors.Is(err, context.Canceled) || fault.Describe("", err).Code != errcode.Internal:
@@ -209,7 +221,8 @@ func sourceError(err error) error {
 	return errcode.PeerFailed.New(err.Error(), "")
 }
 
-// patientReader waits after an interruption until its fetch is continued.
+// patientReader reads a fetch's source. After an interruption it blocks until
+// the fetch is resumed.
 type patientReader struct {
 	ctx   context.Context
 	fetch *fetch

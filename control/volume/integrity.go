@@ -42,7 +42,8 @@ func (m *Manager) SetIntegrity(ctx context.Context, pool string, s v1.IntegrityS
 	return m.changeIntegrity(pool, func(pools *clusterpool.Manager, _ *v1.Integrity) error { return pools.SetIntegrity(ctx, c) })
 }
 
-// changeIntegrity returns the state after a change.
+// changeIntegrity applies change to a pool, and returns the pool's new
+// integrity status.
 func (m *Manager) changeIntegrity(pool string, change func(*clusterpool.Manager, *v1.Integrity) error) (v1.Integrity, error) {
 	pools, err := m.checkable(pool)
 	if err == nil {
@@ -96,7 +97,7 @@ func describeScrub(pools *clusterpool.Manager, s *catalog.State, p *catalog.Pool
 			progress.Offset, ended = size, max(ended, progress.Ended)
 		} else {
 			x.State = v1.ScrubRunning
-			if progress.Done { // that was an earlier one
+			if progress.Done { // that progress belongs to an earlier scrub
 				progress = catalog.Scrub{}
 			}
 		}

@@ -67,7 +67,8 @@ func (m *Manager) probe(volumes []v1.Volume) {
 	}
 }
 
-// volumesInDrives returns those of this node's VMs and of all HA VMs.
+// volumesInDrives returns the volumes in the CD drives of this node's VMs and
+// of all HA VMs.
 func (m *Manager) volumesInDrives() map[string]bool {
 	all, seen := map[string]bool{}, map[string]bool{}
 	add := func(d *bundle.VM) {

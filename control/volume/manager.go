@@ -110,7 +110,8 @@ func (m *Manager) checkNoReplica(full string) error {
 	return nil
 }
 
-// checkNoTemplate refuses a change of a disk of a template, as far as the nodes answer.
+// checkNoTemplate refuses to change a volume that is a template's disk. It
+// cannot check the templates on unreachable nodes.
 func (m *Manager) checkNoTemplate(full string) error {
 	refuse := func(name string) error {
 		return errcode.Conflict.New("the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
@@ -160,7 +161,8 @@ func (m *Manager) MakeTemplate(full string, pre version.Precondition) error {
 	return m.changeShared(full, "templates", pre, (*clusterpool.Pool).Seal)
 }
 
-// changeShared is change for a feature that only cluster pools have.
+// changeShared applies do to a volume like change, but fails unless the
+// volume's pool supports a feature of cluster pools.
 func (m *Manager) changeShared(full, feature string, pre version.Precondition, do func(p *clusterpool.Pool, name string) error) error {
 	p, err := m.clusterPool(full, feature)
 	if err != nil {

@@ -14,8 +14,9 @@ import (
 	"ringo/storage/pool"
 )
 
-// CheckRename says why a volume cannot get another name, leaving VMs and their snapshots aside. It returns
-// that name with its pool, which to may have too.
+// CheckRename checks that a volume can be renamed, apart from its use by VMs
+// and their snapshots. to may include the pool. The result is the new name as
+// POOL/NAME.
 func (m *Manager) CheckRename(full, to string, pre version.Precondition) (string, error) {
 	v, err := m.Find(full)
 	if err != nil {
@@ -39,7 +40,8 @@ func (m *Manager) CheckRename(full, to string, pre version.Precondition) (string
 	return in + "/" + name, cmp.Or(err, pre.Check(v.Version), m.checkNoReplica(full), m.checkNotInSettings(full), m.Vacant(in+"/"+name))
 }
 
-// checkNotInSettings refuses a volume that the node's settings name outside its VMs.
+// checkNotInSettings fails if the node's settings refer to a volume anywhere
+// other than in a VM.
 func (m *Manager) checkNotInSettings(full string) error {
 	b, user := m.node.Config.Bundle(), ""
 	if b.Node.Drivers == full {
@@ -59,7 +61,8 @@ func (m *Manager) checkNotInSettings(full string) error {
 	return nil
 }
 
-// Rename gives a volume and its snapshots the POOL/NAME of CheckRename. It changes no VM.
+// Rename renames a volume and its snapshots. to is the full name that
+// CheckRename returned. Rename does not update any VM.
 func (m *Manager) Rename(full, to string) error {
 	defer m.changed(to)
 	_, next, _ := strings.Cut(to, "/")

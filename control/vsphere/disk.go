@@ -9,7 +9,8 @@ import (
 	"ringo/config/vmware"
 )
 
-// splitFile takes the name of a file, such as [datastore1] web/web.vmdk.
+// splitFile splits a file name such as [datastore1] web/web.vmdk into datastore
+// and path.
 func splitFile(name string) (datastore, path string) {
 	rest, opens := strings.CutPrefix(name, "[")
 	datastore, path, closes := strings.Cut(rest, "]")
@@ -40,7 +41,8 @@ func (r *reader) driveOf(d *element) vmware.Drive {
 	return drive
 }
 
-// diskOf is driveOf with what only a disk has.
+// diskOf extends the result of driveOf with a disk's capacity, mode, parents
+// and obstacles.
 func (r *reader) diskOf(d *element) vmware.Drive {
 	drive, backing := r.driveOf(d), d.get("backing")
 	drive.Capacity, drive.Mode = uint64(max(0, cmp.Or(d.number("capacityInBytes"), d.number("capacityInKB")<<10))), backing.str("diskMode")

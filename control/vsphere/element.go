@@ -8,16 +8,17 @@ import (
 	"strings"
 )
 
-// element is a node of an answer. Its methods take nil for an absent one.
+// element is an XML element in a response. Its methods accept a nil receiver,
+// which stands for an absent element.
 type element struct {
 	name     string
 	class    string // xsi:type
-	kind     string // of a reference: the type of the object
+	kind     string // in a reference, the type of the managed object
 	text     string
 	children []*element
 }
 
-// get follows a path of names.
+// get returns the first descendant along a path of element names, or nil.
 func (e *element) get(path ...string) *element {
 	for _, name := range path {
 		found := e.all(name)
@@ -29,7 +30,7 @@ func (e *element) get(path ...string) *element {
 	return e
 }
 
-// all returns the children of a name.
+// all returns the children with the given name.
 func (e *element) all(name string) (found []*element) {
 	for _, c := range e.items() {
 		if c.name == name {
@@ -39,7 +40,7 @@ func (e *element) all(name string) (found []*element) {
 	return found
 }
 
-// items returns all children, as of an array.
+// items returns all children, such as the items of an array.
 func (e *element) items() []*element {
 	if e == nil {
 		return nil
@@ -61,7 +62,7 @@ func (e *element) number(path ...string) int {
 
 func (e *element) is(path ...string) bool { return e.str(path...) == "true" || e.str(path...) == "1" }
 
-// classOf returns the type that the server states.
+// classOf returns the xsi:type of the element at path, or "".
 func (e *element) classOf(path ...string) string {
 	if e = e.get(path...); e == nil {
 		return ""
@@ -82,13 +83,14 @@ func (e *element) ref(path ...string) ref {
 var errTooLong = errors.New("the server's answer is too long")
 
 const (
-	// bytesPerElement is the least mean size of the elements in an answer of the largest size.
+	// bytesPerElement limits the number of elements: a response may have one
+	// for each bytesPerElement bytes of its size limit.
 	bytesPerElement = 40
-	maxNesting      = 256 // a tree of snapshots, or a disk's parents
+	maxNesting      = 256 // enough for a tree of snapshots, or a disk's parents
 	maxAttributes   = 20_000
 )
 
-// parse reads a document of at most so many bytes.
+// parse reads an XML document of at most limit bytes.
 func parse(r io.Reader, limit int) (*element, error) {
 	d, open := xml.NewDecoder(&boundedXML{r: r, left: limit}), []*element{{}}
 	var text []byte
@@ -134,7 +136,8 @@ func newElement(t xml.StartElement) *element {
 	return e
 }
 
-// boundedXML limits a document, and the attributes of a tag, which package xml keeps all at once.
+// boundedXML limits the size of a document, and the number of attributes in a
+// tag, because package xml holds all of a tag's attributes in memory.
 type boundedXML struct {
 	r            io.Reader
 	left, equals int

@@ -12,10 +12,12 @@ import (
 	"time"
 )
 
-// leaseRenewal is how often a lease is renewed. It ends after 5 minutes without that.
+// leaseRenewal is how often a lease is renewed. A lease expires after 5 minutes
+// without renewal.
 const leaseRenewal = 30 * time.Second
 
-// Export is a lease on the disks of a snapshot, through which the host sends them even if their files are locked.
+// Export is a lease on the disks of a snapshot. With it, the host sends the
+// disks even if their files are locked.
 type Export struct {
 	session *Session
 	lease   ref
@@ -24,7 +26,7 @@ type Export struct {
 	renewer sync.WaitGroup
 }
 
-// Export begins the export of a snapshot. It must be closed.
+// Export starts the export of a snapshot. The caller must close the result.
 func (s *Session) Export(ctx context.Context, x Snapshot) (*Export, error) {
 	lease, err := s.invoke(ctx, x.ref, "ExportSnapshot")
 	if err != nil {
@@ -86,7 +88,8 @@ func (e *Export) Open(ctx context.Context, d FrozenDisk) (io.ReadCloser, error) 
 	if err != nil || u.Host == "" {
 		return nil, errors.New("the export lacks the disk")
 	}
-	// Only the server that the user has named is contacted. A host calls itself *.
+	// Contact only the server that the user named. An ESXi host calls itself *
+	// in these URLs.
 	if u.Hostname() != "*" && !strings.EqualFold(u.Hostname(), s.origin().Hostname()) {
 		return nil, fmt.Errorf("the export comes from the host %.80q; name that in place of %s", u.Hostname(), s.config.Host)
 	}

@@ -13,23 +13,25 @@ import (
 	"time"
 )
 
-// tries is how often a request is sent that brings nothing.
-// A file that has never been read counts as locked sooner.
+// tries is how often a request is attempted without progress. If a file has
+// never been read and seems locked, lockedTries applies instead.
 const tries, lockedTries = 8, 3
 
-// A request asks for a range that grows while the reads follow each other. A short rest of it is read and
-// dropped, which is cheaper than a new connection.
+// The range in a request grows from firstRange to maxRange while reads are
+// sequential. On a seek, up to maxSkip bytes are read and discarded, which is
+// cheaper than a new connection.
 const (
 	firstRange = 256 << 10
 	maxRange   = 1 << 30
 	maxSkip    = 256 << 10
 )
 
-// ErrLocked is the likely cause of a server's error for a file.
+// ErrLocked is wrapped in the error for a file that the server answers with
+// status 500, since a lock is the likely cause.
 var ErrLocked = errors.New("a running VM may have locked the file")
 
-// File is a file of a datastore. Reads that follow each other share a request, which is repeated
-// from where it broke off.
+// File is a file in a datastore. Sequential reads share one request. A request
+// that breaks is resumed where it stopped.
 type File struct {
 	Size     int64
 	Modified string // as the server says it
@@ -42,11 +44,11 @@ type File struct {
 	mu     sync.Mutex // guards the rest
 	body   io.ReadCloser
 	cancel context.CancelFunc // of the request
-	at     int64              // where body goes on
-	end    int64              // and where it ends
-	span   int64              // of the next request
-	served bool               // some bytes have come
-	failed error              // after all tries
+	at     int64              // the file offset of the next byte in body
+	end    int64              // the file offset at which body ends
+	span   int64              // the length of the next request's range
+	served bool               // some bytes have been received
+	failed error              // set once all tries have failed
 }
 
 // refusal is an answer that another try would not change.
@@ -56,7 +58,8 @@ func (r refusal) Unwrap() error { return r.error }
 
 // Open finds a file of a VM's datacenter. ctx ends its reads.
 func (s *Session) Open(ctx context.Context, e Entry, datastore, path string) (*File, error) {
-	// vCenter Server decodes the names in the query twice, which is not documented. So the other form is tried too.
+	// vCenter Server decodes the names in the query twice. Since that is
+	// undocumented, try the other form too.
 	once, twice := [2]string{e.datacenter, datastore}, [2]string{escapeAgain(e.datacenter), escapeAgain(datastore)}
 	first, second := once, twice
 	if s.content.str("about", "apiType") == "VirtualCenter" {
@@ -213,7 +216,7 @@ func (f *File) ReadAt(p []byte, offset int64) (n int, err error) {
 	return n, f.failed
 }
 
-// seek goes to an offset, if possible within the running request.
+// seek moves to an offset, within the current request if possible.
 func (f *File) seek(offset int64) {
 	to := f.end
 	if offset > f.at && offset < f.end {

@@ -23,7 +23,8 @@ func (s *Session) traceAddresses(ctx context.Context) context.Context {
 	}})
 }
 
-// guestHas reports whether VMware Tools report a host name or an IP address as the guest's.
+// guestHas reports whether VMware Tools list host as the guest's host name or
+// one of its IP addresses.
 func (r *reader) guestHas(host string) bool {
 	if host == "" {
 		return false
@@ -44,7 +45,8 @@ func (r *reader) guestHas(host string) bool {
 	})
 }
 
-// isAppliance recognizes vCenter Server. Deployed directly on a host, it has the annotation but no vApp product.
+// isAppliance reports whether the VM is a vCenter Server. If it was deployed
+// directly on a host, it has the annotation but no vApp product.
 func (r *reader) isAppliance() bool {
 	const product = "vmware vcenter server"
 	return strings.HasPrefix(strings.ToLower(r.settings.str("annotation")), product+" appliance") ||
@@ -53,7 +55,8 @@ func (r *reader) isAppliance() bool {
 		})
 }
 
-// readRole sets NoShutdown, and reports an extension that manages the VM.
+// readRole sets NoShutdown if vSphere or the import itself depends on the VM.
+// It also notes an extension that manages the VM.
 func (r *reader) readRole() {
 	manager := r.settings.str("managedBy", "extensionKey")
 	if strings.Contains(strings.ToLower(r.settings.str("managedBy", "type")), "placeholder") {
@@ -69,7 +72,7 @@ func (r *reader) readRole() {
 		if !r.vm.Running {
 			r.vm.Note("the vSphere extension %.80q manages the VM, and may start it again", manager)
 		}
-	case strings.HasPrefix(r.vm.Name, "vCLS") || r.vm.Settings["hdcs.agent"] != "": // a host alone does not show their manager
+	case strings.HasPrefix(r.vm.Name, "vCLS") || r.vm.Settings["hdcs.agent"] != "": // an ESXi host by itself does not show these VMs' manager
 		r.vm.NoShutdown = "it belongs to vSphere Cluster Services, and is of no use elsewhere"
 	}
 }

@@ -32,10 +32,12 @@ type Entry struct {
 // ID identifies the VM on its server.
 func (e Entry) ID() string { return e.ref.id }
 
-// EntryOf returns the VM of an ID, without its path. Its files cannot be opened.
+// EntryOf returns the Entry for a VM's ID. It has no path, so the VM's files
+// cannot be opened through it.
 func EntryOf(id string) Entry { return Entry{ref: ref{"VirtualMachine", id}} }
 
-// maxName is above what vSphere allows for names and IDs, with their escapes.
+// maxName exceeds the length that vSphere allows for names and IDs, including
+// escapes.
 const maxName = 320
 
 func (s *Session) readInventory(ctx context.Context) error {

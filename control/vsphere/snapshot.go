@@ -16,7 +16,7 @@ type Snapshot struct {
 	ref  ref
 }
 
-// snapshotsOf lists a tree, parents first.
+// snapshotsOf flattens trees of snapshots, parents first.
 func snapshotsOf(trees []*element) (all []Snapshot) {
 	for _, t := range trees {
 		all = append(append(all, Snapshot{unescape(t.str("name")), t.ref("snapshot")}), snapshotsOf(t.all("childSnapshotList"))...)
@@ -26,7 +26,8 @@ func snapshotsOf(trees []*element) (all []Snapshot) {
 
 // runTask calls a method that starts a task, and waits for its result until ctx ends.
 func (s *Session) runTask(ctx context.Context, this ref, method string, args ...arg) (*element, error) {
-	// The request is not broken off, so that the task is among the VM's when this returns.
+	// Do not cancel this request: when runTask returns, any task that it
+	// started must already be among the VM's tasks.
 	task, err := s.invoke(context.WithoutCancel(ctx), this, method, args...)
 	for n := 0; err == nil; n++ {
 		var p *element
@@ -44,8 +45,9 @@ func (s *Session) runTask(ctx context.Context, this ref, method string, args ...
 	return nil, err
 }
 
-// TakeSnapshot makes the VM's disk files read-only, and sends its writes to new deltas. It has no memory,
-// and does not involve the guest. After an error the snapshot may exist.
+// TakeSnapshot takes a snapshot, which freezes the VM's disk files and directs
+// its writes to new deltas. The snapshot has no memory, and does not quiesce
+// the guest. It may exist even after an error.
 func (s *Session) TakeSnapshot(ctx context.Context, e Entry, name, description string) (Snapshot, error) {
 	made, err := s.runTask(ctx, e.ref, "CreateSnapshot_Task", value("name", name), value("description", description), value("memory", false), value("quiesce", false))
 	if err != nil {
@@ -54,11 +56,13 @@ func (s *Session) TakeSnapshot(ctx context.Context, e Entry, name, description s
 	return Snapshot{name, made.ref()}, nil
 }
 
-// RemoveSnapshots deletes the VM's snapshots that match, which keeps its present state.
+// RemoveSnapshots deletes the VM's snapshots whose names match. The VM's
+// current state is not affected.
 func (s *Session) RemoveSnapshots(ctx context.Context, e Entry, match func(name string) bool) error {
 	var removed []Snapshot
 	for n := 0; ; n++ {
-		// The tasks are read first: one that has ended then has left its snapshot.
+		// Read the tasks before the snapshots, so that the snapshot of a task
+		// that has just ended is seen.
 		busy, err := s.changesSnapshots(ctx, e)
 		var p *element
 		if err == nil {
@@ -85,8 +89,9 @@ func (s *Session) RemoveSnapshots(ctx context.Context, e Entry, match func(name 
 	}
 }
 
-// CheckConsolidated fails if the VM still has the deltas of removed snapshots. A removal reports success even so. No
-// consolidation is started, since each one that fails may add a delta.
+// CheckConsolidated fails if the VM still has the deltas of removed snapshots;
+// vSphere reports such a removal as successful. It does not start a
+// consolidation, because each failed one may add another delta.
 func (s *Session) CheckConsolidated(ctx context.Context, e Entry) error {
 	p, err := s.retrieve(ctx, e.ref, "runtime")
 	if err == nil && p.is("runtime", "consolidationNeeded") {
@@ -110,16 +115,16 @@ func (s *Session) changesSnapshots(ctx context.Context, e Entry) (bool, error) {
 	return false, err
 }
 
-// FrozenDisk is a disk as a snapshot has it.
+// FrozenDisk is a disk as it is in a snapshot.
 type FrozenDisk struct {
 	vmware.Drive
 	key       int
 	tracked   bool   // changed-block tracking is on
-	exportKey string // the end of its key in an export
+	exportKey string // the suffix of its device key in an export
 }
 
-// ReadSnapshot returns the disks of a snapshot by their slots. Their files change when an older snapshot is
-// removed, and their content does not.
+// ReadSnapshot returns the disks of a snapshot, by slot. Removing an older
+// snapshot changes their files, but not their content.
 func (s *Session) ReadSnapshot(ctx context.Context, x Snapshot) (map[string]FrozenDisk, error) {
 	p, err := s.retrieve(ctx, x.ref, "config")
 	if isFault(err, "ManagedObjectNotFound") {
@@ -139,12 +144,14 @@ func (s *Session) ReadSnapshot(ctx context.Context, x Snapshot) (map[string]Froz
 	return all, nil
 }
 
-// Allocated returns a function for the ranges of a disk that were ever written, by changed-block tracking.
-// It gives the first that ends behind an offset, and must be asked in ascending order. Where the tracking
-// is off or fails, as on many NFS datastores, that is all the rest of the disk.
+// Allocated returns a function that finds the ranges of a disk that were ever
+// written, using changed-block tracking. The function returns the first range
+// that ends after an offset, and must be called with ascending offsets. If
+// tracking is off or fails, as on many NFS datastores, it returns the whole
+// rest of the disk.
 func (s *Session) Allocated(ctx context.Context, e Entry, x Snapshot, d FrozenDisk) func(at uint64) (start, length uint64, err error) {
-	var areas [][2]uint64 // beginnings and ends
-	known := uint64(0)    // the end of what the answers have covered
+	var areas [][2]uint64 // start and end offsets
+	known := uint64(0)    // the offset up to which the server has answered
 	return func(at uint64) (uint64, uint64, error) {
 		for {
 			for len(areas) > 0 && areas[0][1] <= at {
@@ -163,7 +170,8 @@ func (s *Session) Allocated(ctx context.Context, e Entry, x Snapshot, d FrozenDi
 	}
 }
 
-// queryAreas returns the next ranges from an offset on, and how far they cover the disk.
+// queryAreas returns the next written ranges, starting at from, and the offset
+// up to which that list is complete.
 func (s *Session) queryAreas(ctx context.Context, e Entry, x Snapshot, d FrozenDisk, from uint64) (areas [][2]uint64, end uint64) {
 	rest := [][2]uint64{{from, d.Capacity}}
 	if !d.tracked {

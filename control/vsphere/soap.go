@@ -47,7 +47,8 @@ func (f *fault) Error() string {
 	return fmt.Sprintf("the server answers %.300q", cmp.Or(f.message, f.class))
 }
 
-// newFault takes a MethodFault, and its message.
+// newFault converts a MethodFault and its message to an error. It hides a
+// message that contains the password.
 func (s *Session) newFault(detail *element, message string) error {
 	f := &fault{class: detail.classOf(), message: message}
 	if f.class == "" && detail != nil {
@@ -91,7 +92,7 @@ func (s *Session) send(ctx context.Context, this ref, method string, args ...arg
 	} else if err != nil {
 		return nil, err
 	}
-	_, _ = io.CopyN(io.Discard, answer.Body, 512) // at its end the connection is kept
+	_, _ = io.CopyN(io.Discard, answer.Body, 512) // read to the end, so that the connection can be reused
 	if f := envelope.get("Body", "Fault"); f != nil {
 		var detail *element
 		if details := f.get("detail").items(); len(details) > 0 {
@@ -112,7 +113,7 @@ func (s *Session) do(q *http.Request) (*http.Response, error) {
 	if cookie := s.cookie.Load(); cookie != nil {
 		q.Header.Set("Cookie", sessionCookie+"="+*cookie)
 	}
-	answer, err := s.transport.RoundTrip(q) // it follows no redirect, which would take the password or the session elsewhere
+	answer, err := s.transport.RoundTrip(q) // RoundTrip follows no redirect, which could leak the password or the cookie
 	if err != nil {
 		if p := s.config.Password; p != "" && strings.Contains(err.Error(), p) {
 			err = errors.New("the server's answer is malformed")
@@ -139,10 +140,11 @@ func propSet(kind string, paths ...string) arg {
 	return group("propSet", all...)
 }
 
-// pageObjects is how many objects an answer has at most.
+// pageObjects is the maximum number of objects in one response.
 const pageObjects = 500
 
-// collect calls visit with the properties of each object of a filter. They are children with their paths as names.
+// collect calls visit for each object that a filter selects. The element that
+// visit receives has one child per property, named by the property's path.
 func (s *Session) collect(ctx context.Context, filter arg, visit func(ref, *element)) error {
 	collector := s.content.ref("propertyCollector")
 	page, err := s.send(ctx, collector, "RetrievePropertiesEx", group("specSet", filter), group("options", value("maxObjects", pageObjects)))
@@ -174,7 +176,8 @@ func (s *Session) collect(ctx context.Context, filter arg, visit func(ref, *elem
 	return err
 }
 
-// properties reads some properties of an object, without a new login.
+// properties reads the given properties of an object. Unlike retrieve, it does
+// not log in again if the session has expired.
 func (s *Session) properties(ctx context.Context, of ref, paths ...string) (found *element, err error) {
 	err = s.collect(ctx, propSet(of.kind, paths...)+group("objectSet", of.as("obj")), func(_ ref, e *element) { found = e })
 	if err == nil && found == nil {
@@ -183,7 +186,8 @@ func (s *Session) properties(ctx context.Context, of ref, paths ...string) (foun
 	return found, err
 }
 
-// retrieve reads some properties of an object.
+// retrieve reads the given properties of an object, with the time limit and the
+// new login that call provides.
 func (s *Session) retrieve(ctx context.Context, of ref, paths ...string) (found *element, err error) {
 	err = s.call(ctx, func(ctx context.Context) (err error) {
 		found, err = s.properties(ctx, of, paths...)

@@ -13,11 +13,13 @@ import (
 	"ringo/config/vmware"
 )
 
-// VM is what the server says of a VM. That it runs or has snapshots is not among its obstacles.
+// VM is the server's description of a VM. Running or having snapshots does not
+// count as an obstacle here.
 type VM struct {
 	vmware.VM
 	HasTools bool // VMware Tools run, so ShutDown can work
-	// NoShutdown is why an import must not shut the VM down, with the remedy; "" for an ordinary VM.
+	// NoShutdown says why an import must not shut the VM down, and what to do
+	// instead. It is "" for an ordinary VM.
 	NoShutdown string
 	Snapshots  []Snapshot
 }
@@ -28,7 +30,7 @@ const (
 	poweredOff = "poweredOff"
 )
 
-// maxDevices is above what a VM of vSphere can have.
+// maxDevices exceeds the number of devices that a vSphere VM can have.
 const maxDevices = 1024
 
 // reader converts the properties of one VM.
@@ -126,14 +128,15 @@ func (r *reader) addDevice(ctx context.Context, d *element) error {
 	return nil
 }
 
-// set turns an advanced setting on, if a property says so.
+// set sets an advanced setting to true if on is true.
 func (r *reader) set(key string, on bool) {
 	if on {
 		r.vm.Settings[key] = "true"
 	}
 }
 
-// readFeatures gives properties the keys that they have in a .vmx file.
+// readFeatures copies the VM's feature properties into its settings, under the
+// keys that a .vmx file uses.
 func (r *reader) readFeatures() {
 	c := r.settings
 	r.set("vhv.enable", c.is("nestedHVEnabled"))

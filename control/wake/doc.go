@@ -1,3 +1,5 @@
-// Package wake powers members of a cluster on by Wake-on-LAN. Each member records the addresses of all its
-// NICs, since often only an onboard one has standby power. That needs no quorum, so one node can wake the rest.
+// Package wake powers on members of a cluster by Wake-on-LAN. Each member
+// records the addresses of all its NICs, because often only an onboard NIC has
+// standby power. The records need no quorum, so a single node can wake the
+// rest.
 package wake

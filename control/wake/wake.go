@@ -25,7 +25,8 @@ import (
 )
 
 const (
-	// interval is between two magic packets, and between two checks of this node's record.
+	// interval is the time between magic packets, and between checks of this
+	// node's record.
 	interval = 5 * time.Second
 	maxNICs  = 32
 	macSize  = len(ether.MAC{})
@@ -39,11 +40,13 @@ type Waker struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
 	Tasks   *task.Manager
-	// Addresses has the concatenated MAC addresses of each member. Only that member writes them.
+	// Addresses holds each member's MAC addresses, concatenated. Only that
+	// member writes them.
 	Addresses replicated.Table
 }
 
-// Run keeps this node's record current until ctx ends, and deletes those of former members.
+// Run keeps this node's record current until ctx ends. It also deletes the
+// records of former members.
 func (w *Waker) Run(ctx context.Context) {
 	for warned := false; wait.Sleep(ctx, interval); {
 		err := w.record()
@@ -72,7 +75,8 @@ func (w *Waker) record() error {
 	return w.Addresses.SetLater(self, record)
 }
 
-// Start begins a task that is done when a member answers.
+// Start starts a task that wakes a member. The task ends when the member
+// answers.
 func (w *Waker) Start(u users.User, name string, o v1.PowerOn) (*task.Task, error) {
 	within := cmp.Or(o.Within, defaultWithin)
 	switch {

@@ -19,22 +19,23 @@ import (
 // Locks says which extents of a running VM the host refuses to serve.
 type Locks int
 
-// The hosts of real sites differ.
+// Real hosts differ in which files they lock.
 const (
 	LockNewest Locks = iota
 	LockDeltas
 	LockAll
 )
 
-// Options are those of a VM whose disks follow its snapshots.
+// Options configure a Live VM.
 type Options struct {
 	Delta      string // imagetest.VMFSSparse or SESparse
 	Locks      Locks
 	Tracking   bool   // changed-block tracking is on
-	ExportHost string // in the addresses of an export; "": *
+	ExportHost string // the host in an export's URLs; "" means *
 }
 
-// Live is a VM whose disks get a delta with each snapshot, and lose it when that is removed.
+// Live is a running VM whose disks gain a delta with each snapshot, and lose it
+// when the snapshot is removed.
 type Live struct {
 	Options
 	VM     *simulator.VirtualMachine
@@ -42,7 +43,7 @@ type Live struct {
 
 	mu        sync.Mutex
 	disks     []*liveDisk
-	snapshots []types.ManagedObjectReference // each has frozen the layer of its index
+	snapshots []types.ManagedObjectReference // snapshot i has frozen layer i
 	cid       uint32
 }
 
@@ -58,7 +59,8 @@ type layer struct {
 	writes []imagetest.Write
 }
 
-// Live makes a VM run, with a disk for each content. A server has one such VM at most.
+// Live turns a VM into a running one, with one disk for each content. A server
+// can have only one such VM.
 func (v *Server) Live(name string, o Options, contents ...[]byte) *Live {
 	l := &Live{Options: o, VM: v.VM(name, contents[0]), server: v}
 	for i, content := range contents {
@@ -76,7 +78,7 @@ func (v *Server) Live(name string, o Options, contents ...[]byte) *Live {
 	return l
 }
 
-// Write is a write of the guest to one of its disks.
+// Write simulates the guest writing to one of its disks.
 func (l *Live) Write(disk int, writes ...imagetest.Write) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -87,14 +89,14 @@ func (l *Live) Write(disk int, writes ...imagetest.Write) {
 	l.writeFiles(d, len(d.layers)-1)
 }
 
-// Content is what the guest sees on a disk.
+// Content returns what the guest sees on a disk.
 func (l *Live) Content(disk int) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.disks[disk].content(len(l.disks[disk].layers))
 }
 
-// content is that of the first n layers.
+// content returns the disk's content with only its first n layers applied.
 func (d *liveDisk) content(n int) []byte {
 	content := make([]byte, d.device.CapacityInBytes)
 	for _, x := range d.layers[:n] {
@@ -118,10 +120,10 @@ func (l *Live) Snapshots() (names []string) {
 	return names
 }
 
-// Change calls f while the simulator does not use the VM.
+// Change calls f with the simulator's lock on the VM held.
 func (l *Live) Change(f func()) { l.server.Registry.WithLock(l.server.context(), l.VM, f) }
 
-// PowerOff is a shutdown from within the guest.
+// PowerOff simulates a shutdown from within the guest.
 func (l *Live) PowerOff() {
 	l.Change(func() { l.VM.Runtime.PowerState = types.VirtualMachinePowerStatePoweredOff })
 }
@@ -167,7 +169,8 @@ func (l *Live) backingOf(d *liveDisk, i int) *types.VirtualDiskFlatVer2BackingIn
 	return &b
 }
 
-// rebuild gives the datastore, the VM and its snapshots the present layers.
+// rebuild updates the datastore, the VM and its snapshots to match the current
+// layers.
 func (l *Live) rebuild() {
 	for _, d := range l.disks {
 		for i := range d.layers {
@@ -183,7 +186,8 @@ func (l *Live) rebuild() {
 	}
 }
 
-// taken gives each disk a new delta, with the lowest number that is free.
+// taken adds a delta to each disk after a snapshot. The delta gets the lowest
+// free number.
 func (l *Live) taken(snapshot types.ManagedObjectReference) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -198,7 +202,8 @@ func (l *Live) taken(snapshot types.ManagedObjectReference) {
 	l.rebuild()
 }
 
-// removed merges the delta over a snapshot into the file that the snapshot had.
+// removed merges the delta above a removed snapshot into the snapshot's own
+// file.
 func (l *Live) removed(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

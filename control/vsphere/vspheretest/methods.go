@@ -28,7 +28,8 @@ import (
 
 var taskOf = regexp.MustCompile(`type="Task">([^<]+)<`)
 
-// serve handles what concerns the VM's disks, and reports whether it has answered.
+// serve handles the requests that concern the VM's disks, and reports whether
+// it has answered.
 func (l *Live) serve(w http.ResponseWriter, r *http.Request, body []byte, simulated http.Handler) bool {
 	switch {
 	case strings.HasPrefix(r.URL.Path, "/folder/") && l.isLocked(r.URL.Path):
@@ -71,7 +72,8 @@ func (l *Live) serve(w http.ResponseWriter, r *http.Request, body []byte, simula
 	return true
 }
 
-// runTask passes a request on, and calls then when its task has succeeded, before the client hears of that.
+// runTask forwards a request to the simulator, and waits for its task. If the
+// task succeeds, runTask calls then before the client gets the response.
 func (l *Live) runTask(w http.ResponseWriter, r *http.Request, simulated http.Handler, then func(result any)) {
 	answer := httptest.NewRecorder()
 	simulated.ServeHTTP(answer, r)
@@ -90,7 +92,7 @@ func (l *Live) runTask(w http.ResponseWriter, r *http.Request, simulated http.Ha
 	_, _ = w.Write(answer.Body.Bytes())
 }
 
-// usedAreas answers for 8 MiB at a time.
+// usedAreas answers QueryChangedDiskAreas, for at most 8 MiB at a time.
 func (l *Live) usedAreas(q *types.QueryChangedDiskAreas) types.DiskChangeInfo {
 	const block = 64 << 10
 	l.mu.Lock()
@@ -137,13 +139,13 @@ func (v *Server) client() *vim25.Client {
 	return c
 }
 
-// TakeSnapshot is that of a user.
+// TakeSnapshot takes a snapshot, as another user of the server would.
 func (l *Live) TakeSnapshot(name string) {
 	_, err := object.NewVirtualMachine(l.server.client(), l.VM.Self).CreateSnapshot(l.server.t.Context(), name, "", false, false)
 	require.NoError(l.server.t, err)
 }
 
-// RemoveSnapshot is that of a user.
+// RemoveSnapshot removes a snapshot, as another user of the server would.
 func (l *Live) RemoveSnapshot(name string) {
 	_, err := object.NewVirtualMachine(l.server.client(), l.VM.Self).RemoveSnapshot(l.server.t.Context(), name, false, nil)
 	require.NoError(l.server.t, err)

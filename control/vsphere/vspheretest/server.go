@@ -112,8 +112,9 @@ func (v *Server) OnDownload(f func(http.ResponseWriter, *http.Request) http.Resp
 	v.download = f
 }
 
-// OnCall sets a function that sees each request first, by its SOAP method, or its HTTP method for a file. If it
-// returns false the server fails.
+// OnCall sets a function that is called before each request, with its SOAP
+// method, or its HTTP method for a file. If the function returns false, the
+// server fails the request.
 func (v *Server) OnCall(f func(method string) bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -127,7 +128,7 @@ func (v *Server) Called() []string {
 	return slices.Sorted(maps.Keys(v.calls))
 }
 
-// Login returns a valid one.
+// Login returns an address and credentials that the server accepts.
 func (v *Server) Login() v1.VSphere {
 	return v1.VSphere{Host: v.Front.Listener.Addr().String(), User: User, Password: Password, Thumbprint: soap.ThumbprintSHA256(v.Front.Certificate())}
 }
@@ -169,7 +170,8 @@ func (v *Server) VM(name string, content []byte) *simulator.VirtualMachine {
 	return nil
 }
 
-// Unregister makes the server forget a VM, as a host does when that moves to another.
+// Unregister makes the server forget a VM, as a host does when the VM moves to
+// another host.
 func (v *Server) Unregister(vm *simulator.VirtualMachine) { v.Registry.Remove(v.context(), vm.Self) }
 
 // DeviceOf returns a VM's first device of a type.
@@ -182,7 +184,7 @@ func DeviceOf[T any](vm *simulator.VirtualMachine) (device T) {
 	return device
 }
 
-// BackingOf returns that of a flat disk.
+// BackingOf returns the backing of a flat disk.
 func BackingOf(d *types.VirtualDisk) *types.VirtualDiskFlatVer2BackingInfo {
 	return d.Backing.(*types.VirtualDiskFlatVer2BackingInfo)
 }
