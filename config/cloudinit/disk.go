@@ -135,7 +135,8 @@ type ethernet struct {
 	Name      string         `yaml:"set-name"`
 	DHCP      bool           `yaml:"dhcp4"`
 	Addresses []netip.Prefix `yaml:"addresses,omitempty"`
-	// Not the newer routes: cloud-init of Debian 12 makes wrong ones of IPv6's default route.
+	// Use gateway4 and gateway6 rather than the newer routes: cloud-init in
+	// Debian 12 renders IPv6's default route wrongly.
 	Gateway4    *netip.Addr  `yaml:"gateway4,omitempty"`
 	Gateway6    *netip.Addr  `yaml:"gateway6,omitempty"`
 	Routes      []route      `yaml:"routes,omitempty"` // to gateways outside the networks of Addresses

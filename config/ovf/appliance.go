@@ -35,7 +35,7 @@ type Appliance struct {
 	folder     string
 	descriptor string   // its name
 	used       []string // the files that were opened
-	files      []string // those that the References or the archive have
+	files      []string // the files listed in References or found in the archive
 
 	// Many disks may name one file, which is opened only once.
 	opened  map[string]diskimage.File

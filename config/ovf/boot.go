@@ -10,7 +10,8 @@ import (
 	"ringo/api/bundle"
 )
 
-// Values of oVirt's BiosType in a descriptor. They are one less than those in its database.
+// Values of oVirt's BiosType in a descriptor. oVirt's database uses values that
+// are one higher.
 const (
 	oVirtI440FX     = "0"
 	oVirtQ35        = "1"
@@ -39,8 +40,8 @@ func (r *systemReader) readFirmware() {
 // last is the rank of a disk that a boot order does not name.
 const last = math.MaxInt
 
-// inBootOrder returns the items. The disks come last: first those that a boot order names, then by
-// controller and port.
+// inBootOrder returns the items with the disks last. The disks that a boot
+// order names come first, and the rest follow by controller and port.
 func (r *systemReader) inBootOrder() []*item {
 	var others, disks []*item
 	ranks := map[*item][]int{}
@@ -70,7 +71,7 @@ func (r *systemReader) inBootOrder() []*item {
 // location is where a disk is connected.
 type location struct {
 	kind       string // of the controller, as VMware names it
-	bus        int    // the controller's number among those of its kind
+	bus        int    // the controller's index among controllers of its kind
 	controller int    // its index in the items, or -1
 	port       int
 }

@@ -12,8 +12,8 @@ import (
 	"ringo/internal/lazyregexp"
 )
 
-// envelope is the part of a descriptor that is used. Names match in any namespace, since those
-// differ between the versions of OVF.
+// envelope holds the parts of a descriptor that an import uses. Element names
+// match in any namespace, because the namespaces differ between OVF versions.
 type envelope struct {
 	XMLName        xml.Name        `xml:"Envelope"`
 	Files          []fileElement   `xml:"References>File"`

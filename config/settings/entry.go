@@ -42,7 +42,8 @@ func changeEntry(definition []byte, list string, entry int, pairs [][2]string, k
 	return text, true, err
 }
 
-// SetKeys sets keys of a definition to plain values, and removes those whose value is empty.
+// SetKeys sets keys of a definition to plain values. An empty value removes its
+// key.
 func SetKeys(definition []byte, pairs [][2]string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {

@@ -26,8 +26,10 @@ func Rewrite(last, next []byte, same func([]byte) bool, keep ...string) ([]byte,
 	return write(top)
 }
 
-// Each attempt writes and parses the whole definition, so their sum is bounded: by bytes of text, and
-// valueWork for each value. A large definition then keeps some keys that state a default.
+// Each attempt writes and parses the whole definition, so the total work is
+// limited. An attempt costs the bytes of the text, plus valueWork for each
+// value. A large definition may therefore keep keys that merely state a
+// default.
 const (
 	rewriteWork = 12 << 20
 	valueWork   = 256
@@ -96,7 +98,7 @@ func (r *rewriter) mapping(was, n *yaml.Node) {
 		}
 	}
 	n.Content, n.HeadComment = ordered, was.HeadComment
-	for at, k := range keys(was) { // those that state a default, which next leaves out
+	for at, k := range keys(was) { // restore keys that state a default, which next omits
 		if value(n, k.Value) == nil {
 			r.try(n, slices.Insert(slices.Clone(n.Content), min(2*at, len(n.Content)), k, value(was, k.Value)))
 		}

@@ -27,7 +27,7 @@ var sharedLists = map[string][]string{
 	"logins":         {},
 }
 
-// sharedOrder has the names of those lists.
+// sharedOrder lists the keys of sharedLists in a fixed order.
 var sharedOrder = []string{"networks", "address-sets", "firewall-groups", "pools", "san", "shares", "backup-targets", "backup-jobs", "alerts", "logins"}
 
 const (

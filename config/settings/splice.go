@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// CopyKeys sets keys of a definition to the values that they have in another, and removes those that
-// the other lacks.
+// CopyKeys copies the named keys from one definition to another. A key that
+// from lacks is removed.
 func CopyKeys(definition, from []byte, names ...string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {
@@ -70,7 +70,7 @@ func (t *Tree) Definition(list, name string) Entry {
 	return Entry{d}
 }
 
-// In is an entry of one of the mapping's lists. It must exist.
+// In returns an entry of one of the mapping's lists. The entry must exist.
 func (e Entry) In(list string, entry int) Entry { return Entry{value(e.node, list).Content[entry]} }
 
 // Has reports whether the mapping has a key.

@@ -27,7 +27,7 @@ type definedNIC struct {
 	Disconnected bool            `yaml:"disconnected,omitempty"`
 }
 
-// NetworkMap says which network of the node stands for one of the source.
+// NetworkMap maps the source's networks to the node's.
 type NetworkMap struct {
 	Given   map[string]string // NETWORK or NETWORK:VLAN; "" is the key for all others
 	Known   []string          // the node's networks

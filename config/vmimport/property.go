@@ -143,7 +143,8 @@ func environmentCD(id string, properties []Property) []byte {
 		_ = xml.EscapeText(&b, []byte(text)) // a buffer takes any write
 		return b.Bytes()
 	}
-	// Appliances read this with sed, so the prefix and the lines are those that vSphere writes.
+	// Appliances parse this with sed, so the prefix and the line breaks must
+	// match what vSphere writes.
 	text := fmt.Appendf([]byte(xml.Header), "<Environment xmlns=%q xmlns:oe=%[1]q oe:id=\"%s\">\n", namespace, escaped(id))
 	text = append(text, "  <PlatformSection>\n    <Kind>Ringo</Kind>\n    <Locale>en</Locale>\n  </PlatformSection>\n  <PropertySection>\n"...)
 	for _, p := range properties {

@@ -43,7 +43,7 @@ type Cluster struct {
 type Member struct {
 	Name        string
 	Witness     bool
-	Alerts      bool // its version has them
+	Alerts      bool // its release supports alerts
 	Maintenance bool
 	Heard       bool     // it is this node, or its heartbeats arrive
 	VMs         int      // the HA VMs that it should run

@@ -75,7 +75,7 @@ func (e *Engine) dispatch(ctx context.Context, c *Cluster) {
 		case !time.Now().Before(o.next):
 			work = func() {
 				began := time.Now()
-				e.settle(ctx, o, e.cfg.Send(ctx, r, v1.AlertMessage{}), began, r.Every-interval/2)
+				e.recordAttempt(ctx, o, e.cfg.Send(ctx, r, v1.AlertMessage{}), began, r.Every-interval/2)
 			}
 		}
 		if work != nil {
@@ -130,16 +130,16 @@ func (e *Engine) send(ctx context.Context, o *outlet, q queue, b batch, a attemp
 	if accepted(err) && n < len(b.events) {
 		o.limit, pause = n, 0
 	}
-	e.settle(ctx, o, err, began, pause)
+	e.recordAttempt(ctx, o, err, began, pause)
 	if accepted(err) {
 		e.store.setCursor(ctx, q.name, o.receiver.Name, b.cursorAfter(n))
 	}
 }
 
-// settle records the result of a delivery attempt, and schedules the next one.
+// recordAttempt records the result of a delivery attempt, and schedules the next one.
 // After a success, the next is due at began plus pause. After a failure, the
 // delay doubles each time.
-func (e *Engine) settle(ctx context.Context, o *outlet, err error, began time.Time, pause time.Duration) {
+func (e *Engine) recordAttempt(ctx context.Context, o *outlet, err error, began time.Time, pause time.Duration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil && o.err == nil && ctx.Err() == nil {

@@ -30,7 +30,8 @@ type ledger struct {
 // openAlert is an alert that is raised, and not cleared.
 type openAlert struct {
 	v1.Alert
-	// Told is the highest severity that was queued for the receivers, and Seq is that event's. A silence leaves it empty.
+	// Told is the highest severity that was queued for the receivers, and Seq
+	// identifies that event. Told stays empty while the alert is silenced.
 	Told    string    `json:"told,omitempty"`
 	Seq     int64     `json:"seq,omitempty"`
 	Written time.Time `json:"written"` // when its text was last updated

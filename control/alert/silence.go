@@ -83,7 +83,8 @@ func (s Silences) End(ctx context.Context, id string) (v1.Applied, error) {
 	return v1.Applied{Warnings: s.table.Delete(context.WithoutCancel(ctx), id)}, nil
 }
 
-// matcher returns whether one of the present silences matches an alert.
+// matcher returns a function that reports whether a current silence matches an
+// alert.
 func (s Silences) matcher() func(v1.Alert) bool {
 	all := s.List()
 	return func(a v1.Alert) bool {
@@ -96,7 +97,7 @@ func (s Silences) matcher() func(v1.Alert) bool {
 	}
 }
 
-// expire deletes those that have ended.
+// expire deletes the silences that have ended.
 func (s Silences) expire() {
 	for id := range s.table.All() {
 		if x, ok := replicated.Decode[v1.Silence](s.table, id); ok && time.Now().After(x.Until) {

@@ -60,7 +60,8 @@ func newStore(t replicated.Table) *store {
 	return &store{table: t, unsaved: map[string]overlay{}, decoded: map[string]decoded{}}
 }
 
-// get is called with mu.
+// get returns a value from the table, or the unsaved value that replaces it.
+// The caller holds s.mu.
 func (s *store) get(name string) []byte {
 	value, _ := s.table.Get(name)
 	if o, ok := s.unsaved[name]; ok && bytes.Equal(o.over, value) {
@@ -99,8 +100,9 @@ func (s *store) ledger(name string) (*ledger, bool) {
 	return l, true
 }
 
-// setLedger drops old events until the ledger has at most so many bytes. Those after the Seq fresh stay,
-// and those that a working receiver may not have got yet.
+// setLedger stores a ledger, compressed. It first drops old events until the
+// result fits in most bytes. It never drops events after the Seq fresh, or
+// events so recent that a working receiver may not have them yet.
 func (s *store) setLedger(ctx context.Context, name string, l *ledger, most int, fresh int64) {
 	fresh = min(fresh, time.Now().Add(-deliveryTime).UnixMilli())
 	var packed bytes.Buffer

@@ -154,7 +154,8 @@ func compare(a, b v1.Alert) int {
 	return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Object, b.Object), cmp.Compare(a.Node, b.Node))
 }
 
-// raise opens alerts, and sums up those beyond maxPerKind.
+// raise opens an alert for each due problem. Problems beyond maxPerKind of one
+// kind share a single summary alert.
 func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 	count, rest := map[string]int{}, map[string][]v1.Alert{}
 	for _, a := range l.Open {

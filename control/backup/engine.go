@@ -42,14 +42,14 @@ type ResumableError struct{ Cause error }
 func (e *ResumableError) Error() string { return e.Cause.Error() }
 func (e *ResumableError) Unwrap() error { return e.Cause }
 
-// attempt is one Run.
+// attempt holds the state of one call of Run.
 type attempt struct {
 	Engine
 	session Session
 	last    *Backup // nil before the first
 }
 
-// Run tries to finish a backup that was interrupted, and then makes one of the present.
+// Run tries to finish an interrupted backup, and then makes a new one.
 func (e Engine) Run(ctx context.Context) (_ *Backup, err error) {
 	a := &attempt{Engine: e}
 	if a.Note == nil {
@@ -258,7 +258,8 @@ func (a *attempt) copyDisk(ctx context.Context, x *export, from v1.ExportDisk, t
 	return nil
 }
 
-// deleteSnapshots deletes the snapshots of the destination but some. The next backup tries again for those that stay.
+// deleteSnapshots deletes the VM's snapshots for this destination, except the
+// ones in keep. If a deletion fails, the next backup tries again.
 func (a *attempt) deleteSnapshots(ctx context.Context, keep ...string) {
 	all, err := a.From.Snapshots(ctx)
 	for _, name := range all {

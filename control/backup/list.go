@@ -17,7 +17,8 @@ type Unreadable struct {
 	Kept bool
 }
 
-// List returns the complete backups of some names, or of all, by name and then the oldest first.
+// List returns the complete backups of the given names, or of all names. They
+// are sorted by name, and then oldest first.
 func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err error) {
 	if len(names) == 0 {
 		if names, err = f.list(backupsDir); err != nil {
@@ -58,7 +59,7 @@ func Sort(all []*Backup) {
 	})
 }
 
-// Find returns the backup with an ID, or the newest one of a name.
+// Find returns a backup by its ID, or the newest backup if id is only a name.
 func (f *Folder) Find(id string) (*Backup, error) {
 	name, _, _ := strings.Cut(id, "/")
 	all, bad, err := f.List(name)
@@ -78,7 +79,8 @@ func (e *NotFoundError) Error() string {
 
 func (e *NotFoundError) Unwrap() error { return ErrNotFound }
 
-// Pick is Find in the list of a name. place is the folder or the URL.
+// Pick selects a backup as Find does, from the result of listing one name.
+// place is the folder or URL, for error messages.
 func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, error) {
 	name, _, exact := strings.Cut(id, "/")
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {

@@ -94,7 +94,7 @@ type Pool struct {
 	Integrity v1.IntegritySettings `json:"integrity,omitzero"`
 }
 
-// ClusterPools returns those among the pools of a node.
+// ClusterPools returns the cluster pools among a node's pools.
 func ClusterPools(all []v1.Pool) (pools []Pool) {
 	for _, p := range all {
 		if !p.Cluster {
@@ -253,8 +253,9 @@ func fileOf(id string) string {
 // IsPartial reports whether a backup was interrupted, or is being made.
 func (b *Backup) IsPartial() bool { return path.Base(b.ID) == partialFile }
 
-// IsOf reports whether a backup is one of a name. On a file system that ignores case, web and Web share a
-// directory. One that the user has renamed goes by its new name too.
+// IsOf reports whether a backup belongs to a name. The directory alone does not
+// tell: on a file system that ignores case, web and Web share one. A backup
+// whose directory the user has renamed also belongs to the new name.
 func (b *Backup) IsOf(name string) bool {
 	return b.Name == name || path.Dir(b.ID) == name && !strings.EqualFold(b.Name, name)
 }

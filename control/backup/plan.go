@@ -80,7 +80,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 		p.Notes = append(p.Notes, "the backup is marked as damaged: "+strings.TrimPrefix(b.Damage, ErrDamaged.Error()+": "))
 	}
 	if len(t.Disks) > 0 {
-		return p, p.placeSome(b, &t, top)
+		return p, p.placeChosenDisks(b, &t, top)
 	}
 	if t.Isolated {
 		isolate(top)
@@ -150,8 +150,9 @@ func (p *Plan) fitNVRAM() error {
 	return err
 }
 
-// placeDisks makes each disk of the backup a new volume. It removes those that were skipped, since the
-// original VM may still have them.
+// placeDisks plans a new volume for each disk in the backup. It removes skipped
+// disks from the definition, since the original VM may still use them, unless
+// the restore replaces that VM.
 func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	var kept []*yaml.Node
 	disks, renamed := get(top, "disks"), map[string]string{}
@@ -185,8 +186,8 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	return nil
 }
 
-// placeSome plans a new volume for each disk in t.Disks.
-func (p *Plan) placeSome(b *Backup, t *Target, top *yaml.Node) error {
+// placeChosenDisks plans a new volume for each disk in t.Disks.
+func (p *Plan) placeChosenDisks(b *Backup, t *Target, top *yaml.Node) error {
 	if len(t.Networks) > 0 || t.DiscardTPM {
 		return &TargetError{"disks", "single disks change neither the networks nor the TPM of a VM; restore all of it, or leave those options out", "--disk"}
 	}
@@ -230,7 +231,8 @@ func setVolume(disk *yaml.Node, volume string) {
 	set(disk, "volume", volume)
 }
 
-// renameBootEntries replaces entries of boot-order, and removes those whose new name is empty.
+// renameBootEntries renames entries of boot-order. An entry whose new name is
+// empty is removed.
 func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 	order := get(top, "boot-order")
 	var had, all []string
@@ -310,7 +312,7 @@ func (p *Plan) connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 	return nil
 }
 
-// randomUUID is one of version 4 (RFC 9562).
+// randomUUID returns a version 4 UUID (RFC 9562).
 func randomUUID() string {
 	var u [16]byte
 	rand.Read(u[:])

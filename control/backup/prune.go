@@ -10,8 +10,10 @@ import (
 	"strings"
 )
 
-// Prune removes some backups, complete or partial, and then all chunks that no other one needs. It returns the bytes of
-// these. It changes nothing unless it can read the indexes of all that stay. The folder is open for Remove.
+// Prune removes the given complete or partial backups, and then all chunks that
+// no remaining backup needs. It returns the bytes freed. It changes nothing
+// unless it can read the indexes of all remaining backups. The folder must be
+// open for Remove.
 func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err error) {
 	used, err := f.used(ctx, ids)
 	if err != nil {
@@ -34,7 +36,8 @@ func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err err
 	return freed + chunks, err
 }
 
-// used finds the chunks of all backups but some, partial ones included.
+// used returns the chunks that all complete and partial backups need, leaving
+// out the backups in except.
 func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error) {
 	all, bad, err := f.List()
 	if err != nil {
@@ -81,7 +84,8 @@ func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error
 	return used, nil
 }
 
-// sweep removes some files from the directories in top, and makes these stable.
+// sweep removes the unused files from each directory in top, and syncs those
+// directories.
 func (f *Folder) sweep(ctx context.Context, top string, unused func(name string) bool) (freed uint64, err error) {
 	dirs, err := f.list(top)
 	if err != nil {

@@ -58,9 +58,9 @@ func NotReplaced(volume string) string {
 // volume name that is taken.
 var restoredSuffix = lazyregexp.New(`^(-([2-9]|[1-9]\d))*$`)
 
-// derives reports whether the volume's name is stem, possibly with the suffixes
+// derivesFrom reports whether the volume's name is stem, possibly with the suffixes
 // that restores and moves between pools append.
-func derives(volume, stem string) bool {
+func derivesFrom(volume, stem string) bool {
 	suffix, ok := strings.CutPrefix(withoutPool(volume), stem)
 	return ok && restoredSuffix.MatchString(suffix)
 }
@@ -88,8 +88,8 @@ func (p *Plan) counterparts(present []string) []int {
 			continue
 		}
 		volume, stem := present[d.Number], p.stems[i]
-		if derives(volume, stem) && !slices.ContainsFunc(p.former, func(other string) bool {
-			return other == volume || len(withoutPool(other)) > len(stem) && derives(volume, withoutPool(other))
+		if derivesFrom(volume, stem) && !slices.ContainsFunc(p.former, func(other string) bool {
+			return other == volume || len(withoutPool(other)) > len(stem) && derivesFrom(volume, withoutPool(other))
 		}) {
 			numbers[i] = d.Number
 		}

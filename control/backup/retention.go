@@ -56,17 +56,22 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 	return expired
 }
 
-// Expired is Retention.Choose for a folder. A backup is good if it passes Check, and if what it has beyond
-// a backup that it replaces can be read.
+// Expired applies Retention.Choose to a folder. A backup is good if it passes
+// Check, and if the data that it adds to a backup which it replaces can be
+// read.
 func (f *Folder) Expired(ctx context.Context, r Retention, all []*Backup, zone *time.Location) (expired []*Backup, damaged []error, err error) {
 	checked := map[Sum]bool{}
 	return r.Choose(ctx, all, zone, func(b *Backup) error { return f.check(ctx, b, checked) }, f.Verifier().verifyChanges)
 }
 
-// Choose is Expired that counts what can be restored. Beside what the rules keep of all backups, they
-// keep as many of the good ones, and for each part that some backups lack, as many of those that do not.
-// A backup is not good if check fails with ErrDamaged, or if verify fails for it and a backup that it replaces.
-// damaged has the errors of the backups that stay and are not good.
+// Choose returns the expired backups like Expired, but takes into account what
+// can be restored. It applies the rules to several sets, and keeps what any of
+// them keeps: all backups, the good backups, and, for each part that some
+// backups lack, the backups that have it.
+//
+// A backup is not good if check fails with ErrDamaged, or if verify fails for
+// it and a backup that it replaces. damaged has the errors of the remaining
+// backups that are not good.
 func (r Retention) Choose(ctx context.Context, all []*Backup, zone *time.Location,
 	check func(*Backup) error, verify func(ctx context.Context, old, b *Backup) error) (expired []*Backup, damaged []error, err error) {
 	p := &pruning{all: all, lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verify: verify}

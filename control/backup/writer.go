@@ -23,7 +23,7 @@ type Writer struct {
 
 	page     page // nil: none is loaded
 	pageAt   uint64
-	chunk    []byte // the one that at lies in, up to at; nil if nothing of it was written
+	chunk    []byte // the current chunk, filled up to at; nil if nothing of it was written
 	old      []byte // the earlier content of a chunk, which may have several changed ranges
 	oldSum   Sum
 	slots    chan struct{}
@@ -65,7 +65,7 @@ func (w *Writer) Write(at, zeroes uint64, data []byte) error {
 	return w.fail(err)
 }
 
-// addZeroes takes in those that were collected.
+// addZeroes adds the pending run of zeroes to the disk.
 func (w *Writer) addZeroes() (err error) {
 	for err == nil && w.zeroes > 0 {
 		n := min(w.zeroes, chunkSize-w.at%chunkSize)

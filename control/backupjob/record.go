@@ -83,7 +83,8 @@ func (r record) verifiedPercent() int {
 	return int(100 * r.PassDone)
 }
 
-// next returns when a backup is or was due, had there been one at the time also.
+// next returns when a backup is or was due. It treats also, in Unix seconds, as
+// the time of another backup.
 func (r record) next(j *bundle.BackupJob, also int64) time.Time {
 	last := time.Unix(max(r.Since, r.Made, also), 0)
 	if time.Until(last) > clockSlack {

@@ -164,7 +164,7 @@ func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
 			t.Progress(uint64(i)*progressUnit+uint64(progressUnit*float64(done)/float64(max(total, 1))), uint64(len(vms))*progressUnit)
 		}
 		progress(0, 0)
-		line, err := r.one(ctx, session, vm, progress)
+		line, err := r.backUpVM(ctx, session, vm, progress)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -198,9 +198,9 @@ func (r *run) stillReachable(ctx context.Context) bool {
 	return err == nil
 }
 
-// one backs up a VM, and then verifies and prunes its backups. It first waits
+// backUpVM backs up a VM, and then verifies and prunes its backups. It first waits
 // until no other job uses the target.
-func (r *run) one(ctx context.Context, session Session, vm string, progress func(done, total uint64)) (summary string, err error) {
+func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress func(done, total uint64)) (summary string, err error) {
 	select {
 	case r.target.turn <- struct{}{}:
 		defer func() { <-r.target.turn }()
@@ -300,9 +300,9 @@ func (r *run) jobOf(x subject) (j *bundle.BackupJob) {
 	return j
 }
 
-// note updates a subject's record. It does nothing once ctx has ended, because
+// updateRecord updates a subject's record. It does nothing once ctx has ended, because
 // the record may then belong to another node.
-func (r *run) note(ctx context.Context, x subject, change func(*record)) {
+func (r *run) updateRecord(ctx context.Context, x subject, change func(*record)) {
 	r.locked(func() {
 		if ctx.Err() == nil {
 			r.records.update(x, change)
@@ -324,7 +324,7 @@ func (r *run) prune(ctx context.Context, session Session, x subject, series stri
 		}
 	})
 	done, err := session.Prune(ctx, j, x.vm, series)
-	r.note(ctx, x, func(c *record) {
+	r.updateRecord(ctx, x, func(c *record) {
 		c.PruneError = describe(err)
 		if done.Inspected {
 			c.noteDamage(x, done.Damaged)

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// tick is between two looks at the jobs.
+	// tick is the interval at which the scheduler reconciles its records with the jobs.
 	tick = 10 * time.Second
 	// startPatience is how long a member waits after its start for the records of the others.
 	startPatience = 2 * time.Minute
@@ -31,13 +31,14 @@ type VM struct {
 
 // Share is the work of this node.
 type Share struct {
-	// VMs are those that it backs up. They include backup.SettingsName on one node of a cluster.
+	// VMs are the VMs that this node backs up. On one node of a cluster they
+	// include backup.SettingsName.
 	VMs []VM
 	// Unsure says that the node has no lease, and does not know which HA VMs are its own.
 	Unsure bool
 	// Departed reports whether this node answers for the records of another that is no member any more.
 	Departed func(node string) bool
-	// Elsewhere reports whether the cluster has an HA VM of a name.
+	// Elsewhere reports whether the cluster has an HA VM with this name.
 	Elsewhere func(vm string) bool
 	// Disks returns the bundle.Disk.Name of each disk of a VM in VMs. known is
 	// false if its definition is not available.
@@ -89,14 +90,14 @@ type Scheduler struct {
 	interval time.Duration // tick, except in tests that simulate months
 
 	mu       sync.Mutex
-	selected map[subject]*bundle.BackupJob // what this node backs up, as of the last look
+	selected map[subject]*bundle.BackupJob // what this node backs up, as of the last reconcile
 	stranded map[subject]*bundle.BackupJob // HA VMs whose new node has not yet taken over their records
 	runs     map[string]*run               // by job
 	targets  map[string]*targetState       // by name
 	retries  map[subject]*backoff
 	unserved map[subject]time.Time // since when a VM that a job names has had no record
 	missing  map[subject]time.Time // since when a record of this node has had no VM
-	disks    map[string][]string   // the disks of the VMs with skipped disks, as of the last look
+	disks    map[string][]string   // the disks of the VMs with skipped disks, as of the last reconcile
 	testing  subject               // the subject whose backup is being tested; zero if none
 }
 
@@ -118,7 +119,7 @@ func (s *Scheduler) Run(ctx context.Context, h Host) {
 	defer ticker.Stop()
 	for ready := false; ctx.Err() == nil; {
 		if ready = ready || s.cfg.Tables.Current() || time.Since(began) >= startPatience; ready {
-			s.look(ctx, &running)
+			s.reconcile(ctx, &running)
 		}
 		select {
 		case <-ctx.Done():
@@ -136,8 +137,8 @@ func (s *Scheduler) Wake() {
 	}
 }
 
-// look brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
-func (s *Scheduler) look(ctx context.Context, running *sync.WaitGroup) {
+// reconcile brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
+func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
 	jobs, known := s.cfg.Jobs(), s.records.all()
 	var share Share
 	if len(jobs)+len(known) > 0 {

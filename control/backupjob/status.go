@@ -61,7 +61,7 @@ func (s *Scheduler) Describe(x *v1.VM) {
 	x.VerifiedPercent = r.verifiedPercent()
 }
 
-// Request has a job back up some VMs now, on whichever nodes have them.
+// Request makes a job back up the given VMs now, on whichever nodes have them.
 func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err error) {
 	defer s.Wake()
 	value := []byte(rand.Text()[:6])
@@ -106,7 +106,8 @@ func (s *Scheduler) Opened(ctx context.Context, target, owner string) {
 	}
 }
 
-// forgetLast removes the last backup from some records, and returns their VMs by job.
+// forgetLast clears the last backup in each record that gone selects, and
+// returns the affected VMs by job.
 func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]string {
 	vms := map[string][]string{}
 	for x, r := range s.records.all() {

@@ -31,7 +31,7 @@ func (r *run) verify(ctx context.Context, session Session, x subject, series str
 		return ""
 	}
 	done, err := session.Verify(ctx, x.vm, repository.Share{Job: series, From: c.PassOffset, Until: until, Rate: j.Rate})
-	r.note(ctx, x, func(c *record) {
+	r.updateRecord(ctx, x, func(c *record) {
 		c.PassBegan, c.PassOffset, c.VerifyError = began.Unix(), done.Next, describe(err)
 		if err == nil && done.Done == 1 {
 			c.endPass()

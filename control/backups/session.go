@@ -117,7 +117,7 @@ type exportSource struct {
 	disks []v1.ExportDisk // of the last export
 }
 
-// position converts an offset in a disk to one in all disks.
+// position converts an offset in one disk to the progress over all disks.
 func (s *exportSource) position(disk int, offset uint64) (done, total uint64) {
 	for _, d := range s.disks {
 		if d.Number == disk {

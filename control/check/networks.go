@@ -105,10 +105,10 @@ func subnetsOf(w *v1.Network) string {
 func (r *report) duplicates() string {
 	type address struct{ network, host string }
 	owners, tested := map[address][]*nodeInfo{}, 0
-	r.planned(ownAddress, func(n *nodeInfo, p *probe) {
+	r.eachProbe(ownAddress, func(n *nodeInfo, p *probe) {
 		owners[address{p.Network, p.Host}] = append(owners[address{p.Network, p.Host}], n)
 	})
-	r.planned(ownAddress, func(n *nodeInfo, p *probe) {
+	r.eachProbe(ownAddress, func(n *nodeInfo, p *probe) {
 		switch all := owners[address{p.Network, p.Host}]; {
 		case len(all) > 1:
 			r.add(v1.CheckFailed, "", fmt.Sprintf("give each its own with ringoctl net set %s --address NODE=ADDRESS/BITS", p.Network),

@@ -10,8 +10,8 @@ import (
 	"ringo/control/networks"
 )
 
-// planned calls f for each probe that has the purpose why.
-func (r *report) planned(why purpose, f func(*nodeInfo, *probe)) {
+// eachProbe calls f for each probe that has the purpose why.
+func (r *report) eachProbe(why purpose, f func(*nodeInfo, *probe)) {
 	for _, n := range r.checked() {
 		for i := range n.probes {
 			if p := &n.probes[i]; p.purpose == why {
@@ -21,10 +21,10 @@ func (r *report) planned(why purpose, f func(*nodeInfo, *probe)) {
 	}
 }
 
-// ran calls f for each probe that has the purpose why and a result, and returns
+// eachResult calls f for each probe that has the purpose why and a result, and returns
 // their number. Probes without a result are reported by the check members.
-func (r *report) ran(why purpose, f func(*nodeInfo, *probe)) (count int) {
-	r.planned(why, func(n *nodeInfo, p *probe) {
+func (r *report) eachResult(why purpose, f func(*nodeInfo, *probe)) (count int) {
+	r.eachProbe(why, func(n *nodeInfo, p *probe) {
 		if p.result != nil {
 			count++
 			f(n, p)
@@ -46,7 +46,7 @@ func (r *report) judgePing(n *nodeInfo, p *probe, where string) bool {
 }
 
 func (r *report) paths() string {
-	return counted("paths between nodes that carry the full MTU", r.ran(peerPath, func(n *nodeInfo, p *probe) {
+	return counted("paths between nodes that carry the full MTU", r.eachResult(peerPath, func(n *nodeInfo, p *probe) {
 		if r.judgePing(n, p, "to "+p.of) {
 			r.broken[p.Network] = true
 		}
@@ -61,7 +61,7 @@ func filtered(x *v1.PingResult) bool {
 // gateways checks the paths to gateways. A gateway that filters pings is not a
 // fault.
 func (r *report) gateways() string {
-	return counted("paths to gateways that work", r.ran(gatewayPath, func(n *nodeInfo, p *probe) {
+	return counted("paths to gateways that work", r.eachResult(gatewayPath, func(n *nodeInfo, p *probe) {
 		if !filtered(p.result) || p.result.Gateway != "" {
 			r.judgePing(n, p, "to the gateway")
 		}
@@ -81,12 +81,12 @@ func (r *report) storage() string {
 		host string
 	}
 	open := map[path]bool{} // at least one portal on the host accepts connections
-	count := r.ran(portalPort, func(n *nodeInfo, p *probe) {
+	count := r.eachResult(portalPort, func(n *nodeInfo, p *probe) {
 		if !r.judgePing(n, p, "to the SAN "+p.of) {
 			open[path{n, p.Host}] = true
 		}
 	})
-	r.ran(portalMTU, func(n *nodeInfo, p *probe) {
+	r.eachResult(portalMTU, func(n *nodeInfo, p *probe) {
 		switch {
 		case !open[path{n, p.Host}]: // already reported above
 		case filtered(p.result):

@@ -63,9 +63,9 @@ func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, e
 	return shared, n.Rollback.WithoutTrial(func() error { return n.Editor.Apply(text, seen) })
 }
 
-// overridden returns the text of a health problem if networks were changed at
+// overrideProblem returns the text of a health problem if networks were changed at
 // the console and differ from the cluster's. Otherwise it returns nil.
-func overridden(t *settings.Tree) *string {
+func overrideProblem(t *settings.Tree) *string {
 	names := t.Overridden("networks")
 	if names == nil {
 		return nil

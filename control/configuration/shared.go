@@ -310,7 +310,7 @@ func (s *Shared) follow() error {
 			}
 		case r.withheld == "":
 			s.Node.Rollback.Forget()
-			s.problem.Store(overridden(r.tree))
+			s.problem.Store(overrideProblem(r.tree))
 			return nil
 		}
 		why = log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + why)
@@ -340,8 +340,9 @@ func (s *Shared) followFirewall(shared settings.Shared) error {
 	return s.Node.Editor.Apply(text, seen)
 }
 
-// checkOwn refuses a ringo.yaml that changes what the cluster defines: the node would undo that. A node
-// without a lease takes it, because those definitions may be what cuts it off.
+// checkOwn refuses a ringo.yaml that changes what the cluster defines, since
+// the node would undo the change. A node without a lease accepts it, because
+// the cluster's definitions may be what cuts it off.
 func (s *Shared) checkOwn(text []byte) error {
 	defined, shared, err := s.sharedSettings()
 	if err != nil || defined == "" || !s.Cluster.Leased() {

@@ -154,7 +154,8 @@ func (s *Editor) whyNotVolume(name string, k *bundle.Disk) string {
 	return ""
 }
 
-// Define creates a VM from a user's text, or only checks that.
+// Define creates a VM from a user's text. With n.DryRun it only checks the
+// text.
 func (s *Editor) Define(n v1.NewDefinition) (v1.Defined, error) {
 	d, err := s.parse([]byte(n.Text))
 	if err != nil {

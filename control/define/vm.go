@@ -73,8 +73,8 @@ func (s *Editor) CreateVM(name string, text []byte) (v1.VM, error) {
 	return s.VMs.Find(name)
 }
 
-// ChangeVM replaces a VM's definition. For an HA VM that is one entry of the cluster's log, which is
-// refused after a concurrent change.
+// ChangeVM replaces a VM's definition. For an HA VM, the change is one entry in
+// the cluster's log, and is refused after a concurrent change.
 func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	if d, err := s.parseAs(name, text); err == nil { // if parsing fails, changeVM reports the error

@@ -85,7 +85,7 @@ func (l *Directories) Delete(ctx context.Context, u users.User, name string) (v1
 	return l.Definitions.Delete(ctx, u, loginList, name)
 }
 
-// Try is login.Manager.Test with the errors of the API.
+// Try calls login.Manager.Test, and converts its errors for the API.
 func (l *Directories) Try(ctx context.Context, name, user string) (v1.DirectoryUser, error) {
 	found, err := l.Test(ctx, name, user)
 	switch {

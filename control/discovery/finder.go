@@ -16,5 +16,5 @@ type Finder struct {
 	Heap *budget.Account
 }
 
-// text truncates a string from a server, and makes it printable.
-func text(s string) string { return log.Printable(limits.Cut(s, 256)) }
+// sanitize truncates a string from a server, and makes it printable.
+func sanitize(s string) string { return log.Printable(limits.Cut(s, 256)) }

@@ -54,7 +54,7 @@ func (f *Finder) Shares(ctx context.Context, q v1.ShareQuery) (v1.FoundShares, e
 		if _, err := share.ParseURL(url); err != nil || len(url) > maxURL || len(found.Shares) == maxShares {
 			found.Partial = true
 		} else {
-			found.Shares = append(found.Shares, v1.FoundShare{URL: url, Comment: text(e.Comment)})
+			found.Shares = append(found.Shares, v1.FoundShare{URL: url, Comment: sanitize(e.Comment)})
 		}
 	}
 	return found, nil

@@ -37,12 +37,12 @@ func (f *Finder) Targets(ctx context.Context, q v1.SANQuery) (v1.FoundTargets, e
 	}
 	found := v1.FoundTargets{Initiator: d.Initiator, Targets: []v1.FoundTarget{}, Partial: d.Partial}
 	for _, t := range d.Targets {
-		x := v1.FoundTarget{Name: text(t.Name), NoDigests: t.WithoutDigests, LUNs: []v1.FoundLUN{}}
+		x := v1.FoundTarget{Name: sanitize(t.Name), NoDigests: t.WithoutDigests, LUNs: []v1.FoundLUN{}}
 		for _, p := range t.Portals {
-			x.Portals = append(x.Portals, text(p))
+			x.Portals = append(x.Portals, sanitize(p))
 		}
 		for _, u := range t.Units {
-			x.LUNs = append(x.LUNs, v1.FoundLUN{Number: int(u.Number), Size: u.Info.Size, Model: text(u.Info.Model), Serial: text(u.Info.Serial)})
+			x.LUNs = append(x.LUNs, v1.FoundLUN{Number: int(u.Number), Size: u.Info.Size, Model: sanitize(u.Info.Model), Serial: sanitize(u.Info.Serial)})
 		}
 		if t.Err != nil {
 			x.Problem = fault.Text(t.Err.Error())

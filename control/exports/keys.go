@@ -45,7 +45,8 @@ func (s *Manager) makeRoom(vmName string, n v1.NewExport) error {
 		remedy.DeleteReplicaSnapshots)
 }
 
-// Bases lists the snapshots of a key, after it has deleted those that are not to be kept.
+// Bases lists the snapshots that belong to a key. With b.Prune it first deletes
+// the ones that b.Keep does not name.
 func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err error) {
 	defer s.Locks.Lock("export " + vmName)()
 	if b.Prune {

@@ -113,18 +113,18 @@ type storedGroup struct {
 // ones, so that validation rejects them. Dropping the key of an empty list
 // would make the rule match any peer.
 type storedRule struct {
-	Allow   words  `json:"allow,omitzero"`
-	Deny    words  `json:"deny,omitzero"`
-	From    words  `json:"from,omitzero"`
-	To      words  `json:"to,omitzero"`
-	Comment string `json:"comment,omitempty"`
+	Allow   compactList `json:"allow,omitzero"`
+	Deny    compactList `json:"deny,omitzero"`
+	From    compactList `json:"from,omitzero"`
+	To      compactList `json:"to,omitzero"`
+	Comment string      `json:"comment,omitempty"`
 }
 
-// words is a list that is written without brackets if it has one item.
-type words []string
+// compactList is a list that is written without brackets if it has one item.
+type compactList []string
 
 // MarshalJSON implements json.Marshaler.
-func (w words) MarshalJSON() ([]byte, error) {
+func (w compactList) MarshalJSON() ([]byte, error) {
 	if len(w) == 1 {
 		return json.Marshal(w[0])
 	}

@@ -82,7 +82,7 @@ func (m *Manager) putGroup(ctx context.Context, u users.User, g v1.FirewallGroup
 		lagging := m.awaitNodes(ctx, u, func(x v1.Firewall) bool {
 			return slices.ContainsFunc(x.Groups, func(g v1.FirewallGroupStatus) bool { return g.Version == want })
 		})
-		done.Warnings = slices.Concat(done.Warnings, lagging, m.emptyTags(now), undeclared(now, m.vms()))
+		done.Warnings = slices.Concat(done.Warnings, lagging, m.emptyTagWarnings(now), undeclaredWarnings(now, m.vms()))
 	}
 	return done, err
 }
@@ -96,7 +96,7 @@ func (m *Manager) DeleteGroup(ctx context.Context, u users.User, name string) (v
 		}
 	}
 	if len(named) > 0 {
-		return v1.Applied{}, errcode.Conflict.New("the firewall group "+name+" is named by a NIC of "+some(named), "remove it there first")
+		return v1.Applied{}, errcode.Conflict.New("the firewall group "+name+" is named by a NIC of "+abbreviate(named), "remove it there first")
 	}
 	return m.Definitions.Delete(ctx, u, groupList, name)
 }
@@ -144,13 +144,13 @@ func (m *Manager) putSet(ctx context.Context, u users.User, s v1.AddressSet, che
 // DeleteSet removes an address set that no rule names.
 func (m *Manager) DeleteSet(ctx context.Context, u users.User, name string) (v1.Applied, error) {
 	if groups := groupsNaming(m.Definitions.Current(), name); len(groups) > 0 {
-		return v1.Applied{}, errcode.Conflict.New("the address set "+name+" is named by a rule of "+some(groups), "remove it there first")
+		return v1.Applied{}, errcode.Conflict.New("the address set "+name+" is named by a rule of "+abbreviate(groups), "remove it there first")
 	}
 	return m.Definitions.Delete(ctx, u, setList, name)
 }
 
-// some joins the first few names, and says how many more there are.
-func some(names []string) string {
+// abbreviate joins the first few names, and says how many more there are.
+func abbreviate(names []string) string {
 	const shown = 8
 	if len(names) > shown {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)

@@ -85,7 +85,7 @@ func (m *Manager) Local() v1.Firewall {
 	}
 	for _, g := range groups {
 		s := v1.FirewallGroupStatus{FirewallGroup: describeGroup(&g.FirewallGroup), InHits: g.InHits, OutHits: g.OutHits, VMs: members[g.Name]}
-		s.Version, s.Warnings = version.Of(s.FirewallGroup), slices.Concat(m.emptyTags(&g.FirewallGroup), undeclared(&g.FirewallGroup, vms))
+		s.Version, s.Warnings = version.Of(s.FirewallGroup), slices.Concat(m.emptyTagWarnings(&g.FirewallGroup), undeclaredWarnings(&g.FirewallGroup, vms))
 		if m.Cluster.Joined() && !m.isShared(g.Name) {
 			s.Warnings = append(s.Warnings, m.notShared(g.Name))
 		}
@@ -103,9 +103,9 @@ func (m *Manager) vms() []*bundle.VM {
 	return all
 }
 
-// emptyTags returns a warning for each tag in a group's rules that matches no
+// emptyTagWarnings returns a warning for each tag in a group's rules that matches no
 // address.
-func (m *Manager) emptyTags(g *bundle.FirewallGroup) (warnings []string) {
+func (m *Manager) emptyTagWarnings(g *bundle.FirewallGroup) (warnings []string) {
 	for _, tag := range PeerTags(*g) {
 		if len(m.Node.Networks.PeerAddresses(bundle.Peer{Tag: tag})) == 0 {
 			warnings = append(warnings, "tag:"+tag+" matches nothing, since no VM with that tag has addresses in a NIC")
@@ -114,9 +114,9 @@ func (m *Manager) emptyTags(g *bundle.FirewallGroup) (warnings []string) {
 	return warnings
 }
 
-// undeclared returns a warning for each VM that has a tag used in a group's
+// undeclaredWarnings returns a warning for each VM that has a tag used in a group's
 // rules, but declares no addresses. The rules cannot match such a VM.
-func undeclared(g *bundle.FirewallGroup, vms []*bundle.VM) (warnings []string) {
+func undeclaredWarnings(g *bundle.FirewallGroup, vms []*bundle.VM) (warnings []string) {
 	tags := PeerTags(*g)
 	for _, d := range vms {
 		for _, tag := range d.Tags {
@@ -165,7 +165,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 			}
 		}
 		if len(exposed) > 0 {
-			all = append(all, health.Warningf(health.Settings, "firewall group "+g.Name, "on other nodes the HA VM %s lacks its firewall: %s", some(exposed), m.notShared(g.Name)))
+			all = append(all, health.Warningf(health.Settings, "firewall group "+g.Name, "on other nodes the HA VM %s lacks its firewall: %s", abbreviate(exposed), m.notShared(g.Name)))
 		}
 	}
 	return all

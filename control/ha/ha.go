@@ -69,8 +69,8 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	return h.VMs.Find(name)
 }
 
-// runsElsewhere names another node on which a local VM of a name is on. One that does not answer reports
-// such a VM itself, when it is back.
+// runsElsewhere returns another node on which a local VM with this name is on,
+// or "". An unreachable node reports such a VM itself when it is back.
 func (h *Manager) runsElsewhere(ctx context.Context, name string) string {
 	all, _ := h.Cluster.RemoteVMs(ctx)
 	for _, v := range all {

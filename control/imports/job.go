@@ -17,7 +17,7 @@ import (
 
 const defaultShutdownTimeout = 10 * time.Minute
 
-// job is one import.
+// job holds the state of one import.
 type job struct {
 	*Manager
 	user    users.User
@@ -42,7 +42,7 @@ func (j *job) replan(ctx context.Context, prepare vmsource.Prepare) (err error) 
 		return errors.New("the VM was renamed")
 	}
 	j.plan = p
-	return p.refuse(j.request.Choices.Start)
+	return p.checkFeasible(j.request.Choices.Start)
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -59,15 +59,15 @@ func (j *job) run(ctx context.Context) error {
 	}
 	j.task.SetResult(j.result...)
 	if err != nil && len(j.result) > 0 {
-		e := fault.Describe("", refusal(err))
+		e := fault.Describe("", withErrorCode(err))
 		e.Found += "; " + strings.Join(j.result, "; ")
 		return e
 	}
-	return refusal(err)
+	return withErrorCode(err)
 }
 
-// say sets the task's current step, without a progress total.
-func (j *job) say(format string, args ...any) { j.beginPass(0, format, args...) }
+// setStep sets the task's current step, without a progress total.
+func (j *job) setStep(format string, args ...any) { j.beginPass(0, format, args...) }
 
 // beginPass sets the task's current step, and restarts its progress with a new
 // total.
@@ -82,7 +82,7 @@ func (j *job) advance(n uint64) {
 }
 
 func (j *job) shutDown(ctx context.Context) error {
-	j.say("shutting the guest down")
+	j.setStep("shutting the guest down")
 	j.askedOff = true
 	return j.source.server.ShutDown(ctx, cmp.Or(time.Duration(j.request.ShutdownTimeout)*time.Second, defaultShutdownTimeout))
 }

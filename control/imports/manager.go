@@ -66,8 +66,8 @@ func connect(ctx context.Context, dial outbound.Dialer, s v1.VSphere) (*vsphere.
 	return vsphere.Connect(ctx, c)
 }
 
-// refusal adds an error code to a source's error, unless it already has one.
-func refusal(err error) error {
+// withErrorCode adds an error code to a source's error, unless it already has one.
+func withErrorCode(err error) error {
 	if err == nil || fault.HasCode(err) {
 		return err
 	}
@@ -77,22 +77,22 @@ func refusal(err error) error {
 	return errcode.Conflict.New(err.Error(), "")
 }
 
-// briefly runs do, which reads a source for a request, within planTime and with
+// withRequestLimits runs do, which reads a source for a request, within planTime and with
 // sourceBytes reserved.
-func (m *Manager) briefly(ctx context.Context, do func(context.Context) error) error {
+func (m *Manager) withRequestLimits(ctx context.Context, do func(context.Context) error) error {
 	if err := fault.Reserve(m.Heap, sourceBytes, "the source of an import"); err != nil {
 		return err
 	}
 	defer m.Heap.Give(sourceBytes)
 	ctx, cancel := context.WithTimeout(ctx, planTime)
 	defer cancel()
-	return refusal(do(ctx))
+	return withErrorCode(do(ctx))
 }
 
 // Search lists the VMs on a vSphere server that match a pattern. An untrusted
 // certificate is reported in the result, not as an error.
 func (m *Manager) Search(ctx context.Context, q v1.VSphereSearch) (found v1.VSphereVMs, err error) {
-	err = m.briefly(ctx, func(ctx context.Context) error {
+	err = m.withRequestLimits(ctx, func(ctx context.Context) error {
 		session, err := connect(ctx, m.Dial, q.VSphere)
 		if untrusted, ok := errors.AsType[*vsphere.UntrustedError](err); ok {
 			found.Untrusted = &v1.UntrustedCertificate{Thumbprint: untrusted.Thumbprint, Reason: fault.Text(untrusted.Reason.Error())}
@@ -178,7 +178,7 @@ func (m *Manager) openShare(ctx context.Context, n v1.NewImport) (*source, error
 // Plan describes a source VM. If the request has choices, Plan also checks
 // whether the import would work. It changes nothing.
 func (m *Manager) Plan(ctx context.Context, n v1.NewImport) (answer v1.ImportPlan, err error) {
-	err = m.briefly(ctx, func(ctx context.Context) error {
+	err = m.withRequestLimits(ctx, func(ctx context.Context) error {
 		s, err := m.open(ctx, n)
 		if err != nil {
 			return err
@@ -203,7 +203,7 @@ func (m *Manager) Start(ctx context.Context, u users.User, n v1.NewImport) (*tas
 		return nil, fault.Field("choices", "it is missing")
 	}
 	j := &job{Manager: m, user: u, request: n}
-	err := m.briefly(ctx, func(ctx context.Context) (err error) {
+	err := m.withRequestLimits(ctx, func(ctx context.Context) (err error) {
 		if j.source, err = m.open(ctx, n); err != nil {
 			return err
 		}

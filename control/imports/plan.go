@@ -37,22 +37,22 @@ func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare v
 	if n.Choices == nil {
 		return p, nil
 	}
-	if p.Plan, err = m.make(*vm.System, n.Choices); err != nil {
+	if p.Plan, err = m.makePlan(*vm.System, n.Choices); err != nil {
 		return nil, errcode.Invalid.New(err.Error(), "")
 	}
 	if have, err := m.Node.VMs.Find(p.Name); err == nil && vm.UUID != "" && m.Editor.VMs.Describe(have).Definition.UUID == vm.UUID {
 		p.imported = true
 		return p, nil
 	}
-	if err := cmp.Or(m.check(p), m.vacant(p)); err != nil {
+	if err := cmp.Or(m.check(p), m.checkVolumesVacant(p)); err != nil {
 		return nil, fault.Describe("", err)
 	}
 	return p, nil
 }
 
-// make plans the import of s with the user's choices. s is a copy, which make
+// makePlan plans the import of s with the user's choices. s is a copy, which make
 // modifies.
-func (m *Manager) make(s vmimport.System, c *v1.ImportChoices) (*vmimport.Plan, error) {
+func (m *Manager) makePlan(s vmimport.System, c *v1.ImportChoices) (*vmimport.Plan, error) {
 	s.VCPUs, s.Memory = cmp.Or(c.VCPUs, s.VCPUs), cmp.Or(c.Memory, s.Memory)
 	s.OS, s.Firmware = cmp.Or(bundle.OS(c.OS), s.OS), cmp.Or(bundle.Firmware(c.Firmware), s.Firmware)
 	o := m.Editor.ImportOptions(&s, c.Networks)
@@ -83,8 +83,8 @@ func (m *Manager) check(p *plan) error {
 	return nil
 }
 
-// vacant fails if the name of any planned volume is taken.
-func (m *Manager) vacant(p *plan) error {
+// checkVolumesVacant fails if the name of any planned volume is taken.
+func (m *Manager) checkVolumesVacant(p *plan) error {
 	for _, v := range p.Volumes {
 		if err := m.Editor.Volumes.Vacant(v.Volume); err != nil {
 			if _, running := m.running.Load(p.Name); running {
@@ -96,9 +96,9 @@ func (m *Manager) vacant(p *plan) error {
 	return nil
 }
 
-// refuse returns an error if the plan cannot be carried out. With start, the VM
+// checkFeasible returns an error if the plan cannot be carried out. With start, the VM
 // must also be able to start.
-func (p *plan) refuse(start bool) error {
+func (p *plan) checkFeasible(start bool) error {
 	switch {
 	case p.imported:
 		return errcode.Conflict.New("the VM was imported before, as "+p.Name, "")

@@ -138,9 +138,9 @@ func (s *Snapshots) forget(r *record) {
 	delete(s.failed, r.ID)
 }
 
-// left returns this node's records that no running task owns, and the last
+// orphans returns this node's records that no running task owns, and the last
 // failure for each.
-func (s *Snapshots) left() (records []*record, failures []failure) {
+func (s *Snapshots) orphans() (records []*record, failures []failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(s.Records.All())) {
@@ -154,7 +154,7 @@ func (s *Snapshots) left() (records []*record, failures []failure) {
 // Run removes the snapshots that a failure or a restart has left, until ctx ends.
 func (s *Snapshots) Run(ctx context.Context) {
 	for ok := true; ok; ok = wait.Sleep(ctx, sweepInterval) {
-		records, failures := s.left()
+		records, failures := s.orphans()
 		for i, r := range records {
 			var err error
 			switch r.Server.Password, err = s.Secrets.Value(r.secret()); {
@@ -170,7 +170,7 @@ func (s *Snapshots) Run(ctx context.Context) {
 
 // Problems reports the snapshots that could not be removed.
 func (s *Snapshots) Problems() (all []health.Problem) {
-	records, failures := s.left()
+	records, failures := s.orphans()
 	for i, r := range records {
 		if _, gone := s.Secrets.Value(r.secret()); failures[i].err != nil && gone == nil {
 			all = append(all, health.Warningf(health.ImportSnapshot, "import "+r.ID, "%s", r.problem(failures[i].err)))

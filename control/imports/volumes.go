@@ -63,7 +63,7 @@ func (j *job) makeVolumes(ctx context.Context, status string, finish func([]*vol
 		}
 		v := &volume{Volume: j.plan.Volumes[len(open)], job: j, ctx: ctx}
 		open = append(open, v)
-		err := v.make(next)
+		err := v.create(next)
 		if err == nil {
 			complete = append(complete, v.Volume.Volume)
 		} else if cause == nil {
@@ -87,9 +87,9 @@ func (v *volume) explain(err error) error {
 	return err
 }
 
-// make creates and fills the volume. It calls then while the volume is still
+// create creates and fills the volume. It calls then while the volume is still
 // incomplete, and completes it only if then succeeds.
-func (v *volume) make(then func() error) error {
+func (v *volume) create(then func() error) error {
 	p, name, err := v.job.Node.Pools.Volume(v.Volume.Volume)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func (j *job) runWarm(ctx context.Context) (err error) {
 	}
 	defer func() {
 		j.source.CloseFiles() // a host cannot merge a delta into a file that it is sending
-		j.say("removing the snapshots on vSphere")
+		j.setStep("removing the snapshots on vSphere")
 		if left := j.Snapshots.end(w.record); left != nil {
 			j.result = append(j.result, left.Error())
 		}
@@ -90,7 +90,7 @@ func (j *job) runWarm(ctx context.Context) (err error) {
 }
 
 func (w *warm) snapshot(ctx context.Context) (vsphere.Snapshot, error) {
-	w.say("taking a snapshot on vSphere")
+	w.setStep("taking a snapshot on vSphere")
 	w.taken++
 	return w.session.TakeSnapshot(ctx, w.entry, fmt.Sprint(w.record.prefix(), w.taken), "Ringo is importing this VM, and removes this snapshot afterwards.")
 }
@@ -203,7 +203,7 @@ func (w *warm) follow(ctx context.Context) error {
 func (w *warm) awaitOff(ctx context.Context) error {
 	interval := cmp.Or(time.Duration(w.request.SyncInterval)*time.Second, defaultSyncInterval)
 	for failures := 0; ; {
-		w.say("ready: shut the guest on vSphere down to finish the import")
+		w.setStep("ready: shut the guest on vSphere down to finish the import")
 		waiting, cancel := context.WithTimeout(ctx, interval)
 		err := w.session.AwaitOff(waiting, w.entry)
 		due := waiting.Err() != nil
@@ -272,7 +272,7 @@ func (w *warm) pass(ctx context.Context) (uint64, error) {
 
 func (w *warm) keepOnly(ctx context.Context, x vsphere.Snapshot) error {
 	w.source.CloseFiles()
-	w.say("removing a snapshot on vSphere")
+	w.setStep("removing a snapshot on vSphere")
 	return w.session.RemoveSnapshots(ctx, w.entry, func(name string) bool { return strings.HasPrefix(name, w.record.prefix()) && name != x.Name })
 }
 
@@ -352,7 +352,7 @@ func (w *warm) lastPass(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if p, err := w.make(*now.System, w.request.Choices); err != nil || !bytes.Equal(p.Definition, w.plan.Definition) {
+	if p, err := w.makePlan(*now.System, w.request.Choices); err != nil || !bytes.Equal(p.Definition, w.plan.Definition) {
 		w.result = append(w.result, "the VM's settings on vSphere have changed during the import; the new VM has the earlier ones")
 	}
 	return fmt.Sprintf("%d passes; the last had %s and took %v", w.passes, limits.FormatBytes(n), time.Since(began).Round(100*time.Millisecond)), nil

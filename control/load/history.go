@@ -130,8 +130,9 @@ func (h *history) add(l v1.Loads) {
 	h.heap.Give(charged)
 }
 
-// identity distinguishes a VM from a deleted one of the same name: by its UUID, or by the object of a
-// local VM that has none. That of an HA VM changes whenever it comes to the node.
+// identity distinguishes a VM from a deleted VM with the same name. It uses the
+// UUID, or the VM's object for a local VM without one. An HA VM cannot be
+// identified by its object, which changes whenever the VM comes to the node.
 type identity struct {
 	uuid  string
 	local weak.Pointer[vm.VM]

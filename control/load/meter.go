@@ -91,7 +91,7 @@ func (m *Meter) weekSamples() int {
 	return m.week.samples
 }
 
-// sample measures once, and keeps some of it for the history.
+// sample measures the load once, and adds it to the history when that is due.
 func (m *Meter) sample(short, long *sampler, now time.Time) {
 	defer m.node.Log.Recover("management API: the measuring of the load")
 	all := m.Counters()

@@ -13,7 +13,8 @@ import (
 // claims are what a provider says of a user.
 type claims map[string]any
 
-// at returns the claim of a name, or else follows a path such as realm_access.roles.
+// at returns the named claim. If there is none, it follows name as a path, such
+// as realm_access.roles.
 func (c claims) at(name string) any {
 	first, rest, _ := strings.Cut(name, ".")
 	if inner, ok := c[first].(map[string]any); ok && c[name] == nil {

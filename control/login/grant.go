@@ -31,7 +31,7 @@ var ErrUnconfirmed = fmt.Errorf("the directory has not confirmed the user for %v
 // account is a user as a directory describes one.
 type account struct {
 	name   string
-	id     string   // tells the user from a later one of the same name
+	id     string   // distinguishes the user from a later one with the same name
 	groups []string // the user's groups, limited to the ones in the definition
 	// received describes the groups that an OIDC provider sent.
 	received string

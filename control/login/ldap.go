@@ -182,7 +182,9 @@ func (c *ldapConn) primaryGroup(user *ldap.Entry) (string, error) {
 	return "", err
 }
 
-// groupsByMembers searches the groups that list a user, then those that list these, and so on.
+// groupsByMembers finds a user's groups, including nested ones. It searches for
+// the groups that list the user, then for the groups that list these groups,
+// and so on.
 func (c *ldapConn) groupsByMembers(user *ldap.Entry) (groups []string, err error) {
 	listing := func(dn string) string { return equals("member", dn) + equals("uniqueMember", dn) }
 	filter, seen := listing(user.DN), map[string]bool{}

@@ -66,8 +66,9 @@ func (x *stopping) priorities() (all []int) {
 	return slices.Compact(all)
 }
 
-// stage stops some guests within their share of the time, and then calls after. Both may take a little longer,
-// since guests are powered off only then, but not so long that later stages get no time.
+// stage stops the guests of one stage within its share of the time, and then
+// calls after. It may overrun a little, because guests are powered off only
+// when the share ends, but always leaves time for later stages.
 func (x *stopping) stage(ctx context.Context, which vm.Stage, after func(context.Context)) {
 	if ctx.Err() != nil {
 		return
@@ -86,7 +87,8 @@ func (x *stopping) stage(ctx context.Context, which vm.Stage, after func(context
 	}
 }
 
-// keepStep reports the stages that this node has done, and waits until all nodes have done some, or ctx ends.
+// keepStep reports that this node has finished done stages. It then waits until
+// all nodes have finished awaited stages, or ctx ends.
 func (x *stopping) keepStep(ctx context.Context, done, awaited int) {
 	var behind []string
 	for ok := true; ok; ok = wait.Sleep(ctx, 100*time.Millisecond) {

@@ -57,7 +57,7 @@ func startScan(m *shares.Manager, name string) *scan {
 		defer close(s.done)
 		f, err := m.Open(name, "")
 		if err != nil {
-			s.take(".", 0, nil, err)
+			s.recordFolder(".", 0, nil, err)
 			return
 		}
 		defer f.Close()
@@ -78,7 +78,7 @@ func (s *scan) readLevel(ctx context.Context, f share.FS, level []string, depth 
 		readers.Go(func() {
 			for i := first; i < len(level); i += scanReaders {
 				entries, err := f.ReadDir(ctx, level[i], maxEntries)
-				below[i] = s.take(level[i], depth, entries, err)
+				below[i] = s.recordFolder(level[i], depth, entries, err)
 			}
 		})
 	}
@@ -86,9 +86,9 @@ func (s *scan) readLevel(ctx context.Context, f share.FS, level []string, depth 
 	return slices.Concat(below...)
 }
 
-// take records a folder's ISOs and images, and returns the subfolders to read
+// recordFolder records a folder's ISOs and images, and returns the subfolders to read
 // next.
-func (s *scan) take(folder string, depth int, entries []share.Info, err error) (below []string) {
+func (s *scan) recordFolder(folder string, depth int, entries []share.Info, err error) (below []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {

@@ -28,7 +28,7 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 
 // Config says how a server is reached.
 type Config struct {
-	Dial Dialer // nil: that of the operating system
+	Dial Dialer // nil: the operating system's dialer
 	CA   string // certificates in PEM format; "": the public CAs
 	// Pin, if set, validates the server's certificate. It replaces the usual
 	// checks of the CA and the host name.

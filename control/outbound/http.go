@@ -20,7 +20,7 @@ type Transport struct {
 	inner  *http.Transport
 }
 
-// Transport returns one for the scheme, host and port of a URL.
+// Transport returns an HTTP transport for the scheme, host and port of origin.
 func (c Config) Transport(origin *url.URL) *Transport {
 	forward := c.FindProxy
 	if proxy, err := url.Parse(c.Proxy); c.Forward && origin.Scheme == "http" && err == nil && proxy.Scheme == "http" {

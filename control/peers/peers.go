@@ -23,7 +23,7 @@ type Transport interface {
 	MigrationDialer(u users.User, node string) migration.Dialer
 	// Exchange merges this node's changes to users with a member's changes.
 	Exchange(ctx context.Context, node string, x keys.Exchange) (keys.Exchange, error)
-	// ExchangeTables does the same for the replicated tables.
+	// ExchangeTables merges this node's replicated tables with a member's.
 	ExchangeTables(ctx context.Context, node string, x replicated.Exchange) (replicated.Exchange, error)
 	// Adopt gives keys to the blank machine at an address that shows a code.
 	Adopt(ctx context.Context, address, code string, k *keys.Node) error

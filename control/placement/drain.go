@@ -130,7 +130,8 @@ type evacuee struct {
 	need *place.VM
 }
 
-// evacuees lists them in the order of place.Choose: high priority first, then large ones.
+// evacuees returns the leaving VMs in the order of place.Choose: by descending
+// priority, and then by descending size.
 func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM, leaving []*vm.VM) (all []evacuee) {
 	average := map[string]float64{}
 	for _, v := range c.VMs {

@@ -61,7 +61,7 @@ func (m *Manager) Test(user, name string, o v1.TestReplica) (*task.Task, error) 
 		if err := m.checkNoTest(name); err != nil {
 			return err
 		}
-		h, err := m.holdAt(d, o.Point)
+		h, err := m.lockAndLoadAt(d, o.Point)
 		if err != nil {
 			return err
 		}
@@ -74,7 +74,7 @@ func (m *Manager) Test(user, name string, o v1.TestReplica) (*task.Task, error) 
 	})
 }
 
-func (h *held) test(ctx context.Context, x *instant, network string, t *task.Task) error {
+func (h *lockedReplica) test(ctx context.Context, x *instant, network string, t *task.Task) error {
 	name := h.Name + testSuffix
 	var volumes []string
 	for _, k := range x.Disks {
@@ -109,7 +109,7 @@ func (h *held) test(ctx context.Context, x *instant, network string, t *task.Tas
 
 // clone copies the snapshots of an instant into new volumes with the given
 // names.
-func (h *held) clone(ctx context.Context, x *instant, volumes []string, t *task.Task) error {
+func (h *lockedReplica) clone(ctx context.Context, x *instant, volumes []string, t *task.Task) error {
 	var done uint64
 	for i, k := range x.Disks {
 		p, from, err := h.env.Node.Pools.Volume(k.Snapshot)

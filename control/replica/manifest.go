@@ -57,7 +57,7 @@ type disk struct {
 	Source   string `json:"source"` // as the export has it
 	Size     uint64 `json:"size"`
 	Volume   string `json:"volume"`   // POOL/NAME
-	Snapshot string `json:"snapshot"` // of the volume, likewise
+	Snapshot string `json:"snapshot"` // the volume's snapshot, also as POOL/NAME
 
 	Done        uint64 `json:"done"` // how many bytes, from the start, have this instant's content
 	Incremental bool   `json:"incremental,omitempty"`

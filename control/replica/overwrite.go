@@ -23,7 +23,7 @@ const (
 // holdIfOverwritten holds a recovery point if the next instant has overwritten
 // much of its data, as ransomware or a wipe would. It first compares next with
 // the latest point in all, and then with the earliest point of the past day.
-func (h *held) holdIfOverwritten(all []point, next *instant) {
+func (h *lockedReplica) holdIfOverwritten(all []point, next *instant) {
 	next.CompareFrom = h.complete.CompareFrom
 	limit := uint64(valueOr(h.HoldAbove, v1.DefaultHoldAbove))
 	p := &all[len(all)-1]
@@ -56,7 +56,7 @@ func (h *held) holdIfOverwritten(all []point, next *instant) {
 
 // suddenLoss returns a reason for holding p if next has overwritten more than
 // limit percent of the data on any one of its disks. Otherwise it returns "".
-func (h *held) suddenLoss(p *point, next *instant, limit uint64) string {
+func (h *lockedReplica) suddenLoss(p *point, next *instant, limit uint64) string {
 	for _, k := range p.Disks {
 		if !h.isIntact(&k) {
 			continue
@@ -79,7 +79,7 @@ func (h *held) suddenLoss(p *point, next *instant, limit uint64) string {
 // limit percent of the data on all its disks together. Otherwise it returns "".
 // The disks are summed because a small disk for swap or logs is normally
 // rewritten within a day.
-func (h *held) gradualLoss(p *point, next *instant, limit uint64) string {
+func (h *lockedReplica) gradualLoss(p *point, next *instant, limit uint64) string {
 	var allLost, allData uint64
 	for _, k := range p.Disks {
 		if !h.isIntact(&k) {

@@ -28,9 +28,11 @@ func (p *plan) note(format string, args ...any) {
 	p.notes = append(p.notes, fmt.Sprintf(format, args...))
 }
 
-// plan rewrites the source's definition, so that it names only some volumes, which are those of the
-// instant's disks, and the networks that the administrator has mapped. It never returns nil.
-func (h *held) plan(x *instant, name string, volumes []string, networks map[string]string) (*plan, error) {
+// plan rewrites the source's definition for this installation. The result
+// refers only to volumes, which correspond to the instant's disks, and to the
+// networks that the administrator has mapped. The returned plan is never nil,
+// even with an error.
+func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks map[string]string) (*plan, error) {
 	p := &plan{RestoreVM: v1.RestoreVM{Name: name, NVRAM: x.NVRAM}}
 	top, err := yamltext.Parse([]byte(x.Text), limits.DefinitionValues)
 	if err != nil || top.Kind != yaml.MappingNode {
@@ -84,8 +86,9 @@ func (p *plan) dropResources(top *yaml.Node) {
 	}
 }
 
-// dropBackups takes out the attached backups, whose names would be looked up in this node's targets. One that
-// other disks follow leaves an empty disk, so that those keep their numbers.
+// dropBackups removes the disks that are attached backups, whose names would
+// otherwise be looked up in this node's targets. If other disks follow, an
+// empty RAM disk takes the place, so that they keep their numbers.
 func (p *plan) dropBackups(disks *yaml.Node) {
 	for i, k := range slices.Backward(disks.Content) {
 		if get(k, "backup").Kind == 0 {
@@ -146,7 +149,7 @@ func (p *plan) fitNVRAM() error {
 }
 
 // verify judges the definition as the node reads it, so that no spelling of YAML gets anything past plan.
-func (h *held) verify(p *plan, x *instant, volumes, networks []string) error {
+func (h *lockedReplica) verify(p *plan, x *instant, volumes, networks []string) error {
 	d, err := h.env.Node.Config.Bundle().ParseVM([]byte(p.Text))
 	if wrong, ok := errors.AsType[bundle.Problems](err); ok { // their lines are of no text that the user has
 		err = errors.New(wrong[0].Msg)

@@ -65,7 +65,7 @@ func errNoPoint(name string, number int) error {
 
 // at returns the instant of a recovery point, with Others set to all other
 // points. Number 0 selects the point of the newest manifest.
-func (h *held) at(number int) (*instant, error) {
+func (h *lockedReplica) at(number int) (*instant, error) {
 	all := h.complete.points()
 	if len(all) == 0 {
 		return nil, errcode.Conflict.New("the replica "+h.Name+" has no complete copy yet", "")
@@ -92,7 +92,7 @@ func (h *held) at(number int) (*instant, error) {
 
 // intactAt returns the instant of a recovery point like at, but fails if one of
 // its volumes or snapshots is missing.
-func (h *held) intactAt(number int) (*instant, error) {
+func (h *lockedReplica) intactAt(number int) (*instant, error) {
 	x, err := h.at(number)
 	if k := x.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
 		return nil, errcode.Conflict.New("the volume "+k.Volume+" or its snapshot is not there any more", "sync the replica, or choose another recovery point")
@@ -103,7 +103,7 @@ func (h *held) intactAt(number int) (*instant, error) {
 // rewrite commits x, a copy of the newest complete instant with different
 // points or holds, and deletes what has expired. A partial instant is committed
 // again after it, so an interrupted sync keeps its progress.
-func (h *held) rewrite(x instant) error {
+func (h *lockedReplica) rewrite(x instant) error {
 	partial := h.partial
 	err := h.commit(x)
 	if err == nil && partial != nil {
@@ -131,7 +131,7 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 	if err := m.env.Node.Level().Require(release.Level04, "holding a recovery point"); err != nil && hold {
 		return err
 	}
-	h, err := m.hold(d)
+	h, err := m.lockAndLoad(d)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 // keepPoints turns the disks of the recovery points that were not promoted into
 // plain snapshots of their volumes. Promoting the wrong point thus loses no
 // data. Unless all is set, it keeps only the held points. It is safe to repeat.
-func (h *held) keepPoints(promoted *instant, all bool) (notes []string, err error) {
+func (h *lockedReplica) keepPoints(promoted *instant, all bool) (notes []string, err error) {
 	var kept []string
 	for _, p := range promoted.Others {
 		for _, k := range p.Disks {
@@ -189,7 +189,7 @@ func (h *held) keepPoints(promoted *instant, all bool) (notes []string, err erro
 // keepDisk preserves the snapshot of a point's disk under a plain name, which
 // it returns. It returns "" if the snapshot is gone, or the promoted instant
 // has the same content.
-func (h *held) keepDisk(promoted *instant, p point, k disk) (string, error) {
+func (h *lockedReplica) keepDisk(promoted *instant, p point, k disk) (string, error) {
 	store, volume, err := h.env.Node.Pools.Volume(k.Volume)
 	if err != nil {
 		return "", err
@@ -219,10 +219,10 @@ func (h *held) keepDisk(promoted *instant, p point, k disk) (string, error) {
 	return full, nil
 }
 
-// holdAt locks a replica and loads its manifests for a failover test or a
+// lockAndLoadAt locks a replica and loads its manifests for a failover test or a
 // promotion. A damaged newest manifest is tolerated if number selects an
 // earlier point.
-func (m *Manager) holdAt(d *definition, number int) (*held, error) {
+func (m *Manager) lockAndLoadAt(d *definition, number int) (*lockedReplica, error) {
 	h, err := m.acquire(d)
 	if err != nil {
 		return nil, err
@@ -244,7 +244,7 @@ func (m *Manager) holdAt(d *definition, number int) (*held, error) {
 // listOrphans adds a point without a manifest for each snapshot that no
 // readable manifest names. These snapshots have the newest data, and a
 // promotion then keeps them.
-func (h *held) listOrphans() {
+func (h *lockedReplica) listOrphans() {
 	named := neededBy(h.Pool, h.complete, h.partial)
 	for _, p := range h.env.Node.Pools.Stores() {
 		for _, v := range p.Volumes() {

@@ -28,7 +28,7 @@ func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, e
 		if err != nil {
 			return err
 		}
-		h, err := m.holdAt(d, p.Point)
+		h, err := m.lockAndLoadAt(d, p.Point)
 		if absent(err) && m.hasVM(name) {
 			if _, err = m.discard(d); err == nil {
 				t.SetResult(m.forget(ctx, name)...)
@@ -44,7 +44,7 @@ func (m *Manager) Promote(user, name string, p v1.PromoteReplica) (*task.Task, e
 	})
 }
 
-func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(done, total uint64)) (notes []string, err error) {
+func (h *lockedReplica) promote(ctx context.Context, o v1.PromoteReplica, progress func(done, total uint64)) (notes []string, err error) {
 	begun := h.complete != nil && h.complete.Promoting != ""
 	switch {
 	case begun && h.complete.Promoting != h.env.Self && !o.Force:
@@ -95,7 +95,7 @@ func (h *held) promote(ctx context.Context, o v1.PromoteReplica, progress func(d
 	return append(notes, h.forget(ctx, h.Name)...), nil
 }
 
-func (h *held) checkNotPromoting() error {
+func (h *lockedReplica) checkNotPromoting() error {
 	if h.complete != nil && h.complete.Promoting != "" {
 		return errcode.Conflict.New("its promotion on node "+h.complete.Promoting+" was interrupted", "repeat that")
 	}
@@ -110,7 +110,7 @@ func (m *Manager) askRunning(ctx context.Context, d *definition) (bool, error) {
 	return state.Running, err
 }
 
-func (h *held) checkSourceGone(ctx context.Context, force bool) (notes []string, err error) {
+func (h *lockedReplica) checkSourceGone(ctx context.Context, force bool) (notes []string, err error) {
 	switch running, err := h.askRunning(ctx, h.definition); {
 	case err != nil:
 		return []string{"the source cannot be asked whether the VM is running; make sure that it is not before you start this one"}, ctx.Err()
@@ -123,7 +123,7 @@ func (h *held) checkSourceGone(ctx context.Context, force bool) (notes []string,
 }
 
 // lastSync copies a VM that is off, and stays off.
-func (h *held) lastSync(ctx context.Context, progress func(done, total uint64)) error {
+func (h *lockedReplica) lastSync(ctx context.Context, progress func(done, total uint64)) error {
 	checkOff := func() error {
 		running, err := h.askRunning(ctx, h.definition)
 		if err != nil {
@@ -146,7 +146,7 @@ func (h *held) lastSync(ctx context.Context, progress func(done, total uint64)) 
 }
 
 // makeVM gives the volumes the content of an instant, and defines its VM.
-func (h *held) makeVM(ctx context.Context, p *plan, x instant) error {
+func (h *lockedReplica) makeVM(ctx context.Context, p *plan, x instant) error {
 	check := p.RestoreVM
 	check.Check = true
 	if err := cmp.Or(h.env.DefineVM(check), h.checkUnused(ctx, x.volumes()...), ctx.Err()); err != nil {
@@ -173,7 +173,7 @@ func (h *held) makeVM(ctx context.Context, p *plan, x instant) error {
 
 // undoPromotion clears the mark of a promotion, so that syncs continue from the
 // newest point.
-func (h *held) undoPromotion() error {
+func (h *lockedReplica) undoPromotion() error {
 	x, err := h.at(h.complete.newestNumber())
 	if err != nil {
 		return err
@@ -182,8 +182,9 @@ func (h *held) undoPromotion() error {
 	return h.commit(*x)
 }
 
-// completeVM is makeVM after a restart between the VM's definition and its NVRAM.
-func (h *held) completeVM(p *plan, x *instant) error {
+// completeVM finishes a promotion that a restart interrupted after the VM was
+// defined, but before its NVRAM was written.
+func (h *lockedReplica) completeVM(p *plan, x *instant) error {
 	v, err := h.env.Node.VMs.Find(h.Name)
 	if err != nil || v.IsHA() {
 		return nil // it was protected since
@@ -202,7 +203,7 @@ func (h *held) completeVM(p *plan, x *instant) error {
 func reverseKey(r v1.SnapshotRef) string { return r.Name + " " + r.ID }
 
 // keepBase gives the new VM a snapshot that is equal to the source's, as the base of the way back.
-func (h *held) keepBase(ctx context.Context, x *instant) error {
+func (h *lockedReplica) keepBase(ctx context.Context, x *instant) error {
 	if x.Snapshot.Name == "" {
 		return nil // it has no volumes
 	}

@@ -72,7 +72,9 @@ func (r retention) dropOne(others []point, now time.Time) []point {
 }
 
 // isCrowded reports whether the replica's pool is near its limit of volumes.
-func (h *held) isCrowded() bool { return !h.hasSlabs(h.Pool) && len(h.home.Volumes()) >= crowdedPool }
+func (h *lockedReplica) isCrowded() bool {
+	return !h.hasSlabs(h.Pool) && len(h.home.Volumes()) >= crowdedPool
+}
 
 // checkEarlierPoints fails while the node can still go back to release 0.3,
 // which would delete all points but the newest.
@@ -80,10 +82,10 @@ func (m *Manager) checkEarlierPoints() error {
 	return m.env.Node.Level().Require(release.Level04, "keeping earlier recovery points")
 }
 
-// succeed prepares x, whose snapshots already exist, to follow the current
+// makeSuccessor prepares x, whose snapshots already exist, to follow the current
 // complete instant. It gives x the next number, and the list of points that
 // remain.
-func (h *held) succeed(x *instant) {
+func (h *lockedReplica) makeSuccessor(x *instant) {
 	all := h.complete.points()
 	x.Number = h.complete.newestNumber() + 1
 	if len(all) == 0 || len(all) == 1 && !all[0].Held && h.checkEarlierPoints() != nil { // a low level prevents new points, but deletes no existing ones
@@ -99,7 +101,7 @@ func (h *held) succeed(x *instant) {
 
 // expire applies a retention that has been shortened. It works without the
 // source, and frees space for the next sync.
-func (h *held) expire() error {
+func (h *lockedReplica) expire() error {
 	all := h.complete.points()
 	if len(all) == 0 {
 		return nil

@@ -86,7 +86,7 @@ func (m *Manager) resumeReversal(ctx context.Context, name string, own *bundle.V
 	if d == nil || !d.Reversed {
 		return nil, false, nil
 	}
-	h, err := m.hold(d)
+	h, err := m.lockAndLoad(d)
 	if absent(err) {
 		return nil, false, nil
 	} else if err != nil {
@@ -144,7 +144,8 @@ func (m *Manager) findCommon(ctx context.Context, d *definition, own *bundle.VM)
 	return nil, nil
 }
 
-// seedOf makes an instant of a snapshot, which is equal to one at the source.
+// seedOf makes an instant from a local snapshot whose content equals the
+// source's snapshot equal.
 func (m *Manager) seedOf(b snapshot.Base, equal v1.SnapshotRef, own *bundle.VM) *instant {
 	x := &instant{Number: firstPoint, Taken: b.About.Made, Snapshot: equal, Text: b.About.Definition, NVRAM: b.About.NVRAM}
 	for number, volume := range snapshot.DiskVolumes(b.About) {
@@ -167,7 +168,7 @@ func (m *Manager) seedOf(b snapshot.Base, equal v1.SnapshotRef, own *bundle.VM) 
 // demote gives a new replica the volumes of its VM, and then deletes that. Until then no sync touches them.
 func (m *Manager) demote(ctx context.Context, d *definition, seed *instant) (notes []string, err error) {
 	defer m.env.Events.Changed("volumes")
-	h, err := m.hold(d)
+	h, err := m.lockAndLoad(d)
 	if err != nil {
 		return nil, err
 	}
@@ -185,7 +186,7 @@ func (m *Manager) demote(ctx context.Context, d *definition, seed *instant) (not
 }
 
 // replaceVM deletes the VM whose volumes an instant has.
-func (h *held) replaceVM(ctx context.Context, seed *instant) (notes []string, err error) {
+func (h *lockedReplica) replaceVM(ctx context.Context, seed *instant) (notes []string, err error) {
 	if notes, err = h.keepDiverged(seed); err == nil {
 		notes = append(notes, h.noteSnapshots()...)
 		err = h.env.DeleteVM(ctx, h.Name)
@@ -199,7 +200,7 @@ func (h *held) replaceVM(ctx context.Context, seed *instant) (notes []string, er
 }
 
 // noteSnapshots names the snapshots that outlive the VM. They take more space with each sync.
-func (h *held) noteSnapshots() []string {
+func (h *lockedReplica) noteSnapshots() []string {
 	all, _ := h.env.Node.Snapshots.List(h.Name) // the note is only advice
 	var names []string
 	for _, s := range all {
@@ -214,7 +215,7 @@ func (h *held) noteSnapshots() []string {
 }
 
 // keepDiverged makes a snapshot of each volume that was written after the promoted instant.
-func (h *held) keepDiverged(seed *instant) (notes []string, err error) {
+func (h *lockedReplica) keepDiverged(seed *instant) (notes []string, err error) {
 	for _, k := range seed.Disks {
 		p, name, err := h.env.Node.Pools.Volume(k.Volume)
 		if err != nil {

@@ -19,7 +19,7 @@ import (
 //
 //	replica-ID               its lock
 //	replica-ID@N-RANDOM      manifests; the highest N is the newest
-//	NAME-ID-N                disks; after a reversal, those of the former VM keep their names
+//	NAME-ID-N                disks; after a reversal, the former VM's disks keep their names
 //	DISK@replica+ID.*        their snapshots
 //	DISK@point-TIME-ID-N     what a promotion leaves of recovery point N
 //	NAME-ID-test-N           the disks of its failover test
@@ -72,9 +72,9 @@ func (m *Manager) Owner(full string) string {
 	return ""
 }
 
-// held is a replica that this node has locked. The lock is a volume that it has open, so in a cluster pool
+// lockedReplica is a replica that this node has locked. The lock is a volume that it has open, so in a cluster pool
 // another node gets it only when this one has been fenced.
-type held struct {
+type lockedReplica struct {
 	*Manager
 	*definition
 	home storage.Store // has the lock and the manifests
@@ -84,16 +84,16 @@ type held struct {
 	partial  *instant // a newer one, or nil
 }
 
-// hold locks a replica, and reads its manifests. The caller has its slot, and calls unlock.
-func (m *Manager) hold(d *definition) (*held, error) { return m.holdAt(d, 0) }
+// lockAndLoad locks a replica, and reads its manifests. The caller has its slot, and calls unlock.
+func (m *Manager) lockAndLoad(d *definition) (*lockedReplica, error) { return m.lockAndLoadAt(d, 0) }
 
 // acquire locks a replica, without loading its manifests.
-func (m *Manager) acquire(d *definition) (*held, error) {
+func (m *Manager) acquire(d *definition) (*lockedReplica, error) {
 	home, err := m.store(d.Pool)
 	if err != nil {
 		return nil, err
 	}
-	h := &held{Manager: m, definition: d, home: home}
+	h := &lockedReplica{Manager: m, definition: d, home: home}
 	if h.lock, err = home.Volume(d.lockName()); absent(err) {
 		return nil, fmt.Errorf("the replica was created, promoted or deleted only in part; delete it with ringoctl replica delete: %w", err)
 	} else if err != nil {
@@ -106,7 +106,7 @@ func (m *Manager) acquire(d *definition) (*held, error) {
 	return h, nil
 }
 
-func (h *held) unlock() {
+func (h *lockedReplica) unlock() {
 	if h.lock != nil {
 		_ = h.lock.Close() // it has no content
 		h.lock = nil
@@ -114,7 +114,7 @@ func (h *held) unlock() {
 }
 
 // confirm fails if the lock was lost. It precedes each step that would harm another holder.
-func (h *held) confirm() error {
+func (h *lockedReplica) confirm() error {
 	if h.lock == nil {
 		return nil
 	}
@@ -124,8 +124,8 @@ func (h *held) confirm() error {
 	return nil
 }
 
-// manifests lists them, the newest first.
-func (h *held) manifests() (names []string) {
+// manifests returns the names of the replica's manifests, newest first.
+func (h *lockedReplica) manifests() (names []string) {
 	for _, v := range h.home.Volumes() {
 		if h.sequence(v.Name) > 0 && v.Snapshot {
 			names = append(names, v.Name)
@@ -135,7 +135,7 @@ func (h *held) manifests() (names []string) {
 	return names
 }
 
-func (h *held) read(name string) (*instant, error) {
+func (h *lockedReplica) read(name string) (*instant, error) {
 	d, err := h.home.Volume(name)
 	if err != nil {
 		return nil, err
@@ -150,7 +150,7 @@ func (h *held) read(name string) (*instant, error) {
 
 // load reads the newest complete and partial manifests. If it returns
 // errDamaged, h.complete is the newest complete manifest that could be read.
-func (h *held) load() (damaged error) {
+func (h *lockedReplica) load() (damaged error) {
 	for _, name := range h.manifests() {
 		switch x, err := h.read(name); {
 		case errors.Is(err, errDamaged):
@@ -176,7 +176,7 @@ func (m *Manager) has(full string) bool {
 func (m *Manager) isIntact(k *disk) bool { return m.has(k.Volume) && m.has(k.Snapshot) }
 
 // capture gives each disk of an instant a new snapshot: of its volume, or of the snapshot that it names.
-func (h *held) capture(x *instant, ofVolumes bool) error {
+func (h *lockedReplica) capture(x *instant, ofVolumes bool) error {
 	for i := range x.Disks {
 		k := &x.Disks[i]
 		p, volume, err := h.env.Node.Pools.Volume(k.Volume)
@@ -209,7 +209,7 @@ func nameOf(full string) string {
 }
 
 // commit writes the manifest of an instant whose snapshots exist.
-func (h *held) commit(x instant) error {
+func (h *lockedReplica) commit(x instant) error {
 	last := 0
 	if all := h.manifests(); len(all) > 0 {
 		last = h.sequence(all[0])
@@ -246,7 +246,7 @@ func (m *Manager) checkUnused(ctx context.Context, volumes ...string) error {
 }
 
 // revert gives the volume of a disk the content of its snapshot. The caller has checked that no VM has it.
-func (h *held) revert(k *disk) error {
+func (h *lockedReplica) revert(k *disk) error {
 	p, name, err := h.env.Node.Pools.Volume(k.Volume)
 	if err = cmp.Or(err, h.confirm()); err != nil {
 		return err
@@ -275,7 +275,7 @@ func neededBy(home string, instants ...*instant) map[string]bool {
 // tidy deletes the replica's snapshots and manifests that the instants in keep,
 // and their other points, do not need. With disks, it also moves unneeded disk
 // volumes to the trash. Instants may be nil.
-func (h *held) tidy(disks bool, keep ...*instant) error {
+func (h *lockedReplica) tidy(disks bool, keep ...*instant) error {
 	needed := neededBy(h.Pool, keep...)
 	var snapshots, volumes, manifests []string
 	for _, p := range h.env.Node.Pools.Stores() {
@@ -332,7 +332,7 @@ func (m *Manager) hasKeptSnapshot(full string) bool {
 }
 
 // dissolve deletes the lock, after which no sync begins, and then the snapshots and manifests.
-func (h *held) dissolve() error {
+func (h *lockedReplica) dissolve() error {
 	h.unlock()
 	if err := h.home.Delete(h.lockName()); err != nil && !absent(err) {
 		return err
@@ -343,7 +343,7 @@ func (h *held) dissolve() error {
 // discard deletes all of a replica, but the volumes of one whose promotion has begun.
 func (m *Manager) discard(d *definition) (promoted bool, err error) {
 	defer m.env.Events.Changed("volumes")
-	h := &held{Manager: m, definition: d}
+	h := &lockedReplica{Manager: m, definition: d}
 	if h.home, err = m.store(d.Pool); err != nil {
 		return false, err
 	}

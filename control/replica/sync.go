@@ -46,7 +46,7 @@ func (m *Manager) lockAndSync(ctx context.Context, d *definition, confirmed bool
 	if err := ctx.Err(); err != nil { // an operation that interrupts syncs is waiting behind this one
 		return nil, err
 	}
-	h, err := m.hold(d)
+	h, err := m.lockAndLoad(d)
 	m.noteLock(d.Name, err)
 	if err != nil {
 		return nil, err
@@ -55,9 +55,9 @@ func (m *Manager) lockAndSync(ctx context.Context, d *definition, confirmed bool
 	return h.sync(ctx, confirmed, progress)
 }
 
-// syncing is one sync.
+// syncing holds the state of one sync.
 type syncing struct {
-	*held
+	*lockedReplica
 	source   *source
 	progress func(done, total uint64)
 	// confirmed means that an administrator allows full copies of disks that
@@ -69,9 +69,10 @@ type syncing struct {
 	notes      []string
 }
 
-// sync completes an interrupted sync, makes one of the present, and publishes the status.
-func (h *held) sync(ctx context.Context, confirmed bool, progress func(done, total uint64)) (notes []string, err error) {
-	s, status := &syncing{held: h, progress: progress, confirmed: confirmed}, h.storedStatus(h.definition)
+// sync completes any interrupted sync, copies the source's current state, and
+// publishes the status.
+func (h *lockedReplica) sync(ctx context.Context, confirmed bool, progress func(done, total uint64)) (notes []string, err error) {
+	s, status := &syncing{lockedReplica: h, progress: progress, confirmed: confirmed}, h.storedStatus(h.definition)
 	if confirmed && status.NeedsResync { // clear it now, since the copy may take days
 		status.NeedsResync, status.Error = false, ""
 		h.setStatus(h.definition, status)
@@ -253,7 +254,8 @@ func (s *syncing) prepare(ctx context.Context, e *v1.Export, x, resume *instant)
 	return open, s.confirm() // so no other node has had the volumes since their reverts
 }
 
-// place finds the volume for a disk of a new instant: the one with its base if there is one.
+// place chooses and prepares the volume for a disk of a new instant. It reuses
+// the volume that has the disk's base, if there is one.
 func (s *syncing) place(x *instant, k *disk, from *v1.ExportDisk) error {
 	free := func(old disk) bool { return x.findDisk(func(o disk) bool { return o.Volume == old.Volume }) == nil }
 	why := cmp.Or(from.NoChanges, "the source has no snapshot to compare with")
@@ -332,7 +334,7 @@ func (s *syncing) fill(ctx context.Context, e *v1.Export, x *instant, open []blo
 			return err
 		}
 		if !x.Partial {
-			s.succeed(x)
+			s.makeSuccessor(x)
 		}
 		return s.commit(*x)
 	}

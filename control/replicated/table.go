@@ -11,7 +11,8 @@ type Table struct {
 	name   string
 }
 
-// Table returns the table of a name. Names are stored, and nodes keep the tables that they do not know.
+// Table returns the named table. Table names are part of the stored format, and
+// a node also keeps tables that it does not know.
 func (t *Tables) Table(name string) Table { return Table{t, name} }
 
 // Get returns a value.
@@ -37,8 +38,9 @@ func (t Table) All() map[string][]byte {
 	return all
 }
 
-// Set changes a value, and waits some seconds at most until it is stored and the other nodes have it.
-// The warnings name those that have not stored it. With an error nothing is changed.
+// Set changes a value. It waits a few seconds at most for the value to be
+// stored here and on the other nodes. The warnings name the nodes that have not
+// stored it. After an error, nothing has changed.
 func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []string, err error) {
 	if err := t.set(name, value, false); err != nil {
 		return nil, err

@@ -109,7 +109,7 @@ func (t *Tables) merge(all []Entry) (news bool) {
 	return news
 }
 
-// put is called with mu.
+// put stores an entry under the next sequence number. The caller holds t.mu.
 func (t *Tables) put(e *Entry) {
 	k := key{e.Table, e.Name}
 	if old := t.entries[k]; old != nil {

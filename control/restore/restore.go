@@ -48,7 +48,7 @@ type Manager struct {
 	feeds sync.Map // *fileFeed, by the ID of the task
 }
 
-// restoring is one restore.
+// restoring holds the state of one restore.
 type restoring struct {
 	*Manager
 	backup   *backup.Backup

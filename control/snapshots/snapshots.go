@@ -82,7 +82,7 @@ func quotaOf(u users.User, tags func(vm string) []string) *snapshot.Quota {
 	return &snapshot.Quota{Own: func(vm string) bool { return u.Sees(tags(vm)) }}
 }
 
-// StartTake is Take as a task, within the user's quota.
+// StartTake starts a task that takes a snapshot, within the user's quota.
 func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags func(vm string) []string) (*task.Task, error) {
 	if err := s.Node.Snapshots.Check(vmName, n.Name, n.DisksOnly); err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func (s *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	return err
 }
 
-// StartRevert is Revert as a task.
+// StartRevert starts a task that reverts a VM to a snapshot.
 func (s *Manager) StartRevert(u users.User, vmName, name string) (*task.Task, error) {
 	if _, err := s.Node.VMs.Identity(vmName); err != nil {
 		return nil, err

@@ -26,8 +26,8 @@ type Task struct {
 	cancel  context.CancelFunc
 
 	v         v1.Task   // guarded by manager.mu
-	published time.Time // likewise
-	stepBegan time.Time // likewise
+	published time.Time // guarded by manager.mu
+	stepBegan time.Time // guarded by manager.mu
 }
 
 // ID identifies the task on its node.

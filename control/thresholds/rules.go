@@ -46,7 +46,7 @@ func (r *Rules) List() (all []v1.AlertRule) {
 	return all
 }
 
-// Put adds a rule, or replaces the one of its name.
+// Put adds a rule, or replaces the rule with the same name.
 func (r *Rules) Put(ctx context.Context, name string, x v1.AlertRule) (v1.Applied, error) {
 	x.Name = name
 	if x.Severity == "" {

@@ -18,9 +18,9 @@ import (
 // level. followPoll is how often it asks them.
 const followTime, followPoll = 15 * time.Second, 500 * time.Millisecond
 
-// begins lists, for each level, what it turns on automatically or allows in
+// levelEffects lists, for each level, what it turns on automatically or allows in
 // addition to its keys.
-var begins = map[release.Level][]string{
+var levelEffects = map[release.Level][]string{
 	release.Level02: {"cluster pools, sites and the cluster's settings can be used"},
 	release.Level03: {"pools get partial extents", "the UEFI variables and TPMs of HA VMs move to cluster volumes"},
 	release.Level04: {
@@ -49,7 +49,7 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 	}
 	x.Effects = []string{fmt.Sprintf("no node can go back to release %v", from)}
 	for l := from + 1; l <= release.Newest; l++ {
-		x.Effects = append(x.Effects, begins[l]...)
+		x.Effects = append(x.Effects, levelEffects[l]...)
 	}
 	x.Effects = append(x.Effects, fmt.Sprintf("all settings of release %v can be used", release.Newest))
 	if f.Node.ImageOnTrial() {

@@ -20,7 +20,8 @@ func (l *Local) ChangeMedium(name string, drive int, medium bundle.CDROM) error 
 	return l.Node.Editor.ChangeMedium(name, drive, medium)
 }
 
-// ChangeMedium is Local.ChangeMedium with a precondition.
+// ChangeMedium changes the medium in a VM's CD drive, if the VM meets the
+// precondition.
 func (s *Manager) ChangeMedium(name string, drive int, medium v1.DefinedCDROM, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	_, err := s.FindChecked(name, pre)
@@ -47,7 +48,8 @@ func (l *Local) resizeMemory(name string, size uint64) error {
 	return v.Memory().Resize(size)
 }
 
-// ResizeMemory is Local.ResizeMemory with a precondition.
+// ResizeMemory changes the size of a VM's memory, if the VM meets the
+// precondition.
 func (s *Manager) ResizeMemory(name string, size uint64, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	_, err := s.FindChecked(name, pre)
@@ -77,7 +79,7 @@ func (l *Local) planDiskMove(name string, disk int, to v1.DiskMove) (*diskmove.M
 	return l.Node.DiskMoves.Plan(name, disk, diskmove.Options(to))
 }
 
-// StartDiskMove is Local.MoveDisk as a task.
+// StartDiskMove starts a task that moves one of a VM's disks.
 func (s *Manager) StartDiskMove(u users.User, name string, disk int, to v1.DiskMove, pre version.Precondition) (*task.Task, error) {
 	defer s.Locks.VM(name)()
 	if _, err := s.FindChecked(name, pre); err != nil {

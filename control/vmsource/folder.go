@@ -34,8 +34,8 @@ func (s inFolder) String() string { return s.label }
 // stem returns the name of the source's file without its extension.
 func (s inFolder) stem() string { return strings.TrimSuffix(path.Base(s.file), path.Ext(s.file)) }
 
-// text reads the source's file, up to limit bytes, and converts it to UTF-8.
-func (s inFolder) text(l *loader, limit uint64, toUTF8 func([]byte) ([]byte, error)) ([]byte, error) {
+// readText reads the source's file, up to limit bytes, and converts it to UTF-8.
+func (s inFolder) readText(l *loader, limit uint64, toUTF8 func([]byte) ([]byte, error)) ([]byte, error) {
 	f, err := l.files.open(s.file)
 	if err != nil {
 		return nil, err
@@ -50,9 +50,9 @@ func (s inFolder) text(l *loader, limit uint64, toUTF8 func([]byte) ([]byte, err
 	return toUTF8(text)
 }
 
-// near finds a file even if its name differs in case or in the encoding of
+// findLoosely finds a file even if its name differs in case or in the encoding of
 // accents. It returns the actual name, or "" if there is no such file.
-func (s inFolder) near(ctx context.Context, name string) (found string) {
+func (s inFolder) findLoosely(ctx context.Context, name string) (found string) {
 	if !fs.ValidPath(name) {
 		return ""
 	}

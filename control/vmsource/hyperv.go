@@ -61,15 +61,15 @@ func (s *hyperV) read(l *loader) error {
 		}
 	}
 	if len(taken) > 0 {
-		s.guess(l, taken[0])
+		s.inferFromBootDisk(l, taken[0])
 	}
 	l.Note("Hyper-V's settings are not read: the VM gets one NIC, a new MAC address and UUID, and no Secure Boot, TPM or nested virtualization; its firmware and OS follow from its partitions")
 	l.Note(mustBeOff)
 	return nil
 }
 
-// guess derives the VM's name, OS and firmware from its boot disk.
-func (s *hyperV) guess(l *loader, boot leaf) {
+// inferFromBootDisk derives the VM's name, OS and firmware from its boot disk.
+func (s *hyperV) inferFromBootDisk(l *loader, boot leaf) {
 	if s.pattern != "" || l.Name == "." {
 		l.Name = inFolder{file: boot.base}.stem()
 	}

@@ -16,7 +16,7 @@ import (
 type proxmoxVM struct{ inFolder }
 
 func (s *proxmoxVM) read(l *loader) error {
-	text, err := s.text(l, limits.NodeVMXFile, vmimport.UnicodeOnly)
+	text, err := s.readText(l, limits.NodeVMXFile, vmimport.UnicodeOnly)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ var (
 )
 
 func (s *vmx) read(l *loader) error {
-	text, err := s.text(l, s.limit, s.toUTF8)
+	text, err := s.readText(l, s.limit, s.toUTF8)
 	if err != nil {
 		return err
 	}
@@ -71,13 +71,13 @@ func (s *vmx) locate(l *loader, vm *vmware.VM) {
 		d := &vm.Drives[i]
 		name := path.Join(dir, d.Path)
 		if elsewhere := path.IsAbs(d.Path) || !fs.ValidPath(name) || strings.Contains(d.Path, ":"); !elsewhere || d.Obstacle != "" {
-			d.Path = cmp.Or(s.near(l.ctx, name), name)
+			d.Path = cmp.Or(s.findLoosely(l.ctx, name), name)
 			continue
 		}
 		// Disks of one VM on two datastores often have the same name.
 		base, found := path.Base(d.Path), ""
 		if !slices.ContainsFunc(named, func(o vmware.Drive) bool { return o.Path != d.Path && strings.EqualFold(path.Base(o.Path), base) }) {
-			found = cmp.Or(s.near(l.ctx, onDatastore.ReplaceAllString(d.Path, "")), s.near(l.ctx, path.Join(dir, base)))
+			found = cmp.Or(s.findLoosely(l.ctx, onDatastore.ReplaceAllString(d.Path, "")), s.findLoosely(l.ctx, path.Join(dir, base)))
 		}
 		switch {
 		case found == "":

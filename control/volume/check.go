@@ -36,7 +36,7 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (report []s
 	return append(report, r.Problems...), err
 }
 
-// StartCheck is Check as a task, whose result is the report.
+// StartCheck starts a task that checks a pool. The task's result is the report.
 func (m *Manager) StartCheck(user, name string, data bool) (*task.Task, error) {
 	if _, err := m.checkable(name); err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ func (m *Manager) Clone(ctx context.Context, from string, to v1.VolumeClone) err
 	return m.clone(from, to, func(uint64) error { return ctx.Err() })
 }
 
-// StartClone is Clone as a task.
+// StartClone starts a task that clones a volume.
 func (m *Manager) StartClone(user, from string, to v1.VolumeClone) (*task.Task, error) {
 	if err := m.checkDecrypt(from, to); err != nil {
 		return nil, err

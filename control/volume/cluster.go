@@ -111,7 +111,8 @@ func resyncLeft(v *catalog.Volume) (n uint64) {
 	return n
 }
 
-// Pool describes a pool; one of the cluster with its LUNs, their routes and its degraded volumes.
+// Pool describes a pool. For a cluster pool or local pool, it includes the
+// LUNs, their routes and the degraded volumes.
 func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	d := v1.PoolDetails{LUNs: []v1.PoolLUN{}, Degraded: []v1.VolumeDetails{}}
 	p, s, x := m.node.Pools.SlabPool(name), m.catalogOf(name), m.newIndex()

@@ -19,7 +19,7 @@ func (m *Manager) Import(i v1.Import) error {
 	return m.fill(i, image, func(r io.Reader) io.Reader { return r })
 }
 
-// StartImport is Import as a task.
+// StartImport starts a task that imports an image into a new volume.
 func (m *Manager) StartImport(user string, i v1.Import) (*task.Task, error) {
 	if err := m.Vacant(i.Volume); err != nil {
 		return nil, err

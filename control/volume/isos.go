@@ -25,8 +25,10 @@ type isoCache struct {
 	probing sync.Mutex // held by the one goroutine that reads volumes, which may hang
 }
 
-// ISOs lists the volumes that are in a CD drive, or are unused and hold an ISO image. With probe it first
-// reads those that it has not read yet, which has each in use for a moment. The others go by their names.
+// ISOs lists the volumes that are in a CD drive, or are unused and hold an ISO
+// image. With probe, it first reads the unused volumes that it has not read
+// yet, which briefly puts each in use. A volume that has not been read is
+// judged by its name.
 func (m *Manager) ISOs(probe bool) []v1.Volume {
 	inDrive, all := m.volumesInDrives(), m.List()
 	unused := func(v v1.Volume) bool { return v.UsedBy == "" && !v.Snapshot && !v.Swap && v.Size <= maxISO }

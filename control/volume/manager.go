@@ -58,8 +58,8 @@ func (m *Manager) Open(full string) (block.Disk, v1.Volume, error) {
 	return d, v, err
 }
 
-// Create makes an empty thin volume. Only one of a cluster pool has a number of copies; 0 takes the
-// pool's.
+// Create creates an empty thin volume. copies applies only to cluster pools; 0
+// selects the pool's default.
 func (m *Manager) Create(full string, size uint64, copies int) error {
 	m.fetches.Load().Discard(full)
 	if copies != 0 {

@@ -83,7 +83,7 @@ func (s *Session) open(ctx context.Context, dcPath, dsName, prefix, path string)
 	u := url.URL{Scheme: "https", Host: s.config.Host, Path: "/folder/" + path, RawQuery: query.Encode()}
 	f := &File{session: s, ctx: ctx, name: prefix + path, url: u.String(), span: firstRange}
 	defer f.Close()
-	err := f.persist(func() (bool, error) {
+	err := f.retry(func() (bool, error) {
 		answer, err := f.request(http.MethodHead)
 		if err == nil {
 			f.Size, f.Modified = answer.ContentLength, answer.Header.Get("Last-Modified")
@@ -96,8 +96,8 @@ func (s *Session) open(ctx context.Context, dcPath, dsName, prefix, path string)
 	return f, err
 }
 
-// persist repeats f until it succeeds, or stops to make progress.
-func (f *File) persist(try func() (progress bool, err error)) error {
+// retry repeats f until it succeeds, or stops to make progress.
+func (f *File) retry(try func() (progress bool, err error)) error {
 	for n := 1; ; n++ {
 		progress, err := try()
 		if err == nil {
@@ -199,7 +199,7 @@ func (f *File) ReadAt(p []byte, offset int64) (n int, err error) {
 		f.seek(offset)
 	}
 	want := int(max(0, min(int64(len(p)), f.Size-offset)))
-	f.failed = f.persist(func() (bool, error) {
+	f.failed = f.retry(func() (bool, error) {
 		before := n
 		for n < want {
 			got, err := f.read(p[n:want])

@@ -62,7 +62,7 @@ func urgency(e v1.AlertEvent) int {
 	return 1
 }
 
-// heading is such as "CRITICAL path-lost, lun array/1 on node a".
+// heading returns a line such as "CRITICAL path-lost, lun array/1 on node a".
 func heading(e v1.AlertEvent) string {
 	state, where := e.Severity, ""
 	if e.Event == v1.AlertCleared {

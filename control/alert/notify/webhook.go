@@ -73,7 +73,7 @@ func statusError(status int) error {
 	}
 	err := fmt.Errorf("the server answers %d %s", status, http.StatusText(status))
 	switch {
-	case slices.Contains(independent, status):
+	case slices.Contains(independentOfMessage, status):
 		return err
 	case status/100 == 4:
 		return classified{err, ErrRefused}
@@ -81,9 +81,9 @@ func statusError(status int) error {
 	return classified{err, ErrServer}
 }
 
-// independent lists the HTTP statuses that do not depend on the message, so
+// independentOfMessage lists the HTTP statuses that do not depend on the message, so
 // that sending a different one would not help.
-var independent = []int{
+var independentOfMessage = []int{
 	http.StatusUnauthorized, http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusProxyAuthRequired, http.StatusRequestTimeout,
 	http.StatusGone, http.StatusTooEarly, http.StatusTooManyRequests, http.StatusServiceUnavailable,
 }

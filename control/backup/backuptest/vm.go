@@ -97,12 +97,13 @@ func (v *VM) Clone() *VM {
 	return &VM{name: v.name, disk: v.disk.clone(), instants: maps.Clone(v.instants), snapshots: slices.Clone(v.snapshots), exports: map[string]export{}, made: v.made}
 }
 
-// Engine returns one that backs the VM up.
+// Engine returns an engine that backs up the VM.
 func (v *VM) Engine(to backup.Destination) backup.Engine {
 	return backup.Engine{From: v, To: to, VM: v.name, Origin: "office"}
 }
 
-// Write fills some blocks with content of their own, or with zeroes for the seed 0.
+// Write fills count blocks from first on with content derived from seed. Seed 0
+// writes zeroes.
 func (v *VM) Write(first, count, seed uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -209,7 +209,8 @@ func (n *namespace) partials(ctx context.Context, d documents) (map[string]*back
 	return all, nil
 }
 
-// latest returns the newest of some partial backups, and of its checkpoints the furthest; or nil.
+// latest returns the furthest checkpoint of the newest partial backup, or nil
+// if there is none.
 func latest(partials map[string]*backup.Backup) *backup.Backup {
 	if len(partials) == 0 {
 		return nil
@@ -284,7 +285,8 @@ func (r *Repository) Names(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// each calls f for some names, or for all.
+// each calls f with the namespace and the documents of each name. Without names
+// it covers the whole repository.
 func (r *Repository) each(ctx context.Context, names []string, f func(*namespace, documents) error) (err error) {
 	if len(names) == 0 {
 		if names, err = r.Names(ctx); err != nil {
@@ -307,8 +309,10 @@ func (r *Repository) each(ctx context.Context, names []string, f func(*namespace
 	return nil
 }
 
-// List returns the complete backups of some names, or of all, by name and then the oldest first. It costs
-// a listing for each name, and a read for each backup. They lack their NVRAM and the texts of settings, which Find has.
+// List returns the complete backups of the given names, or of all names. They
+// are sorted by name, and then oldest first. List costs one listing per name,
+// and one read per backup. It omits the NVRAM and the texts of settings; Find
+// returns these too.
 func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.Backup, bad []backup.Unreadable, err error) {
 	err = r.each(ctx, names, func(n *namespace, d documents) error {
 		good, unreadable, err := n.list(ctx, d)
@@ -337,7 +341,7 @@ func (r *Repository) Partials(ctx context.Context, names ...string) (all []*back
 	return all, err
 }
 
-// Find returns the backup with an ID, or the newest one of a name.
+// Find returns a backup by its ID, or the newest backup if id is only a name.
 func (r *Repository) Find(ctx context.Context, id string) (b *backup.Backup, err error) {
 	name, rest, exact := strings.Cut(id, "/")
 	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {

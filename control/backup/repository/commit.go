@@ -52,16 +52,16 @@ func (s *session) Commit(b *backup.Backup) error {
 
 // confirm marks a stored manifest as committed, if its packs will stay. Any client may do so.
 func (n *namespace) confirm(ctx context.Context, manifest string, b *backup.Backup) error {
-	needs, err := n.secure(ctx, b)
+	needs, err := n.checkPacks(ctx, b)
 	if err != nil {
 		return err
 	}
 	return n.putMarker(ctx, manifest, needs, b.LockedUntil)
 }
 
-// secure checks that every pack that a backup needs is usable, and returns the
+// checkPacks checks that every pack that a backup needs is usable, and returns the
 // list of these packs.
-func (n *namespace) secure(ctx context.Context, b *backup.Backup) (*packList, error) {
+func (n *namespace) checkPacks(ctx context.Context, b *backup.Backup) (*packList, error) {
 	needs := new(packList)
 	if b.VM == nil {
 		return needs, nil

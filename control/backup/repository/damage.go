@@ -44,7 +44,7 @@ func (r *Repository) Inspect(ctx context.Context, name string) (damage []Damage,
 			damage, err = n.inspect(ctx, d, all, bad)
 		}
 		if err == nil {
-			damage, err = n.stillThere(ctx, damage)
+			damage, err = n.withoutRemoved(ctx, damage)
 		}
 		if err == nil {
 			n.markDamage(ctx, d, damage)
@@ -85,9 +85,9 @@ func (n *namespace) inspect(ctx context.Context, d documents, all []*backup.Back
 	return damage, nil
 }
 
-// stillThere drops the entries of backups that no longer exist. A concurrent
+// withoutRemoved drops the entries of backups that no longer exist. A concurrent
 // prune may have deleted their packs, which is not damage.
-func (n *namespace) stillThere(ctx context.Context, damage []Damage) ([]Damage, error) {
+func (n *namespace) withoutRemoved(ctx context.Context, damage []Damage) ([]Damage, error) {
 	if len(damage) == 0 {
 		return nil, nil
 	}

@@ -28,5 +28,6 @@
 // does it delete packs.
 //
 // An interruption on either side leaves at worst unused objects, or a manifest
-// without a marker. The next prune deletes the former and completes the latter.
+// without a marker. The next prune deletes the unused objects. It commits such
+// a manifest if its packs are usable, and deletes it if one is missing.
 package repository

@@ -249,7 +249,8 @@ func (n *namespace) surveyOf(ctx context.Context, d documents) (*inventory, erro
 	return v, err
 }
 
-// require fails if a pack is missing, is too short, or has one of some flags.
+// require fails if a pack is missing, is too short, or has one of the flags in
+// refused.
 func (n *namespace) require(v *inventory, u packUse, refused packState) error {
 	switch s := v.state(u.pack); {
 	case s&packExists == 0:

@@ -58,7 +58,7 @@ type packer struct {
 	key     runKey
 	encoder *zstd.Encoder
 
-	next          packID // the one in buffer
+	next          packID // the pack that buffer is filling
 	buffer, spare []byte
 	uploading     chan error // nil if no upload runs
 	err           error

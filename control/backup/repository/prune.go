@@ -54,7 +54,7 @@ func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (re
 		}
 		var retained map[string]bool
 		if !o.DryRun {
-			if err = n.settle(ctx, d); err == nil {
+			if err = n.completeCommits(ctx, d); err == nil {
 				retained, err = n.dropStale(ctx, d)
 			}
 			if err != nil {
@@ -81,9 +81,9 @@ func (n *namespace) checkDeletable(d documents, ids []string) error {
 	return nil
 }
 
-// settle completes the commits that were interrupted, or are under way. It deletes a manifest only if its
+// completeCommits completes the commits that were interrupted, or are under way. It deletes a manifest only if its
 // commit cannot have succeeded and never will, because a pack is missing.
-func (n *namespace) settle(ctx context.Context, d documents) error {
+func (n *namespace) completeCommits(ctx context.Context, d documents) error {
 	for _, name := range d.with(manifestSuffix) {
 		if d.has(markerOf(name)) {
 			continue
@@ -94,7 +94,7 @@ func (n *namespace) settle(ctx context.Context, d documents) error {
 		}
 		var needs *packList
 		if err == nil {
-			needs, err = n.secure(ctx, b)
+			needs, err = n.checkPacks(ctx, b)
 		}
 		switch {
 		case err == nil:
@@ -167,7 +167,7 @@ func (n *namespace) expire(ctx context.Context, d documents, retained map[string
 			}
 		}
 	}
-	if damage, err = n.stillThere(ctx, damage); err != nil {
+	if damage, err = n.withoutRemoved(ctx, damage); err != nil {
 		return err
 	}
 	if !o.DryRun {

@@ -61,7 +61,8 @@ func Open(ctx context.Context, store target.Store, recoveryKey string) (*Reposit
 	return r, nil
 }
 
-// OpenOrCreate is Open that makes a repository in an empty store. Several clients may do so at once.
+// OpenOrCreate opens a repository, and first creates it if the store is empty.
+// Several clients may do so at once.
 func OpenOrCreate(ctx context.Context, store target.Store, recoveryKey string) (*Repository, error) {
 	r, err := Open(ctx, store, recoveryKey)
 	if !errors.Is(err, ErrNoRepository) {
@@ -101,11 +102,11 @@ func archived(object string) error {
 	return fmt.Errorf("%w: %s is in an archive storage class; exempt the backups from the bucket's lifecycle rules", backup.ErrDamaged, object)
 }
 
-// coordinates reports whether an object is a checkpoint or a list of condemned
+// isCoordinationObject reports whether an object is a checkpoint or a list of condemned
 // packs, which keep backups and prunes from harming each other. Damaged objects
 // of these kinds are ignored. Such an object must therefore not count as
 // damaged if another client might be able to read it.
-func coordinates(object string) bool {
+func isCoordinationObject(object string) bool {
 	return strings.HasSuffix(object, partialSuffix) || strings.HasSuffix(object, condemnedSuffix)
 }
 
@@ -121,7 +122,7 @@ func (r *Repository) read(ctx context.Context, object string, offset int64, buff
 			}
 		} else if errors.Is(err, target.ErrArchived) {
 			failure = archived(object)
-		} else if errors.Is(err, target.ErrUnreadable) && !coordinates(object) {
+		} else if errors.Is(err, target.ErrUnreadable) && !isCoordinationObject(object) {
 			failure = fmt.Errorf("%w: %s: %w", backup.ErrDamaged, object, target.ErrUnreadable)
 		} else if !errors.Is(err, target.ErrNotFound) {
 			return err

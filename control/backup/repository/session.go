@@ -145,8 +145,9 @@ func (s *session) Check(b *backup.Backup) error {
 	return s.check(s.ctx, v, b, unusable)
 }
 
-// Start saves the partial backup before it looks at the packs, and before it writes any: from then on a
-// prune spares the run's packs, and those that it has found usable.
+// Start saves a checkpoint before it lists or writes any packs. From then on, a
+// prune spares the packs that this run writes, and the packs that it has found
+// usable.
 func (s *session) Start(b *backup.Backup, o backup.StartOptions) error {
 	if s.packer != nil {
 		_ = s.packer.wait()

@@ -152,7 +152,7 @@ func (v *verifier) page(ctx context.Context, entry backup.Sum, s span) error {
 		return err
 	}
 	p, first := v.readPage(ctx, entry)
-	v.note(ctx, decodePageRef(entry).pack, first)
+	v.recordRead(ctx, decodePageRef(entry).pack, first)
 	for i := s.first; p != nil && i < s.end; i++ {
 		err := v.region(ctx, p.region(int(i%pageRegions)))
 		if err != nil && !errors.Is(err, backup.ErrDamaged) {
@@ -187,17 +187,17 @@ func (v *verifier) region(ctx context.Context, r *region) (first error) {
 				return err
 			}
 		}
-		v.note(ctx, c.pack, err)
+		v.recordRead(ctx, c.pack, err)
 		v.chunks[place{c.pack, c.offset}], first, bytes = err, cmp.Or(first, err), bytes+int(c.stored)
 	}
 	v.read += uint64(bytes)
 	return cmp.Or(v.limit.Wait(ctx, bytes), first)
 }
 
-// note records the outcome of reading a pack, and marks the pack as damaged in
+// recordRead records the outcome of reading a pack, and marks the pack as damaged in
 // the target on its first failure. A missing or archived pack needs no mark,
 // since any listing shows that.
-func (v *verifier) note(ctx context.Context, p packID, err error) {
+func (v *verifier) recordRead(ctx context.Context, p packID, err error) {
 	state := v.packs.state(p)
 	switch {
 	case v.failed[p]:

@@ -25,7 +25,7 @@ type diskWriter struct {
 	changes  bool   // the stream has only changes
 	received uint64
 
-	page     *page // the one of start; nil if it is not loaded
+	page     *page // the page that contains start; nil if it is not loaded
 	pageAt   uint64
 	plan     [pageRegions]action
 	modified bool

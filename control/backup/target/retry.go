@@ -31,7 +31,8 @@ type transient struct{ error }
 
 func (t transient) Unwrap() error { return t.error }
 
-// timeFor returns the time limit of an attempt that moves some bytes.
+// timeFor returns the time limit of an attempt that transfers the given number
+// of bytes.
 func timeFor(bytes int) time.Duration { return requestTime + time.Duration(bytes/minRate)*time.Second }
 
 // retrier retries the operations of one store. If the server has never

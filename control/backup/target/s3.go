@@ -40,7 +40,7 @@ type s3Store struct {
 	transport           *outbound.Transport
 	redact              *strings.Replacer
 	versioned           atomic.Pointer[bool] // nil until the server has been asked
-	rotten              atomic.Bool          // set once an object has proved unreadable
+	sawUnreadable       atomic.Bool          // set once an object has proved unreadable
 	retrier
 }
 

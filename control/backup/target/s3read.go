@@ -30,7 +30,7 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 		}
 		return context.DeadlineExceeded
 	}
-	rotten := s.rotten.Load()
+	rotten := s.sawUnreadable.Load()
 	if rotten {
 		err = once()
 	}
@@ -39,7 +39,7 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 	}
 	if maybeLost(err) && s.lists(ctx, name) {
 		if err = once(); maybeLost(err) {
-			s.rotten.Store(true)
+			s.sawUnreadable.Store(true)
 			err = fmt.Errorf("%w: %w", ErrUnreadable, err)
 		}
 	}
