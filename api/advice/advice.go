@@ -6,7 +6,8 @@ import (
 	"ringo/api/errcode"
 )
 
-// Of returns what an error suggests, or "" if it suggests nothing.
+// Of returns the advice of an error in the command line's wording, or "" if the
+// error has none.
 func Of(e *errcode.Error) string {
 	if e.Remedy.Name == "" {
 		return e.Do
@@ -14,7 +15,7 @@ func Of(e *errcode.Error) string {
 	return For(e.Remedy)
 }
 
-// For returns the words for a remedy.
+// For returns the command line's wording of a remedy.
 func For(r errcode.Remedy) string {
 	words := commandLine[errcode.Remedy{Name: r.Name}]
 	return strings.NewReplacer("{subject}", r.Subject, "{item}", r.Item).Replace(words)

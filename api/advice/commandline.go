@@ -5,7 +5,8 @@ import (
 	"ringo/api/errcode/remedy"
 )
 
-// commandLine has the words for each remedy. {subject} and {item} stand for its fields.
+// commandLine maps each remedy to its text. {subject} and {item} are replaced
+// by the remedy's fields.
 var commandLine = map[errcode.Remedy]string{
 	remedy.AddLUN:                     "give it more LUNs with ringoctl pool add",
 	remedy.AllowDecryption:            "choose an encrypted pool, or allow it with --decrypt",

@@ -1,4 +1,5 @@
-// Package advice words the advice of errors for the command line.
+// Package advice turns the remedies of errors into text for the command line.
 //
-// The API's field "do" has these words too, because a client shows that field for a remedy that it does not know.
+// The API sends the same text in the field "do", which a client shows when it
+// does not know the remedy.
 package advice

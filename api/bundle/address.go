@@ -15,9 +15,10 @@ type Own struct {
 	SLAAC     bool
 	Gateways  []netip.Addr // at most one for IPv4 and one for IPv6
 	DNS       []netip.Addr
-	VLAN      int // of the node's frames, and see Network.On; 0: untagged
+	VLAN      int // tags the node's own frames (see also Network.On); 0: untagged
 	Routes    []Route
-	// AllowedSources may connect to the management port, besides the cluster's members; none is any.
+	// AllowedSources lists the subnets that may connect to the management port.
+	// The cluster's members always may. An empty list allows everybody.
 	AllowedSources []netip.Prefix
 }
 
@@ -27,13 +28,14 @@ type Route struct {
 	Via netip.Addr
 }
 
-// String returns the route as ringo.yaml takes it.
+// String returns the route in the syntax of ringo.yaml.
 func (r Route) String() string { return fmt.Sprintf("%v via %v", r.To, r.Via) }
 
 // Any reports whether the node has an address there, or may get one.
 func (o *Own) Any() bool { return len(o.Addresses) > 0 || o.DHCP || o.SLAAC }
 
-// HasIPv6 reports whether the node speaks IPv6 there.
+// HasIPv6 reports whether the node uses SLAAC or a static IPv6 address on the
+// network.
 func (o *Own) HasIPv6() bool {
 	return o.SLAAC || slices.ContainsFunc(o.Addresses, func(a netip.Prefix) bool { return a.Addr().Is6() })
 }
@@ -69,7 +71,7 @@ const (
 
 	maxOwn = 16 // addresses or servers of the node on a network
 
-	maxRoutes = 64 // of a network
+	maxRoutes = 64 // per network
 )
 
 // ownKeys are keys of a network.
@@ -80,9 +82,12 @@ var ownKeys = []key[Network]{
 			e.own(&n.Own)
 		}
 	}},
-	// One default gateway for each IP version. It is in the network of an address, or that is a /32 or /128. Default: from DHCP or routers.
+	// One default gateway for each IP version. It must be in the subnet of one
+	// of `addresses`, unless that address is a /32 or /128. Default: from DHCP
+	// or routers.
 	{"gateway", func(f field, n *Network) { n.Own.Gateways = f.unicastAddresses(2) }},
-	// The node's static routes. Each router is in the network of an address.
+	// The node's static routes. Each router must be in the subnet of one of
+	// `addresses`.
 	{"routes", func(f field, n *Network) {
 		for _, e := range f.words(maxRoutes) {
 			e.route(&n.Own)
@@ -90,9 +95,11 @@ var ownKeys = []key[Network]{
 	}},
 	// The node's name servers. Default: from DHCP or routers.
 	{"dns", func(f field, n *Network) { n.Own.DNS = f.unicastAddresses(maxOwn) }},
-	// The network's VLAN. On one with both `addresses` and uplinks of its own, it holds only for the node's traffic. Default: untagged.
+	// The network's VLAN. If the network has both `addresses` and uplinks of
+	// its own, only the node's traffic is tagged. Default: untagged.
 	{"vlan", func(f field, n *Network) { n.Own.VLAN = f.integer(1, MaxVLAN) }},
-	// The API is served where `management` is; VMs may have NICs where `guests` is. Default: `guests`; with `addresses` all.
+	// The node serves the API on networks with `management`. VMs may have NICs
+	// on networks with `guests`. Default: `guests`; with `addresses` all.
 	{"roles", func(f field, n *Network) {
 		for _, e := range f.words(len(Roles())) {
 			n.Roles = append(n.Roles, choice(e, Roles()...))

@@ -21,7 +21,8 @@ type Receiver struct {
 	From string
 	To   []string
 	User string
-	// With TokenURL the login is by XOAUTH2, and Secret is that of the OAuth client.
+	// If TokenURL is set, the node logs in with XOAUTH2, and Secret names the
+	// OAuth client's secret.
 	TokenURL, Client, Scope string
 
 	Webhook  string // a URL; it may have SecretPlaceholder, or be that
@@ -58,13 +59,14 @@ const (
 )
 
 var (
-	// eventPlaceholders are those of a single event.
+	// eventPlaceholders stand for the fields of a single event.
 	eventPlaceholders = []string{"{{id}}", "{{event}}", "{{action}}", "{{kind}}", "{{object}}"}
 	placeholders      = slices.Concat([]string{"{{title}}", "{{text}}", "{{severity}}", "{{source}}", SecretPlaceholder}, eventPlaceholders)
 	placeholder       = lazyregexp.New(`\{\{[^{}"]*\}\}`)
 )
 
-// PerEvent reports whether the receiver gets a message for each event, since its template names an event's fields.
+// PerEvent reports whether the receiver gets a separate message for each event.
+// It does if its template uses a field of a single event.
 func (r Receiver) PerEvent() bool {
 	return slices.ContainsFunc(eventPlaceholders, func(p string) bool { return strings.Contains(r.Template, p) })
 }
@@ -82,7 +84,8 @@ var receiverKeys = []key[Receiver]{
 			r.Mail = s
 		}
 	}},
-	// With `starttls`, a server that does not offer it gets nothing. Default: `starttls`; `implicit` on port 465.
+	// With `starttls`, no mail is sent to a server that does not offer
+	// STARTTLS. Default: `starttls`; `implicit` on port 465.
 	{"tls", func(f field, r *Receiver) { r.TLS = choice(f, MailStartTLS, MailImplicit, MailPlain) }},
 	// The sender. Required with `mail`.
 	{"from", func(f field, r *Receiver) { r.From = f.mailAddress() }},
@@ -94,7 +97,8 @@ var receiverKeys = []key[Receiver]{
 	}},
 	// The user on the SMTP server; it needs TLS and `secret`. Default: no login.
 	{"user", func(f field, r *Receiver) { r.User = f.loginText("a user name") }},
-	// The token endpoint for a login by OAuth; `secret` is then the client's. Default: a login by password.
+	// The token endpoint for an OAuth login. `secret` then names the OAuth
+	// client's secret. Default: a login by password.
 	{"token-url", func(f field, r *Receiver) {
 		const what = "a URL that begins with https://, without a user or a password"
 		var ok bool
@@ -105,19 +109,22 @@ var receiverKeys = []key[Receiver]{
 	}},
 	// The ID of the OAuth client. Required with `token-url`.
 	{"client", func(f field, r *Receiver) { r.Client = f.loginText("the ID of an OAuth client") }},
-	// The scope that it asks for.
+	// The OAuth scope that the node requests.
 	{"scope", func(f field, r *Receiver) { r.Scope = f.loginText("an OAuth scope") }},
-	// Gets a POST with JSON. `{{secret}}` stands for a part of the URL, or all of it.
+	// A URL that gets a POST with JSON. `{{secret}}` stands for a part of the
+	// URL, or all of it.
 	{"webhook", func(f field, r *Receiver) { r.Webhook = f.receiverURL() }},
 	// The webhook's body, at most 4 KiB. Default: Ringo's JSON.
 	{"template", func(f field, r *Receiver) { r.Template = f.template() }},
-	// Gets a GET while the cluster has quorum; `{{secret}}` as for `webhook`.
+	// A URL that gets a GET while the cluster has quorum. It may contain
+	// `{{secret}}`, like `webhook`.
 	{"heartbeat", func(f field, r *Receiver) { r.Heartbeat = f.receiverURL() }},
 	// The heartbeat's interval. Default: `1m`.
 	{"every", func(f field, r *Receiver) { r.Every = f.durationFrom(10*time.Second, 24*time.Hour) }},
 	// The lowest severity that the receiver gets. Default: `warning`.
 	{"severity", func(f field, r *Receiver) { r.Severity = choice(f, "warning", "critical") }},
-	// The secret with the password of `user`, or with the value of `{{secret}}`, or else with a bearer token.
+	// The name of a secret. It holds the password of `user`, or the value of
+	// `{{secret}}`, or else a bearer token.
 	{"secret", func(f field, r *Receiver) { r.Secret = f.secretName() }},
 	// The CAs of the server. Default: the public CAs.
 	{"ca", func(f field, r *Receiver) { r.CA = f.certificates() }},

@@ -17,7 +17,7 @@ const (
 	MaxBackupTargets = 16
 	MaxBackupJobs    = 64
 	MinBackupEvery   = 5 * time.Minute
-	// DefaultVerifyWithin is the VerifyWithin of a job that names none.
+	// DefaultVerifyWithin applies to a job that does not set VerifyWithin.
 	DefaultVerifyWithin = 28 * day
 	maxBackupTime       = 3650 * day
 	day                 = 24 * time.Hour
@@ -46,7 +46,7 @@ type BackupJob struct {
 	// It selects the VMs that are among VMs or have one of Tags; all if both are empty.
 	VMs, Tags, ExceptTags []string
 	SkipDisks             []SkippedDisk
-	SkipNamed             []NamedDisk // the entries of skip-disks that have no number
+	SkipNamed             []NamedDisk // the entries of skip-disks that give a disk by name, not by number
 	Settings              bool        // it backs up the settings too
 
 	// It runs on Days at each of At, or else every Every.
@@ -59,11 +59,12 @@ type BackupJob struct {
 	Rate      uint64        // bytes per second and node; 0: no limit
 	WarnAfter time.Duration // how long a backup may be overdue before that is a problem
 
-	// VerifyWithin is the time in which all data of its backups is read back, unless NoVerify is set; 0: the default.
+	// VerifyWithin is the period in which all data of the job's backups is read
+	// back once. 0 means DefaultVerifyWithin. NoVerify turns verification off.
 	VerifyWithin time.Duration
 	NoVerify     bool
 	TestEvery    time.Duration // how often a restored copy of each VM is booted; 0: never
-	TestPool     string        // of the copies; "": as in the backup
+	TestPool     string        // the pool for the restored copies; "": the pools that the backup names
 }
 
 // SkippedDisk is a disk that a backup job leaves out.
@@ -72,7 +73,7 @@ type SkippedDisk struct {
 	Disk int // counted from 0
 }
 
-// NamedDisk is the disk of a VM that has a Name.
+// NamedDisk identifies a VM's disk by its Disk.Name.
 type NamedDisk struct{ VM, Name string }
 
 // BackupRetention says how many backups of a VM stay. All do if it is zero.
@@ -117,7 +118,8 @@ var backupTargetKeys = []key[BackupTarget]{
 }
 
 var backupJobKeys = []key[BackupJob]{
-	// Unique in the bundle; required in a cluster's settings. Default: that of its target.
+	// Unique in the bundle; required in a cluster's settings. Default: the
+	// target's name.
 	{"name", func(f field, j *BackupJob) { j.Name = f.word(63) }},
 	// One of `backup-targets`. Required.
 	{"target", func(f field, j *BackupJob) { j.Target = f.word(63) }},
@@ -127,11 +129,12 @@ var backupJobKeys = []key[BackupJob]{
 	{"tags", func(f field, j *BackupJob) { j.Tags = f.names(MaxTags) }},
 	// Leave out the VMs that have one of these tags.
 	{"except-tags", func(f field, j *BackupJob) { j.ExceptTags = f.names(MaxTags) }},
-	// Disks to leave out, by volume, LUN, device or number. A number counts from 0, and stays bound to the disk that first has it.
+	// Disks to leave out, by volume, LUN, device or number. Numbers count from
+	// 0. A number stays bound to the disk that first had it.
 	{"skip-disks", func(f field, j *BackupJob) { j.SkipDisks, j.SkipNamed = f.skippedDisks() }},
 	// Back up the settings too. Default: `true`.
 	{"settings", func(f field, j *BackupJob) { j.Settings = f.boolean() }},
-	// The times of day at which it runs. Required without `every`.
+	// The times of day at which the job runs. Required without `every`.
 	{"at", func(f field, j *BackupJob) { j.At = f.timesOfDay() }},
 	// The days for `at`. Default: all.
 	{"days", func(f field, j *BackupJob) { j.Days = f.weekdays() }},
@@ -139,9 +142,10 @@ var backupJobKeys = []key[BackupJob]{
 	{"every", func(f field, j *BackupJob) { j.Every = f.days(MinBackupEvery, day) }},
 	// The time zone of schedule and retention. Default: `UTC`.
 	{"zone", func(f field, j *BackupJob) { j.Zone = f.zone() }},
-	// How many of a VM's newest backups are kept. If this and the next four are 0, all are. Default: 0.
+	// How many of a VM's newest backups are kept. If all five `keep-` keys are
+	// 0, every backup is kept. Default: 0.
 	{"keep-last", func(f field, j *BackupJob) { j.Keep.Last = f.integer(0, 1000) }},
-	// For how many days the last backup is kept. Default: 0.
+	// The number of days for which the day's last backup is kept. Default: 0.
 	{"keep-daily", func(f field, j *BackupJob) { j.Keep.Daily = f.integer(0, 1000) }},
 	// The same for weeks. Default: 0.
 	{"keep-weekly", func(f field, j *BackupJob) { j.Keep.Weekly = f.integer(0, 1000) }},
@@ -151,17 +155,19 @@ var backupJobKeys = []key[BackupJob]{
 	{"keep-yearly", func(f field, j *BackupJob) { j.Keep.Yearly = f.integer(0, 1000) }},
 	// The bytes per second that each node sends. Default: no limit.
 	{"rate", func(f field, j *BackupJob) { j.Rate = f.size(64<<10, MaxMemory, 1) }},
-	// How long a backup may be overdue before it is a problem of the node. Default: `12h`.
+	// How long a backup may be overdue before the node reports a problem.
+	// Default: `12h`.
 	{"warn-after", func(f field, j *BackupJob) { j.WarnAfter = f.days(time.Minute, maxBackupTime) }},
-	// The period in which all its data is read back, or `never`. Default: `28d`.
+	// The period in which all data of the job's backups is read back, or
+	// `never`. Default: `28d`.
 	{"verify-within", func(f field, j *BackupJob) {
 		if j.NoVerify = strings.EqualFold(f.node.Value, "never"); !j.NoVerify {
 			j.VerifyWithin = f.days(MinBackupEvery, 365*day)
 		}
 	}},
-	// How often it restores and boots a copy of each VM. Default: never.
+	// How often the job restores and boots a copy of each VM. Default: never.
 	{"test-every", func(f field, j *BackupJob) { j.TestEvery = f.days(time.Hour, 365*day) }},
-	// The pool for those copies. Default: as in the backup.
+	// The pool for the copies of `test-every`. Default: as in the backup.
 	{"test-pool", func(f field, j *BackupJob) { j.TestPool = f.word(63) }},
 }
 
@@ -282,7 +288,8 @@ func (f field) skippedDisks() (numbered []SkippedDisk, named []NamedDisk) {
 
 var diskName = lazyregexp.New(`^([A-Za-z]|[0-9][\w.-]*/)[\w./:@-]{0,190}$`)
 
-// IsDiskName reports whether a text can be the Name of a disk. A number is none.
+// IsDiskName reports whether s can be the Name of a disk. A plain number
+// cannot.
 func IsDiskName(s string) bool { return diskName.MatchString(s) }
 
 func (f field) timesOfDay() (all []time.Duration) {

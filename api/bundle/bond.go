@@ -38,7 +38,8 @@ const (
 	HashLayer34 BondHash = "layer3+4"
 )
 
-// Complete fills in the defaults. Only LACP has a rate, and only a port channel a hash.
+// Complete returns the bond with its defaults filled in. It clears Rate unless
+// the mode is LACP, and Hash unless the mode is LACP or static.
 func (b Bond) Complete() Bond {
 	switch b.Mode {
 	case BondLACP:

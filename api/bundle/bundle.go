@@ -79,8 +79,8 @@ func (a *archive) bundle(config []byte) (*Bundle, Problems) {
 // Config is the text of ringo.yaml, in UTF-8. It must not be written.
 func (b *Bundle) Config() []byte { return b.config }
 
-// With gives a bundle of the same files with another ringo.yaml. An error is as that
-// of Parse.
+// With returns a bundle that has the same files as b, and config as its
+// ringo.yaml. It returns the same kinds of errors as Parse.
 func (b *Bundle) With(config []byte) (*Bundle, error) { return valid(b.with(config)) }
 
 func (b *Bundle) with(config []byte) (*Bundle, Problems) {
@@ -90,8 +90,9 @@ func (b *Bundle) with(config []byte) (*Bundle, Problems) {
 	return b.files.bundle(config)
 }
 
-// AllowPools returns the same bundle, but the VMs that With reads may also have volumes in the pools that
-// known reports: those of a cluster, which no ringo.yaml defines.
+// AllowPools returns a copy of b whose With also accepts volumes in the pools
+// for which known returns true. Cluster pools need this, because no ringo.yaml
+// defines them.
 func (b *Bundle) AllowPools(known func(name string) bool) *Bundle {
 	next, files := *b, *b.files
 	next.files, files.otherPool = &files, known

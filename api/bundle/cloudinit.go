@@ -29,7 +29,7 @@ type CloudInit struct {
 	DNS       []netip.Addr
 	Search    []string // DNS search domains
 
-	NICAddresses []NICAddress // of the other NICs
+	NICAddresses []NICAddress // addresses of the NICs after the first
 }
 
 // Document is a text of ringo.yaml or a file of the bundle.
@@ -61,15 +61,18 @@ var cloudInitKeys = []key[CloudInit]{
 	{"network-config", func(f field, c *CloudInit) { c.NetworkConfig.Text = f.document() }},
 	// `network-config` from a file.
 	{"network-config-file", func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
-	// Stands for the VM's name in the instance ID and the default host name; `vm rename` sets it. Default: the VM's.
+	// Replaces the VM's name in the instance ID and the default host name; `vm
+	// rename` sets it. Default: the VM's name.
 	{"instance-name", func(f field, c *CloudInit) { c.InstanceName = f.word(63) }},
 	// Name of the guest. Default: the VM's name.
 	{"hostname", func(f field, c *CloudInit) { c.Hostname = f.hostname() }},
 	// Renames the image's default user, who keeps its groups and its right to `sudo`. `root` allows root's login by SSH key. Default: the image's, such as `debian` or `ubuntu`.
 	{"user", func(f field, c *CloudInit) { c.User = f.userName() }},
-	// Up to 64 public keys of that user. A node refuses a new key that is damaged.
+	// Up to 64 SSH public keys of `user`. A node refuses a new key that is
+	// damaged.
 	{"ssh-keys", func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
-	// That user's password as a hash. The page and `ringoctl` take a plain one, and store its hash.
+	// The password of `user`, as a hash. The page and `ringoctl` take a plain
+	// password, and store its hash.
 	{"password", func(f field, c *CloudInit) { c.Password = f.hash() }},
 	// Addresses of the first NIC. Default: by DHCP.
 	{"address", func(f field, c *CloudInit) {
@@ -79,7 +82,9 @@ var cloudInitKeys = []key[CloudInit]{
 			}
 		}
 	}},
-	// One default gateway for each IP version. It is in the network of an address, or that is a /32 or /128; the guest then gets a link route (not tried with a guest).
+	// One default gateway for each IP version. It must be in the subnet of an
+	// `address`, unless that address is a /32 or /128. In that case the guest
+	// gets a link route (not tried with a guest).
 	{"gateway", func(f field, c *CloudInit) {
 		c.Gateways = f.addresses(2)
 		if len(c.Gateways) == 2 && c.Gateways[0].Is4() == c.Gateways[1].Is4() {

@@ -11,10 +11,10 @@ import (
 // NICAddress is an address that cloud-init gives a NIC other than the first.
 type NICAddress struct {
 	NIC     int
-	Address netip.Prefix // not valid: by DHCP
+	Address netip.Prefix // the zero value means DHCP
 }
 
-// String returns it as ringo.yaml takes it.
+// String returns the address in the syntax of ringo.yaml.
 func (a NICAddress) String() string {
 	if !a.Address.IsValid() {
 		return fmt.Sprintf("%d=dhcp", a.NIC)

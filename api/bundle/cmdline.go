@@ -45,7 +45,8 @@ func (f field) typed(s string) string {
 	return s
 }
 
-// PlainCmdline returns a command line as a node stores one that is not in quotes.
+// PlainCmdline normalises a kernel command line as a node does with an unquoted
+// one: it joins the lines, and replaces typographic characters by ASCII.
 func PlainCmdline(s string) string {
 	if s = oneLine(s); odd(s) != "" {
 		return untyped(s)
@@ -57,7 +58,7 @@ func oneLine(s string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(strings.TrimRight(s, "\n"))
 }
 
-// untyped puts ASCII in the place of the typography.
+// untyped replaces typographic quotes, dashes and spaces by ASCII.
 func untyped(s string) string {
 	words := strings.FieldsFunc(unwrap(s), func(r rune) bool {
 		ascii, _ := lookalike(r)

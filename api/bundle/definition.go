@@ -72,8 +72,9 @@ func (d *decoder) entry(text []byte) (n *yaml.Node, prefix string) {
 	return nil, ""
 }
 
-// ParseVM reads a definition as if it were in the bundle, in the place of the VM of its name. The
-// lines and keys of its Problems are those of the text.
+// ParseVM parses one VM's definition, and checks it against the rest of the
+// bundle. For these checks it replaces the bundle's VM of the same name. The
+// line numbers and keys in the returned Problems refer to text.
 func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 	d := decoder{files: b.files}
 	entry, _ := d.entry(text)
@@ -89,8 +90,9 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 	return &with.VMs[len(with.VMs)-1], nil
 }
 
-// SkimVM is ParseVM without the checks against the rest of the bundle, for a VM of another node. It is nil if
-// the text is no mapping.
+// SkimVM parses a definition without checking it against the rest of the
+// bundle, which suits a VM of another node. It returns nil if text is not a
+// YAML mapping.
 func (b *Bundle) SkimVM(text []byte) *VM {
 	d := decoder{files: b.files}
 	if entry, _ := d.entry(text); entry != nil {

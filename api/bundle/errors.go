@@ -43,7 +43,7 @@ type Problem struct {
 	Generated bool
 	// VM names the VM in the Error of a generated problem. It is empty if the context does.
 	VM string
-	// File is the name of the text in Error. It is empty for ringo.yaml.
+	// File is the file name that Error prints. It is empty for ringo.yaml.
 	File string
 }
 
@@ -112,7 +112,7 @@ func (ps Problems) VMs() []int {
 	return list
 }
 
-// InFile makes the problems in err name the file from which their text was read, and returns err.
+// InFile sets the File of each Problem in err to name, and returns err.
 func InFile(name string, err error) error {
 	if all, ok := errors.AsType[Problems](err); ok {
 		for _, p := range all {
@@ -144,9 +144,10 @@ type position struct {
 	lines  map[string]int // by key without the prefix
 }
 
-// Problem returns an error about a key of the VM's definition, for a value that turns out to be
-// unusable after parsing: v.Problem("memory", ErrTooMuch, "asked 8 GiB, the node has 2 GiB"). For a
-// key that ringo.yaml omits, the line is that of the definition. If the user has not written the
+// Problem returns an error about a key of the VM's definition, for a value that
+// turns out to be unusable after parsing: v.Problem("memory", ErrTooMuch,
+// "asked 8 GiB, the node has 2 GiB"). For a key that ringo.yaml omits, the
+// problem gets the definition's first line. If the user has not written the
 // definition, the problem is Generated.
 func (v *VM) Problem(key string, err error, format string, args ...any) *Problem {
 	line, ok := v.at.lines[key]

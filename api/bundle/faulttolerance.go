@@ -3,8 +3,9 @@ package bundle
 // MaxFaultTolerantVCPUs limits the vCPUs of a fault-tolerant VM, all of which stop for each checkpoint.
 const MaxFaultTolerantVCPUs = 8
 
-// checkFaultTolerance refuses what a secondary could not continue from a checkpoint. What depends on pools
-// and networks is checked by the cluster.
+// checkFaultTolerance refuses the features with which a secondary could not
+// resume from a checkpoint. The cluster checks the conditions on pools and
+// networks.
 func (v *VM) checkFaultTolerance(complain func(key string, err error, format string, args ...any)) {
 	if !v.FaultTolerant {
 		if v.SecondarySite != "" {

@@ -12,17 +12,18 @@ import (
 // Limits of the firewall.
 const (
 	MaxFirewallGroups  = 256
-	MaxFirewallRules   = 1024 // of a group in one direction
+	MaxFirewallRules   = 1024 // per group and direction
 	MaxAddressSets     = 256
 	MaxSetAddresses    = 1024
 	MaxConnections     = 1 << 20 // of a NIC
 	DefaultConnections = 16384
 
 	maxNICGroups = 16
-	maxRuleItems = 64 // services, or peers
+	maxRuleItems = 64 // services or peers per rule
 )
 
-// FirewallGroup is a list of rules for the NICs that name it, and for all NICs of the VMs with one of its tags.
+// FirewallGroup is a named list of rules. It applies to each NIC that names it,
+// and to all NICs of a VM that has one of its tags.
 type FirewallGroup struct {
 	Name    string
 	Tags    []string
@@ -34,17 +35,19 @@ type FirewallGroup struct {
 type FirewallRule struct {
 	Allow    bool
 	Services []Service
-	Peers    []Peer // the other end; none is any
+	Peers    []Peer // the remote ends that the rule matches; empty: all
 	Comment  string
 }
 
-// Peer is one of a subnet, an address set, and the declared addresses of the VMs with a tag.
+// Peer is the remote end in a rule. One field is set: a subnet, the name of an
+// address set, or a tag. A tag stands for the declared addresses of the VMs
+// that have it.
 type Peer struct {
 	Prefix   netip.Prefix
 	Set, Tag string
 }
 
-// String returns the peer as ringo.yaml takes it.
+// String returns the peer in the syntax of ringo.yaml.
 func (p Peer) String() string {
 	switch {
 	case p.Tag != "":
@@ -73,22 +76,26 @@ var firewallGroupKeys = []key[FirewallGroup]{
 	{"name", func(f field, g *FirewallGroup) { g.Name = f.word(63) }},
 	// The group applies to all NICs of the VMs with one of these tags.
 	{"tags", func(f field, g *FirewallGroup) { g.Tags = f.names(MaxTags) }},
-	// Rules for connections to the guest. The first that matches decides, and the rest is dropped. Default: all are allowed.
+	// Rules for connections to the guest. The first matching rule decides. A
+	// connection that matches no rule is dropped. Default: all are allowed.
 	{"in", func(f field, g *FirewallGroup) { g.In = f.rules("from", "to") }},
-	// Likewise, for connections from the guest. Default: all are allowed.
+	// Rules for connections from the guest, which work like `in`. Default: all
+	// are allowed.
 	{"out", func(f field, g *FirewallGroup) { g.Out = f.rules("to", "from") }},
-	// The node logs some of the packets that these NICs drop. Default: `false`.
+	// The node logs some of the packets that are dropped at the group's NICs.
+	// Default: `false`.
 	{"log", func(f field, g *FirewallGroup) { g.Log = f.boolean() }},
 }
 
 var firewallRuleKeys = []key[FirewallRule]{
 	// The services that the rule allows.
 	{"allow", func(f field, r *FirewallRule) { r.Allow, r.Services = true, f.services() }},
-	// In the place of `allow`: those that it denies.
+	// The services that the rule denies; excludes `allow`.
 	{"deny", func(f field, r *FirewallRule) { r.Services = f.services() }},
-	// In `in`: who connects. `tag:db` is the `addresses` of the NICs of the VMs with that tag. Default: `any`.
+	// For a rule of `in`: the sources that it matches. `tag:db` stands for the
+	// NICs' `addresses` of all VMs with the tag `db`. Default: `any`.
 	{"from", func(f field, r *FirewallRule) { r.Peers = f.peers() }},
-	// In `out`: where the guest connects to. Default: `any`.
+	// For a rule of `out`: the destinations that it matches. Default: `any`.
 	{"to", func(f field, r *FirewallRule) { r.Peers = f.peers() }},
 	// Shown with the rule.
 	{"comment", func(f field, r *FirewallRule) { r.Comment = f.comment() }},
@@ -128,7 +135,8 @@ func (f field) firewallGroups(b *Bundle) []FirewallGroup {
 		})
 }
 
-// checkSets reports the address sets that some rules name and the bundle lacks.
+// checkSets reports each rule that names an address set which the bundle does
+// not define.
 func (f field) checkSets(b *Bundle, lines map[string]int, key, group string, rules []FirewallRule) {
 	for i, r := range rules {
 		for _, p := range r.Peers {
@@ -139,7 +147,9 @@ func (f field) checkSets(b *Bundle, lines map[string]int, key, group string, rul
 	}
 }
 
-// rules reads those of a direction, which have the key peer and not other.
+// rules parses the rules of one direction. peer is the key that these rules use
+// for their peers ("from" or "to"), and other is the key that they must not
+// use.
 func (f field) rules(peer, other string) (all []FirewallRule) {
 	entries := f.entries(MaxFirewallRules)
 	if len(entries) == 0 && isEmptyList(f) {
@@ -157,7 +167,8 @@ func (f field) rules(peer, other string) (all []FirewallRule) {
 	return all
 }
 
-// items is words for a list that must not be empty, since that could be read as "none" or as "any".
+// items returns the entries of a list, and refuses an empty list, which could
+// mean either "none" or "any".
 func (f field) items(what string) []field {
 	if isEmptyList(f) {
 		f.problem(ErrValue, "found nothing, expected %s", what)
@@ -196,7 +207,8 @@ func (f field) peers() (all []Peer) {
 	return all
 }
 
-// peerPrefix is prefix for what packets are compared with.
+// peerPrefix parses a subnet against which packets are matched. It refuses
+// IPv4-mapped addresses, and subnets with host bits set.
 func (f field) peerPrefix() netip.Prefix {
 	p := f.prefix()
 	if p.Addr().Is4In6() {

@@ -2,7 +2,8 @@ package bundle
 
 import "slices"
 
-// GroupsByTags names the firewall groups that have one of some tags, in their order.
+// GroupsByTags returns the names of the firewall groups that have any of tags,
+// in the order of the bundle.
 func (b *Bundle) GroupsByTags(tags []string) (names []string) {
 	for i := range b.FirewallGroups {
 		if g := &b.FirewallGroups[i]; slices.ContainsFunc(g.Tags, func(tag string) bool { return slices.Contains(tags, tag) }) {
@@ -12,7 +13,8 @@ func (b *Bundle) GroupsByTags(tags []string) (names []string) {
 	return names
 }
 
-// TagGroupsOf names the firewall groups that a VM has by its tags: none without a NIC.
+// TagGroupsOf returns the names of the firewall groups that apply to a VM
+// through its tags. It returns nil for a VM without a NIC.
 func (b *Bundle) TagGroupsOf(v *VM) []string {
 	if b == nil || len(v.NICs) == 0 {
 		return nil
@@ -20,7 +22,8 @@ func (b *Bundle) TagGroupsOf(v *VM) []string {
 	return b.GroupsByTags(v.Tags)
 }
 
-// LostGroups returns those of some firewall groups that a NIC of a VM would not have in this bundle.
+// LostGroups returns the members of groups that, under this bundle, would not
+// apply to every NIC of v.
 func (b *Bundle) LostGroups(v *VM, groups []string) []string {
 	byTags := b.GroupsByTags(v.Tags)
 	return slices.DeleteFunc(slices.Clone(groups), func(name string) bool {

@@ -58,7 +58,8 @@ func (v *VM) MachineAtLeast(name string) bool {
 	return slices.Index(Machines(), v.Machine) >= slices.Index(Machines(), name)
 }
 
-// IgnoresMSRsByDefault is IgnoreMSRs of a definition without that key.
+// IgnoresMSRsByDefault returns the value of IgnoreMSRs for a definition that
+// omits the key ignore-msrs.
 func (v *VM) IgnoresMSRsByDefault() bool {
 	return v.OS == OSWindows && v.MachineAtLeast(machineForWindows)
 }
@@ -78,8 +79,8 @@ func (v *VM) checkMSRs(lines map[string]int, complain func(key string, err error
 // HasChipset reports whether the VM's machine version has a screen and NVRAM, and can have firmware.
 func (v *VM) HasChipset() bool { return v.MachineAtLeast(machineWithFirmware) }
 
-// TotalMemory is the bytes that the VM takes of a node's memory for VMs: its RAM, its video memory,
-// its ROMs and the tables of nested virtualization.
+// TotalMemory returns how many bytes of a node's VM memory the VM needs: its
+// RAM, its video memory, its ROMs and the tables for nested virtualization.
 func (v *VM) TotalMemory() uint64 {
 	const video, smallROMs, uefi = 16 << 20, 2 << 20, 4 << 20
 	switch {
@@ -113,8 +114,9 @@ func (c CDROM) Source() string {
 	return "empty"
 }
 
-// ParseCDROM reads a medium as commands take it: image:, device:, san:, share: or volume: and its name.
-// Any other text names a volume.
+// ParseCDROM parses a medium in the syntax of the commands: a name with the
+// prefix image:, device:, san:, share: or volume:. Any other text names a
+// volume.
 func ParseCDROM(text string) CDROM {
 	switch kind, name, _ := strings.Cut(text, ":"); {
 	case name == "":

@@ -6,9 +6,10 @@ import (
 	"sync/atomic"
 )
 
-// WithGenerated is With for a ringo.yaml that a program derived from that of b. Its lines mean
-// nothing to the user, so problems and notes name none. A VM that is unchanged keeps the lines that
-// it has in b; later problems of the others are Generated.
+// WithGenerated is like With, but for a ringo.yaml that a program derived from
+// b's. The user has never seen that text, so problems and notes carry no line
+// numbers. An unchanged VM keeps the line numbers that it has in b. Later
+// problems of a changed VM are marked Generated.
 func (b *Bundle) WithGenerated(config []byte) (*Bundle, error) {
 	next, problems := b.with(config)
 	if problems != nil {
@@ -25,9 +26,12 @@ func (b *Bundle) WithGenerated(config []byte) (*Bundle, error) {
 	return next, nil
 }
 
-// WithGeneratedVM is WithGenerated for a config that differs from that of b in one VM, and parses only that
-// VM's definition. A new VM is the last one, and a nil definition deletes the VM. The result shares the
-// other VMs' slices with b. It is nil if there is a problem, which WithGenerated then names.
+// WithGeneratedVM is a fast path of WithGenerated for a config in which only
+// one VM has changed: it parses only that VM's definition. A new VM is
+// appended, and a nil definition deletes the VM. The result shares the other
+// VMs' slices with b.
+//
+// It returns nil if there is a problem. Call WithGenerated to learn which.
 func (b *Bundle) WithGeneratedVM(config []byte, name string, definition []byte) *Bundle {
 	start, end := len(b.VMs), len(b.VMs)
 	if i := b.VMIndex(name); i >= 0 {

@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// The PCI slots of disks begin at FirstDiskSlot, and those of NICs at FirstNICSlot.
+// FirstDiskSlot and FirstNICSlot are the lowest PCI slots for disks and for
+// NICs.
 const (
 	FirstDiskSlot = 1
 	FirstNICSlot  = FirstDiskSlot + MaxDisks
@@ -21,7 +22,8 @@ func (v *VM) NICSlot(i int) int { return cmp.Or(v.NICs[i].Slot, FirstNICSlot+i) 
 // SlotOfCloudInit is the PCI slot of the disk for cloud-init, which follows the other disks.
 func (v *VM) SlotOfCloudInit() int { return cmp.Or(v.CloudInitSlot, FirstDiskSlot+len(v.Disks)) }
 
-// slotFields are the slots as they are written: of the disks with that of cloud-init, and of the NICs.
+// slotFields returns pointers to the slot fields of the disks and of the NICs.
+// The cloud-init disk counts as the last disk.
 func (v *VM) slotFields() (disks, nics []*int) {
 	for i := range v.Disks {
 		disks = append(disks, &v.Disks[i].Slot)
@@ -64,9 +66,10 @@ func (v *VM) checkHotplug(complain func(key string, err error, format string, ar
 	}
 }
 
-// resolveSlots gives a device without a slot that of its position, or the lowest free one if that is
-// taken. The slot of a device's position is then stored as 0, so that equal machines have equal
-// definitions.
+// resolveSlots assigns a slot to each device that has none. The device gets the
+// default slot for its position in the list, or the lowest free slot if the
+// default is taken. A default slot is then stored as 0, so that equal machines
+// have equal definitions.
 func (v *VM) resolveSlots() {
 	disks, nics := v.slotFields()
 	for first, slots := range map[int][]*int{FirstDiskSlot: disks, FirstNICSlot: nics} {

@@ -24,7 +24,7 @@ type Disk struct {
 	Size   uint64
 	Sector int
 
-	Slot     int // on the PCI bus; 0: that of its position, see VM.DiskSlot
+	Slot     int // on the PCI bus; 0: the default for its position, see VM.DiskSlot
 	Bus      DiskBus
 	Format   DiskFormat
 	ReadOnly bool
@@ -61,7 +61,8 @@ func (d *Disk) Source() string {
 	return FormatSize(d.RAM) + " in RAM"
 }
 
-// Name returns the volume, LUN or device of a disk; "" if it has none of them.
+// Name returns the disk's volume, LUN or device, or "" for any other kind of
+// disk.
 func (d *Disk) Name() string { return d.Volume + d.SAN + d.Device }
 
 // DiskFormat is the image format of a disk's backend.
@@ -83,12 +84,12 @@ const (
 	ErrorHold   ErrorPolicy = "hold"   // nothing: the request waits until the disk is back
 )
 
-// Pool holds volumes on the machine's own disks. It has Device or ID.
+// Pool holds volumes on the machine's own disks. Either Device or ID is set.
 type Pool struct {
 	Name   string
 	Device string
-	ID     string // by which the node finds the disks of a local pool
-	Sector int    // of the volumes, if the pool is created; 0: that of the device
+	ID     string // identifies the disks of a local pool
+	Sector int    // the sector size of a new pool's volumes; 0: the device's sector size
 }
 
 // Limits of the schema.
@@ -126,9 +127,9 @@ var diskKeys = []key[Disk]{
 	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
 	// A read-only disk of a backup, as `ringoctl backup attach` writes it.
 	{"backup", func(f field, d *Disk) { d.Backup = f.backupDisk() }},
-	// The size of that disk. Required with `backup`.
+	// The size of the backup's disk. Required with `backup`.
 	{"size", func(f field, d *Disk) { d.Size = f.size(512, 1<<56, 512) }},
-	// The sector size of that disk. Default: `512`.
+	// The sector size of the backup's disk. Default: `512`.
 	{"sector", func(f field, d *Disk) { d.Sector, _ = strconv.Atoi(choice(f, "512", "4096")) }},
 	// Its PCI slot; needs `ringo-3`. Default: its position from 1 on, or the lowest free one.
 	{"slot", func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
@@ -140,7 +141,9 @@ var diskKeys = []key[Disk]{
 	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
 	// A raw LUN is not reserved, so that VMs on several nodes share it with a cluster file system; not for protected VMs. Default: `false`.
 	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
-	// `false` leaves the disk out of snapshots, so a revert does not change it; they then have no memory either. Backups still have it. Default: `true`.
+	// `false` leaves the disk out of snapshots, so a revert does not change it.
+	// The VM's snapshots then cannot include memory. Backups still include the
+	// disk. Default: `true`.
 	{"snapshot", func(f field, d *Disk) { d.NoSnapshot = !f.boolean() }},
 	// The serial number that the guest sees, as in `/dev/disk/by-id`.
 	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
@@ -202,7 +205,7 @@ func (f field) disk() Disk {
 	return d
 }
 
-// volume reads a volume's name with that of its pool.
+// volume parses a volume's full name, POOL/NAME.
 func (f field) volume() string {
 	const what = "a volume as POOL/NAME, such as main/web"
 	s, ok := f.scalar(what)

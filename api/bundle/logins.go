@@ -85,8 +85,9 @@ var loginKeys = []key[Login]{
 	}},
 	// The client's ID. Required with `oidc`.
 	{"client", func(f field, l *Login) { l.Client = f.loginText("the ID of an OAuth client") }},
-	// The scopes besides `openid`. Default: those of `profile`, `email`, `offline_access` and `groups` that the
-	// provider lists; the first two if it lists neither, and the first three if it has no list.
+	// The scopes besides `openid`. Default: whichever of `profile`, `email`,
+	// `offline_access` and `groups` the provider lists; the first two if it
+	// lists neither, and the first three if it has no list.
 	{"scopes", func(f field, l *Login) {
 		for _, e := range f.words(maxScopes) {
 			l.Scopes = append(l.Scopes, e.loginText("an OAuth scope"))
@@ -122,7 +123,8 @@ var loginGroupKeys = []key[LoginGroup]{
 	{"name", func(f field, g *LoginGroup) { g.Name = f.directoryName("the name of a group") }},
 	// The role of its members. Required.
 	{"role", func(f field, g *LoginGroup) { g.Role = choice(f, "monitor", "view", "operate", "own", "administer") }},
-	// Limits `view`, `operate` or `own`, which needs that, to the VMs with one of these tags. Default: all VMs.
+	// Limits the role `view`, `operate` or `own` to the VMs with one of these
+	// tags. `own` needs tags. Default: all VMs.
 	{"tags", func(f field, g *LoginGroup) { g.Tags = f.names(maxGroupTags) }},
 }
 
@@ -207,7 +209,8 @@ func (f field) ldapURL() string {
 
 var (
 	parameterPair = lazyregexp.New(`^([A-Za-z0-9_.-]+)=.`)
-	// flowParameters are those that the node sets, or that would replace them.
+	// flowParameters cannot be configured: the node sets them itself, or they
+	// would override what it sets.
 	flowParameters = []string{
 		"client_id", "client_secret", "code_challenge", "code_challenge_method", "nonce", "redirect_uri", "request", "request_uri",
 		"response_mode", "response_type", "scope", "state",

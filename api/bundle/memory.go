@@ -10,12 +10,12 @@ const (
 	DefaultMemoryWeight = 100
 )
 
-// HotAddPolicy says who has memory hot-added.
+// HotAddPolicy says who may hot-add memory to a VM.
 type HotAddPolicy string
 
 // Policies of hot-add.
 const (
-	HotAddAuto   HotAddPolicy = "auto"   // also the node, when the guest needs more
+	HotAddAuto   HotAddPolicy = "auto"   // a user, or the node when the guest needs more
 	HotAddManual HotAddPolicy = "manual" // only a user
 )
 

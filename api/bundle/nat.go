@@ -8,29 +8,32 @@ import (
 	"strings"
 )
 
-// NAT makes the node the router, DHCP server and name server of a network. The zero value is none.
+// NAT makes the node the router, DHCP server and name server of a network. The
+// zero value means no NAT.
 type NAT struct {
 	Subnet   netip.Prefix
-	Via      string // the network that is the way out; "": see WayOut
+	Via      string // the egress network; "": see WayOut
 	Forwards []Forward
 }
 
 // Enabled reports whether the network has NAT.
 func (n *NAT) Enabled() bool { return n.Subnet.IsValid() }
 
-// Gateway is the node's address in the subnet.
+// Gateway returns the node's address in the subnet, which is the first host
+// address.
 func (n *NAT) Gateway() netip.Addr { return n.Subnet.Addr().Next() }
 
-// Forward passes connections to a port of the node on to a guest.
+// Forward is a port forwarding: connections to a port of the node go to a
+// guest.
 type Forward struct {
-	Protocol uint8 // the number of TCP or UDP
+	Protocol uint8 // the IP protocol number of TCP or UDP
 	Port     uint16
 	VM       string     // the target, unless Address is valid
 	Address  netip.Addr // in the subnet
 	To       uint16     // the guest's port
 }
 
-// Service is the node's side, such as tcp/2222.
+// Service returns the protocol and port on the node's side, such as tcp/2222.
 func (f Forward) Service() string {
 	if f.Protocol == protocolUDP {
 		return fmt.Sprint("udp/", f.Port)
@@ -38,7 +41,7 @@ func (f Forward) Service() string {
 	return fmt.Sprint("tcp/", f.Port)
 }
 
-// String returns the forward as ringo.yaml takes it.
+// String returns the forward in the syntax of ringo.yaml.
 func (f Forward) String() string {
 	if f.Address.IsValid() {
 		return fmt.Sprintf("%s=%v:%d", f.Service(), f.Address, f.To)
@@ -46,27 +49,33 @@ func (f Forward) String() string {
 	return fmt.Sprintf("%s=%s:%d", f.Service(), f.VM, f.To)
 }
 
-// Ports of the node, which no forward may have.
+// Ports that the node uses itself, and that cannot be forwarded.
 const (
 	ManagementPort = 443
 	ClusterPort    = 7443
 	dhcpClientPort = 68
-	// The source ports of its own connections, on a network that is the way out of a NAT.
+	// On the egress network of a NAT, the node's own connections take their
+	// source ports from this range.
 	FirstSourcePort, LastSourcePort = 10000, 23999
 )
 
 const (
-	maxForwards            = 256 // of a network
+	maxForwards            = 256 // per network
 	minNATBits, maxNATBits = 16, 30
 )
 
-// natKeys are keys of a network.
+// natKeys are the keys of a network that configure NAT.
 var natKeys = []key[Network]{
-	// An IPv4 subnet from /16 to /30, in which guests get DHCP, DNS and a way out. Its first address is their gateway. Excludes `uplinks`, `on` and `addresses`.
+	// An IPv4 subnet from /16 to /30, in which guests get DHCP, DNS and
+	// outbound connections. Its first address is their gateway. Excludes
+	// `uplinks`, `on` and `addresses`.
 	{"nat", func(f field, n *Network) { n.NAT.Subnet = f.natSubnet() }},
-	// The network with whose address of the node they leave. Default: the first with `management` and a gateway.
+	// The network through which the guests' traffic leaves, with the node's
+	// address there as its source. Default: the first with `management` and a
+	// gateway.
 	{"nat-via", func(f field, n *Network) { n.NAT.Via = f.word(63) }},
-	// Ports of that address that lead to a guest, by its VM's name or its address: `tcp/2222=web:22`.
+	// Ports of the node's address on `nat-via` that are forwarded to a guest,
+	// given by VM name or address: `tcp/2222=web:22`.
 	{"forwards", func(f field, n *Network) {
 		for _, e := range f.words(maxForwards) {
 			e.forward(&n.NAT)
@@ -137,7 +146,8 @@ func (f field) forward(n *NAT) {
 
 func (f Forward) samePort(o Forward) bool { return f.Protocol == o.Protocol && f.Port == o.Port }
 
-// IsForGuests reports whether a guest can have an address.
+// IsForGuests reports whether a guest may use the address a. It must be in the
+// subnet, and not be the network, gateway or broadcast address.
 func (n *NAT) IsForGuests(a netip.Addr) bool {
 	return n.Subnet.Contains(a) && n.Gateway().Less(a) && a != last(n.Subnet)
 }
@@ -147,8 +157,10 @@ func (o *Own) hasIPv4() bool {
 	return o.DHCP || slices.ContainsFunc(o.Addresses, func(a netip.Prefix) bool { return a.Addr().Is4() })
 }
 
-// WayOut names the network through which the guests leave: Via, else the first management network with an IPv4
-// gateway, else the first with an IPv4 address; "" if there is none.
+// WayOut returns the name of the egress network, through which the guests'
+// traffic leaves. That is Via, if it is set. Otherwise it is the first
+// management network with DHCP or an IPv4 gateway, or failing that the first
+// one with an IPv4 address. WayOut returns "" if there is no such network.
 func (n *NAT) WayOut(all []Network) string {
 	name := n.Via
 	for i := 0; i < len(all) && n.Via == ""; i++ {

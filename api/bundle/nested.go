@@ -2,8 +2,9 @@ package bundle
 
 import "slices"
 
-// checkNested gives a VM with nested virtualization its machine version. It comes before checkMSRs,
-// whose default depends on that.
+// checkNested checks a VM with nested virtualization, and sets its default
+// machine version. It must run before checkMSRs, whose default depends on the
+// machine version.
 func (v *VM) checkNested(complain func(key string, err error, format string, args ...any)) {
 	if !v.Nested {
 		return
@@ -21,8 +22,9 @@ func (v *VM) checkNested(complain func(key string, err error, format string, arg
 	}
 }
 
-// NestingMemory is the bytes that nested virtualization takes at most, in whole pages of 2 MiB: shadow
-// page tables as in memory.ShadowBudget, and each vCPU's control blocks.
+// NestingMemory returns the most bytes that nested virtualization needs,
+// rounded up to 2 MiB. They hold the shadow page tables (see
+// memory.ShadowBudget) and each vCPU's control blocks.
 func (v *VM) NestingMemory() uint64 {
 	if !v.Nested {
 		return 0

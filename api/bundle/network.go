@@ -6,12 +6,13 @@ import (
 	"strings"
 )
 
-// Network is a virtual switch that connects VMs to each other and to its uplinks, or a VLAN of one.
+// Network is a virtual switch that connects VMs to each other and to its
+// uplinks. If On is set, it is a VLAN on another network's switch.
 type Network struct {
 	Name    string
 	Uplinks []string // NICs of the machine, the preferred one first
 	Bond    Bond
-	On      string // the network whose switch and uplinks it shares, in the VLAN Own.VLAN
+	On      string // the network whose switch and uplinks this one shares, in the VLAN Own.VLAN
 	MTU     int
 	Own     Own
 	NAT     NAT
@@ -21,7 +22,8 @@ type Network struct {
 var networkKeys = slices.Concat([]key[Network]{
 	// Unique in the bundle. Required.
 	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
-	// NICs of the host, by name or MAC address. Several form a bond. With `vlan`, those of an earlier network mean `on`.
+	// NICs of the host, by name or MAC address. Several form a bond. With
+	// `vlan`, repeating an earlier network's uplinks is the same as `on`.
 	{"uplinks", func(f field, n *Network) {
 		for _, e := range f.words(MaxUplinks) {
 			n.Uplinks = append(n.Uplinks, e.uplink())
@@ -72,7 +74,8 @@ func (f field) checkOn(b *Bundle, n Network, lines map[string]int) {
 	})
 }
 
-// refuses says why a NIC cannot be in the network; "" if it can.
+// refuses returns the reason why a NIC cannot be on the network, or "" if it
+// can.
 func (n *Network) refuses(c *NIC) string {
 	switch {
 	case !n.Has(RoleGuests):

@@ -11,7 +11,7 @@ import (
 // NIC is a network interface of a VM.
 type NIC struct {
 	Network string
-	Slot    int // on the PCI bus; 0: that of its position, see VM.NICSlot
+	Slot    int // on the PCI bus; 0: the default for its position, see VM.NICSlot
 	Model   NICModel
 	MAC     string // empty: one made of the VM's name
 	VLAN    int    // 0: untagged
@@ -26,8 +26,8 @@ type NIC struct {
 	Promiscuous  bool // it gets copies of other NICs' frames in its VLANs
 	Disconnected bool // its link is down
 
-	Firewall    []string // the groups that apply, after which come those with a tag of the VM
-	Connections int      // that its firewall tracks; 0: DefaultConnections
+	Firewall    []string // its firewall groups; they come before the groups that apply by tag
+	Connections int      // the most connections that its firewall tracks; 0: DefaultConnections
 }
 
 // AnyMAC in NIC.ExtraMACs stands for all addresses.
@@ -68,7 +68,8 @@ var nicKeys = []key[NIC]{
 	{"mac", func(f field, n *NIC) { n.MAC = f.mac() }},
 	// VLAN that the NIC is in; the guest sees no tags.
 	{"vlan", func(f field, n *NIC) { n.VLAN = f.nativeVLAN() }},
-	// VLANs that the guest uses with tags; `vlan` is the native one, and has no tag even if it is listed.
+	// VLANs that the guest uses with tags. `vlan` is the native VLAN, which
+	// stays untagged even if it is listed here.
 	{"trunk", func(f field, n *NIC) {
 		for _, e := range f.words(MaxTrunk) {
 			n.Trunk = append(n.Trunk, e.vlanRange())
@@ -80,7 +81,8 @@ var nicKeys = []key[NIC]{
 	{"promiscuous", func(f field, n *NIC) { n.Promiscuous = f.boolean() }},
 	// Its link is down. Default: `false`.
 	{"disconnected", func(f field, n *NIC) { n.Disconnected = f.boolean() }},
-	// The only addresses that the guest may use; it then is neither a router nor a DHCP server. Default: any.
+	// The only addresses that the guest may use. With this key, the guest
+	// cannot be a router or a DHCP server. Default: any.
 	{"addresses", func(f field, n *NIC) {
 		for _, e := range f.words(MaxAddresses) {
 			n.Addresses = append(n.Addresses, e.prefix())
@@ -90,7 +92,8 @@ var nicKeys = []key[NIC]{
 	{"isolated", func(f field, n *NIC) { n.Isolated = f.boolean() }},
 	// Bytes a second, each way. Default: no limit.
 	{"rate", func(f field, n *NIC) { n.Rate = f.size(MinRate, MaxMemory, 1) }},
-	// Firewall groups of this NIC. Their rules come before those of the groups that have a tag of the VM.
+	// Firewall groups of this NIC. Their rules come first, before the groups
+	// that apply through the VM's tags.
 	{"firewall", func(f field, n *NIC) { n.Firewall = f.names(maxNICGroups) }},
 	// Connections that its firewall tracks; each takes 84 bytes of the node's memory. Default: 16384.
 	{"connections", func(f field, n *NIC) { n.Connections = f.integer(256, MaxConnections) }},

@@ -77,9 +77,11 @@ var pciDeviceKeys = []key[PCIDevice]{
 	{"name", func(f field, d *PCIDevice) { d.Name = f.word(63) }},
 	// The PCI address. Required.
 	{"address", func(f field, d *PCIDevice) { d.Address = f.pciAddress() }},
-	// The entry does not apply to another card at that address. Default: not checked.
+	// The card's vendor and device ID. The entry is ignored if another card is
+	// at that address. Default: not checked.
 	{"id", func(f field, d *PCIDevice) { d.ID = f.pciID() }},
-	// Its owner. With `node` it has its usual driver. Default: `vm`; `node` with `vfs`.
+	// Who uses the device. With `node`, the node's usual driver runs it.
+	// Default: `vm`; `node` with `vfs`.
 	{"use", func(f field, d *PCIDevice) { d.Use = choice(f, UseVM, UseDriverVM, UseNone, UseNode) }},
 	// Its virtual functions, from the node's next start on. Default: 0.
 	{"vfs", func(f field, d *PCIDevice) { d.VFs = f.integer(0, MaxVFs) }},
@@ -92,7 +94,8 @@ var pciDeviceKeys = []key[PCIDevice]{
 var assignedPCIKeys = []key[AssignedPCI]{
 	// One of `node.pci` with `use: vm`. Required.
 	{"device", func(f field, a *AssignedPCI) { a.Device = f.word(63) }},
-	// With `none` it is not reset, and keeps what its last owner has left in it. Default: `auto`.
+	// With `none` the device is not reset, and keeps the state that its last
+	// owner left. Default: `auto`.
 	{"reset", func(f field, a *AssignedPCI) { a.NoReset = choice(f, "auto", "none") == "none" }},
 	// The guest may write the vendor's registers in configuration space, which can hang the node. Default: `false`.
 	{"trusted", func(f field, a *AssignedPCI) { a.Trusted = f.boolean() }},

@@ -11,7 +11,8 @@ const (
 	MaxShutdownTimeout     = 2 * time.Hour
 )
 
-// TimeToShutDown is ShutdownTimeout, or its default.
+// TimeToShutDown returns ShutdownTimeout, or DefaultShutdownTimeout if it is
+// not set.
 func (v *VM) TimeToShutDown() time.Duration { return cmp.Or(v.ShutdownTimeout, DefaultShutdownTimeout) }
 
 // WatchdogAction is what happens when a guest does not reset its watchdog in time.

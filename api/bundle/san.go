@@ -14,11 +14,12 @@ import (
 	"ringo/storage/share"
 )
 
-// SAN is an iSCSI target or a Fibre Channel or SAS array with its LUNs, or an NVMe/TCP subsystem with its
-// namespaces. An NFS share stands in as one for cluster pools.
+// SAN is one of these: an iSCSI target, a Fibre Channel or SAS array, or an
+// NVMe/TCP subsystem, whose namespaces count as LUNs. For cluster pools, an NFS
+// share is represented as a SAN too.
 type SAN struct {
 	Name      string
-	NFS       share.Address // of a share, which has only Name and Site beside it
+	NFS       share.Address // set for an NFS share; of the other fields, only Name and Site are then set
 	Site      string        // where the target stands; "": not stated
 	Portals   []string      // HOST:PORT, each a path to it
 	WWPNs     []uint64      // the target ports of a Fibre Channel or SAS array, which has none of the following
@@ -37,7 +38,8 @@ type SAN struct {
 // NVMe reports whether the SAN speaks NVMe/TCP.
 func (s *SAN) NVMe() bool { return isNQN(s.Target) }
 
-// IsShare reports whether its LUNs are files on an NFS share.
+// IsShare reports whether the SAN represents an NFS share, whose LUNs are
+// files.
 func (s *SAN) IsShare() bool { return s.NFS.Host != "" }
 
 // Identity is what makes two SANs the same: the target's name. An array with WWPNs has only its own name,
@@ -57,7 +59,8 @@ func isNQN(name string) bool { return strings.HasPrefix(name, "nqn.") }
 // HiddenSecret replaces a secret in output. In input it means that the stored secret stays.
 const HiddenSecret = "(hidden)"
 
-// SecretKeys are the keys of san and shares whose values are secrets.
+// SecretKeys returns the keys in the sections san and shares whose values are
+// secrets.
 func SecretKeys() []string { return []string{"secret", "target-secret"} }
 
 // Limits of the schema.
@@ -82,13 +85,17 @@ var sanKeys = []key[SAN]{
 			s.Portals = append(s.Portals, e.portal())
 		}
 	}},
-	// The ports of a Fibre Channel or SAS array, as 16 hexadecimal digits with or without colons. Its only other keys are `name` and `site`.
+	// The ports of a Fibre Channel or SAS array, as 16 hexadecimal digits with
+	// or without colons. Such an entry may have no other keys than `name` and
+	// `site`.
 	{"wwpns", func(f field, s *SAN) {
 		for _, e := range f.words(MaxWWPNs) {
 			s.WWPNs = append(s.WWPNs, e.wwpn())
 		}
 	}},
-	// One that begins with `nqn.` selects NVMe/TCP. iSCSI names are sent in lower case and, if the target refuses that, as written. Required without `wwpns`.
+	// The target's name. A name that begins with `nqn.` selects NVMe/TCP. iSCSI
+	// names are sent in lower case and, if the target refuses that, as written.
+	// Required without `wwpns`.
 	{"target", func(f field, s *SAN) { s.Target, s.TargetAsWritten = f.sanName() }},
 	// This node's name at the target; unique among nodes. Default: `iqn.2026-01.local.ringo:` or `nqn.2026-01.local.ringo:`, and the node's name.
 	{"initiator", func(f field, s *SAN) { s.Initiator, s.InitiatorAsWritten = f.sanName() }},
@@ -98,7 +105,7 @@ var sanKeys = []key[SAN]{
 	{"secret", func(f field, s *SAN) { s.Secret = f.secret(true) }},
 	// The target's user, for mutual CHAP.
 	{"target-user", func(f field, s *SAN) { s.TargetUser = f.secret(false) }},
-	// Its secret, which must differ from the node's.
+	// The target's secret, which must differ from `secret`.
 	{"target-secret", func(f field, s *SAN) { s.TargetSecret = f.secret(true) }},
 	// Header and data digests. A target without them is refused unless this is `false`. Default: `true`.
 	{"digests", func(f field, s *SAN) { s.Digests = f.boolean() }},
@@ -269,7 +276,8 @@ func (f field) lun() string {
 // Unit splits Disk.SAN into the SAN's name and the LUN.
 func (b *Bundle) Unit(full string) (s *SAN, number uint16, ok bool) { return unitIn(b.SANs, full) }
 
-// PoolSANs lists what may have the LUNs of cluster pools: the SANs, and the NFS shares.
+// PoolSANs returns everything that can hold the LUNs of cluster pools: the
+// SANs, followed by the NFS shares represented as SANs.
 func (b *Bundle) PoolSANs() []SAN {
 	all := slices.Clip(b.SANs)
 	for _, s := range b.Shares {
@@ -280,7 +288,8 @@ func (b *Bundle) PoolSANs() []SAN {
 	return all
 }
 
-// PoolUnit is Unit for the LUN of a cluster pool.
+// PoolUnit looks up a LUN by its full name, as Unit does, but also finds LUNs
+// on NFS shares.
 func (b *Bundle) PoolUnit(full string) (s *SAN, number uint16, ok bool) {
 	return unitIn(b.PoolSANs(), full)
 }

@@ -103,7 +103,8 @@ func (f field) size(lo, hi, step uint64) uint64 {
 	return v
 }
 
-// times turns units as people write them into those of Go.
+// times replaces spelled-out units by the units that time.ParseDuration
+// accepts.
 var times = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "secs", "s", "sec", "s",
 	"minutes", "m", "minute", "m", "mins", "m", "min", "m", "hours", "h", "hour", "h")
 

@@ -12,7 +12,8 @@ const (
 	MaxSnapshotKeep  = 100
 )
 
-// checkSchedule finds what keeps the node from taking a VM's snapshots as they are defined.
+// checkSchedule reports the settings that would keep the node from taking the
+// VM's snapshots.
 func (v *VM) checkSchedule(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
 	for i := range v.Disks {
 		if d := &v.Disks[i]; d.NoSnapshot && d.Name() == "" {

@@ -41,9 +41,12 @@ var nodeKeys = []key[Node]{
 	{"console", func(f field, n *Node) { nested(f, nodeConsoleKeys, &n.Console) }},
 	// The disk or partition of the config store, which keeps changes across restarts. The installer writes `mirror-ID` for two disks.
 	{"state", func(f field, n *Node) { n.State = f.device() }},
-	// Time servers, the preferred one first. Without any, the machine's clock is used. Default: those of DHCP.
+	// Time servers, the preferred one first. Without any, the machine's clock
+	// is used. Default: the servers that DHCP names.
 	{"ntp", func(f field, n *Node) { n.NTP = f.hosts() }},
-	// Gets the log by RFC 5424: UDP port 514, or TCP with `tcp://`. Missed lines are sent later and dropped ones are logged; UDP may not notice a missing server.
+	// A syslog server that gets the log (RFC 5424): UDP port 514, or TCP with
+	// `tcp://`. Missed lines are sent later, and dropped lines are logged. Over
+	// UDP, the node may not notice that the server is gone.
 	{"syslog", func(f field, n *Node) { n.Syslog = f.syslog() }},
 	{"ups", func(f field, n *Node) { n.UPS = f.ups() }},
 	// Announce name, addresses and ports on the uplinks. `nic neighbours` works without it. Default: `true`.
@@ -53,7 +56,8 @@ var nodeKeys = []key[Node]{
 	// A volume with the driver pack, in a pool on a disk with a native driver. It is read at the start, if the boot loader has passed no pack.
 	{"drivers", func(f field, n *Node) { n.Drivers = f.volume() }},
 	{"swap", func(f field, n *Node) { n.Swap = f.swap() }},
-	// Memory of dynamic VMs that is admitted without RAM or swap behind it. VMs wait if they all use it. Default: 0.
+	// How much memory of dynamic VMs the node admits without RAM or swap behind
+	// it. VMs wait if they all use it. Default: 0.
 	{"memory-unbacked", func(f field, n *Node) { n.MemoryUnbacked = f.size(0, MaxMemory, 1) }},
 	{"pci", func(f field, n *Node) { n.PCI = f.pciDevices() }},
 }
@@ -81,7 +85,9 @@ var vmKeys = []key[VM]{
 	{"uuid", func(f field, v *VM) { v.UUID = f.uuid() }},
 	// `windows` changes these defaults: `firmware: uefi`, `clock: local`, `hyper-v: true`, `bus: nvme`, `model: e1000e`. Default: `linux`.
 	{"os", func(f field, v *VM) { v.OS = choice(f, OSLinux, OSWindows) }},
-	// RAM at boot, a multiple of 2M. With UEFI, less than 64M logs a warning at each start. Without the next two keys all of it is reserved. Required.
+	// RAM at boot, a multiple of 2M. With UEFI, less than 64M logs a warning at
+	// each start. Without `memory-min` and `memory-max`, all of it is reserved.
+	// Required.
 	{"memory", func(f field, v *VM) { v.Memory = f.size(MinMemory, MaxMemory, MemoryStep) }},
 	// RAM that the node never reclaims, from 32M to `memory`. A VM whose minimum is below its maximum is dynamic. Default: `memory`.
 	{"memory-min", func(f field, v *VM) { v.MemoryMin = f.size(MinMemory, MaxMemory, MemoryStep) }},
@@ -128,7 +134,8 @@ var vmKeys = []key[VM]{
 	{"start-delay", func(f field, v *VM) { v.StartDelay = f.duration(24 * time.Hour) }},
 	// How long the guest has to shut down, for `vm shutdown --wait`, `vm reboot` and a restart of its node. Default: `1m`.
 	{"shutdown-timeout", func(f field, v *VM) { v.ShutdownTimeout = f.durationFrom(time.Second, MaxShutdownTimeout) }},
-	// The guest's keyboard layout, by which **Paste** on the page types. Default: `en-us`.
+	// The guest's keyboard layout, which **Paste** on the page uses to type
+	// text. Default: `en-us`.
 	{"keyboard", func(f field, v *VM) {
 		v.Keyboard = choice(f, "da", "de", "de-ch", "en-gb", "en-us", "es", "fi", "fr", "it", "no", "pt", "sv")
 	}},
@@ -136,7 +143,8 @@ var vmKeys = []key[VM]{
 	{"delete-protection", func(f field, v *VM) { v.DeleteProtection = f.boolean() }},
 	// After a triple fault, a shutdown or a fault of Ringo that the VM caused; `keep` leaves it for inspection. Default: `stop`.
 	{"on-crash", func(f field, v *VM) { v.OnCrash = choice(f, CrashStop, CrashRestart, CrashKeep) }},
-	// Adds an ACPI watchdog (WDAT), with what happens when the guest lets it expire; needs `ringo-3`. Default: none.
+	// Adds an ACPI watchdog (WDAT), and says what happens when the guest lets
+	// it expire; needs `ringo-3`. Default: none.
 	{"watchdog", func(f field, v *VM) {
 		v.Watchdog = choice(f, WatchdogReset, WatchdogPoweroff, WatchdogNMI, WatchdogLog)
 	}},
@@ -178,7 +186,8 @@ var vmKeys = []key[VM]{
 	{"ignore-msrs", func(f field, v *VM) { v.IgnoreMSRs = f.boolean() }},
 	// The guest can run a hypervisor of its own: it sees AMD-V or VT-x. Needs `ringo-4`. Default: `false`.
 	{"nested", func(f field, v *VM) { v.Nested = f.boolean() }},
-	// For an HA VM: a secondary on another node continues it without a restart when its node is lost. Default: `false`.
+	// For an HA VM: when its node is lost, a secondary on another node takes
+	// over without a restart. Default: `false`.
 	{"fault-tolerant", func(f field, v *VM) { v.FaultTolerant = f.boolean() }},
 	// The site of the secondary. While the VM itself runs there, the secondary is in another site. Default: the VM's site.
 	{"secondary-site", func(f field, v *VM) { v.SecondarySite = f.word(maxSite) }},

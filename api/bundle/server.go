@@ -44,7 +44,8 @@ func (f field) proxy() string {
 	return s
 }
 
-// days is durationFrom for a time that may also be given in days, such as 30d.
+// days parses a duration from lo to hi. Unlike durationFrom, it also accepts
+// days, such as 30d.
 func (f field) days(lo, hi time.Duration) time.Duration {
 	number, ok := strings.CutSuffix(strings.NewReplacer(" ", "", "days", "d", "day", "d").Replace(f.node.Value), "d")
 	n, err := strconv.ParseUint(number, 10, 16)
@@ -66,7 +67,8 @@ func (f field) names(limit int) (all []string) {
 	return all
 }
 
-// require reports each of some keys that a mapping lacks. lines are those of its keys.
+// require reports each of keys that a mapping lacks. lines maps the keys that
+// are present to their line numbers.
 func (f field) require(lines map[string]int, why string, keys ...string) {
 	for _, k := range keys {
 		if lines[k] == 0 {

@@ -6,14 +6,16 @@ import (
 	"strings"
 )
 
-// Service is what a rule of the firewall allows or denies.
+// Service is a protocol with its ports, which a firewall rule allows or denies.
 type Service struct {
-	Name string // as ringo.yaml takes it, in lower case
-	// Ranges are what it stands for; none for any.
+	Name string // in the syntax of ringo.yaml, in lower case
+	// Ranges lists the traffic that the service matches. It is empty for the
+	// service "any".
 	Ranges []ServiceRange
 }
 
-// ServiceRange is the destination ports or ICMP types from First to Last of an IP protocol.
+// ServiceRange is a range of destination ports or ICMP types of one IP
+// protocol. It includes First and Last.
 type ServiceRange struct {
 	Protocol    uint8
 	First, Last uint16
@@ -28,12 +30,13 @@ const (
 	expectedService = "a service such as tcp/443, udp/5000-5010, tcp, ping, icmp, gre, esp, proto/112 or any"
 )
 
-// protocols are those that have a name.
+// protocols maps the protocol names that rules may use to IP protocol numbers.
 var protocols = map[string]uint8{"tcp": protocolTCP, "udp": protocolUDP, "igmp": 2, "gre": 47, "esp": 50, "ospf": 89, "vrrp": 112, "sctp": 132}
 
 func wholeProtocol(number uint8) ServiceRange { return ServiceRange{number, 0, 0xFFFF} }
 
-// ParseService reads a service as a rule has it.
+// ParseService parses a service as it is written in a firewall rule, such as
+// tcp/22.
 func ParseService(text string) (Service, error) {
 	s := Service{Name: strings.ToLower(strings.TrimSpace(text))}
 	name, ports, hasPorts := strings.Cut(s.Name, "/")

@@ -16,7 +16,8 @@ const MaxShares = 32
 // The lengths of the longest URL of a share, and of the longest SHARE/PATH.
 const maxShareURL, maxSharedFile = 1024, 1024
 
-// SharePrefix marks SHARE/PATH where a text may also name a volume or a URL.
+// SharePrefix precedes SHARE/PATH wherever the text could also be a volume or a
+// URL.
 const SharePrefix = "share:"
 
 // Share is an NFS export or an SMB share on a NAS, or a folder of one.
@@ -25,11 +26,12 @@ type Share struct {
 	URL    string // as it is written
 	Secret string // the password of an SMB user
 	Site   string // where the NAS stands; "": not stated
-	// NoLibrary leaves its ISOs and images out of the library, and so keeps them from owners.
+	// NoLibrary leaves the share's ISOs and images out of the library, which
+	// hides them from users with the role own.
 	NoLibrary bool
 }
 
-// Share returns the share of a name, or nil.
+// Share returns the share with the given name, or nil.
 func (b *Bundle) Share(name string) *Share {
 	if i := slices.IndexFunc(b.Shares, func(s Share) bool { return s.Name == name }); i >= 0 {
 		return &b.Shares[i]
@@ -87,7 +89,8 @@ func (f field) shareURL() string {
 	return ""
 }
 
-// CheckSharedFile says why a text is not the full name of a file on a share.
+// CheckSharedFile returns an error unless full is a valid name of a file on a
+// share, SHARE/PATH.
 func CheckSharedFile(full string) error {
 	name, path, _ := strings.Cut(full, "/")
 	odd := func(r rune) bool { return unicode.IsControl(r) || r == '\\' }
@@ -97,7 +100,8 @@ func CheckSharedFile(full string) error {
 	return nil
 }
 
-// CheckSharedISO is CheckSharedFile for the medium of a CD drive.
+// CheckSharedISO returns an error unless full is a valid SHARE/PATH that ends
+// in .iso.
 func CheckSharedISO(full string) error {
 	err := CheckSharedFile(full)
 	if err == nil && !strings.HasSuffix(strings.ToLower(full), ".iso") {

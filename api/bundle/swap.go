@@ -26,8 +26,9 @@ func (s Swap) Disk() *Disk {
 func (s Swap) Source() string { return s.Disk().Source() }
 
 var swapKeys = []key[Swap]{
-	// Volume of one of the node's `pools` that takes pages evicted from dynamic VMs. `swap` has exactly one of
-	// `volume`, `san` and `device`, and no VM, pool or `state` may use the same. Default: no swap.
+	// A volume of one of the node's `pools`, which takes the pages evicted from
+	// dynamic VMs. `swap` has exactly one of `volume`, `san` and `device`. No
+	// VM, pool or `state` may use the same storage. Default: no swap.
 	{"volume", func(f field, s *Swap) { s.Volume = f.volume() }},
 	// A multiple of 2M. The volume is created or grown to it, and fully allocated. Required with `volume`.
 	{"size", func(f field, s *Swap) { s.Size = f.size(MinSwap, MaxMemory, MemoryStep) }},

@@ -13,8 +13,8 @@ type Syslog struct {
 	Address string // HOST:PORT
 }
 
-// syslogPort is that of servers whose port is not named. RFC 6587 has none for TCP;
-// servers take the same one.
+// syslogPort is the default port of a syslog server. RFC 6587 assigns none for
+// TCP, but servers use this one for both protocols.
 const syslogPort = "514"
 
 // syslog reads a server: HOST or HOST:PORT, with udp:// or tcp:// before it.

@@ -50,8 +50,8 @@ func fromUTF16(text []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// high are the characters 80H to 9FH of Windows-1252; its others are those of
-// Unicode.
+// high holds the characters 80H to 9FH of Windows-1252. All its other
+// characters have the same codes as in Unicode.
 var high = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
 
 // notText finds the first byte sequence that is not UTF-8 text, and suggests a fix.

@@ -61,7 +61,7 @@ type VM struct {
 	Nested        bool     // the guest can run a hypervisor
 	Disks         []Disk
 	CDROMs        []CDROM
-	Unattend      string // an answer file for Windows, in a CD drive after those
+	Unattend      string // an answer file for Windows, in an extra CD drive after CDROMs
 	NICs          []NIC
 	PCI           []AssignedPCI
 	USB           []AssignedUSB
@@ -99,10 +99,10 @@ type VM struct {
 	MemoryHotAdd     HotAddPolicy   // "": HotAddAuto
 	Watchdog         WatchdogAction // "": the VM has none
 	Keyboard         string         // the guest's layout; "": en-us
-	ShutdownTimeout  time.Duration  // that the guest has to shut down; 0: not given
+	ShutdownTimeout  time.Duration  // how long the guest may take to shut down; 0: the default
 	DeleteProtection bool           // neither the VM nor its disks can be deleted or replaced
 
-	FaultTolerant bool   // a secondary on another node continues it after the loss of its own
+	FaultTolerant bool   // a secondary on another node takes over when the VM's node is lost
 	SecondarySite string // where the secondary is; "": in the primary's site
 
 	SnapshotEvery time.Duration // between scheduled snapshots; 0: none are taken
@@ -142,7 +142,8 @@ const (
 	ConsoleVirtio ConsoleDevice = "virtio" // hvc0 in Linux
 )
 
-// Baselines of CPUID: the machine's own processor, and those of cpuid.Level.
+// Values of CPUID.Baseline: the host's own processor, and the levels of
+// cpuid.Level.
 const (
 	BaselineHost = "host"
 	BaselineV2   = "x86-64-v2"
@@ -151,8 +152,9 @@ const (
 
 // CPUID changes what the guest sees of the processor.
 type CPUID struct {
-	// Baseline names a CPU model that the guest sees on any node, or is BaselineHost. By default an
-	// HA VM sees the features common to all nodes, and any other VM those of BaselineHost.
+	// Baseline is BaselineHost, or names a CPU model that the guest sees on any
+	// node. If it is empty, an HA VM sees the features common to all nodes, and
+	// any other VM sees the host's features.
 	Baseline string
 	Hide     []string // names of features that the guest does not see
 }

@@ -9,10 +9,11 @@ import (
 	"unicode/utf8"
 )
 
-// MaxUnattend is the most bytes of an answer file, in UTF-8.
+// MaxUnattend is the largest size of an answer file, in bytes of UTF-8.
 const MaxUnattend = 64 << 10
 
-// CheckUnattend says why a text is no answer file for Windows. It quotes nothing, since such a file has passwords.
+// CheckUnattend returns an error unless text is a valid answer file for
+// Windows. The error never quotes the text, which may contain passwords.
 func CheckUnattend(text string) error {
 	switch {
 	case !utf8.ValidString(text):
@@ -50,7 +51,8 @@ func (f field) unattend() string {
 	return text
 }
 
-// Drives counts the VM's CD drives, with that of its answer file.
+// Drives returns the number of the VM's CD drives, including the drive for its
+// answer file.
 func (v *VM) Drives() int {
 	if v.Unattend != "" {
 		return len(v.CDROMs) + 1

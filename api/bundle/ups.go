@@ -10,7 +10,8 @@ type UPS struct {
 	Below  time.Duration // the battery runtime below which the shutdown begins
 	Scope  UPSScope
 
-	// The shutdown also begins below this charge in percent, and after this time on battery; 0: it does not.
+	// The shutdown also begins when the charge falls below BelowCharge percent,
+	// or after the time After on battery. 0 disables the condition.
 	BelowCharge int
 	After       time.Duration
 }
@@ -44,7 +45,8 @@ var upsKeys = []key[UPS]{
 	{"below-charge", func(f field, u *UPS) { u.BelowCharge = f.percent(1, 100) }},
 	// The shutdown also begins after this time on battery.
 	{"after", func(f field, u *UPS) { u.After = f.durationFrom(time.Second, 24*time.Hour) }},
-	// What shuts down; with `node`, its HA VMs migrate to the others first. Default: `cluster`.
+	// What shuts down. With `node`, the node's HA VMs first migrate to other
+	// nodes. Default: `cluster`.
 	{"scope", func(f field, u *UPS) { u.Scope = choice(f, UPSCluster, UPSNode) }},
 }
 

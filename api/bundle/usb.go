@@ -8,16 +8,18 @@ import (
 	"ringo/internal/lazyregexp"
 )
 
-// AssignedUSB is an entry of a VM's usb. It selects one USB device of the node.
+// AssignedUSB is an entry in a VM's list usb. It selects one USB device of the
+// node.
 type AssignedUSB struct {
 	ID   string // vendor and product, such as 0403:6001; "": any
 	Port string // such as 0000:00:14.0/3.1; "": any
 }
 
 const (
-	// MaxAssignedUSB limits the entries of a VM's usb.
+	// MaxAssignedUSB is the most USB devices that a VM can have.
 	MaxAssignedUSB = 8
-	// USBSlot is the PCI slot of the controller for these devices: the last one of the NICs.
+	// USBSlot is the PCI slot of the USB controller for assigned devices. It is
+	// the last of the slots for NICs.
 	USBSlot = FirstNICSlot + MaxNICs - 1
 )
 
@@ -26,7 +28,8 @@ func (a AssignedUSB) Matches(id, port string) bool {
 	return cmp.Or(a.ID, id) == id && cmp.Or(a.Port, port) == port
 }
 
-// String follows "the USB device" in messages.
+// String describes the device for messages, where it follows the words "the USB
+// device".
 func (a AssignedUSB) String() string {
 	if a.Port == "" {
 		return a.ID
@@ -41,7 +44,7 @@ var assignedUSBKeys = []key[AssignedUSB]{
 	{"port", func(f field, a *AssignedUSB) { a.Port = f.usbPort() }},
 }
 
-// usbPathForm is a root port, and the ports of up to five hubs.
+// usbPathForm matches a root port, followed by the ports of up to five hubs.
 var usbPathForm = lazyregexp.New(`^[1-9][0-9]{0,2}(\.[1-9][0-9]?){0,5}$`)
 
 func (f field) usbPort() string {
@@ -57,14 +60,14 @@ func (f field) usbPort() string {
 	return ""
 }
 
-// assignedUSB reads a VM's usb.
+// assignedUSB parses the value of a VM's key usb.
 func (f field) assignedUSB() (all []AssignedUSB) {
 	for _, e := range f.entries(MaxAssignedUSB) {
 		var a AssignedUSB
 		lines := mapping(e, assignedUSBKeys, &a)
 		switch {
 		case a == AssignedUSB{}:
-			if lines != nil && lines["id"]+lines["port"] == 0 { // else its value has been reported
+			if lines != nil && lines["id"]+lines["port"] == 0 { // otherwise the bad value has been reported already
 				e.problem(ErrMissing, "it needs id or port")
 			}
 		case slices.Contains(all, a):
@@ -76,7 +79,7 @@ func (f field) assignedUSB() (all []AssignedUSB) {
 	return all
 }
 
-// checkUSB finds a NIC in the slot of the USB controller.
+// checkUSB reports a NIC that occupies the slot of the USB controller.
 func (v *VM) checkUSB(complain func(key string, err error, format string, args ...any)) {
 	for i := range v.NICs {
 		if len(v.USB) > 0 && v.NICSlot(i) == USBSlot {

@@ -36,7 +36,8 @@ func (a Access) RemoveUser(ctx context.Context, name string) (v1.AccessChange, e
 	return a.change(ctx, http.MethodDelete, "/v1/users/"+url.PathEscape(name), nil)
 }
 
-// Tokens lists the user's valid tokens; for an administrator, those of all users.
+// Tokens lists the user's valid tokens. An administrator gets the tokens of all
+// users.
 func (a Access) Tokens(ctx context.Context) ([]v1.ListedToken, error) {
 	return Get[[]v1.ListedToken](ctx, a.c, "/v1/tokens")
 }
@@ -66,8 +67,8 @@ func (a Access) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return Get[v1.Audit](ctx, a.c, "/v1/audit?"+q.Encode())
 }
 
-// Exchange merges changes of users with those of the node. The client's token is that of
-// keys.Folder.SystemToken.
+// Exchange sends changes of users to the node, which merges them with its own.
+// The client must use the token from keys.Folder.SystemToken.
 func (a Access) Exchange(ctx context.Context, changes keys.Directory) (keys.Exchange, error) {
 	return call[keys.Exchange](ctx, a.c, http.MethodPost, "/v1/directory", "", keys.Exchange{Changes: changes})
 }

@@ -7,10 +7,10 @@ import (
 	"ringo/api/v1"
 )
 
-// ACME has the requests about certificates from an ACME server.
+// ACME groups the requests for certificates from an ACME server.
 type ACME struct{ c *Client }
 
-// ACME returns the typed methods for them.
+// ACME returns the requests for ACME accounts and certificates.
 func (c *Client) ACME() ACME { return ACME{c} }
 
 // Get describes the account and the node's certificate.
@@ -26,7 +26,8 @@ func (a ACME) Unregister(ctx context.Context) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/acme/account", "", nil)
 }
 
-// Order starts to get a certificate, which the node then renews.
+// Order starts a task that obtains a certificate. From then on the node renews
+// it.
 func (a ACME) Order(ctx context.Context, o v1.ACMEOrder) (v1.Task, error) {
 	return call[v1.Task](ctx, a.c, http.MethodPost, "/v1/acme/certificate", "", o)
 }

@@ -39,12 +39,12 @@ func (a Alerts) Rules(ctx context.Context) ([]v1.AlertRule, error) {
 	return Get[[]v1.AlertRule](ctx, a.c, "/v1/alerts/rules")
 }
 
-// PutRule adds or replaces one.
+// PutRule adds or replaces an alert rule.
 func (a Alerts) PutRule(ctx context.Context, name string, r v1.AlertRule) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodPut, "/v1/alerts/rules/"+url.PathEscape(name), "", r)
 }
 
-// DeleteRule removes one.
+// DeleteRule removes an alert rule.
 func (a Alerts) DeleteRule(ctx context.Context, name string) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/alerts/rules/"+url.PathEscape(name), "", nil)
 }

@@ -9,7 +9,8 @@ import (
 	"ringo/api/v1"
 )
 
-// Backups are those that the nodes make themselves: their targets and their jobs.
+// Backups groups the requests for the backups that nodes make themselves, and
+// for their targets and jobs.
 type Backups struct{ c *Client }
 
 // Backups returns them.
@@ -58,7 +59,8 @@ func (b Backups) Status(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status")
 }
 
-// Coverage is Status with a row for each VM that no job takes. Nodes up to release 0.3 refuse it.
+// Coverage returns the rows of Status, and also a row for each VM that no job
+// backs up. Nodes up to release 0.3 refuse the request.
 func (b Backups) Coverage(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status?uncovered=true")
 }
@@ -88,17 +90,19 @@ func backupPath(target, id string) string {
 	return targetPath(target) + "/backups/" + url.PathEscape(vm) + "/" + url.PathEscape(time)
 }
 
-// Keep exempts the backup with an ID from pruning and deletion, or ends that.
+// Keep sets whether a backup is exempt from pruning and deletion.
 func (b Backups) Keep(ctx context.Context, target, id string, kept bool) (v1.Backup, error) {
 	return call[v1.Backup](ctx, b.c, http.MethodPatch, backupPath(target, id), "", v1.BackupPatch{Kept: kept})
 }
 
-// Verify reads back all data of the backup with an ID, or of all backups of a VM.
+// Verify starts a task that reads back all data of a backup. The argument
+// backup is a backup's ID, or a VM's name to verify all backups of that VM.
 func (b Backups) Verify(ctx context.Context, target, backup string) (v1.Task, error) {
 	return call[v1.Task](ctx, b.c, http.MethodPost, targetPath(target)+"/verifications", "", v1.BackupVerification{Backup: backup})
 }
 
-// PlanRestore checks a restore, and changes nothing.
+// PlanRestore checks a restore and returns what it would do. It changes
+// nothing.
 func (b Backups) PlanRestore(ctx context.Context, target string, r v1.TargetRestore) (v1.RestorePlan, error) {
 	return call[v1.RestorePlan](ctx, b.c, http.MethodPost, targetPath(target)+"/restore-plans", "", r)
 }

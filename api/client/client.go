@@ -23,8 +23,9 @@ import (
 // Config says which node to talk to, and as whom.
 type Config struct {
 	Address string // HOST or HOST:PORT
-	// Node is the node's name, by which its certificate is checked. The address has no
-	// say in that: it may change, or be that of a forwarded port.
+	// Node is the name against which the node's certificate is checked. The
+	// address is not checked, because it may change or belong to a forwarded
+	// port.
 	Node      string
 	Authority *x509.Certificate
 	User      *keys.Pair // nil with a token
@@ -66,7 +67,7 @@ type Client struct {
 	token string
 	retry time.Duration
 	http  *http.Client
-	// relayed marks a client of Over.
+	// relayed is true for a client that Over made.
 	relayed bool
 	stale   *atomic.Bool
 	missing *atomic.Pointer[string]
@@ -100,9 +101,11 @@ func New(c Config) *Client {
 	}}}
 }
 
-// Over makes a client whose transport finds the node by its name, and authenticates each request. One node asks
-// another that way. Such a client makes one attempt at a request and follows no redirect, because its caller is
-// serving a request itself, and has little time.
+// Over returns a client for requests from one node to another. The transport
+// must find the node by its name, and authenticate each request.
+//
+// The client makes one attempt per request and follows no redirect, because its
+// caller is itself serving a request and has little time.
 func Over(transport http.RoundTripper, node string) *Client {
 	return &Client{
 		host:    node,
@@ -132,14 +135,17 @@ func (c *Config) tlsConfig() *tls.Config {
 // Close closes the connections that are not in use.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// Stale reports whether a member without quorum has answered from a copy of the cluster's state that may be outdated.
+// Stale reports whether any answer to this client came from a member without
+// quorum, whose copy of the cluster's state may be outdated.
 func (c *Client) Stale() bool { return c.stale.Load() }
 
-// Missing names the members that a list of the cluster has lacked, since they did not answer; "" if none has.
+// Missing returns the members or backup targets that did not answer for the
+// latest incomplete list. It returns "" if all lists were complete.
 func (c *Client) Missing() string { return *cmp.Or(c.missing.Load(), new("")) }
 
-// listCluster reads a list of all members. It has only one node's part if the client names a node, or if the
-// node's release is 0.3 or earlier. path ends with ? or &.
+// listCluster reads a list that covers all members of the cluster. The list
+// covers only one node if the client has Config.Via, or if the node's release
+// is 0.3 or earlier. path must end with ? or &.
 func listCluster[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 	if c.via == "" {
 		if all, err := Get[[]T](ctx, c, path+"cluster=true"); v1.CodeOf(err) != errcode.UnknownField {
@@ -205,13 +211,14 @@ func Get[T any](ctx context.Context, c *Client, path string) (T, error) {
 	return call[T](ctx, c, http.MethodGet, path, "", nil)
 }
 
-// call is Do with a typed answer.
+// call sends a request with Do, and returns the answer decoded as a T.
 func call[T any](ctx context.Context, c *Client, method, path, version string, in any) (out T, err error) {
 	err = c.Do(ctx, method, path, version, in, &out)
 	return out, err
 }
 
-// open begins to read what is at a path. The caller closes the body.
+// open sends a GET for path, and returns the response unread. The caller closes
+// the body.
 func (c *Client) open(ctx context.Context, path string) (*http.Response, error) {
 	r, err := c.request(ctx, http.MethodGet, path, nil)
 	if err != nil {

@@ -60,7 +60,7 @@ func (x Cluster) SetBalancing(ctx context.Context, auto bool) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/balancing", "", v1.Balancing{Auto: auto}, nil)
 }
 
-// SetHA suspends HA for a time, or ends that.
+// SetHA suspends HA for a time, or resumes it.
 func (x Cluster) SetHA(ctx context.Context, ha v1.SetHA) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/ha", "", ha, nil)
 }
@@ -85,7 +85,8 @@ func (x Cluster) Shutdown(ctx context.Context, s v1.Shutdown) (v1.ShutdownPlan, 
 	return call[v1.ShutdownPlan](ctx, x.c, http.MethodPost, "/v1/cluster/shutdown", "", s)
 }
 
-// Failback ends the node's maintenance mode, and starts to bring back the VMs of its last drain or restart.
+// Failback ends the node's maintenance mode, and starts to migrate back the VMs
+// that left in its last drain or restart.
 func (x Cluster) Failback(ctx context.Context) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/failback", "", nil)
 }

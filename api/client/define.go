@@ -27,17 +27,19 @@ func (v VMs) Provision(ctx context.Context, p v1.Provision) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/provision", "", p)
 }
 
-// CheckProvisionFrom is CheckProvision for a clone, on the node that has its original.
+// CheckProvisionFrom checks a request to clone the VM from, and returns the
+// plan. The node that holds that VM answers.
 func (v VMs) CheckProvisionFrom(ctx context.Context, from string, p v1.Provision) (v1.ProvisionPlan, error) {
 	return call[v1.ProvisionPlan](ctx, v.c, http.MethodPost, vmPath(from)+"/provision/check", "", p)
 }
 
-// ProvisionFrom is Provision for a clone, on the node that has its original.
+// ProvisionFrom starts a task that creates a clone of the VM from. The task
+// runs on the node that holds that VM.
 func (v VMs) ProvisionFrom(ctx context.Context, from string, p v1.Provision) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(from)+"/provision", "", p)
 }
 
-// Convert makes a stopped VM a template, or a template a VM.
+// Convert turns a stopped VM into a template, or a template into a VM.
 func (v VMs) Convert(ctx context.Context, name, version string, template bool) (v1.VM, error) {
 	return call[v1.VM](ctx, v.c, http.MethodPut, vmPath(name)+"/template", version, v1.Conversion{Template: template})
 }
@@ -47,7 +49,8 @@ func (v VMs) Rename(ctx context.Context, name, version, to string) (v1.Task, err
 	return v.RenameWith(ctx, name, version, v1.Rename{Name: to})
 }
 
-// RenameWith is Rename with options.
+// RenameWith starts a task that renames a VM. Unlike Rename, it takes all
+// options of v1.Rename.
 func (v VMs) RenameWith(ctx context.Context, name, version string, r v1.Rename) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/rename", version, r)
 }

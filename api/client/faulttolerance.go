@@ -9,10 +9,11 @@ import (
 	"ringo/internal/wait"
 )
 
-// FaultToleranceEdits set the keys fault-tolerant and secondary-site, or remove them.
+// FaultToleranceEdits returns the edits that set or remove the keys
+// fault-tolerant and secondary-site.
 func FaultToleranceEdits(on bool, site string) (edits []v1.Edit) {
 	set := func(key, value string, keep bool) {
-		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: key, Value: value}) // only a key that exists can be removed
+		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: key, Value: value}) // set it first: only an existing key can be removed
 		if !keep {
 			edits = append(edits, v1.Edit{Op: v1.EditRemove, Key: key})
 		}
@@ -22,14 +23,16 @@ func FaultToleranceEdits(on bool, site string) (edits []v1.Edit) {
 	return edits
 }
 
-// SetFaultTolerance applies FaultToleranceEdits to an HA VM.
+// SetFaultTolerance turns fault tolerance on or off for an HA VM, by applying
+// FaultToleranceEdits.
 func (v VMs) SetFaultTolerance(ctx context.Context, name, version string, on bool, site string) error {
 	_, err := v.Patch(ctx, name, version, v1.VMPatch{Edits: FaultToleranceEdits(on, site)})
 	return err
 }
 
-// AwaitSecondary waits until a fault-tolerant VM is protected, and returns the node of its secondary; "" if the
-// VM is off. It fails when the VM has had no secondary for 15 s in all.
+// AwaitSecondary waits until a fault-tolerant VM is protected, and returns the
+// node of its secondary. It returns "" if the VM is off. It fails once the VM
+// has been without a secondary for a total of 15 s.
 func (v VMs) AwaitSecondary(ctx context.Context, name string) (string, error) {
 	const interval, patience = 250 * time.Millisecond, 15 * time.Second
 	for without := time.Duration(0); wait.Sleep(ctx, interval); {

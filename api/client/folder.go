@@ -2,8 +2,9 @@ package client
 
 import "ringo/api/keys"
 
-// Keys reads what a client needs from a folder: that of keys.Folder, or one that its
-// WriteUser has made for another user. Address and Node are left to be filled in.
+// Keys reads a client's credentials from dir, which is a keys.Folder or a
+// folder that keys.Folder.WriteUser made for another user. The caller fills in
+// Address and Node.
 func Keys(dir string) (c Config, err error) {
 	all, err := keys.ReadCredentials(dir)
 	if err != nil {
@@ -12,7 +13,8 @@ func Keys(dir string) (c Config, err error) {
 	return ConfigOf(all), nil
 }
 
-// ConfigOf is Keys for credentials that were read already.
+// ConfigOf returns a Config with the given credentials. The caller fills in
+// Address and Node.
 func ConfigOf(all *keys.Credentials) Config {
 	c := Config{Authority: all.Authorities[0], User: all.Users[0]}
 	if len(all.Authorities) > 1 || len(all.Users) > 1 || len(all.Revoked) > 0 {

@@ -20,7 +20,8 @@ func (v VMs) StartInGuest(ctx context.Context, name string, c v1.GuestCommand) (
 	return call[v1.GuestProcess](ctx, v.c, http.MethodPost, vmPath(name)+"/guest/processes", "", c)
 }
 
-// GuestProcess returns the state of such a program. Its end and its output are returned once.
+// GuestProcess returns the state of a program that StartInGuest started. Its
+// exit status and its output are returned only once.
 func (v VMs) GuestProcess(ctx context.Context, name string, pid int64) (v1.GuestProcess, error) {
 	return Get[v1.GuestProcess](ctx, v.c, vmPath(name)+"/guest/processes/"+fmt.Sprint(pid))
 }
@@ -41,7 +42,8 @@ func (v VMs) ReadGuestFile(ctx context.Context, name, path string, w io.Writer) 
 	return nil
 }
 
-// WriteGuestFile creates or replaces a file of a guest. It closes content if that is an io.Closer.
+// WriteGuestFile creates or replaces a file in a guest. If content is an
+// io.Closer, it is closed.
 func (v VMs) WriteGuestFile(ctx context.Context, name, path string, content io.Reader) error {
 	r, err := v.c.request(ctx, http.MethodPut, vmPath(name)+"/guest/file?path="+url.QueryEscape(path), content)
 	if err != nil {

@@ -7,10 +7,11 @@ import (
 	"ringo/api/v1"
 )
 
-// Imports are the requests by which a node imports VMs from vSphere or from a share.
+// Imports groups the requests by which a node imports VMs from vSphere or from
+// a share.
 type Imports struct{ c *Client }
 
-// Imports returns them.
+// Imports returns the requests for imports.
 func (c *Client) Imports() Imports { return Imports{c} }
 
 // Search lists VMs of a vSphere server.

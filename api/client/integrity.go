@@ -7,7 +7,8 @@ import (
 	"ringo/api/v1"
 )
 
-// Scrub starts a scrub of a pool, or pauses it. It runs in the background; Get shows how far it is.
+// Scrub starts or pauses a scrub of a pool. The scrub runs in the background,
+// and Get shows its progress.
 func (p Pools) Scrub(ctx context.Context, name string, r v1.ScrubRequest) (v1.Integrity, error) {
 	return call[v1.Integrity](ctx, p.c, http.MethodPost, poolPath(name)+"/scrub", "", r)
 }
@@ -17,7 +18,9 @@ func (p Pools) SetIntegrity(ctx context.Context, name string, s v1.IntegritySett
 	return call[v1.Integrity](ctx, p.c, http.MethodPut, poolPath(name)+"/integrity", "", s)
 }
 
-// SalvageUnverified starts to make the volume to of a current copy, also where that fails its checksums.
+// SalvageUnverified starts a task that copies the volume name to a new volume
+// to. It reads a current copy, and includes the blocks that fail their
+// checksums.
 func (v Volumes) SalvageUnverified(ctx context.Context, name, to string) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/salvage", "", v1.Salvage{Name: to, Unverified: true})
 }

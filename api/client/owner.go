@@ -7,7 +7,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Quota returns that of the user, and how much of it is used.
+// Quota returns the user's quota, and how much of it is used.
 func (a Access) Quota(ctx context.Context) (v1.QuotaUsage, error) {
 	return Get[v1.QuotaUsage](ctx, a.c, "/v1/session/quota")
 }
@@ -17,7 +17,8 @@ func (v VMs) Media(ctx context.Context, name string) ([]string, error) {
 	return Get[[]string](ctx, v.c, vmPath(name)+"/media")
 }
 
-// Backups lists those of a VM on all targets, the newest first; see Client.Missing.
+// Backups lists a VM's backups on all targets, the newest first. Client.Missing
+// names the targets that did not answer.
 func (v VMs) Backups(ctx context.Context, name string) ([]v1.Backup, error) {
 	return Get[[]v1.Backup](ctx, v.c, vmPath(name)+"/backups")
 }

@@ -22,12 +22,14 @@ func (v VMs) Hibernate(ctx context.Context, name, version string) (v1.Task, erro
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/hibernate", version, nil)
 }
 
-// DiscardSavedState makes the next start of a hibernated VM a boot. The guest may lose data.
+// DiscardSavedState discards the saved memory of a hibernated VM, so that its
+// next start is a cold boot. The guest may lose data.
 func (v VMs) DiscardSavedState(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodDelete, vmPath(name)+"/saved-state", version, nil, nil)
 }
 
-// Boot starts a VM from one of v1.BootTargets, once.
+// Boot starts a VM from one of v1.BootTargets. Later starts use the VM's boot
+// order again.
 func (v VMs) Boot(ctx context.Context, name, version, from string) (v1.VM, error) {
 	return call[v1.VM](ctx, v.c, http.MethodPost, vmPath(name)+"/boot", version, v1.Boot{From: from})
 }

@@ -37,7 +37,8 @@ func (r Replicas) Sync(ctx context.Context, name string) (v1.Task, error) {
 	return call[v1.Task](ctx, r.c, http.MethodPost, replicaPath(name)+"/sync", "", nil)
 }
 
-// Resync is Sync, but also copies the disks in full that have no snapshot in common with the source.
+// Resync starts a task like Sync. In addition, it makes a full copy of each
+// disk that has no snapshot in common with the source.
 func (r Replicas) Resync(ctx context.Context, name string) (v1.Task, error) {
 	return call[v1.Task](ctx, r.c, http.MethodPost, replicaPath(name)+"/resync", "", nil)
 }

@@ -94,7 +94,7 @@ func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.N
 			return nil
 		case n.Update == nil || n.Update.Task != id:
 			_, err := rolling.Within(ctx, rolling.CallTimeout, func(ctx context.Context) (any, error) { return nil, c.Wait(ctx, id, nil) })
-			return err // the task's
+			return err // the task has failed
 		case n.Update.Step != step:
 			step = n.Update.Step
 			report(step)

@@ -19,12 +19,15 @@ func (t Tasks) List(ctx context.Context) ([]v1.Task, error) {
 	return Get[[]v1.Task](ctx, t.c, "/v1/tasks")
 }
 
-// History is List with the tasks that have ended long ago, or before a restart.
+// History returns the tasks of List, and also those that ended long ago or
+// before a restart.
 func (t Tasks) History(ctx context.Context) ([]v1.Task, error) {
 	return Get[[]v1.Task](ctx, t.c, "/v1/tasks?all=true")
 }
 
-// ListCluster is List, or History, for the whole cluster; see VMs.ListCluster and Client.Missing.
+// ListCluster returns the tasks of all members, including the old ones if
+// history is true. Client.Missing names the members that did not answer. The
+// exceptions of VMs.ListCluster apply.
 func (t Tasks) ListCluster(ctx context.Context, history bool) ([]v1.Task, error) {
 	if history {
 		return listCluster[v1.Task](ctx, t.c, "/v1/tasks?all=true&")

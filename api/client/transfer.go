@@ -29,7 +29,8 @@ func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, si
 	return c.UploadAs(ctx, volume, "", file, size, progress)
 }
 
-// UploadAs is Upload with a format: v1.FormatRaw takes any file as it is.
+// UploadAs uploads a file to a volume like Upload, but states the file's
+// format. With v1.FormatRaw, any file is stored byte for byte.
 func (c *Client) UploadAs(ctx context.Context, volume, format string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
 	u, err := c.BeginUpload(ctx, v1.NewUpload{Volume: volume, Size: uint64(size), Format: format})
 	if err != nil {
@@ -161,7 +162,8 @@ func (c *Client) Wait(ctx context.Context, task string, progress func(done, tota
 	})
 }
 
-// Watch is Wait that shows the whole task, from time to time and at its end.
+// Watch waits for the end of a task like Wait. It calls show with the task
+// after each poll, including the last.
 func (c *Client) Watch(ctx context.Context, task string, show func(v1.Task)) error {
 	for {
 		t, err := c.Tasks().Get(ctx, task)

@@ -20,8 +20,9 @@ func (v VMs) List(ctx context.Context) ([]v1.VM, error) {
 	return Get[[]v1.VM](ctx, v.c, "/v1/vms")
 }
 
-// ListCluster returns the VMs of the whole cluster, each with its node. With Config.Via, and for a node of release
-// 0.3 or earlier, it is List.
+// ListCluster returns the VMs of the whole cluster, each with its node. It
+// returns only one node's VMs if Config.Via is set, or if the node's release is
+// 0.3 or earlier.
 func (v VMs) ListCluster(ctx context.Context) ([]v1.VM, error) {
 	return listCluster[v1.VM](ctx, v.c, "/v1/vms?")
 }
@@ -31,7 +32,7 @@ func (v VMs) Get(ctx context.Context, name string) (v1.VM, error) {
 	return Get[v1.VM](ctx, v.c, vmPath(name))
 }
 
-// Details is Get with the VM's counters.
+// Details returns a VM with its counters.
 func (v VMs) Details(ctx context.Context, name string) (v1.VMDetails, error) {
 	return Get[v1.VMDetails](ctx, v.c, vmPath(name))
 }
@@ -56,7 +57,8 @@ func (v VMs) Delete(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodDelete, vmPath(name), version, nil, nil)
 }
 
-// DeleteWithTPM is Delete for a VM that may have a TPM, which is discarded.
+// DeleteWithTPM deletes a VM even if it has a TPM, and discards the TPM's
+// state.
 func (v VMs) DeleteWithTPM(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodDelete, vmPath(name)+"?discard-tpm=true", version, nil, nil)
 }
@@ -71,7 +73,7 @@ func (v VMs) Clone(ctx context.Context, name, version, to string) (v1.Task, erro
 	return v.CloneWith(ctx, name, version, v1.Clone{Name: to})
 }
 
-// CloneWith is Clone with options.
+// CloneWith starts to copy a VM, with all options of v1.Clone.
 func (v VMs) CloneWith(ctx context.Context, name, version string, to v1.Clone) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/clone", version, to)
 }

@@ -40,7 +40,7 @@ func (v Volumes) Create(ctx context.Context, name string, size uint64) error {
 	return v.CreateWith(ctx, v1.NewVolume{Name: name, Size: size})
 }
 
-// CreateWith is Create with all options.
+// CreateWith creates a volume, with all options of v1.NewVolume.
 func (v Volumes) CreateWith(ctx context.Context, n v1.NewVolume) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/volumes", "", n, nil)
 }

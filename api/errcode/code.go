@@ -43,7 +43,8 @@ type Description struct {
 	Meaning string
 }
 
-// All describes the codes. The first of each status is the general one.
+// All describes every code. Of the codes that share an HTTP status, the first
+// is the general one.
 func All() []Description {
 	return []Description{
 		{BadRequest, 400, "the request is malformed; also for 405, 408, 415, 416 and 431"},

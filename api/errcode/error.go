@@ -5,14 +5,15 @@ import (
 	"fmt"
 )
 
-// Error is an error with a code. Find tells which one counts if a chain has several.
+// Error is an error with a code. If a chain has several, Find picks the one
+// that counts.
 type Error struct {
 	Code    Code   // empty if the error only adds a Subject to its cause
-	Subject string // the object that the error concerns, if the text of its cause does not name it
+	Subject string // the object that the error concerns, unless the cause's text names it
 
 	// An error has at most one of Do and Remedy.
-	Do     string // advice whose words suit every front end
-	Remedy Remedy // advice that each front end words for itself
+	Do     string // advice in words that suit every front end
+	Remedy Remedy // advice that each front end puts into its own words
 
 	cause    error
 	fallback bool // see Fallback
@@ -26,13 +27,14 @@ type Remedy struct {
 	Item    string `json:"item,omitempty" doc:"the part of that object, such as a disk"`
 }
 
-// For returns the remedy for one object.
+// For returns a copy of the remedy that applies to the object subject.
 func (r Remedy) For(subject string) Remedy {
 	r.Subject = subject
 	return r
 }
 
-// ForItem returns the remedy for one part of an object.
+// ForItem returns a copy of the remedy that applies to one item of the object
+// subject.
 func (r Remedy) ForItem(subject, item string) Remedy {
 	r.Subject, r.Item = subject, item
 	return r
@@ -52,7 +54,7 @@ func (e *Error) Unwrap() error { return e.cause }
 // New makes an error with a code and advice, which may be empty.
 func (c Code) New(text, do string) error { return c.Wrap(errors.New(text), do) }
 
-// Errorf is fmt.Errorf with a code.
+// Errorf formats an error as fmt.Errorf does, and gives it the code c.
 func (c Code) Errorf(format string, args ...any) error {
 	return c.Wrap(fmt.Errorf(format, args...), "")
 }
@@ -80,8 +82,8 @@ func Fallback(err error) error {
 // IsFallback reports whether Fallback has marked the error.
 func (e *Error) IsFallback() bool { return e.fallback }
 
-// About puts the object that an error concerns in front of its text. It returns err as it is if that is nil,
-// or about this object already.
+// About prefixes the text of err with the object that it concerns. It returns
+// err unchanged if err is nil, or already has this subject.
 func About(subject string, err error) error {
 	if err == nil || subject == "" || SubjectOf(err) == subject {
 		return err
@@ -89,7 +91,8 @@ func About(subject string, err error) error {
 	return &Error{Subject: subject, cause: err}
 }
 
-// Restate returns an error that matches kind and has its code, but has another text.
+// Restate returns an error with a new text that still matches kind in
+// errors.Is, and has the same code.
 func Restate(kind error, text string) error { return &restated{kind, text} }
 
 type restated struct {

@@ -8,10 +8,13 @@ import (
 
 const timeoutAdvice = "try again; in a cluster, check that it has quorum and that its nodes answer"
 
-// Find returns the Error that gives err its code and its advice, or nil if there is none.
+// Find returns the Error that gives err its code and its advice, or nil if
+// there is none.
 //
-// The outermost code counts, because the caller knows best what a failure means for its request. Next comes an
-// expired context, as Timeout. A Fallback counts last: the innermost, which is nearest to the cause.
+// The outermost code wins, because the caller knows best what a failure means
+// for its request. Without such a code, an expired context counts as Timeout.
+// Errors marked by Fallback come last. Among them the innermost wins, since it
+// is nearest to the cause.
 func Find(err error) *Error {
 	var fallback *Error
 	for e := range chain(err) {

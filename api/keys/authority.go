@@ -19,7 +19,8 @@ type Pair struct {
 }
 
 const (
-	// lifetime is that of what an authority signs, and its own.
+	// lifetime is how long an authority, and each certificate that it signs, is
+	// valid.
 	lifetime = 20 * 365 * 24 * time.Hour
 	// slack is for clocks that are a little behind.
 	slack = 24 * time.Hour

@@ -67,8 +67,9 @@ func (d Directory) Active() (all []User) {
 	return all
 }
 
-// Administrators are the names of the users who have that role for good, the one that was added first at the
-// front: nodes of an earlier version know only the users of their bundles.
+// Administrators returns the names of the administrators who are enabled and
+// never expire. The oldest comes first, because nodes of an earlier version
+// know only the users in their bundles.
 func (d Directory) Administrators() (names []string) {
 	all := d.Active()
 	slices.SortStableFunc(all, func(a, b User) int { return cmp.Compare(a.Changed.Added, b.Changed.Added) })
@@ -138,7 +139,8 @@ func (d Directory) forEarlierVersions() []User {
 	return all
 }
 
-// newUsers is Users without addressUsers if they hold more than forEarlierVersions gives, and else nil.
+// newUsers returns the users whose names are not mail addresses. It returns nil
+// if forEarlierVersions already says everything about them.
 func (d Directory) newUsers() []User {
 	if all := slices.DeleteFunc(slices.Clone(d.Users), User.hasAddress); slices.ContainsFunc(all, User.isChange) {
 		return all
@@ -146,7 +148,8 @@ func (d Directory) newUsers() []User {
 	return nil
 }
 
-// addressUsers are those whose names are mail addresses. Files have them under a key that earlier versions skip.
+// addressUsers returns the users whose names are mail addresses. Files store
+// them under a key that earlier versions skip.
 func (d Directory) addressUsers() []User {
 	return slices.DeleteFunc(slices.Clone(d.Users), func(u User) bool { return !u.hasAddress() })
 }

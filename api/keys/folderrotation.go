@@ -15,7 +15,7 @@ import (
 // one step apart work together.
 type Step string
 
-// The steps of a rotation of node certificates, and those of a CA rotation.
+// The steps of a rotation of node certificates, and of a CA rotation.
 const (
 	StepRenew  Step = "renew"  // some nodes get new certificates
 	StepRevoke Step = "revoke" // all refuse the old ones
@@ -122,9 +122,10 @@ func (f *Folder) Revoke(name string) error {
 	})
 }
 
-// Update makes what brings a node or witness from the keys that it reports to those of the folder.
-// A certificate that this replaces is revoked with the next node certificates, also one that the folder
-// has not made.
+// Update returns the update that brings a node or witness from the keys that it
+// reports to the folder's current keys. If the update replaces a certificate,
+// that certificate is revoked in the next rotation of node certificates, even
+// if the folder did not issue it.
 func (f *Folder) Update(has v1.NodeKeys) (v1.KeyUpdate, error) {
 	n, err := f.Node(has.Node)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"ringo/internal/limits"
 )
 
-// rotationFormat is that of rotationRecord.
+// rotationFormat is the format version of rotationRecord.
 const rotationFormat = 1
 
 // rotationRecord is rotation.json, which the first rotation makes. Each step replaces it at once, and

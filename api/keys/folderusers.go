@@ -48,7 +48,7 @@ func (f *Folder) saveUsers(d Directory) error {
 	return err
 }
 
-// Users are those who may log in.
+// Users returns the users that have not been removed.
 func (f *Folder) Users() []User { return f.users.Active() }
 
 // Changes are what nodes have to merge to know the folder's users.

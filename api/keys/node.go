@@ -33,7 +33,8 @@ type nodeFile struct {
 // refuse unknown fields in nodeFile, and do not read on behind it.
 type nodeFileTail struct {
 	UserIDs map[string]string `json:"user-ids"`
-	// Directory has all users, if those of nodeFile cannot say everything about them.
+	// Directory lists all users. It is set only if the fields of nodeFile
+	// cannot describe them fully.
 	Directory []User        `json:"directory,omitempty"`
 	Rotation  *rotationFile `json:"rotation,omitempty"`
 	Addresses []User        `json:"address-users,omitempty"` // see addressUsers
@@ -42,7 +43,7 @@ type nodeFileTail struct {
 // fileVersion is the form of ringo.keys.
 const fileVersion = 1
 
-// secretSize is that of an installation's secret, in bytes.
+// secretSize is the size of an installation's secret, in bytes.
 const secretSize = 32
 
 // ErrFile says that ringo.keys is broken.

@@ -16,7 +16,8 @@ import (
 
 // Rotation is what a node knows of the rotations of its installation. It is zero before the first.
 type Rotation struct {
-	// Generation counts their steps. Keys of a higher one replace those of a lower one.
+	// Generation counts the steps of all rotations. Keys of a higher generation
+	// replace keys of a lower one.
 	Generation uint64    `json:"generation"`
 	Changed    time.Time `json:"changed"` // when the last step was made
 	// Revoked are the node certificates that are refused, by CertificateID.
@@ -57,7 +58,8 @@ func (f *rotationFile) decode() (r Rotation, err error) {
 	return r, err
 }
 
-// secrets are those whose tokens are accepted.
+// secrets returns the secrets with which a valid token may be signed. There are
+// two during a rotation.
 func (n *Node) secrets() [][]byte {
 	if n.Rotation.OtherSecret == nil {
 		return [][]byte{n.Secret}
@@ -98,7 +100,8 @@ type Expiry struct {
 	Text string // one sentence
 }
 
-// Expiring lists those of them that end so soon.
+// Expiring returns the CA's and the node's certificates if they have expired or
+// will soon.
 func (n *Node) Expiring(now time.Time) (all []Expiry) {
 	for i, c := range []struct {
 		what, command string

@@ -161,7 +161,7 @@ func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, en
 		return u, "", end, ErrRevoked
 	}
 	switch {
-	case role == v1.RoleOwn && u.Role == v1.RoleAdminister: // it has no tags to own VMs by
+	case role == v1.RoleOwn && u.Role == v1.RoleAdminister: // an administrator has no tags that would define the owned VMs
 		role = v1.RoleOperate
 	case Allows(u.Role, role):
 	case role == v1.RoleExport: // no lower role is a part of it

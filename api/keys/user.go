@@ -34,14 +34,16 @@ type User struct {
 	Changed Stamps `json:"changed,omitzero"`
 }
 
-// Login restricts how a user gets in. Releases before 0.4 ignore it.
+// Login holds the restrictions on a user's logins. Releases before 0.4 ignore
+// it.
 type Login struct {
 	Disabled    bool  `json:"disabled,omitempty"`
 	Expires     int64 `json:"expires,omitempty"` // in seconds since 1970; 0: never
 	RequireTOTP bool  `json:"require-totp,omitempty"`
 }
 
-// ErrDisabled says that a user's credentials are right, and refused.
+// ErrDisabled is the error for a user whose credentials are right, but who may
+// not log in.
 var ErrDisabled = errors.New("the user is disabled, or has expired")
 
 // CheckEnabled fails for a user who is disabled, or has expired.
@@ -52,7 +54,8 @@ func (u *User) CheckEnabled(now time.Time) error {
 	return nil
 }
 
-// IsNew reports whether a user has something that releases before 0.4 do not know.
+// IsNew reports whether a user has a role or a restriction that releases before
+// 0.4 do not know.
 func (u User) IsNew() bool { return u.Role == v1.RoleOwn || u.Login != Login{} }
 
 // Stamps order the changes of a user, each part by itself: a new password does not undo a change of
@@ -76,7 +79,8 @@ func NewUser(name, role string, tags []string, password string) (User, error) {
 	return UserOf(v1.NewUser{Name: name, Role: role, Tags: v1.NamesOf(tags...)}, password)
 }
 
-// UserOf is NewUser for a request, whose own password it ignores.
+// UserOf creates a user from a request. It takes the password from its
+// argument, and ignores the one in the request.
 func UserOf(n v1.NewUser, password string) (User, error) {
 	now := Stamp(0).next()
 	u := User{Name: n.Name, Role: n.Role, Quota: n.Quota, Password: password, ID: rand.Text(), Changed: Stamps{Added: now, Password: now, Rights: now}}
@@ -175,7 +179,7 @@ func (u *User) Owns(c *x509.Certificate) bool {
 	return c.Subject.CommonName == u.Name && (u.ID == "" || slices.Contains(c.Subject.OrganizationalUnit, u.ID))
 }
 
-// Roles are those there are, from least to most.
+// Roles returns all roles, from the least to the most privileged.
 func Roles() []string {
 	return []string{v1.RoleMonitor, v1.RoleView, v1.RoleOperate, v1.RoleOwn, v1.RoleAdminister}
 }
@@ -209,7 +213,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// CheckUserName is CheckName for a user, whose name may also be a mail address.
+// CheckUserName returns an error unless name is a valid name (see CheckName) or
+// a mail address.
 func CheckUserName(name string) error {
 	plain := name
 	if local, domain, ok := strings.Cut(name, "@"); ok && CheckName(domain) == nil && !strings.HasPrefix(local, "+") {

@@ -22,7 +22,8 @@ const (
 	// trialTime is a little longer than a node takes to keep a new image.
 	trialTime = 70 * time.Second
 
-	// CallTimeout bounds a request, and InstallTimeout one that has the image.
+	// CallTimeout limits an ordinary request, and InstallTimeout a request that
+	// carries the image.
 	CallTimeout    = time.Minute
 	InstallTimeout = 15 * time.Minute
 	pollTimeout    = 5 * time.Second
@@ -137,11 +138,13 @@ func awaitAnswer(ctx context.Context, n Node) (v1.Node, error) {
 	}
 }
 
-// GoingDown is in v1.Health.Cluster during a restart or power-off.
+// GoingDown is the entry in v1.Health.Cluster of a node that is about to
+// restart or power off.
 const GoingDown = "it is about to restart or power off"
 
-// awaitBoot waits until a node answers with another version than last. The node itself limits the shutdown of
-// its guests, which may take hours.
+// awaitBoot waits until a node answers with a Version other than last. The
+// deadline moves on while the node reports GoingDown: the shutdown of its
+// guests may take hours, and the node limits that time itself.
 func awaitBoot(ctx context.Context, n Node, last string) (v1.Node, error) {
 	for end := time.Now().Add(RestartTimeout); ; {
 		now, err := Poll(ctx, n)
@@ -227,7 +230,8 @@ func unhealthy(c *v1.Cluster, votes int) string {
 	return ""
 }
 
-// syncing names a fault-tolerant VM that is being copied to its only secondary, if there is one.
+// syncing returns the name of a fault-tolerant VM whose only secondary is still
+// receiving its memory, or "".
 func syncing(c *v1.Cluster) string {
 	for _, v := range c.VMs {
 		if f := v.FaultTolerance; f != nil && f.State == v1.FTSyncing {
@@ -237,7 +241,7 @@ func syncing(c *v1.Cluster) string {
 	return ""
 }
 
-// resyncs sums those of all members.
+// resyncs returns the sum of all members' pending resyncs.
 func resyncs(c *v1.Cluster) (sum v1.Resync) {
 	for _, m := range c.Members {
 		if r := m.Health.Resync; r != nil {

@@ -7,7 +7,7 @@ const (
 	RoleMonitor    = "monitor"    // read metrics and health
 	RoleView       = "view"       // look at everything but users
 	RoleOperate    = "operate"    // turn VMs on and off, and type at their consoles
-	RoleOwn        = "own"        // of some VMs: revert, restore and delete them, change their CDs, and create more within a quota
+	RoleOwn        = "own"        // for VMs with the user's tags: revert, restore, delete, change CDs, and create within a quota
 	RoleAdminister = "administer" // all else
 )
 
@@ -80,14 +80,15 @@ type User struct {
 	RequireTOTP bool      `json:"require-totp,omitempty" doc:"after a login by password the user must set up one-time codes first"`
 }
 
-// Resources are what a quota counts.
+// Resources are the amounts that a quota limits.
 type Resources struct {
 	VCPUs  int    `json:"vcpus,omitempty" minimum:"0"`
 	Memory uint64 `json:"memory,omitempty" doc:"bytes"`
 	Space  uint64 `json:"space,omitempty" doc:"the size of the disks, in bytes"`
 }
 
-// Quota lets a user with the role own create VMs from templates. It counts all VMs that have one of the user's tags.
+// Quota limits the VMs that a user with the role own creates from templates.
+// All VMs that have one of the user's tags count against it.
 type Quota struct {
 	Resources
 	Networks Names `json:"networks,omitempty" doc:"those that new VMs may be in"`

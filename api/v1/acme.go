@@ -8,7 +8,8 @@ const (
 	ChallengeHTTP    = "http-01"
 )
 
-// ACME describes the account, and the certificate that one node renews with it.
+// ACME describes the ACME account, and the certificate that the answering node
+// renews with it.
 type ACME struct {
 	Account     *ACMEAccount     `json:"account,omitempty" doc:"shared by all nodes of the cluster"`
 	Certificate *ACMECertificate `json:"certificate,omitempty" doc:"of this node"`
@@ -38,7 +39,8 @@ type ACMEOrder struct {
 	Challenge string   `json:"challenge,omitempty" enum:"tls-alpn-01,http-01" doc:"validation at port 443, or at port 80. Default: that of the last order, or tls-alpn-01"`
 }
 
-// ACMECertificate is a certificate that its node renews.
+// ACMECertificate is a node's certificate from an ACME server. The node renews
+// it by itself.
 type ACMECertificate struct {
 	Names     []string  `json:"names"`
 	Challenge string    `json:"challenge"`

@@ -26,7 +26,7 @@ type Alert struct {
 // The values of AlertEvent.Event.
 const (
 	AlertRaised    = "raised"
-	AlertEscalated = "escalated" // from warning to critical, or by a further problem of its object
+	AlertEscalated = "escalated" // it rose from warning to critical, or its object has a further problem
 	AlertCleared   = "cleared"
 	AlertOccurred  = "occurred" // it has no duration, and is never cleared
 )
@@ -46,14 +46,16 @@ type FailedOverVM struct {
 	To   string `json:"to"`
 }
 
-// Alerts are those of the cluster, or of a node without one.
+// Alerts holds the open alerts and the alert history of a cluster or a
+// standalone node.
 type Alerts struct {
 	Open    []Alert      `json:"open" doc:"the critical ones first"`
 	History []AlertEvent `json:"history" doc:"the newest first"`
 	Kinds   []string     `json:"kinds,omitempty" doc:"all kinds that an alert can have"`
 }
 
-// SeverityInfo is the severity of an AlertMessage whose events are all clears.
+// SeverityInfo is the severity of an AlertMessage that only reports cleared
+// alerts.
 const SeverityInfo = "info"
 
 // AlertMessage is the body of a webhook without a template.

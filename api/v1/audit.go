@@ -9,7 +9,7 @@ import (
 // Results of an AuditEntry.
 const (
 	AuditDone     = "done"
-	AuditStarted  = "started" // a task, whose end has an entry of its own; a stream; or a request to a guest
+	AuditStarted  = "started" // a stream, a request to a guest, or a task; a task's end gets its own entry
 	AuditRefused  = "refused" // for lack of a login or of rights
 	AuditFailed   = "failed"
 	AuditCanceled = "canceled"

@@ -50,7 +50,7 @@ const (
 	BackupOverdue   = "overdue"   // for longer than warn-after
 	BackupDamaged   = "damaged"   // some of its backups cannot be restored
 	BackupWarning   = "warning"   // its last backup has succeeded, but there is a Problem
-	BackupUncovered = "uncovered" // no job takes the VM
+	BackupUncovered = "uncovered" // no job backs up the VM
 )
 
 // BackupStatus says how far a job is with a VM.
@@ -131,7 +131,8 @@ type TargetRestore struct {
 	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash"`
 	Disks       []int             `json:"disks,omitempty" maxItems:"64" doc:"restore only these disks, by their numbers in the backup, as new volumes. With replace they take the place of that VM's disks, which otherwise stays as it is"`
 	KeepTags    bool              `json:"keep-tags,omitempty" doc:"with replace: the VM keeps its present tags"`
-	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
+	// DiscardTPM need not be set to restore an earlier state of the VM's own
+	// TPM.
 	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
 }
 
@@ -141,7 +142,7 @@ type RestoreInPlace struct {
 	Target string `json:"target,omitempty" maxLength:"63" doc:"Default: any that has it"`
 }
 
-// RestorePlan is what a TargetRestore would do.
+// RestorePlan describes what a TargetRestore would do.
 type RestorePlan struct {
 	Text    string   `json:"text,omitempty" doc:"the VM's definition afterwards, as in ringo.yaml; absent if only volumes are made"`
 	Volumes []string `json:"volumes" doc:"the new volumes"`

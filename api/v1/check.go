@@ -15,7 +15,7 @@ const (
 	PingNoLink      = "no-link"
 	PingNoNeighbour = "no-neighbour" // no answer to ARP or neighbour discovery
 	PingDuplicate   = "duplicate"    // several machines have the address
-	PingUnreachable = "unreachable"  // a router says so
+	PingUnreachable = "unreachable"  // a router reports that the host is unreachable
 	PingTooLarge    = "too-large"    // only smaller packets pass
 	PingRefused     = "refused"
 	PingTimeout     = "timeout"
@@ -36,7 +36,7 @@ type PingResult struct {
 	Largest   int      `json:"largest,omitempty" doc:"with too-large: the largest IP packet that passes"`
 }
 
-// The states of a Finding, from the worst.
+// The states of a Finding, from worst to best.
 const (
 	CheckFailed  = "failed"
 	CheckSkipped = "not-checked"
@@ -60,13 +60,13 @@ type Finding struct {
 	Fix   string `json:"fix,omitempty"`
 }
 
-// CheckFacts is what a node contributes to a ClusterCheck.
+// CheckFacts is the information that one node contributes to a ClusterCheck.
 type CheckFacts struct {
 	Networks []Network           `json:"networks"`
 	Gateways map[string][]string `json:"gateways,omitempty" doc:"the routers, by network"`
 	NICs     []NIC               `json:"nics"`
 	Portals  []CheckPortal       `json:"portals,omitempty"`
-	// Witnesses has an entry for each.
+	// Witnesses has an entry for each witness.
 	Witnesses map[string]string `json:"witnesses,omitempty" doc:"by name, why a witness does not answer this node; empty if it does"`
 }
 
@@ -88,7 +88,8 @@ type NetworkPing struct {
 	Ping
 }
 
-// Beacons asks a node to exchange broadcast frames with others for three seconds, in the VLANs of guests.
+// Beacons asks a node to exchange broadcast frames with other nodes for three
+// seconds, in the guests' VLANs.
 type Beacons struct {
 	Secret   string   `json:"secret" maxLength:"64" doc:"the same for all nodes"`
 	Peers    []string `json:"peers" maxItems:"256"`

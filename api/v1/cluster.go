@@ -31,7 +31,8 @@ type Cluster struct {
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
 }
 
-// HASuspension is a time in which HA VMs run without quorum, and do not fail over.
+// HASuspension describes a period in which HA VMs keep running without quorum,
+// and do not fail over.
 type HASuspension struct {
 	Until   time.Time `json:"until" doc:"when it ends at the latest"`
 	Awaited []string  `json:"awaited,omitempty" doc:"it is over, except for these nodes, which have not confirmed that"`
@@ -103,11 +104,11 @@ type ClusterVM struct {
 	Memory    uint64   `json:"memory" doc:"RAM in bytes"`
 	Load      Load     `json:"load"`
 	Usual     float64  `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
-	// Addresses and Pending are those of VM.
+	// Addresses and Pending mean the same as in VM.
 	Addresses  []string `json:"addresses,omitempty" doc:"the guest's IP addresses"`
 	Pending    int      `json:"pending,omitempty" doc:"how many changes of its definition are not in effect yet"`
 	Protection *Protect `json:"protection,omitempty" doc:"of an HA VM"`
-	// Barred is that of VM.
+	// Barred means the same as in VM.
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 
 	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`

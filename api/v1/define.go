@@ -76,8 +76,9 @@ const (
 // NoNetwork in a Provision leaves the NIC out.
 const NoNetwork = "none"
 
-// Provision is the body of POST /v1/provision and /v1/vms/FROM/provision: a new VM with its disk. It has at most one of Upload,
-// ISO, Template and From.
+// Provision is the body of POST /v1/provision and /v1/vms/FROM/provision. It
+// describes a new VM with its disk. At most one of Upload, ISO, Template and
+// From is set.
 type Provision struct {
 	Name     string `json:"name" maxLength:"63"`
 	Upload   string `json:"upload,omitempty" enum:"image,iso" doc:"a file that the client uploads to the volume that the check names, before it creates the VM"`

@@ -23,7 +23,8 @@ const (
 	LUNLost       = "lost"
 )
 
-// Evacuation is the progress with which the copies on a LUN are moved or rebuilt.
+// Evacuation shows the progress of moving or rebuilding the copies that are on
+// a LUN.
 type Evacuation struct {
 	Total     uint64 `json:"total" doc:"bytes"`
 	Left      uint64 `json:"left" doc:"bytes; 0 when no copy is left there"`

@@ -28,7 +28,8 @@ type Drops struct {
 // All yields the reasons that have occurred, by their names in JSON, with their counts.
 func (d Drops) All() iter.Seq2[string, uint64] { return countsOf(d) }
 
-// countsOf yields the fields of a struct of counters that are not 0.
+// countsOf yields the JSON name and value of each nonzero field in a struct of
+// counters.
 func countsOf(d any) iter.Seq2[string, uint64] {
 	return func(yield func(string, uint64) bool) {
 		for f, v := range reflect.ValueOf(d).Fields() {

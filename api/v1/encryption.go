@@ -5,7 +5,7 @@ type PoolRecoveryKey struct {
 	RecoveryKey string `json:"recovery-key"`
 }
 
-// NewEncryption makes a new pool an encrypted one.
+// NewEncryption holds the settings for encrypting a new pool.
 type NewEncryption struct {
 	RecoveryKey string         `json:"recovery-key" writeOnly:"true" doc:"from POST /v1/pool-recovery-keys; it always opens the pool, and is not stored"`
 	Unlock      []UnlockMethod `json:"unlock,omitempty" maxItems:"16" doc:"without any, each restart of all nodes needs the recovery key"`
@@ -29,7 +29,8 @@ type UnlockMethod struct {
 	Warning    string `json:"warning,omitempty" readOnly:"true" doc:"what it does not protect against, or why it cannot work"`
 }
 
-// Name is unique in a pool: the URL of a Tang server, or else the kind.
+// Name returns the method's name, which is unique in a pool: the URL for a Tang
+// server, and the kind for any other method.
 func (m UnlockMethod) Name() string {
 	if m.Kind == UnlockTang {
 		return m.URL

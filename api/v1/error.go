@@ -12,7 +12,8 @@ import (
 // StaleHeader marks the answer of a member that could not confirm that its copy of the cluster state is current.
 const StaleHeader = "Ringo-Stale"
 
-// MissingHeader names the members or backup targets that a list lacks, since they have not answered.
+// MissingHeader names the members or backup targets that did not answer, and
+// that a list therefore omits.
 const MissingHeader = "Ringo-Missing"
 
 // Error is the body of every answer that is no success.
@@ -24,7 +25,8 @@ type Error struct {
 	Do     string       `json:"do,omitempty" doc:"the suggested remedy, in the terms of ringoctl"`
 	// Remedy is zero if Do suits every front end.
 	Remedy errcode.Remedy `json:"remedy,omitzero" required:"false" doc:"the same remedy by name, for a client that has its own words for it"`
-	// Subject lets a node that passes the error on avoid naming the same object twice.
+	// Subject is the object that the error concerns. A node that passes the
+	// error on uses it to avoid naming that object twice.
 	Subject string `json:"subject,omitempty" doc:"the object that the error concerns, which found names too"`
 	// Problems is a pointer so that Error stays comparable.
 	Problems *[]Problem `json:"problems,omitempty" doc:"the faults of a definition, by line and field"`
@@ -39,7 +41,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// Advise replaces the suggested remedy by words that suit every front end.
+// Advise sets advice that suits every front end, and removes the named remedy.
 func (e *Error) Advise(do string) {
 	e.Do = do
 	e.Remedy = errcode.Remedy{}
@@ -48,7 +50,8 @@ func (e *Error) Advise(do string) {
 // GetStatus is the HTTP status.
 func (e *Error) GetStatus() int { return e.Status }
 
-// UnmarshalJSON derives the code of an error from a node of release 0.3 or earlier.
+// UnmarshalJSON decodes an error. Nodes of release 0.3 or earlier send no code,
+// so it derives one from their status and text.
 func (e *Error) UnmarshalJSON(text []byte) error {
 	type plain Error
 	err := json.Unmarshal(text, (*plain)(e))
@@ -58,7 +61,8 @@ func (e *Error) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// CodeOf returns the code of the Error in a chain, or "" if there is none.
+// CodeOf returns the code of the first Error in err's chain, or "" if there is
+// none.
 func CodeOf(err error) errcode.Code {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return cmp.Or(e.Code, errcode.OfReleased(e.Status, e.Found))

@@ -75,7 +75,8 @@ type RestoreVM struct {
 	Volumes   []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`
 	Keep      []string        `json:"keep,omitempty" maxItems:"64" doc:"with replace: volumes of that VM that do not go to the trash, since the backup does not have them"`
 	DisksOnly bool            `json:"disks-only,omitempty" doc:"with replace: that VM keeps its NVRAM. With check alone: only the volumes are checked"`
-	// DiscardTPM is not needed for an earlier state of the VM's own TPM.
+	// DiscardTPM need not be set to restore an earlier state of the VM's own
+	// TPM.
 	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`
 }
 

@@ -7,7 +7,7 @@ const (
 	FTUnprotected = "unprotected" // the loss of its node would restart the VM
 )
 
-// FaultTolerance is the protection of a fault-tolerant VM that is on.
+// FaultTolerance describes how a running fault-tolerant VM is protected.
 type FaultTolerance struct {
 	State     string `json:"state" enum:"protected,syncing,unprotected" doc:"only a protected VM survives its node without a restart"`
 	Secondary string `json:"secondary,omitempty" doc:"the node that receives the checkpoints"`

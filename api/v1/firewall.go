@@ -7,7 +7,8 @@ type Firewall struct {
 	Missing     []string              `json:"missing,omitempty" doc:"the nodes that do not answer, whose hits and VMs are left out"`
 }
 
-// FirewallGroup is a list of rules for the NICs that name it, and for all NICs of the VMs with one of its tags.
+// FirewallGroup is a named list of rules. It applies to each NIC that names it,
+// and to all NICs of a VM that has one of its tags.
 type FirewallGroup struct {
 	Name string         `json:"name" maxLength:"63"`
 	Tags []string       `json:"tags,omitempty"`
@@ -16,7 +17,8 @@ type FirewallGroup struct {
 	Log  bool           `json:"log,omitempty" doc:"the node logs some of the dropped packets"`
 }
 
-// FirewallRule has either Allow or Deny. A peer is an address, a subnet, an address set, or tag:NAME.
+// FirewallRule allows or denies services: either Allow or Deny is set. Each
+// entry of From and To is an address, a subnet, an address set, or tag:NAME.
 type FirewallRule struct {
 	Allow   []string `json:"allow,omitempty" doc:"services such as tcp/443, udp/5000-5010, ping or any"`
 	Deny    []string `json:"deny,omitempty" doc:"in the place of allow"`
@@ -25,7 +27,8 @@ type FirewallRule struct {
 	Comment string   `json:"comment,omitempty"`
 }
 
-// FirewallGroupStatus is a group with its effect.
+// FirewallGroupStatus is a group with its hit counts and the VMs to which it
+// applies.
 type FirewallGroupStatus struct {
 	FirewallGroup
 	Version  string   `json:"version" doc:"for If-Match"`
@@ -35,13 +38,14 @@ type FirewallGroupStatus struct {
 	Warnings []string `json:"warnings,omitempty" doc:"what keeps it from having the intended effect"`
 }
 
-// AddressSet is a name for addresses and subnets in rules.
+// AddressSet is a named list of addresses and subnets, to which rules can
+// refer.
 type AddressSet struct {
 	Name      string   `json:"name" maxLength:"63"`
 	Addresses []string `json:"addresses"`
 }
 
-// AddressSetStatus is an address set with its users.
+// AddressSetStatus is an address set with the groups that refer to it.
 type AddressSetStatus struct {
 	AddressSet
 	Version string   `json:"version" doc:"for If-Match"`

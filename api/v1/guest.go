@@ -3,11 +3,12 @@ package v1
 // Limits of the operations in a guest, in bytes.
 const (
 	MaxGuestInput  = 32 << 10  // a command's standard input
-	MaxGuestOutput = 256 << 10 // each of its standard output and error
+	MaxGuestOutput = 256 << 10 // a command's standard output, and likewise its standard error
 	MaxGuestFile   = 1 << 30
 )
 
-// Guest is what a VM's guest agent has last reported. The guest can claim anything.
+// Guest is what a VM's guest agent last reported. Do not trust it: the guest
+// can claim anything.
 type Guest struct {
 	OS          string            `json:"os,omitempty" doc:"name and version of the operating system"`
 	Kernel      string            `json:"kernel,omitempty"`

@@ -1,6 +1,7 @@
 package v1
 
-// VSphere is a login at a vCenter Server or an ESXi host.
+// VSphere holds the address and credentials of a vCenter Server or an ESXi
+// host.
 type VSphere struct {
 	Host       string `json:"host" minLength:"1" maxLength:"260" doc:"HOST or HOST:PORT"`
 	User       string `json:"user" minLength:"1" maxLength:"256"`
@@ -15,7 +16,7 @@ type VSphereSearch struct {
 	Pattern string  `json:"pattern" minLength:"1" maxLength:"1024" doc:"a VM's name or the end of its inventory path, with the wildcards * ? [a-z]"`
 }
 
-// VSphereVMs is what a search has found.
+// VSphereVMs is the answer to a VSphereSearch.
 type VSphereVMs struct {
 	VMs       []VSphereVM           `json:"vms,omitempty"`
 	Untrusted *UntrustedCertificate `json:"untrusted,omitempty" doc:"in the place of vms; the server was sent nothing"`
@@ -27,7 +28,8 @@ type VSphereVM struct {
 	Running bool   `json:"running,omitempty"`
 }
 
-// UntrustedCertificate is that of a server for which no authority vouches.
+// UntrustedCertificate describes a server's certificate that no trusted CA has
+// signed.
 type UntrustedCertificate struct {
 	Thumbprint string `json:"thumbprint" doc:"its SHA-256"`
 	Reason     string `json:"reason"`
@@ -48,7 +50,7 @@ type NewImport struct {
 	Choices *ImportChoices `json:"choices,omitempty" doc:"without them a plan only describes the source"`
 }
 
-// ImportChoices are what the user decides of the new VM.
+// ImportChoices are the user's settings for the imported VM.
 type ImportChoices struct {
 	Name          string            `json:"name,omitempty" maxLength:"63" doc:"default: the source's"`
 	Pool          string            `json:"pool" maxLength:"63"`
@@ -64,7 +66,8 @@ type ImportChoices struct {
 	Firmware string `json:"firmware,omitempty" enum:"bios,uefi"`
 }
 
-// ImportPlan describes a VM of another hypervisor, and with choices what its import makes.
+// ImportPlan describes a VM of another hypervisor. If the request has
+// ImportChoices, it also describes the VM that the import would create.
 type ImportPlan struct {
 	AppliancePlan
 	Running   bool     `json:"running,omitempty"`

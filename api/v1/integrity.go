@@ -2,7 +2,8 @@ package v1
 
 import "time"
 
-// Integrity is what a local pool or a cluster pool does against damaged data, and what it has found.
+// Integrity holds the checksum and scrub settings of a local pool or a cluster
+// pool, and the damage that has been found.
 type Integrity struct {
 	Checksums bool `json:"checksums" doc:"new volumes get checksums, and older ones get them from a scrub"`
 	ScrubDays int  `json:"scrub-days" doc:"days between two scrubs; 0: none begins by itself"`
@@ -21,7 +22,8 @@ const (
 	ScrubDone    = "done"
 )
 
-// Scrub is the last scrub of a pool. Its findings are in blocks of 4096 bytes.
+// Scrub describes the latest scrub of a pool. Its findings are counted in
+// blocks of 4096 bytes.
 type Scrub struct {
 	State string     `json:"state" enum:"none,running,stopped,done"`
 	Began *time.Time `json:"began,omitempty"`
@@ -29,7 +31,8 @@ type Scrub struct {
 	Next  *time.Time `json:"next,omitempty" doc:"when the next one begins by itself"`
 	Total uint64     `json:"total" doc:"bytes of all volumes, with their free space and counting one copy"`
 	Done  uint64     `json:"done" doc:"bytes of them that it has passed"`
-	// Waiting is for a volume that no node can scrub now.
+	// Waiting is set while the scrub waits for a volume that no node can scrub
+	// now.
 	Waiting string `json:"waiting,omitempty" doc:"a volume that has to wait, and why"`
 
 	Repaired  uint64 `json:"repaired" doc:"blocks that were damaged on one copy, and were rewritten from another"`
@@ -42,7 +45,8 @@ type ScrubRequest struct {
 	Stop bool `json:"stop,omitempty" doc:"pause the running scrub; the next start goes on with it"`
 }
 
-// IntegritySettings is the body of PUT /v1/pools/NAME/integrity. What is left out stays as it is.
+// IntegritySettings is the body of PUT /v1/pools/NAME/integrity. A nil field
+// leaves its setting unchanged.
 type IntegritySettings struct {
 	Checksums *bool `json:"checksums,omitempty" doc:"false leaves new volumes without checksums; those that have them keep them"`
 	ScrubDays *int  `json:"scrub-days,omitempty" minimum:"0" maximum:"3650" doc:"0: no scrub begins by itself"`

@@ -11,7 +11,7 @@ type Boots struct {
 	Warnings []string   `json:"warnings,omitempty" doc:"why the log is not stored"`
 }
 
-// NodeBoot is one run of a node.
+// NodeBoot describes the log of one boot of a node.
 type NodeBoot struct {
 	Offset  int       `json:"offset" doc:"0 is the current boot, -1 the one before"`
 	First   time.Time `json:"first" doc:"time of the first entry that is kept"`

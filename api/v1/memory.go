@@ -3,7 +3,8 @@ package v1
 // WaitingForMemory is VM.Waiting of a dynamic VM that has spent most of the last second stalled.
 const WaitingForMemory = "waiting for memory"
 
-// DynamicMemory is the memory of a dynamic VM that is on, or of all those of a node. Sizes are bytes.
+// DynamicMemory describes the memory of a running dynamic VM, or the sum over a
+// node's dynamic VMs. Sizes are bytes.
 type DynamicMemory struct {
 	Size   uint64 `json:"size" doc:"the guest's RAM, with what is hot-added"`
 	Demand uint64 `json:"demand" doc:"what the guest needs, with its buffer"`

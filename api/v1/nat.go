@@ -31,7 +31,7 @@ const (
 	LeaseStatic   = "static"
 )
 
-// NATLease is an address of a guest.
+// NATLease is the address of a guest on a NAT network.
 type NATLease struct {
 	Address string `json:"address,omitempty" doc:"absent if none was left for the NIC"`
 	VM      string `json:"vm,omitempty" doc:"absent for one of a NIC's extra-macs"`
@@ -40,14 +40,14 @@ type NATLease struct {
 	State   string `json:"state" doc:"active; unused, if the guest has not used it since its start; or off, as its VM is"`
 }
 
-// NATForward is a port of the node that leads to a guest.
+// NATForward is a port of the node that is forwarded to a guest.
 type NATForward struct {
 	Forward  string `json:"forward" doc:"as in ringo.yaml, such as tcp/2222=web:22"`
 	Target   string `json:"target,omitempty" doc:"the guest's address now; absent if the network has no such VM on this node"`
 	Accepted uint64 `json:"accepted" doc:"connections so far"`
 }
 
-// NATDNS counts the queries of a NAT network's guests.
+// NATDNS counts the DNS queries of a NAT network's guests.
 type NATDNS struct {
 	Servers []string `json:"servers,omitempty" doc:"the node's, to which queries are forwarded"`
 	Queries uint64   `json:"queries"`
@@ -55,7 +55,7 @@ type NATDNS struct {
 	Dropped uint64   `json:"dropped" doc:"their VM had too many open"`
 }
 
-// NATDrops counts the packets that NAT has not passed on.
+// NATDrops counts the packets that NAT has dropped, by reason.
 type NATDrops struct {
 	Spoofed      uint64 `json:"spoofed,omitempty" doc:"the source is another guest's address, or not in the subnet"`
 	Forbidden    uint64 `json:"forbidden,omitempty" doc:"for the node, the cluster, its storage or another NAT network"`

@@ -37,7 +37,7 @@ type Network struct {
 	Uplinks []string `json:"uplinks" doc:"the host's NICs, the preferred one first"`
 	Outside Traffic  `json:"outside" doc:"traffic of the uplinks"`
 	Ports   []Port   `json:"ports"`
-	// Addresses are those that the node has now, however it got them.
+	// Addresses lists the node's current addresses, both static and dynamic.
 	Addresses []string `json:"addresses,omitempty" doc:"the node's addresses, with prefix length"`
 	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks of its own"`
 	NAT       *NAT     `json:"nat,omitempty"`
@@ -53,7 +53,8 @@ type Network struct {
 	AllowedSources []string `json:"allowed-sources,omitempty" doc:"who may connect to the page and the API, besides the cluster's nodes"`
 }
 
-// VLANNetworks names those of some networks that are a VLAN of another one. A NIC in them has no VLAN of its own.
+// VLANNetworks returns the names of the networks that are a VLAN on another
+// network. A NIC on such a network cannot have a VLAN of its own.
 func VLANNetworks(all []Network) (names []string) {
 	for i := range all {
 		if all[i].On != "" {

@@ -9,10 +9,10 @@ type GuestShutdown struct {
 // SavedState is the name of the snapshot from which a hibernated VM resumes.
 const SavedState = "saved+state"
 
-// ReasonHibernated is the reason of a VM that is hibernated.
+// ReasonHibernated is the reason that a hibernated VM gives for its state.
 const ReasonHibernated = "hibernated"
 
-// What a VM can boot from for one start.
+// The values of Boot.From.
 const (
 	BootDisk    = "disk"
 	BootCDROM   = "cdrom"
@@ -20,7 +20,7 @@ const (
 	BootSetup   = "setup"
 )
 
-// BootTargets lists them.
+// BootTargets returns all values of Boot.From.
 func BootTargets() []string { return []string{BootCDROM, BootDisk, BootNetwork, BootSetup} }
 
 // Boot is the body of POST /v1/vms/NAME/boot.

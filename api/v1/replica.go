@@ -30,7 +30,8 @@ const (
 	DefaultHoldAbove  = 50
 )
 
-// RecoveryPoint is a state of its VM from which a replica can be tested and promoted.
+// RecoveryPoint is a replicated state of a VM. A replica can be tested or
+// promoted from any of its recovery points.
 type RecoveryPoint struct {
 	Number int       `json:"number" doc:"it rises with each sync"`
 	Taken  time.Time `json:"taken" doc:"by this installation's clock"`

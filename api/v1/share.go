@@ -18,7 +18,7 @@ const (
 	ShareDown     = "down"
 )
 
-// ShareStatus is a share with what the nodes find there.
+// ShareStatus is a share with its state as the nodes see it.
 type ShareStatus struct {
 	Share
 	State    string         `json:"state" enum:"up,degraded,down" doc:"degraded: only some nodes can read it"`

@@ -20,7 +20,7 @@ type Disk struct {
 	BadBlocks uint64 `json:"bad-blocks,omitempty" doc:"wrong or unreadable blocks that pools have found on the disk and its partitions"`
 }
 
-// SANStatus is what a SAN shows one node.
+// SANStatus holds the paths and LUNs of a SAN, as one node sees them.
 type SANStatus struct {
 	Name    string `json:"name"`
 	Portals []Path `json:"portals" doc:"active if the node can log in there, else down"`

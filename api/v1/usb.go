@@ -6,7 +6,8 @@ type DefinedUSB struct {
 	Port string `json:"port,omitempty" doc:"such as 0000:00:14.0/3.1. Default: any port"`
 }
 
-// USBDevice is a USB device of the machine, or an entry of a VM's usb that matches none.
+// USBDevice is a USB device of the machine. If Missing is set, it is instead an
+// entry in a VM's list usb that matches no device.
 type USBDevice struct {
 	Port    string   `json:"port,omitempty" doc:"the controller's PCI address, its port, and those of hubs"`
 	ID      string   `json:"id,omitempty" doc:"vendor and product, such as 0403:6001"`

@@ -43,7 +43,7 @@ type VM struct {
 	Protected  bool            `json:"protected,omitempty" doc:"an HA VM, which the cluster places"`
 	Usual      float64         `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	LastBackup time.Time       `json:"last-backup,omitzero" doc:"when its last good backup by a job began"`
-	// These are of the same job as LastBackup.
+	// The next three fields refer to the same job as LastBackup.
 	BackupDamaged   bool      `json:"backup-damaged,omitempty" doc:"that backup has since been found damaged"`
 	LastVerified    time.Time `json:"last-verified,omitzero" doc:"when that job has last read back data of its backups"`
 	VerifiedPercent int       `json:"verified-percent,omitempty" doc:"how much of the current pass over all their data was done then"`

@@ -2,7 +2,8 @@ package remedy
 
 import "ringo/api/errcode"
 
-// The remedies, by name. Those that concern one object get it with For or ForItem.
+// The remedies. A remedy that concerns one object gets its subject from For or
+// ForItem.
 var (
 	AddLUN                     = errcode.Remedy{Name: "add-lun"}
 	AllowDecryption            = errcode.Remedy{Name: "allow-decryption"}
