@@ -9,7 +9,7 @@ import (
 	"ringo/api/bundle"
 )
 
-// AllCommands is a command with all below it.
+// AllCommands returns c and all its subcommands, at any depth.
 func AllCommands(c *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{c}
 	for _, below := range c.Commands() {
@@ -21,7 +21,7 @@ func AllCommands(c *cobra.Command) []*cobra.Command {
 // Exactly requires a fixed number of arguments.
 func Exactly(n int) cobra.PositionalArgs { return Between(n, n) }
 
-// Between is for a command that takes from least to most arguments.
+// Between requires at least least and at most most arguments.
 func Between(least, most int) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
@@ -39,7 +39,8 @@ func Between(least, most int) cobra.PositionalArgs {
 	}
 }
 
-// Group makes a command that only has others below it.
+// Group returns a command that does nothing itself, and has the subcommands
+// below.
 func Group(use, about string, below ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{Use: use, Short: about}
 	c.AddCommand(below...)

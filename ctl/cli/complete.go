@@ -16,14 +16,17 @@ import (
 // completeTime is how long a shell waits for names from a node.
 const completeTime = 2 * time.Second
 
-// Lister gives the names that may follow some arguments.
+// Lister returns the completions for the next argument, given the arguments so
+// far.
 type Lister func(cmd *cobra.Command, args []string) ([]string, error)
 
-// Names has a Lister for each placeholder of a usage line, such as NAME, and for each flag, such as
-// --pool. A key may begin with the name of one command. A nil Lister offers files.
+// Names maps placeholders of usage lines, such as NAME, and flags, such as
+// --pool, to their Listers. A key that begins with a command's name applies
+// only to that command. A nil Lister completes file names.
 type Names map[string]Lister
 
-// Complete gives a command and all below it shell completion. What an earlier call has set stays.
+// Complete adds shell completion to a command and all its subcommands. It does
+// not replace completion that an earlier call has added.
 func Complete(group *cobra.Command, names Names) *cobra.Command {
 	for _, c := range AllCommands(group) {
 		find := func(word string) (Lister, bool) {
@@ -37,7 +40,7 @@ func Complete(group *cobra.Command, names Names) *cobra.Command {
 		}
 		register := func(f *pflag.Flag) {
 			if l, ok := find("--" + f.Name); ok {
-				_ = c.RegisterFlagCompletionFunc(f.Name, l.complete) // it refuses a second one
+				_ = c.RegisterFlagCompletionFunc(f.Name, l.complete) // fails if the flag has completion already
 			}
 		}
 		c.Flags().VisitAll(register)
@@ -78,7 +81,8 @@ func Placeholders(c *cobra.Command) (words []string) {
 	return words
 }
 
-// complete returns a list that is not nil, unless it offers files.
+// complete adapts the Lister to cobra. The returned list is nil only if the
+// shell should complete file names.
 func (l Lister) complete(cmd *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if l == nil {
 		return nil, cobra.ShellCompDirectiveDefault
@@ -93,7 +97,8 @@ func (l Lister) complete(cmd *cobra.Command, args []string, begun string) ([]cob
 	return slices.DeleteFunc(slices.Compact(all), func(n string) bool { return n == "" || !strings.HasPrefix(n, begun) }), cobra.ShellCompDirectiveNoFileComp
 }
 
-// Fixed lists some words; without any, it stands for a new name.
+// Fixed returns a Lister of the given words. Without words it offers nothing,
+// which suits the name of a new object.
 func Fixed(words ...string) Lister {
 	return func(*cobra.Command, []string) ([]string, error) { return words, nil }
 }
@@ -110,7 +115,7 @@ func FromNode(list func(ctx context.Context, c *client.Client, args []string) ([
 	}
 }
 
-// Listed lists the names at a path of the API.
+// Listed returns a Lister of the names of the objects at a path of the API.
 func Listed(path string) Lister {
 	return FromNode(func(ctx context.Context, c *client.Client, _ []string) (names []string, err error) {
 		all, err := client.Get[[]struct{ Name string }](ctx, c, path)
@@ -164,7 +169,7 @@ func ContextNames(cmd *cobra.Command, _ []string) ([]string, error) {
 	return slices.Collect(maps.Keys(c.Nodes)), nil
 }
 
-// Nodes lists those, and the members of the cluster.
+// Nodes lists the members of the cluster, and the nodes that this PC knows.
 func Nodes(cmd *cobra.Command, args []string) ([]string, error) {
 	in, _ := Members(cmd, args) // the node may be in no cluster
 	known, err := ContextNames(cmd, args)

@@ -20,11 +20,11 @@ import (
 	"ringo/ctl/workstation"
 )
 
-// Context is what the flags of all commands say: which node to talk to, and how to print.
+// Context holds the global flags: which node to talk to, and how to print.
 type Context struct {
 	Folder string // of the keys
 	Node   string // NAME or NAME=ADDRESS
-	Via    string // the node of the cluster that answers
+	Via    string // the member of the cluster that answers (--on)
 	Output string
 }
 
@@ -33,7 +33,7 @@ type contextKey struct{}
 // From returns the Context of a running command.
 func From(cmd *cobra.Command) *Context { return cmd.Context().Value(contextKey{}).(*Context) }
 
-// KeyFolder is where the keys and the contexts are.
+// KeyFolder returns the folder that holds the keys and the contexts.
 func KeyFolder(cmd *cobra.Command) (string, error) {
 	if given := cmp.Or(From(cmd).Folder, os.Getenv("RINGO_CONFIG")); given != "" {
 		return given, nil
@@ -62,7 +62,8 @@ func Contexts(cmd *cobra.Command) (c *workstation.Contexts, dir string, err erro
 	return c, dir, err
 }
 
-// AddressOf returns the address of a context, or else the text itself.
+// AddressOf returns the address of the context called name. If there is no such
+// context, it returns name itself.
 func AddressOf(cmd *cobra.Command, name string) string {
 	if c, _, err := Contexts(cmd); err == nil {
 		return cmp.Or(c.Nodes[name], name)
@@ -70,7 +71,8 @@ func AddressOf(cmd *cobra.Command, name string) string {
 	return name
 }
 
-// Addresses returns those of all contexts, and that of --node NAME=ADDRESS.
+// Addresses maps node names to addresses, for all contexts and for --node
+// NAME=ADDRESS.
 func Addresses(cmd *cobra.Command) (map[string]string, error) {
 	c, _, err := Contexts(cmd)
 	if err != nil {
@@ -146,7 +148,8 @@ func Connect(cmd *cobra.Command) (*client.Client, error) {
 // NodeFunc is the body of a command that talks to a node.
 type NodeFunc = func(cmd *cobra.Command, c *client.Client, args []string) error
 
-// OnNode makes the RunE of such a command.
+// OnNode turns f into a cobra RunE that connects to the chosen node. Afterwards
+// it warns if an answer was stale or incomplete.
 func OnNode(f NodeFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c, err := Connect(cmd)

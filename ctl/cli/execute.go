@@ -33,7 +33,8 @@ const (
 // ErrUsage marks an invalid command line: the usage is shown after the message.
 var ErrUsage = errors.New("invalid arguments")
 
-// InitRoot gives the root command its streams, its Context and the flags of all commands.
+// InitRoot sets up the root command's streams, its Context and the global
+// flags.
 func InitRoot(ctx context.Context, root *cobra.Command, out, errOut io.Writer) {
 	x := &Context{}
 	root.SetContext(context.WithValue(ctx, contextKey{}, x))
@@ -50,7 +51,7 @@ func InitRoot(ctx context.Context, root *cobra.Command, out, errOut io.Writer) {
 	})
 }
 
-// suggestFlag adds what may be meant to the error for an unknown flag.
+// suggestFlag adds similar flag names to the error for an unknown flag.
 func suggestFlag(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok || len(unknown.GetSpecifiedName()) < 2 {
@@ -95,7 +96,7 @@ func Execute(root *cobra.Command, args []string) int {
 	err = ExplainVersion(err)
 	errOut := root.ErrOrStderr()
 	fmt.Fprintf(errOut, "%s: %v\n", c.CommandPath(), ShortError(err))
-	if own := errcode.Find(err); own != nil && own.Remedy.Name != "" { // a node's error has its advice in its text
+	if own := errcode.Find(err); own != nil && own.Remedy.Name != "" { // a node's error already includes its advice
 		fmt.Fprintln(errOut, advice.For(own.Remedy))
 	}
 	switch {
@@ -113,7 +114,8 @@ func Execute(root *cobra.Command, args []string) int {
 
 var errNoCommand = fmt.Errorf("%w: name a command", ErrUsage)
 
-// unknownCommand refuses the arguments of a group, and suggests what may be meant.
+// unknownCommand returns an error for an unknown subcommand of a group, and
+// suggests similar commands.
 func unknownCommand(group *cobra.Command, args []string) error {
 	if len(args) == 0 || !group.HasSubCommands() {
 		return nil
@@ -122,7 +124,7 @@ func unknownCommand(group *cobra.Command, args []string) error {
 	for _, name := range group.SuggestionsFor(args[0]) {
 		meant = append(meant, group.CommandPath()+" "+name)
 	}
-	if len(meant) == 0 { // the name of its group may be missing
+	if len(meant) == 0 { // the user may have left out the command's group
 		for _, c := range AllCommands(group)[1:] {
 			if c.Name() == args[0] && !c.Hidden {
 				meant = append(meant, c.CommandPath())
@@ -136,7 +138,8 @@ func unknownCommand(group *cobra.Command, args []string) error {
 	return err
 }
 
-// ExitCode tells scripts what kind of failure it was.
+// ExitCode returns the exit code for an error, by which scripts tell kinds of
+// failure apart.
 func ExitCode(err error) int {
 	var refused *v1.Error
 	var broken *url.Error
@@ -162,7 +165,8 @@ func ExitCode(err error) int {
 	return ExitFailed
 }
 
-// ProgramError is the failure of a program in a guest, whose exit code becomes that of ringoctl.
+// ProgramError reports that a program in a guest has failed. ringoctl exits
+// with the program's exit code.
 type ProgramError struct {
 	Code int64
 	Text string

@@ -12,11 +12,12 @@ import (
 
 var formats = []string{"table", "json", "yaml"}
 
-// Structured reports whether the output is for programs.
+// Structured reports whether -o asks for JSON or YAML.
 func Structured(cmd *cobra.Command) bool { return From(cmd).Output != "table" }
 
-// result is the standard output of a command that runs with -o json or -o yaml. It collects what is
-// written for people, and is printed itself unless the command has data to show.
+// result replaces the standard output of a command that runs with -o json or -o
+// yaml. It collects the lines that the command writes for people. If the
+// command shows no data of its own, the result is printed as JSON or YAML.
 type result struct {
 	Messages []string `json:"messages"`
 	Text     string   `json:"text,omitempty"` // a document, such as ringo.yaml
@@ -38,13 +39,15 @@ func Data(cmd *cobra.Command) io.Writer {
 	return cmd.OutOrStdout()
 }
 
-// TextOutput marks a command whose output has no form in JSON, such as a console.
+// TextOutput marks a command whose output cannot be JSON or YAML, such as a
+// console.
 func TextOutput(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{"output": "text"}
 	return c
 }
 
-// formatted makes a command's standard output follow -o.
+// formatted wraps run so that its standard output has the format that -o
+// selects.
 func formatted(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		x := From(cmd)
@@ -77,7 +80,8 @@ func formatted(run func(*cobra.Command, []string) error) func(*cobra.Command, []
 	}
 }
 
-// outputFile is the -o of a command that writes a file. The names json and yaml are still formats.
+// outputFile is the value of -o for a command that writes a file. The values
+// json and yaml still select an output format, and are not file names.
 type outputFile struct {
 	name   *string
 	format string

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// ParseLength reads the value of a flag for a positive length of time, which may be in days.
+// ParseLength parses the value of a flag as a positive duration. It also
+// accepts days, such as 30d.
 func ParseLength(flag, value string) (time.Duration, error) {
 	d, err := time.ParseDuration(value)
 	if days, wrong := strconv.ParseUint(strings.TrimSuffix(value, "d"), 10, 16); wrong == nil && strings.HasSuffix(value, "d") {

@@ -16,7 +16,8 @@ import (
 	"ringo/frontend/facts"
 )
 
-// Show prints something as a table for people, or as JSON or YAML for programs.
+// Show prints v as JSON or YAML if -o asks for that. Otherwise it prints the
+// rows that table produces.
 func Show(cmd *cobra.Command, v any, table func(row func(cells ...any))) error {
 	out := Data(cmd)
 	if !Structured(cmd) {
@@ -61,7 +62,7 @@ func plainStyle(n *yaml.Node) {
 	}
 }
 
-// WriteTable lines up columns. The first row is the head.
+// WriteTable prints rows in aligned columns. The first row is the header.
 func WriteTable(out io.Writer, table func(row func(cells ...any))) error {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -93,7 +94,8 @@ func Size[T float64 | uint64](n T) string {
 	return fmt.Sprintf("%.3g%c", v, units[0])
 }
 
-// Span formats a duration in whole seconds; a stopped VM has none.
+// Span formats a duration in whole seconds. It returns "" for 0, which is a
+// stopped VM's uptime.
 func Span(seconds float64) string {
 	if seconds == 0 {
 		return ""
@@ -108,7 +110,8 @@ func YesNo(b bool) string {
 	return "no"
 }
 
-// Note returns a function that prints remarks about something.
+// Note returns a function that prints a line on the standard error, prefixed
+// with about.
 func Note(cmd *cobra.Command, about string) func(format string, args ...any) {
 	return func(format string, args ...any) {
 		fmt.Fprintln(cmd.ErrOrStderr(), OneLine(about+": "+fmt.Sprintf(format, args...)))
@@ -121,7 +124,8 @@ func Warn(cmd *cobra.Command, warnings []string) {
 	}
 }
 
-// Applied prints the warnings of a change, and returns its error.
+// Applied returns a function that takes the results of a change request. That
+// function prints the warnings, and returns the error.
 func Applied(cmd *cobra.Command) func(v1.Applied, error) error {
 	return func(done v1.Applied, err error) error {
 		Warn(cmd, done.Warnings)

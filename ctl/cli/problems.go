@@ -11,8 +11,8 @@ import (
 	"ringo/api/v1"
 )
 
-// Explain rewrites the problems in a node's error, so that each begins with the user's own file or
-// flag. Other errors stay.
+// Explain rewrites the problems in a node's error, so that each begins with the
+// user's own file or flag. It returns other errors unchanged.
 func Explain(err error, where func(v1.Problem) string) error {
 	e, ok := errors.AsType[*v1.Error](err)
 	if !ok || e.Problems == nil {
@@ -29,7 +29,8 @@ func listProblems(all []v1.Problem, where func(v1.Problem) string) string {
 	return strings.Join(lines, "\n")
 }
 
-// InFile names a problem as compilers do.
+// InFile returns a function that gives a problem's position as compilers do:
+// FILE:LINE, followed by the field.
 func InFile(name string) func(v1.Problem) string {
 	return func(p v1.Problem) string {
 		at := name
@@ -45,7 +46,8 @@ func LacksRoute(err error) bool {
 	return v1.CodeOf(err) == errcode.NoRoute
 }
 
-// NeedsUpdate explains that. Other errors stay.
+// NeedsUpdate replaces the error of a node that lacks a route by advice to
+// update the node. It returns other errors unchanged.
 func NeedsUpdate(err error) error {
 	if LacksRoute(err) {
 		return errors.New("the node runs an earlier version of Ringo, which cannot do this; update it, or use vm create -f, vm edit and vm delete")
@@ -53,7 +55,8 @@ func NeedsUpdate(err error) error {
 	return err
 }
 
-// ExplainVersion says so if a node has refused a request that its version does not know.
+// ExplainVersion rewrites the error of a node that does not know a route or a
+// field, to say that the node's version is too old.
 func ExplainVersion(err error) error {
 	e, _ := errors.AsType[*v1.Error](err)
 	switch {

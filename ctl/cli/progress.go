@@ -21,7 +21,8 @@ const (
 	drawTime = 100 * time.Millisecond
 )
 
-// Progress is a bar on a terminal, and nothing elsewhere.
+// Progress draws a progress bar on a terminal. It prints nothing to a file or a
+// pipe.
 type Progress struct {
 	out         io.Writer
 	what        string
@@ -55,7 +56,8 @@ func (p *Progress) Show(done, total uint64) {
 		strings.Repeat("=", filled), strings.Repeat(" ", barWidth-filled), 100*part, Size(done), Size(total), Size(speed), TimeLeft(done, total, speed))
 }
 
-// TimeLeft estimates the remaining time, unless it is negligible.
+// TimeLeft returns an estimate of the remaining time for the progress bar. It
+// returns "" if that time is unknown or under a second.
 func TimeLeft(done, total uint64, speed float64) string {
 	if speed == 0 || done == 0 || done >= total {
 		return ""
@@ -67,7 +69,7 @@ func TimeLeft(done, total uint64, speed float64) string {
 	return fmt.Sprintf(", %v left", d)
 }
 
-// End leaves the bar's line.
+// End finishes the bar's line.
 func (p *Progress) End() {
 	if p.out != nil && !p.last.IsZero() {
 		fmt.Fprintln(p.out)
@@ -85,7 +87,8 @@ func Follow(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	return err
 }
 
-// FollowResult is follow, and prints the task's result, also after a failure.
+// FollowResult follows a task until it ends, and then prints its result, even
+// if the task has failed.
 func FollowResult(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	err := Follow(cmd, c, task)
 	ended, unread := c.Tasks().Get(cmd.Context(), task.ID)
@@ -95,7 +98,8 @@ func FollowResult(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	return cmp.Or(err, unread)
 }
 
-// Await follows a task that a request has begun.
+// Await returns a function that takes the results of a request that starts a
+// task, and follows that task.
 func Await(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
 	return func(task v1.Task, err error) error {
 		if err != nil {
@@ -105,7 +109,7 @@ func Await(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
 	}
 }
 
-// FollowStarted follows a task that a request has begun, and prints its result.
+// FollowStarted is like Await, but also prints the task's result.
 func FollowStarted(cmd *cobra.Command, c *client.Client) func(v1.Task, error) error {
 	return func(task v1.Task, err error) error {
 		if err != nil {

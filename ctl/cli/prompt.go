@@ -39,7 +39,8 @@ func Asks(cmd *cobra.Command) bool {
 	return !yes && IsTerminal(cmd.InOrStdin()) && IsTerminal(cmd.ErrOrStderr())
 }
 
-// Ask prints a warning and asks whether to go on, if Asks.
+// Ask prints a warning, and asks whether to continue. It does nothing if Asks
+// is false.
 func Ask(cmd *cobra.Command, format string, args ...any) error {
 	if !Asks(cmd) {
 		return nil
@@ -48,8 +49,10 @@ func Ask(cmd *cobra.Command, format string, args ...any) error {
 	return Confirm(cmd)
 }
 
-// Irreversible adds --yes to a command, and has it Ask before it runs: always, or if one of some
-// boolean flags is set, but not with --dry-run. In the warning, $1 and $2 stand for its arguments.
+// Irreversible adds --yes to a command, and makes it ask for confirmation
+// before it runs. If flags names boolean flags, it asks only when one of them
+// is set. It never asks with --dry-run. In warning, $1 and $2 stand for the
+// command's arguments.
 func Irreversible(warning string, c *cobra.Command, flags ...string) *cobra.Command {
 	c.PreRunE = func(cmd *cobra.Command, args []string) error {
 		isSet := func(name string) bool { return cmd.Flag(name) != nil && cmd.Flag(name).Value.String() == "true" }
@@ -96,7 +99,8 @@ func ReadSecret(cmd *cobra.Command, file, prompt string) (string, error) {
 	return string(text), err
 }
 
-// ReadLine asks for a line. It reads nothing beyond that.
+// ReadLine prompts for a line, and reads it. It consumes no input beyond the
+// line break.
 func ReadLine(cmd *cobra.Command, prompt string) (string, error) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s: ", prompt)
 	line, err := Interruptible(cmd.Context(), func() (line []byte, err error) {

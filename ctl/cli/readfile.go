@@ -17,7 +17,8 @@ func ReadFile(ctx context.Context, name string, most int64) ([]byte, error) {
 	return Interruptible(ctx, func() ([]byte, error) { return limits.ReadFile(name, most) })
 }
 
-// ReadInput is ReadFile that takes - for the standard input.
+// ReadInput reads a file of up to most bytes, or the standard input if name is
+// "-".
 func ReadInput(cmd *cobra.Command, name string, most int64) ([]byte, error) {
 	if name != "-" {
 		return ReadFile(cmd.Context(), name, most)
@@ -43,8 +44,9 @@ func ReadCertificates(cmd *cobra.Command, flag, name string) (string, error) {
 	return text, nil
 }
 
-// Interruptible returns when ctx ends, even if read is blocked on a terminal or a pipe. Nothing can
-// cancel such a read on every OS, so it ends with the process.
+// Interruptible runs read, but returns as soon as ctx ends, even if read is
+// blocked on a terminal or a pipe. There is no portable way to cancel such a
+// read, so its goroutine lasts until the process exits.
 func Interruptible(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
 	var data []byte
 	done := make(chan error, 1)

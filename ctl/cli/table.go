@@ -15,15 +15,16 @@ import (
 	"ringo/api/v1"
 )
 
-// Table is the objects of one kind. It gives a group its list, its show and its completion.
+// Table describes how to fetch and print the objects of one kind. From it, a
+// group gets its list and show commands, and its completion.
 type Table[T any] struct {
 	Fetch func(cmd *cobra.Command, args []string) ([]T, error)
-	Head  []any // the first column names an object, and so does a column NAME
+	Head  []any // column titles; the first column and any column NAME identify an object
 	Row   func(*T) []any
 	Notes func(*cobra.Command, *T) // prints remarks after the table; it may be nil
 }
 
-// TableOf makes the table of a list of the node's.
+// TableOf returns a Table whose objects come from a list method of the client.
 func TableOf[API, T any](api func(*client.Client) API, list func(API, context.Context) ([]T, error), head []any, row func(*T) []any) *Table[T] {
 	return &Table[T]{Head: head, Row: row, Fetch: func(cmd *cobra.Command, args []string) (all []T, err error) {
 		err = OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
@@ -34,7 +35,8 @@ func TableOf[API, T any](api func(*client.Client) API, list func(API, context.Co
 	}}
 }
 
-// Group makes a group with list and show, whose commands complete the names of the objects.
+// Group returns a group with the commands below, and list and show. All of them
+// complete the names of the table's objects.
 func (t *Table[T]) Group(use, about, listAbout string, below ...*cobra.Command) *cobra.Command {
 	key := fmt.Sprint(t.Head[0])
 	g := Group(use, about, append(below, t.List("list", listAbout), t.Show("show "+key, "show one of them"))...)
@@ -84,7 +86,7 @@ func (t *Table[T]) namesOf(x *T) []string {
 	return []string{fmt.Sprint(row[0]), fmt.Sprint(row[max(slices.Index(t.Head, "NAME"), 0)])}
 }
 
-// Names is the Lister of the objects.
+// Names returns the names of all objects. It is a Lister.
 func (t *Table[T]) Names(cmd *cobra.Command, args []string) (names []string, err error) {
 	all, err := t.Fetch(cmd, args)
 	for i := range all {
@@ -93,7 +95,7 @@ func (t *Table[T]) Names(cmd *cobra.Command, args []string) (names []string, err
 	return names, err
 }
 
-// Find returns the object of a name.
+// Find returns the object with the given name.
 func (t *Table[T]) Find(cmd *cobra.Command, args []string, name string) (*T, error) {
 	all, err := t.Fetch(cmd, args)
 	all = slices.DeleteFunc(all, func(x T) bool { return name == "" || !slices.Contains(t.namesOf(&x), name) })
@@ -109,13 +111,15 @@ func (t *Table[T]) Find(cmd *cobra.Command, args []string, name string) (*T, err
 	return &all[0], nil
 }
 
-// CreateAndSet completes a create whose request would also replace an object, and makes the set for it.
-// That has the same flags and sends the same request; load puts the present values into the flags' variables.
+// CreateAndSet returns the commands create and set for a request that both
+// creates and replaces an object. It makes create refuse an object that exists.
+// set has the same flags, and sends the same request. Before set runs, load
+// puts the object's current values into the flags' variables.
 func (t *Table[T]) CreateAndSet(create *cobra.Command, load func(*cobra.Command, *client.Client, *T) error) []*cobra.Command {
 	put := create.RunE
 	create.Aliases = []string{"add"}
 	create.RunE = func(cmd *cobra.Command, args []string) error {
-		if cmd.CalledAs() != "add" { // which has always replaced
+		if cmd.CalledAs() != "add" { // the alias add has always replaced an existing object
 			if _, err := t.Find(cmd, args, args[0]); err == nil {
 				return &v1.Error{Status: http.StatusConflict, Found: fmt.Sprintf("there is a %s %s already", cmd.Parent().Name(), args[0]), Do: cmd.Parent().CommandPath() + " set changes it"}
 			} else if ExitCode(err) != ExitAbsent {
@@ -157,7 +161,8 @@ func (t *Table[T]) CreateAndSet(create *cobra.Command, load func(*cobra.Command,
 	return []*cobra.Command{create, set}
 }
 
-// DeleteOf makes the delete of an object that one request removes. For the warning see Irreversible.
+// DeleteOf returns the delete command for an object that a single request
+// removes. warning is passed to Irreversible.
 func DeleteOf[API any](api func(*client.Client) API, remove func(API, context.Context, string) (v1.Applied, error), about, warning string) *cobra.Command {
 	return Irreversible(warning, &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"remove"}, Short: about, Args: Exactly(1),

@@ -52,8 +52,9 @@ func escapeControls(p []byte) []byte {
 	return text
 }
 
-// WriteSaved prints YAML that the library has parsed or written. Into a file or a pipe it goes unchanged,
-// since an escape outside double quotes would change a value.
+// WriteSaved prints YAML that the YAML library has parsed or written. It does
+// not filter the text for a file or a pipe, because an escape sequence outside
+// double quotes would change a value.
 func WriteSaved(out io.Writer, text string) error {
 	if r, ok := out.(*result); ok && r.format == "json" {
 		r.Text += text
@@ -68,7 +69,8 @@ func WriteSaved(out io.Writer, text string) error {
 	return err
 }
 
-// OneLine keeps a foreign text within its line or table cell.
+// OneLine makes untrusted text safe for a single line or table cell. Line
+// breaks and tabs become spaces, and other unprintable characters become "?".
 func OneLine(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -81,7 +83,9 @@ func OneLine(s string) string {
 	}, s)
 }
 
-// ShortError returns an error's text with each line cut. A command for many VMs has a line for each.
+// ShortError returns an error's text, with limits on the length and the number
+// of its lines. It cuts each line separately, because a command for many VMs
+// reports one line per VM.
 func ShortError(err error) string {
 	const maxLines = 1000
 	lines := strings.SplitN(err.Error(), "\n", maxLines+1)

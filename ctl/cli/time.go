@@ -16,7 +16,8 @@ var (
 	spanUnits   = map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour, 'w': 7 * 24 * time.Hour}
 )
 
-// ParseTime reads the value of a flag such as --since, in the zone of now. An empty one is the zero time.
+// ParseTime parses the value of a flag such as --since, in the time zone of
+// now. An empty text gives the zero time.
 func ParseTime(flag, text string, now time.Time) (time.Time, error) {
 	today := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	if t, ok := map[string]time.Time{"": {}, "now": now}[text]; ok {

@@ -1,4 +1,6 @@
-// Package command assembles the commands of ringoctl. Each package below it has one group of commands,
-// with the small groups that belong to it. A new command also needs a line in examples.txt;
-// TestAllCommands holds it to the conventions of docs/reference/ringoctl.md.
+// Package command assembles the commands of ringoctl. Each package below it
+// implements one group of commands, and the small groups related to it.
+//
+// A new command also needs a line in examples.txt. TestAllCommands checks that
+// it follows the conventions of docs/reference/ringoctl.md.
 package command

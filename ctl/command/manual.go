@@ -74,7 +74,8 @@ func verbatim(b *strings.Builder, text string) {
 	}
 }
 
-// Roff writes a text so that none of it is taken for a macro or an escape.
+// Roff escapes a text, so that roff takes no part of it for a macro or an
+// escape sequence.
 func Roff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, "-", `\-`).Replace(text)
 	lines := strings.Split(text, "\n")

@@ -90,11 +90,12 @@ func New(ctx context.Context, version string, out, errOut io.Writer) *cobra.Comm
 //go:embed examples.txt
 var examples string
 
-// addExamples gives each line of examples.txt to its command, and the first ones to the groups above it.
+// addExamples adds each line of examples.txt to the help of its command. A
+// command's first examples also appear in the groups above it.
 func addExamples(root *cobra.Command) {
 	for _, line := range strings.Split(strings.TrimSpace(examples), "\n")[1:] {
 		c := root
-		for word := range strings.FieldsSeq(line) { // cobra's Find would double the time of a start
+		for word := range strings.FieldsSeq(line) { // cobra's Find would double ringoctl's start-up time
 			if i := slices.IndexFunc(c.Commands(), func(c *cobra.Command) bool { return c.Name() == word }); i >= 0 {
 				c = c.Commands()[i]
 			}
@@ -117,7 +118,8 @@ func versionCommand(version string) *cobra.Command {
 	}}
 }
 
-// respell translates the spellings of released versions that cobra does not take.
+// respell rewrites arguments that earlier releases accepted, and cobra does
+// not, to their current spelling.
 func respell(args []string) []string {
 	isHelp := func(arg string) bool { return slices.Contains([]string{"help", "-h", "-help", "--help"}, arg) }
 	if args = slices.Clone(args); len(args) == 0 {
@@ -126,7 +128,7 @@ func respell(args []string) []string {
 	if strings.TrimLeft(args[0], "-") == "version" || args[0] == "-v" || args[0] == "-V" {
 		args[0] = "version"
 	}
-	old := args[0] == "bundle" || args[0] == "version" // these took the flags of Go's package flag
+	old := args[0] == "bundle" || args[0] == "version" // these commands were parsed by Go's package flag
 	if i := slices.IndexFunc(args, isHelp); i == 0 || old && i > 0 && i <= 2 {
 		return append(slices.DeleteFunc(args, isHelp), "--help")
 	}

@@ -95,7 +95,8 @@ func variables(g *Guest) map[string]any {
 			vars["ansible_user"] = text(c.User)
 		}
 	}
-	// A configured address comes first, since a guest can claim that of another machine.
+	// Prefer a configured address, because a guest can report another machine's
+	// address.
 	for _, list := range [][]netip.Addr{configured, reported} {
 		if len(list) > 0 {
 			vars["ansible_host"] = list[max(0, slices.IndexFunc(list, netip.Addr.Is4))]

@@ -16,7 +16,8 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Folder opens the files that an untrusted descriptor names. No name or link leads out of it.
+// Folder opens the files that an untrusted descriptor names. Neither a path nor
+// a symbolic link can lead out of the folder.
 type Folder struct {
 	Context context.Context // ends the reads of the files
 	Path    string
@@ -91,7 +92,8 @@ func (f cancelableFile) ReadAt(p []byte, off int64) (int, error) {
 // Cancelable returns a file whose reads fail once ctx has ended.
 func Cancelable(ctx context.Context, f *os.File) io.ReaderAt { return cancelableFile{ctx, f} }
 
-// Publish closes temporary files and gives them their names: all or none, and none that exists.
+// Publish closes temporary files and renames them to names. It renames all or
+// none, and never replaces an existing file.
 func Publish(temporary []*os.File, names []string) (err error) {
 	for _, f := range temporary {
 		if err := cmp.Or(f.Sync(), f.Close()); err != nil {

@@ -24,7 +24,8 @@ const maxImageHead = 1 << 20
 
 var ErrEmpty = errors.New("the file is empty")
 
-// PrepareUpload is imagefile.PrepareUpload that also takes a VMDK descriptor in another encoding than UTF-8.
+// PrepareUpload wraps imagefile.PrepareUpload. It also accepts a VMDK
+// descriptor that is not encoded in UTF-8.
 func PrepareUpload(f diskimage.File, open func(string) (diskimage.File, error)) (diskimage.File, error) {
 	if f.Size() == 0 {
 		return f, ErrEmpty
@@ -67,8 +68,9 @@ var (
 	hyperVCheckpoint = regexp.MustCompile(`(?i)_[0-9a-f-]{36}\.a(vhdx?)$`)
 )
 
-// OverlaysOf looks for the children of an image in its folder, and where VirtualBox keeps them. It skips
-// what cannot be read.
+// OverlaysOf returns the images that have file as their parent. It searches the
+// file's folder, and VirtualBox's subfolder Snapshots. It skips files that it
+// cannot read.
 func OverlaysOf(file string) (found []string) {
 	dir, name := filepath.Dir(file), flatExtent.ReplaceAllString(filepath.Base(file), "$1")
 	parent := Head(file)
@@ -96,7 +98,8 @@ func OverlaysOf(file string) (found []string) {
 	return found
 }
 
-// Head returns as much of the beginning of a regular file as names its parent, or nil.
+// Head returns the first 64 KiB of a regular file, which is enough to name an
+// image's parent. It returns nil if the file cannot be read.
 func Head(file string) []byte {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return nil

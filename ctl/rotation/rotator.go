@@ -113,7 +113,8 @@ func (r *Rotator) prepare(ctx context.Context, named []string) (names []string, 
 	return names, err
 }
 
-// survey is Nodes for a folder that is about to change them.
+// survey returns the nodes before a change of their keys. It fails if a node
+// has newer keys than the folder.
 func (r *Rotator) survey(ctx context.Context) ([]Node, error) {
 	if err := r.Folder.Publish(); err != nil {
 		return nil, err

@@ -77,7 +77,7 @@ func ExplainOld(err error) error {
 	return err
 }
 
-// status is that of a node's refusal, or 0.
+// status returns the HTTP status of a node's error, or 0 for any other error.
 func status(err error) int {
 	if e, ok := errors.AsType[*v1.Error](err); ok {
 		return e.Status

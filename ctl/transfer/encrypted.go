@@ -54,7 +54,7 @@ func (e encrypted) Verify(ctx context.Context, all []*backup.Backup, report func
 	}
 	for i := 0; i < len(all) && err == nil; i++ {
 		if i == 0 || all[i].Name != all[i-1].Name {
-			_, err = e.Inspect(ctx, all[i].Name) // it updates the marks
+			_, err = e.Inspect(ctx, all[i].Name) // Inspect updates the marks
 		}
 	}
 	return err

@@ -36,7 +36,7 @@ type Location interface {
 	Reader(ctx context.Context, b *backup.Backup, d *backup.Disk) DiskReader
 	// Prune removes the backups with the IDs in o.Delete, or else those among some that o.Keep does not keep.
 	Prune(ctx context.Context, among []*backup.Backup, o repository.PruneOptions) (repository.Pruned, error)
-	// Keep exempts the backup with an ID from Prune, or ends that.
+	// Keep sets whether a backup is exempt from Prune.
 	Keep(ctx context.Context, id string, kept bool) error
 	Close()
 }

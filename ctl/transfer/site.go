@@ -59,8 +59,9 @@ func (s *Site) Silent() (all []v1.Member) {
 	return slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m v1.Member) bool { return m.Witness || m.Problem == "" })
 }
 
-// Locate gives a client of the node that has a VM. Among local VMs of one name it takes that of the node that
-// was asked, if only is set.
+// Locate returns a client for the node that has a VM. If several nodes have a
+// local VM of that name, it fails, unless only is set: it then picks the node
+// that was asked.
 func (s *Site) Locate(vm string, only bool) (*client.Client, error) {
 	var nodes []string
 	for _, v := range s.vms {

@@ -20,19 +20,22 @@ var counterPage string
 const (
 	// countInterval is how often the guest is asked for the next number.
 	countInterval = 100 * time.Millisecond
-	// countTimeout is how long it may take to answer, and redialInterval how soon its node is tried again.
+	// countTimeout is how long the guest may take to answer. redialInterval is
+	// the pause before its node is tried again.
 	countTimeout   = 2 * time.Second
 	redialInterval = 200 * time.Millisecond
 )
 
-// counter serves a page that shows the counter in the guest's memory. Each emulator forwards a port of its own
-// to the guest, so all are tried.
+// counter serves a page that shows the counter in the guest's memory. Each
+// emulator forwards its own port to the guest, so the counter tries all of
+// them.
 type counter struct {
 	nodes []string
 	dial  func(ctx context.Context, node int) (net.Conn, error)
 }
 
-// ServeHTTP answers with the page, and under /events with the number and the node of each of the guest's answers.
+// ServeHTTP serves the page. Under /events it streams each number that the
+// guest sends, with the node that it came through.
 func (c counter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/events" {
 		fmt.Fprint(w, counterPage)
@@ -56,7 +59,8 @@ func (c counter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	all.Wait()
 }
 
-// follow counts for as long as the guest answers through a node.
+// follow calls show with each number that the guest sends through a node, until
+// the guest stops answering there.
 func (c counter) follow(ctx context.Context, node int, show func(uint64)) {
 	conn, err := c.dial(ctx, node)
 	if err != nil {

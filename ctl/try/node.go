@@ -97,7 +97,8 @@ func (t *single) prepare() error {
 	return t.installKeys()
 }
 
-// isDemonstration reports whether the bundle has the demonstration's VM, whose volume it cannot bring along.
+// isDemonstration reports whether the bundle has the demonstration's VM. That
+// VM needs a volume, which a bundle cannot contain.
 func (t *single) isDemonstration() bool {
 	return slices.ContainsFunc(t.bundle.VMs, func(v bundle.VM) bool {
 		return v.Name == demoVM && len(v.Disks) > 0 && v.Disks[0].Volume == "main/"+demoVM
@@ -182,8 +183,9 @@ func ensureKeys(dir string) error {
 	return err
 }
 
-// writeBundle writes a copy of the bundle with the node's keys, replacing any that it has. That of a
-// server names its disks, and has the driver pack appended.
+// writeBundle writes a copy of the bundle in which the node's keys replace any
+// earlier keys. For a Server, it also renames the disks, and appends the driver
+// pack.
 func (t *single) writeBundle() error {
 	f, err := keys.Open(t.Keys)
 	if err != nil {

@@ -97,7 +97,7 @@ func (r *cluster) do(ctx context.Context, words []string) error {
 	return nil
 }
 
-// overview asks the first node that answers.
+// overview returns the first node that answers, and its view of the cluster.
 func (r *cluster) overview(ctx context.Context) (_ *node, x v1.Cluster, err error) {
 	err = errors.New("no node has power")
 	for _, s := range r.nodes {

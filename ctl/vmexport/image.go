@@ -1,6 +1,6 @@
 package vmexport
 
-// grainSize is that of a qcow2 cluster and of a VMDK grain.
+// grainSize is the size of a qcow2 cluster and of a VMDK grain, in bytes.
 const grainSize = 64 << 10
 
 // format stores the grains of a disk that have data, in ascending order.

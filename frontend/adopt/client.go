@@ -31,7 +31,8 @@ func Adopt(ctx context.Context, address string, code Code, k *keys.Node) error {
 // Dialer opens TCP connections.
 type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Through is Adopt on another network than that of the operating system.
+// Through adopts a machine like Adopt, but connects with dial instead of the
+// operating system's network.
 func Through(ctx context.Context, dial Dialer, address string, code Code, k *keys.Node) error {
 	text, err := k.Encode()
 	if err != nil {

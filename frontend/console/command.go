@@ -16,12 +16,14 @@ type command struct {
 	name     string // "vm start"
 	args     []arg
 	required int // number of required args
-	// flags may follow the args, which then are all required.
+	// flags may follow the args. A command that has flags must have no optional
+	// args.
 	flags []settings.Flag
 	help  string
 	// note is shown at once when a slow command starts.
 	note string
-	// question, if any, asks for a secret before the command runs (secret.go).
+	// question, if set, is the prompt for a secret that the command needs
+	// (secret.go).
 	question string
 	run      func(context.Context, *Console, []string) (result, error)
 }
@@ -81,7 +83,8 @@ func (c *command) usage() string {
 	return s
 }
 
-// description is the help with the flags. Each further line begins with indent.
+// description returns the command's help, followed by its flags. Each line
+// after the first begins with indent.
 func (c *command) description(indent string) string {
 	if c.flags == nil {
 		return c.help

@@ -47,7 +47,7 @@ type Console struct {
 	answers answers
 	strays  strays
 	editor  editor
-	secret  *secretLine      // nil unless one is being typed
+	secret  *secretLine      // nil unless a secret is being typed
 	seen    uint64           // number of the first log entry that was not looked at
 	recent  int              // lines of the log that were shown since the last rest
 	rest    <-chan time.Time // new log lines are held back until it fires

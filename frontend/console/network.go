@@ -18,7 +18,8 @@ import (
 
 var pingFlags = []settings.Flag{{Name: "size"}, {Name: "count"}, {Name: "port"}}
 
-// repairCommands are for a node that its network has cut off.
+// repairCommands fix the network settings of a node that can no longer be
+// reached.
 var repairCommands = []command{
 	{name: "net set", args: []arg{{"NAME", argNetwork}}, required: 1, flags: settings.NetworkFlags,
 		help: `changes a network at once, without a trial; the value "" removes a key`, run: repairNetwork(false)},
@@ -73,7 +74,8 @@ func networkValues(words []string) (settings.Values, error) {
 		}
 		return nil
 	})
-	// Its own uplinks and those of another network exclude each other.
+	// A network has either its own uplinks or another network's, so setting one
+	// removes the other.
 	given := func(key string) bool { return values[key] != nil && values[key].ShortTag() != "!!null" }
 	var dropped []string
 	if given("on") {
@@ -94,7 +96,7 @@ cluster's definition is the same or is changed; then it takes that one, on trial
 reports the difference. Correct the definition with ringoctl net set.
 `
 
-// repairNetwork makes "net create" or "net set".
+// repairNetwork returns the handler of "net create" or "net set".
 func repairNetwork(create bool) func(context.Context, *Console, []string) (result, error) {
 	return func(ctx context.Context, k *Console, args []string) (result, error) {
 		values, err := networkValues(args[1:])
@@ -116,7 +118,7 @@ func repairNetwork(create bool) func(context.Context, *Console, []string) (resul
 	}
 }
 
-// byText is an error without what only the API needs.
+// byText returns an error's text without the parts that only the API needs.
 func byText(err error) string {
 	if fault.HasCode(err) {
 		return fault.Summary(err)
@@ -124,7 +126,7 @@ func byText(err error) string {
 	return err.Error()
 }
 
-// ping is "net ping".
+// ping implements "net ping".
 func ping(ctx context.Context, k *Console, args []string) (result, error) {
 	p := v1.Ping{Host: args[1]}
 	numbers := map[string]*int{"size": &p.Size, "count": &p.Count, "port": &p.Port}

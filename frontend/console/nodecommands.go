@@ -64,7 +64,8 @@ func logOut(_ context.Context, k *Console, _ []string) (result, error) {
 	return result{over: true}, nil
 }
 
-// shutDown makes "poweroff" or "node restart". They return only if the machine stays on.
+// shutDown returns the handler of "poweroff" or "node restart". The handler
+// returns only if the machine stays on.
 func shutDown(end func(*node.Node, context.Context) error) func(context.Context, *Console, []string) (result, error) {
 	return func(ctx context.Context, k *Console, _ []string) (result, error) {
 		err := end(k.cfg.Node, ctx)

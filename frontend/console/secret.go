@@ -5,25 +5,29 @@ import (
 	"unicode/utf8"
 )
 
-// maxSecret has room for the longest passphrase, in UTF-8.
+// maxSecret is the most bytes of a secret. The longest passphrase fits, in
+// UTF-8.
 const maxSecret = 2048
 
-// secretLine is the answer to a command's question. It is not shown, and not kept in the history.
+// secretLine is a secret that is being typed at a command's prompt. It is
+// neither echoed nor kept in the history.
 type secretLine struct {
 	question string
-	words    []string // of the command
+	words    []string // the command that is waiting for the secret
 	text     []byte
 }
 
 type secretKey struct{}
 
-// secretOf returns the answer to the question of the command that has a context.
+// secretOf returns the secret that the user typed for the command running under
+// ctx.
 func secretOf(ctx context.Context) (secret string, answered bool) {
 	secret, answered = ctx.Value(secretKey{}).(string)
 	return secret, answered
 }
 
-// secretInput takes one key of the answer. Return runs the command, and Ctrl-C gives it up.
+// secretInput handles one key while a secret is typed. Return runs the command,
+// and Ctrl-C cancels it.
 func (k *Console) secretInput(ctx context.Context, b byte) {
 	s := k.secret
 	pressed := key(b)

@@ -80,7 +80,8 @@ func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error
 	return result{text: text + finalLoss}, nil
 }
 
-// findSnapshot does not find those of earlier VMs of the name.
+// findSnapshot looks up a VM's snapshot by name. It ignores the snapshots of
+// earlier VMs that had the same name.
 func (k *Console) findSnapshot(vm, name string) (v1.Snapshot, bool) {
 	all, _ := k.cfg.Control.Snapshots.List(vm) // the command itself has the error
 	if i := slices.IndexFunc(all, func(s v1.Snapshot) bool { return s.Name == name }); i >= 0 {

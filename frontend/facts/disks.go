@@ -29,7 +29,7 @@ func (w Writer) LUNState(l *v1.PoolLUN) string {
 	return text
 }
 
-// Latency is empty if none was measured.
+// Latency formats the latency of a disk. It returns "" if none was measured.
 func Latency(io *v1.IO) string {
 	if io == nil || io.Latency == 0 {
 		return ""
@@ -44,7 +44,8 @@ func Latency(io *v1.IO) string {
 	return d.Round(unit).String()
 }
 
-// LUNIO has the highest latency among the direct routes to a LUN, and their errors.
+// LUNIO describes the direct routes to a LUN: their highest latency, and the
+// sum of their errors.
 func LUNIO(l *v1.PoolLUN) string {
 	var sum v1.IO
 	for _, r := range l.Routes {
@@ -61,7 +62,8 @@ func LUNIO(l *v1.PoolLUN) string {
 	return ""
 }
 
-// SMARTVerdict is empty for a disk without SMART data.
+// SMARTVerdict returns "failing", "warning" or "passed", or "" for a disk
+// without SMART data.
 func SMARTVerdict(s *v1.SMART) string {
 	switch {
 	case s == nil:
@@ -74,7 +76,8 @@ func SMARTVerdict(s *v1.SMART) string {
 	return "passed"
 }
 
-// SMARTValue formats an attribute; it is empty if the disk lacks that.
+// SMARTValue formats a SMART attribute. It returns "" if the disk lacks the
+// attribute.
 func SMARTValue(s *v1.SMART, name, format string) string {
 	if s == nil {
 		return ""

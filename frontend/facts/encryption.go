@@ -2,7 +2,7 @@ package facts
 
 import "ringo/api/v1"
 
-// encryption describes that of a pool, with its unlock methods.
+// encryption describes a pool's encryption and its unlock methods.
 func (w Writer) encryption(p *v1.PoolDetails) {
 	if !p.Encrypted {
 		return

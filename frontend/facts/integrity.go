@@ -30,7 +30,7 @@ func (w Writer) Integrity(i *v1.Integrity) {
 	w.row("damaged", strings.Join(i.Damaged, ", "))
 }
 
-// Scrub says how far one is, and what it has found.
+// Scrub describes a scrub's progress and findings.
 func Scrub(s *v1.Scrub) string {
 	text := fmt.Sprintf("%s at %d%%", s.State, 100*s.Done/max(s.Total, 1))
 	switch {
@@ -49,7 +49,8 @@ func Scrub(s *v1.Scrub) string {
 	return text
 }
 
-// BadBlocks counts those of a LUN; empty if it has had none.
+// BadBlocks describes a LUN's checksum errors and read errors. It returns "" if
+// there were none.
 func BadBlocks(l *v1.PoolLUN) string {
 	if l.ChecksumErrors+l.ReadErrors == 0 {
 		return ""

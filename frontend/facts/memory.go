@@ -6,7 +6,8 @@ import (
 	"ringo/api/v1"
 )
 
-// DynamicMemory describes the memory of a dynamic VM, or of all those of a node. d may be nil.
+// DynamicMemory describes the memory of a dynamic VM, or the sum over a node's
+// dynamic VMs. d may be nil.
 func (w Writer) DynamicMemory(d *v1.DynamicMemory) {
 	if d == nil {
 		return

@@ -51,7 +51,7 @@ func (w Writer) VM(v *v1.VMDetails, style Style) {
 	x.devices(v)
 }
 
-// State is the state of a VM as lists show it.
+// State returns the state of a VM as lists show it.
 func State(v *v1.VM) string {
 	switch {
 	case v.Reverting:
@@ -315,7 +315,7 @@ func unlessVirtio(kind string) string {
 	return kind
 }
 
-// join is strings.Join without the empty parts.
+// join joins the parts that are not empty.
 func join(separator string, parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), separator)
 }

@@ -14,7 +14,7 @@ type pixelFormat struct {
 	shift       [3]uint8
 }
 
-// nativeFormat is that of a Frame.
+// nativeFormat is the pixel format of a Frame.
 var nativeFormat = pixelFormat{bits: 32, depth: 24, max: [3]uint16{255, 255, 255}, shift: [3]uint8{16, 8, 0}}
 
 const pixelFormatSize = 16

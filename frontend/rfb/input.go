@@ -162,5 +162,6 @@ func (p *pointer) release() {
 	}
 }
 
-// swapButtons converts between the buttons of a pointer event and those of an Input.
+// swapButtons converts a button mask between the order of an RFB pointer event
+// and the order of an Input. It works in both directions.
 func swapButtons(b uint8) uint8 { return b&maskLeft | b&maskMiddle<<1 | b&maskRight>>1 }

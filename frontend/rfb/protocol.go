@@ -15,7 +15,8 @@ const (
 	MaxHeight = 1600
 )
 
-// PixelSize is that of a pixel of a Frame, whose bytes are blue, green, red and one without meaning.
+// PixelSize is the number of bytes in a pixel of a Frame: blue, green, red, and
+// one unused byte.
 const PixelSize = 4
 
 const version = "RFB 003.008\n"
@@ -102,7 +103,7 @@ func append16(p []byte, values ...int) []byte {
 // Frame is a screen at one moment.
 type Frame interface {
 	Size() (width, height int)
-	// Changed reports whether line y may differ from that of the previous Frame.
+	// Changed reports whether line y may have changed since the previous Frame.
 	Changed(y int) bool
 	// Read fills dst with pixels of line y from column x on.
 	Read(dst []byte, x, y int)

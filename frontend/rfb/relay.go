@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// Relay is a Screen and an Input that stand for those of another server. Its viewer keeps its
-// session while the connections to that server come and go.
+// Relay is a Screen and an Input that mirror another RFB server. Its viewer
+// keeps its session while the connections to that server come and go.
 type Relay struct {
 	client atomic.Pointer[Client] // nil between connections, when input is dropped
 

@@ -147,7 +147,8 @@ func (s *session) show(u *updater, c Config, ended <-chan struct{}) error {
 	}
 }
 
-// messageSizes are those of the fixed parts of a viewer's messages, after the type.
+// messageSizes maps each type of a viewer's message to the size of its fixed
+// part, without the type byte.
 var messageSizes = map[byte]int{
 	setPixelFormat: 3 + pixelFormatSize, setEncodings: 3, updateRequest: 9,
 	keyEvent: 7, pointerEvent: 5, clientCutText: 7, qemuMessage: 11,

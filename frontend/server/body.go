@@ -20,12 +20,13 @@ func list[T any](all []T) *body[[]T] {
 	return &body[[]T]{all}
 }
 
-// listing is the handler of a list that has no input.
+// listing returns the handler of an operation that takes no input, and returns
+// a list.
 func listing[T any](all func() []T) func(context.Context, *nothing) (*body[[]T], error) {
 	return func(context.Context, *nothing) (*body[[]T], error) { return list(all()), nil }
 }
 
-// listOf is list for a result that may have failed.
+// listOf wraps the results of a call that returns a list and an error.
 func listOf[T any](all []T, err error) (*body[[]T], error) { return list(all), err }
 
 // nothing is an empty input or answer.

@@ -31,14 +31,14 @@ func (s *Server) certificateRoutes(r *routes) {
 		func(ctx context.Context, in *struct {
 			Name string `path:"name" maxLength:"255"`
 		}) (*body[v1.AccessChange], error) {
-			warnings := acme.Forget(ctx, in.Name) // first, or its node would order it again
+			warnings := acme.Forget(ctx, in.Name) // must come first, or the node would order the certificate again
 			done, err := users.RemoveCertificate(ctx, in.Name)
 			done.Warnings = append(done.Warnings, warnings...)
 			return bodyOf(done, err)
 		})
 }
 
-// ownCertificates are those that an administrator has installed.
+// ownCertificates holds the certificates that an administrator has installed.
 type ownCertificates struct {
 	present func() *keys.Node
 

@@ -59,7 +59,8 @@ type conn struct {
 	// rescued is the role under which it counts in conns.rescued, or empty; the lock of all guards it.
 	rescued string
 	once    sync.Once
-	// leaveBackground is set while its goroutine is marked as background work.
+	// leaveBackground is not nil while the connection's goroutine is marked as
+	// background work.
 	leaveBackground func()
 	enterBackground func() (leave func())
 }

@@ -54,8 +54,9 @@ func sharedValues(text []byte) int {
 // settingsUsers are the other operations that parse the node's ringo.yaml.
 var settingsUsers = []string{"create-vm", "change-vm", "get-settings", "put-share", "delete-share"}
 
-// wholeAnswers are the operations outside huma that build their answer before they send it.
-// Unlike a stream, they keep their connection when their session ends, as that of a logout does.
+// wholeAnswers lists the operations outside huma that build their whole answer
+// before they send it. Unlike a stream, they keep their connection when their
+// session ends. A logout needs that to send its answer.
 var wholeAnswers = []string{"get-metrics", "get-report", "logout"}
 
 // cost estimates the memory of a request. An error says which limit its JSON body exceeds.
@@ -123,7 +124,8 @@ func (s *Server) config() []byte {
 	return nil
 }
 
-// auditCost is that of the entries which all nodes send at the same time.
+// auditCost estimates the memory for an audit query, in which all nodes send
+// their entries at the same time.
 func (s *Server) auditCost(q *http.Request) int {
 	query, nodes := q.URL.Query(), 1
 	entries, _ := strconv.ParseUint(query.Get("limit"), 10, 14) // huma refuses a wrong one

@@ -11,8 +11,9 @@ import (
 	"ringo/frontend/server/auth"
 )
 
-// catchUp makes this node's copy of the cluster state current before a request that depends on it. Without
-// quorum the request is answered from that copy, and the answer says so.
+// catchUp brings this node's copy of the cluster state up to date before a
+// request that depends on it. Without quorum, the request is answered from the
+// old copy, and the answer gets v1.StaleHeader.
 func (s *Server) catchUp(w http.ResponseWriter, r *http.Request, who *auth.Identity) {
 	if s.cfg.Cluster != nil && s.readsClusterState(r) && errors.Is(s.cfg.Cluster.CatchUp(r.Context()), core.ErrNoQuorum) {
 		who.Stale = true
@@ -20,7 +21,8 @@ func (s *Server) catchUp(w http.ResponseWriter, r *http.Request, who *auth.Ident
 	}
 }
 
-// readsClusterState reports whether this node answers or routes a request by the cluster's state.
+// readsClusterState reports whether this node needs the cluster's state to
+// answer or route a request.
 func (s *Server) readsClusterState(r *http.Request) bool {
 	path := strings.TrimPrefix(strings.TrimPrefix(r.URL.Path, "/v1/nodes/"+s.cfg.Keys.Name+"/"), "/v1/")
 	resource, rest, _ := strings.Cut(path, "/")
@@ -39,7 +41,7 @@ func (s *Server) readsClusterState(r *http.Request) bool {
 
 type headerKey struct{}
 
-// markPartial names the members that an answer lacks, if there are any.
+// markPartial sets v1.MissingHeader in the answer, unless missing is empty.
 func markPartial(ctx context.Context, missing []string) {
 	if h, ok := ctx.Value(headerKey{}).(http.Header); ok && len(missing) > 0 {
 		h.Set(v1.MissingHeader, strings.Join(missing, ", "))

@@ -16,8 +16,8 @@ const (
 	answerTime = 2 * time.Minute
 	// stallTime is how long an authenticated client may take for each piece of a transfer.
 	stallTime = 30 * time.Second
-	// tunnelStallTime is stallTime for vsock connections, where a reader that pauses is
-	// ordinary flow control.
+	// tunnelStallTime replaces stallTime for vsock connections, on which a
+	// reader that pauses is ordinary flow control.
 	tunnelStallTime = 5 * time.Minute
 	// beatTime is the interval of keep-alive messages and of session checks on a stream.
 	beatTime = 15 * time.Second

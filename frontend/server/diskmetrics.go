@@ -12,7 +12,8 @@ type measured struct {
 	labels []string
 }
 
-// diskMetrics adds the latency, errors and SMART data of the node's disks, and the same of its routes to pools' LUNs.
+// diskMetrics adds the latency, errors and SMART data of the node's disks. It
+// also adds the latency and errors of the node's routes to pools' LUNs.
 func (s *Server) diskMetrics(e *exposition) {
 	var disks, routes []measured
 	health := s.control.Host.DiskHealth()
@@ -38,7 +39,7 @@ func (s *Server) diskMetrics(e *exposition) {
 			if l.Evacuation != nil {
 				e.value(float64(l.Evacuation.Left), p.Name, l.Name)
 			}
-			if i := slices.IndexFunc(l.Routes, func(r v1.Route) bool { return r.IO != nil }); i >= 0 { // only this node's has it
+			if i := slices.IndexFunc(l.Routes, func(r v1.Route) bool { return r.IO != nil }); i >= 0 { // only this node's route has IO
 				routes = append(routes, measured{l.Routes[i].IO, []string{p.Name, l.Name}})
 			}
 		}

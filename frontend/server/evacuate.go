@@ -8,7 +8,9 @@ import (
 	"ringo/control"
 )
 
-// evacuationRoutes answer with the LUNs that they have changed. The work goes on afterwards, and get-pool shows it.
+// evacuationRoutes adds the operations that move copies off a pool's LUNs. Each
+// answers with the LUNs that it has changed. The moves continue in the
+// background, and get-pool shows their progress.
 func evacuationRoutes(r *routes, c *control.Control) {
 	answer := func(luns []v1.PoolLUN, err error) (*body[[]v1.PoolLUN], error) {
 		if err != nil {

@@ -68,7 +68,7 @@ func firewallRoutes(r *routes, c *control.Control) {
 
 var errNoRename = fault.Field("name", "it differs from the name in the path, and cannot be changed")
 
-// firewallMetrics adds the NICs that have a firewall group.
+// firewallMetrics adds the metrics of each NIC that has a firewall group.
 func (s *Server) firewallMetrics(e *exposition) {
 	type nic struct {
 		*v1.NICFirewall

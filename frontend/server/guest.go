@@ -13,10 +13,12 @@ import (
 	"ringo/internal/shell"
 )
 
-// guestProcessOperation asks for the state and the output of a program in a guest.
+// guestProcessOperation is the ID of the operation that returns the state and
+// output of a program in a guest.
 const guestProcessOperation = "get-guest-process"
 
-// guestRoutes are the operations inside a guest, by its agent.
+// guestRoutes adds the operations that the guest agent carries out inside a
+// guest.
 func guestRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/vms/{name}/guest/password", "set-guest-password", "Set the password of a user in a guest"),
 		func(ctx context.Context, in *namedBody[v1.GuestPassword]) (*nothing, error) {
@@ -84,12 +86,14 @@ func guestFileRoutes(r *routes, c *control.Control) {
 	})
 }
 
-// noteGuest says in the audit log what a request concerns in a guest.
+// noteGuest records in the audit log which user, file or program of a guest a
+// request concerns.
 func noteGuest(ctx context.Context, vm, key, value string) {
 	noteAudit(ctx, vm, key+"="+limits.Cut(value, limits.ProblemText))
 }
 
-// attachment is a response that a browser saves and never shows. It begins with the first Write.
+// attachment is a response that a browser saves and never displays. Its headers
+// are sent with the first Write.
 type attachment struct {
 	w     http.ResponseWriter
 	begun bool

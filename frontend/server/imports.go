@@ -40,7 +40,8 @@ func importRoutes(r *routes, c *control.Control) {
 		})
 }
 
-// auditedHost leaves out a host that may be a URL with a password.
+// auditedHost returns a vSphere host for the audit log. It hides an invalid
+// host, which may be a URL with a password.
 func auditedHost(s *v1.VSphere) string {
 	if !vsphere.IsHost(s.Host) {
 		return "invalid"

@@ -27,20 +27,20 @@ type Named struct {
 	Name string `path:"name" maxLength:"63"`
 }
 
-// namedBody is the input of such an operation with a body.
+// namedBody is the input of an operation on a named object that has a body.
 type namedBody[T any] struct {
 	Named
 	Body T
 }
 
-// namedChange is the same for a conditional change.
+// namedChange is the input of a conditional change of a named object.
 type namedChange[T any] struct {
 	Named
 	Change
 	Body T
 }
 
-// entryName names a receiver or a directory.
+// entryName is the input of an operation on an alert receiver or a directory.
 type entryName struct {
 	Name string `path:"name"`
 }

@@ -2,7 +2,8 @@ package server
 
 import "ringo/api/v1"
 
-// faultToleranceMetrics adds the fault-tolerant VMs. Their counters are reset with each new secondary.
+// faultToleranceMetrics adds the metrics of fault-tolerant VMs. A VM's counters
+// restart with each new secondary.
 func faultToleranceMetrics(e *exposition, all []v1.VM) {
 	type status = *v1.FaultTolerance
 	for _, m := range []struct {

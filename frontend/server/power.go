@@ -15,7 +15,7 @@ type guestShutdown struct {
 	Body v1.GuestShutdown
 }
 
-// powerRoutes are the power operations that are not plain actions.
+// powerRoutes adds the power operations other than the plain actions.
 func powerRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleOperate, operation(http.MethodPost, "/v1/vms/{name}/boot", "boot-vm", "Start a VM from another device, or into the setup of its firmware, once"),
 		func(_ context.Context, in *struct {

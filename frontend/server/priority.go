@@ -6,8 +6,9 @@ import (
 	"net/http"
 )
 
-// Handshakes and requests are background work. A connection leaves that class while it is idle, and for good
-// when it becomes a console or a migration. net/http reports all of this on the connection's own goroutine.
+// Handshakes and requests run as background work. A connection stops being
+// background work while it is idle, and for good when it becomes a console or a
+// migration. net/http reports these changes on the connection's own goroutine.
 
 func followState(c net.Conn, state http.ConnState) {
 	if t, ok := c.(*tls.Conn); ok && state != http.StateNew {
@@ -15,7 +16,9 @@ func followState(c net.Conn, state http.ConnState) {
 	}
 }
 
-// leaveBackground is for a request that mostly waits, and would hold a thread meanwhile.
+// leaveBackground ends the background priority of a request. A request that
+// mostly waits calls it, because it would otherwise hold a thread while it
+// waits.
 func leaveBackground(r *http.Request) {
 	c, _ := r.Context().Value(connKey{}).(net.Conn)
 	setBackground(c, false)

@@ -58,7 +58,8 @@ func provisionRoutes(r *routes, c *control.Control) {
 		})
 }
 
-// provisionFrom returns the request with the VM of its path as the original.
+// provisionFrom returns the request's body, with From set to the VM that the
+// path names.
 func provisionFrom(in *namedBody[v1.Provision]) (v1.Provision, error) {
 	n := in.Body
 	if n.From != "" && n.From != in.Name {

@@ -161,8 +161,10 @@ func (s *Server) seenVMs(u users.User) func(vm string) bool {
 	return func(vm string) bool { return seen[vm] }
 }
 
-// seesTask limits a user with tags to the own tasks. Those of a removed user of the same name are not.
-// A directory user has no ID and may have taken another's name, so the task's VM must have a tag too.
+// seesTask reports whether a user may see a task. A user with tags sees only
+// their own tasks, and the ID excludes the tasks of a removed user of the same
+// name. A directory user has no ID, and may have taken over another user's
+// name. Such a user must therefore also be able to see the task's VM.
 func seesTask(u users.User, t v1.Task, tagsOf func(vm string) []string) bool {
 	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID && (!keys.IsExternal(u.Name) || u.Sees(tagsOf(t.VM)))
 }

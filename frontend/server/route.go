@@ -9,8 +9,9 @@ import (
 	"ringo/frontend/server/proxy"
 )
 
-// route returns the member that has to answer a request, and the path there; "" for this node. It rewrites
-// the path of a request that names this node.
+// route returns the member that must answer a request, and the request's path
+// on that member. to is "" if this node answers. If the path names this node,
+// route rewrites it in r.
 func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, err error) {
 	if s.cfg.Cluster == nil || proxy.IsForwarded(r) {
 		return "", "", nil

@@ -113,7 +113,8 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 	r.add(role, &op, f)
 }
 
-// add is not generic, so that all operations share its code.
+// add registers an operation. It uses reflection instead of generics, so that
+// all operations share its code.
 func (r *routes) add(role string, op *huma.Operation, handler any) {
 	f := reflect.ValueOf(handler)
 	input, output := f.Type().In(1).Elem(), f.Type().Out(0).Elem()

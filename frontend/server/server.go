@@ -46,9 +46,9 @@ type Config struct {
 	// Dial opens connections to other nodes; nil is the network of the machine that this
 	// program runs on.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// DialNode is Dial for the APIs of other nodes.
+	// DialNode connects to the APIs of other nodes.
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
-	// DialBulk is DialNode for the migrations within a cluster.
+	// DialBulk connects to another member for a migration within the cluster.
 	DialBulk func(ctx context.Context, network, address string) (net.Conn, error)
 	// MigrationAddresses gives the node's addresses on the networks that have the role migration and
 	// not management. The server takes nothing but live migrations there. It may be nil.
@@ -117,7 +117,7 @@ func New(c Config) *Server {
 // Maintenance returns the operations that take the node out of service.
 func (s *Server) Maintenance() *maintenance.Manager { return s.control.Maintenance }
 
-// Locator finds the VMs of the cluster.
+// Locator returns the locator that finds the cluster's VMs.
 func (s *Server) Locator() *locate.Locator { return s.control.Locator }
 
 // Times of a connection.

@@ -25,7 +25,7 @@ func taskRoutes(r *routes, c *control.Control) {
 			}
 			tasks = slices.DeleteFunc(tasks, func(t v1.Task) bool { return !seesTask(userOf(ctx), t, c.VMs.Tags) })
 			if in.Cluster {
-				query := url.Values{} // without what a member of an earlier release might not know
+				query := url.Values{} // omit parameters that a member of an earlier release might not know
 				for name, set := range map[string]bool{"all": in.All, "actions": in.Actions} {
 					if set {
 						query.Set(name, "true")

@@ -21,7 +21,7 @@ func (s *Server) tlsConfig() *tls.Config {
 			s.conns.noteHello(h.Conn)
 			setBackground(h.Conn, true)
 			if challenge := s.control.ACME.ChallengeConfig(h); challenge != nil {
-				return challenge, nil // net/http serves no request under its protocol
+				return challenge, nil // net/http serves no request on a connection with this ALPN protocol
 			}
 			k := s.control.Users.Keys()
 			return &tls.Config{

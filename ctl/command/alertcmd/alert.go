@@ -28,7 +28,7 @@ func New() *cobra.Command {
 			return cli.Applied(cmd)(c.Alerts().EndSilence(cmd.Context(), args[0]))
 		})}
 	}
-	silence := silenceCommand("silence") // alone, it is its create
+	silence := silenceCommand("silence") // without a subcommand, it runs create
 	silence.AddCommand(silenceCommand("create"), silences.List("list", "list the silences that are in force"), silences.Show("show ID", "show one silence"), end("delete ID"))
 	oldList, oldDelete := silences.List("silences", "the same as alert silence list"), end("unsilence ID")
 	oldList.Hidden, oldDelete.Hidden = true, true

@@ -1,2 +1,2 @@
-// Package alertcmd has ringoctl alert.
+// Package alertcmd implements ringoctl alert.
 package alertcmd

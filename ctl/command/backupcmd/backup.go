@@ -17,7 +17,7 @@ import (
 	"ringo/ctl/transfer"
 )
 
-// New are the commands about backups.
+// New returns ringoctl backup.
 func New() *cobra.Command {
 	return cli.Complete(cli.Group("backup", "back up VMs and settings into a folder, or by S3, SFTP, NFS or SMB, and restore them",
 		backupCreateCommand(), orOnTarget(backupListCommand(), cobra.ArbitraryArgs, listOnTarget), orOnTarget(backupVerifyCommand(), cli.Between(1, 1<<16), verifyOnTarget),

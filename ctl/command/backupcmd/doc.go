@@ -1,2 +1,2 @@
-// Package backupcmd has ringoctl backup.
+// Package backupcmd implements ringoctl backup.
 package backupcmd

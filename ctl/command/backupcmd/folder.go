@@ -63,7 +63,8 @@ func lastColumnIf(wanted bool, row func(...any)) func(...any) {
 	return func(cells ...any) { row(cells[:len(cells)-1]...) }
 }
 
-// backupMarks is the last column of a list in which some backup has a mark.
+// backupMarks returns the text that marks a backup as kept or damaged in a
+// list.
 func backupMarks(kept bool, damage string) string {
 	var marks []string
 	if kept {

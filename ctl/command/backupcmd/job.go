@@ -155,7 +155,8 @@ func backupStatusCommand() *cobra.Command {
 	}
 }
 
-// verifiedText says when data was last read back, and how far that pass is.
+// verifiedText says when the backups were last read back, and how far the
+// verification has come.
 func verifiedText(s *v1.BackupStatus) string {
 	if s.Verified.IsZero() {
 		return ""

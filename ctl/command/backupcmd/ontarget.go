@@ -46,7 +46,8 @@ func orOnTarget(c *cobra.Command, args cobra.PositionalArgs, f targetFunc, flags
 	return c
 }
 
-// checkTargetFlags refuses all of a command's own flags but some.
+// checkTargetFlags refuses the command's own flags that do not go with
+// --target. It accepts --yes and the flags in allowed.
 func checkTargetFlags(cmd *cobra.Command, allowed ...string) (err error) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Changed && f.Name != "target" && f.Name != "yes" && !slices.Contains(allowed, f.Name) {
@@ -206,13 +207,14 @@ func backupDeleteCommand() *cobra.Command {
 		})
 }
 
-// backupIDs lists the backups on the target of --target, or on all.
+// backupIDs lists the backups on the target that --target names, or on all
+// targets without that flag.
 func backupIDs(cmd *cobra.Command, args []string) ([]string, error) {
 	chosen, _ := cmd.Flags().GetString("target")
 	return cli.FromNode(func(ctx context.Context, c *client.Client, _ []string) (ids []string, err error) {
 		all, err := c.Backups().Targets(ctx)
 		for _, t := range slices.DeleteFunc(all, func(t v1.BackupTarget) bool { return chosen != "" && t.Name != chosen }) {
-			vms, _ := c.Backups().Catalog(ctx, t.Name) // the others may answer
+			vms, _ := c.Backups().Catalog(ctx, t.Name) // skip a target that does not answer
 			for _, vm := range vms {
 				backups, _ := c.Backups().List(ctx, t.Name, vm.Name)
 				for _, b := range backups {
@@ -231,7 +233,8 @@ func checkBackupID(id string) error {
 	return nil
 }
 
-// verifyOnTarget has a node read back some backups.
+// verifyOnTarget has a node read back the chosen backups. A failure does not
+// stop the remaining ones.
 func verifyOnTarget(cmd *cobra.Command, c *client.Client, target string, chosen []string) (failed error) {
 	for _, id := range chosen {
 		err := cli.FollowStarted(cmd, c)(c.Backups().Verify(cmd.Context(), target, id))
@@ -243,7 +246,8 @@ func verifyOnTarget(cmd *cobra.Command, c *client.Client, target string, chosen 
 	return failed
 }
 
-// backupKeepCommand works on a target of the nodes, or with two arguments on a folder or a URL.
+// backupKeepCommand returns backup keep. It works on one of the nodes' targets
+// or, with two arguments, on a folder or a URL.
 func backupKeepCommand() *cobra.Command {
 	var release bool
 	report := func(cmd *cobra.Command, id string, err error) error {

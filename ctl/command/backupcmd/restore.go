@@ -68,7 +68,7 @@ func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []str
 	case b.Settings != nil:
 		return WriteSettings(cmd.OutOrStdout(), b.Settings, o.into)
 	}
-	if len(o.disks) > 0 { // damage in the others is no obstacle
+	if len(o.disks) > 0 { // damage in other disks does not matter
 		if b.VM.Disks, err = b.Select(o.disks); err != nil {
 			return err
 		}
@@ -171,11 +171,11 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 			t.VLANs[n.Name] = n.GuestVLAN
 		}
 	}
-	shares, _ := c.Shares().Local(ctx) // an earlier version has none
+	shares, _ := c.Shares().Local(ctx) // an earlier version has no shares
 	for _, s := range shares {
 		t.Shares = append(t.Shares, s.Name)
 	}
-	firewall, _ := c.Firewall().Local(ctx) // an earlier version has none
+	firewall, _ := c.Firewall().Local(ctx) // an earlier version has no firewall
 	for _, g := range firewall.Groups {
 		t.Groups[g.Name] = g.Tags
 	}

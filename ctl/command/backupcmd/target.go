@@ -40,7 +40,7 @@ func backupTargetCommands() *cobra.Command {
 		}))
 }
 
-// targetOptions are the flags of backup target create.
+// targetOptions holds the flags of backup target create.
 type targetOptions struct {
 	v1.BackupTarget
 	keyFile, credentialsFile, caFile string

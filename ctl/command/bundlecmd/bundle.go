@@ -37,7 +37,8 @@ func New() *cobra.Command {
 		&cobra.Command{Use: "list FILE", Short: "list the VMs, networks, pools, SANs and files of a bundle", Args: cli.Exactly(1), RunE: untilInterrupt(bundleList)})
 }
 
-// untilInterrupt lets Ctrl-C end a command that may block on a pipe. It prints when the command has ended.
+// untilInterrupt lets Ctrl-C end a command that may block on a pipe. The
+// command's output is buffered until it ends.
 func untilInterrupt(run func(cmd *cobra.Command, file string, out io.Writer) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		text, err := cli.Interruptible(cmd.Context(), func() ([]byte, error) {

@@ -1,2 +1,2 @@
-// Package bundlecmd has ringoctl bundle and file.
+// Package bundlecmd implements ringoctl bundle and file.
 package bundlecmd

@@ -103,7 +103,8 @@ func AddDriversFlag(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// ReadDrivers returns the pack that the flag names, or nil.
+// ReadDrivers reads and verifies the driver pack that --drivers names. It
+// returns nil without that flag.
 func ReadDrivers(cmd *cobra.Command) ([]byte, error) {
 	name, err := cmd.Flags().GetString("drivers")
 	if name == "" {
@@ -119,8 +120,9 @@ func ReadDrivers(cmd *cobra.Command) ([]byte, error) {
 	return pack, nil
 }
 
-// AdviseOnImage completes the refusal of an image that does not fit a slot: nodes of the
-// earlier releases, whose slots are the small ones, give no advice.
+// AdviseOnImage adds advice to the error for an image that does not fit into a
+// boot slot. Nodes of earlier releases have small slots, and give no advice
+// themselves.
 func AdviseOnImage(err error) error {
 	if err == nil || !errcode.LacksImageAdvice(err.Error()) {
 		return err

@@ -1,2 +1,2 @@
-// Package clustercmd has ringoctl cluster and witness.
+// Package clustercmd implements ringoctl cluster and witness.
 package clustercmd

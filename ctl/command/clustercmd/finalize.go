@@ -46,7 +46,8 @@ func finalizeCommand() *cobra.Command {
 	return cli.AddYesFlag(finalize)
 }
 
-// confirmFinalize lists the effects and asks, unless there are none.
+// confirmFinalize lists the effects of finalizing, and asks for confirmation.
+// It asks nothing if the upgrade is already final.
 func confirmFinalize(cmd *cobra.Command, c *client.Client) error {
 	plan, err := c.Cluster().Finalize(cmd.Context(), v1.Finalize{DryRun: true})
 	if err != nil || plan.From == plan.To {

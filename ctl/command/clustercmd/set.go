@@ -12,12 +12,12 @@ import (
 	"ringo/ctl/command/settingscmd"
 )
 
-// setFlags are those of cluster set, beside the servers.
+// setFlags holds the flags of cluster set, other than the flags for servers.
 type setFlags struct {
 	failover    int
 	balance, ha string
 	length      string
-	duration    time.Duration // check parses it from length
+	duration    time.Duration // length, as parsed by check
 }
 
 func clusterSetCommand() *cobra.Command {

@@ -33,7 +33,8 @@ func showCluster(cmd *cobra.Command, c *client.Client, _ []string) error {
 	return WriteCluster(cmd.OutOrStdout(), &x)
 }
 
-// Nodes are the members of the cluster, or a node that is in none.
+// Nodes is the table of the cluster's members. For a standalone node it has one
+// row.
 var Nodes = cli.TableOf(func(c *client.Client) *client.Client { return c }, members,
 	[]any{"NODE", "STATE", "CPUS", "CPU", "FREE", "OF", "REMARK"}, func(m *v1.Member) []any {
 		state, load := "up", fmt.Sprintf("%.0f%%", m.Load.CPU)
@@ -117,7 +118,7 @@ func memberRemark(m *v1.Member) string {
 	return strings.Join(all, ", ")
 }
 
-// ThirdVote is the advice for a cluster of two nodes.
+// ThirdVote is the advice for a cluster that has only two votes.
 const ThirdVote = "Add a third node, a witness (ringoctl witness) or a quorum disk (ringoctl cluster quorum-disk)."
 
 // fragile names a single point of failure: a node whose loss costs the cluster its quorum.

@@ -21,7 +21,8 @@ import (
 // memberPort is where members of a cluster talk to each other.
 const memberPort = 7443
 
-// NewWitness runs a witness: a cluster member that only votes.
+// NewWitness returns ringoctl witness, which runs a cluster member that only
+// votes.
 func NewWitness() *cobra.Command {
 	var name, address, folder, site string
 	c := &cobra.Command{

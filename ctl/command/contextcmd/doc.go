@@ -1,2 +1,2 @@
-// Package contextcmd has ringoctl context.
+// Package contextcmd implements ringoctl context.
 package contextcmd

@@ -32,7 +32,8 @@ func addressSetCommands() *cobra.Command {
 	return cli.Complete(group, cli.Names{"ADDRESS": cli.Fixed()})
 }
 
-// setOf takes the addresses as arguments, or with commas between them.
+// setOf builds an address set from the arguments: its name, and then addresses
+// separated by spaces or commas.
 func setOf(args []string) v1.AddressSet {
 	return v1.AddressSet{Name: args[0], Addresses: append([]string{}, strings.Fields(strings.ReplaceAll(strings.Join(args[1:], " "), ",", " "))...)}
 }

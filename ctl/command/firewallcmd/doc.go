@@ -1,2 +1,2 @@
-// Package firewallcmd has ringoctl firewall.
+// Package firewallcmd implements ringoctl firewall.
 package firewallcmd

@@ -130,7 +130,8 @@ func setCommand() *cobra.Command {
 	return cmd
 }
 
-// change edits the group that the first argument names, unless somebody else does so meanwhile.
+// change applies edit to the group that the first argument names. It fails if
+// somebody else changes the group meanwhile.
 func change(cmd *cobra.Command, args []string, edit func(*v1.FirewallGroup) error) error {
 	return cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		all, err := c.Firewall().Local(cmd.Context())
@@ -159,7 +160,8 @@ var fieldsAsFlags = []struct {
 	{regexp.MustCompile(`(?m)^tags(\[\d+\])?:`), "--tag:"},
 }
 
-// byFlags makes an error name flags in the place of fields.
+// byFlags rewrites a node's validation error so that it names flags instead of
+// API fields.
 func byFlags(err error) error {
 	e, ok := errors.AsType[*v1.Error](err)
 	if !ok || e.Status != http.StatusUnprocessableEntity {

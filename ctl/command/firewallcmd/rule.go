@@ -14,7 +14,8 @@ import (
 	"ringo/ctl/cli"
 )
 
-// directionOf returns the one of --in and --out that is given, and the flag for the other end.
+// directionOf returns the direction that --in or --out selects, and the name of
+// the flag that gives the peer for that direction.
 func directionOf(cmd *cobra.Command) (direction, peer string, err error) {
 	f := cmd.Flags()
 	switch {

@@ -20,9 +20,9 @@ import (
 	"ringo/ctl/command/vmcmd"
 )
 
-// This file has the imports whose source the node reads.
+// This file implements the imports in which the node reads the source itself.
 
-// shareScheme begins the address of a VM on a share.
+// shareScheme is the prefix of a source that is on a share.
 const shareScheme = "share:"
 
 func isOnShare(text string) bool { return strings.HasPrefix(strings.ToLower(text), shareScheme) }
@@ -35,7 +35,7 @@ type directOptions struct {
 	memory, os, firmware string
 }
 
-// checkFlags refuses a flag that has no effect on the sources.
+// checkFlags refuses flags that would have no effect with these sources.
 func (m *importer) checkFlags(sources []string) error {
 	onServer, onShare := slices.ContainsFunc(sources, vsphere.IsAddress), slices.ContainsFunc(sources, isOnShare)
 	m.byNode.direct = onShare || onServer && (m.byNode.direct || m.byNode.warm)
@@ -99,7 +99,8 @@ func labelOf(n v1.NewImport) string {
 	return n.Share + "/" + n.Path
 }
 
-// importByNode has the node describe all VMs, and then import one after the other.
+// importByNode first has the node describe all VMs, and then has it import them
+// one at a time.
 func (m *importer) importByNode(all []v1.NewImport) error {
 	if err := m.checkOneVM(len(all)); err != nil {
 		return err
@@ -144,7 +145,8 @@ func (m *importer) importByNode(all []v1.NewImport) error {
 	})
 }
 
-// importOneByNode prints the plan, and follows the task. taken has the source of each name so far.
+// importOneByNode prints the plan for one VM, starts its import, and follows
+// the task. taken maps each VM name used so far to its source.
 func (m *importer) importOneByNode(n v1.NewImport, taken map[string]string) error {
 	ctx, label := m.cmd.Context(), labelOf(n)
 	p, err := m.c.Imports().Plan(ctx, n)
@@ -199,7 +201,7 @@ func (m *importer) follow(task v1.Task, label string) error {
 		return errors.Join(err, m.c.Tasks().Cancel(context.WithoutCancel(ctx), task.ID))
 	}
 	for line := range strings.Lines(task.Result) {
-		if task.State != v1.TaskFailed { // its error has them
+		if task.State != v1.TaskFailed { // a failed task has these lines in its error
 			fmt.Fprintln(m.cmd.OutOrStdout(), cli.OneLine(strings.TrimSuffix(line, "\n")))
 		}
 	}

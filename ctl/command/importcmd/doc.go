@@ -1,2 +1,2 @@
-// Package importcmd has ringoctl vm import.
+// Package importcmd implements ringoctl vm import.
 package importcmd

@@ -34,14 +34,14 @@ type importOptions struct {
 	propertyFile string
 	dryRun       bool
 
-	// The rest is not for appliances.
+	// The remaining options do not apply to appliances.
 	byNode      directOptions
 	newIdentity bool
 	skip        []string
 	server      vsphereOptions
 }
 
-// New makes VMs of those of another hypervisor.
+// New returns ringoctl vm import, which imports the VMs of another hypervisor.
 func New() *cobra.Command {
 	var o importOptions
 	c := &cobra.Command{

@@ -139,7 +139,8 @@ func LacksKey(err error, key string) bool {
 	return err != nil && errcode.LacksKey(err.Error(), "."+key)
 }
 
-// Check has the node judge the definition and the names, before anything is sent.
+// Check has the node validate the definition and the names, before any disk is
+// uploaded.
 func (p *CheckedPlan) Check(cmd *cobra.Command, c *client.Client, isOurs func(v1.Volume) bool) error {
 	ctx := cmd.Context()
 	vms, err := c.VMs().List(ctx)

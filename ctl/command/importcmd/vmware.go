@@ -53,7 +53,8 @@ func (m *importer) importAll(sources []vmsource.Source) error {
 	})
 }
 
-// each imports the VMs of some labels. One that fails does not stop the rest.
+// each calls importOne for each label. A VM that fails does not stop the
+// others.
 func (m *importer) each(labels []string, importOne func(i int) error) error {
 	var failed []error
 	for i, label := range labels {
@@ -78,7 +79,7 @@ func (m *importer) each(labels []string, importOne func(i int) error) error {
 	return fmt.Errorf("%d of %d VMs %s imported:\n%w", len(failed), len(labels), verb, errors.Join(failed...))
 }
 
-// checkOneVM refuses what is meant for a single VM.
+// checkOneVM refuses NAME and --skip-disk when there is more than one VM.
 func (m *importer) checkOneVM(count int) error {
 	if count > 1 && (m.choices.Name != "" || len(m.skip) > 0) {
 		return fmt.Errorf("%w: NAME and --skip-disk are for one VM, and the addresses name %d; each VM needs a whole address", cli.ErrUsage, count)
@@ -91,7 +92,8 @@ func (m *importer) load(s vmsource.Source) (*vmsource.VM, error) {
 	return vmsource.Load(m.cmd.Context(), s, prepareUpload, m.skip)
 }
 
-// prepareUpload checks a disk's files as far as that needs no transfer.
+// prepareUpload makes the checks on a disk's files that are possible before the
+// transfer.
 func prepareUpload(d vmimport.Drive, t diskimage.Tree) (disk vmimport.Disk, err error) {
 	open := func(name string) (diskimage.File, error) { return t.Open(path.Join(path.Dir(d.Path), name)) }
 	f, err := t.Open(d.Path)

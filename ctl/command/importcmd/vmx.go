@@ -12,7 +12,9 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// FindVMX returns the .vmx file, or the .vmtx file of a template, that a path names or that its folder has; "" if the path is another file.
+// FindVMX returns the .vmx file, or a template's .vmtx file, that name refers
+// to. name is that file or its folder. FindVMX returns "" if name is any other
+// file.
 func FindVMX(name string) (string, error) {
 	if info, err := os.Stat(name); err != nil || !info.IsDir() {
 		if err != nil || !vmsource.IsVMX(filepath.Base(name)) {

@@ -67,7 +67,7 @@ func (m *importer) fromVSphere(addresses []string) error {
 	return m.importAll(sources)
 }
 
-// login collects what a login at the server needs.
+// login collects the credentials and settings for logging in to the server.
 func (m *importer) login(server vsphere.Address) (_ *vsphere.Config, err error) {
 	config := vsphere.Config{Host: server.Host, User: server.User, Password: os.Getenv(PasswordVariable), Thumbprint: m.server.thumbprint, FindProxy: http.ProxyFromEnvironment}
 	if config.User == "" && cli.Asks(m.cmd) {

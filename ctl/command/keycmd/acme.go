@@ -11,7 +11,7 @@ import (
 	"ringo/ctl/cli"
 )
 
-// NewACME makes the group acme.
+// NewACME returns ringoctl certificate acme.
 func NewACME() *cobra.Command {
 	var challenge string
 	order := &cobra.Command{

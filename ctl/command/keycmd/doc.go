@@ -1,2 +1,2 @@
-// Package keycmd has ringoctl init, key, certificate and secret.
+// Package keycmd implements ringoctl init, key, certificate and secret.
 package keycmd

@@ -84,7 +84,8 @@ func openRotator(cmd *cobra.Command, x *rotation.Rotator) error {
 	return err
 }
 
-// runRotation runs a command that changes keys, and says where that has left the installation.
+// runRotation runs a command that changes keys, and then reports the state of
+// the installation's keys.
 func runRotation(cmd *cobra.Command, x rotation.Rotator, question string, args []string, f func(context.Context, *rotation.Rotator, []string) error) error {
 	if err := openRotator(cmd, &x); err != nil {
 		return err
@@ -172,7 +173,7 @@ func showKeys(cmd *cobra.Command, s keyState) error {
 	})
 }
 
-// NewInit makes the keys of an installation.
+// NewInit returns ringoctl init, which creates the keys of an installation.
 func NewInit() *cobra.Command {
 	user := "admin"
 	c := &cobra.Command{

@@ -55,7 +55,7 @@ func setCertificate(cmd *cobra.Command, c *client.Client, files []string) error 
 		if err != nil {
 			return err
 		}
-		if plain, err := certfile.Read(text); err == nil { // else it has the key, or the node says what is wrong
+		if plain, err := certfile.Read(text); err == nil { // otherwise the file has a private key, or the node reports its fault
 			text = []byte(plain)
 		}
 		pem.WriteString(string(bundle.ToUTF8(text)) + "\n")

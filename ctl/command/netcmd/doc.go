@@ -1,2 +1,2 @@
-// Package netcmd has ringoctl net and nic.
+// Package netcmd implements ringoctl net and nic.
 package netcmd

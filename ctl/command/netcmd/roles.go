@@ -15,8 +15,9 @@ import (
 
 const rolesTimeout = 3 * time.Second
 
-// warnOfRoles makes a command warn if its addresses leave a VLAN with the default roles, which open the page and
-// the API to its guests.
+// warnOfRoles makes a command warn when it gives the node an address in a VLAN
+// without setting roles. The default roles then open the page and the API to
+// the guests in that VLAN.
 func warnOfRoles(c *cobra.Command) *cobra.Command {
 	run := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -26,7 +27,7 @@ func warnOfRoles(c *cobra.Command) *cobra.Command {
 		return cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			limited, cancel := context.WithTimeout(cmd.Context(), rolesTimeout)
 			defer cancel()
-			all, _ := c.Node().Networks(limited) // the change is made, and the node may have left this address
+			all, _ := c.Node().Networks(limited) // the change has succeeded, but the node's address may have changed
 			if slices.ContainsFunc(all, func(n v1.Network) bool {
 				return n.Name == args[0] && n.On != "" && len(n.Roles) == len(bundle.Roles())
 			}) {

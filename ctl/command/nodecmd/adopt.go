@@ -134,8 +134,10 @@ func knownNodes(ctx context.Context, f *keys.Folder, c *workstation.Contexts) ([
 	return all, err
 }
 
-// nameFor chooses a node's name: the one asked for, that of its context, or the first free one. A second
-// machine with the name of a member would take its place when it joins.
+// nameFor chooses the name of a new node. It prefers the name that the user
+// asked for, then the name of the address's context, and then the first free
+// name. The name must be unique: a machine that joins under a member's name
+// takes that member's place.
 func nameFor(c *workstation.Contexts, known []rotation.Node, address, asked string) (string, error) {
 	if at := c.Nodes[asked]; at != "" && at != address {
 		return "", fmt.Errorf("--name: the node %s is at %s; choose another name, or forget that one with ringoctl context delete %[1]s", asked, at)

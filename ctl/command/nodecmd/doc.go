@@ -1,2 +1,3 @@
-// Package nodecmd has ringoctl node, pci, usb, driver, task, events and top.
+// Package nodecmd implements ringoctl node, pci, usb, driver, task, events and
+// top.
 package nodecmd

@@ -17,7 +17,8 @@ import (
 
 const (
 	clockLayout = "15:04:05.000"
-	// maxLogPages is more than a node stores.
+	// maxLogPages bounds the paging through a log. No node stores that many
+	// pages.
 	maxLogPages = 256
 )
 

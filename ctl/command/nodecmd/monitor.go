@@ -110,7 +110,8 @@ func NewTop() *cobra.Command {
 	return c
 }
 
-// LoadRows lists the VMs by CPU use, highest first. More columns follow if one of them is dynamic.
+// LoadRows lists the VMs by CPU use, highest first. It adds memory columns if
+// any VM is dynamic.
 func LoadRows(l *v1.Loads, row func(...any)) {
 	extended := func(more []string, iops, latency string, cells ...any) {
 		for i := 0; l.Node.Dynamic != nil && i < len(more); i++ {

@@ -144,7 +144,7 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 // numbers joins numbers by blanks.
 func numbers(all []int) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
-// reportCommand is "node report". Its -o takes a file .
+// reportCommand returns ringoctl node report. Its -o takes a file name.
 func reportCommand() *cobra.Command {
 	file, log := "", false
 	c := &cobra.Command{
@@ -173,7 +173,8 @@ func reportCommand() *cobra.Command {
 	return c
 }
 
-// noNodeName refuses arguments, and says how another node is named.
+// noNodeName refuses all arguments. For a single argument, which is probably a
+// node's name, it suggests --on.
 func noNodeName(cmd *cobra.Command, args []string) error {
 	if len(args) == 1 {
 		return fmt.Errorf("%w: for another node of the cluster, write %s --on %s", cli.ErrUsage, cmd.CommandPath(), args[0])

@@ -55,7 +55,8 @@ func discoverCommand() *cobra.Command {
 	return c
 }
 
-// chapSecret reads the file of a flag, or asks for a user's secret.
+// chapSecret reads a CHAP secret from file. If there is a user but no file, it
+// prompts for the secret.
 func chapSecret(cmd *cobra.Command, flag, file, user string) (string, error) {
 	if file == "" && user == "" {
 		return "", nil
@@ -93,7 +94,8 @@ func remarks(found v1.FoundTargets) (all []string) {
 	return all
 }
 
-// chooseTarget gives san create the only target of its first portal, if it has no --target.
+// chooseTarget fills in a missing --target for san create, if the first portal
+// offers exactly one target.
 func chooseTarget(cmd *cobra.Command, c *client.Client, _ []string) error {
 	flags := cmd.Flags()
 	values := func(name string) []string {

@@ -32,7 +32,7 @@ func NewDisk() *cobra.Command {
 	list := table.List("list", "list the machine's disks with their partitions, and the LUNs of its SANs")
 	show := list.RunE
 	list.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		sans, err := c.Node().SANs(cmd.Context()) // first, since the list does not wait for slow portals
+		sans, err := c.Node().SANs(cmd.Context()) // scan first, because the list does not wait for slow portals
 		if err := show(cmd, args); err != nil {
 			return err
 		}
@@ -96,8 +96,9 @@ func NewSAN() *cobra.Command {
 	return table.Group("san", "manage iSCSI, NVMe/TCP, Fibre Channel and SAS arrays; ringoctl disk list shows their LUNs", "list the SANs, with the state of their portals", add, set, remove, discoverCommand())
 }
 
-// warnOfScan reports the portals that fail and the SANs without a LUN, or only those of one name. Neither
-// is an error, since the array may be set up later.
+// warnOfScan warns of portals that fail and of SANs without a LUN. If name is
+// set, it considers only that SAN. These are not errors, because the array may
+// be set up later.
 func warnOfScan(cmd *cobra.Command, all []v1.SANStatus, err error, name string) {
 	if err != nil && !cli.LacksRoute(err) {
 		cli.Warn(cmd, []string{"the SANs were not checked: " + err.Error()})

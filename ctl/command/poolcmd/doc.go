@@ -1,2 +1,2 @@
-// Package poolcmd has ringoctl pool, disk and san.
+// Package poolcmd implements ringoctl pool, disk and san.
 package poolcmd

@@ -17,7 +17,7 @@ import (
 
 const methodHelp = "An unlock method is boot-disk, peers, passphrase, or the URL of a Tang server."
 
-// methodFlags are what unlock methods need beside their names.
+// methodFlags holds the flags that supply the parameters of unlock methods.
 type methodFlags struct {
 	thumbprints    []string
 	passphraseFile string
@@ -40,7 +40,7 @@ func (f *methodFlags) methods(cmd *cobra.Command, names []string) (all []v1.Unlo
 			}
 		case name == v1.UnlockPassphrase:
 			passphrase = i
-		case name != v1.UnlockBootDisk && name != v1.UnlockPeers: // it is not quoted, since it may be a passphrase
+		case name != v1.UnlockBootDisk && name != v1.UnlockPeers: // the error must not quote it, since it may be a passphrase
 			return nil, fmt.Errorf("%w: an unlock method is boot-disk, peers, passphrase, or the URL of a Tang server", cli.ErrUsage)
 		}
 		all = append(all, m)
@@ -69,7 +69,7 @@ func (f *methodFlags) readPassphrase(cmd *cobra.Command) (string, error) {
 	return text, err
 }
 
-// encryptionFlags are those of pool create.
+// encryptionFlags holds the flags of pool create that concern encryption.
 type encryptionFlags struct {
 	methodFlags
 	encrypt bool
@@ -85,7 +85,8 @@ func (f *encryptionFlags) addTo(cmd *cobra.Command) {
 	f.methodFlags.addTo(cmd)
 }
 
-// request returns nil for a plain pool.
+// request returns the encryption settings of the new pool, or nil without
+// --encrypt.
 func (f *encryptionFlags) request(cmd *cobra.Command, c *client.Client, disks int) (e *v1.NewEncryption, err error) {
 	switch {
 	case !f.encrypt && (f.keyFile+f.passphraseFile != "" || len(f.unlock)+len(f.thumbprints) > 0):
@@ -142,7 +143,7 @@ func confirmRecoveryKey(cmd *cobra.Command, key string) error {
 	return cli.ErrDeclined
 }
 
-// warnOfMethods says what the unlock methods of a new pool do not do.
+// warnOfMethods warns of the limits of a new pool's unlock methods.
 func warnOfMethods(cmd *cobra.Command, p *v1.PoolDetails) {
 	if p.Encrypted && len(p.Unlock) == 0 {
 		cli.Warn(cmd, []string{"only its recovery key unlocks it after a power failure; see ringoctl pool add-unlock"})
@@ -154,7 +155,8 @@ func warnOfMethods(cmd *cobra.Command, p *v1.PoolDetails) {
 	}
 }
 
-// addRecoveryKeyFlag lets a command read a recovery key before it runs.
+// addRecoveryKeyFlag adds --recovery-key-file to a command, and reads that file
+// into key before the command runs.
 func addRecoveryKeyFlag(cmd *cobra.Command, key *string) {
 	file, run := cmd.Flags().String("recovery-key-file", "", "for an encrypted pool: a file with its recovery key; - asks for it"), cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {

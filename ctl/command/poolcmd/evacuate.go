@@ -81,7 +81,8 @@ func rebuildCommand() *cobra.Command {
 	})
 }
 
-// moving completes a command after which copies move.
+// moving makes command run change, which starts to move copies. It adds --wait,
+// which waits for the moves to end.
 func moving(command *cobra.Command, change lunChange) *cobra.Command {
 	wait := command.Flags().Bool("wait", false, "show the progress until all copies have moved; Ctrl-C ends only the wait")
 	command.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -118,7 +119,8 @@ func showStates(cmd *cobra.Command, luns, removed []v1.PoolLUN) error {
 	})
 }
 
-// awaitMoves waits until some LUNs are empty, and returns those that are still in the pool.
+// awaitMoves waits until luns hold no more copies, and returns the ones that
+// are still in the pool.
 func awaitMoves(cmd *cobra.Command, c *client.Client, pool string, luns []v1.PoolLUN) ([]v1.PoolLUN, error) {
 	progress := cli.NewProgress(cmd.ErrOrStderr(), "copying")
 	defer progress.End()

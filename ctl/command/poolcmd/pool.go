@@ -155,8 +155,8 @@ func createPoolCommand() *cobra.Command {
 	return create
 }
 
-// createPlainPool makes a plain pool. With a device it defines the pool first, and takes one
-// that lies there already.
+// createPlainPool creates a plain pool. If device is set, it first adds the
+// pool to ringo.yaml, and adopts a pool that is already on the device.
 func createPlainPool(cmd *cobra.Command, c *client.Client, name, device, sector string, erase bool) error {
 	ctx := cmd.Context()
 	if device == "" {

@@ -1,2 +1,2 @@
-// Package replicacmd has ringoctl replica.
+// Package replicacmd implements ringoctl replica.
 package replicacmd

@@ -15,7 +15,7 @@ import (
 	"ringo/internal/limits"
 )
 
-// NewApply replaces the whole of a node's ringo.yaml.
+// NewApply returns ringoctl apply, which replaces a node's whole ringo.yaml.
 func NewApply() *cobra.Command {
 	var file string
 	var dryRun bool
@@ -65,8 +65,8 @@ func NewApply() *cobra.Command {
 	return apply
 }
 
-// TextChanges compares two ringo.yaml locally, for a node that cannot. Validation is left to the
-// node.
+// TextChanges compares two versions of ringo.yaml on this PC, for a node that
+// is too old to compare them. It does not validate them.
 func TextChanges(last, next string) []v1.SettingsChange {
 	all := []v1.SettingsChange{}
 	a, lastErr := settings.Read([]byte(last))

@@ -1,2 +1,3 @@
-// Package settingscmd has ringoctl apply and export, and edits the entries of ringo.yaml for other groups.
+// Package settingscmd implements ringoctl apply and export. It also edits the
+// entries of ringo.yaml for other groups of commands.
 package settingscmd

@@ -89,7 +89,8 @@ func DeleteEntry(use, about, list string) *cobra.Command {
 	})}
 }
 
-// storeEntry is StoreText for an entry that was there. In a cluster, it says so if the other nodes do not get the change.
+// storeEntry stores the edit of an existing entry. If the entry is one member's
+// own, it tells the user that the other members do not get the change.
 func storeEntry(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []settings.Flag, name string) error {
 	err := StoreText(cmd, c, s, flags, true)
 	if err == nil && s.member {
@@ -136,12 +137,13 @@ func definitionOf(cmd *cobra.Command, name string, flags []settings.Flag, cluste
 	return common.Definition(name, nodes)
 }
 
-// SettingsText is a node's ringo.yaml, or what its cluster defines for all nodes.
+// SettingsText is a node's ringo.yaml, or the settings that its cluster defines
+// for all nodes.
 type SettingsText struct {
 	*settings.Tree
 	version string
 	shared  bool
-	member  bool // it is a node's own text, chosen over that of its cluster
+	member  bool // the node is in a cluster, but this is its own text
 }
 
 func (s *SettingsText) Has(list, name string) bool {
@@ -189,7 +191,8 @@ func textWith(cmd *cobra.Command, c *client.Client, list, name string) (*Setting
 	return s, err
 }
 
-// StoreText applies an edited text. existing says that the edit is of an entry that was there.
+// StoreText applies an edited text. existing is true if the edit changes an
+// entry that already existed.
 func StoreText(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []settings.Flag, existing bool) error {
 	ctx := cmd.Context()
 	text, err := s.Text()

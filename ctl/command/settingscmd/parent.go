@@ -15,11 +15,13 @@ import (
 	"ringo/ctl/cli"
 )
 
-// onChosenNode is cli.OnNode for a command whose own --on, the parent of a network, may hide the global --on NODE.
+// onChosenNode wraps cli.OnNode for a command that has its own --on, which
+// names a network's parent. That flag hides the global --on NODE, so its value
+// may be either a network or a node.
 func onChosenNode(f cli.NodeFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if given, _ := cmd.Flags().GetStringSlice("on"); len(given) > 0 {
-			for _, step := range []cli.NodeFunc{takeNode, checkParent} { // the second one is forwarded
+			for _, step := range []cli.NodeFunc{takeNode, checkParent} { // checkParent asks the node that takeNode has chosen
 				if err := cli.OnNode(step)(cmd, nil); err != nil {
 					return err
 				}
@@ -29,7 +31,8 @@ func onChosenNode(f cli.NodeFunc) func(*cobra.Command, []string) error {
 	}
 }
 
-// takeNode moves the name of a node from the command's --on to the global one. Given twice, it is also the network's.
+// takeNode moves a value that names a node from the command's --on to the
+// global --on. If the name is given twice, it also names the parent network.
 func takeNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 	config, err := cli.ClientConfig(cmd)
 	if err != nil {
@@ -57,7 +60,8 @@ func takeNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 	return values.Replace(networks)
 }
 
-// checkParent refuses a value of --on that names no network either, since it may be a mistyped node.
+// checkParent refuses a value of --on that names neither a node nor a network.
+// It may be a mistyped node name.
 func checkParent(cmd *cobra.Command, c *client.Client, _ []string) error {
 	names, _ := cmd.Flags().GetStringSlice("on")
 	if len(names) == 0 {
@@ -72,11 +76,12 @@ func checkParent(cmd *cobra.Command, c *client.Client, _ []string) error {
 	return err
 }
 
-// dropUplinks makes a network that is put on another one lose its own uplinks and bond.
+// dropUplinks removes a network's own uplinks and bond settings when --on puts
+// it on another network.
 func dropUplinks(cmd *cobra.Command) {
 	if parent, _ := cmd.Flags().GetStringSlice("on"); len(parent) > 0 {
 		for _, name := range []string{"uplink", "bond", "lacp-rate", "bond-hash"} {
-			cmd.Flags().Lookup(name).Changed = true // without a value, that removes its key
+			cmd.Flags().Lookup(name).Changed = true // a changed flag without a value removes its key
 		}
 	}
 }

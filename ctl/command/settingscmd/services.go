@@ -13,7 +13,8 @@ import (
 	"ringo/ctl/cli"
 )
 
-// serviceFlags give the keys below node that name the servers which it uses.
+// serviceFlags set the keys below node that name the time, syslog and UPS
+// servers.
 var serviceFlags = []settings.Flag{
 	{Name: "ntp", Key: "node.ntp", Help: "time servers, the preferred one first", List: true},
 	{Name: "syslog", Key: "node.syslog", Help: "the server that gets the log: HOST, HOST:PORT or tcp://HOST"},
@@ -22,13 +23,13 @@ var serviceFlags = []settings.Flag{
 	{Name: "ups-scope", Key: "node.ups.scope", Help: "what shuts down: cluster or node"},
 }
 
-// nodeKey is a key below node with its new value; nil removes it.
+// nodeKey is a key below node with its new value. A nil value removes the key.
 type nodeKey struct {
 	path  []string
 	value any
 }
 
-// SetServices makes node set.
+// SetServices returns ringoctl node set.
 func SetServices() *cobra.Command {
 	all := false
 	c := &cobra.Command{
@@ -62,12 +63,14 @@ func AddServiceFlags(c *cobra.Command) {
 	}
 }
 
-// HasServiceFlags reports whether the user has given one of them.
+// HasServiceFlags reports whether the user has given any of the flags that
+// AddServiceFlags adds.
 func HasServiceFlags(cmd *cobra.Command) bool {
 	return slices.ContainsFunc(serviceFlags, func(f settings.Flag) bool { return cmd.Flags().Changed(f.Name) })
 }
 
-// SetSharedServices writes them into the cluster's settings.
+// SetSharedServices writes the values of the service flags into the cluster's
+// settings.
 func SetSharedServices(cmd *cobra.Command, c *client.Client) error {
 	keys, err := serviceKeys(cmd)
 	if err != nil {
@@ -130,7 +133,8 @@ func storeNodeKeys(cmd *cobra.Command, c *client.Client, s *SettingsText, keys [
 	return StoreText(cmd, c, s, slices.Concat(serviceFlags, parts), false)
 }
 
-// setOnAll goes on after a failure, and names the nodes that are unchanged.
+// setOnAll sets keys on each member. It continues after a failure, and its
+// error names the nodes that are unchanged.
 func setOnAll(cmd *cobra.Command, c *client.Client, keys []nodeKey) error {
 	cluster, err := c.Cluster().Get(cmd.Context())
 	if err != nil {

@@ -49,7 +49,8 @@ func awaitNetworks(cmd *cobra.Command, c *client.Client, changes []v1.NodeChange
 	return followTrials(cmd, c, nodes)
 }
 
-// followTrials waits for the trials on some members; without any, for that of the node's own ringo.yaml.
+// followTrials waits for the trials of a network change on the given members.
+// If nodes is empty, it waits for the trial of the node's own ringo.yaml.
 func followTrials(cmd *cobra.Command, c *client.Client, nodes []string) error {
 	config, err := cli.ClientConfig(cmd)
 	if err != nil {
@@ -58,14 +59,16 @@ func followTrials(cmd *cobra.Command, c *client.Client, nodes []string) error {
 	return (&TrialWatch{Config: config, Out: cmd.ErrOrStderr()}).Run(cmd.Context(), c, nodes)
 }
 
-// TrialWatch follows a change of networks. Its requests show the nodes that they can still be reached.
+// TrialWatch follows the trial of a network change. Its requests prove to the
+// nodes that they are still reachable.
 type TrialWatch struct {
 	Config    client.Config
 	Out       io.Writer
 	addresses []string // at which the node of config may be next
 }
 
-// Run begins with the client that has made the change. nodes are the members that it concerns.
+// Run follows the trial until it ends. c is the client that made the change,
+// and nodes are the members that the change affects.
 func (w *TrialWatch) Run(ctx context.Context, c *client.Client, nodes []string) error {
 	first, cancel := context.WithTimeout(ctx, trialTimeout)
 	x, err := c.Settings().NetworkChange(first)

@@ -1,2 +1,2 @@
-// Package sharecmd has the commands of ringoctl share.
+// Package sharecmd implements ringoctl share.
 package sharecmd

@@ -26,7 +26,7 @@ var shares = cli.TableOf((*client.Client).Shares, client.Shares.List, []any{"NAM
 		return []any{s.Name, s.URL, s.State, size, free, s.Site, cli.YesNo(s.Library == nil || *s.Library), cli.Commas(s.UsedBy), strings.Join(problems, "; ")}
 	})
 
-// New returns the group.
+// New returns ringoctl share.
 func New() *cobra.Command {
 	return shares.Group("share", "manage the NFS exports and SMB shares of a NAS, and list their files", "list the shares, with their state on all nodes",
 		append(putCommands(), discoverCommand(), filesCommand(), libraryCommand(),
@@ -83,7 +83,7 @@ func (o *options) run(cmd *cobra.Command, c *client.Client, args []string) error
 
 func readPassword(cmd *cobra.Command, file, user string) (string, error) {
 	password, err := cli.ReadSecret(cmd, file, "password of "+cli.OneLine(user))
-	if e, named := errors.AsType[*fs.PathError](err); named { // the name may be the password itself
+	if e, named := errors.AsType[*fs.PathError](err); named { // the user may have given the password as the file name
 		err = e.Err
 	}
 	if err != nil {

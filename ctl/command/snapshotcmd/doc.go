@@ -1,2 +1,2 @@
-// Package snapshotcmd has ringoctl snapshot.
+// Package snapshotcmd implements ringoctl snapshot.
 package snapshotcmd

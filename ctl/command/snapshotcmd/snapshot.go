@@ -13,7 +13,7 @@ import (
 	"ringo/ctl/cli"
 )
 
-// New are the commands about snapshots.
+// New returns ringoctl snapshot.
 func New() *cobra.Command {
 	table := &cli.Table[v1.Snapshot]{
 		Head: []any{"NAME", "MADE", "VM WAS", "TAKES", "NOTES", "EXPIRES"},
@@ -95,13 +95,14 @@ func New() *cobra.Command {
 	return cli.Complete(cli.Group("snapshot", "take snapshots of VMs, and revert to them", list, show, create, revert, remove, adopt), cli.Names{"NAME": table.Names, "create NAME": cli.Fixed()})
 }
 
-// awaitNoting follows a task, and prints its result as remarks on a VM.
+// awaitNoting is like cli.Await, but also prints each line of the task's result
+// as a note about vm.
 func awaitNoting(cmd *cobra.Command, c *client.Client, vm string) func(v1.Task, error) error {
 	return func(task v1.Task, err error) error {
 		if err := cli.Await(cmd, c)(task, err); err != nil {
 			return err
 		}
-		task, _ = c.Tasks().Get(cmd.Context(), task.ID) // it is done in any case
+		task, _ = c.Tasks().Get(cmd.Context(), task.ID) // the task has succeeded, even if this request fails
 		for line := range strings.Lines(task.Result) {
 			cli.Note(cmd, vm)("%s", strings.TrimSpace(line))
 		}
@@ -116,7 +117,7 @@ func expiry(s *v1.Snapshot) any {
 	return cli.LocalTime(s.Expires)
 }
 
-// listAll lists the snapshots of the cluster, or with --on those of one node.
+// listAll lists the snapshots of the whole cluster, or of one node with --on.
 func listAll(cmd *cobra.Command, c *client.Client, _ []string) error {
 	all, err := c.Snapshots().ListAll(cmd.Context(), cli.From(cmd).Via == "")
 	if err != nil {
@@ -130,7 +131,7 @@ func listAll(cmd *cobra.Command, c *client.Client, _ []string) error {
 	})
 }
 
-// age has only the largest unit.
+// age formats a duration in a single unit: days, hours or minutes.
 func age(d time.Duration) string {
 	switch {
 	case d >= 48*time.Hour:

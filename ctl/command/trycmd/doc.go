@@ -1,2 +1,2 @@
-// Package trycmd has ringoctl try.
+// Package trycmd implements ringoctl try.
 package trycmd

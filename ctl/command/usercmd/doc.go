@@ -1,2 +1,3 @@
-// Package usercmd has ringoctl user, token, directory, login, logout and audit.
+// Package usercmd implements ringoctl user, token, directory, login, logout and
+// audit.
 package usercmd

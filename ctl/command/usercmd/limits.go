@@ -13,7 +13,7 @@ import (
 	"ringo/ctl/cli"
 )
 
-// quotaFlags are those of user create and user set.
+// quotaFlags holds the flags of user create and user set that set a quota.
 type quotaFlags struct {
 	v1.Resources
 	networks []string
@@ -27,7 +27,8 @@ func (q *quotaFlags) addTo(c *cobra.Command) {
 	f.StringSliceVar(&q.networks, "network", nil, "a network for new VMs; may be repeated")
 }
 
-// over changes the parts of a quota that the user has given; nil if there is none.
+// over returns x with the values of the given flags filled in. It returns nil
+// if the user gave no quota flag.
 func (q *quotaFlags) over(cmd *cobra.Command, x v1.Quota) *v1.Quota {
 	given := false
 	for name, set := range map[string]func(){
@@ -54,7 +55,8 @@ func quotaOf(ctx context.Context, a accounts, name string) (v1.Quota, error) {
 	return v1.Quota{}, err
 }
 
-// parseExpiry reads a day, which is the last one by this PC's clock, or never.
+// parseExpiry parses "never", or the last day on which the user may log in. The
+// day is in this PC's time zone.
 func parseExpiry(text string) (*time.Time, error) {
 	if text == "never" {
 		return new(time.Time), nil

@@ -24,13 +24,14 @@ import (
 )
 
 const (
-	// ReachTime is how long a node may take to say what it knows of the users, and spreadTime how long
-	// to take a change and pass it on.
+	// ReachTime is how long a node may take to report its users. spreadTime is
+	// how long it may take to accept a change and pass it on.
 	ReachTime  = 5 * time.Second
 	spreadTime = 20 * time.Second
 )
 
-// UserSync keeps the users of the key folder and those of the nodes that this PC knows the same.
+// UserSync synchronises the users in the key folder with the users on the nodes
+// that this PC knows.
 type UserSync struct {
 	folder   *keys.Folder
 	nodes    map[string]*client.Client // that have answered so far
@@ -56,7 +57,8 @@ func (s *UserSync) Close() {
 	}
 }
 
-// Pull merges into the folder what was changed on the nodes. Those that fail are not asked again.
+// Pull merges the changes made on the nodes into the folder. A node that fails
+// is not asked again.
 func (s *UserSync) Pull(ctx context.Context) error {
 	names := slices.Sorted(maps.Keys(s.nodes))
 	answers, errs := make([]keys.Exchange, len(names)), make([]error, len(names))
@@ -100,8 +102,8 @@ func (s *UserSync) lose(name string, err error) {
 	s.warnings = append(s.warnings, fmt.Sprintf("node %s does not answer; it learns of changes from its cluster, by ringoctl user sync, or by a new bundle: %v", name, err))
 }
 
-// exportFolder makes a folder for the --config of another PC: write puts the keys there, and the nodes are
-// those that this PC knows.
+// exportFolder creates a folder that another PC can use as its --config. write
+// puts the keys there, and exportFolder adds this PC's contexts.
 func exportFolder(cmd *cobra.Command, dir string, write func(*keys.Folder) error) error {
 	_, err := synced(cmd, func(f *keys.Folder) error {
 		own, _ := os.Stat(f.Path)
@@ -132,8 +134,9 @@ func exportFolder(cmd *cobra.Command, dir string, write func(*keys.Folder) error
 	return err
 }
 
-// SavedUsers returns the users and tokens for a backup; nil for a node that has only those of its bundle.
-// The secrets come from the key folder, after an exchange with the nodes.
+// SavedUsers returns the users and tokens for a backup. It returns nil for an
+// old node that knows only the users in its bundle. The secrets come from the
+// key folder, after it has been synchronised with the nodes.
 func SavedUsers(cmd *cobra.Command, c *client.Client, secrets bool) (json.RawMessage, error) {
 	saved, err := c.Access().Saved(cmd.Context())
 	if cli.LacksRoute(err) && !secrets {

@@ -15,7 +15,8 @@ import (
 	"ringo/ctl/cli"
 )
 
-// NewToken: "token" alone is "token create" without a name.
+// NewToken returns ringoctl token. Without a subcommand it creates an unnamed
+// token.
 func NewToken() *cobra.Command {
 	table := cli.TableOf((*client.Client).Access, client.Access.Tokens,
 		[]any{"ID", "NAME", "USER", "ROLE", "CREATED", "EXPIRES"}, func(t *v1.ListedToken) []any {

@@ -141,7 +141,8 @@ func New() *cobra.Command {
 	return cli.Complete(all, cli.Names{"USER": userNames, "create USER": cli.Fixed()})
 }
 
-// userNames are those of the key folder, or else of the node.
+// userNames lists the users in the key folder. Without a key folder it lists
+// the node's users.
 func userNames(cmd *cobra.Command, args []string) (names []string, err error) {
 	f, err := cli.OpenKeys(cmd)
 	if err != nil {

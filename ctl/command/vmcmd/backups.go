@@ -10,7 +10,7 @@ import (
 	"ringo/ctl/cli"
 )
 
-// backupCommands are the part of ringoctl backup that the owner of a VM may use.
+// backupCommands returns the backup commands that the owner of a VM may use.
 func backupCommands() []*cobra.Command {
 	list := &cobra.Command{
 		Use: "backups NAME", Short: "list a VM's backups on all targets, the newest first", Args: cli.Exactly(1),

@@ -29,7 +29,7 @@ func cloneCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			to, found := to, true // by this node, afterwards
+			to, found := to, true // found: this node can find the clone afterwards
 			to.Name, to.Networks = args[1], v1.NamesOf(networks...)
 			if to.To != "" {
 				to.To, found = destinationOf(cmd, c, to.To)
@@ -72,9 +72,10 @@ func cutSnapshot(arg string) (vm, snapshot string, err error) {
 	return vm, snapshot, nil
 }
 
-// noteClone prints the result of the task that has made a clone, but for what NoteAutostart says.
+// noteClone prints the result of the task that made a clone. It leaves out the
+// line about autostart, which NoteAutostart prints.
 func noteClone(cmd *cobra.Command, c *client.Client, task v1.Task, name string) {
-	task, _ = c.Tasks().Get(cmd.Context(), task.ID) // the clone is made in any case
+	task, _ = c.Tasks().Get(cmd.Context(), task.ID) // the clone exists, even if this request fails
 	for line := range strings.Lines(task.Result) {
 		if !strings.Contains(line, "autostart") {
 			cli.Note(cmd, name)("%s", strings.TrimSpace(line))
@@ -101,8 +102,8 @@ func templateCommand() *cobra.Command {
 	return c
 }
 
-// NoteAutostart says whether a copy of a VM starts with the node. The copy is made in any case, so a
-// failure to ask is none of the command.
+// NoteAutostart tells the user whether a copy of a VM starts with the node. It
+// ignores a failed request, because the copy has been made.
 func NoteAutostart(cmd *cobra.Command, c *client.Client, name string) {
 	switch v, err := c.VMs().Get(cmd.Context(), name); {
 	case err != nil || v.Protected:

@@ -49,7 +49,7 @@ With --listen, clients of a TCP port of this PC are connected to the program, un
 	return c
 }
 
-// Stream is a connection to a program.
+// Stream is a connection to a program in a guest.
 type Stream interface {
 	io.ReadWriteCloser
 	CloseWrite() error
@@ -66,7 +66,8 @@ func join(s Stream, in io.Reader, out io.Writer) error {
 	return err
 }
 
-// Forward connects each client of a TCP port.
+// Forward listens at a TCP address, and connects each client to a new Stream
+// from dial. A port without a host is opened on 127.0.0.1.
 func Forward(cmd *cobra.Command, address string, dial func(context.Context) (Stream, error)) error {
 	if !strings.Contains(address, ":") {
 		address = net.JoinHostPort("127.0.0.1", address)

@@ -35,7 +35,7 @@ func copyCommand() *cobra.Command {
 	}
 }
 
-// cutGuestPath splits NAME:PATH. A file of this PC has no VM.
+// cutGuestPath splits NAME:PATH. For a file on this PC, vm is empty.
 func cutGuestPath(arg string) (vm, path string) {
 	if vm, path, ok := strings.Cut(arg, ":"); ok && bundle.IsName(vm) && filepath.VolumeName(arg) == "" {
 		return vm, path
@@ -66,7 +66,8 @@ func copyToGuest(cmd *cobra.Command, c *client.Client, file, vm, path string) er
 	return cli.Say(cmd, "%s:%s: written", vm, path)
 }
 
-// copyFromGuest replaces the file only by a whole copy.
+// copyFromGuest copies a file from a guest. It replaces the local file only
+// once the copy is complete.
 func copyFromGuest(cmd *cobra.Command, c *client.Client, vm, path, file string) error {
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		file = filepath.Join(file, path[strings.LastIndexAny(path, `/\`)+1:])

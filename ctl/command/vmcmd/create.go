@@ -136,7 +136,8 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	return err
 }
 
-// check has the node check the request, and adapts that to a node of an earlier release.
+// check has the node check the request. It adapts the request if the node runs
+// an earlier release.
 func (o *createOptions) check(ctx context.Context, c *client.Client) (plan v1.ProvisionPlan, err error) {
 	if o.From != "" {
 		plan, err = c.VMs().CheckProvisionFrom(ctx, o.From, o.Provision)
@@ -305,8 +306,9 @@ func (o *createOptions) flagOf(p v1.Problem) string {
 	return p.Field
 }
 
-// UndoUploads ends the uploads to these volumes, and deletes those that no VM names: the definition
-// may have arrived although its answer did not.
+// UndoUploads cancels the uploads to volumes, and deletes the volumes that no
+// VM uses. A VM may use one after all: the node may have stored the definition
+// although its answer was lost.
 func UndoUploads(ctx context.Context, c *client.Client, volumes []string) error {
 	if len(volumes) == 0 {
 		return nil

@@ -55,7 +55,7 @@ func defineByFile(cmd *cobra.Command, c *client.Client, file string, dryRun bool
 	return cli.Say(cmd, "%s", done)
 }
 
-// AddVM is the change that adds a definition.
+// AddVM returns a change of ringo.yaml that adds a VM's definition.
 func AddVM(name string, text []byte) func(*settings.Tree) error {
 	return func(t *settings.Tree) error {
 		if old, err := t.Get("vms", name); err != nil || old != nil {
@@ -77,7 +77,8 @@ func ChangeSettings(cmd *cobra.Command, c *client.Client, change func(*settings.
 	return err
 }
 
-// ChangedSettings returns the node's ringo.yaml with a change, and the version that it was made of.
+// ChangedSettings returns the node's ringo.yaml with change applied, and the
+// version on which the change is based.
 func ChangedSettings(ctx context.Context, c *client.Client, change func(*settings.Tree) error) (version, text string, err error) {
 	now, err := c.Settings().Get(ctx)
 	if err != nil {

@@ -1,2 +1,2 @@
-// Package vmcmd has ringoctl vm and inventory.
+// Package vmcmd implements ringoctl vm and inventory.
 package vmcmd

@@ -218,7 +218,8 @@ func settingsNotInOVA(x *v1.Export) string {
 	return strings.Join(keys, ", ")
 }
 
-// ParseSkipped takes the values of --skip-disk for some VMs. The name may be left out if there is one.
+// ParseSkipped parses the values of --skip-disk, VM:DISK, into export options
+// for each VM. The VM's name may be left out if there is only one VM.
 func ParseSkipped(flags, vms []string) (map[string]v1.NewExport, error) {
 	all := map[string]v1.NewExport{}
 	for _, f := range flags {

@@ -10,7 +10,8 @@ import (
 	"ringo/ctl/cli"
 )
 
-// faultToleranceFlags are those of vm protect that change the VM's definition.
+// faultToleranceFlags holds the flags of vm protect that change the VM's
+// definition.
 type faultToleranceFlags struct {
 	on   bool
 	site string
@@ -25,7 +26,8 @@ func (f *faultToleranceFlags) given(cmd *cobra.Command) bool {
 	return cmd.Flags().Changed("fault-tolerant") || cmd.Flags().Changed("secondary-site")
 }
 
-// apply changes what the user has given of an HA VM.
+// apply writes the given flags into an HA VM's definition. A flag that is not
+// given keeps its current value.
 func (f *faultToleranceFlags) apply(cmd *cobra.Command, c *client.Client, v *v1.VM) error {
 	on, site := f.on, f.site
 	if !cmd.Flags().Changed("fault-tolerant") {

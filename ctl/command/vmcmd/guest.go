@@ -63,7 +63,8 @@ func execCommand() *cobra.Command {
 	return c
 }
 
-// awaitExit polls a process. It outlasts an agent that is busy, as it is during a snapshot.
+// awaitExit polls a process in a guest until it exits. It keeps polling while
+// the agent is busy, as it is during a snapshot.
 func awaitExit(ctx context.Context, c *client.Client, name string, pid int64, timeout time.Duration) (v1.GuestProcess, error) {
 	for end, pause := time.Now().Add(timeout), 20*time.Millisecond; wait.Sleep(ctx, pause); pause = min(2*pause, time.Second) {
 		p, err := c.VMs().GuestProcess(ctx, name, pid)
@@ -79,7 +80,8 @@ func awaitExit(ctx context.Context, c *client.Client, name string, pid int64, ti
 	return v1.GuestProcess{}, ctx.Err()
 }
 
-// printExit prints the output of a process, and returns an error unless it is whole and the exit code is 0.
+// printExit prints the output of a process. It returns an error if the output
+// is truncated, or if the exit code is not 0.
 func printExit(cmd *cobra.Command, p *v1.GuestProcess) error {
 	_, out := guestOutput(cmd.OutOrStdout()).Write(p.Stdout)
 	_, errOut := guestOutput(cmd.ErrOrStderr()).Write(p.Stderr)

@@ -48,12 +48,12 @@ func moveCommand() *cobra.Command {
 			m.Limit = n
 		}
 		m.To, _ = destinationOf(cmd, c, m.To)
-		before, _ := c.VMs().Get(cmd.Context(), args[0]) // the migration reports an error
+		before, _ := c.VMs().Get(cmd.Context(), args[0]) // if this fails, the migration reports the error
 		task, err := c.VMs().Migrate(cmd.Context(), args[0], client.Any, m)
 		if err = cli.Await(cmd, c)(task, err); err != nil {
 			return err
 		}
-		if task, _ = c.Tasks().Get(cmd.Context(), task.ID); task.Result != "" { // the migration is done anyway
+		if task, _ = c.Tasks().Get(cmd.Context(), task.ID); task.Result != "" { // the migration has succeeded, even if this request fails
 			cli.Warn(cmd, strings.Split(task.Result, "\n"))
 		}
 		switch {
@@ -69,7 +69,8 @@ func moveCommand() *cobra.Command {
 	return move
 }
 
-// destinationOf returns the name of a member as it is, and for any other node its address.
+// destinationOf returns how a migration request names the node to: by its name
+// if it is a member of the cluster, and otherwise by its address.
 func destinationOf(cmd *cobra.Command, c *client.Client, to string) (_ string, member bool) {
 	cluster, _ := c.Cluster().Get(cmd.Context()) // the node may be in none
 	if slices.ContainsFunc(cluster.Members, func(x v1.Member) bool { return strings.EqualFold(x.Name, to) }) {

@@ -16,7 +16,8 @@ import (
 	"ringo/ctl/cli"
 )
 
-// powerFunc does something to one VM. It returns the VM afterwards, and the outcome for people.
+// powerFunc applies a power operation to one VM. It returns the VM's new state,
+// and a message for the user.
 type powerFunc func(cmd *cobra.Command, c *client.Client, name string) (v1.VM, string, error)
 
 // tasksAtOnce is how many VMs a command waits for at a time, well below a node's limit of tasks.
@@ -38,15 +39,18 @@ func powerCommands() []*cobra.Command {
 
 const notShutDown = "The guest of $1 is not shut down, and loses what it has not written."
 
-// askFirst is cli.Irreversible with all names as $1.
+// askFirst makes a command ask for confirmation like cli.Irreversible. In
+// warning, $1 stands for the list of all VM names.
 func askFirst(warning string, c *cobra.Command, flags ...string) *cobra.Command {
 	ask := cli.Irreversible(warning, c, flags...).PreRunE
 	c.PreRunE = func(cmd *cobra.Command, names []string) error { return ask(cmd, []string{strings.Join(names, ", ")}) }
 	return c
 }
 
-// forEachVM makes a command that takes several VMs, begins with them in their order, and goes on after a failure.
-// For programs it prints one VM as an object, and several as a list.
+// forEachVM returns a command that applies do to several VMs, up to atOnce at a
+// time. It starts them in the order of the arguments, and continues after a
+// failure. In JSON or YAML it prints one VM as an object, and several as a
+// list.
 func forEachVM(word, about string, atOnce int, do powerFunc) *cobra.Command {
 	return &cobra.Command{
 		Use: word + " NAME...", Short: about, Args: cli.Between(1, math.MaxInt),
@@ -93,7 +97,8 @@ func act(action, done string) powerFunc {
 	}
 }
 
-// awaitTask returns a function that follows the task of a VM. The task's result is added to done.
+// awaitTask returns a function that follows a VM's task. The message that it
+// returns is done, followed by the task's result.
 func awaitTask(cmd *cobra.Command, c *client.Client, name, done string) func(v1.Task, error) (v1.VM, string, error) {
 	return func(t v1.Task, err error) (v1.VM, string, error) {
 		if err == nil {

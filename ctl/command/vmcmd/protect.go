@@ -73,7 +73,7 @@ func (p *protectFlags) apply(cmd *cobra.Command, c *client.Client, name string) 
 	return cli.Say(cmd, "%s: belongs to the cluster, and fails over when its node is lost", name)
 }
 
-// ProtectWords returns the flags that give a VM a protection.
+// ProtectWords returns the flags of vm protect that reproduce p.
 func ProtectWords(p v1.Protect) []string {
 	words := []string{"--priority", strconv.Itoa(p.Priority)}
 	for _, f := range [][2]string{{"--anti-affinity", p.Apart}, {"--site", p.Site}, {"--together", p.Together}, {"--nodes", strings.Join(p.Nodes.List(), ",")}} {

@@ -9,7 +9,8 @@ import (
 	"ringo/api/v1"
 )
 
-// usbWarnings names the USB devices that a VM has to wait for. A mistyped ID is one of them.
+// usbWarnings warns of each USB device for which a VM has to wait. This also
+// reveals a mistyped ID.
 func usbWarnings(ctx context.Context, c *client.Client, name string) (warnings []string) {
 	v, err := c.VMs().Get(ctx, name)
 	var devices []v1.USBDevice
@@ -31,7 +32,8 @@ func usbWarnings(ctx context.Context, c *client.Client, name string) (warnings [
 	return warnings
 }
 
-// usbUnavailable is empty if the VM has a matching device, or one is free.
+// usbUnavailable returns why vm cannot have the wanted device now. It returns
+// "" if a matching device is free, or is already the VM's.
 func usbUnavailable(devices []v1.USBDevice, wanted bundle.AssignedUSB, vm string) string {
 	why := "is not plugged in; " + vm + " gets it when it is"
 	for _, d := range devices {

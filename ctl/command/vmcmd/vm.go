@@ -13,7 +13,7 @@ import (
 	"ringo/frontend/facts"
 )
 
-// New makes the group, with more commands from other packages.
+// New returns ringoctl vm. more are subcommands that other packages implement.
 func New(more ...*cobra.Command) *cobra.Command {
 	all := cli.Group("vm", "define, start, stop and migrate VMs, and use their consoles",
 		listVMsCommand(), createCommand(), exportVMCommand(), setCommand(), renameCommand(), cloneCommand(), templateCommand(), deleteCommand(),
@@ -103,14 +103,15 @@ func listVMsCommand() *cobra.Command {
 // maxPending bounds the count that another node reports.
 const maxPending = 999
 
-// listVMs returns the VMs of the cluster, or with --on those of one node.
+// listVMs returns the VMs of the whole cluster, or of one node with --on.
 func listVMs(cmd *cobra.Command, c *client.Client) ([]v1.VM, error) {
 	ctx := cmd.Context()
 	all, err := c.VMs().ListCluster(ctx)
 	if err != nil || slices.ContainsFunc(all, func(v v1.VM) bool { return v.Node != "" }) {
 		return all, err
 	}
-	// The list may be that of one node. One of release 0.3 or earlier has a summary of the others.
+	// The list may cover only one node. A node of release 0.3 or earlier has a
+	// summary of the other members' VMs.
 	n, err := c.Node().Get(ctx)
 	if err != nil {
 		return nil, err

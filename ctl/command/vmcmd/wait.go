@@ -17,7 +17,7 @@ import (
 	"ringo/internal/wait"
 )
 
-// waitInterval is how often "vm wait" asks.
+// waitInterval is how often vm wait polls the VM.
 const waitInterval = 500 * time.Millisecond
 
 // conditions are the values of --for. Each returns what to print, or "" if the VM does not meet it.
@@ -57,7 +57,8 @@ func waitCommand() *cobra.Command {
 	return c
 }
 
-// waitFor polls a VM. It outlasts the errors of a node that is busy or fails over.
+// waitFor polls a VM until it meets a condition. It keeps polling after the
+// errors of a node that is busy or failing over.
 func waitFor(ctx context.Context, c *client.Client, name, what string, timeout time.Duration) (v1.VM, string, error) {
 	for end := time.Now().Add(timeout); ; {
 		v, err := c.VMs().Get(ctx, name)

@@ -1,2 +1,2 @@
-// Package volumecmd has ringoctl volume.
+// Package volumecmd implements ringoctl volume.
 package volumecmd

@@ -121,7 +121,8 @@ func createVolumeCommand() *cobra.Command {
 	return create
 }
 
-// CheckCopiesFlag refuses --copies 0, which a request could not tell from no flag.
+// CheckCopiesFlag refuses --copies below 1. In a request, 0 would mean that the
+// flag was not given.
 func CheckCopiesFlag(cmd *cobra.Command, copies int) error {
 	if cmd.Flags().Changed("copies") && copies < 1 {
 		return fmt.Errorf("%w: --copies: want at least 1, not %d", cli.ErrUsage, copies)

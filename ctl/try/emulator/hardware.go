@@ -34,7 +34,8 @@ func (h *Hardware) Set(s string) error {
 	return nil
 }
 
-// ServerNames replaces the names of a Basic machine's disks by those of a Server's.
+// ServerNames maps the disk names of a Basic machine to the disk names of a
+// Server.
 var ServerNames = strings.NewReplacer("nvme0n1p", "sda", "nvme1n1p", "sdb", "nvme2n1p", "sdc", "nvme0n1", "sda", "nvme1n1", "sdb", "nvme2n1", "sdc")
 
 // board returns the arguments for all but the disks and the NIC. A card in a slot of its own can be reset.

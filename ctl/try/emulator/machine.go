@@ -15,11 +15,12 @@ import (
 	"ringo/api/bundle"
 )
 
-// Program is QEMU for the machines that Ringo runs on.
+// Program is the QEMU binary that emulates Ringo's machines.
 const Program = "qemu-system-x86_64"
 
 const (
-	// processor is EPYC without what QEMU's emulation lacks, so that it does not warn.
+	// processor is QEMU's model EPYC without the features that QEMU cannot
+	// emulate, and would warn about.
 	processor = "EPYC,-rdseed,-sha-ni,-fxsr-opt,-misalignsse,-3dnowprefetch,-osvw,-topoext,-nrip-save,-xsavec"
 	// processors are one for Ringo and two for VMs.
 	processors = "3"
@@ -55,7 +56,8 @@ func MemoryFor(b *bundle.Bundle) uint64 {
 	return max(least, need+need/32+own)
 }
 
-// Arguments are those of QEMU. The first serial port and QEMU's monitor share the terminal.
+// Arguments returns QEMU's command line. The first serial port and QEMU's
+// monitor share the terminal.
 func (m *Machine) Arguments() []string {
 	args := append(m.Accel.arguments(), "-m", fmt.Sprintf("%dM", m.Memory>>20), "-display", "none",
 		"-kernel", m.Image, "-initrd", m.Bundle, "-append", m.Hardware.options(m.Options))

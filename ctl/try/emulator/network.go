@@ -98,10 +98,11 @@ func add(a netip.Addr, n int) netip.Addr {
 	return a
 }
 
-// Ports are those of this PC that lead to the node's page and to the first VM's web server.
+// Ports holds the ports of this PC that are forwarded to the node's page, and
+// to the first VM's web server.
 type Ports struct {
 	Page, Web int
-	Counter   int // to the counter of the demonstration's guest; 0: none
+	Counter   int // forwarded to the counter in the demonstration's guest; 0: none
 }
 
 // option is QEMU's for the network.
@@ -131,7 +132,8 @@ const (
 // other if somebody has that.
 func (p Ports) Free() (Ports, error) { return p.FreeFor(0) }
 
-// FreeFor is Free for one of several machines, which have their usual ports in a row.
+// FreeFor picks free ports for one of several machines. It prefers the usual
+// ports plus the machine's index.
 func (p Ports) FreeFor(machine int) (Ports, error) {
 	page, err := Listen(p.Page, UsualPage+machine)
 	if err != nil {
@@ -157,7 +159,8 @@ func (p Ports) WithCounter(machine int) (Ports, error) {
 	return p, l.Close()
 }
 
-// Listen opens the port that is asked for; if that is 0 the usual one, or else any.
+// Listen listens on 127.0.0.1 at the port asked. If asked is 0, it tries the
+// port usual, and then any free port.
 func Listen(asked, usual int) (net.Listener, error) {
 	at := func(port int) (net.Listener, error) {
 		return net.Listen("tcp4", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))

@@ -13,10 +13,11 @@ import (
 // format makes an empty pool on a disk.
 func format(f *os.File) error { return pool.Create(file.New(f, poolSize), 0) }
 
-// seeded is the name of the file which says that Seed is done.
+// seeded returns the name of the marker file that Seed writes when it is done.
 func (d *Disks) seeded() string { return d.Pool + ".seeded" }
 
-// forgetSeed lets Seed fill a pool that is about to be made anew.
+// forgetSeed removes Seed's marker file if the pool does not exist, so that
+// Seed fills the new pool.
 func (d *Disks) forgetSeed() error {
 	if isThere(d.Pool) {
 		return nil
@@ -27,8 +28,8 @@ func (d *Disks) forgetSeed() error {
 	return nil
 }
 
-// Seed copies the first disk to a volume of the pool, once: after that the pool is the user's, who may
-// have deleted the volume.
+// Seed copies the first disk to a volume of the pool. It does so only once, so
+// that a volume which the user has deleted does not come back.
 func (d *Disks) Seed(volume string) error {
 	if isThere(d.seeded()) {
 		return nil

@@ -31,7 +31,7 @@ type Identity struct {
 	Method  string
 	Request string   // method and path, for errors
 	Stale   bool     // the node could not confirm that its copy of the cluster state is current
-	Unheard []string // the members that were asked for the request's VM, and have not answered
+	Unheard []string // the members that were asked for the request's VM, but did not answer
 	Token   string   // the name of the token, or its ID
 	TOTP    bool     // a login needs a one-time code
 
@@ -46,7 +46,8 @@ func identify(u *keys.User, method string) *Identity {
 	return &Identity{User: users.User{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
 }
 
-// NeedsTOTP reports whether a session has to set up one-time codes before anything else.
+// NeedsTOTP reports whether the session's user must set up one-time codes
+// before doing anything else.
 func (who *Identity) NeedsTOTP() bool {
 	return who.Method == BySession && who.RequiresTOTP() && !who.TOTP
 }
@@ -54,7 +55,8 @@ func (who *Identity) NeedsTOTP() bool {
 // RequiresTOTP reports whether the user must have one-time codes.
 func (who *Identity) RequiresTOTP() bool { return who.account != nil && who.account.RequireTOTP }
 
-// CanExpire reports whether the access can end without a change of the users.
+// CanExpire reports whether the user's access can end although nobody edits the
+// users. That is so for directory users, and for users with an expiry date.
 func (who *Identity) CanExpire() bool { return who.External() || who.account.Expires != 0 }
 
 type identityKey struct{}

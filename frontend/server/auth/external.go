@@ -62,7 +62,8 @@ func (a *Authenticator) byAssertion(token string) (*Identity, error) {
 	return who, nil
 }
 
-// externalRevoked is Revoked for a directory user.
+// externalRevoked reports whether a directory user's token or session has
+// ended, or has other rights than when the request began.
 func (a *Authenticator) externalRevoked(who *Identity) bool {
 	if who.Method == ByToken {
 		_, err := a.keys().CheckAssertion(who.token, time.Now())
@@ -89,7 +90,8 @@ func (a *Authenticator) WatchExternal(ctx context.Context, ended func(user strin
 	}
 }
 
-// grants returns those of the sessions that have not timed out, by session.
+// grants maps the ID of each directory user's session to its grant. It omits
+// sessions that have timed out.
 func (a *Authenticator) grants() map[string]*login.Grant {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -102,7 +102,7 @@ func (a *Authenticator) CredentialsChanged(who *Identity) bool {
 	return u == nil || u.Password != who.account.Password || u.TOTP != who.account.TOTP
 }
 
-// Secret is that of the user's one-time codes, or empty.
+// Secret returns the secret of the user's one-time codes, or "".
 func (who *Identity) Secret() string { return who.account.TOTP }
 
 // ClientPrefix identifies a client: an IPv4 address, or a /64 of IPv6.

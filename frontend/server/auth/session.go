@@ -44,7 +44,7 @@ func (a *Authenticator) BeginSession(w http.ResponseWriter, u *keys.User) v1.Ses
 	return a.beginSession(w, u, nil)
 }
 
-// BeginExternalSession is BeginSession for a directory user.
+// BeginExternalSession begins a session for a directory user.
 func (a *Authenticator) BeginExternalSession(w http.ResponseWriter, g *login.Grant) (v1.Session, error) {
 	u, err := userOf(g)
 	if err != nil {

@@ -57,7 +57,8 @@ func (t *throttle[K]) refund(from K) {
 	}
 }
 
-// charge is failedFor for a caller that holds mu.
+// charge adds cost to the time for which from is throttled. The caller holds
+// mu.
 func (t *throttle[K]) charge(from K, now time.Time, cost time.Duration) {
 	if t.until == nil {
 		t.until = map[K]time.Time{}

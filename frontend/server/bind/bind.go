@@ -12,7 +12,7 @@ import (
 // Handler serves an operation. input is a pointer to the registered type.
 type Handler func(ctx context.Context, input reflect.Value) (body any, err error)
 
-// binding is how an operation's requests become its input.
+// binding describes how to turn a request into an operation's input.
 type binding struct {
 	input      reflect.Type
 	schemas    huma.Registry
@@ -20,7 +20,7 @@ type binding struct {
 	handler    Handler
 }
 
-// bindingKey is where an operation's metadata has its binding.
+// bindingKey is the key of the binding in an operation's metadata.
 const bindingKey = "binding"
 
 // Request is the input that huma sees. It is exported because huma ignores other embedded fields.
@@ -36,7 +36,7 @@ type requestWithBody struct {
 
 type response struct{ Body any }
 
-// Register adds an operation. op describes its responses already.
+// Register adds an operation to api. op must already describe its responses.
 func Register(api huma.API, op huma.Operation, input reflect.Type, h Handler) {
 	b := &binding{input: input, schemas: api.OpenAPI().Components.Schemas, handler: h}
 	for _, f := range reflect.VisibleFields(input) {
@@ -63,8 +63,9 @@ func Register(api huma.API, op huma.Operation, input reflect.Type, h Handler) {
 	op.RequestBody.Required = body.Type.Kind() != reflect.Pointer
 }
 
-// Resolve implements huma.Resolver: it makes the input, and sets its parameters. huma calls it again
-// for a struct that embeds the Request.
+// Resolve implements huma.Resolver: it allocates the input, and sets its
+// parameters. huma calls it a second time for a struct that embeds Request, and
+// that call does nothing.
 func (r *Request) Resolve(c huma.Context) []error {
 	if r.http != nil {
 		return nil
@@ -79,7 +80,8 @@ func (b *binding) serve(ctx context.Context, r *Request) (*response, error) {
 	return &response{body}, err
 }
 
-// serveWithBody decodes a body that has passed its schema.
+// serveWithBody decodes the body, which huma has validated against its schema,
+// and calls the handler.
 func (b *binding) serveWithBody(ctx context.Context, r *requestWithBody) (*response, error) {
 	input := r.input.Elem()
 	if len(r.Body) > 0 {

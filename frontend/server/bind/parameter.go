@@ -24,7 +24,9 @@ var locations = map[string]func(huma.Context, string) string{
 	"path": huma.Context.Param, "query": huma.Context.Query, "header": huma.Context.Header,
 }
 
-// newParameter reports false for a field that is none, and panics at one that it cannot set.
+// newParameter returns the parameter that a field of an input declares. ok is
+// false if the field is not a parameter. It panics if the field's type is not
+// supported.
 func newParameter(schemas huma.Registry, f reflect.StructField) (p parameter, ok bool) {
 	for in, get := range locations {
 		if name := f.Tag.Get(in); name != "" {
@@ -60,7 +62,8 @@ func newParameter(schemas huma.Registry, f reflect.StructField) (p parameter, ok
 	return p, true
 }
 
-// setParameters fills an input, and returns what is wrong with the request's parameters.
+// setParameters sets the fields of input from the request's parameters. It
+// returns an error for each parameter that is invalid or unknown.
 func (b *binding) setParameters(c huma.Context, input reflect.Value) []error {
 	var result huma.ValidateResult
 	url := c.URL()
@@ -90,7 +93,7 @@ func (b *binding) set(p parameter, field reflect.Value, text string, result *hum
 		return
 	}
 	field.Set(reflect.ValueOf(v).Convert(field.Type()))
-	if p.Schema.Type == huma.TypeString { // also a time
+	if p.Schema.Type == huma.TypeString { // a time is a string in the schema too
 		v = text
 	}
 	huma.Validate(b.schemas, p.Schema, at, huma.ModeWriteToServer, v, result)

@@ -10,8 +10,9 @@ import (
 	"ringo/api/keys"
 )
 
-// openConns are the connections to the APIs of other nodes. Those of live migrations are not among them:
-// breaking one after the switch to post-copy would lose its VM.
+// openConns tracks the connections to the APIs of other nodes. It leaves out
+// the connections of live migrations: closing one after the switch to post-copy
+// would lose the VM.
 type openConns struct {
 	mu    sync.Mutex
 	shown map[*tls.Conn][]*x509.Certificate // the chain of each peer

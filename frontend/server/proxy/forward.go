@@ -29,7 +29,8 @@ const (
 
 var errNoAssertions = errors.New("it refuses users of directories, as earlier versions do")
 
-// IsForwarded reports whether a request comes from another node. It is never forwarded again.
+// IsForwarded reports whether a request comes from another node. Such a request
+// is never forwarded again.
 func IsForwarded(r *http.Request) bool { return r.Header.Get(forwardedHeader) != "" }
 
 // LocalPath is a path without the prefix that names a node.
@@ -101,7 +102,8 @@ func (p *Proxy) destination(who *auth.Identity, to string) (string, error) {
 	return name, nil
 }
 
-// addCode completes the error of a node of release 0.3 or earlier.
+// addCode adds an error code to an error answer from a node of release 0.3 or
+// earlier, which sends none.
 func addCode(a *http.Response) error {
 	if a.StatusCode < http.StatusBadRequest || a.ContentLength > maxReply {
 		return nil
@@ -144,7 +146,8 @@ func (p *Proxy) noteTask(node string, a *http.Response) error {
 	return nil
 }
 
-// TaskNode returns the node of a task that was started through this one; "" for any other.
+// TaskNode returns the node that runs a task which was started through this
+// proxy. It returns "" for any other task.
 func (p *Proxy) TaskNode(id string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

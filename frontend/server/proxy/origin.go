@@ -36,7 +36,7 @@ func (p *Proxy) OriginOf(r *http.Request) (o Origin, ok bool) {
 	return o, ok
 }
 
-// Address is that of a request's client, without the port.
+// Address returns the address of a request's client, without the port.
 func Address(r *http.Request) string {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	return host

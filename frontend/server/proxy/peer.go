@@ -12,7 +12,8 @@ import (
 	"ringo/control/users"
 )
 
-// maxPeerAnswer bounds what this node reads of another's answer, in bytes.
+// maxPeerAnswer is the most bytes that this node reads of another node's
+// answer.
 const maxPeerAnswer = 64 << 20
 
 // API implements peers.Transport.
@@ -36,7 +37,8 @@ func (p *Proxy) ExchangeTables(ctx context.Context, node string, x replicated.Ex
 	return answer, err
 }
 
-// asSystem returns a client whose requests are in no user's name.
+// asSystem returns a client whose requests carry the system token, and no
+// user's identity.
 func (p *Proxy) asSystem(node string) *client.Client {
 	token := func() (string, error) { return p.cfg.Keys().SystemToken(), nil }
 	return client.Over(peerTransport{p, token}, node)

@@ -22,7 +22,8 @@ const (
 	dialTimeout = 10 * time.Second
 	// replyTimeout is how long another node may take to begin its answer.
 	replyTimeout = 2 * time.Minute
-	// tokenLifetime is that of a token for a user whose credentials do not expire.
+	// tokenLifetime is how long a token is valid if its user's credentials do
+	// not expire.
 	tokenLifetime = 12 * time.Hour
 	// maxReply bounds an error or a task from another node, in bytes.
 	maxReply = 256 << 10

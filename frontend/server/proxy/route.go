@@ -36,7 +36,8 @@ func (r *memberRoute) dial(ctx context.Context, network, to string) (net.Conn, e
 		defer cancel()
 		var err error
 		r.addresses, err = client.Get[[]string](ctx, p.API(r.user, r.name).Client, ArrivalsPath)
-		// A node of release 0.1 refuses this, and takes migrations on management alone.
+		// A node of release 0.1 refuses this request, and accepts migrations
+		// only on its management network.
 		if _, refused := errors.AsType[*v1.Error](err); err != nil && !refused {
 			p.cfg.Warnf("node %s has not listed its migration networks, so a live migration tries the management network: %v", r.name, err)
 		}

@@ -72,7 +72,8 @@ func New(heap *budget.Account, ram uint64) *Gate {
 	return &Gate{heap: heap, capacity: max(8<<20, ram/64), floor: max(2<<20, ram/2048), lanes: map[laneKey]*lane{}}
 }
 
-// Acquire waits for a share. An error other than that of ctx has the status 503.
+// Acquire waits for a share. It returns either ctx's error, or an error with
+// the status 503.
 func (g *Gate) Acquire(ctx context.Context, role, user string, class Class, bytes uint64) (*Share, error) {
 	s := &Share{gate: g, user: user, bytes: bytes, decided: make(chan error, 1)}
 	g.mu.Lock()

@@ -9,7 +9,7 @@ import (
 	"ringo/frontend/server"
 )
 
-// TargetCredentials are those that the bucket of WithTarget takes.
+// TargetCredentials are the credentials that the bucket of WithTarget accepts.
 const TargetCredentials = "backup-user:backup-password"
 
 // WithTarget has each URL of a backup target lead to a bucket in memory.

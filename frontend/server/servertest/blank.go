@@ -47,7 +47,8 @@ func (i *Installation) AddBlank(change ...func(*server.Config)) *Blank {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	b.Address, b.Code = l.Addr().String(), s.Code
-	// Each server closes its listener. This duplicate keeps the port, which another socket could take meanwhile.
+	// Each server closes its listener. This duplicate of the socket keeps the
+	// port reserved, so that no other socket takes it between two servers.
 	socket, err := l.(*net.TCPListener).File()
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = socket.Close() })

@@ -32,7 +32,7 @@ type Drive struct {
 	t    require.TestingT
 }
 
-// Drive is that of the current run of a VM.
+// Drive returns a CD drive of a running VM.
 func (s *Site) Drive(vm string, number int) Drive {
 	s.t.Helper()
 	space, _, mmio := s.Desktop(vm).Machine().(*hv.VM).Buses()
@@ -59,17 +59,18 @@ func (d Drive) end() bool {
 	return d.port.Outstanding() == 0
 }
 
-// Ended reports whether the last command has.
+// Ended reports whether the last command has completed.
 func (d Drive) Ended() bool { return d.port.Reg(ahcitest.PxIS) != 0 }
 
-// BeginRead asks for a sector, and does not wait.
+// BeginRead starts to read sector n, and does not wait.
 func (d Drive) BeginRead(n byte) {
 	d.Command(0x00)
 	d.port.Put(driveBuffer, make([]byte, 2048))
 	d.begin(0x28, 0, 0, 0, 0, n, 0, 0, 1)
 }
 
-// EndRead waits for it, and returns the text with which it begins; empty after an error.
+// EndRead waits for the read that BeginRead started, and returns the text at
+// the start of the sector. It returns "" if the read fails.
 func (d Drive) EndRead() string {
 	if !d.end() {
 		return ""
@@ -78,13 +79,15 @@ func (d Drive) EndRead() string {
 	return string(text)
 }
 
-// Label reads that of the medium; it is empty without one.
+// Label returns the text at the start of the medium, or "" if the drive is
+// empty.
 func (d Drive) Label() string {
 	label, _, _ := bytes.Cut(d.Sector(0), []byte{0})
 	return string(label)
 }
 
-// Sector reads one of the medium; nil if there is no such sector.
+// Sector reads sector n of the medium. It returns nil if there is no such
+// sector.
 func (d Drive) Sector(n byte) []byte {
 	d.Command(0x00)
 	if !d.Command(0x28, 0, 0, 0, 0, n, 0, 0, 1) { // the first takes a unit attention

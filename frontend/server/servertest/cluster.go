@@ -89,7 +89,8 @@ func (s ownPorts) WriteTo(b []byte, to net.Addr) (int, error) {
 	return s.PacketConn.WriteTo(b, to)
 }
 
-// addMemberInMemory is AddMember for an installation with a Network.
+// addMemberInMemory implements AddMember for an installation that has a
+// Network.
 func (i *Installation) addMemberInMemory(name string, change []func(*server.Config)) (s *Site) {
 	i.members++
 	at := &net.UDPAddr{IP: net.IP{127, 0, 0, 1}, Port: member.Port + i.members}
@@ -108,7 +109,8 @@ func (i *Installation) addMemberInMemory(name string, change []func(*server.Conf
 	}))
 }
 
-// DelayLinks sets the one-way delay of the cluster's own connections in a Network. The API has none.
+// DelayLinks sets the one-way delay of the cluster's own connections in a
+// Network. Connections to the API are not delayed.
 func (i *Installation) DelayLinks(d time.Duration) { i.links.SetDelay("anonymous", "127.0.0.1", d) }
 
 // delayedSocket gives heartbeats a round-trip time above zero on a fake clock.
@@ -146,10 +148,11 @@ func (s *Site) FormCluster(others ...*Site) {
 	}
 }
 
-// AwaitRecord waits until the node could list a VM without HA of another, were that one lost.
+// AwaitRecord waits until the node has a record of a VM without HA that runs on
+// owner. The node can then list the VM even if owner is lost.
 func (s *Site) AwaitRecord(owner *Site, vm string) {
 	s.t.Helper()
-	for _, holder := range []*Site{owner, s} { // the owner first, since the other's record may be an old one
+	for _, holder := range []*Site{owner, s} { // the owner first, since the other node's record may be outdated
 		require.Eventually(s.t, func() bool {
 			return slices.ContainsFunc(holder.server.Locator().Recorded(owner.Name), func(v v1.VM) bool { return v.Name == vm })
 		}, time.Minute, 20*time.Millisecond)

@@ -36,7 +36,7 @@ func (s *Site) Desktop(name string) Desktop {
 	return Desktop{s.FindVM(name), s}
 }
 
-// VGA is that of the current run.
+// VGA returns a driver for the running VM's VGA device.
 func (d Desktop) VGA() vgatest.Driver {
 	d.site.t.Helper()
 	screen, err := d.Screen()

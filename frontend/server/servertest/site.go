@@ -26,7 +26,7 @@ import (
 	"ringo/testkit/memnet"
 )
 
-// Name is that of the node.
+// Name is the name of the test node.
 const Name = "web"
 
 const config = `
@@ -110,8 +110,9 @@ type Site struct {
 	Close   func()         // ends the server before the test does
 	member  *member.Member // nil unless it can be in a cluster
 	server  *server.Server
-	// Boot starts the node again after Fail, with the same disks and address, and the keys of a bundle;
-	// nil: those of its first bundle. It needs a Network.
+	// Boot starts the node again after Fail, with the same disks and address.
+	// Its argument is the keys in the new bundle, or nil for the keys of the
+	// first bundle. Boot needs a Network.
 	Boot func(*keys.Node)
 }
 
@@ -137,7 +138,7 @@ func (i *Installation) Add(name string, change ...func(*server.Config)) *Site {
 	return i.add(name, false, change)
 }
 
-// AddStateful is Add for a node with a disk for its settings.
+// AddStateful adds a node that has a disk for its settings.
 func (i *Installation) AddStateful(name string) *Site {
 	i.t.Helper()
 	return i.add(name, true, nil)
@@ -220,7 +221,7 @@ func (s *Site) listen() net.Listener {
 	return l
 }
 
-// FindVM returns a VM that the node must have.
+// FindVM returns a VM of the node, and fails the test if there is none.
 func (s *Site) FindVM(name string) *vm.VM {
 	s.t.Helper()
 	v, err := s.Node.VMs.Find(name)

@@ -97,7 +97,8 @@ func (r *Rack) Disconnect(node, san string) { r.Targets[san].Shut(r.portals[[2]s
 // NASAddress is where the nodes reach the server of AddNAS.
 const NASAddress = "192.0.2.9"
 
-// AddNAS starts an NFS server, by default with the export /vms, which the present nodes reach.
+// AddNAS starts an NFS server that the rack's current nodes can reach. By
+// default it exports /vms.
 func (r *Rack) AddNAS(t *testing.T, o memserver.Options) *memserver.Server {
 	if o.Exports == nil {
 		o.Exports = []memserver.Export{{Path: "/vms"}}

@@ -67,11 +67,12 @@ export const any = "*"
 // serving stands for the node that serves the page.
 export const serving = ""
 
-// target.node is the node that the page shows; the serving node forwards the requests to it. target.stale
-// says that its last overview of the cluster was made without quorum.
+// target.node is the node that the page shows. The node that serves the page
+// forwards the requests to it. target.stale is true if the last overview of the
+// cluster was made without quorum.
 export const target = {node: sessionStorage.getItem("node") ?? serving, stale: false, loggedOut() {}}
 
-// Logins and users are those of the serving node.
+// Requests about logins and users always go to the node that serves the page.
 const unforwarded = /^\/v1\/(login\b|logout|session|users|tokens|certificates|audit)/
 
 interface Parts extends Record<string, unknown> {
@@ -119,7 +120,8 @@ export async function api<R extends Route>(route: R, ...[options]: Arguments<R>)
 	}
 }
 
-// logins counts the successful ones. A 401 for a request from before the last says nothing about its session.
+// logins counts successful logins. A 401 for a request that was sent before the
+// latest login says nothing about the current session.
 let logins = 0
 
 async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {

@@ -102,7 +102,8 @@ export const stateOf = (vm: Marked & {failure?: string; reason?: string}): strin
 					? "hibernated"
 					: stateName(vm.state)
 
-// Marked is a VM of a node, or of the cluster's overview.
+// Marked has the fields that a node's VM and a VM in the cluster's overview
+// share.
 export interface Marked {
 	state: string
 	template?: boolean

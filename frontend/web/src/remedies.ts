@@ -1,9 +1,11 @@
-// The page's words for the remedies that the node's errors name. Package remedy has the names.
+// The page's wording of the remedies that a node's errors name. The Go package
+// remedy defines the names.
 import type {components} from "./openapi"
 
 type Answer = Partial<components["schemas"]["Error"]>
 
-// {subject} and {item} stand for the remedy's fields. null says that only ringoctl can do it.
+// {subject} and {item} stand for the remedy's fields. null means that only
+// ringoctl can apply the remedy.
 const words: Record<string, string | null> = {
 	"add-lun": "choose Add a LUN to give it more",
 	"allow-decryption": "choose an encrypted pool, or confirm that the data is decrypted",
@@ -115,7 +117,8 @@ const words: Record<string, string | null> = {
 	unprotect: "stop it, and turn High availability off",
 }
 
-// adviceOf says what helps against an error. For a remedy that the page lacks, it has the node's words, which are for ringoctl.
+// adviceOf returns the advice for an error. If the page has no wording for the
+// remedy, it returns the node's text, which is written for ringoctl.
 export function adviceOf({remedy, do: forCommandLine}: Answer): string | undefined {
 	const known = remedy && Object.hasOwn(words, remedy.name) && words[remedy.name]
 	if (!known) return forCommandLine

@@ -16,7 +16,8 @@ export const state = {
 	lost: false, // the stream has broken
 }
 
-// Events are those of the stream, and changes of the rest of the state.
+// Events lists the events of the node's stream, and the events for other
+// changes of the page's state.
 interface Events {
 	vm: VM
 	gone: Schema["Gone"]

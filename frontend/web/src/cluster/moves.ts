@@ -35,7 +35,7 @@ const tell = (end: boolean) => {
 	for (const f of [...listeners]) f(end)
 }
 
-// send moves a VM to another node. It returns when that has begun.
+// send starts to migrate a VM to another node, and does not wait for the end.
 export async function send(
 	{name: vm, node}: {name: string; node?: string},
 	body: Schema["Move"],

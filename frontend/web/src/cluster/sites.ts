@@ -5,7 +5,7 @@ import {type Child, h} from "../dom"
 type Cluster = Schema["Cluster"]
 type Member = Schema["Member"]
 
-// bySite orders members so that those of a site are neighbours.
+// bySite sorts members by their site.
 export const bySite = <M extends {site?: string}>(members: M[]): M[] =>
 	[...members].sort((a, b) => (a.site ?? "").localeCompare(b.site ?? ""))
 

@@ -1,5 +1,6 @@
-// Reads and changes the node's servers and the lists of ringo.yaml or of a cluster's settings.
-// The text outside of the changed section stays byte for byte.
+// Reads and changes the node's servers, and the lists in ringo.yaml or in a
+// cluster's settings. The text outside the changed section is kept byte for
+// byte.
 import {Document, isMap, isNode, isScalar, isSeq, parseDocument, YAMLMap, YAMLSeq} from "yaml"
 import {words} from "../format"
 
@@ -58,7 +59,7 @@ export function change(
 		const entry = items.items[at] as YAMLMap
 		for (const [key, value] of Object.entries(keys)) {
 			if (keys.on && uplinkKeys.includes(key)) continue
-			const forwards = !!node && key === "forwards" // they are for all nodes, unless this one has its own
+			const forwards = !!node && key === "forwards" // forwards apply to all nodes, unless this node has its own
 			const path = own.includes(key) || (forwards && entry.hasIn(["nodes", node, key])) ? ["nodes", node, key] : [key],
 				isList = listKeys.includes(key) || (!value && uplinkKeys.includes(key))
 			// A node keeps what the cluster does not give, so its empty list is written out.
@@ -74,20 +75,21 @@ export function change(
 	return replaceSection(text, doc, list, items)
 }
 
-// routes splits a list whose items have spaces.
+// routes splits a list at commas only, because a route contains spaces.
 const routes = (text: string): string[] =>
 	text
 		.split(",")
 		.map(route => route.trim())
 		.filter(Boolean)
 
-// dropUplinks is for a network that is put on another one, which is so on all nodes.
+// dropUplinks removes the uplinks of a network that is put on another network.
+// It does so for all nodes, because `on` applies to all of them.
 function dropUplinks(entry: YAMLMap, shared: boolean): void {
 	const nodes = entry.get("nodes")
 	for (const key of uplinkKeys) {
 		for (const {value} of isMap(nodes) ? nodes.items : []) if (isMap(value)) value.delete(key)
 		if (shared)
-			entry.set(key, new YAMLSeq()) // else the nodes would keep theirs
+			entry.set(key, new YAMLSeq()) // otherwise the nodes would keep their own values
 		else entry.delete(key)
 	}
 }
@@ -96,7 +98,8 @@ const topOf = (doc: Document.Parsed) => (isMap(doc.contents) ? doc.contents : un
 const pairOf = (doc: Document.Parsed, key: string) =>
 	topOf(doc)?.items.find(p => isScalar(p.key) && p.key.value === key)
 
-// replaceSection gives a top-level key of a text, which doc was parsed from, a new value.
+// replaceSection returns text with a new value for a top-level key. doc must be
+// parsed from text.
 function replaceSection(text: string, doc: Document.Parsed, key: string, items: YAMLSeq | YAMLMap): string {
 	const top = topOf(doc),
 		pair = pairOf(doc, key)
@@ -120,7 +123,8 @@ export function readServices(text: string): Services {
 	return {ntp: [ntp].flat().join(", "), syslog, server, name, below, scope: scope === "cluster" ? "" : scope}
 }
 
-// changeServices sets the given ones. An empty value removes its key, and an empty server the UPS.
+// changeServices sets the given services. An empty value removes its key, and
+// an empty UPS server removes the whole UPS.
 export function changeServices(text: string, values: Partial<Services>): string {
 	const doc = parseDocument(text, {schema}),
 		old = pairOf(doc, "node")?.value

@@ -14,7 +14,7 @@ export interface Resources {
 const names = (all: {name: string}[]): string[] => all.map(x => x.name)
 const unused = (d: Schema["Disk"]): boolean => !d.user && !d.paths
 
-// diskChoices tells disks apart by what their labels say.
+// diskChoices labels each disk with its name, size, model and serial number.
 export const diskChoices = (disks: Schema["Disk"][]) =>
 	disks.map(d => [d.name, join(d.name, size(d.size), d.model, d.serial)] as const)
 

@@ -7,7 +7,7 @@ import {encode} from "./sparse"
 const slice = 8 * 2 ** 20
 const tries = 20
 
-// uploads are those that this browser is sending.
+// uploads holds the uploads that this browser is sending.
 export const uploads = new Set<{volume: string; done: number; total: number; canceled: boolean}>()
 
 // 409 says that more or less has arrived than we know; after 401 the user logs in again.

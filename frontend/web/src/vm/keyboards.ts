@@ -23,11 +23,11 @@ const keys = [
 
 interface Layout {
 	label: string
-	plain: string // a character for each of keys; a space is none
+	plain: string // one character for each entry of keys; a space means no character
 	shift: string
 	altGr?: string // pairs of a key's plain character and the one with AltGr
-	dead?: string // characters that appear only after a space
-	deadOnWindows?: string // those, if they differ there
+	dead?: string // dead keys: characters that appear only after a space is typed
+	deadOnWindows?: string // the dead keys on Windows, if they differ
 }
 
 const nordic = {shift: `½!"#¤%&/()=?\`QWERTYUIOPÅ^ASDFGHJKLÖÄ*>ZXCVBNM;:_`, dead: "´`¨^~"}
@@ -108,7 +108,8 @@ export const layouts: Record<string, Layout> = {
 
 export const keyboards = Object.entries(layouts).map(([name, l]) => [name, l.label] as const)
 
-// strokesOf returns the combinations of keys that type a character, one after the other; null if there are none.
+// strokesOf returns the sequence of key combinations that types a character, or
+// null if the layout cannot type it.
 export function strokesOf(c: string, l: Layout, windows: boolean): string[][] | null {
 	const blank = {" ": "Space", "\n": "Enter", "\t": "Tab"}[c]
 	if (blank) return [[blank]]

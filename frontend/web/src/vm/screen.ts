@@ -12,7 +12,7 @@ const firstWait = 250 // ms before the connection is tried again; it doubles up 
 const lastWait = 8000
 const keyTime = 20 // ms between the characters of a paste, which the guest must keep up with
 const maxPaste = 4096
-const noSymbol = 0 // the keysym of a key that its code alone names
+const noSymbol = 0 // the keysym for a key that is identified by its code alone
 
 // A key is its X11 keysym and its code.
 type Key = [keysym: number, code: string]
@@ -21,7 +21,8 @@ const ctrl: Key = [0xffe3, "ControlLeft"],
 	windows: Key = [0xffeb, "MetaLeft"]
 const functionKey = (n: number): Key => [0xffbd + n, `F${n}`]
 
-// combinations are those that the browser or its system keeps for itself.
+// combinations lists the key combinations that the browser or its operating
+// system would intercept.
 const combinations: Record<string, Key[]> = {
 	...Object.fromEntries([1, 2, 3, 4, 5, 6, 7].map(n => [`Ctrl-Alt-F${n}`, [ctrl, alt, functionKey(n)]])),
 	"Ctrl-Alt-Backspace": [ctrl, alt, [0xff08, "Backspace"]],
