@@ -19,7 +19,8 @@ type control struct {
 	mtus   networkMTUs
 }
 
-// networkMTUs are those of the ports' networks; 0 until Ringo says.
+// networkMTUs holds the MTU of each port's network. An entry is 0 until Ringo
+// has sent it.
 type networkMTUs [driverproto.MaxPorts]atomic.Int32
 
 // acceptControl waits for Ringo, and starts the heartbeat.

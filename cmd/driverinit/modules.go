@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// parameters are those of modules.
+// parameters maps kernel modules to the parameters with which they are loaded.
 var parameters = map[string]string{
 	"sg":       "allow_dio=1",
 	"scsi_mod": "scan=sync", // a driver's load returns when its disks are known

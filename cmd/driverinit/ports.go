@@ -25,7 +25,7 @@ const (
 	carrierPoll = 100 * time.Millisecond
 )
 
-// port is a port of a NIC. Its index is that of its virtio-net device.
+// port is a port of a NIC. It has the same index as its virtio-net device.
 type port struct {
 	driverproto.Port
 	ifindex int
@@ -167,7 +167,7 @@ func join(card, wire netlink.Link) (*port, error) {
 func redirect(from, to netlink.Link) error {
 	index, handle := from.Attrs().Index, netlink.MakeHandle(0xffff, 0)
 	ingress := &netlink.Ingress{QdiscAttrs: netlink.QdiscAttrs{LinkIndex: index, Handle: handle, Parent: netlink.HANDLE_INGRESS}}
-	_ = netlink.QdiscDel(ingress) // that of an earlier join, if there was one
+	_ = netlink.QdiscDel(ingress) // an earlier join may have left this qdisc
 	if err := netlink.QdiscAdd(ingress); err != nil {
 		return err
 	}

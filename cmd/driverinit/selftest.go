@@ -8,7 +8,8 @@ import (
 	"ringo/internal/guestcheck"
 )
 
-// serveSelfTest is the Linux guest of the node's self-test.
+// serveSelfTest acts as the Linux guest of the node's self-test, and then
+// powers off.
 func serveSelfTest() error {
 	conn, err := accept(guestcheck.Port)
 	if err != nil {

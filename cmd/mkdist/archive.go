@@ -75,7 +75,7 @@ func (r *release) tar(files []file) ([]byte, error) {
 	return squeeze(b.Bytes()), nil
 }
 
-// folders are those that a file is in, the outermost first.
+// folders returns the folders that contain a file, the outermost first.
 func folders(name string) (all []string) {
 	for i, c := range name {
 		if c == '/' {
@@ -107,7 +107,7 @@ func (r *release) zip(files []file) ([]byte, error) {
 // squeeze compresses, without a name or time.
 func squeeze(data []byte) []byte {
 	var b bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&b, 7) // there is that level; higher ones gain nothing on compressed images
+	w, _ := gzip.NewWriterLevel(&b, 7) // cannot fail; higher levels gain nothing on compressed images
 	_, _ = w.Write(data)               // a buffer takes everything
 	_ = w.Close()
 	return b.Bytes()

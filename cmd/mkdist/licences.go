@@ -108,7 +108,7 @@ func modules() (all []string, err error) {
 		{".", "linux", "./cmd/ringo"}, {".", "linux", "./cmd/ringoctl"}, {".", "windows", "./cmd/ringoctl"},
 		{"qemu-tests/initramfs/commands", "linux", "tool"},
 	} {
-		// The tag is that of the demonstration's shell.
+		// The demonstration's shell is built with this tag.
 		lines, err := goCommand(of.dir, of.system, "list", "-tags", "goshsmall", "-deps", "-f", moduleForm, of.packages)
 		if err != nil {
 			return nil, err

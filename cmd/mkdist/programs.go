@@ -14,7 +14,7 @@ type program struct {
 	data         []byte
 }
 
-// systems are those that ringoctl is built for.
+// systems lists the platforms for which ringoctl is built.
 var systems = []program{
 	{system: "linux", arch: "amd64"}, {system: "linux", arch: "arm64"},
 	{system: "darwin", arch: "arm64"}, {system: "darwin", arch: "amd64"},

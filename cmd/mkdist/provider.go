@@ -21,8 +21,9 @@ const (
 
 var leadingNumbers = regexp.MustCompile(`^\d+(\.\d+)?`)
 
-// semanticVersion returns the three numbers that tofu wants as a provider's version. It knows no epoch, and
-// takes the highest version in a mirror, so the epoch is the first number: release 0.4 has 1.0.4.
+// semanticVersion returns the three numbers that tofu requires as a provider's
+// version. tofu has no notion of an epoch, and picks the highest version in a
+// mirror. The epoch therefore becomes the first number: release 0.4 is 1.0.4.
 func semanticVersion(version string) string {
 	numbers := leadingNumbers.FindString(version)
 	return epoch + "." + numbers + strings.Repeat(".0", 1-strings.Count(numbers, "."))

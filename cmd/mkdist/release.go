@@ -22,11 +22,13 @@ type release struct {
 // good is a version that Debian takes and that is the same in the names of files.
 var good = regexp.MustCompile(`^[0-9][0-9A-Za-z.+~]*$`)
 
-// epoch puts the packages of numbered releases above those up to release 0.3, which have 0.YYYYMMDD.
+// epoch makes current packages sort above the packages of releases up to 0.3,
+// whose versions are 0.YYYYMMDD.
 const epoch = "1"
 
-// newRelease finds version and time of the sources. Without a version it is the release's number. Between
-// releases it sorts below that, and by the time of the commit.
+// newRelease determines the version and the time of the sources. An empty
+// version defaults to the release's number. Between releases, the default sorts
+// below that number, and in the order of the commits' times.
 func newRelease(version string) (*release, error) {
 	r := &release{at: time.Now()}
 	seconds := cmp.Or(os.Getenv("SOURCE_DATE_EPOCH"), git("log", "-1", "--format=%ct"))

@@ -16,9 +16,11 @@ import (
 	"ringo/boot/driverpack"
 )
 
-// cmdline makes a panic reset the VM, which Ringo takes as a failure. Without IPv6 the VM sends no
-// frame of its own. It runs one program, so it has nothing to isolate from anything. It needs
-// neither jitter entropy nor tracing, which would delay each restart. Large slabs make a frame's buffers cheaper.
+// cmdline is the driver VM's kernel command line. It makes a panic reset the
+// VM, which Ringo takes as a failure. Without IPv6 the VM sends no frame of its
+// own. The VM runs one program, so it needs no mitigations. It needs neither
+// jitter entropy nor tracing, which would delay each restart. Large slabs make
+// a frame's buffers cheaper.
 const cmdline = "console=ttyS0 quiet panic=-1 oops=panic reboot=t ipv6.disable=1 mitigations=off init_on_alloc=0 slab_min_order=3 " +
 	"audit=0 nowatchdog no_timer_check cryptomgr.notests transparent_hugepage=never initcall_blacklist=jent_mod_init,trace_eval_init,tracer_init_tracefs"
 

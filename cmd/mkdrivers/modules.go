@@ -16,8 +16,9 @@ import (
 	"github.com/u-root/u-root/pkg/cpio"
 )
 
-// drivers are loaded for the PCI devices that they name. docs/reference/hardware.md lists them. Each
-// must be able to use MSI, which mvsas is not.
+// drivers lists the modules that are loaded when one of their PCI devices is
+// present. docs/reference/hardware.md lists them too. Each must support MSI,
+// which excludes mvsas.
 var drivers = strings.Fields(`
 	tg3 bnx2 bnx2x bnxt_en e1000e igb igc ixgbe i40e ice igbvf ixgbevf iavf mlx4_core mlx5_core
 	qede qlcnic netxen_nic be2net cxgb4 sfc sfc_siena enic atlantic myri10ge ionic r8169 vmxnet3

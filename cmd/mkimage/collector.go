@@ -11,7 +11,8 @@ import (
 	"ringo/boot/entry"
 )
 
-// collectorSymbol is where the nucleus wants the addresses by which it recognizes and limits the collector's workers.
+// collectorSymbol names the nucleus's variable for the runtime addresses by
+// which it recognizes and limits the garbage collector's workers.
 const collectorSymbol = "ringo/nucleus.collector"
 
 // errRuntime: this Go's runtime differs from what the nucleus knows. The image works all the same.
@@ -23,7 +24,7 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 		return nil
 	}
 	r := runtimeLayout{file: f, symbols: symbols}
-	const fsBaseInTLS = 8 // the runtime's settls points FS.base behind the slot of g
+	const fsBaseInTLS = 8 // the runtime's settls points FS.base just past the slot of g
 	controller := r.symbol("runtime.gcController").Value
 	target, marking := r.symbol(collectorSymbol), r.symbol("runtime.gcBlackenEnabled")
 	words := []uint64{
@@ -48,7 +49,8 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	return err
 }
 
-// runtimeLayout finds the runtime's variables and fields, and collects what is missing.
+// runtimeLayout looks up the runtime's variables and fields in the image. err
+// collects the ones that are missing.
 type runtimeLayout struct {
 	file    *elf.File
 	symbols []elf.Symbol
@@ -64,7 +66,8 @@ func (r *runtimeLayout) symbol(name string) elf.Symbol {
 	return r.symbols[i]
 }
 
-// offset returns where a field of that size lies in a variable.
+// offset returns the offset of a field in a struct variable. It records an
+// error unless the field exists and has the given size.
 func (r *runtimeLayout) offset(variable, field string, size int64) uint64 {
 	s, err := structOf(r.file, variable)
 	if err == nil {

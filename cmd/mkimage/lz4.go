@@ -1,13 +1,15 @@
 package main
 
 const (
-	lz4MinMatch = 4 // of the format
-	// shortestMatch is the shortest that is kept. Half of an image's matches are shorter: they save a
-	// tenth of its size, and cost a third of the time to unpack it.
+	lz4MinMatch = 4 // the shortest match that LZ4 can encode
+	// shortestMatch is the length of the shortest match that is kept. Half of
+	// an image's matches are shorter. They save a tenth of its size, but cost a
+	// third of the time to unpack it.
 	shortestMatch = 6
 )
 
-// dropShortMatches rewrites the LZ4 block of data with literals in the place of short matches.
+// dropShortMatches rewrites block, the LZ4 compression of data, and replaces
+// each short match by literals.
 func dropShortMatches(block, data []byte) (out []byte) {
 	length := func(nibble byte) int {
 		n := int(nibble)
@@ -41,7 +43,8 @@ func appendSequence(out, literals, offset []byte, match int) []byte {
 	return appendLength(append(append(out, literals...), offset...), match)
 }
 
-// appendLength appends what a token cannot hold of a length.
+// appendLength appends the extra bytes of a length that does not fit into a
+// token's four bits.
 func appendLength(out []byte, n int) []byte {
 	for n -= 15; n >= 0; n -= 255 {
 		out = append(out, byte(min(n, 255)))

@@ -41,7 +41,7 @@ type hardware struct {
 	keyboards  *keyboards
 
 	confined   bool                   // the IOMMU is in use
-	iommuFault atomic.Pointer[string] // the first
+	iommuFault atomic.Pointer[string] // the first fault
 
 	watchdog   *watchdog.Watchdog
 	noWatchdog error // why there is none
@@ -129,7 +129,8 @@ func (h *hardware) hostNICs() []network.NIC {
 	return list
 }
 
-// closeTime is how long the disks may take to flush their caches, which is what their drivers allow.
+// closeTime is how long the disks may take to flush their caches. Their drivers
+// allow the same time.
 const closeTime = time.Minute
 
 // powerOff closes the disks and switches the machine off.

@@ -24,7 +24,7 @@ import (
 	"ringo/vcpu"
 )
 
-// managementPort is that of HTTPS.
+// managementPort is the HTTPS port of the page and the API.
 const managementPort = network.ManagementPort
 
 // manage serves the API for as long as the machine runs. VMs do not depend on it, so a failure is
@@ -48,7 +48,7 @@ func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.N
 	}
 	if s == nil {
 		go confirmUpdate(n, cluster)
-		if n.Config.Bundle() != nil { // else the log says why there is none
+		if n.Config.Bundle() != nil { // otherwise the log already says why there is no bundle
 			n.Log.Warnf("nothing listens on the network, since the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
 		}
 		return

@@ -32,7 +32,8 @@ type metrics struct {
 	Paging *overcommit.Status `json:"paging,omitempty"`
 	Guests uint64             `json:"guests,omitempty"`
 
-	// In "start" and "end": the VM, its exits and ticks since its last start. In "mark": the exits of all VMs.
+	// For "start" and "end", these fields give the VM, and its exits and ticks
+	// since its last start. For "mark", they give the exits of all VMs.
 	VM    string            `json:"vm,omitempty"`
 	Guest uint64            `json:"guest,omitempty"`
 	Host  uint64            `json:"host,omitempty"` // in the nucleus alone
@@ -99,7 +100,8 @@ func (m *meter) look() {
 	}
 }
 
-// A VM with markTag asks for a line by printing markLine on its console, and then waits a moment.
+// A VM that has the tag markTag can ask for a line of metrics: it prints
+// markLine on its console, and then waits a moment.
 const markTag, markLine = "metrics", "RINGO-MARK\r\n"
 
 func (m *meter) followMarks(v *vm.VM) {

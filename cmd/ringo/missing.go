@@ -8,7 +8,7 @@ import (
 	"ringo/x86/nested"
 )
 
-// classIDE is a base class and subclass.
+// classIDE is the PCI base class and subclass of an IDE controller.
 const classIDE = 0x0101
 
 // missingDevices returns a warning if the node has no NIC, and one if it has no disk.

@@ -52,7 +52,8 @@ func showScreen(c console.Config, machine *hardware) {
 	showTerminal(c.Node, s, t)
 }
 
-// noteNoKeyboard says why the screen has no prompt, once USB devices have had their time.
+// noteNoKeyboard logs why the screen has no prompt, if no keyboard appears
+// within the time that USB devices need.
 func noteNoKeyboard(log *log.Log, keyboard <-chan struct{}) {
 	select {
 	case <-keyboard:

@@ -12,7 +12,8 @@ import (
 	"ringo/nucleus"
 )
 
-// runSelfTest tests the machine and shows the result until it is turned off. The node loads no bundle.
+// runSelfTest tests the machine, and shows the result until the machine is
+// turned off. The node loads no bundle.
 func runSelfTest(n *node.Node, host node.Host, r *report) {
 	host.HV.Log = n.Log.Infof
 	result := selftest.Run(&selftest.Machine{
@@ -46,7 +47,7 @@ func coreKinds() (all []selftest.Cores) {
 	return all
 }
 
-// checkStart judges what the boot has found.
+// checkStart adds the findings about what the boot has detected.
 func (r *report) checkStart(f *selftest.Findings) {
 	if r.why != nil {
 		f.Addf(selftest.Failed, "VMs cannot run: %v", r.why)
@@ -74,7 +75,8 @@ func (r *report) checkStart(f *selftest.Findings) {
 	}
 }
 
-// unknownToPack names the devices that were left to the driver pack, which has no driver for them.
+// unknownToPack returns the devices that were left to the driver pack, but for
+// which the pack has no driver.
 func unknownToPack(devices []*pci.Device) (all []string) {
 	_, data := bootFiles()
 	pack, err := driverpack.Parse(data)

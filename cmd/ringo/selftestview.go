@@ -28,7 +28,7 @@ func showSelfTest(n *node.Node, r *report, result *selftest.Result) {
 	for _, url := range serveReport(n, summary+rest) {
 		summary += "The whole report: " + url + "\n"
 	}
-	go showOnSerial(n, rest+"\n"+summary) // a terminal shows the end
+	go showOnSerial(n, rest+"\n"+summary) // the summary comes last, because a terminal shows only the end
 	if s, err := screen.Open(); err == nil {
 		showPages(n, s, result, summary+rest, keyboards.typed)
 	}
@@ -39,11 +39,11 @@ func showSelfTest(n *node.Node, r *report, result *selftest.Result) {
 func serveReport(n *node.Node, text string) (urls []string) {
 	l, err := n.Networks.Listen(bundle.RoleManagement, 80)
 	if err != nil {
-		return nil // the check of the links has said why
+		return nil // the check of the links has reported the reason
 	}
 	var secret [5]byte
 	rand.Read(secret[:])
-	path, mux := fmt.Sprintf("/%x", secret), http.NewServeMux() // it is typed from the screen
+	path, mux := fmt.Sprintf("/%x", secret), http.NewServeMux() // short, because a person types it from the screen
 	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=us-ascii")
 		_, _ = io.WriteString(w, text)

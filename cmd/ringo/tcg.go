@@ -19,8 +19,10 @@ func driverSilence() time.Duration {
 	return 0
 }
 
-// checkpointTimeout returns the silence after which the nodes of a fault-tolerant VM suspect each other; 0 is
-// the default. Emulators stall for longer than that. It is shorter than a lease.
+// checkpointTimeout returns how long a node of a fault-tolerant VM may be
+// silent before the other node suspects it. 0 selects the default. Emulators
+// stall for longer than the default, so they get a longer time, which is still
+// shorter than a lease.
 func checkpointTimeout() time.Duration {
 	if h, _ := nucleus.Hypervisor(); h == nested.TCG || nucleus.InBochs() {
 		return 2 * time.Second

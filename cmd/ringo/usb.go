@@ -48,7 +48,7 @@ func (h *hardware) hostUSB() hostusb.Bus {
 	return &h.usbDevices
 }
 
-// usbDisks returns those that are plugged in now.
+// usbDisks returns the USB disks that are plugged in now.
 func (h *hardware) usbDisks() (all []block.Disk) {
 	for _, d := range h.usbDevices.Devices() {
 		all = append(all, d.Disks...)

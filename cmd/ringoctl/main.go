@@ -10,7 +10,8 @@ import (
 	"ringo/internal/release"
 )
 
-// packaged is the version of the package that "make dist" has built this program for.
+// packaged is the package version that "make dist" sets when it builds this
+// program.
 var packaged string
 
 func main() { os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr)) }

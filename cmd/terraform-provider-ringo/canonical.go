@@ -11,12 +11,13 @@ import (
 	"ringo/api/bundle"
 )
 
-// The functions of this file map the spellings that a node takes for a value to the one that it reports.
+// A node accepts several spellings of a value, but reports only one. The
+// functions in this file map each spelling to the reported one.
 
-// verbatim is for a text that a node does not trim.
+// verbatim returns s unchanged, for texts that a node does not trim.
 func verbatim(s string) string { return s }
 
-// canonicalChoice is for one of a few words.
+// canonicalChoice normalises a value that is one of a few keywords.
 func canonicalChoice(s string) string { return strings.ToLower(bundle.Trim(s)) }
 
 // canonicalAddress is for IP addresses and prefixes.
@@ -31,7 +32,7 @@ func canonicalAddress(s string) string {
 	return s
 }
 
-// canonicalRoute is for SUBNET via ROUTER, and SUBNET=ROUTER.
+// canonicalRoute normalises SUBNET via ROUTER, and SUBNET=ROUTER.
 func canonicalRoute(s string) string {
 	subnet, router, ok := strings.Cut(strings.Replace(s, " via ", "=", 1), "=")
 	if !ok {
@@ -47,7 +48,8 @@ func canonicalForward(s string) string {
 	return s
 }
 
-// canonicalSubnet is for a prefix that may be written as a single address.
+// canonicalSubnet normalises a prefix, which may be written as a single
+// address.
 func canonicalSubnet(s string) string {
 	if p, err := netip.ParsePrefix(bundle.Trim(s)); err == nil {
 		return bundle.Peer{Prefix: p.Masked()}.String()
@@ -62,7 +64,7 @@ func canonicalMAC(s string) string {
 	return bundle.Trim(s)
 }
 
-// canonicalLUN is for SAN/NUMBER.
+// canonicalLUN normalises SAN/NUMBER.
 func canonicalLUN(s string) string {
 	san, number, _ := strings.Cut(bundle.Trim(s), "/")
 	if n, err := strconv.ParseUint(number, 10, 16); err == nil {
@@ -71,7 +73,8 @@ func canonicalLUN(s string) string {
 	return s
 }
 
-// canonicalFile is for a file of the bundle. It keeps a path that the node refuses.
+// canonicalFile normalises the name of a file in the bundle. It leaves a path
+// that the node would refuse unchanged.
 func canonicalFile(s string) string {
 	if volume, ok := strings.CutPrefix(s, "volume:"); ok {
 		return "volume:" + bundle.Trim(volume)

@@ -72,7 +72,8 @@ func (c *connection) on(node string) *client.Client {
 	return c.clients[node]
 }
 
-// cluster returns the connected node's cluster. That of a single node has one member, and lists no VMs.
+// cluster returns the connected node's cluster. For a standalone node it
+// returns a cluster with one member and no VMs.
 func (c *connection) cluster(ctx context.Context) (v1.Cluster, error) {
 	all, err := c.on("").Cluster().Get(ctx)
 	if inNoCluster(err) {

@@ -23,7 +23,7 @@ const (
 	kindSet     // of texts
 	kindObject  // null if it is absent
 	kindMap     // of objects
-	kindObjects // a list of them
+	kindObjects // a list of objects
 )
 
 // mode says who decides an attribute's value.
@@ -48,10 +48,10 @@ type field struct {
 	key         string              // in ringo.yaml and the API, if it is not the name with hyphens
 	indirect    bool                // it has no key: the backend reads and writes it itself
 	initial     any                 // the default, if it is not the zero value
-	canonical   func(string) string // maps texts of the same meaning to one; nil: bundle.Trim
+	canonical   func(string) string // maps equivalent spellings to one; nil: bundle.Trim
 	sensitive   bool
 	replaces    bool    // a change replaces the resource
-	fields      []field // of an object, or of those of a map or a list
+	fields      []field // the fields of an object, or of each object in a map or a list
 }
 
 func (f *field) apiKey() string { return cmp.Or(f.key, strings.ReplaceAll(f.name, "_", "-")) }

@@ -27,7 +27,7 @@ func ruleFields(peer string) []field {
 	}
 }
 
-// directions has the key of the peers for each list of rules.
+// directions maps each list of rules to the key that holds a rule's peers.
 var directions = map[string]string{"in": "from", "out": "to"}
 
 var addressSetFields = []field{
@@ -36,7 +36,8 @@ var addressSetFields = []field{
 	{name: "node", mode: output, indirect: true, about: "A node that has the set."},
 }
 
-// editFirewall runs a change of the text that also has the networks.
+// editFirewall runs a change of the firewall. It holds editingNetworks, because
+// the firewall and the networks are stored in the same text.
 func editFirewall(o *operation, change func(client.Firewall) (v1.Applied, error)) error {
 	editingNetworks.Lock()
 	defer editingNetworks.Unlock()
@@ -45,7 +46,8 @@ func editFirewall(o *operation, change func(client.Firewall) (v1.Applied, error)
 	return err
 }
 
-// checkGone fails if what the provider's node lacks may be on the node of the state.
+// checkGone is called when the provider's node lacks an object. It fails if the
+// object may still exist on the node that the state names.
 func checkGone(o *operation, state object) error {
 	all, err := o.cluster(o.ctx)
 	if err != nil {
@@ -71,7 +73,7 @@ func (firewallGroups) read(o *operation, state object) (object, error) {
 		peer, list, before := directions[direction], []any{}, state.children(direction)
 		for i, r := range rules {
 			rule := fromAPI(ruleFields(peer), r)
-			if len(rule.texts(peer)) == 0 && i < len(before) && slices.ContainsFunc(before[i].texts(peer), isAny) { // the node leaves it out
+			if len(rule.texts(peer)) == 0 && i < len(before) && slices.ContainsFunc(before[i].texts(peer), isAny) { // the node omits the peer "any"
 				rule[peer] = before[i][peer]
 			}
 			list = append(list, rule)
@@ -84,7 +86,7 @@ func (firewallGroups) read(o *operation, state object) (object, error) {
 
 func isAny(peer string) bool { return canonicalChoice(peer) == "any" }
 
-// check refuses an empty list of peers, which would become any.
+// check refuses an empty list of peers, which the node would take for "any".
 func (firewallGroups) check(_ *operation, config, _, _ object) (err error) {
 	for direction, peer := range directions {
 		for i, rule := range config.children(direction) {

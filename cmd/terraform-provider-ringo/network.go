@@ -165,7 +165,7 @@ func (t *networkText) change(name string, config object, keys map[string]any) er
 	}
 	shared := settings.Shared{Tree: t.Tree}
 	if keys != nil && config.text("on") != "" && actual.text("on") == "" {
-		err = shared.Update("networks", name, []byte("{uplinks: null, bond: null, lacp-rate: null, bond-hash: null}")) // also those of single nodes
+		err = shared.Update("networks", name, []byte("{uplinks: null, bond: null, lacp-rate: null, bond-hash: null}")) // also removes the values for individual nodes
 	}
 	return cmp.Or(err, shared.UpdateCommon("networks", name, text))
 }

@@ -33,7 +33,8 @@ func (o object) flag(name string) bool { return o[name] == true }
 
 func (o object) child(name string) object { return asObject(o[name]) }
 
-// children returns the objects of a list; nil for one that is null or unknown.
+// children returns the objects in a list. A null or unknown element gives a nil
+// object.
 func (o object) children(name string) (all []object) {
 	list, _ := o[name].([]any)
 	for _, v := range list {
@@ -42,7 +43,7 @@ func (o object) children(name string) (all []object) {
 	return all
 }
 
-// objectAt returns an object of a list; nil if there is none.
+// objectAt returns the object at index i of a list, or nil if there is none.
 func objectAt(list any, i int) object {
 	if all, _ := list.([]any); i < len(all) {
 		return asObject(all[i])

@@ -165,7 +165,8 @@ func renameVM(o *operation, state object, name string) error {
 	})
 }
 
-// setFaultTolerance comes after protectVM, since only an HA VM takes these keys.
+// setFaultTolerance sets the VM's keys for fault tolerance. It must run after
+// protectVM, because only an HA VM accepts them.
 func setFaultTolerance(o *operation, state, ha object) error {
 	on, site := ha.flag("fault_tolerant"), ha.text("secondary_site")
 	if !on && site == "" {

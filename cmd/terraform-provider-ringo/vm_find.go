@@ -115,7 +115,7 @@ func searchVM(o *operation, state object) (*placedVM, error) {
 	for _, node := range nodes {
 		api := o.on(node)
 		if len(all.Members) > 1 {
-			api = api.On(node) // else the connected node answers for another one's VM
+			api = api.On(node) // otherwise the connected node would answer for another node's VM
 		}
 		v, err := api.VMs().Get(o.ctx, name)
 		switch {

@@ -14,7 +14,8 @@ import (
 // graceTime is how long processes may take to end after an interrupt, before they are killed.
 var graceTime = 10 * time.Second
 
-// environment is that of all commands. The caller's cannot change the tier.
+// environment returns the environment for all commands. It drops the variables
+// by which the caller could change the tier.
 func environment() []string {
 	return append(slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")

@@ -79,7 +79,8 @@ func soak(o options) suite {
 	soaking := func(pkg, run string, env ...string) goTest {
 		return goTest{packages: []string{pkg}, run: run, env: append([]string{"RINGO_SOAK=" + o.soak.String()}, env...)}
 	}
-	// seeds runs so many above a base. lastVariable is the test's name for the last one of a batch.
+	// seeds returns the work that runs total seeds above base. lastVariable
+	// names the environment variable that gives the test a batch's last seed.
 	seeds := func(pkg, lastVariable string, base, total, firstBatch uint64) work {
 		return batches{unit: "seeds", total: total, first: firstBatch, test: func(done, n uint64) goTest {
 			return soaking(pkg, "^TestSeeds$", fmt.Sprint("RINGO_FIRST_SEED=", base+done+1), fmt.Sprint(lastVariable, "=", base+done+n))
@@ -95,7 +96,8 @@ func soak(o options) suite {
 	}
 	sources, machines := []string{"page", "need-firmware"}, []string{"image", "guests"}
 	emulators := []string{"need-packages", "need-tgt", "need-kernels", "need-qemu", "test-image"}
-	// The seeds of each simulation begin after those of "make test-all".
+	// The seeds of each simulation begin after the seeds that "make test-all"
+	// runs.
 	parts := []part{{name: "cluster-seeds", about: "SEEDS faulty clusters in simulation", work: seeds("./cluster/sim", "RINGO_SEEDS", 10_000+o.seedOffset, o.seeds, 500)}}
 	for _, k := range nodeseeds.Kinds {
 		work := seeds(nodesim, "RINGO_NODE_SEEDS", k.SoakBase(o.seedOffset), k.Soak, min(k.All, 10))

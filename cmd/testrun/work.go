@@ -165,7 +165,8 @@ func (w batches) run(ctx context.Context, j *job) error {
 	return nil
 }
 
-// size returns that of the next batch, from the last one of this turn; 0 if none fits any more.
+// size returns the size of the next batch, from the size and duration of the
+// last batch in this turn. It returns 0 if no further batch fits.
 func (w batches) size(ctx context.Context, last uint64, took time.Duration) uint64 {
 	end, limited := ctx.Deadline()
 	room := time.Until(end) * 3 / 4 // a batch that is cut off is lost

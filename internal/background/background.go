@@ -8,17 +8,22 @@ import (
 )
 
 const (
-	// maxThreads bounds the marked goroutines, each of which holds a thread. Further ones run unmarked.
+	// maxThreads limits how many goroutines are marked at once, because each
+	// holds a thread. Any further goroutines run unmarked.
 	maxThreads = 96
-	// requestThreads is that bound for requests. The rest is for jobs, which ask once and may run for hours.
+	// requestThreads is the lower limit that applies to requests. It leaves
+	// threads for jobs, which call Enter only once and may run for hours.
 	requestThreads = 64
-	// A change of GOMAXPROCS stops the world, so it goes up in steps and comes down late.
+	// A change of GOMAXPROCS stops the world. To make changes rare, it grows in
+	// steps and shrinks only after a delay.
 	procsStep   = 4
 	shrinkAfter = 30 * time.Second
 )
 
-// class counts the marked goroutines. A thread that waits for its turn keeps its P, so the runtime gets one more
-// for each, and one for the garbage collector. Otherwise a vCPU or a heartbeat could find none.
+// class counts the marked goroutines. A background thread keeps its P while it
+// waits for the CPU. GOMAXPROCS therefore grows by one for each such thread,
+// and by one for the garbage collector. Otherwise a vCPU or a heartbeat might
+// find no free P.
 type class struct {
 	setThread func(on bool) (changed bool)
 	setProcs  func(extra int)
@@ -31,17 +36,19 @@ type class struct {
 
 var installed atomic.Pointer[class]
 
-// Install gives the marks an effect. setThread changes the class of the calling thread. From now on GOMAXPROCS
-// belongs to this package.
+// Install makes marks take effect. setThread changes the scheduling class of
+// the calling thread. After Install, only this package may change GOMAXPROCS.
 func Install(setThread func(on bool) (changed bool)) {
 	base := runtime.GOMAXPROCS(0)
 	installed.Store(&class{setThread: setThread, setProcs: func(extra int) { runtime.GOMAXPROCS(base + extra) }})
 }
 
-// Enter marks the calling goroutine until it calls leave. Marks may nest.
+// Enter marks the calling goroutine as background work until it calls leave.
+// Marks may nest.
 func Enter() (leave func()) { return installed.Load().enter(maxThreads) }
 
-// EnterRequest is Enter for work of which clients can start any amount.
+// EnterRequest marks the calling goroutine like Enter, but with a lower limit
+// on threads. It is for work of which clients can start any amount.
 func EnterRequest() (leave func()) { return installed.Load().enter(requestThreads) }
 
 func (c *class) enter(limit int) (leave func()) {

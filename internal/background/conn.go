@@ -2,8 +2,9 @@ package background
 
 import "net"
 
-// Conn marks whoever reads or writes c, for the time of the call. That paces the goroutines of a library,
-// which have no mark of their own.
+// Conn wraps c so that each Read and Write marks its caller for the time of the
+// call. This slows down a library's goroutines, which cannot be marked
+// directly.
 func Conn(c net.Conn) net.Conn { return conn{c} }
 
 type conn struct{ net.Conn }

@@ -19,14 +19,16 @@ const derVersion3 = "\xa0\x03\x02\x01\x02"
 var (
 	// marker matches the BEGIN or END line of a block.
 	marker = lazyregexp.New(`-----(BEGIN|END) ([A-Z0-9 #]{1,40})-----`)
-	// toASCII takes the PEM out of UTF-8 and UTF-16, also where files of both were joined.
+	// toASCII reduces PEM in UTF-8 or UTF-16 to ASCII. It also works on a file
+	// that concatenates both encodings.
 	toASCII = strings.NewReplacer("\x00", "", "\ufeff", "", "\xff\xfe", "", "\xfe\xff", "", "\u00a0", " ")
 
 	errNone = errors.New("expected certificates in PEM format, from -----BEGIN CERTIFICATE----- on")
 )
 
-// Read returns all certificates of a file as plain PEM. It takes PEM in any encoding and layout, DER,
-// and PKCS #7. Any other block is an error.
+// Read returns all certificates in a file as plain PEM. It accepts PEM in any
+// encoding and layout, DER, and PKCS #7. A PEM block of any other kind is an
+// error.
 func Read(file []byte) (string, error) {
 	all, err := parse(file)
 	var text []byte
@@ -36,7 +38,8 @@ func Read(file []byte) (string, error) {
 	return string(text), err
 }
 
-// Check says why x509.CertPool.AppendCertsFromPEM would not take all of a text.
+// Check returns an error unless x509.CertPool.AppendCertsFromPEM would accept
+// every certificate in text.
 func Check(text string) error {
 	all, err := parse([]byte(text))
 	if err != nil {
@@ -136,7 +139,8 @@ func parseDER(der []byte) ([]*x509.Certificate, error) {
 	return all, Explain(err)
 }
 
-// Explain adds the remedy to an error of parsing or verifying a certificate, where crypto/x509 gives none.
+// Explain adds advice to some errors from parsing or verifying a certificate,
+// because crypto/x509 gives none.
 func Explain(err error) error {
 	const samba = ", as Samba may generate by itself"
 	wrongHost, _ := errors.AsType[x509.HostnameError](err)

@@ -1,7 +1,8 @@
-// Package certfile reads X.509 certificates from the files in which users have them, and explains
-// why a certificate cannot be used.
+// Package certfile reads X.509 certificates in the file formats that users
+// commonly have, and explains why a certificate cannot be used.
 //
 // Imports allowed: internal/lazyregexp.
 //
-// Sources: RFC 7468 for PEM; RFC 2315, section 9.1, for the certificates of a .p7b file.
+// Sources: RFC 7468 for PEM; RFC 2315, section 9.1, for the certificates of a
+// .p7b file.
 package certfile

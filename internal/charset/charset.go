@@ -42,10 +42,12 @@ func ToUTF8(text []byte) ([]byte, error) {
 	return converted, nil
 }
 
-// codePage matches the names that Windows and ICU, which VMware uses, have for a code page, such as windows-949-2000.
+// codePage matches the names that Windows and ICU give to code pages, such as
+// windows-949-2000. VMware uses ICU's names.
 var codePage = lazyregexp.New(`^(?:x-)?(?:windows|cp|ms|ibm)-?(\d+)(?:[-_].*)?$`)
 
-// codePages are those whose name in the Encoding Standard is not windows-NUMBER. From 5346 on they are IBM's numbers.
+// codePages maps code page numbers to their names in the Encoding Standard,
+// where that name is not windows-NUMBER. The numbers from 5346 on are IBM's.
 var codePages = map[string]string{
 	"819": "iso-8859-1", "866": "ibm866", "932": "shift_jis", "943": "shift_jis", "936": "gbk", "950": "big5", "54936": "gb18030",
 	"5346": "windows-1250", "5347": "windows-1251", "5348": "windows-1252", "5349": "windows-1253", "5350": "windows-1254",

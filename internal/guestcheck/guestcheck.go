@@ -47,7 +47,8 @@ func Digest(input []byte) []byte {
 	return sum[:]
 }
 
-// Serve is the guest's side. It returns nil when the host has closed the connection.
+// Serve runs the guest's side of the protocol. It returns nil when the host has
+// closed the connection.
 func Serve(conn io.ReadWriter, h Hello) error {
 	in, out := json.NewDecoder(conn), json.NewEncoder(conn)
 	err := out.Encode(h)

@@ -7,7 +7,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// Unmarshal is json.Unmarshal for a text of at most so many values.
+// Unmarshal decodes text like json.Unmarshal, but refuses a text that has more
+// than most values.
 func Unmarshal(text []byte, most int, v any) error {
 	if _, err := Check(text, most, nil); err != nil {
 		return err

@@ -1,5 +1,6 @@
-// Package lazyregexp compiles a regular expression at its first use. Package-level variables use it,
-// since a node needs few of them to boot, and compiling all would delay its guests.
+// Package lazyregexp compiles a regular expression at its first use.
+// Package-level variables use it, because a node needs few of them to boot, and
+// compiling them all would delay the start of its guests.
 //
 // Imports allowed: none.
 package lazyregexp

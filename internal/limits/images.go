@@ -4,7 +4,8 @@ package limits
 //
 // The tables and blocks of an image may take no more bytes than its file has.
 const (
-	// The window of an xz or zstd file. That of `zstd --long` and `zstd --ultra` fits.
+	// The window of an xz or zstd file. It is enough for `zstd --long` and
+	// `zstd --ultra`.
 	DecompressionWindow = 128 * MiB
 	// The L1 table of a qcow2 image, and its refcount table.
 	Qcow2Table = 2 * MiB

@@ -14,8 +14,9 @@ import (
 // ErrTooLarge is wrapped by the error for a file that is longer than its limit.
 var ErrTooLarge = errcode.Fallback(errcode.Invalid.New("the file is too large", ""))
 
-// ReadFile is os.ReadFile for a file of up to most bytes. It refuses a longer regular file without
-// reading it, and reads a pipe or a device no further than the limit.
+// ReadFile reads a whole file of up to most bytes. It refuses a longer regular
+// file without reading it. From a pipe or a device, it stops reading once the
+// limit is exceeded.
 func ReadFile(name string, most int64) ([]byte, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -33,7 +34,8 @@ func ReadFile(name string, most int64) ([]byte, error) {
 	return data, err
 }
 
-// ReadAll is io.ReadAll for up to most bytes. size is the expected length, or 0 if it is not known.
+// ReadAll reads r to its end, and fails if r has more than most bytes. size is
+// the expected length, or 0 if it is not known.
 func ReadAll(r io.Reader, size, most int64) (data []byte, err error) {
 	r = io.LimitReader(r, most+1)
 	switch {

@@ -26,7 +26,8 @@ type Device struct {
 	Address         string // such as 0000:03:00.1
 	Vendor, Product uint16
 	Class           uint32 // base class, subclass and interface
-	// Group numbers the functions that the IOMMU cannot isolate from each other. One VM can have them.
+	// Group is the function's IOMMU group. The IOMMU cannot isolate the
+	// functions of a group from each other, so only one VM can have them.
 	Group int
 	Reset ResetMethod
 	// Driver is Ringo's own driver for it, and Owner who has claimed it or its group; or "".
@@ -105,10 +106,12 @@ type Function interface {
 	WriteBAR(bar int, off uint64, p []byte)
 	// SetMaster lets it use memory and send interrupts, or not.
 	SetMaster(on bool)
-	// Recover restores the function if its driver has reset it through the vendor's registers, and reports
-	// whether so. Its DMA, interrupts and tuning are then as after Reset.
+	// Recover restores the function if its driver has reset it through the
+	// vendor's registers, and reports whether it did. DMA, interrupts and
+	// tuning are then in the same state as after Reset.
 	Recover() bool
-	// Tune takes from values of Device Control and Device Control 2 what cannot disturb other devices.
+	// Tune applies values of Device Control and Device Control 2, but only the
+	// bits that cannot disturb other devices.
 	Tune(control, control2 uint16)
 	// SetInterrupts disconnects all vectors, waits for their signal functions, and enables a kind.
 	SetInterrupts(Interrupts) error

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// table has a line for each vendor, followed by those of its products, which begin with a tab. Each has four
-// hexadecimal digits and a name.
+// table has a line for each vendor, followed by a line for each of its
+// products. A product's line begins with a tab. Every line has four hexadecimal
+// digits and a name.
 //
 //go:embed names.gz
 var table string
@@ -18,12 +19,13 @@ var table string
 // ID identifies a product.
 type ID struct{ Vendor, Product uint16 }
 
-// Lookup returns the vendor's and the product's name for each ID. An unknown product has only the former, and
-// an unknown vendor no entry. A call decompresses the whole table, so pass all IDs at once.
+// Lookup returns the vendor's and the product's name for each ID. An unknown
+// product gets only the vendor's name, and an unknown vendor gets no entry.
+// Each call decompresses the whole table, so pass all IDs at once.
 func Lookup(ids ...ID) map[ID]string {
 	text, err := gzip.NewReader(strings.NewReader(table))
 	if err != nil {
-		panic(err) // it is part of the program
+		panic(err) // the table is embedded, so this is a build error
 	}
 	byVendor := map[uint16][]ID{}
 	for _, id := range ids {

@@ -7,8 +7,9 @@ import (
 	"ringo/api/errcode/remedy"
 )
 
-// Level is the release whose formats and features a node or a cluster uses. An update keeps it, so that the way
-// back stays open, and only a finalization raises it. 0 is none.
+// Level is the release whose formats and features a node or a cluster uses. An
+// update does not change the level, so that the update can be rolled back. Only
+// a finalization raises it. 0 means no level.
 type Level int
 
 // The levels.
@@ -26,7 +27,7 @@ const (
 // String returns the number of the release.
 func (l Level) String() string { return fmt.Sprintf("0.%d", int(l)) }
 
-// ErrNotFinal says that something needs a higher level.
+// ErrNotFinal is the error for a feature that needs a higher level.
 var ErrNotFinal = errcode.EarlierVersion.Suggest("the upgrade is not final", remedy.Finalize)
 
 // Require fails with ErrNotFinal if l is below the level that a feature needs. what names the feature.

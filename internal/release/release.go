@@ -2,16 +2,18 @@ package release
 
 import "runtime/debug"
 
-// Only the commit of a release sets Final. The next one raises Number.
+// Final is true only in the commit of a release. The commit after it raises
+// Number.
 const (
 	Number = "0.5"
 	Final  = false
 )
 
-// CommitLength is how many digits of a commit a version has.
+// CommitLength is how many digits of the commit's hash a version includes.
 const CommitLength = 12
 
-// Version names this program: Number, and between releases also its commit, if the build has recorded that.
+// Version returns the version of this program. That is Number, followed between
+// releases by the commit if the build has recorded one.
 func Version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

@@ -2,7 +2,8 @@ package reservedport
 
 import "context"
 
-// First and Last bound the ports to choose from. Lower ones belong to services and management controllers.
+// First and Last are the lowest and highest port to choose from. Lower ports
+// belong to services and management controllers.
 const First, Last = 665, 1023
 
 type key struct{}

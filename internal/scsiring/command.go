@@ -14,7 +14,7 @@ type Command struct {
 	Done func()
 
 	next     *Command
-	deadline uint32 // the queue's tick at which it times out
+	deadline uint32 // the value of the queue's tick at which the command times out
 }
 
 // hasData reports whether a command has succeeded, perhaps with RECOVERED ERROR. After a failure many

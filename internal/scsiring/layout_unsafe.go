@@ -5,8 +5,9 @@ import (
 	"unsafe"
 )
 
-// Version is that of the registers and the memory layout. Image and driver pack may be of different
-// releases, and an image refuses a version that it does not know. So the protocol grows by additions that
+// Version is the version of the registers and the memory layout. The image and
+// the driver pack may come from different releases, and an image refuses a
+// version that it does not know. So the protocol grows only by additions that
 // the other side may ignore: a new Op, or new fields at the end of the header.
 const Version = 1
 
@@ -80,7 +81,7 @@ const (
 	// Lost: the path has failed while it had the command, which may still be executed.
 	Lost
 
-	// unanswered is what Ringo leaves in the reply of a new request.
+	// unanswered is the outcome that Ringo presets in a new request's reply.
 	unanswered Outcome = 0xff
 )
 
@@ -131,10 +132,11 @@ type header struct {
 		Reply
 	}
 
-	// Since 0.4, a completion names which use of its slot it ends.
+	// Since release 0.4, a completion carries the tag of the request that it
+	// ends. The tag tells successive uses of a slot apart.
 	tagged         counter       // 1: the driver VM fills completionTags
-	tags           [Slots]uint16 // of each slot's request
-	completionTags [Slots]uint16 // beside completions
+	tags           [Slots]uint16 // the tag of each slot's request
+	completionTags [Slots]uint16 // the tag of each entry in completions
 }
 
 // counter has a cache line to itself.

@@ -6,13 +6,16 @@ import (
 	"sync"
 )
 
-// Seconds after a command's timeout.
+// These times are in seconds, counted from a command's timeout.
 const (
-	// Grace is how long it may stay unanswered while Linux recovers. megaraid_sas extends the timeout to
-	// 180 s, waits as long again, and gives the firmware 180 s to restart. mpi3mr allows 510 s for its reset,
-	// after 60 s for each of two task management functions. The heartbeat detects a VM that has died.
+	// Grace is how long a command may stay unanswered while Linux recovers.
+	// megaraid_sas extends the timeout to 180 s, waits as long again, and gives
+	// the firmware 180 s to restart. mpi3mr allows 510 s for its reset, after
+	// 60 s for each of two task management functions. The heartbeat detects a
+	// VM that has died.
 	Grace = 11 * 60
-	// overdue is when the wait is reported, and when a queue must have been started.
+	// overdue is the time after which a late command is reported. It is also
+	// the time by which a queue with waiting commands must have been started.
 	overdue = 10
 )
 
@@ -26,7 +29,8 @@ type Events struct {
 	// Failed is called once if the driver VM breaks the protocol or leaves a command unanswered. The
 	// queue has stopped by then.
 	Failed func(error)
-	// Slow is called when Linux begins to keep commands beyond their timeouts. It may be nil.
+	// Slow is called when commands begin to stay in Linux beyond their
+	// timeouts. It may be nil.
 	Slow func(error)
 }
 

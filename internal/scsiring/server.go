@@ -16,7 +16,8 @@ func NewServer(memory []byte) *Server {
 	return s
 }
 
-// Next returns the next slot that has a request. The number includes the request's tag, and fits in 31 bits.
+// Next returns the next slot that has a request. The result is the slot's index
+// plus Slots times the request's tag, and fits in 31 bits.
 func (s *Server) Next() (slot int, ok bool) {
 	if s.taken == s.shared.submitted.Load() {
 		return 0, false

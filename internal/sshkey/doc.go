@@ -1,4 +1,5 @@
-// Package sshkey checks SSH public keys, and reads them from the files in which users have them.
+// Package sshkey checks SSH public keys, and reads them in the file formats
+// that users commonly have.
 //
 // Imports allowed: internal/lazyregexp.
 //

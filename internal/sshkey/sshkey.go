@@ -17,14 +17,17 @@ import (
 var (
 	// keyStart matches a key's type with the start of its data.
 	keyStart = lazyregexp.New(`(sk-)?(ssh-(rsa|dss|ed25519)|ecdsa-sha2-nistp\d+)[a-z0-9@.-]* +AAAA`)
-	// option matches those that sshd(8) knows. It ignores a key that has any other.
+	// option matches the key options that sshd(8) knows. sshd ignores a key
+	// that has any other option.
 	option = lazyregexp.New(`(?is)^(restrict|cert-authority|(no-)?((port|agent|x11)-forwarding|(touch|verify)-required|pty|user-rc)|` +
 		`(command|environment|expiry-time|from|permitlisten|permitopen|principals|tunnel)=".*")$`)
-	// pasted replaces what mail programs, web pages and other systems put into a text.
+	// pasted removes the line endings and special characters that mail
+	// programs, web pages and other systems put into a text.
 	pasted = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\t", " ", "\u00a0", " ", "\ufeff", "", "\u200b", "", "\x1a", "")
 )
 
-// Check says why sshd would not take a line of authorized_keys as exactly one key.
+// Check returns an error unless sshd would accept line, in authorized_keys, as
+// exactly one key.
 func Check(line string) error {
 	key, comment, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
 	if err == nil { // the library is less strict about the type than sshd
@@ -45,8 +48,10 @@ func Check(line string) error {
 	return nil
 }
 
-// Read returns the keys of a text in UTF-8 as lines of authorized_keys. It takes such lines, also wrapped,
-// joined or quoted, the format of RFC 4716, and public keys in PEM. An error quotes nothing.
+// Read returns the public keys in a UTF-8 text as lines of authorized_keys. It
+// accepts such lines, even if they are wrapped, joined or quoted. It also
+// accepts the format of RFC 4716, and public keys in PEM. Errors never quote
+// the text.
 func Read(text string) (keys []string, err error) {
 	if strings.Contains(text, "PRIVATE KEY") || strings.Contains(text, "PuTTY-User-Key-File") {
 		return nil, errors.New("it is a private key; give the public one, whose name ends in .pub")
@@ -76,10 +81,11 @@ func Read(text string) (keys []string, err error) {
 	return keys, nil
 }
 
-// maxWrapped bounds the lines of one key.
+// maxWrapped is the most lines over which one key may be wrapped.
 const maxWrapped = 100
 
-// readLines reads the keys of the first line, and of as many further lines as they need.
+// readLines reads the keys that begin on the first line, including their
+// continuation lines. used is the number of lines that it has consumed.
 func readLines(lines []string) (keys []string, used int, err error) {
 	text := lines[0]
 	for used = 1; ; used++ {

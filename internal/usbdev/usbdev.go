@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// Errors of transfers. For a guest, any other is a transaction error.
+// Errors of transfers. A guest sees any other error as a transaction error.
 var (
 	ErrStall  = errors.New("the device refuses")
 	ErrBabble = errors.New("the device sends more than it was asked for")
@@ -26,8 +26,8 @@ const (
 // Limits.
 const (
 	MaxDevices  = 8        // of a VM
-	MaxControl  = 4 << 10  // bytes of a control transfer's data stage
-	MaxTransfer = 64 << 10 // bytes of a call of Device.Transfer
+	MaxControl  = 4 << 10  // the most bytes in a control transfer's data stage
+	MaxTransfer = 64 << 10 // the most bytes in one call of Device.Transfer
 )
 
 // Request is a setup packet without its length.
@@ -36,15 +36,19 @@ type Request struct {
 	Value, Index uint16
 }
 
-// Device is a USB device that one VM has. It is safe for concurrent use. Transfers have no timeout,
-// which is the guest driver's to choose. One that ends with context.Canceled may be resumed after the
-// bytes that it has transferred.
+// Device is a USB device that is assigned to one VM. It is safe for concurrent
+// use.
+//
+// Transfers have no timeout, because the guest's driver decides when to give
+// up. A transfer that ends with context.Canceled may be resumed after the bytes
+// that it has transferred.
 type Device interface {
 	Speed() Speed
 	// Control performs a control transfer on endpoint 0.
 	Control(ctx context.Context, r Request, data []byte) (int, error)
-	// Transfer sends or receives on the bulk or interrupt endpoint with an address. It returns the
-	// bytes transferred, also with an error.
+	// Transfer sends or receives data on the bulk or interrupt endpoint with
+	// the given address. It returns the number of bytes transferred, even with
+	// an error.
 	Transfer(ctx context.Context, endpoint uint8, data []byte) (int, error)
 	// Reset begins a port reset, for which later transfers wait. It does not block.
 	Reset()
@@ -52,12 +56,13 @@ type Device interface {
 	Close()
 }
 
-// Assignment is the changing set of devices of one run of a VM. No method blocks.
+// Assignment is the set of devices that a running VM has. It changes as devices
+// are plugged in and out. No method blocks.
 type Assignment interface {
 	// Devices returns the device at each of the guest's sockets, or nil.
 	Devices() [MaxDevices]Device
-	// Watch sets the function that is called after they have changed. It must not block, or call
-	// the assignment.
+	// Watch sets a function that is called after the devices have changed. That
+	// function must not block, and must not call the Assignment.
 	Watch(changed func())
 	// Close closes the devices.
 	Close() error

@@ -235,7 +235,7 @@ func (s *scanner) indicator(c byte) {
 	s.at++
 }
 
-// tagBytes are those of a tag, unless it is verbatim.
+// tagBytes are the bytes that a tag may contain, unless it is a verbatim tag.
 const tagBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_;/?:@&=+$.!~*'()%"
 
 func (s *scanner) tag() {

@@ -11,7 +11,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// Errors about the number of documents. Their texts are those of the library.
+// Errors about the number of documents. They have the same texts as the YAML
+// library's errors.
 var (
 	ErrNoDocument = errors.New("yaml: no documents in stream")
 	ErrDocuments  = errors.New("yaml: expected single document, found multiple")
@@ -23,7 +24,7 @@ var errDepth = fmt.Errorf("nested deeper than %d", limits.YAMLDepth)
 type LimitError struct {
 	Line  int // at which it does, from 1
 	Msg   string
-	Depth bool // the limit is that of nesting
+	Depth bool // the nesting depth has exceeded its limit
 }
 
 func (e *LimitError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Msg) }
@@ -42,8 +43,9 @@ func Parse(text []byte, values int) (*yaml.Node, error) {
 	return load(text)
 }
 
-// Decode is yaml.Load for a text of at most so many values, without aliases. It is for what a node has
-// written, whose mappings may have any number of keys.
+// Decode decodes text like yaml.Load, but refuses aliases, and a text with more
+// values than the given limit. It is meant for texts that a node has written,
+// whose mappings may have any number of keys.
 func Decode(text []byte, values int, out any) error {
 	if err := check(text, values); err != nil {
 		return err

@@ -31,14 +31,14 @@ type Options struct {
 	EAB    bool
 }
 
-// Server runs until its test ends.
+// Server is a running Pebble. It stops when its test ends.
 type Server struct {
 	Directory string
-	CA        string         // verifies the directory's server, in PEM format
-	Roots     *x509.CertPool // verify what it issues
+	CA        string         // the CA of the directory's HTTPS server, in PEM format
+	Roots     *x509.CertPool // the roots of the certificates that it issues
 }
 
-// FreeAddress returns one on loopback that nobody listens at.
+// FreeAddress returns a loopback address with a free port.
 func FreeAddress(t testing.TB) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

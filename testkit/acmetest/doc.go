@@ -1,5 +1,5 @@
-// Package acmetest runs Debian's Pebble, an ACME server that really validates. Its own DNS server resolves
-// every name to 127.0.0.1.
+// Package acmetest runs Debian's Pebble, an ACME server that really validates
+// challenges. Its own DNS server resolves every name to 127.0.0.1.
 //
 // Imports allowed: none.
 package acmetest

@@ -194,9 +194,10 @@ func (p *Page) Key(name string) {
 	p.t.Helper()
 	name, shift := strings.CutPrefix(name, "Shift-")
 	for _, key := range cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name) {
-		events := kb.Encode(key) // down, a character if it has one, up
+		events := kb.Encode(key) // keydown, the character if the key has one, keyup
 		down, up := *events[0], *events[len(events)-1]
-		// As an event of its own, the character would also reach a page that has cancelled the keydown.
+		// Send the character with the keydown. As a separate event it would
+		// reach even a page that has cancelled the keydown.
 		down.Text, down.UnmodifiedText = events[1].Text, events[1].UnmodifiedText
 		for _, e := range []input.DispatchKeyEventParams{down, up} {
 			if shift {

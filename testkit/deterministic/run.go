@@ -28,7 +28,8 @@ func Build(ctx context.Context, dir string, edits ...Edit) (*Binary, error) {
 	return BuildWith(ctx, dir, nil, edits...)
 }
 
-// BuildWith is Build with more flags for the go command.
+// BuildWith builds a test binary like Build, and passes further flags to the go
+// command.
 func BuildWith(ctx context.Context, dir string, flags []string, edits ...Edit) (*Binary, error) {
 	b := &Binary{filepath.Join(dir, "test")}
 	build, err := command(ctx, dir, edits, "test", append([]string{"-c", "-vet=off", "-ldflags=-w", "-o", b.path}, flags...)...)
@@ -56,9 +57,10 @@ func command(ctx context.Context, dir string, edits []Edit, verb string, args ..
 	if err != nil {
 		return nil, err
 	}
-	// Inlining decides what is allocated, and so the order of maps whose keys are addresses. A seed must
-	// do the same under make and under a plain go test, so these -gcflags override those in GOFLAGS.
-	// They are those of "make test", which then has most packages compiled already.
+	// Inlining decides what is allocated, and so the order of maps whose keys
+	// are addresses. A seed must behave the same under make and under a plain
+	// go test, so these -gcflags override any in GOFLAGS. "make test" uses the
+	// same flags, and so has compiled most packages already.
 	args = slices.Concat([]string{verb, "-trimpath", "-overlay", overlay}, tier.QuickCompilerFlags(), args)
 	cmd := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"), args...)
 	cmd.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")

@@ -40,7 +40,9 @@ func Number(t interface{ Fatalf(string, ...any) }, variable string, otherwise ui
 	return n
 }
 
-// Range returns the seeds from RINGO_FIRST_SEED to that in a variable. An empty range fails the test.
+// Range returns the first and last seed, from the environment variables
+// RINGO_FIRST_SEED and lastVariable. They default to 1 and otherwise. An empty
+// range fails the test.
 func Range(t interface{ Fatalf(string, ...any) }, lastVariable string, otherwise uint64) (first, last uint64) {
 	first, last = Number(t, "RINGO_FIRST_SEED", 1), Number(t, lastVariable, otherwise)
 	if last < first {

@@ -89,7 +89,8 @@ var operators = []map[string]func(a, b uint64) uint64{
 	{"*": func(a, b uint64) uint64 { return a * b }},
 }
 
-// castWords are those of the casts that headers use. A cast changes nothing here.
+// castWords are the words that appear in the headers' casts. Evaluation ignores
+// casts.
 var castWords = []string{"u8", "u16", "u32", "u64", "__u32", "__u64", "pteval_t", "unsigned", "long", "int"}
 
 type parser struct {

@@ -95,7 +95,8 @@ func hasNumber(e ast.Expr) bool {
 	return false
 }
 
-// Constants returns those of a package, also from inside functions.
+// Constants returns the integer constants of a package, including the ones
+// declared inside functions.
 func (s *Source) Constants(dir string) (all []Constant) {
 	p := s.load(dir)
 	for _, o := range p.idents {

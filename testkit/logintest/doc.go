@@ -1,8 +1,10 @@
-// Package logintest has directories for tests: OpenLDAP, Samba and an OpenID provider of others, and
-// models of a domain controller and of a provider, which can misbehave.
+// Package logintest has user directories for tests. It runs third-party
+// servers: OpenLDAP, Samba and an OpenID provider. It also has models of a
+// domain controller and of a provider, which can be made to misbehave.
 //
 // Imports allowed: none.
 package logintest
 
-// Password is that of a user in each of them.
+// Password returns a user's password, which is the same in all these
+// directories.
 func Password(user string) string { return "password of " + user }

@@ -40,7 +40,7 @@ type Issuer struct {
 type Behavior struct {
 	Claims    Object // replace the usual ones of the ID token; nil: the user is removed
 	Tokens    Object // replace the fields of the token response
-	Discovery Object // replace those of the provider's description
+	Discovery Object // overrides fields of the provider's discovery document
 	WrongKey  bool
 	// Handler takes all requests if it is not nil.
 	Handler http.HandlerFunc

@@ -21,7 +21,7 @@ import (
 //go:embed samba.py
 var sambaScript string
 
-// AdministratorPassword is that of Samba's built-in account.
+// AdministratorPassword is the password of Samba's built-in account.
 const AdministratorPassword = "Password 1 of the domain"
 
 // Samba is a running domain controller dc1 of example.org, whose NetBIOS name is CORP. It has the account Reader.
@@ -33,9 +33,10 @@ type Samba struct {
 	admin *ldap.Conn
 }
 
-// StartSamba runs a domain controller until the test ends, in namespaces of its own, in which the unpacked
-// packages overlay /usr. It skips the test if the build folder lacks them. With ownCertificates Samba
-// generates its certificates, and has no further accounts.
+// StartSamba runs a domain controller until the test ends. The server runs in
+// its own namespaces, in which the unpacked packages overlay /usr. The test is
+// skipped if the build folder lacks these packages. With ownCertificates, Samba
+// generates its own certificates, and gets no further accounts.
 func StartSamba(t testing.TB, build string, ownCertificates bool) *Samba {
 	root, _ := filepath.Abs(filepath.Join(build, "cache/samba"))
 	if _, err := os.Stat(root); err != nil {
@@ -69,12 +70,12 @@ func StartSamba(t testing.TB, build string, ownCertificates bool) *Samba {
 	s.admin.Start()
 	t.Cleanup(func() { _ = s.admin.Close() })
 	require.NoError(t, s.admin.Bind("Administrator@example.org", AdministratorPassword))
-	s.Replace(Base, "pwdProperties", "0") // no complexity
+	s.Replace(Base, "pwdProperties", "0") // turns the complexity rules for passwords off
 	s.addUser("reader", ReaderPassword)
 	return s
 }
 
-// run returns when the server listens.
+// run starts the server, and returns once it listens.
 func (s *Samba) run(args []string) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	defer time.AfterFunc(5*time.Minute, cancel).Stop()
@@ -96,13 +97,15 @@ func (s *Samba) run(args []string) {
 	require.FailNow(s.t, "Samba has not started")
 }
 
-// Dial connects to the port 389, 636 or 3269 of the server, whatever the host.
+// Dial connects to port 389, 636 or 3269 of the server. It ignores the host in
+// address.
 func (s *Samba) Dial(ctx context.Context, _, address string) (net.Conn, error) {
 	_, port, _ := net.SplitHostPort(address)
 	return new(net.Dialer).DialContext(ctx, "unix", filepath.Join(s.dir, port))
 }
 
-// AddUser adds a user with the usual Password and with pairs of an attribute and a value. It returns the DN.
+// AddUser adds a user whose password is Password(name), and returns the DN.
+// pairs alternates attribute names and values.
 func (s *Samba) AddUser(name string, pairs ...string) string {
 	return s.addUser(name, Password(name), pairs...)
 }

@@ -15,8 +15,9 @@ const Unlimited = math.MaxInt
 
 // Network connects hosts. The zero value has none, and is ready to use.
 type Network struct {
-	// Window is how many unread bytes each direction of a connection buffers. With 0, Write waits
-	// for the reader, as that of net.Pipe does. It is set before the first connection.
+	// Window is how many unread bytes each direction of a connection buffers.
+	// With 0, Write waits for the reader, as with net.Pipe. Set it before the
+	// first connection.
 	Window int
 	// Rate limits each direction of each connection, in bytes per second; 0: no limit.
 	Rate atomic.Int64

@@ -1,6 +1,7 @@
 package nodeseeds
 
-// The seeds of a kind begin above its base, and end with the next base.
+// The base of each kind. A kind's seeds run from its base plus one up to and
+// including the next base.
 const (
 	LUNs          = 0
 	Pool          = 1_000_000
@@ -19,18 +20,20 @@ const (
 	end = 4_000_000
 )
 
-// FaultTolerantPlots is how many seeds it takes to have each fault on each node at each step, in one of four layouts.
+// FaultTolerantPlots is how many seeds it takes to inject each fault on each
+// node at each step. Each such seed uses one of four layouts.
 const FaultTolerantPlots = 6 * 8 * 2
 
 // Kind is a range of seeds that simulate the same features.
 type Kind struct {
 	Name, About string
 	Base        uint64
-	// Quick and All are how many of its first seeds "make test" and "make test-all" run. A soak runs Soak others.
+	// "make test" runs the kind's first Quick seeds, and "make test-all" its
+	// first All seeds. A soak runs Soak further seeds.
 	Quick, All, Soak uint64
 }
 
-// Kinds are in the order of their bases.
+// Kinds lists all kinds, in the order of their bases.
 var Kinds = []Kind{
 	{"node", "whole nodes with LUNs", LUNs, 4, 400, 80_000},
 	{"node-pool", "whole nodes with a cluster pool", Pool, 2, 150, 20_000},
@@ -47,7 +50,8 @@ var Kinds = []Kind{
 	{"node-release", "the same with a member of the last release", Release04, 0, 30, 3_000},
 }
 
-// SoakBase returns the seed above which a soak begins that skips so many. The offset wraps around within the kind.
+// SoakBase returns the seed after which a soak begins, if it skips offset
+// seeds. The offset wraps around within the kind.
 func (k Kind) SoakBase(offset uint64) uint64 {
 	last := uint64(end)
 	for _, other := range Kinds {

@@ -58,7 +58,8 @@ func isOther(rel string) bool {
 	return rel != "." && strings.HasPrefix(rel, ".")
 }
 
-// argumentsIn returns those of one file of the package home.
+// argumentsIn returns the first argument of each call of function in f, which
+// is a file of the package home.
 func argumentsIn(f *ast.File, home, function string) []string {
 	var given []string
 	ast.Inspect(f, func(n ast.Node) bool {

@@ -77,7 +77,7 @@ func (s *step) target() (uint64, bool) {
 	return s.next + uint64(s.Imm), true
 }
 
-// address is that of a memory operand relative to RIP.
+// address returns the address of the memory operand, if it is relative to RIP.
 func (s *step) address() (uint64, bool) {
 	if s.Mem.Base != insn.RIPReg || s.Mem.Index != insn.NoReg {
 		return 0, false

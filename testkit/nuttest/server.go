@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Name is that of the server's UPS.
+// Name is the name of the server's UPS.
 const Name = "rack"
 
 // Server is a running upsd.

@@ -46,7 +46,8 @@ type Server struct {
 	process      *os.Process
 }
 
-// Start runs SeaweedFS until the test ends. It skips quick tests, and all if the build folder lacks the server.
+// Start runs SeaweedFS until the test ends. It skips the test in the quick
+// tier, or if the build folder lacks the server.
 func Start(t testing.TB, build string) *Server {
 	s := prepare(t, build, "seaweedfs", "weed")
 	users := fmt.Sprintf(`{"identities": [{"name": "test", "credentials": [{"accessKey": %q, "secretKey": %q}], "actions": ["Admin", "Read", "Write", "List", "Tagging"]}]}`, AccessKey, SecretKey)
@@ -73,7 +74,8 @@ func Start(t testing.TB, build string) *Server {
 	return s
 }
 
-// StartMinIO is Start for MinIO.
+// StartMinIO runs MinIO until the test ends. It skips the test under the same
+// conditions as Start.
 func StartMinIO(t testing.TB, build string) *Server {
 	s, port := prepare(t, build, "minio", "minio"), freePorts(t, 1)[0]
 	s.run(port, []string{"server", "--quiet", "--address", "127.0.0.1:" + port, "--certs-dir", s.dir, filepath.Join(s.dir, "data")},

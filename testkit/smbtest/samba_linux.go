@@ -63,14 +63,16 @@ server smb encrypt = required
 path = DIR/small
 `
 
-// script runs in namespaces of its own, in which the unpacked packages overlay /usr. Samba is not root in the
-// inner one, and so changes no IDs.
+// script starts Samba. It runs in its own namespaces, in which the unpacked
+// packages overlay /usr. Samba is not root in the inner user namespace, and so
+// does not try to change its IDs.
 const script = `mount -t overlay overlay -o "lowerdir=$0/usr:/usr" /usr && mount -t tmpfs -o size=1m small "$1/small" &&
 mount -t tmpfs logs /var/log && mkdir /var/log/samba &&
 unshare --map-user=1 --map-group=1 $2`
 
-// Server has the shares data, public (for guests too), isos (read-only), theirs (not for User) and secret
-// (encrypted), all in Dir, and small, which holds 1 MiB.
+// Server is a running Samba. Its shares data, public (open to guests), isos
+// (read-only), theirs (closed to User) and secret (encrypted) are all in Dir.
+// The share small holds 1 MiB.
 type Server struct {
 	Port string
 	Dir  string
@@ -80,8 +82,8 @@ type Server struct {
 	process    *exec.Cmd
 }
 
-// Start runs a server with some global settings until the test ends. It skips quick tests, and all if the
-// build folder lacks Samba.
+// Start runs a server with the given global settings until the test ends. It
+// skips the test in the quick tier, or if the build folder lacks Samba.
 func Start(t testing.TB, build string, settings ...string) *Server {
 	tier.Long(t)
 	root, _ := filepath.Abs(filepath.Join(build, "cache/samba"))
@@ -129,7 +131,8 @@ func (s *Server) Stop() {
 	}
 }
 
-// Restart kills the server, and returns when it listens with other global settings.
+// Restart kills the server, starts it with new global settings, and waits until
+// it listens.
 func (s *Server) Restart(settings ...string) {
 	s.Stop()
 	text := strings.NewReplacer("PORT", s.Port, "DIR", s.base, "SETTINGS", strings.Join(settings, "\n")).Replace(config)
@@ -152,7 +155,8 @@ func (s *Server) await(listening bool) {
 	}, 30*time.Second, 20*time.Millisecond, "Samba listens: expected %v", listening)
 }
 
-// URL returns that of a path, such as data/backups, for a client that reaches the server at a host.
+// URL returns the URL of a path, such as data/backups, for a client that
+// reaches the server at host.
 func (s *Server) URL(host, path string) string {
 	return fmt.Sprintf("smb://%s@%s:%s/%s", User, host, s.Port, path)
 }

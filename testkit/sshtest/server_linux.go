@@ -120,7 +120,8 @@ func (s *Server) Disconnect() {
 	s.sessions = nil
 }
 
-// URL returns that of a directory below Dir, for a client that reaches the server at a host.
+// URL returns the URL of a directory below Dir, for a client that reaches the
+// server at host.
 func (s *Server) URL(host, name string) string {
 	return fmt.Sprintf("sftp://%s@%s:%s%s/%s", s.User, host, s.Port, s.Dir, name)
 }

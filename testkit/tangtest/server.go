@@ -19,7 +19,8 @@ import (
 
 // Server has the keys of one Tang server.
 type Server struct {
-	// Thumbprint is that of the advertised signing key, as tang-show-keys prints it.
+	// Thumbprint identifies the advertised signing key, as tang-show-keys
+	// prints it.
 	Thumbprint string
 
 	t          testing.TB
@@ -49,7 +50,8 @@ func (s *Server) files(pattern string) []string {
 	return all
 }
 
-// Rotate advertises new keys, and hides the others, which still answer.
+// Rotate advertises new keys, and hides the old ones. Hidden keys still work
+// for recovery.
 func (s *Server) Rotate() {
 	for _, file := range s.files("[^.]*") {
 		require.NoError(s.t, os.Rename(file, filepath.Join(s.keys, "."+filepath.Base(file))))
@@ -64,7 +66,8 @@ func (s *Server) Rotate() {
 	}
 }
 
-// AddHidden adds a key, as JWK, that answers and is not advertised.
+// AddHidden adds a key in JWK format that works for recovery, but is not
+// advertised.
 func (s *Server) AddHidden(key []byte) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(s.keys, ".added.jwk"), key, 0o600))
 }
@@ -93,8 +96,9 @@ func (s *Server) Listen() string {
 	return "http://" + l.Addr().String()
 }
 
-// ServeConn answers one request, and closes the connection. The process starts when all of the request has come,
-// since a fake clock stands still while it runs.
+// ServeConn answers one request, and closes the connection. It starts tangd
+// only after the whole request has arrived, because a fake clock stands still
+// while a process runs.
 func (s *Server) ServeConn(conn net.Conn) {
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))

@@ -15,11 +15,13 @@ import (
 	"strings"
 )
 
-// nasPorts are those of NFS, the port mapper and the MOUNT service.
+// nasPorts are the ports of NFS, the port mapper and the MOUNT service.
 var nasPorts = []string{"2049", "111", "20048"}
 
-// BootNAS boots Linux with its NFS server and NFS-Ganesha, neither of which runs yet. Its disk is a file in dir, which
-// is made with a size such as 256M unless an earlier boot has left it. QEMU's arguments give it a NIC.
+// BootNAS boots a Linux that has the kernel's NFS server and NFS-Ganesha, and
+// starts neither. Its disk is a file in dir. Unless an earlier boot has left
+// that file, it is created with the given size, such as 256M. more holds the
+// QEMU arguments that give the VM a NIC.
 func BootNAS(build, dir, size string, more ...string) (*VM, error) {
 	disk := filepath.Join(dir, "nas.img")
 	if _, err := os.Stat(disk); errors.Is(err, fs.ErrNotExist) {
@@ -35,8 +37,9 @@ func BootNAS(build, dir, size string, more ...string) (*VM, error) {
 	return Boot(build, dir, kernel, "nas", append(more, "-m", "512", "-drive", drive)...)
 }
 
-// StartNAS is BootNAS with a NIC that Dial reaches. Its portal is that of NFS. The connections come from
-// unprivileged ports of 10.0.2.2.
+// StartNAS boots the NAS with a NIC that Dial can reach. The VM's first portal
+// is its NFS port. The NAS sees connections from unprivileged ports of
+// 10.0.2.2.
 func StartNAS(build, dir, size string) (*VM, error) {
 	addresses, err := FreeAddresses(len(nasPorts))
 	if err != nil {
@@ -53,7 +56,8 @@ func StartNAS(build, dir, size string) (*VM, error) {
 	return v, err
 }
 
-// Dial connects to a port of the VM of StartNAS, whatever the host is.
+// Dial connects to a port of a VM that StartNAS has booted. It ignores the host
+// in address.
 func (v *VM) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	_, port, _ := net.SplitHostPort(address)
 	i := slices.Index(nasPorts, port)

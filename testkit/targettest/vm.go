@@ -45,7 +45,8 @@ func StartVM(build, dir, kernel, target string, port int) (*VM, error) {
 	return v, err
 }
 
-// Boot is StartVM for any target, with QEMU's arguments for its NICs in the place of portals.
+// Boot starts the VM of any target. Unlike StartVM, it sets up no portals: nics
+// holds the QEMU arguments for the VM's NICs.
 func Boot(build, dir, kernel, target string, nics ...string) (*VM, error) {
 	image := "cache/initramfs-" + target + ".cpio"
 	kernel, initrd := filepath.Join(build, "cache", kernel), filepath.Join(build, image)

@@ -55,7 +55,7 @@ func (d *discovery) follow(events int) error {
 			flags = unix.MSG_DONTWAIT
 		}
 		switch n, _, err := unix.Recvfrom(events, b, flags); {
-		case err == nil && bytes.Contains(b[:n], []byte(lunsChanged)), errors.Is(err, unix.ENOBUFS): // or events were dropped
+		case err == nil && bytes.Contains(b[:n], []byte(lunsChanged)), errors.Is(err, unix.ENOBUFS): // ENOBUFS: events were dropped
 			due, luns = true, true
 		case err == nil && !bytes.Contains(b[:n], []byte("scsi_generic")) && !bytes.Contains(b[:n], []byte("fc_host")),
 			errors.Is(err, unix.EINTR):

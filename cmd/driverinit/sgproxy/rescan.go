@@ -5,16 +5,18 @@ import (
 	"path/filepath"
 )
 
-// lunsChanged is in the uevent with which Linux passes a target's unit attention on. It does not act on it.
+// lunsChanged appears in the uevent by which Linux reports a target's unit
+// attention about changed LUNs. Linux does not rescan by itself.
 const lunsChanged = "SDEV_UA=REPORTED_LUNS_DATA_HAS_CHANGED"
 
-// rescan has Linux look for new LUNs, and makes paths of them.
+// rescan has Linux look for new LUNs, and creates paths for them.
 func (d *discovery) rescan() {
 	scanHosts("/sys/class", d.log)
 	d.scan()
 }
 
-// scanHosts scans the targets of Fibre Channel and SAS adapters. RAID controllers announce new volumes.
+// scanHosts scans the targets of Fibre Channel and SAS adapters. RAID
+// controllers need no scan, because they announce new volumes.
 func scanHosts(class string, log func(format string, args ...any)) {
 	for _, transport := range []string{"fc_host", "sas_host"} {
 		hosts, _ := filepath.Glob(filepath.Join(class, transport, "host*"))
@@ -28,8 +30,9 @@ func scanHosts(class string, log func(format string, args ...any)) {
 	}
 }
 
-// removePlaceholders removes the devices whose peripheral qualifier says that no unit is connected, as
-// arrays report an unmapped LUN 0. A scan skips the LUNs that have a device.
+// removePlaceholders removes the devices whose peripheral qualifier says that
+// no unit is connected. Arrays report an unmapped LUN 0 that way. The device
+// must go, because a scan skips every LUN that already has one.
 func removePlaceholders(class, host string) {
 	devices, _ := filepath.Glob(filepath.Join(class, "scsi_device", host+":*", "device"))
 	for _, dir := range devices {

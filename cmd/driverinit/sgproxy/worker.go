@@ -35,8 +35,10 @@ type descriptor struct {
 
 func (p *path) online() bool { return attribute(p.dir, "state") == "running" }
 
-// driverTimeout returns the timeout that an adapter's driver has set for a device, in milliseconds, or 0 if
-// it has left sd's. RAID drivers raise it up to 240 s, since an earlier abort resets their controllers.
+// driverTimeout returns the timeout that an adapter's driver has set for a
+// device, in milliseconds. It returns 0 if the driver has kept the default of
+// sd. RAID drivers raise the timeout to as much as 240 s, because an earlier
+// abort resets their controllers.
 func driverTimeout(dir string) uint32 {
 	const sdTimeout = 30
 	if seconds, _ := strconv.ParseUint(attribute(dir, "timeout"), 10, 16); seconds > sdTimeout {
@@ -187,7 +189,8 @@ func (w *worker) submit(slot int) {
 	w.complete(slot)
 }
 
-// answerRescan runs beside the worker, since a scan waits for the targets.
+// answerRescan rescans, and then completes the request in slot. It runs in its
+// own goroutine, because a scan waits for the targets.
 func (w *worker) answerRescan(slot int) {
 	w.rescan()
 	w.mu.Lock()
