@@ -30,11 +30,11 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 		}
 		return context.DeadlineExceeded
 	}
-	rotten := s.sawUnreadable.Load()
-	if rotten {
+	sawUnreadable := s.sawUnreadable.Load()
+	if sawUnreadable {
 		err = once()
 	}
-	if !rotten || err != nil && !maybeLost(err) {
+	if !sawUnreadable || err != nil && !maybeLost(err) {
 		err = s.do(ctx, len(p), request)
 	}
 	if maybeLost(err) && s.lists(ctx, name) {
