@@ -17,7 +17,7 @@ const (
 	LIO = "lio"
 )
 
-// Sizes of the LUNs. That of LIO takes RAM.
+// Sizes of the LUNs. LIO's LUN is smaller, because it is kept in RAM.
 const tgtBytes, lioBytes = 1 << 30, 256 << 20
 
 // array is a real iSCSI target with a LUN 1, to which each node has two cables.

@@ -55,7 +55,8 @@ type Case struct {
 	NoSerial  bool     // in QEMU: there is no serial port, so no console to read; for Manage
 	Args      []string // further arguments of QEMU, further options of Bochs' configuration
 
-	// NeedsTCG keeps a case of QEMU off KVM, for another reason than those that KeepsTCG finds by itself.
+	// NeedsTCG gives a reason to keep a QEMU case off KVM, beyond the reasons
+	// that KeepsTCG finds by itself.
 	NeedsTCG string
 	// Nested has the emulator boot Linux, and the case run under that Linux's KVM.
 	Nested *Nested
@@ -93,10 +94,12 @@ type Case struct {
 	Cloud bool
 	Web   func(ctx context.Context, server string)
 
-	// Manage is what an administrator does meanwhile through the API of Nodes machines (0: 1).
-	// The test case is through when it returns, which must be without an error. {node} in
-	// Config stands for node1, node2 and so on; each has the address 10.0.2.100, and
-	// reaches the others by Managed.Address. The script is that of the first.
+	// Manage acts as an administrator through the API, while Nodes machines run
+	// (0 means 1). The test case passes when Manage returns nil.
+	//
+	// {node} in Config stands for node1, node2 and so on. Each node has the
+	// address 10.0.2.100, and reaches the others by Managed.Address. The script
+	// applies to the first node.
 	Manage func(ctx context.Context, nodes []*Managed) error
 	Nodes  int
 	// MakeKeys, if not nil, makes the key folder of those machines, with an administrator for this PC.
@@ -108,10 +111,12 @@ type Case struct {
 	PartnerCables int
 	// PartnerNIC is QEMU's device for those NICs, each behind a root port of a Q35; "": virtio.
 	PartnerNIC string
-	// Switch makes two cables to a Linux bridge in a VM the only NICs of each node. It has the commands that
-	// configure that before the nodes start; see Lab.StartSwitch.
+	// Switch, if set, gives each node two cables to a Linux bridge in a VM as
+	// its only NICs. It lists the commands that configure the bridge before the
+	// nodes start; see Lab.StartSwitch.
 	Switch []string
-	// Tap sees each frame on those cables, on many goroutines, and must not keep it.
+	// Tap is called with each frame on the cables to the switch, from many
+	// goroutines. It must not keep the frame.
 	Tap func(frame []byte)
 	// Unlike changes the machine of node number i, from 0, where they are not all alike.
 	Unlike func(i int, s *Case)
@@ -133,9 +138,10 @@ type Case struct {
 	// SAS connects the one array, a Tgt, to two SAS adapters of each node, as array1/0. QEMU passes their SCSI
 	// commands on by its own iSCSI initiator, with a session for each adapter.
 	SAS bool
-	// Sites are those of the nodes and of the arrays: node1 and array1 are in the first, and so on. {site}
-	// in Config stands for the node's. A round trip between two sites takes siteRoundTrip, on the LAN and
-	// to an array.
+	// Sites names the site of each node and array: node1 and array1 are in the
+	// first site, and so on. {site} in Config stands for the node's site. A
+	// round trip between two sites takes siteRoundTrip, both on the LAN and to
+	// an array.
 	Sites []string
 
 	Script []Step   // what must appear, in this order, and what to answer
@@ -163,13 +169,14 @@ type Step struct {
 type Source struct {
 	Build string
 	Bytes func() []byte
-	// Make makes the contents of those of Build; nil: they are the same.
+	// Make derives the contents from the file Build. If it is nil, that file is
+	// used as it is.
 	Make func([]byte) ([]byte, error)
 	// Then, if not nil, follows the contents.
 	Then *Source
 	// Medium is a CD or a disk that is made of other files, in the place of all that.
 	Medium *Medium
-	// Archive makes the contents of other sources, likewise.
+	// Archive builds the contents out of other sources.
 	Archive func(Lab) ([]byte, error)
 }
 

@@ -10,7 +10,8 @@ import (
 	"ringo/storage/part"
 )
 
-// rootStart is where the first partition of a cloud image lies, behind those for loaders.
+// rootStart is the offset of a cloud image's first partition, which lies after
+// the partitions for boot loaders.
 const rootStart = 128 << 20
 
 // makeCloudDisk makes a disk as images for clouds are: a GPT whose first partition is the

@@ -12,13 +12,14 @@ import (
 // MicroVM is QEMU's smallest machine. Without an RTC, Linux would poll for one for seconds.
 const MicroVM = "microvm,rtc=on"
 
-// InnerBundle is the bundle of such a Ringo.
+// InnerBundle returns the bundle for a Ringo that runs inside a VM.
 func InnerBundle(config string, files map[string]Source) Source {
 	return Source{Archive: func(l Lab) ([]byte, error) { return l.makeBundle(Case{Config: config, Files: files}) }}
 }
 
-// InnerKVM is the RAM disk of a Linux that loads its vendor's KVM module with options, and runs QEMU on
-// its console with args. The files are in its root directory.
+// InnerKVM returns the RAM disk of a Linux that loads the KVM module for its
+// CPU with options, and runs QEMU with args on its console. files are placed in
+// its root directory.
 func InnerKVM(options string, files map[string]Source, args ...string) Source {
 	const bios = "/usr/share/qemu/bios-microvm.bin"
 	command := slices.Concat([]string{

@@ -48,7 +48,8 @@ type Nested struct {
 	Command, Files []string
 }
 
-// Haswell is the processor of Bochs on which Linux keeps XSAVE: SkylakeX gives a wrong size for it.
+// Haswell is the Bochs processor on which Linux keeps using XSAVE. Bochs'
+// SkylakeX reports a wrong size for the XSAVE area.
 const Haswell = "corei7_haswell_4770"
 
 // slowClock has Linux take its TSC for one of 30 GHz, with no timer to correct it. Time then passes
@@ -139,7 +140,8 @@ func writeNestedInitrd(name string, job peer.Job, sources map[string]string, opt
 	return os.WriteFile(name, data, 0o644)
 }
 
-// kvmInitrd returns the RAM disk of a Linux that loads KVM with options, and runs a job. It adds to files.
+// kvmInitrd returns the RAM disk of a Linux that loads KVM with options, and
+// runs a job. It adds entries to the map files.
 func kvmInitrd(job peer.Job, files map[string][]byte, options string) ([]byte, error) {
 	jobs, err := json.Marshal([]peer.Job{job})
 	if err != nil {

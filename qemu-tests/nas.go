@@ -14,8 +14,8 @@ type NAS struct {
 	dir string
 }
 
-// StartNAS boots a NAS with an address on the node's LAN, and gives it commands of qemu-tests/targetinit.
-// A LAN has one at a time.
+// StartNAS boots a NAS with an address on the node's LAN, and runs commands of
+// qemu-tests/targetinit on it. A LAN can have only one NAS at a time.
 func (n *Managed) StartNAS(address string, commands ...string) (*NAS, error) {
 	dir, err := os.MkdirTemp("", "ringo-nas")
 	if err != nil {

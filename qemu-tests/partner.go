@@ -20,7 +20,8 @@ type partner struct {
 // startPartner boots it, with so many cables. It logs into the lab's folder.
 func (l Lab) startPartner(cables int) (*partner, error) { return l.bootPartner("bond", cables) }
 
-// bootPartner boots a target of qemu-tests/targetinit. Its cables' NICs follow those of more.
+// bootPartner boots a target of qemu-tests/targetinit. The NICs for its cables
+// come after the NICs that more defines.
 func (l Lab) bootPartner(target string, cables int, more ...string) (p *partner, err error) {
 	p = new(partner)
 	for range cables {
@@ -41,13 +42,15 @@ func (l Lab) bootPartner(target string, cables int, more ...string) (p *partner,
 	return p, nil
 }
 
-// arguments are QEMU's for the NICs at one end, 0 or 1. The NICs are named nic0, nic1 and so on.
-// Linux runs LACP only on those that have a speed.
+// arguments returns QEMU's arguments for the NICs at one end of the cables, 0
+// or 1. The NICs are named nic0, nic1 and so on. Linux runs LACP only on NICs
+// that report a speed.
 func (p *partner) arguments(end int, model string) []string {
 	return cableArguments(p.Cables, end, model)
 }
 
-// cableArguments are those for the NICs of one machine, whose number makes their MAC addresses.
+// cableArguments returns QEMU's arguments for the NICs of one machine. Their
+// MAC addresses derive from the machine's number.
 func cableArguments(cables []*patchCable, machine int, model string) (args []string) {
 	for i, c := range cables {
 		device := "virtio-net-pci,speed=1000,duplex=full"
@@ -75,7 +78,7 @@ func (p *partner) close() {
 type patchCable struct {
 	conn   *net.UDPConn
 	Silent atomic.Bool // it loses all frames, and both ends keep their link
-	// Tap sees each frame, and must not keep it.
+	// Tap is called with each frame, and must not keep it.
 	Tap atomic.Pointer[func(frame []byte)]
 }
 
@@ -84,7 +87,7 @@ func newPatchCable() (*patchCable, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.SetReadBuffer(4 << 20) // a smaller one only loses more frames
+	_ = conn.SetReadBuffer(4 << 20) // a smaller buffer only loses more frames
 	c := &patchCable{conn: conn}
 	go c.carry()
 	return c, nil

@@ -94,5 +94,6 @@ func startNVMe() (name, portal string, stop func(), err error) {
 	return target.Name, listener.Addr().String(), target.Close, nil
 }
 
-// silence is how long a cut cable stays so. Those who wait at its ends give up before.
+// silence is how long a cable stays cut. It is longer than the timeouts at both
+// of its ends.
 const silence = 8 * time.Second

@@ -9,7 +9,8 @@ import (
 // SiteRoundTrip is the time to another of Case.Sites and back.
 const SiteRoundTrip = 20 * time.Millisecond
 
-// site returns that of node or array number i, from 0; "" in a test case without sites.
+// site returns the site of node or array i, counted from 0. It returns "" if
+// the test case has no sites.
 func (s *Case) site(i int) string {
 	if i < len(s.Sites) {
 		return s.Sites[i]

@@ -5,12 +5,14 @@ import (
 	"slices"
 )
 
-// Switch is a Linux bridge in a VM, with two cables for each node. Node number i, from 0, is at its NICs
-// eth(2i+1) and eth(2i+2).
+// Switch is a Linux bridge in a VM, with two cables for each node. Node i,
+// counted from 0, is connected to its NICs eth(2i+1) and eth(2i+2).
 type Switch struct{ *partner }
 
-// StartSwitch boots one, and runs commands of qemu-tests/targetinit on it. Each node has an address of this PC
-// for its API, which leads to the switch's TCP port 8000+i; the commands must forward that.
+// StartSwitch boots a switch, and runs commands of qemu-tests/targetinit on it.
+// apis has an address on this PC for each node's API. The address for node i
+// leads to the switch's TCP port 8000+i, which the commands must forward to the
+// node.
 func (l Lab) StartSwitch(commands []string, apis ...string) (*Switch, error) {
 	outside := "user,id=outside,restrict=on"
 	for i, address := range apis {
@@ -29,7 +31,7 @@ func (l Lab) StartSwitch(commands []string, apis ...string) (*Switch, error) {
 	return &Switch{p}, nil
 }
 
-// NICs are QEMU's arguments for those of a node.
+// NICs returns QEMU's arguments for a node's NICs.
 func (s *Switch) NICs(node int) []string {
 	return cableArguments(s.Cables[2*node:2*node+2], 2+node, "")
 }
@@ -37,7 +39,8 @@ func (s *Switch) NICs(node int) []string {
 // Close ends the VM and the cables.
 func (s *Switch) Close() { s.close() }
 
-// cableToSwitch starts the switch of a test case, and makes its cables the only ones of the nodes.
+// cableToSwitch starts the switch of a test case, and makes its cables the
+// nodes' only network connections.
 func (l Lab) cableToSwitch(s *Case, nodes []*Managed) (*Switch, error) {
 	var apis []string
 	for _, n := range nodes {

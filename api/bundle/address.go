@@ -245,8 +245,8 @@ func onLinkAdvice(gateway netip.Addr) string {
 	return fmt.Sprintf("if the gateway is on the link all the same, give the address the length /%d", gateway.BitLen())
 }
 
-// reaches reports whether a gateway is on-link by a static address, or may be by an autoconfigured
-// one.
+// reaches reports whether a gateway is on-link for a static address, or could
+// be for an address from DHCP or SLAAC.
 func (o *Own) reaches(a netip.Addr) bool {
 	return o.DHCP && a.Is4() || o.SLAAC && a.Is6() || onLink(o.Addresses, a)
 }

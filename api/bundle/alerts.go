@@ -222,7 +222,8 @@ func (f field) receiverURL() string {
 	return s
 }
 
-// template reads the body of a webhook. It is JSON as it stands, so its placeholders are inside of strings.
+// template parses the body of a webhook. The template must be valid JSON before
+// substitution, so its placeholders are inside strings.
 func (f field) template() string {
 	const what = `JSON in quotes, with placeholders inside of its strings, such as '{"text": "{{text}}"}'`
 	s := f.text(what)

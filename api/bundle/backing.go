@@ -49,7 +49,8 @@ func places(image, name string) []string {
 	return []string{cleanName(path.Join(path.Dir(image), name)), cleanName(name), path.Base(name)}
 }
 
-// Backing returns the file that an image of the bundle names as its backing file.
+// Backing returns the contents of the backing file name, to which the bundle's
+// file image refers.
 func (b *Bundle) Backing(image, name string) ([]byte, bool) {
 	for _, place := range places(image, name) {
 		if data, ok := b.File(place); ok {

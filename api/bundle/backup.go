@@ -23,7 +23,8 @@ const (
 	day                 = 24 * time.Hour
 )
 
-// DefaultRecoveryKey is the name of the secret that has a target's recovery key, unless the target names another.
+// DefaultRecoveryKey names the secret that holds a target's recovery key,
+// unless the target names another secret.
 const DefaultRecoveryKey = "recovery-key"
 
 // BackupTarget is a place for backups on an S3 or SFTP server, or on a NAS.
@@ -43,7 +44,9 @@ type BackupTarget struct {
 type BackupJob struct {
 	Name   string
 	Target string
-	// It selects the VMs that are among VMs or have one of Tags; all if both are empty.
+	// The job backs up the VMs that are listed in VMs or have one of Tags, or
+	// all VMs if both are empty. It leaves out the VMs that have one of
+	// ExceptTags.
 	VMs, Tags, ExceptTags []string
 	SkipDisks             []SkippedDisk
 	SkipNamed             []NamedDisk // the entries of skip-disks that give a disk by name, not by number

@@ -27,7 +27,9 @@ func (f field) backupDisk() string {
 	return s
 }
 
-// checkBackupDisk completes a disk of a backup. The definition has its size, so that the VM starts without the target.
+// checkBackupDisk checks a disk that refers to a backup, and fills in its
+// defaults. The definition must state the disk's size, so that the VM can start
+// while the target is unreachable.
 func (f field) checkBackupDisk(d *Disk, lines map[string]int) {
 	if lines["backup"] == 0 {
 		f.refuse(lines, "only a disk of a backup has it; a volume has the size and the sectors that it was made with", "size", "sector")

@@ -39,11 +39,12 @@ type Bundle struct {
 	spare  *spareVMs // may be nil
 }
 
-// Parse reads a bundle from a cpio archive in the newc format. The bundle
-// keeps slices of data, so data must not change while the bundle is in use.
+// Parse reads a bundle from a cpio archive in the newc format. The bundle keeps
+// slices of data, so data must not change while the bundle is in use.
 //
-// An error is either one that wraps ErrArchive or ErrNoConfig, or Problems:
-// all that is wrong in ringo.yaml, in the order of its lines.
+// An error either wraps ErrArchive or ErrNoConfig, or is of the type Problems.
+// Problems lists everything that is wrong in ringo.yaml, in the order of its
+// lines.
 func Parse(data []byte) (*Bundle, error) {
 	files, err := readArchive(data)
 	if err != nil {
@@ -102,9 +103,9 @@ func (b *Bundle) AllowPools(known func(name string) bool) *Bundle {
 // FilesOnly gives a bundle of the same files that defines nothing.
 func (b *Bundle) FilesOnly() *Bundle { return &Bundle{files: b.files} }
 
-// File returns the contents of a file by the name that ringo.yaml uses for it.
-// They are a slice of the archive and must not be written. The node's keys are none
-// of these files.
+// File returns the contents of a file, by the name that ringo.yaml uses for it.
+// The contents are a slice of the archive, and must not be modified. File never
+// returns the node's keys.
 func (b *Bundle) File(name string) ([]byte, bool) {
 	name = cleanName(name)
 	if name == KeysName {
@@ -140,8 +141,9 @@ func (b *Bundle) Files() []File {
 	return list
 }
 
-// MemoryNeeded is the LeastMemory of all VMs that start by themselves. It
-// cannot wrap round: the number of VMs and the RAM of each are limited.
+// MemoryNeeded returns the sum of LeastMemory over all VMs that start with the
+// node. The sum cannot overflow, because the number of VMs and the RAM of each
+// are limited.
 func (b *Bundle) MemoryNeeded() uint64 {
 	var sum uint64
 	for i := range b.VMs {
@@ -152,8 +154,8 @@ func (b *Bundle) MemoryNeeded() uint64 {
 	return sum
 }
 
-// StartOrder returns the indices into VMs of those that start by themselves,
-// in the order in which they start: by start-order, then as in ringo.yaml.
+// StartOrder returns the indices in VMs of the VMs that start with the node.
+// They are sorted by start-order, and then by their position in ringo.yaml.
 func (b *Bundle) StartOrder() []int {
 	var order []int
 	for i := range b.VMs {

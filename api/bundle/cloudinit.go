@@ -17,7 +17,8 @@ type CloudInit struct {
 	// fields below.
 	UserData, MetaData, NetworkConfig Document
 
-	// InstanceName stands for the VM's name in the instance ID and the default host name; "": that itself.
+	// InstanceName replaces the VM's name in the instance ID and the default
+	// host name. If it is empty, the VM's name is used.
 	InstanceName string
 
 	Hostname  string

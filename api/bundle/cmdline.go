@@ -7,8 +7,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// cmdline reads a kernel command line. It is one line however many it takes in
-// ringo.yaml.
+// cmdline parses a kernel command line, and joins it into one line.
 func (f field) cmdline() string {
 	if f.absent() {
 		return ""
@@ -29,8 +28,9 @@ func (f field) cmdline() string {
 	return s
 }
 
-// typed undoes an editor's typography in a command line: a kernel does not understand curly quotes,
-// dashes and special spaces. Within straight quotes they stay. Both cases get a note.
+// typed replaces the curly quotes, dashes and special spaces that editors
+// insert, because a kernel does not understand them. A command line in straight
+// quotes is left unchanged. Both cases get a note.
 func (f field) typed(s string) string {
 	what := odd(s)
 	if what == "" {

@@ -71,7 +71,8 @@ func (f field) note(format string, args ...any) {
 // absent reports whether a key stands there without a value.
 func (f field) absent() bool { return f.node.Kind == yaml.ScalarNode && f.node.ShortTag() == "!!null" }
 
-// parse returns the top node of a text of at most so many values, or nil after reporting a problem.
+// parse returns the top node of a text that has at most the given number of
+// values. It returns nil after reporting a problem.
 func (d *decoder) parse(text []byte, values int) *yaml.Node {
 	text = plainText(text)
 	top, err := yamltext.Parse(text, values)
@@ -201,7 +202,8 @@ func (f field) entries(limit int) []field {
 	return f.list(limit)
 }
 
-// words is list for one of scalars, which may also stand in a line with commas.
+// words returns the entries of a list of scalars. The list may also be written
+// as one line with commas.
 func (f field) words(limit int) []field {
 	if f.node.Kind == yaml.ScalarNode && !f.absent() {
 		if !f.within(strings.Count(f.node.Value, ",")+1, limit) {

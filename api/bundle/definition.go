@@ -16,13 +16,15 @@ const MaxNotes = 4096
 type Definition struct {
 	Name string // empty if the text has none
 	Text []byte // the entry of vms, in UTF-8
-	// Prefix leads to the entry in Source: "vms[0]." or "[0]." if it stands in a list.
+	// Prefix is the key path of the entry in Source: "vms[0]." or "[0]." if the
+	// entry is in a list.
 	Prefix string
 	Source []byte // the whole text in UTF-8, with the user's line numbers
 }
 
-// ReadDefinition reads the syntax of a VM's definition. It may be the only entry of a list, also
-// below the key vms. An error is Problems.
+// ReadDefinition parses the syntax of a VM's definition. The definition may
+// also be the only entry of a list, with or without the key vms. An error is of
+// the type Problems.
 func ReadDefinition(text []byte) (*Definition, error) {
 	d := decoder{}
 	entry, prefix := d.entry(text)
@@ -101,8 +103,9 @@ func (b *Bundle) SkimVM(text []byte) *VM {
 	return nil
 }
 
-// around returns the part of b that join needs to check v, which is its last VM: of the other VMs, only
-// the NICs of those that have one of its MAC addresses.
+// around returns the part of b that join needs to check v, with v as the last
+// VM. Of the other VMs it keeps only the NICs of VMs that share a MAC address
+// with v.
 func (b *Bundle) around(v VM) *Bundle {
 	with := &Bundle{Node: b.Node, Networks: b.Networks, FirewallGroups: b.FirewallGroups, Pools: b.Pools, SANs: b.SANs, Shares: b.Shares}
 	var macs []string
@@ -121,7 +124,7 @@ func (b *Bundle) around(v VM) *Bundle {
 	return with
 }
 
-// statesMAC reports whether a NIC has one of some addresses in mac or extra-macs.
+// statesMAC reports whether any NIC lists one of macs in mac or extra-macs.
 func (v *VM) statesMAC(macs []string) bool {
 	listed := func(mac string) bool { return slices.Contains(macs, mac) }
 	for i := range v.NICs {

@@ -41,7 +41,8 @@ type Problem struct {
 	// Generated marks a problem in a text that a program wrote, whose lines mean nothing to the user.
 	// Line is then 0, and Error names neither file nor line.
 	Generated bool
-	// VM names the VM in the Error of a generated problem. It is empty if the context does.
+	// VM is the VM that Error names for a generated problem. It is empty if the
+	// context already names the VM.
 	VM string
 	// File is the file name that Error prints. It is empty for ringo.yaml.
 	File string
@@ -124,7 +125,8 @@ func InFile(name string, err error) error {
 	return err
 }
 
-// first puts problems in the order of their lines and cuts a long report. omitted were only counted.
+// first sorts problems by line, and cuts a long report. omitted is the number
+// of further problems that were only counted.
 func (ps Problems) first(omitted int) Problems {
 	slices.SortStableFunc(ps, func(x, y *Problem) int { return x.Line - y.Line })
 	if len(ps) <= maxProblems {

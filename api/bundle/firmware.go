@@ -64,7 +64,8 @@ func (v *VM) IgnoresMSRsByDefault() bool {
 	return v.OS == OSWindows && v.MachineAtLeast(machineForWindows)
 }
 
-// checkMSRs gives ignore-msrs its default, or its machine version. It comes before chooseMachine.
+// checkMSRs sets the default of ignore-msrs or, if that key is given, the
+// machine version that it needs. It must run before chooseMachine.
 func (v *VM) checkMSRs(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
 	switch {
 	case lines["ignore-msrs"] == 0:
@@ -95,7 +96,8 @@ func (v *VM) TotalMemory() uint64 {
 // MaxCDROMs is how many CD drives a VM can have.
 const MaxCDROMs = 4
 
-// CDROM is a CD drive of a VM. At most one field says which medium it holds, as in a Disk.
+// CDROM is a CD drive of a VM. At most one field is set, and names the medium
+// as in a Disk.
 type CDROM struct{ Image, Device, Volume, SAN, Share string }
 
 // Disk is the medium as a disk; nil for an empty drive.
@@ -196,14 +198,16 @@ func (f field) uuid() string {
 	return s
 }
 
-// UUIDBytes is the VM's UUID in the order in which it is written; zero if it has none.
+// UUIDBytes returns the bytes of the VM's UUID, in the order in which the UUID
+// is written. They are zero if the VM has no UUID.
 func (v *VM) UUIDBytes() (u [16]byte) {
 	b, _ := hex.DecodeString(strings.ReplaceAll(v.UUID, "-", ""))
 	copy(u[:], b)
 	return u
 }
 
-// windowsDefaults chooses what Windows has drivers for, where the definition says nothing.
+// windowsDefaults fills in the omitted keys with devices for which Windows has
+// drivers.
 func (v *VM) windowsDefaults(lines map[string]int) {
 	if lines["firmware"] == 0 && lines["kernel"] == 0 {
 		v.Firmware = FirmwareUEFI
@@ -226,7 +230,7 @@ func (v *VM) windowsDefaults(lines map[string]int) {
 	}
 }
 
-// checkFirmware finds the keys of a VM that do not go together with its way to boot.
+// checkFirmware reports the keys that contradict the way in which the VM boots.
 func (v *VM) checkFirmware(lines map[string]int, complain func(key string, err error, format string, args ...any)) {
 	for _, name := range []string{"kernel", "initrd", "cmdline", "modules", "boot-protocol"} {
 		said := lines[name] != 0 && (name != "boot-protocol" || v.BootProtocol != BootAuto)

@@ -113,7 +113,8 @@ func (b *Bundle) vmAt(i int) *VM {
 	return &b.VMs[i]
 }
 
-// keepNotes gives the notes that last has too their lines, and marks the others as generated.
+// keepNotes restores the line numbers of the notes that last has too, and marks
+// the other notes as generated.
 func (b *Bundle) keepNotes(last *Bundle) {
 	known := make(map[[2]string]*Problem, len(last.Notes))
 	for _, note := range slices.Backward(last.Notes) {
@@ -128,7 +129,8 @@ func (b *Bundle) keepNotes(last *Bundle) {
 	}
 }
 
-// keepPosition gives a generated VM the lines of was if it is unchanged, and else none. was may be nil.
+// keepPosition gives a generated VM the line numbers of was if the VM is
+// unchanged, and otherwise clears them. was may be nil.
 func (v *VM) keepPosition(was *VM) {
 	v.at = position{}
 	if was != nil && was.at.line != 0 && was.Same(v) {
@@ -136,8 +138,9 @@ func (v *VM) keepPosition(was *VM) {
 	}
 }
 
-// UseLinesOf is for a bundle that was generated from written, a ringo.yaml with which the user
-// replaces last. The VMs that are new or changed get the lines that they have in written.
+// UseLinesOf gives b's new and changed VMs the line numbers that they have in
+// written. written is the ringo.yaml with which the user replaces last, and b
+// was generated from it.
 func (b *Bundle) UseLinesOf(written, last *Bundle) {
 	in, before := written.vmsByName(), last.vmsByName()
 	for i := range b.VMs {

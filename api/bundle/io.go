@@ -19,7 +19,8 @@ type Disk struct {
 	RAM    uint64 // bytes of an empty disk in RAM
 	// Share is a file on a share, as SHARE/PATH. Only the medium of a CD drive has it.
 	Share string
-	// Backup is a disk of a backup, as TARGET/VM/TIME/NUMBER. It is read-only, and has Size bytes in sectors of Sector.
+	// Backup names a disk of a backup, as TARGET/VM/TIME/NUMBER. Such a disk is
+	// read-only. It has Size bytes, in sectors of Sector bytes.
 	Backup string
 	Size   uint64
 	Sector int

@@ -244,7 +244,8 @@ func (f field) loginHost() string {
 	return s
 }
 
-// isBackupSecret reports whether a secret opens backups, so that no other server may be sent it.
+// isBackupSecret reports whether a secret gives access to backups. Such a
+// secret must not be sent to any other server.
 func (b *Bundle) isBackupSecret(name string) bool {
 	return name == DefaultRecoveryKey || slices.ContainsFunc(b.BackupTargets, func(t BackupTarget) bool { return t.Key == name || t.Secret == name })
 }

@@ -50,5 +50,6 @@ func (v *VM) checkMemory(lines map[string]int, complain func(key string, err err
 	}
 }
 
-// LeastMemory is the part of TotalMemory that a node reserves if it has swap for the rest.
+// LeastMemory returns the part of TotalMemory that a node reserves if it has
+// swap for the rest.
 func (v *VM) LeastMemory() uint64 { return v.TotalMemory() - v.Memory + v.MinMemory() }

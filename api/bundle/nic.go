@@ -21,7 +21,8 @@ type NIC struct {
 	Rate      uint64 // bytes a second each way; 0: no limit
 
 	Trunk Trunk // the VLANs that the guest uses with tags; VLAN is the native one
-	// ExtraMACs are the addresses that the guest may use besides MAC, or only AnyMAC.
+	// ExtraMACs lists the addresses that the guest may use besides MAC. The
+	// single entry AnyMAC allows all addresses.
 	ExtraMACs    []string
 	Promiscuous  bool // it gets copies of other NICs' frames in its VLANs
 	Disconnected bool // its link is down

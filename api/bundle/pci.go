@@ -47,7 +47,7 @@ const (
 	MinDriverVMMemory = 256 << 20
 )
 
-// FormatPCIID returns the IDs of a vendor and a product as PCIDevice.ID has them.
+// FormatPCIID formats a vendor and a product ID for PCIDevice.ID.
 func FormatPCIID(vendor, product uint16) string { return fmt.Sprintf("%04x:%04x", vendor, product) }
 
 // PCINamed returns the entry of node.pci with a name, or nil.
@@ -62,7 +62,8 @@ func (n Node) PCIFor(address string, vendor, product uint16) *PCIDevice {
 	return n.findPCI(func(d PCIDevice) bool { return d.Address == address && cmp.Or(d.ID, id) == id })
 }
 
-// Reserves reports whether an entry, which may be nil, keeps Ringo's own drivers from its device.
+// Reserves reports whether the entry keeps Ringo's own drivers away from its
+// device. d may be nil.
 func (d *PCIDevice) Reserves() bool { return d != nil && d.Use != UseNode }
 
 func (n Node) findPCI(is func(PCIDevice) bool) *PCIDevice {

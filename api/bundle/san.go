@@ -22,11 +22,11 @@ type SAN struct {
 	NFS       share.Address // set for an NFS share; of the other fields, only Name and Site are then set
 	Site      string        // where the target stands; "": not stated
 	Portals   []string      // HOST:PORT, each a path to it
-	WWPNs     []uint64      // the target ports of a Fibre Channel or SAS array, which has none of the following
+	WWPNs     []uint64      // the target ports of a Fibre Channel or SAS array, which uses none of the fields below
 	Target    string        // the target's iSCSI name or NQN
 	Initiator string        // the node's iSCSI name or NQN; "": derived from the node's name
-	// iSCSI names are in lower case. These are the names as they are written, if that differs:
-	// some targets compare them exactly.
+	// iSCSI names are stored in lower case. These fields keep the original
+	// spelling if it differs, because some targets compare names exactly.
 	TargetAsWritten, InitiatorAsWritten string
 	// CHAP credentials of the initiator and, for mutual CHAP, of the target.
 	User, Secret             string
@@ -42,8 +42,9 @@ func (s *SAN) NVMe() bool { return isNQN(s.Target) }
 // files.
 func (s *SAN) IsShare() bool { return s.NFS.Host != "" }
 
-// Identity is what makes two SANs the same: the target's name. An array with WWPNs has only its own name,
-// as no other SAN has one of its ports.
+// Identity returns a text that is equal for two entries that describe the same
+// SAN. It is normally the target's name. An array with WWPNs is identified by
+// the entry's name, because no other SAN may list one of its ports.
 func (s *SAN) Identity() string {
 	switch {
 	case len(s.WWPNs) > 0:
@@ -200,7 +201,8 @@ func (f field) secret(hidden bool) string {
 	return s
 }
 
-// portal reads the address of a target's portal. Without a port it ends in a colon.
+// portal parses the address of a target's portal. If the address has no port,
+// the result ends in a colon.
 func (f field) portal() string {
 	const what = "the name or IP address of a SAN's portal, such as 192.168.50.10 or 192.168.50.10:3260"
 	s, ok := f.scalar(what)
@@ -242,8 +244,9 @@ func FormatWWPNs(all []uint64) (texts []string) {
 	return texts
 }
 
-// sanName reads the name of a target or an initiator. It returns an iSCSI name in lower case, and
-// as it is written if that has capitals. An NQN stays as it is.
+// sanName parses the name of a target or an initiator. It returns an iSCSI name
+// in lower case, and also the original spelling if that has capitals. It
+// returns an NQN unchanged.
 func (f field) sanName() (name, written string) {
 	const what = "an iSCSI name such as iqn.2026-01.org.example:disks, or an NQN, which begins with nqn."
 	s, ok := f.scalar(what)

@@ -34,6 +34,7 @@ func (v *VM) checkSchedule(lines map[string]int, complain func(key string, err e
 	}
 }
 
-// NeedsPowerOff reports whether a disk can be copied only while its VM is off: the guest writes to it,
-// and it has no snapshots.
+// NeedsPowerOff reports whether a disk can be copied only while its VM is off.
+// That is so if the guest can write to the disk, and the disk cannot have
+// snapshots.
 func (d *Disk) NeedsPowerOff() bool { return !d.ReadOnly && (d.SAN != "" || d.Device != "") }

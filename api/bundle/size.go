@@ -10,8 +10,8 @@ import (
 // sizeUnits are the suffixes of sizes: powers of 1024.
 const sizeUnits = "KMGT"
 
-// ParseSize reads a number of bytes: digits, then nothing, K, M, G or T (powers of
-// 1024), also as people write it: 512 MB, 1 GiB, 1.5G.
+// ParseSize parses a number of bytes, with an optional suffix K, M, G or T for
+// powers of 1024. It also accepts forms such as 512 MB, 1 GiB and 1.5G.
 func ParseSize(s string) (uint64, error) {
 	digits := strings.TrimRight(s, "BIKMGT bikmgt")
 	unit := strings.ToUpper(strings.TrimSpace(s[len(digits):]))

@@ -26,7 +26,8 @@ func plainText(text []byte) []byte {
 	return yamlLine.ReplaceAll(text, []byte("${1}#YAML"))
 }
 
-// ToUTF8 returns a YAML text in the encoding in which it is parsed, without its byte order mark.
+// ToUTF8 converts a text from UTF-16 to UTF-8 if necessary, and removes its
+// byte order mark.
 func ToUTF8(text []byte) []byte { return bytes.TrimPrefix(fromUTF16(text), []byte("\uFEFF")) }
 
 // fromUTF16 turns UTF-16 into UTF-8. Where no byte-order mark stands, the first

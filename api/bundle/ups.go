@@ -2,7 +2,8 @@ package bundle
 
 import "time"
 
-// UPS is the uninterruptible power supply of a node, as a server of Network UPS Tools knows it.
+// UPS is a node's uninterruptible power supply, which the node monitors through
+// a server of Network UPS Tools.
 type UPS struct {
 	Server string        // HOST:PORT
 	Name   string        // on the server

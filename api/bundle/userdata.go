@@ -12,8 +12,8 @@ var userDataStarts = []string{
 	"#cloud-config", "#!", "#include", "#cloud-boothook", "#part-handler", "#upstart-job", "## template: jinja",
 }
 
-// documentFile reads the name of a file for cloud-init. check says why cloud-init will not
-// read a content, or gives "".
+// documentFile parses the name of a file for cloud-init. check returns why
+// cloud-init will not read the file's content, or "".
 func (f field) documentFile(check func([]byte) string) string {
 	name := f.file()
 	if name == "" || f.d.files == nil { // Make has not read the files yet
@@ -25,8 +25,9 @@ func (f field) documentFile(check func([]byte) string) string {
 	return name
 }
 
-// noteIgnored makes a note, not a problem: the guest may have another reader than
-// cloud-init. The content, which may be secret, is never quoted.
+// noteIgnored warns that cloud-init will not read a document. That is only a
+// note, because another program in the guest may read it. The note never quotes
+// the content, which may be secret.
 func (f field) noteIgnored(why string) {
 	if why != "" {
 		f.note("cloud-init will not read it: %s", why)

@@ -9,11 +9,12 @@ import (
 	"ringo/api/v1"
 )
 
-// Access has the requests about users, tokens, certificates and the audit log. A change holds on all
-// nodes of the cluster.
+// Access groups the requests for users, tokens, certificates and the audit log.
+// A change applies to all nodes of the cluster.
 type Access struct{ c *Client }
 
-// Access returns the typed methods for them.
+// Access returns the requests for users, tokens, certificates and the audit
+// log.
 func (c *Client) Access() Access { return Access{c} }
 
 // Users lists the users.
@@ -42,7 +43,7 @@ func (a Access) Tokens(ctx context.Context) ([]v1.ListedToken, error) {
 	return Get[[]v1.ListedToken](ctx, a.c, "/v1/tokens")
 }
 
-// RevokeToken ends a token.
+// RevokeToken revokes a token by its ID.
 func (a Access) RevokeToken(ctx context.Context, id string) (v1.AccessChange, error) {
 	return a.change(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(id), nil)
 }
@@ -52,17 +53,18 @@ func (a Access) Certificates(ctx context.Context) ([]v1.Certificate, error) {
 	return Get[[]v1.Certificate](ctx, a.c, "/v1/certificates")
 }
 
-// SetCertificate adds or renews one. pem has the chain and the private key.
+// SetCertificate adds or renews a certificate for browsers. pem holds the chain
+// and the private key.
 func (a Access) SetCertificate(ctx context.Context, pem string) (v1.AccessChange, error) {
 	return a.change(ctx, http.MethodPost, "/v1/certificates", v1.NewCertificate{PEM: pem})
 }
 
-// RemoveCertificate removes one.
+// RemoveCertificate removes a certificate for browsers.
 func (a Access) RemoveCertificate(ctx context.Context, name string) (v1.AccessChange, error) {
 	return a.change(ctx, http.MethodDelete, "/v1/certificates/"+url.PathEscape(name), nil)
 }
 
-// Audit lists who did what.
+// Audit returns the entries of the audit log that match q.
 func (a Access) Audit(ctx context.Context, q v1.AuditQuery) (v1.Audit, error) {
 	return Get[v1.Audit](ctx, a.c, "/v1/audit?"+q.Encode())
 }
@@ -78,7 +80,8 @@ func (a Access) Keys(ctx context.Context) ([]v1.NodeKeys, error) {
 	return Get[[]v1.NodeKeys](ctx, a.c, "/v1/keys")
 }
 
-// UpdateKeys sends the node, or a witness of its cluster, the keys of keys.Folder.Update.
+// UpdateKeys sends an update from keys.Folder.Update to the node, or to a
+// witness of its cluster.
 func (a Access) UpdateKeys(ctx context.Context, name string, u v1.KeyUpdate) (v1.NodeKeys, error) {
 	return call[v1.NodeKeys](ctx, a.c, http.MethodPut, "/v1/keys/"+url.PathEscape(name), "", u)
 }

@@ -8,10 +8,11 @@ import (
 	"ringo/api/v1"
 )
 
-// Alerts are the alerts of a cluster or a single node, their receivers and their silences.
+// Alerts groups the requests for the alerts of a cluster or a standalone node,
+// and for their receivers and silences.
 type Alerts struct{ c *Client }
 
-// Alerts returns them.
+// Alerts returns the requests for alerts.
 func (c *Client) Alerts() Alerts { return Alerts{c} }
 
 // List returns the open alerts and the recent events.
@@ -19,17 +20,17 @@ func (a Alerts) List(ctx context.Context) (v1.Alerts, error) {
 	return Get[v1.Alerts](ctx, a.c, "/v1/alerts")
 }
 
-// Silences lists those that are in force.
+// Silences lists the silences that are in force.
 func (a Alerts) Silences(ctx context.Context) ([]v1.Silence, error) {
 	return Get[[]v1.Silence](ctx, a.c, "/v1/alerts/silences")
 }
 
-// Silence keeps some alerts from the receivers for a time.
+// Silence keeps the matching alerts from the receivers for a time.
 func (a Alerts) Silence(ctx context.Context, s v1.NewSilence) (v1.Silenced, error) {
 	return call[v1.Silenced](ctx, a.c, http.MethodPost, "/v1/alerts/silences", "", s)
 }
 
-// EndSilence ends one early.
+// EndSilence ends a silence early.
 func (a Alerts) EndSilence(ctx context.Context, id string) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/alerts/silences/"+url.PathEscape(id), "", nil)
 }
@@ -54,17 +55,17 @@ func (a Alerts) Receivers(ctx context.Context) ([]v1.ReceiverStatus, error) {
 	return Get[[]v1.ReceiverStatus](ctx, a.c, "/v1/alerts/receivers")
 }
 
-// Receiver returns the definition of one.
+// Receiver returns a receiver's definition.
 func (a Alerts) Receiver(ctx context.Context, name string) (v1.Receiver, error) {
 	return Get[v1.Receiver](ctx, a.c, "/v1/alerts/receivers/"+url.PathEscape(name))
 }
 
-// SetReceiver adds or replaces one.
+// SetReceiver adds or replaces a receiver.
 func (a Alerts) SetReceiver(ctx context.Context, name string, r v1.Receiver) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodPut, "/v1/alerts/receivers/"+url.PathEscape(name), "", r)
 }
 
-// DeleteReceiver removes one.
+// DeleteReceiver removes a receiver.
 func (a Alerts) DeleteReceiver(ctx context.Context, name string) (v1.Applied, error) {
 	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/alerts/receivers/"+url.PathEscape(name), "", nil)
 }

@@ -13,7 +13,7 @@ import (
 // for their targets and jobs.
 type Backups struct{ c *Client }
 
-// Backups returns them.
+// Backups returns the requests for backups.
 func (c *Client) Backups() Backups { return Backups{c} }
 
 func targetPath(name string) string { return "/v1/backup-targets/" + url.PathEscape(name) }
@@ -24,7 +24,8 @@ func (b Backups) Targets(ctx context.Context) ([]v1.BackupTarget, error) {
 	return Get[[]v1.BackupTarget](ctx, b.c, "/v1/backup-targets")
 }
 
-// PutTarget adds or replaces a target, whose secrets must be set.
+// PutTarget adds or replaces a target. The secrets that it names must already
+// exist.
 func (b Backups) PutTarget(ctx context.Context, name string, t v1.BackupTarget) (v1.Applied, error) {
 	return call[v1.Applied](ctx, b.c, http.MethodPut, targetPath(name), "", t)
 }
@@ -49,12 +50,13 @@ func (b Backups) DeleteJob(ctx context.Context, name string) (v1.Applied, error)
 	return call[v1.Applied](ctx, b.c, http.MethodDelete, jobPath(name), "", nil)
 }
 
-// Run has a job back up some of its VMs now, or all. Status shows them as requested until they are done.
+// Run asks a job to back up the given VMs now, or all of its VMs if vms is
+// empty. Status shows them as requested until they are done.
 func (b Backups) Run(ctx context.Context, job string, vms []string) (v1.BackupsRequested, error) {
 	return call[v1.BackupsRequested](ctx, b.c, http.MethodPost, jobPath(job)+"/runs", "", v1.BackupRun{VMs: vms})
 }
 
-// Status lists each VM of each job.
+// Status returns a row for each VM of each job.
 func (b Backups) Status(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status")
 }
@@ -65,7 +67,7 @@ func (b Backups) Coverage(ctx context.Context) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, "/v1/backup-status?uncovered=true")
 }
 
-// StatusOf lists the jobs of one VM.
+// StatusOf returns a row for each job that backs up one VM.
 func (b Backups) StatusOf(ctx context.Context, vm string) ([]v1.BackupStatus, error) {
 	return Get[[]v1.BackupStatus](ctx, b.c, vmPath(vm)+"/backup-status")
 }
@@ -80,7 +82,7 @@ func (b Backups) List(ctx context.Context, target, vm string) ([]v1.Backup, erro
 	return Get[[]v1.Backup](ctx, b.c, targetPath(target)+"/backups/"+url.PathEscape(vm))
 }
 
-// Delete deletes the backup with an ID.
+// Delete starts a task that deletes a backup.
 func (b Backups) Delete(ctx context.Context, target, id string) (v1.Task, error) {
 	return call[v1.Task](ctx, b.c, http.MethodDelete, backupPath(target, id), "", nil)
 }
@@ -107,12 +109,14 @@ func (b Backups) PlanRestore(ctx context.Context, target string, r v1.TargetRest
 	return call[v1.RestorePlan](ctx, b.c, http.MethodPost, targetPath(target)+"/restore-plans", "", r)
 }
 
-// Restore restores a VM on the node that is asked.
+// Restore starts a task that restores a VM on the node that receives the
+// request.
 func (b Backups) Restore(ctx context.Context, target string, r v1.TargetRestore) (v1.Task, error) {
 	return call[v1.Task](ctx, b.c, http.MethodPost, targetPath(target)+"/restores", "", r)
 }
 
-// Test boots a restored copy on the node that is asked.
+// Test starts a task that boots a restored copy of a VM on the node that
+// receives the request.
 func (b Backups) Test(ctx context.Context, target string, t v1.BackupTest) (v1.Task, error) {
 	return call[v1.Task](ctx, b.c, http.MethodPost, targetPath(target)+"/tests", "", t)
 }
@@ -122,7 +126,7 @@ func (b Backups) Attach(ctx context.Context, vm string, a v1.AttachBackup) (v1.D
 	return call[v1.Defined](ctx, b.c, http.MethodPost, vmPath(vm)+"/backup-disks", "", a)
 }
 
-// Detach removes all such disks.
+// Detach removes all disks that Attach has given a VM.
 func (b Backups) Detach(ctx context.Context, vm string) (v1.Defined, error) {
 	return call[v1.Defined](ctx, b.c, http.MethodDelete, vmPath(vm)+"/backup-disks", "", nil)
 }

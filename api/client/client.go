@@ -30,14 +30,17 @@ type Config struct {
 	Authority *x509.Certificate
 	User      *keys.Pair // nil with a token
 	Token     string
-	// Rotated has what a folder holds after or during a key rotation: more authorities, revoked
-	// certificates, and the user's certificates by the other authorities. It may be nil.
+	// Rotated holds the extra credentials that a folder has during or after a
+	// key rotation: further authorities, revoked certificates, and the user's
+	// certificates from those authorities. It may be nil.
 	Rotated *keys.Credentials
-	// Via is a node of the cluster that answers in the place of the one that is connected;
-	// empty: that one itself.
+	// Via names the member of the cluster that answers the requests. The
+	// connected node forwards them. If Via is empty, the connected node
+	// answers.
 	Via string
-	// Retry is the wait before a broken transfer goes on; it grows with each try that
-	// does not help. It is also the unit of a busy node's Retry-After. 0: a second.
+	// Retry is the pause before a broken transfer is resumed. The pause grows
+	// with each attempt that makes no progress. Retry is also the unit of a
+	// busy node's Retry-After. 0 means one second.
 	Retry time.Duration
 	// Dial opens the TCP connections; nil uses this machine's network.
 	Dial Dialer
@@ -48,7 +51,8 @@ type Dialer interface {
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
-// DialWith makes a Dialer of a function. It is a pointer, so that Configs can be compared.
+// DialWith turns a function into a Dialer. The result is a pointer, so that
+// Configs stay comparable.
 func DialWith(f func(ctx context.Context, network, address string) (net.Conn, error)) Dialer {
 	return (*dialFunc)(&f)
 }
@@ -60,7 +64,7 @@ func (f *dialFunc) DialContext(ctx context.Context, network, address string) (ne
 	return (*f)(ctx, network, address)
 }
 
-// Client talks to one node. Any goroutine may use it.
+// Client talks to one node. It is safe for concurrent use.
 type Client struct {
 	host  string
 	via   string
@@ -86,7 +90,7 @@ const (
 	maxAnswer = 256 << 20
 )
 
-// New makes a client. It connects when it is used.
+// New returns a client. It connects only when it sends its first request.
 func New(c Config) *Client {
 	host := c.Address
 	if _, _, err := net.SplitHostPort(host); err != nil {
@@ -155,12 +159,13 @@ func listCluster[T any](ctx context.Context, c *Client, path string) ([]T, error
 	return Get[[]T](ctx, c, path[:len(path)-1])
 }
 
-// Any is the version of a change that is made whatever is there now.
+// Any, passed as the version of a change, applies the change whatever the
+// object's current version is.
 const Any = "*"
 
-// Do sends a request with a body of JSON, or none if in is nil, and reads the answer
-// into out, if that is not nil. A change of something carries its version. What the node
-// refuses is a *v1.Error.
+// Do sends a request with in as its JSON body, and decodes the answer into out.
+// Either may be nil. A request that changes an object passes the object's
+// version, or Any. If the node refuses the request, the error is a *v1.Error.
 func (c *Client) Do(ctx context.Context, method, path, version string, in, out any) error {
 	var body io.Reader
 	if in != nil {
@@ -206,7 +211,7 @@ func (c *Client) roundTrip(r *http.Request, out any) error {
 	return json.NewDecoder(io.LimitReader(a.Body, maxAnswer)).Decode(out)
 }
 
-// Get reads what is at a path.
+// Get sends a GET for path, and returns the answer decoded as a T.
 func Get[T any](ctx context.Context, c *Client, path string) (T, error) {
 	return call[T](ctx, c, http.MethodGet, path, "", nil)
 }
@@ -227,7 +232,8 @@ func (c *Client) open(ctx context.Context, path string) (*http.Response, error) 
 	return c.send(r)
 }
 
-// path leads to the node that shall answer.
+// path returns the path by which a request reaches the node that Config.Via
+// names.
 func (c *Client) path(p string) string {
 	if rest, ok := strings.CutPrefix(p, "/v1/"); ok && c.via != "" {
 		return "/v1/nodes/" + url.PathEscape(c.via) + "/" + rest

@@ -9,18 +9,18 @@ import (
 	"ringo/api/v1"
 )
 
-// Cluster has the requests about the node's cluster.
+// Cluster groups the requests for the node's cluster.
 type Cluster struct{ c *Client }
 
 // Cluster returns the typed methods for the cluster.
 func (c *Client) Cluster() Cluster { return Cluster{c} }
 
-// Get gives the members and their VMs.
+// Get returns the members and their VMs.
 func (x Cluster) Get(ctx context.Context) (v1.Cluster, error) {
 	return Get[v1.Cluster](ctx, x.c, "/v1/cluster")
 }
 
-// Create makes a cluster of the node alone.
+// Create creates a cluster whose only member is the node.
 func (x Cluster) Create(ctx context.Context, name string) error {
 	return x.c.Do(ctx, http.MethodPost, "/v1/cluster", "", v1.NewCluster{Name: name}, nil)
 }
@@ -40,17 +40,18 @@ func (x Cluster) Invite(ctx context.Context, m v1.NewMember) (v1.Invitation, err
 	return call[v1.Invitation](ctx, x.c, http.MethodPost, "/v1/cluster/members", "", m)
 }
 
-// Remove takes a member out that is gone for good.
+// Remove removes a member that is gone for good.
 func (x Cluster) Remove(ctx context.Context, name string) error {
 	return x.c.Do(ctx, http.MethodDelete, "/v1/cluster/members/"+url.PathEscape(name), "", nil, nil)
 }
 
-// SetQuorumDisk makes a LUN the quorum disk of a pair.
+// SetQuorumDisk makes a LUN the quorum disk of a cluster of two nodes.
 func (x Cluster) SetQuorumDisk(ctx context.Context, lun string) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: lun}, nil)
 }
 
-// PreferSite names the site that has the leader; "" names none.
+// PreferSite sets the site in which the cluster keeps its leader. "" removes
+// the preference.
 func (x Cluster) PreferSite(ctx context.Context, site string) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/preferred-site", "", v1.PreferredSite{Site: site}, nil)
 }
@@ -70,7 +71,8 @@ func (x Cluster) PowerOn(ctx context.Context, name string, o v1.PowerOn) (v1.Tas
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/members/"+url.PathEscape(name)+"/poweron", "", o)
 }
 
-// SetFailover sets for the loss of how many nodes the cluster keeps room: 0 or 1.
+// SetFailover sets how many lost nodes the cluster reserves capacity for: 0 or
+// 1.
 func (x Cluster) SetFailover(ctx context.Context, nodes int) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/failover", "", v1.Failover{Nodes: nodes}, nil)
 }
@@ -101,13 +103,15 @@ func (x Cluster) ProposeBalance(ctx context.Context) (v1.Balance, error) {
 	return Get[v1.Balance](ctx, x.c, "/v1/cluster/balance")
 }
 
-// Balance starts the migrations of the proposal with that version.
+// Balance starts the migrations that ProposeBalance has proposed. version is
+// the proposal's version.
 func (x Cluster) Balance(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, x.c, http.MethodPost, "/v1/cluster/balance", version, nil)
 }
 
-// StartUpdate has the node start a rolling update, if v1.Cluster.CanUpdate is set. The task is lost
-// when the node restarts, which it does last. Client.UpdateCluster also waits for the result.
+// StartUpdate has the node start a rolling update, which needs
+// v1.Cluster.CanUpdate. The node restarts last, and the task is lost with that
+// restart. Use Client.UpdateCluster to wait for the result.
 func (x Cluster) StartUpdate(ctx context.Context, image io.Reader, size int64) (t v1.Task, err error) {
 	err = x.c.Send(ctx, http.MethodPost, "/v1/cluster/update", image, size, &t)
 	return t, err

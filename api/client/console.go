@@ -10,8 +10,9 @@ import (
 // maxMessage bounds a message of a console, in bytes.
 const maxMessage = 256 << 10
 
-// Console opens the serial console of a VM, with the last lines of its output. Binary
-// messages are output and what is typed; text messages are v1.ConsoleMessage.
+// Console opens the serial console of a VM, starting with the last lines of its
+// output. Binary messages carry output and input. Text messages are
+// v1.ConsoleMessage.
 func (c *Client) Console(ctx context.Context, vm string, lines int, watch bool) (*websocket.Conn, error) {
 	query := fmt.Sprintf("?lines=%d", lines)
 	if watch {

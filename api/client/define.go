@@ -7,7 +7,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Define creates a VM from YAML, or checks it.
+// Define creates a VM from YAML, or only checks the YAML if d asks for that.
 func (v VMs) Define(ctx context.Context, d v1.NewDefinition) (v1.Defined, error) {
 	return call[v1.Defined](ctx, v.c, http.MethodPost, "/v1/definitions", "", d)
 }

@@ -16,7 +16,8 @@ import (
 // copySize is how much of a download is written at once, in bytes.
 const copySize = 256 << 10
 
-// Download writes the content of a volume, and goes on after breaks.
+// Download writes the content of a volume to a writer. It resumes after a
+// broken connection.
 func (c *Client) Download(ctx context.Context, volume string, to io.Writer, progress func(done, total uint64)) error {
 	blank := make([]byte, copySize)
 	d := download{client: c, volume: volume, progress: progress, write: func(_, zeroes uint64, data []byte) (err error) {
@@ -38,8 +39,8 @@ func (c *Client) Download(ctx context.Context, volume string, to io.Writer, prog
 	return d.run(ctx)
 }
 
-// DownloadFile is Download into a regular file, whose content it replaces. It leaves holes for
-// zeroes if the file system has holes.
+// DownloadFile downloads a volume into a regular file, whose content it
+// replaces. Zeroes become holes if the file system supports them.
 func (c *Client) DownloadFile(ctx context.Context, volume string, to *os.File, progress func(done, total uint64)) error {
 	if err := to.Truncate(0); err != nil {
 		return err
@@ -86,7 +87,7 @@ func (d *download) run(ctx context.Context) error {
 	})
 }
 
-// rest asks for what is missing, and writes it.
+// rest requests the part that is still missing, and writes it.
 func (d *download) rest(ctx context.Context) error {
 	r, err := d.request(ctx)
 	if err != nil {
@@ -125,8 +126,9 @@ func (d *download) rest(ctx context.Context) error {
 	return err
 }
 
-// request goes on in the form in which the node has answered first. A node that was updated
-// since has another ETag.
+// request builds the next request. A resumed download asks for the same format
+// as the node's first answer had. A node that was updated meanwhile has another
+// ETag.
 func (d *download) request(ctx context.Context) (*http.Request, error) {
 	r, err := d.client.request(ctx, http.MethodGet, "/v1/volumes/"+d.volume+"/content", nil)
 	if err != nil {

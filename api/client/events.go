@@ -12,14 +12,15 @@ import (
 // maxEvent bounds one event, in bytes.
 const maxEvent = 1 << 20
 
-// Event is something that the node tells.
+// Event is one event of the node's event stream.
 type Event struct {
-	Name string // one of the names in v1
+	Name string // one of the event names in package v1
 	Data []byte // JSON of the type that belongs to the name
 }
 
-// Events gives each event to f, until that fails, ctx ends or the connection breaks.
-// The last entries of the log come first, as many as are asked for.
+// Events calls f for each event, until f fails, ctx ends or the connection
+// breaks. The stream begins with the newest entries of the node's log; the
+// argument log says how many.
 func (c *Client) Events(ctx context.Context, log int, f func(Event) error) error {
 	a, err := c.open(ctx, fmt.Sprintf("/v1/events?log=%d", log))
 	if err != nil {

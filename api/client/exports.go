@@ -10,29 +10,35 @@ import (
 	"ringo/storage/sparse"
 )
 
-// Exports are the requests of backups, exports and restores.
+// Exports groups the requests by which a client makes backups, exports and
+// restores.
 type Exports struct{ c *Client }
 
-// Exports returns the typed methods for these.
+// Exports returns the requests for exports.
 func (c *Client) Exports() Exports { return Exports{c} }
 
-// Open opens a VM at one instant.
+// Open opens an export, which is a readable view of a VM at one instant.
 func (x Exports) Open(ctx context.Context, vm string, n v1.NewExport) (v1.Export, error) {
 	return call[v1.Export](ctx, x.c, http.MethodPost, vmPath(vm)+"/exports", "", n)
 }
 
-// Close ends an export. After an error, what was downloaded may not be of one instant.
+// Close ends an export. If it fails, the downloaded data may not be from a
+// single instant.
 func (x Exports) Close(ctx context.Context, vm, id string) error {
 	return x.c.Do(ctx, http.MethodDelete, vmPath(vm)+"/exports/"+url.PathEscape(id), "", nil, nil)
 }
 
-// Bases lists the snapshots that exports with a key have left, or deletes some.
+// Bases lists the snapshots that exports with a key have left behind, or
+// deletes some of them.
 func (x Exports) Bases(ctx context.Context, vm string, b v1.ExportBases) (v1.ExportSource, error) {
 	return call[v1.ExportSource](ctx, x.c, http.MethodPost, vmPath(vm)+"/export-bases", "", b)
 }
 
-// Download passes a disk of an export to write from an offset on, in ascending order: all of it, or its
-// changes since the base. Each call has zeroes at an offset, and data behind them. It goes on after breaks.
+// Download reads a disk of an export in ascending order, starting at the offset
+// from. It reads the whole disk, or with changes only what has changed since
+// the base. Each call of write gets a run of zeroes that begins at the offset
+// at, and the data that follows them. Download resumes after a broken
+// connection.
 func (x Exports) Download(ctx context.Context, vm, id string, d v1.ExportDisk, from uint64, changes bool, write func(at, zeroes uint64, data []byte) error) error {
 	return x.c.persist(ctx, func() (bool, error) {
 		before := from
@@ -53,7 +59,8 @@ func (x Exports) Download(ctx context.Context, vm, id string, d v1.ExportDisk, f
 	})
 }
 
-// Restore defines a VM of a backup, or only checks that.
+// Restore defines a VM from a backup, or only checks the definition if r asks
+// for that.
 func (x Exports) Restore(ctx context.Context, r v1.RestoreVM) error {
 	return x.c.Do(ctx, http.MethodPost, "/v1/restores", "", r, nil)
 }

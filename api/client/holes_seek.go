@@ -28,8 +28,8 @@ type mappedFile struct {
 	mu sync.Mutex // guards the file's position; the body of a failed request may still be read
 }
 
-// NextData implements sparse.Mapped, and leaves the file's position as it was. What the system
-// cannot tell counts as data.
+// NextData implements sparse.Mapped. It does not change the file's position. If
+// the system cannot find holes, everything counts as data.
 func (f *mappedFile) NextData(at uint64) (start, length uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,8 @@ func (n Node) PlanInstall(ctx context.Context, i v1.Install) (v1.InstallPlan, er
 	return Get[v1.InstallPlan](ctx, n.c, "/v1/node/install?"+i.Encode())
 }
 
-// Install lays a disk out with the stock image, the node's bundle, its state and a pool.
+// Install partitions a disk, and puts the stock image, the node's bundle, its
+// state and a pool on it.
 func (n Node) Install(ctx context.Context, i v1.Install, image io.Reader, size int64) error {
 	return n.c.Send(ctx, http.MethodPost, "/v1/node/install?"+i.Encode(), image, size, nil)
 }

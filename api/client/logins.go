@@ -11,10 +11,11 @@ import (
 	"ringo/api/v1"
 )
 
-// Logins are the LDAP and OIDC directories whose users may log in, and the client's own session.
+// Logins groups the requests for the LDAP and OIDC directories whose users may
+// log in, and for the client's own session.
 type Logins struct{ c *Client }
 
-// Logins returns them.
+// Logins returns the requests for directories and sessions.
 func (c *Client) Logins() Logins { return Logins{c} }
 
 // List describes the directories.
@@ -32,12 +33,14 @@ func (l Logins) Delete(ctx context.Context, name string) (v1.Applied, error) {
 	return call[v1.Applied](ctx, l.c, http.MethodDelete, "/v1/logins/"+url.PathEscape(name), "", nil)
 }
 
-// Test has the node reach a directory, and look a user up unless that is "".
+// Test has the node connect to a directory. If user is not empty, the node also
+// looks that user up.
 func (l Logins) Test(ctx context.Context, name, user string) (v1.DirectoryUser, error) {
 	return call[v1.DirectoryUser](ctx, l.c, http.MethodPost, "/v1/logins/"+url.PathEscape(name)+"/test", "", v1.DirectoryTest{User: user})
 }
 
-// Login begins a session by a password. The token stands for it in Config.Token, on this node.
+// Login begins a session with a password, and returns a token for Config.Token.
+// The token is valid only on this node.
 func (l Logins) Login(ctx context.Context, login v1.Login) (token string, err error) {
 	text, _ := json.Marshal(login) // it has only strings
 	r, err := l.c.request(ctx, http.MethodPost, "/v1/login", bytes.NewReader(text))
@@ -61,7 +64,7 @@ func (l Logins) Session(ctx context.Context) (v1.Session, error) {
 	return Get[v1.Session](ctx, l.c, "/v1/session")
 }
 
-// Logout ends the session that the client's token stands for.
+// Logout ends the session of the client's token.
 func (l Logins) Logout(ctx context.Context) error {
 	return l.c.Do(ctx, http.MethodPost, "/v1/logout", "", nil, nil)
 }

@@ -9,7 +9,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Node has the requests about the node itself and its hardware.
+// Node groups the requests for the node itself and its hardware.
 type Node struct{ c *Client }
 
 // Node returns the typed methods for the node.
@@ -85,12 +85,14 @@ func (n Node) Restart(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/restart", version, nil)
 }
 
-// ForcePowerOff is PowerOff although a disk of the node has the only current copy of a volume.
+// ForcePowerOff powers the node off like PowerOff, even if one of its disks has
+// the only current copy of a volume.
 func (n Node) ForcePowerOff(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/poweroff?force=true", version, nil)
 }
 
-// ForceRestart is the same for Restart.
+// ForceRestart restarts the node like Restart, even if one of its disks has the
+// only current copy of a volume.
 func (n Node) ForceRestart(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/restart?force=true", version, nil)
 }

@@ -8,14 +8,15 @@ import (
 	"ringo/api/v1"
 )
 
-// Pools are the requests about cluster pools. A LUN is SAN/NUMBER, or NODE:DISK for a node's own disk.
-// Volumes.Pools lists all pools.
+// Pools groups the requests for cluster pools. A LUN is written SAN/NUMBER, or
+// NODE:DISK for a node's own disk. Volumes.Pools lists all pools.
 type Pools struct{ c *Client }
 
 // Pools returns the typed methods for cluster pools.
 func (c *Client) Pools() Pools { return Pools{c} }
 
-// Get returns a pool of any kind; a cluster pool with its LUNs and its degraded volumes.
+// Get returns a pool of any kind. A cluster pool includes its LUNs and its
+// degraded volumes.
 func (p Pools) Get(ctx context.Context, name string) (v1.PoolDetails, error) {
 	return Get[v1.PoolDetails](ctx, p.c, poolPath(name))
 }

@@ -9,15 +9,16 @@ import (
 	"ringo/api/v1"
 )
 
-// Replicas are the requests about copies of other installations' VMs.
+// Replicas groups the requests for replicas, which are copies of other
+// installations' VMs.
 type Replicas struct{ c *Client }
 
-// Replicas returns the typed methods for these.
+// Replicas returns the requests for replicas.
 func (c *Client) Replicas() Replicas { return Replicas{c} }
 
 func replicaPath(name string) string { return "/v1/replicas/" + url.PathEscape(name) }
 
-// List describes them, by name.
+// List returns the replicas, sorted by name.
 func (r Replicas) List(ctx context.Context) ([]v1.Replica, error) {
 	return Get[[]v1.Replica](ctx, r.c, "/v1/replicas")
 }
@@ -62,7 +63,7 @@ func (r Replicas) Test(ctx context.Context, name string, t v1.TestReplica) (v1.T
 	return call[v1.Task](ctx, r.c, http.MethodPost, replicaPath(name)+"/test", "", t)
 }
 
-// EndTest deletes that VM with its volumes.
+// EndTest deletes the VM that Test has started, and its volumes.
 func (r Replicas) EndTest(ctx context.Context, name string) error {
 	return r.c.Do(ctx, http.MethodDelete, replicaPath(name)+"/test", "", nil, nil)
 }

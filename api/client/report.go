@@ -5,8 +5,8 @@ import (
 	"io"
 )
 
-// Report writes what the node says of its machine, with the first and the newest lines of
-// its log if they are wanted.
+// Report writes the node's report on its machine. With log, the report includes
+// the first and the newest lines of the node's log.
 func (c *Client) Report(ctx context.Context, log bool, to io.Writer) error {
 	path := "/v1/node/report"
 	if log {

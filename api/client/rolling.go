@@ -13,19 +13,22 @@ import (
 	"ringo/internal/wait"
 )
 
-// On is a client for another node of the cluster, by way of this one.
+// On returns a client whose requests are forwarded to another node of the
+// cluster.
 func (c *Client) On(node string) *Client {
 	x := *c
 	x.via = node
 	return &x
 }
 
-// UpdateCluster puts another image of Ringo on all nodes, one after the other. Each migrates its
-// VMs away, restarts, and must run well for a minute, with its lease and its vote back, before
-// the next one follows. say is told each step. After an error, or the end of ctx, the remaining nodes
-// keep their old image.
+// UpdateCluster installs another image of Ringo on all nodes, one after the
+// other. Each node migrates its VMs away and restarts. The next node follows
+// once the previous one has run well for a minute, and has its lease and its
+// vote back. say is called for each step. After an error, or when ctx ends, the
+// remaining nodes keep their old image.
 //
-// The connected node is the last. It coordinates the update if it can; otherwise this client does.
+// The connected node is updated last. It coordinates the update if it can.
+// Otherwise this client does.
 func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(format string, args ...any)) error {
 	x, err := rolling.Within(ctx, rolling.CallTimeout, c.Cluster().Get)
 	if err != nil {
@@ -47,7 +50,8 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 	return plan.Update(ctx, x.Self, c.Rolling(), image)
 }
 
-// delegateUpdate has the node self coordinate. It cannot verify its own restart, so this client does.
+// delegateUpdate has the node self coordinate the update. That node cannot
+// verify its own restart, so this client does.
 func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self string, image []byte, report func(string)) error {
 	before, err := rolling.Within(ctx, rolling.CallTimeout, c.Node().Get)
 	if err != nil {

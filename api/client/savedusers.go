@@ -8,7 +8,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Saved gives the users and the tokens for a backup, without secrets.
+// Saved returns the users and the tokens for a backup, without secrets.
 func (a Access) Saved(ctx context.Context) (s keys.Saved, err error) {
 	x, err := Get[v1.SavedUsers](ctx, a.c, "/v1/saved-users")
 	if err == nil {

@@ -8,9 +8,11 @@ import (
 	"github.com/coder/websocket"
 )
 
-// Screen opens the screen of a VM. The connection carries RFB 3.8 without a password, as package
-// frontend/rfb speaks it, and ends with ctx or when the VM leaves its node. It must be read from all
-// the time, since that answers the node's pings. With watch the node ignores its input.
+// Screen opens the screen of a VM. The connection carries RFB 3.8 without a
+// password, as package frontend/rfb implements it. It ends with ctx, or when
+// the VM leaves its node. The caller must read from it continuously, because
+// reading answers the node's pings. With watch, the node ignores the viewer's
+// input.
 func (c *Client) Screen(ctx context.Context, vm string, watch bool) (net.Conn, error) {
 	path := vmPath(vm) + "/screen"
 	if watch {
@@ -23,7 +25,7 @@ func (c *Client) Screen(ctx context.Context, vm string, watch bool) (net.Conn, e
 	return websocket.NetConn(ctx, s, websocket.MessageBinary), nil
 }
 
-// Screenshot gives the screen of a VM as a PNG file.
+// Screenshot returns the screen of a VM as a PNG file.
 func (v VMs) Screenshot(ctx context.Context, name string) ([]byte, error) {
 	a, err := v.c.open(ctx, vmPath(name)+"/screenshot")
 	if err != nil {

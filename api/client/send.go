@@ -26,8 +26,9 @@ func (e busyError) Unwrap() error { return e.error }
 
 func isBusy(err error) bool { return errors.As(err, new(busyError)) }
 
-// send returns the answer if it is a success. It repeats a request that the node was too busy for,
-// unless its body can be read only once.
+// send sends a request, and returns the answer if it is a success. It repeats
+// the request while the node is busy, unless the request's body can be read
+// only once.
 func (c *Client) send(r *http.Request) (*http.Response, error) {
 	for tries := 1; ; tries++ {
 		a, err := c.sendOnce(r)

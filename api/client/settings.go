@@ -7,7 +7,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Settings are the requests about ringo.yaml.
+// Settings groups the requests for ringo.yaml.
 type Settings struct{ c *Client }
 
 // Settings returns the typed methods for ringo.yaml.

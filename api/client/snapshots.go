@@ -8,7 +8,7 @@ import (
 	"ringo/api/v1"
 )
 
-// Snapshots are the requests about the snapshots of VMs.
+// Snapshots groups the requests for the snapshots of VMs.
 type Snapshots struct{ c *Client }
 
 // Snapshots returns the typed methods for snapshots.
@@ -42,7 +42,7 @@ func (s Snapshots) Delete(ctx context.Context, vm, name string) error {
 	return s.c.Do(ctx, http.MethodDelete, snapshotsPath(vm)+"/"+url.PathEscape(name), Any, nil, nil)
 }
 
-// Adopt gives a VM the snapshots of earlier VMs of its name.
+// Adopt gives a VM the snapshots of earlier VMs that had the same name.
 func (s Snapshots) Adopt(ctx context.Context, vm string) error {
 	return s.c.Do(ctx, http.MethodPost, snapshotsPath(vm)+"/adopt", Any, nil, nil)
 }

@@ -8,7 +8,8 @@ import (
 	"ringo/api/v1"
 )
 
-// Tasks are the requests about background operations. Client.Wait waits for one.
+// Tasks groups the requests for tasks, which are operations that run in the
+// background. Client.Wait waits for a task.
 type Tasks struct{ c *Client }
 
 // Tasks returns the typed methods for tasks.

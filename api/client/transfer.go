@@ -22,9 +22,11 @@ const (
 	pollInterval = 300 * time.Millisecond
 )
 
-// Upload makes a volume of a disk image, raw, qcow2 or in one of the node's UploadFormats, and
-// waits until it is whole. It goes on after breaks of the connection. Zeroes are not sent to a node
-// that can do without them, and the holes of an *os.File are not read. progress may be nil.
+// Upload creates a volume from a disk image, and waits until the volume is
+// complete. The image is raw, qcow2, or in one of the node's UploadFormats.
+// Upload resumes after a broken connection. It does not send zeroes to a node
+// that supports sparse uploads, and does not read the holes of an *os.File.
+// progress may be nil.
 func (c *Client) Upload(ctx context.Context, volume string, file io.ReaderAt, size int64, progress func(done, total uint64)) error {
 	return c.UploadAs(ctx, volume, "", file, size, progress)
 }
@@ -50,8 +52,9 @@ func (c *Client) BeginUpload(ctx context.Context, file v1.NewUpload) (v1.Upload,
 	return call[v1.Upload](ctx, c, http.MethodPost, "/v1/uploads", "", file)
 }
 
-// ResumeUpload sends what an upload lacks, and waits until the volume is whole. After a failure the
-// upload stays open until it expires.
+// ResumeUpload sends the part of the file that the node does not have yet, and
+// waits until the volume is complete. After a failure the upload stays open
+// until it expires.
 func (c *Client) ResumeUpload(ctx context.Context, u v1.Upload, file io.ReaderAt, progress func(done, total uint64)) error {
 	if err := c.sendUpload(ctx, u, file, progress); err != nil {
 		return err
@@ -110,7 +113,8 @@ func (c *Client) Send(ctx context.Context, method, path string, file io.Reader, 
 	return c.roundTrip(r, out)
 }
 
-// persist repeats a transfer that breaks off, until it stops to get anywhere.
+// persist repeats a transfer that breaks off. It gives up after several
+// attempts without progress.
 func (c *Client) persist(ctx context.Context, f func() (progress bool, err error)) error {
 	for tries := 1; ; tries++ {
 		progress, err := f()
@@ -153,7 +157,7 @@ func gone(err error) bool {
 	return errors.As(err, &e) && e.Status == http.StatusNotFound
 }
 
-// Wait waits for the end of a task, and gives its error. progress may be nil.
+// Wait waits for the end of a task, and returns its error. progress may be nil.
 func (c *Client) Wait(ctx context.Context, task string, progress func(done, total uint64)) error {
 	return c.Watch(ctx, task, func(t v1.Task) {
 		if progress != nil && t.Total > 0 {

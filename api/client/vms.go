@@ -9,7 +9,7 @@ import (
 	v1 "ringo/api/v1"
 )
 
-// VMs are the requests about VMs. A change takes the version of the VM, or Any.
+// VMs groups the requests for VMs. A change takes the VM's version, or Any.
 type VMs struct{ c *Client }
 
 // VMs returns the typed methods for VMs.
@@ -78,13 +78,15 @@ func (v VMs) CloneWith(ctx context.Context, name, version string, to v1.Clone) (
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/clone", version, to)
 }
 
-// EnrollCertificates gives Secure Boot of a stopped VM Microsoft's certificates of 2023. That changes
-// PCR 7, so BitLocker asks for its recovery key unless it is suspended.
+// EnrollCertificates adds Microsoft's certificates of 2023 to a stopped VM's
+// Secure Boot variables. That changes PCR 7, so BitLocker asks for its recovery
+// key unless it is suspended.
 func (v VMs) EnrollCertificates(ctx context.Context, name, version string, o v1.EnrollCertificates) (v1.Enrollment, error) {
 	return call[v1.Enrollment](ctx, v.c, http.MethodPost, vmPath(name)+"/enroll-certificates", version, o)
 }
 
-// MoveDisk starts to move a disk of a VM, which may run, to another backend.
+// MoveDisk starts to move a disk of a VM to another backend. The VM may be
+// running.
 func (v VMs) MoveDisk(ctx context.Context, name, version string, disk int, to v1.DiskMove) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/disks/"+strconv.Itoa(disk)+"/move", version, to)
 }
@@ -99,7 +101,8 @@ func (v VMs) Migrate(ctx context.Context, name, version string, m v1.Move) (v1.T
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/move", version, m)
 }
 
-// Protect makes a stopped VM an HA VM.
+// Protect makes a VM an HA VM. Nodes up to release 0.3 require the VM to be
+// stopped.
 func (v VMs) Protect(ctx context.Context, name, version string, p v1.Protect) error {
 	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/protect", version, p, nil)
 }
@@ -109,19 +112,22 @@ func (v VMs) Protection(ctx context.Context, name string) (v1.Protect, error) {
 	return Get[v1.Protect](ctx, v.c, vmPath(name)+"/protection")
 }
 
-// SetProtection replaces them, also while the VM runs.
+// SetProtection replaces the priority and the placement rules of an HA VM, even
+// while it runs.
 func (v VMs) SetProtection(ctx context.Context, name string, p v1.Protect) error {
 	return v.c.Do(ctx, http.MethodPut, vmPath(name)+"/protection", "", p, nil)
 }
 
-// Unprotect makes a stopped HA VM the node's own.
+// Unprotect makes an HA VM a local VM of its node. Nodes up to release 0.3
+// require the VM to be stopped.
 func (v VMs) Unprotect(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/unprotect", version, nil, nil)
 }
 
 func vmPath(name string) string { return "/v1/vms/" + url.PathEscape(name) }
 
-// ResizeMemory asks a running guest to have size bytes of RAM. It does not wait for the guest.
+// ResizeMemory asks a running guest to resize its RAM to size bytes. It does
+// not wait for the guest.
 func (v VMs) ResizeMemory(ctx context.Context, name, version string, size uint64) (v1.VM, error) {
 	return call[v1.VM](ctx, v.c, http.MethodPut, vmPath(name)+"/memory", version, v1.MemorySize{Size: size})
 }

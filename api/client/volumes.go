@@ -9,7 +9,8 @@ import (
 	"ringo/api/v1"
 )
 
-// Volumes are the requests about pools and volumes. A volume's name is POOL/NAME.
+// Volumes groups the requests for pools and volumes. A volume's name is
+// POOL/NAME.
 type Volumes struct{ c *Client }
 
 // Volumes returns the typed methods for pools and volumes.
@@ -20,7 +21,7 @@ func (v Volumes) Pools(ctx context.Context) ([]v1.Pool, error) {
 	return Get[[]v1.Pool](ctx, v.c, "/v1/pools")
 }
 
-// CreatePool formats the device of a pool of ringo.yaml.
+// CreatePool formats the device of a pool that ringo.yaml defines.
 func (v Volumes) CreatePool(ctx context.Context, name string, p v1.NewPool) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(name)+"/create", "", p, nil)
 }
@@ -45,7 +46,7 @@ func (v Volumes) CreateWith(ctx context.Context, n v1.NewVolume) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/volumes", "", n, nil)
 }
 
-// Details gives a volume with its copies, snapshots and linked clones.
+// Details returns a volume with its copies, snapshots and linked clones.
 func (v Volumes) Details(ctx context.Context, name string) (v1.VolumeDetails, error) {
 	return Get[v1.VolumeDetails](ctx, v.c, "/v1/volumes/"+inPool(name)+"/details")
 }
@@ -60,7 +61,8 @@ func (v Volumes) Rename(ctx context.Context, name, version, to string) (v1.Renam
 	return call[v1.RenamedVolume](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/rename", version, v1.VolumeRename{Name: to})
 }
 
-// MakeTemplate makes a volume of a cluster pool a template, for good.
+// MakeTemplate makes a volume of a cluster pool a template. This cannot be
+// undone.
 func (v Volumes) MakeTemplate(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/volumes/"+inPool(name)+"/template", version, nil, nil)
 }
@@ -70,7 +72,8 @@ func (v Volumes) Clone(ctx context.Context, name string, to v1.VolumeClone) (v1.
 	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/clone", "", to)
 }
 
-// Salvage starts to make the volume to of a stale copy.
+// Salvage starts a task that copies a stale copy of the volume name to a new
+// volume to.
 func (v Volumes) Salvage(ctx context.Context, name, to string) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/volumes/"+inPool(name)+"/salvage", "", v1.Salvage{Name: to})
 }
@@ -85,7 +88,7 @@ func (v Volumes) Delete(ctx context.Context, name, version string) error {
 	return v.c.Do(ctx, http.MethodDelete, "/v1/volumes/"+inPool(name), version, nil, nil)
 }
 
-// Import starts to make a volume of a file of the bundle.
+// Import starts a task that creates a volume from a file of the bundle.
 func (v Volumes) Import(ctx context.Context, i v1.Import) (v1.Task, error) {
 	return call[v1.Task](ctx, v.c, http.MethodPost, "/v1/imports", "", i)
 }
@@ -95,7 +98,7 @@ func (v Volumes) Trash(ctx context.Context) ([]v1.Trashed, error) {
 	return Get[[]v1.Trashed](ctx, v.c, "/v1/trash")
 }
 
-// Restore makes a volume of an entry of the trash.
+// Restore turns an entry of the trash back into a volume.
 func (v Volumes) Restore(ctx context.Context, id, name string) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/trash/"+inPool(id)+"/restore", "", v1.Restore{Name: name}, nil)
 }

@@ -29,7 +29,7 @@ func (c *Client) Dial(ctx context.Context, vm string, port uint32) (*Stream, err
 	return &Stream{ctx: ctx, socket: s}, nil
 }
 
-// socket opens a WebSocket. The node's own words say why it refuses one.
+// socket opens a WebSocket. If the node refuses, it returns the node's error.
 func (c *Client) socket(ctx context.Context, path string) (*websocket.Conn, error) {
 	h := http.Header{}
 	if c.token != "" {
@@ -46,7 +46,8 @@ func (c *Client) socket(ctx context.Context, path string) (*websocket.Conn, erro
 	return s, nil
 }
 
-// Read returns what the program sends, and io.EOF when it has said all.
+// Read returns what the program sends, and io.EOF after the program has closed
+// its side.
 func (s *Stream) Read(p []byte) (int, error) {
 	for len(s.rest) == 0 {
 		_, message, err := s.socket.Read(s.ctx)
@@ -75,7 +76,7 @@ func (s *Stream) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// CloseWrite says that nothing more comes.
+// CloseWrite closes the sending side of the stream. Read still works.
 func (s *Stream) CloseWrite() error { return s.socket.Write(s.ctx, websocket.MessageText, nil) }
 
 // Close ends the connection.

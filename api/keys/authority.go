@@ -26,8 +26,8 @@ const (
 	slack = 24 * time.Hour
 )
 
-// NewAuthority makes the certificate authority of an installation. It can sign
-// nodes, which sign only for themselves.
+// NewAuthority creates the certificate authority of an installation. It signs
+// node certificates, which in turn can sign only for their own node.
 func NewAuthority() (*Pair, error) { return newAuthority() }
 
 // newAuthority makes a CA. One that replaces another names its installation; see installationOf.
@@ -39,8 +39,9 @@ func newAuthority(installation ...string) (*Pair, error) {
 	})
 }
 
-// SignNode makes a node's certificate: with it the node signs those that it shows,
-// for its name and whatever address it has, but none for a user or another node.
+// SignNode creates a node's certificate. With it, the node signs the
+// certificates that it presents in TLS, for its name and for any address that
+// it has. It cannot sign for a user or for another node.
 func (a *Pair) SignNode(name string) (*Pair, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
@@ -54,8 +55,8 @@ func (a *Pair) SignNode(name string) (*Pair, error) {
 	})
 }
 
-// SignUser makes a certificate by which a program comes in as the user with that name and
-// one of these IDs.
+// SignUser creates a client certificate that authenticates a program as the
+// user who has that name and one of ids.
 func (a *Pair) SignUser(name string, ids ...string) (*Pair, error) {
 	if err := CheckUserName(name); err != nil {
 		return nil, err
@@ -66,8 +67,9 @@ func (a *Pair) SignUser(name string, ids ...string) (*Pair, error) {
 	})
 }
 
-// Sign makes a key and a certificate for it by a template. Without a parent it signs
-// itself. What the template leaves out is as long-lived as anything here.
+// Sign creates a key, and a certificate for it from the template c. Without a
+// parent the certificate is self-signed. If the template has no validity
+// period, the certificate gets the authority's usual lifetime.
 func Sign(parent *Pair, c *x509.Certificate) (*Pair, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -97,7 +99,7 @@ const (
 	pemKey         = "PRIVATE KEY"
 )
 
-// ErrPEM says that a text is no certificate or key.
+// ErrPEM is the error for a text that is not the expected certificate or key.
 var ErrPEM = errors.New("not what was expected in PEM form")
 
 // EncodeCertificate returns a certificate in PEM form.
@@ -111,7 +113,8 @@ func (p *Pair) Encode() ([]byte, error) {
 	return append(EncodeCertificate(p.Certificate), pem.EncodeToMemory(&pem.Block{Type: pemKey, Bytes: key})...), err
 }
 
-// DecodeCertificate reads the certificate that a text begins with, and gives the rest.
+// DecodeCertificate parses the certificate at the start of text, and returns
+// the rest of text too.
 func DecodeCertificate(text []byte) (*x509.Certificate, []byte, error) {
 	b, rest := pem.Decode(text)
 	if b == nil || b.Type != pemCertificate {
@@ -121,7 +124,7 @@ func DecodeCertificate(text []byte) (*x509.Certificate, []byte, error) {
 	return c, rest, err
 }
 
-// DecodePair reads what Encode gave.
+// DecodePair parses the result of Pair.Encode.
 func DecodePair(text []byte) (*Pair, error) {
 	c, rest, err := DecodeCertificate(text)
 	if err != nil {

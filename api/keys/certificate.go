@@ -12,9 +12,11 @@ import (
 
 // Certificate is a server certificate from an authority of the user's choice, for browsers.
 type Certificate struct {
-	// Name is the first host name or address that it is valid for. A renewal has the same.
+	// Name is the first host name or address for which the certificate is
+	// valid. A renewal has the same name.
 	Name string `json:"name"`
-	// PEM has the chain and the private key; it is empty after the removal.
+	// PEM holds the chain and the private key. It is empty once the certificate
+	// has been removed.
 	PEM     string `json:"pem,omitempty"`
 	Changed Stamp  `json:"changed"`
 }
@@ -31,7 +33,8 @@ func (c *Certificate) Load() (tls.Certificate, error) {
 	return tls.X509KeyPair([]byte(c.PEM), []byte(c.PEM))
 }
 
-// End returns when the certificate expires, without the cost of parsing its key; false after the removal.
+// End returns when the certificate expires, without the cost of parsing its
+// key. It returns false for a removed certificate.
 func (c *Certificate) End() (time.Time, bool) {
 	for block, rest := pem.Decode([]byte(c.PEM)); block != nil; block, rest = pem.Decode(rest) {
 		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
@@ -50,8 +53,8 @@ func HostsOf(c *tls.Certificate) []string {
 	return hosts
 }
 
-// WithCertificate is the change that adds or renews a certificate. text has the chain, the server's
-// certificate first, and the key.
+// WithCertificate returns the change that adds or renews a certificate. text
+// holds the chain, with the server's certificate first, and the key.
 func (d Directory) WithCertificate(text string, now time.Time) (Directory, error) {
 	// Windows editors put a byte order mark before each file, and files may lack their last line break.
 	c := Certificate{PEM: strings.NewReplacer("\ufeff", "", "----------", "-----\n-----").Replace(text)}
@@ -78,7 +81,7 @@ func (d Directory) WithCertificate(text string, now time.Time) (Directory, error
 	return d.replacing(c), nil
 }
 
-// WithoutCertificate is the change that removes a certificate.
+// WithoutCertificate returns the change that removes a certificate.
 func (d Directory) WithoutCertificate(name string) Directory {
 	return d.replacing(Certificate{Name: name})
 }

@@ -19,7 +19,7 @@ type Credentials struct {
 	Users []*Pair // of one user, by each authority
 }
 
-// ReadCredentials reads them.
+// ReadCredentials reads the credentials in dir.
 func ReadCredentials(dir string) (*Credentials, error) {
 	c, err := ReadTrust(dir)
 	if err != nil {
@@ -31,7 +31,8 @@ func ReadCredentials(dir string) (*Credentials, error) {
 	return c, nil
 }
 
-// ReadTrust reads them without Users, which a folder for the users of a directory lacks.
+// ReadTrust reads the credentials in dir without Users. A folder for the users
+// of an LDAP or OIDC directory has no user certificate.
 func ReadTrust(dir string) (*Credentials, error) {
 	c := &Credentials{}
 	text, err := limits.ReadFile(filepath.Join(dir, AuthorityFile), limits.KeysFile)
@@ -90,8 +91,8 @@ func (f *Folder) writeTrust(dir string) error {
 	return WriteFile(filepath.Join(dir, revokedFile), []byte(strings.Join(t.Revoked, "\n")+"\n"), 0o644)
 }
 
-// writeUserFile writes UserFile into a folder, with a certificate of each trusted authority. Those among
-// keep are used again.
+// writeUserFile writes UserFile into a folder, with a certificate from each
+// trusted authority. It reuses the certificates in keep where it can.
 func (f *Folder) writeUserFile(dir, name string, ids []string, keep ...*Pair) error {
 	var text []byte
 	for _, signer := range f.signers() {
@@ -116,8 +117,9 @@ func (f *Folder) writeUserFile(dir, name string, ids []string, keep ...*Pair) er
 	return WriteFile(filepath.Join(dir, UserFile), text, 0o600)
 }
 
-// RetiredCredentials reach a node that has missed a rotation: they trust every CA that the installation
-// has had, revoke nothing, and have the folder's user by each CA.
+// RetiredCredentials returns credentials that can reach a node which has missed
+// a rotation. They trust every CA that the installation has had, and revoke
+// nothing. They include a certificate for the folder's user from each CA.
 func (f *Folder) RetiredCredentials() (*Credentials, error) {
 	own, err := f.readPair(UserFile)
 	if err != nil {

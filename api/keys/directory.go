@@ -8,9 +8,10 @@ import (
 	"ringo/api/v1"
 )
 
-// Directory says who may use an installation. The key folder, each bundle and each node have a copy,
-// and any of them can be changed without the others. Copies that have merged the same changes are
-// equal, in whatever order they came. So a user can be removed on a node that has no quorum.
+// Directory says who may use an installation. The key folder, each bundle and
+// each node have a copy, and any of them can be changed without the others.
+// Copies that have merged the same changes are equal, whatever the order of the
+// changes. So a user can be removed on a node that has no quorum.
 //
 // A Directory is never changed in place.
 type Directory struct {
@@ -22,7 +23,8 @@ type Directory struct {
 // Empty reports whether the directory has no entry.
 func (d Directory) Empty() bool { return len(d.Users)+len(d.Tokens)+len(d.Certificates) == 0 }
 
-// Merge returns the entries of both directories, each as its newest changes have left it.
+// Merge returns the union of both directories. Where both have an entry, the
+// newest changes win.
 func (d Directory) Merge(o Directory) Directory {
 	return Directory{
 		Users:        mergeBy(d.Users, o.Users, func(u User) string { return u.Name + " " + u.ID }, User.merge),
@@ -45,8 +47,8 @@ func mergeBy[T any](a, b []T, key func(T) string, merge func(T, T) T) (merged []
 	return merged
 }
 
-// User finds a user by name; nil if there is none. Of two that were added under one name at the same
-// time, it is the later one.
+// User returns the user with the given name, or nil. If two users were added
+// concurrently under one name, it returns the later one.
 func (d Directory) User(name string) (found *User) {
 	for i := range d.Users {
 		u := &d.Users[i]
@@ -57,7 +59,8 @@ func (d Directory) User(name string) (found *User) {
 	return found
 }
 
-// Active lists the users that User finds.
+// Active returns the users that User can find. It leaves out removed and
+// shadowed users.
 func (d Directory) Active() (all []User) {
 	for i := range d.Users {
 		if u := &d.Users[i]; d.User(u.Name) == u {
@@ -81,7 +84,7 @@ func (d Directory) Administrators() (names []string) {
 	return names
 }
 
-// Removal is the change that removes every user of a name.
+// Removal returns the change that removes every user with the given name.
 func (d Directory) Removal(name string) (change Directory) {
 	for _, u := range d.Users {
 		if u.Name == name {
@@ -94,17 +97,18 @@ func (d Directory) Removal(name string) (change Directory) {
 // MaxUnnamedTokens is how many tokens without a name are listed for a user. Older ones stay valid.
 const MaxUnnamedTokens = 16
 
-// supersedes reports whether the directory has the removal of a token's user, or a later password.
-// Whoever merges it refuses the token without its record.
+// supersedes reports whether the directory records that a token's user was
+// removed, or has a newer password. Every node that merges the directory then
+// refuses the token, even without the token's record.
 func (d Directory) supersedes(t Token) bool {
 	return slices.ContainsFunc(d.Users, func(u User) bool {
 		return u.Name == t.User && u.ID == t.UserID && (u.Removed || u.Changed.Password > t.Password)
 	})
 }
 
-// Pruned is the directory without the tokens that have expired or that it supersedes, and without all
-// but the newest of those that have no name. Revocations last a day longer than their tokens, for
-// clocks that differ.
+// Pruned returns the directory without the tokens that have expired or are
+// superseded. Of each user's unnamed tokens it keeps only the newest.
+// Revocations are kept a day longer than their tokens, in case clocks differ.
 func (d Directory) Pruned(now time.Time) Directory {
 	tokens := slices.Clone(d.Tokens)
 	slices.SortStableFunc(tokens, func(a, b Token) int { return b.Created.Compare(a.Created) })
@@ -127,8 +131,9 @@ func (d Directory) Pruned(now time.Time) Directory {
 	return d
 }
 
-// forEarlierVersions are the users as a version without a Directory may know them. It would not
-// enforce tags, and refuses a role that it does not know, so those users are left out.
+// forEarlierVersions returns the users that a version without a Directory may
+// know. It leaves out users with tags, which such a version would not enforce,
+// and users whose role or name it would refuse.
 func (d Directory) forEarlierVersions() []User {
 	all := []User{}
 	for _, u := range d.Active() {
@@ -165,7 +170,7 @@ type Exchange struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Refusal is the warning about a node that has refused an Exchange.
+// Refusal returns the warning about a node that has refused an Exchange.
 func Refusal(node string) string {
 	return "node " + node + " refuses changes of users, and goes by its bundle: it has an earlier version, or its clock is a day ahead"
 }

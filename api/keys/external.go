@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// ExternalName is the name of a user of an LDAP or OIDC directory, such as corp/ann. CheckUserName refuses
-// it, so no local user has it.
+// ExternalName returns the name of a user of an LDAP or OIDC directory, such as
+// corp/ann. CheckUserName refuses such names, so no local user can have one.
 func ExternalName(login, user string) string { return login + "/" + user }
 
 // SplitExternal undoes ExternalName. ok is false for the name of a local user.
@@ -19,8 +19,9 @@ func SplitExternal(name string) (login, user string, ok bool) { return strings.C
 // IsExternal reports whether a name is an ExternalName.
 func IsExternal(name string) bool { return strings.Contains(name, "/") }
 
-// Assertion is a node's word to another about a user whom only the first has authenticated. It never
-// reaches the user, and the first node ends the user's requests when the access ends.
+// Assertion is a statement by which one node vouches to another for a user whom
+// only the first node has authenticated. The user never sees it. The first node
+// ends the user's requests when the user's access ends.
 type Assertion struct {
 	Name    string    `json:"name"` // an ExternalName
 	Role    string    `json:"role"`
@@ -28,8 +29,9 @@ type Assertion struct {
 	Expires time.Time `json:"expires"`
 }
 
-// AssertionPrefix begins the token of an Assertion. Then come its JSON and that text's HMAC-SHA256, in
-// base64 with a dot between them.
+// AssertionPrefix begins the token of an Assertion. It is followed by the
+// assertion's JSON and the HMAC-SHA256 of that text, both in base64, with a dot
+// between them.
 const AssertionPrefix = "ringo-assertion_"
 
 // Assert makes the token of an assertion.
@@ -43,7 +45,8 @@ func assertionSum(secret []byte, claims string) string {
 	return base64.RawURLEncoding.EncodeToString(derived(derived(secret, "assertion"), claims))
 }
 
-// CheckAssertion reads a token of Assert. It may come from anybody.
+// CheckAssertion verifies a token that Assert has made, and returns its
+// assertion. It is safe on untrusted input.
 func (n *Node) CheckAssertion(token string, now time.Time) (a Assertion, err error) {
 	claims, sum, _ := strings.Cut(strings.TrimPrefix(token, AssertionPrefix), ".")
 	if !slices.ContainsFunc(n.secrets(), func(secret []byte) bool { return hmac.Equal([]byte(sum), []byte(assertionSum(secret, claims))) }) {

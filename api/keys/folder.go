@@ -13,9 +13,9 @@ import (
 	"ringo/internal/limits"
 )
 
-// Files of a Folder. AuthorityFile and revokedFile are the only ones that are no secret.
+// Files of a Folder. All are secret except AuthorityFile and revokedFile.
 const (
-	AuthorityFile = "authority.pem" // for browsers and for ringoctl to know the nodes by
+	AuthorityFile = "authority.pem" // the CA by which browsers and ringoctl verify the nodes
 	UserFile      = "user.pem"      // certificate and key by which ringoctl comes in
 	signerFile    = "signer.pem"    // the authority with its key
 	usersFile     = "users.json"
@@ -29,7 +29,8 @@ var (
 	ErrNone = errors.New("no keys")
 	// ErrThere says that a folder holds an installation already.
 	ErrThere = errors.New("there are keys already")
-	// ErrNoUser and ErrUserThere are about names.
+	// ErrNoUser and ErrUserThere are the errors for a user name that is
+	// unknown, and for one that is taken.
 	ErrNoUser    = errors.New("no such user")
 	ErrUserThere = errors.New("there is a user of that name")
 )
@@ -89,11 +90,12 @@ func Open(dir string) (*Folder, error) {
 	return f, nil
 }
 
-// Authority is the certificate by which the installation's nodes are known.
+// Authority returns the CA certificate by which clients verify the
+// installation's nodes.
 func (f *Folder) Authority() *x509.Certificate { return f.signer.Certificate }
 
-// Node returns what a node of that name gets, with a key of its own, which is made the
-// first time, and again when a rotation replaces it.
+// Node returns the keys for the node with the given name. The node's private
+// key is created on the first call, and again when a rotation replaces it.
 func (f *Folder) Node(name string) (*Node, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
@@ -137,8 +139,9 @@ func (f *Folder) write(name string, data []byte, mode fs.FileMode) error {
 	return WriteFile(f.file(name), data, mode)
 }
 
-// WriteFile replaces a file by way of a temporary one beside it, so that nobody ever
-// sees half of it, nor a secret with the mode of an old file.
+// WriteFile replaces a file atomically, through a temporary file beside it. So
+// nobody sees half of the file, and a secret never gets the mode of an old
+// file.
 func WriteFile(name string, data []byte, mode fs.FileMode) (err error) {
 	t, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*")
 	if err != nil {

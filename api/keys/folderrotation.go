@@ -11,8 +11,8 @@ import (
 	"ringo/api/v1"
 )
 
-// Step is a step of a rotation. The folder makes it first, and then gives it to each node. Nodes that are
-// one step apart work together.
+// Step is a step of a rotation. The folder takes each step first, and then
+// passes it to each node. Nodes that are one step apart still work together.
 type Step string
 
 // The steps of a rotation of node certificates, and of a CA rotation.
@@ -20,33 +20,35 @@ const (
 	StepRenew  Step = "renew"  // some nodes get new certificates
 	StepRevoke Step = "revoke" // all refuse the old ones
 
-	StepTrust  Step = "trust"  // all trust the new CA and secret too
-	StepSwitch Step = "switch" // all use them
+	StepTrust  Step = "trust"  // all nodes trust the new CA and secret too
+	StepSwitch Step = "switch" // all nodes use the new CA and secret
 	StepDrop   Step = "drop"   // all refuse the old ones
 )
 
-// OfAuthority reports whether the step is one of a CA rotation.
+// OfAuthority reports whether the step belongs to a CA rotation.
 func (s Step) OfAuthority() bool { return s == StepTrust || s == StepSwitch || s == StepDrop }
 
-// ErrUnfinished says that a rotation cannot begin.
+// ErrUnfinished is the error for beginning a rotation while another is
+// unfinished.
 var ErrUnfinished = errors.New("another rotation is not finished; finish it with: ringoctl key resume")
 
 // ErrRevokedBefore says that Revoke has nothing left to do.
 var ErrRevokedBefore = errors.New("its certificate was revoked before")
 
-// Progress says where the folder is.
+// Progress is the state of the folder's rotations.
 type Progress struct {
 	Generation uint64   `json:"generation"`
-	Step       Step     `json:"step,omitempty"`     // of the unfinished rotation
+	Step       Step     `json:"step,omitempty"`     // the current step of the unfinished rotation
 	Renewing   []string `json:"renewing,omitempty"` // the nodes that it gives new certificates
 }
 
-// Progress gives it.
+// Progress returns the state of the folder's rotations.
 func (f *Folder) Progress() Progress {
 	return Progress{f.rotation.Generation, f.rotation.Step, f.rotation.Nodes}
 }
 
-// BeginAuthority makes a new CA and secret, and the step StepTrust.
+// BeginAuthority begins a CA rotation: it creates a new CA and secret, and
+// takes the step StepTrust.
 func (f *Folder) BeginAuthority() error {
 	if f.rotation.Step != "" {
 		return ErrUnfinished
@@ -60,7 +62,8 @@ func (f *Folder) BeginAuthority() error {
 	return f.step(func(r *rotationRecord) { r.Step, r.Other = StepTrust, next })
 }
 
-// BeginNodes makes new keys for some nodes, and the step StepRenew.
+// BeginNodes begins a rotation of node certificates: it creates new keys for
+// the named nodes, and takes the step StepRenew.
 func (f *Folder) BeginNodes(names []string) error {
 	if f.rotation.Step != "" {
 		return ErrUnfinished
@@ -76,8 +79,8 @@ func (f *Folder) BeginNodes(names []string) error {
 	return f.step(func(r *rotationRecord) { r.Step, r.Nodes, r.Retiring = StepRenew, names, append(r.Retiring, old...) })
 }
 
-// Advance makes the next step, or ends the rotation after its last. A node that lacks the present step is
-// left behind.
+// Advance takes the next step, or ends the rotation after its last step. A node
+// that has not received the current step is left behind.
 func (f *Folder) Advance() error {
 	switch f.rotation.Step {
 	case StepRenew:

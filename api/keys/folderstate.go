@@ -30,7 +30,8 @@ type rotationRecord struct {
 
 	Current authorityRecord  `json:"current"`
 	Other   *authorityRecord `json:"other,omitempty"`
-	// Retired are the CAs that were dropped. Only nodes that have missed that accept them.
+	// Retired holds the CAs that were dropped. Only nodes that have missed that
+	// step still accept them.
 	Retired []storedPair `json:"retired,omitempty"`
 
 	// Retiring are the node certificates that StepRevoke will add to Revoked.
@@ -109,7 +110,8 @@ func (f *Folder) change(edit func(*rotationRecord)) error {
 	return f.Publish()
 }
 
-// step is a change that nodes must learn of.
+// step applies a change that the nodes must learn of, and raises the
+// generation.
 func (f *Folder) step(edit func(*rotationRecord)) error {
 	return f.change(func(r *rotationRecord) {
 		r.Generation, r.Changed = r.Generation+1, time.Now().UTC().Truncate(time.Second)
@@ -117,9 +119,10 @@ func (f *Folder) step(edit func(*rotationRecord)) error {
 	})
 }
 
-// Publish brings the files that clients and earlier versions read in line with the last step. It must
-// have succeeded before a node learns of that step. Until then any mix of old and new files works, since
-// nodes accept the credentials of the steps before and after their own.
+// Publish updates the files that clients and earlier versions read, so that
+// they match the last step. It must succeed before any node learns of that
+// step. Until then any mix of old and new files works, because a node accepts
+// the credentials of the steps just before and after its own.
 func (f *Folder) Publish() error {
 	if f.rotation.Generation == 0 {
 		return nil
@@ -182,7 +185,8 @@ func syncDir(name string) error {
 
 func nodeFileName(name string) string { return filepath.Join(nodesFolder, name+".pem") }
 
-// Nodes are the names of the nodes and witnesses for which the folder has made keys.
+// Nodes returns the names of the nodes and witnesses for which the folder has
+// made keys.
 func (f *Folder) Nodes() (names []string, err error) {
 	all, err := os.ReadDir(f.file(nodesFolder))
 	for _, e := range all {
@@ -199,7 +203,7 @@ func (f *Folder) outdated(p *Pair) bool {
 	return r.Generation > 0 && (slices.Contains(r.Retiring, id) || slices.Contains(r.Revoked, id) || p.Certificate.CheckSignatureFrom(f.signer.Certificate) != nil)
 }
 
-// signers are the CAs that are trusted, the one in use first.
+// signers returns the trusted CAs. The CA in use comes first.
 func (f *Folder) signers() []*Pair {
 	if other := f.rotation.Other; other != nil {
 		return []*Pair{f.signer, other.Signer.Pair}
@@ -207,7 +211,7 @@ func (f *Folder) signers() []*Pair {
 	return []*Pair{f.signer}
 }
 
-// allSigners has the retired ones too.
+// allSigners returns the trusted CAs, followed by the retired ones.
 func (f *Folder) allSigners() []*Pair {
 	all := f.signers()
 	for _, p := range slices.Backward(f.rotation.Retired) {
@@ -216,7 +220,7 @@ func (f *Folder) allSigners() []*Pair {
 	return all
 }
 
-// Trust returns what the folder accepts of nodes.
+// Trust returns the CAs and revocations by which the folder verifies nodes.
 func (f *Folder) Trust() Trust {
 	t := Trust{Revoked: f.rotation.Revoked}
 	for _, p := range f.signers() {

@@ -15,7 +15,8 @@ import (
 type usersRecord struct {
 	Secret []byte `json:"secret"`
 	Users  []User `json:"users"` // for earlier versions, which drop Directory when they write
-	// Directory has all users, if Users cannot say everything about them.
+	// Directory lists all users. It is set only if Users cannot describe them
+	// fully.
 	Directory []User `json:"directory,omitempty"`
 	Addresses []User `json:"address-users,omitempty"` // see addressUsers
 }
@@ -51,12 +52,13 @@ func (f *Folder) saveUsers(d Directory) error {
 // Users returns the users that have not been removed.
 func (f *Folder) Users() []User { return f.users.Active() }
 
-// Changes are what nodes have to merge to know the folder's users.
+// Changes returns the changes that a node must merge to know the folder's
+// users.
 func (f *Folder) Changes() Directory {
 	return Directory{Users: slices.DeleteFunc(slices.Clone(f.users.Users), func(u User) bool { return !u.isChange() })}
 }
 
-// Merge takes over the changes of users that a node knows.
+// Merge merges a node's changes of users into the folder.
 func (f *Folder) Merge(d Directory) error {
 	merged := f.users.Merge(Directory{Users: d.Users})
 	if reflect.DeepEqual(merged, f.users.Merge(Directory{})) {
@@ -65,12 +67,13 @@ func (f *Folder) Merge(d Directory) error {
 	return f.saveUsers(merged)
 }
 
-// AddUser adds a user, who may be limited to the VMs with some tags, and gives the password.
+// AddUser adds a user, and returns the generated password. tags limit the user
+// to the VMs that have one of them.
 func (f *Folder) AddUser(name, role string, tags ...string) (password string, err error) {
 	return f.Add(v1.NewUser{Name: name, Role: role, Tags: v1.NamesOf(tags...)})
 }
 
-// Add adds a user, and gives the password if it was generated.
+// Add adds a user, and returns the password if it was generated.
 func (f *Folder) Add(n v1.NewUser) (password string, err error) {
 	password, hash, err := FirstPassword(n.Password)
 	if err != nil {
@@ -89,8 +92,9 @@ func (f *Folder) Add(n v1.NewUser) (password string, err error) {
 	return password, f.renewOwn(&u)
 }
 
-// renewOwn keeps this folder's own certificate valid if its user was added again. The new one
-// has the earlier IDs too, for the nodes that have not heard of that.
+// renewOwn keeps this folder's own certificate valid after its user was added
+// again. The new certificate includes the earlier IDs, for nodes that have not
+// yet learned of the change.
 func (f *Folder) renewOwn(u *User) error {
 	own, err := f.readPair(UserFile)
 	if err != nil || own.Certificate.Subject.CommonName != u.Name {
@@ -99,7 +103,8 @@ func (f *Folder) renewOwn(u *User) error {
 	return f.writeUserFile(f.Path, u.Name, append(own.Certificate.Subject.OrganizationalUnit, u.ID))
 }
 
-// ChangeUser has a function change a user by the methods of User.
+// ChangeUser calls change with a copy of a user, and stores the result. change
+// must use the methods of User, which record when each part has changed.
 func (f *Folder) ChangeUser(name string, change func(*User)) error {
 	old := f.users.User(name)
 	if old == nil {
@@ -117,7 +122,8 @@ func (f *Folder) ChangeUser(name string, change func(*User)) error {
 	return f.Merge(next)
 }
 
-// NewPassword gives a user another password, which ends the user's tokens.
+// NewPassword generates a new password for a user, which invalidates the user's
+// tokens.
 func (f *Folder) NewPassword(name string) (password string, err error) {
 	password, hash := NewPassword()
 	return password, f.ChangeUser(name, func(u *User) { u.SetPassword(hash) })
@@ -131,7 +137,8 @@ func (f *Folder) RemoveUser(name string) error {
 	return f.Merge(f.users.Removal(name))
 }
 
-// WriteUser puts what a user needs for ringoctl into a folder, which may be this one.
+// WriteUser writes the files that a user needs for ringoctl into dir, which may
+// be this folder.
 func (f *Folder) WriteUser(name, dir string) error {
 	u := f.users.User(name)
 	if u == nil {
@@ -147,7 +154,8 @@ func (f *Folder) WriteUser(name, dir string) error {
 	return f.writeUserFile(dir, name, ids)
 }
 
-// WriteAuthority puts into a folder what a client needs to recognize the nodes. None of it is secret.
+// WriteAuthority writes the files by which a client verifies the nodes into
+// dir. None of them is secret.
 func (f *Folder) WriteAuthority(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 type Node struct {
 	Name      string
 	Authority *x509.Certificate
-	Pair      *Pair  // to sign its own certificates with
+	Pair      *Pair  // signs the certificates that the node presents
 	Secret    []byte // nil for a witness
 	Rotation  Rotation
 	Directory
@@ -138,5 +138,5 @@ func (n *Node) check(witness bool) error {
 	return CheckName(n.Name)
 }
 
-// With is the node's keys after some changes of its directory.
+// With returns a copy of the keys, with changes merged into their directory.
 func (n *Node) With(changes Directory) *Node { return n.WithUsers(n.Merge(changes)) }

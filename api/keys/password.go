@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// Rounds of PBKDF2. Nobody guesses a generated password by trying, whatever a try
-// costs; one that a person chose has to be dear to try.
+// Rounds of PBKDF2. A generated password is too long to guess, however cheap a
+// guess is. A password that a person chose needs each guess to be expensive.
 const (
 	roundsGenerated = 10_000
 	roundsChosen    = 600_000
@@ -23,18 +23,20 @@ const (
 // ErrPassword says that a stored password is in no known form.
 var ErrPassword = errors.New("broken password entry")
 
-// NewPassword makes a password of 100 random bits, and what to keep of it.
+// NewPassword generates a password of 100 random bits, and returns it with the
+// hash to store.
 func NewPassword() (password, kept string) {
 	text := strings.ToLower(rand.Text())
 	password = strings.Join([]string{text[:5], text[5:10], text[10:15], text[15:20]}, "-")
 	return password, keep(password, roundsGenerated)
 }
 
-// KeepPassword is what to keep of a password that a person chose.
+// KeepPassword returns the hash to store for a password that a person chose.
 func KeepPassword(password string) string { return keep(password, roundsChosen) }
 
-// FirstPassword returns the hash of the password that an administrator has chosen for a new user. If that
-// is empty, it generates one.
+// FirstPassword returns the hash of the password that an administrator has
+// chosen for a new user. If chosen is empty, it generates a password and
+// returns that too.
 func FirstPassword(chosen string) (generated, kept string, err error) {
 	const least, most = 12, 256 // as in v1.PasswordChange
 	if chosen == "" {
@@ -66,7 +68,7 @@ func derive(password string, salt []byte, rounds int) []byte {
 	return sum
 }
 
-// CheckPassword says whether a password is the one that was kept.
+// CheckPassword reports whether password matches the stored hash kept.
 func CheckPassword(password, kept string) bool {
 	salt, sum, rounds, err := open(kept)
 	return err == nil && subtle.ConstantTimeCompare(derive(password, salt, rounds), sum) == 1

@@ -67,21 +67,22 @@ func (n *Node) secrets() [][]byte {
 	return [][]byte{n.Secret, n.Rotation.OtherSecret}
 }
 
-// ForWitness is the keys without the users and secrets, which a witness does not need.
+// ForWitness returns a copy of the keys without the users and secrets, which a
+// witness does not need.
 func (n *Node) ForWitness() *Node {
 	w := *n
 	w.Directory, w.Secret, w.Rotation.OtherSecret = Directory{}, nil, nil
 	return &w
 }
 
-// WithUsers is the keys with another directory.
+// WithUsers returns a copy of the keys with the directory d.
 func (n *Node) WithUsers(d Directory) *Node {
 	changed := *n
 	changed.Directory = d
 	return &changed
 }
 
-// Describe is the state of the keys, without secrets.
+// Describe returns the state of the keys, without secrets.
 func (n *Node) Describe() v1.NodeKeys {
 	return v1.NodeKeys{
 		Node: n.Name, Witness: n.Secret == nil, Generation: n.Rotation.Generation, Phase: n.Rotation.Phase,
@@ -90,12 +91,14 @@ func (n *Node) Describe() v1.NodeKeys {
 	}
 }
 
-// ExpiryWarning is how long before their end a node warns of its certificate and the CA.
+// ExpiryWarning is how long before its certificate or the CA expires a node
+// begins to warn.
 const ExpiryWarning = 90 * 24 * time.Hour
 
-// Expiry is a certificate that ends within ExpiryWarning, or has ended.
+// Expiry describes a certificate that expires within ExpiryWarning, or has
+// expired.
 type Expiry struct {
-	CA   bool // the installation's, and not the node's
+	CA   bool // it is the installation's CA, not the node's certificate
 	End  time.Time
 	Text string // one sentence
 }
@@ -163,8 +166,10 @@ func (t Trust) hasSigned(u v1.KeyUpdate) bool {
 	})
 }
 
-// Accept checks an update, and gives the keys in it, which have no users. The signature is what
-// authorizes it: whoever has stolen a bundle can make an administrator's token, but has no CA's key.
+// Accept verifies an update, and returns the keys in it, which have no users.
+// Only the CA's signature authorizes an update. A token would not do: a thief
+// of a bundle can make an administrator's token, but does not have the CA's
+// key.
 func (n *Node) Accept(u v1.KeyUpdate) (*Node, error) {
 	if !n.Trust().hasSigned(u) {
 		return nil, ErrUpdateSignature

@@ -2,13 +2,13 @@ package keys
 
 import "slices"
 
-// Saved is the part of a Directory that a backup has: the users, removed ones too, and the tokens
-// with their revocations.
+// Saved is the part of a Directory that a backup contains: the users, including
+// removed ones, and the tokens with their revocations.
 type Saved struct {
 	Users  []User  `json:"users"`
 	Tokens []Token `json:"tokens,omitempty"`
-	// Secrets says that the users have their password hashes and TOTP secrets. Their stamps are
-	// there in any case.
+	// Secrets is true if the users include their password hashes and TOTP
+	// secrets. The stamps of both are always included.
 	Secrets bool `json:"secrets,omitempty"`
 }
 
@@ -23,9 +23,12 @@ func (d Directory) Save(secrets bool) Saved {
 	return s
 }
 
-// Restore returns what a directory has to merge to get the saved users back. Its own later changes stay.
-// locked are the users whose password or TOTP secret neither has as it last was: they cannot log in
-// by password until they get a new one.
+// Restore returns the change that a directory must merge to get the saved users
+// back. The directory's own later changes stay.
+//
+// locked lists the users whose latest password or TOTP secret is in neither the
+// directory nor the backup. They cannot log in by password until they get a new
+// one.
 func (d Directory) Restore(s Saved) (change Directory, locked []string, err error) {
 	change.Tokens = s.Tokens
 	for _, u := range s.Users {
@@ -68,7 +71,8 @@ func (f *Folder) Restore(s Saved) (locked []string, err error) {
 	return locked, f.Merge(change)
 }
 
-// Save is a copy of the folder's users with their secrets, and tokens, for a backup.
+// Save returns a backup of the folder's users with their secrets, and of
+// tokens.
 func (f *Folder) Save(tokens []Token) Saved {
 	return Directory{Users: f.users.Users, Tokens: tokens}.Save(true)
 }

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Certificate makes one by which other nodes know this one by its name.
+// Certificate creates the TLS certificate by which this node proves its name to
+// other nodes.
 func (n *Node) Certificate() (tls.Certificate, error) {
 	p, err := Sign(n.Pair, &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"Ringo"}, CommonName: n.Name},
@@ -21,8 +22,9 @@ func (n *Node) Certificate() (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{p.Certificate.Raw, n.Pair.Certificate.Raw}, PrivateKey: p.Key, Leaf: p.Certificate}, nil
 }
 
-// Now is the time. A node whose clock stands before the day on which its keys were made
-// or last rotated has a clock that is wrong.
+// Now returns the time for checking certificates. If the clock is earlier than
+// the creation or the last rotation of the node's keys, it must be wrong. Now
+// then returns a time shortly after that event.
 func (n *Node) Now() time.Time {
 	now, made := time.Now(), n.Pair.Certificate.NotBefore
 	if rotated := n.Rotation.Changed.Add(-slack); rotated.After(made) {

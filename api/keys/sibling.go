@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Sibling gives the keys of another node of the installation. text is the Pair that the authority has
-// made for it, as SignNode does.
+// Sibling returns the keys for another node of the installation. text is the
+// encoded Pair that SignNode has made for that node.
 func (n *Node) Sibling(name string, text []byte) (*Node, error) {
 	pair, err := DecodePair(text)
 	if err != nil {

@@ -23,10 +23,11 @@ const (
 	systemLifetime = slack
 )
 
-// SystemToken makes a token of the node.
+// SystemToken returns a system token whose sender is the node.
 func (n *Node) SystemToken() string { return systemToken(n.Secret, n.Name) }
 
-// SystemToken makes a token of the folder, in the name of the user whose certificate it has.
+// SystemToken returns a system token whose sender is the folder, in the name of
+// the user whose certificate the folder has.
 func (f *Folder) SystemToken() string {
 	name := ""
 	if own, err := f.readPair(UserFile); err == nil {
@@ -35,7 +36,8 @@ func (f *Folder) SystemToken() string {
 	return systemToken(f.secret, FolderSender+name)
 }
 
-// FolderSender begins the sender of a Folder's system token. No node's name does.
+// FolderSender is the prefix of the sender in a Folder's system token. No
+// node's name begins with it.
 const FolderSender = "/"
 
 func systemToken(secret []byte, sender string) string {
@@ -44,7 +46,8 @@ func systemToken(secret []byte, sender string) string {
 	return systemPrefix + base64.RawURLEncoding.EncodeToString(append(claims, derived(derived(secret, "system token"), string(claims))...))
 }
 
-// CheckSystemToken gives the sender of a system token. It may come from anybody.
+// CheckSystemToken verifies a system token, and returns its sender. It is safe
+// on untrusted input.
 func (n *Node) CheckSystemToken(token string, now time.Time) (sender string, ok bool) {
 	claims, sum, ok := splitToken(token, systemPrefix, systemHead)
 	sealedBy := func(secret []byte) bool {
@@ -56,7 +59,8 @@ func (n *Node) CheckSystemToken(token string, now time.Time) (sender string, ok 
 	return string(claims[systemHead:]), true
 }
 
-// Installation identifies the installation, and tells nothing of its secret.
+// Installation returns an identifier of the installation that reveals nothing
+// about its secret.
 func (n *Node) Installation() string { return installationOf(n.Authority, n.Secret) }
 
 // installationOf is derived from the first secret. Later CAs have it in their certificates, so that it is

@@ -32,8 +32,9 @@ const (
 // tokenRoles never change their places.
 var tokenRoles = []string{v1.RoleView, v1.RoleOperate, v1.RoleAdminister, v1.RoleMonitor, v1.RoleExport, v1.RoleOwn}
 
-// LimitedRole is the role of a token with the tags that limit it, as NewToken takes it. Only the role
-// export has tags of its own. They are part of the role's text, which earlier versions keep in a Token.
+// LimitedRole combines a token's role with the tags that limit it, in the form
+// that NewToken takes. Only the role export has tags of its own. They are part
+// of the role's text, so that earlier versions preserve them in a Token.
 func LimitedRole(role string, tags []string) string {
 	if role != v1.RoleExport || len(tags) == 0 {
 		return role
@@ -51,13 +52,14 @@ func SplitRole(limited string) (role string, tags []string) {
 }
 
 var (
-	// ErrToken says that a token is not good, for whatever reason.
+	// ErrToken is the error for a token that is invalid, for whatever reason.
 	ErrToken = errors.New("the token is not good, or not any more")
-	// ErrRevoked says that a token was good until it was revoked.
+	// ErrRevoked is the error for a token that would be valid, but was revoked.
 	ErrRevoked = errors.New("the token was revoked")
 )
 
-// Token is the record of a token. The token cannot be made from it.
+// Token is the record of a token. The token itself cannot be derived from the
+// record.
 type Token struct {
 	ID      string    `json:"id"` // see TokenID
 	Name    string    `json:"name,omitempty"`
@@ -67,7 +69,8 @@ type Token struct {
 	Expires time.Time `json:"expires"`
 	Revoked bool      `json:"revoked,omitempty"`
 
-	// UserID and Password say which password has sealed the token.
+	// UserID and Password identify the user and the password to which the token
+	// is bound.
 	UserID   string `json:"user-id,omitempty"`
 	Password Stamp  `json:"password,omitempty"`
 }
@@ -86,7 +89,7 @@ func TokenID(token string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// Token finds the record with an ID; nil if there is none.
+// Token returns the record with the given ID, or nil.
 func (d Directory) Token(id string) *Token {
 	if i := slices.IndexFunc(d.Tokens, func(t Token) bool { return t.ID == id }); i >= 0 {
 		return &d.Tokens[i]
@@ -94,8 +97,8 @@ func (d Directory) Token(id string) *Token {
 	return nil
 }
 
-// Issued reports whether a record is of a token that its user's present password has sealed, with a
-// secret that is still accepted.
+// Issued reports whether t is the record of a token that is bound to its user's
+// current password, and to a secret that is still accepted.
 func (n *Node) Issued(t *Token) bool {
 	u := n.User(t.User)
 	return u != nil && slices.ContainsFunc(n.secrets(), func(secret []byte) bool { return TokenID(newToken(secret, u, t.Role, t.Expires)) == t.ID })
@@ -139,8 +142,9 @@ func splitToken(token, prefix string, least int) (claims, sum []byte, ok bool) {
 	return all[:len(all)-sha256.Size], all[len(all)-sha256.Size:], true
 }
 
-// CheckToken gives the user and the LimitedRole of a token. It may come from anybody. With ErrRevoked it
-// gives the user too.
+// CheckToken verifies a token, and returns its user, its LimitedRole and its
+// expiry. It is safe on untrusted input. With ErrRevoked it also returns the
+// user.
 func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, end time.Time, err error) {
 	claims, sum, ok := splitToken(token, tokenPrefix, tokenHead)
 	if !ok {

@@ -22,7 +22,8 @@ const (
 
 var totpEncoding = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// NewTOTP makes a secret, and the URI by which an app takes it.
+// NewTOTP creates a secret for one-time codes, and the URI from which an
+// authenticator app reads it.
 func NewTOTP(user string) (secret, uri string) {
 	key := make([]byte, totpKeyBytes)
 	_, _ = rand.Read(key) // it never fails
@@ -30,7 +31,8 @@ func NewTOTP(user string) (secret, uri string) {
 	return secret, "otpauth://totp/Ringo:" + url.PathEscape(user) + "?issuer=Ringo&secret=" + secret
 }
 
-// TOTPCode is the code of a secret at a time; empty if the secret is none.
+// TOTPCode returns the code for a secret at a time, or "" if the secret is
+// invalid.
 func TOTPCode(secret string, at time.Time) string {
 	key, err := totpEncoding.DecodeString(secret)
 	if err != nil || len(key) < leastKeyBytes {
@@ -42,8 +44,9 @@ func TOTPCode(secret string, at time.Time) string {
 	return fmt.Sprintf("%06d", binary.BigEndian.Uint32(sum[sum[len(sum)-1]&0xF:])&0x7FFF_FFFF%1_000_000)
 }
 
-// CheckTOTP accepts the code of the present time step, or of the one before or after. It gives that
-// step, so that the caller can refuse a code that was used already.
+// CheckTOTP accepts the code of the current time step, or of the step before or
+// after it. It returns the matching step, so that the caller can refuse a code
+// that was already used.
 func CheckTOTP(secret, code string, now time.Time) (step int64, ok bool) {
 	code = strings.ReplaceAll(code, " ", "") // apps show 123 456
 	for _, off := range []time.Duration{1, 0, -1} {

@@ -28,7 +28,7 @@ func CertificateID(c *x509.Certificate) string {
 	return fmt.Sprintf("%s/%x", name, sum[:16])
 }
 
-// Pool has the authorities.
+// Pool returns the authorities as a certificate pool.
 func (t Trust) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, c := range t.Authorities {
@@ -42,7 +42,8 @@ func (t Trust) HasAuthority(c *x509.Certificate) bool {
 	return slices.ContainsFunc(t.Authorities, c.Equal)
 }
 
-// CheckRevoked refuses a peer that has shown a revoked certificate, at any place of its chain.
+// CheckRevoked returns an error if any certificate in a peer's chain is
+// revoked.
 func (t Trust) CheckRevoked(shown []*x509.Certificate) error {
 	for _, c := range shown {
 		if id := CertificateID(c); slices.Contains(t.Revoked, id) {
@@ -52,7 +53,7 @@ func (t Trust) CheckRevoked(shown []*x509.Certificate) error {
 	return nil
 }
 
-// Trust returns what the node accepts.
+// Trust returns the CAs and revocations by which the node verifies its peers.
 func (n *Node) Trust() Trust {
 	t := Trust{Authorities: []*x509.Certificate{n.Authority}, Revoked: n.Rotation.Revoked}
 	if n.Rotation.OtherAuthority != nil {

@@ -17,10 +17,12 @@ import (
 type User struct {
 	Name string `json:"name"`
 	Role string `json:"role"`
-	// Password is its hash; empty: no login by password.
+	// Password is the hash of the user's password. If it is empty, the user
+	// cannot log in by password.
 	Password string `json:"password,omitempty"`
-	// ID is random, and tells the user from removed ones of the same name. Users that a version
-	// without IDs has added have none, and every certificate of their name is theirs.
+	// ID is random, and distinguishes the user from removed users of the same
+	// name. A user that a version without IDs has added has no ID, and owns
+	// every certificate with that name.
 	ID string `json:"id,omitempty"`
 
 	// Tags limit the role to the VMs that have one of them; none: no limit.
@@ -58,8 +60,9 @@ func (u *User) CheckEnabled(now time.Time) error {
 // 0.4 do not know.
 func (u User) IsNew() bool { return u.Role == v1.RoleOwn || u.Login != Login{} }
 
-// Stamps order the changes of a user, each part by itself: a new password does not undo a change of
-// the role that was made elsewhere meanwhile. They are 0 in what a version without them has written.
+// Stamps order the changes of a user, separately for each part. So a new
+// password does not undo a concurrent change of the role on another node.
+// Versions without stamps write 0.
 type Stamps struct {
 	Added    Stamp `json:"added,omitempty"`
 	Password Stamp `json:"password,omitempty"`
@@ -71,7 +74,8 @@ type Stamps struct {
 // Stamp is the time of a change in microseconds since 1970.
 type Stamp int64
 
-// next is the stamp of a change after s, even if the clock is behind.
+// next returns the stamp for a change that follows s. It is later than s even
+// if the clock is behind.
 func (s Stamp) next() Stamp { return max(s+1, Stamp(time.Now().UnixMicro())) }
 
 // NewUser makes a user with a new ID. password is a hash.
@@ -93,7 +97,7 @@ func (u *User) SetPassword(hash string) {
 	u.Password, u.Changed.Password = hash, u.Changed.Password.next()
 }
 
-// SetRights replaces the role and its limit.
+// SetRights replaces the role, and the tags that limit it.
 func (u *User) SetRights(role string, tags []string) {
 	u.Role, u.Tags, u.Changed.Rights = role, tags, u.Changed.Rights.next()
 }
@@ -101,7 +105,8 @@ func (u *User) SetRights(role string, tags []string) {
 // SetTOTP replaces the secret of the one-time codes.
 func (u *User) SetTOTP(secret string) { u.TOTP, u.Changed.TOTP = secret, u.Changed.TOTP.next() }
 
-// Apply makes an administrator's change. It gives the new password, if one was asked for.
+// Apply applies an administrator's change. It returns the new password, if the
+// change asks for one.
 func (u *User) Apply(c v1.UserChange) (password string) {
 	role, tags := cmp.Or(c.Role, u.Role), u.Tags
 	if c.Tags != "" {
@@ -135,7 +140,7 @@ func (u *User) Apply(c v1.UserChange) (password string) {
 	return password
 }
 
-// Describe is the user without secrets.
+// Describe returns the user without secrets.
 func (u *User) Describe() v1.User {
 	x := v1.User{Name: u.Name, Role: u.Role, Tags: v1.NamesOf(u.Tags...), TOTP: u.TOTP != "", Quota: u.Quota, Disabled: u.Disabled, RequireTOTP: u.RequireTOTP}
 	if u.Expires != 0 {
@@ -184,7 +189,7 @@ func Roles() []string {
 	return []string{v1.RoleMonitor, v1.RoleView, v1.RoleOperate, v1.RoleOwn, v1.RoleAdminister}
 }
 
-// Allows says whether a role may do what needs another.
+// Allows reports whether role may do what requires the role needed.
 func Allows(role, needed string) bool {
 	if needed == v1.RoleExport {
 		return role == v1.RoleExport || role == v1.RoleAdminister
@@ -198,8 +203,8 @@ const (
 	maxTags = 16
 )
 
-// CheckName says why a user or node cannot have a name: it stands in certificates, in
-// files' names and in logs.
+// CheckName returns an error unless name is valid for a user or a node. The
+// rules are strict because names appear in certificates, file names and logs.
 func CheckName(name string) error {
 	ok := name != "" && len(name) <= maxName && name[0] != '.' && name[0] != '-' && name[len(name)-1] != '.'
 	for i := range len(name) {
@@ -226,10 +231,11 @@ func CheckUserName(name string) error {
 	return nil
 }
 
-// hasAddress reports whether the user's name is a mail address. Earlier versions refuse a file that has one.
+// hasAddress reports whether the user's name is a mail address. Earlier
+// versions refuse a file that contains such a user.
 func (u User) hasAddress() bool { return strings.Contains(u.Name, "@") }
 
-// Check says what is wrong with a user.
+// Check returns an error if the user is not valid.
 func (u *User) Check() error {
 	if err := CheckUserName(u.Name); err != nil || u.Removed {
 		return err
@@ -252,8 +258,9 @@ func (u *User) Check() error {
 	return nil
 }
 
-// checkTags refuses a limit that would not hold: an administrator could give a VM the disks of any
-// other, and the metrics name all VMs.
+// checkTags refuses tags on a role for which they could not be enforced. An
+// administrator could give a VM the disks of any other VM, and the metrics name
+// all VMs.
 func (u *User) checkTags() error {
 	switch {
 	case len(u.Tags) == 0 && u.Role == v1.RoleOwn:
@@ -276,7 +283,7 @@ func (u *User) checkQuota() error {
 	return CheckTags(u.Quota.Networks.List())
 }
 
-// CheckTags says why some tags cannot limit a role.
+// CheckTags returns an error unless tags can limit a role.
 func CheckTags(tags []string) error {
 	if len(tags) > maxTags {
 		return fmt.Errorf("found %d, at most %d are possible", len(tags), maxTags)

@@ -54,7 +54,8 @@ func Busy(other *v1.RollingUpdate) *v1.Error {
 	}
 }
 
-// NewPlan fails unless the cluster can stand the restart of a node. report is told each step.
+// NewPlan plans a rolling update. It fails unless the cluster can tolerate the
+// restart of a node. report is called for each step.
 func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
 	if c.Update != nil {
 		return nil, Busy(c.Update)
@@ -75,7 +76,8 @@ func NewPlan(c *v1.Cluster, report func(step string)) (*Plan, error) {
 	return p, nil
 }
 
-// RestartStep is the step in which a node has the image, and drains and restarts.
+// RestartStep returns the text of the step in which a node, having received the
+// image, is drained and restarts.
 func RestartStep(name string) string { return name + ": is drained and restarts" }
 
 // Update installs the image on a node, restarts it, and calls Verify.

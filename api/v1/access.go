@@ -11,8 +11,8 @@ const (
 	RoleAdminister = "administer" // all else
 )
 
-// RoleExport is a role of tokens alone, which administrators make. It opens and reads exports of VMs, and
-// may do nothing else.
+// RoleExport is a role that only tokens can have, and only administrators can
+// grant. It allows opening and reading exports of VMs, and nothing else.
 const RoleExport = "export"
 
 // Login is the body of POST /v1/login.
@@ -22,7 +22,8 @@ type Login struct {
 	Code     string `json:"code,omitempty" maxLength:"16" doc:"the one-time code, for a user with TOTP"`
 }
 
-// CodeHeader is in the refusal of a login that has the right password and lacks its one-time code.
+// CodeHeader is set when a login is refused because it has the right password
+// but no one-time code.
 const CodeHeader = "Ringo-Code-Needed"
 
 // Session describes the authenticated user, and when the session expires.
@@ -135,7 +136,8 @@ type PasswordChange struct {
 	New      string `json:"new" minLength:"12" maxLength:"256"`
 }
 
-// TOTPSecret is a new secret for one-time codes. It counts once a TOTPChange has confirmed it.
+// TOTPSecret is a new secret for one-time codes. It takes effect once a
+// TOTPChange has confirmed it.
 type TOTPSecret struct {
 	Secret string `json:"secret" doc:"in base32"`
 	URI    string `json:"uri" doc:"for an authenticator app"`
@@ -148,7 +150,8 @@ type TOTPChange struct {
 	Code     string `json:"code" maxLength:"16" doc:"a code of the new secret, or of the current one if there is no new secret"`
 }
 
-// Certificate is a TLS certificate that browsers get in the place of the installation's own.
+// Certificate is a TLS certificate that nodes present to browsers instead of
+// the installation's own.
 type Certificate struct {
 	Name    string    `json:"name" doc:"the certificate's first host name"`
 	Hosts   []string  `json:"hosts" doc:"the names and addresses that the certificate is served for"`

@@ -2,7 +2,8 @@ package v1
 
 import "time"
 
-// HealthProblem is a problem of a node, with what makes it one alert whatever its text.
+// HealthProblem is a problem of a node. Kind and Object identify its alert, so
+// the alert stays the same when Text changes.
 type HealthProblem struct {
 	Kind     string `json:"kind"`
 	Object   string `json:"object,omitempty" doc:"a type and a name, such as vm web; none: the node"`
@@ -39,7 +40,8 @@ type AlertEvent struct {
 	VMs   []FailedOverVM `json:"vms,omitempty" doc:"of a failover; at most 200"`
 }
 
-// FailedOverVM is an HA VM that has got another node because its own was lost.
+// FailedOverVM is an HA VM that was moved to another node because its own node
+// was lost.
 type FailedOverVM struct {
 	Name string `json:"name"`
 	From string `json:"from"`
@@ -98,7 +100,8 @@ type ReceiverStatus struct {
 	Problem string `json:"problem,omitempty" doc:"why it gets none"`
 }
 
-// NewSilence keeps alerts from the receivers for a time. It matches those that have all of its kind, object and node.
+// NewSilence keeps alerts from the receivers for a time. It matches the alerts
+// that agree with its Kind, Object and Node.
 type NewSilence struct {
 	Kind    string `json:"kind,omitempty"`
 	Object  string `json:"object,omitempty" doc:"a * at the end matches any rest"`

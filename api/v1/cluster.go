@@ -142,7 +142,8 @@ type LeaveCluster struct {
 	Force bool `json:"force,omitempty" doc:"leave even if the cluster does not answer"`
 }
 
-// NewMember is the body of POST /v1/cluster/members, by which a node asks to be taken in.
+// NewMember is the body of POST /v1/cluster/members, by which a node asks to
+// join.
 type NewMember struct {
 	Name      string   `json:"name" minLength:"1" maxLength:"63"`
 	Addresses []string `json:"addresses" maxItems:"16" doc:"the addresses at which other nodes reach it"`
@@ -193,8 +194,9 @@ type Protect struct {
 	Together string `json:"together,omitempty" maxLength:"63" doc:"affinity group: its VMs run on one node where possible"`
 }
 
-// For returns the protection without the site and the nodes that a cluster lacks, and says what it has left out.
-// A strict rule of which no node is left is an error.
+// For adapts the protection to a cluster with the given members: it drops the
+// site and the nodes that the cluster lacks. notes describes what was dropped.
+// It is an error if a strict rule is left without nodes.
 func (p Protect) For(members []Member) (_ Protect, notes []string, err error) {
 	if p.Site != "" && !slices.ContainsFunc(members, func(m Member) bool { return m.Site == p.Site }) {
 		notes, p.Site = append(notes, "it prefers no site, since the cluster has no site "+p.Site), ""

@@ -1,14 +1,15 @@
 package v1
 
-// ConsoleMessage is a text message of the WebSocket GET /v1/vms/NAME/console. The
-// node sends it to say how things are, beside the binary messages with the guest's
-// output. A client sends one with Take alone, to get the keyboard.
+// ConsoleMessage is a text message on the WebSocket GET /v1/vms/NAME/console,
+// whose binary messages carry the guest's output. The node sends it to report
+// the console's state. A client sends one with only Take set, to take over the
+// keyboard.
 type ConsoleMessage struct {
-	// At is the position in the guest's output of the byte that comes next. To go on
-	// after a break, ask for from=POSITION.
+	// At is the position of the next byte in the guest's output. To resume
+	// after a broken connection, ask for from=POSITION.
 	At uint64 `json:"at" doc:"position of the next byte of output"`
-	// Live is the position from which on output is new: what comes before it was
-	// printed earlier, and what a terminal answers to it must not reach the guest.
+	// Live is the position at which new output begins. Everything before it is
+	// replayed, so a terminal's answers to that part must not reach the guest.
 	Live uint64 `json:"live"`
 	// Lost is how many bytes before At are gone, because they were not read in time.
 	Lost     uint64 `json:"lost,omitempty"`

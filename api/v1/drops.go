@@ -25,7 +25,7 @@ type Drops struct {
 	Firewall      uint64 `json:"firewall,omitempty" doc:"refused by the NIC's firewall, or by the node's allowed-sources"`
 }
 
-// All yields the reasons that have occurred, by their names in JSON, with their counts.
+// All yields the JSON name and the count of each reason that has occurred.
 func (d Drops) All() iter.Seq2[string, uint64] { return countsOf(d) }
 
 // countsOf yields the JSON name and value of each nonzero field in a struct of

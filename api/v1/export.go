@@ -5,7 +5,8 @@ import "time"
 // DeltaType is the media type of the disks of an Export.
 const DeltaType = "application/vnd.ringo.delta"
 
-// BackupSnapshot begins the name of each snapshot that an Export takes. Its owner follows.
+// BackupSnapshot is the prefix of the name of each snapshot that an Export
+// takes. The snapshot's owner follows it.
 const BackupSnapshot = "backup+"
 
 // NewExport is the body of POST /v1/vms/NAME/exports.

@@ -9,7 +9,8 @@ const (
 	LinkUnmeasured = "not measured"
 )
 
-// Link is an address of another node of the cluster, as a node finds it by heartbeats.
+// Link is the path from one node to an address of another node, as its
+// heartbeats measure it.
 type Link struct {
 	Node      string    `json:"node" doc:"the node that has measured the link"`
 	Peer      string    `json:"peer" doc:"the other node"`

@@ -1,6 +1,7 @@
 package v1
 
-// WaitingForMemory is VM.Waiting of a dynamic VM that has spent most of the last second stalled.
+// WaitingForMemory is the value of VM.Waiting for a dynamic VM that was stalled
+// for most of the last second.
 const WaitingForMemory = "waiting for memory"
 
 // DynamicMemory describes the memory of a running dynamic VM, or the sum over a

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Names is a list of names without commas. In JSON it is an array of strings. Unlike a slice,
-// it leaves the struct that has it comparable.
+// Names is a list of names that contain no commas. In JSON it is an array of
+// strings. Unlike a slice, it keeps the struct that contains it comparable.
 type Names string
 
 // NamesOf makes a list.
@@ -21,8 +21,9 @@ func (n Names) List() []string {
 // MarshalJSON implements json.Marshaler.
 func (n Names) MarshalJSON() ([]byte, error) { return json.Marshal(n.List()) }
 
-// UnmarshalJSON implements json.Unmarshaler. It refuses a name that List would not return as it is: without
-// its only tag, a user would have all VMs.
+// UnmarshalJSON implements json.Unmarshaler. It refuses a name that List would
+// not return unchanged. Dropping such a name would be unsafe: a user whose only
+// tag was lost would get access to all VMs.
 func (n *Names) UnmarshalJSON(text []byte) error {
 	var names []string
 	if err := json.Unmarshal(text, &names); err != nil {

@@ -69,5 +69,5 @@ type NATDrops struct {
 	Invalid      uint64 `json:"invalid,omitempty" doc:"malformed, with IP options, or neither TCP, UDP nor ICMP"`
 }
 
-// All yields the reasons that have occurred, by their names in JSON, with their counts.
+// All yields the JSON name and the count of each reason that has occurred.
 func (d NATDrops) All() iter.Seq2[string, uint64] { return countsOf(d) }

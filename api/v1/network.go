@@ -13,7 +13,8 @@ type NIC struct {
 	Queues     []NICQueue  `json:"queues,omitempty" doc:"counters of each queue pair"`
 }
 
-// NICQueue counts the frames of a pair of queues. A frame that the NIC segments or has joined counts once.
+// NICQueue counts the frames of a pair of queues. A frame that the NIC
+// segments, or has coalesced, counts once.
 type NICQueue struct {
 	Sent     uint64 `json:"sent"`
 	Received uint64 `json:"received"`

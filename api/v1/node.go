@@ -119,8 +119,8 @@ type Load struct {
 	Dynamic *DynamicMemory `json:"dynamic,omitempty" doc:"dynamic memory of a running VM, or the sum for a node"`
 }
 
-// History is the load of the past, for plots. All lists are equally long, the
-// oldest sample first.
+// History holds past load samples, for plots. All lists have the same length,
+// and begin with the oldest sample.
 type History struct {
 	Step  float64           `json:"step" doc:"seconds between samples"`
 	Until time.Time         `json:"until" doc:"time of the newest sample"`

@@ -39,7 +39,8 @@ type RecoveryPoint struct {
 	Reason string    `json:"reason,omitempty" doc:"why a sync has held it; absent if an administrator has"`
 }
 
-// Replica is a copy of a VM of another installation. It is no VM until it is promoted.
+// Replica is a copy of a VM of another installation. It becomes a VM only when
+// it is promoted.
 type Replica struct {
 	Name     string          `json:"name"`
 	Settings ReplicaSettings `json:"settings"`

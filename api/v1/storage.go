@@ -120,7 +120,8 @@ const (
 	FormatRaw  = "raw"  // byte for byte, whatever it holds
 )
 
-// Import is the body of POST /v1/imports: a volume made of a file of the bundle.
+// Import is the body of POST /v1/imports, which creates a volume from a file of
+// the bundle.
 type Import struct {
 	Volume string `json:"volume" maxLength:"127" doc:"POOL/NAME; must not exist"`
 	File   string `json:"file" maxLength:"4096" doc:"a disk image, raw or qcow2"`
@@ -152,7 +153,8 @@ const (
 	// SparseType is the media type of a disk image without its holes. Package storage/sparse
 	// has the format.
 	SparseType = "application/vnd.ringo.sparse"
-	// VolumeSizeHeader has the volume's size in bytes, in a download of that type.
+	// VolumeSizeHeader gives the volume's size in bytes, in a download of the
+	// type SparseType.
 	VolumeSizeHeader = "Ringo-Volume-Size"
 )
 

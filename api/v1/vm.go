@@ -240,8 +240,9 @@ type DefinedModule struct {
 	Cmdline string `json:"cmdline,omitempty"`
 }
 
-// CloudInit is the data for a guest's cloud-init. The three documents are the guest's as they are; those
-// that are left out are made of the other keys.
+// CloudInit is the data for a guest's cloud-init. The three documents reach the
+// guest unchanged. A document that is omitted is generated from the other
+// fields.
 type CloudInit struct {
 	UserData          string   `json:"user-data,omitempty" doc:"a cloud-config or a script"`
 	UserDataFile      string   `json:"user-data-file,omitempty" doc:"the same, from a file of the bundle"`
@@ -273,8 +274,8 @@ type DefinedCPUID struct {
 	Hide     []string `json:"hide,omitempty" doc:"features that the guest does not see"`
 }
 
-// DefinedDisk is a disk of a definition. One of Image, Device, Volume and RAM says
-// what is behind it.
+// DefinedDisk is a disk in a VM's definition. One of Image, Device, Volume,
+// SAN, RAM and Backup names its backend.
 type DefinedDisk struct {
 	Image    string `json:"image,omitempty" doc:"a file of the bundle; what the guest writes is kept in RAM"`
 	Device   string `json:"device,omitempty" doc:"a disk or partition of the host"`

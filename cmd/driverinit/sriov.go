@@ -9,8 +9,9 @@ import (
 	"ringo/internal/driverproto"
 )
 
-// enableVFs has the drivers enable all virtual functions. A card shows SR-IOV only if Ringo has planned
-// some, and offers just those. A card whose driver refuses works on without them.
+// enableVFs has the drivers enable all virtual functions. A card shows SR-IOV
+// only if Ringo has planned virtual functions for it, and offers only that
+// many. A card whose driver refuses keeps working without them.
 func enableVFs(devices string) {
 	files, _ := filepath.Glob(filepath.Join(devices, "*", "sriov_totalvfs"))
 	for _, file := range files {

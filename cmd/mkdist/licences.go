@@ -102,7 +102,8 @@ func terms(dir string) (all []string, err error) {
 // moduleForm has go list print a package's module with its folder.
 const moduleForm = "{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}}\t{{.Dir}}{{end}}{{end}}"
 
-// modules lists those that are linked into what is given away, each with its folder.
+// modules lists the Go modules that are linked into the distributed programs,
+// each with its folder.
 func modules() (all []string, err error) {
 	for _, of := range []struct{ dir, system, packages string }{
 		{".", "linux", "./cmd/ringo"}, {".", "linux", "./cmd/ringoctl"}, {".", "windows", "./cmd/ringoctl"},

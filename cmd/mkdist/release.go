@@ -19,7 +19,8 @@ type release struct {
 	at      time.Time // of all files
 }
 
-// good is a version that Debian takes and that is the same in the names of files.
+// good matches a version that Debian accepts, and that can appear unchanged in
+// file names.
 var good = regexp.MustCompile(`^[0-9][0-9A-Za-z.+~]*$`)
 
 // epoch makes current packages sort above the packages of releases up to 0.3,

@@ -18,7 +18,8 @@ const collectorSymbol = "ringo/nucleus.collector"
 // errRuntime: this Go's runtime differs from what the nucleus knows. The image works all the same.
 var errRuntime = errors.New("the garbage collector's workers may take CPUs from guests")
 
-// fillCollector writes those addresses into the payload, if it has a nucleus.
+// fillCollector writes the garbage collector's addresses into the payload, if
+// the payload has a nucleus.
 func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	if !slices.ContainsFunc(symbols, func(s elf.Symbol) bool { return s.Name == collectorSymbol }) {
 		return nil

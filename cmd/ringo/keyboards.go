@@ -23,8 +23,9 @@ func newKeyboards() *keyboards {
 	return &keyboards{typed: make(chan string, maxTyped), some: make(chan struct{})}
 }
 
-// findKeyboards adds the PS/2 keyboard to those at USB. The firmware may have USB keyboards pose as
-// PS/2 ones; that has ended when findHardware took over the controllers.
+// findKeyboards adds the PS/2 keyboard to the USB keyboards. The firmware may
+// make USB keyboards pose as PS/2 keyboards, but that ended when findHardware
+// took over the controllers.
 func findKeyboards(log *log.Log, machine *hardware) *keyboards {
 	k := machine.keyboards
 	b, err := ps2.Open()

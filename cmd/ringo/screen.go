@@ -19,8 +19,8 @@ const (
 	// logRedrawInterval is the least time between two redraws of the log. Framebuffers are slow to
 	// write, and guests can cause many log lines.
 	logRedrawInterval = 200 * time.Millisecond
-	// terminalRedrawInterval is the same for a terminal. Drawing takes at most 1/screenShare of the
-	// time.
+	// terminalRedrawInterval is the shortest time between two redraws of a
+	// terminal. Drawing takes at most 1/screenShare of the time.
 	terminalRedrawInterval = 10 * time.Millisecond
 	screenShare            = 4
 )

@@ -27,8 +27,9 @@ type options struct {
 	soak                    time.Duration
 }
 
-// seedOffsetVariable makes a soak skip so many seeds of each simulation. It is a variable rather than a flag
-// because hashTree covers those, so that seeds of different offsets are never added up.
+// seedOffsetVariable gives the number of seeds that a soak skips in each
+// simulation. It is a variable rather than a flag because hashTree covers the
+// variables. So runs with different offsets are never added up.
 const seedOffsetVariable = "RINGO_SEED_OFFSET"
 
 var errUsage = errors.New("usage")

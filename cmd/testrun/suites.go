@@ -20,8 +20,8 @@ type suite struct {
 // part is what can be run alone.
 type part struct {
 	name, about string
-	// needs are the make targets without which it cannot run, and wants those that only some of its
-	// tests use.
+	// needs lists the make targets without which the part cannot run. wants
+	// lists the targets that only some of its tests use.
 	needs, wants []string
 	work         work
 }

@@ -24,8 +24,8 @@ type Node struct {
 	clustered bool
 }
 
-// Nodes asks for the keys of all nodes: those with an address, the members of their clusters, and those for
-// which the folder has made keys.
+// Nodes asks all nodes for their keys: the nodes with a known address, the
+// members of their clusters, and the nodes for which the folder has made keys.
 func (r *Rotator) Nodes(ctx context.Context) ([]Node, error) {
 	credentials, err := keys.ReadCredentials(r.Folder.Path)
 	if err != nil {

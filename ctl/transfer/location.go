@@ -34,7 +34,8 @@ type Location interface {
 	// Verify reads backups whole, and reports the damage of each, or nil.
 	Verify(ctx context.Context, all []*backup.Backup, report func(*backup.Backup, error)) error
 	Reader(ctx context.Context, b *backup.Backup, d *backup.Disk) DiskReader
-	// Prune removes the backups with the IDs in o.Delete, or else those among some that o.Keep does not keep.
+	// Prune removes the backups whose IDs are in o.Delete. Without such IDs, it
+	// removes the backups in among that o.Keep does not keep.
 	Prune(ctx context.Context, among []*backup.Backup, o repository.PruneOptions) (repository.Pruned, error)
 	// Keep sets whether a backup is exempt from Prune.
 	Keep(ctx context.Context, id string, kept bool) error

@@ -33,7 +33,7 @@ func (k *Console) news(least log.Level) string {
 	var lines []string
 	for _, e := range k.cfg.Node.Log.Since(k.seen) {
 		k.seen = e.Seq + 1
-		if e.Level >= least && !e.Audit { // those would repeat each command
+		if e.Level >= least && !e.Audit { // audit entries would repeat each command
 			lines = append(lines, logLine(&e, "15:04:05"))
 		}
 	}

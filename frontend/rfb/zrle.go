@@ -10,7 +10,8 @@ import (
 // zrleTile is the width and the greatest height of a tile.
 const zrleTile = 64
 
-// Subencodings. Those between are packed palettes, and those above palettes with runs.
+// Subencodings of ZRLE. Values between zrleSolid and zrleRuns are packed
+// palettes. Values above zrleRuns are palettes with runs.
 const (
 	zrleRaw   = 0
 	zrleSolid = 1

@@ -13,8 +13,8 @@ import (
 // ErrViewers says that a VM has as many viewers as it may.
 var ErrViewers = errors.New("too many viewers")
 
-// Limits of a VM's viewers, screenshots under way included. Those without input have the lower
-// one, so that they cannot lock an operator out.
+// Limits on a VM's viewers, including screenshots in progress. Viewers without
+// input have the lower limit, so that they cannot lock an operator out.
 const (
 	MaxViewers  = 8
 	MaxWatchers = 6

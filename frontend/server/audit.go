@@ -100,8 +100,9 @@ func (s *Server) entryOf(q *http.Request, who *auth.Identity) v1.AuditEntry {
 	return e
 }
 
-// audited reports whether an operation is recorded when it is allowed: all that change something, and
-// those that reach into a guest or its data.
+// audited reports whether an allowed call of an operation is recorded. That is
+// so for every operation that changes something, or that reaches into a guest
+// or its data.
 func audited(op *huma.Operation) bool {
 	switch op.OperationID {
 	case "check-settings", "plan-restore", "check-cluster-settings", "propose-totp", "send-upload", "send-backup-files", applianceOperation, receiveOperation: // no change; or parts of a recorded one

@@ -163,7 +163,8 @@ func (c *conns) forget(n *conn) bool {
 	return true
 }
 
-// admit counts the connection as authenticated, unless there are too many of those.
+// admit counts the connection as authenticated. It fails if there are too many
+// authenticated connections.
 func (n *conn) admit(role string) error {
 	if n.authenticated.Load() {
 		return nil

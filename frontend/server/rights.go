@@ -20,8 +20,9 @@ import (
 	"ringo/frontend/server/auth"
 )
 
-// A user whose role is limited by tags may call the operations on a VM that has one of them, and
-// those with a scopeKey. All others are refused, also new ones that nobody has thought about.
+// A user whose role is limited by tags may call the operations on a VM that has
+// one of these tags, and the operations that have a scopeKey. All other
+// operations are refused, so a new operation is safe by default.
 const (
 	scopeKey = "x-ringo-scope"
 	// onTemplateKey marks the operations of the role own that an owner may call on a template.

@@ -43,7 +43,7 @@ type certificates struct {
 	own     ownCertificates
 
 	mu     sync.Mutex
-	signer *keys.Pair // of those in made
+	signer *keys.Pair // signed the certificates in made
 	made   map[netip.Addr]*tls.Certificate
 }
 

@@ -32,8 +32,9 @@ type Device struct {
 	Reset ResetMethod
 	// Driver is Ringo's own driver for it, and Owner who has claimed it or its group; or "".
 	Driver, Owner string
-	// Refusal says why a VM cannot have it even if it is free, and what to do; DriverVMRefusal is the
-	// same for a driver VM. Both are "" if it can.
+	// Refusal says why a VM cannot have the device even if it is free, and what
+	// to do. DriverVMRefusal says the same for a driver VM. Each is "" if there
+	// is no obstacle.
 	Refusal, DriverVMRefusal string
 	// MaxVFs is how many virtual functions it offers, and VFs how many the host has created.
 	MaxVFs, VFs int
@@ -80,8 +81,9 @@ type Extent struct{ Guest, Host, Size uint64 }
 type Assignment interface {
 	// Functions are in the order of the requests.
 	Functions() []Function
-	// Reserved is the firmware's memory that the functions reach at its own address, instead of the
-	// guest's RAM there. A guest must not use those addresses for DMA.
+	// Reserved returns the firmware's memory ranges that stay identity-mapped
+	// for the functions, in place of the guest's RAM. A guest must not use
+	// these addresses for DMA.
 	Reserved() []Range
 	// Attach lets the functions reach a guest's RAM, and nothing else. release is called when they
 	// are known not to reach it any more, also after an error: never, if the IOMMU fails.

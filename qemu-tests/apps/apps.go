@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Lines of the guest.
+// The lines that the guest prints.
 const (
 	Mark   = "RINGO-MARK"
 	Done   = "RINGO-APPS-DONE"
@@ -23,12 +23,14 @@ const (
 // PostgresBin is the folder of PostgreSQL's programs.
 const PostgresBin = "/usr/lib/postgresql/15/bin/"
 
-// The guest's roles, for role= on the kernel's command line. loads= has the names of the loads.
+// The guest's roles, which role= on the kernel's command line selects. loads=
+// names the loads to run.
 const (
 	Server = "server"
 	Client = "client"
 	Both   = "both"
-	// Repeat is a Server that prints Mark when it is up, and after each round of work=: Postgres, Compute or none.
+	// Repeat is a Server that repeats the work that work= names: Postgres,
+	// Compute or none. It prints Mark when it is up, and after each round.
 	Repeat = "repeat"
 )
 
@@ -45,28 +47,29 @@ type Load struct {
 	Transactions int
 }
 
-// Loads has each application with one connection, where latency counts, and with many.
+// Loads runs each application with one connection, where latency dominates, and
+// with many connections.
 var Loads = []Load{
 	{Postgres, 1, 400}, {Postgres, 8, 400},
 	{Nginx, 1, 2000}, {Nginx, 50, 5000},
 	{Redis, 1, 2000}, {Redis, 50, 10000},
 }
 
-// Name is the load's row, such as redis-50.
+// Name returns the name of the load's row, such as redis-50.
 func (l Load) Name() string { return fmt.Sprint(l.App, "-", l.Connections) }
 
 // Sample has a machine's counters at a Mark.
 type Sample struct {
 	Busy  uint64 // ticks in which the CPU was not idle
-	Exits uint64 // of all VMs
+	Exits uint64 // the sum over all VMs
 }
 
-// String is the line by which a Linux reports a Sample.
+// String returns the line in which a Linux reports the sample.
 func (s Sample) String() string { return fmt.Sprintf("sample %d %d.", s.Busy, s.Exits) }
 
 var sampleLine = regexp.MustCompile(`sample (\d{1,19}) (\d{1,19})\.`)
 
-// Samples reads those lines.
+// Samples parses the lines that Sample.String has written to a console.
 func Samples(console []byte) (all []Sample) {
 	for _, m := range sampleLine.FindAllStringSubmatch(string(console), -1) {
 		busy, _ := strconv.ParseUint(m[1], 10, 64) // 19 digits fit

@@ -13,7 +13,8 @@ import (
 	"ringo/vcpu"
 )
 
-// Limits of what a transaction takes beyond bare Linux, as parts of the peer's figure.
+// Budgets for what a transaction costs beyond bare Linux, as fractions of the
+// peer's cost.
 var (
 	appTicks = budget{must: 0.6, aim: 0.35}
 	appExits = budget{must: 1, aim: 0.5}
@@ -22,17 +23,18 @@ var (
 const (
 	appMemory    = "512M" // of each VM
 	appDiskBytes = 1 << 30
-	// appDiskLatency is that of a write to a data center's NVMe disk.
+	// appDiskLatency is the latency of a write to a data center's NVMe disk.
 	appDiskLatency = 20 * time.Microsecond
 )
 
-// appSetup is a group of loads that run in the same VMs. PostgreSQL has one VM with a disk. The others have
-// the client in a second VM, or on the loopback interface of the bare machine.
+// appSetup is a group of loads that run in the same VMs. PostgreSQL runs with
+// its client in one VM that has a disk. For the other applications, the client
+// runs in a second VM, or over loopback on the bare machine.
 type appSetup struct {
 	name     string // of the RAM disk
 	loads    []apps.Load
 	options  string // for the guests' command line
-	emulator string // or empty for the installed one
+	emulator string // empty: the installed emulator
 }
 
 func setupOf(l apps.Load) appSetup {
@@ -52,7 +54,9 @@ func (s appSetup) names() (names []string) {
 	return names
 }
 
-// cmdline is the same for all three systems. Mitigations would depend on the CPUID that each of them offers.
+// cmdline returns the guests' command line, which is the same under Ringo,
+// under KVM and on the bare machine. It turns mitigations off, because they
+// would depend on the CPUID that each system offers.
 func (s appSetup) cmdline(role, disk string) string {
 	return fmt.Sprintf("%s mitigations=off tsc=reliable cryptomgr.notests role=%s disk=%s loads=%s%s", guestCmdline, role, disk, strings.Join(s.names(), ","), s.options)
 }
@@ -60,7 +64,8 @@ func (s appSetup) cmdline(role, disk string) string {
 // appCost is the cost of one transaction.
 type appCost struct{ ticks, exits float64 }
 
-// costs takes the samples before and after each load. A run that has ended early has those of its first loads.
+// costs computes each load's cost from the samples before and after it. If a
+// run has ended early, only its first loads get a cost.
 func (s appSetup) costs(samples []apps.Sample) map[apps.Load]appCost {
 	costs := map[apps.Load]appCost{}
 	for i, l := range s.loads[:min(len(s.loads), len(samples)/2)] {
@@ -128,7 +133,8 @@ func (l *lab) measureSetup(ctx context.Context, s appSetup) (rows []Row) {
 	return append(rows, newRow(s.name+": runs of the peer", unitCount, float64(runs)))
 }
 
-// appRows holds a transaction against the peer's, which is zero if no run has finished.
+// appRows compares the cost of a transaction with the peer's. peer is zero if
+// no run of the peer has finished.
 func appRows(name string, own, bare, peer appCost) []Row {
 	rows := []Row{newRow(name, unitTicks, own.ticks-bare.ticks), newRow(name+": exits of 100", unitCount, 100*own.exits), newRow(name+": bare", unitTicks, bare.ticks)}
 	if peer == (appCost{}) {
@@ -139,7 +145,8 @@ func appRows(name string, own, bare, peer appCost) []Row {
 	return rows
 }
 
-// markedSamples reads Ringo's counters. A kick is a return to Go, and no exit of the processor.
+// markedSamples reads Ringo's counters at each mark. It does not count kicks,
+// which are returns to Go and not VM exits.
 func markedSamples(console []byte) (samples []apps.Sample, err error) {
 	all, err := metricsOf(console)
 	for _, m := range events(all, eventMark) {
@@ -154,7 +161,8 @@ func markedSamples(console []byte) (samples []apps.Sample, err error) {
 	return samples, err
 }
 
-// machine is what the runs of all three systems share. drive is the disk's content, in QEMU's options.
+// machine returns the emulated machine that all three systems use. drive gives
+// the disk's content, as QEMU options.
 func (s appSetup) machine(system, drive string) qemutests.Case {
 	run := qemutests.Case{
 		Name: "bench-" + s.name + system, About: "ticks and exits of transactions", Memory: "2G", Timeout: 8 * time.Minute,

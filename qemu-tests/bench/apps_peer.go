@@ -16,7 +16,8 @@ import (
 	"ringo/qemu-tests/peer"
 )
 
-// peerTries is how often the peer is started until a run finishes, since its guests can hang in the emulator.
+// peerTries is the most attempts to finish a run of the peer, whose guests can
+// hang in the emulator.
 const peerTries = 3
 
 // peerApps returns the costs of the loads that finished, the number of runs, and why runs did not finish.

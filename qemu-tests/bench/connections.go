@@ -16,8 +16,8 @@ const (
 	connectionAim   = 0.5
 )
 
-// connections measures what the firewall and NAT add to the handshake of a new connection, beside what
-// nftables adds to Linux's bridge.
+// connections measures what the firewall and NAT add to the handshake of a new
+// connection. It compares that with what nftables adds to Linux's bridge.
 func (l *lab) connections(ctx context.Context) (rows []Row) {
 	run := func(s qemutests.Case) figures {
 		s.About = "ticks of new connections"
@@ -47,7 +47,8 @@ func (l *lab) connections(ctx context.Context) (rows []Row) {
 	return rows
 }
 
-// beyondBridged subtracts the cost of plain forwarding, which has that of the measuring program.
+// beyondBridged subtracts the cost of plain forwarding from each row. That also
+// removes the cost of the measuring program.
 func beyondBridged(all figures) figures {
 	plain, err := all.of(pathspeed.Bridged)
 	if err != nil {
@@ -59,7 +60,9 @@ func beyondBridged(all figures) figures {
 	return all
 }
 
-// manyRules is a list of FilterRules rules, whose key for the other end is peer. The last one allows the benchmarks' port.
+// manyRules returns pathspeed.FilterRules firewall rules in YAML. peer is the
+// key for the remote end, "from" or "to". The last rule allows the benchmarks'
+// port.
 func manyRules(peer string) (text string) {
 	for i := range pathspeed.FilterRules {
 		subnet, port := pathspeed.FilterRule(i)
@@ -68,7 +71,7 @@ func manyRules(peer string) (text string) {
 	return text
 }
 
-// natNetworks has the network lab, whose way out is lan.
+// natNetworks defines the NAT network lab, and its egress network lan.
 var natNetworks = fmt.Sprintf("networks: [{name: lan, addresses: %v/24, roles: guests}, {name: lab, nat: 10.9.0.0/24, nat-via: lan}]\n", pathspeed.RouterIP)
 
 func connectionsConfig() string {

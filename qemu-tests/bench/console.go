@@ -68,8 +68,9 @@ const (
 // line has the word "metrics".
 type metrics struct {
 	Event string
-	// Ticks are those since the image's first instruction, Idle those of them
-	// in which the CPU had nothing to do. The host has only one CPU here.
+	// Ticks counts the ticks since the image's first instruction, and Idle the
+	// ticks among them in which the CPU was idle. The host has only one CPU
+	// here.
 	Ticks, Idle uint64
 	// Free is the memory that is in use for nothing, in bytes.
 	Free uint64

@@ -25,7 +25,7 @@ type emulator struct {
 	patience int
 }
 
-// emulators are those of the option -emulator.
+// emulators maps the values of the option -emulator to their emulators.
 var emulators = map[string]emulator{
 	"qemu": {
 		program: qemutests.QEMU, version: []string{"--version"}, clock: "-icount shift=0",

@@ -12,16 +12,18 @@ import (
 	"ringo/qemu-tests/pathspeed"
 )
 
-// rowPauseGrowth is the pause of an idle guest of 16 GiB, in percent of that of 256 MiB.
+// rowPauseGrowth is the checkpoint pause of an idle guest with 16 GiB, in
+// percent of the pause with 256 MiB.
 const rowPauseGrowth = "ft-idle-16g-pause: of 256 MiB"
 
 // ftLoad is what a fault-tolerant Linux does in one run of the test image.
 type ftLoad struct {
 	name, initrd, cmdline string
-	figures               []ftFigure // beside ftCheckpoints
+	figures               []ftFigure // in addition to ftCheckpoints
 }
 
-// ftFigure is printed by the test image in thousandths of its unit.
+// ftFigure names a figure that the test image prints, in thousandths of its
+// unit.
 type ftFigure struct{ name, unit string }
 
 var (
@@ -50,7 +52,8 @@ func (f ftLoad) run(options string) qemutests.Case {
 	}
 }
 
-// faultTolerance measures a VM with a secondary beside the same VM without one.
+// faultTolerance compares a VM that has a secondary with the same VM without
+// one.
 func (l *lab) faultTolerance(ctx context.Context) (rows []Row) {
 	for _, load := range ftLoads {
 		all := slices.Concat(load.figures, ftCheckpoints)

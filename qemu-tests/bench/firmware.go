@@ -18,8 +18,9 @@ var firmwares = []string{"uefi", "bios"}
 // jobReset runs no firmware: it shows what the peer's counter has at a guest's first instruction.
 const jobReset = "reset"
 
-// guestFirmware measures from a VM's first instruction to that of a boot loader on a SATA disk.
-// The budgets are parts of what the peer takes with the same firmware and disk.
+// guestFirmware measures the time from a VM's first instruction to the first
+// instruction of a boot loader on a SATA disk. The budgets are fractions of the
+// peer's time with the same firmware and disk.
 func (l *lab) guestFirmware(ctx context.Context) []Row {
 	name := func(kind string) string { return "power-on-to-loader-" + kind }
 	files, err := l.firmwareFiles()

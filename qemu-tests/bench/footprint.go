@@ -18,8 +18,9 @@ const idleVMs = 9
 // hostRAM is the emulated machine's memory in MiB.
 const hostRAM = 1024
 
-// footprint measures what image, host and VMs take of the machine. The image's size is that
-// of its release form, if one lies beside it.
+// footprint measures how much of the machine the image, the host and the VMs
+// take. For the image's size it uses the release image, if one lies beside the
+// image under test.
 func (l *lab) footprint(ctx context.Context) []Row {
 	var rows []Row
 	info, err := os.Stat(l.path + "-release")

@@ -54,8 +54,8 @@ func (l *lab) heavy(ctx context.Context) []Row {
 	return rows
 }
 
-// heavyRows reports one path: all instructions, and by class those that it has
-// and those that have a budget.
+// heavyRows returns the rows for one path: its total of instructions, and a
+// count for each class that occurs in it or has a budget.
 func heavyRows(name string, p trace.Path, budgets []budget) []Row {
 	rows := []Row{newRow(name+": host instructions", unitCount, float64(p.Instructions))}
 	for class := trace.ClassPlain + 1; class < trace.NumClasses; class++ {

@@ -33,10 +33,12 @@ var hyperVGuests = []struct{ name, machine, peerCPU string }{
 	{"enlightened", "ringo-4", hyperVBase + ",hv-tlbflush,hv-ipi,hv-vapic,hv-spinlocks=0x1fff"},
 }
 
-// rowShootdownShare is the enlightened shootdown's share of the plain one's ticks.
+// rowShootdownShare is the ticks of an enlightened TLB shootdown, relative to a
+// plain one.
 const rowShootdownShare = "hyper-v-shootdown-enlightened/plain"
 
-// hyperV measures what two vCPUs on two CPUs take to interrupt each other. The ticks are those of all CPUs.
+// hyperV measures how long two vCPUs on two CPUs take to interrupt each other.
+// The ticks are summed over all CPUs.
 func (l *lab) hyperV(ctx context.Context) (rows []Row) {
 	var shootdowns []float64
 	for _, g := range hyperVGuests {

@@ -17,22 +17,24 @@ import (
 )
 
 const (
-	latencyReads = 10_000 // in a batch
+	latencyReads = 10_000 // per batch
 	stoppedVMs   = 100
 )
 
-// latencies are those of a batch, in nanoseconds.
+// latencies summarises the latencies of a batch, in nanoseconds.
 type latencies struct{ median, p999, longest, mean float64 }
 
-// tail is what a guest's reads take without and with management work.
+// tail holds the latencies of a guest's reads, without and with management
+// work.
 type tail struct {
-	quiet, loaded latencies // each figure of its worst batch
+	quiet, loaded latencies // each figure comes from the batch in which it was worst
 	work          management
 	collections   float64
 }
 
-// latency measures the slowest reads of a guest while its node serves the API, backs up, scrubs and collects
-// garbage: on one CPU, by instructions, and with a second one that runs no guests, in real time.
+// latency measures a guest's slowest reads while its node serves the API, backs
+// up, scrubs and collects garbage. It measures twice: on one CPU, counting
+// instructions, and in real time with a second CPU that runs no guests.
 func (l *lab) latency(ctx context.Context) (rows []Row) {
 	for _, cpus := range []int{1, 2} {
 		var t tail
@@ -107,7 +109,7 @@ func (t *tail) measure(ctx context.Context, nodes []*qemutests.Managed) error {
 	if err = errors.Join(err, t.work.run(ctx, ticks)); err != nil {
 		return err
 	}
-	for range len(batches) + 1 { // with the one that is under way
+	for range len(batches) + 1 { // one more for the batch that is under way
 		b, w := <-batches, t.loaded
 		t.loaded = latencies{max(w.median, b.median), max(w.p999, b.p999), max(w.longest, b.longest), max(w.mean, b.mean)}
 	}
@@ -116,7 +118,8 @@ func (t *tail) measure(ctx context.Context, nodes []*qemutests.Managed) error {
 	return err
 }
 
-// followLatencies passes on what the guest prints. A tick is dropped while an earlier one waits.
+// followLatencies parses the guest's console, and sends its batches and ticks
+// to the channels. It drops a tick while an earlier one is still waiting.
 func followLatencies(ctx context.Context, console *websocket.Conn, batches chan<- latencies, ticks chan<- struct{}) {
 	defer close(batches)
 	defer close(ticks)

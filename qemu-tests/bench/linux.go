@@ -110,12 +110,13 @@ func hostShare(start, end metrics) float64 {
 	return 100 * hostTicks(start, end) / busy
 }
 
-// busyTicks are those between two events in which the CPU had something to do.
+// busyTicks returns the ticks between two events in which the CPU was not idle.
 func busyTicks(start, end metrics) float64 {
 	return float64(end.Ticks-start.Ticks) - float64(end.Idle-start.Idle)
 }
 
-// hostTicks are those of them that were not spent in the guest.
+// hostTicks returns the busy ticks between two events that were not spent in
+// the guest.
 func hostTicks(start, end metrics) float64 {
 	return max(0, busyTicks(start, end)-float64(end.Guest))
 }

@@ -166,8 +166,9 @@ var parts = []part{
 	{"density", neverSVM, (*lab).density},
 }
 
-// choose gives the parts that an emulator can measure: those with a name in only, a
-// list with commas, or, if that is empty, all that are not too slow.
+// choose returns the parts that an emulator can measure. only is a
+// comma-separated list of names. If it is empty, choose returns all parts that
+// are not too slow.
 func choose(e emulator, quick bool, only string) ([]part, error) {
 	var some []part
 	var known []string

@@ -14,10 +14,12 @@ import (
 	qemutests "ringo/qemu-tests"
 )
 
-// backupBytes is more than a pack of the repository.
+// backupBytes is the amount of data to back up. It is more than one pack of the
+// repository.
 const backupBytes = 20 << 20
 
-// management is the work beside a guest: requests, one backup by SFTP, and one scrub of a mirror after another.
+// management is the load that runs beside a guest: API requests, one backup by
+// SFTP, and repeated scrubs of a mirror.
 type management struct {
 	node          *qemutests.Managed
 	lists, scrubs int

@@ -19,7 +19,8 @@ var mirrorVolumes = []string{pathspeed.Mirrored, pathspeed.Encrypted}
 
 func mirrorRow(volume, load string) string { return mirrorRows + "-" + volume + "-" + load }
 
-// mirror measures a local pool of two disks, beside md's RAID 1 on dm-integrity, and with dm-crypt.
+// mirror measures a local pool of two disks. It compares the pool with md's
+// RAID 1 on dm-integrity, with and without dm-crypt.
 func (l *lab) mirror(ctx context.Context) (rows []Row) {
 	for _, volume := range mirrorVolumes {
 		var loads []string

@@ -17,26 +17,29 @@ import (
 
 const (
 	nestedPrefix = "nested-"
-	// rowNestedBoot is a Linux boot under KVM in a VM, and rowNestedExtra what that takes beyond the same KVM on
-	// the bare machine.
+	// rowNestedBoot is a Linux boot under KVM in a VM. rowNestedExtra is how
+	// much longer that takes than under the same KVM on the bare machine.
 	rowNestedBoot, rowNestedExtra = "nested-boot", "nested-boot-extra"
 
 	nestedCmdline = guestCmdline + " mitigations=off cryptomgr.notests"
-	// Bochs counts each round of a REP instruction, and only Ringo tells Linux that those are fast. So no
-	// inner KVM uses them to clear and copy pages.
+	// Bochs counts each iteration of a REP instruction, and only Ringo tells
+	// Linux that REP is fast. To keep the comparison fair, no inner KVM uses
+	// REP to clear and copy pages.
 	withoutREP = " clearcpuid=erms,rep_good"
 )
 
-// innerHypervisor runs in a VM of Ringo, and in one of the peer.
+// innerHypervisor is a hypervisor that is measured both in a VM of Ringo and in
+// a VM of the peer.
 type innerHypervisor struct {
 	name, cmdline  string
 	mib            int
 	kernel, initrd qemutests.Source // initrd is an Archive, or none
-	until          string           // what it prints last
-	rows           []string         // that tiny guests print
+	until          string           // the last line that it prints
+	rows           []string         // the rows that its tiny guests print
 }
 
-// innerHypervisors ends with KVM, whose last line also ends the peer's run.
+// innerHypervisors lists the hypervisors to measure. KVM comes last, because
+// its last line also ends the peer's run.
 func (l *lab) innerHypervisors(ctx context.Context) []innerHypervisor {
 	ringoGuest := qemutests.Source{Bytes: func() []byte { return tiny.BenchCPUID("cpuid-ringo") }}
 	ringoOptions, kvmOptions := "mitigations=off", nestedCmdline+withoutREP
@@ -65,8 +68,9 @@ func tinyHypervisor(exits int) innerHypervisor {
 	}
 }
 
-// innerJobs time a guest's CPUID and a boot. The machine is the simplest, since a PC's BIOS crashes under
-// KVM on KVM in the emulator.
+// innerJobs returns the jobs that time a guest's CPUID and a boot. They use
+// QEMU's simplest machine, because a PC's BIOS crashes under KVM on KVM in the
+// emulator.
 func (l *lab) innerJobs() ([]peer.Job, map[string][]byte, error) {
 	const bios = "/usr/share/qemu/bios-microvm.bin"
 	jobs, files, err := l.peerJobs(wanted{linux: true})
@@ -82,7 +86,7 @@ func (l *lab) innerJobs() ([]peer.Job, map[string][]byte, error) {
 	return jobs, files, err
 }
 
-// innerKVM makes the RAM disk of a Linux that runs them.
+// innerKVM builds the RAM disk of a Linux that runs innerJobs.
 func (l *lab) innerKVM(ctx context.Context) ([]byte, error) {
 	jobs, files, err := l.innerJobs()
 	if err != nil {
@@ -94,7 +98,8 @@ func (l *lab) innerKVM(ctx context.Context) ([]byte, error) {
 	return initramfs.Peer(ctx, ".", files)
 }
 
-// nestedLab has the machine in which KVM can be nested (docs/internals/emulators.md).
+// nestedLab is a lab with an emulated machine on which KVM can be nested
+// (docs/internals/emulators.md).
 type nestedLab struct {
 	*lab
 	emulator, cpu string
@@ -163,7 +168,8 @@ func innerBoot(console []byte, failure error) Row {
 	return newRow(rowNestedBoot, unitMTicks, figures["linux-boot"])
 }
 
-// extra subtracts the boot without an outer hypervisor from both sides of a row.
+// extra subtracts the time of a boot without an outer hypervisor from Ringo's
+// and the peer's figures in a row.
 func (l nestedLab) extra(ctx context.Context, boot Row) Row {
 	jobs, files, err := l.innerJobs()
 	if err != nil {

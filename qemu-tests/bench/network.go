@@ -29,16 +29,18 @@ func (l *lab) networks(ctx context.Context) []Row {
 	return rows
 }
 
-// networkWay is what lies between the two guests. It is the end of its row's name.
+// networkWay says what lies on the path between the two guests. It is the
+// suffix of its row's name.
 type networkWay string
 
 const (
 	direct       networkWay = ""
-	throughRules networkWay = "-rules" // of both NICs, in both directions
+	throughRules networkWay = "-rules" // firewall rules on both NICs, in both directions
 	throughNAT   networkWay = "-nat"
 )
 
-// overhead holds the round trip of an established connection against the plain one.
+// overhead gives the round trip of an established connection a budget relative
+// to the plain round trip.
 func overhead(plain, r Row, way networkWay) Row {
 	r.Name += string(way)
 	if plain.Problem == "" && r.Problem == "" {
@@ -65,7 +67,7 @@ func networkRows(console []byte, failure error) []Row {
 	return rows
 }
 
-// networkRun boots two guests. The console is that of the first, which measures.
+// networkRun boots two guests. The first one measures, and has the console.
 func networkRun(trips int, way networkWay) qemutests.Case {
 	config, networks, addresses := "networks: [{name: lan}]\n", [2]string{"lan", "lan"}, [2]string{"10.0.0.2", "10.0.0.1"}
 	switch way {

@@ -30,7 +30,8 @@ func serveNFS(build string) (target string, stop func(), err error) {
 		vm.Close()
 		_ = os.RemoveAll(dir)
 	}
-	// With async the emulated server keeps up. The clients send the same.
+	// Only with async does the emulated server keep up. It does not change what
+	// the clients send.
 	if err = errors.Join(vm.Run("nfsd"), vm.Run("export "+export+" * rw,async,insecure,no_root_squash")); err == nil {
 		c := lun.Config{Share: share.Config{Address: share.Address{Host: "nas", Path: export}, Dial: vm.Dial}, Number: 1, Silence: share.DefaultTimeout}
 		_, err = lun.Create(context.Background(), c, pathspeed.Region)

@@ -11,8 +11,9 @@ import (
 	"ringo/testkit/targettest"
 )
 
-// serveNVMet starts Linux's NVMe/TCP target in a VM, behind a relay on this machine. So an
-// initiator talks to the same TCP as with tgt, and not to that of QEMU's user network.
+// serveNVMet starts Linux's NVMe/TCP target in a VM, behind a relay on this
+// machine. Through the relay, an initiator talks to this machine's TCP stack,
+// as it does with tgt, and not to the stack of QEMU's user network.
 func serveNVMet(build string) (target string, stop func(), err error) {
 	const name = "nqn.2026-01.org.example:bench"
 	dir, err := os.MkdirTemp("", "ringo-san")

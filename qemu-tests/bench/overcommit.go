@@ -50,8 +50,9 @@ func scanRows(console []byte, failure error) []Row {
 		scanOf(rowScanSmall, samples[allSmall:][:scanWindow+1], 0)...)
 }
 
-// scanOf takes the host's ticks in the median of a window's three seconds with a scan, less those of its
-// median second. large is the share of memory that must be in large pages.
+// scanOf returns the cost of a scan. That is the median of the host's ticks in
+// the window's three seconds with a scan, minus the median over all its
+// seconds. large is the share of memory that must be in large pages.
 func scanOf(name string, window []metrics, large float64) []Row {
 	p := window[len(window)-1].Paging
 	if share := float64(p.ActiveLarge) / float64(p.Assigned); p.Assigned < 1<<30 || share < large-0.02 || share > large+0.02 {

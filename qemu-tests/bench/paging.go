@@ -172,8 +172,8 @@ func (t tier) ofRingo(console []byte) (peerFigures, error) {
 	return t.figures(console, out, in)
 }
 
-// workOf adds up the seconds in which a counter of bytes has grown: the pages, and the ticks that were
-// not idle beyond those of an ordinary second.
+// workOf sums over the seconds in which a counter of bytes has grown. It
+// returns the pages, and the busy ticks beyond what an ordinary second has.
 func workOf(samples []metrics, counter func(metrics) uint64) (w peer.Paged) {
 	var quiet []uint64
 	var seconds uint64
@@ -199,8 +199,9 @@ func (t tier) ofPeer(p peer.Part) (peerFigures, error) {
 	return t.figures(p.Console, p.Out, p.In)
 }
 
-// figures are those of either side. The time for which the CPU only waits for the disk is the
-// emulator's, so a fault from swap is not timed by the guest.
+// figures computes the figures of either Ringo or the peer. The guest does not
+// time a fault from swap, because the time spent waiting for the disk depends
+// on the emulator.
 func (t tier) figures(console []byte, out, in peer.Paged) (peerFigures, error) {
 	rows, err := exitRows(console)
 	if err != nil {

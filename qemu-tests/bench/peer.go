@@ -202,7 +202,7 @@ func figuresOf(parts map[string]peer.Part, w wanted) (peerFigures, error) {
 	return figures, errors.Join(problems...)
 }
 
-// exits adds those of the tiny benchmark.
+// exits adds the figures of the tiny guest's exit benchmark.
 func (f peerFigures) exits(exits, uart peer.Part) error {
 	rows, err := exitRows(exits.Console)
 	for _, r := range rows {

@@ -79,8 +79,9 @@ func profiles(disk swapFile) map[string]profiled {
 	return all
 }
 
-// work is what --pgo goes by. It has no guest that does nothing but exits: with those beside
-// it the compiler inlines less of the rest, and exits cost no less.
+// work returns the workloads that --pgo profiles. It has no guest that only
+// causes exits: with such a guest, the compiler inlines less of the other code,
+// and exits get no cheaper.
 func work() map[string]profiled {
 	all := map[string]profiled{}
 	for _, way := range []networkWay{direct, throughRules, throughNAT} {

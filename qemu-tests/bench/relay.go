@@ -8,10 +8,10 @@ import (
 	"slices"
 )
 
-// framing returns the length of the message that begins with 8 bytes.
+// framing returns the length of a message, given its first 8 bytes.
 type framing func(header []byte) int
 
-// relayAll joins the connections of a listener with a target.
+// relayAll relays each connection of a listener to the target at portal.
 func relayAll(listener net.Listener, portal string, length framing) {
 	for {
 		c, err := listener.Accept()

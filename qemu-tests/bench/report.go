@@ -19,8 +19,8 @@ type Report struct {
 	Rows     []Row  `json:"rows"`
 }
 
-// problems counts the rows that could not be measured, and those that miss
-// what they must reach.
+// problems counts the rows that could not be measured, and the rows that miss
+// their budget.
 func (r *Report) problems() (unmeasured, missed int) {
 	for _, row := range r.Rows {
 		switch {
@@ -84,7 +84,7 @@ func (r *Report) lines() string {
 	return trimmed.String()
 }
 
-// cells are those of the table after the name, each ended by a tab.
+// cells returns the table's cells after the name, each ended by a tab.
 func (r *Row) cells() string {
 	measured, mark := number(&r.Value)+" "+r.Unit, ""
 	switch {

@@ -83,7 +83,8 @@ func (r *Row) hold(b budget) {
 	r.Missed = r.Must != nil && r.Value > *r.Must
 }
 
-// holdToPeer compares a row with the peer's figure, of which the budget gives parts.
+// holdToPeer compares a row with the peer's figure. parts gives the budget as
+// fractions of that figure.
 func (r *Row) holdToPeer(peer float64, parts budget) {
 	r.compare(peer)
 	r.hold(budget{must: parts.must * peer, aim: parts.aim * peer})

@@ -68,7 +68,7 @@ func serveSFTP(c net.Conn, config *ssh.ServerConfig) {
 	}
 }
 
-// url is the folder as a machine with QEMU's user network reaches it.
+// url returns the folder's URL for a machine on QEMU's user network.
 func (s *sftpServer) url() string {
 	_, port, _ := net.SplitHostPort(s.listener.Addr().String())
 	return "sftp://bench@10.0.2.2:" + port + s.folder

@@ -10,9 +10,11 @@ import (
 	qemutests "ringo/qemu-tests"
 )
 
-// QEMU's VMRUN leaves the vector of an injected interrupt in exception_index, and may then deliver it twice
-// (docs/internals/decisions/0004). Ringo avoids that. KVM cannot, and its guests deadlock before an application
-// has run. So applications get a copy of the emulator without that one store, which changes no instruction count.
+// QEMU's VMRUN leaves the vector of an injected interrupt in exception_index,
+// and may then deliver it twice (docs/internals/decisions/0004). Ringo works
+// around that fault. KVM cannot, and its guests deadlock before an application
+// has run. So the application benchmark uses a copy of the emulator without
+// that one store. The patch changes no instruction count.
 var (
 	// In Debian 12's build: MOVZX ESI, R12B; MOV [RBX+error_code], R13D; then MOV [RBX+exception_index], ESI.
 	beforeStore = "\x41\x0f\xb6\xf4\x44\x89\xab\x80\x33\x00\x00"
@@ -20,8 +22,10 @@ var (
 	noStore     = []byte(beforeStore + "\x90\x90\x90\x90\x90\x90")
 )
 
-// The latency of QEMU's null disk is real time. In the copy, qemu_co_sleep_ns_wakeable takes the emulated clock,
-// and the main loop's timers, which expire at an exact instruction. Nothing else in these machines calls it.
+// The latency of QEMU's null disk is in real time. In the patched copy,
+// qemu_co_sleep_ns_wakeable uses the emulated clock and the main loop's timers,
+// which expire at an exact instruction. Nothing else in these machines calls
+// that function.
 var (
 	// LEA RSI, [RAX+tlg] becomes XOR ESI, ESI; PUSH QEMU_CLOCK_VIRTUAL; POP RDX; MOV EBP, EDX.
 	callTimerInit = "\xe8\x61\x47\xff\xff\x89\xef"
@@ -29,7 +33,8 @@ var (
 	emulatedClock = []byte("\x31\xf6\x6a\x01\x5a\x89\xd5" + callTimerInit)
 )
 
-// patchedQEMU writes that copy into a folder, and returns its path.
+// patchedQEMU writes a patched copy of the installed QEMU into a folder, and
+// returns its path.
 func patchedQEMU(folder string) (string, error) {
 	installed, err := exec.LookPath(qemutests.QEMU)
 	if err != nil {
@@ -46,11 +51,12 @@ func patchedQEMU(folder string) (string, error) {
 	patched := filepath.Join(folder, "bin", qemutests.QEMU)
 	return patched, errors.Join(
 		os.Mkdir(filepath.Dir(patched), 0o755), os.WriteFile(patched, bytes.Replace(program, staleStore, noStore, 1), 0o755),
-		// It looks for its modules and firmware beside its own folder.
+		// QEMU looks for its modules and firmware beside its own folder.
 		os.Symlink("/usr/lib", filepath.Join(folder, "lib")), os.Symlink("/usr/share", filepath.Join(folder, "share")))
 }
 
-// patchedNewerQEMU is the same for qemutests.NewerQEMU of a build folder, without the change of the clock.
+// patchedNewerQEMU writes a patched copy of the build folder's
+// qemutests.NewerQEMU. It removes the stale store, but leaves the clock alone.
 func patchedNewerQEMU(build, folder string) (string, error) {
 	const before, store = "\x41\x0f\xb6\xf4\x44\x89\xab\xe0\x33\x00\x00", "\x89\xb3\x10\xd7\xff\xff"
 	wrapper, err := filepath.Abs(filepath.Join(build, qemutests.NewerQEMU))

@@ -198,7 +198,8 @@ func compareThin(own thinCosts, peers map[string]thinCosts) (rows []Row) {
 	return rows
 }
 
-// snapshotLife returns the row for the bytes of the writes after a snapshot and of its deletion. dmThin may be nil.
+// snapshotLife returns the row for the bytes that are moved by the writes after
+// a snapshot, and by its deletion. dmThin may be nil.
 func snapshotLife(l pathspeed.ThinLoad, own, dmThin thinCosts) Row {
 	moved := func(c thinCosts) float64 {
 		return c[pathspeed.AfterSnapshot+"-"+l.Name].moved + c[pathspeed.Deletion+"-"+l.Name].moved

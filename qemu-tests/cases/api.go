@@ -215,8 +215,9 @@ const emulatedDowntime = 1
 // postCopyDowntime is shorter than any round on that link.
 const postCopyDowntime = 0.001
 
-// travel moves a VM between two nodes, so many times, and lets it say how it was. address gives
-// that of a node by its number; nil: that of its API.
+// travel migrates a VM back and forth between two nodes, moves times, and then
+// checks the guest's report. address returns the address of a node by its
+// number. If it is nil, the address of the node's API is used.
 func travel(ctx context.Context, nodes []*qt.Managed, vm v1.Definition, moves int, how v1.Move, address func(int) string) error {
 	here, there, path := nodes[0], nodes[1], "/v1/vms/"+vm.Name
 	err := here.Do(ctx, http.MethodPost, "/v1/vms", "", vm, nil)

@@ -77,7 +77,7 @@ func useBonds(ctx context.Context, nodes []*qt.Managed) error {
 	return nil
 }
 
-// members are those of the network bonded.
+// members returns the members of the bond of the network "bonded".
 func members(ctx context.Context, n *qt.Managed) ([]v1.BondMember, error) {
 	all, err := n.Node().Networks(ctx)
 	if err != nil {

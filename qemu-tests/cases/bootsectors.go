@@ -91,7 +91,8 @@ func trapFlag(a *asm.Asm) {
 	a.Iret(16)
 }
 
-// biosWait initializes bank 0 as 9front does, and counts down as its boot loader does.
+// biosWait initializes machine-check bank 0 as 9front does, and then counts
+// down as 9front's boot loader does.
 func biosWait(a *asm.Asm) {
 	const generalProtection, mc0Control, mc0Status, wait, microseconds, rounds = 13, 0x400, 0x401, 0x8600, 50_000, 100
 	setVector(a, generalProtection, "fail")

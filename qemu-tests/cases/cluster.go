@@ -89,7 +89,7 @@ func nodesUpdate(files map[string]qt.Source, disks []string) qt.Case {
 	return s
 }
 
-// wireAddress is that of node number i on the network between them.
+// wireAddress returns the address of node i on the network between the nodes.
 func wireAddress(i int) string { return fmt.Sprintf("10.9.0.%d", 11+i) }
 
 // gather makes a cluster of the nodes.
@@ -303,7 +303,7 @@ func apart(ctx context.Context, last, next *qt.Managed, vm string) error {
 	return fmt.Errorf("%s has not paused %s", last.Name, vm)
 }
 
-// clock is what this machine's clock is before that of the node.
+// clock returns how far this machine's clock is ahead of the node's.
 func clock(ctx context.Context, n *qt.Managed) (ahead time.Duration, err error) {
 	least := time.Hour
 	for range 5 {

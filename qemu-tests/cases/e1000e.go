@@ -69,7 +69,8 @@ exec sh
 
 const e1000eModule = "drivers/net/ethernet/intel/e1000e/e1000e"
 
-// virtioNetModules are those of a virtio NIC, each behind those that it needs.
+// virtioNetModules returns the modules for a virtio NIC, each after its
+// dependencies.
 func virtioNetModules() []string {
 	return []string{
 		"drivers/virtio/virtio_ring", "drivers/virtio/virtio", "drivers/virtio/virtio_pci_legacy_dev", "drivers/virtio/virtio_pci_modern_dev",

@@ -43,7 +43,8 @@ func nodesFaultTolerant(files map[string]qt.Source, disks []string, uefi bool) q
 	return s
 }
 
-// madeOnce gives all nodes the same bytes of a medium, which contains the time at which it was made.
+// madeOnce builds a medium only once, so that all nodes get the same bytes. The
+// medium contains the time at which it was built.
 func madeOnce(s qt.Source) qt.Source {
 	var data []byte
 	return qt.Source{Archive: func(l qt.Lab) (_ []byte, err error) {
@@ -54,7 +55,8 @@ func madeOnce(s qt.Source) qt.Source {
 	}}
 }
 
-// ftRun is an administrator, and a client of the guest's check ledger.
+// ftRun plays both the administrator and the client of the guest's check
+// "ledger".
 type ftRun struct {
 	tpmRun
 	vm   v1.Definition
@@ -62,7 +64,7 @@ type ftRun struct {
 	fail context.CancelCauseFunc
 
 	answers atomic.Uint64
-	done    atomic.Bool // the client is to close its connection
+	done    atomic.Bool // tells the client to close its connection
 }
 
 func (r *ftRun) start() (err error) {
@@ -103,7 +105,8 @@ func (r *ftRun) connect() error {
 	return r.answered()
 }
 
-// converse requires that each answer continues the one before.
+// converse queries the guest until done is set. It fails unless each answer
+// follows from the previous one.
 func (r *ftRun) converse(c net.Conn) error {
 	type answer struct {
 		block, previous, tag uint64
@@ -137,7 +140,8 @@ func (r *ftRun) answered() error {
 
 func (r *ftRun) protect() error { return r.ringoctl("vm protect " + clusterVM + " --fault-tolerant") }
 
-// protected waits for that state, and finds the primary: an emulator that stalls may have caused a takeover.
+// protected waits until the VM is protected, and finds its primary. The primary
+// may have changed, because a stalled emulator can cause a takeover.
 func (r *ftRun) protected() error {
 	return r.until("the VM is protected", func() bool {
 		return slices.ContainsFunc(r.nodes, func(n *qt.Managed) bool {
@@ -151,7 +155,8 @@ func (r *ftRun) protected() error {
 	})
 }
 
-// cutPower ends when the VM is protected again, on the two nodes that are left.
+// cutPower cuts the power of the primary's node. It returns when the VM is
+// protected again on the two remaining nodes.
 func (r *ftRun) cutPower() error {
 	return r.take(r.protected, r.answered, r.protected, func() error {
 		r.off = r.at

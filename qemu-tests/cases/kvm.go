@@ -27,8 +27,9 @@ func underKVM() []qt.Case {
 	return slices.Concat(kvmConformance(), kvmTry(), []qt.Case{kvmNode(), kvmCrash()})
 }
 
-// kvmConformance leaves out the cases that the emulators get wrong (docs/internals/emulators.md), and those
-// with a third level, which need the workarounds.
+// kvmConformance returns the conformance runs under KVM. They leave out the
+// cases that the emulators get wrong (docs/internals/emulators.md), and the
+// cases with a third level, which need the workarounds.
 func kvmConformance() []qt.Case {
 	run := func(name, about, emulator, options string, want ...string) qt.Case {
 		return nested(qt.Nested{}, qt.Case{

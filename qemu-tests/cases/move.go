@@ -38,7 +38,7 @@ type traveller struct {
 	limit       time.Duration // of each of them
 	checks      string        // what Linux does
 	cards       bool          // it has a disk and a NIC
-	checkpoints bool          // it is fault-tolerant, and the second machine is its secondary
+	checkpoints bool          // the VM is fault-tolerant, and the second machine is its secondary
 }
 
 func travellers() []traveller {

@@ -22,11 +22,11 @@ type vendor struct {
 func innerHypervisors() []qt.Case {
 	amd := vendor{name: "svm", emulator: qt.NewerQEMU, paging: "npt", ringo: "emulated=on", except: "^event/resume-flag$"}
 	intel := vendor{name: "vmx", emulator: qt.Bochs, cpu: qt.Haswell, paging: "ept", except: "^event/nmi-other$"}
-	intel.except += "|^nested/vmx-random$" // three levels deep its deadline ends before the VMCS is written
+	intel.except += "|^nested/vmx-random$" // at three levels, its deadline expires before the VMCS is written
 	enlightened := kvmWithLinux("enlightened_vmcs=Y", qt.MicroVM, 1)
 	enlightened.keys += ", hyper-v: true, cpuid: {hide: [kvm]}" // Linux would prefer KVM's interface
 	return slices.Concat(amd.boots(), amd.operations(), intel.boots(), intel.operations(), []qt.Case{
-		// On QEMU's AMD-V that guest does not boot even without Ringo.
+		// On QEMU's AMD-V, this guest does not boot even without Ringo.
 		intel.run("kvm-shadow", "KVM in a VM uses its own shadow paging", kvmWithLinux("ept=N", qt.MicroVM, 1)),
 		intel.run("kvm-enlightened", "KVM in a VM uses Hyper-V's enlightened VMCS", enlightened),
 	})
@@ -40,8 +40,9 @@ type hypervisor struct {
 	script        []qt.Step
 }
 
-// run is a node with that VM. It has one CPU, whose clock counts instructions: at the real rate an inner guest
-// would only serve its timers.
+// run returns a case whose node has one VM, which boots h. The node has one
+// CPU, whose clock counts instructions: at the real rate, an inner guest would
+// do nothing but serve its timers.
 func (v vendor) run(name, about string, h hypervisor) qt.Case {
 	files := map[string]qt.Source{"kernel": {Build: h.kernel}}
 	if h.initrd != nil {
@@ -70,7 +71,8 @@ func (v vendor) boots() []qt.Case {
 	}
 }
 
-// operations act on a VM whose inner guest is busy. The test image's group nested has the steps.
+// operations returns the cases that act on a VM while its inner guest is busy.
+// The steps are in the test image's group "nested".
 func (v vendor) operations() []qt.Case {
 	ringo := func(guest func() []byte) hypervisor {
 		return hypervisor{keys: "memory: 128M", kernel: "ringo-test", cmdline: "test=inner " + v.ringo, initrd: &qt.Source{Bytes: guest}}
@@ -110,8 +112,9 @@ func atShell(cpus int) []qt.Step {
 	}
 }
 
-// kvmWithLinux is Debian's KVM, whose module must keep an option, with shellLinux on a machine of QEMU. With less
-// memory it would not use transparent huge pages, and take minutes more.
+// kvmWithLinux returns Debian's KVM, which boots shellLinux on a QEMU machine.
+// The KVM module must accept option. With less memory, KVM would not use
+// transparent huge pages, and would take minutes longer.
 func kvmWithLinux(option, machine string, cpus int) hypervisor {
 	return hypervisor{
 		keys: fmt.Sprintf("memory: 768M, vcpus: %d", cpus), kernel: "cache/vmlinuz-cloud", cmdline: quickLinux,

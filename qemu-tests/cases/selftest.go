@@ -6,7 +6,8 @@ import (
 	qt "ringo/qemu-tests"
 )
 
-// selfTests run the self-test on machines without a screen. TestSelfTest has the boot media.
+// selfTests returns the cases that run the self-test on machines without a
+// screen. TestSelfTest covers the boot media.
 func selfTests() []qt.Case {
 	const ctrlP = "\x10"
 	numa := func(node, cpus string) []string {

@@ -105,7 +105,7 @@ networks:
 	}
 }
 
-// ofPack is a file of the driver pack.
+// ofPack returns a Source for one file of the driver pack.
 func ofPack(part func(*driverpack.Pack) *driverpack.File) qt.Source {
 	return qt.Source{Build: "ringo.drivers", Make: func(data []byte) ([]byte, error) {
 		pack, err := driverpack.Parse(data)

@@ -49,7 +49,8 @@ func otherSystems() []qt.Case {
 	}, reboots(), pauses(), watchdog()}
 }
 
-// watchdog has Linux's own driver serve the watchdog, and then neglect it.
+// watchdog returns a case in which Linux's own driver feeds the watchdog, and
+// then stops.
 func watchdog() qt.Case {
 	return qt.Case{
 		Name:    "linux-watchdog",

@@ -16,8 +16,9 @@ import (
 
 const trunkTarget = "iqn.2026-01.org.example:lio"
 
-// nodesTrunk is three servers as they are usually cabled: each has one LACP bond to a switch, with all its
-// networks in VLANs on that. Even their administrator comes through the switch.
+// nodesTrunk returns a case with three servers that are cabled in the usual
+// way. Each has one LACP bond to a switch, and all its networks are VLANs on
+// that bond. Even the administrator connects through the switch.
 func nodesTrunk(files map[string]qt.Source, disks []string) qt.Case {
 	frames := newTrunkFrames()
 	return qt.Case{
@@ -45,7 +46,8 @@ san:
 	}
 }
 
-// trunkSwitch has the commands for the switch. The port of node1 is the bond port1.
+// trunkSwitch returns the commands that configure the switch. node1 is
+// connected to the bond port1, and so on.
 func trunkSwitch(nodes int) (commands []string) {
 	vlans := []int{managementVLAN, heartbeatVLAN, storageVLAN, guestVLAN}
 	array := fmt.Sprintf("create %s 1 %d", trunkTarget, 16<<20)
@@ -97,7 +99,8 @@ func useTrunk(ctx context.Context, nodes []*qt.Managed) error {
 	return nil
 }
 
-// gatherOnTrunk makes a cluster of the nodes, once LACP has both links of each.
+// gatherOnTrunk forms a cluster of the nodes, once LACP has both links of each
+// node up.
 func gatherOnTrunk(ctx context.Context, nodes []*qt.Managed) error {
 	for i, n := range nodes {
 		err := n.AwaitAPI(ctx)
@@ -122,8 +125,9 @@ func gatherOnTrunk(ctx context.Context, nodes []*qt.Managed) error {
 	return settled(ctx, nodes)
 }
 
-// beginOnTrunk starts an HA VM that writes to the array, and keeps a connection to the switch. No rule lets
-// the switch's segments in, so only the tracked state does.
+// beginOnTrunk starts an HA VM that writes to the array, and keeps a connection
+// open to the switch. No firewall rule admits the switch's segments, so they
+// pass only through connection tracking.
 func beginOnTrunk(ctx context.Context, n *qt.Managed) error {
 	vm := guestOn(clusterVM, v1.DefinedDisk{SAN: "array/1"}, "travel ringo.net=192.168.40.5/24,192.168.40.1")
 	vm.NICs = []v1.DefinedNIC{{Network: "guests", Firewall: []string{"client"}}}
@@ -136,8 +140,9 @@ func beginOnTrunk(ctx context.Context, n *qt.Managed) error {
 	return n.Power(ctx, clusterVM, v1.ActionStart)
 }
 
-// allowedOn verifies whether a rule has allowed the guest's connection on a node. On the destination of a migration
-// none has, if the tracked state came with the VM.
+// allowedOn checks whether a rule has allowed the guest's connection on a node,
+// and compares that with want. On the destination of a migration no rule has a
+// hit, provided the tracked connections came with the VM.
 func allowedOn(ctx context.Context, n *qt.Managed, want bool) error {
 	f, err := n.Firewall().Local(ctx)
 	if err != nil {
@@ -149,7 +154,8 @@ func allowedOn(ctx context.Context, n *qt.Managed, want bool) error {
 	return nil
 }
 
-// awaitSteps waits for some more steps of the guest, in each of which its disk and its connection have worked.
+// awaitSteps waits for a few more steps of the guest. Each step proves that its
+// disk and its connection work.
 func awaitSteps(ctx context.Context, at *qt.Managed) error {
 	for first, steps := "", 0; steps < 3; time.Sleep(300 * time.Millisecond) {
 		text, err := at.FindOutput(ctx, clusterVM, `(?s).*RINGO-STEP \d+\s`)
@@ -163,7 +169,8 @@ func awaitSteps(ctx context.Context, at *qt.Managed) error {
 	return nil
 }
 
-// checkTrunk runs cluster check as the switch is, and with two VLANs missing and an MTU too small.
+// checkTrunk runs cluster check twice: with the switch configured correctly,
+// and with two VLANs missing and one MTU too small.
 func checkTrunk(ctx context.Context, n *qt.Managed) error {
 	for _, round := range []struct{ commands, want []string }{
 		{nil, nil},
@@ -194,8 +201,9 @@ func checkTrunk(ctx context.Context, n *qt.Managed) error {
 	return nil
 }
 
-// awaitFindings wants a check whose failures begin with these texts. It tries a few times, since a busy PC delays
-// answers, and LACP may negotiate again after a change of the switch.
+// awaitFindings runs cluster check until its failures begin with the texts in
+// want. It tries a few times, because a busy PC delays answers, and LACP may
+// renegotiate after a change of the switch.
 func awaitFindings(ctx context.Context, n *qt.Managed, want []string) error {
 	var got []string
 	for range 5 {

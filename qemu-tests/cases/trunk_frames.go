@@ -35,7 +35,7 @@ func newTrunkFrames() *trunkFrames {
 
 func word(b []byte, at int) int { return int(binary.BigEndian.Uint16(b[at:])) }
 
-// see notes a frame.
+// see checks and counts one frame.
 func (t *trunkFrames) see(frame []byte) {
 	const tagged, lacp, lldp, ipv4, arp = 0x8100, 0x8809, 0x88cc, 0x0800, 0x0806
 	t.mu.Lock()
@@ -68,7 +68,8 @@ func (t *trunkFrames) see(frame []byte) {
 
 func (t *trunkFrames) fault(format string, args ...any) { t.faults[fmt.Sprintf(format, args...)]++ }
 
-// checkAddresses wants those of the subnets to be in their own VLANs.
+// checkAddresses records a fault for each address that appears outside its
+// subnet's VLAN.
 func (t *trunkFrames) checkAddresses(vlan int, addresses ...net.IP) {
 	for _, a := range addresses {
 		if a[0] == 192 && int(a[2]) != vlan {
@@ -77,7 +78,8 @@ func (t *trunkFrames) checkAddresses(vlan int, addresses ...net.IP) {
 	}
 }
 
-// checkService wants each service in the VLAN of its role, and only the cluster's messages with a priority.
+// checkService checks that each service stays in the VLAN of its role, and that
+// only the cluster's messages have a priority.
 func (t *trunkFrames) checkService(vlan, priority, size int, ip []byte) {
 	const tcp, udp = 6, 17
 	transport := ip[4*int(ip[0]&15):]
@@ -94,7 +96,7 @@ func (t *trunkFrames) checkService(vlan, priority, size int, ip []byte) {
 		kind, wantVLAN = "iSCSI", storageVLAN
 	case uses(tcp, 443, 443) && bulk:
 		kind, wantVLAN = "migration", storageVLAN
-	case uses(tcp, 443, 443) && vlan != storageVLAN: // there a check may open the port of migrations
+	case uses(tcp, 443, 443) && vlan != storageVLAN: // in the storage VLAN, a check may connect to the port for migrations
 		kind, wantVLAN = "management", managementVLAN
 	case uses(tcp, 7000, 7000):
 		kind, wantVLAN = "guest", guestVLAN
@@ -110,7 +112,8 @@ func (t *trunkFrames) checkService(vlan, priority, size int, ip []byte) {
 	}
 }
 
-// verdict has the faults, and names the traffic that should have been there.
+// verdict returns an error for each fault, and for each kind of traffic that
+// should have been seen but was not.
 func (t *trunkFrames) verdict() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -16,7 +16,9 @@ import (
 	qt "ringo/qemu-tests"
 )
 
-// usbPassthroughs have the node's settings on a stick. QEMU's socket n is port n at SuperSpeed, and else port n+4.
+// usbPassthroughs returns the cases of USB passthrough. Their node keeps its
+// settings on a USB stick. QEMU's socket n is port n at SuperSpeed, and port
+// n+4 at other speeds.
 func usbPassthroughs() []qt.Case {
 	const node = `
 node: {name: "{node}", state: serial-state}
@@ -44,7 +46,8 @@ networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.
 	return []qt.Case{hot, cold}
 }
 
-// startWithUSB also passes the disk from one VM to the next.
+// startWithUSB starts a VM with a USB disk under each firmware, which also
+// passes the disk from one VM to the next.
 func startWithUSB(ctx context.Context, nodes []*qt.Managed) error {
 	n := nodes[0]
 	steps := []func() error{func() error { return n.AwaitAPI(ctx) }}

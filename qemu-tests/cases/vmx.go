@@ -17,9 +17,9 @@ func vmxGuests() []qt.Case {
 	return append(list, vmxWithout()...)
 }
 
-// vmxImage runs the groups of the test image that have guests. Those that
-// compare times with limits find in Bochs a clock that counts instructions, of
-// which a second has fewer than in QEMU: the limits are harder to keep.
+// vmxImage runs the groups of the test image that have guests. Bochs' clock
+// counts instructions, and its second has fewer instructions than QEMU's. So
+// time limits are harder to keep there.
 func vmxImage() []qt.Case {
 	run := func(name, about, options string, smp int) qt.Case {
 		return qt.Case{
@@ -48,9 +48,10 @@ func vmxImage() []qt.Case {
 	}
 }
 
-// optional are the features that vmx uses where they are there, but for the
-// preemption timer, without which Bochs' processor does not leave a guest that
-// has its interrupts disabled (docs/internals/emulators.md).
+// optional lists the VT-x features that package vmx uses only if they are
+// present. It omits the preemption timer: without that timer, Bochs' processor
+// never leaves a guest that has disabled interrupts
+// (docs/internals/emulators.md).
 const optional = "acknowledge-interrupt-on-exit,vpid,rdtscp,invpcid,wbinvd-exiting,pause-loop-exiting,pml,tsc-scaling," +
 	"virtualize-apic-accesses,virtualize-x2apic-mode,apic-register-virtualization,virtual-interrupt-delivery," +
 	"2-mbyte-ept-pages,1-gbyte-ept-pages,ept-accessed-and-dirty-flags,single-context-invept"
@@ -89,8 +90,8 @@ func vmxLinux() []qt.Case {
 	return list
 }
 
-// vmxTiny runs the small programs of tinyGuests, but for those that disturb the
-// emulator, which is done by QEMU's monitor.
+// vmxTiny runs the small programs of tinyGuests. It leaves out the cases that
+// disturb the emulator, because they need QEMU's monitor.
 func vmxTiny() []qt.Case {
 	list := slices.DeleteFunc(tinyGuests(), func(s qt.Case) bool { return s.Disturbed })
 	for i := range list {

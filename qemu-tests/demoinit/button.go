@@ -10,10 +10,12 @@ import (
 	"ringo/qemu-tests/modules"
 )
 
-// obeyPowerButton powers the guest off when its button is pressed. It returns at once.
+// obeyPowerButton arranges that the guest powers off when its button is
+// pressed. It returns at once.
 func obeyPowerButton() error {
 	for _, name := range modules.PowerButton() {
-		// ENOEXEC: it was built for another kernel. ENODEV: the machine has no ACPI.
+		// ENOEXEC: the module was built for another kernel. ENODEV: the machine
+		// has no ACPI.
 		if err := modules.LoadOne(modules.Dir, name); errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOEXEC) || errors.Is(err, syscall.ENODEV) {
 			return nil
 		} else if err != nil {
@@ -41,7 +43,7 @@ func awaitPowerKey(device *os.File) {
 	for binary.Read(device, binary.LittleEndian, &e) == nil {
 		if e.Type == keyEvent && e.Code == powerKey && e.Value == 1 {
 			syscall.Sync()
-			_ = syscall.Mount("", "/data", "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "") // else its journal is replayed
+			_ = syscall.Mount("", "/data", "", syscall.MS_REMOUNT|syscall.MS_RDONLY, "") // otherwise the next boot replays the journal
 			report("no power-off", syscall.Reboot(syscall.LINUX_REBOOT_CMD_POWER_OFF))
 		}
 	}

@@ -10,8 +10,10 @@ import (
 // counterPort is where "ringoctl try" expects the counter.
 const counterPort = 81
 
-// serveCounter keeps a number in memory alone. A connection gets it as a line, and for each byte that it sends
-// the next one. Package net would double the size of this program.
+// serveCounter serves a number that is kept only in memory. A new connection
+// gets the number as a line, and gets the next number for each byte that it
+// sends. It uses raw sockets, because package net would double the size of this
+// program.
 func serveCounter() error {
 	listener, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err == nil {

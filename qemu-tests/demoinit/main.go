@@ -28,7 +28,8 @@ func main() {
 	fmt.Println("there is no shell:", syscall.Exec("/bbin/gosh", []string{"gosh"}, os.Environ()))
 }
 
-// serveDevices does not return.
+// serveDevices runs the power button, the counter and the screen. It does not
+// return.
 func serveDevices() {
 	report("no power button", obeyPowerButton())
 	go func() { report("no counter", serveCounter()) }()

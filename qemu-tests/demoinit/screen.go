@@ -21,7 +21,8 @@ const (
 
 const greeting = "\x1b[2J\x1b[HThis is the screen of a Linux guest of Ringo.\n\nPress Enter for a shell. "
 
-// serveScreen shows the first virtual terminal, with a shell, on the VGA. It returns at once without one.
+// serveScreen shows the first virtual terminal, with a shell, on the VGA. It
+// returns at once if there is no VGA.
 func serveScreen() error {
 	pixels, err := openVGA()
 	if pixels == nil {
@@ -65,9 +66,10 @@ func mirror(pixels []uint32) error {
 	}
 	var shown [rows * columns]cell
 	for i := range shown {
-		shown[i].char = ' ' // a new mode is black
+		shown[i].char = ' ' // the screen is black after a mode is set
 	}
-	// Its first four bytes are the size and the cursor. A character and its attributes follow for each cell.
+	// The first four bytes of vcsa are the size and the cursor. A character and
+	// its attributes follow for each cell.
 	text := make([]byte, 4+2*len(shown))
 	for {
 		if _, err := contents.ReadAt(text, 0); err != nil {

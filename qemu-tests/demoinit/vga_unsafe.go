@@ -8,7 +8,8 @@ import (
 	"unsafe"
 )
 
-// openVGA sets a mode with 32 bits for each pixel, and returns them; nil if there is no VGA.
+// openVGA sets a mode with 32 bits per pixel, and returns the frame buffer. It
+// returns nil if there is no VGA.
 func openVGA() ([]uint32, error) {
 	found, _ := filepath.Glob("/sys/bus/pci/devices/*/boot_vga")
 	if len(found) == 0 {

@@ -13,8 +13,8 @@ import (
 	"ringo/qemu-tests/tiny"
 )
 
-// testBackground has more background goroutines compute than there are Ps, alone and beside a guest that does
-// the same, on one CPU.
+// testBackground runs more busy background goroutines than there are Ps, on one
+// CPU. It runs them alone, and beside a busy guest.
 func testBackground(*rand.Rand, int) error {
 	const workers, period = 8, 60 * time.Millisecond
 	background.Install(nucleus.SetBackground)

@@ -39,7 +39,8 @@ func testAutoConverge(*rand.Rand, int) error {
 	return errors.Join(converge(0, []uint32{50, 10}), converge(40, []uint32{20, 4}))
 }
 
-// converge throttles a guest with a cap, or 0, to a half and a tenth, and expects those shares.
+// converge throttles a guest to a half and then to a tenth, and expects the
+// shares in want. capPercent is the guest's cap, or 0 for none.
 func converge(capPercent uint32, want []uint32) error {
 	vms, end, err := startVMs(1, 1, share{weight: 100, cap: capPercent}, tiny.Spin())
 	if err != nil {
@@ -89,8 +90,8 @@ func fastPIT(halt bool) []byte {
 	})
 }
 
-// testWholeCap compares with a cap all that the machine does for a guest: its own time, exits,
-// timers, and the scheduling of those.
+// testWholeCap checks that a cap covers all the machine's work for a guest: the
+// guest's own time, its exits, its timers, and their scheduling.
 func testWholeCap(*rand.Rand, int) error {
 	h, err := host()
 	if err != nil {

@@ -17,8 +17,9 @@ func (printer) Helper()                   {}
 func (printer) Logf(f string, a ...any)   { fmt.Printf("  "+f+"\n", a...) }
 func (printer) Fatalf(f string, a ...any) { panic(fmt.Sprintf(f, a...)) }
 
-// testConformance runs the suite that every backend passes, or the cases whose
-// names the option cases, a regular expression, matches, but for those that except matches.
+// testConformance runs the suite that every backend must pass. The options
+// cases and except are regular expressions that select and exclude cases by
+// name.
 func testConformance(_ *rand.Rand, _ int) error {
 	h, err := host()
 	if err != nil {

@@ -14,16 +14,18 @@ import (
 	"ringo/qemu-tests/pathspeed"
 )
 
-// ftLoad is one measurement of fault tolerance. The bundle's command line gives the guest its part.
+// ftLoad is one measurement of fault tolerance. The command line in the bundle
+// tells the guest what to do.
 type ftLoad struct {
 	memory uint64
-	// prepare returns a round of the load, which returns the times that it has measured.
+	// prepare returns a function that runs one round of the load, and returns
+	// the times that it has measured.
 	prepare func(*ftPair) (ftRound, error)
 	// compare prints the figures for a round without a secondary, and one with it. It may be nil.
 	compare func(alone, protected []time.Duration)
 }
 
-// ftCheckpoints is the least that a measurement spans.
+// ftCheckpoints is the fewest checkpoints that a measurement spans.
 const ftCheckpoints = 8
 
 type ftRound func() ([]time.Duration, error)
@@ -88,7 +90,8 @@ func testFaultTolerance(*rand.Rand, int) error {
 	return errors.Join(sender.Switchover(context.Background()), p.compareMemory())
 }
 
-// idleRounds maps all of the guest's memory, as a long uptime does, and then waits.
+// idleRounds maps all of the guest's memory, as it would be after a long
+// uptime. Its rounds only wait.
 func idleRounds(p *ftPair) (ftRound, error) {
 	return func() ([]time.Duration, error) {
 		time.Sleep(5 * time.Second)
@@ -107,7 +110,7 @@ func guestRounds(p *ftPair) (ftRound, error) {
 // requestRounds sends SET to the guest's Redis over one connection, after random think times.
 func requestRounds(p *ftPair) (ftRound, error) {
 	const requests, longestThink = 300, 4 * time.Millisecond
-	time.Sleep(time.Second) // Redis starts
+	time.Sleep(time.Second) // lets Redis start
 	conn, err := p.client.Dial(p.life, "tcp", apps.ServerAddress+":6379")
 	if err != nil {
 		return nil, err

@@ -25,10 +25,11 @@ import (
 	"ringo/storage/ram"
 )
 
-// ftPair is a primary and its secondary in this machine, where they share the CPU. It lasts until power-off.
+// ftPair is a primary and its secondary, both in this machine, where they share
+// the CPU. The pair is never closed.
 type ftPair struct {
 	primary, secondary *hv.VM
-	cable              *end         // the primary's
+	cable              *end         // the primary's end
 	client             *stack.Stack // on the primary's network
 	frames             *aliasedFrames
 	marks              chan time.Duration // for each apps.Mark, the time since the previous one
@@ -113,7 +114,8 @@ func (p *ftPair) nextMark() (time.Duration, error) {
 	}
 }
 
-// protect returns when the secondary has acknowledged its first checkpoint.
+// protect connects the secondary, and returns when it has acknowledged its
+// first checkpoint.
 func (p *ftPair) protect() (*ft.Sender, error) {
 	near, far, err := newCable()
 	if err != nil {
@@ -123,9 +125,10 @@ func (p *ftPair) protect() (*ft.Sender, error) {
 	return protect(p.primary, p.secondary, near, far, ft.Options{}, p.fail)
 }
 
-// compareMemory checks the secondary after a switchover, up to 512 MiB.
+// compareMemory compares the first 512 MiB of the primary's and the secondary's
+// memory after a switchover.
 func (p *ftPair) compareMemory() error {
-	time.Sleep(time.Second) // it applies the last checkpoint
+	time.Sleep(time.Second) // lets the secondary apply the last checkpoint
 	primary, _, _ := p.primary.Buses()
 	secondary, _, _ := p.secondary.Buses()
 	var want, got [memory.Page4K]byte

@@ -13,8 +13,9 @@ import (
 	"ringo/hv/migrate"
 )
 
-// protect connects two VMs by the ends of a cable, and returns when the first checkpoint is acknowledged.
-// ended gets the result of each side.
+// protect connects two VMs through the two ends of a cable, and returns when
+// the first checkpoint is acknowledged. ended is called with the result of each
+// side.
 func protect(primary, secondary *hv.VM, near, far io.ReadWriteCloser, o ft.Options, ended func(error)) (*ft.Sender, error) {
 	go func() {
 		_, _, err := follow(secondary, far, o)
@@ -77,7 +78,8 @@ type checkpointRecording struct {
 	ended  chan error
 }
 
-// Write records a read with its length, so that a replay cannot read ahead into the protocol's next phase.
+// Write records each chunk with its length, so that a replay cannot read ahead
+// into the protocol's next phase.
 func (r *checkpointRecording) Write(p []byte) (int, error) {
 	r.stream.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(p))))
 	return r.stream.Write(p)
@@ -94,10 +96,11 @@ func (r *replay) Read(p []byte) (int, error) {
 	return r.piece.Read(p)
 }
 
-// recordCheckpoints protects a running VM. The secondary only acknowledges.
+// recordCheckpoints starts to record the checkpoints of a running VM. secondary
+// serves only to acknowledge them.
 func recordCheckpoints(primary, secondary *hv.VM) (*checkpointRecording, error) {
 	near, far, err := newCable()
-	if err := errors.Join(err, primary.Pause(context.Background())); err != nil { // or the guest would end during the pre-copy
+	if err := errors.Join(err, primary.Pause(context.Background())); err != nil { // otherwise the guest would end during the pre-copy
 		return nil, err
 	}
 	r := &checkpointRecording{ended: make(chan error, 2)}

@@ -45,8 +45,8 @@ func talkative() []byte {
 	})
 }
 
-// testGreedy lets a guest that computes compete with one that keeps the host busy.
-// What the host does for a guest is that guest's time.
+// testGreedy lets a guest that computes compete with a guest that keeps the
+// host busy. The host's work for a guest must be charged to that guest.
 func testGreedy(_ *rand.Rand, rounds int) error {
 	var all error
 	for _, g := range greedy {

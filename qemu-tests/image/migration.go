@@ -110,7 +110,8 @@ func migrateOnce(busy int) (*migration, error) {
 	return m, d.Commit("target")
 }
 
-// outgoingVM and incomingVM are the two ends of a migration that carries no state of a switch.
+// outgoingVM and incomingVM are the two ends of a migration that carries no
+// network state.
 type outgoingVM struct {
 	*hv.MigrationSource
 	migrate.NoNetwork

@@ -28,7 +28,8 @@ type traveller struct {
 	last   int    // its last step
 	done   string // what it prints at the end
 	cards  bool   // it has a disk and a NIC
-	// checkpoints moves it as the stream of a fault-tolerant VM, instead of a snapshot.
+	// checkpoints moves the guest by the checkpoint stream of a fault-tolerant
+	// VM, instead of by a snapshot.
 	checkpoints bool
 	// foreign is how often at least it uses instructions that the second
 	// machine's processor does not have.

@@ -40,7 +40,7 @@ type nestedRun struct {
 	random *rand.Rand
 	config hv.Config
 	vm     *hv.VM
-	pager  *compressor // of vm, if that is dynamic
+	pager  *compressor // vm's pager, if it has dynamic memory
 	ended  chan hv.Reason
 
 	mu  sync.Mutex
@@ -49,7 +49,7 @@ type nestedRun struct {
 
 // roundLog checks that a console has each round once and in order. It prints all other lines.
 type roundLog struct {
-	line  string // not yet complete
+	line  string // the line that is not yet complete
 	round int
 	err   error
 }
@@ -73,7 +73,8 @@ func (l *roundLog) write(p []byte) {
 	}
 }
 
-// testNested boots the bundle's VM, and takes each of the option steps at random moments of its inner guest.
+// testNested boots the bundle's VM. It then performs each step that the option
+// steps names, at random moments of the inner guest.
 func testNested(random *rand.Rand, rounds int) error {
 	b, err := bundle.Parse(nucleus.Bundle())
 	if err != nil {

@@ -30,8 +30,9 @@ func (n *nestedRun) newPager() (hv.Pager, error) {
 	return n.pager, nil
 }
 
-// evict takes all pages from the running VM, the hypervisor's tables and control blocks too. Afterwards
-// the working set must include the pages that only the inner guest uses.
+// evict evicts all pages of the running VM, including the inner hypervisor's
+// tables and control blocks. Afterwards the working set must include the pages
+// that only the inner guest uses.
 func (n *nestedRun) evict() error {
 	const stamped = 8 << 20
 	if n.pager == nil {
@@ -40,7 +41,7 @@ func (n *nestedRun) evict() error {
 	if err := n.vm.Pause(context.Background()); err != nil {
 		return err
 	}
-	time.Sleep(time.Second) // pages stay so long after their fault
+	time.Sleep(time.Second) // a page cannot be evicted for this long after its fault
 	if err := errors.Join(n.vm.Resume(), n.progress(stallLimit)); err != nil {
 		return err
 	}

@@ -11,7 +11,8 @@ import (
 	"ringo/nucleus"
 )
 
-// nestedSteps leave the VM running.
+// nestedSteps maps the names of the steps to their functions. Each step leaves
+// the VM running.
 var nestedSteps = map[string]func(*nestedRun) error{
 	"pause":     (*nestedRun).pause,
 	"revert":    (*nestedRun).revert,
@@ -53,7 +54,8 @@ func (n *nestedRun) revert() error {
 	return errors.Join(n.vm.Restore(&saved), n.vm.Resume())
 }
 
-// migrate moves the guest to a new VM. It rewrites its memory after each round of copying.
+// migrate moves the guest to a new VM. The guest rewrites its memory after each
+// round of copying.
 func (n *nestedRun) migrate(postCopy bool) error {
 	from := n.vm
 	defer from.Close()
@@ -100,7 +102,8 @@ func (n *nestedRun) migrate(postCopy bool) error {
 	return errors.Join(err, d.Commit("the target"))
 }
 
-// fetch supplies only the pages that the VM waits for until its guest has made progress, and then all.
+// fetch does the post-copy. Until the guest has made progress, it supplies only
+// the pages that the VM waits for. Then it supplies all the rest.
 func (n *nestedRun) fetch(from *hv.Remainder, to *hv.Missing) error {
 	const batch = 1 << 20
 	defer from.Close()
@@ -129,7 +132,8 @@ func (n *nestedRun) fetch(from *hv.Remainder, to *hv.Missing) error {
 	return nil
 }
 
-// capped compares with a cap all that the machine does for both levels.
+// capped sets a CPU cap, and checks that the machine's work for both levels
+// together stays within it.
 func (n *nestedRun) capped() error {
 	const percent = 10
 	cpus := hv.CPUs{Count: n.config.VCPUs, Weight: 100, CapPercent: percent}
@@ -137,7 +141,7 @@ func (n *nestedRun) capped() error {
 		return err
 	}
 	idle, start := idleTicks(), nucleus.TSC()
-	time.Sleep(499 * time.Millisecond) // not into the next period of the cap
+	time.Sleep(499 * time.Millisecond) // ends before the next period of the cap
 	used := 100 * (float64(nucleus.CPUs()) - float64(idleTicks()-idle)/float64(nucleus.TSC()-start))
 	fmt.Printf("  with cpu-cap %d, the machine is %.1f %% busy\n", percent, used)
 	if used < 0.7*percent || used > 1.2*percent {

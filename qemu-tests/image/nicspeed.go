@@ -52,7 +52,8 @@ func testNICSpeed(_ *rand.Rand, rounds int) error {
 	return nil
 }
 
-// sendMany sends the next frames when those before have arrived.
+// sendMany sends frames in batches. Each batch waits until the previous one has
+// arrived.
 func sendMany(cards []nics.Card, size, batch int, n int) (uint64, error) {
 	to := make(counter, batch)
 	cards[1].Connect(to)

@@ -52,7 +52,8 @@ func testRemap(_ *rand.Rand, rounds int) error {
 	if len(edus) != 2 {
 		return fmt.Errorf("the machine has %d edu devices, not 2", len(edus))
 	}
-	// QEMU numbers its regions by address, so the higher one gets another number.
+	// QEMU numbers its regions by address, so the higher device's region is the
+	// one that gets a new number.
 	slices.SortFunc(edus, func(a, b *pci.Device) int { return slices.Compare(a.MemoryAddresses(), b.MemoryAddresses()) })
 	regs, err := edus[1].Registers(0)
 	if err != nil {
@@ -111,7 +112,8 @@ func testEdu(d *pci.Device, r *rand.Rand, rounds int) error {
 	return nil
 }
 
-// eduFlood has the device interrupt as fast as it can. It needs one CPU, whose clock counts instructions.
+// eduFlood makes the device interrupt as fast as it can. It needs a single CPU
+// whose clock counts instructions.
 func eduFlood(irq pci.Message, regs pci.Registers) error {
 	const length, cost = 30 * time.Millisecond, 20 * time.Microsecond
 	irq.SetAssigned()
@@ -125,7 +127,7 @@ func eduFlood(irq pci.Message, regs pci.Registers) error {
 	if limited < length/2 || limited > 2*length {
 		return fmt.Errorf("a flood of %v was charged %v", length, limited)
 	}
-	for i := range uint32(100) { // none is lost in a pause
+	for i := range uint32(100) { // no interrupt may be lost during a pause
 		regs.Store32(eduAck, ^uint32(0))
 		regs.Store32(eduRaise, i+1)
 		if err := eduWait(irq, regs, i+1); err != nil {

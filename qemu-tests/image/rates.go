@@ -8,7 +8,8 @@ import (
 	"ringo/hv/hvtest"
 )
 
-// testInterruptRates shows interrupt coalescing and halt polling. It needs two CPUs that keep step by instructions.
+// testInterruptRates checks interrupt coalescing and halt polling. It needs two
+// CPUs whose clocks count instructions.
 func testInterruptRates(*rand.Rand, int) error {
 	h, err := host()
 	if err != nil {

@@ -63,7 +63,8 @@ func testSave(_ *rand.Rand, _ int) error {
 	return t.write(save, out.String())
 }
 
-// record protects the guest from its first step on.
+// record waits for the guest's first step, and records its checkpoints from
+// then on.
 func (t *traveller) record(h *hv.Host, vm *hv.VM, out *console) (*checkpointRecording, error) {
 	for !strings.Contains(out.String(), t.step) && vm.State() == hv.StateRunning {
 		time.Sleep(10 * time.Millisecond)

@@ -16,12 +16,12 @@ import (
 
 const appPackages = "build/cache/apps"
 
-// webFiles has nginx and Redis with their clients.
+// webFiles returns the files of nginx and Redis, with their clients.
 func webFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return appFiles(ctx, root, map[string][]byte{}, "/usr/sbin/nginx", "/usr/bin/ab", "/usr/bin/redis-server", "/usr/bin/redis-benchmark")
 }
 
-// postgresFiles has PostgreSQL with pgbench.
+// postgresFiles returns the files of PostgreSQL and pgbench.
 func postgresFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	const libraries = "/usr/lib/postgresql/15/lib/"
 	files, packages := map[string][]byte{"usr/share/zoneinfo/none": nil}, os.DirFS(filepath.Join(root, appPackages))

@@ -70,7 +70,8 @@ func (i Image) Build(ctx context.Context, root string) ([]byte, error) {
 	return data, nil
 }
 
-// archive writes records after those that every image has.
+// archive returns a cpio archive of the records that every image has, followed
+// by records.
 func archive(records []cpio.Record) ([]byte, error) {
 	var out bytes.Buffer
 	w := cpio.Newc.Writer(&out)

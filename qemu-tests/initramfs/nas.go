@@ -10,7 +10,8 @@ import (
 	"ringo/qemu-tests/modules"
 )
 
-// nasFiles has the init of a NAS, with Linux's NFS server, its tools, and NFS-Ganesha.
+// nasFiles returns the files of a NAS: its init, Linux's NFS server with its
+// tools, and NFS-Ganesha.
 func nasFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	files, err := packModules(root, modules.NFSServer()...)
 	if err == nil {
@@ -32,7 +33,8 @@ func nasFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return withFolders(files), err
 }
 
-// nfsClientFiles has the init that measures Linux's NFS client.
+// nfsClientFiles returns the files of the init that measures Linux's NFS
+// client.
 func nfsClientFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return packInit(ctx, root, "drivers", modules.NFSClient())
 }

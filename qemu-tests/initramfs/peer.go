@@ -101,8 +101,8 @@ func libraryPaths(text string) []string {
 	return paths
 }
 
-// withFolders returns the records of files with those of the folders that they lie in,
-// each before what it holds.
+// withFolders returns the records for files and for the folders that contain
+// them. Each folder precedes its contents.
 func withFolders(files map[string][]byte) []cpio.Record {
 	folders := map[string]bool{".": true}
 	for _, r := range base() {

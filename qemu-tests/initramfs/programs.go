@@ -63,7 +63,8 @@ func demoFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return slices.Concat(records, drivers, button), err
 }
 
-// buttonFiles has the modules of the power button, which demoinit loads once the guest is up.
+// buttonFiles returns the modules of the power button, which demoinit loads
+// once the guest is up.
 func buttonFiles(root string) ([]cpio.Record, error) {
 	dir := filepath.Join(root, "build/cache/virtio")
 	if !exists(dir) {
@@ -111,7 +112,8 @@ func bondFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return cloudTargetFiles(ctx, root, "bond", modules.Bonding())
 }
 
-// switchFiles has it with the bridge too, and with LIO.
+// switchFiles returns the files of the switch: targetinit with the modules for
+// bonding, the bridge and LIO.
 func switchFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	records, err := lioFiles(ctx, root)
 	if err != nil {
@@ -120,7 +122,8 @@ func switchFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return withModules(root, "bond", modules.Switch(), records)
 }
 
-// cloudTargetFiles is targetFiles with the virtio drivers of the guests' kernel.
+// cloudTargetFiles returns the result of targetFiles, plus the virtio drivers
+// of the guests' kernel.
 func cloudTargetFiles(ctx context.Context, root, target string, names []string) ([]cpio.Record, error) {
 	records, err := driverFiles(root, modules.Dir[1:], func(_ int, name string) string { return name })
 	if err != nil {

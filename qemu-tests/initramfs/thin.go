@@ -16,18 +16,20 @@ import (
 	"ringo/qemu-tests/pathspeed"
 )
 
-// thinFiles has the init that measures Linux's thin volumes and mirrors, with dmsetup, qemu-img and modules of
-// the driver pack's kernel.
+// thinFiles returns the init that measures Linux's thin volumes and mirrors,
+// with dmsetup, qemu-img and modules of the driver pack's kernel.
 func thinFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return packInit(ctx, root, "thin", append([]string{"dm-thin-pool"}, pathspeed.MirrorModules...), "/usr/sbin/dmsetup", "/usr/bin/qemu-img")
 }
 
-// netfilterFiles has the same init, with what it needs to measure nftables.
+// netfilterFiles returns pathinit, with the modules and tools that it needs to
+// measure nftables.
 func netfilterFiles(ctx context.Context, root string) ([]cpio.Record, error) {
 	return packInit(ctx, root, "packages", modules.Netfilter(), "/bin/ip", "/usr/sbin/nft")
 }
 
-// packInit has pathinit, modules of the driver pack's kernel, and tools that a step of scripts/install.sh installs.
+// packInit returns pathinit, the named modules of the driver pack's kernel, and
+// tools. step names the step of scripts/install.sh that installs the tools.
 func packInit(ctx context.Context, root, step string, names []string, tools ...string) ([]cpio.Record, error) {
 	files, err := packModules(root, names...)
 	if err != nil {

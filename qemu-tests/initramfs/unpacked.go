@@ -11,7 +11,8 @@ import (
 
 const libraryDir = "/usr/lib/x86_64-linux-gnu"
 
-// addUnpacked adds programs from unpacked packages, with their libraries from there or from this machine.
+// addUnpacked adds programs from unpacked packages to files. Their libraries
+// come from those packages, or else from this machine.
 func addUnpacked(ctx context.Context, files map[string][]byte, packages string, programs ...string) error {
 	packages, err := filepath.Abs(packages)
 	if err != nil {

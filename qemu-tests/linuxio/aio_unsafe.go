@@ -42,7 +42,7 @@ type Queue struct {
 	context uintptr
 	size    int64
 	all     []iocb
-	free    []*iocb // those that are not under way
+	free    []*iocb // the control blocks that are not in use
 	events  []ioEvent
 }
 

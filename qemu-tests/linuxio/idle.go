@@ -24,7 +24,8 @@ func IdleTime() (ns uint64, err error) {
 	return ns, err
 }
 
-// BusyTime is the rest of the time since the start of a machine with one CPU.
+// BusyTime returns the time since boot for which the CPU was not idle. The
+// machine must have only one CPU.
 func BusyTime() (ns uint64, err error) {
 	var now unix.Timespec
 	idle, err := IdleTime()

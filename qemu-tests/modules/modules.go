@@ -10,7 +10,7 @@ import (
 // Dir is where the RAM disk has the modules.
 const Dir = "/modules"
 
-// Names are the modules, each behind those that it needs.
+// Names returns the modules, each after its dependencies.
 func Names() []string {
 	return []string{
 		"virtio_ring", "virtio", "virtio_pci_legacy_dev", "virtio_pci_modern_dev", "virtio_pci",
@@ -21,7 +21,8 @@ func Names() []string {
 // Balloon is the module of virtio-balloon. Load leaves it out.
 const Balloon = "virtio_balloon"
 
-// PowerButton are the modules that make the ACPI power button an input device. Load leaves them out.
+// PowerButton returns the modules that make the ACPI power button an input
+// device. Load does not load them.
 func PowerButton() []string { return []string{"button", "evdev"} }
 
 // Sockets are the modules of AF_VSOCK, likewise. Load leaves them out.
@@ -37,10 +38,11 @@ func LIO() []string {
 // Bonding are the modules of the bonding driver, likewise. Load leaves them out.
 func Bonding() []string { return []string{"tls", "bonding"} }
 
-// Switch are Bonding, and the modules of the bridge and of VLANs.
+// Switch returns the modules for bonding, the bridge and VLANs.
 func Switch() []string { return append(Bonding(), "llc", "stp", "bridge", "garp", "mrp", "8021q") }
 
-// Netfilter are the modules of the driver pack's kernel for a bridge with a firewall and NAT.
+// Netfilter returns the modules of the driver pack's kernel for a bridge with a
+// firewall and NAT.
 func Netfilter() []string {
 	return []string{"crc32c-intel", "tun", "nf_conntrack_bridge", "nft_meta_bridge", "nft_ct", "nft_chain_nat", "nft_masq"}
 }
@@ -85,13 +87,13 @@ func LoadOne(dir, name string) error {
 	return nil
 }
 
-// NFSServer are the modules of the driver pack for a NAS.
+// NFSServer returns the modules of the driver pack for a NAS.
 func NFSServer() []string {
 	return []string{"virtio_net", "virtio_blk", "crc32c_generic", "ext4", "nfsd"}
 }
 
-// NFSClient are those for a client of it.
+// NFSClient returns the modules of the driver pack for an NFS client.
 func NFSClient() []string { return []string{"virtio_net", "nfsv4"} }
 
-// USB are those for USB disks and serial adapters.
+// USB returns the modules for USB disks and serial adapters.
 func USB() []string { return []string{"xhci-pci", "sd_mod", "usb-storage", "ftdi_sio"} }

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// LoadFromPack loads modules of the driver pack, whose kernel this must be.
+// LoadFromPack loads modules of the driver pack. The running kernel must be the
+// pack's.
 func LoadFromPack(wanted ...string) error {
 	needs, err := os.ReadFile("/modules/needs")
 	if err != nil {

@@ -10,7 +10,9 @@ import (
 	"ringo/qemu-tests/pathspeed"
 )
 
-// measureConnections takes the bundle's VMs in pairs of client and server, one for each way. They do not run.
+// measureConnections measures each of pathspeed.Ways. The bundle has a client
+// VM and a server VM for each way. Only their NICs are used; the VMs do not
+// run.
 func (m *machine) measureConnections() error {
 	m.networks.SetFirewall(m.bundle)
 	m.networks.SetNAT(m.bundle)

@@ -32,7 +32,7 @@ type layout struct{ first, second []clusterpool.NewLUN }
 
 var ownDisk = []clusterpool.NewLUN{{Name: "nvme0n1", Local: true}}
 
-// layouts are those of pathspeed.Volumes.
+// layouts maps each of pathspeed.Volumes to the layout of its pool.
 var layouts = map[string]layout{
 	pathspeed.Direct:     {first: []clusterpool.NewLUN{{Name: "a/1"}}},
 	pathspeed.Redirected: {second: []clusterpool.NewLUN{{Name: farLUN}}},
@@ -117,7 +117,8 @@ func (m *machine) openLUN(ctx context.Context, l *catalog.LUN, instance int) (bl
 	return r, r.Close, nil
 }
 
-// makePool does this node's part, and waits for that of the other.
+// makePool adds this node's LUNs to a pool, and waits for the other node to add
+// its LUNs.
 func (m *machine) makePool(pools *clusterpool.Manager, name string) (err error) {
 	ctx, l := context.Background(), layouts[name]
 	copies, own := len(l.first)+len(l.second), l.second

@@ -20,7 +20,7 @@ func measureConnections() error {
 	if err := modules.LoadFromPack(modules.Netfilter()...); err != nil {
 		return err
 	}
-	for _, name := range []string{"max", "buckets"} { // a small machine has fewer than Ringo's tables
+	for _, name := range []string{"max", "buckets"} { // on a small machine, Linux's defaults are smaller than Ringo's tables
 		if err := os.WriteFile("/proc/sys/net/netfilter/nf_conntrack_"+name, []byte("32768"), 0); err != nil {
 			return err
 		}
@@ -34,7 +34,8 @@ func measureConnections() error {
 	return nil
 }
 
-// measureWay uses a new network namespace. The taps stay open, so that no clean-up runs beside a later way.
+// measureWay measures one way in a new network namespace. It leaves the taps
+// open, so that no clean-up runs while a later way is measured.
 func measureWay(way string) (err error) {
 	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
 		return err
@@ -73,7 +74,8 @@ func measureWay(way string) (err error) {
 	}.Run()
 }
 
-// linuxSetup returns the input of ip and nft. The rules are one set of intervals, which is their fastest form.
+// linuxSetup returns the input for ip and for nft. The rules form one set of
+// intervals, which is nftables' fastest form.
 func linuxSetup(way string) (links, rules string) {
 	links = "link add name lan up type bridge\nlink set server master lan up\n"
 	if way == pathspeed.Translated {
@@ -104,7 +106,8 @@ func openTap(name string) (int, error) {
 	return fd, unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
 }
 
-// feed runs a program with a file as its input; nft takes no pipe.
+// feed runs a program with input as its standard input. It uses a file, because
+// nft does not accept a pipe.
 func feed(input, program string, args ...string) error {
 	if err := os.WriteFile("/input", []byte(input), 0o600); err != nil {
 		return err

@@ -11,8 +11,9 @@ import (
 	"ringo/qemu-tests/pathspeed"
 )
 
-// measureMirror measures md's RAID 1 on two disks with dm-integrity in bitmap mode, and perhaps dm-crypt on that. Linux
-// gets its cheapest settings: no write-intent bitmap of md, and sectors of 4096 bytes for checksums and cipher.
+// measureMirror measures md's RAID 1 on two disks with dm-integrity in bitmap
+// mode, optionally under dm-crypt. Linux gets its cheapest settings: md has no
+// write-intent bitmap, and checksums and cipher use sectors of 4096 bytes.
 func measureMirror(o pathspeed.Options) error {
 	const sectors = 64 << 20 / 512
 	for _, module := range pathspeed.MirrorModules {

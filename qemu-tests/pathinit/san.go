@@ -44,7 +44,8 @@ func measureNVMe(o pathspeed.Options) error {
 	return measureDisk("nvme0n1", o)
 }
 
-// measureNFS mounts with the defaults, and uses the file of a LUN that is in no pool.
+// measureNFS mounts the export with the default options, and measures the file
+// of a LUN that is in no pool.
 func measureNFS(o pathspeed.Options) error {
 	options := fmt.Sprintf("vers=4.2,addr=%s,clientaddr=%s", pathspeed.TargetAddress, o["address"])
 	if err := errors.Join(os.Mkdir("/nas", 0o755), unix.Mount(pathspeed.TargetAddress+":"+o["target"], "/nas", "nfs4", 0, options)); err != nil {

@@ -10,7 +10,8 @@ const (
 	TCPPort       = "5001" // of ServeTCP
 )
 
-// Address is that of an emulated machine, from 1 on. All are in one network of 24 bits.
+// Address returns the IP address of an emulated machine. Machines are numbered
+// from 1, and are all in one /24.
 func Address(machine int) string { return fmt.Sprint("10.0.9.", machine) }
 
 // Initiator is the name of a machine at a target. kind is iqn or nqn.

@@ -13,17 +13,17 @@ import (
 	"ringo/network/packet"
 )
 
-// Ways between a client and a server, each of which has a row.
+// The paths between a client and a server. Each is a row of the benchmark.
 const (
 	Bridged    = "connection-bridged"
-	Filtered   = "connection-filtered" // by FilterRules rules at the server
+	Filtered   = "connection-filtered" // through FilterRules firewall rules at the server
 	Translated = "connection-nat"
 )
 
-// Ways lists them.
+// Ways lists all paths.
 var Ways = []string{Bridged, Filtered, Translated}
 
-// HostMAC is the address of an end of a way.
+// HostMAC returns the MAC address of the Client or the Server of a way.
 func HostMAC(way string, end int) ether.MAC {
 	return ether.MAC{2, 0, 0, 1, byte(slices.Index(Ways, way)), byte(end)}
 }
@@ -60,7 +60,8 @@ type ConnectionBench struct {
 	Meter Meter
 	Way   string
 	Send  func(from int, frame []byte) error
-	// Receive returns the next frame for an end, or nil. It stays until the next call.
+	// Receive returns the next frame for an end, or nil. The frame is valid
+	// until the next call.
 	Receive func(at int) []byte
 
 	macs [2]ether.MAC
@@ -112,7 +113,8 @@ func (b ConnectionBench) Run() error {
 	return err
 }
 
-// handshake sends three frames. Their TCP checksums are wrong, and neither system checks them.
+// handshake sends the three frames of a TCP handshake. Their TCP checksums are
+// wrong, but neither system checks them.
 func (b *ConnectionBench) handshake(frame []byte, port uint16) error {
 	be.PutUint16(frame[34:], port)
 	be.PutUint16(frame[36:], serverPort)
@@ -140,14 +142,15 @@ func swap(b []byte) {
 	}
 }
 
-// await returns the next unicast frame of a type that is there, and answers ARP for the server meanwhile.
+// await returns the next queued unicast frame that has the EtherType kind.
+// Meanwhile it answers ARP requests for the server.
 func (b *ConnectionBench) await(at int, kind uint16) []byte {
 	for f := b.Receive(at); f != nil; f = b.Receive(at) {
 		switch is := be.Uint16(f[12:]); {
 		case is == kind && ether.MAC(f) == b.macs[at]:
 			return f
 		case is == packet.TypeARP && at == Server && f[21] == 1 && netip.AddrFrom4([4]byte(f[38:])) == ServerIP:
-			_ = b.Send(Server, arp(2, b.macs[Server], ServerIP, ether.MAC(f[6:]), netip.AddrFrom4([4]byte(f[28:])))) // it is asked again
+			_ = b.Send(Server, arp(2, b.macs[Server], ServerIP, ether.MAC(f[6:]), netip.AddrFrom4([4]byte(f[28:])))) // a lost answer makes the peer ask again
 		}
 	}
 	return nil

@@ -6,5 +6,6 @@ const (
 	Encrypted = "encrypted"
 )
 
-// MirrorModules are those that Linux needs for them, in the order of loading.
+// MirrorModules lists the modules that Linux needs for these volumes, in the
+// order of loading.
 var MirrorModules = []string{"crc32c-intel", "aesni-intel", "nvme", "dm-integrity", "raid1", "dm-raid", "dm-crypt"}

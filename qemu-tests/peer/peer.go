@@ -12,13 +12,14 @@ const JobsFile = "jobs.json"
 // OptionsFile has the options of the modules kvm-amd and kvm-intel, if the RAM disk has it.
 const OptionsFile = "kvm.options"
 
-// NetworkModules are those of a bridge with vhost-net, each behind those that it needs.
+// NetworkModules lists the modules for a bridge with vhost-net, each after its
+// dependencies.
 var NetworkModules = []string{"llc", "stp", "bridge", "tun", "tap", "vhost_iotlb", "vhost", "vhost_net"}
 
 // Job is a VM to run.
 type Job struct {
 	Name string
-	// Args are QEMU's beside those that all VMs have.
+	// Args holds QEMU's arguments, in addition to the ones that all VMs get.
 	Args []string
 	// Command is a program with its arguments that runs on the console in the place of such a VM.
 	Command []string `json:",omitempty"`
@@ -30,7 +31,8 @@ type Job struct {
 	Until string
 	// Detached leaves the VM running beside the later jobs.
 	Detached bool `json:",omitempty"`
-	// Sampled is for a guest of package apps: the machine's counters are printed at each of its marks.
+	// Sampled prints the machine's counters at each mark of a guest of package
+	// apps.
 	Sampled bool `json:",omitempty"`
 	// Paging has the guest's pages evicted to the machine's NVMe disk, or to zswap before it.
 	Paging *Paging `json:",omitempty"`

@@ -25,7 +25,7 @@ const (
 
 // target is one of the kernel's targets, a NAS, its bonding driver, or its bridge.
 type target interface {
-	modules() []string // with those of the NIC
+	modules() []string // including the NIC's modules
 	start() error      // after sysfs is mounted
 	command(words []string) error
 }

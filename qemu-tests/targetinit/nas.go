@@ -24,7 +24,7 @@ const (
 	mountPort = "20048"
 	// graceSeconds is the shortest grace period that Linux takes.
 	graceSeconds = "10"
-	// nfsdThreads are enough for the stalled writes of many tests at once.
+	// nfsdThreads is large enough for the stalled writes of many tests at once.
 	nfsdThreads = "64"
 	fillerFile  = nasRoot + "/filler"
 )
@@ -123,7 +123,7 @@ EXPORT { Export_Id = 1; Path = $path; Pseudo = $path; Access_Type = RW; Squash =
 	return daemon("2049", "/usr/bin/ganesha.nfsd", "-F", "-f", "/etc/ganesha.conf", "-L", "STDERR")
 }
 
-// fill takes all free space.
+// fill uses up all free space of the file system.
 func fill() error {
 	f, err := os.Create(fillerFile)
 	if err != nil {

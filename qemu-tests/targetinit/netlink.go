@@ -28,7 +28,8 @@ func u16(n int) []byte     { return binary.NativeEndian.AppendUint16(nil, uint16
 func u32(n int) []byte     { return binary.NativeEndian.AppendUint32(nil, uint32(n)) }
 func text(s string) []byte { return append([]byte(s), 0) }
 
-// indexOf is that of a NIC; -1, which the kernel refuses, if there is none.
+// indexOf returns a NIC's interface index. For an unknown NIC it returns -1,
+// which the kernel refuses.
 func indexOf(name string) int {
 	nic, err := net.InterfaceByName(name)
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// stalls keeps the writes to files running in the kernel. A write of this process holds the lock of the file's
-// inode while it waits for its own data, which lies in a page that userfaultfd withholds.
+// stalls holds the files whose writes are blocked inside the kernel. To block
+// them, this process starts a write whose data lies in a page that userfaultfd
+// withholds. That write holds the lock of the file's inode while it waits.
 type stalls map[string]func() error
 
 func (s *stalls) begin(path string) error {

@@ -34,7 +34,7 @@ func (s *vlanSwitch) start() error {
 	return errors.Join(
 		s.lio.start(), os.MkdirAll("/proc", 0o555), unix.Mount("proc", "/proc", "proc", 0, ""),
 		set("/proc/sys/net/ipv6/conf/default", "disable_ipv6", "1"), set("/proc/sys/net/ipv6/conf/all", "disable_ipv6", "1"),
-		set("/proc/sys/net/ipv4/conf/all", "arp_ignore", "1"), // an address is only in its own VLAN
+		set("/proc/sys/net/ipv4/conf/all", "arp_ignore", "1"), // answer ARP for an address only in its own VLAN
 		addLink(bridgeName, "bridge", slices.Concat(
 			attribute(unix.IFLA_BR_VLAN_FILTERING, []byte{1}), attribute(unix.IFLA_BR_VLAN_DEFAULT_PVID, u16(0)), attribute(unix.IFLA_BR_MCAST_SNOOPING, []byte{0}),
 		), attribute(unix.IFLA_ADDRESS, []byte{2, 0, 0, 0x0b, 0xff, 0xff})),
@@ -58,7 +58,7 @@ func (s *vlanSwitch) command(words []string) error {
 	case is(words, "address", 2):
 		return addAddress(words[1], words[2])
 	case is(words, "await", 1):
-		for connect(words[1], 1, 5*time.Second) != nil { // the caller bounds it
+		for connect(words[1], 1, 5*time.Second) != nil { // the caller limits the time
 			time.Sleep(200 * time.Millisecond)
 		}
 		return nil

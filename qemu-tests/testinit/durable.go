@@ -34,9 +34,10 @@ func openDurable() (d *durable, err error) {
 	return d, err
 }
 
-// checkDurable writes and flushes numbered blocks until a line is typed, and goes on where an earlier
-// start has stopped. It prints the number that it has found, and those that it has flushed. A block
-// names its start, so a late write of an earlier one is noticed.
+// checkDurable writes and flushes numbered blocks until a line is typed. It
+// resumes where an earlier boot stopped. It prints the number that it has
+// found, and each number that it has flushed. A block records which boot wrote
+// it, so a late write from an earlier boot is noticed.
 func checkDurable() error {
 	d, err := openDurable()
 	if err != nil {

@@ -174,7 +174,8 @@ func (h *hostile) longest() int {
 	return n
 }
 
-// resets counts those of the disk that came with requests under way.
+// resets resets the disk repeatedly, and returns how many resets happened while
+// requests were in flight.
 func (h *hostile) resets() (n int) {
 	for i := range 8 {
 		h.disk.start()

@@ -10,8 +10,9 @@ import (
 	"strings"
 )
 
-// checkLedger serves one connection. For each line it checks its memory and its disk, flushes the next
-// block with a random tag, and answers with the block's number, the previous tag, the new one, and PCR 0.
+// checkLedger serves one connection. For each line that arrives, it checks its
+// memory and its disk, and writes and flushes the next block with a random tag.
+// It answers with the block's number, the previous tag, the new tag, and PCR 0.
 func checkLedger() error {
 	d, err := openDurable()
 	if err != nil {

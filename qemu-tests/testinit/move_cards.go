@@ -20,13 +20,15 @@ const (
 	// experimental" of IEEE 802).
 	echoType  = 0x88B5
 	echoBytes = 1000
-	// echoPatience is how long a frame may take. A move loses those on their way.
+	// echoPatience is how long a frame may take. A migration loses the frames
+	// that are in flight.
 	echoPatience = 200 * time.Millisecond
 )
 
-// checkMoveCards is for a guest that is moved while it reads and writes its first disk
-// and sends frames by its first NIC. It has no 32-bit program: where so many
-// interrupts come, Bochs' SYSRET breaks its stack (docs/internals/emulators.md).
+// checkMoveCards reads and writes the first disk, and sends frames on the first
+// NIC, while the guest is moved. It runs no 32-bit program, because under so
+// many interrupts Bochs' SYSRET breaks that program's stack
+// (docs/internals/emulators.md).
 func checkMoveCards() error {
 	f, err := await("/dev/vda", os.O_RDWR|syscall.O_DIRECT)
 	if err != nil {

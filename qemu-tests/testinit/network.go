@@ -81,8 +81,8 @@ func configure(name string, a netip.Prefix) error {
 	return interfaceUp(s, name)
 }
 
-// talk sends bytes of a seed and gets those of the other's seed, both at once, then
-// single bytes to and fro.
+// talk sends the stream for the seed mine while it receives the stream for the
+// seed theirs. It then exchanges single bytes back and forth.
 func talk(c net.Conn, mine, theirs uint64) error {
 	defer c.Close()
 	if err := c.SetDeadline(time.Now().Add(5 * time.Minute)); err != nil {

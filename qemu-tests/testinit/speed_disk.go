@@ -11,8 +11,8 @@ import (
 	"ringo/qemu-tests/linuxio"
 )
 
-// speedBlocks are those that are read. They are written first: a disk in RAM has
-// nothing to copy where nobody has written.
+// speedBlocks is the number of blocks that are read. They are written first,
+// because a RAM disk copies nothing for a block that was never written.
 const speedBlocks = 1024
 
 // randomReads prepares reads of random blocks past the kernel's cache, and has measure make them.
@@ -58,8 +58,10 @@ func checkDiskSpeed() error { return randomReads(meanRead) }
 
 func checkDiskLatency() error { return randomReads(readLatencies) }
 
-// readLatencies prints the median, the 99.9th percentile, the longest and the mean of one batch after another, in
-// nanoseconds. Ten times a second it prints "tick", by which a load can follow this machine's clock.
+// readLatencies reads in batches without end. For each batch it prints the
+// median, the 99.9th percentile, the longest and the mean latency, in
+// nanoseconds. It also prints "tick" ten times a second, so that a load can
+// follow this machine's clock.
 func readLatencies(q *linuxio.Queue, reads, depth int, offset func() int64) error {
 	took, start := make([]time.Duration, 0, reads), time.Now()
 	const period = 100 * time.Millisecond

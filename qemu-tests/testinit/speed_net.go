@@ -14,10 +14,11 @@ const (
 	pieceBytes  = 64 << 10
 )
 
-// checkNetSpeed measures a network of two guests. ringo.net=OWN/BITS,PEER has their
-// addresses; ringo.speed=MIB,TRIPS how much one sends to the other by TCP, and how many
-// packets of UDP then go there and back. The guest with the lower address answers. The other may be
-// behind NAT, whose gateway has the first address of its subnet.
+// checkNetSpeed measures a network of two guests. ringo.net=OWN/BITS,PEER gives
+// their addresses. ringo.speed=MIB,TRIPS gives how much one sends to the other
+// by TCP, and how many UDP round trips follow. The guest with the lower address
+// answers. The other may be behind NAT, whose gateway has the first address of
+// its subnet.
 func checkNetSpeed() error {
 	own, peer, err := netAddresses()
 	if err != nil {
@@ -98,7 +99,7 @@ func drink(s, mib int) error {
 	return nil
 }
 
-// pour sends one MiB, then those that are measured.
+// pour sends one MiB to warm up, and then the mib MiB that are measured.
 func pour(s int, peer netip.Addr, mib int) error {
 	end := time.Now().Add(2 * time.Minute)
 	for {

@@ -30,7 +30,8 @@ func (e tpmError) Error() string { return fmt.Sprintf("the TPM answers %#x", uin
 // checkTPMCounter counts the guest's starts in an NV index.
 func checkTPMCounter() error {
 	const index, size, empty = uint32(0x1500021), uint16(8), uint16(0)
-	// os.OpenFile would make it non-blocking, and a read before the response would then return nothing.
+	// os.OpenFile would make the device non-blocking, and a read before the
+	// response is ready would then return nothing.
 	fd, err := syscall.Open("/dev/tpm0", syscall.O_RDWR, 0)
 	if err != nil {
 		return err

@@ -97,9 +97,10 @@ func (c *connection) trip() error {
 	return nil
 }
 
-// checkTravelVendors is the same between machines of two vendors, without the 32-bit
-// program, whose stack Bochs' SYSRET breaks (docs/internals/emulators.md), and without a look at the
-// real-time clock: a second takes Bochs a minute, so the two machines disagree on it.
+// checkTravelVendors checks a migration between machines of two vendors. It
+// runs no 32-bit program, whose stack Bochs' SYSRET breaks
+// (docs/internals/emulators.md). It also ignores the real-time clock: Bochs
+// takes a minute for each second, so the two machines disagree on the time.
 func checkTravelVendors() error {
 	rtcFile = "/proc/sys/kernel/pid_max" // a number that stays
 	return goTravelling()

@@ -40,7 +40,7 @@ func awaitNoUSBDisk() error {
 	return nil
 }
 
-// usbResets counts those that the checks have asked for.
+// usbResets counts the device resets that the checks have asked for.
 var usbResets int
 
 func checkUSBLog() error {
@@ -55,7 +55,8 @@ func checkUSBLog() error {
 	return nil
 }
 
-// checkUSBDisk writes one large request, resets the device, and reads that back.
+// checkUSBDisk writes one large request, resets the device, and reads the data
+// back.
 func checkUSBDisk() error {
 	const size, usbfsReset = 1 << 20, 'U'<<8 | 20
 	device, err := openUSB(usbDiskVendor)
@@ -68,7 +69,7 @@ func checkUSBDisk() error {
 		names, _ = filepath.Glob("/dev/sd?")
 		return len(names) > 0
 	})
-	time.Sleep(time.Second) // the device file precedes the end of the probe
+	time.Sleep(time.Second) // the device file appears before the probe has ended
 	disk, err := os.OpenFile(names[0], os.O_RDWR|unix.O_DIRECT, 0)
 	if err != nil {
 		return err

@@ -81,8 +81,8 @@ type rawQueue struct {
 	offered                  uint16
 }
 
-// openDevice takes the first device of a virtio type from its driver. The features are those
-// below bit 28 that start will take.
+// openDevice unbinds the first device of a virtio type from its driver.
+// features holds the feature bits below 28 that start will accept.
 func openDevice(kind uint16, features uint32, queues int) (*rawDevice, error) {
 	dirs, _ := filepath.Glob("/sys/bus/pci/devices/*")
 	for _, dir := range dirs {

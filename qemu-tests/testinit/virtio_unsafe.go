@@ -10,5 +10,5 @@ func load[T uint8 | uint16 | uint32](p []byte, at int) T { return *(*T)(unsafe.P
 //go:noinline
 func store[T uint8 | uint16 | uint32](p []byte, at int, v T) { *(*T)(unsafe.Pointer(&p[at])) = v }
 
-// virtualAddress is that of p's first byte.
+// virtualAddress returns the address of p's first byte.
 func virtualAddress(p []byte) uint64 { return uint64(uintptr(unsafe.Pointer(&p[0]))) }

@@ -11,7 +11,8 @@ import (
 	"ringo/qemu-tests/modules"
 )
 
-// checkWatchdog serves the watchdog for three timeouts, and then lets it expire. It passes in the boot after that.
+// checkWatchdog feeds the watchdog for three timeouts, and then lets it expire.
+// The check passes in the boot that follows the reset.
 func checkWatchdog() error {
 	const getBootStatus, setTimeout, cardReset = 0x8004_5702, 0xC004_5706, 0x20 // Linux, "The Linux Watchdog driver API"
 	for _, name := range []string{"watchdog", "wdat_wdt"} {
@@ -35,7 +36,7 @@ func checkWatchdog() error {
 		return err
 	}
 	if status&cardReset != 0 {
-		_, err := f.WriteString("V") // so that closing stops it
+		_, err := f.WriteString("V") // the magic character: closing now stops the watchdog
 		return err
 	}
 	if _, err := ask(setTimeout, 4); err != nil {

@@ -12,7 +12,8 @@ const initTicks = 10_000_000
 // label with its number in R12 and its own stack.
 func (g *Guest) StartAPs(label string) { g.startAPs(label, 0, icrAllButMe) }
 
-// StartAP is StartAPs for the processor with that APIC ID alone.
+// StartAP starts only the processor with the given APIC ID, as StartAPs starts
+// all.
 func (g *Guest) StartAP(label string, id int64) { g.startAPs(label, id, 0) }
 
 func (g *Guest) startAPs(label string, id, shorthand int64) {

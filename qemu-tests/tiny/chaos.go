@@ -15,8 +15,8 @@ type ChaosOptions struct {
 	// RAM is the guest's memory in bytes, at least 6 MiB: wild accesses go
 	// above it, so that the program does not destroy itself.
 	RAM uint32
-	// AvoidPorts are not touched: those that reset the machine or turn it off.
-	// The debug-exit port is always avoided.
+	// AvoidPorts lists ports that are never touched, because they reset the
+	// machine or turn it off. The debug-exit port is always avoided.
 	AvoidPorts []uint16
 }
 

@@ -127,8 +127,8 @@ func (g *Guest) chooseMMIO() {
 	})
 }
 
-// chaosMSR reads and writes random MSRs, but not those whose loss ends the
-// program: APIC base and EFER.
+// chaosMSR reads and writes random MSRs. It spares the APIC base and EFER,
+// because changing them would end the program.
 func (g *Guest) chaosMSR() {
 	ranges := [8]struct{ base, mask uint32 }{
 		{0, 0x1fff}, {0xc0000000, 0x3ff}, {0xc0010000, 0x3ff}, {0x40000000, 0xff},

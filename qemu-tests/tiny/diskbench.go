@@ -30,7 +30,8 @@ func NVMeBench(name string, reads int) []byte {
 	return diskBench(name, reads, diskDriver{0x01_08_02, 0, (*Guest).startNVMe, (*Guest).submitNVMe, (*Guest).handleNVMe})
 }
 
-// AHCIBench is the same for the disk on port 0 of an AHCI controller, with NCQ.
+// AHCIBench returns the disk benchmark for the disk on port 0 of an AHCI
+// controller, with NCQ.
 func AHCIBench(name string, reads int) []byte {
 	return diskBench(name, reads, diskDriver{0x01_06_01, 5, (*Guest).startAHCI, (*Guest).submitAHCI, (*Guest).handleAHCI})
 }

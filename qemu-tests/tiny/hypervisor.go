@@ -4,11 +4,11 @@ import (
 	. "ringo/x86/asm"
 )
 
-// Memory of Hypervisor, which needs 16 MiB.
+// The memory layout of Hypervisor, which needs 16 MiB.
 const (
 	hostPage     = 0x380000 // the host save area, or the VMXON region
 	controlPage  = 0x381000 // the VMCB or VMCS
-	innerTables  = 0x382000 // one of each level, then more of the last
+	innerTables  = 0x382000 // one table of each level, then further tables of the last level
 	innerTouched = 0x400000 // from here pages are mapped one by one
 	innerPages   = 2048
 	cr4MCE       = 1 << 6
@@ -17,8 +17,10 @@ const (
 // BenchEnd is the last line of Hypervisor and BenchCPUID.
 const BenchEnd = "end of the rows"
 
-// Hypervisor is the least that runs a guest on either vendor. As Bench does, it prints the ticks of "shadow-fault",
-// that guest's first write to a page which is present and mapped, and of "exit", an entry and the exit of a CPUID.
+// Hypervisor returns a minimal hypervisor that runs a guest on either vendor's
+// CPU. It prints two rows in the format of Bench. "shadow-fault" is the ticks
+// for the guest's first write to a page that is present and mapped. "exit" is
+// the ticks for an entry and a CPUID exit.
 func Hypervisor(exits int) []byte {
 	return Long(func(g *Guest) {
 		g.Mov(EDI, Imm(hostPage))
@@ -44,11 +46,12 @@ func Hypervisor(exits int) []byte {
 		g.Loop("inner.page")
 		g.tsc(R13)
 		g.Sub(R13, R14)
-		g.Cpuid() // which nobody skips
+		g.Cpuid() // the hypervisor never advances past it
 	})
 }
 
-// measureInner takes the code that enters the guest, and sets ZF if CPUID has ended that.
+// measureInner emits the measurements. enter emits code that enters the guest,
+// and sets ZF if the exit was caused by CPUID.
 func (g *Guest) measureInner(exits int, enter func(first bool)) {
 	wrong := g.Unique("wrong")
 	g.settle()
@@ -65,7 +68,8 @@ func (g *Guest) measureInner(exits int, enter func(first bool)) {
 	g.Fail("the inner guest has not come to its CPUID")
 }
 
-// mapInner makes the guest's stage-2 table, one to one. Both vendors give all rights by bits 2:0.
+// mapInner builds an identity mapping in the guest's stage-2 table. On both
+// vendors, bits 2:0 grant all rights.
 func (g *Guest) mapInner(memoryType int64) {
 	const all, large, directory = 7, 0x80, innerTables + 0x2000
 	fill := func(at, entry, step, n int64) {
@@ -134,7 +138,9 @@ func (g *Guest) prepareVMX() (enter func(bool)) {
 		g.Mov(EDX, Imm(field))
 		g.Vmwrite(RDX, RAX)
 	}
-	// The field, the MSR with the bits that it must have, and others: EPT and 64-bit mode on both sides.
+	// Each entry has a control field, the MSR that reports its required bits,
+	// and extra bits to set. The extra bits enable EPT, and 64-bit mode in host
+	// and guest.
 	for _, c := range [][3]int64{{0x4000, 0x481}, {0x4002, 0x482, 1 << 31}, {0x401E, 0x48B, 2}, {0x400C, 0x483, 1 << 9}, {0x4012, 0x484, 1 << 9}} {
 		g.Mov(ECX, Imm(c[1]))
 		g.Rdmsr()

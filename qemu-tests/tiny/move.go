@@ -34,7 +34,7 @@ const (
 )
 
 // Selectors of Move's GDT, in the order that SYSENTER and SYSCALL want. The
-// first two are those of the runtime.
+// GDT's first two selectors are the runtime's.
 const (
 	moveUser32 = 0x18 | 3
 	moveUserD  = 0x20 | 3

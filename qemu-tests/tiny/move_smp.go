@@ -153,8 +153,9 @@ func (g *Guest) moveOwn() {
 	g.Ret()
 }
 
-// moveToken takes the token: its interrupt handler, that of the NMI before it,
-// and "move.pass", which sends both to the next processor.
+// moveToken emits the code that takes the token: the token's interrupt handler,
+// the handler of the NMI that precedes it, and "move.pass", which sends both
+// interrupts to the next processor.
 func (g *Guest) moveToken() {
 	tokens := Mem{Base: R13, Disp: moveCounts, Size: 64}
 	nmis := Mem{Base: R13, Disp: moveCounts + 8, Size: 64}

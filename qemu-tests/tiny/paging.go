@@ -172,12 +172,13 @@ func (g *Guest) pageOf(n Reg, begin, pages int64) {
 	g.Lea(EDI, Ptr(RAX, begin))
 }
 
-// timeFaults writes to half of a region's pages, and prints what those writes took that took least ticks or more.
+// timeFaults writes to half of a region's pages. It prints the cost of the
+// writes that took at least least ticks, which count as faults.
 func (g *Guest) timeFaults(name string, begin, pages, least int64) {
 	next, resident, good := g.Unique("next"), g.Unique("resident"), g.Unique("good")
 	g.Xor(R12D, R12D) // faults
 	g.Xor(R11D, R11D) // their ticks
-	g.Xor(R10D, R10D) // those of all writes
+	g.Xor(R10D, R10D) // the ticks of all writes
 	g.Mov(R15D, Imm(pages/2))
 	g.Label(next)
 	g.pageOf(R15D, begin, pages)

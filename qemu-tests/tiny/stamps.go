@@ -2,8 +2,10 @@ package tiny
 
 import . "ringo/x86/asm"
 
-// Stamps verifies and rewrites 8 MiB of memory from 4 MiB on without end, and prints "round N." after
-// each pass. Meanwhile it exits for CPUID, and takes timer interrupts; a round needs one of them.
+// Stamps returns a guest that endlessly verifies and rewrites the 8 MiB of
+// memory from 4 MiB on, and prints "round N." after each pass. Meanwhile it
+// causes CPUID exits, and takes timer interrupts. A round ends only after at
+// least one timer interrupt.
 func Stamps() []byte {
 	const begin, end, page, pagesPerExit = 4 << 20, 12 << 20, 4096, 256
 	return Long(func(g *Guest) {

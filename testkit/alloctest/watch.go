@@ -2,7 +2,7 @@ package alloctest
 
 import "testing"
 
-// Watch is Within for the rest of a function, such as a fuzz target:
+// Watch limits the allocations in the rest of a function, such as a fuzz target:
 //
 //	defer alloctest.Watch(t, 1<<20+8*len(input))()
 func Watch(t testing.TB, bound int) (check func()) {

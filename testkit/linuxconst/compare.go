@@ -16,8 +16,8 @@ const None = "none"
 // ErrUnmatched is the result for a constant whose counterpart is not known.
 var ErrUnmatched = errors.New(`no counterpart in Linux: name it in a comment "Linux: NAME", or write "Linux: none"`)
 
-// Prefixes maps a prefix of Ringo's names to those that Linux may have in its place, in the order in
-// which they are tried.
+// Prefixes maps a prefix of Ringo's names to the prefixes that Linux may use
+// instead, in the order in which they are tried.
 type Prefixes map[string][]string
 
 // Checker compares constants with headers.

@@ -105,8 +105,9 @@ var (
 	widths  = map[string]uint64{"u8": 1, "u16": 2, "u32": 4, "u64": 8}
 )
 
-// Layout returns the offsets of a packed structure's members, as far as they are integers, arrays or
-// such structures, and the offset at which those end.
+// Layout returns the offsets of a packed structure's members, and the offset at
+// which they end. It stops at the first member that is not an integer, an array
+// or another such structure.
 func (h *Headers) Layout(name string) (offsets map[string]uint64, end uint64) {
 	offsets = map[string]uint64{}
 	for member := range strings.SplitSeq(h.structs[name], ";") {

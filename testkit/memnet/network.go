@@ -24,7 +24,7 @@ type Network struct {
 
 	mu        sync.Mutex       // protects the fields below, and the state of hosts and connections
 	changed   chan struct{}    // closed and replaced when a link or a host changes
-	hosts     map[string]*Host // those that have power
+	hosts     map[string]*Host // the hosts that have power
 	listeners map[string]*listener
 	cuts      map[link]int
 	delays    map[link]time.Duration

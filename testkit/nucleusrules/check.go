@@ -20,7 +20,7 @@ func (f Finding) String() string {
 	return fmt.Sprintf("%s: %s (%s) in %s", f.Rule, f.What, strings.Join(f.Chain, " -> "), f.Where)
 }
 
-// Depth is the deepest stack below a root, in bytes, of those it has.
+// Depth is the deepest stack use below a root, in bytes, and the root's limit.
 type Depth struct {
 	Root        string
 	Used, Limit int

@@ -14,8 +14,8 @@ import (
 // ErrNoConstant says that a package declares no such integer constant.
 var ErrNoConstant = errors.New("no integer constant of that name and of literals only")
 
-// Constants reads integer constants from the source of the package in dir:
-// those that are declared with an expression of literals.
+// Constants reads integer constants from the source of the package in dir. It
+// finds only constants that are declared with an expression of literals.
 func Constants(dir string, names ...string) (map[string]int, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {

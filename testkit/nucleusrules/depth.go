@@ -24,7 +24,8 @@ type meter struct {
 	found []Finding
 }
 
-// measure adds the depths below all roots, those too deep, and recursion.
+// measure adds to r the stack depth below each root, the roots that exceed
+// their limits, and any recursion.
 func (g *graph) measure(r *Report) {
 	m := &meter{graph: g, done: map[string]extents{}}
 	for _, root := range g.rules.Roots {

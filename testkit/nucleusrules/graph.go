@@ -55,7 +55,7 @@ func (g *graph) stopsAt(name string) bool {
 	return leaf || slices.Contains(g.rules.Ends, name)
 }
 
-// resolve gives direct calls and those through variables their targets.
+// resolve finds the targets of direct calls, and of calls through variables.
 func (g *graph) resolve(n *node) {
 	for _, c := range n.Calls {
 		targets, known := g.rules.Variables[c.Through]
@@ -107,9 +107,10 @@ func (g *graph) passParameters() {
 	}
 }
 
-// passedTo returns all functions whose addresses are taken by those that call
-// or make the function of that name, or by those that gave them to these.
-// seen are the functions that were asked about already.
+// passedTo returns the functions that may be passed to the function name. These
+// are the functions whose addresses are taken by its callers or makers, or,
+// recursively, by the functions that pass values to them. seen holds the
+// functions already visited.
 func (g *graph) passedTo(name string, seen map[string]bool) []string {
 	seen[name] = true
 	set := map[string]bool{}

@@ -98,8 +98,8 @@ func (m *Image) index() {
 	}
 }
 
-// HasFunction reports whether the image has a function of that name. Those in
-// assembly end in ".abi0", unless they are static.
+// HasFunction reports whether the image has a function of that name. The names
+// of assembly functions end in ".abi0", unless they are static.
 func (m *Image) HasFunction(name string) bool { return m.byName[name] != nil }
 
 // find gives the symbol of a sorted list that holds addr, or nil.

@@ -174,8 +174,8 @@ func (s *scanner) note(in *step) {
 
 func (s *scanner) inside(pc uint64) bool { return pc >= s.self.start && pc < s.self.end }
 
-// jump follows a jump to its targets inside the function. Those outside are
-// tail calls, which finish takes down.
+// jump follows a jump to its targets inside the function. A target outside the
+// function is a tail call, which finish records.
 func (s *scanner) jump(in *step, p place) error {
 	to, direct := in.target()
 	switch {

@@ -138,7 +138,7 @@ func (s *step) slot() int {
 // stack is what an instruction does to the stack pointer.
 type stack struct {
 	grow    int  // bytes
-	other   bool // it becomes that of another stack
+	other   bool // the stack pointer switches to another stack
 	unknown bool
 }
 

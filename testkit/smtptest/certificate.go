@@ -15,7 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Certificate makes a self-signed one for 127.0.0.1 and for QEMU's 10.0.2.2. ca is the same in PEM format.
+// Certificate creates a self-signed certificate for 127.0.0.1 and for QEMU's
+// 10.0.2.2. ca is that certificate in PEM format.
 func Certificate(t testing.TB) (c *tls.Config, ca string) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)

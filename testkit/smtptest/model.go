@@ -33,14 +33,15 @@ func (m *Model) Serve(l net.Listener) {
 	}
 }
 
-// Commands returns those that it has got. The credentials of AUTH are decoded.
+// Commands returns the commands that the server has received. The credentials
+// of AUTH are decoded.
 func (m *Model) Commands() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.commands)
 }
 
-// Mails returns those that it has got.
+// Mails returns the mails that the server has received.
 func (m *Model) Mails() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -24,7 +24,7 @@ import (
 // inputs are the files that go into a bundle.
 type inputs struct {
 	folder string
-	used   []string // paths of those that were read
+	used   []string // the paths of the files that were read
 }
 
 // read reads a file by its name in ringo.yaml.

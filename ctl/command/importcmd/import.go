@@ -172,7 +172,8 @@ func (m *importer) fromAppliance(name string) error {
 	if len(m.skip) > 0 {
 		return fmt.Errorf("%w: --skip-disk is not for appliances", cli.ErrUsage)
 	}
-	// The file that the user names may be a link; those that the descriptor names stay in its folder.
+	// The file that the user names may be a link. The files that the descriptor
+	// names must stay in its folder.
 	file, err := filepath.EvalSymlinks(name)
 	if err != nil {
 		return err

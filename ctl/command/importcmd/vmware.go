@@ -126,7 +126,8 @@ func prepareUpload(d vmimport.Drive, t diskimage.Tree) (disk vmimport.Disk, err 
 	return vmimport.Disk{File: flat, Raw: !plain}, err
 }
 
-// importOne reads a VM anew, since earlier ones may have taken hours. taken has the names that those use.
+// importOne reads a VM's description again, because importing the earlier VMs
+// may have taken hours. taken has the names that the earlier VMs use.
 func (m *importer) importOne(s vmsource.Source, taken map[string]vmsource.Source) error {
 	defer s.CloseFiles()
 	vm, err := m.load(s)

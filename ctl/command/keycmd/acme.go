@@ -11,7 +11,7 @@ import (
 	"ringo/ctl/cli"
 )
 
-// NewACME returns ringoctl certificate acme.
+// NewACME returns ringoctl acme.
 func NewACME() *cobra.Command {
 	var challenge string
 	order := &cobra.Command{

@@ -123,7 +123,8 @@ func adoptMachine(cmd *cobra.Command, address, name string, code adopt.Code) (st
 	return name, contexts.Save(dir)
 }
 
-// knownNodes include those without a context, such as the members that were added on the page.
+// knownNodes returns all nodes of the installation. That includes nodes without
+// a context, such as members that were added on the page.
 func knownNodes(ctx context.Context, f *keys.Folder, c *workstation.Contexts) ([]rotation.Node, error) {
 	short, cancel := context.WithTimeout(ctx, 2*usercmd.ReachTime) // a node waits so long for a member that is down
 	defer cancel()

@@ -56,7 +56,8 @@ func New() *cobra.Command {
 		testReplicaCommand(), promoteReplicaCommand(), reverseReplicaCommand(), remove)
 }
 
-// replicaFlags adds the flags for a replica's settings. The result changes some settings by those that were given.
+// replicaFlags adds the flags for a replica's settings. The returned function
+// applies the flags that the user has given.
 func replicaFlags(c *cobra.Command) func(*v1.ReplicaSettings) error {
 	var s v1.ReplicaSettings
 	f := c.Flags()

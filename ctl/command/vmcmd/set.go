@@ -118,7 +118,8 @@ func (o *setOptions) patch(cmd *cobra.Command, args []string) (p v1.VMPatch, err
 	return p, nil
 }
 
-// removals has those by number first, from the last entry to the first.
+// removals returns the edits that remove values from a list. Removals by number
+// come first, from the last entry to the first, so that the numbers stay valid.
 func removals(list string, values []string) (edits []v1.Edit) {
 	var numbers []int
 	for _, value := range values {

@@ -25,8 +25,9 @@ type Disks struct {
 	Pool  string // holds a pool of volumes
 }
 
-// Make makes those disks that are not there yet. What is there is the user's, and stays.
-// The first one is unpacked from a template, if there is one, and else empty.
+// Make creates the disks that do not exist yet, and never touches an existing
+// one. The first disk is unpacked from template, or is empty without a
+// template.
 func (d *Disks) Make(template string) error {
 	return errors.Join(
 		d.forgetSeed(),

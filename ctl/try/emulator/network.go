@@ -18,8 +18,8 @@ var (
 )
 
 const (
-	// longest is the longest prefix of a network in which QEMU's own addresses and
-	// those that it gives have room.
+	// longest is the longest prefix of a network that has room for QEMU's own
+	// addresses and for the addresses that it hands out.
 	longest = 26
 	// lease and afterLease are the first address of a network that QEMU gives, and the
 	// first behind them, where it can begin too.
@@ -65,7 +65,8 @@ func NetworkFor(b *bundle.Bundle) (*Network, error) {
 	return n, nil
 }
 
-// plan gives the addresses in a network of the user's to those that he expects there.
+// plan assigns the addresses in a network that the user has defined, so that
+// they match the node's settings in o.
 func (n *Network) plan(o *bundle.Own) {
 	first := n.prefix.Addr()
 	inside := func(all []netip.Addr) netip.Addr {

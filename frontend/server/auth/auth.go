@@ -78,7 +78,7 @@ type Authenticator struct {
 
 	checking  sync.Mutex // one password at a time, since each takes a CPU; guards what follows
 	addresses throttle[netip.Addr]
-	accounts  throttle[string] // of those who know the password, or have a session
+	accounts  throttle[string] // throttles clients that know the password, or have a session
 	steps     map[string]int64 // the time step of each user's last one-time code
 
 	external throttle[netip.Addr] // logins at directories

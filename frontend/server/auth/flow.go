@@ -47,8 +47,9 @@ func (a *Authenticator) ResumeFlow(w http.ResponseWriter, r *http.Request, name 
 	return f, nil
 }
 
-// flow takes the redirect's host from the request, so each node has its own. The provider accepts only
-// those that are registered with it.
+// flow builds the OIDC flow. It takes the redirect's host from the request, so
+// each node has its own redirect URI. The provider accepts only the URIs that
+// are registered with it.
 func (a *Authenticator) flow(r *http.Request, name, seed string) login.Flow {
 	derive := func(purpose string) string {
 		h := hmac.New(sha256.New, []byte(a.flowKey))

@@ -111,7 +111,8 @@ func (g *Gate) laneOf(k laneKey) *lane {
 	return g.lanes[k]
 }
 
-// update changes a share under the lock, and admits those that have room then.
+// update changes a share under the lock, and then admits the waiting shares for
+// which there is room.
 func (s *Share) update(change func()) {
 	s.gate.mu.Lock()
 	change()
@@ -152,7 +153,8 @@ func (g *Gate) admit(l *lane) bool {
 	return true
 }
 
-// next returns the index of the oldest waiting share of those whose users hold least.
+// next returns the index of the waiting share whose user holds least. Among
+// equals it picks the oldest.
 func (l *lane) next() (best int) {
 	for i, s := range l.waiting {
 		if s.user != l.waiting[best].user && l.byUser[s.user] < l.byUser[l.waiting[best].user] {

@@ -16,7 +16,7 @@ import (
 type application struct {
 	port  string
 	start func() error
-	// client fails unless all transactions have succeeded.
+	// client runs a load, and fails unless all transactions have succeeded.
 	client func(l apps.Load, server string) error
 }
 
@@ -35,7 +35,8 @@ var applications = map[string]application{
 	}},
 }
 
-// nobody runs all programs, since PostgreSQL refuses root.
+// nobody is the user ID under which all programs run, because PostgreSQL
+// refuses to run as root.
 const nobody = 65534
 
 func command(format string, args ...any) *exec.Cmd {

@@ -76,7 +76,8 @@ func prepare(role string) (server string, err error) {
 	return addresses[apps.Server], linuxio.StartNIC("eth0", own, 1500)
 }
 
-// measure runs a load between two marks, after half of it has warmed the caches.
+// measure runs a load between two marks. It first runs half as many
+// transactions to warm the caches.
 func measure(l apps.Load, server string) error {
 	client, warm := applications[l.App].client, l
 	warm.Transactions /= 2
@@ -101,7 +102,7 @@ func listens(server, port string) error {
 }
 
 func mark() error {
-	defer time.Sleep(10 * time.Millisecond) // for the host to read its counters
+	defer time.Sleep(10 * time.Millisecond) // lets the host read its counters
 	if os.Getenv("bare") == "" {
 		fmt.Println(apps.Mark)
 		return nil
@@ -111,7 +112,8 @@ func mark() error {
 	return err
 }
 
-// retry waits for a server or a disk.
+// retry calls f until it succeeds, for up to 18 s. It is used to wait for a
+// server or a disk.
 func retry(f func() error) (err error) {
 	for range 60 {
 		if err = f(); err == nil {

@@ -1,5 +1,5 @@
-// VMs on their way to other nodes: those that were begun on this page, which it follows, and all
-// others that the cluster tells of.
+// Tracks the VMs that are migrating: the migrations that this page has started
+// and follows, and all others that the cluster reports.
 import {any, api, hasStatus, pause, type Schema, target} from "../api"
 import {state} from "../state"
 import {say} from "../ui/notes"

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// ProfileBlocks is ProfileQEMU for a Recording with Blocks. A translation block that a fault or an
-// access to a device cuts short counts whole.
+// ProfileBlocks builds a profile like ProfileQEMU, from the log of a Recording
+// with Blocks. A translation block counts in full even if a fault or a device
+// access cuts it short.
 func ProfileBlocks(log io.Reader, name func(pc uint64) string) (Profile, error) {
 	var c profiler
 	lengths := map[string]int{} // by the address of the translated code

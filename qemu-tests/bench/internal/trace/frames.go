@@ -82,7 +82,8 @@ func ReadSource(program string) (*Source, error) {
 	return s, nil
 }
 
-// add takes in an entry. Those of a function follow it.
+// add records a DWARF entry. The entries inside a function follow the
+// function's own entry.
 func (s *Source) add(d *dwarf.Data, e *dwarf.Entry, names map[dwarf.Offset]Frame) error {
 	number := func(a dwarf.Attr) int {
 		n, _ := e.Val(a).(int64)

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// Bounds of what is kept: different instructions, and those of one block.
+// maxKnown limits the distinct instructions that are kept, and maxBlock the
+// instructions of one block.
 const (
 	maxKnown = 1 << 20
 	maxBlock = 1 << 10

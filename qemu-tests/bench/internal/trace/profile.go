@@ -65,7 +65,8 @@ func (c *profiler) byFunction(name func(pc uint64) string) Profile {
 	return p
 }
 
-// Names reads the functions of a program, and gives what names that of an address.
+// Names reads a program's symbols, and returns a function that maps an address
+// to the name of the function that contains it.
 func Names(program string) (func(pc uint64) string, error) {
 	f, err := elf.Open(program)
 	if err != nil {
