@@ -49,7 +49,7 @@ async function start(): Promise<void> {
 		if (may("view")) {
 			const [tasks] = await Promise.all([api("GET /v1/tasks"), poll()])
 			if (number !== starts) return
-			state.tasks = new Map(tasks.map(t => [t.id, t])) // those that have ended are not reported again
+			state.tasks = new Map(tasks.map(t => [t.id, t])) // so that tasks which have already ended are not reported again
 			connect()
 		}
 		if (shown?.expired) changed("login")

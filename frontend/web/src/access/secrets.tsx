@@ -10,7 +10,9 @@ import {reportChange} from "./change"
 export const setSecret = (name: string, value: string): Promise<void> =>
 	api("PUT /v1/secrets/{name}", {name, body: {value}}).then(reportChange)
 
-// storeSecret stores a value under a free name that begins with base, so that a refused change leaves a working secret as it is.
+// storeSecret stores a value under an unused name that begins with base. It
+// never overwrites a secret, so a working secret survives if the change that
+// needs the new one is refused.
 export async function storeSecret(base: string, value: string): Promise<string> {
 	const taken = (await api("GET /v1/secrets")).map(s => s.name)
 	let name = base

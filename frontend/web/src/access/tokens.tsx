@@ -46,7 +46,8 @@ const revoke = ({id, name}: Schema["ListedToken"]) =>
 		api("DELETE /v1/tokens/{id}", {id}).then(reportChange),
 	)
 
-// Tokens lists those of a user, or all that the node shows. It asks again when changes is another value.
+// Tokens lists a user's tokens, or all tokens that the node returns. It reloads
+// them when changes gets a new value.
 export function Tokens({user, changes}: {user?: string; changes?: unknown}) {
 	const tokens = useLoad(() => api("GET /v1/tokens"), [changes])
 	return (

@@ -37,7 +37,8 @@ const rightsOf = ({role = "view", tags, quota}: Partial<User>): Rights => ({
 	networks: quota?.networks ?? [],
 })
 
-// What is not set is left out, since an older node of the cluster refuses the fields that it does not know.
+// Unset fields are left out, because an older node of the cluster refuses
+// fields that it does not know.
 const quotaOf = (v: Rights): User["quota"] =>
 	v.role === "own" && v.creates ? {vcpus: +v.vcpus, memory: v.memory, space: v.space, networks: v.networks} : undefined
 

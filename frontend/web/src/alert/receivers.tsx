@@ -49,7 +49,9 @@ const definition = (v: Values): Schema["Receiver"] =>
 
 const urlHelp = "{{secret}} stands for the secret, which may be the whole URL."
 
-// store makes a secret of a typed password. The node refuses to delete one that something else uses.
+// store saves a receiver, and stores a newly typed password as a secret.
+// Deleting a leftover secret is safe: the node refuses if anything still uses
+// it.
 async function store(v: Values, old: string): Promise<void> {
 	const base = `alert-${v.name.slice(0, 48)}`,
 		made = v.password && (await storeSecret(base, v.password))

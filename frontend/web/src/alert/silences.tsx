@@ -19,7 +19,7 @@ const lengths = (
 	] as const
 ).map(([hours, label]) => [String(hours * hour), label] as const)
 
-// An older node names only the kinds that it has raised.
+// An older node sends no list of kinds, so offer the kinds that it has raised.
 export const silence = async (like?: Schema["Alert"]) => {
 	const {kinds, open, history} = await api("GET /v1/alerts")
 	return ask([...new Set(kinds ?? [...open, ...history].map(a => a.kind))].sort(), like)

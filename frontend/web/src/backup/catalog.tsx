@@ -205,7 +205,8 @@ const remove = (target: string, b: Backup) =>
 		await finished(task.id)
 	})
 
-// Backups lists those of a VM on a target, the newest first. It asks again when newest changes.
+// Backups lists a VM's backups on a target, the newest first. It reloads them
+// when newest changes.
 export function Backups({target, vm, newest}: {target: string; vm: string; newest?: string}) {
 	const backups = useLoad(() => api("GET /v1/backup-targets/{name}/backups/{vm}", {name: target, vm}), [newest])
 	return (
@@ -267,7 +268,8 @@ export function Backups({target, vm, newest}: {target: string; vm: string; newes
 	)
 }
 
-// Catalog lists the VMs of which a target has backups, also those that no longer exist.
+// Catalog lists the VMs that have backups on a target, including VMs that no
+// longer exist.
 export function Catalog({target}: {target: string}) {
 	const [wanted, setWanted] = useState("")
 	const names = useLoad(() => api("GET /v1/backup-targets/{name}/backups", {name: target}))

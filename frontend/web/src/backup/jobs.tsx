@@ -203,7 +203,8 @@ const share = (percent = 0): string => `${percent} % of the data read back`
 
 export const age = (time: string): string => `${moment(time)}, ${ago(time)}`
 
-// verified says when data was last read back, and how far that pass is.
+// verified says when the backups were last read back, and how far the
+// verification has come.
 export const verified = (time?: string, percent?: number): string =>
 	time ? `${moment(time)}, ${share(percent)}` : "never"
 

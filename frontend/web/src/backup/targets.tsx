@@ -16,7 +16,9 @@ export type Target = Schema["BackupTarget"]
 // secretPrefix begins the names of the secrets that the page and ringoctl make for a target.
 const secretPrefix = (target = "") => `backup-${target.slice(0, 36)}-`
 
-// deleteSecrets deletes those that were made for some definitions, unless a target uses them. One that stays does no harm.
+// deleteSecrets deletes the secrets that the page has created for these
+// definitions, unless a target still uses them. It ignores failures, because a
+// leftover secret does no harm.
 async function deleteSecrets(...definitions: (Target | undefined)[]): Promise<void> {
 	const used = await api("GET /v1/backup-targets").then(
 		all => all.flatMap(t => [t.secret, t.key]),
@@ -35,7 +37,8 @@ function download(name: string, text: string): void {
 	setTimeout(() => URL.revokeObjectURL(href), 60_000)
 }
 
-// put asks whether to trust an SFTP server for which no host key is given.
+// put saves a target. For an SFTP server without a host key, it asks whether to
+// trust the server's key.
 async function put(t: Target): Promise<void> {
 	try {
 		reportChange(await api("PUT /v1/backup-targets/{name}", {name: t.name!, body: t}))

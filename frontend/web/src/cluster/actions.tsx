@@ -162,7 +162,8 @@ export async function balance(): Promise<void> {
 	if (task) await finished(task).then(() => say("The cluster is balanced."))
 }
 
-// drain migrates a node's VMs away, after the precheck of all of them.
+// drain migrates a node's VMs away, after all of them have been through the
+// precheck.
 export async function drain({name: node}: Member): Promise<void> {
 	let options: Schema["Drain"] = {}
 	const send = async (check: boolean, force?: boolean) =>

@@ -12,11 +12,12 @@ export type Rule = Schema["FirewallRule"]
 export type Direction = "in" | "out"
 
 function stored({warnings}: Schema["Applied"]): void {
-	reportChange({warnings: warnings?.filter(w => !w.startsWith("tag:"))}) // the view shows those
+	reportChange({warnings: warnings?.filter(w => !w.startsWith("tag:"))}) // the view shows the warnings about tags
 	changed("settings")
 }
 
-// save fails if somebody else has changed the group since it was shown.
+// save stores a change of a group. It fails if somebody else has changed the
+// group since the page loaded it.
 const save = ({name, version, tags, log, in: inbound, out}: Group, change: Partial<Group>) =>
 	api("PUT /v1/firewall/groups/{name}", {name, version, body: {name, tags, log, in: inbound, out, ...change}}).then(
 		stored,

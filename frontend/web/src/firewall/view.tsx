@@ -21,7 +21,8 @@ const rules = (list: unknown[] = []): string =>
 	list.length ? `${count(list.length)} ${list.length === 1 ? "rule" : "rules"}` : "no rules"
 const Warnings = ({of: g}: {of: Group}) => <Wrong>{g.warnings?.map(w => `${sentence(w)}.`).join("\n")}</Wrong>
 
-// test offers some VMs first, and then all others.
+// test opens the dialog that tests a connection. It lists the VMs in first
+// before all others.
 const test = (first: string[]) =>
 	testPacket([
 		...new Set([...first, ...[...state.vms.keys(), ...(state.cluster?.vms.map(vm => vm.name) ?? [])].sort()]),

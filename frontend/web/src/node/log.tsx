@@ -1,4 +1,4 @@
-// The node's log, as it grows, and as it is stored.
+// The node's log: live entries, and the stored history.
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import {api, type Schema} from "../api"
 import {byTime, moment} from "../format"
@@ -11,7 +11,8 @@ type Entry = Schema["LogEntry"]
 const levels = ["debug", "info", "warn", "error"]
 const keyOf = (e: Entry): string => `${e.seq} ${e.time}`
 
-// useLog returns the entries that the node keeps, and those that the page has seen.
+// useLog merges the entries that the node keeps with the entries that the page
+// has received as events.
 function useLog(): Entry[] {
 	useEvents("log")
 	const kept = useLoad(() => api("GET /v1/log")).data ?? [],
@@ -43,7 +44,8 @@ function Lines({entries}: {entries: Entry[]}) {
 	)
 }
 
-// Stored shows the stored log of a boot, or of all, from its end. Other props need another key.
+// Stored shows the stored log of one boot or of all boots, starting at its end.
+// Give it a new key when its props change.
 function Stored({boot, since, shows}: {boot: string; since: string; shows(e: Entry): boolean}) {
 	const read = (before?: string) =>
 		api("GET /v1/log/history", {

@@ -6,11 +6,13 @@ import {Facts, Table, Wrong} from "../ui/parts"
 
 export const noNAT = {nat: "", "nat-via": "", forwards: ""}
 
-// mayBeWayOut is false for a network that has no address of the node, or is only for its storage, migration or heartbeats.
+// mayBeWayOut tells whether a network can be the egress of a NAT. It needs an
+// address of the node, and the role management or guests.
 const mayBeWayOut = (n: Schema["Network"]): boolean =>
 	!!n.addresses && !!n.roles?.some(role => role === "management" || role === "guests")
 
-// natFields are for a network without uplinks and addresses.
+// natFields returns the NAT fields of the form, for a network without uplinks
+// and addresses.
 export function natFields(f: Form<typeof noNAT>, networks: Schema["Network"][]) {
 	return (
 		<>

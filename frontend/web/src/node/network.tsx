@@ -52,7 +52,7 @@ function uplinkFields(f: Form<typeof blank>, nics: Schema["NIC"][]) {
 	)
 }
 
-// notWithNAT are the keys that a network with NAT has no use for.
+// notWithNAT lists the keys that do not apply to a network with NAT.
 const notWithNAT = [
 	"on",
 	"uplinks",

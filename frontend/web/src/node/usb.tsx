@@ -4,7 +4,7 @@ import {join} from "../format"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Await, Section, Table} from "../ui/parts"
 
-// usbDevices is empty on an older node.
+// usbDevices returns the node's USB devices, or an empty list on an older node.
 export const usbDevices = (): Promise<Schema["USBDevice"][]> =>
 	api("GET /v1/node/usb").catch(e => (hasStatus(e, 404) ? [] : Promise.reject(e)))
 

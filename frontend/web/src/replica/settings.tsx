@@ -37,8 +37,9 @@ type Values = ReturnType<typeof valuesOf>
 
 const seconds = (minutes: string): number | undefined => Math.round(60 * +minutes) || undefined
 
-// settingsOf also stores a token that was entered. It leaves out a retention that is unchanged, which a cluster with
-// members of an earlier version would refuse.
+// settingsOf converts the form's values to settings, and stores a token that
+// was entered. It leaves out unchanged retention values, because a cluster with
+// members of an earlier version would refuse them.
 async function settingsOf(v: Values, before = valuesOf()): Promise<Settings> {
 	const changed = (key: "last" | "hourly" | "daily" | "holdAbove") => (v[key] === before[key] ? undefined : +v[key])
 	if (v.ca.includes("PRIVATE KEY")) throw new Error("The text of the CA has a private key. Give the certificate alone.")

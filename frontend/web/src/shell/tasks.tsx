@@ -50,7 +50,8 @@ function inTray(t: Task & {endSeen?: number}): boolean {
 	)
 }
 
-// A retry fails for the same cause, whatever its count of failed backups.
+// causeOf drops the counts of failed backups from a failure, so that the
+// retries of a task have the same cause.
 const causeOf = (t: Task): string => failureOf(t).replace(/\d+ of \d+/g, "")
 
 export function Tray() {
@@ -150,7 +151,8 @@ async function past(node?: string, vm?: string): Promise<Placed[]> {
 	return all.map(t => ({...t, node}))
 }
 
-// everywhere is past for all nodes. It names those that do not answer.
+// everywhere returns the past tasks of the shown node and, with others, of all
+// members. missing names the members that did not answer.
 async function everywhere(vm: string | undefined, others: boolean): Promise<{tasks: Placed[]; missing: string[]}> {
 	const members = (others && state.cluster?.members.filter(m => !m.witness && m.name !== state.node?.name)) || []
 	const missing = members.filter(m => m.problem).map(m => m.name)
@@ -163,7 +165,8 @@ async function everywhere(vm: string | undefined, others: boolean): Promise<{tas
 
 const maxRows = 200
 
-// History shows the tasks of the shown node, and with others those of the whole cluster.
+// History shows the tasks of the shown node or, if others is set, of the whole
+// cluster.
 function History({vm, others, wanted = ""}: {vm?: string; others: boolean; wanted?: string}) {
 	useEvents("task")
 	const history = useLoad(

@@ -10,7 +10,8 @@ interface Found {
 	partial?: boolean
 }
 
-// Finder forgets its answer when its key changes.
+// Finder has a button that runs find, and shows the result. A new key clears
+// the result.
 function Finder({label, head, find}: {label: string; head: string[]; find(): Promise<Found>}) {
 	const [state, setState] = useState<{busy?: boolean; found?: Found; error?: string}>({})
 	const run = () => {
@@ -53,7 +54,8 @@ function Finder({label, head, find}: {label: string; head: string[]; find(): Pro
 	)
 }
 
-// serverOf is the part of a share's URL before its path, or nothing for another URL.
+// serverOf returns the part of a share's URL before its path, or undefined for
+// any other URL.
 const serverOf = (url: string) => /^\s*((?:nfs|smb):\/\/[^/\s]+)/i.exec(url)?.[1]
 
 export const hasSMBUser = (url: string): boolean => /^\s*smb:\/\/[^/]+@/i.test(url)
@@ -83,7 +85,8 @@ const describe = (t: Schema["FoundTarget"]): string =>
 	t.problem ??
 	`${t.luns.map(u => `${u.number}: ${size(u.size)}`).join(", ") || "None"}${t["no-digests"] ? "; it needs digests off" : ""}`
 
-// FindTargets has fields of its own for a portal whose discovery needs other credentials than its targets.
+// FindTargets lists a portal's targets. It has its own CHAP fields, because
+// discovery may need other credentials than the targets.
 export function FindTargets({query, pick}: {query: Schema["SANQuery"]; pick(t: Schema["FoundTarget"]): void}) {
 	const [chap, setChap] = useState<{user: string; secret: string}>()
 	const field = (key: "user" | "secret", label: string, type: string) =>

@@ -1,4 +1,4 @@
-// The health of disks, and what can be done with those of a pool.
+// The health of disks, and the actions on a pool's disks.
 import {api, type Schema} from "../api"
 import {count, join, moment, percent, size} from "../format"
 import {ask, dialog, inform, warn} from "../ui/dialog"
@@ -152,7 +152,7 @@ function State({lun: l}: {lun: LUN}) {
 	)
 }
 
-// domain is the SAN or node of a LUN, if the pool has more of that.
+// domain returns the SAN or node of a LUN, if the pool has other LUNs there.
 function domain(p: Pool, l: LUN): string | undefined {
 	const of = (x: LUN) => /^([^:/]+)[:/]/.exec(x.name)?.[1]
 	return p.luns.some(o => o !== l && of(o) === of(l)) ? of(l) : undefined

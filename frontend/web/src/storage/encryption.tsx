@@ -68,7 +68,8 @@ export function encryptionFields<V extends EncryptionValues>(form: Form<V>, clus
 
 const plain = (key: string): string => key.toUpperCase().replace(/[-\s]/g, "").replace(/O/g, "0").replace(/[IL]/g, "1")
 
-// confirmed has the recovery keys that the user has kept, by the pool's name, until that pool exists.
+// confirmed maps a pool's name to the recovery key that the user has confirmed,
+// until the pool exists.
 const confirmed = new Map<string, string>()
 
 async function newRecoveryKey(): Promise<string> {
@@ -98,7 +99,8 @@ async function newRecoveryKey(): Promise<string> {
 	return key
 }
 
-// createPool makes a pool. For an encrypted one it first shows the recovery key, and asks for it back.
+// createPool creates a pool. For an encrypted pool it first shows the recovery
+// key, and has the user enter it again.
 export async function createPool(body: Schema["NewClusterPool"], v: EncryptionValues): Promise<void> {
 	if (v.encrypt) {
 		const unlock = [methodOf(v)],
@@ -157,7 +159,9 @@ export const UnlockMethods = ({pool}: {pool: Schema["PoolDetails"]}) => (
 	/>
 )
 
-// decrypting sends a request that copies volumes. If they would leave their encryption, it asks, and sends it again.
+// decrypting sends a request that copies volumes. If the node refuses because
+// the copies would be unencrypted, it asks the user, and sends the request
+// again with decrypt.
 export async function decrypting(send: (decrypt?: true) => Promise<unknown>): Promise<void> {
 	try {
 		await send()

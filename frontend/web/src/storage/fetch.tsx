@@ -29,7 +29,8 @@ function Progress({id}: {id: string}) {
 	) : null
 }
 
-// fetchImage stays open after a failure, so that the same request can continue. file is one of a share.
+// fetchImage opens the download dialog. The dialog stays open after a failure,
+// so that the same request can resume. file names a file on a share.
 export const fetchImage = (pools: string[], file?: string) =>
 	dialog({
 		title: file ? `Copy ${file} to a volume` : `Download into pool ${pools[0]}`,

@@ -18,7 +18,9 @@ interface Row {
 	snapshots: number
 }
 
-// rowsOf leaves out the snapshots that a VM's view manages: those of its disks, and its checkpoints, VM@SNAPSHOT+vm.
+// rowsOf builds the rows of a pool's volumes. It leaves out the snapshots that
+// a VM's view manages: the snapshots of its disks, and its checkpoints,
+// VM@SNAPSHOT+vm.
 function rowsOf(volumes: Volume[], isos: Set<string>, vms: Map<string, Listed>): Row[] {
 	const rows = new Map<string, Row>()
 	for (const volume of volumes.filter(v => !v.snapshot)) {
@@ -103,7 +105,8 @@ function Kind({title, rows, pool, pools, vms}: Props & {title: string; rows: Row
 	)
 }
 
-// Volumes lists those of a pool that have each word of a search in their name or in that of a VM.
+// Volumes lists a pool's volumes that match a search. Each word must appear in
+// the volume's name, its kind, or the name of one of its VMs.
 export function Volumes({volumes, isos, wanted, ...p}: Props & {volumes: Volume[]; isos: Set<string>; wanted: string}) {
 	const vms = new Map(allVMs().map(vm => [vm.name, vm])),
 		words = wanted.toLowerCase().split(/\s+/)

@@ -5,10 +5,12 @@ import type {Choice} from "../ui/form"
 
 export type Library = Schema["Library"]
 
-// sharePrefix marks SHARE/PATH where a text may also name a volume or a URL.
+// sharePrefix precedes SHARE/PATH wherever the text could also be a volume or a
+// URL.
 export const sharePrefix = "share:"
 
-// library is empty on an older node of the cluster.
+// library returns a node's library, which is empty on an older node of the
+// cluster.
 export const library = (node?: string): Promise<Library> =>
 	api("GET /v1/library", {node}).catch(e => (hasStatus(e, 404) ? {entries: []} : Promise.reject(e)))
 
@@ -19,5 +21,5 @@ export const offers = (l: Library, kind: "iso" | "image"): boolean =>
 export const choicesOf = (l: Library, kind: "iso" | "image"): Choice[] =>
 	l.entries.filter(e => e.kind === kind).map(e => [e.name, `${e.name}, ${size(e.size)}`] as const)
 
-// gapsOf says why the choices are not all.
+// gapsOf explains why the library is incomplete, if it is.
 export const gapsOf = (l: Library): string | undefined => l.partial?.map(text => `${sentence(text)}.`).join(" ")

@@ -15,7 +15,8 @@ type Pool = Schema["Pool"]
 const lunHelp = "SAN/NUMBER, the name of an NFS share, or NODE:DISK for a node's own disk or partition."
 export const eraseLabel = "Also if there is data on it, which is lost"
 
-// addPlainPool defines a pool, and then offers to format its disk unless that holds one.
+// addPlainPool defines a pool, and then offers to format its disk, unless the
+// disk already holds a pool.
 export async function addPlainPool(): Promise<void> {
 	const {disks} = await resources()
 	const added = await editEntry("pools", "plain pool", undefined, {name: "", device: "", sector: "disk"}, f => (

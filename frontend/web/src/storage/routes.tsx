@@ -6,7 +6,7 @@ import {Hint, Table} from "../ui/parts"
 
 type LUN = Schema["PoolLUN"]
 
-// unreachable tells whether no node that answers reaches a LUN.
+// unreachable tells whether a LUN is out of reach of all nodes that answer.
 export const unreachable = (l: LUN): boolean => l.routes.every(r => r.outdated || r.state === "none")
 
 const isDisk = (l: LUN): boolean => !l.name.includes("/")

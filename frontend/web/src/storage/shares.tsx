@@ -65,7 +65,8 @@ async function copy(file: string): Promise<boolean> {
 
 const kinds = {folder: "Folder", file: "File", iso: "ISO", image: "Disk image", other: "Link or device"}
 
-// Files has a row for each entry. folder is where they are, as the share's name and a path; none for full names.
+// Files has a row for each entry. folder is the share's name followed by the
+// path. It is empty if the entries have full names.
 const Files = ({entries, folder, none}: {entries: Schema["ShareEntry"][]; folder: string[]; none: string}) => (
 	<Table
 		head={["Name", "Kind", "Size", "Modified", ""]}
@@ -177,6 +178,6 @@ function List() {
 	)
 }
 
-// Shares shows all of them, or with a path a folder of one.
+// Shares lists all shares or, if path is not empty, a folder of one share.
 export const Shares = ({path}: {path: string[]}) =>
 	path.length ? <Folder key={path.join("/")} path={path} /> : <List />

@@ -134,7 +134,8 @@ const tabs = {"": "Pools", sans: "SANs", shares: "Shares", disks: "Disks of the 
 function Pools({wanted}: {wanted: string}) {
 	useEvents("vm", "gone", "polled")
 	const changes = useEvents("changed", "settings")
-	// No event tells that another node has lost a path, or that a latency has changed.
+	// Poll, because no event reports that another node has lost a path, or that
+	// a latency has changed.
 	const pools = useLoad(loadPools, [changes], 5000)
 	const volumes = useLoad(() => api("GET /v1/volumes"), [changes])
 	const media = useLoad(() => api("GET /v1/volumes", {query: {content: "iso"}}), [changes]) // an older node of the cluster refuses it

@@ -11,7 +11,7 @@ interface Dialog<V> {
 	yes: string
 	danger?: boolean
 	wide?: boolean
-	stays?: boolean // open after submit
+	stays?: boolean // the dialog stays open after submit
 	values: V
 	signal?: AbortSignal // closes it
 	body(form: Form<V>): Content

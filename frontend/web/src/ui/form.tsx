@@ -136,7 +136,9 @@ export class Form<V> {
 		)
 	}
 
-	// several has a box for each choice, and for what else the value has. That is a list with commas, in the order of ticking.
+	// several shows a checkbox for each choice, and for any other item in the
+	// value. The value is a comma-separated list, in the order in which the
+	// boxes were ticked.
 	several(key: KeyOf<V, string>, label: string, choices: readonly Choice[], {help}: Extras = {}) {
 		const chosen = words(this.values[key] as string),
 			all = new Map(choices.map(c => (typeof c === "string" ? ([c, c] as const) : c)))

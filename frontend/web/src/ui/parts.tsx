@@ -107,7 +107,7 @@ export function Table(p: {head: string[]; rows: Content[][]; none?: string}) {
 
 export type Fact = [name: string, value: Content]
 
-// Facts lists names and values; those without a value are left out.
+// Facts lists names and values. It leaves out the entries without a value.
 export const Facts = (p: {list: Fact[]}) => (
 	<dl class="facts">
 		{p.list

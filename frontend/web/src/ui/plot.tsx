@@ -30,7 +30,8 @@ function tick(seconds: number): string {
 	return text.endsWith(" 00:00:00") ? text.slice(5, 10) : text.slice(-8, seconds % 60 ? undefined : -3)
 }
 
-// painted orders series from back to front: a stacked one is the sum of those up to it, and lies behind them.
+// painted orders series from back to front. A stacked series is drawn as the
+// sum of itself and the series before it, and lies behind them.
 function painted(all: Series[]): Series[] {
 	let sum: number[] = []
 	const stack = all

@@ -7,7 +7,8 @@ import {Admin, Await, Head, Table, Wrong} from "../ui/parts"
 import {byName, VMLink} from "./inventory"
 import {removeSnapshot} from "./snapshots"
 
-// everywhere asks each member itself, so that it knows which ones the list lacks.
+// everywhere asks each member directly, so that it knows which members did not
+// answer.
 async function everywhere() {
 	const others = state.cluster?.members.filter(m => !m.witness && m.name !== state.node?.name) ?? []
 	const missing = others.filter(m => m.problem).map(m => m.name)
@@ -17,7 +18,8 @@ async function everywhere() {
 			.filter(m => !m.problem)
 			.map(m => api("GET /v1/snapshots", {node: m.name}).catch(() => void missing.push(m.name))),
 	])
-	// Each member lists those of an HA VM that is off.
+	// Remove duplicates: every member lists the snapshots of an HA VM that is
+	// off.
 	const unique = new Map(lists.flatMap(list => list ?? []).map(s => [`${s.vm}@${s.name} ${s.made}`, s]))
 	return {snapshots: [...unique.values()].sort((a, b) => Date.parse(a.made) - Date.parse(b.made)), missing}
 }

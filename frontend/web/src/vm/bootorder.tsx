@@ -15,7 +15,8 @@ const devicesOf = (d: Schema["Definition"]) =>
 		...(d.nics ?? []).map((nic, i) => [`nic${i}`, `NIC ${i}: ${nicPort(nic)}`] as const),
 	])
 
-// BootOrder edits the value of boot-order. Those that are ticked come first, and are moved by dragging or by buttons.
+// BootOrder edits the value of boot-order. The ticked devices come first, and
+// can be reordered by dragging or with buttons.
 export function BootOrder({of, value, set}: {of: Schema["Definition"]; value: string; set(order: string): void}) {
 	const devices = devicesOf(of),
 		names = [...devices.keys()],

@@ -116,7 +116,8 @@ const remove = (vms: Listed[]) =>
 		submit: ({disks}) => void forEach(vms, "Delete", vm => deleteVM(vm, disks, false)),
 	})
 
-// Bulk has the buttons. Each applies to those of the VMs whose state allows it.
+// Bulk shows the buttons for the selected VMs. Each button acts only on the VMs
+// whose state allows it.
 export function Bulk({vms}: {vms: Listed[]}) {
 	const nodes = state.cluster?.members.filter(m => !m.witness && !m.problem && !m.away).map(m => m.name) ?? []
 	const movable = vms.filter(canMigrate),

@@ -48,7 +48,7 @@ function fittingMemory(): number {
 const fittingDisk = (r: Resources, pool: string): number =>
 	Math.max(1, Math.min(32, Math.floor((r.free[pool] ?? Infinity) / GiB))) * GiB
 
-// Place is what a node offers.
+// Place holds the resources and media that a node offers for a new VM.
 interface Place {
 	r: Resources
 	media: Schema["Volume"][]
@@ -115,7 +115,8 @@ const mayUnattend = (v: Values): boolean =>
 // originals are the templates, or the VMs, of the whole cluster.
 const originals = (templates: boolean) => allVMs().filter(vm => vm.state !== "unknown" && isTemplate(vm) === templates)
 
-// nodeOfOriginal is the node that has the VM to clone, and gets the new one.
+// nodeOfOriginal returns the node that has the VM to clone. The new VM is
+// created there.
 const nodeOfOriginal = (v: Values): string | undefined =>
 	state.vms.has(v.from) ? undefined : allVMs().find(vm => vm.name === v.from)?.node || undefined
 
@@ -146,8 +147,9 @@ const guestOf = (v: Values) => ({
 	...(v.address && {address: words(v.address), gateway: words(v.gateway), dns: words(v.dns)}),
 })
 
-// lookAtTemplate offers cloud-init if the template has it.
-async function lookAtTemplate(v: Values): Promise<Partial<Values>> {
+// valuesFromTemplate returns the form's values that depend on the template,
+// such as whether it uses cloud-init.
+async function valuesFromTemplate(v: Values): Promise<Partial<Values>> {
 	const {definition} = await api("GET /v1/vms/{name}", {name: v.from, node: nodeOfOriginal(v)})
 	const init = definition["cloud-init"]
 	return {
@@ -214,7 +216,8 @@ const choices = (f: Form<Values>) => (
 	</>
 )
 
-// nodeField loads the pools and networks of the chosen node.
+// nodeField is the field for the new VM's node. A change loads that node's
+// pools and networks.
 function nodeField(f: Form<Values>) {
 	const {pool, network} = f.values
 	const nodes =
@@ -304,7 +307,7 @@ function fields(f: Form<Values>) {
 						originals(true).map(vm => vm.name),
 						{
 							required: true,
-							onChange: from => void lookAtTemplate({...v, from}).then(f.set, say),
+							onChange: from => void valuesFromTemplate({...v, from}).then(f.set, say),
 							help: originals(true).length
 								? nodeOfOriginal(v) && `The VM is made on the template's node, ${nodeOfOriginal(v)}.`
 								: "There is none yet. Convert a stopped VM under More.",
@@ -434,7 +437,8 @@ const exists = (name: string, node?: string): Promise<boolean> =>
 		() => false,
 	)
 
-// check also puts the name of an ISO's volume into the request. An older node of the cluster names it after the VM.
+// check has the node check the request, and puts the name of an uploaded ISO's
+// volume into it. An older node of the cluster names that volume after the VM.
 async function check(v: Values, body: Schema["Provision"], node?: string): Promise<Schema["ProvisionPlan"]> {
 	const file = v.source === "upload-iso" && v.files[0]?.name,
 		template = v.source === "from-template"
@@ -478,11 +482,11 @@ async function define(v: Values): Promise<string> {
 	return name
 }
 
-// createVM begins with a template, if one is given.
+// createVM opens the dialog for a new VM. from preselects a template.
 export async function createVM(from?: string): Promise<void> {
 	const [place] = await Promise.all([placeOf(), poll()])
 	const values = {...initial(place), place}
-	if (from) Object.assign(values, {source: "from-template", from}, await lookAtTemplate({...values, from}))
+	if (from) Object.assign(values, {source: "from-template", from}, await valuesFromTemplate({...values, from}))
 	let address = "",
 		node: string | undefined
 	const done = await dialog({

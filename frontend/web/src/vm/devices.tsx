@@ -315,7 +315,8 @@ const nicKeys = ({connected, ...keys}: ReturnType<typeof nicValues>) => ({...key
 export const nicModels: Record<string, string> = {virtio: "VirtIO", e1000e: "Intel e1000e"}
 export const defaultModel = (d: Schema["Definition"]): string => (d.os === "windows" ? "e1000e" : "virtio")
 
-// nicChoices are the networks for guests, and the firewall groups, of which an older node has none.
+// nicChoices returns the networks for guests, and the firewall groups. An older
+// node has no groups.
 async function nicChoices() {
 	const [networks, firewall] = await Promise.all([
 		api("GET /v1/networks"),

@@ -29,7 +29,8 @@ function edit(vm: Schema["VM"]) {
 	})
 }
 
-// FaultTolerance takes the details, since the figures change without an event.
+// FaultTolerance takes its figures from details, because they change without an
+// event.
 export function FaultTolerance({vm, details}: {vm: Schema["VM"]; details?: Schema["VMDetails"]}) {
 	const on = latest(vm)["fault-tolerant"],
 		f = on ? (details ?? vm)["fault-tolerance"] : undefined,

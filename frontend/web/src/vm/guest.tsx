@@ -74,7 +74,8 @@ const encode = (text: string): string =>
 	btoa(Array.from(new TextEncoder().encode(text), b => String.fromCharCode(b)).join(""))
 const decode = (base64 = ""): string => new TextDecoder().decode(Uint8Array.from(atob(base64), c => c.charCodeAt(0)))
 
-// exitOf polls a process. It outlasts an agent that is busy, as it is during a snapshot.
+// exitOf polls a process until it exits. It keeps polling while the agent is
+// busy, as it is during a snapshot.
 async function exitOf(name: string, pid: number, seconds: number): Promise<Schema["GuestProcess"]> {
 	for (let end = Date.now() + 1000 * seconds, wait = 50; Date.now() < end; wait = Math.min(2 * wait, 1000)) {
 		await pause(wait)

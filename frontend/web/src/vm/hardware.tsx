@@ -103,7 +103,7 @@ export function Hardware({vm}: Props) {
 	const sizeOf = (name?: string) => volumes?.filter(v => v.name === name).map(v => size(v.size))[0]
 	const nics = useLoad(async () => d.nics && (await api("GET /v1/vms/{name}", {name: vm.name})).nics, [vm.version]).data
 	const firewallOf = (nic: Schema["DefinedNIC"], i: number) => {
-		const groups = (!vm.next && nics?.[i]?.firewall?.groups) || nic.firewall // the former has those by tags too
+		const groups = (!vm.next && nics?.[i]?.firewall?.groups) || nic.firewall // the NIC's status includes the groups that apply by tag
 		return groups && `firewall ${groups.join(" ")}`
 	}
 	const rows: Content[][] = [

@@ -15,7 +15,7 @@ import {allVMs} from "./inventory"
 type Plan = Schema["AppliancePlan"]
 type Texts = Record<string, string>
 
-// Placement is what the user decides of any import.
+// Placement holds the choices that the user makes for any kind of import.
 export interface Placement {
 	name: string
 	pool: string
@@ -156,7 +156,8 @@ const fields = (f: Form<Values>, about: Plan, r: Resources) => (
 	</div>
 )
 
-// chosenTables are the networks, and the properties that the user has changed.
+// chosenTables returns the mapping of the networks, and the properties that the
+// user has changed.
 export const chosenTables = (v: Placement, about: Plan) => ({
 	networks: Object.fromEntries(
 		Object.entries(v.networks).map(([from, network]) => [
@@ -171,7 +172,8 @@ export const chosenTables = (v: Placement, about: Plan) => ({
 	),
 })
 
-// newVMFields has those of a Placement. With more fields the source is a VM, whose NICs keep their VLANs.
+// newVMFields returns the form's fields for a Placement. If more is given, the
+// source is a VM, whose NICs keep their VLANs.
 export function newVMFields<V extends Placement>(form: Form<V>, about: Plan, r: Resources, more?: Content) {
 	const f = form as unknown as Form<Placement>,
 		networks = part(f, "networks"),

@@ -1,4 +1,5 @@
-// The VMs of the whole cluster: those of the shown node as its events tell, the others as last polled.
+// The VMs of the whole cluster. Events keep the shown node's VMs current; the
+// other VMs are as last polled.
 import type {Schema} from "../api"
 import {stateName, stateOf, to} from "../format"
 import {latest, state, visit} from "../state"
@@ -48,7 +49,8 @@ export function matches(search: string): (vm: Listed) => boolean {
 		)
 }
 
-// show goes to a VM, on its node unless that is lost.
+// show navigates to a VM on its node. If that node is lost, it stays on the
+// current node.
 export const show = (vm: {name: string; node?: string; state?: string}, ...tab: string[]): void =>
 	visit((vm.state !== "unknown" && vm.node) || (state.node?.name ?? ""), to("vms", vm.name, ...tab))
 
@@ -62,7 +64,7 @@ export function VMLink({
 	label?: string
 }) {
 	const path = tab ? [tab] : []
-	if (vm.state === "unknown" && state.vms.has(vm.name)) return <span>{label ?? vm.name}</span> // the address is that of its namesake
+	if (vm.state === "unknown" && state.vms.has(vm.name)) return <span>{label ?? vm.name}</span> // a link would lead to this node's VM of the same name
 	return (
 		<a
 			href={to("vms", vm.name, ...path)}

@@ -15,7 +15,7 @@ interface Placed {
 	node?: string
 }
 
-// Values has, for each pool and network of the VM, its name on the target node.
+// Values maps each pool and network of the VM to its name on the target node.
 interface Values {
 	to: string
 	postCopy: boolean
@@ -39,7 +39,7 @@ const poolsOf = (...all: Schema["Definition"][]): string[] =>
 
 const withSpace = (p: Schema["Pool"]) => [p.name, `${p.name}, ${size(p.free)} free`] as const
 
-// otherNodes are the members to which a VM can go.
+// otherNodes returns the members to which a VM can migrate.
 export const otherNodes = (from = state.node?.name) =>
 	(state.cluster?.members.filter(m => m.name !== from && !m.witness && !m.problem) ?? []).map(
 		m => [m.name, `${m.name}, ${size(m.memory.free)} free`] as const,
@@ -102,7 +102,7 @@ function Precheck({
 	)
 }
 
-// migrate sends a VM to another node, after that has said that nothing is in the way.
+// migrate migrates a VM to another node, once that node's precheck has passed.
 export async function migrate({name, node}: Placed) {
 	const placed = {name, node},
 		others = otherNodes(node)
@@ -171,7 +171,7 @@ export async function migrate({name, node}: Placed) {
 	})
 }
 
-// moveStorage takes all volumes of a VM to one pool.
+// moveStorage moves all volumes of a VM to one pool.
 export async function moveStorage(vm: Schema["VM"]) {
 	const own = poolsOf(latest(vm))
 	const pools = (await api("GET /v1/pools")).filter(

@@ -87,7 +87,8 @@ async function chooseSource(node: string): Promise<{source: Source; vms?: Schema
 
 const isVM = (name: string): boolean => /\.(vmx|vmtx|conf|a?vhdx?)$/i.test(name)
 
-// Browser shows a folder of a share. The user takes a VM's file, or the folder.
+// Browser shows a folder of a share. The user picks a VM's file, or the whole
+// folder.
 function Browser(p: {
 	share: string
 	node: string
@@ -234,7 +235,8 @@ export async function importVMs(): Promise<void> {
 	const {source, vms} = chosen,
 		r = await resources(node)
 	let reading = 0
-	// read has the node describe the source. Another VM gets its own proposals.
+	// read has the node describe the source. Choosing another VM resets the
+	// proposed values.
 	const read = async (f: Form<Values>, change: Partial<Values>) => {
 		const mine = ++reading,
 			another = "path" in change

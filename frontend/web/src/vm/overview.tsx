@@ -27,7 +27,8 @@ export const memoryUsage = (m?: Schema["DynamicMemory"]): Fact[] =>
 				],
 			]
 
-// backupFacts takes the details, since a backup sends no event of its VM.
+// backupFacts reads the VM's details, because a backup causes no event for its
+// VM.
 const backupFacts = (vm?: Schema["VMDetails"]): Fact[] =>
 	!vm
 		? []

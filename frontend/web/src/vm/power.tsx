@@ -65,7 +65,8 @@ export const actions: Record<Action, {label: string; can(vm: Target): boolean; r
 export const nodeOf = (vm: {node?: string}): string | undefined =>
 	vm.node && vm.node !== state.node?.name ? vm.node : undefined
 
-// act applies to the VM in whatever state it has got to meanwhile. It waits for a task, and returns its result.
+// act applies an action to a VM, whatever its current version. If the action
+// starts a task, act waits for it, and returns its result.
 export async function act(vm: Target, action: Action, force = false): Promise<string | undefined> {
 	const which = {name: vm.name, node: nodeOf(vm), version: any}
 	if (action === "shutdown" || action === "reboot")
@@ -75,7 +76,8 @@ export async function act(vm: Target, action: Action, force = false): Promise<st
 	return undefined
 }
 
-// shutDown closes its dialog at once, since a guest may take minutes.
+// shutDown asks for confirmation. The dialog closes at once, because a guest
+// may take minutes to shut down.
 const shutDown = (vm: Target, action: "shutdown" | "reboot") =>
 	dialog({
 		title: `${table[action].label} ${vm.name}?`,
