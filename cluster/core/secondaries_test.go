@@ -101,6 +101,17 @@ func TestTheChoiceOfASecondary(t *testing.T) {
 	}
 }
 
+// A drain and the leader propose independently. If they chose differently, the VM would lose both secondaries.
+func TestADrainDropsTheSameSecondaryAsTheLeader(t *testing.T) {
+	for _, leaving := range []string{"b", "c"} {
+		p := newPairs(t)
+		p.db.Secondaries = []state.Secondary{{ID: 1, Node: "b", Protected: true}, {ID: 2, Node: "c", Protected: true}}
+		byDrain, _ := PlanSecondary(p.State, p.db, p.up, leaving, nil)
+		require.Equal(t, state.DropSecondary, byDrain.Op)
+		require.Equal(t, p.q.plan(p.State, p.up, p.now), []state.SecondaryChange{byDrain}, "%s is drained", leaving)
+	}
+}
+
 func TestSecondariesGetRoomByPriority(t *testing.T) {
 	p := newPairs(t)
 	p.down, p.Members["b"].Memory = []string{"c"}, 3<<30

@@ -68,7 +68,7 @@ func placeSecondary(nodes []*place.Node, v *state.VM, hosts map[string][]string,
 type secondaryPlanner struct {
 	state *state.State
 	up    func(node string) bool
-	// leaving is a node that is treated as if it were in maintenance mode; "" if there is none.
+	// leaving is a node whose secondaries get a replacement although they are well placed; "" if there is none.
 	leaving string
 	room    []*place.Node // nil until a VM needs a node
 }
@@ -92,7 +92,7 @@ func (p *secondaryPlanner) next(v *state.VM, excluded func(node string) bool, fa
 		if change.ID = p.replaced(v); change.ID != 0 {
 			change.Op = state.DropSecondary
 		}
-	case len(v.Secondaries) == 0 || !p.isWellPlaced(v, v.Secondaries[0]):
+	case len(v.Secondaries) == 0 || v.Secondaries[0].Node == p.leaving || !p.isWellPlaced(v, v.Secondaries[0]):
 		if change.Node, why = p.chooseNode(v, excluded, failed); change.Node != "" {
 			change.Op = state.AddSecondary
 		}
@@ -102,6 +102,9 @@ func (p *secondaryPlanner) next(v *state.VM, excluded func(node string) bool, fa
 
 // replaced returns the ID of the one of two secondaries that is no longer needed. It returns 0 while the other is
 // not protected yet.
+//
+// The choice must not depend on leaving, which the leader does not know. Otherwise a drain could drop one secondary
+// while the leader drops the other.
 func (p *secondaryPlanner) replaced(v *state.VM) uint64 {
 	drop, keep := v.Secondaries[0], v.Secondaries[1]
 	if p.isWellPlaced(v, drop) && !p.isWellPlaced(v, keep) {
@@ -116,7 +119,7 @@ func (p *secondaryPlanner) replaced(v *state.VM) uint64 {
 // isWellPlaced reports whether a secondary can stay. Any other secondary stays only while there is no better node.
 func (p *secondaryPlanner) isWellPlaced(v *state.VM, x state.Secondary) bool {
 	m := p.state.Members[x.Node]
-	return m != nil && !m.Maintenance && x.Node != p.leaving && SitesSuit(v, p.siteOfPrimary(v), m.Site)
+	return m != nil && !m.Maintenance && SitesSuit(v, p.siteOfPrimary(v), m.Site)
 }
 
 func (p *secondaryPlanner) siteOfPrimary(v *state.VM) string {
