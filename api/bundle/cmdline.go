@@ -20,7 +20,7 @@ func (f field) cmdline() string {
 			return ""
 		}
 	}
-	s = f.typed(s)
+	s = f.undoTypography(s)
 	if len(s) > MaxCmdline {
 		f.problem(ErrTooMuch, "%d bytes, the kernel takes at most %d", len(s), MaxCmdline)
 		return ""
@@ -28,10 +28,10 @@ func (f field) cmdline() string {
 	return s
 }
 
-// typed replaces the curly quotes, dashes and special spaces that editors
+// undoTypography replaces the curly quotes, dashes and special spaces that editors
 // insert, because a kernel does not understand them. A command line in straight
 // quotes is left unchanged. Both cases get a note.
-func (f field) typed(s string) string {
+func (f field) undoTypography(s string) string {
 	what := odd(s)
 	if what == "" {
 		return s
@@ -40,7 +40,7 @@ func (f field) typed(s string) string {
 		f.note("%s; the kernel gets it so, because the command line is in quotes", what)
 		return s
 	}
-	s = untyped(s)
+	s = asciiCmdline(s)
 	f.note("%s; the kernel gets %s. To keep such characters, put the command line in straight quotes", what, quote(s))
 	return s
 }
@@ -49,7 +49,7 @@ func (f field) typed(s string) string {
 // one: it joins the lines, and replaces typographic characters by ASCII.
 func PlainCmdline(s string) string {
 	if s = oneLine(s); odd(s) != "" {
-		return untyped(s)
+		return asciiCmdline(s)
 	}
 	return s
 }
@@ -58,8 +58,8 @@ func oneLine(s string) string {
 	return strings.NewReplacer("\n", " ", "\t", " ").Replace(strings.TrimRight(s, "\n"))
 }
 
-// untyped replaces typographic quotes, dashes and spaces by ASCII.
-func untyped(s string) string {
+// asciiCmdline replaces typographic quotes, dashes and spaces by ASCII.
+func asciiCmdline(s string) string {
 	words := strings.FieldsFunc(unwrap(s), func(r rune) bool {
 		ascii, _ := lookalike(r)
 		return r == ' ' || ascii == " "

@@ -55,7 +55,7 @@ func (d *decoder) omit() bool {
 }
 
 // failure returns the problems as they are shown.
-func (d *decoder) failure() Problems { return d.problems.first(d.omitted) }
+func (d *decoder) failure() Problems { return d.problems.sortAndCut(d.omitted) }
 
 func (f field) problem(err error, format string, args ...any) {
 	if !f.d.omit() {

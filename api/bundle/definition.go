@@ -84,7 +84,7 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 		return nil, d.problems
 	}
 	v := field{&d, "", entry}.vm()
-	with := b.around(v)
+	with := b.subsetFor(v)
 	d.join(with)
 	if len(d.problems) > 0 {
 		return nil, d.failure()
@@ -103,10 +103,10 @@ func (b *Bundle) SkimVM(text []byte) *VM {
 	return nil
 }
 
-// around returns the part of b that join needs to check v, with v as the last
+// subsetFor returns the part of b that join needs to check v, with v as the last
 // VM. Of the other VMs it keeps only the NICs of VMs that share a MAC address
 // with v.
-func (b *Bundle) around(v VM) *Bundle {
+func (b *Bundle) subsetFor(v VM) *Bundle {
 	with := &Bundle{Node: b.Node, Networks: b.Networks, FirewallGroups: b.FirewallGroups, Pools: b.Pools, SANs: b.SANs, Shares: b.Shares}
 	var macs []string
 	for _, n := range v.NICs {

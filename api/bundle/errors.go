@@ -125,9 +125,9 @@ func InFile(name string, err error) error {
 	return err
 }
 
-// first sorts problems by line, and cuts a long report. omitted is the number
+// sortAndCut sorts problems by line, and cuts a long report. omitted is the number
 // of further problems that were only counted.
-func (ps Problems) first(omitted int) Problems {
+func (ps Problems) sortAndCut(omitted int) Problems {
 	slices.SortStableFunc(ps, func(x, y *Problem) int { return x.Line - y.Line })
 	if len(ps) <= maxProblems {
 		return ps

@@ -44,7 +44,7 @@ func (b *Bundle) WithGeneratedVM(config []byte, name string, definition []byte) 
 		if entry == nil {
 			return nil
 		}
-		with := b.around(field{&d, fmt.Sprintf("vms[%d]", start), entry}.vm())
+		with := b.subsetFor(field{&d, fmt.Sprintf("vms[%d]", start), entry}.vm())
 		d.join(with)
 		d.joinSwap(with)
 		if changed = with.VMs[len(with.VMs)-1:]; changed[0].Name != name {

@@ -346,7 +346,7 @@ func (d *decoder) join(b *Bundle) {
 			case at < 0:
 				complain("nics", ErrValue, "networks defines no network %s", quote(n.Network))
 			default:
-				if why := b.Networks[at].refuses(&n); why != "" {
+				if why := b.Networks[at].refusalOf(&n); why != "" {
 					complain("nics", ErrValue, "%s", why)
 				}
 			}

@@ -74,9 +74,9 @@ func (f field) checkOn(b *Bundle, n Network, lines map[string]int) {
 	})
 }
 
-// refuses returns the reason why a NIC cannot be on the network, or "" if it
+// refusalOf returns the reason why a NIC cannot be on the network, or "" if it
 // can.
-func (n *Network) refuses(c *NIC) string {
+func (n *Network) refusalOf(c *NIC) string {
 	switch {
 	case !n.Has(RoleGuests):
 		return fmt.Sprintf("the network %s is not for VMs: its roles lack %s", n.Name, RoleGuests)

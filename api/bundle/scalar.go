@@ -103,9 +103,9 @@ func (f field) size(lo, hi, step uint64) uint64 {
 	return v
 }
 
-// times replaces spelled-out units by the units that time.ParseDuration
+// timeUnits replaces spelled-out units by the units that time.ParseDuration
 // accepts.
-var times = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "secs", "s", "sec", "s",
+var timeUnits = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "secs", "s", "sec", "s",
 	"minutes", "m", "minute", "m", "mins", "m", "min", "m", "hours", "h", "hour", "h")
 
 // duration reads a Go duration from 0 to hi.
@@ -116,7 +116,7 @@ func (f field) durationFrom(lo, hi time.Duration) time.Duration {
 	if !ok {
 		return 0
 	}
-	v, err := time.ParseDuration(times.Replace(s))
+	v, err := time.ParseDuration(timeUnits.Replace(s))
 	if err != nil || v < lo || v > hi {
 		f.problem(ErrValue, "found %s, expected a time with its unit, such as 500ms or 2s, from %v to %v", quote(s), lo, hi)
 		return 0

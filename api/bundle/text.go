@@ -51,9 +51,9 @@ func fromUTF16(text []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// high holds the characters 80H to 9FH of Windows-1252. All its other
+// windows1252High holds the characters 80H to 9FH of Windows-1252. All its other
 // characters have the same codes as in Unicode.
-var high = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
+var windows1252High = []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
 
 // notText finds the first byte sequence that is not UTF-8 text, and suggests a fix.
 func notText(text []byte) *Problem {
@@ -64,7 +64,7 @@ func notText(text []byte) *Problem {
 		case r == utf8.RuneError && n == 1:
 			was := rune(text[i])
 			if was < 0xA0 {
-				was = high[was-0x80]
+				was = windows1252High[was-0x80]
 			}
 			return &Problem{Line: line, Err: ErrSyntax, Msg: fmt.Sprintf(
 				"column %d has the byte 0x%02x, which is not UTF-8 (in Windows-1252 it is %c); save the file as UTF-8", column, text[i], was)}

@@ -123,7 +123,7 @@ func Make(w io.Writer, config []byte, read func(name string) ([]byte, error), mo
 		}
 	}
 	if len(missing) > 0 {
-		return missing.first(0)
+		return missing.sortAndCut(0)
 	}
 	for _, f := range more {
 		file, err := f(b)

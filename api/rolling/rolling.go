@@ -195,7 +195,7 @@ func (p *Plan) awaitRejoin(ctx context.Context, n Node) error {
 				last, end = now, time.Now().Add(rejoinTimeout)
 			}
 			why := unhealthy(&c, p.voters)
-			if vm := syncing(&c); why == "" && vm != "" {
+			if vm := syncingVM(&c); why == "" && vm != "" {
 				if !awaited[vm] {
 					p.report("waits for the secondary of " + vm)
 					awaited[vm], end = true, time.Now().Add(RestartTimeout)
@@ -232,9 +232,9 @@ func unhealthy(c *v1.Cluster, votes int) string {
 	return ""
 }
 
-// syncing returns the name of a fault-tolerant VM whose only secondary is still
+// syncingVM returns the name of a fault-tolerant VM whose only secondary is still
 // receiving its memory, or "".
-func syncing(c *v1.Cluster) string {
+func syncingVM(c *v1.Cluster) string {
 	for _, v := range c.VMs {
 		if f := v.FaultTolerance; f != nil && f.State == v1.FTSyncing {
 			return v.Name

@@ -19,9 +19,9 @@ type release struct {
 	at      time.Time // of all files
 }
 
-// good matches a version that Debian accepts, and that can appear unchanged in
+// validVersion matches a version that Debian accepts, and that can appear unchanged in
 // file names.
-var good = regexp.MustCompile(`^[0-9][0-9A-Za-z.+~]*$`)
+var validVersion = regexp.MustCompile(`^[0-9][0-9A-Za-z.+~]*$`)
 
 // epoch makes current packages sort above the packages of releases up to 0.3,
 // whose versions are 0.YYYYMMDD.
@@ -48,7 +48,7 @@ func newRelease(version string) (*release, error) {
 			r.version += "+" + commit[:sources.CommitLength]
 		}
 	}
-	if !good.MatchString(r.version) {
+	if !validVersion.MatchString(r.version) {
 		return nil, fmt.Errorf("found the version %q; it begins with a digit and has only digits, letters, '.', '+' and '~'", r.version)
 	}
 	return r, nil

@@ -80,7 +80,7 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 		disks.AddUSB(b.controller, b.storage.Disks())
 	}
 	h.disks, h.nics = disks.All(), nics.All()
-	h.idle = without(free, table)
+	h.idle = unsupportedDevices(free, table)
 	step("watchdog", "if there is one")
 	h.watchdog, h.noWatchdog = watchdog.Open(pci.Host(), devices)
 	return h, errors.Join(unconfined, err)

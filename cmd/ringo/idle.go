@@ -16,9 +16,9 @@ var wanted = map[uint32]string{
 	0x0200: "NIC", 0x0207: "InfiniBand adapter", 0x0280: "NIC", 0x0c04: "Fibre Channel adapter", 0x0c06: "InfiniBand adapter",
 }
 
-// without names the devices of the wanted classes that no driver supports. It
+// unsupportedDevices names the devices of the wanted classes that no driver supports. It
 // omits the devices that a driver VM may take.
-func without(devices []*pci.Device, table []pci.Driver) (all []string) {
+func unsupportedDevices(devices []*pci.Device, table []pci.Driver) (all []string) {
 	for _, d := range devices {
 		kind := wanted[d.Class>>8]
 		if forDriverVM(d) {

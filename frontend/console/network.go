@@ -108,7 +108,7 @@ func repairNetwork(create bool) func(context.Context, *Console, []string) (resul
 		}
 		shared, err := configuration.NetworkRepair{Name: args[0], Create: create, Values: values}.Apply(k.cfg.Node, k.cfg.Control.Locks)
 		if err != nil {
-			return result{}, errors.New(settings.ByFlags(byText(err), settings.NetworkFlags))
+			return result{}, errors.New(settings.ByFlags(errorText(err), settings.NetworkFlags))
 		}
 		r, err := showNetwork(ctx, k, args)
 		if shared {
@@ -118,8 +118,8 @@ func repairNetwork(create bool) func(context.Context, *Console, []string) (resul
 	}
 }
 
-// byText returns an error's text without the parts that only the API needs.
-func byText(err error) string {
+// errorText returns an error's text without the parts that only the API needs.
+func errorText(err error) string {
 	if fault.HasCode(err) {
 		return fault.Summary(err)
 	}
@@ -141,7 +141,7 @@ func ping(ctx context.Context, k *Console, args []string) (result, error) {
 	}
 	x, err := networks.Pinger{Networks: k.cfg.Node.Networks}.Ping(ctx, args[0], p)
 	if err != nil {
-		return result{}, errors.New(byText(err))
+		return result{}, errors.New(errorText(err))
 	}
 	return factTable(func(w facts.Writer) { w.Ping(&x) }), nil
 }

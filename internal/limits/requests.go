@@ -40,11 +40,11 @@ const (
 	JSONKeyBytes = 256
 	// Invalid fields that a refusal names. Further ones are counted.
 	InvalidFields = 10
-	// Connections that have not logged in, and again those that have sent nothing. The oldest are closed.
+	// Connections that have not logged in. The same limit applies separately to connections that have sent nothing. The oldest are closed.
 	AnonymousConnections = 128
 	// Connections that have logged in.
 	Connections = 2_048
-	// Of those, the ones that only administrators get.
+	// Logged-in connections that are reserved for administrators.
 	AdministratorConnections = 128
 	// Sessions. Beyond that the user who has the most loses the least recently used one.
 	Sessions = 1_024

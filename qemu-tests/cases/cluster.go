@@ -277,7 +277,7 @@ const logged = time.Second
 
 // apart checks that an isolated node has paused a VM before another one started it.
 func apart(ctx context.Context, last, next *qt.Managed, vm string) error {
-	lastClock, err := clock(ctx, last)
+	lastClock, err := clockOffset(ctx, last)
 	if err != nil {
 		return err
 	}
@@ -303,8 +303,8 @@ func apart(ctx context.Context, last, next *qt.Managed, vm string) error {
 	return fmt.Errorf("%s has not paused %s", last.Name, vm)
 }
 
-// clock returns how far this machine's clock is ahead of the node's.
-func clock(ctx context.Context, n *qt.Managed) (ahead time.Duration, err error) {
+// clockOffset returns how far this machine's clock is ahead of the node's.
+func clockOffset(ctx context.Context, n *qt.Managed) (ahead time.Duration, err error) {
 	least := time.Hour
 	for range 5 {
 		asked := time.Now()

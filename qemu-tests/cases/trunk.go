@@ -24,7 +24,7 @@ func nodesTrunk(files map[string]qt.Source, disks []string) qt.Case {
 	return qt.Case{
 		Name: "nodes-trunk", About: "iSCSI, a migration and a failover over one LACP bond to a Linux bridge, with no frame in a foreign VLAN",
 		SMP: 2, Memory: "512M", Timeout: 20 * time.Minute, Exit: qt.Killed, Nodes: 3, Files: files, Args: slices.Concat(disks, qt.Resettable),
-		Switch: trunkSwitch(3), Tap: frames.see,
+		Switch: trunkSwitch(3), Tap: frames.record,
 		Config: `
 node: {name: "{node}", state: nvme0n1}
 networks:

@@ -35,8 +35,8 @@ func newTrunkFrames() *trunkFrames {
 
 func word(b []byte, at int) int { return int(binary.BigEndian.Uint16(b[at:])) }
 
-// see checks and counts one frame.
-func (t *trunkFrames) see(frame []byte) {
+// record checks and counts one frame.
+func (t *trunkFrames) record(frame []byte) {
 	const tagged, lacp, lldp, ipv4, arp = 0x8100, 0x8809, 0x88cc, 0x0800, 0x0806
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -19,7 +19,7 @@ var nestedSteps = map[string]func(*nestedRun) error{
 	"pre-copy":  func(n *nestedRun) error { return n.migrate(false) },
 	"post-copy": func(n *nestedRun) error { return n.migrate(true) },
 	"evict":     (*nestedRun).evict,
-	"cap":       (*nestedRun).capped,
+	"cap":       (*nestedRun).checkCap,
 	"lease":     (*nestedRun).lease,
 }
 
@@ -132,9 +132,9 @@ func (n *nestedRun) fetch(from *hv.Remainder, to *hv.Missing) error {
 	return nil
 }
 
-// capped sets a CPU cap, and checks that the machine's work for both levels
+// checkCap sets a CPU cap, and checks that the machine's work for both levels
 // together stays within it.
-func (n *nestedRun) capped() error {
+func (n *nestedRun) checkCap() error {
 	const percent = 10
 	cpus := hv.CPUs{Count: n.config.VCPUs, Weight: 100, CapPercent: percent}
 	if err := n.vm.SetCPUs(cpus); err != nil {

@@ -93,7 +93,7 @@ func WriteCluster(out io.Writer, x *v1.Cluster) error {
 		}
 		writeRules(out, x)
 	}
-	if warning := fragile(x.Members); err == nil && warning != "" {
+	if warning := singlePointOfFailure(x.Members); err == nil && warning != "" {
 		_, err = fmt.Fprintf(out, "\n%s\n", warning)
 	}
 	if err == nil {
@@ -121,8 +121,8 @@ func memberRemark(m *v1.Member) string {
 // ThirdVote is the advice for a cluster that has only two votes.
 const ThirdVote = "Add a third node, a witness (ringoctl witness) or a quorum disk (ringoctl cluster quorum-disk)."
 
-// fragile names a single point of failure: a node whose loss costs the cluster its quorum.
-func fragile(members []v1.Member) string {
+// singlePointOfFailure names a single point of failure: a node whose loss costs the cluster its quorum.
+func singlePointOfFailure(members []v1.Member) string {
 	var votes []string
 	for _, m := range members {
 		if m.Votes {

@@ -132,7 +132,7 @@ func (m *importer) importByNode(all []v1.NewImport) error {
 		return err
 	}
 	taken := map[string]string{}
-	return m.each(labels, func(i int) error {
+	return m.importEach(labels, func(i int) error {
 		n, own := all[i], choices
 		own.Properties, n.Choices = maps.Clone(m.choices.Properties), &own
 		maps.DeleteFunc(own.Properties, func(key, _ string) bool {

@@ -45,7 +45,7 @@ func (m *importer) importAll(sources []vmsource.Source) error {
 		labels = append(labels, s.String())
 	}
 	taken := map[string]vmsource.Source{}
-	return m.each(labels, func(i int) error {
+	return m.importEach(labels, func(i int) error {
 		if failures[i] != nil {
 			return failures[i]
 		}
@@ -53,9 +53,9 @@ func (m *importer) importAll(sources []vmsource.Source) error {
 	})
 }
 
-// each calls importOne for each label. A VM that fails does not stop the
+// importEach calls importOne for each label. A VM that fails does not stop the
 // others.
-func (m *importer) each(labels []string, importOne func(i int) error) error {
+func (m *importer) importEach(labels []string, importOne func(i int) error) error {
 	var failed []error
 	for i, label := range labels {
 		err := importOne(i)
@@ -143,7 +143,7 @@ func (m *importer) importOne(s vmsource.Source, taken map[string]vmsource.Source
 		cli.Note(m.cmd, s.String())("was imported before, as %s", name)
 		return nil
 	}
-	p, err := m.judge(s, vm, taken)
+	p, err := m.checkedPlan(s, vm, taken)
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (m *importer) importOne(s vmsource.Source, taken map[string]vmsource.Source
 		if vm.Running {
 			return errors.New("it was started again")
 		}
-		if p, err = m.judge(s, vm, taken); err != nil {
+		if p, err = m.checkedPlan(s, vm, taken); err != nil {
 			return err
 		}
 		m.tell(s.String(), vm.Notes)
@@ -191,8 +191,8 @@ func (m *importer) importedAs(s *vmimport.System) string {
 	return name
 }
 
-// judge returns a VM's plan, or prints all that prevents its import.
-func (m *importer) judge(s vmsource.Source, vm *vmsource.VM, taken map[string]vmsource.Source) (*CheckedPlan, error) {
+// checkedPlan returns a VM's plan, or prints all that prevents its import.
+func (m *importer) checkedPlan(s vmsource.Source, vm *vmsource.VM, taken map[string]vmsource.Source) (*CheckedPlan, error) {
 	p, err := m.plan(vm.System, func(v v1.Volume) bool {
 		ours, _ := m.readRecord(v.Name).owns(m, v)
 		return ours

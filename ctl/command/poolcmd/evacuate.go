@@ -23,7 +23,7 @@ const (
 type lunChange func(ctx context.Context, p client.Pools, pool string, luns []string) ([]v1.PoolLUN, error)
 
 func evacuateCommand() *cobra.Command {
-	return moving(&cobra.Command{
+	return movesCopies(&cobra.Command{
 		Use: "evacuate NAME LUN...", Short: "move all copies off disks or LUNs while VMs run", Args: cli.Between(2, 1+maxLUNs),
 		Long: "Move all copies off disks or LUNs while VMs run, if the others have room. Each copy stays until its\n" +
 			"replacement is current. pool activate cancels it.\n" + severalHelp,
@@ -33,7 +33,7 @@ func evacuateCommand() *cobra.Command {
 }
 
 func failCommand() *cobra.Command {
-	return moving(&cobra.Command{
+	return movesCopies(&cobra.Command{
 		Use: "fail NAME LUN...", Short: "stop using disks or LUNs now, and rebuild their copies from the others", Args: cli.Between(2, 1+maxLUNs),
 		Long: "Stop using disks or LUNs now, and rebuild their copies where there is room. Until then their volumes have a\n" +
 			"copy less. It is refused if one would lose its last. pool activate takes it back.\n" + severalHelp,
@@ -58,7 +58,7 @@ func activateCommand() *cobra.Command {
 
 func replaceCommand() *cobra.Command {
 	var r v1.ReplaceLUN
-	c := moving(&cobra.Command{
+	c := movesCopies(&cobra.Command{
 		Use: "replace NAME LUN [NEW]", Short: "replace a living or dead disk or LUN while VMs run", Args: cli.Between(2, 3),
 		Long: "Add NEW unless the pool has it, give it the copies of LUN, and then remove LUN. Without NEW, the\n" +
 			"successor is the disk that has the name of LUN now.",
@@ -74,16 +74,16 @@ func replaceCommand() *cobra.Command {
 }
 
 func rebuildCommand() *cobra.Command {
-	return moving(&cobra.Command{
+	return movesCopies(&cobra.Command{
 		Use: "rebuild NAME", Short: "rebuild the copies of unreachable disks or LUNs now, not after 10 minutes", Args: cli.Exactly(1),
 	}, func(ctx context.Context, p client.Pools, pool string, _ []string) ([]v1.PoolLUN, error) {
 		return p.Rebuild(ctx, pool)
 	})
 }
 
-// moving makes command run change, which starts to move copies. It adds --wait,
+// movesCopies makes command run change, which starts to move copies. It adds --wait,
 // which waits for the moves to end.
-func moving(command *cobra.Command, change lunChange) *cobra.Command {
+func movesCopies(command *cobra.Command, change lunChange) *cobra.Command {
 	wait := command.Flags().Bool("wait", false, "show the progress until all copies have moved; Ctrl-C ends only the wait")
 	command.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 		luns, err := change(cmd.Context(), c.Pools(), args[0], args[1:])

@@ -27,9 +27,9 @@ func (q *quotaFlags) addTo(c *cobra.Command) {
 	f.StringSliceVar(&q.networks, "network", nil, "a network for new VMs; may be repeated")
 }
 
-// over returns x with the values of the given flags filled in. It returns nil
+// applyTo returns x with the values of the given flags filled in. It returns nil
 // if the user gave no quota flag.
-func (q *quotaFlags) over(cmd *cobra.Command, x v1.Quota) *v1.Quota {
+func (q *quotaFlags) applyTo(cmd *cobra.Command, x v1.Quota) *v1.Quota {
 	given := false
 	for name, set := range map[string]func(){
 		"vcpus": func() { x.VCPUs = q.VCPUs }, "memory": func() { x.Memory = q.Memory }, "space": func() { x.Space = q.Space },

@@ -71,7 +71,7 @@ func (s *UserSync) Pull(ctx context.Context) error {
 	all.Wait()
 	for i, name := range names {
 		if errs[i] != nil {
-			s.lose(name, errs[i])
+			s.dropNode(name, errs[i])
 		} else if err := s.folder.Merge(answers[i].Changes); err != nil {
 			return err
 		}
@@ -87,12 +87,12 @@ func (s *UserSync) push(ctx context.Context) {
 		cancel()
 		s.warnings = append(s.warnings, answer.Warnings...)
 		if err != nil {
-			s.lose(name, err)
+			s.dropNode(name, err)
 		}
 	}
 }
 
-func (s *UserSync) lose(name string, err error) {
+func (s *UserSync) dropNode(name string, err error) {
 	s.nodes[name].Close()
 	delete(s.nodes, name)
 	if _, refused := errors.AsType[*v1.Error](err); refused {
@@ -105,7 +105,7 @@ func (s *UserSync) lose(name string, err error) {
 // exportFolder creates a folder that another PC can use as its --config. write
 // puts the keys there, and exportFolder adds this PC's contexts.
 func exportFolder(cmd *cobra.Command, dir string, write func(*keys.Folder) error) error {
-	_, err := synced(cmd, func(f *keys.Folder) error {
+	_, err := withUserSync(cmd, func(f *keys.Folder) error {
 		own, _ := os.Stat(f.Path)
 		if other, err := os.Stat(dir); err == nil && os.SameFile(own, other) {
 			return fmt.Errorf("%s is the folder of this PC's own keys; choose another", dir)
@@ -146,7 +146,7 @@ func SavedUsers(cmd *cobra.Command, c *client.Client, secrets bool) (json.RawMes
 		return nil, err
 	}
 	if secrets {
-		_, err := synced(cmd, func(f *keys.Folder) error {
+		_, err := withUserSync(cmd, func(f *keys.Folder) error {
 			saved = f.Save(saved.Tokens)
 			return nil
 		})
@@ -178,7 +178,7 @@ func importUsersCommand() *cobra.Command {
 func importUsers(cmd *cobra.Command, saved keys.Saved) error {
 	var folder *keys.Folder
 	var locked []string
-	warned, err := synced(cmd, func(f *keys.Folder) (err error) {
+	warned, err := withUserSync(cmd, func(f *keys.Folder) (err error) {
 		folder = f
 		locked, err = f.Restore(saved)
 		return err

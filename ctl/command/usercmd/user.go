@@ -52,7 +52,7 @@ func (f folderAccounts) RemoveUser(_ context.Context, name string) (v1.AccessCha
 // withAccounts makes the function of a user command.
 func withAccounts(f func(*cobra.Command, accounts, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		_, err := synced(cmd, func(open *keys.Folder) error { return f(cmd, folderAccounts{open}, args) })
+		_, err := withUserSync(cmd, func(open *keys.Folder) error { return f(cmd, folderAccounts{open}, args) })
 		if errors.Is(err, keys.ErrNone) {
 			return cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 				return f(cmd, c.Access(), args)
@@ -62,9 +62,9 @@ func withAccounts(f func(*cobra.Command, accounts, []string) error) func(*cobra.
 	}
 }
 
-// synced runs a function on the key folder, between two exchanges with the nodes. It prints warnings,
+// withUserSync runs a function on the key folder, between two exchanges with the nodes. It prints warnings,
 // and reports whether there were any.
-func synced(cmd *cobra.Command, f func(*keys.Folder) error) (warned bool, err error) {
+func withUserSync(cmd *cobra.Command, f func(*keys.Folder) error) (warned bool, err error) {
 	open, err := cli.OpenKeys(cmd)
 	if err != nil {
 		return false, err
@@ -131,7 +131,7 @@ func New() *cobra.Command {
 			return exportFolder(cmd, args[1], func(f *keys.Folder) error { return f.WriteUser(args[0], args[1]) })
 		}},
 		&cobra.Command{Use: "sync", Short: "exchange changes of users between the key folder and all nodes that this PC knows", Args: cli.Exactly(0), RunE: func(cmd *cobra.Command, _ []string) error {
-			warned, err := synced(cmd, func(*keys.Folder) error { return nil })
+			warned, err := withUserSync(cmd, func(*keys.Folder) error { return nil })
 			if err == nil && warned {
 				err = errors.New("not all nodes have stored the users")
 			}
@@ -177,7 +177,7 @@ func addUserCommand() *cobra.Command {
 				return errors.New("the password is empty")
 			}
 		}
-		u.Name, u.Tags, u.Quota = args[0], v1.NamesOf(tags...), *cmp.Or(quota.over(cmd, v1.Quota{}), &v1.Quota{})
+		u.Name, u.Tags, u.Quota = args[0], v1.NamesOf(tags...), *cmp.Or(quota.applyTo(cmd, v1.Quota{}), &v1.Quota{})
 		done, err := a.AddUser(cmd.Context(), u)
 		return report(cmd, u.Name, done, err)
 	})
@@ -217,7 +217,7 @@ func setUserCommand() *cobra.Command {
 		if err = cmp.Or(checkTags(cmd, tags), err); err != nil {
 			return err
 		}
-		change.Quota = quota.over(cmd, present)
+		change.Quota = quota.applyTo(cmd, present)
 		if *noQuota {
 			change.Quota = new(v1.Quota)
 		}

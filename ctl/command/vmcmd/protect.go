@@ -31,8 +31,8 @@ func newProtectFlags() *protectFlags {
 	return p
 }
 
-// over changes what the user has given, and reports whether there was any.
-func (p *protectFlags) over(x v1.Protect) (_ v1.Protect, given bool) {
+// applyTo changes what the user has given, and reports whether there was any.
+func (p *protectFlags) applyTo(x v1.Protect) (_ v1.Protect, given bool) {
 	p.set.VisitAll(func(f *pflag.Flag) {
 		if !f.Changed {
 			return
@@ -59,9 +59,9 @@ func (p *protectFlags) over(x v1.Protect) (_ v1.Protect, given bool) {
 
 // apply turns HA on, or changes the rules of an HA VM.
 func (p *protectFlags) apply(cmd *cobra.Command, c *client.Client, name string) error {
-	rules, given := p.over(v1.Protect{})
+	rules, given := p.applyTo(v1.Protect{})
 	if now, absent := c.VMs().Protection(cmd.Context(), name); absent == nil && given {
-		rules, _ = p.over(now)
+		rules, _ = p.applyTo(now)
 		if err := c.VMs().SetProtection(cmd.Context(), name, rules); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func protectCommands() []*cobra.Command {
 				return flags.apply(cmd, c, args[0])
 			}
 			v, err := c.VMs().Get(cmd.Context(), args[0])
-			if _, rules := flags.over(v1.Protect{}); err == nil && (rules || tolerance.on && !v.Protected) {
+			if _, rules := flags.applyTo(v1.Protect{}); err == nil && (rules || tolerance.on && !v.Protected) {
 				err = flags.apply(cmd, c, args[0])
 			}
 			if err != nil {
