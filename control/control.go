@@ -64,8 +64,7 @@ type Config struct {
 	// Member is the node's part in its cluster; nil if it cannot be in one.
 	Member *member.Member
 	Peers  peers.Transport
-	// Dial connects to the servers that ringo.yaml names, such as the UPS
-	// server.
+	// Dial connects to the servers that ringo.yaml names, such as the UPS server.
 	Dial outbound.Dialer
 	// OpenTarget opens a backup target; nil is target.Open.
 	OpenTarget func(target.Config) (target.Store, error)
@@ -240,8 +239,8 @@ func New(c Config) *Control {
 	return x
 }
 
-// extendLocal hands the node and Local the parts that need keys or a cluster.
-// Both are constructed earlier, and also work without these parts.
+// extendLocal hands the node and Local the parts that need keys or a cluster. Both are constructed earlier, and
+// also work without these parts.
 func (c *Control) extendLocal(cluster *peers.Cluster) {
 	c.Tasks.IdentifyBy(c.Users.UserID)
 	c.Snapshots.KeepRevertsIn(c.Tables.Table("revert"))

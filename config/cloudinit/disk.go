@@ -135,17 +135,16 @@ type ethernet struct {
 	Name      string         `yaml:"set-name"`
 	DHCP      bool           `yaml:"dhcp4"`
 	Addresses []netip.Prefix `yaml:"addresses,omitempty"`
-	// Use gateway4 and gateway6 rather than the newer routes: cloud-init in
-	// Debian 12 renders IPv6's default route wrongly.
+	// Use gateway4 and gateway6 rather than the newer routes: cloud-init in Debian 12 renders IPv6's default route
+	// wrongly.
 	Gateway4    *netip.Addr  `yaml:"gateway4,omitempty"`
 	Gateway6    *netip.Addr  `yaml:"gateway6,omitempty"`
 	Routes      []route      `yaml:"routes,omitempty"` // to gateways outside the networks of Addresses
 	Nameservers *nameservers `yaml:"nameservers,omitempty"`
 }
 
-// networkConfig returns the network-config document, which covers the first NIC
-// and every NIC that has an entry in NICAddresses. It returns nil if nothing is
-// configured; cloud-init then uses DHCP on one NIC.
+// networkConfig returns the network-config document, which covers the first NIC and every NIC that has an entry in
+// NICAddresses. It returns nil if nothing is configured; cloud-init then uses DHCP on one NIC.
 func networkConfig(c *bundle.CloudInit, macs []string) ([]byte, error) {
 	if len(c.Addresses)+len(c.DNS)+len(c.Search)+len(c.NICAddresses) == 0 {
 		return nil, nil

@@ -5,8 +5,8 @@ import (
 	"ringo/internal/release"
 )
 
-// keys lists the keys added after release 0.1, by the release that added them.
-// Paths omit list indices. A key also covers the keys nested in it.
+// keys lists the keys added after release 0.1, by the release that added them. Paths omit list indices. A key also
+// covers the keys nested in it.
 var keys = map[release.Level][]string{
 	release.Level02: {
 		"node.site", "node.resync-rate", "node.swap", "node.memory-unbacked",

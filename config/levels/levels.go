@@ -12,8 +12,7 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Need is a key or value that requires a release later than 0.1. The zero Need
-// requires nothing.
+// Need is a key or value that requires a release later than 0.1. The zero Need requires nothing.
 type Need struct {
 	Level release.Level
 	What  string // such as: the key tpm
@@ -32,17 +31,15 @@ var levelOfKey = func() map[string]release.Level {
 	return all
 }()
 
-// Added compares two versions of a ringo.yaml, or of the cluster's settings. Of
-// the needs that occur more often in next than in last, it returns the one with
-// the highest level. Keys that last already uses thus remain allowed at any
-// level. last may be empty.
+// Added compares two versions of a ringo.yaml, or of the cluster's settings. Of the needs that occur more often in
+// next than in last, it returns the one with the highest level. Keys that last already uses thus remain allowed at
+// any level. last may be empty.
 func Added(last, next []byte) Need { return added("", last, next) }
 
 // AddedToVM compares two versions of one VM's definition, as Added does.
 func AddedToVM(last, next []byte) Need { return added("vms", last, next) }
 
-// Above describes each key and value in a ringo.yaml that requires a level
-// above l.
+// Above describes each key and value in a ringo.yaml that requires a level above l.
 func Above(l release.Level, text []byte) (all []string) {
 	for n := range needsOf("", text) {
 		if n.Level > l {
@@ -64,8 +61,8 @@ func added(path string, last, next []byte) Need {
 // needs counts how often each Need occurs in a text.
 type needs map[Need]int
 
-// needsOf counts the needs in text, whose keys are nested in path. Invalid YAML
-// has no needs: the parser of the settings rejects it anyway.
+// needsOf counts the needs in text, whose keys are nested in path. Invalid YAML has no needs: the parser of the
+// settings rejects it anyway.
 func needsOf(path string, text []byte) needs {
 	all := needs{}
 	if top, err := yamltext.Parse(text, yamltext.ConfigValues(text)); err == nil {

@@ -10,8 +10,7 @@ import (
 	"ringo/api/bundle"
 )
 
-// Values of oVirt's BiosType in a descriptor. oVirt's database uses values that
-// are one higher.
+// Values of oVirt's BiosType in a descriptor. oVirt's database uses values that are one higher.
 const (
 	oVirtI440FX     = "0"
 	oVirtQ35        = "1"
@@ -40,8 +39,8 @@ func (r *systemReader) readFirmware() {
 // last is the rank of a disk that a boot order does not name.
 const last = math.MaxInt
 
-// inBootOrder returns the items with the disks last. The disks that a boot
-// order names come first, and the rest follow by controller and port.
+// inBootOrder returns the items with the disks last. The disks that a boot order names come first, and the rest
+// follow by controller and port.
 func (r *systemReader) inBootOrder() []*item {
 	var others, disks []*item
 	ranks := map[*item][]int{}

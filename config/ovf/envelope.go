@@ -12,8 +12,8 @@ import (
 	"ringo/internal/lazyregexp"
 )
 
-// envelope holds the parts of a descriptor that an import uses. Element names
-// match in any namespace, because the namespaces differ between OVF versions.
+// envelope holds the parts of a descriptor that an import uses. Element names match in any namespace, because the
+// namespaces differ between OVF versions.
 type envelope struct {
 	XMLName        xml.Name        `xml:"Envelope"`
 	Files          []fileElement   `xml:"References>File"`

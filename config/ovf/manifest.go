@@ -39,8 +39,8 @@ func (a *Appliance) Verify(ctx context.Context, progress func(done, total uint64
 	return a.verify(ctx, progress, func(string) bool { return true })
 }
 
-// VerifyDescriptor checks only the descriptor against the manifest. The caller
-// must check the other files itself, by their Checksum.
+// VerifyDescriptor checks only the descriptor against the manifest. The caller must check the other files itself,
+// by their Checksum.
 func (a *Appliance) VerifyDescriptor() error {
 	return a.verify(context.Background(), func(uint64, uint64) {}, func(name string) bool { return name == a.descriptor })
 }

@@ -62,8 +62,8 @@ var (
 	mappedValue     = lazyregexp.New(`"([^"]*)"|([^",\s]+)`)
 )
 
-// readProperties lists the properties that the guest receives. A property of
-// the VM hides a collection's property with the same key.
+// readProperties lists the properties that the guest receives. A property of the VM hides a collection's property
+// with the same key.
 func (r *systemReader) readProperties() error {
 	seen := map[string]bool{}
 	for _, section := range r.vm.Products {

@@ -64,8 +64,8 @@ func (a *Appliance) readSystem(e *envelope) error {
 	return nil
 }
 
-// chooseItems selects the hardware items of the default configuration. It drops
-// items that only set a minimum or maximum.
+// chooseItems selects the hardware items of the default configuration. It drops items that only set a minimum or
+// maximum.
 func (r *systemReader) chooseItems() error {
 	h, configurations := r.hardware, r.envelope.Configurations
 	if len(configurations) > 0 {

@@ -92,9 +92,8 @@ func (b *boundedTokens) exceeded(limit int, what string) error {
 	return fmt.Errorf("line %d: it has more than %d %s", line, limit, what)
 }
 
-// attributes counts the attributes of the start tag at the beginning of text;
-// it returns 0 if there is no such tag. They must be counted beforehand,
-// because the XML decoder allocates all of them before it returns.
+// attributes counts the attributes of the start tag at the beginning of text; it returns 0 if there is no such
+// tag. They must be counted beforehand, because the XML decoder allocates all of them before it returns.
 func attributes(text []byte) (n int) {
 	if len(text) < 2 || text[0] != '<' || text[1] == '!' || text[1] == '?' {
 		return 0

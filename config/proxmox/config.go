@@ -88,8 +88,8 @@ func (vm *VM) readSize() error {
 	return cmp.Or(errMemory, errCores, errSockets)
 }
 
-// options splits the value of key, such as nas:100/vm-100-disk-0.raw,size=8G,
-// into a map. The part that has no name is stored under the name first.
+// options splits the value of key, such as nas:100/vm-100-disk-0.raw,size=8G, into a map. The part that has no
+// name is stored under the name first.
 func (vm *VM) options(key, first string) map[string]string {
 	all := map[string]string{}
 	for i, part := range strings.SplitN(vm.settings[key], ",", 100) {
@@ -104,8 +104,8 @@ func (vm *VM) options(key, first string) map[string]string {
 
 var numbered = lazyregexp.New(`^([a-z]+)(\d{1,3})$`)
 
-// devices returns the keys of all devices of the given kinds, such as scsi0 for
-// scsi. They are sorted by the order of kinds, and then by number.
+// devices returns the keys of all devices of the given kinds, such as scsi0 for scsi. They are sorted by the order
+// of kinds, and then by number.
 func (vm *VM) devices(kinds ...string) []string {
 	rank := map[string]int{}
 	for key := range vm.settings {

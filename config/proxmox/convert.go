@@ -13,9 +13,8 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Convert returns the VM in Ringo's terms, and records notes and obstacles in
-// its Findings. find returns the path of the first of the named files that
-// exists, or "". The names are relative to a storage's root or to the
+// Convert returns the VM in Ringo's terms, and records notes and obstacles in its Findings. find returns the path
+// of the first of the named files that exists, or "". The names are relative to a storage's root or to the
 // configuration file. skip lists the slots of drives to leave out.
 func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, skip []string) *vmimport.System {
 	s := &vmimport.System{
@@ -55,9 +54,8 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 	return s
 }
 
-// nesting reports whether a CPU flag asks for nested virtualization. The CPU
-// type host does not count: it offers nesting wherever KVM allows it, but users
-// usually choose it for speed.
+// nesting reports whether a CPU flag asks for nested virtualization. The CPU type host does not count: it offers
+// nesting wherever KVM allows it, but users usually choose it for speed.
 func (vm *VM) nesting() bool {
 	cpu := vm.options("cpu", "cputype")
 	var on, off bool
@@ -73,8 +71,7 @@ func (vm *VM) nesting() bool {
 	return on
 }
 
-// bootOrder returns the keys of the boot devices. It also understands the older
-// bootdisk notation.
+// bootOrder returns the keys of the boot devices. It also understands the older bootdisk notation.
 func (vm *VM) bootOrder() []string {
 	if order := vm.options("boot", "legacy")["order"]; order != "" {
 		return strings.SplitN(order, ";", 100)
@@ -116,10 +113,9 @@ func (vm *VM) drive(slot string, os bundle.OS, find func([]string) string) (d vm
 	return d, true
 }
 
-// namesakes maps each ambiguous file to the volumes that it might belong to.
-// Volumes in different storages can have the same name, because each storage
-// numbers a VM's disks from 0, and the importer cannot tell which storage a
-// share holds.
+// namesakes maps each ambiguous file to the volumes that it might belong to. Volumes in different storages can
+// have the same name, because each storage numbers a VM's disks from 0, and the importer cannot tell which storage
+// a share holds.
 func (vm *VM) namesakes(find func([]string) string) map[string][]string {
 	byStem, byFile := map[string][]string{}, map[string][]string{}
 	for _, key := range vm.devices("ide", "scsi", "virtio", "sata", "unused", "efidisk", "tpmstate") {
@@ -144,8 +140,8 @@ func (vm *VM) namesakes(find func([]string) string) map[string][]string {
 	return byFile
 }
 
-// filesOf returns the paths at which a volume may be found: in a directory
-// storage, or as a copy beside the configuration.
+// filesOf returns the paths at which a volume may be found: in a directory storage, or as a copy beside the
+// configuration.
 func filesOf(volume string) []string {
 	dir, name := path.Split(volume)
 	switch {
@@ -154,13 +150,11 @@ func filesOf(volume string) []string {
 	case diskimage.FormatOf(name) == "": // a volume of LVM, ZFS or Ceph has no extension
 		return []string{name + ".raw", name + ".qcow2"}
 	}
-	// A linked clone's volume name starts with its base volume, so only the
-	// last directory counts.
+	// A linked clone's volume name starts with its base volume, so only the last directory counts.
 	return []string{"images/" + path.Base(dir) + "/" + name, name}
 }
 
-// parseSize parses a number of bytes with an optional suffix K, M, G or T. It
-// returns 0 for invalid text.
+// parseSize parses a number of bytes with an optional suffix K, M, G or T. It returns 0 for invalid text.
 func parseSize(text string) uint64 {
 	digits := strings.TrimRight(text, "KMGT")
 	n, err := strconv.ParseUint(digits, 10, 64)

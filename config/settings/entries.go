@@ -9,9 +9,8 @@ import (
 // Unset is the value that the callback of EditEntries returns to remove a key.
 const Unset = "\x00"
 
-// EditEntries calls edit for each entry of the named list in a definition. edit
-// reads the entry's values with get, and returns the keys to set. If nothing
-// changes, EditEntries returns definition unmodified.
+// EditEntries calls edit for each entry of the named list in a definition. edit reads the entry's values with get,
+// and returns the keys to set. If nothing changes, EditEntries returns definition unmodified.
 func EditEntries(definition []byte, list string, edit func(get func(key string) string) map[string]string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {

@@ -42,8 +42,7 @@ func changeEntry(definition []byte, list string, entry int, pairs [][2]string, k
 	return text, true, err
 }
 
-// SetKeys sets keys of a definition to plain values. An empty value removes its
-// key.
+// SetKeys sets keys of a definition to plain values. An empty value removes its key.
 func SetKeys(definition []byte, pairs [][2]string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {

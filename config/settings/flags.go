@@ -52,8 +52,8 @@ var (
 	DeviceFlags = []Flag{{Name: "device", Key: "device"}}
 )
 
-// CutNode splits a value of the form NODE=VALUE. ok is false if text names no
-// node, or the flag takes no per-node values.
+// CutNode splits a value of the form NODE=VALUE. ok is false if text names no node, or the flag takes no per-node
+// values.
 func (f Flag) CutNode(text string) (node, value string, ok bool) {
 	node, value, ok = strings.Cut(text, "=")
 	if f.Key == "routes" || f.Key == "forwards" { // their values contain an equals sign even without a node
@@ -65,8 +65,8 @@ func (f Flag) CutNode(text string) (node, value string, ok bool) {
 // Values holds the values of flags as the user typed them, by definition key.
 type Values map[string]*yaml.Node
 
-// Add records a value of flag f. It returns false if the flag cannot take
-// another value. An empty text becomes null, which makes Update remove the key.
+// Add records a value of flag f. It returns false if the flag cannot take another value. An empty text becomes
+// null, which makes Update remove the key.
 func (m Values) Add(f Flag, text string) bool {
 	v := &yaml.Node{Kind: yaml.ScalarNode, Value: text}
 	if strings.HasSuffix(f.Name, "-file") {
@@ -87,8 +87,7 @@ func (m Values) Add(f Flag, text string) bool {
 	return true
 }
 
-// Definition returns the YAML of a definition with the values m for all nodes,
-// and the per-node values in nodes.
+// Definition returns the YAML of a definition with the values m for all nodes, and the per-node values in nodes.
 func (m Values) Definition(name string, nodes map[string]Values) ([]byte, error) {
 	return yaml.Dump(struct {
 		Name   string            `yaml:"name"`
@@ -100,8 +99,7 @@ func (m Values) Definition(name string, nodes map[string]Values) ([]byte, error)
 // placeInText matches the line and the definition in a problem of a text that the user has not seen.
 var placeInText = lazyregexp.New(`(?m)^(line \d+: ((networks|san): [^:]+: )?|ringo\.yaml:\d+: ((networks|san|pools)\[\d+\]\.?)?)`)
 
-// ByFlags rewrites an error text so that it names flags instead of YAML lines
-// and keys.
+// ByFlags rewrites an error text so that it names flags instead of YAML lines and keys.
 func ByFlags(text string, flags []Flag) string {
 	text = placeInText.ReplaceAllString(text, "")
 	for _, f := range flags {

@@ -116,12 +116,11 @@ func valuesOf(entries []*indexed) (n int) {
 	return n
 }
 
-// join assembles x.text, and reports whether it is within the limits of Read.
-// known is the text, already joined, of the entries after the first and before
-// rest.
+// join assembles x.text, and reports whether it is within the limits of Read. known is the text, already joined,
+// of the entries after the first and before rest.
 //
-// The outline carries the comments at both ends of the list. join parses it
-// again, because the YAML library misplaces some comments.
+// The outline carries the comments at both ends of the list. join parses it again, because the YAML library
+// misplaces some comments.
 func (x *Index) join(known []byte, rest []*indexed) bool {
 	outline, n := x.tree.top, len(x.entries)
 	if n > 2 {

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// PutJSON adds or replaces a definition that is given in JSON. It stores the
-// definition as YAML, in the style in which a person would write it.
+// PutJSON adds or replaces a definition that is given in JSON. It stores the definition as YAML, in the style in
+// which a person would write it.
 func (t *Tree) PutJSON(list, name string, definition []byte) error {
 	d := json.NewDecoder(bytes.NewReader(definition))
 	d.UseNumber()

@@ -103,8 +103,7 @@ func keys(m *yaml.Node) []*yaml.Node {
 	return list
 }
 
-// union returns the nodes of a, followed by the nodes of b that a lacks. Nodes
-// are compared by name or value.
+// union returns the nodes of a, followed by the nodes of b that a lacks. Nodes are compared by name or value.
 func union(a, b []*yaml.Node) []*yaml.Node {
 	id := func(n *yaml.Node) string { return cmp.Or(n.Value, nameOf(n)) }
 	out, has := slices.Clone(a), make(map[string]bool, len(a))

@@ -2,9 +2,8 @@ package settings
 
 import "go.yaml.in/yaml/v4"
 
-// SetNodeKey sets a key in the section node. For example, the path "ups",
-// "name" sets node.ups.name. v is a string, a list of strings, or nil to remove
-// the key.
+// SetNodeKey sets a key in the section node. For example, the path "ups", "name" sets node.ups.name. v is a
+// string, a list of strings, or nil to remove the key.
 func (t *Tree) SetNodeKey(v any, path ...string) error {
 	m, last := t.top, len(path)-1
 	for _, key := range append([]string{"node"}, path[:last]...) {

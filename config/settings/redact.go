@@ -9,12 +9,11 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Redact replaces secret values in text with mark. It redacts the keys in
-// secret within every mapping called section, at any depth and also when
-// spelled section.key. It redacts the keys in more within any mapping.
+// Redact replaces secret values in text with mark. It redacts the keys in secret within every mapping called
+// section, at any depth and also when spelled section.key. It redacts the keys in more within any mapping.
 //
-// Comments may contain secrets too. Redact therefore removes all comments from
-// a text that mentions section or a key in more.
+// Comments may contain secrets too. Redact therefore removes all comments from a text that mentions section or a
+// key in more.
 func Redact(text []byte, section string, secret []string, mark string, more ...string) ([]byte, error) {
 	top, err := readMapping(text, yamltext.ConfigValues(text))
 	if err != nil {

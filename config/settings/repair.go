@@ -8,9 +8,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// repairMark replaces sharedMark on a definition that was changed at the node's
-// console. Render appends a digest of the cluster's definition, so that it can
-// later tell whether that definition has changed.
+// repairMark replaces sharedMark on a definition that was changed at the node's console. Render appends a digest
+// of the cluster's definition, so that it can later tell whether that definition has changed.
 const repairMark = sharedMark + ", overridden at the console"
 
 // markOf returns the comment on the line of a definition's name.
@@ -21,9 +20,8 @@ func markOf(d *yaml.Node) string {
 	return value(d, "name").LineComment
 }
 
-// Override marks a definition so that Render leaves it alone, until the
-// cluster's definition changes or becomes equal to it. Override does nothing
-// and returns false if the definition does not come from the cluster.
+// Override marks a definition so that Render leaves it alone, until the cluster's definition changes or becomes
+// equal to it. Override does nothing and returns false if the definition does not come from the cluster.
 func (t *Tree) Override(list, name string) bool {
 	_, d := findByName(value(t.top, list), name)
 	if marked(d) {
@@ -32,8 +30,7 @@ func (t *Tree) Override(list, name string) bool {
 	return marked(d)
 }
 
-// Overridden returns the names of the definitions in a list that Override has
-// marked.
+// Overridden returns the names of the definitions in a list that Override has marked.
 func (t *Tree) Overridden(list string) (names []string) {
 	for _, d := range content(value(t.top, list)) {
 		if strings.HasPrefix(markOf(d), repairMark) {
@@ -43,9 +40,8 @@ func (t *Tree) Overridden(list string) (names []string) {
 	return names
 }
 
-// renderedOrKept returns the cluster's definition d, rendered for node. It
-// returns the node's existing definition had instead, as long as had overrides
-// d.
+// renderedOrKept returns the cluster's definition d, rendered for node. It returns the node's existing definition
+// had instead, as long as had overrides d.
 func renderedOrKept(d, had *yaml.Node, node string, differing []string) *yaml.Node {
 	own := rendered(d, had, node, differing)
 	if !strings.HasPrefix(markOf(had), repairMark) || equal(own, had) {

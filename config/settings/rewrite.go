@@ -26,10 +26,8 @@ func Rewrite(last, next []byte, same func([]byte) bool, keep ...string) ([]byte,
 	return write(top)
 }
 
-// Each attempt writes and parses the whole definition, so the total work is
-// limited. An attempt costs the bytes of the text, plus valueWork for each
-// value. A large definition may therefore keep keys that merely state a
-// default.
+// Each attempt writes and parses the whole definition, so the total work is limited. An attempt costs the bytes of
+// the text, plus valueWork for each value. A large definition may therefore keep keys that merely state a default.
 const (
 	rewriteWork = 12 << 20
 	valueWork   = 256

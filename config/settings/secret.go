@@ -9,16 +9,15 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Secrets says which keys are secret in the definitions of the given lists.
-// Mark is shown in place of their values.
+// Secrets says which keys are secret in the definitions of the given lists. Mark is shown in place of their
+// values.
 type Secrets struct {
 	Lists []string
 	Keys  []string
 	Mark  string
 }
 
-// each calls f for each secret in t. name identifies the secret's definition as
-// LIST/NAME.
+// each calls f for each secret in t. name identifies the secret's definition as LIST/NAME.
 func (s *Secrets) each(t *Tree, f func(name, key string, v *yaml.Node)) {
 	for _, list := range s.Lists {
 		for _, d := range content(value(t.top, list)) {

@@ -9,8 +9,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// sharedServices are the keys in the section node that a cluster can define. In
-// a node's ringo.yaml, such a key has the comment sharedMark above it.
+// sharedServices are the keys in the section node that a cluster can define. In a node's ringo.yaml, such a key
+// has the comment sharedMark above it.
 var sharedServices = []string{"ntp", "syslog", "ups"}
 
 // checkServices checks the section node of a cluster's text, which may be nil.
@@ -29,8 +29,8 @@ func checkServices(section *yaml.Node) error {
 // HasServices reports whether the text has the section node, which releases before 0.4 refuse.
 func (s Shared) HasServices() bool { return value(s.top, "node") != nil }
 
-// renderServices copies the cluster's services into t, replacing each key as a
-// whole. It also deletes the services that the cluster no longer defines.
+// renderServices copies the cluster's services into t, replacing each key as a whole. It also deletes the services
+// that the cluster no longer defines.
 func (s Shared) renderServices(t *Tree) {
 	defined := nonEmpty(value(s.top, "node"))
 	for _, k := range t.markedServices() {

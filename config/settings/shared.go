@@ -37,9 +37,8 @@ const (
 	sharedMark = "# defined by the cluster"
 )
 
-// Shared holds the definitions that a cluster has for all its nodes. These are
-// some lists of ringo.yaml, whose definitions may have per-node values under
-// the key nodes, and some keys of the section node.
+// Shared holds the definitions that a cluster has for all its nodes. These are some lists of ringo.yaml, whose
+// definitions may have per-node values under the key nodes, and some keys of the section node.
 type Shared struct{ *Tree }
 
 // ReadShared parses a text and checks its shape. The nodes check the values.
@@ -152,8 +151,7 @@ func (s Shared) Render(t *Tree, node string) {
 	s.renderServices(t)
 }
 
-// RenderFirewall copies only the cluster's address sets and firewall groups
-// into t.
+// RenderFirewall copies only the cluster's address sets and firewall groups into t.
 func (s Shared) RenderFirewall(t *Tree) { s.render(t, "", []string{"address-sets", "firewall-groups"}) }
 
 func (s Shared) render(t *Tree, node string, lists []string) {
@@ -178,8 +176,8 @@ func (s Shared) render(t *Tree, node string, lists []string) {
 	}
 }
 
-// putInOrder reorders the named definitions in list to match the order of
-// names. Other definitions keep their positions.
+// putInOrder reorders the named definitions in list to match the order of names. Other definitions keep their
+// positions.
 func putInOrder(list *yaml.Node, names []string) {
 	all, next := byName(list), 0
 	for i, d := range content(list) {

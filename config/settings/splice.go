@@ -8,8 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// CopyKeys copies the named keys from one definition to another. A key that
-// from lacks is removed.
+// CopyKeys copies the named keys from one definition to another. A key that from lacks is removed.
 func CopyKeys(definition, from []byte, names ...string) ([]byte, error) {
 	top, err := read(definition)
 	if err != nil {

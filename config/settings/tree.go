@@ -189,9 +189,8 @@ func nameOf(n *yaml.Node) string {
 	return ""
 }
 
-// CopyDefinition copies a definition from another tree, or deletes it if that
-// tree lacks it. A new definition is inserted before the ones that follow it in
-// from, because the order of networks matters.
+// CopyDefinition copies a definition from another tree, or deletes it if that tree lacks it. A new definition is
+// inserted before the ones that follow it in from, because the order of networks matters.
 func (t *Tree) CopyDefinition(from *Tree, list, name string) {
 	at, d := findByName(value(from.top, list), name)
 	if d == nil {

@@ -25,8 +25,8 @@ func (t *Tree) Update(list, name string, changes []byte) error {
 	return nil
 }
 
-// UpdateCommon changes the keys that apply to all nodes. Unlike Update, it
-// keeps the per-node values of those keys.
+// UpdateCommon changes the keys that apply to all nodes. Unlike Update, it keeps the per-node values of those
+// keys.
 func (s Shared) UpdateCommon(list, name string, changes []byte) error {
 	if err := s.Tree.Update(list, name, changes); err != nil {
 		return err
@@ -41,8 +41,8 @@ func (s Shared) UpdateCommon(list, name string, changes []byte) error {
 	return nil
 }
 
-// Update changes keys of a definition, including the per-node values under the
-// key nodes. Setting a key for all nodes removes its per-node values.
+// Update changes keys of a definition, including the per-node values under the key nodes. Setting a key for all
+// nodes removes its per-node values.
 func (s Shared) Update(list, name string, changes []byte) error {
 	if err := s.UpdateCommon(list, name, changes); err != nil {
 		return err

@@ -29,10 +29,9 @@ func write(top *yaml.Node) ([]byte, error) {
 
 func dump(n *yaml.Node) ([]byte, error) { return yaml.Dump(n, yaml.WithLineWidth(-1)) }
 
-// writeInBatches serializes a mapping whose Content[i] is a long list in block
-// style. It first writes the mapping with a placeholder in place of the list's
-// inner entries. It then serializes those entries in batches, and splices them
-// in.
+// writeInBatches serializes a mapping whose Content[i] is a long list in block style. It first writes the mapping
+// with a placeholder in place of the list's inner entries. It then serializes those entries in batches, and
+// splices them in.
 func writeInBatches(top *yaml.Node, i int) ([]byte, error) {
 	mark, entries := newPlaceholder(), top.Content[i].Content
 	text, err := write(mark.outline(top, i))
@@ -70,8 +69,7 @@ func (p placeholder) cut(text []byte) (before, after []byte) {
 	return before[:bytes.LastIndexByte(before, '\n')+1], after
 }
 
-// dumpEntries returns the lines of the given entries, as they would appear in
-// the middle of a list.
+// dumpEntries returns the lines of the given entries, as they would appear in the middle of a list.
 func (p placeholder) dumpEntries(entries ...*yaml.Node) ([]byte, error) {
 	text, err := dump(&yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{
 		{Kind: yaml.ScalarNode, Value: "list"},

@@ -9,8 +9,7 @@ import (
 	"ringo/internal/sshkey"
 )
 
-// Checker finds damaged SSH keys and certificates. It skips the values that
-// Allow and AllowVM have exempted.
+// Checker finds damaged SSH keys and certificates. It skips the values that Allow and AllowVM have exempted.
 type Checker struct{ allowed map[string]bool }
 
 // value is one value in ringo.yaml, with its key and the function that checks
@@ -39,8 +38,7 @@ func (c *Checker) allow(values []value) {
 	}
 }
 
-// Check returns the problems of a bundle. They name keys, but have no line
-// numbers.
+// Check returns the problems of a bundle. They name keys, but have no line numbers.
 func (c *Checker) Check(b *bundle.Bundle) bundle.Problems { return c.check(valuesOf(b)) }
 
 // CheckVM returns the problems of one VM. Their keys are relative to the VM's

@@ -7,8 +7,8 @@ import (
 	"ringo/storage/iso9660"
 )
 
-// declaration matches an XML declaration. CD replaces it, because it may name
-// the encoding that the file had before it was converted to UTF-8.
+// declaration matches an XML declaration. CD replaces it, because it may name the encoding that the file had
+// before it was converted to UTF-8.
 var declaration = lazyregexp.New(`^<\?xml\s[^>]*>`)
 
 // CD returns an ISO image that contains the answer file text.

@@ -17,8 +17,7 @@ type Findings struct {
 	Slots     []string // the slots of all its drives
 }
 
-// maxFindings limits the number of notes, and of obstacles, that a hostile
-// source can cause.
+// maxFindings limits the number of notes, and of obstacles, that a hostile source can cause.
 const maxFindings = 200
 
 func appendFinding(all []string, format string, args []any) []string {
@@ -55,9 +54,8 @@ type Drive struct {
 // Opener opens the content of a drive.
 type Opener func(Drive) (Disk, error)
 
-// AddDrive adds a drive to s, and reports whether it did. A drive that is left
-// out gets a note, or an obstacle if it is a disk that cannot be copied. skip
-// lists the slots that the user wants left out.
+// AddDrive adds a drive to s, and reports whether it did. A drive that is left out gets a note, or an obstacle if
+// it is a disk that cannot be copied. skip lists the slots that the user wants left out.
 func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool {
 	f.Slots = append(f.Slots, d.Slot)
 	if slices.Contains(skip, d.Slot) {
@@ -85,9 +83,8 @@ func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool
 	return d.Obstacle == ""
 }
 
-// UnicodeOnly converts UTF-8 or UTF-16 text to UTF-8, and rejects other
-// encodings. Nodes use it instead of package charset, whose tables would not
-// fit in their image.
+// UnicodeOnly converts UTF-8 or UTF-16 text to UTF-8, and rejects other encodings. Nodes use it instead of package
+// charset, whose tables would not fit in their image.
 func UnicodeOnly(text []byte) ([]byte, error) {
 	if text = bundle.ToUTF8(text); !utf8.Valid(text) {
 		return nil, errors.New("it is in neither UTF-8 nor UTF-16; import it from a PC, with ringoctl vm import")

@@ -13,8 +13,8 @@ const (
 	SCSIToSATA      = "the boot disk %s moves from SCSI to SATA; the guest must have its AHCI driver enabled, or in its initial RAM disk"
 )
 
-// lostSettings lists the VMware settings that an import drops although a guest
-// may depend on them. Each has its keys in a .vmx file and in an OVF.
+// lostSettings lists the VMware settings that an import drops although a guest may depend on them. Each has its
+// keys in a .vmx file and in an OVF.
 var lostSettings = []struct {
 	keys []string
 	note string
@@ -43,8 +43,8 @@ var lostSettings = []struct {
 	},
 }
 
-// LostSettings returns a note for each setting of a VMware VM that the import
-// drops. setting looks up a value by its lower-case key.
+// LostSettings returns a note for each setting of a VMware VM that the import drops. setting looks up a value by
+// its lower-case key.
 func LostSettings(setting func(key string) string) (notes []string) {
 	for _, s := range lostSettings {
 		if anySet(setting, s.keys...) {
@@ -71,8 +71,8 @@ func anySet(setting func(key string) string, keys ...string) bool {
 	})
 }
 
-// LostDiskMode returns the note for a VMware disk mode that the import drops,
-// such as independent-nonpersistent. It returns "" for the default mode.
+// LostDiskMode returns the note for a VMware disk mode that the import drops, such as independent-nonpersistent.
+// It returns "" for the default mode.
 func LostDiskMode(disk, mode string) string {
 	switch mode = strings.ToLower(mode); {
 	case strings.Contains(mode, "nonpersistent") || mode == "undoable" || mode == "append":

@@ -13,8 +13,7 @@ var (
 	// notInNames matches the characters that names must not contain, with the dashes around them.
 	notInNames = lazyregexp.New(`-*([^A-Za-z0-9._-]-*)+`)
 	accents    = lazyregexp.New(`\pM`)
-	// latinLetters transliterates the Latin letters that Unicode does not
-	// decompose.
+	// latinLetters transliterates the Latin letters that Unicode does not decompose.
 	latinLetters = strings.NewReplacer("ß", "ss", "æ", "ae", "Æ", "AE", "œ", "oe", "Œ", "OE", "ø", "o", "Ø", "O", "ł", "l", "Ł", "L", "đ", "d", "Đ", "D", "ı", "i")
 )
 

@@ -61,8 +61,8 @@ func (m NetworkMap) target(n NIC) string {
 	return cmp.Or(m.Given[n.Network], m.Given[n.Alias], m.Given[""])
 }
 
-// notes warns of NICs whose VLANs the mapping replaces, and of isolated
-// networks that a catch-all mapping or an alias connects to another network.
+// notes warns of NICs whose VLANs the mapping replaces, and of isolated networks that a catch-all mapping or an
+// alias connects to another network.
 func (m NetworkMap) notes(s *System) (all []string) {
 	for i, n := range s.NICs {
 		if to := cmp.Or(m.target(n), n.Network); slices.Contains(m.VLANs, to) && (n.VLAN > 0 || len(n.Trunk) > 0) {

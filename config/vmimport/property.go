@@ -143,8 +143,7 @@ func environmentCD(id string, properties []Property) []byte {
 		_ = xml.EscapeText(&b, []byte(text)) // a buffer takes any write
 		return b.Bytes()
 	}
-	// Appliances parse this with sed, so the prefix and the line breaks must
-	// match what vSphere writes.
+	// Appliances parse this with sed, so the prefix and the line breaks must match what vSphere writes.
 	text := fmt.Appendf([]byte(xml.Header), "<Environment xmlns=%q xmlns:oe=%[1]q oe:id=\"%s\">\n", namespace, escaped(id))
 	text = append(text, "  <PlatformSection>\n    <Kind>Ringo</Kind>\n    <Locale>en</Locale>\n  </PlatformSection>\n  <PropertySection>\n"...)
 	for _, p := range properties {

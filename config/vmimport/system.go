@@ -30,8 +30,7 @@ type Disk struct {
 	Bus  bundle.DiskBus
 	Name string // of its file; "" for an empty disk
 	Slot string // where it is attached in the source VM; "" in an appliance
-	// The content comes from File in an upload, and from Chain when the node
-	// reads the source itself.
+	// The content comes from File in an upload, and from Chain when the node reads the source itself.
 	File  diskimage.File
 	Chain diskimage.Chain
 	Raw   bool   // File is a raw disk, even if it looks like an image format

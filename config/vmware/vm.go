@@ -116,8 +116,7 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 
 func (vm *VM) setting(key string) string { return vm.Settings[key] }
 
-// Common converts the drive to a vmimport.Drive. For a VM on a server, the path
-// starts with the datastore.
+// Common converts the drive to a vmimport.Drive. For a VM on a server, the path starts with the datastore.
 func (d Drive) Common() vmimport.Drive {
 	c := vmimport.Drive{Slot: d.Slot(), Name: d.File(), Path: d.Path, Format: diskimage.VMDK, CD: d.CD, Bus: bundle.BusSATA, Capacity: d.Capacity, Parents: d.Parents, Obstacle: d.Obstacle}
 	if d.Datastore != "" {

@@ -75,8 +75,7 @@ func (s settings) is(key string, otherwise bool) bool {
 	return otherwise
 }
 
-// ParseVMX parses a .vmx file in UTF-8. Drive paths are returned as the file
-// has them, but with forward slashes.
+// ParseVMX parses a .vmx file in UTF-8. Drive paths are returned as the file has them, but with forward slashes.
 func ParseVMX(text []byte) (*VM, error) {
 	s, err := parseSettings(text)
 	if err != nil {

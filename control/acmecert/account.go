@@ -31,12 +31,11 @@ import (
 const (
 	accountKey     = "account"
 	accountTimeout = 25 * time.Second
-	// maxResponse is the size limit of a response from the CA, in bytes. maxURL
-	// is the size limit of an account's URL.
+	// maxResponse is the size limit of a response from the CA, in bytes. maxURL is the size limit of an account's
+	// URL.
 	maxResponse = 32 << 10
 	maxURL      = 1024
-	// maxRetries is how often a request is retried, for example after a
-	// rejected nonce.
+	// maxRetries is how often a request is retried, for example after a rejected nonce.
 	maxRetries = 5
 )
 
@@ -56,8 +55,8 @@ func (m *Manager) account() (account, error) {
 	return a, nil
 }
 
-// connect calls f with an ACME client that can reach only the server of the
-// account's directory. It rewords the server's errors for the user.
+// connect calls f with an ACME client that can reach only the server of the account's directory. It rewords the
+// server's errors for the user.
 func (m *Manager) connect(a account, f func(*acme.Client) error) error {
 	directory, err := url.Parse(a.Directory)
 	if err != nil {
@@ -83,8 +82,8 @@ func (m *Manager) connect(a account, f func(*acme.Client) error) error {
 	return errcode.PeerFailed.New(text, "")
 }
 
-// backoff returns the delay before retry n, or 0 to give up. It gives up at
-// once on a rate limit, because rate limits last for hours.
+// backoff returns the delay before retry n, or 0 to give up. It gives up at once on a rate limit, because rate
+// limits last for hours.
 func backoff(n int, _ *http.Request, a *http.Response) time.Duration {
 	if n > maxRetries || a != nil && a.StatusCode == http.StatusTooManyRequests {
 		return 0
@@ -111,8 +110,7 @@ func newKey() (*ecdsa.PrivateKey, []byte, error) {
 	return key, der, err
 }
 
-// checkAccount validates a request, and returns the account to register with
-// the CA.
+// checkAccount validates a request, and returns the account to register with the CA.
 func checkAccount(x v1.NewACMEAccount) (*acme.Account, error) {
 	if u, err := url.Parse(x.Directory); err != nil || u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
 		return nil, fault.Field("directory", "expected a URL such as https://ca.example.org/acme/directory")
@@ -189,8 +187,8 @@ func register(ctx context.Context, c *acme.Client, asked *acme.Account, accept b
 	return made.URI, nil
 }
 
-// Unregister deletes the account, even if the CA cannot be reached to
-// deactivate it. The certificates stay installed, but are no longer renewed.
+// Unregister deletes the account, even if the CA cannot be reached to deactivate it. The certificates stay
+// installed, but are no longer renewed.
 func (m *Manager) Unregister(ctx context.Context) (done v1.Applied, err error) {
 	a, err := m.account()
 	if err != nil {

@@ -64,8 +64,8 @@ func (m *Manager) issue(ctx context.Context, c *acme.Client, o v1.ACMEOrder) (st
 func finalize(ctx context.Context, c *acme.Client, o *acme.Order, request []byte) ([][]byte, error) {
 	chain, _, err := c.CreateOrderCert(ctx, o.FinalizeURL, request, true)
 	if err != nil {
-		// The library polls the URL in the response's Location header, which a
-		// CA may omit. Poll the order's own URL instead.
+		// The library polls the URL in the response's Location header, which a CA may omit. Poll the order's own
+		// URL instead.
 		if done, _ := c.WaitOrder(ctx, o.URI); done != nil && done.CertURL != "" {
 			return c.FetchCert(ctx, done.CertURL, true)
 		}
@@ -73,8 +73,8 @@ func finalize(ctx context.Context, c *acme.Client, o *acme.Order, request []byte
 	return chain, err
 }
 
-// checkIssued rejects a certificate whose names differ from the ordered ones.
-// Installing it could replace another host's certificate.
+// checkIssued rejects a certificate whose names differ from the ordered ones. Installing it could replace another
+// host's certificate.
 func checkIssued(text []byte, names []string) error {
 	pair, err := tls.X509KeyPair(text, text)
 	if err == nil && !slices.Equal(slices.Sorted(slices.Values(pair.Leaf.DNSNames)), slices.Sorted(slices.Values(names))) {
@@ -83,8 +83,7 @@ func checkIssued(text []byte, names []string) error {
 	return err
 }
 
-// authorize proves to the CA that this node controls one name. It does nothing
-// if an earlier proof is still valid.
+// authorize proves to the CA that this node controls one name. It does nothing if an earlier proof is still valid.
 func (m *Manager) authorize(ctx context.Context, c *acme.Client, url string, o v1.ACMEOrder) error {
 	a, err := c.GetAuthorization(ctx, url)
 	if err != nil || a.Status == acme.StatusValid {
@@ -128,8 +127,8 @@ func (m *Manager) respondByTLS(c *acme.Client, name, token string) (stop func(),
 	return func() { m.response.Store(nil) }, nil
 }
 
-// ChallengeConfig returns the TLS configuration that answers the pending
-// tls-alpn-01 challenge. It returns nil if h is any other handshake.
+// ChallengeConfig returns the TLS configuration that answers the pending tls-alpn-01 challenge. It returns nil if
+// h is any other handshake.
 func (m *Manager) ChallengeConfig(h *tls.ClientHelloInfo) *tls.Config {
 	r, protocols := m.response.Load(), []string{acme.ALPNProto}
 	if r == nil || !slices.Equal(h.SupportedProtos, protocols) || !strings.EqualFold(h.ServerName, r.name) {
@@ -138,8 +137,7 @@ func (m *Manager) ChallengeConfig(h *tls.ClientHelloInfo) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{r.certificate}, SessionTicketsDisabled: true}
 }
 
-// respondByHTTP serves the answer to an http-01 challenge on port 80, until the
-// caller calls stop.
+// respondByHTTP serves the answer to an http-01 challenge on port 80, until the caller calls stop.
 func (m *Manager) respondByHTTP(c *acme.Client, _, token string) (stop func(), err error) {
 	response, err := c.HTTP01ChallengeResponse(token)
 	if err != nil {

@@ -33,16 +33,14 @@ const (
 	orderTimeout = 5 * time.Minute
 )
 
-// Certificates stores the certificates that nodes present to browsers.
-// users.Manager implements it.
+// Certificates stores the certificates that nodes present to browsers. users.Manager implements it.
 type Certificates interface {
 	Keys() *keys.Node
 	SetCertificate(ctx context.Context, pem string) (name string, done v1.AccessChange, err error)
 	RemoveCertificate(ctx context.Context, name string) (v1.AccessChange, error)
 }
 
-// Manager manages the cluster's ACME account, and orders and renews this node's
-// certificate.
+// Manager manages the cluster's ACME account, and orders and renews this node's certificate.
 type Manager struct {
 	Self         string
 	Table        replicated.Table
@@ -58,8 +56,7 @@ type Manager struct {
 	failure  atomic.Pointer[failure] // set if the last renewal failed
 }
 
-// order is a node's last successful order, which renewals repeat. It is stored
-// as JSON.
+// order is a node's last successful order, which renewals repeat. It is stored as JSON.
 type order struct {
 	v1.ACMEOrder
 	Certificate string    `json:"certificate"` // its name among the Certificates
@@ -101,8 +98,8 @@ func (m *Manager) Renews(certificate string) bool {
 	return false
 }
 
-// Forget stops renewing a certificate that a user has deleted or replaced. If
-// it was being renewed, Forget returns a warning for the user.
+// Forget stops renewing a certificate that a user has deleted or replaced. If it was being renewed, Forget returns
+// a warning for the user.
 func (m *Manager) Forget(ctx context.Context, certificate string) (warnings []string) {
 	for key, o := range m.orders() {
 		if o.Certificate == certificate {
@@ -112,8 +109,7 @@ func (m *Manager) Forget(ctx context.Context, certificate string) (warnings []st
 	return warnings
 }
 
-// hostName matches a DNS name. It rejects wildcards and IP addresses, which
-// need other challenges.
+// hostName matches a DNS name. It rejects wildcards and IP addresses, which need other challenges.
 var hostName = lazyregexp.New(`^([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)*[a-z]([a-z0-9-]*[a-z0-9])?$`)
 
 // complete validates an order, and takes omitted fields from the node's last
@@ -143,8 +139,8 @@ func (m *Manager) complete(asked v1.ACMEOrder) (v1.ACMEOrder, error) {
 	return o, nil
 }
 
-// Order starts a task that obtains a certificate for this node. If the task
-// fails, the previous certificate stays installed and is still renewed.
+// Order starts a task that obtains a certificate for this node. If the task fails, the previous certificate stays
+// installed and is still renewed.
 func (m *Manager) Order(user string, asked v1.ACMEOrder) (*task.Task, error) {
 	o, err := m.complete(asked)
 	if err == nil {
@@ -164,8 +160,7 @@ func (m *Manager) Order(user string, asked v1.ACMEOrder) (*task.Task, error) {
 	})
 }
 
-// obtain orders a certificate, and installs it in place of the previous one.
-// The caller holds m.ordering.
+// obtain orders a certificate, and installs it in place of the previous one. The caller holds m.ordering.
 func (m *Manager) obtain(ctx context.Context, o v1.ACMEOrder) (warnings []string, err error) {
 	a, err := m.account()
 	if err != nil {

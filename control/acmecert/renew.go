@@ -13,14 +13,11 @@ import (
 
 const (
 	checkInterval = time.Minute
-	// minInterval is the minimum time between two automatic orders. It keeps
-	// the node within a CA's rate limits.
+	// minInterval is the minimum time between two automatic orders. It keeps the node within a CA's rate limits.
 	minInterval = 20 * time.Minute
-	// maxRetryInterval caps the delay after a failed renewal, which doubles
-	// with each failure.
+	// maxRetryInterval caps the delay after a failed renewal, which doubles with each failure.
 	maxRetryInterval = 4 * time.Hour
-	// urgentExpiry is the remaining lifetime below which a failed renewal
-	// becomes critical.
+	// urgentExpiry is the remaining lifetime below which a failed renewal becomes critical.
 	urgentExpiry = 7 * 24 * time.Hour
 )
 
@@ -30,8 +27,8 @@ type failure struct {
 	delay time.Duration // until the next attempt
 }
 
-// certificate describes the certificate that this node renews, or returns nil
-// if there is none. Renewal is due after two thirds of its lifetime.
+// certificate describes the certificate that this node renews, or returns nil if there is none. Renewal is due
+// after two thirds of its lifetime.
 func (m *Manager) certificate() *v1.ACMECertificate {
 	o, ok := m.ownOrder()
 	if !ok {

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// messageInterval is the minimum time between two messages to a receiver.
-	// It does not apply between the parts of one batch.
+	// messageInterval is the minimum time between two messages to a receiver. It does not apply between the parts
+	// of one batch.
 	messageInterval = 30 * time.Second
 	// firstRetry doubles with each failure, up to lastRetry.
 	firstRetry = 10 * time.Second
@@ -32,8 +32,8 @@ type outlet struct {
 	failures int       // in a row
 	err      error     // of the last attempt
 
-	// limit caps the events per message for the rest of the current batch; 0
-	// means no cap. Only the delivery in progress uses it.
+	// limit caps the events per message for the rest of the current batch; 0 means no cap. Only the delivery in
+	// progress uses it.
 	limit int
 }
 
@@ -117,8 +117,7 @@ func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 	return oldest
 }
 
-// send delivers a batch, or as much of its beginning as the receiver accepts,
-// and advances the receiver's cursor.
+// send delivers a batch, or as much of its beginning as the receiver accepts, and advances the receiver's cursor.
 func (e *Engine) send(ctx context.Context, o *outlet, q queue, b batch, a attempt) {
 	most := cmp.Or(o.limit, len(b.events))
 	if o.receiver.PerEvent() {
@@ -159,8 +158,8 @@ func (e *Engine) recordAttempt(ctx context.Context, o *outlet, err error, began 
 
 var errWithheld = errors.New("the heartbeat is withheld, since all other receivers fail")
 
-// allFail reports whether every receiver of alerts is failing, and there is at
-// least one. Heartbeat receivers do not count. The caller holds e.mu.
+// allFail reports whether every receiver of alerts is failing, and there is at least one. Heartbeat receivers do
+// not count. The caller holds e.mu.
 func (e *Engine) allFail(receivers []bundle.Receiver) (yes bool) {
 	for _, r := range receivers {
 		if r.Heartbeat != "" {

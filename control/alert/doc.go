@@ -1,26 +1,23 @@
-// Package alert turns the problems of nodes into alerts that are raised and
-// cleared once, and delivers these events to the receivers of ringo.yaml.
+// Package alert turns the problems of nodes into alerts that are raised and cleared once, and delivers these
+// events to the receivers of ringo.yaml.
 //
 // # Ledgers
 //
-// Alerts and events are stored in ledgers. A ledger is an entry of a replicated
-// table, and has a single writer. The cluster's ledger is written by the
-// coordinator, usually the leader, which asks all nodes for their problems. A
-// node writes to its own ledger the alerts that it raises while it has no
-// cluster or no lease. An alert stays in its ledger until it is cleared.
+// Alerts and events are stored in ledgers. A ledger is an entry of a replicated table, and has a single writer.
+// The cluster's ledger is written by the coordinator, usually the leader, which asks all nodes for their problems.
+// A node writes to its own ledger the alerts that it raises while it has no cluster or no lease. An alert stays in
+// its ledger until it is cleared.
 //
-// A tracker debounces each ledger: a problem must persist for a while before it
-// is raised, and stay away for a while before it is cleared.
+// A tracker debounces each ledger: a problem must persist for a while before it is raised, and stay away for a
+// while before it is cleared.
 //
 // # Delivery
 //
-// A ledger's events are also the queue of its receivers. For each receiver and
-// ledger, a cursor in the same table marks what was delivered. The cursor
-// advances only after the receiver has accepted a message, so a failure may
-// repeat an event but does not skip it. A receiver that is new, or whose events
-// were dropped from a full ledger, first gets the open alerts.
+// A ledger's events are also the queue of its receivers. For each receiver and ledger, a cursor in the same table
+// marks what was delivered. The cursor advances only after the receiver has accepted a message, so a failure may
+// repeat an event but does not skip it. A receiver that is new, or whose events were dropped from a full ledger,
+// first gets the open alerts.
 //
-// A message that the receiver rejects is halved, and a single rejected event is
-// replaced by shorter substitutes. One bad event therefore cannot block the
-// queue.
+// A message that the receiver rejects is halved, and a single rejected event is replaced by shorter substitutes.
+// One bad event therefore cannot block the queue.
 package alert

@@ -16,8 +16,7 @@ const maxEvents = 500
 type ledger struct {
 	Open   []openAlert `json:"open,omitempty"`
 	Events []event     `json:"events,omitempty"` // the oldest first
-	// Last is the Seq of the newest event. Dropped is the Seq of the newest
-	// event that was removed from Events.
+	// Last is the Seq of the newest event. Dropped is the Seq of the newest event that was removed from Events.
 	Last    int64 `json:"last,omitempty"`
 	Dropped int64 `json:"dropped,omitempty"`
 
@@ -30,13 +29,13 @@ type ledger struct {
 // openAlert is an alert that is raised, and not cleared.
 type openAlert struct {
 	v1.Alert
-	// Told is the highest severity that was queued for the receivers, and Seq
-	// identifies that event. Told stays empty while the alert is silenced.
+	// Told is the highest severity that was queued for the receivers, and Seq identifies that event. Told stays
+	// empty while the alert is silenced.
 	Told    string    `json:"told,omitempty"`
 	Seq     int64     `json:"seq,omitempty"`
 	Written time.Time `json:"written"` // when its text was last updated
-	// Problems is the largest number of problems that the alert has covered at
-	// once. It is 0 if release 0.3 stored the alert.
+	// Problems is the largest number of problems that the alert has covered at once. It is 0 if release 0.3 stored
+	// the alert.
 	Problems int `json:"problems,omitempty"`
 }
 

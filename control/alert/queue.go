@@ -30,9 +30,8 @@ type batch struct {
 	end    cursor   // the cursor after the whole batch, including events that the receiver does not want
 }
 
-// batch returns the events that receiver r needs after the cursor at. They
-// start with the open alerts that r has missed, because r is new or because
-// their events were dropped.
+// batch returns the events that receiver r needs after the cursor at. They start with the open alerts that r has
+// missed, because r is new or because their events were dropped.
 func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 	wants := func(severity string) bool { return severity == critical || severity != "" && r.Severity != critical }
 	add := func(e v1.AlertEvent, after cursor) { b.events, b.after = append(b.events, e), append(b.after, after) }

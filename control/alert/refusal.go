@@ -11,11 +11,9 @@ import (
 )
 
 const (
-	// suspectAfter is the number of consecutive failures after which a server
-	// error is blamed on the message.
+	// suspectAfter is the number of consecutive failures after which a server error is blamed on the message.
 	suspectAfter = 3
-	// shortText is the length to which an event's text is cut after the
-	// receiver has rejected the full text.
+	// shortText is the length to which an event's text is cut after the receiver has rejected the full text.
 	shortText = 80
 )
 
@@ -32,13 +30,11 @@ func (a *attempt) blames(err error) bool {
 	return errors.Is(err, notify.ErrRefused) || errors.Is(err, notify.ErrServer) && a.failures >= suspectAfter
 }
 
-// deliver sends a prefix of events, and returns its length. It halves a
-// rejected message until one event is left, and then tries that event's
-// substitutes. No message can therefore block the queue.
+// deliver sends a prefix of events, and returns its length. It halves a rejected message until one event is left,
+// and then tries that event's substitutes. No message can therefore block the queue.
 //
-// An event leaves the queue only when the receiver has accepted the event or a
-// substitute. A receiver that rejects everything, for example because of a
-// wrong key, loses no events.
+// An event leaves the queue only when the receiver has accepted the event or a substitute. A receiver that rejects
+// everything, for example because of a wrong key, loses no events.
 func (e *Engine) deliver(ctx context.Context, a attempt, events []v1.AlertEvent) (n int, err error) {
 	send := func(events ...v1.AlertEvent) error {
 		return e.cfg.Send(ctx, a.receiver, notify.NewMessage(a.source, events, a.dropped))
@@ -67,9 +63,8 @@ func (e *Engine) deliver(ctx context.Context, a attempt, events []v1.AlertEvent)
 
 func accepted(err error) bool { return err == nil || errors.Is(err, notify.ErrPartly) }
 
-// substitutes returns replacements for a rejected event, in the order in which
-// to try them. The first has a shortened text, the second also has no names,
-// and the third is a bare notice like the test message.
+// substitutes returns replacements for a rejected event, in the order in which to try them. The first has a
+// shortened text, the second also has no names, and the third is a bare notice like the test message.
 func substitutes(e v1.AlertEvent, receiver string) []v1.AlertEvent {
 	short := e
 	short.Text, short.VMs = notify.Line(e.Text, shortText), nil

@@ -83,8 +83,7 @@ func (s Silences) End(ctx context.Context, id string) (v1.Applied, error) {
 	return v1.Applied{Warnings: s.table.Delete(context.WithoutCancel(ctx), id)}, nil
 }
 
-// matcher returns a function that reports whether a current silence matches an
-// alert.
+// matcher returns a function that reports whether a current silence matches an alert.
 func (s Silences) matcher() func(v1.Alert) bool {
 	all := s.List()
 	return func(a v1.Alert) bool {

@@ -24,16 +24,16 @@ const (
 // deliveryTime is how long a full queue takes to reach a working receiver, with a change of the sender.
 const deliveryTime = 5 * time.Minute
 
-// clusterLedger and nodeLedger return the table keys of ledgers. The key of a
-// cursor is its ledger's key, a slash, and the receiver's name.
+// clusterLedger and nodeLedger return the table keys of ledgers. The key of a cursor is its ledger's key, a slash,
+// and the receiver's name.
 func clusterLedger(id uint64) string { return "cluster:" + strconv.FormatUint(id, 16) }
 func nodeLedger(node string) string  { return "node:" + node }
 
 // cursor marks what a receiver has got of a ledger.
 type cursor struct {
 	Seq int64 `json:"seq"`
-	// New means that the receiver still needs the alerts that were open at Seq.
-	// It already has the ones whose own Seq is at most Open.
+	// New means that the receiver still needs the alerts that were open at Seq. It already has the ones whose own
+	// Seq is at most Open.
 	New  bool  `json:"new,omitempty"`
 	Open int64 `json:"open,omitempty"`
 }
@@ -60,8 +60,7 @@ func newStore(t replicated.Table) *store {
 	return &store{table: t, unsaved: map[string]overlay{}, decoded: map[string]decoded{}}
 }
 
-// get returns a value from the table, or the unsaved value that replaces it.
-// The caller holds s.mu.
+// get returns a value from the table, or the unsaved value that replaces it. The caller holds s.mu.
 func (s *store) get(name string) []byte {
 	value, _ := s.table.Get(name)
 	if o, ok := s.unsaved[name]; ok && bytes.Equal(o.over, value) {
@@ -100,9 +99,8 @@ func (s *store) ledger(name string) (*ledger, bool) {
 	return l, true
 }
 
-// setLedger stores a ledger, compressed. It first drops old events until the
-// result fits in most bytes. It never drops events after the Seq fresh, or
-// events so recent that a working receiver may not have them yet.
+// setLedger stores a ledger, compressed. It first drops old events until the result fits in most bytes. It never
+// drops events after the Seq fresh, or events so recent that a working receiver may not have them yet.
 func (s *store) setLedger(ctx context.Context, name string, l *ledger, most int, fresh int64) {
 	fresh = min(fresh, time.Now().Add(-deliveryTime).UnixMilli())
 	var packed bytes.Buffer

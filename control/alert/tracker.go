@@ -39,9 +39,8 @@ type finding struct {
 	delay time.Duration // before it is raised
 	held  bool          // this ledger must not raise it now
 
-	// texts holds the distinct problem texts by the node that reports them. Two
-	// nodes may word one problem differently, so only the texts of one node,
-	// lead, are counted.
+	// texts holds the distinct problem texts by the node that reports them. Two nodes may word one problem
+	// differently, so only the texts of one node, lead, are counted.
 	texts map[string][]string
 	lead  string
 }
@@ -90,8 +89,7 @@ type round struct {
 	silenced func(v1.Alert) bool
 	// doubt returns how much longer a problem must be gone, because a node may not know of it yet; never if it cannot be cleared.
 	doubt func(v1.Alert) time.Duration
-	// node is the Node of the summary alerts, which stand for the problems
-	// beyond the limit of a kind.
+	// node is the Node of the summary alerts, which stand for the problems beyond the limit of a kind.
 	node string
 }
 
@@ -154,8 +152,7 @@ func compare(a, b v1.Alert) int {
 	return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Object, b.Object), cmp.Compare(a.Node, b.Node))
 }
 
-// raise opens an alert for each due problem. Problems beyond maxPerKind of one
-// kind share a single summary alert.
+// raise opens an alert for each due problem. Problems beyond maxPerKind of one kind share a single summary alert.
 func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 	count, rest := map[string]int{}, map[string][]v1.Alert{}
 	for _, a := range l.Open {
@@ -214,9 +211,8 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 	}
 }
 
-// grows reports whether an open alert has covered more problems than ever
-// before, for at least its delay. The alert is then sent again, so that it does
-// not hide the new problems.
+// grows reports whether an open alert has covered more problems than ever before, for at least its delay. The
+// alert is then sent again, so that it does not hide the new problems.
 func (t *tracker) grows(r round, a *openAlert, f *finding) bool {
 	k := keyOf(a.Alert)
 	if a.Problems = cmp.Or(a.Problems, len(f.problems())); len(f.problems()) <= a.Problems || f.delay == never {
@@ -229,8 +225,7 @@ func (t *tracker) grows(r round, a *openAlert, f *finding) bool {
 	return r.now.Sub(t.grown[k]) >= f.delay
 }
 
-// newFirst joins texts. The ones that do not occur in earlier come first, so
-// that they survive truncation.
+// newFirst joins texts. The ones that do not occur in earlier come first, so that they survive truncation.
 func newFirst(texts []string, earlier string) string {
 	var fresh, known []string
 	for _, text := range texts {

@@ -23,8 +23,7 @@ import (
 // auditTimeout bounds another node's search of its audit log.
 const auditTimeout = 5 * time.Second
 
-// Reader reads the audit logs of the cluster's nodes. The logs also record
-// finished tasks.
+// Reader reads the audit logs of the cluster's nodes. The logs also record finished tasks.
 type Reader struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
@@ -79,10 +78,9 @@ func (a *Reader) own(q v1.AuditQuery) v1.Audit {
 // maxHistory bounds the ended tasks that are listed.
 const maxHistory = 1000
 
-// History lists the node's tasks, newest first. It includes tasks that only the
-// audit log remembers, because they ended long ago or before a restart. With
-// withActions it also lists actions on VMs, such as starts and stops, which are
-// not tasks and have no ID.
+// History lists the node's tasks, newest first. It includes tasks that only the audit log remembers, because they
+// ended long ago or before a restart. With withActions it also lists actions on VMs, such as starts and stops,
+// which are not tasks and have no ID.
 func (a *Reader) History(withActions bool) []v1.Task {
 	all := a.Tasks.List()
 	listed := map[string]bool{}
@@ -110,8 +108,7 @@ func actionOf(e *v1.AuditEntry) string {
 	return action
 }
 
-// TaskEntry returns the audit entry for a finished task. The task's state
-// becomes the entry's result.
+// TaskEntry returns the audit entry for a finished task. The task's state becomes the entry's result.
 func TaskEntry(t v1.Task) v1.AuditEntry {
 	e := v1.AuditEntry{
 		User: t.User, UserID: t.UserID, Action: v1.AuditTask, Object: t.What, VM: t.VM, Detail: t.Result, Result: t.State, Task: t.ID,

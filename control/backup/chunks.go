@@ -21,8 +21,7 @@ import (
 const (
 	// chunkSize is how many bytes of a disk a chunk has.
 	chunkSize = 1 << 20
-	// chunkRoom is the capacity of a chunk's buffer. Spare room after the data
-	// lets zstd copy whole vectors.
+	// chunkRoom is the capacity of a chunk's buffer. Spare room after the data lets zstd copy whole vectors.
 	chunkRoom = chunkSize + 64
 	// pageLength is how many chunks a page of an index names, and pageSpan how many bytes of the disk.
 	pageLength = 4096

@@ -23,8 +23,7 @@ func diskNames(definition string) (names []string) {
 	return names
 }
 
-// sourceOf returns the volume, LUN or device of a disk, or "" for a disk in the
-// node's memory.
+// sourceOf returns the volume, LUN or device of a disk, or "" for a disk in the node's memory.
 func sourceOf(disk *yaml.Node) string {
 	return word(disk, "volume") + word(disk, "san") + word(disk, "device")
 }

@@ -21,8 +21,7 @@ type Engine struct {
 	VM     string
 	Origin string // the node's cluster, or the node
 	Job    string // "" for a PC's backup
-	// Skip lists the disks to leave out by number. SkipNamed lists more by
-	// their volume, LUN or device.
+	// Skip lists the disks to leave out by number. SkipNamed lists more by their volume, LUN or device.
 	Skip      []int
 	SkipNamed []string
 	Full      bool // read all, although there is a base
@@ -183,9 +182,8 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 	return b, a.copy(ctx, x, b, !a.Full)
 }
 
-// checkSkipped fails if a number in Skip now refers to a different disk than in
-// the last backup. Otherwise a change in the order of disks would silently
-// exclude the wrong one.
+// checkSkipped fails if a number in Skip now refers to a different disk than in the last backup. Otherwise a
+// change in the order of disks would silently exclude the wrong one.
 func (a *attempt) checkSkipped(definition string) error {
 	if a.last == nil || len(a.Skip) == 0 {
 		return nil
@@ -258,8 +256,8 @@ func (a *attempt) copyDisk(ctx context.Context, x *export, from v1.ExportDisk, t
 	return nil
 }
 
-// deleteSnapshots deletes the VM's snapshots for this destination, except the
-// ones in keep. If a deletion fails, the next backup tries again.
+// deleteSnapshots deletes the VM's snapshots for this destination, except the ones in keep. If a deletion fails,
+// the next backup tries again.
 func (a *attempt) deleteSnapshots(ctx context.Context, keep ...string) {
 	all, err := a.From.Snapshots(ctx)
 	for _, name := range all {

@@ -66,8 +66,7 @@ type RateLimit struct {
 	due  time.Time
 }
 
-// Wait accounts for bytes transferred, and sleeps if the stream is ahead of its
-// rate. It fails once ctx has ended.
+// Wait accounts for bytes transferred, and sleeps if the stream is ahead of its rate. It fails once ctx has ended.
 func (l *RateLimit) Wait(ctx context.Context, bytes int) error {
 	if l.Rate == 0 {
 		return ctx.Err()

@@ -155,8 +155,7 @@ func (f *Folder) Lock(ctx context.Context, name string) (unlock func(), err erro
 	return lock(ctx, filepath.Join(f.path, filepath.FromSlash(dir), lockFile), true, f.waiting)
 }
 
-// list lists a directory, which may not exist yet. It omits the files that file
-// managers add.
+// list lists a directory, which may not exist yet. It omits the files that file managers add.
 func (f *Folder) list(dir string) ([]string, error) {
 	names, err := f.files.List(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -10,15 +10,13 @@ import (
 	"ringo/internal/shell"
 )
 
-// keptSuffix is the suffix of an empty file beside a manifest. The file
-// protects the backup from pruning.
+// keptSuffix is the suffix of an empty file beside a manifest. The file protects the backup from pruning.
 const keptSuffix = ".kept"
 
 // ErrKept is returned for an attempt to delete a backup that is marked as kept.
 var ErrKept = errors.New("is kept")
 
-// KeptError returns an error that wraps ErrKept and says how to release the
-// backup.
+// KeptError returns an error that wraps ErrKept and says how to release the backup.
 func KeptError(id string) error {
 	return fmt.Errorf("backup %s %w; ringoctl backup keep --release %s ends that", id, ErrKept, shell.Quote(id))
 }
@@ -27,8 +25,7 @@ func keptFileOf(manifest string) string {
 	return strings.TrimSuffix(manifest, manifestSuffix) + keptSuffix
 }
 
-// Keep protects a backup from pruning and deletion. If kept is false, it
-// removes the protection.
+// Keep protects a backup from pruning and deletion. If kept is false, it removes the protection.
 func (f *Folder) Keep(id string, kept bool) error {
 	b, err := f.Find(id)
 	if err != nil {

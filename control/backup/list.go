@@ -17,8 +17,8 @@ type Unreadable struct {
 	Kept bool
 }
 
-// List returns the complete backups of the given names, or of all names. They
-// are sorted by name, and then oldest first.
+// List returns the complete backups of the given names, or of all names. They are sorted by name, and then oldest
+// first.
 func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err error) {
 	if len(names) == 0 {
 		if names, err = f.list(backupsDir); err != nil {
@@ -69,8 +69,7 @@ func (f *Folder) Find(id string) (*Backup, error) {
 	return Pick(id, all, bad, f.path)
 }
 
-// NotFoundError reports that a folder or target has no backup with some ID or
-// name. It matches ErrNotFound.
+// NotFoundError reports that a folder or target has no backup with some ID or name. It matches ErrNotFound.
 type NotFoundError struct{ ID, Place string }
 
 func (e *NotFoundError) Error() string {
@@ -79,8 +78,8 @@ func (e *NotFoundError) Error() string {
 
 func (e *NotFoundError) Unwrap() error { return ErrNotFound }
 
-// Pick selects a backup as Find does, from the result of listing one name.
-// place is the folder or URL, for error messages.
+// Pick selects a backup as Find does, from the result of listing one name. place is the folder or URL, for error
+// messages.
 func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, error) {
 	name, _, exact := strings.Cut(id, "/")
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {

@@ -38,8 +38,8 @@ type Backup struct {
 	Job string `json:"job,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
-	// Kept means that no prune removes the backup. Damage says why it cannot be
-	// restored, if that is known. Both are stored beside the manifest.
+	// Kept means that no prune removes the backup. Damage says why it cannot be restored, if that is known. Both
+	// are stored beside the manifest.
 	Kept   bool   `json:"-"`
 	Damage string `json:"-"`
 
@@ -113,8 +113,7 @@ func ClusterPools(all []v1.Pool) (pools []Pool) {
 // is or was wrong then.
 func IsAhead(made time.Time) bool { return time.Until(made) > time.Minute }
 
-// Supersedes reports whether the complete backup b makes a partial backup of
-// the same VM obsolete. b may be nil.
+// Supersedes reports whether the complete backup b makes a partial backup of the same VM obsolete. b may be nil.
 func (b *Backup) Supersedes(partial *Backup) bool {
 	return b != nil && (b.VM.Snapshot == partial.VM.Snapshot && b.VM.Snapshot.Name != "" || !b.Made.Before(partial.Made) && !IsAhead(b.Made))
 }
@@ -173,8 +172,8 @@ func CheckName(name string) error {
 // dirOf is the directory with the backups of a name.
 func dirOf(name string) (string, error) { return path.Join(backupsDir, name), CheckName(name) }
 
-// envelope is the content of a manifest file. SHA256 covers the bytes of Backup
-// exactly as they appear in the file.
+// envelope is the content of a manifest file. SHA256 covers the bytes of Backup exactly as they appear in the
+// file.
 type envelope struct {
 	Version int             `json:"version"`
 	SHA256  Sum             `json:"sha256"`
@@ -253,9 +252,8 @@ func fileOf(id string) string {
 // IsPartial reports whether a backup was interrupted, or is being made.
 func (b *Backup) IsPartial() bool { return path.Base(b.ID) == partialFile }
 
-// IsOf reports whether a backup belongs to a name. The directory alone does not
-// tell: on a file system that ignores case, web and Web share one. A backup
-// whose directory the user has renamed also belongs to the new name.
+// IsOf reports whether a backup belongs to a name. The directory alone does not tell: on a file system that
+// ignores case, web and Web share one. A backup whose directory the user has renamed also belongs to the new name.
 func (b *Backup) IsOf(name string) bool {
 	return b.Name == name || path.Dir(b.ID) == name && !strings.EqualFold(b.Name, name)
 }

@@ -31,8 +31,8 @@ type Target struct {
 	Replace     bool              // replace the VM of this name, keeping the disks that the backup skipped
 	DiscardTPM  bool              // with Replace: that VM's TPM may be lost
 	Isolated    bool              // restore a copy for a test; see isolate
-	// Disks restricts the restore to the disks with these numbers. No VM is
-	// created then, but with Replace they replace disks of the existing VM.
+	// Disks restricts the restore to the disks with these numbers. No VM is created then, but with Replace they
+	// replace disks of the existing VM.
 	Disks []int
 
 	Site     string   // the name of the cluster, or of the node
@@ -40,8 +40,7 @@ type Target struct {
 	Volumes  []string // POOL/NAME
 	Switches []string // its networks
 	Shares   []string
-	// VLANs maps each of the node's networks that is a VLAN on another network
-	// to its VLAN ID.
+	// VLANs maps each of the node's networks that is a VLAN on another network to its VLAN ID.
 	VLANs map[string]int
 	// Groups maps each of the node's firewall groups to its tags.
 	Groups map[string][]string
@@ -67,9 +66,8 @@ type Plan struct {
 	former []string // the sources of the disks in the backup's definition
 }
 
-// NewPlan chooses a volume for each disk of a backup, and rewrites the backup's
-// definition for the target. If the plan replaces a VM, the caller must also
-// call Fit.
+// NewPlan chooses a volume for each disk of a backup, and rewrites the backup's definition for the target. If the
+// plan replaces a VM, the caller must also call Fit.
 func NewPlan(b *Backup, t Target) (*Plan, error) {
 	top, err := yamltext.Parse([]byte(b.VM.Definition), limits.DefinitionValues)
 	if err != nil {
@@ -150,9 +148,8 @@ func (p *Plan) fitNVRAM() error {
 	return err
 }
 
-// placeDisks plans a new volume for each disk in the backup. It removes skipped
-// disks from the definition, since the original VM may still use them, unless
-// the restore replaces that VM.
+// placeDisks plans a new volume for each disk in the backup. It removes skipped disks from the definition, since
+// the original VM may still use them, unless the restore replaces that VM.
 func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	var kept []*yaml.Node
 	disks, renamed := get(top, "disks"), map[string]string{}
@@ -209,8 +206,7 @@ func (p *Plan) placeChosenDisks(b *Backup, t *Target, top *yaml.Node) error {
 	return nil
 }
 
-// Select returns the disks with the given numbers. It fails if the backup lacks
-// one of them.
+// Select returns the disks with the given numbers. It fails if the backup lacks one of them.
 func (b *Backup) Select(numbers []int) ([]Disk, error) {
 	var has []string
 	for _, d := range b.Disks() {
@@ -231,8 +227,7 @@ func setVolume(disk *yaml.Node, volume string) {
 	set(disk, "volume", volume)
 }
 
-// renameBootEntries renames entries of boot-order. An entry whose new name is
-// empty is removed.
+// renameBootEntries renames entries of boot-order. An entry whose new name is empty is removed.
 func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 	order := get(top, "boot-order")
 	var had, all []string
@@ -253,8 +248,8 @@ func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 	set(top, "boot-order", strings.Join(all, ", "))
 }
 
-// addVolume chooses a pool and an unused volume name for disk d. was is the
-// disk's former volume, or "" if it was not a volume.
+// addVolume chooses a pool and an unused volume name for disk d. was is the disk's former volume, or "" if it was
+// not a volume.
 func (p *Plan) addVolume(b *Backup, t *Target, d Disk, was string) error {
 	n := d.Number
 	pool, name, _ := strings.Cut(was, "/")

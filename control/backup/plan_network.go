@@ -12,10 +12,9 @@ import (
 	"ringo/internal/shell"
 )
 
-// fitVLAN removes the keys vlan and trunk from NIC i if its new network is
-// itself a VLAN other than the NIC's. Since that moves the NIC to another VLAN,
-// fitVLAN fails unless the user chose the network. from is the NIC's network in
-// the backup.
+// fitVLAN removes the keys vlan and trunk from NIC i if its new network is itself a VLAN other than the NIC's.
+// Since that moves the NIC to another VLAN, fitVLAN fails unless the user chose the network. from is the NIC's
+// network in the backup.
 func (p *Plan) fitVLAN(t *Target, nic *yaml.Node, i int, from string) error {
 	to, own := word(nic, "network"), word(nic, "vlan")
 	vlan, isVLAN := t.VLANs[to]
@@ -32,8 +31,8 @@ func (p *Plan) fitVLAN(t *Target, nic *yaml.Node, i int, from string) error {
 	return nil
 }
 
-// noteLostGroups adds a note for each firewall group that applied to the VM
-// through its tags, and does not apply on this node.
+// noteLostGroups adds a note for each firewall group that applied to the VM through its tags, and does not apply
+// on this node.
 func (p *Plan) noteLostGroups(b *Backup, t *Target, top *yaml.Node) {
 	tags := strings.Split(word(top, "tags"), ",")
 	for _, n := range get(top, "tags").Content {

@@ -10,10 +10,9 @@ import (
 	"strings"
 )
 
-// Prune removes the given complete or partial backups, and then all chunks that
-// no remaining backup needs. It returns the bytes freed. It changes nothing
-// unless it can read the indexes of all remaining backups. The folder must be
-// open for Remove.
+// Prune removes the given complete or partial backups, and then all chunks that no remaining backup needs. It
+// returns the bytes freed. It changes nothing unless it can read the indexes of all remaining backups. The folder
+// must be open for Remove.
 func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err error) {
 	used, err := f.used(ctx, ids)
 	if err != nil {
@@ -36,8 +35,7 @@ func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err err
 	return freed + chunks, err
 }
 
-// used returns the chunks that all complete and partial backups need, leaving
-// out the backups in except.
+// used returns the chunks that all complete and partial backups need, leaving out the backups in except.
 func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error) {
 	all, bad, err := f.List()
 	if err != nil {

@@ -12,10 +12,9 @@ import (
 	"ringo/internal/yamltext"
 )
 
-// Fit adapts the plan to the present definition of the VM that it replaces. The
-// notes say what happens to that VM's volumes: a volume that the backup does
-// not replace is kept rather than trashed. Call Fit again once the volumes are
-// restored, because the VM may have changed meanwhile.
+// Fit adapts the plan to the present definition of the VM that it replaces. The notes say what happens to that
+// VM's volumes: a volume that the backup does not replace is kept rather than trashed. Call Fit again once the
+// volumes are restored, because the VM may have changed meanwhile.
 func (p *Plan) Fit(present string) (notes []string, err error) {
 	top, err := yamltext.Parse([]byte(present), limits.DefinitionValues)
 	if err != nil {
@@ -54,12 +53,11 @@ func NotReplaced(volume string) string {
 	return "the volume " + volume + " stays, since the backup does not have it; it is no longer a disk of the VM"
 }
 
-// restoredSuffix matches the suffixes, such as -2, that restores append to a
-// volume name that is taken.
+// restoredSuffix matches the suffixes, such as -2, that restores append to a volume name that is taken.
 var restoredSuffix = lazyregexp.New(`^(-([2-9]|[1-9]\d))*$`)
 
-// derivesFrom reports whether the volume's name is stem, possibly with the suffixes
-// that restores and moves between pools append.
+// derivesFrom reports whether the volume's name is stem, possibly with the suffixes that restores and moves
+// between pools append.
 func derivesFrom(volume, stem string) bool {
 	suffix, ok := strings.CutPrefix(withoutPool(volume), stem)
 	return ok && restoredSuffix.MatchString(suffix)
@@ -70,12 +68,10 @@ func withoutPool(volume string) string {
 	return name
 }
 
-// counterparts returns, for each of p.Disks, the number of the VM's present
-// disk that it replaces, or -1.
+// counterparts returns, for each of p.Disks, the number of the VM's present disk that it replaces, or -1.
 //
-// A present disk with the same source matches. Failing that, the disk with the
-// same number matches if a restore or a move between pools explains its name.
-// The exception is a name that better fits another disk in the backup's
+// A present disk with the same source matches. Failing that, the disk with the same number matches if a restore or
+// a move between pools explains its name. The exception is a name that better fits another disk in the backup's
 // definition: data-2 does not match data if the VM had both.
 func (p *Plan) counterparts(present []string) []int {
 	numbers := make([]int, len(p.Disks))

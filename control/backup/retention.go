@@ -17,10 +17,9 @@ import (
 // the last days, weeks, months and years that have any. A backup may count for several of these.
 type Retention struct{ Last, Daily, Weekly, Monthly, Yearly int }
 
-// Expired returns the backups that the retention rules do not keep. all must be
-// in the order of List. VMs of the same name count separately if their origin
-// or UUID differs. A backup that is marked as kept or dated in the future never
-// expires, and does not count toward any rule.
+// Expired returns the backups that the retention rules do not keep. all must be in the order of List. VMs of the
+// same name count separately if their origin or UUID differs. A backup that is marked as kept or dated in the
+// future never expires, and does not count toward any rule.
 func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backup) {
 	rules := []struct {
 		count  int
@@ -64,14 +63,12 @@ func (f *Folder) Expired(ctx context.Context, r Retention, all []*Backup, zone *
 	return r.Choose(ctx, all, zone, func(b *Backup) error { return f.check(ctx, b, checked) }, f.Verifier().verifyChanges)
 }
 
-// Choose returns the expired backups like Expired, but takes into account what
-// can be restored. It applies the rules to several sets, and keeps what any of
-// them keeps: all backups, the good backups, and, for each part that some
-// backups lack, the backups that have it.
+// Choose returns the expired backups like Expired, but takes into account what can be restored. It applies the
+// rules to several sets, and keeps what any of them keeps: all backups, the good backups, and, for each part that
+// some backups lack, the backups that have it.
 //
-// A backup is not good if check fails with ErrDamaged, or if verify fails for
-// it and a backup that it replaces. damaged has the errors of the remaining
-// backups that are not good.
+// A backup is not good if check fails with ErrDamaged, or if verify fails for it and a backup that it replaces.
+// damaged has the errors of the remaining backups that are not good.
 func (r Retention) Choose(ctx context.Context, all []*Backup, zone *time.Location,
 	check func(*Backup) error, verify func(ctx context.Context, old, b *Backup) error) (expired []*Backup, damaged []error, err error) {
 	p := &pruning{all: all, lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verify: verify}

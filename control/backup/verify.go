@@ -10,8 +10,7 @@ import (
 // Check fails if a chunk of a backup is missing. It reads only the indexes.
 func (f *Folder) Check(ctx context.Context, b *Backup) error { return f.check(ctx, b, map[Sum]bool{}) }
 
-// check verifies that all chunks of a backup exist. It skips the pages in
-// whole, and adds each page that passes.
+// check verifies that all chunks of a backup exist. It skips the pages in whole, and adds each page that passes.
 func (f *Folder) check(ctx context.Context, b *Backup, whole map[Sum]bool) error {
 	for _, d := range b.Disks() {
 		for _, page := range d.Index {

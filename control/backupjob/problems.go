@@ -12,8 +12,8 @@ import (
 	"ringo/node/health"
 )
 
-// Problems returns the problems of this node's backups: unusable targets,
-// failing or damaged backups, and VMs that no node backs up.
+// Problems returns the problems of this node's backups: unusable targets, failing or damaged backups, and VMs that
+// no node backs up.
 func (s *Scheduler) Problems() (all []health.Problem) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,8 +43,7 @@ func (s *Scheduler) Problems() (all []health.Problem) {
 	return all
 }
 
-// object names the VM and job to which an alert refers. Each job of a VM thus
-// has its own alerts.
+// object names the VM and job to which an alert refers. Each job of a VM thus has its own alerts.
 func (s subject) object() string {
 	if s.vm == backup.SettingsName {
 		return "settings job " + s.job
@@ -76,8 +75,8 @@ func (r record) failures(x subject, j *bundle.BackupJob) []health.Problem {
 	return []health.Problem{p}
 }
 
-// defects returns the problems that a job can have even while its backups
-// succeed: damage, and failures to test, verify, prune or skip a disk.
+// defects returns the problems that a job can have even while its backups succeed: damage, and failures to test,
+// verify, prune or skip a disk.
 func (r record) defects(x subject, j *bundle.BackupJob) (all []health.Problem) {
 	warn := func(kind health.Kind, format, why string) {
 		if why != "" {

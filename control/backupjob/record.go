@@ -31,8 +31,8 @@ type record struct {
 	Node   string `json:"n"`
 	Target string `json:"t"`
 	Since  int64  `json:"s"` // when the job first selected the VM for that target
-	// Series is a random ID. It separates this VM's backups from the backups of
-	// an earlier VM with the same name, which may even have had the same UUID.
+	// Series is a random ID. It separates this VM's backups from the backups of an earlier VM with the same name,
+	// which may even have had the same UUID.
 	Series string `json:"i"`
 
 	Last  string `json:"l,omitempty"` // the ID of the last good backup
@@ -74,8 +74,8 @@ func timeOf(seconds int64) time.Time {
 	return time.Unix(seconds, 0).UTC()
 }
 
-// verifiedPercent returns how much of the current verification pass is done, or
-// 100 if the last share completed a pass.
+// verifiedPercent returns how much of the current verification pass is done, or 100 if the last share completed a
+// pass.
 func (r record) verifiedPercent() int {
 	if r.Verified != 0 && r.PassDone == 0 {
 		return 100
@@ -83,8 +83,7 @@ func (r record) verifiedPercent() int {
 	return int(100 * r.PassDone)
 }
 
-// next returns when a backup is or was due. It treats also, in Unix seconds, as
-// the time of another backup.
+// next returns when a backup is or was due. It treats also, in Unix seconds, as the time of another backup.
 func (r record) next(j *bundle.BackupJob, also int64) time.Time {
 	last := time.Unix(max(r.Since, r.Made, also), 0)
 	if time.Until(last) > clockSlack {

@@ -30,8 +30,7 @@ const (
 	migrationPatience = time.Minute
 )
 
-// ErrMigrating is returned by a Session if the VM is being migrated, or has
-// just left the node.
+// ErrMigrating is returned by a Session if the VM is being migrated, or has just left the node.
 var ErrMigrating = errors.New("the VM is busy, or has left the node")
 
 var errMoved = errors.New("the VM has left the node, or the job")
@@ -198,8 +197,8 @@ func (r *run) stillReachable(ctx context.Context) bool {
 	return err == nil
 }
 
-// backUpVM backs up a VM, and then verifies and prunes its backups. It first waits
-// until no other job uses the target.
+// backUpVM backs up a VM, and then verifies and prunes its backups. It first waits until no other job uses the
+// target.
 func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress func(done, total uint64)) (summary string, err error) {
 	select {
 	case r.target.turn <- struct{}{}:
@@ -290,8 +289,8 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 	}
 }
 
-// jobOf returns the current definition of a subject's job. It returns nil if
-// this node no longer backs up the subject to the run's target.
+// jobOf returns the current definition of a subject's job. It returns nil if this node no longer backs up the
+// subject to the run's target.
 func (r *run) jobOf(x subject) (j *bundle.BackupJob) {
 	r.locked(func() { j = r.selected[x] })
 	if j == nil || j.Target != r.job.Target {
@@ -310,8 +309,8 @@ func (r *run) updateRecord(ctx context.Context, x subject, change func(*record))
 	})
 }
 
-// prune deletes the backups that the job no longer keeps, and records the
-// damage that it finds. It returns a remark for the task's result.
+// prune deletes the backups that the job no longer keeps, and records the damage that it finds. It returns a
+// remark for the task's result.
 func (r *run) prune(ctx context.Context, session Session, x subject, series string) (remark string) {
 	j := r.jobOf(x)
 	if j == nil {

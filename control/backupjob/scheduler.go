@@ -31,8 +31,7 @@ type VM struct {
 
 // Share is the work of this node.
 type Share struct {
-	// VMs are the VMs that this node backs up. On one node of a cluster they
-	// include backup.SettingsName.
+	// VMs are the VMs that this node backs up. On one node of a cluster they include backup.SettingsName.
 	VMs []VM
 	// Unsure says that the node has no lease, and does not know which HA VMs are its own.
 	Unsure bool
@@ -40,8 +39,8 @@ type Share struct {
 	Departed func(node string) bool
 	// Elsewhere reports whether the cluster has an HA VM with this name.
 	Elsewhere func(vm string) bool
-	// Disks returns the bundle.Disk.Name of each disk of a VM in VMs. known is
-	// false if its definition is not available.
+	// Disks returns the bundle.Disk.Name of each disk of a VM in VMs. known is false if its definition is not
+	// available.
 	Disks func(vm string) (names []string, known bool)
 }
 
@@ -60,11 +59,10 @@ type Host interface {
 type Session interface {
 	// Owner is the target's ID in the names of snapshots.
 	Owner() string
-	// Backup backs up a VM, without the disks named in skip. It returns the
-	// backup's ID and a line for the task's result.
+	// Backup backs up a VM, without the disks named in skip. It returns the backup's ID and a line for the task's
+	// result.
 	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error)
-	// Verify reads back one share of the backups of a series. The next Prune
-	// reports any damage.
+	// Verify reads back one share of the backups of a series. The next Prune reports any damage.
 	Verify(ctx context.Context, vm string, s repository.Share) (repository.Verified, error)
 	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
 	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error)

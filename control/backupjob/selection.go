@@ -137,8 +137,8 @@ func (s *Scheduler) jobsFor(vm, target string) (all []*bundle.BackupJob) {
 	return all
 }
 
-// dueIn returns the VMs that a job should back up now. VMs that a user has
-// requested come first, and then the VMs with the oldest last backup.
+// dueIn returns the VMs that a job should back up now. VMs that a user has requested come first, and then the VMs
+// with the oldest last backup.
 func (s *Scheduler) dueIn(j *bundle.BackupJob) (vms []string) {
 	order := map[string]int64{}
 	for x := range s.selected {

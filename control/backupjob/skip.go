@@ -8,8 +8,7 @@ import (
 	"ringo/api/bundle"
 )
 
-// disksToSkip returns all disk names of each selected VM for which a job skips
-// any disk.
+// disksToSkip returns all disk names of each selected VM for which a job skips any disk.
 func disksToSkip(selected map[subject]*bundle.BackupJob, share Share) map[string][]string {
 	disks := map[string][]string{}
 	for x, j := range selected {
@@ -25,8 +24,7 @@ func disksToSkip(selected map[subject]*bundle.BackupJob, share Share) map[string
 	return disks
 }
 
-// bindSkipped records which disk each number in skip-disks refers to. The
-// caller holds s.mu.
+// bindSkipped records which disk each number in skip-disks refers to. The caller holds s.mu.
 func (s *Scheduler) bindSkipped(known map[subject]record) {
 	for x, j := range s.selected {
 		if r := known[x]; s.disks[x.vm] == nil && r.Skipped == "" && r.SkipError == "" {
@@ -36,13 +34,11 @@ func (s *Scheduler) bindSkipped(known map[subject]record) {
 	}
 }
 
-// resolveSkipped returns the names of the disks that a job leaves out of a VM's
-// backups. disks lists the VM's disks, and is nil if they are unknown. problem
-// is set if the job names a disk that the VM does not have.
+// resolveSkipped returns the names of the disks that a job leaves out of a VM's backups. disks lists the VM's
+// disks, and is nil if they are unknown. problem is set if the job names a disk that the VM does not have.
 //
-// A number in skip-disks is bound to the disk that had it when the number was
-// first seen, so it never comes to mean another disk. before and bindings are
-// the old and new bindings, as lines of NUMBER=NAME.
+// A number in skip-disks is bound to the disk that had it when the number was first seen, so it never comes to
+// mean another disk. before and bindings are the old and new bindings, as lines of NUMBER=NAME.
 func resolveSkipped(j *bundle.BackupJob, vm, before string, disks []string) (names []string, bindings, problem string) {
 	for _, d := range j.SkipDisks {
 		if d.VM != vm {

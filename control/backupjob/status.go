@@ -40,8 +40,8 @@ func (s *Scheduler) leaving(x subject) (yes bool) {
 	return yes
 }
 
-// lastOf returns the record with a VM's most recent backup, among all jobs. An
-// undamaged backup is preferred to a newer damaged one.
+// lastOf returns the record with a VM's most recent backup, among all jobs. An undamaged backup is preferred to a
+// newer damaged one.
 func (s *Scheduler) lastOf(vm string) (last record) {
 	for _, j := range s.cfg.Jobs() {
 		r, _ := s.records.get(subject{j.Name, vm})
@@ -106,8 +106,7 @@ func (s *Scheduler) Opened(ctx context.Context, target, owner string) {
 	}
 }
 
-// forgetLast clears the last backup in each record that gone selects, and
-// returns the affected VMs by job.
+// forgetLast clears the last backup in each record that gone selects, and returns the affected VMs by job.
 func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]string {
 	vms := map[string][]string{}
 	for x, r := range s.records.all() {

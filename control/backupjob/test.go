@@ -23,8 +23,8 @@ func (r record) testDue(j *bundle.BackupJob) bool {
 	return j.TestEvery != 0 && r.Last != "" && !r.LastDamaged && !r.Running && (time.Since(last) >= wait || backup.IsAhead(last))
 }
 
-// startTest starts the due test that has waited longest. A node runs one test
-// at a time, concurrently with its backups. The caller holds s.mu.
+// startTest starts the due test that has waited longest. A node runs one test at a time, concurrently with its
+// backups. The caller holds s.mu.
 func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 	if s.testing != (subject{}) {
 		return

@@ -12,10 +12,9 @@ import (
 	"ringo/node/log"
 )
 
-// verify reads back as much data as is due before the job's next run, so that
-// each pass completes within the job's VerifyWithin. A run that a user
-// requested reads something even if the pass is ahead of schedule. verify
-// returns a remark for the task's result.
+// verify reads back as much data as is due before the job's next run, so that each pass completes within the job's
+// VerifyWithin. A run that a user requested reads something even if the pass is ahead of schedule. verify returns
+// a remark for the task's result.
 func (r *run) verify(ctx context.Context, session Session, x subject, series string, requested bool) (remark string) {
 	j := r.jobOf(x)
 	if j == nil || j.NoVerify {
@@ -57,9 +56,8 @@ func (r *record) endPass() {
 	r.VerifyError = ""
 }
 
-// noteDamage records the damaged backups of this record's series. all covers
-// every backup of the VM. An unreadable manifest always counts, because it
-// could belong to any job.
+// noteDamage records the damaged backups of this record's series. all covers every backup of the VM. An unreadable
+// manifest always counts, because it could belong to any job.
 func (r *record) noteDamage(x subject, all []repository.Damage) {
 	r.Damaged, r.Damage, r.LastDamaged = 0, "", false
 	for _, d := range all {
@@ -69,8 +67,8 @@ func (r *record) noteDamage(x subject, all []repository.Damage) {
 	}
 }
 
-// forgetBackups clears what the record says about stored backups. It is called
-// when the target turns out to hold a different repository.
+// forgetBackups clears what the record says about stored backups. It is called when the target turns out to hold a
+// different repository.
 func (r *record) forgetBackups() {
 	*r = record{
 		Node: r.Node, Target: r.Target, Since: r.Since, Series: r.Series, Made: r.Made, Canceled: r.Canceled, Error: r.Error, Failures: r.Failures,
@@ -78,8 +76,8 @@ func (r *record) forgetBackups() {
 	}
 }
 
-// Inspected records the damage that a user's task found among all backups of a
-// VM on a target. verified means that the task read all their data.
+// Inspected records the damage that a user's task found among all backups of a VM on a target. verified means that
+// the task read all their data.
 func (s *Scheduler) Inspected(target, vm string, damage []repository.Damage, verified bool) {
 	s.updateAll(target, vm, func(x subject, r *record) {
 		r.noteDamage(x, damage)

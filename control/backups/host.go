@@ -87,8 +87,7 @@ func (h *Host) Share() backupjob.Share {
 	return share
 }
 
-// disksOf returns the names of a VM's disks, from the definition that an export
-// would use now.
+// disksOf returns the names of a VM's disks, from the definition that an export would use now.
 func (h *Host) disksOf(name string) (names []string, known bool) {
 	var d *bundle.VM
 	if v, err := h.Node.VMs.Find(name); err == nil {

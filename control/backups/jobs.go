@@ -120,8 +120,7 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 	return v1.BackupsRequested{VMs: selected}, s.Request(context.WithoutCancel(ctx), name, selected)
 }
 
-// Coverage returns the rows of Status, plus one row for each VM that no job
-// backs up.
+// Coverage returns the rows of Status, plus one row for each VM that no job backs up.
 func (s *Jobs) Coverage(ctx context.Context) []v1.BackupStatus {
 	all, jobs := s.Status(), s.Node.Config.Bundle().BackupJobs
 	covered := map[string]bool{} // includes jobs in another node's ringo.yaml
@@ -136,8 +135,8 @@ func (s *Jobs) Coverage(ctx context.Context) []v1.BackupStatus {
 	return all
 }
 
-// allVMs returns the VMs of all nodes that answer. If the cluster's overview is
-// unavailable, it returns this node's VMs.
+// allVMs returns the VMs of all nodes that answer. If the cluster's overview is unavailable, it returns this
+// node's VMs.
 func (s *Jobs) allVMs(ctx context.Context) (all []backupjob.VM) {
 	if c, err := s.Overview.Get(ctx, s.Cluster.SystemUser()); err == nil {
 		for _, v := range c.VMs {

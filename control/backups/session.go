@@ -77,8 +77,8 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 	return b.ID, strings.Join(append([]string{summary}, notes...), "; "), nil
 }
 
-// checkNoNamesake fails if another node has a local VM of the same name, since
-// the backups of the two would be mixed up.
+// checkNoNamesake fails if another node has a local VM of the same name, since the backups of the two would be
+// mixed up.
 func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 	isNamesake := func(v v1.VM) bool { return v.Name == vm }
 	if time.Since(s.asked) >= remoteVMsTTL || slices.ContainsFunc(s.remote, isNamesake) { // ask again before failing: the VM may have migrated here since

@@ -31,8 +31,8 @@ func (s *Manager) Catalog(ctx context.Context, name string) (all []v1.BackedUp, 
 	return all, err
 }
 
-// Backups lists a VM's backups on the named target, oldest first. Backups with
-// unreadable manifests precede the others.
+// Backups lists a VM's backups on the named target, oldest first. Backups with unreadable manifests precede the
+// others.
 func (s *Manager) Backups(ctx context.Context, name, vm string) (all []v1.Backup, err error) {
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
 		good, bad, err := t.List(ctx, vm)
@@ -47,8 +47,7 @@ func (s *Manager) Backups(ctx context.Context, name, vm string) (all []v1.Backup
 	return all, err
 }
 
-// Select lists a VM's readable backups for which wanted returns true, and sets
-// their Target.
+// Select lists a VM's readable backups for which wanted returns true, and sets their Target.
 func (s *Manager) Select(ctx context.Context, name, vm string, wanted func(*backup.Backup) bool) (all []v1.Backup, err error) {
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
 		good, _, err := t.List(ctx, vm)
@@ -77,8 +76,8 @@ func describeBackup(b *backup.Backup) v1.Backup {
 	return x
 }
 
-// FindVM returns a backup by its ID, or the newest backup if id is only a VM's
-// name. It fails if the backup holds settings instead of a VM.
+// FindVM returns a backup by its ID, or the newest backup if id is only a VM's name. It fails if the backup holds
+// settings instead of a VM.
 func (s *Manager) FindVM(ctx context.Context, name, id string) (b *backup.Backup, err error) {
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) (err error) {
 		b, err = t.Find(ctx, id)
@@ -116,8 +115,7 @@ func (s *Manager) StartDelete(u users.User, name, vm, time string) (*task.Task, 
 	})
 }
 
-// Keep protects a backup from pruning and deletion. If kept is false, it
-// removes the protection.
+// Keep protects a backup from pruning and deletion. If kept is false, it removes the protection.
 func (s *Manager) Keep(ctx context.Context, name, id string, kept bool) (x v1.Backup, err error) {
 	if err := s.Node.Level().Require(release.Level04, "keeping a backup"); err != nil && kept {
 		return x, err
@@ -137,8 +135,8 @@ func (s *Manager) Keep(ctx context.Context, name, id string, kept bool) (x v1.Ba
 	return x, err
 }
 
-// StartVerify starts a task that reads back all data of one backup, or of all
-// backups of a VM. The task fails if any of them is damaged.
+// StartVerify starts a task that reads back all data of one backup, or of all backups of a VM. The task fails if
+// any of them is damaged.
 func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error) {
 	vm, _, exact := strings.Cut(id, "/")
 	if err := backup.CheckName(vm); err != nil {
@@ -171,8 +169,8 @@ func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error)
 	})
 }
 
-// verify reads back the VM's backups that chosen selects. It returns their
-// number, and an error for each damaged one.
+// verify reads back the VM's backups that chosen selects. It returns their number, and an error for each damaged
+// one.
 func (s *Manager) verify(ctx context.Context, t *Connection, vm string, chosen func(id string) bool, progress func(done, total uint64)) (count int, failed []error, err error) {
 	all, bad, err := t.List(ctx, vm)
 	if err != nil {

@@ -18,8 +18,7 @@ import (
 	"ringo/node/storage"
 )
 
-// Disks attaches the disks in backups to VMs, read-only. Data is fetched from
-// the target as the guest reads it.
+// Disks attaches the disks in backups to VMs, read-only. Data is fetched from the target as the guest reads it.
 type Disks struct {
 	Heap    *budget.Account
 	Log     *log.Source

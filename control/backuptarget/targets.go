@@ -49,8 +49,7 @@ type Manager struct {
 	OpenStore   func(target.Config) (target.Store, error)
 }
 
-// Connection is an open repository together with its store, which Close
-// releases.
+// Connection is an open repository together with its store, which Close releases.
 type Connection struct {
 	*repository.Repository
 	name  string
@@ -148,8 +147,7 @@ func (s *Manager) connect(ctx context.Context, t *bundle.BackupTarget, how opene
 	return &Connection{r, t.Name, store}, nil
 }
 
-// Explain prefixes an error with the name of the target, and gives it an error
-// code and advice.
+// Explain prefixes an error with the name of the target, and gives it an error code and advice.
 func Explain(name string, err error) error {
 	if err == nil {
 		return nil
@@ -194,8 +192,7 @@ func (s *Manager) query(ctx context.Context, name string, f func(context.Context
 	return Explain(name, err)
 }
 
-// FormatTime formats a duration for ringo.yaml, in the largest unit that
-// divides it. It returns "" for 0.
+// FormatTime formats a duration for ringo.yaml, in the largest unit that divides it. It returns "" for 0.
 func FormatTime(d time.Duration) string {
 	switch {
 	case d == 0:
@@ -210,8 +207,7 @@ func FormatTime(d time.Duration) string {
 	return d.String()
 }
 
-// inBackground wraps a dialer so that transfers on its connections run as
-// background work.
+// inBackground wraps a dialer so that transfers on its connections run as background work.
 func inBackground(dial outbound.Dialer) outbound.Dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)

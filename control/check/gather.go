@@ -24,15 +24,14 @@ import (
 const (
 	askTime   = 10 * time.Second
 	probeTime = 60 * time.Second
-	// minOverlap is how long all nodes must have sent beacons simultaneously
-	// before a missing beacon counts as a fault.
+	// minOverlap is how long all nodes must have sent beacons simultaneously before a missing beacon counts as a
+	// fault.
 	minOverlap = time.Second
 	// maxPings is the most pings in one v1.Probes request.
 	maxPings = 512
 )
 
-// Checker runs checks, and takes part in the checks of other nodes. It is safe
-// for concurrent use.
+// Checker runs checks, and takes part in the checks of other nodes. It is safe for concurrent use.
 type Checker struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
@@ -82,8 +81,7 @@ func (c *Checker) Check(ctx context.Context, u users.User) (v1.ClusterCheck, err
 	return judge(s), ctx.Err()
 }
 
-// gather collects each node's facts, and then runs the probes and beacons. On
-// entry, s.nodes holds only the names.
+// gather collects each node's facts, and then runs the probes and beacons. On entry, s.nodes holds only the names.
 func (s *survey) gather(ctx context.Context, find func(name string) participant) {
 	each := func(nodes []*nodeInfo, limit time.Duration, f func(*nodeInfo, context.Context, participant)) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -119,13 +117,12 @@ func (s *survey) gather(ctx context.Context, find func(name string) participant)
 		defer mu.Unlock()
 		took = time.Since(began)
 	})
-	// Each node's window of beaconTime lies within took, so any two windows
-	// overlap by at least 2*beaconTime-took.
+	// Each node's window of beaconTime lies within took, so any two windows overlap by at least 2*beaconTime-took.
 	s.late = 2*beaconTime-took < minOverlap
 }
 
-// ask fetches a node's status and facts. It also measures the node's clock
-// offset, using the fastest of three round trips.
+// ask fetches a node's status and facts. It also measures the node's clock offset, using the fastest of three
+// round trips.
 func (n *nodeInfo) ask(ctx context.Context, p participant) {
 	for range 3 {
 		asked := time.Now()

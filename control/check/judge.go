@@ -22,9 +22,8 @@ func judge(s *survey) v1.ClusterCheck {
 	r := &report{survey: s, findings: []v1.Finding{}, broken: map[string]bool{}}
 	for _, c := range []struct {
 		name string
-		// run adds its findings. It returns a summary of what it tested, which
-		// is reported if it found nothing wrong, or "" if the check does not
-		// apply.
+		// run adds its findings. It returns a summary of what it tested, which is reported if it found nothing
+		// wrong, or "" if the check does not apply.
 		run func() string
 	}{
 		{"nodes", r.members}, {"uplinks", r.uplinks}, {"addresses", r.duplicates}, {"paths", r.paths}, {"vlans", r.vlans}, {"networks", r.networks},
@@ -45,8 +44,8 @@ func judge(s *survey) v1.ClusterCheck {
 	}
 }
 
-// add records a finding, unless it is a duplicate. It makes the texts
-// printable, because they may come from other nodes.
+// add records a finding, unless it is a duplicate. It makes the texts printable, because they may come from other
+// nodes.
 func (r *report) add(state, node, fix, format string, args ...any) {
 	f := v1.Finding{State: state, Check: r.check, Node: node, Text: log.Printable(fmt.Sprintf(format, args...)), Fix: log.Printable(fix)}
 	if !slices.Contains(r.findings, f) {
@@ -71,9 +70,8 @@ func counted(what string, n int) string {
 	return fmt.Sprintf("%s: %d", what, n)
 }
 
-// differences describes how a value differs between nodes, such as "9000 on a,
-// b; 1500 on c". It returns "" if all values are equal. Nodes whose value is ""
-// are ignored.
+// differences describes how a value differs between nodes, such as "9000 on a, b; 1500 on c". It returns "" if all
+// values are equal. Nodes whose value is "" are ignored.
 func differences(nodes []*nodeInfo, value func(*nodeInfo) string) string {
 	var values, parts []string
 	by := map[string][]*nodeInfo{}

@@ -26,8 +26,7 @@ const (
 	beaconTime = 3 * time.Second
 )
 
-// begin admits a request that sends probes, unless maxRequests are already
-// running. The caller must call end.
+// begin admits a request that sends probes, unless maxRequests are already running. The caller must call end.
 func (c *Checker) begin() (end func(), err error) {
 	if c.requests.Add(1) > maxRequests {
 		c.requests.Add(-1)
@@ -77,8 +76,7 @@ func (c *Checker) Facts(ctx context.Context) (v1.CheckFacts, error) {
 	return f, nil
 }
 
-// Probe runs pings from this node. A ping that cannot be run gets a result with
-// an explanation but no Outcome.
+// Probe runs pings from this node. A ping that cannot be run gets a result with an explanation but no Outcome.
 func (c *Checker) Probe(ctx context.Context, p v1.Probes) ([]v1.PingResult, error) {
 	end, err := c.begin()
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"ringo/node/network"
 )
 
-// networks compares the nodes' network definitions, and reports settings that
-// are not in effect. It must run after paths and vlans, which fill in r.broken.
+// networks compares the nodes' network definitions, and reports settings that are not in effect. It must run after
+// paths and vlans, which fill in r.broken.
 func (r *report) networks() string {
 	for _, n := range r.answering() {
 		for _, p := range n.problems(health.Settings, health.NAT) {
@@ -34,8 +34,8 @@ func (r *report) networks() string {
 	return counted("networks that are alike on "+list(r.checked()), len(r.networkNames()))
 }
 
-// compareNodes reports each node that lacks a network, an uplink for it, or an
-// address on it, while other nodes have one.
+// compareNodes reports each node that lacks a network, an uplink for it, or an address on it, while other nodes
+// have one.
 func (r *report) compareNodes(name string, have []*nodeInfo) {
 	some := func(f func(*v1.Network) bool) bool {
 		return slices.ContainsFunc(have, func(n *nodeInfo) bool { return f(n.network(name)) })
@@ -61,9 +61,8 @@ func (r *report) compareNodes(name string, have []*nodeInfo) {
 	}
 }
 
-// compareKeys reports the settings of a network that differ between nodes.
-// Sites may have their own VLANs and subnets, so these differences are only
-// warnings unless a path on the network is broken.
+// compareKeys reports the settings of a network that differ between nodes. Sites may have their own VLANs and
+// subnets, so these differences are only warnings unless a path on the network is broken.
 func (r *report) compareKeys(name string, nodes []*nodeInfo) {
 	byPaths := v1.CheckWarning
 	if r.broken[name] {
@@ -100,8 +99,7 @@ func subnetsOf(w *v1.Network) string {
 	return strings.Join(slices.Compact(all), "+")
 }
 
-// duplicates reports each address that a node shares with another node or
-// another machine.
+// duplicates reports each address that a node shares with another node or another machine.
 func (r *report) duplicates() string {
 	type address struct{ network, host string }
 	owners, tested := map[address][]*nodeInfo{}, 0
@@ -123,8 +121,7 @@ func (r *report) duplicates() string {
 	return counted("addresses of nodes for which no other machine answers", tested)
 }
 
-// uplinks checks the links and bonds of each node, and warns if heartbeats
-// depend on a single NIC.
+// uplinks checks the links and bonds of each node, and warns if heartbeats depend on a single NIC.
 func (r *report) uplinks() string {
 	count := 0
 	for _, n := range r.checked() {

@@ -12,12 +12,10 @@ import (
 	"ringo/node/health"
 )
 
-// clockWarning and clockFailure are the clock differences between nodes above
-// which the check warns or fails.
+// clockWarning and clockFailure are the clock differences between nodes above which the check warns or fails.
 const clockWarning, clockFailure = 2 * time.Second, time.Minute
 
-// members reports the nodes that could not be checked completely, or are not
-// ready.
+// members reports the nodes that could not be checked completely, or are not ready.
 func (r *report) members() string {
 	for _, n := range r.nodes {
 		switch {

@@ -33,8 +33,7 @@ func (r *report) eachResult(why purpose, f func(*nodeInfo, *probe)) (count int) 
 	return count
 }
 
-// judgePing adds a finding for a ping that failed or lost packets. It returns
-// true if the ping failed.
+// judgePing adds a finding for a ping that failed or lost packets. It returns true if the ping failed.
 func (r *report) judgePing(n *nodeInfo, p *probe, where string) bool {
 	x := p.result
 	if x.Outcome != v1.PingOK {
@@ -58,8 +57,7 @@ func filtered(x *v1.PingResult) bool {
 	return x.Outcome == v1.PingTimeout || x.Outcome == v1.PingUnreachable
 }
 
-// gateways checks the paths to gateways. A gateway that filters pings is not a
-// fault.
+// gateways checks the paths to gateways. A gateway that filters pings is not a fault.
 func (r *report) gateways() string {
 	return counted("paths to gateways that work", r.eachResult(gatewayPath, func(n *nodeInfo, p *probe) {
 		if !filtered(p.result) || p.result.Gateway != "" {
@@ -113,8 +111,8 @@ func (r *report) vlans() string {
 	return counted("paths between nodes in guests' VLANs that carry the full MTU", count)
 }
 
-// vlan checks the beacons that a node heard on one network. It returns the
-// number of peers that the node should have heard.
+// vlan checks the beacons that a node heard on one network. It returns the number of peers that the node should
+// have heard.
 func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
 	var heard v1.BeaconsHeard
 	if i := slices.IndexFunc(n.heard, func(h v1.BeaconsHeard) bool { return h.Network == w.Name }); i >= 0 {
@@ -159,8 +157,8 @@ func (r *report) vlan(n *nodeInfo, w *v1.Network) (peers int) {
 	return peers
 }
 
-// isTrunk reports whether the node itself sends tagged frames over a network's
-// uplinks. Their switch ports may then have no untagged VLAN.
+// isTrunk reports whether the node itself sends tagged frames over a network's uplinks. Their switch ports may
+// then have no untagged VLAN.
 func isTrunk(n *nodeInfo, w *v1.Network) bool {
 	return w.VLAN != 0 || slices.ContainsFunc(n.facts.Networks, func(o v1.Network) bool { return o.On == w.Name })
 }

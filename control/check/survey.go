@@ -26,12 +26,10 @@ type nodeInfo struct {
 	name   string
 	status *v1.Node       // nil if it does not answer
 	facts  *v1.CheckFacts // nil if it did not return them
-	// absent says why status or facts is nil. old means that the node's release
-	// cannot report facts.
+	// absent says why status or facts is nil. old means that the node's release cannot report facts.
 	absent string
 	old    bool
-	// ahead is the node's clock minus the checking node's clock, accurate to
-	// within uncertainty.
+	// ahead is the node's clock minus the checking node's clock, accurate to within uncertainty.
 	ahead, uncertainty time.Duration
 
 	probes      []probe
@@ -95,8 +93,7 @@ func hasUplink(w *v1.Network) bool { return w != nil && len(w.Uplinks) > 0 }
 
 func hasRole(w *v1.Network, r bundle.Role) bool { return slices.Contains(w.Roles, string(r)) }
 
-// addresses returns the node's addresses on a network, except IPv6 link-local
-// ones.
+// addresses returns the node's addresses on a network, except IPv6 link-local ones.
 func addresses(w *v1.Network) (all []netip.Prefix) {
 	for _, text := range w.Addresses {
 		if p, err := netip.ParsePrefix(text); err == nil && (p.Addr().Is4() || !p.Addr().IsLinkLocalUnicast()) {
@@ -141,9 +138,8 @@ func (s *survey) plan(n *nodeInfo) (all []probe) {
 	return all
 }
 
-// targets returns the peer's addresses that a node should ping. It omits
-// addresses of an IP version that the node lacks, and addresses that the node
-// has itself.
+// targets returns the peer's addresses that a node should ping. It omits addresses of an IP version that the node
+// lacks, and addresses that the node has itself.
 func targets(own, peer []netip.Prefix) (all []netip.Addr) {
 	for _, p := range peer {
 		a := p.Addr()
@@ -155,9 +151,8 @@ func targets(own, peer []netip.Prefix) (all []netip.Addr) {
 	return all
 }
 
-// needsBeacons reports whether two nodes must test a network with beacons. That
-// is so if guests use it on both, and pings between the nodes would not cover
-// the guests' VLAN.
+// needsBeacons reports whether two nodes must test a network with beacons. That is so if guests use it on both,
+// and pings between the nodes would not cover the guests' VLAN.
 func needsBeacons(a, b *v1.Network) bool {
 	if !hasUplink(a) || !hasUplink(b) || !hasRole(a, bundle.RoleGuests) || !hasRole(b, bundle.RoleGuests) {
 		return false

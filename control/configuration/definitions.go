@@ -42,9 +42,8 @@ func (d *Definitions) Put(ctx context.Context, u users.User, list, name string, 
 	return d.edit(ctx, u, list, d.Cluster.Joined(), put)
 }
 
-// Change applies change to the cluster's settings, or to ringo.yaml if the node
-// is in no cluster. change also receives this node's configuration as it
-// follows from that text.
+// Change applies change to the cluster's settings, or to ringo.yaml if the node is in no cluster. change also
+// receives this node's configuration as it follows from that text.
 func (d *Definitions) Change(ctx context.Context, u users.User, list string, change func(*bundle.Bundle, *settings.Tree) error) (v1.Applied, error) {
 	defer d.Locks.Lock("definitions")()
 	shared := d.Cluster.Joined()
@@ -64,8 +63,7 @@ func (d *Definitions) Change(ctx context.Context, u users.User, list string, cha
 	})
 }
 
-// PutValue adds or replaces an entry of a list. The JSON encoding of value
-// supplies its keys.
+// PutValue adds or replaces an entry of a list. The JSON encoding of value supplies its keys.
 func PutValue(t *settings.Tree, list, name string, value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -74,8 +72,7 @@ func PutValue(t *settings.Tree, list, name string, value any) error {
 	return t.PutJSON(list, name, text)
 }
 
-// Preview returns the configuration that this node would have after change,
-// without storing anything.
+// Preview returns the configuration that this node would have after change, without storing anything.
 func (d *Definitions) Preview(change func(*settings.Tree) error) (*bundle.Bundle, error) {
 	text, _, err := d.Node.Config.Text()
 	if err != nil {
@@ -106,8 +103,7 @@ func (d *Definitions) Delete(ctx context.Context, u users.User, list, name strin
 	})
 }
 
-// CheckUnused fails if VMs in this node's ringo.yaml use an entry. The error
-// names them.
+// CheckUnused fails if VMs in this node's ringo.yaml use an entry. The error names them.
 func (d *Definitions) CheckUnused(list, name string) error {
 	var vms []*bundle.VM
 	for _, v := range d.Current().VMs {

@@ -11,9 +11,8 @@ import (
 	"ringo/config/settings"
 )
 
-// OwnDefinitions turns the networks, SANs and pools that came from a former
-// cluster into the node's own definitions. Otherwise the next cluster that the
-// node joins would delete them.
+// OwnDefinitions turns the networks, SANs and pools that came from a former cluster into the node's own
+// definitions. Otherwise the next cluster that the node joins would delete them.
 func (s *Shared) OwnDefinitions() error {
 	defer s.Locks.Lock("settings")()
 	text, _, err := s.Node.Config.Text()

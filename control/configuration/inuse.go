@@ -29,8 +29,8 @@ func (s *Shared) checkHAVMs(changes []settings.Change) error {
 	return refuseDeletions(errcode.Conflict, changes, vms)
 }
 
-// checkHANICs refuses a network change that would make an HA VM's definition
-// invalid. text is this node's ringo.yaml with the change applied.
+// checkHANICs refuses a network change that would make an HA VM's definition invalid. text is this node's
+// ringo.yaml with the change applied.
 func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 	now := s.Node.Config.Bundle()
 	if now == nil || !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Key == "networks" }) {
@@ -53,9 +53,8 @@ func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 	return nil
 }
 
-// checkSANs refuses to delete a SAN or share that holds the quorum disk or a
-// LUN of a cluster pool. The check uses the cluster's state, because a node
-// knows only the LUNs that it has open.
+// checkSANs refuses to delete a SAN or share that holds the quorum disk or a LUN of a cluster pool. The check uses
+// the cluster's state, because a node knows only the LUNs that it has open.
 func (s *Shared) checkSANs(changes []settings.Change) error {
 	users := map[string]string{} // by LUN
 	s.Cluster.View(func(v agent.View) {
@@ -78,10 +77,9 @@ func (s *Shared) checkSANs(changes []settings.Change) error {
 	return nil
 }
 
-// explainRefusal improves the error for a ringo.yaml that deletes something
-// which unchanged VMs or networks still use. The original error points only at
-// the lines of those VMs or networks; the new one names the deletion. Any other
-// refusal is returned as it is.
+// explainRefusal improves the error for a ringo.yaml that deletes something which unchanged VMs or networks still
+// use. The original error points only at the lines of those VMs or networks; the new one names the deletion. Any
+// other refusal is returned as it is.
 func (s *Shared) explainRefusal(text []byte, refusal error) error {
 	wrong, _ := errors.AsType[bundle.Problems](refusal)
 	if len(wrong) == 0 {
@@ -114,8 +112,8 @@ func (s *Shared) explainRefusal(text []byte, refusal error) error {
 	return cmp.Or(refuseDeletions(errcode.Invalid, changes, vms), refusal)
 }
 
-// refuseNetworkDeletions fails if a deleted network is still used by an
-// unchanged network of b, through the key on or nat-via.
+// refuseNetworkDeletions fails if a deleted network is still used by an unchanged network of b, through the key on
+// or nat-via.
 func refuseNetworkDeletions(changes []settings.Change, b *bundle.Bundle) error {
 	for _, c := range changes {
 		if c.Key != "networks" || c.Action != settings.Deleted || b == nil {

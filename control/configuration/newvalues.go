@@ -7,11 +7,10 @@ import (
 	"ringo/control/peers"
 )
 
-// This file applies the checks of package strict to input from users. Restores
-// and migrations are not subject to them.
+// This file applies the checks of package strict to input from users. Restores and migrations are not subject to
+// them.
 
-// Strictly runs check with a Checker that allows the values already stored in b
-// or in the cluster's HA VMs.
+// Strictly runs check with a Checker that allows the values already stored in b or in the cluster's HA VMs.
 func Strictly(b *bundle.Bundle, cluster *peers.Cluster, check func(*strict.Checker) bundle.Problems) bundle.Problems {
 	c := new(strict.Checker)
 	if check(c) == nil {
@@ -27,8 +26,8 @@ func Strictly(b *bundle.Bundle, cluster *peers.Cluster, check func(*strict.Check
 	return check(c)
 }
 
-// checkNewValues refuses a ringo.yaml that adds a damaged key or certificate.
-// It ignores other problems, which the editor reports.
+// checkNewValues refuses a ringo.yaml that adds a damaged key or certificate. It ignores other problems, which the
+// editor reports.
 func (s *Shared) checkNewValues(text []byte) error {
 	next, err := s.Node.Config.Parse(text)
 	if err != nil {

@@ -11,18 +11,16 @@ import (
 	"ringo/node/install"
 )
 
-// NetworkRepair is a change to a network that a user makes at the node's
-// console.
+// NetworkRepair is a change to a network that a user makes at the node's console.
 type NetworkRepair struct {
 	Name   string
 	Create bool
 	Values settings.Values
 }
 
-// Apply makes the change immediately, with no trial period and no rollback. The
-// user at the console cannot be locked out, and a rollback might restore the
-// settings that cut the node off. shared reports that the cluster defines the
-// network; see settings.Tree.Override.
+// Apply makes the change immediately, with no trial period and no rollback. The user at the console cannot be
+// locked out, and a rollback might restore the settings that cut the node off. shared reports that the cluster
+// defines the network; see settings.Tree.Override.
 func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, err error) {
 	const list = "networks"
 	defer locks.Lock("settings")()
@@ -63,8 +61,8 @@ func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, e
 	return shared, n.Rollback.WithoutTrial(func() error { return n.Editor.Apply(text, seen) })
 }
 
-// overrideProblem returns the text of a health problem if networks were changed at
-// the console and differ from the cluster's. Otherwise it returns nil.
+// overrideProblem returns the text of a health problem if networks were changed at the console and differ from the
+// cluster's. Otherwise it returns nil.
 func overrideProblem(t *settings.Tree) *string {
 	names := t.Overridden("networks")
 	if names == nil {

@@ -91,8 +91,8 @@ func (s *Settings) checked(pre version.Precondition) (string, error) {
 	return current, pre.Check(s.Users.Keyed(current))
 }
 
-// splitHA removes the HA VMs from a ringo.yaml. It returns the remaining text,
-// and the HA VMs whose definitions the text changes.
+// splitHA removes the HA VMs from a ringo.yaml. It returns the remaining text, and the HA VMs whose definitions
+// the text changes.
 func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err error) {
 	if err := s.Shared.checkOwn(text); err != nil {
 		return nil, nil, err

@@ -56,8 +56,7 @@ type Shared struct {
 	trial   atomic.Pointer[time.Time] // the deadline of the last network change that has come from another node
 }
 
-// Problems reports why this node's ringo.yaml differs from the cluster's
-// settings, if it does.
+// Problems reports why this node's ringo.yaml differs from the cluster's settings, if it does.
 func (s *Shared) Problems() []health.Problem {
 	if why := s.problem.Load(); why != nil {
 		return []health.Problem{health.Warningf(health.Settings, "", "%s", *why)}
@@ -321,9 +320,8 @@ func (s *Shared) follow() error {
 	}
 }
 
-// followFirewall applies only the cluster's firewall settings. It is the
-// fallback when the full settings cannot be applied: a problem with a network
-// or pool must not leave VMs without their firewall.
+// followFirewall applies only the cluster's firewall settings. It is the fallback when the full settings cannot be
+// applied: a problem with a network or pool must not leave VMs without their firewall.
 func (s *Shared) followFirewall(shared settings.Shared) error {
 	text, seen, err := s.Node.Config.Text()
 	if err != nil {
@@ -340,9 +338,8 @@ func (s *Shared) followFirewall(shared settings.Shared) error {
 	return s.Node.Editor.Apply(text, seen)
 }
 
-// checkOwn refuses a ringo.yaml that changes what the cluster defines, since
-// the node would undo the change. A node without a lease accepts it, because
-// the cluster's definitions may be what cuts it off.
+// checkOwn refuses a ringo.yaml that changes what the cluster defines, since the node would undo the change. A
+// node without a lease accepts it, because the cluster's definitions may be what cuts it off.
 func (s *Shared) checkOwn(text []byte) error {
 	defined, shared, err := s.sharedSettings()
 	if err != nil || defined == "" || !s.Cluster.Leased() {

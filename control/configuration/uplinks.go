@@ -11,15 +11,14 @@ import (
 	"ringo/node/errdefs"
 )
 
-// checkUplinks refuses a user's ringo.yaml that adds an uplink which the node
-// cannot use. It ignores other problems, which the editor reports.
+// checkUplinks refuses a user's ringo.yaml that adds an uplink which the node cannot use. It ignores other
+// problems, which the editor reports.
 func checkUplinks(n *node.Node, text []byte) error {
 	next, err := n.Config.Parse(text)
 	if err != nil || n.Networks.Check(next.Networks) != nil {
 		return nil
 	}
-	// The NICs of driver VMs and virtual functions may appear only after a
-	// restart.
+	// The NICs of driver VMs and virtual functions may appear only after a restart.
 	mayAppear := slices.ContainsFunc(next.Node.PCI, func(d bundle.PCIDevice) bool { return d.Use == bundle.UseDriverVM || d.VFs > 0 })
 	var wrong bundle.Problems
 	for _, u := range n.Networks.NewUnusable(next.Networks) {

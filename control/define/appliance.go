@@ -63,8 +63,8 @@ func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) 
 	return answer, nil
 }
 
-// ImportOptions returns the options for importing a system on this node: what
-// the node offers, and the user's mapping of networks.
+// ImportOptions returns the options for importing a system on this node: what the node offers, and the user's
+// mapping of networks.
 func (s *Editor) ImportOptions(system *vmimport.System, networks map[string]string) vmimport.Options {
 	o := vmimport.Options{Machine: s.Host.NewVMMachine(), Networks: vmimport.NetworkMap{Given: networks, Theirs: system.Networks()}}
 	o.Nests = len(s.Host.Nested()) > 0

@@ -45,8 +45,7 @@ func (s *Editor) parse(text []byte) (*draft, error) {
 	return d, nil
 }
 
-// parseAs parses the definition of the VM with the given name. It fails if the
-// text names another VM.
+// parseAs parses the definition of the VM with the given name. It fails if the text names another VM.
 func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
 	if x, err := bundle.ReadDefinition(text); err == nil && x.Name != name && x.Name != "" {
 		return nil, fault.Fields(v1.Problem{Line: settings.LineOf(x.Source, x.Prefix+"name"), Field: "name",
@@ -154,8 +153,7 @@ func (s *Editor) whyNotVolume(name string, k *bundle.Disk) string {
 	return ""
 }
 
-// Define creates a VM from a user's text. With n.DryRun it only checks the
-// text.
+// Define creates a VM from a user's text. With n.DryRun it only checks the text.
 func (s *Editor) Define(n v1.NewDefinition) (v1.Defined, error) {
 	d, err := s.parse([]byte(n.Text))
 	if err != nil {
@@ -290,8 +288,8 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	return s.stored(result)
 }
 
-// VersionIs returns a precondition that the VM still has the version seen. It
-// detects a concurrent change through another node.
+// VersionIs returns a precondition that the VM still has the version seen. It detects a concurrent change through
+// another node.
 func VersionIs(seen string) version.Precondition {
 	return func(current string) error {
 		if current != seen {
@@ -383,8 +381,8 @@ func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
 	}, keep...)
 }
 
-// checkNewVM refuses a definition that adds a damaged key or certificate, or
-// enables fault tolerance where it cannot start.
+// checkNewVM refuses a definition that adds a damaged key or certificate, or enables fault tolerance where it
+// cannot start.
 func (s *Editor) checkNewVM(d *draft) error {
 	if err := s.checkFaultTolerance(d.vm); err != nil {
 		return err

@@ -10,10 +10,9 @@ import (
 	"ringo/node/vm"
 )
 
-// checkFaultTolerance refuses to enable fault tolerance for a VM that is not an
-// HA VM. It also refuses if the VM is running with settings that rule fault
-// tolerance out: the key takes effect at once, but those settings last until
-// the next start.
+// checkFaultTolerance refuses to enable fault tolerance for a VM that is not an HA VM. It also refuses if the VM
+// is running with settings that rule fault tolerance out: the key takes effect at once, but those settings last
+// until the next start.
 func (s *Editor) checkFaultTolerance(d *bundle.VM) error {
 	if !d.FaultTolerant {
 		return nil

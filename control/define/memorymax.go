@@ -9,11 +9,10 @@ import (
 )
 
 const (
-	// The default memory-max is memoryMaxFactor times the VM's memory, capped
-	// by the node's memory.
+	// The default memory-max is memoryMaxFactor times the VM's memory, capped by the node's memory.
 	memoryMaxFactor = 4
-	// minHotAddMemory is the smallest VM that gets hot-add by default. With
-	// hot-add, Linux reserves 64 MiB for bounce buffers.
+	// minHotAddMemory is the smallest VM that gets hot-add by default. With hot-add, Linux reserves 64 MiB for
+	// bounce buffers.
 	minHotAddMemory = 1 << 30
 )
 
@@ -21,9 +20,8 @@ func defaultMemoryMax(memory, nodeMemory uint64) uint64 {
 	return max(min(memoryMaxFactor*memory, nodeMemory&^(bundle.MemoryStep-1), bundle.MaxMemory), memory)
 }
 
-// allowHotAdd returns the edits that enable manual memory hot-add for a new VM.
-// The VM's memory stays fully reserved, and does not grow automatically. open
-// reports whether the user has left a key unset.
+// allowHotAdd returns the edits that enable manual memory hot-add for a new VM. The VM's memory stays fully
+// reserved, and does not grow automatically. open reports whether the user has left a key unset.
 func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit {
 	most := defaultMemoryMax(d.Memory, s.memoryForVMs(d.Name))
 	if !open("memory-max") || !open("memory-min") || !open("memory-hot-add") || s.Node.Level() < release.Level04 ||
@@ -33,9 +31,8 @@ func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit
 	return []v1.Edit{setKey("memory-max", bundle.FormatSize(most)), setKey("memory-hot-add", string(bundle.HotAddManual))}
 }
 
-// raiseMemoryMax returns an edit that raises memory-max if the user's edits set
-// memory above it. This applies only to VMs with manual hot-add. last is the
-// stored definition, and may be nil.
+// raiseMemoryMax returns an edit that raises memory-max if the user's edits set memory above it. This applies only
+// to VMs with manual hot-add. last is the stored definition, and may be nil.
 func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) []v1.Edit {
 	find := func(key string) int { return slices.IndexFunc(edits, func(e v1.Edit) bool { return e.Key == key }) }
 	if last == nil || last.MemoryHotAdd != bundle.HotAddManual || last.MemoryMax == 0 || find("memory") < 0 || find("memory-max") >= 0 {
@@ -48,10 +45,9 @@ func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) [
 	return []v1.Edit{setKey("memory-max", bundle.FormatSize(defaultMemoryMax(size, s.memoryForVMs(name))))}
 }
 
-// endHotAdd returns edits that turn default hot-add off if the user's edits add
-// a PCI device or fault tolerance, which conflict with it. A memory-max other
-// than the default may be the user's choice, and is left alone. last may be
-// nil.
+// endHotAdd returns edits that turn default hot-add off if the user's edits add a PCI device or fault tolerance,
+// which conflict with it. A memory-max other than the default may be the user's choice, and is left alone. last
+// may be nil.
 func endHotAdd(last *bundle.VM, nodeMemory uint64, edits []v1.Edit) []v1.Edit {
 	excludes := func(e v1.Edit) bool {
 		return e.Key == "pci" && e.Op == v1.EditAdd || e.Key == "fault-tolerant" && e.Value == "true"

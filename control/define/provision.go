@@ -43,9 +43,8 @@ func (s *Editor) CheckProvision(n v1.Provision) (v1.ProvisionPlan, error) {
 	return v1.ProvisionPlan{Text: string(p.text), Upload: p.upload}, fault.WithoutLines(err, p.fieldOf)
 }
 
-// StartProvision starts a task that creates a VM. A failure removes everything
-// except the uploaded volume. The exception is a complete VM that merely fails
-// to start: it is kept, unless it is a clone of a template.
+// StartProvision starts a task that creates a VM. A failure removes everything except the uploaded volume. The
+// exception is a complete VM that merely fails to start: it is kept, unless it is a clone of a template.
 func (s *Editor) StartProvision(u users.User, n v1.Provision) (*task.Task, error) {
 	p := &provisioning{Editor: s, Provision: n}
 	if err := p.checkShares(); err != nil {

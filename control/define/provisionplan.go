@@ -101,9 +101,9 @@ func (p *provisioning) plan(uploaded bool) error {
 	return nil
 }
 
-// withDefaults gives a new VM the guest agent, hot-add and the newest machine.
-// It skips a key that the user has set, or that some member of the cluster does
-// not know. It removes agent: false, because such members would reject the key.
+// withDefaults gives a new VM the guest agent, hot-add and the newest machine. It skips a key that the user has
+// set, or that some member of the cluster does not know. It removes agent: false, because such members would
+// reject the key.
 func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	has := func(key string) bool { return settings.LineOf(p.text, key) != 0 }
 	open := func(key string) bool {
@@ -137,9 +137,8 @@ func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	return p.parseAs(p.Name, p.text)
 }
 
-// base returns the definition to which the user's options are applied, as a
-// text and edits to it. For a clone it derives from the original, and otherwise
-// from the defaults.
+// base returns the definition to which the user's options are applied, as a text and edits to it. For a clone it
+// derives from the original, and otherwise from the defaults.
 func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err error) {
 	if p.From != "" {
 		if p.Pool != "" {
@@ -198,8 +197,8 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 
 var notInNames = lazyregexp.New(`[^A-Za-z0-9._-]+`)
 
-// isoVolume derives the name of an ISO's volume from its file name. Before the
-// upload, it appends a number if the name is taken.
+// isoVolume derives the name of an ISO's volume from its file name. Before the upload, it appends a number if the
+// name is taken.
 func (p *provisioning) isoVolume(pool string, uploaded bool) string {
 	name := strings.TrimLeft(notInNames.ReplaceAllString(p.FileName, "-"), "._-")
 	if name == "" {
@@ -266,8 +265,7 @@ func (p *provisioning) options() (edits []v1.Edit) {
 	return edits
 }
 
-// ListEdits returns the edits that set a key to a list of values. It returns
-// none for an empty list.
+// ListEdits returns the edits that set a key to a list of values. It returns none for an empty list.
 func ListEdits(key string, values []string) (edits []v1.Edit) {
 	if len(values) > 0 {
 		edits = append(edits, v1.Edit{Op: v1.EditSet, Key: key, Value: "[]", YAML: true})
@@ -278,9 +276,8 @@ func ListEdits(key string, values []string) (edits []v1.Edit) {
 	return edits
 }
 
-// ReplacedNIC returns the NIC of the original that a clone's single NIC in
-// network replaces. That is the original's NIC in the same network, or else its
-// first NIC.
+// ReplacedNIC returns the NIC of the original that a clone's single NIC in network replaces. That is the
+// original's NIC in the same network, or else its first NIC.
 func ReplacedNIC(original *bundle.VM, network string) bundle.NIC {
 	if len(original.NICs) == 0 {
 		return bundle.NIC{}

@@ -12,8 +12,8 @@ import (
 	"ringo/node/storage/shares"
 )
 
-// checkShares fails if the ISO or image is missing from its share. It then
-// marks an image as an upload, since both are planned alike.
+// checkShares fails if the ISO or image is missing from its share. It then marks an image as an upload, since both
+// are planned alike.
 func (p *provisioning) checkShares() error {
 	if full, ok := strings.CutPrefix(p.ISO, bundle.SharePrefix); ok {
 		if _, err := p.Node.Shares.Probe(full); err != nil {
@@ -41,8 +41,8 @@ func (p *provisioning) checkShares() error {
 	return nil
 }
 
-// fetchImage copies the image from its share to the VM's disk. It returns a new
-// plan, because the firmware and the disk's size depend on the image's content.
+// fetchImage copies the image from its share to the VM's disk. It returns a new plan, because the firmware and the
+// disk's size depend on the image's content.
 func (p *provisioning) fetchImage(ctx context.Context, t *task.Task, n v1.Provision) (*provisioning, error) {
 	if err := p.Fetches.Run(ctx, t, v1.Fetch{Volume: p.disk, URL: n.Image}); err != nil {
 		p.Fetches.Discard(p.disk)

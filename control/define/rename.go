@@ -15,8 +15,7 @@ import (
 	"ringo/node/vm"
 )
 
-// StartRename starts a task that renames a VM. It takes a task because the VM's
-// snapshots must be rewritten.
+// StartRename starts a task that renames a VM. It takes a task because the VM's snapshots must be rewritten.
 func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version.Precondition) (*task.Task, error) {
 	to := r.Name
 	work := func(ctx context.Context, _ *task.Task) error { return s.rename(ctx, name, to) }
@@ -96,8 +95,7 @@ func (s *Editor) planRename(name string, text []byte, to string) ([]byte, error)
 	return s.Node.VMs.Renamed(name, text, to)
 }
 
-// isOn reports whether a VM is on at this node, or is on or assigned to a node
-// according to the cluster.
+// isOn reports whether a VM is on at this node, or is on or assigned to a node according to the cluster.
 func (s *Editor) isOn(name string) bool {
 	v, absent := s.Node.VMs.Find(name)
 	known := s.VMs.HAVM(name)

@@ -14,16 +14,14 @@ import (
 	"ringo/control/version"
 )
 
-// follower is a VM that refers to a renamed volume. text is its definition with
-// the new name.
+// follower is a VM that refers to a renamed volume. text is its definition with the new name.
 type follower struct {
 	name string
 	text []byte
 }
 
-// RenameVolume renames a volume within its pool, and updates the definitions of
-// the VMs that use it, which must be stopped. If a failure leaves the volume
-// renamed but a VM unchanged, repeating the request completes the rename.
+// RenameVolume renames a volume within its pool, and updates the definitions of the VMs that use it, which must be
+// stopped. If a failure leaves the volume renamed but a VM unchanged, repeating the request completes the rename.
 func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.Precondition) (r v1.RenamedVolume, err error) {
 	r.Name = s.interruptedRename(full, to)
 	resumed := r.Name != ""
@@ -64,9 +62,8 @@ func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.
 	return r, s.follow(ctx, followers, full, r.Name)
 }
 
-// interruptedRename detects a rename from full to to that was interrupted: the
-// new volume exists, the old one is gone, and VMs still refer to it. It returns
-// the new name as POOL/NAME, or else "".
+// interruptedRename detects a rename from full to to that was interrupted: the new volume exists, the old one is
+// gone, and VMs still refer to it. It returns the new name as POOL/NAME, or else "".
 func (s *Editor) interruptedRename(full, to string) string {
 	in, _, _ := strings.Cut(full, "/")
 	to = in + "/" + strings.TrimPrefix(to, in+"/")

@@ -15,14 +15,13 @@ import (
 	"ringo/node/vm"
 )
 
-// ErrReplaced marks a failure after which the VM may already use the restored
-// volumes. The caller must not delete them.
+// ErrReplaced marks a failure after which the VM may already use the restored volumes. The caller must not delete
+// them.
 var ErrReplaced = errors.New("the restored volumes stay")
 
-// replaceVM gives a stopped VM the definition and NVRAM from a backup. Volumes
-// that only the old definition writes to go to the trash, unless r.Keep lists
-// them. The definition changes in one step, so after any failure the VM has
-// either all its old disks or all the new ones. The caller holds the VM's lock.
+// replaceVM gives a stopped VM the definition and NVRAM from a backup. Volumes that only the old definition writes
+// to go to the trash, unless r.Keep lists them. The definition changes in one step, so after any failure the VM
+// has either all its old disks or all the new ones. The caller holds the VM's lock.
 func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) (notes []string, err error) {
 	text, err := s.stoppedText(r.Name, nil)
 	if err = cmp.Or(s.Node.VMs.CheckDeletable(r.Name, "replace it or its disks"), err); err != nil {

@@ -53,8 +53,7 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	return nil, nil
 }
 
-// checkVolumes checks the names and sector sizes of the volumes that a restore
-// will create.
+// checkVolumes checks the names and sector sizes of the volumes that a restore will create.
 func (s *Editor) checkVolumes(all []v1.RestoreVolume) error {
 	for _, v := range all {
 		p, name, err := s.Node.Pools.Volume(v.Name)

@@ -42,12 +42,11 @@ func (s *Editor) prepareConversion(d *bundle.VM) error {
 
 func (p *provisioning) fromTemplate() bool { return p.clone != nil && p.clone.Source().Template }
 
-// planFromTemplate checks that the clone's name is free on all nodes. It also
-// copies the template's gateways that fit the clone's addresses, unless the
-// user gave any.
+// planFromTemplate checks that the clone's name is free on all nodes. It also copies the template's gateways that
+// fit the clone's addresses, unless the user gave any.
 func (p *provisioning) planFromTemplate() error {
-	// The clone is created on the template's node, which the user did not
-	// choose. So check the name against all nodes.
+	// The clone is created on the template's node, which the user did not choose. So check the name against all
+	// nodes.
 	others := p.Locator.List(context.Background(), p.Cluster.SystemUser())
 	if i := slices.IndexFunc(others, func(v v1.VM) bool { return v.Name == p.Name && !v.Protected }); i >= 0 {
 		return fault.Field("name", "the node %s has a VM %s already", others[i].Node, p.Name)
@@ -67,8 +66,8 @@ func (p *provisioning) planFromTemplate() error {
 	return nil
 }
 
-// undo deletes a clone of a template that failed to start. It stops the VM
-// first, because an HA VM may still be waiting for a node.
+// undo deletes a clone of a template that failed to start. It stops the VM first, because an HA VM may still be
+// waiting for a node.
 func (p *provisioning) undo(ctx context.Context, u users.User, why error) error {
 	ctx = context.WithoutCancel(ctx)
 	_, _ = p.Power.Act(ctx, u, p.Name, v1.ActionStop, nil) // fails if the VM is already off

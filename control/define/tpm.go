@@ -43,9 +43,8 @@ func (s *Editor) checkNoTPM(name string, discard bool) error {
 	return vm.CheckNoTPM(name, content)
 }
 
-// checkTPMStays refuses a restore that would replace the VM's TPM with a
-// different one, or with none. The TPM's keys would be lost for good, because
-// the trash keeps disks but not NVRAM.
+// checkTPMStays refuses a restore that would replace the VM's TPM with a different one, or with none. The TPM's
+// keys would be lost for good, because the trash keeps disks but not NVRAM.
 func (s *Editor) checkTPMStays(r v1.RestoreVM, next []byte) error {
 	if r.DiscardTPM {
 		return nil

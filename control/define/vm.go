@@ -24,8 +24,8 @@ import (
 	"ringo/node/vm"
 )
 
-// Editor changes the definitions of VMs. A local VM's definition is in
-// ringo.yaml, and an HA VM's is in the cluster's state.
+// Editor changes the definitions of VMs. A local VM's definition is in ringo.yaml, and an HA VM's is in the
+// cluster's state.
 type Editor struct {
 	Node      *node.Node
 	Cluster   *peers.Cluster
@@ -73,8 +73,8 @@ func (s *Editor) CreateVM(name string, text []byte) (v1.VM, error) {
 	return s.VMs.Find(name)
 }
 
-// ChangeVM replaces a VM's definition. For an HA VM, the change is one entry in
-// the cluster's log, and is refused after a concurrent change.
+// ChangeVM replaces a VM's definition. For an HA VM, the change is one entry in the cluster's log, and is refused
+// after a concurrent change.
 func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	if d, err := s.parseAs(name, text); err == nil { // if parsing fails, changeVM reports the error
@@ -135,8 +135,7 @@ func (s *Editor) DeleteVM(ctx context.Context, name string, discardTPM bool, pre
 	return s.deleteVM(ctx, name, pre)
 }
 
-// Remove deletes a stopped VM that the node itself created, even if it has a
-// TPM.
+// Remove deletes a stopped VM that the node itself created, even if it has a TPM.
 func (s *Editor) Remove(ctx context.Context, name string) error {
 	defer s.Locks.VM(name)()
 	return s.deleteVM(ctx, name, nil)

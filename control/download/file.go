@@ -16,13 +16,12 @@ import (
 	"ringo/internal/wait"
 )
 
-// maxRetries is the number of consecutive attempts to reconnect. The delay
-// starts at one second, and doubles each time.
+// maxRetries is the number of consecutive attempts to reconnect. The delay starts at one second, and doubles each
+// time.
 const maxRetries = 5
 
 var (
-	// ErrInterrupted means that all attempts to reconnect have failed. A later
-	// Read tries again.
+	// ErrInterrupted means that all attempts to reconnect have failed. A later Read tries again.
 	ErrInterrupted = errors.New("the download is interrupted")
 	// ErrChanged means that the file on the server has changed.
 	ErrChanged = errors.New("the file has changed on the server during the download")
@@ -32,9 +31,8 @@ var (
 type File struct {
 	// Size is the length that the server has announced.
 	Size uint64
-	// Verified means that the caller checks a checksum. The download may then
-	// resume even if the server cannot prove that the file is unchanged, as on
-	// another mirror.
+	// Verified means that the caller checks a checksum. The download may then resume even if the server cannot
+	// prove that the file is unchanged, as on another mirror.
 	Verified bool
 
 	ctx         context.Context
@@ -45,8 +43,7 @@ type File struct {
 	at, skip    uint64 // at is the read offset; skip is how many bytes of body precede it
 }
 
-// Open requests a file. ctx applies to the whole download, including later
-// reads.
+// Open requests a file. ctx applies to the whole download, including later reads.
 func Open(ctx context.Context, c outbound.Config, u *url.URL) (*File, error) {
 	a, err := get(ctx, c, u, u, header())
 	if err != nil {
@@ -132,8 +129,8 @@ func (f *File) read(p []byte) (int, error) {
 	return n, cmp.Or(unexpected(err), err)
 }
 
-// unexpected turns io.EOF from a response body into an error, so that no caller
-// mistakes it for the end of the file. It returns nil for any other error.
+// unexpected turns io.EOF from a response body into an error, so that no caller mistakes it for the end of the
+// file. It returns nil for any other error.
 func unexpected(err error) error {
 	if err == io.EOF {
 		return errors.New("the server has closed the connection")
@@ -141,8 +138,8 @@ func unexpected(err error) error {
 	return nil
 }
 
-// resume requests the rest of the file from u. If the server ignores the range
-// and sends the whole file, read skips the part that it already has.
+// resume requests the rest of the file from u. If the server ignores the range and sends the whole file, read
+// skips the part that it already has.
 func (f *File) resume(u *url.URL) error {
 	h := header()
 	h.Set("Range", fmt.Sprintf("bytes=%d-", f.at))

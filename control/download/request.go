@@ -19,8 +19,7 @@ const maxRedirects = 10
 // errRedirect marks a redirect that is refused.
 var errRedirect = errors.New("the server redirects")
 
-// ParseURL parses a URL from a user. Its errors do not quote the URL, which may
-// contain a secret.
+// ParseURL parses a URL from a user. Its errors do not quote the URL, which may contain a secret.
 func ParseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
@@ -29,8 +28,8 @@ func ParseURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// get requests u, and follows redirects. The credentials in first are sent only
-// to the origin of first. The response's Request holds the final URL.
+// get requests u, and follows redirects. The credentials in first are sent only to the origin of first. The
+// response's Request holds the final URL.
 func get(ctx context.Context, c outbound.Config, first, u *url.URL, header http.Header) (*http.Response, error) {
 	c.Forward = true
 	for range maxRedirects + 1 {
@@ -56,8 +55,8 @@ func get(ctx context.Context, c outbound.Config, first, u *url.URL, header http.
 	return nil, fmt.Errorf("%w more than %d times", errRedirect, maxRedirects)
 }
 
-// redirected returns the target of a redirect from the URL from. It refuses
-// redirects from https to http, and from another host to a local address.
+// redirected returns the target of a redirect from the URL from. It refuses redirects from https to http, and from
+// another host to a local address.
 func redirected(from *url.URL, a *http.Response) (*url.URL, error) {
 	to, err := a.Location()
 	switch {
@@ -71,8 +70,8 @@ func redirected(from *url.URL, a *http.Response) (*url.URL, error) {
 	return to, nil
 }
 
-// isLocal reports whether a URL's host is localhost or an address that is not
-// global unicast, such as a loopback or link-local one.
+// isLocal reports whether a URL's host is localhost or an address that is not global unicast, such as a loopback
+// or link-local one.
 func isLocal(u *url.URL) bool {
 	a, err := netip.ParseAddr(u.Hostname())
 	return err == nil && !a.Unmap().IsGlobalUnicast() || strings.EqualFold(strings.TrimSuffix(u.Hostname(), "."), "localhost")

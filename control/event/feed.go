@@ -69,8 +69,8 @@ func NewFeed() *Feed { return &Feed{events: map[string]*Event{}, more: make(chan
 // Publish replaces the event about the object key.
 func (f *Feed) Publish(key, name string, data any) { f.publish(key, newEvent(name, data)) }
 
-// PublishSecret publishes an event whose data contains secrets of guests.
-// Subscribers who may not see them get redacted instead.
+// PublishSecret publishes an event whose data contains secrets of guests. Subscribers who may not see them get
+// redacted instead.
 func (f *Feed) PublishSecret(key, name string, data, redacted any) {
 	e := newEvent(name, data)
 	e.redacted = newEvent(name, redacted)

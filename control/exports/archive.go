@@ -97,8 +97,8 @@ func (e *export) archiveDisk(a *backup.Archive, from v1.ExportDisk, progress fun
 	return d, err
 }
 
-// Piped runs write and read concurrently, connected by a pipe, and waits for
-// both. read sees an error of write as a read error.
+// Piped runs write and read concurrently, connected by a pipe, and waits for both. read sees an error of write as
+// a read error.
 func Piped(write func(io.Writer) error, read func(io.Reader) error) error {
 	out, in := io.Pipe()
 	done := make(chan struct{})

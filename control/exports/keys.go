@@ -15,8 +15,8 @@ import (
 // maxKeyedSnapshots is how many snapshots exports with keys may leave of one VM. Each key has two at most.
 const maxKeyedSnapshots = 8
 
-// Check validates a request for an export. A user with the role export may
-// refer only to snapshots that belong to the key in the request.
+// Check validates a request for an export. A user with the role export may refer only to snapshots that belong to
+// the key in the request.
 func Check(u users.User, n v1.NewExport) error {
 	if n.Owner != "" && n.Key != "" {
 		return fault.Field("key", "it stands for an owner, so give only one of the two")
@@ -45,8 +45,8 @@ func (s *Manager) makeRoom(vmName string, n v1.NewExport) error {
 		remedy.DeleteReplicaSnapshots)
 }
 
-// Bases lists the snapshots that belong to a key. With b.Prune it first deletes
-// the ones that b.Keep does not name.
+// Bases lists the snapshots that belong to a key. With b.Prune it first deletes the ones that b.Keep does not
+// name.
 func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err error) {
 	defer s.Locks.Lock("export " + vmName)()
 	if b.Prune {
@@ -69,8 +69,7 @@ func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 	return x, err
 }
 
-// Yield ends the exports to standbys that prevent a VM from starting. Their
-// syncs fail, and are retried later.
+// Yield ends the exports to standbys that prevent a VM from starting. Their syncs fail, and are retried later.
 func (s *Manager) Yield(vmName string) {
 	for {
 		e := s.find(func(e *export) bool { return e.keyed && e.Holds && e.VM.Name == vmName })

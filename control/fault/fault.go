@@ -93,8 +93,8 @@ func classify(err error) *errcode.Error {
 	return cmp.Or(errcode.Find(err), &errcode.Error{Code: errcode.Internal, Do: "the node's log may say more"})
 }
 
-// HasCode reports whether an error has a code that its caller should keep. The
-// code may be the error's own, or come from another node's answer.
+// HasCode reports whether an error has a code that its caller should keep. The code may be the error's own, or
+// come from another node's answer.
 func HasCode(err error) bool {
 	if e := errcode.Find(err); e != nil && !e.IsFallback() {
 		return true

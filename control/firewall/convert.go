@@ -36,8 +36,7 @@ func peersOf(g *bundle.FirewallGroup) iter.Seq[bundle.Peer] {
 	}
 }
 
-// PeerTags returns the tags that the groups' rules use as peers, sorted and
-// without duplicates.
+// PeerTags returns the tags that the groups' rules use as peers, sorted and without duplicates.
 func PeerTags(groups ...bundle.FirewallGroup) (tags []string) {
 	for i := range groups {
 		for p := range peersOf(&groups[i]) {
@@ -100,8 +99,7 @@ func describeSet(s *bundle.AddressSet) v1.AddressSet {
 	return x
 }
 
-// storedGroup is the compact form in which a group is written into the
-// settings, whose size is limited.
+// storedGroup is the compact form in which a group is written into the settings, whose size is limited.
 type storedGroup struct {
 	Tags []string     `json:"tags,omitempty"`
 	In   []storedRule `json:"in,omitempty"`
@@ -109,9 +107,8 @@ type storedGroup struct {
 	Log  bool         `json:"log,omitempty"`
 }
 
-// storedRule is the stored form of a rule. It omits nil lists but keeps empty
-// ones, so that validation rejects them. Dropping the key of an empty list
-// would make the rule match any peer.
+// storedRule is the stored form of a rule. It omits nil lists but keeps empty ones, so that validation rejects
+// them. Dropping the key of an empty list would make the rule match any peer.
 type storedRule struct {
 	Allow   compactList `json:"allow,omitzero"`
 	Deny    compactList `json:"deny,omitzero"`

@@ -27,8 +27,7 @@ const (
 	setList   = "address-sets"
 )
 
-// Manager edits and describes the firewall's groups and address sets. It is
-// safe for concurrent use.
+// Manager edits and describes the firewall's groups and address sets. It is safe for concurrent use.
 type Manager struct {
 	Node        *node.Node
 	Cluster     *peers.Cluster
@@ -50,8 +49,7 @@ func (m *Manager) CreateGroup(ctx context.Context, u users.User, g v1.FirewallGr
 	})
 }
 
-// ChangeGroup replaces a group. In a cluster, a group that only this node had
-// is then defined for all nodes.
+// ChangeGroup replaces a group. In a cluster, a group that only this node had is then defined for all nodes.
 func (m *Manager) ChangeGroup(ctx context.Context, u users.User, g v1.FirewallGroup, pre version.Precondition) (v1.Applied, error) {
 	return m.putGroup(ctx, u, g, func(b *bundle.Bundle) error {
 		if now := findGroup(b, g.Name); now != nil {

@@ -14,8 +14,8 @@ import (
 	"ringo/node/health"
 )
 
-// Get returns the firewall's groups and address sets. The hit counts and VMs of
-// each group are summed over all nodes.
+// Get returns the firewall's groups and address sets. The hit counts and VMs of each group are summed over all
+// nodes.
 func (m *Manager) Get(ctx context.Context, u users.User) (x v1.Firewall) {
 	if x = m.Local(); len(x.Groups) == 0 {
 		return x
@@ -39,9 +39,8 @@ func (m *Manager) Get(ctx context.Context, u users.User) (x v1.Firewall) {
 	return x
 }
 
-// merge adds another node's VMs, warnings and hit counts to group g. Hits count
-// only if that node has the same version of the rules. A group that the cluster
-// does not share is left unchanged.
+// merge adds another node's VMs, warnings and hit counts to group g. Hits count only if that node has the same
+// version of the rules. A group that the cluster does not share is left unchanged.
 func merge(g *v1.FirewallGroupStatus, node string, theirs []v1.FirewallGroupStatus, shared bool) {
 	i := slices.IndexFunc(theirs, func(o v1.FirewallGroupStatus) bool { return o.Name == g.Name })
 	if !shared {
@@ -64,8 +63,7 @@ func merge(g *v1.FirewallGroupStatus, node string, theirs []v1.FirewallGroupStat
 	}
 }
 
-// Local returns the firewall as this node sees it: with its own hit counts, its
-// own VMs, and the HA VMs.
+// Local returns the firewall as this node sees it: with its own hit counts, its own VMs, and the HA VMs.
 func (m *Manager) Local() v1.Firewall {
 	x, b := v1.Firewall{Groups: []v1.FirewallGroupStatus{}, AddressSets: []v1.AddressSetStatus{}}, m.Definitions.Current()
 	for i := range b.AddressSets {
@@ -114,8 +112,8 @@ func (m *Manager) emptyTagWarnings(g *bundle.FirewallGroup) (warnings []string) 
 	return warnings
 }
 
-// undeclaredWarnings returns a warning for each VM that has a tag used in a group's
-// rules, but declares no addresses. The rules cannot match such a VM.
+// undeclaredWarnings returns a warning for each VM that has a tag used in a group's rules, but declares no
+// addresses. The rules cannot match such a VM.
 func undeclaredWarnings(g *bundle.FirewallGroup, vms []*bundle.VM) (warnings []string) {
 	tags := PeerTags(*g)
 	for _, d := range vms {
@@ -151,8 +149,8 @@ func (m *Manager) notShared(group string) string {
 	return fmt.Sprintf("only the node %s defines the firewall group %s; give it to the cluster with: ringoctl --on %[1]s firewall set %[2]s", m.Cluster.Self, group)
 }
 
-// Problems reports each group that only this node defines but that applies to
-// an HA VM. After a failover, the VM would run without it.
+// Problems reports each group that only this node defines but that applies to an HA VM. After a failover, the VM
+// would run without it.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, g := range m.Definitions.Current().FirewallGroups {
 		if !m.Cluster.Joined() || m.isShared(g.Name) {

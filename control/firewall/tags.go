@@ -31,10 +31,9 @@ const (
 	Linger = 15 * time.Second
 )
 
-// Tags resolves the tags that firewall rules name to the declared addresses of
-// the cluster's VMs, and passes the result to the node. The addresses of HA VMs
-// come from the cluster's state, and the others from Records. Tags is safe for
-// concurrent use.
+// Tags resolves the tags that firewall rules name to the declared addresses of the cluster's VMs, and passes the
+// result to the node. The addresses of HA VMs come from the cluster's state, and the others from Records. Tags is
+// safe for concurrent use.
 type Tags struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
@@ -66,8 +65,7 @@ func (t *Tags) Run(ctx context.Context) {
 	}
 }
 
-// Refresh publishes this node's record, and updates the node's addresses of
-// tags if anything has changed.
+// Refresh publishes this node's record, and updates the node's addresses of tags if anything has changed.
 func (t *Tags) Refresh() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -99,8 +97,8 @@ func (t *Tags) Refresh() {
 	}
 }
 
-// othersRecords returns the records of the other members. On the leader, it
-// also deletes the records of former members.
+// othersRecords returns the records of the other members. On the leader, it also deletes the records of former
+// members.
 func (t *Tags) othersRecords() map[string][]byte {
 	all, members := t.Records.All(), t.Cluster.OtherNodes()
 	delete(all, t.Cluster.Self)
@@ -135,8 +133,8 @@ func (t *Tags) haVMs() []*bundle.VM {
 	return all
 }
 
-// parseHA returns the definitions of the HA VMs, and parses only the ones that
-// have changed. The caller holds t.mu.
+// parseHA returns the definitions of the HA VMs, and parses only the ones that have changed. The caller holds
+// t.mu.
 func (t *Tags) parseHA() (all []*bundle.VM) {
 	b, next := t.Node.Config.Bundle(), make(map[string]parsedVM, len(t.ha))
 	t.Cluster.View(func(v agent.View) {
@@ -159,8 +157,7 @@ func (t *Tags) parseHA() (all []*bundle.VM) {
 	return all
 }
 
-// recent remembers the VMs in a list, including VMs that left the list less
-// than Linger ago.
+// recent remembers the VMs in a list, including VMs that left the list less than Linger ago.
 type recent struct{ byName map[string]sighting }
 
 type sighting struct {
@@ -184,8 +181,7 @@ func (r *recent) update(all []*bundle.VM, now time.Time) (changed bool) {
 	return changed || len(r.byName) != before
 }
 
-// tagged returns the addresses of the remembered VMs, for each of the given
-// tags.
+// tagged returns the addresses of the remembered VMs, for each of the given tags.
 func (r *recent) tagged(tags []string) network.Tagged {
 	all := network.Tagged{}
 	for _, s := range r.byName {

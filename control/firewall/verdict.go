@@ -21,8 +21,8 @@ const (
 	protocolICMP  = 1
 )
 
-// Test reports whether the firewall of a VM's NIC would allow the first packet
-// of a connection, and which rule decides. It sends nothing.
+// Test reports whether the firewall of a VM's NIC would allow the first packet of a connection, and which rule
+// decides. It sends nothing.
 func (m *Manager) Test(vm string, p v1.FirewallProbe) (v1.FirewallVerdict, error) {
 	d := m.Node.VMs.Stored(vm)
 	if d == nil {

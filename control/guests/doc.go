@@ -1,3 +1,3 @@
-// Package guests performs operations inside a running guest through its agent:
-// it sets passwords, runs commands and copies files.
+// Package guests performs operations inside a running guest through its agent: it sets passwords, runs commands
+// and copies files.
 package guests

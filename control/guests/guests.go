@@ -17,13 +17,11 @@ import (
 const (
 	maxPassword = 256  // bytes
 	maxPath     = 4096 // bytes
-	// fullPercent is the usage above which a guest's file system raises an
-	// alert.
+	// fullPercent is the usage above which a guest's file system raises an alert.
 	fullPercent = 95
 )
 
-// Manager talks to the guest agents of this node's VMs. It is safe for
-// concurrent use.
+// Manager talks to the guest agents of this node's VMs. It is safe for concurrent use.
 type Manager struct{ Node *node.Node }
 
 func (m *Manager) agent(name string) (*guestagent.Client, error) {
@@ -76,8 +74,7 @@ func (m *Manager) Process(ctx context.Context, name string, pid int64) (v1.Guest
 	return a.Process(ctx, pid)
 }
 
-// agentForFile checks that path is an absolute file name, and returns the VM's
-// agent.
+// agentForFile checks that path is an absolute file name, and returns the VM's agent.
 func (m *Manager) agentForFile(name, path string) (*guestagent.Client, error) {
 	absolute := strings.HasPrefix(path, "/") || strings.HasPrefix(path, `\\`) || len(path) > 2 && path[1] == ':'
 	switch {

@@ -69,8 +69,8 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	return h.VMs.Find(name)
 }
 
-// runsElsewhere returns another node on which a local VM with this name is on,
-// or "". An unreachable node reports such a VM itself when it is back.
+// runsElsewhere returns another node on which a local VM with this name is on, or "". An unreachable node reports
+// such a VM itself when it is back.
 func (h *Manager) runsElsewhere(ctx context.Context, name string) string {
 	all, _ := h.Cluster.RemoteVMs(ctx)
 	for _, v := range all {
@@ -81,8 +81,7 @@ func (h *Manager) runsElsewhere(ctx context.Context, name string) string {
 	return ""
 }
 
-// Unprotect turns an HA VM into a local VM of this node. The VM must be running
-// on this node, or be off.
+// Unprotect turns an HA VM into a local VM of this node. The VM must be running on this node, or be off.
 func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precondition) (v1.VM, error) {
 	m, err := h.Cluster.Membership()
 	if err != nil {
@@ -118,8 +117,7 @@ func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precon
 	return h.VMs.Describe(own), nil
 }
 
-// withProtection stores the placement rules p in v. It is the inverse of
-// vms.Protection.
+// withProtection stores the placement rules p in v. It is the inverse of vms.Protection.
 func withProtection(v state.VM, p v1.Protect) (state.VM, error) {
 	nodes := slices.Compact(slices.Sorted(slices.Values(p.Nodes.List())))
 	if p.Strict && len(nodes) == 0 {

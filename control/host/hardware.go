@@ -83,8 +83,8 @@ func (h *Host) Disks(ctx context.Context) []v1.Disk {
 	return all
 }
 
-// DiskHealth lists the host's disks with only their names, I/O statistics and
-// SMART data. It never waits for a disk.
+// DiskHealth lists the host's disks with only their names, I/O statistics and SMART data. It never waits for a
+// disk.
 func (h *Host) DiskHealth() (all []v1.Disk) {
 	for _, r := range h.Node.DiskReadings() {
 		d := v1.Disk{Name: r.Name, IO: volume.DescribeIO(r.Latency)}
@@ -99,8 +99,7 @@ func (h *Host) DiskHealth() (all []v1.Disk) {
 	return all
 }
 
-// SANs logs in to each SAN's portals, and returns the LUNs that this node can
-// see.
+// SANs logs in to each SAN's portals, and returns the LUNs that this node can see.
 func (h *Host) SANs(ctx context.Context) (all []v1.SANStatus) {
 	for _, s := range h.Node.SAN.Scan(ctx) {
 		all = append(all, v1.SANStatus{Name: s.Name, Portals: volume.DescribePaths(s.Portals), LUNs: describeDisks(s.LUNs)})

@@ -204,8 +204,8 @@ func (h *Host) machine() v1.Machine {
 	return m
 }
 
-// Nested returns the nested virtualization features that guests can use. It
-// returns nil if the host has none, or the node's level is below 0.4.
+// Nested returns the nested virtualization features that guests can use. It returns nil if the host has none, or
+// the node's level is below 0.4.
 func (h *Host) Nested() []string {
 	if h.Node.Level() < release.Level04 {
 		return nil
@@ -213,9 +213,8 @@ func (h *Host) Nested() []string {
 	return h.Node.VMs.Nested()
 }
 
-// NewVMMachine returns the machine version for new VMs with firmware. It
-// returns "" if the node's level is too low for that version, or a member does
-// not support it.
+// NewVMMachine returns the machine version for new VMs with firmware. It returns "" if the node's level is too low
+// for that version, or a member does not support it.
 func (h *Host) NewVMMachine() string {
 	if h.Node.Level() < release.Level03 || h.Cluster.Member != nil && !h.Cluster.Member.AllKnow(state.FeatureRingo4) {
 		return ""

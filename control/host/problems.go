@@ -15,8 +15,8 @@ import (
 const (
 	// urgentExpiry is how long before its end a certificate of the installation becomes a critical problem.
 	urgentExpiry = 7 * 24 * time.Hour
-	// browserExpiry is the remaining lifetime below which a certificate for
-	// browsers is a problem. ACME clients renew earlier.
+	// browserExpiry is the remaining lifetime below which a certificate for browsers is a problem. ACME clients
+	// renew earlier.
 	browserExpiry = 14 * 24 * time.Hour
 )
 

@@ -12,8 +12,7 @@ import (
 
 var usbSpeeds = map[usbdev.Speed]string{usbdev.Low: "low", usbdev.Full: "full", usbdev.High: "high", usbdev.Super: "super"}
 
-// DescribeUSB lists a node's USB devices, followed by the USB entries of its
-// VMs that match no device.
+// DescribeUSB lists a node's USB devices, followed by the USB entries of its VMs that match no device.
 func DescribeUSB(n *node.Node) []v1.USBDevice {
 	var present, missing []v1.USBDevice
 	for _, d := range n.USB.Devices() {

@@ -1,12 +1,10 @@
-// Package imports imports VMs from vSphere and from shares, each in a task.
-// Package vmsource reads the sources.
+// Package imports imports VMs from vSphere and from shares, each in a task. Package vmsource reads the sources.
 //
 // # Volumes
 //
-// A disk's base image is streamed into a new volume, and each delta is then
-// written over it. No volume becomes usable until all of them have their final
-// content, so a failure, a cancellation or a restart leaves none behind. The VM
-// is defined last.
+// A disk's base image is streamed into a new volume, and each delta is then written over it. No volume becomes
+// usable until all of them have their final content, so a failure, a cancellation or a restart leaves none behind.
+// The VM is defined last.
 //
 // # Warm imports
 //
@@ -17,12 +15,10 @@
 //     snapshots, and removes the older one.
 //  3. Once the VM is off, the last pass copies the remaining deltas.
 //
-// The deltas' own tables say what has changed. Changed-block tracking is
-// therefore not required, and is never turned on. If it is on, the first pass
-// reads only the blocks that it reports as used. If the host locks the files of
-// a snapshot, the first pass reads an export of the snapshot instead, and the
-// second pass is the last.
+// The deltas' own tables say what has changed. Changed-block tracking is therefore not required, and is never
+// turned on. If it is on, the first pass reads only the blocks that it reports as used. If the host locks the
+// files of a snapshot, the first pass reads an export of the snapshot instead, and the second pass is the last.
 //
-// A record is stored in a replicated table before the first snapshot is taken.
-// It lets the node remove the snapshots even after a restart.
+// A record is stored in a replicated table before the first snapshot is taken. It lets the node remove the
+// snapshots even after a restart.
 package imports

@@ -31,8 +31,7 @@ type job struct {
 	result      []string // the lines of the task's result
 }
 
-// replan reads the source again and updates the plan. It fails if the VM cannot
-// be imported.
+// replan reads the source again and updates the plan. It fails if the VM cannot be imported.
 func (j *job) replan(ctx context.Context, prepare vmsource.Prepare) (err error) {
 	p, err := j.Manager.plan(ctx, j.source, j.request, prepare)
 	if err != nil {
@@ -69,8 +68,7 @@ func (j *job) run(ctx context.Context) error {
 // setStep sets the task's current step, without a progress total.
 func (j *job) setStep(format string, args ...any) { j.beginPass(0, format, args...) }
 
-// beginPass sets the task's current step, and restarts its progress with a new
-// total.
+// beginPass sets the task's current step, and restarts its progress with a new total.
 func (j *job) beginPass(total uint64, format string, args ...any) {
 	j.done, j.total = 0, total
 	j.task.SetStep(fmt.Sprintf(format, args...), total)
@@ -112,8 +110,8 @@ func (j *job) runCold(ctx context.Context) error {
 	return j.define(ctx)
 }
 
-// define creates the VM from the finished volumes, and starts it if the user
-// asked for that. If the VM cannot be created, define deletes the volumes.
+// define creates the VM from the finished volumes, and starts it if the user asked for that. If the VM cannot be
+// created, define deletes the volumes.
 func (j *job) define(ctx context.Context) error {
 	name := j.plan.Name
 	d, err := j.Editor.Define(v1.NewDefinition{Text: string(j.plan.Definition), Force: true})

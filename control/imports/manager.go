@@ -26,11 +26,10 @@ import (
 )
 
 const (
-	// sourceBytes is the host memory reserved for a source's responses,
-	// descriptors and open files.
+	// sourceBytes is the host memory reserved for a source's responses, descriptors and open files.
 	sourceBytes = 16 << 20
-	// planTime is how long a request may spend reading a source. It is shorter
-	// than the timeouts of clients and other nodes.
+	// planTime is how long a request may spend reading a source. It is shorter than the timeouts of clients and
+	// other nodes.
 	planTime = 50 * time.Second
 )
 
@@ -89,8 +88,8 @@ func (m *Manager) withRequestLimits(ctx context.Context, do func(context.Context
 	return withErrorCode(do(ctx))
 }
 
-// Search lists the VMs on a vSphere server that match a pattern. An untrusted
-// certificate is reported in the result, not as an error.
+// Search lists the VMs on a vSphere server that match a pattern. An untrusted certificate is reported in the
+// result, not as an error.
 func (m *Manager) Search(ctx context.Context, q v1.VSphereSearch) (found v1.VSphereVMs, err error) {
 	err = m.withRequestLimits(ctx, func(ctx context.Context) error {
 		session, err := connect(ctx, m.Dial, q.VSphere)
@@ -175,8 +174,8 @@ func (m *Manager) openShare(ctx context.Context, n v1.NewImport) (*source, error
 	}}, nil
 }
 
-// Plan describes a source VM. If the request has choices, Plan also checks
-// whether the import would work. It changes nothing.
+// Plan describes a source VM. If the request has choices, Plan also checks whether the import would work. It
+// changes nothing.
 func (m *Manager) Plan(ctx context.Context, n v1.NewImport) (answer v1.ImportPlan, err error) {
 	err = m.withRequestLimits(ctx, func(ctx context.Context) error {
 		s, err := m.open(ctx, n)

@@ -15,8 +15,7 @@ import (
 	"ringo/control/vmsource"
 )
 
-// plan holds the source VM as it was read at one moment, and the VM and volumes
-// that its import would create.
+// plan holds the source VM as it was read at one moment, and the VM and volumes that its import would create.
 type plan struct {
 	vm             *vmsource.VM
 	*vmimport.Plan // nil without choices
@@ -50,8 +49,7 @@ func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare v
 	return p, nil
 }
 
-// makePlan plans the import of s with the user's choices. s is a copy, which make
-// modifies.
+// makePlan plans the import of s with the user's choices. s is a copy, which make modifies.
 func (m *Manager) makePlan(s vmimport.System, c *v1.ImportChoices) (*vmimport.Plan, error) {
 	s.VCPUs, s.Memory = cmp.Or(c.VCPUs, s.VCPUs), cmp.Or(c.Memory, s.Memory)
 	s.OS, s.Firmware = cmp.Or(bundle.OS(c.OS), s.OS), cmp.Or(bundle.Firmware(c.Firmware), s.Firmware)
@@ -67,8 +65,7 @@ func (m *Manager) makePlan(s vmimport.System, c *v1.ImportChoices) (*vmimport.Pl
 	return vmimport.Make(&s, o)
 }
 
-// check validates the planned definition in a dry run, and fills in
-// p.cannotStart.
+// check validates the planned definition in a dry run, and fills in p.cannotStart.
 func (m *Manager) check(p *plan) error {
 	d, err := m.Editor.Define(v1.NewDefinition{Text: string(p.Definition), DryRun: true, Force: true})
 	if err != nil {

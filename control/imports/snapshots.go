@@ -26,15 +26,15 @@ import (
 )
 
 const (
-	// removalTime limits one attempt to remove an import's snapshots. The
-	// server continues a removal that has begun.
+	// removalTime limits one attempt to remove an import's snapshots. The server continues a removal that has
+	// begun.
 	removalTime = 10 * time.Minute
 	// sweepInterval is the time between two such attempts.
 	sweepInterval = time.Minute
 )
 
-// Snapshots ensures that the vSphere snapshots of warm imports are eventually
-// removed. It is safe for concurrent use.
+// Snapshots ensures that the vSphere snapshots of warm imports are eventually removed. It is safe for concurrent
+// use.
 type Snapshots struct {
 	Self    string // the node's name
 	Records replicated.Table
@@ -46,8 +46,8 @@ type Snapshots struct {
 	failed map[string]failure // the last failed removal of each other record, by ID
 }
 
-// record notes that a VM on vSphere may have snapshots from an import. The
-// server's password is not in the record, but in a secret.
+// record notes that a VM on vSphere may have snapshots from an import. The server's password is not in the record,
+// but in a secret.
 type record struct {
 	ID     string     `json:"id"`
 	Node   string     `json:"node"`
@@ -64,8 +64,7 @@ type failure struct {
 func (r *record) prefix() string { return vmsource.SnapshotPrefix + r.ID + "-" }
 func (r *record) secret() string { return "import-" + r.ID }
 
-// begin stores the record and the password for a new import. It must be called
-// before the first snapshot is taken.
+// begin stores the record and the password for a new import. It must be called before the first snapshot is taken.
 func (s *Snapshots) begin(ctx context.Context, u users.User, server v1.VSphere, e vsphere.Entry) (*record, error) {
 	r := &record{ID: strings.ToLower(rand.Text()[:8]), Node: s.Self, Server: server, VM: e.ID(), Path: limits.Cut(e.Path, limits.QuotedText)}
 	s.mu.Lock()
@@ -88,8 +87,7 @@ func (s *Snapshots) begin(ctx context.Context, u users.User, server v1.VSphere, 
 	return r, nil
 }
 
-// end removes the snapshots of a finished import. If that fails, Run keeps
-// trying.
+// end removes the snapshots of a finished import. If that fails, Run keeps trying.
 func (s *Snapshots) end(r *record) error {
 	if err := s.remove(context.Background(), r); err != nil {
 		return errors.New(r.problem(err))
@@ -102,8 +100,8 @@ func (r *record) problem(err error) string {
 		r.prefix(), r.Path, r.Server.Host, fault.Summary(err), r.secret())
 }
 
-// remove deletes a record's snapshots, and then the record. It opens a new
-// session, because the task's own session may be what failed.
+// remove deletes a record's snapshots, and then the record. It opens a new session, because the task's own session
+// may be what failed.
 func (s *Snapshots) remove(ctx context.Context, r *record) error {
 	ctx, cancel := context.WithTimeout(ctx, removalTime)
 	defer cancel()
@@ -138,8 +136,7 @@ func (s *Snapshots) forget(r *record) {
 	delete(s.failed, r.ID)
 }
 
-// orphans returns this node's records that no running task owns, and the last
-// failure for each.
+// orphans returns this node's records that no running task owns, and the last failure for each.
 func (s *Snapshots) orphans() (records []*record, failures []failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

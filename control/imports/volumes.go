@@ -36,12 +36,11 @@ func dataOf(layers diskimage.Chain) (n uint64) {
 	return n
 }
 
-// makeVolumes creates the plan's volumes, copies their image chains, and calls
-// finish, which may write more data. A disk without a chain is left empty. The
-// volumes are kept only if everything succeeds.
+// makeVolumes creates the plan's volumes, copies their image chains, and calls finish, which may write more data.
+// A disk without a chain is left empty. The volumes are kept only if everything succeeds.
 //
-// A pool completes a volume when its callback returns. The calls are therefore
-// nested, so that no volume is complete before finish has run.
+// A pool completes a volume when its callback returns. The calls are therefore nested, so that no volume is
+// complete before finish has run.
 func (j *job) makeVolumes(ctx context.Context, status string, finish func([]*volume) error) error {
 	var total uint64
 	for _, v := range j.plan.Volumes {
@@ -87,8 +86,8 @@ func (v *volume) explain(err error) error {
 	return err
 }
 
-// create creates and fills the volume. It calls then while the volume is still
-// incomplete, and completes it only if then succeeds.
+// create creates and fills the volume. It calls then while the volume is still incomplete, and completes it only
+// if then succeeds.
 func (v *volume) create(then func() error) error {
 	p, name, err := v.job.Node.Pools.Volume(v.Volume.Volume)
 	if err != nil {
@@ -118,8 +117,7 @@ func (v *volume) create(then func() error) error {
 	})
 }
 
-// checkDisks syncs the volumes, and fails if a disk's content was made for a
-// different sector size.
+// checkDisks syncs the volumes, and fails if a disk's content was made for a different sector size.
 func checkDisks(all []*volume) error {
 	for _, v := range all {
 		err := block.Sync(v.disk)
@@ -176,8 +174,7 @@ func (v *volume) write(p []byte, at uint64) error {
 	return nil
 }
 
-// Zero implements diskimage.Target. It skips the volume's holes, which already
-// read as zeros.
+// Zero implements diskimage.Target. It skips the volume's holes, which already read as zeros.
 func (v *volume) Zero(at, length uint64) error {
 	sector := uint64(v.disk.Info().Sector)
 	for end := at + length; at < end; {
@@ -205,8 +202,7 @@ func (v *volume) Zero(at, length uint64) error {
 	return v.ctx.Err()
 }
 
-// progressReader reports progress while a base image is read. It fails once the
-// task is canceled.
+// progressReader reports progress while a base image is read. It fails once the task is canceled.
 type progressReader struct {
 	r io.Reader
 	v *volume

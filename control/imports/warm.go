@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// Passes run back to back until one copies at most smallPass bytes, or no
-	// fewer than the pass before it, or until quickPasses have run.
+	// Passes run back to back until one copies at most smallPass bytes, or no fewer than the pass before it, or
+	// until quickPasses have run.
 	smallPass   = 64 << 20
 	quickPasses = 5
 
 	defaultSyncInterval = 15 * time.Minute
-	// While the task waits for the user, it gives up after maxFailures
-	// consecutive server errors, with failurePause between them.
+	// While the task waits for the user, it gives up after maxFailures consecutive server errors, with
+	// failurePause between them.
 	maxFailures  = 30
 	failurePause = 20 * time.Second
 )
@@ -95,8 +95,8 @@ func (w *warm) snapshot(ctx context.Context) (vsphere.Snapshot, error) {
 	return w.session.TakeSnapshot(ctx, w.entry, fmt.Sprint(w.record.prefix(), w.taken), "Ringo is importing this VM, and removes this snapshot afterwards.")
 }
 
-// openFirst opens the disks of the first snapshot, and stores their image
-// chains in the plan. If the host locks the files, it sets w.locked instead.
+// openFirst opens the disks of the first snapshot, and stores their image chains in the plan. If the host locks
+// the files, it sets w.locked instead.
 func (w *warm) openFirst(ctx context.Context) (map[string]vsphere.FrozenDisk, error) {
 	frozen, err := w.session.ReadSnapshot(ctx, w.copied)
 	if err != nil {
@@ -136,8 +136,8 @@ func (w *warm) openFirst(ctx context.Context) (map[string]vsphere.FrozenDisk, er
 
 var errReconfigured = errors.New("a disk was added, removed or resized during the import")
 
-// copyExport performs the first pass from an export of the snapshot. It is used
-// if the host locks the snapshot's files.
+// copyExport performs the first pass from an export of the snapshot. It is used if the host locks the snapshot's
+// files.
 func (w *warm) copyExport(ctx context.Context, frozen map[string]vsphere.FrozenDisk) error {
 	explain := func(err error) error {
 		return fmt.Errorf("the host locks the disks of the running VM, and the export of their snapshot has failed: %w; without --warm they are copied once it is off", err)
@@ -168,8 +168,7 @@ func (w *warm) copyExport(ctx context.Context, frozen map[string]vsphere.FrozenD
 	return nil
 }
 
-// follow runs passes while the VM is on. It then shuts the VM down, or waits
-// for the user to do so.
+// follow runs passes while the VM is on. It then shuts the VM down, or waits for the user to do so.
 func (w *warm) follow(ctx context.Context) error {
 	for last := uint64(1 << 63); !w.locked && w.passes < quickPasses; {
 		n, err := w.pass(ctx)
@@ -183,8 +182,7 @@ func (w *warm) follow(ctx context.Context) error {
 	if !w.request.Shutdown {
 		return w.awaitOff(ctx)
 	}
-	// Check for new obstacles first, so that the VM is not shut down for an
-	// import that would fail.
+	// Check for new obstacles first, so that the VM is not shut down for an import that would fail.
 	now, err := w.reload(ctx, func(vmimport.Drive, diskimage.Tree) (vmimport.Disk, error) { return vmimport.Disk{}, nil })
 	if err == nil {
 		err = w.check(w.plan)
@@ -198,8 +196,7 @@ func (w *warm) follow(ctx context.Context) error {
 	return w.shutDown(ctx)
 }
 
-// awaitOff waits for the user to shut the guest down. Meanwhile it runs a pass
-// at each sync interval.
+// awaitOff waits for the user to shut the guest down. Meanwhile it runs a pass at each sync interval.
 func (w *warm) awaitOff(ctx context.Context) error {
 	interval := cmp.Or(time.Duration(w.request.SyncInterval)*time.Second, defaultSyncInterval)
 	for failures := 0; ; {
@@ -227,8 +224,7 @@ func (w *warm) awaitOff(ctx context.Context) error {
 	}
 }
 
-// changesOf opens the deltas that drive d has on top of over, a disk of the
-// snapshot that was last copied.
+// changesOf opens the deltas that drive d has on top of over, a disk of the snapshot that was last copied.
 func changesOf(d vmimport.Drive, over vsphere.FrozenDisk, open func(string, diskimage.Format, string) (diskimage.Chain, error)) (diskimage.Chain, error) {
 	if over.Capacity != d.Capacity || d.Path == over.Common().Path { // with the same path, the disk is excluded from snapshots
 		return nil, errReconfigured
@@ -240,8 +236,8 @@ func changesOf(d vmimport.Drive, over vsphere.FrozenDisk, open func(string, disk
 	return chain, err
 }
 
-// pass takes a snapshot, copies the changes since the previous snapshot, and
-// removes the previous one. It returns the number of bytes copied.
+// pass takes a snapshot, copies the changes since the previous snapshot, and removes the previous one. It returns
+// the number of bytes copied.
 func (w *warm) pass(ctx context.Context) (uint64, error) {
 	next, err := w.snapshot(ctx)
 	if err != nil {
@@ -290,8 +286,8 @@ func (w *warm) applyChanges(changes map[string]diskimage.Chain, when string) (n 
 	return n, nil
 }
 
-// reload reads the source VM again. It fails if the VM has a new obstacle, or
-// its disks no longer match the ones being copied.
+// reload reads the source VM again. It fails if the VM has a new obstacle, or its disks no longer match the ones
+// being copied.
 func (w *warm) reload(ctx context.Context, prepare vmsource.Prepare) (*vmsource.VM, error) {
 	w.source.CloseFiles()
 	now, err := vmsource.Load(ctx, w.source.Source, prepare, w.request.Skip)
@@ -316,8 +312,8 @@ func (w *warm) reload(ctx context.Context, prepare vmsource.Prepare) (*vmsource.
 	return now, nil
 }
 
-// lastPass copies the remaining changes once the VM is off, and checks that the
-// VM did not change meanwhile. It returns a summary for the task's result.
+// lastPass copies the remaining changes once the VM is off, and checks that the VM did not change meanwhile. It
+// returns a summary for the task's result.
 func (w *warm) lastPass(ctx context.Context) (string, error) {
 	began := time.Now()
 	from, err := w.session.ReadSnapshot(ctx, w.copied)

@@ -20,12 +20,10 @@ const (
 	// historyBytesPerVM is the heap that the history of one VM takes: a track in its size class,
 	// and a map entry with the name.
 	historyBytesPerVM = 12288 + 256
-	// historyBytesPerDynamicVM is the additional heap for a VM that has used
-	// dynamic memory.
+	// historyBytesPerDynamicVM is the additional heap for a VM that has used dynamic memory.
 	historyBytesPerDynamicVM = 10240
-	// maxHistories is the number of VMs that can have a history: as many as a
-	// node can have. The histories of VMs that are off or gone make room for
-	// new ones.
+	// maxHistories is the number of VMs that can have a history: as many as a node can have. The histories of VMs
+	// that are off or gone make room for new ones.
 	maxHistories = bundle.MaxVMs
 )
 
@@ -47,20 +45,18 @@ type track struct {
 	dynamic *[historySize]dynamicPoint // nil until a sample has dynamic memory
 }
 
-// point holds the figures of a v1.Load, in the order in which the function
-// lists returns them.
+// point holds the figures of a v1.Load, in the order in which the function lists returns them.
 type point [8]gauge
 
-// dynamicPoint holds the figures of a v1.DynamicMemory, in the order in which
-// the function plotted returns them.
+// dynamicPoint holds the figures of a v1.DynamicMemory, in the order in which the function plotted returns them.
 type dynamicPoint [7]gauge
 
 func lists(s *v1.Series) [len(point{})]*[]float32 {
 	return [...]*[]float32{&s.CPU, &s.Memory, &s.Read, &s.Written, &s.Received, &s.Sent, &s.IOPS, &s.Latency}
 }
 
-// microseconds converts seconds to the unit in which a point stores latency. A
-// gauge cannot represent small fractions.
+// microseconds converts seconds to the unit in which a point stores latency. A gauge cannot represent small
+// fractions.
 const microseconds = 1e6
 
 func (p *point) load() v1.Load {
@@ -130,9 +126,9 @@ func (h *history) add(l v1.Loads) {
 	h.heap.Give(charged)
 }
 
-// identity distinguishes a VM from a deleted VM with the same name. It uses the
-// UUID, or the VM's object for a local VM without one. An HA VM cannot be
-// identified by its object, which changes whenever the VM comes to the node.
+// identity distinguishes a VM from a deleted VM with the same name. It uses the UUID, or the VM's object for a
+// local VM without one. An HA VM cannot be identified by its object, which changes whenever the VM comes to the
+// node.
 type identity struct {
 	uuid  string
 	local weak.Pointer[vm.VM]
@@ -195,9 +191,8 @@ func (m *Meter) Average(name string) float64 {
 	return mean.CPU
 }
 
-// Mean returns the mean load of a VM over a window of up to two hours. The name
-// "" selects the node. whole is false if the VM has not been on for the whole
-// window.
+// Mean returns the mean load of a VM over a window of up to two hours. The name "" selects the node. whole is
+// false if the VM has not been on for the whole window.
 func (m *Meter) Mean(name string, window time.Duration) (mean v1.Load, whole bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

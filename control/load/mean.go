@@ -41,8 +41,7 @@ func plotted(d *v1.DynamicMemory) []*uint64 {
 	return []*uint64{&d.Size, &d.Demand, &d.Assigned, &d.Ballooned, &d.Compressed, &d.Shared, &d.Swapped}
 }
 
-// total adds two loads like sum, and also adds their dynamic memory. It may
-// modify a.Dynamic.
+// total adds two loads like sum, and also adds their dynamic memory. It may modify a.Dynamic.
 func total(a, b v1.Load) v1.Load {
 	l := sum(a, b)
 	l.Dynamic = a.Dynamic

@@ -222,8 +222,8 @@ func rate(now, was uint64, seconds float64) float64 {
 	return float64(now-was) / seconds
 }
 
-// sum adds two loads. The latency is the mean weighted by IOPS. A hanging disk
-// completes no requests, so it is given a weight of 1.
+// sum adds two loads. The latency is the mean weighted by IOPS. A hanging disk completes no requests, so it is
+// given a weight of 1.
 func sum(a, b v1.Load) v1.Load {
 	weight := func(l v1.Load) float64 {
 		if l.Latency == 0 {

@@ -10,12 +10,12 @@ import (
 	"ringo/api/v1"
 )
 
-// storedFormat is the first byte of the histories in the cache of node.state,
-// where they survive a restart. A cache in another format is ignored.
+// storedFormat is the first byte of the histories in the cache of node.state, where they survive a restart. A
+// cache in another format is ignored.
 //
-// The week's history follows, and then optionally the two-hour history. Each is
-// a historyHead followed by its tracks. A track is a trackHead, the VM's name,
-// its UUID, and the rings of samples. The node's own track has no name.
+// The week's history follows, and then optionally the two-hour history. Each is a historyHead followed by its
+// tracks. A track is a trackHead, the VM's name, its UUID, and the rings of samples. The node's own track has no
+// name.
 const storedFormat = 1
 
 type historyHead struct {
@@ -45,8 +45,7 @@ func (m *Meter) Close() {
 	}
 }
 
-// save stores as much of the histories as fits. Periodic saves pass weekOnly,
-// which reduces wear on the disk.
+// save stores as much of the histories as fits. Periodic saves pass weekOnly, which reduces wear on the disk.
 func (m *Meter) save(weekOnly bool) {
 	disk := m.node.Config.Store().Disk()
 	if disk == nil || m.Latest().Time.IsZero() { // Run has not restored the histories yet, so saving would erase them
@@ -71,8 +70,7 @@ func (m *Meter) save(weekOnly bool) {
 	m.warned = err != nil || !whole
 }
 
-// restore loads the histories that save stored. The time since then is filled
-// with samples of zero load.
+// restore loads the histories that save stored. The time since then is filled with samples of zero load.
 func (m *Meter) restore(now time.Time) {
 	disk := m.node.Config.Store().Disk()
 	if disk == nil {
@@ -88,8 +86,8 @@ func (m *Meter) restore(now time.Time) {
 	m.history.decode(r, now, historyInterval)
 }
 
-// encode appends the history to data, with as many tracks as fit within limit
-// bytes. whole reports whether all of them fit.
+// encode appends the history to data, with as many tracks as fit within limit bytes. whole reports whether all of
+// them fit.
 func (h *history) encode(data []byte, limit int) (_ []byte, whole bool) {
 	head, start := historyHead{Until: h.until.UnixMilli(), Samples: uint32(h.samples)}, len(data)
 	if start+binary.Size(head) > limit {
@@ -137,8 +135,8 @@ func (t *track) eachGauge(f func(*gauge)) {
 	}
 }
 
-// decode reads a stored history into h, which must be empty. It then adds a
-// zero sample for each step between the stored time and now.
+// decode reads a stored history into h, which must be empty. It then adds a zero sample for each step between the
+// stored time and now.
 func (h *history) decode(r *bytes.Reader, now time.Time, step time.Duration) {
 	var head historyHead
 	if binary.Read(r, binary.LittleEndian, &head) != nil {

@@ -25,9 +25,8 @@ type Locator struct {
 	Tables  *replicated.Tables
 }
 
-// NodeOf returns the other member that has a VM. It returns "" if this node
-// should handle the request: because it has a VM of that name, because the VM
-// is an HA VM without a node, or because the VM was not found. In the last
+// NodeOf returns the other member that has a VM. It returns "" if this node should handle the request: because it
+// has a VM of that name, because the VM is an HA VM without a node, or because the VM was not found. In the last
 // case, silent lists the members that did not answer.
 func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node string, silent []string, err error) {
 	self, found := l.Cluster.Self, map[string][]v1.VM{}
@@ -81,8 +80,7 @@ func (l *Locator) other(node string) string {
 	return node
 }
 
-// List returns the VMs on all members that the user may see. Each member is
-// asked in that user's name.
+// List returns the VMs on all members that the user may see. Each member is asked in that user's name.
 func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	found := map[string][]v1.VM{l.Cluster.Self: l.VMs.List()}
 	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
@@ -101,9 +99,8 @@ func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	return slices.DeleteFunc(all, func(v v1.VM) bool { return !u.Sees(v.Latest().Tags) })
 }
 
-// Merge builds the list of the cluster's VMs from the lists of the members that
-// answered. The result has each VM once, and is sorted by name and node. A VM
-// that no member described has only its size and tags.
+// Merge builds the list of the cluster's VMs from the lists of the members that answered. The result has each VM
+// once, and is sorted by name and node. A VM that no member described has only its size and tags.
 func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 	all := localVMs(found)
 	ha, _ := l.Cluster.HAVMs() // read after the answers: a migration's destination lists the VM before it owns it
@@ -139,9 +136,8 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 	return all
 }
 
-// localVMs returns the non-HA VMs in found, with Node set. During a migration
-// both nodes list the VM. It counts for the source until the destination has
-// committed.
+// localVMs returns the non-HA VMs in found, with Node set. During a migration both nodes list the VM. It counts
+// for the source until the destination has committed.
 func localVMs(found map[string][]v1.VM) (all []v1.VM) {
 	for node, list := range found {
 		for _, v := range list {

@@ -17,14 +17,12 @@ import (
 // recordInterval is how often a node compares its record with its VMs.
 const recordInterval = time.Second
 
-// table returns the table with one record per member. A record has a line "NAME
-// VCPUS MEMORY TAG..." for each of the member's non-HA VMs. Only that member
-// writes it, so there are no conflicts for clocks to resolve. Space in the
-// tables is scarce, so a record holds only what a listing needs.
+// table returns the table with one record per member. A record has a line "NAME VCPUS MEMORY TAG..." for each of
+// the member's non-HA VMs. Only that member writes it, so there are no conflicts for clocks to resolve. Space in
+// the tables is scarce, so a record holds only what a listing needs.
 func (l *Locator) table() replicated.Table { return l.Tables.Table("local-vms") }
 
-// Run keeps this node's record current until ctx ends. It also deletes the
-// records of former members.
+// Run keeps this node's record current until ctx ends. It also deletes the records of former members.
 func (l *Locator) Run(ctx context.Context) {
 	for warned := false; wait.Sleep(ctx, recordInterval); {
 		err := l.record()
@@ -74,8 +72,7 @@ func (l *Locator) Recorded(node string) (all []v1.VM) {
 	return all
 }
 
-// recordedOn returns the other members whose records list a VM with this name
-// that the user may see.
+// recordedOn returns the other members whose records list a VM with this name that the user may see.
 func (l *Locator) recordedOn(u users.User, name string) map[string]bool {
 	nodes := map[string]bool{}
 	for _, node := range l.Cluster.OtherNodes() {

@@ -10,9 +10,8 @@ import (
 	"ringo/control/users"
 )
 
-// Snapshots lists the snapshots of this node's VMs, and of HA VMs without a
-// node, oldest first. With cluster, it also asks the other members. missing
-// lists the members that did not answer.
+// Snapshots lists the snapshots of this node's VMs, and of HA VMs without a node, oldest first. With cluster, it
+// also asks the other members. missing lists the members that did not answer.
 func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (all []v1.Snapshot, missing []string) {
 	add := func(vm, node string) {
 		if !u.Sees(l.VMs.Tags(vm)) {

@@ -9,8 +9,7 @@ import (
 	"ringo/control/users"
 )
 
-// NodeOfTask returns the other member that has a task, or "" if no reachable
-// member has it.
+// NodeOfTask returns the other member that has a task, or "" if no reachable member has it.
 func (l *Locator) NodeOfTask(ctx context.Context, id string) string {
 	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.Task, error) { return api.Tasks().Get(ctx, id) }) {
 		if a.Err == nil {
@@ -20,9 +19,8 @@ func (l *Locator) NodeOfTask(ctx context.Context, id string) string {
 	return ""
 }
 
-// Tasks merges the other members' tasks with own, newest first. query is a
-// query string for GET /v1/tasks. missing lists the members that did not
-// answer.
+// Tasks merges the other members' tasks with own, newest first. query is a query string for GET /v1/tasks. missing
+// lists the members that did not answer.
 func (l *Locator) Tasks(ctx context.Context, u users.User, own []v1.Task, query string) (all []v1.Task, missing []string) {
 	add := func(node string, tasks []v1.Task) {
 		for _, t := range tasks {

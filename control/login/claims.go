@@ -13,8 +13,7 @@ import (
 // claims are what a provider says of a user.
 type claims map[string]any
 
-// at returns the named claim. If there is none, it follows name as a path, such
-// as realm_access.roles.
+// at returns the named claim. If there is none, it follows name as a path, such as realm_access.roles.
 func (c claims) at(name string) any {
 	first, rest, _ := strings.Cut(name, ".")
 	if inner, ok := c[first].(map[string]any); ok && c[name] == nil {
@@ -28,9 +27,8 @@ func (c claims) text(name string) string {
 	return s
 }
 
-// strings returns the values of a claim that holds a list. Some providers send
-// a single value as a plain string. ZITADEL sends an object whose keys are the
-// values, each mapped to a nested object.
+// strings returns the values of a claim that holds a list. Some providers send a single value as a plain string.
+// ZITADEL sends an object whose keys are the values, each mapped to a nested object.
 func (c claims) strings(name string) (all []string) {
 	if object, ok := c.at(name).(map[string]any); ok {
 		return slices.DeleteFunc(slices.Sorted(maps.Keys(object)), func(key string) bool {
@@ -58,8 +56,8 @@ func (c claims) name(from string) string {
 	return cmp.Or(c.text("preferred_username"), c.text("email"))
 }
 
-// describe explains what the provider sent in the groups claim, so that an
-// administrator can correct the definition.
+// describe explains what the provider sent in the groups claim, so that an administrator can correct the
+// definition.
 func (c claims) describe(name string) string {
 	const most = 200 // bytes
 	switch values := c.strings(name); {

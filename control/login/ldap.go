@@ -82,9 +82,8 @@ func (c *ldapConn) lookUp(user string, password *string) (account, error) {
 	return a, err
 }
 
-// checkPassword verifies a password by binding as the user. It reports a
-// specific reason only for refusals that require the correct password, so a
-// stranger learns nothing about an account.
+// checkPassword verifies a password by binding as the user. It reports a specific reason only for refusals that
+// require the correct password, so a stranger learns nothing about an account.
 func (c *ldapConn) checkPassword(dn, password string) error {
 	const passwordExpired = 0 // the error code in the password policy control
 	answer, err := c.conn.SimpleBind(ldap.NewSimpleBindRequest(dn, password, []ldap.Control{ldap.NewControlBeheraPasswordPolicy()}))
@@ -161,9 +160,8 @@ func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) 
 	return groups, cmp.Or(failures...)
 }
 
-// primaryGroup returns the DN of a user's primary group, such as Domain Users,
-// which memberOf omits. It returns "" if the node cannot see the group. The
-// group's SID is the user's SID with primaryGroupID as its last component.
+// primaryGroup returns the DN of a user's primary group, such as Domain Users, which memberOf omits. It returns ""
+// if the node cannot see the group. The group's SID is the user's SID with primaryGroupID as its last component.
 func (c *ldapConn) primaryGroup(user *ldap.Entry) (string, error) {
 	sid := user.GetEqualFoldRawAttributeValue("objectSid")
 	rid, err := strconv.ParseUint(user.GetEqualFoldAttributeValue("primaryGroupID"), 10, 32)
@@ -182,9 +180,8 @@ func (c *ldapConn) primaryGroup(user *ldap.Entry) (string, error) {
 	return "", err
 }
 
-// groupsByMembers finds a user's groups, including nested ones. It searches for
-// the groups that list the user, then for the groups that list these groups,
-// and so on.
+// groupsByMembers finds a user's groups, including nested ones. It searches for the groups that list the user,
+// then for the groups that list these groups, and so on.
 func (c *ldapConn) groupsByMembers(user *ldap.Entry) (groups []string, err error) {
 	listing := func(dn string) string { return equals("member", dn) + equals("uniqueMember", dn) }
 	filter, seen := listing(user.DN), map[string]bool{}

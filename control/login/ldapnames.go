@@ -59,12 +59,10 @@ func (c *ldapConn) searchUsers(filter, attribute string) ([]*ldap.Entry, error) 
 		"userAccountControl", "accountExpires", "nsAccountLock", "pwdAccountLockedTime", "objectSid", "primaryGroupID")
 }
 
-// compatTree matches a DN in FreeIPA's compatibility tree, which duplicates the
-// users for older clients.
+// compatTree matches a DN in FreeIPA's compatibility tree, which duplicates the users for older clients.
 var compatTree = lazyregexp.New(`(?i)[^\\],cn=users,cn=compat(,dc=[^,]+)+$`)
 
-// withoutCompat drops the entries in FreeIPA's compatibility tree, unless they
-// are the only ones.
+// withoutCompat drops the entries in FreeIPA's compatibility tree, unless they are the only ones.
 func withoutCompat(found []*ldap.Entry) []*ldap.Entry {
 	if others := slices.DeleteFunc(slices.Clone(found), func(e *ldap.Entry) bool { return compatTree.MatchString(e.DN) }); len(others) > 0 {
 		return others
@@ -74,9 +72,8 @@ func withoutCompat(found []*ldap.Entry) []*ldap.Entry {
 
 const accountName = "sAMAccountName"
 
-// searchAccounts finds Active Directory users by the names that Windows
-// accepts. It first tries NAME or a userPrincipalName. It also accepts
-// DOMAIN\NAME and NAME@DOMAIN, where DOMAIN is the NetBIOS or DNS name of the
+// searchAccounts finds Active Directory users by the names that Windows accepts. It first tries NAME or a
+// userPrincipalName. It also accepts DOMAIN\NAME and NAME@DOMAIN, where DOMAIN is the NetBIOS or DNS name of the
 // account's domain.
 func (c *ldapConn) searchAccounts(user string) ([]*ldap.Entry, error) {
 	byName := func(name string) ([]*ldap.Entry, error) {
@@ -125,8 +122,7 @@ func domainOf(entry string) (dn, name string) {
 	return (&ldap.DN{RDNs: parsed.RDNs[len(parsed.RDNs)-len(labels):]}).String(), strings.Join(labels, ".")
 }
 
-// isDomainOf reports whether name is the DNS or NetBIOS name of an entry's
-// domain.
+// isDomainOf reports whether name is the DNS or NetBIOS name of an entry's domain.
 func (c *ldapConn) isDomainOf(name, entry string) (bool, error) {
 	dn, dnsName := domainOf(entry)
 	if strings.EqualFold(name, dnsName) {

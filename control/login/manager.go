@@ -51,8 +51,7 @@ func IsDenied(err error) bool {
 	return ok
 }
 
-// userFailure is an error that affects one user, while the directory otherwise
-// works.
+// userFailure is an error that affects one user, while the directory otherwise works.
 type userFailure struct{ error }
 
 // ErrBusy says that a directory has too many unanswered logins.

@@ -9,14 +9,13 @@ import (
 )
 
 const (
-	// A directory is probed after idleTime without a request. A failing
-	// directory is probed every probeTime.
+	// A directory is probed after idleTime without a request. A failing directory is probed every probeTime.
 	idleTime  = 5 * time.Minute
 	probeTime = time.Minute
 )
 
-// Run probes idle and failing directories until ctx ends, so that Problem
-// notices failures and recoveries without any login.
+// Run probes idle and failing directories until ctx ends, so that Problem notices failures and recoveries without
+// any login.
 func (m *Manager) Run(ctx context.Context) {
 	for wait.Sleep(ctx, probeTime) {
 		var probes sync.WaitGroup

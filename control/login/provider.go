@@ -98,8 +98,8 @@ func (d directory) testProvider(ctx context.Context) error {
 	return err
 }
 
-// testTokens tests the token endpoint with a bogus refresh token. A working
-// endpoint authenticates the client, and then rejects the token.
+// testTokens tests the token endpoint with a bogus refresh token. A working endpoint authenticates the client, and
+// then rejects the token.
 func (d directory) testTokens(ctx context.Context, p *provider) error {
 	c, err := d.oauth(p, "")
 	if err != nil {
@@ -178,9 +178,8 @@ func (t providerHosts) RoundTrip(q *http.Request) (*http.Response, error) {
 	return a, err
 }
 
-// tokenError rewords an error of the token endpoint, omitting the response,
-// which may echo the request's secrets. It also records whether the endpoint
-// works, so call it after a success too.
+// tokenError rewords an error of the token endpoint, omitting the response, which may echo the request's secrets.
+// It also records whether the endpoint works, so call it after a success too.
 func (d directory) tokenError(err error, renewal bool) error {
 	e, ok := errors.AsType[*oauth2.RetrieveError](err)
 	// Dex answers invalid_request for a refresh token that is no longer valid.

@@ -42,10 +42,9 @@ type Manager struct {
 	Drainer *placement.Drainer
 }
 
-// StartDrain puts the node into maintenance mode, and starts a task that
-// migrates its VMs away. With d.Check the task only runs the migrations'
-// prechecks. A failure of checkCopies fails such a check, unless d.Force is
-// set; otherwise it is only a warning.
+// StartDrain puts the node into maintenance mode, and starts a task that migrates its VMs away. With d.Check the
+// task only runs the migrations' prechecks. A failure of checkCopies fails such a check, unless d.Force is set;
+// otherwise it is only a warning.
 func (m *Manager) StartDrain(ctx context.Context, u users.User, d v1.Drain) (*task.Task, error) {
 	if _, err := m.Cluster.Membership(); err != nil {
 		return nil, err
@@ -95,8 +94,7 @@ func (m *Manager) checkCopies() error {
 // Resume ends maintenance mode.
 func (m *Manager) Resume(ctx context.Context) error { return m.setMode(ctx, false) }
 
-// StartFailback ends maintenance mode, and starts a task that migrates the
-// drained VMs back.
+// StartFailback ends maintenance mode, and starts a task that migrates the drained VMs back.
 func (m *Manager) StartFailback(ctx context.Context, u users.User) (*task.Task, error) {
 	if err := m.Resume(ctx); err != nil {
 		return nil, err
@@ -118,8 +116,7 @@ func (m *Manager) StartPowerOff(request context.Context, u users.User, force boo
 	return m.startShutdown(request, u, force, pre, "poweroff", m.Node.PowerOff)
 }
 
-// StartRestart starts a task that shuts the node down as StartPowerOff does,
-// and then restarts it.
+// StartRestart starts a task that shuts the node down as StartPowerOff does, and then restarts it.
 func (m *Manager) StartRestart(request context.Context, u users.User, force bool, pre version.Precondition) (*task.Task, error) {
 	return m.startShutdown(request, u, force, pre, "restart", m.Node.Restart)
 }
@@ -161,8 +158,8 @@ func (m *Manager) shutDown(ctx context.Context, u users.User, progress func(done
 	return last(ctx)
 }
 
-// evacuate migrates the HA VMs away from a node that is about to go down. VMs
-// that cannot migrate are shut down with the node.
+// evacuate migrates the HA VMs away from a node that is about to go down. VMs that cannot migrate are shut down
+// with the node.
 func (m *Manager) evacuate(ctx context.Context, u users.User, progress func(done, total uint64)) {
 	u.Expires = time.Time{} // the node goes down even if the credentials expire, so its migrations must go on too
 	ctx, cancel := context.WithTimeout(ctx, evacuateTimeout)

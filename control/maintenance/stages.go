@@ -66,9 +66,8 @@ func (x *stopping) priorities() (all []int) {
 	return slices.Compact(all)
 }
 
-// stage stops the guests of one stage within its share of the time, and then
-// calls after. It may overrun a little, because guests are powered off only
-// when the share ends, but always leaves time for later stages.
+// stage stops the guests of one stage within its share of the time, and then calls after. It may overrun a little,
+// because guests are powered off only when the share ends, but always leaves time for later stages.
 func (x *stopping) stage(ctx context.Context, which vm.Stage, after func(context.Context)) {
 	if ctx.Err() != nil {
 		return
@@ -87,8 +86,8 @@ func (x *stopping) stage(ctx context.Context, which vm.Stage, after func(context
 	}
 }
 
-// keepStep reports that this node has finished done stages. It then waits until
-// all nodes have finished awaited stages, or ctx ends.
+// keepStep reports that this node has finished done stages. It then waits until all nodes have finished awaited
+// stages, or ctx ends.
 func (x *stopping) keepStep(ctx context.Context, done, awaited int) {
 	var behind []string
 	for ok := true; ok; ok = wait.Sleep(ctx, 100*time.Millisecond) {

@@ -134,8 +134,8 @@ func (r *Updater) report(step string) {
 	r.running.Step = step
 }
 
-// Cancel stops the rolling update. It is called when this node goes down, so
-// that no other node restarts at the same time.
+// Cancel stops the rolling update. It is called when this node goes down, so that no other node restarts at the
+// same time.
 func (r *Rollout) Cancel() {
 	if u := r.Status(); u != nil {
 		if t, err := r.Tasks.Find(u.Task); err == nil {

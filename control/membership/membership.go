@@ -87,8 +87,7 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members, Level: level})
 }
 
-// settingsAbove describes the settings of this node that require a level above
-// the given one.
+// settingsAbove describes the settings of this node that require a level above the given one.
 func (c *Manager) settingsAbove(level release.Level) []string {
 	later := levels.Above(level, c.Node.Config.Bundle().Config())
 	for _, w := range c.Node.Networks.List() {

@@ -18,8 +18,7 @@ import (
 	"ringo/node/store"
 )
 
-// StartClone starts a task that clones a VM. A clone for another node is
-// created on this node, and then migrated.
+// StartClone starts a task that clones a VM. A clone for another node is created on this node, and then migrated.
 func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition) (*task.Task, error) {
 	o, err := optionsOf(v1.Move{To: to.To, Networks: to.Networks, Decrypt: to.Decrypt})
 	if err != nil {
@@ -43,9 +42,8 @@ func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version
 	})
 }
 
-// interimPool chooses a local pool on this node for a clone that is bound for a
-// local pool on another node. It returns "" if the original's own pools are
-// suitable.
+// interimPool chooses a local pool on this node for a clone that is bound for a local pool on another node. It
+// returns "" if the original's own pools are suitable.
 func (m *Manager) interimPool(name string, decrypt bool) (string, error) {
 	d := m.Node.VMs.Stored(name)
 	if d == nil || !slices.ContainsFunc(d.Disks, m.Node.VMs.InClusterPool) {
@@ -66,8 +64,7 @@ func (m *Manager) interimPool(name string, decrypt bool) (string, error) {
 	return best, nil
 }
 
-// migrateClone migrates a new clone to its node. If that fails, it deletes the
-// clone and its volumes.
+// migrateClone migrates a new clone to its node. If that fails, it deletes the clone and its volumes.
 func (m *Manager) migrateClone(ctx context.Context, u users.User, name string, volumes []string, o migration.Options) error {
 	v, err := m.Node.VMs.Find(name)
 	if err != nil {

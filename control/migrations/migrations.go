@@ -132,8 +132,8 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	return m.Cluster.Member.Migrate(ctx, v.Name(), to, dial, o)
 }
 
-// Between migrates an HA VM between any two members. With check it only runs
-// the precheck. Canceling ctx cancels the migration. progress may be nil.
+// Between migrates an HA VM between any two members. With check it only runs the precheck. Canceling ctx cancels
+// the migration. progress may be nil.
 func (m *Manager) Between(ctx context.Context, u users.User, name, from, to string, check bool, progress func(done, total uint64)) error {
 	if from == m.Cluster.Self {
 		v, err := m.Node.VMs.Find(name)
@@ -172,8 +172,8 @@ func (m *Manager) Between(ctx context.Context, u users.User, name, from, to stri
 	}
 }
 
-// SystemDialer returns a dialer to another node that acts as an administrator.
-// It is for migrations that no user requested.
+// SystemDialer returns a dialer to another node that acts as an administrator. It is for migrations that no user
+// requested.
 func (m *Manager) SystemDialer(to string) migration.Dialer {
 	return func(ctx context.Context) (io.ReadWriteCloser, error) {
 		return m.Cluster.Peers.MigrationDialer(m.Cluster.SystemUser(), to)(ctx) // look the user up each time: administrators may change

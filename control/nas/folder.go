@@ -44,8 +44,7 @@ func (m *Manager) Folder(ctx context.Context, name, folder string) (v1.ShareFold
 	return x, nil
 }
 
-// imageName matches the names of disk images that a fetch can turn into a
-// volume. ISOs are matched separately.
+// imageName matches the names of disk images that a fetch can turn into a volume. ISOs are matched separately.
 var imageName = lazyregexp.New(`(?i)\.(qcow2|img|raw|vmdk|vhdx?|vdi)(\.(gz|xz|zst|bz2))?$`)
 
 func entryOf(i share.Info) v1.ShareEntry {

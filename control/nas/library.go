@@ -17,8 +17,7 @@ import (
 // libraryTime is how long List waits for the scans.
 const libraryTime = 3 * time.Second
 
-// Library lists the ISOs and disk images on the shares. It is safe for
-// concurrent use.
+// Library lists the ISOs and disk images on the shares. It is safe for concurrent use.
 type Library struct {
 	Shares *shares.Manager
 
@@ -26,12 +25,11 @@ type Library struct {
 	scans map[bundle.Share]*scans
 }
 
-// scans holds a share's newest scan, which may still be running, and the
-// previous one.
+// scans holds a share's newest scan, which may still be running, and the previous one.
 type scans struct{ newest, last *scan }
 
-// List scans the shares. For a share whose scan is too slow, it returns the
-// previous scan's result, or else what has been found so far.
+// List scans the shares. For a share whose scan is too slow, it returns the previous scan's result, or else what
+// has been found so far.
 func (l *Library) List(ctx context.Context) v1.Library {
 	ctx, cancel := context.WithTimeout(ctx, libraryTime)
 	defer cancel()
@@ -56,8 +54,7 @@ func (l *Library) List(ctx context.Context) v1.Library {
 	return x
 }
 
-// begin starts a scan of each share in the library, unless one is running, and
-// returns the scans.
+// begin starts a scan of each share in the library, unless one is running, and returns the scans.
 func (l *Library) begin() (all []scans) {
 	defined := l.Shares.Defined()
 	l.mu.Lock()
@@ -79,8 +76,7 @@ func (l *Library) begin() (all []scans) {
 	return all
 }
 
-// ISOs returns the full names of the ISOs in the library, and the shares whose
-// listing is incomplete.
+// ISOs returns the full names of the ISOs in the library, and the shares whose listing is incomplete.
 func (l *Library) ISOs(ctx context.Context) (names, partial []string) {
 	x := l.List(ctx)
 	for _, e := range x.Entries {
@@ -95,8 +91,7 @@ func (l *Library) ISOs(ctx context.Context) (names, partial []string) {
 	return names, partial
 }
 
-// HasISO reports whether the library contains an ISO. It scans again only if
-// the latest scans did not find it.
+// HasISO reports whether the library contains an ISO. It scans again only if the latest scans did not find it.
 func (l *Library) HasISO(ctx context.Context, full string) bool {
 	d, err := l.Shares.Find(shares.NameOf(full))
 	if err != nil || d.NoLibrary {

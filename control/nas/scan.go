@@ -18,8 +18,7 @@ import (
 	"ringo/storage/share"
 )
 
-// The limits of a scan. A scan is breadth-first, so the limits cut off the
-// deepest files first.
+// The limits of a scan. A scan is breadth-first, so the limits cut off the deepest files first.
 const (
 	scanTime    = time.Minute
 	maxDepth    = 4 // of folders below the top
@@ -30,8 +29,8 @@ const (
 )
 
 var (
-	// hiddenName matches the housekeeping entries of a NAS or PC: recycle bins,
-	// snapshots, thumbnails and resource forks.
+	// hiddenName matches the housekeeping entries of a NAS or PC: recycle bins, snapshots, thumbnails and resource
+	// forks.
 	hiddenName = lazyregexp.New(`^([.#@$~]|lost\+found$|System Volume Information$)`)
 	// vmDiskName matches the disks of Proxmox's VMs, and the extents of a VMDK.
 	vmDiskName = lazyregexp.New(`^(vm|base)-\d+-|-(flat|delta|sesparse|ctk|[sf]\d{3})\.vmdk$`)
@@ -135,8 +134,7 @@ func (s *scan) ended() bool {
 	}
 }
 
-// result returns what the scan has found so far, and the reasons why that is
-// incomplete.
+// result returns what the scan has found so far, and the reasons why that is incomplete.
 func (s *scan) result() (found []v1.ShareEntry, gaps []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

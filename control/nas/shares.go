@@ -26,13 +26,11 @@ import (
 
 const (
 	sharesList = "shares"
-	// followTime is how long the other nodes have to apply a change and
-	// connect.
+	// followTime is how long the other nodes have to apply a change and connect.
 	followTime = 4 * time.Second
 )
 
-// Manager defines shares, and reports their state. It is safe for concurrent
-// use.
+// Manager defines shares, and reports their state. It is safe for concurrent use.
 type Manager struct {
 	Shares      *shares.Manager
 	LUNs        *san.Manager // has the LUNs of pools on shares
@@ -43,8 +41,8 @@ type Manager struct {
 	checks map[bundle.Share]*check // the checks in flight
 }
 
-// Put adds or replaces a share. It fails if this node cannot read the share,
-// and warns about other nodes that cannot.
+// Put adds or replaces a share. It fails if this node cannot read the share, and warns about other nodes that
+// cannot.
 func (m *Manager) Put(ctx context.Context, u users.User, name string, s v1.Share) (v1.Applied, error) {
 	old := m.Definitions.Current().Share(name)
 	a, _ := share.ParseURL(s.URL)
@@ -78,8 +76,8 @@ func (m *Manager) Put(ctx context.Context, u users.User, name string, s v1.Share
 	return done, err
 }
 
-// connect tests a share by reading its top folder. Mounting alone proves too
-// little: the server may still deny access.
+// connect tests a share by reading its top folder. Mounting alone proves too little: the server may still deny
+// access.
 func (m *Manager) connect(ctx context.Context, s *bundle.Share) error {
 	f, err := m.Shares.Connect(s.URL, s.Secret)
 	if err != nil {
@@ -98,8 +96,7 @@ func (m *Manager) connect(ctx context.Context, s *bundle.Share) error {
 	}
 }
 
-// failingNodes returns a warning for each other node that cannot read a newly
-// defined share within followTime.
+// failingNodes returns a warning for each other node that cannot read a newly defined share within followTime.
 func (m *Manager) failingNodes(ctx context.Context, u users.User, s *bundle.Share) (all []string) {
 	for end := time.Now().Add(followTime); wait.Sleep(ctx, followTime/8); {
 		all = nil
@@ -129,8 +126,8 @@ func (m *Manager) Delete(ctx context.Context, u users.User, name string) (v1.App
 	return m.Definitions.Delete(ctx, u, sharesList, name)
 }
 
-// CheckISO fails if an ISO is missing from its share. An empty name passes. It
-// waits longer for the NAS than a VM would.
+// CheckISO fails if an ISO is missing from its share. An empty name passes. It waits longer for the NAS than a VM
+// would.
 func (m *Manager) CheckISO(full string) error {
 	if full == "" {
 		return nil
@@ -139,8 +136,8 @@ func (m *Manager) CheckISO(full string) error {
 	return Explain("", err)
 }
 
-// Explain adds an error code to an error about a share or one of its files. It
-// keeps the message of the NFS or SMB client.
+// Explain adds an error code to an error about a share or one of its files. It keeps the message of the NFS or SMB
+// client.
 func Explain(what string, err error) error {
 	code := errcode.PeerFailed
 	switch err = shares.Silence(err); {

@@ -17,12 +17,11 @@ import (
 	"ringo/storage/share"
 )
 
-// statusTime is how long a listing waits for the servers. It is below
-// peers.Timeout, because another node may be waiting for the listing.
+// statusTime is how long a listing waits for the servers. It is below peers.Timeout, because another node may be
+// waiting for the listing.
 const statusTime = peers.Timeout * 3 / 4
 
-// check is a query of a share's space. It keeps running after the requests that
-// wait for it have given up.
+// check is a query of a share's space. It keeps running after the requests that wait for it have given up.
 type check struct {
 	done        chan struct{} // closed once the other fields are set
 	total, free uint64
@@ -93,8 +92,7 @@ func (m *Manager) usersOf(name string) []string {
 	return slices.Compact(all)
 }
 
-// await waits until done is closed or ctx ends, and reports whether done is
-// closed.
+// await waits until done is closed or ctx ends, and reports whether done is closed.
 func await(ctx context.Context, done chan struct{}) bool {
 	select {
 	case <-done:
@@ -124,8 +122,7 @@ func (m *Manager) askOthers(ctx context.Context, u users.User) iter.Seq[peers.An
 	return peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, a peers.API) ([]v1.ShareStatus, error) { return a.OwnShares(ctx) })
 }
 
-// List lists the shares with their state on all nodes. missing lists the nodes
-// that did not answer.
+// List lists the shares with their state on all nodes. missing lists the nodes that did not answer.
 func (m *Manager) List(ctx context.Context, u users.User) (all []v1.ShareStatus, missing []string) {
 	if len(m.Shares.Defined()) == 0 {
 		return nil, nil

@@ -1,4 +1,3 @@
-// Package networks describes switches, bonds and their traffic for the API, and
-// tests network paths. It also tells the node the addresses of its cluster's
-// members.
+// Package networks describes switches, bonds and their traffic for the API, and tests network paths. It also tells
+// the node the addresses of its cluster's members.
 package networks

@@ -9,8 +9,7 @@ import (
 	"ringo/node/network"
 )
 
-// Firewall describes the firewall of a VM's NIC i. It returns nil if no group
-// applies to the NIC.
+// Firewall describes the firewall of a VM's NIC i. It returns nil if no group applies to the NIC.
 func Firewall(m *network.Manager, d *bundle.VM, i int) *v1.NICFirewall {
 	if i >= len(d.NICs) {
 		return nil

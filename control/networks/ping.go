@@ -24,16 +24,14 @@ import (
 const (
 	defaultSize, defaultCount, maxCount = 64, 3, 20
 	pingInterval                        = 100 * time.Millisecond
-	// defaultPatience is long enough for two ARP retransmissions, or one SYN
-	// retransmission.
+	// defaultPatience is long enough for two ARP retransmissions, or one SYN retransmission.
 	defaultPatience = 3 * time.Second
 	// pingTime bounds a whole ping.
 	pingTime = 30 * time.Second
 )
 
-// Pinger tests network paths from the node. A test addresses a single machine,
-// and sends only ARP, neighbour solicitations, echo requests and TCP
-// handshakes.
+// Pinger tests network paths from the node. A test addresses a single machine, and sends only ARP, neighbour
+// solicitations, echo requests and TCP handshakes.
 type Pinger struct {
 	Networks *network.Manager
 	// Patience is how long to wait for an answer; 0 means 3 s.
@@ -49,9 +47,8 @@ type ping struct {
 	result  v1.PingResult
 }
 
-// Ping tests the path to a host. If the address is the node's own, Ping instead
-// checks that no other machine uses it. A failed test is reported in the
-// result; an error means that the request is invalid or was canceled.
+// Ping tests the path to a host. If the address is the node's own, Ping instead checks that no other machine uses
+// it. A failed test is reported in the result; an error means that the request is invalid or was canceled.
 func (p Pinger) Ping(ctx context.Context, name string, request v1.Ping) (v1.PingResult, error) {
 	w := p.Networks.Find(name)
 	if w == nil {
@@ -90,8 +87,7 @@ func (x *ping) prepare(ctx context.Context) (err error) {
 	return nil
 }
 
-// lookup resolves the host. It returns the first address that has a route, or
-// else the first address.
+// lookup resolves the host. It returns the first address that has a route, or else the first address.
 func (x *ping) lookup(ctx context.Context) (netip.Addr, error) {
 	s := x.network.Stack()
 	all, err := s.Lookup(ctx, x.Host)
@@ -201,8 +197,7 @@ func (x *ping) echo(ctx context.Context) {
 	}
 }
 
-// searchMTU finds the largest packet that gets through. It is called when only
-// small echo requests were answered.
+// searchMTU finds the largest packet that gets through. It is called when only small echo requests were answered.
 func (x *ping) searchMTU(ctx context.Context, e probe.Echoes) {
 	largest, to := x.host.Largest(ctx, x.path, x.Size), x.path.To
 	if largest == x.Size || ctx.Err() != nil {
@@ -260,8 +255,7 @@ func (x *ping) handshake(ctx context.Context, to netip.AddrPort) (time.Duration,
 	return max(time.Since(began), 1), nil
 }
 
-// count fills in the result's packet counts and mean round-trip time. A trip of
-// 0 is a lost packet.
+// count fills in the result's packet counts and mean round-trip time. A trip of 0 is a lost packet.
 func (x *ping) count(trips []time.Duration) {
 	var sum time.Duration
 	for _, trip := range trips {

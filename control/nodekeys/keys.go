@@ -25,8 +25,7 @@ import (
 // keysTimeout bounds the wait for a member to describe its keys, or for a witness to store new ones.
 const keysTimeout = 5 * time.Second
 
-// Manager describes the keys of the cluster's members, and performs the steps
-// of a key rotation.
+// Manager describes the keys of the cluster's members, and performs the steps of a key rotation.
 type Manager struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
@@ -35,8 +34,7 @@ type Manager struct {
 	updating oplock.Mutex
 }
 
-// List describes this node's keys, followed by the other members' keys, sorted
-// by name.
+// List describes this node's keys, followed by the other members' keys, sorted by name.
 func (k *Manager) List(ctx context.Context, u users.User, q v1.KeysQuery) []v1.NodeKeys {
 	if q.Local {
 		return []v1.NodeKeys{k.own()}

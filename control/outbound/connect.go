@@ -30,15 +30,13 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 type Config struct {
 	Dial Dialer // nil: the operating system's dialer
 	CA   string // certificates in PEM format; "": the public CAs
-	// Pin, if set, validates the server's certificate. It replaces the usual
-	// checks of the CA and the host name.
+	// Pin, if set, validates the server's certificate. It replaces the usual checks of the CA and the host name.
 	Pin   func(certificate []byte) error
 	Proxy string // http://HOST:PORT of a proxy that takes CONNECT; "": none
-	// Forward makes plain HTTP requests go through the proxy without CONNECT,
-	// because most proxies allow CONNECT only to the HTTPS port.
+	// Forward makes plain HTTP requests go through the proxy without CONNECT, because most proxies allow CONNECT
+	// only to the HTTPS port.
 	Forward bool
-	// FindProxy chooses a proxy per request, like http.Transport.Proxy. Only
-	// programs on a PC set it.
+	// FindProxy chooses a proxy per request, like http.Transport.Proxy. Only programs on a PC set it.
 	FindProxy func(*http.Request) (*url.URL, error)
 	// Idle is how long a connection may move no data in either direction before it fails.
 	Idle time.Duration

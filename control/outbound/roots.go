@@ -7,9 +7,8 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// loadPublicCAs installs Mozilla's CAs as the roots on a system that has none,
-// such as a node. It runs on first use; importing package fallback would
-// instead parse them at every boot.
+// loadPublicCAs installs Mozilla's CAs as the roots on a system that has none, such as a node. It runs on first
+// use; importing package fallback would instead parse them at every boot.
 var loadPublicCAs = sync.OnceFunc(func() {
 	pool := x509.NewCertPool()
 	for root := range bundle.Roots() {

@@ -135,8 +135,7 @@ func (o *Collector) status(ctx context.Context, u users.User, name string) (n v1
 	return n, vms, err
 }
 
-// summarize lists the cluster's VMs. reported holds the VMs of each member, in
-// the order of members.
+// summarize lists the cluster's VMs. reported holds the VMs of each member, in the order of members.
 func (o *Collector) summarize(members []v1.Member, reported [][]v1.VM) []v1.ClusterVM {
 	found := map[string][]v1.VM{}
 	for i, m := range members {
@@ -172,8 +171,8 @@ func processor(b *cpuid.Baseline) *v1.Processor {
 	return &v1.Processor{Vendor: string(b.Vendor), AddressBits: int(b.PhysAddrBits), Features: append([]string{}, b.Features...), Nested: b.Nested}
 }
 
-// compareProcessors fills in each member's CPU features, and the features that
-// all other members have but it lacks.
+// compareProcessors fills in each member's CPU features, and the features that all other members have but it
+// lacks.
 func compareProcessors(c *v1.Cluster, p member.Processors) {
 	c.Processor = processor(p.Common)
 	for i := range c.Members {

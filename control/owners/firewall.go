@@ -12,10 +12,9 @@ import (
 	"ringo/control/users"
 )
 
-// keepFirewall adjusts an owner's request so that the owner cannot change the
-// new VM's firewall by choosing its tags or its network. It rejects tags that
-// would add a group, or make the VM a peer in a rule. Groups that the chosen
-// tags would not give the VM are named in its NICs instead.
+// keepFirewall adjusts an owner's request so that the owner cannot change the new VM's firewall by choosing its
+// tags or its network. It rejects tags that would add a group, or make the VM a peer in a rule. Groups that the
+// chosen tags would not give the VM are named in its NICs instead.
 func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.VM) error {
 	b := m.Node.Config.Bundle()
 	if template == nil {
@@ -55,9 +54,8 @@ func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.V
 	return nil
 }
 
-// decidingTags returns the tags that determine the firewall groups of an
-// owner's new VM. These are the template's tags, minus the tags that belong
-// only to other users. All of the owner's tags are added, unless the template
+// decidingTags returns the tags that determine the firewall groups of an owner's new VM. These are the template's
+// tags, minus the tags that belong only to other users. All of the owner's tags are added, unless the template
 // already has a tag of the owner that selects a group.
 func (m *Manager) decidingTags(b *bundle.Bundle, u users.User, template *bundle.VM) []string {
 	var others []string

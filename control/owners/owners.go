@@ -24,8 +24,7 @@ import (
 	"ringo/node"
 )
 
-// Manager checks and performs the operations of owners. It is safe for
-// concurrent use.
+// Manager checks and performs the operations of owners. It is safe for concurrent use.
 type Manager struct {
 	Node     *node.Node
 	Cluster  *peers.Cluster
@@ -46,8 +45,7 @@ func isOwner(u users.User) bool { return u.Role != v1.RoleAdminister }
 
 func forbid(found string) error { return errcode.Forbidden.New(found, "ask an administrator") }
 
-// CheckChange prevents an owner from changing a template. An owner's tag on a
-// template only permits cloning it.
+// CheckChange prevents an owner from changing a template. An owner's tag on a template only permits cloning it.
 func (m *Manager) CheckChange(u users.User, name string) error {
 	if !isOwner(u) {
 		return nil
@@ -58,8 +56,7 @@ func (m *Manager) CheckChange(u users.User, name string) error {
 	return nil
 }
 
-// CheckDeleteSnapshot prevents an owner from deleting a snapshot left by an
-// earlier VM of the same name.
+// CheckDeleteSnapshot prevents an owner from deleting a snapshot left by an earlier VM of the same name.
 func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error {
 	if isOwner(u) && m.Node.Snapshots.IsOrphan(name, snapshot) {
 		return forbid("the snapshot " + snapshot + " belongs to an earlier VM " + name)
@@ -67,8 +64,7 @@ func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error
 	return nil
 }
 
-// Media lists the ISO images that an owner may insert, and the shares whose
-// listing is incomplete.
+// Media lists the ISO images that an owner may insert, and the shares whose listing is incomplete.
 func (m *Manager) Media(ctx context.Context) (names, partial []string) {
 	names = m.isoVolumes()
 	shared, partial := m.Library.ISOs(ctx)
@@ -85,8 +81,8 @@ func (m *Manager) isoVolumes() (names []string) {
 	return names
 }
 
-// CheckMedium prevents an owner from inserting anything that Media does not
-// list. Any other medium could be another VM's disk.
+// CheckMedium prevents an owner from inserting anything that Media does not list. Any other medium could be
+// another VM's disk.
 func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDROM) error {
 	if isOwner(u) && !slices.Contains(m.isoVolumes(), c.Volume) && !m.Library.HasISO(ctx, c.Share) {
 		return forbid("an owner inserts only ISO images in pools and in the library; ringoctl vm cdrom media lists them")
@@ -94,14 +90,12 @@ func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDR
 	return nil
 }
 
-// isOf reports whether a backup belongs to v, rather than to another VM that
-// had the same name.
+// isOf reports whether a backup belongs to v, rather than to another VM that had the same name.
 func isOf(b *backup.Backup, v *v1.VM) bool {
 	return b.VM != nil && b.Name == v.Name && b.VM.UUID == vms.UUIDOf(v.Latest())
 }
 
-// Backups lists a VM's backups on all targets, newest first. missing lists the
-// targets that could not be read.
+// Backups lists a VM's backups on all targets, newest first. missing lists the targets that could not be read.
 func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, missing []string, err error) {
 	v, err := m.VMs.Find(name)
 	if err != nil {
@@ -118,8 +112,7 @@ func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, mi
 	return all, missing, nil
 }
 
-// StartRestore starts a task that replaces a stopped VM with one of its
-// backups. The VM keeps its tags.
+// StartRestore starts a task that replaces a stopped VM with one of its backups. The VM keeps its tags.
 func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q v1.RestoreInPlace) (*task.Task, error) {
 	all, missing, err := m.Backups(ctx, name)
 	if err != nil {

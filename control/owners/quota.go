@@ -16,8 +16,7 @@ import (
 	"ringo/control/users"
 )
 
-// Usage returns an owner's quota, and how much of it the owner's VMs use. VMs
-// count whether they are on or off.
+// Usage returns an owner's quota, and how much of it the owner's VMs use. VMs count whether they are on or off.
 func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error) {
 	var q v1.QuotaUsage
 	if account := m.Users.Keys().User(u.Name); account != nil {
@@ -88,8 +87,8 @@ func admit(q v1.QuotaUsage, more v1.Resources) error {
 	return nil
 }
 
-// CheckResize fails if growing a VM's memory to size would exceed the owner's
-// quota. An owner without a quota is not limited.
+// CheckResize fails if growing a VM's memory to size would exceed the owner's quota. An owner without a quota is
+// not limited.
 func (m *Manager) CheckResize(ctx context.Context, u users.User, name string, size uint64) error {
 	v, err := m.VMs.Find(name)
 	if account := m.Users.Keys().User(u.Name); err != nil || account == nil || account.Quota == (v1.Quota{}) || size <= memoryOf(&v) {
@@ -102,8 +101,7 @@ func (m *Manager) CheckResize(ctx context.Context, u users.User, name string, si
 	return admit(q, v1.Resources{Memory: size - memoryOf(&v)})
 }
 
-// CheckProvision calls define.Editor.CheckProvision. For an owner, it also
-// enforces the owner's limits.
+// CheckProvision calls define.Editor.CheckProvision. For an owner, it also enforces the owner's limits.
 func (m *Manager) CheckProvision(ctx context.Context, u users.User, n v1.Provision) (v1.ProvisionPlan, error) {
 	if !isOwner(u) {
 		return m.Editor.CheckProvision(n)
@@ -113,8 +111,7 @@ func (m *Manager) CheckProvision(ctx context.Context, u users.User, n v1.Provisi
 	return m.plan(ctx, u, &n)
 }
 
-// StartProvision calls define.Editor.StartProvision. For an owner, it first
-// enforces the owner's limits.
+// StartProvision calls define.Editor.StartProvision. For an owner, it first enforces the owner's limits.
 func (m *Manager) StartProvision(ctx context.Context, u users.User, n v1.Provision) (*task.Task, error) {
 	if !isOwner(u) {
 		return m.Editor.StartProvision(u, n)
@@ -134,8 +131,8 @@ func (m *Manager) StartProvision(ctx context.Context, u users.User, n v1.Provisi
 	return t, err
 }
 
-// plan checks an owner's request against the owner's limits, and fills in its
-// tags and firewall groups. The caller holds m.mu.
+// plan checks an owner's request against the owner's limits, and fills in its tags and firewall groups. The caller
+// holds m.mu.
 func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan v1.ProvisionPlan, err error) {
 	if t := m.creating[u.Name]; t != nil && t.Status().State == v1.TaskRunning { // the quota does not count that VM yet
 		return plan, errcode.Conflict.New("another VM of "+u.Name+" is being created", "wait for that task")
@@ -191,8 +188,8 @@ func checkNetwork(q v1.Quota, network string) error {
 	return errcode.Forbidden.New("the quota does not have the network "+network, "choose one of: "+strings.Join(append(q.Networks.List(), v1.NoNetwork), ", "))
 }
 
-// restrict rejects the tags and fields that an owner may not set. It uses a
-// list of allowed fields, so a field added later is forbidden by default.
+// restrict rejects the tags and fields that an owner may not set. It uses a list of allowed fields, so a field
+// added later is forbidden by default.
 func restrict(u users.User, n *v1.Provision) error {
 	if i := slices.IndexFunc(n.Tags, func(tag string) bool { return !slices.Contains(u.Tags, tag) }); i >= 0 {
 		return fault.Field("tags", "found %s, expected some of the owner's: %s", n.Tags[i], strings.Join(u.Tags, ", "))

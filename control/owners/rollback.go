@@ -10,13 +10,12 @@ import (
 	"ringo/control/users"
 )
 
-// A revert or a restore gives a VM an earlier definition. Since then, an
-// administrator may have removed a disk, device or network from the VM, and
-// given it to another. The checks in this file keep an owner from getting it
+// A revert or a restore gives a VM an earlier definition. Since then, an administrator may have removed a disk,
+// device or network from the VM, and given it to another. The checks in this file keep an owner from getting it
 // back that way.
 
-// CheckRevert prevents an owner from reverting to a snapshot that would give
-// the VM resources which the owner may not have.
+// CheckRevert prevents an owner from reverting to a snapshot that would give the VM resources which the owner may
+// not have.
 func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot string) error {
 	if !isOwner(u) {
 		return nil
@@ -32,8 +31,8 @@ func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot 
 	return m.checkRollback(ctx, u, then, replaced)
 }
 
-// checkRestore prevents an owner from restoring a backup that would give the VM
-// resources which the owner may not have.
+// checkRestore prevents an owner from restoring a backup that would give the VM resources which the owner may not
+// have.
 func (m *Manager) checkRestore(ctx context.Context, u users.User, target string, r v1.TargetRestore) error {
 	if !isOwner(u) {
 		return nil
@@ -57,9 +56,8 @@ func (m *Manager) checkRestore(ctx context.Context, u users.User, target string,
 	return m.checkRollback(ctx, u, then, replaced)
 }
 
-// checkRollback checks whether an owner may return a VM to the earlier
-// definition then. replaced gives the sizes of the volumes that will receive
-// the VM's own earlier data.
+// checkRollback checks whether an owner may return a VM to the earlier definition then. replaced gives the sizes
+// of the volumes that will receive the VM's own earlier data.
 func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.VM, replaced map[string]uint64) error {
 	now := m.Node.VMs.Stored(then.Name)
 	if now == nil {
@@ -85,8 +83,8 @@ func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.
 	return admit(q, more)
 }
 
-// regained names a disk, device or network to which the definition then has
-// access and now does not. It returns "" if there is none.
+// regained names a disk, device or network to which the definition then has access and now does not. It returns ""
+// if there is none.
 func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quota v1.Quota) string {
 	for _, k := range then.DisksAndMedia() {
 		_, own := replaced[k.Volume]

@@ -10,8 +10,8 @@ import (
 	"ringo/api/v1"
 )
 
-// API is a client for another node's management API. It extends the public
-// client with the requests that only nodes make.
+// API is a client for another node's management API. It extends the public client with the requests that only
+// nodes make.
 type API struct{ *client.Client }
 
 // OwnTasks lists the node's tasks that match a query of GET /v1/tasks.

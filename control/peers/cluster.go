@@ -16,8 +16,8 @@ import (
 	"ringo/control/users"
 )
 
-// Cluster answers questions about the node's cluster. It also works on a node
-// that is in no cluster, and is safe for concurrent use.
+// Cluster answers questions about the node's cluster. It also works on a node that is in no cluster, and is safe
+// for concurrent use.
 type Cluster struct {
 	Self   string         // the node's name
 	Member *member.Member // nil if the node cannot be in a cluster
@@ -58,8 +58,7 @@ func (c *Cluster) Commit(ctx context.Context, change func(context.Context, *memb
 	return change(ctx, m)
 }
 
-// SystemUser returns the administrator in whose name the node makes its own
-// requests to other nodes.
+// SystemUser returns the administrator in whose name the node makes its own requests to other nodes.
 func (c *Cluster) SystemUser() users.User {
 	u := users.User{Role: v1.RoleAdminister}
 	if names := c.Users.Keys().Administrators(); len(names) > 0 {
@@ -85,8 +84,8 @@ func (c *Cluster) Joined() bool {
 	return c.Member != nil && !errors.Is(c.Member.View(func(agent.View) {}), member.ErrNoCluster)
 }
 
-// Leased reports whether the node holds a lease. Without one, its copy of the
-// cluster's settings may be out of date.
+// Leased reports whether the node holds a lease. Without one, its copy of the cluster's settings may be out of
+// date.
 func (c *Cluster) Leased() (yes bool) {
 	c.View(func(v agent.View) { yes = v.Leased })
 	return yes
@@ -107,8 +106,8 @@ func (c *Cluster) Processors() member.Processors {
 	return c.Member.Processors()
 }
 
-// Contacts describes the node's working links to other members, and its lease.
-// A change of the node's networks must not break any of them.
+// Contacts describes the node's working links to other members, and its lease. A change of the node's networks
+// must not break any of them.
 func (c *Cluster) Contacts() (all []string) {
 	for _, l := range c.Member.Links() {
 		if link := "a link to " + l.Peer; l.State == heartbeat.Up && !slices.Contains(all, link) {
@@ -121,8 +120,8 @@ func (c *Cluster) Contacts() (all []string) {
 	return all
 }
 
-// NodesWithTables returns the other nodes that support replicated tables. A
-// node of an earlier release would log each exchange as a refused request.
+// NodesWithTables returns the other nodes that support replicated tables. A node of an earlier release would log
+// each exchange as a refused request.
 func (c *Cluster) NodesWithTables() []string {
 	names := c.OtherNodes()
 	c.View(func(v agent.View) {
@@ -134,9 +133,8 @@ func (c *Cluster) NodesWithTables() []string {
 	return names
 }
 
-// PingWitness returns an error if a witness is unreachable. A witness has no
-// API, so it counts as reachable if its heartbeats arrive. Failing that,
-// PingWitness sends it a request, because a witness whose UDP heartbeats are
+// PingWitness returns an error if a witness is unreachable. A witness has no API, so it counts as reachable if its
+// heartbeats arrive. Failing that, PingWitness sends it a request, because a witness whose UDP heartbeats are
 // blocked can still vote.
 func PingWitness(ctx context.Context, m *member.Member, name string) error {
 	if slices.ContainsFunc(m.Links(), func(l member.Link) bool { return l.Peer == name && l.State == heartbeat.Up }) {

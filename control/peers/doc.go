@@ -1,3 +1,2 @@
-// Package peers gives a node a view of its cluster, and access to the other
-// members.
+// Package peers gives a node a view of its cluster, and access to the other members.
 package peers

@@ -29,8 +29,8 @@ func (c *Cluster) HAVMs() (map[string]state.VM, error) {
 	return known, err
 }
 
-// WhyUnplaced explains why an HA VM that should run cannot be placed on any
-// reachable node. It returns "" if the VM has a node, or is about to get one.
+// WhyUnplaced explains why an HA VM that should run cannot be placed on any reachable node. It returns "" if the
+// VM has a node, or is about to get one.
 func (c *Cluster) WhyUnplaced(name string, members []v1.Member) (why string) {
 	c.View(func(v agent.View) { why = whyUnplaced(v.State, name, members) })
 	if why != "" {

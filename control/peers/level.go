@@ -18,8 +18,8 @@ func (a API) Level(ctx context.Context) (release.Level, error) {
 	return levelOf(n, func(path string) error { return a.Do(ctx, http.MethodGet, path, "", nil, nil) })
 }
 
-// levelOf returns a node's level. Releases up to 0.3 report none, so levelOf
-// identifies them by the routes that they have.
+// levelOf returns a node's level. Releases up to 0.3 report none, so levelOf identifies them by the routes that
+// they have.
 func levelOf(n v1.Node, get func(path string) error) (release.Level, error) {
 	if n.Level != "" {
 		l := release.Level01

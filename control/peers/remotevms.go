@@ -10,8 +10,8 @@ import (
 	"ringo/control/fault"
 )
 
-// RemoteVMs asks the other members for their non-HA VMs. If a node does not
-// answer, it returns an error together with the other nodes' VMs.
+// RemoteVMs asks the other members for their non-HA VMs. If a node does not answer, it returns an error together
+// with the other nodes' VMs.
 func (c *Cluster) RemoteVMs(ctx context.Context) (all []v1.VM, err error) {
 	for a := range AskAll(ctx, c, c.SystemUser(), func(ctx context.Context, api API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
 		if a.Err != nil {

@@ -31,8 +31,7 @@ type autoBalancer struct {
 	proposed []place.Move      // in the last round
 }
 
-// Run balances the cluster automatically whenever this node is the leader. It
-// returns when ctx ends.
+// Run balances the cluster automatically whenever this node is the leader. It returns when ctx ends.
 func (s *Balancer) Run(ctx context.Context) {
 	a := autoBalancer{Balancer: s}
 	for s.Cluster.Member != nil && wait.Sleep(ctx, place.Interval) {

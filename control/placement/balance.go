@@ -41,8 +41,7 @@ func (s *Balancer) Propose(ctx context.Context, u users.User) (v1.Balance, error
 	return s.propose(ctx, u, func(vms []*place.VM) []*place.VM { return vms })
 }
 
-// propose plans the migrations that would balance the cluster. It moves only
-// the VMs that movable returns.
+// propose plans the migrations that would balance the cluster. It moves only the VMs that movable returns.
 func (s *Balancer) propose(ctx context.Context, u users.User, movable func([]*place.VM) []*place.VM) (v1.Balance, error) {
 	b := v1.Balance{Moves: []v1.BalanceMove{}, Nodes: []v1.BalanceNode{}}
 	c, err := s.Overview.Get(ctx, u)

@@ -34,9 +34,8 @@ type Drainer struct {
 	Drained    replicated.Table // for each node, where its VMs have gone
 }
 
-// Drain migrates this node's VMs to the nodes on which the cluster would start
-// them. The report lists the VMs that moved, and the VMs that the request left
-// out. The error lists each VM that could not move, with the reason.
+// Drain migrates this node's VMs to the nodes on which the cluster would start them. The report lists the VMs that
+// moved, and the VMs that the request left out. The error lists each VM that could not move, with the reason.
 func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress func(done, total uint64)) (report string, err error) {
 	if !d.Check {
 		if err := m.Node.VMs.AwaitPostCopy(ctx); err != nil {
@@ -93,8 +92,8 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 	return strings.Join(lines, "\n"), err
 }
 
-// choose returns the VMs that a drain should move, and lines for the report
-// that list the running and stopped VMs which stay.
+// choose returns the VMs that a drain should move, and lines for the report that list the running and stopped VMs
+// which stay.
 func (m *Drainer) choose(d v1.Drain) (leaving []*vm.VM, lines []string) {
 	var on, off []string
 	for _, v := range m.Node.VMs.List() {
@@ -130,8 +129,8 @@ type evacuee struct {
 	need *place.VM
 }
 
-// evacuees returns the leaving VMs in the order of place.Choose: by descending
-// priority, and then by descending size.
+// evacuees returns the leaving VMs in the order of place.Choose: by descending priority, and then by descending
+// size.
 func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM, leaving []*vm.VM) (all []evacuee) {
 	average := map[string]float64{}
 	for _, v := range c.VMs {

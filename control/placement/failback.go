@@ -25,8 +25,7 @@ type drainedVM struct {
 	Namesakes []string `json:"namesakes,omitempty"`
 }
 
-// recordOf returns the record of a VM that has moved to the node to. c is the
-// cluster as it was before the drain.
+// recordOf returns the record of a VM that has moved to the node to. c is the cluster as it was before the drain.
 func recordOf(c *v1.Cluster, d *bundle.VM, to string) drainedVM {
 	r := drainedVM{To: to, UUID: d.UUID}
 	for _, v := range c.VMs {
@@ -63,9 +62,8 @@ func (m *Drainer) Forget() {
 	}
 }
 
-// Begin must be called before a drain or a restart. It starts a new record,
-// unless the node is already in maintenance mode, so repeated drains add to one
-// record.
+// Begin must be called before a drain or a restart. It starts a new record, unless the node is already in
+// maintenance mode, so repeated drains add to one record.
 func (m *Drainer) Begin() {
 	away := false
 	m.Cluster.View(func(v agent.View) { away = v.Members[m.Cluster.Self] != nil && v.Members[m.Cluster.Self].Maintenance })
@@ -74,8 +72,8 @@ func (m *Drainer) Begin() {
 	}
 }
 
-// Failback migrates back the VMs that the last drain or restart moved away. A
-// VM whose migration fails stays in the record, so Failback can be repeated.
+// Failback migrates back the VMs that the last drain or restart moved away. A VM whose migration fails stays in
+// the record, so Failback can be repeated.
 func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done, total uint64)) (report string, err error) {
 	m.Overview.Invalidate()
 	c, err := m.Overview.Get(ctx, u)
@@ -114,8 +112,8 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	return strings.Join(lines, "\n"), err
 }
 
-// locationOf returns the node that now has a drained VM, or "". It identifies
-// the VM by its UUID, except on an unreachable node, whose UUIDs are unknown.
+// locationOf returns the node that now has a drained VM, or "". It identifies the VM by its UUID, except on an
+// unreachable node, whose UUIDs are unknown.
 func locationOf(all []v1.VM, name string, d drainedVM) (node string) {
 	for _, v := range all {
 		switch same := v.Latest().UUID == d.UUID; {

@@ -17,12 +17,10 @@ import (
 	"ringo/internal/wait"
 )
 
-// secondaryPoll is how often a drain checks on a secondary that is being
-// replaced.
+// secondaryPoll is how often a drain checks on a secondary that is being replaced.
 const secondaryPoll = 100 * time.Millisecond
 
-// keepsSecondary reports whether a VM can keep its present secondaries after it
-// migrates to the node to.
+// keepsSecondary reports whether a VM can keep its present secondaries after it migrates to the node to.
 func keepsSecondary(c *v1.Cluster, k *state.VM, to string) bool {
 	site := func(node string) string {
 		if i := slices.IndexFunc(c.Members, func(m v1.Member) bool { return m.Name == node }); i >= 0 {
@@ -35,9 +33,9 @@ func keepsSecondary(c *v1.Cluster, k *state.VM, to string) bool {
 	})
 }
 
-// placePrimary migrates a fault-tolerant VM that has a secondary. It prefers a
-// third node, so that the VM stays protected. Next it tries a switchover to the
-// secondary, which already holds the VM's memory, and then any other node.
+// placePrimary migrates a fault-tolerant VM that has a secondary. It prefers a third node, so that the VM stays
+// protected. Next it tries a switchover to the secondary, which already holds the VM's memory, and then any other
+// node.
 func placePrimary(ctx context.Context, c *v1.Cluster, k *state.VM, nodes []*place.Node, v *place.VM, following []*place.VM, migrate func(to string) error) error {
 	var third, secondaries, rest []*place.Node
 	for _, n := range nodes {
@@ -67,9 +65,8 @@ func placePrimary(ctx context.Context, c *v1.Cluster, k *state.VM, nodes []*plac
 	return errors.Join(failed...)
 }
 
-// moveSecondaries replaces the secondaries on this node, and returns a report
-// line for each. A secondary that no other node can take stays, and protects
-// its VM for as long as this node is up.
+// moveSecondaries replaces the secondaries on this node, and returns a report line for each. A secondary that no
+// other node can take stays, and protects its VM for as long as this node is up.
 func (m *Drainer) moveSecondaries(ctx context.Context, check bool) (lines []string, err error) {
 	known, err := m.Cluster.HAVMs()
 	for _, name := range slices.Sorted(maps.Keys(known)) {
@@ -133,8 +130,7 @@ func (m *Drainer) moveSecondary(ctx context.Context, name string) (to, why strin
 	}
 }
 
-// awaitQuorum retries Member.CatchUp until it succeeds or ctx ends, so that an
-// election does not fail the drain.
+// awaitQuorum retries Member.CatchUp until it succeeds or ctx ends, so that an election does not fail the drain.
 func awaitQuorum(ctx context.Context, m *member.Member) error {
 	for {
 		if err := m.CatchUp(ctx); err == nil || !wait.Sleep(ctx, secondaryPoll) {

@@ -10,8 +10,7 @@ import (
 	"ringo/node/install"
 )
 
-// StartBootDisk starts a task that replaces a lost boot disk on a node that
-// boots from two disks.
+// StartBootDisk starts a task that replaces a lost boot disk on a node that boots from two disks.
 func (p *Manager) StartBootDisk(u users.User, d v1.NewBootDisk) (*task.Task, error) {
 	r, err := install.Installer{Node: p.Node}.PlanReplacement(d)
 	if err != nil {

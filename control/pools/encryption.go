@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// spreadTimeout is how long Unlock waits for the other nodes to get the
-	// key. spreadPoll is how often it asks them.
+	// spreadTimeout is how long Unlock waits for the other nodes to get the key. spreadPoll is how often it asks
+	// them.
 	spreadTimeout = 8 * time.Second
 	spreadPoll    = 250 * time.Millisecond
 )
@@ -37,8 +37,7 @@ func methodOf(m v1.UnlockMethod) unlock.Method {
 	return unlock.Method{Kind: catalog.UnlockKind(m.Kind), URL: m.URL, Thumbprint: strings.TrimSpace(m.Thumbprint), Passphrase: m.Passphrase}
 }
 
-// createPool adds a pool without LUNs to the catalog. The pool is encrypted
-// unless e is nil.
+// createPool adds a pool without LUNs to the catalog. The pool is encrypted unless e is nil.
 func createPool(ctx context.Context, m *clusterpool.Manager, name string, copies int, e *v1.NewEncryption) error {
 	if e == nil {
 		return m.CreatePool(ctx, name, copies)
@@ -50,8 +49,8 @@ func createPool(ctx context.Context, m *clusterpool.Manager, name string, copies
 	return m.CreateEncryptedPool(ctx, name, copies, options)
 }
 
-// Unlock unlocks a pool on this node. For a cluster pool, it then waits for the
-// other nodes to get the key, and warns about the ones that do not.
+// Unlock unlocks a pool on this node. For a cluster pool, it then waits for the other nodes to get the key, and
+// warns about the ones that do not.
 func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string) (done v1.Applied, err error) {
 	m, err := p.existing(name)
 	if err == nil {
@@ -128,8 +127,7 @@ func onlyRecoveryKey(pool string) string {
 	return fmt.Sprintf("only its recovery key unlocks pool %s after a power failure; see ringoctl pool add-unlock", pool)
 }
 
-// unlockAdopted unlocks a pool during or after its adoption. It does nothing
-// without a recovery key.
+// unlockAdopted unlocks a pool during or after its adoption. It does nothing without a recovery key.
 func unlockAdopted(m *clusterpool.Manager, name, recoveryKey string) error {
 	if recoveryKey == "" {
 		return nil
@@ -137,8 +135,7 @@ func unlockAdopted(m *clusterpool.Manager, name, recoveryKey string) error {
 	return m.Unlock(name, recoveryKey)
 }
 
-// adoptionWarnings says what the user must do before an adopted pool's VMs can
-// start unattended.
+// adoptionWarnings says what the user must do before an adopted pool's VMs can start unattended.
 func (p *Manager) adoptionWarnings(name string) []string {
 	switch {
 	case p.Node.Pools.CheckUnlocked(name) != nil:
@@ -149,8 +146,7 @@ func (p *Manager) adoptionWarnings(name string) []string {
 	return nil
 }
 
-// checkKeyUnused refuses to delete an empty pool whose key still encrypts a
-// VM's UEFI variables and TPM.
+// checkKeyUnused refuses to delete an empty pool whose key still encrypts a VM's UEFI variables and TPM.
 func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpool.Manager, name string) error {
 	id := m.State().Pools[name].KeyID()
 	if id == "" || len(m.Pool(name).Volumes()) > 0 {
@@ -171,8 +167,7 @@ func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpo
 		"start that VM once while the pool is unlocked, or delete the VM")
 }
 
-// sealedOnPeers names the other nodes' local VMs whose NVRAM is encrypted with
-// the key of an empty cluster pool.
+// sealedOnPeers names the other nodes' local VMs whose NVRAM is encrypted with the key of an empty cluster pool.
 func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
@@ -186,8 +181,7 @@ func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) 
 	return slices.Concat(vms...), cmp.Or(errs...)
 }
 
-// sealedOn asks one node for such VMs. It repeats the question until that node
-// also sees the pool as empty.
+// sealedOn asks one node for such VMs. It repeats the question until that node also sees the pool as empty.
 func (p *Manager) sealedOn(ctx context.Context, u users.User, node, pool string) (vms []string, err error) {
 	for {
 		pools, err := p.Cluster.Peers.API(u, node).Volumes().Pools(ctx)

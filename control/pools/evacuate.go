@@ -17,8 +17,8 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// Evacuate starts to move all copies off the named LUNs. Like the other
-// operations in this file, it returns the state of the affected LUNs.
+// Evacuate starts to move all copies off the named LUNs. Like the other operations in this file, it returns the
+// state of the affected LUNs.
 func (p *Manager) Evacuate(ctx context.Context, pool string, names []string) ([]v1.PoolLUN, error) {
 	return p.changeLUNs(ctx, pool, names, (*clusterpool.Manager).Evacuate)
 }
@@ -45,8 +45,7 @@ func (p *Manager) changeLUNs(ctx context.Context, pool string, names []string, c
 	return p.Volumes.LUNsWithProgress(pool, ids...), err
 }
 
-// Rebuild starts to rebuild the copies on unreachable LUNs without further
-// delay.
+// Rebuild starts to rebuild the copies on unreachable LUNs without further delay.
 func (p *Manager) Rebuild(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
 	m, err := p.existing(pool)
 	if err != nil {
@@ -56,8 +55,7 @@ func (p *Manager) Rebuild(ctx context.Context, pool string) ([]v1.PoolLUN, error
 	return p.Volumes.LUNsWithProgress(pool, ids...), err
 }
 
-// Replace starts to move a LUN's copies to a successor. It first adds the
-// successor to the pool if necessary.
+// Replace starts to move a LUN's copies to a successor. It first adds the successor to the pool if necessary.
 func (p *Manager) Replace(ctx context.Context, u users.User, pool string, r v1.ReplaceLUN) ([]v1.PoolLUN, error) {
 	m, err := p.existing(pool)
 	if err != nil {
@@ -86,13 +84,11 @@ func (p *Manager) Replace(ctx context.Context, u users.User, pool string, r v1.R
 	return p.Volumes.LUNsWithProgress(pool, old.ID), nil
 }
 
-// catalogWait is how long this node waits to learn of a LUN that another node
-// has added.
+// catalogWait is how long this node waits to learn of a LUN that another node has added.
 const catalogWait = 10 * time.Second
 
-// addSuccessor adds the LUN that replaces old, or finds it in the pool. It
-// tries to add the LUN before it searches by name, because the pool records
-// disks under names that may since have changed.
+// addSuccessor adds the LUN that replaces old, or finds it in the pool. It tries to add the LUN before it searches
+// by name, because the pool records disks under names that may since have changed.
 func (p *Manager) addSuccessor(ctx context.Context, u users.User, m *clusterpool.Manager, old *catalog.LUN, a v1.AddLUN) (*catalog.LUN, error) {
 	before := m.State()
 	find := func(which func(*catalog.LUN) bool) *catalog.LUN {

@@ -20,16 +20,14 @@ import (
 	"ringo/storage/localpool"
 )
 
-// areDisks reports whether all names denote disks for a local pool, rather than
-// SAN/NUMBER or NODE:DISK. A path such as /dev/sda counts as a disk, so that it
-// gets the error for an unknown disk.
+// areDisks reports whether all names denote disks for a local pool, rather than SAN/NUMBER or NODE:DISK. A path
+// such as /dev/sda counts as a disk, so that it gets the error for an unknown disk.
 func areDisks(names ...string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return strings.ContainsAny(name, "/:") && name[0] != '/' })
 }
 
-// checkLocalName fails if this node already has or sees a pool with the name. A
-// local pool that has lost all its disks does not count: VMs may still refer to
-// it, so it cannot be detached to free the name.
+// checkLocalName fails if this node already has or sees a pool with the name. A local pool that has lost all its
+// disks does not count: VMs may still refer to it, so it cannot be detached to free the name.
 func (p *Manager) checkLocalName(name string) error {
 	if errors.Is(p.Node.Pools.Unusable()[name], localpool.ErrNoDisk) {
 		return nil
@@ -144,8 +142,8 @@ func (p *Manager) startAdoptLocal(u users.User, name string, a v1.Adopt) (*task.
 	})
 }
 
-// adoptLabels builds a local pool from disks that have labels but no catalog,
-// such as the disks of a former cluster.
+// adoptLabels builds a local pool from disks that have labels but no catalog, such as the disks of a former
+// cluster.
 func (p *Manager) adoptLabels(ctx context.Context, name string, disks []clusterpool.NewLUN, force bool) (_ *storage.Draft, warnings []string, err error) {
 	for _, d := range disks {
 		if err := p.Node.CheckNotInCluster(d.Name); err != nil {

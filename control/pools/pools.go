@@ -24,9 +24,8 @@ import (
 	"ringo/storage/clusterpool"
 )
 
-// Manager creates and changes cluster pools and local pools. A LUN is named
-// SAN/NUMBER, or NODE:DISK if it is a node's own disk. Such a disk is added by
-// its node.
+// Manager creates and changes cluster pools and local pools. A LUN is named SAN/NUMBER, or NODE:DISK if it is a
+// node's own disk. Such a disk is added by its node.
 type Manager struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
@@ -44,8 +43,7 @@ func (p *Manager) manager() (*clusterpool.Manager, error) {
 	return nil, member.ErrNoCluster
 }
 
-// existing returns the manager of a cluster pool or local pool. It fails for a
-// plain pool or an unknown name.
+// existing returns the manager of a cluster pool or local pool. It fails for a plain pool or an unknown name.
 func (p *Manager) existing(name string) (*clusterpool.Manager, error) {
 	if m := p.Node.Pools.Manager(name); m != nil {
 		return m, nil
@@ -56,8 +54,8 @@ func (p *Manager) existing(name string) (*clusterpool.Manager, error) {
 	return nil, errcode.Invalid.Suggest(name+" is a plain pool on one device, and this needs a local pool or a cluster pool", remedy.CreateLocalPool)
 }
 
-// Create creates a cluster pool from LUNs, or a local pool from disks. If any
-// of them cannot be added, the pool is deleted again.
+// Create creates a cluster pool from LUNs, or a local pool from disks. If any of them cannot be added, the pool is
+// deleted again.
 func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool) error {
 	if n.LUNs = p.withNumbers(n.LUNs...); n.Size != 0 && !slices.ContainsFunc(n.LUNs, p.onShare) {
 		return errSize()

@@ -39,8 +39,8 @@ func (p *Manager) onShare(lun string) bool {
 	return ok && s.IsShare()
 }
 
-// addOnShare creates the files of a LUN on a share, and adds the LUN to a pool.
-// If the pool already has the LUN, addOnShare grows it.
+// addOnShare creates the files of a LUN on a share, and adds the LUN to a pool. If the pool already has the LUN,
+// addOnShare grows it.
 func (p *Manager) addOnShare(ctx context.Context, m *clusterpool.Manager, pool string, n clusterpool.NewLUN, size uint64) error {
 	if size != 0 && hasLUN(m, pool, &catalog.LUN{Name: n.Name}) {
 		if _, err := p.Node.SAN.Create(ctx, n.Name, size); err != nil {
@@ -52,8 +52,8 @@ func (p *Manager) addOnShare(ctx context.Context, m *clusterpool.Manager, pool s
 	if err != nil {
 		return err
 	}
-	// Delete the files only after these two errors. After any other, another
-	// node may have added the LUN meanwhile.
+	// Delete the files only after these two errors. After any other, another node may have added the LUN
+	// meanwhile.
 	if err = m.AddLUN(ctx, pool, n); made && (errors.Is(err, block.ErrLateWrite) || errors.Is(err, fenceprobe.ErrNotEnforced)) {
 		_ = p.Node.SAN.Delete(context.WithoutCancel(ctx), n.Name) // a leftover empty LUN does no harm
 	}

@@ -21,8 +21,7 @@ import (
 // resumeTimeout limits the wait for a VM to load its saved state.
 const resumeTimeout = 30 * time.Minute
 
-// StartHibernate starts a task that saves a VM's memory to a pool. The task
-// ends when the VM is off.
+// StartHibernate starts a task that saves a VM's memory to a pool. The task ends when the VM is off.
 func (s *Manager) StartHibernate(u users.User, name string, pre version.Precondition) (*task.Task, error) {
 	v, err := s.planHibernate(name, pre)
 	if err != nil {
@@ -48,9 +47,8 @@ func (s *Manager) hibernate(ctx context.Context, t *task.Task, u users.User, v *
 	})
 }
 
-// WhileHibernated returns a task function that hibernates a running VM, calls
-// change, and resumes the VM even if change fails. change returns the VM's
-// name, which it may have changed.
+// WhileHibernated returns a task function that hibernates a running VM, calls change, and resumes the VM even if
+// change fails. change returns the VM's name, which it may have changed.
 func (s *Manager) WhileHibernated(u users.User, name string, change func(context.Context) (string, error)) (func(context.Context, *task.Task) error, error) {
 	v, err := s.planHibernate(name, nil)
 	if err != nil {
@@ -86,8 +84,7 @@ func (s *Manager) resume(ctx context.Context, u users.User, name string) error {
 	return nil
 }
 
-// DiscardSavedState deletes a hibernated VM's saved state, so that its next
-// start boots it.
+// DiscardSavedState deletes a hibernated VM's saved state, so that its next start boots it.
 func (s *Manager) DiscardSavedState(name string, pre version.Precondition) error {
 	defer s.Locks.VM(name)()
 	if _, err := s.VMs.FindChecked(name, pre); err != nil {

@@ -79,8 +79,7 @@ func (s *Manager) Boot(name string, b v1.Boot, pre version.Precondition) (v1.VM,
 	return s.VMs.Describe(v), nil
 }
 
-// actUnassigned applies a power action to an HA VM that is on no node. Only
-// start and stop are possible.
+// actUnassigned applies a power action to an HA VM that is on no node. Only start and stop are possible.
 func (s *Manager) actUnassigned(ctx context.Context, u users.User, name, action string, pre version.Precondition) (v1.VM, error) {
 	x, err := s.VMs.Unassigned(name)
 	if err == nil {

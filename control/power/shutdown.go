@@ -41,8 +41,8 @@ func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, p
 	})
 }
 
-// StartReboot starts a task that shuts a guest down and starts it again, which
-// applies its pending changes. The task ends when the VM is on again.
+// StartReboot starts a task that shuts a guest down and starts it again, which applies its pending changes. The
+// task ends when the VM is on again.
 func (s *Manager) StartReboot(u users.User, name string, o v1.GuestShutdown, pre version.Precondition) (*task.Task, error) {
 	v, err := s.poweredOn(name, pre)
 	if err != nil {
@@ -57,8 +57,7 @@ func optionsOf(o v1.GuestShutdown, reboot bool) vm.ShutdownOptions {
 	return vm.ShutdownOptions{Timeout: time.Duration(o.Timeout) * time.Second, Force: o.Force, Reboot: reboot}
 }
 
-// poweredOn returns the named VM, provided that it is running on this node and
-// meets the precondition.
+// poweredOn returns the named VM, provided that it is running on this node and meets the precondition.
 func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, error) {
 	if _, err := s.VMs.FindChecked(name, pre); err != nil {
 		return nil, err
@@ -92,8 +91,8 @@ func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions)
 	return nil
 }
 
-// turnOff calls off, which turns a VM off. For an HA VM it then waits until the
-// cluster has recorded that, because an earlier start would have no effect.
+// turnOff calls off, which turns a VM off. For an HA VM it then waits until the cluster has recorded that, because
+// an earlier start would have no effect.
 func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error {
 	err := off()
 	if err != nil || !v.IsHA() || v.Status().State == hv.StateCrashed {

@@ -25,8 +25,7 @@ const (
 	spaceInterval = 16
 	// maxTries is how often a download goes on after breaks without any progress.
 	maxTries = 3
-	// compareSize is how many bytes are read at once to compare the disk with a
-	// record.
+	// compareSize is how many bytes are read at once to compare the disk with a record.
 	compareSize = 64 << 10
 )
 
@@ -100,8 +99,8 @@ func later(a, b time.Time) time.Time {
 // writer writes records in parallel. They do not overlap.
 type writer struct {
 	to block.Disk
-	// compare skips writes that would not change the disk, so that a full copy
-	// keeps sharing space with earlier recovery points.
+	// compare skips writes that would not change the disk, so that a full copy keeps sharing space with earlier
+	// recovery points.
 	compare bool
 	buffers chan []byte // the free ones; each is nil until it is needed
 	running sync.WaitGroup
@@ -135,8 +134,8 @@ func (w *writer) write(at, zeroes uint64, data []byte) error {
 	return w.fail(nil)
 }
 
-// has reports whether the disk already contains data at offset at. It returns
-// false on a read error, so the range is then written.
+// has reports whether the disk already contains data at offset at. It returns false on a read error, so the range
+// is then written.
 func (w *writer) has(data []byte, at uint64) bool {
 	old := compareBuffers.Get().(*[compareSize]byte)
 	defer compareBuffers.Put(old)

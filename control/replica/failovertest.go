@@ -41,9 +41,8 @@ func (m *Manager) checkNoTest(name string) error {
 	return nil
 }
 
-// abandonTest fails if a failover test prevents a promotion or a removal. A
-// test on an unreachable node only causes a note: it uses its own copies of the
-// volumes, and could not be ended anyway.
+// abandonTest fails if a failover test prevents a promotion or a removal. A test on an unreachable node only
+// causes a note: it uses its own copies of the volumes, and could not be ended anyway.
 func (m *Manager) abandonTest(ctx context.Context, name string) (notes []string, err error) {
 	node := m.TestNode(name)
 	if node == "" || node == m.env.Self || m.env.Answers(ctx, node) {

@@ -26,17 +26,17 @@ type instant struct {
 	NVRAM    []byte         `json:"nvram,omitempty"`
 	Disks    []disk         `json:"disks"`
 
-	// Number identifies the instant's recovery point, and Others lists the
-	// replica's other points. A partial instant has neither.
+	// Number identifies the instant's recovery point, and Others lists the replica's other points. A partial
+	// instant has neither.
 	Number int     `json:"number,omitempty"`
 	Others []point `json:"others,omitempty"`
 	pointHold
-	// CompareFrom is the number of the first point after the last automatic
-	// hold. No sync is compared with an earlier point.
+	// CompareFrom is the number of the first point after the last automatic hold. No sync is compared with an
+	// earlier point.
 	CompareFrom int `json:"compare-from,omitempty"`
 
-	// Partial means that the sync was interrupted. Confirmed means that it was
-	// a resync, which an administrator confirmed.
+	// Partial means that the sync was interrupted. Confirmed means that it was a resync, which an administrator
+	// confirmed.
 	Partial   bool `json:"partial,omitempty"`
 	Confirmed bool `json:"confirmed,omitempty"`
 	// BaseOnly says that it lacks disks, and only saves the first sync after a reversal from copying all.
@@ -47,8 +47,8 @@ type instant struct {
 	manifest string // the volume, without its pool
 }
 
-// firstPoint is the number of the first recovery point. A manifest of release
-// 0.3 has no number, and gets this one.
+// firstPoint is the number of the first recovery point. A manifest of release 0.3 has no number, and gets this
+// one.
 const firstPoint = 1
 
 // disk is a disk of an instant.

@@ -15,14 +15,13 @@ const (
 	// a loss across all disks, so that a small swap disk cannot use up all
 	// holds.
 	maxAutomaticHolds = 4
-	// gradualWindow is the maximum age of a point with which a sync is
-	// compared.
+	// gradualWindow is the maximum age of a point with which a sync is compared.
 	gradualWindow = 24 * time.Hour
 )
 
-// holdIfOverwritten holds a recovery point if the next instant has overwritten
-// much of its data, as ransomware or a wipe would. It first compares next with
-// the latest point in all, and then with the earliest point of the past day.
+// holdIfOverwritten holds a recovery point if the next instant has overwritten much of its data, as ransomware or
+// a wipe would. It first compares next with the latest point in all, and then with the earliest point of the past
+// day.
 func (h *lockedReplica) holdIfOverwritten(all []point, next *instant) {
 	next.CompareFrom = h.complete.CompareFrom
 	limit := uint64(valueOr(h.HoldAbove, v1.DefaultHoldAbove))
@@ -54,8 +53,8 @@ func (h *lockedReplica) holdIfOverwritten(all []point, next *instant) {
 	}
 }
 
-// suddenLoss returns a reason for holding p if next has overwritten more than
-// limit percent of the data on any one of its disks. Otherwise it returns "".
+// suddenLoss returns a reason for holding p if next has overwritten more than limit percent of the data on any one
+// of its disks. Otherwise it returns "".
 func (h *lockedReplica) suddenLoss(p *point, next *instant, limit uint64) string {
 	for _, k := range p.Disks {
 		if !h.isIntact(&k) {
@@ -75,10 +74,9 @@ func (h *lockedReplica) suddenLoss(p *point, next *instant, limit uint64) string
 	return ""
 }
 
-// gradualLoss returns a reason for holding p if next has overwritten more than
-// limit percent of the data on all its disks together. Otherwise it returns "".
-// The disks are summed because a small disk for swap or logs is normally
-// rewritten within a day.
+// gradualLoss returns a reason for holding p if next has overwritten more than limit percent of the data on all
+// its disks together. Otherwise it returns "". The disks are summed because a small disk for swap or logs is
+// normally rewritten within a day.
 func (h *lockedReplica) gradualLoss(p *point, next *instant, limit uint64) string {
 	var allLost, allData uint64
 	for _, k := range p.Disks {
@@ -97,9 +95,8 @@ func (h *lockedReplica) gradualLoss(p *point, next *instant, limit uint64) strin
 	return fmt.Sprintf("the later syncs have overwritten %.0f %% of its data", 100*float64(allLost)/float64(allData))
 }
 
-// overwritten returns how many bytes of data disk k has, and how many of them
-// differ in successor. If successor is nil, all are lost. It reads only the
-// pool's maps, not the data.
+// overwritten returns how many bytes of data disk k has, and how many of them differ in successor. If successor is
+// nil, all are lost. It reads only the pool's maps, not the data.
 func (m *Manager) overwritten(k disk, successor *disk) (lost, data uint64, err error) {
 	p, name, err := m.env.Node.Pools.Volume(k.Snapshot)
 	if err != nil {

@@ -28,9 +28,8 @@ func (p *plan) note(format string, args ...any) {
 	p.notes = append(p.notes, fmt.Sprintf(format, args...))
 }
 
-// plan rewrites the source's definition for this installation. The result
-// refers only to volumes, which correspond to the instant's disks, and to the
-// networks that the administrator has mapped. The returned plan is never nil,
+// plan rewrites the source's definition for this installation. The result refers only to volumes, which correspond
+// to the instant's disks, and to the networks that the administrator has mapped. The returned plan is never nil,
 // even with an error.
 func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks map[string]string) (*plan, error) {
 	p := &plan{RestoreVM: v1.RestoreVM{Name: name, NVRAM: x.NVRAM}}
@@ -86,9 +85,8 @@ func (p *plan) dropResources(top *yaml.Node) {
 	}
 }
 
-// dropBackups removes the disks that are attached backups, whose names would
-// otherwise be looked up in this node's targets. If other disks follow, an
-// empty RAM disk takes the place, so that they keep their numbers.
+// dropBackups removes the disks that are attached backups, whose names would otherwise be looked up in this node's
+// targets. If other disks follow, an empty RAM disk takes the place, so that they keep their numbers.
 func (p *plan) dropBackups(disks *yaml.Node) {
 	for i, k := range slices.Backward(disks.Content) {
 		if get(k, "backup").Kind == 0 {

@@ -11,9 +11,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// keepFirewall adds a note for each firewall group that applies to the VM
-// through its tags at the source, but not here. A test copy loses its tags, so
-// its NICs are made to name the groups that the tags select here.
+// keepFirewall adds a note for each firewall group that applies to the VM through its tags at the source, but not
+// here. A test copy loses its tags, so its NICs are made to name the groups that the tags select here.
 func (p *plan) keepFirewall(b *bundle.Bundle, x *instant, top *yaml.Node, test bool) {
 	groups := b.GroupsByTags(words(get(top, "tags")))
 	for _, group := range x.Firewall {
@@ -31,8 +30,7 @@ func (p *plan) keepFirewall(b *bundle.Bundle, x *instant, top *yaml.Node, test b
 	}
 }
 
-// fitVLANs removes the keys vlan and trunk from each NIC whose network here is
-// itself a different VLAN.
+// fitVLANs removes the keys vlan and trunk from each NIC whose network here is itself a different VLAN.
 func (p *plan) fitVLANs(b *bundle.Bundle, nics []*yaml.Node) {
 	for i, nic := range nics[:min(len(nics), maxNICs)] {
 		at := slices.IndexFunc(b.Networks, func(n bundle.Network) bool { return n.Name == get(nic, "network").Value && n.On != "" })
@@ -47,8 +45,7 @@ func (p *plan) fitVLANs(b *bundle.Bundle, nics []*yaml.Node) {
 	}
 }
 
-// words returns the items of a YAML list, which may also be written as
-// comma-separated text.
+// words returns the items of a YAML list, which may also be written as comma-separated text.
 func words(list *yaml.Node) (all []string) {
 	for _, n := range append([]*yaml.Node{list}, list.Content...) {
 		for word := range strings.SplitSeq(n.Value, ",") {

@@ -17,12 +17,10 @@ import (
 	"ringo/storage/pool"
 )
 
-// pointMark is part of the names of the snapshots in which a promotion
-// preserves the other recovery points.
+// pointMark is part of the names of the snapshots in which a promotion preserves the other recovery points.
 const pointMark = "@point-"
 
-// point is a recovery point: a complete instant as it is listed in the newest
-// manifest.
+// point is a recovery point: a complete instant as it is listed in the newest manifest.
 type point struct {
 	Number   int       `json:"number"`
 	Taken    time.Time `json:"taken"`
@@ -34,13 +32,11 @@ type point struct {
 // pointHold exempts a point from retention.
 type pointHold struct {
 	Held bool `json:"held,omitempty"`
-	// Reason says why a sync held the point. It is empty if an administrator
-	// did.
+	// Reason says why a sync held the point. It is empty if an administrator did.
 	Reason string `json:"reason,omitempty"`
 }
 
-// points returns the recovery points of a complete instant, including its own,
-// sorted by number. x may be nil.
+// points returns the recovery points of a complete instant, including its own, sorted by number. x may be nil.
 func (x *instant) points() []point {
 	if x == nil || x.BaseOnly {
 		return nil
@@ -63,8 +59,8 @@ func errNoPoint(name string, number int) error {
 	return errcode.NotFound.Suggest(fmt.Sprintf("the replica %s has no recovery point %d", name, number), remedy.ListRecoveryPoints.For(name))
 }
 
-// at returns the instant of a recovery point, with Others set to all other
-// points. Number 0 selects the point of the newest manifest.
+// at returns the instant of a recovery point, with Others set to all other points. Number 0 selects the point of
+// the newest manifest.
 func (h *lockedReplica) at(number int) (*instant, error) {
 	all := h.complete.points()
 	if len(all) == 0 {
@@ -90,8 +86,8 @@ func (h *lockedReplica) at(number int) (*instant, error) {
 	return x, nil
 }
 
-// intactAt returns the instant of a recovery point like at, but fails if one of
-// its volumes or snapshots is missing.
+// intactAt returns the instant of a recovery point like at, but fails if one of its volumes or snapshots is
+// missing.
 func (h *lockedReplica) intactAt(number int) (*instant, error) {
 	x, err := h.at(number)
 	if k := x.findDisk(func(k disk) bool { return !h.isIntact(&k) }); k != nil {
@@ -100,9 +96,8 @@ func (h *lockedReplica) intactAt(number int) (*instant, error) {
 	return x, err
 }
 
-// rewrite commits x, a copy of the newest complete instant with different
-// points or holds, and deletes what has expired. A partial instant is committed
-// again after it, so an interrupted sync keeps its progress.
+// rewrite commits x, a copy of the newest complete instant with different points or holds, and deletes what has
+// expired. A partial instant is committed again after it, so an interrupted sync keeps its progress.
 func (h *lockedReplica) rewrite(x instant) error {
 	partial := h.partial
 	err := h.commit(x)
@@ -115,8 +110,8 @@ func (h *lockedReplica) rewrite(x instant) error {
 	return h.tidy(true, h.complete, h.partial)
 }
 
-// SetHold holds a recovery point so that it does not expire, or releases it.
-// Both clear the health problem that an automatic hold raises.
+// SetHold holds a recovery point so that it does not expire, or releases it. Both clear the health problem that an
+// automatic hold raises.
 func (m *Manager) SetHold(ctx context.Context, name string, number int, hold bool) error {
 	end, err := m.begin(ctx, name, interrupting)
 	if err != nil {
@@ -159,9 +154,9 @@ func (m *Manager) SetHold(ctx context.Context, name string, number int, hold boo
 	return err
 }
 
-// keepPoints turns the disks of the recovery points that were not promoted into
-// plain snapshots of their volumes. Promoting the wrong point thus loses no
-// data. Unless all is set, it keeps only the held points. It is safe to repeat.
+// keepPoints turns the disks of the recovery points that were not promoted into plain snapshots of their volumes.
+// Promoting the wrong point thus loses no data. Unless all is set, it keeps only the held points. It is safe to
+// repeat.
 func (h *lockedReplica) keepPoints(promoted *instant, all bool) (notes []string, err error) {
 	var kept []string
 	for _, p := range promoted.Others {
@@ -186,9 +181,8 @@ func (h *lockedReplica) keepPoints(promoted *instant, all bool) (notes []string,
 	return notes, h.tidy(true, &bare)
 }
 
-// keepDisk preserves the snapshot of a point's disk under a plain name, which
-// it returns. It returns "" if the snapshot is gone, or the promoted instant
-// has the same content.
+// keepDisk preserves the snapshot of a point's disk under a plain name, which it returns. It returns "" if the
+// snapshot is gone, or the promoted instant has the same content.
 func (h *lockedReplica) keepDisk(promoted *instant, p point, k disk) (string, error) {
 	store, volume, err := h.env.Node.Pools.Volume(k.Volume)
 	if err != nil {
@@ -219,9 +213,8 @@ func (h *lockedReplica) keepDisk(promoted *instant, p point, k disk) (string, er
 	return full, nil
 }
 
-// lockAndLoadAt locks a replica and loads its manifests for a failover test or a
-// promotion. A damaged newest manifest is tolerated if number selects an
-// earlier point.
+// lockAndLoadAt locks a replica and loads its manifests for a failover test or a promotion. A damaged newest
+// manifest is tolerated if number selects an earlier point.
 func (m *Manager) lockAndLoadAt(d *definition, number int) (*lockedReplica, error) {
 	h, err := m.acquire(d)
 	if err != nil {
@@ -241,9 +234,8 @@ func (m *Manager) lockAndLoadAt(d *definition, number int) (*lockedReplica, erro
 	return h, nil
 }
 
-// listOrphans adds a point without a manifest for each snapshot that no
-// readable manifest names. These snapshots have the newest data, and a
-// promotion then keeps them.
+// listOrphans adds a point without a manifest for each snapshot that no readable manifest names. These snapshots
+// have the newest data, and a promotion then keeps them.
 func (h *lockedReplica) listOrphans() {
 	named := neededBy(h.Pool, h.complete, h.partial)
 	for _, p := range h.env.Node.Pools.Stores() {
@@ -257,8 +249,8 @@ func (h *lockedReplica) listOrphans() {
 	}
 }
 
-// storedPoint is a recovery point in the stored status. Its JSON keys are
-// short, because space in the replicated tables is scarce.
+// storedPoint is a recovery point in the stored status. Its JSON keys are short, because space in the replicated
+// tables is scarce.
 type storedPoint struct {
 	Number int   `json:"n"`
 	Taken  int64 `json:"t"` // in Unix seconds

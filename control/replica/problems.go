@@ -17,9 +17,8 @@ func (m *Manager) Own() []v1.Replica {
 	})
 }
 
-// Problems reports the replicas that do not protect their VMs, or that wait for
-// an administrator. Each cause has its own alert object, so that one open alert
-// does not hide another.
+// Problems reports the replicas that do not protect their VMs, or that wait for an administrator. Each cause has
+// its own alert object, so that one open alert does not hide another.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, r := range m.Own() {
 		add := func(severity health.Severity, part, format string, args ...any) {

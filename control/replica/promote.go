@@ -171,8 +171,7 @@ func (h *lockedReplica) makeVM(ctx context.Context, p *plan, x instant) error {
 	return err
 }
 
-// undoPromotion clears the mark of a promotion, so that syncs continue from the
-// newest point.
+// undoPromotion clears the mark of a promotion, so that syncs continue from the newest point.
 func (h *lockedReplica) undoPromotion() error {
 	x, err := h.at(h.complete.newestNumber())
 	if err != nil {
@@ -182,8 +181,8 @@ func (h *lockedReplica) undoPromotion() error {
 	return h.commit(*x)
 }
 
-// completeVM finishes a promotion that a restart interrupted after the VM was
-// defined, but before its NVRAM was written.
+// completeVM finishes a promotion that a restart interrupted after the VM was defined, but before its NVRAM was
+// written.
 func (h *lockedReplica) completeVM(p *plan, x *instant) error {
 	v, err := h.env.Node.VMs.Find(h.Name)
 	if err != nil || v.IsHA() {

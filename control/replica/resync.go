@@ -13,12 +13,11 @@ import (
 	"ringo/node/snapshot"
 )
 
-// Without a common snapshot, nothing proves that the source's disks descend
-// from the replica's: they could be empty volumes with the old names. Syncs
-// therefore stop until an administrator confirms a full copy.
+// Without a common snapshot, nothing proves that the source's disks descend from the replica's: they could be
+// empty volumes with the old names. Syncs therefore stop until an administrator confirms a full copy.
 
-// Resync starts a task that syncs a replica, even if that overwrites disks
-// which share no snapshot with the source.
+// Resync starts a task that syncs a replica, even if that overwrites disks which share no snapshot with the
+// source.
 func (m *Manager) Resync(user, name string) (*task.Task, error) {
 	return m.start(user, name, "resync", waiting, func(ctx context.Context, d *definition, t *task.Task) error {
 		notes, err := m.lockAndSync(ctx, d, true, t.Progress)
@@ -55,8 +54,8 @@ func (s *syncing) checkBase(at v1.ExportSource) error {
 	return nil
 }
 
-// checkDiskBases fails if the source cannot compare a disk with the last sync's
-// snapshot of that disk, for example after it lost one of several pools.
+// checkDiskBases fails if the source cannot compare a disk with the last sync's snapshot of that disk, for example
+// after it lost one of several pools.
 func (s *syncing) checkDiskBases(e *v1.Export) error {
 	for _, k := range e.Disks {
 		known := s.complete.findDisk(func(o disk) bool { return o.Source == k.Source }) != nil

@@ -8,9 +8,8 @@ import (
 	"ringo/internal/release"
 )
 
-// crowdedPool is the number of volumes and snapshots at which a plain pool gets
-// no additional recovery points. The remainder of its limit of 1,024 is left
-// for syncs, promotions and VMs.
+// crowdedPool is the number of volumes and snapshots at which a plain pool gets no additional recovery points. The
+// remainder of its limit of 1,024 is left for syncs, promotions and VMs.
 const crowdedPool = 850
 
 // retention says which recovery points a replica keeps.
@@ -27,13 +26,11 @@ func (d *definition) retention() retention {
 	return retention{valueOr(d.KeepLast, v1.DefaultKeepLast), valueOr(d.KeepHourly, v1.DefaultKeepHourly), valueOr(d.KeepDaily, v1.DefaultKeepDaily)}
 }
 
-// apply returns the points to keep in addition to the newest, which is the last
-// element of all.
+// apply returns the points to keep in addition to the newest, which is the last element of all.
 //
-// Each hour and each UTC day is represented by its first point, so no number of
-// later syncs can displace that point. Only periods that have a point count.
-// Nothing therefore expires while the source is unreachable, or because the
-// clock jumps.
+// Each hour and each UTC day is represented by its first point, so no number of later syncs can displace that
+// point. Only periods that have a point count. Nothing therefore expires while the source is unreachable, or
+// because the clock jumps.
 func (r retention) apply(all []point) (others []point) {
 	keep := make([]bool, len(all))
 	for period, count := range map[time.Duration]int{time.Hour: r.hourly, 24 * time.Hour: r.daily} {
@@ -52,8 +49,8 @@ func (r retention) apply(all []point) (others []point) {
 	return others
 }
 
-// dropOne removes one point that is not held. It takes the oldest if that is
-// older than the daily retention, and otherwise the newest.
+// dropOne removes one point that is not held. It takes the oldest if that is older than the daily retention, and
+// otherwise the newest.
 func (r retention) dropOne(others []point, now time.Time) []point {
 	var free []int
 	for i, p := range others {
@@ -76,15 +73,14 @@ func (h *lockedReplica) isCrowded() bool {
 	return !h.hasSlabs(h.Pool) && len(h.home.Volumes()) >= crowdedPool
 }
 
-// checkEarlierPoints fails while the node can still go back to release 0.3,
-// which would delete all points but the newest.
+// checkEarlierPoints fails while the node can still go back to release 0.3, which would delete all points but the
+// newest.
 func (m *Manager) checkEarlierPoints() error {
 	return m.env.Node.Level().Require(release.Level04, "keeping earlier recovery points")
 }
 
-// makeSuccessor prepares x, whose snapshots already exist, to follow the current
-// complete instant. It gives x the next number, and the list of points that
-// remain.
+// makeSuccessor prepares x, whose snapshots already exist, to follow the current complete instant. It gives x the
+// next number, and the list of points that remain.
 func (h *lockedReplica) makeSuccessor(x *instant) {
 	all := h.complete.points()
 	x.Number = h.complete.newestNumber() + 1
@@ -99,8 +95,8 @@ func (h *lockedReplica) makeSuccessor(x *instant) {
 	}
 }
 
-// expire applies a retention that has been shortened. It works without the
-// source, and frees space for the next sync.
+// expire applies a retention that has been shortened. It works without the source, and frees space for the next
+// sync.
 func (h *lockedReplica) expire() error {
 	all := h.complete.points()
 	if len(all) == 0 {

@@ -144,8 +144,7 @@ func (m *Manager) findCommon(ctx context.Context, d *definition, own *bundle.VM)
 	return nil, nil
 }
 
-// seedOf makes an instant from a local snapshot whose content equals the
-// source's snapshot equal.
+// seedOf makes an instant from a local snapshot whose content equals the source's snapshot equal.
 func (m *Manager) seedOf(b snapshot.Base, equal v1.SnapshotRef, own *bundle.VM) *instant {
 	x := &instant{Number: firstPoint, Taken: b.About.Made, Snapshot: equal, Text: b.About.Definition, NVRAM: b.About.NVRAM}
 	for number, volume := range snapshot.DiskVolumes(b.About) {

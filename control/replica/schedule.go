@@ -30,9 +30,8 @@ type slot struct {
 	urgent    int                // the users that interrupt syncs
 	interrupt context.CancelFunc // ends the sync that is running; else nil
 
-	// failure is the error of a sync that could not lock the replica. It is not
-	// published to other nodes, because this node may be cut off and its status
-	// out of date.
+	// failure is the error of a sync that could not lock the replica. It is not published to other nodes, because
+	// this node may be cut off and its status out of date.
 	failure string
 	failed  time.Time
 }

@@ -148,8 +148,8 @@ func (h *lockedReplica) read(name string) (*instant, error) {
 	return x, nil
 }
 
-// load reads the newest complete and partial manifests. If it returns
-// errDamaged, h.complete is the newest complete manifest that could be read.
+// load reads the newest complete and partial manifests. If it returns errDamaged, h.complete is the newest
+// complete manifest that could be read.
 func (h *lockedReplica) load() (damaged error) {
 	for _, name := range h.manifests() {
 		switch x, err := h.read(name); {
@@ -254,8 +254,8 @@ func (h *lockedReplica) revert(k *disk) error {
 	return p.Revert(pool.Pair{Volume: name, Snapshot: nameOf(k.Snapshot)})
 }
 
-// neededBy returns the set of volumes, snapshots and manifests that the given
-// instants and their other points need. Instants may be nil.
+// neededBy returns the set of volumes, snapshots and manifests that the given instants and their other points
+// need. Instants may be nil.
 func neededBy(home string, instants ...*instant) map[string]bool {
 	needed := map[string]bool{}
 	for _, x := range instants {
@@ -272,9 +272,8 @@ func neededBy(home string, instants ...*instant) map[string]bool {
 	return needed
 }
 
-// tidy deletes the replica's snapshots and manifests that the instants in keep,
-// and their other points, do not need. With disks, it also moves unneeded disk
-// volumes to the trash. Instants may be nil.
+// tidy deletes the replica's snapshots and manifests that the instants in keep, and their other points, do not
+// need. With disks, it also moves unneeded disk volumes to the trash. Instants may be nil.
 func (h *lockedReplica) tidy(disks bool, keep ...*instant) error {
 	needed := neededBy(h.Pool, keep...)
 	var snapshots, volumes, manifests []string
@@ -321,9 +320,8 @@ func (h *lockedReplica) tidy(disks bool, keep ...*instant) error {
 	return nil
 }
 
-// hasKeptSnapshot reports whether trashing a volume would also trash a snapshot
-// that a reversal or a promotion has preserved. That happens in pools that
-// store snapshots within their volumes.
+// hasKeptSnapshot reports whether trashing a volume would also trash a snapshot that a reversal or a promotion has
+// preserved. That happens in pools that store snapshots within their volumes.
 func (m *Manager) hasKeptSnapshot(full string) bool {
 	p, name, err := m.env.Node.Pools.Volume(full)
 	return err == nil && m.hasSlabs(full) && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {

@@ -60,8 +60,7 @@ type syncing struct {
 	*lockedReplica
 	source   *source
 	progress func(done, total uint64)
-	// confirmed means that an administrator allows full copies of disks that
-	// have no common snapshot.
+	// confirmed means that an administrator allows full copies of disks that have no common snapshot.
 	confirmed bool
 
 	received   uint64
@@ -69,8 +68,7 @@ type syncing struct {
 	notes      []string
 }
 
-// sync completes any interrupted sync, copies the source's current state, and
-// publishes the status.
+// sync completes any interrupted sync, copies the source's current state, and publishes the status.
 func (h *lockedReplica) sync(ctx context.Context, confirmed bool, progress func(done, total uint64)) (notes []string, err error) {
 	s, status := &syncing{lockedReplica: h, progress: progress, confirmed: confirmed}, h.storedStatus(h.definition)
 	if confirmed && status.NeedsResync { // clear it now, since the copy may take days
@@ -254,8 +252,8 @@ func (s *syncing) prepare(ctx context.Context, e *v1.Export, x, resume *instant)
 	return open, s.confirm() // so no other node has had the volumes since their reverts
 }
 
-// place chooses and prepares the volume for a disk of a new instant. It reuses
-// the volume that has the disk's base, if there is one.
+// place chooses and prepares the volume for a disk of a new instant. It reuses the volume that has the disk's
+// base, if there is one.
 func (s *syncing) place(x *instant, k *disk, from *v1.ExportDisk) error {
 	free := func(old disk) bool { return x.findDisk(func(o disk) bool { return o.Volume == old.Volume }) == nil }
 	why := cmp.Or(from.NoChanges, "the source has no snapshot to compare with")

@@ -25,14 +25,13 @@ const (
 	refusedTime = time.Minute
 )
 
-// Peers keeps some state in sync with the other members of a cluster. It
-// exchanges the state with each member after this node starts and after each
-// change, and retries until that succeeds. It is safe for concurrent use.
+// Peers keeps some state in sync with the other members of a cluster. It exchanges the state with each member
+// after this node starts and after each change, and retries until that succeeds. It is safe for concurrent use.
 type Peers struct {
 	Members func() []string // the other nodes
 	Version func() uint64   // the state's version, which grows with each change
-	// Exchange sends a node the changes that it may lack, and merges its
-	// answer. It returns the version that it sent.
+	// Exchange sends a node the changes that it may lack, and merges its answer. It returns the version that it
+	// sent.
 	Exchange func(ctx context.Context, node string, known Progress) (version uint64, warnings []string, err error)
 	// Refusal returns the warning for a node that refuses an exchange.
 	Refusal func(node string) string
@@ -69,9 +68,8 @@ func (s *Peers) Run(ctx context.Context) {
 	}
 }
 
-// Publish sends the changes to all other nodes, and concurrently calls save to
-// store them. It returns the warnings of save, followed by the warnings about
-// other nodes.
+// Publish sends the changes to all other nodes, and concurrently calls save to store them. It returns the warnings
+// of save, followed by the warnings about other nodes.
 func (s *Peers) Publish(ctx context.Context, save func() []string) []string {
 	all := s.current()
 	warnings := make([][]string, 1+len(all))
@@ -84,8 +82,7 @@ func (s *Peers) Publish(ctx context.Context, save func() []string) []string {
 	return slices.Concat(warnings...)
 }
 
-// heard reports whether any other member has answered. It is true if there are
-// no other members.
+// heard reports whether any other member has answered. It is true if there are no other members.
 func (s *Peers) heard() (yes bool) {
 	all := slices.Collect(maps.Values(s.current()))
 	s.update(func() { yes = len(all) == 0 || slices.ContainsFunc(all, func(p *peer) bool { return p.Answered }) })
@@ -111,8 +108,7 @@ func (s *Peers) exchange(ctx context.Context, node string, p *peer) (warnings []
 	return warnings
 }
 
-// current returns the records of the current members, and drops the records of
-// former ones.
+// current returns the records of the current members, and drops the records of former ones.
 func (s *Peers) current() map[string]*peer {
 	members := s.Members()
 	s.mu.Lock()

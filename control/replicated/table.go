@@ -11,8 +11,8 @@ type Table struct {
 	name   string
 }
 
-// Table returns the named table. Table names are part of the stored format, and
-// a node also keeps tables that it does not know.
+// Table returns the named table. Table names are part of the stored format, and a node also keeps tables that it
+// does not know.
 func (t *Tables) Table(name string) Table { return Table{t, name} }
 
 // Get returns a value.
@@ -38,9 +38,8 @@ func (t Table) All() map[string][]byte {
 	return all
 }
 
-// Set changes a value. It waits a few seconds at most for the value to be
-// stored here and on the other nodes. The warnings name the nodes that have not
-// stored it. After an error, nothing has changed.
+// Set changes a value. It waits a few seconds at most for the value to be stored here and on the other nodes. The
+// warnings name the nodes that have not stored it. After an error, nothing has changed.
 func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []string, err error) {
 	if err := t.set(name, value, false); err != nil {
 		return nil, err
@@ -48,9 +47,9 @@ func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []s
 	return t.tables.peers.Publish(ctx, t.tables.save), nil
 }
 
-// SetLater sets a value without waiting; it is stored and sent within seconds.
-// SetLater is meant for a node's own records. It leaves a quarter of the space
-// free for Set, so that such records never keep a user from storing a secret.
+// SetLater sets a value without waiting; it is stored and sent within seconds. SetLater is meant for a node's own
+// records. It leaves a quarter of the space free for Set, so that such records never keep a user from storing a
+// secret.
 func (t Table) SetLater(name string, value []byte) error { return t.set(name, value, true) }
 
 func (t Table) set(name string, value []byte, routine bool) error {
@@ -66,8 +65,7 @@ func (t Table) Delete(ctx context.Context, name string) (warnings []string) {
 	return t.tables.peers.Publish(ctx, t.tables.save)
 }
 
-// DeleteLater deletes a value without waiting for the deletion to be stored and
-// sent.
+// DeleteLater deletes a value without waiting for the deletion to be stored and sent.
 func (t Table) DeleteLater(name string) {
 	_ = t.tables.change(key{t.name, name}, nil, true) // a deletion always fits
 }

@@ -43,8 +43,8 @@ type Entry struct {
 	Table string `json:"table"`
 	Name  string `json:"name"`
 	Value []byte `json:"value"` // nil: deleted
-	// Stamp is the time of the change in Unix milliseconds. It is always
-	// greater than the Stamp of the entry that it replaces.
+	// Stamp is the time of the change in Unix milliseconds. It is always greater than the Stamp of the entry that
+	// it replaces.
 	Stamp int64  `json:"stamp"`
 	Node  string `json:"node"`
 

@@ -1,3 +1,2 @@
-// Package restore restores VMs from backups, and tests backups by booting
-// copies of them.
+// Package restore restores VMs from backups, and tests backups by booting copies of them.
 package restore

@@ -81,8 +81,8 @@ func (f *fileFeed) fetch(ctx context.Context, names []string, got func(int, io.R
 	return nil
 }
 
-// pass calls got for each named file in the part, and returns how many files it
-// has passed. A broken stream is not an error.
+// pass calls got for each named file in the part, and returns how many files it has passed. A broken stream is not
+// an error.
 func (p feedPart) pass(names []string, got func(int, io.Reader) error) (int, error) {
 	defer close(p.read)
 	body := &watchedReader{Reader: p.files}

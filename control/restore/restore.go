@@ -161,8 +161,8 @@ func (r *restoring) fit() error {
 	return err
 }
 
-// noteLostGroups adds a note for each firewall group that applies to the VM
-// being replaced, but would not apply after the restore.
+// noteLostGroups adds a note for each firewall group that applies to the VM being replaced, but would not apply
+// after the restore.
 func (r *restoring) noteLostGroups(present []byte) {
 	b := r.Node.Config.Bundle()
 	now, then := b.SkimVM(present), b.SkimVM([]byte(r.plan.Text))
@@ -300,8 +300,7 @@ func (s *Manager) FromTarget(ctx context.Context, u users.User, target string, q
 	})
 }
 
-// Plan checks a restore as FromTarget does, and describes its result without
-// starting it.
+// Plan checks a restore as FromTarget does, and describes its result without starting it.
 func (s *Manager) Plan(ctx context.Context, u users.User, target string, q v1.TargetRestore) (v1.RestorePlan, error) {
 	r, err := s.prepareFromTarget(ctx, u, target, q)
 	if err != nil {

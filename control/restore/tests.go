@@ -67,14 +67,13 @@ func (s *Tester) Start(ctx context.Context, u users.User, target string, q v1.Ba
 	return s.start(ctx, u, u.Name, "", target, q, func(error) {})
 }
 
-// StartForJob starts the test of a backup for a backup job. The task belongs to
-// no user. ended is called with the outcome.
+// StartForJob starts the test of a backup for a backup job. The task belongs to no user. ended is called with the
+// outcome.
 func (s *Tester) StartForJob(ctx context.Context, j *bundle.BackupJob, id string, ended func(error)) (*task.Task, error) {
 	return s.start(ctx, s.Cluster.SystemUser(), "", "backup job "+j.Name+": ", j.Target, v1.BackupTest{Backup: id, Pool: j.TestPool}, ended)
 }
 
-// start starts a test with the rights of u. The task belongs to owner, and its
-// title begins with prefix.
+// start starts a test with the rights of u. The task belongs to owner, and its title begins with prefix.
 func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target string, q v1.BackupTest, ended func(error)) (*task.Task, error) {
 	b, err := s.Restores.Targets.FindVM(ctx, target, q.Backup)
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// Manager stores the passwords and keys with which the nodes reach other
-// servers. Users can write them, but only the node can read them.
+// Manager stores the passwords and keys with which the nodes reach other servers. Users can write them, but only
+// the node can read them.
 type Manager struct {
 	Events *event.Feed
 	Table  replicated.Table
@@ -33,8 +33,8 @@ type storedSecret struct {
 	Value string `json:"value"`
 }
 
-// AddUsers registers functions that name the users of a secret, such as "backup
-// target nas". It must be called before the first request.
+// AddUsers registers functions that name the users of a secret, such as "backup target nas". It must be called
+// before the first request.
 func (s *Manager) AddUsers(needs ...func(secret string) []string) {
 	s.needs = append(s.needs, needs...)
 }

@@ -30,8 +30,7 @@ type Manager struct {
 	reverts reverts
 }
 
-// KeepRevertsIn sets the table that records each VM's last revert. A node
-// without keys has no such table.
+// KeepRevertsIn sets the table that records each VM's last revert. A node without keys has no such table.
 func (s *Manager) KeepRevertsIn(t replicated.Table) { s.reverts.table.Store(&t) }
 
 // List returns a VM's snapshots, the oldest first.
@@ -70,8 +69,7 @@ func (s *Manager) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *
 	return s.Node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Keep: keep, Progress: progress, Quota: q})
 }
 
-// quotaOf returns the quota for a user's snapshots, or nil for an
-// administrator. tags returns the tags of a VM.
+// quotaOf returns the quota for a user's snapshots, or nil for an administrator. tags returns the tags of a VM.
 func quotaOf(u users.User, tags func(vm string) []string) *snapshot.Quota {
 	switch {
 	case u.Role == v1.RoleAdminister:
@@ -105,8 +103,8 @@ func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags 
 	})
 }
 
-// leftOut returns a line for each disk that a snapshot omits. If wanted is set,
-// it adds a line when the snapshot therefore has no memory either.
+// leftOut returns a line for each disk that a snapshot omits. If wanted is set, it adds a line when the snapshot
+// therefore has no memory either.
 func (s *Manager) leftOut(vmName, name, prefix string, wanted bool) string {
 	var lines []string
 	all, _ := s.Node.Snapshots.List(vmName) // the VM may be deleted by now
@@ -161,8 +159,7 @@ func (s *Manager) Delete(vmName, name string) error {
 	return err
 }
 
-// NoAutostart is the note in a task's result that a VM's copy has autostart
-// turned off.
+// NoAutostart is the note in a task's result that a VM's copy has autostart turned off.
 const NoAutostart = "it does not start with the node until autostart is turned on, since its original may run"
 
 // CloneResult returns the result text of a task that has made a clone.
@@ -174,8 +171,7 @@ func CloneResult(c *snapshot.Clone, noAutostart bool) string {
 	return strings.Join(lines, "\n")
 }
 
-// AfterClone is an additional step at the end of a clone's task. volumes lists
-// the clone's volumes.
+// AfterClone is an additional step at the end of a clone's task. volumes lists the clone's volumes.
 type AfterClone func(ctx context.Context, t *task.Task, volumes []string) error
 
 // StartClone starts a task that copies a VM and its volumes. then may be nil.

@@ -74,8 +74,7 @@ func (s Starter) Start(user, what string, total uint64, do Func) (*Task, error) 
 	return s.manager.start(user, s.vm, what, total, do)
 }
 
-// StartReserving starts a task like Start, and reserves bytes of additional
-// host memory while it runs.
+// StartReserving starts a task like Start, and reserves bytes of additional host memory while it runs.
 func (s Starter) StartReserving(user, what string, bytes uint64, do Func) (*Task, error) {
 	if err := fault.Reserve(s.manager.heap, bytes, "the task"); err != nil {
 		return nil, err
@@ -90,8 +89,8 @@ func (s Starter) StartReserving(user, what string, bytes uint64, do Func) (*Task
 	return t, err
 }
 
-// ForceStart starts a task even if host memory is short. It is for work that
-// frees memory, such as an outgoing migration or a power-off.
+// ForceStart starts a task even if host memory is short. It is for work that frees memory, such as an outgoing
+// migration or a power-off.
 func (s Starter) ForceStart(user, what string, total uint64, do Func) (*Task, error) {
 	s.manager.heap.Force(taskBytes)
 	return s.manager.start(user, s.vm, what, total, do)

@@ -64,8 +64,7 @@ func (t *Task) Progress(done, total uint64) {
 	}
 }
 
-// SetStep sets the description of the task's current step, and restarts its
-// progress with a new total.
+// SetStep sets the description of the task's current step, and restarts its progress with a new total.
 func (t *Task) SetStep(text string, total uint64) {
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
@@ -130,8 +129,7 @@ func (t *Task) Track(ctx context.Context) func(io.Reader) io.Reader {
 	return func(r io.Reader) io.Reader { return Track(ctx, r, t.Status().Total, t.Progress) }
 }
 
-// Track wraps r so that reads report their progress to a function, and fail
-// once ctx ends.
+// Track wraps r so that reads report their progress to a function, and fail once ctx ends.
 func Track(ctx context.Context, r io.Reader, total uint64, progress func(done, total uint64)) io.Reader {
 	return &trackedReader{r: r, ctx: ctx, progress: progress, total: total}
 }

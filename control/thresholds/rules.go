@@ -26,8 +26,7 @@ const (
 	defaultWindow = 5 * time.Minute
 )
 
-// Rules holds the alert rules of a cluster, or of a single node. It is safe for
-// concurrent use.
+// Rules holds the alert rules of a cluster, or of a single node. It is safe for concurrent use.
 type Rules struct {
 	Node    *node.Node
 	Table   replicated.Table
@@ -98,8 +97,7 @@ func (r *Rules) Delete(ctx context.Context, name string) (v1.Applied, error) {
 	return v1.Applied{Warnings: r.Table.Delete(context.WithoutCancel(ctx), name)}, nil
 }
 
-// Problems returns a problem for each VM, pool or node that exceeds a rule, as
-// seen from this node.
+// Problems returns a problem for each VM, pool or node that exceeds a rule, as seen from this node.
 func (r *Rules) Problems() (all []health.Problem) {
 	for _, x := range r.List() {
 		add := func(object, text string, cluster bool) {
@@ -131,8 +129,7 @@ func (r *Rules) Problems() (all []health.Problem) {
 	return all
 }
 
-// excess describes how a VM has exceeded a rule, or returns "" if it has not.
-// The VM name "" selects the node.
+// excess describes how a VM has exceeded a rule, or returns "" if it has not. The VM name "" selects the node.
 func (r *Rules) excess(x v1.AlertRule, vm string, cpus int) string {
 	window := time.Duration(x.For) * time.Second
 	mean, ok := r.Meter.Mean(vm, window)

@@ -14,12 +14,11 @@ import (
 	"ringo/node"
 )
 
-// followTime is how long Finalize waits for the other nodes to reach the new
-// level. followPoll is how often it asks them.
+// followTime is how long Finalize waits for the other nodes to reach the new level. followPoll is how often it
+// asks them.
 const followTime, followPoll = 15 * time.Second, 500 * time.Millisecond
 
-// levelEffects lists, for each level, what it turns on automatically or allows in
-// addition to its keys.
+// levelEffects lists, for each level, what it turns on automatically or allows in addition to its keys.
 var levelEffects = map[release.Level][]string{
 	release.Level02: {"cluster pools, sites and the cluster's settings can be used"},
 	release.Level03: {"pools get partial extents", "the UEFI variables and TPMs of HA VMs move to cluster volumes"},
@@ -30,8 +29,7 @@ var levelEffects = map[release.Level][]string{
 	},
 }
 
-// Finalizer raises the release level of a node or its cluster, after which no
-// node can go back.
+// Finalizer raises the release level of a node or its cluster, after which no node can go back.
 type Finalizer struct {
 	Node   *node.Node
 	Member *member.Member // nil if the node cannot be in a cluster
@@ -39,8 +37,8 @@ type Finalizer struct {
 	Cluster func(context.Context) (v1.Cluster, error)
 }
 
-// Finalize raises the level of the node, or of its cluster, to the newest. With
-// dryRun it only checks that this is possible.
+// Finalize raises the level of the node, or of its cluster, to the newest. With dryRun it only checks that this is
+// possible.
 func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization, error) {
 	from := f.Node.Level()
 	x := v1.Finalization{From: from.String(), To: release.Newest.String()}
@@ -80,8 +78,7 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 	return x, err
 }
 
-// checkNoUpdate refuses to finalize during a rolling update, which might be
-// returning to the earlier release.
+// checkNoUpdate refuses to finalize during a rolling update, which might be returning to the earlier release.
 func (f *Finalizer) checkNoUpdate(ctx context.Context) error {
 	c, err := f.Cluster(ctx)
 	if err == nil && c.Update != nil {
@@ -90,8 +87,8 @@ func (f *Finalizer) checkNoUpdate(ctx context.Context) error {
 	return err
 }
 
-// awaitMembers waits up to followTime for all reachable nodes to reach the
-// newest level. It returns the nodes that have not, including unreachable ones.
+// awaitMembers waits up to followTime for all reachable nodes to reach the newest level. It returns the nodes that
+// have not, including unreachable ones.
 func (f *Finalizer) awaitMembers(ctx context.Context) (behind []string) {
 	for end := time.Now().Add(followTime); ; {
 		c, err := f.Cluster(ctx)

@@ -55,8 +55,8 @@ func (m *Manager) Import(ctx context.Context, d keys.Directory) (x keys.Exchange
 	return keys.Exchange{Changes: m.Changes(), Warnings: done.Warnings}, news
 }
 
-// checkLevel fails if the change gives a user a setting that nodes of an
-// earlier release would ignore, and the level still allows such nodes.
+// checkLevel fails if the change gives a user a setting that nodes of an earlier release would ignore, and the
+// level still allows such nodes.
 func (m *Manager) checkLevel(change keys.Directory) error {
 	if !slices.ContainsFunc(change.Users, keys.User.IsNew) {
 		return nil

@@ -112,8 +112,8 @@ func (r *Registry) UserID(name string) string {
 	return ""
 }
 
-// Keyed turns a version that hashes secrets into an HMAC, so that a client
-// cannot use it to test guesses of those secrets.
+// Keyed turns a version that hashes secrets into an HMAC, so that a client cannot use it to test guesses of those
+// secrets.
 func (r *Registry) Keyed(version string) string {
 	h := hmac.New(sha256.New, r.Keys().Secret)
 	h.Write([]byte("version " + version))

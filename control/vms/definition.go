@@ -118,8 +118,7 @@ func Protection(v *state.VM) v1.Protect {
 	}
 }
 
-// UUIDOf returns the UUID that a guest sees. If the definition has none, it is
-// derived from the VM's name.
+// UUIDOf returns the UUID that a guest sees. If the definition has none, it is derived from the VM's name.
 func UUIDOf(d *v1.Definition) string {
 	u := hv.DefaultUUID(d.Name)
 	return cmp.Or(d.UUID, fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:]))

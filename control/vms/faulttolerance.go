@@ -12,9 +12,8 @@ import (
 	"ringo/node/vm"
 )
 
-// faultTolerance describes a VM's protection. f is nil unless the VM is
-// fault-tolerant and on. lost says why the VM has lost its protection or cannot
-// get it. It is empty during the first copy to a secondary, which is no
+// faultTolerance describes a VM's protection. f is nil unless the VM is fault-tolerant and on. lost says why the
+// VM has lost its protection or cannot get it. It is empty during the first copy to a secondary, which is no
 // problem.
 func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	if !v.Latest().FaultTolerant || !vm.IsOn(v.Machine().State()) {
@@ -48,8 +47,7 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	return f, lost
 }
 
-// describeSecondaries describes the oldest secondary that can take over, or
-// else the oldest one.
+// describeSecondaries describes the oldest secondary that can take over, or else the oldest one.
 func describeSecondaries(all []state.Secondary, streams map[string]ft.Stats) *v1.FaultTolerance {
 	f := &v1.FaultTolerance{State: v1.FTUnprotected}
 	for _, x := range all {
@@ -72,8 +70,7 @@ func describeSecondaries(all []state.Secondary, streams map[string]ft.Stats) *v1
 	return f
 }
 
-// Problems reports the fault-tolerant VMs that are unprotected, and would have
-// to restart if this node failed.
+// Problems reports the fault-tolerant VMs that are unprotected, and would have to restart if this node failed.
 func (s *Manager) Problems() (all []health.Problem) {
 	for _, v := range s.Node.VMs.List() {
 		if _, lost := s.faultTolerance(v); lost != "" {

@@ -20,8 +20,7 @@ func (l *Local) ChangeMedium(name string, drive int, medium bundle.CDROM) error 
 	return l.Node.Editor.ChangeMedium(name, drive, medium)
 }
 
-// ChangeMedium changes the medium in a VM's CD drive, if the VM meets the
-// precondition.
+// ChangeMedium changes the medium in a VM's CD drive, if the VM meets the precondition.
 func (s *Manager) ChangeMedium(name string, drive int, medium v1.DefinedCDROM, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	_, err := s.FindChecked(name, pre)
@@ -48,8 +47,7 @@ func (l *Local) resizeMemory(name string, size uint64) error {
 	return v.Memory().Resize(size)
 }
 
-// ResizeMemory changes the size of a VM's memory, if the VM meets the
-// precondition.
+// ResizeMemory changes the size of a VM's memory, if the VM meets the precondition.
 func (s *Manager) ResizeMemory(name string, size uint64, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
 	_, err := s.FindChecked(name, pre)

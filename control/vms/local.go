@@ -39,8 +39,8 @@ func pause(v *vm.VM) error {
 	return v.Pause(ctx)
 }
 
-// Act applies a power action to a VM on this node. Unlike package power, it
-// bypasses the cluster, so it can stop an HA VM even without quorum.
+// Act applies a power action to a VM on this node. Unlike package power, it bypasses the cluster, so it can stop
+// an HA VM even without quorum.
 func (l *Local) Act(name, action string) error {
 	defer l.Locks.VM(name)()
 	v, err := l.Node.VMs.Find(name)

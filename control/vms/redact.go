@@ -10,8 +10,7 @@ import (
 // hold passwords.
 var guestSecrets = []string{"password", "user-data", "meta-data", "network-config"}
 
-// unattendKey is the key of the Windows answer file, which is also hidden as a
-// secret.
+// unattendKey is the key of the Windows answer file, which is also hidden as a secret.
 const unattendKey = "unattend"
 
 // Redact returns v with the secrets of its guest hidden.

@@ -8,8 +8,8 @@ import (
 	"ringo/control/version"
 )
 
-// missingCertificates returns the Secure Boot certificates that a VM lacks. It
-// returns none for a VM without Secure Boot.
+// missingCertificates returns the Secure Boot certificates that a VM lacks. It returns none for a VM without
+// Secure Boot.
 func (l *Local) missingCertificates(x *v1.VM) ([]string, error) {
 	if !x.Latest().SecureBoot {
 		return nil, nil

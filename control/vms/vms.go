@@ -115,8 +115,7 @@ func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error)
 	return v, pre.Check(s.Describe(v).Version)
 }
 
-// CheckPlaced fails for an HA VM that is off, and thus on no node. Operations
-// that need the VM on a node call it.
+// CheckPlaced fails for an HA VM that is off, and thus on no node. Operations that need the VM on a node call it.
 func (s *Manager) CheckPlaced(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && !ha.On {
@@ -126,8 +125,8 @@ func (s *Manager) CheckPlaced(name string) error {
 	return nil
 }
 
-// CheckNotElsewhere fails for an HA VM that is on another node. A request for
-// such a VM gets here only if it explicitly names this node.
+// CheckNotElsewhere fails for an HA VM that is on another node. A request for such a VM gets here only if it
+// explicitly names this node.
 func (s *Manager) CheckNotElsewhere(name string) error {
 	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
 		if ha := s.Cluster.Member.VM(name); ha != nil && s.isOtherNode(ha.Owner) {
@@ -217,8 +216,7 @@ func (s *Manager) publish(v v1.VM) {
 	s.Events.PublishSecret("vm "+v.Name, v1.EventVM, v, Redact(v))
 }
 
-// IsRunning reports whether a VM is on or about to restart on this node, or is
-// an HA VM that the cluster wants on.
+// IsRunning reports whether a VM is on or about to restart on this node, or is an HA VM that the cluster wants on.
 func (s *Manager) IsRunning(name string) bool {
 	v, err := s.Node.VMs.Find(name)
 	if err == nil {
@@ -233,8 +231,7 @@ func (s *Manager) IsRunning(name string) bool {
 	return ha != nil && ha.On
 }
 
-// HAVM returns the cluster's latest record of an HA VM, or nil if the VM is not
-// an HA VM.
+// HAVM returns the cluster's latest record of an HA VM, or nil if the VM is not an HA VM.
 func (s *Manager) HAVM(name string) *state.VM {
 	if s.Cluster.Member == nil {
 		return nil

@@ -25,8 +25,7 @@ func (s *Manager) Describe(v *vm.VM) v1.VM {
 	return x
 }
 
-// withoutLoad converts a VM for the API, leaving out its load and the list of
-// incompatible nodes.
+// withoutLoad converts a VM for the API, leaving out its load and the list of incompatible nodes.
 func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
 	x := statusOf(v, st)
@@ -65,9 +64,8 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	return x
 }
 
-// describePending sets the next definition and the pending changes of a running
-// VM. It sets neither if the only difference is memory that has already been
-// hot-added.
+// describePending sets the next definition and the pending changes of a running VM. It sets neither if the only
+// difference is memory that has already been hot-added.
 func describePending(x *v1.VM, v *vm.VM, next v1.Definition) {
 	added, why := v.Memory().Added()
 	if added {

@@ -15,8 +15,7 @@ import (
 	"ringo/internal/limits"
 )
 
-// Folder is a share, or a folder on a PC. File names must satisfy fs.ValidPath,
-// and cannot lead out of the folder.
+// Folder is a share, or a folder on a PC. File names must satisfy fs.ValidPath, and cannot lead out of the folder.
 type Folder interface {
 	Files
 	// Names lists the entries of the subfolder dir.
@@ -50,8 +49,8 @@ func (s inFolder) readText(l *loader, limit uint64, toUTF8 func([]byte) ([]byte,
 	return toUTF8(text)
 }
 
-// findLoosely finds a file even if its name differs in case or in the encoding of
-// accents. It returns the actual name, or "" if there is no such file.
+// findLoosely finds a file even if its name differs in case or in the encoding of accents. It returns the actual
+// name, or "" if there is no such file.
 func (s inFolder) findLoosely(ctx context.Context, name string) (found string) {
 	if !fs.ValidPath(name) {
 		return ""
@@ -73,8 +72,8 @@ func (s inFolder) findLoosely(ctx context.Context, name string) (found string) {
 	return found
 }
 
-// hasExtension reports whether a name has one of the extensions. It ignores the
-// ._ files in which macOS stores attributes.
+// hasExtension reports whether a name has one of the extensions. It ignores the ._ files in which macOS stores
+// attributes.
 func hasExtension(name string, extensions ...string) bool {
 	return slices.Contains(extensions, strings.ToLower(path.Ext(name))) && !strings.HasPrefix(path.Base(name), "._")
 }
@@ -86,8 +85,7 @@ func withExtension(names []string, extensions ...string) []string {
 // IsVMX reports whether name is a .vmx file, or a template's .vmtx file.
 func IsVMX(name string) bool { return hasExtension(name, ".vmx", ".vmtx") }
 
-// VMXFiles returns the .vmx files among names. If there are none, it returns
-// the .vmtx files.
+// VMXFiles returns the .vmx files among names. If there are none, it returns the .vmtx files.
 func VMXFiles(names []string) []string {
 	if found := withExtension(names, ".vmx"); len(found) > 0 {
 		return found
@@ -95,8 +93,7 @@ func VMXFiles(names []string) []string {
 	return withExtension(names, ".vmtx")
 }
 
-// Find returns the source for a file or folder on a share. It recognizes the
-// hypervisor by the file names.
+// Find returns the source for a file or folder on a share. It recognizes the hypervisor by the file names.
 func Find(ctx context.Context, share Folder, name, label string) (Source, error) {
 	if !fs.ValidPath(name) {
 		return nil, errors.New("the path has . or .. in it, or an empty name")

@@ -15,12 +15,10 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// hyperVImages are the extensions of Hyper-V's disk files. The extensions of
-// checkpoints come first.
+// hyperVImages are the extensions of Hyper-V's disk files. The extensions of checkpoints come first.
 var hyperVImages = []string{".avhdx", ".avhd", ".vhdx", ".vhd"}
 
-// hyperV is a Hyper-V VM. Only its disks are read, because the format of .vmcx
-// files is not documented.
+// hyperV is a Hyper-V VM. Only its disks are read, because the format of .vmcx files is not documented.
 type hyperV struct {
 	inFolder
 	dir     string // of the disks
@@ -85,9 +83,8 @@ func (s *hyperV) inferFromBootDisk(l *loader, boot leaf) {
 	}
 }
 
-// leaves returns the images that match s.pattern and are not the parent of
-// another matching image. An image gets an obstacle if it has a checkpoint that
-// does not match, since its content is then out of date.
+// leaves returns the images that match s.pattern and are not the parent of another matching image. An image gets
+// an obstacle if it has a checkpoint that does not match, since its content is then out of date.
 func (s *hyperV) leaves(l *loader) (all []leaf, err error) {
 	names, err := s.Names(l.ctx, s.dir)
 	if err != nil {
@@ -126,18 +123,16 @@ func (s *hyperV) leaves(l *loader) (all []leaf, err error) {
 	return all, nil
 }
 
-// checkpointID matches the suffix that Hyper-V appends to a disk's name for a
-// checkpoint.
+// checkpointID matches the suffix that Hyper-V appends to a disk's name for a checkpoint.
 var checkpointID = lazyregexp.New(`_[0-9A-Fa-f]{8}-[0-9A-Fa-f-]{27}$`)
 
-// diskName returns the part of a file name that a disk shares with its
-// checkpoints.
+// diskName returns the part of a file name that a disk shares with its checkpoints.
 func diskName(file string) string {
 	return checkpointID.ReplaceAllString(strings.TrimSuffix(file, path.Ext(file)), "")
 }
 
-// inspect reads an image's headers, and adds its parents to parents. It ignores
-// errors, which resurface when the drive is opened.
+// inspect reads an image's headers, and adds its parents to parents. It ignores errors, which resurface when the
+// drive is opened.
 func (s *hyperV) inspect(l *loader, name string, parents map[string]bool) leaf {
 	x := leaf{Drive: vmimport.Drive{Slot: name, Name: name, Path: path.Join(s.dir, name), Format: diskimage.FormatOf(name), Bus: bundle.BusSATA}}
 	chain, err := l.files.tree(x.Drive, io.Discard).Follow(x.Path, x.Format, "")

@@ -11,8 +11,8 @@ import (
 	"ringo/internal/limits"
 )
 
-// proxmoxVM is a Proxmox VE configuration file. It lies in or below a storage's
-// folder, or beside copies of its disks.
+// proxmoxVM is a Proxmox VE configuration file. It lies in or below a storage's folder, or beside copies of its
+// disks.
 type proxmoxVM struct{ inFolder }
 
 func (s *proxmoxVM) read(l *loader) error {
@@ -32,8 +32,8 @@ func (s *proxmoxVM) read(l *loader) error {
 
 const mustBeOff = "the files do not show whether the VM runs; it must be off, and the import fails if a disk is written to meanwhile"
 
-// find returns the first of the named files that exists, or "". It looks beside
-// the configuration, and for names with a directory also in the parent folders.
+// find returns the first of the named files that exists, or "". It looks beside the configuration, and for names
+// with a directory also in the parent folders.
 func (s *proxmoxVM) find(l *loader, names []string) string {
 	for dir, own := path.Dir(s.file), true; l.ctx.Err() == nil; dir, own = path.Dir(dir), false {
 		for _, name := range names {

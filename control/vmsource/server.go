@@ -14,14 +14,13 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// Server is a source VM on a vSphere server. Its files are named
-// DATASTORE/PATH.
+// Server is a source VM on a vSphere server. Its files are named DATASTORE/PATH.
 type Server struct {
 	Session *vsphere.Session
 	Host    string
 	Entry   vsphere.Entry
-	// Shutdown allows the import to shut the guest down. Warm allows it to copy
-	// a running VM. If neither is set, a running VM cannot be imported.
+	// Shutdown allows the import to shut the guest down. Warm allows it to copy a running VM. If neither is set, a
+	// running VM cannot be imported.
 	Shutdown, Warm bool
 
 	active atomic.Pointer[vsphere.File] // the only file that may have an open request

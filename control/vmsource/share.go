@@ -88,8 +88,7 @@ func (f *shareFile) ReadAt(p []byte, offset int64) (int, error) {
 	return copy(p, s.buffer[offset-s.at:]), f.ctx.Err()
 }
 
-// read fills p. Callers read only within the file's original size, so EOF means
-// that the file has shrunk.
+// read fills p. Callers read only within the file's original size, so EOF means that the file has shrunk.
 func (f *shareFile) read(p []byte, offset int64) (int, error) {
 	n, err := f.file.ReadAt(f.ctx, p, offset)
 	if n == len(p) {

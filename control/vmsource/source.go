@@ -18,8 +18,8 @@ import (
 
 // Files gives access to the files of a source.
 type Files interface {
-	// Open opens a file. version changes whenever the file is modified or
-	// replaced. ctx also applies to later reads.
+	// Open opens a file. version changes whenever the file is modified or replaced. ctx also applies to later
+	// reads.
 	Open(ctx context.Context, name string) (f diskimage.File, version string, err error)
 	// CloseFiles closes all open files.
 	CloseFiles()
@@ -30,8 +30,7 @@ type Source interface {
 	Files
 	// String names it in messages.
 	String() string
-	// read fills in the exported fields of the loader's VM, and opens its
-	// drives through the loader.
+	// read fills in the exported fields of the loader's VM, and opens its drives through the loader.
 	read(l *loader) error
 }
 
@@ -43,12 +42,10 @@ type VM struct {
 	Versions map[string]string // of each disk, by its Name
 }
 
-// ErrChanged means that the source changed during the copy, which is therefore
-// useless.
+// ErrChanged means that the source changed during the copy, which is therefore useless.
 var ErrChanged = errors.New("it was started or changed during the transfer, so the disks that have changed must be copied again")
 
-// CheckSame returns ErrChanged unless now is still off, has no obstacles, and
-// has the same disk versions as vm.
+// CheckSame returns ErrChanged unless now is still off, has no obstacles, and has the same disk versions as vm.
 func (vm *VM) CheckSame(now *VM) error {
 	if now.Running || len(now.Obstacles) > 0 || !maps.Equal(now.Versions, vm.Versions) {
 		return ErrChanged
@@ -59,15 +56,14 @@ func (vm *VM) CheckSame(now *VM) error {
 // Prepare opens the content of a drive.
 type Prepare func(vmimport.Drive, diskimage.Tree) (vmimport.Disk, error)
 
-// Chains is the Prepare function for copying on a node. It opens a drive's
-// whole image chain.
+// Chains is the Prepare function for copying on a node. It opens a drive's whole image chain.
 func Chains(d vmimport.Drive, t diskimage.Tree) (vmimport.Disk, error) {
 	chain, err := t.OpenChain(d.Path, d.Format, "")
 	return diskOf(d, chain, err)
 }
 
-// Headers is the Prepare function for a drive that will not be copied. It reads
-// the headers of the chain, but not its tables.
+// Headers is the Prepare function for a drive that will not be copied. It reads the headers of the chain, but not
+// its tables.
 func Headers(d vmimport.Drive, t diskimage.Tree) (vmimport.Disk, error) {
 	chain, err := t.Follow(d.Path, d.Format, "")
 	return diskOf(d, chain, err)
@@ -83,8 +79,7 @@ func diskOf(d vmimport.Drive, chain diskimage.Chain, err error) (vmimport.Disk, 
 	return vmimport.Disk{Chain: chain, Capacity: chain.Size()}, nil
 }
 
-// CheckCapacity fails if a disk's files are smaller than the capacity in the
-// VM's settings.
+// CheckCapacity fails if a disk's files are smaller than the capacity in the VM's settings.
 func CheckCapacity(d vmimport.Drive, size uint64) error {
 	if size < d.Capacity {
 		return fmt.Errorf("its files have %d bytes, and the server says %d", size, d.Capacity)
@@ -92,8 +87,8 @@ func CheckCapacity(d vmimport.Drive, size uint64) error {
 	return nil
 }
 
-// maxDrives limits the drives whose files are examined. It exceeds the disks
-// that a VM can have, because the user may skip some.
+// maxDrives limits the drives whose files are examined. It exceeds the disks that a VM can have, because the user
+// may skip some.
 const maxDrives = 4 * bundle.MaxDisks
 
 // loader reads a source once.
@@ -106,8 +101,7 @@ type loader struct {
 	drives  int
 }
 
-// Load reads a VM, and opens its disks with prepare. skip lists the slots to
-// leave out.
+// Load reads a VM, and opens its disks with prepare. skip lists the slots to leave out.
 func Load(ctx context.Context, s Source, prepare Prepare, skip []string) (*VM, error) {
 	l := &loader{VM: &VM{Versions: map[string]string{}}, ctx: ctx, skip: skip, prepare: prepare, files: newOpenFiles(ctx, s)}
 	if err := s.read(l); err != nil {
@@ -129,8 +123,7 @@ func (l *loader) open(d vmimport.Drive) (disk vmimport.Disk, err error) {
 	if err != nil || l.Running && !d.CD { // the extents of a running VM are locked
 		return vmimport.Disk{Capacity: d.Capacity}, err
 	}
-	// Hash the descriptor too: its CID changes with the first write after each
-	// start.
+	// Hash the descriptor too: its CID changes with the first write after each start.
 	if _, err := io.Copy(versions, io.LimitReader(f.Reader(), 64<<10)); err != nil {
 		return disk, err
 	}
@@ -154,8 +147,7 @@ func newOpenFiles(ctx context.Context, source Files) *openFiles {
 	return &openFiles{ctx, source, map[string]openFile{}, limits.ImportFiles}
 }
 
-// tree returns the files of a drive. The version of each file that is opened is
-// written to versions.
+// tree returns the files of a drive. The version of each file that is opened is written to versions.
 func (o *openFiles) tree(d vmimport.Drive, versions io.Writer) diskimage.Tree {
 	chain := append([]string{d.Path}, d.Parents...)
 	return diskimage.Tree{

@@ -28,8 +28,7 @@ func VMX(f Folder, file, label string, toUTF8 func([]byte) ([]byte, error)) Sour
 var (
 	// extentFile matches the files that a VMDK descriptor names.
 	extentFile = lazyregexp.New(`(?i)-(flat|delta|sesparse|ctk|rdmp?|digest|[sf]\d{3,})\.vmdk$`)
-	// onDatastore matches the prefix of an ESXi path, up to the root of the
-	// datastore.
+	// onDatastore matches the prefix of an ESXi path, up to the root of the datastore.
 	onDatastore = lazyregexp.New(`^/vmfs/volumes/[^/]+/`)
 )
 
@@ -63,8 +62,8 @@ func (s *vmx) read(l *loader) error {
 	return err
 }
 
-// locate finds the drives' files, even if the folder was copied from a
-// datastore or from Windows and the paths no longer match.
+// locate finds the drives' files, even if the folder was copied from a datastore or from Windows and the paths no
+// longer match.
 func (s *vmx) locate(l *loader, vm *vmware.VM) {
 	named, dir := slices.Clone(vm.Drives), path.Dir(s.file)
 	for i := range vm.Drives[:min(len(named), maxDrives)] {

@@ -48,8 +48,7 @@ func (m *Manager) clone(from string, to v1.VolumeClone, progress func(uint64) er
 	return m.node.Pools.CopyVolume(from, to.Name, kind, pool.CopyOptions{Progress: progress})
 }
 
-// StartSalvage starts a task that creates a new volume from a stale or damaged
-// copy of a volume.
+// StartSalvage starts a task that creates a new volume from a stale or damaged copy of a volume.
 func (m *Manager) StartSalvage(user, from string, s v1.Salvage) (*task.Task, error) {
 	to := s.Name
 	p, err := m.clusterPool(from, "stale copies")

@@ -62,8 +62,7 @@ func (m *Manager) catalog() *catalog.State {
 	return catalog.New()
 }
 
-// catalogOf returns the latest catalog that contains a pool. For a plain pool
-// it returns an empty catalog.
+// catalogOf returns the latest catalog that contains a pool. For a plain pool it returns an empty catalog.
 func (m *Manager) catalogOf(pool string) *catalog.State {
 	if c := m.node.Pools.Manager(pool); c != nil {
 		return c.State()
@@ -111,8 +110,8 @@ func resyncLeft(v *catalog.Volume) (n uint64) {
 	return n
 }
 
-// Pool describes a pool. For a cluster pool or local pool, it includes the
-// LUNs, their routes and the degraded volumes.
+// Pool describes a pool. For a cluster pool or local pool, it includes the LUNs, their routes and the degraded
+// volumes.
 func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	d := v1.PoolDetails{LUNs: []v1.PoolLUN{}, Degraded: []v1.VolumeDetails{}}
 	p, s, x := m.node.Pools.SlabPool(name), m.catalogOf(name), m.newIndex()
@@ -137,9 +136,8 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 	return d, nil
 }
 
-// LUNs describes the LUNs of a cluster pool or local pool, with each node's
-// route to them. For other nodes it shows the last route that they used, even
-// if that route has since failed.
+// LUNs describes the LUNs of a cluster pool or local pool, with each node's route to them. For other nodes it
+// shows the last route that they used, even if that route has since failed.
 func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 	pools, c := m.node.Pools.Manager(pool), m.membership()
 	if pools == nil || c == nil && m.node.Pools.Local(pool) == nil {

@@ -15,9 +15,8 @@ type RemoteVMs func(context.Context) ([]v1.VM, error)
 // SetRemoteVMs sets the function that asks the other members of a cluster.
 func (m *Manager) SetRemoteVMs(f RemoteVMs) { m.remoteVMs.Store(&f) }
 
-// checkUnprotected refuses an operation that would destroy data on a writable
-// disk of a VM with delete-protection. It ignores the VMs of unreachable nodes,
-// so that a lost node does not block operations on all volumes.
+// checkUnprotected refuses an operation that would destroy data on a writable disk of a VM with delete-protection.
+// It ignores the VMs of unreachable nodes, so that a lost node does not block operations on all volumes.
 func (m *Manager) checkUnprotected(full, operation string) error {
 	for _, name := range m.node.VMs.VolumeUsers()[full] {
 		d := m.node.VMs.Stored(name)
@@ -33,8 +32,8 @@ func (m *Manager) checkUnprotected(full, operation string) error {
 	return nil
 }
 
-// remoteVMsFor returns the VMs of the other reachable nodes. It returns none
-// unless the volume is in a cluster pool, since they could not use it.
+// remoteVMsFor returns the VMs of the other reachable nodes. It returns none unless the volume is in a cluster
+// pool, since they could not use it.
 func (m *Manager) remoteVMsFor(full string) []v1.VM {
 	ask := m.remoteVMs.Load()
 	if ask == nil || m.node.Pools.ClusterPool(full) == nil {

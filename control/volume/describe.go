@@ -30,8 +30,7 @@ func (m *Manager) Find(full string) (v1.Volume, error) {
 	return d.Volume, err
 }
 
-// Details returns a volume like Find, together with its copies, snapshots and
-// linked clones.
+// Details returns a volume like Find, together with its copies, snapshots and linked clones.
 func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 	p, name, err := m.node.Pools.Volume(full)
 	if err != nil {

@@ -19,9 +19,8 @@ func lunState(s *catalog.State, l *catalog.LUN) string {
 	return cmp.Or(string(l.State), v1.LUNActive)
 }
 
-// LUNsWithProgress describes LUNs like the method LUNs, and adds the progress
-// of their evacuations, which is slower to compute. If IDs are given, it
-// describes only these LUNs.
+// LUNsWithProgress describes LUNs like the method LUNs, and adds the progress of their evacuations, which is
+// slower to compute. If IDs are given, it describes only these LUNs.
 func (m *Manager) LUNsWithProgress(pool string, only ...catalog.ID) (all []v1.PoolLUN) {
 	pools := m.node.Pools.Manager(pool)
 	if pools == nil {

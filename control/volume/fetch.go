@@ -21,16 +21,14 @@ import (
 	"ringo/storage/share/readahead"
 )
 
-// fetchBytes is the host memory that a fetch reserves. It is separate from its
-// task's memory, because a fetch can outlive its task.
+// fetchBytes is the host memory that a fetch reserves. It is separate from its task's memory, because a fetch can
+// outlive its task.
 const fetchBytes = 2<<20 + readahead.HeapBytes
 
-// Fetches creates volumes from files that the node reads from web servers and
-// shares.
+// Fetches creates volumes from files that the node reads from web servers and shares.
 //
-// An interruption ends the task, but not the fetch. The unfinished volume, and
-// the state of the decompressor and checksum, are kept for uploadIdle.
-// Repeating the request within that time resumes the fetch, whatever the
+// An interruption ends the task, but not the fetch. The unfinished volume, and the state of the decompressor and
+// checksum, are kept for uploadIdle. Repeating the request within that time resumes the fetch, whatever the
 // image's format. A restart of the node discards this state.
 type Fetches struct {
 	uploads *Uploads
@@ -53,9 +51,8 @@ type fetch struct {
 	expiry *time.Timer // set while it is interrupted; guarded by Fetches.mu
 }
 
-// NewFetches returns an empty set of fetches, and registers it with the volume
-// manager. An upload or a new volume of the same name can then discard an
-// interrupted fetch.
+// NewFetches returns an empty set of fetches, and registers it with the volume manager. An upload or a new volume
+// of the same name can then discard an interrupted fetch.
 func NewFetches(u *Uploads, dial outbound.Dialer) *Fetches {
 	s := &Fetches{uploads: u, dial: dial, all: map[string]*fetch{}}
 	u.volumes.fetches.Store(s)
@@ -86,8 +83,7 @@ func errFetching(full string) error {
 	return errcode.Conflict.New("there is a fetch to "+full+" already", "wait for its task, or cancel it")
 }
 
-// Run begins or resumes a fetch within the caller's task t, and waits until it
-// ends or is interrupted.
+// Run begins or resumes a fetch within the caller's task t, and waits until it ends or is interrupted.
 func (s *Fetches) Run(ctx context.Context, t *task.Task, q v1.Fetch) error {
 	if err := s.checkFetch(&q); err != nil {
 		return err
@@ -109,8 +105,8 @@ func (s *Fetches) Run(ctx context.Context, t *task.Task, q v1.Fetch) error {
 	}
 }
 
-// attach resumes the interrupted fetch for the same request, or starts a new
-// one. The fetch reports its progress to t.
+// attach resumes the interrupted fetch for the same request, or starts a new one. The fetch reports its progress
+// to t.
 func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,8 +136,7 @@ func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 	return f, nil
 }
 
-// end releases a fetch's resources, and turns a panic into its error. The
-// fetch's goroutine defers it.
+// end releases a fetch's resources, and turns a panic into its error. The fetch's goroutine defers it.
 func (s *Fetches) end(f *fetch) {
 	if p := recover(); p != nil {
 		f.err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
@@ -166,8 +161,7 @@ func (s *Fetches) Discard(full string) {
 	}
 }
 
-// discard ends the interrupted fetch to a volume, unless its request equals
-// same. same may be nil.
+// discard ends the interrupted fetch to a volume, unless its request equals same. same may be nil.
 func (s *Fetches) discard(full string, same *v1.Fetch) {
 	s.mu.Lock()
 	f := s.all[full]
@@ -209,8 +203,7 @@ func (s *Fetches) transfer(ctx context.Context, f *fetch) error {
 	return s.uploads.store(ctx, file, patientReader{ctx, f, from}, func(done, total uint64) { f.task.Load().Progress(done, total) }, func(string) {})
 }
 
-// sourceError attributes an error without a code to the server that has the
-// file.
+// sourceError attributes an error without a code to the server that has the file.
 func sourceError(err error) error {
 	switch {
 	case err == io.EOF || errors.Is(err, context.Canceled) || fault.Describe("", err).Code != errcode.Internal:
@@ -221,8 +214,7 @@ func sourceError(err error) error {
 	return errcode.PeerFailed.New(err.Error(), "")
 }
 
-// patientReader reads a fetch's source. After an interruption it blocks until
-// the fetch is resumed.
+// patientReader reads a fetch's source. After an interruption it blocks until the fetch is resumed.
 type patientReader struct {
 	ctx   context.Context
 	fetch *fetch

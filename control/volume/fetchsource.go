@@ -25,8 +25,8 @@ import (
 // maxExtents is how many files a VMDK on a share may have: 2 TiB in pieces of 2 GiB.
 const maxExtents = 1025
 
-// source is the file that a fetch reads. After an error for which
-// isInterruption is true, the next Read tries again.
+// source is the file that a fetch reads. After an error for which isInterruption is true, the next Read tries
+// again.
 type source struct {
 	io.Reader
 	size  uint64
@@ -39,8 +39,7 @@ func isInterruption(err error) bool {
 
 var checksumText = lazyregexp.New(`^(?:(?:sha256:)?[0-9a-f]{64}|(?:sha512:)?[0-9a-f]{128})$`)
 
-// checkFetch validates a request, and normalizes its fields so that equivalent
-// requests compare equal.
+// checkFetch validates a request, and normalizes its fields so that equivalent requests compare equal.
 func (s *Fetches) checkFetch(q *v1.Fetch) error {
 	if q.Format == v1.FormatAuto {
 		q.Format = ""
@@ -91,8 +90,7 @@ func (s *Fetches) open(ctx context.Context, q v1.Fetch) (*source, error) {
 	return &source{f, f.Size, f.Close}, nil
 }
 
-// openShared opens a file on a share. For a VMDK descriptor it also opens the
-// extents beside it.
+// openShared opens a file on a share. For a VMDK descriptor it also opens the extents beside it.
 func openShared(ctx context.Context, m *shares.Manager, full string, q v1.Fetch) (_ *source, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var files []*shares.File

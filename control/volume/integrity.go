@@ -42,8 +42,7 @@ func (m *Manager) SetIntegrity(ctx context.Context, pool string, s v1.IntegrityS
 	return m.changeIntegrity(pool, func(pools *clusterpool.Manager, _ *v1.Integrity) error { return pools.SetIntegrity(ctx, c) })
 }
 
-// changeIntegrity applies change to a pool, and returns the pool's new
-// integrity status.
+// changeIntegrity applies change to a pool, and returns the pool's new integrity status.
 func (m *Manager) changeIntegrity(pool string, change func(*clusterpool.Manager, *v1.Integrity) error) (v1.Integrity, error) {
 	pools, err := m.checkable(pool)
 	if err == nil {

@@ -25,9 +25,8 @@ type isoCache struct {
 	probing sync.Mutex // held by the one goroutine that reads volumes, which may hang
 }
 
-// ISOs lists the volumes that are in a CD drive, or are unused and hold an ISO
-// image. With probe, it first reads the unused volumes that it has not read
-// yet, which briefly puts each in use. A volume that has not been read is
+// ISOs lists the volumes that are in a CD drive, or are unused and hold an ISO image. With probe, it first reads
+// the unused volumes that it has not read yet, which briefly puts each in use. A volume that has not been read is
 // judged by its name.
 func (m *Manager) ISOs(probe bool) []v1.Volume {
 	inDrive, all := m.volumesInDrives(), m.List()
@@ -69,8 +68,7 @@ func (m *Manager) probe(volumes []v1.Volume) {
 	}
 }
 
-// volumesInDrives returns the volumes in the CD drives of this node's VMs and
-// of all HA VMs.
+// volumesInDrives returns the volumes in the CD drives of this node's VMs and of all HA VMs.
 func (m *Manager) volumesInDrives() map[string]bool {
 	all, seen := map[string]bool{}, map[string]bool{}
 	add := func(d *bundle.VM) {

@@ -58,8 +58,7 @@ func (m *Manager) Open(full string) (block.Disk, v1.Volume, error) {
 	return d, v, err
 }
 
-// Create creates an empty thin volume. copies applies only to cluster pools; 0
-// selects the pool's default.
+// Create creates an empty thin volume. copies applies only to cluster pools; 0 selects the pool's default.
 func (m *Manager) Create(full string, size uint64, copies int) error {
 	m.fetches.Load().Discard(full)
 	if copies != 0 {
@@ -110,8 +109,8 @@ func (m *Manager) checkNoReplica(full string) error {
 	return nil
 }
 
-// checkNoTemplate refuses to change a volume that is a template's disk. It
-// cannot check the templates on unreachable nodes.
+// checkNoTemplate refuses to change a volume that is a template's disk. It cannot check the templates on
+// unreachable nodes.
 func (m *Manager) checkNoTemplate(full string) error {
 	refuse := func(name string) error {
 		return errcode.Conflict.New("the volume "+full+" is a disk of the template "+name, "convert that to a VM first, or delete it with its disks")
@@ -161,8 +160,8 @@ func (m *Manager) MakeTemplate(full string, pre version.Precondition) error {
 	return m.changeShared(full, "templates", pre, (*clusterpool.Pool).Seal)
 }
 
-// changeShared applies do to a volume like change, but fails unless the
-// volume's pool supports a feature of cluster pools.
+// changeShared applies do to a volume like change, but fails unless the volume's pool supports a feature of
+// cluster pools.
 func (m *Manager) changeShared(full, feature string, pre version.Precondition, do func(p *clusterpool.Pool, name string) error) error {
 	p, err := m.clusterPool(full, feature)
 	if err != nil {

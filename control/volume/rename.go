@@ -14,9 +14,8 @@ import (
 	"ringo/storage/pool"
 )
 
-// CheckRename checks that a volume can be renamed, apart from its use by VMs
-// and their snapshots. to may include the pool. The result is the new name as
-// POOL/NAME.
+// CheckRename checks that a volume can be renamed, apart from its use by VMs and their snapshots. to may include
+// the pool. The result is the new name as POOL/NAME.
 func (m *Manager) CheckRename(full, to string, pre version.Precondition) (string, error) {
 	v, err := m.Find(full)
 	if err != nil {
@@ -40,8 +39,7 @@ func (m *Manager) CheckRename(full, to string, pre version.Precondition) (string
 	return in + "/" + name, cmp.Or(err, pre.Check(v.Version), m.checkNoReplica(full), m.checkNotInSettings(full), m.Vacant(in+"/"+name))
 }
 
-// checkNotInSettings fails if the node's settings refer to a volume anywhere
-// other than in a VM.
+// checkNotInSettings fails if the node's settings refer to a volume anywhere other than in a VM.
 func (m *Manager) checkNotInSettings(full string) error {
 	b, user := m.node.Config.Bundle(), ""
 	if b.Node.Drivers == full {
@@ -61,8 +59,8 @@ func (m *Manager) checkNotInSettings(full string) error {
 	return nil
 }
 
-// Rename renames a volume and its snapshots. to is the full name that
-// CheckRename returned. Rename does not update any VM.
+// Rename renames a volume and its snapshots. to is the full name that CheckRename returned. Rename does not update
+// any VM.
 func (m *Manager) Rename(full, to string) error {
 	defer m.changed(to)
 	_, next, _ := strings.Cut(to, "/")

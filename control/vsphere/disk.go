@@ -9,8 +9,7 @@ import (
 	"ringo/config/vmware"
 )
 
-// splitFile splits a file name such as [datastore1] web/web.vmdk into datastore
-// and path.
+// splitFile splits a file name such as [datastore1] web/web.vmdk into datastore and path.
 func splitFile(name string) (datastore, path string) {
 	rest, opens := strings.CutPrefix(name, "[")
 	datastore, path, closes := strings.Cut(rest, "]")
@@ -41,8 +40,7 @@ func (r *reader) driveOf(d *element) vmware.Drive {
 	return drive
 }
 
-// diskOf extends the result of driveOf with a disk's capacity, mode, parents
-// and obstacles.
+// diskOf extends the result of driveOf with a disk's capacity, mode, parents and obstacles.
 func (r *reader) diskOf(d *element) vmware.Drive {
 	drive, backing := r.driveOf(d), d.get("backing")
 	drive.Capacity, drive.Mode = uint64(max(0, cmp.Or(d.number("capacityInBytes"), d.number("capacityInKB")<<10))), backing.str("diskMode")

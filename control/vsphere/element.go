@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// element is an XML element in a response. Its methods accept a nil receiver,
-// which stands for an absent element.
+// element is an XML element in a response. Its methods accept a nil receiver, which stands for an absent element.
 type element struct {
 	name     string
 	class    string // xsi:type
@@ -83,8 +82,8 @@ func (e *element) ref(path ...string) ref {
 var errTooLong = errors.New("the server's answer is too long")
 
 const (
-	// bytesPerElement limits the number of elements: a response may have one
-	// for each bytesPerElement bytes of its size limit.
+	// bytesPerElement limits the number of elements: a response may have one for each bytesPerElement bytes of its
+	// size limit.
 	bytesPerElement = 40
 	maxNesting      = 256 // enough for a tree of snapshots, or a disk's parents
 	maxAttributes   = 20_000
@@ -136,8 +135,8 @@ func newElement(t xml.StartElement) *element {
 	return e
 }
 
-// boundedXML limits the size of a document, and the number of attributes in a
-// tag, because package xml holds all of a tag's attributes in memory.
+// boundedXML limits the size of a document, and the number of attributes in a tag, because package xml holds all
+// of a tag's attributes in memory.
 type boundedXML struct {
 	r            io.Reader
 	left, equals int

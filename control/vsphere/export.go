@@ -12,12 +12,10 @@ import (
 	"time"
 )
 
-// leaseRenewal is how often a lease is renewed. A lease expires after 5 minutes
-// without renewal.
+// leaseRenewal is how often a lease is renewed. A lease expires after 5 minutes without renewal.
 const leaseRenewal = 30 * time.Second
 
-// Export is a lease on the disks of a snapshot. With it, the host sends the
-// disks even if their files are locked.
+// Export is a lease on the disks of a snapshot. With it, the host sends the disks even if their files are locked.
 type Export struct {
 	session *Session
 	lease   ref
@@ -88,8 +86,7 @@ func (e *Export) Open(ctx context.Context, d FrozenDisk) (io.ReadCloser, error) 
 	if err != nil || u.Host == "" {
 		return nil, errors.New("the export lacks the disk")
 	}
-	// Contact only the server that the user named. An ESXi host calls itself *
-	// in these URLs.
+	// Contact only the server that the user named. An ESXi host calls itself * in these URLs.
 	if u.Hostname() != "*" && !strings.EqualFold(u.Hostname(), s.origin().Hostname()) {
 		return nil, fmt.Errorf("the export comes from the host %.80q; name that in place of %s", u.Hostname(), s.config.Host)
 	}

@@ -13,25 +13,24 @@ import (
 	"time"
 )
 
-// tries is how often a request is attempted without progress. If a file has
-// never been read and seems locked, lockedTries applies instead.
+// tries is how often a request is attempted without progress. If a file has never been read and seems locked,
+// lockedTries applies instead.
 const tries, lockedTries = 8, 3
 
-// The range in a request grows from firstRange to maxRange while reads are
-// sequential. On a seek, up to maxSkip bytes are read and discarded, which is
-// cheaper than a new connection.
+// The range in a request grows from firstRange to maxRange while reads are sequential. On a seek, up to maxSkip
+// bytes are read and discarded, which is cheaper than a new connection.
 const (
 	firstRange = 256 << 10
 	maxRange   = 1 << 30
 	maxSkip    = 256 << 10
 )
 
-// ErrLocked is wrapped in the error for a file that the server answers with
-// status 500, since a lock is the likely cause.
+// ErrLocked is wrapped in the error for a file that the server answers with status 500, since a lock is the likely
+// cause.
 var ErrLocked = errors.New("a running VM may have locked the file")
 
-// File is a file in a datastore. Sequential reads share one request. A request
-// that breaks is resumed where it stopped.
+// File is a file in a datastore. Sequential reads share one request. A request that breaks is resumed where it
+// stopped.
 type File struct {
 	Size     int64
 	Modified string // as the server says it
@@ -58,8 +57,7 @@ func (r refusal) Unwrap() error { return r.error }
 
 // Open finds a file of a VM's datacenter. ctx ends its reads.
 func (s *Session) Open(ctx context.Context, e Entry, datastore, path string) (*File, error) {
-	// vCenter Server decodes the names in the query twice. Since that is
-	// undocumented, try the other form too.
+	// vCenter Server decodes the names in the query twice. Since that is undocumented, try the other form too.
 	once, twice := [2]string{e.datacenter, datastore}, [2]string{escapeAgain(e.datacenter), escapeAgain(datastore)}
 	first, second := once, twice
 	if s.content.str("about", "apiType") == "VirtualCenter" {

@@ -23,8 +23,7 @@ func (s *Session) traceAddresses(ctx context.Context) context.Context {
 	}})
 }
 
-// guestHas reports whether VMware Tools list host as the guest's host name or
-// one of its IP addresses.
+// guestHas reports whether VMware Tools list host as the guest's host name or one of its IP addresses.
 func (r *reader) guestHas(host string) bool {
 	if host == "" {
 		return false
@@ -45,8 +44,8 @@ func (r *reader) guestHas(host string) bool {
 	})
 }
 
-// isAppliance reports whether the VM is a vCenter Server. If it was deployed
-// directly on a host, it has the annotation but no vApp product.
+// isAppliance reports whether the VM is a vCenter Server. If it was deployed directly on a host, it has the
+// annotation but no vApp product.
 func (r *reader) isAppliance() bool {
 	const product = "vmware vcenter server"
 	return strings.HasPrefix(strings.ToLower(r.settings.str("annotation")), product+" appliance") ||
@@ -55,8 +54,8 @@ func (r *reader) isAppliance() bool {
 		})
 }
 
-// readRole sets NoShutdown if vSphere or the import itself depends on the VM.
-// It also notes an extension that manages the VM.
+// readRole sets NoShutdown if vSphere or the import itself depends on the VM. It also notes an extension that
+// manages the VM.
 func (r *reader) readRole() {
 	manager := r.settings.str("managedBy", "extensionKey")
 	if strings.Contains(strings.ToLower(r.settings.str("managedBy", "type")), "placeholder") {

@@ -32,12 +32,10 @@ type Entry struct {
 // ID identifies the VM on its server.
 func (e Entry) ID() string { return e.ref.id }
 
-// EntryOf returns the Entry for a VM's ID. It has no path, so the VM's files
-// cannot be opened through it.
+// EntryOf returns the Entry for a VM's ID. It has no path, so the VM's files cannot be opened through it.
 func EntryOf(id string) Entry { return Entry{ref: ref{"VirtualMachine", id}} }
 
-// maxName exceeds the length that vSphere allows for names and IDs, including
-// escapes.
+// maxName exceeds the length that vSphere allows for names and IDs, including escapes.
 const maxName = 320
 
 func (s *Session) readInventory(ctx context.Context) error {

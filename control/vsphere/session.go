@@ -73,8 +73,7 @@ func (e *UntrustedError) Error() string {
 		e.Reason, e.Thumbprint)
 }
 
-// ErrLogin means that the server rejected the password. Retrying could lock the
-// account.
+// ErrLogin means that the server rejected the password. Retrying could lock the account.
 var ErrLogin = errors.New("wrong user name or password")
 
 var apiVersion = lazyregexp.New(`^\d{1,3}(\.\d{1,3}){1,4}$`)
@@ -95,8 +94,7 @@ func Connect(ctx context.Context, c Config) (*Session, error) {
 	defer cancel()
 	answer, err := s.send(s.traceAddresses(ctx), ref{"ServiceInstance", "ServiceInstance"}, "RetrieveServiceContent")
 	if err == nil {
-		// Claim the server's own API version. Otherwise it omits newer
-		// properties, such as a TPM.
+		// Claim the server's own API version. Otherwise it omits newer properties, such as a TPM.
 		if s.content = answer.get("returnval"); apiVersion.MatchString(s.content.str("about", "apiVersion")) {
 			s.version = s.content.str("about", "apiVersion")
 		}
@@ -163,9 +161,8 @@ func (s *Session) end(why error) error {
 	return s.ended
 }
 
-// call runs f with a time limit. If the session has expired, it logs in and
-// runs f again. After maxTimeouts consecutive timeouts, the session makes no
-// more calls.
+// call runs f with a time limit. If the session has expired, it logs in and runs f again. After maxTimeouts
+// consecutive timeouts, the session makes no more calls.
 func (s *Session) call(outer context.Context, f func(context.Context) error) error {
 	if err := s.end(nil); err != nil {
 		return err
@@ -209,8 +206,8 @@ func (s *Session) isValid(ctx context.Context) (bool, error) {
 	return p.get("currentSession") != nil, err
 }
 
-// pause waits between two polls. looks is the number of polls so far; the delay
-// doubles with each, up to Config.Retry.
+// pause waits between two polls. looks is the number of polls so far; the delay doubles with each, up to
+// Config.Retry.
 func (s *Session) pause(ctx context.Context, looks int) error {
 	return sleep(ctx, s.config.Retry>>max(0, 6-looks))
 }

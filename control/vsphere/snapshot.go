@@ -26,8 +26,8 @@ func snapshotsOf(trees []*element) (all []Snapshot) {
 
 // runTask calls a method that starts a task, and waits for its result until ctx ends.
 func (s *Session) runTask(ctx context.Context, this ref, method string, args ...arg) (*element, error) {
-	// Do not cancel this request: when runTask returns, any task that it
-	// started must already be among the VM's tasks.
+	// Do not cancel this request: when runTask returns, any task that it started must already be among the VM's
+	// tasks.
 	task, err := s.invoke(context.WithoutCancel(ctx), this, method, args...)
 	for n := 0; err == nil; n++ {
 		var p *element
@@ -45,9 +45,8 @@ func (s *Session) runTask(ctx context.Context, this ref, method string, args ...
 	return nil, err
 }
 
-// TakeSnapshot takes a snapshot, which freezes the VM's disk files and directs
-// its writes to new deltas. The snapshot has no memory, and does not quiesce
-// the guest. It may exist even after an error.
+// TakeSnapshot takes a snapshot, which freezes the VM's disk files and directs its writes to new deltas. The
+// snapshot has no memory, and does not quiesce the guest. It may exist even after an error.
 func (s *Session) TakeSnapshot(ctx context.Context, e Entry, name, description string) (Snapshot, error) {
 	made, err := s.runTask(ctx, e.ref, "CreateSnapshot_Task", value("name", name), value("description", description), value("memory", false), value("quiesce", false))
 	if err != nil {
@@ -56,13 +55,11 @@ func (s *Session) TakeSnapshot(ctx context.Context, e Entry, name, description s
 	return Snapshot{name, made.ref()}, nil
 }
 
-// RemoveSnapshots deletes the VM's snapshots whose names match. The VM's
-// current state is not affected.
+// RemoveSnapshots deletes the VM's snapshots whose names match. The VM's current state is not affected.
 func (s *Session) RemoveSnapshots(ctx context.Context, e Entry, match func(name string) bool) error {
 	var removed []Snapshot
 	for n := 0; ; n++ {
-		// Read the tasks before the snapshots, so that the snapshot of a task
-		// that has just ended is seen.
+		// Read the tasks before the snapshots, so that the snapshot of a task that has just ended is seen.
 		busy, err := s.changesSnapshots(ctx, e)
 		var p *element
 		if err == nil {
@@ -89,9 +86,8 @@ func (s *Session) RemoveSnapshots(ctx context.Context, e Entry, match func(name 
 	}
 }
 
-// CheckConsolidated fails if the VM still has the deltas of removed snapshots;
-// vSphere reports such a removal as successful. It does not start a
-// consolidation, because each failed one may add another delta.
+// CheckConsolidated fails if the VM still has the deltas of removed snapshots; vSphere reports such a removal as
+// successful. It does not start a consolidation, because each failed one may add another delta.
 func (s *Session) CheckConsolidated(ctx context.Context, e Entry) error {
 	p, err := s.retrieve(ctx, e.ref, "runtime")
 	if err == nil && p.is("runtime", "consolidationNeeded") {
@@ -123,8 +119,8 @@ type FrozenDisk struct {
 	exportKey string // the suffix of its device key in an export
 }
 
-// ReadSnapshot returns the disks of a snapshot, by slot. Removing an older
-// snapshot changes their files, but not their content.
+// ReadSnapshot returns the disks of a snapshot, by slot. Removing an older snapshot changes their files, but not
+// their content.
 func (s *Session) ReadSnapshot(ctx context.Context, x Snapshot) (map[string]FrozenDisk, error) {
 	p, err := s.retrieve(ctx, x.ref, "config")
 	if isFault(err, "ManagedObjectNotFound") {
@@ -144,11 +140,9 @@ func (s *Session) ReadSnapshot(ctx context.Context, x Snapshot) (map[string]Froz
 	return all, nil
 }
 
-// Allocated returns a function that finds the ranges of a disk that were ever
-// written, using changed-block tracking. The function returns the first range
-// that ends after an offset, and must be called with ascending offsets. If
-// tracking is off or fails, as on many NFS datastores, it returns the whole
-// rest of the disk.
+// Allocated returns a function that finds the ranges of a disk that were ever written, using changed-block
+// tracking. The function returns the first range that ends after an offset, and must be called with ascending
+// offsets. If tracking is off or fails, as on many NFS datastores, it returns the whole rest of the disk.
 func (s *Session) Allocated(ctx context.Context, e Entry, x Snapshot, d FrozenDisk) func(at uint64) (start, length uint64, err error) {
 	var areas [][2]uint64 // start and end offsets
 	known := uint64(0)    // the offset up to which the server has answered
@@ -170,8 +164,7 @@ func (s *Session) Allocated(ctx context.Context, e Entry, x Snapshot, d FrozenDi
 	}
 }
 
-// queryAreas returns the next written ranges, starting at from, and the offset
-// up to which that list is complete.
+// queryAreas returns the next written ranges, starting at from, and the offset up to which that list is complete.
 func (s *Session) queryAreas(ctx context.Context, e Entry, x Snapshot, d FrozenDisk, from uint64) (areas [][2]uint64, end uint64) {
 	rest := [][2]uint64{{from, d.Capacity}}
 	if !d.tracked {

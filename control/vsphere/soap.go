@@ -47,8 +47,7 @@ func (f *fault) Error() string {
 	return fmt.Sprintf("the server answers %.300q", cmp.Or(f.message, f.class))
 }
 
-// newFault converts a MethodFault and its message to an error. It hides a
-// message that contains the password.
+// newFault converts a MethodFault and its message to an error. It hides a message that contains the password.
 func (s *Session) newFault(detail *element, message string) error {
 	f := &fault{class: detail.classOf(), message: message}
 	if f.class == "" && detail != nil {
@@ -143,8 +142,8 @@ func propSet(kind string, paths ...string) arg {
 // pageObjects is the maximum number of objects in one response.
 const pageObjects = 500
 
-// collect calls visit for each object that a filter selects. The element that
-// visit receives has one child per property, named by the property's path.
+// collect calls visit for each object that a filter selects. The element that visit receives has one child per
+// property, named by the property's path.
 func (s *Session) collect(ctx context.Context, filter arg, visit func(ref, *element)) error {
 	collector := s.content.ref("propertyCollector")
 	page, err := s.send(ctx, collector, "RetrievePropertiesEx", group("specSet", filter), group("options", value("maxObjects", pageObjects)))
@@ -176,8 +175,8 @@ func (s *Session) collect(ctx context.Context, filter arg, visit func(ref, *elem
 	return err
 }
 
-// properties reads the given properties of an object. Unlike retrieve, it does
-// not log in again if the session has expired.
+// properties reads the given properties of an object. Unlike retrieve, it does not log in again if the session has
+// expired.
 func (s *Session) properties(ctx context.Context, of ref, paths ...string) (found *element, err error) {
 	err = s.collect(ctx, propSet(of.kind, paths...)+group("objectSet", of.as("obj")), func(_ ref, e *element) { found = e })
 	if err == nil && found == nil {
@@ -186,8 +185,7 @@ func (s *Session) properties(ctx context.Context, of ref, paths ...string) (foun
 	return found, err
 }
 
-// retrieve reads the given properties of an object, with the time limit and the
-// new login that call provides.
+// retrieve reads the given properties of an object, with the time limit and the new login that call provides.
 func (s *Session) retrieve(ctx context.Context, of ref, paths ...string) (found *element, err error) {
 	err = s.call(ctx, func(ctx context.Context) (err error) {
 		found, err = s.properties(ctx, of, paths...)

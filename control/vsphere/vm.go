@@ -13,13 +13,12 @@ import (
 	"ringo/config/vmware"
 )
 
-// VM is the server's description of a VM. Running or having snapshots does not
-// count as an obstacle here.
+// VM is the server's description of a VM. Running or having snapshots does not count as an obstacle here.
 type VM struct {
 	vmware.VM
 	HasTools bool // VMware Tools run, so ShutDown can work
-	// NoShutdown says why an import must not shut the VM down, and what to do
-	// instead. It is "" for an ordinary VM.
+	// NoShutdown says why an import must not shut the VM down, and what to do instead. It is "" for an ordinary
+	// VM.
 	NoShutdown string
 	Snapshots  []Snapshot
 }
@@ -135,8 +134,7 @@ func (r *reader) set(key string, on bool) {
 	}
 }
 
-// readFeatures copies the VM's feature properties into its settings, under the
-// keys that a .vmx file uses.
+// readFeatures copies the VM's feature properties into its settings, under the keys that a .vmx file uses.
 func (r *reader) readFeatures() {
 	c := r.settings
 	r.set("vhv.enable", c.is("nestedHVEnabled"))

@@ -25,8 +25,7 @@ import (
 )
 
 const (
-	// interval is the time between magic packets, and between checks of this
-	// node's record.
+	// interval is the time between magic packets, and between checks of this node's record.
 	interval = 5 * time.Second
 	maxNICs  = 32
 	macSize  = len(ether.MAC{})
@@ -40,13 +39,11 @@ type Waker struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
 	Tasks   *task.Manager
-	// Addresses holds each member's MAC addresses, concatenated. Only that
-	// member writes them.
+	// Addresses holds each member's MAC addresses, concatenated. Only that member writes them.
 	Addresses replicated.Table
 }
 
-// Run keeps this node's record current until ctx ends. It also deletes the
-// records of former members.
+// Run keeps this node's record current until ctx ends. It also deletes the records of former members.
 func (w *Waker) Run(ctx context.Context) {
 	for warned := false; wait.Sleep(ctx, interval); {
 		err := w.record()

@@ -73,8 +73,8 @@ func (s Sender) mail(ctx context.Context, route outbound.Config, r bundle.Receiv
 
 var qualified = lazyregexp.New(`^(?i)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-z0-9])$`)
 
-// greeting returns the argument of EHLO: the node's name if it is fully
-// qualified, or else an address literal (RFC 5321, section 4.1.4).
+// greeting returns the argument of EHLO: the node's name if it is fully qualified, or else an address literal (RFC
+// 5321, section 4.1.4).
 func greeting(node string, local net.Addr) string {
 	if qualified.MatchString(node) {
 		return node

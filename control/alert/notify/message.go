@@ -50,8 +50,7 @@ func NewMessage(source string, events []v1.AlertEvent, dropped bool) v1.AlertMes
 
 const droppedNote = "Earlier events were dropped, because they could not be delivered in time. ringoctl alert list shows the open alerts."
 
-// urgency ranks an event. The most urgent event determines the title and
-// severity of a message.
+// urgency ranks an event. The most urgent event determines the title and severity of a message.
 func urgency(e v1.AlertEvent) int {
 	switch {
 	case e.Event == v1.AlertCleared:

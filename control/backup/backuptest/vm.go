@@ -102,8 +102,7 @@ func (v *VM) Engine(to backup.Destination) backup.Engine {
 	return backup.Engine{From: v, To: to, VM: v.name, Origin: "office"}
 }
 
-// Write fills count blocks from first on with content derived from seed. Seed 0
-// writes zeroes.
+// Write fills count blocks from first on with content derived from seed. Seed 0 writes zeroes.
 func (v *VM) Write(first, count, seed uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -33,14 +33,12 @@ const (
 	partialID  = "partial"
 	// maxDocument bounds a manifest, and a list of condemned packs.
 	maxDocument = 16 << 20
-	// maxDocuments limits the objects in one VM's directory, and maxCatalog the
-	// objects of all VMs. They leave room for old checkpoints that a bucket's
-	// default retention has preserved.
+	// maxDocuments limits the objects in one VM's directory, and maxCatalog the objects of all VMs. They leave
+	// room for old checkpoints that a bucket's default retention has preserved.
 	maxDocuments = 2 * target.MaxDirectory
 	maxCatalog   = 1 << 18
-	// maxBackups keeps a VM's directory small enough for any store. A backup
-	// has up to four objects there; the remaining entries are for checkpoints
-	// and prunes.
+	// maxBackups keeps a VM's directory small enough for any store. A backup has up to four objects there; the
+	// remaining entries are for checkpoints and prunes.
 	maxBackups = (target.MaxDirectory - 768) / 4
 )
 
@@ -76,8 +74,8 @@ func (d documents) committed() []string {
 	return slices.DeleteFunc(d.with(manifestSuffix), func(name string) bool { return !d.has(markerOf(name)) })
 }
 
-// lost returns the names of missing manifests whose backups are marked as kept.
-// Any other backup without a manifest counts as deleted.
+// lost returns the names of missing manifests whose backups are marked as kept. Any other backup without a
+// manifest counts as deleted.
 func (d documents) lost() (manifests []string) {
 	for _, mark := range d.with(keptSuffix) {
 		if manifest := sibling(mark, manifestSuffix); !d.has(manifest) {
@@ -102,9 +100,8 @@ func tagOf(manifest string) string {
 	return strings.TrimSuffix(manifest[len(timeFormat)+1:], manifestSuffix)
 }
 
-// checkpoints sorts the checkpoints into live and stale ones. The last
-// checkpoint of each uncommitted run is live. All others are stale: they remain
-// because a deletion failed, or because of a bucket's default retention. Within
+// checkpoints sorts the checkpoints into live and stale ones. The last checkpoint of each uncommitted run is live.
+// All others are stale: they remain because a deletion failed, or because of a bucket's default retention. Within
 // a run, stale checkpoints are listed oldest first.
 func (d documents) checkpoints() (live []string, stale [][]string) {
 	runs := map[string][]string{} // by runTag
@@ -162,8 +159,8 @@ func (n *namespace) putDocument(ctx context.Context, name string, text []byte, l
 	return n.store.Put(ctx, object, sealed, target.PutOptions{LockUntil: lock})
 }
 
-// drop deletes an object, and ignores a refusal because of an object lock. Use
-// it only for objects that are harmless if they remain.
+// drop deletes an object, and ignores a refusal because of an object lock. Use it only for objects that are
+// harmless if they remain.
 func (r *Repository) drop(ctx context.Context, object string) error {
 	if err := r.store.Delete(ctx, object); !errors.Is(err, target.ErrLocked) {
 		return err
@@ -183,8 +180,7 @@ func (n *namespace) idOf(document string) string {
 	return n.name + "/" + strings.TrimSuffix(document, manifestSuffix)
 }
 
-// manifestOf returns the name of the manifest of the complete backup with an
-// ID.
+// manifestOf returns the name of the manifest of the complete backup with an ID.
 func manifestOf(id string) string { return path.Base(id) + manifestSuffix }
 
 func (n *namespace) manifest(ctx context.Context, d documents, name string) (*backup.Backup, error) {
@@ -209,8 +205,7 @@ func (n *namespace) partials(ctx context.Context, d documents) (map[string]*back
 	return all, nil
 }
 
-// latest returns the furthest checkpoint of the newest partial backup, or nil
-// if there is none.
+// latest returns the furthest checkpoint of the newest partial backup, or nil if there is none.
 func latest(partials map[string]*backup.Backup) *backup.Backup {
 	if len(partials) == 0 {
 		return nil
@@ -285,8 +280,7 @@ func (r *Repository) Names(ctx context.Context) (names []string, err error) {
 	return names, err
 }
 
-// each calls f with the namespace and the documents of each name. Without names
-// it covers the whole repository.
+// each calls f with the namespace and the documents of each name. Without names it covers the whole repository.
 func (r *Repository) each(ctx context.Context, names []string, f func(*namespace, documents) error) (err error) {
 	if len(names) == 0 {
 		if names, err = r.Names(ctx); err != nil {
@@ -309,10 +303,9 @@ func (r *Repository) each(ctx context.Context, names []string, f func(*namespace
 	return nil
 }
 
-// List returns the complete backups of the given names, or of all names. They
-// are sorted by name, and then oldest first. List costs one listing per name,
-// and one read per backup. It omits the NVRAM and the texts of settings; Find
-// returns these too.
+// List returns the complete backups of the given names, or of all names. They are sorted by name, and then oldest
+// first. List costs one listing per name, and one read per backup. It omits the NVRAM and the texts of settings;
+// Find returns these too.
 func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.Backup, bad []backup.Unreadable, err error) {
 	err = r.each(ctx, names, func(n *namespace, d documents) error {
 		good, unreadable, err := n.list(ctx, d)
@@ -322,9 +315,8 @@ func (r *Repository) List(ctx context.Context, names ...string) (all []*backup.B
 	return all, bad, err
 }
 
-// Partials returns the newest partial backup of each name, unless a complete
-// backup supersedes it. Without names it covers the whole repository. The IDs
-// have the form NAME/partial.
+// Partials returns the newest partial backup of each name, unless a complete backup supersedes it. Without names
+// it covers the whole repository. The IDs have the form NAME/partial.
 func (r *Repository) Partials(ctx context.Context, names ...string) (all []*backup.Backup, err error) {
 	err = r.each(ctx, names, func(n *namespace, d documents) error {
 		partials, err := n.partials(ctx, d)

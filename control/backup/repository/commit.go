@@ -59,8 +59,7 @@ func (n *namespace) confirm(ctx context.Context, manifest string, b *backup.Back
 	return n.putMarker(ctx, manifest, needs, b.LockedUntil)
 }
 
-// checkPacks checks that every pack that a backup needs is usable, and returns the
-// list of these packs.
+// checkPacks checks that every pack that a backup needs is usable, and returns the list of these packs.
 func (n *namespace) checkPacks(ctx context.Context, b *backup.Backup) (*packList, error) {
 	needs := new(packList)
 	if b.VM == nil {
@@ -76,12 +75,11 @@ func (n *namespace) checkPacks(ctx context.Context, b *backup.Backup) (*packList
 	})
 }
 
-// lockEnd returns when the object locks of a backup that starts now should
-// expire, or the zero time if the store does not lock.
+// lockEnd returns when the object locks of a backup that starts now should expire, or the zero time if the store
+// does not lock.
 //
-// The time is rounded up, so that the locks of shared packs are extended only
-// once in several days. The step is half the lock duration, capped at four
-// days, but at least an eighth of the duration.
+// The time is rounded up, so that the locks of shared packs are extended only once in several days. The step is
+// half the lock duration, capped at four days, but at least an eighth of the duration.
 func lockEnd(store target.Store) time.Time {
 	lock := store.Lock()
 	if lock == 0 {

@@ -11,15 +11,13 @@ import (
 	"ringo/internal/limits"
 )
 
-// maxReason is the maximum length in bytes of the reason stored in a damage
-// mark.
+// maxReason is the maximum length in bytes of the reason stored in a damage mark.
 const maxReason = 500
 
 // Damage says why a backup cannot be restored.
 type Damage struct {
 	ID string
-	// Origin and Job come from the backup's manifest. They are empty if the
-	// manifest cannot be read.
+	// Origin and Job come from the backup's manifest. They are empty if the manifest cannot be read.
 	Origin, Job string
 	Err         error
 }
@@ -33,10 +31,9 @@ func (d Damage) Error() string {
 
 func (d Damage) Unwrap() error { return d.Err }
 
-// Inspect finds the damaged backups of a name, without downloading any data. A
-// backup is damaged if it needs a pack that is missing, truncated, archived, or
-// marked by a verification. If the target is writable, Inspect also updates the
-// damage marks to match its result.
+// Inspect finds the damaged backups of a name, without downloading any data. A backup is damaged if it needs a
+// pack that is missing, truncated, archived, or marked by a verification. If the target is writable, Inspect also
+// updates the damage marks to match its result.
 func (r *Repository) Inspect(ctx context.Context, name string) (damage []Damage, err error) {
 	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
 		all, bad, err := n.list(ctx, d)
@@ -54,8 +51,7 @@ func (r *Repository) Inspect(ctx context.Context, name string) (damage []Damage,
 	return damage, err
 }
 
-// inspect returns the damage among the backups that list returned as all and
-// bad. Unreadable manifests come first.
+// inspect returns the damage among the backups that list returned as all and bad. Unreadable manifests come first.
 func (n *namespace) inspect(ctx context.Context, d documents, all []*backup.Backup, bad []backup.Unreadable) (damage []Damage, _ error) {
 	v, err := n.inventory(ctx)
 	if err != nil {
@@ -85,8 +81,8 @@ func (n *namespace) inspect(ctx context.Context, d documents, all []*backup.Back
 	return damage, nil
 }
 
-// withoutRemoved drops the entries of backups that no longer exist. A concurrent
-// prune may have deleted their packs, which is not damage.
+// withoutRemoved drops the entries of backups that no longer exist. A concurrent prune may have deleted their
+// packs, which is not damage.
 func (n *namespace) withoutRemoved(ctx context.Context, damage []Damage) ([]Damage, error) {
 	if len(damage) == 0 {
 		return nil, nil
@@ -100,9 +96,8 @@ func (n *namespace) withoutRemoved(ctx context.Context, damage []Damage) ([]Dama
 	}), nil
 }
 
-// markDamage writes a damage mark for each backup in damage, and removes the
-// marks of all other backups. It gives up silently on an error, because the
-// target may be full or read-only. Callers report the damage themselves.
+// markDamage writes a damage mark for each backup in damage, and removes the marks of all other backups. It gives
+// up silently on an error, because the target may be full or read-only. Callers report the damage themselves.
 func (n *namespace) markDamage(ctx context.Context, d documents, damage []Damage) {
 	reasons := map[string]string{}
 	for _, x := range damage {
@@ -122,8 +117,7 @@ func (n *namespace) markDamage(ctx context.Context, d documents, damage []Damage
 	})
 }
 
-// markedDamage returns the reason stored in a backup's damage mark, or "" if it
-// has no mark.
+// markedDamage returns the reason stored in a backup's damage mark, or "" if it has no mark.
 func (n *namespace) markedDamage(ctx context.Context, d documents, manifest string) (string, error) {
 	mark := sibling(manifest, damagedSuffix)
 	if !d.has(mark) {

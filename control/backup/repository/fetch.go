@@ -35,9 +35,8 @@ func newFetcher(n *namespace) *fetcher {
 	return f
 }
 
-// fetch reads chunks, and calls use with the index and data of each, from
-// several goroutines. Neighboring chunks in a pack share a request. The data is
-// valid only during the call.
+// fetch reads chunks, and calls use with the index and data of each, from several goroutines. Neighboring chunks
+// in a pack share a request. The data is valid only during the call.
 func (f *fetcher) fetch(ctx context.Context, chunks []chunk, use func(i int, data []byte)) (err error) {
 	order := make([]int, len(chunks))
 	for i := range order {
@@ -61,8 +60,7 @@ func (f *fetcher) fetch(ctx context.Context, chunks []chunk, use func(i int, dat
 	return requests.wait(err)
 }
 
-// request reads the chunks with the given indices, which are neighbors in one
-// pack.
+// request reads the chunks with the given indices, which are neighbors in one pack.
 func (f *fetcher) request(ctx context.Context, chunks []chunk, some []int, use func(i int, data []byte)) error {
 	var w *worker
 	select {

@@ -9,8 +9,7 @@ import (
 	"ringo/control/backup/target"
 )
 
-// Keep protects a backup from pruning and deletion. If kept is false, it
-// removes the protection.
+// Keep protects a backup from pruning and deletion. If kept is false, it removes the protection.
 func (r *Repository) Keep(ctx context.Context, id string, kept bool) error {
 	return r.each(ctx, []string{path.Dir(id)}, func(n *namespace, d documents) error {
 		manifest, gone := manifestOf(id), &backup.NotFoundError{ID: id, Place: r.store.String()}

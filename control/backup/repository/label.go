@@ -23,8 +23,7 @@ import (
 const (
 	labelObject = "ringo-backup.json"
 	maxLabel    = 4 << 10
-	// maxCopies is how many markers findLabel tries when it looks for a copy of
-	// the label.
+	// maxCopies is how many markers findLabel tries when it looks for a copy of the label.
 	maxCopies = 16
 )
 
@@ -81,10 +80,9 @@ func unlock(id *age.X25519Identity, text []byte) (unlocked, error) {
 	return u, nil
 }
 
-// putLabel creates a repository by writing its label. The data key is derived
-// from the recovery key. Clients that race to create the repository therefore
-// agree on the data key, even if the server lets all their exclusive writes
-// succeed.
+// putLabel creates a repository by writing its label. The data key is derived from the recovery key. Clients that
+// race to create the repository therefore agree on the data key, even if the server lets all their exclusive
+// writes succeed.
 func putLabel(ctx context.Context, store target.Store, recoveryKey string) error {
 	id, _ := parseKey(recoveryKey) // Open has checked it
 	var wrapped bytes.Buffer
@@ -100,9 +98,8 @@ func putLabel(ctx context.Context, store target.Store, recoveryKey string) error
 	return store.Put(ctx, labelObject, l.encode(), target.PutOptions{Exclusive: true, LockUntil: lockEnd(store)})
 }
 
-// readLabel reads and unlocks the label at the start of an object. unusable
-// reports a label that is missing, damaged or cannot be unlocked. err reports a
-// failure of the target.
+// readLabel reads and unlocks the label at the start of an object. unusable reports a label that is missing,
+// damaged or cannot be unlocked. err reports a failure of the target.
 func (r *Repository) readLabel(ctx context.Context, object string) (u unlocked, unusable, err error) {
 	err = r.read(ctx, object, 0, make([]byte, maxLabel), func(text []byte) error {
 		if object != labelObject {
@@ -117,8 +114,8 @@ func (r *Repository) readLabel(ctx context.Context, object string) (u unlocked, 
 	return u, nil, err
 }
 
-// findLabel unlocks the repository's label. If that is unusable, findLabel
-// looks for a copy in the markers of backups.
+// findLabel unlocks the repository's label. If that is unusable, findLabel looks for a copy in the markers of
+// backups.
 func (r *Repository) findLabel(ctx context.Context) (u unlocked, isCopy bool, err error) {
 	u, lost, err := r.readLabel(ctx, labelObject)
 	if lost == nil {
@@ -148,9 +145,8 @@ func (r *Repository) findLabel(ctx context.Context) (u unlocked, isCopy bool, er
 	return u, false, lost
 }
 
-// checkLabel fails unless the store still holds a repository with the data key
-// that r was opened with. isCopy reports that only a copy of the label was
-// usable.
+// checkLabel fails unless the store still holds a repository with the data key that r was opened with. isCopy
+// reports that only a copy of the label was usable.
 func (r *Repository) checkLabel(ctx context.Context) (isCopy bool, err error) {
 	u, isCopy, err := r.findLabel(ctx)
 	if errors.Is(err, backup.ErrDamaged) || errors.Is(err, ErrWrongKey) || err == nil && !bytes.Equal(u.key, r.key) {
@@ -159,8 +155,8 @@ func (r *Repository) checkLabel(ctx context.Context) (isCopy bool, err error) {
 	return isCopy, err
 }
 
-// repairLabel calls checkLabel, and restores a missing or damaged label from a
-// copy. It first saves the damaged label under another name.
+// repairLabel calls checkLabel, and restores a missing or damaged label from a copy. It first saves the damaged
+// label under another name.
 func (r *Repository) repairLabel(ctx context.Context, note func(string, ...any)) error {
 	if isCopy, err := r.checkLabel(ctx); err != nil || !isCopy {
 		return err

@@ -16,8 +16,8 @@ const (
 	smallManifest     = 256 << 10
 )
 
-// list reads the committed manifests, and keeps only what describes and locates
-// each backup. It skips backups that a prune has just removed.
+// list reads the committed manifests, and keeps only what describes and locates each backup. It skips backups that
+// a prune has just removed.
 func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup, bad []backup.Unreadable, err error) {
 	names := d.committed()
 	read, failed := make([]*backup.Backup, len(names)), make([]error, len(names))

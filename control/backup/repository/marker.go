@@ -12,21 +12,18 @@ import (
 	"ringo/control/backup/target"
 )
 
-// A marker commits a manifest merely by existing. Its content is redundant: a
-// copy of the label, followed by a sealed packList. The list saves a prune from
-// reading the backup's pages.
+// A marker commits a manifest merely by existing. Its content is redundant: a copy of the label, followed by a
+// sealed packList. The list saves a prune from reading the backup's pages.
 const (
-	// emptyMarker is the size of the markers that release 0.3 wrote, which
-	// contain neither label nor list.
+	// emptyMarker is the size of the markers that release 0.3 wrote, which contain neither label nor list.
 	emptyMarker = 1
 	// maxPackList is enough for about 8 TiB in full packs. A longer list is left out.
 	maxPackList = 4 << 20
 	maxMarker   = maxLabel + saltSize + maxPackList + tagSize
 )
 
-// packList encodes the packs that a backup needs. Each pack is three numbers:
-// the index of its run, its number within the run, and the end of the bytes in
-// use. The first use of a run's index is followed by the run's ID.
+// packList encodes the packs that a backup needs. Each pack is three numbers: the index of its run, its number
+// within the run, and the end of the bytes in use. The first use of a run's index is followed by the run's ID.
 type packList struct {
 	text []byte
 	runs map[runID]int
@@ -51,8 +48,7 @@ func (l *packList) add(u packUse) {
 	l.text = binary.AppendUvarint(binary.AppendUvarint(l.text, uint64(u.pack.number)), uint64(u.end))
 }
 
-// decodePackList calls f for each pack in text, and stops at the first error.
-// valid is false if text is malformed.
+// decodePackList calls f for each pack in text, and stops at the first error. valid is false if text is malformed.
 func decodePackList(text []byte, f func(packUse) error) (valid bool, err error) {
 	var runs []runID
 	p := parser{text: text}
@@ -78,8 +74,7 @@ func (n *namespace) putMarker(ctx context.Context, manifest string, needs *packL
 	return n.store.Put(ctx, object, content, target.PutOptions{LockUntil: lock})
 }
 
-// readMarker calls f for each pack listed in a backup's marker. listed is false
-// if the marker has no intact list.
+// readMarker calls f for each pack listed in a backup's marker. listed is false if the marker has no intact list.
 func (n *namespace) readMarker(ctx context.Context, d documents, manifest string, f func(packUse) error) (listed bool, err error) {
 	object, size := n.backups+"/"+markerOf(manifest), d[markerOf(manifest)]
 	if size <= emptyMarker || size > maxMarker {

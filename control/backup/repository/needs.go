@@ -12,16 +12,15 @@ import (
 )
 
 const (
-	// parallelBackups is the number of backups whose packs are determined
-	// concurrently. Markers larger than smallMarker bytes are read one at a
-	// time, to bound memory.
+	// parallelBackups is the number of backups whose packs are determined concurrently. Markers larger than
+	// smallMarker bytes are read one at a time, to bound memory.
 	parallelBackups = 8
 	smallMarker     = 1 << 20
 	maxPageSet      = 1 << 16
 )
 
-// pageSet remembers the pages that walk has visited without an error. It may
-// forget pages, and a nil set is always empty.
+// pageSet remembers the pages that walk has visited without an error. It may forget pages, and a nil set is always
+// empty.
 type pageSet struct {
 	mu    sync.Mutex
 	pages map[backup.Sum]bool
@@ -47,9 +46,8 @@ func (s *pageSet) add(entry backup.Sum) {
 	}
 }
 
-// walk calls f for the pack that holds each page of a backup, and for the packs
-// that the page refers to. It skips the pages in done, and adds the visited
-// pages to done.
+// walk calls f for the pack that holds each page of a backup, and for the packs that the page refers to. It skips
+// the pages in done, and adds the visited pages to done.
 func (n *namespace) walk(ctx context.Context, b *backup.Backup, done *pageSet, f func(packUse) error) error {
 	for _, d := range b.Disks() {
 		for _, entry := range d.Index {
@@ -99,9 +97,8 @@ func (r *Repository) Check(ctx context.Context, b *backup.Backup) error {
 	return nil
 }
 
-// needsReader finds the packs that backups need. It may skip packs that it has
-// already reported, so each prune or inspection needs its own reader. It is
-// safe for concurrent use.
+// needsReader finds the packs that backups need. It may skip packs that it has already reported, so each prune or
+// inspection needs its own reader. It is safe for concurrent use.
 type needsReader struct {
 	*namespace
 	done  pageSet
@@ -112,8 +109,8 @@ func (n *namespace) needsReader() *needsReader {
 	return &needsReader{namespace: n, done: pageSet{pages: map[backup.Sum]bool{}}}
 }
 
-// each calls f for the packs that a manifest or checkpoint needs. It uses the
-// list in the marker if there is one, and otherwise reads the pages.
+// each calls f for the packs that a manifest or checkpoint needs. It uses the list in the marker if there is one,
+// and otherwise reads the pages.
 func (r *needsReader) each(ctx context.Context, d documents, name string, manifest func() (*backup.Backup, error), f func(packUse) error) error {
 	if path.Ext(name) == manifestSuffix {
 		if listed, err := r.byMarker(ctx, d, name, f); listed || err != nil {
@@ -135,8 +132,8 @@ func (r *needsReader) byMarker(ctx context.Context, d documents, name string, f 
 	return r.readMarker(ctx, d, name, f)
 }
 
-// eachDocument calls f concurrently for the named documents. It collects the
-// errors that match backup.ErrDamaged by name, and stops at any other error.
+// eachDocument calls f concurrently for the named documents. It collects the errors that match backup.ErrDamaged
+// by name, and stops at any other error.
 func eachDocument(ctx context.Context, names []string, f func(ctx context.Context, name string) error) (damage map[string]error, err error) {
 	var mu sync.Mutex
 	damage = map[string]error{}

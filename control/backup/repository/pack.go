@@ -17,8 +17,7 @@ const (
 	// packSize is the size from which a pack takes no further chunk.
 	packSize    = 16 << 20
 	maxPackSize = packSize + chunkSize + tagSize
-	// chunkRoom is large enough for an incompressible chunk, which zstd makes
-	// slightly longer.
+	// chunkRoom is large enough for an incompressible chunk, which zstd makes slightly longer.
 	chunkRoom = chunkSize + 1<<10
 )
 

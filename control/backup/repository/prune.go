@@ -19,8 +19,8 @@ type PruneOptions struct {
 	Zone *time.Location // of Keep's periods; nil is UTC
 	// Origin restricts Keep to the backups of one cluster or node, if it is not "".
 	Origin string
-	// Job restricts Keep to the backups of one job; "" selects the backups made
-	// by PCs. AnyJob lifts the restriction.
+	// Job restricts Keep to the backups of one job; "" selects the backups made by PCs. AnyJob lifts the
+	// restriction.
 	Job    string
 	AnyJob bool
 	// Delete has IDs, or NAME/partial.
@@ -33,17 +33,16 @@ type PruneOptions struct {
 type Pruned struct {
 	Removed []string // IDs
 	Locked  []string // the IDs that would be removed but for their locks
-	// Damaged lists the remaining backups that are damaged, as Inspect would. A
-	// damaged backup never causes a good one to expire.
+	// Damaged lists the remaining backups that are damaged, as Inspect would. A damaged backup never causes a good
+	// one to expire.
 	Damaged []Damage
 	// Inspected reports that the prune got far enough to fill in Damaged.
 	Inspected bool
 	Freed     uint64 // bytes
 }
 
-// Prune removes backups of one name, and then the packs that no remaining
-// backup needs. It may run concurrently with backups and other prunes, and also
-// works on a full target.
+// Prune removes backups of one name, and then the packs that no remaining backup needs. It may run concurrently
+// with backups and other prunes, and also works on a full target.
 func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (result Pruned, err error) {
 	if _, err := r.checkLabel(ctx); err != nil {
 		return result, err
@@ -116,9 +115,8 @@ func (n *namespace) completeCommits(ctx context.Context, d documents) error {
 	return nil
 }
 
-// dropStale deletes stale checkpoints, stopping in each group at the first one
-// that is still locked. It returns the tags of the runs that still have some.
-// The manifests of those runs must remain too, or the runs would look
+// dropStale deletes stale checkpoints, stopping in each group at the first one that is still locked. It returns
+// the tags of the runs that still have some. The manifests of those runs must remain too, or the runs would look
 // interrupted.
 func (n *namespace) dropStale(ctx context.Context, d documents) (retained map[string]bool, err error) {
 	retained = map[string]bool{}
@@ -138,8 +136,7 @@ func (n *namespace) dropStale(ctx context.Context, d documents) (retained map[st
 	return retained, nil
 }
 
-// expire deletes the manifests of the backups that o selects, and updates the
-// damage marks.
+// expire deletes the manifests of the backups that o selects, and updates the damage marks.
 func (n *namespace) expire(ctx context.Context, d documents, retained map[string]bool, o PruneOptions, result *Pruned) error {
 	all, bad, err := n.list(ctx, d)
 	if err != nil {
@@ -209,8 +206,8 @@ func (n *namespace) documentsOf(d documents, id string) []string {
 	return nil
 }
 
-// remove deletes a backup's manifest, and records the outcome in result. sweep
-// deletes the backup's other objects later.
+// remove deletes a backup's manifest, and records the outcome in result. sweep deletes the backup's other objects
+// later.
 func (n *namespace) remove(ctx context.Context, d documents, id string, locked, dryRun bool, result *Pruned) error {
 	for _, name := range n.documentsOf(d, id) {
 		if locked || dryRun {

@@ -43,8 +43,8 @@ type Repository struct {
 	unlocked
 }
 
-// Open opens a repository with the text of its recovery key. If the label is
-// missing or damaged, Open uses a copy from a marker.
+// Open opens a repository with the text of its recovery key. If the label is missing or damaged, Open uses a copy
+// from a marker.
 func Open(ctx context.Context, store target.Store, recoveryKey string) (*Repository, error) {
 	id, err := parseKey(recoveryKey)
 	if err != nil {
@@ -61,8 +61,7 @@ func Open(ctx context.Context, store target.Store, recoveryKey string) (*Reposit
 	return r, nil
 }
 
-// OpenOrCreate opens a repository, and first creates it if the store is empty.
-// Several clients may do so at once.
+// OpenOrCreate opens a repository, and first creates it if the store is empty. Several clients may do so at once.
 func OpenOrCreate(ctx context.Context, store target.Store, recoveryKey string) (*Repository, error) {
 	r, err := Open(ctx, store, recoveryKey)
 	if !errors.Is(err, ErrNoRepository) {

@@ -26,9 +26,8 @@ const (
 	urgentScore, urgentShare = 1.5, 0.15
 )
 
-// planPage chooses the action for each region of a page, starting at first. A
-// pack belongs to one page, so that page alone tells how much of the pack is
-// dead. size returns a pack's size, or 0 if it is not usable.
+// planPage chooses the action for each region of a page, starting at first. A pack belongs to one page, so that
+// page alone tells how much of the pack is dead. size returns a pack's size, or 0 if it is not usable.
 func planPage(p *page, first int, size func(packUse) uint32) (plan [pageRegions]action) {
 	type usage struct{ size, live, regions float64 }
 	type candidate struct {

@@ -86,8 +86,8 @@ func (s *session) Newest(origin string) (*backup.Backup, error) {
 	return s.newest, err
 }
 
-// newestOf returns the newest complete backup from origin, or nil. A backup
-// dated in the future is returned only if there is no other.
+// newestOf returns the newest complete backup from origin, or nil. A backup dated in the future is returned only
+// if there is no other.
 func (n *namespace) newestOf(ctx context.Context, d documents, origin string) (newest *backup.Backup, _ error) {
 	names := d.committed()
 	if i := slices.IndexFunc(names, isAhead); i >= 0 {
@@ -145,9 +145,8 @@ func (s *session) Check(b *backup.Backup) error {
 	return s.check(s.ctx, v, b, unusable)
 }
 
-// Start saves a checkpoint before it lists or writes any packs. From then on, a
-// prune spares the packs that this run writes, and the packs that it has found
-// usable.
+// Start saves a checkpoint before it lists or writes any packs. From then on, a prune spares the packs that this
+// run writes, and the packs that it has found usable.
 func (s *session) Start(b *backup.Backup, o backup.StartOptions) error {
 	if s.packer != nil {
 		_ = s.packer.wait()
@@ -166,8 +165,8 @@ func (s *session) Start(b *backup.Backup, o backup.StartOptions) error {
 	if err != nil {
 		return err
 	}
-	// If a prune removed the base before this checkpoint existed, it may delete
-	// the base's packs without condemning them first. Reuse none of them.
+	// If a prune removed the base before this checkpoint existed, it may delete the base's packs without
+	// condemning them first. Reuse none of them.
 	if fresh && s.newest != nil && !d.has(manifestOf(s.newest.ID)) {
 		s.noteDamage(fmt.Errorf("backup %s was removed meanwhile", s.newest.ID))
 		s.usable = new(inventory)

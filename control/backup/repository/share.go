@@ -9,8 +9,7 @@ import (
 	"ringo/control/backup"
 )
 
-// minShare is the minimum number of bytes that a share reads, unless it reaches
-// the end of the pass.
+// minShare is the minimum number of bytes that a share reads, unless it reaches the end of the pass.
 const minShare = packSize
 
 // Share is one portion of a verification pass. A pass verifies all backups of a
@@ -30,9 +29,8 @@ type Verified struct {
 	Read uint64  // bytes
 }
 
-// VerifyShare verifies one portion of the backups of a name, and marks the
-// damaged packs. Inspect and Prune then report the affected backups. The result
-// shows the progress even if there is an error.
+// VerifyShare verifies one portion of the backups of a name, and marks the damaged packs. Inspect and Prune then
+// report the affected backups. The result shows the progress even if there is an error.
 func (r *Repository) VerifyShare(ctx context.Context, name string, s Share) (result Verified, err error) {
 	result.Next = s.From
 	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
@@ -51,9 +49,8 @@ func (r *Repository) VerifyShare(ctx context.Context, name string, s Share) (res
 	return result, err
 }
 
-// share verifies regions until the fraction until of the pass is done. Every
-// span requires reading the pages of all backups. To keep that overhead small,
-// share continues until it has read at least as much data as pages.
+// share verifies regions until the fraction until of the pass is done. Every span requires reading the pages of
+// all backups. To keep that overhead small, share continues until it has read at least as much data as pages.
 func (v *verifier) share(ctx context.Context, until float64, result *Verified) error {
 	used, at := usedRegions(v.backups), result.Next/regionSize
 	total, done := used.count(), used.before(at)

@@ -15,12 +15,11 @@ import (
 )
 
 const (
-	// maxLists is the number of lists of condemned packs at which a prune stops
-	// adding more. A bucket's default retention can keep old lists from being
-	// deleted, and every backup must read them all.
+	// maxLists is the number of lists of condemned packs at which a prune stops adding more. A bucket's default
+	// retention can keep old lists from being deleted, and every backup must read them all.
 	maxLists = 8
-	// unlistedBatch is how many packs a prune that has published no list
-	// deletes before it checks for new backups again.
+	// unlistedBatch is how many packs a prune that has published no list deletes before it checks for new backups
+	// again.
 	unlistedBatch = 256
 )
 
@@ -36,14 +35,12 @@ type sweeper struct {
 	running map[runID]bool // the runs that have a partial backup
 }
 
-// sweep deletes the packs that no manifest needs. It first publishes a list of
-// them, and then spares any that a newly appeared manifest needs. After a
-// failure the list remains, because a deletion may still be in flight; the next
-// sweep removes it.
+// sweep deletes the packs that no manifest needs. It first publishes a list of them, and then spares any that a
+// newly appeared manifest needs. After a failure the list remains, because a deletion may still be in flight; the
+// next sweep removes it.
 //
-// A full target cannot store the list. The sweep then relies on checkpoints
-// alone: a backup saves a checkpoint before it uses any pack, and reuses no
-// pack if its base is gone by then.
+// A full target cannot store the list. The sweep then relies on checkpoints alone: a backup saves a checkpoint
+// before it uses any pack, and reuses no pack if its base is gone by then.
 func (n *namespace) sweep(ctx context.Context) (freed uint64, err error) {
 	s := &sweeper{namespace: n, needs: n.needsReader(), marked: map[string]bool{}, running: map[runID]bool{}}
 	if s.packs, err = n.inventory(ctx); err == nil {
@@ -134,9 +131,8 @@ func (s *sweeper) markDocument(ctx context.Context, name string) error {
 	return err
 }
 
-// deletePacks deletes the condemned packs in batches, and checks for new
-// manifests before each batch. Locked packs are skipped, and stay in the
-// inventory.
+// deletePacks deletes the condemned packs in batches, and checks for new manifests before each batch. Locked packs
+// are skipped, and stay in the inventory.
 func (s *sweeper) deletePacks(ctx context.Context, condemned packRanges, batch int) (freed uint64, err error) {
 	requests, count := newGroup(ctx), 0
 	var total atomic.Uint64

@@ -11,23 +11,20 @@ import (
 	"ringo/control/backup/target"
 )
 
-// maxVerified is how many chunks a verifier remembers. A forgotten chunk is
-// simply read again.
+// maxVerified is how many chunks a verifier remembers. A forgotten chunk is simply read again.
 const maxVerified = 1 << 18
 
-// Verify downloads and authenticates all data of the given backups. damage has
-// an entry for each backup, which is nil if the backup is intact. err reports a
-// failure of the target.
+// Verify downloads and authenticates all data of the given backups. damage has an entry for each backup, which is
+// nil if the backup is intact. err reports a failure of the target.
 //
-// Verify marks each damaged pack. The VM's next backup then reads the affected
-// regions again, and Inspect finds the backups that need the pack. If Verify is
-// given all backups of a name, it also unmarks packs that are intact again.
+// Verify marks each damaged pack. The VM's next backup then reads the affected regions again, and Inspect finds
+// the backups that need the pack. If Verify is given all backups of a name, it also unmarks packs that are intact
+// again.
 func (r *Repository) Verify(ctx context.Context, all []*backup.Backup) (damage []error, err error) {
 	return r.VerifyWithProgress(ctx, all, func(done, total uint64) {})
 }
 
-// VerifyWithProgress works like Verify, and also reports its progress. The
-// progress starts over for each name.
+// VerifyWithProgress works like Verify, and also reports its progress. The progress starts over for each name.
 func (r *Repository) VerifyWithProgress(ctx context.Context, all []*backup.Backup, progress func(done, total uint64)) (damage []error, err error) {
 	byName, found := map[string][]*backup.Backup{}, map[string]error{}
 	for _, b := range all {
@@ -61,15 +58,13 @@ func (r *Repository) VerifyWithProgress(ctx context.Context, all []*backup.Backu
 	return damage, nil
 }
 
-// span is the range of regions [first, end), all within one page. Regions are
-// numbered from the start of a disk.
+// span is the range of regions [first, end), all within one page. Regions are numbered from the start of a disk.
 type span struct{ first, end uint64 }
 
 // spans are in ascending order.
 type spans []span
 
-// usedRegions returns one span for each page number at which any disk of the
-// given backups has data.
+// usedRegions returns one span for each page number at which any disk of the given backups has data.
 func usedRegions(all []*backup.Backup) (used spans) {
 	ends := map[uint64]uint64{}
 	for _, b := range all {
@@ -126,9 +121,8 @@ func (n *namespace) verifier(ctx context.Context, all []*backup.Backup, damage m
 	return &verifier{fetcher: newFetcher(n), backups: all, packs: packs, damage: damage, failed: map[packID]bool{}}, err
 }
 
-// span verifies the regions in s on all disks of all backups. Backups share
-// chunks only within the same region of a disk, so the caches can be reset for
-// each span.
+// span verifies the regions in s on all disks of all backups. Backups share chunks only within the same region of
+// a disk, so the caches can be reset for each span.
 func (v *verifier) span(ctx context.Context, s span) error {
 	v.pages, v.chunks = map[backup.Sum]error{}, map[place]error{}
 	for _, b := range v.backups {
@@ -213,8 +207,8 @@ func (v *verifier) recordRead(ctx context.Context, p packID, err error) {
 	}
 }
 
-// unmark removes the damage marks of the packs that passed, for example after
-// they were repaired from a copy of the target.
+// unmark removes the damage marks of the packs that passed, for example after they were repaired from a copy of
+// the target.
 func (v *verifier) unmark(ctx context.Context) {
 	for p, failed := range v.failed {
 		if !failed {

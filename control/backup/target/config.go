@@ -11,16 +11,15 @@ import (
 
 // Config describes a target.
 type Config struct {
-	// URL is s3://HOST[:PORT]/BUCKET[/PREFIX], the same with s3+http,
-	// sftp://USER@HOST[:PORT]/PATH, or the URL of an NFS or SMB share.
+	// URL is s3://HOST[:PORT]/BUCKET[/PREFIX], the same with s3+http, sftp://USER@HOST[:PORT]/PATH, or the URL of
+	// an NFS or SMB share.
 	//
 	// An SFTP path that begins with /~/ is relative to the user's home.
 	URL string
-	// Secret is ACCESS-KEY:SECRET-KEY for S3, and a password for SMB. For SFTP
-	// it is a password or a private key in PEM format.
+	// Secret is ACCESS-KEY:SECRET-KEY for S3, and a password for SMB. For SFTP it is a password or a private key
+	// in PEM format.
 	Secret string
-	// Region is the bucket's region. It defaults to the region in an AWS host
-	// name, or else to us-east-1.
+	// Region is the bucket's region. It defaults to the region in an AWS host name, or else to us-east-1.
 	Region string
 	// HostKey is the SFTP server's fingerprint, SHA256:..., or its public key as OpenSSH writes it.
 	HostKey string

@@ -34,12 +34,11 @@ type fileSystem interface {
 // fileStore keeps each object in a file.
 type fileStore struct {
 	name string
-	// use runs an operation that transfers the given number of bytes. It may
-	// retry the operation.
+	// use runs an operation that transfers the given number of bytes. It may retry the operation.
 	use   func(ctx context.Context, bytes int, operation func(fileSystem) error) error
 	close func()
-	// large is set once a batch of directories has exceeded the limit on
-	// entries. From then on, directories are read one per batch.
+	// large is set once a batch of directories has exceeded the limit on entries. From then on, directories are
+	// read one per batch.
 	large atomic.Bool
 }
 

@@ -23,8 +23,7 @@ func (s *fileStore) List(ctx context.Context, dir string, f func(Object) error) 
 	return describe(s, "list", dir, s.walk(ctx, []string{cmp.Or(dir, ".")}, maxDepth, f))
 }
 
-// walk calls visit for each file in dirs and their subdirectories, down to
-// depth levels.
+// walk calls visit for each file in dirs and their subdirectories, down to depth levels.
 func (s *fileStore) walk(ctx context.Context, dirs []string, depth int, visit func(Object) error) error {
 	for len(dirs) > 0 {
 		batch := batchDirs
@@ -65,8 +64,7 @@ func (s *fileStore) walk(ctx context.Context, dirs []string, depth int, visit fu
 	return nil
 }
 
-// readDirs reads dirs into entries, in one operation. A missing directory
-// counts as empty.
+// readDirs reads dirs into entries, in one operation. A missing directory counts as empty.
 func (s *fileStore) readDirs(ctx context.Context, dirs []string, entries [][]fs.FileInfo) error {
 	return s.use(ctx, 0, func(f fileSystem) error {
 		return inParallel(len(dirs), func(i int) (err error) {
@@ -78,15 +76,14 @@ func (s *fileStore) readDirs(ctx context.Context, dirs []string, entries [][]fs.
 	})
 }
 
-// isForeign reports whether a directory entry should be ignored: its name is
-// invalid, or it is a system entry of Linux, Windows or a Synology NAS.
+// isForeign reports whether a directory entry should be ignored: its name is invalid, or it is a system entry of
+// Linux, Windows or a Synology NAS.
 func isForeign(name string) bool {
 	return name == "" || name[0] == '.' || name[0] == '$' || strings.ContainsAny(name, `/\`) ||
 		name == "lost+found" || name == "System Volume Information" || name == "@eaDir"
 }
 
-// inParallel calls f(0) to f(n-1) concurrently, and returns the error with the
-// lowest index.
+// inParallel calls f(0) to f(n-1) concurrently, and returns the error with the lowest index.
 func inParallel(n int, f func(i int) error) error {
 	errs := make([]error, n)
 	var running sync.WaitGroup

@@ -17,8 +17,7 @@ const (
 	minRate     = 32 << 10 // bytes a second
 	// listTime bounds a whole listing.
 	listTime = 30 * time.Minute
-	// outageTime is how long operations keep retrying a failing server that has
-	// answered before.
+	// outageTime is how long operations keep retrying a failing server that has answered before.
 	outageTime = 10 * time.Minute
 )
 
@@ -31,13 +30,11 @@ type transient struct{ error }
 
 func (t transient) Unwrap() error { return t.error }
 
-// timeFor returns the time limit of an attempt that transfers the given number
-// of bytes.
+// timeFor returns the time limit of an attempt that transfers the given number of bytes.
 func timeFor(bytes int) time.Duration { return requestTime + time.Duration(bytes/minRate)*time.Second }
 
-// retrier retries the operations of one store. If the server has never
-// answered, it gives up within seconds, because the address may be wrong.
-// Otherwise it keeps trying for outageTime, because hours of work may depend on
+// retrier retries the operations of one store. If the server has never answered, it gives up within seconds,
+// because the address may be wrong. Otherwise it keeps trying for outageTime, because hours of work may depend on
 // the server.
 type retrier struct {
 	mu       sync.Mutex
@@ -45,8 +42,7 @@ type retrier struct {
 	failing  time.Time // when the current series of failures began; zero after an answer
 }
 
-// retry runs try, and repeats it after a transient failure. limit bounds each
-// attempt.
+// retry runs try, and repeats it after a transient failure. limit bounds each attempt.
 func (r *retrier) retry(ctx context.Context, limit time.Duration, try func(context.Context) error) error {
 	began := time.Now()
 	for n := 0; ; n++ {
@@ -81,8 +77,8 @@ func (r *retrier) noteAnswer() {
 	r.answered, r.failing = true, time.Time{}
 }
 
-// noteFailure records a failure, and reports whether the operation that started
-// at began should keep waiting for the server.
+// noteFailure records a failure, and reports whether the operation that started at began should keep waiting for
+// the server.
 func (r *retrier) noteFailure(began time.Time) (patient bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

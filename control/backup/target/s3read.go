@@ -11,11 +11,10 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// Get implements Store. It must tell a lost object from an outage, although the
-// server answers both with 500 or 503, or breaks the connection. The object is
-// lost, and the error is ErrUnreadable, if the server lists it and then fails
-// to read it once more. Until the first object has proved unreadable, Get first
-// retries as it would in an outage.
+// Get implements Store. It must tell a lost object from an outage, although the server answers both with 500 or
+// 503, or breaks the connection. The object is lost, and the error is ErrUnreadable, if the server lists it and
+// then fails to read it once more. Until the first object has proved unreadable, Get first retries as it would in
+// an outage.
 func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p []byte) (n int, err error) {
 	request := func(ctx context.Context) (err error) {
 		n, err = s.getRange(ctx, name, version, offset, p)
@@ -49,8 +48,8 @@ func (s *s3Store) Get(ctx context.Context, name, version string, offset int64, p
 	return n, describe(s, "read", name, err)
 }
 
-// maybeLost reports whether a read error might mean a lost object. That is any
-// transient error except throttling, a 4xx status or an oversized answer.
+// maybeLost reports whether a read error might mean a lost object. That is any transient error except throttling,
+// a 4xx status or an oversized answer.
 func maybeLost(err error) bool {
 	_, is := errors.AsType[transient](err)
 	r, _ := errors.AsType[refusal](err)

@@ -231,6 +231,5 @@ func (p *sessionPool) checkHostKey(_ string, _ net.Addr, key ssh.PublicKey) erro
 	return fmt.Errorf("the server's host key is %s, which is not the configured one", found)
 }
 
-// ErrNoHostKey means that an SFTP target has no host key with which to
-// authenticate its server.
+// ErrNoHostKey means that an SFTP target has no host key with which to authenticate its server.
 var ErrNoHostKey = errors.New("no host key is configured")

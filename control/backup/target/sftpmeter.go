@@ -8,16 +8,14 @@ import (
 )
 
 const (
-	// During one operation, a server may send the requested data, plus
-	// sessionAllowance bytes, plus entryAllowance bytes per directory entry.
-	// OpenSSH uses about 175 bytes per entry.
+	// During one operation, a server may send the requested data, plus sessionAllowance bytes, plus entryAllowance
+	// bytes per directory entry. OpenSSH uses about 175 bytes per entry.
 	sessionAllowance, entryAllowance = 512 << 10, 400
 	// fxpName is the type of the SFTP packet that has directory entries.
 	fxpName = 104
 )
 
-// meter limits the bytes and the directory entries that a server may send
-// during one operation.
+// meter limits the bytes and the directory entries that a server may send during one operation.
 type meter struct {
 	net.Conn
 	bytes, entries atomic.Int64 // the remaining allowance
@@ -40,8 +38,7 @@ func (m *meter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// packetReader passes on a server's SFTP packets, and counts the directory
-// entries in them.
+// packetReader passes on a server's SFTP packets, and counts the directory entries in them.
 type packetReader struct {
 	from  io.Reader
 	meter *meter

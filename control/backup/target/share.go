@@ -17,21 +17,18 @@ import (
 )
 
 const (
-	// shareTimeout is the timeout of the NFS or SMB client. It is shorter than
-	// an attempt, so that the client can report the cause, and longer than the
-	// grace period of an NFS server.
+	// shareTimeout is the timeout of the NFS or SMB client. It is shorter than an attempt, so that the client can
+	// report the cause, and longer than the grace period of an NFS server.
 	shareTimeout = requestTime - 10*time.Second
-	// Directories with more than smallDirectory entries are read one at a time,
-	// and one operation lists at most listBytes. Together these bound the
-	// memory of a listing.
+	// Directories with more than smallDirectory entries are read one at a time, and one operation lists at most
+	// listBytes. Together these bound the memory of a listing.
 	smallDirectory = 512
 	listBytes      = MaxDirectory * 256
 	entryBytes     = 96 // the cost of an entry, excluding its name
 )
 
-// errVanished is returned when a folder that held objects is missing or empty.
-// Without it, a NAS that has lost its volume would look like an empty
-// repository.
+// errVanished is returned when a folder that held objects is missing or empty. Without it, a NAS that has lost its
+// volume would look like an empty repository.
 var errVanished = errors.New("its files have vanished; check that the volume of the NAS is mounted and exported")
 
 // IsShare reports whether a URL refers to an NFS export or an SMB share.
@@ -40,8 +37,7 @@ func IsShare(url string) bool {
 	return scheme == share.NFS || scheme == share.SMB
 }
 
-// NeedsSecret reports whether a target needs a secret. Only NFS, and SMB
-// without a user, need none.
+// NeedsSecret reports whether a target needs a secret. Only NFS, and SMB without a user, need none.
 func NeedsSecret(url string) bool {
 	a, err := share.ParseURL(url)
 	return err != nil || a.User != ""
@@ -122,8 +118,8 @@ type shareFiles struct {
 	listed atomic.Int64            // bytes
 }
 
-// checked returns the error of a step. It also aborts the whole attempt if the
-// server is unreachable or the repository has vanished.
+// checked returns the error of a step. It also aborts the whole attempt if the server is unreachable or the
+// repository has vanished.
 func (f *shareFiles) checked(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		if gone := f.checkOccupied(); gone != nil {

@@ -12,8 +12,8 @@ var (
 	ErrExists   = errors.New("the object exists already")
 	ErrLocked   = errors.New("the object is locked")
 	ErrArchived = errors.New("the object is in an archive storage class")
-	// ErrUnreadable means that the target works but cannot read an object, for
-	// example because of a bad sector or a checksum error.
+	// ErrUnreadable means that the target works but cannot read an object, for example because of a bad sector or
+	// a checksum error.
 	ErrUnreadable = errors.New("the target cannot read it")
 )
 
@@ -21,23 +21,22 @@ var (
 // one is always safe.
 const TempSuffix = ".tmp"
 
-// MaxDirectory is the number of entries per directory that every Store can
-// list.
+// MaxDirectory is the number of entries per directory that every Store can list.
 const MaxDirectory = 1 << 15
 
 // Object is an entry of a listing.
 type Object struct {
 	Name string
 	Size int64 // of its oldest version
-	// Archived means that Get will fail with ErrArchived, unless the object has
-	// just been restored from the archive.
+	// Archived means that Get will fail with ErrArchived, unless the object has just been restored from the
+	// archive.
 	Archived bool
 }
 
 // PutOptions modify a Put.
 type PutOptions struct {
-	// Exclusive makes Put fail with ErrExists if the object exists. On some
-	// servers, several simultaneous exclusive writes can all succeed.
+	// Exclusive makes Put fail with ErrExists if the object exists. On some servers, several simultaneous
+	// exclusive writes can all succeed.
 	Exclusive bool
 	// LockUntil is when the object's compliance lock ends; zero for none.
 	LockUntil time.Time

@@ -34,8 +34,7 @@ type Options struct {
 	ExportHost string // the host in an export's URLs; "" means *
 }
 
-// Live is a running VM whose disks gain a delta with each snapshot, and lose it
-// when the snapshot is removed.
+// Live is a running VM whose disks gain a delta with each snapshot, and lose it when the snapshot is removed.
 type Live struct {
 	Options
 	VM     *simulator.VirtualMachine
@@ -59,8 +58,7 @@ type layer struct {
 	writes []imagetest.Write
 }
 
-// Live turns a VM into a running one, with one disk for each content. A server
-// can have only one such VM.
+// Live turns a VM into a running one, with one disk for each content. A server can have only one such VM.
 func (v *Server) Live(name string, o Options, contents ...[]byte) *Live {
 	l := &Live{Options: o, VM: v.VM(name, contents[0]), server: v}
 	for i, content := range contents {
@@ -169,8 +167,7 @@ func (l *Live) backingOf(d *liveDisk, i int) *types.VirtualDiskFlatVer2BackingIn
 	return &b
 }
 
-// rebuild updates the datastore, the VM and its snapshots to match the current
-// layers.
+// rebuild updates the datastore, the VM and its snapshots to match the current layers.
 func (l *Live) rebuild() {
 	for _, d := range l.disks {
 		for i := range d.layers {
@@ -186,8 +183,7 @@ func (l *Live) rebuild() {
 	}
 }
 
-// taken adds a delta to each disk after a snapshot. The delta gets the lowest
-// free number.
+// taken adds a delta to each disk after a snapshot. The delta gets the lowest free number.
 func (l *Live) taken(snapshot types.ManagedObjectReference) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,8 +198,7 @@ func (l *Live) taken(snapshot types.ManagedObjectReference) {
 	l.rebuild()
 }
 
-// removed merges the delta above a removed snapshot into the snapshot's own
-// file.
+// removed merges the delta above a removed snapshot into the snapshot's own file.
 func (l *Live) removed(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

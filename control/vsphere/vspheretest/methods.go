@@ -28,8 +28,7 @@ import (
 
 var taskOf = regexp.MustCompile(`type="Task">([^<]+)<`)
 
-// serve handles the requests that concern the VM's disks, and reports whether
-// it has answered.
+// serve handles the requests that concern the VM's disks, and reports whether it has answered.
 func (l *Live) serve(w http.ResponseWriter, r *http.Request, body []byte, simulated http.Handler) bool {
 	switch {
 	case strings.HasPrefix(r.URL.Path, "/folder/") && l.isLocked(r.URL.Path):
@@ -72,8 +71,8 @@ func (l *Live) serve(w http.ResponseWriter, r *http.Request, body []byte, simula
 	return true
 }
 
-// runTask forwards a request to the simulator, and waits for its task. If the
-// task succeeds, runTask calls then before the client gets the response.
+// runTask forwards a request to the simulator, and waits for its task. If the task succeeds, runTask calls then
+// before the client gets the response.
 func (l *Live) runTask(w http.ResponseWriter, r *http.Request, simulated http.Handler, then func(result any)) {
 	answer := httptest.NewRecorder()
 	simulated.ServeHTTP(answer, r)

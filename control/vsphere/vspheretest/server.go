@@ -112,9 +112,8 @@ func (v *Server) OnDownload(f func(http.ResponseWriter, *http.Request) http.Resp
 	v.download = f
 }
 
-// OnCall sets a function that is called before each request, with its SOAP
-// method, or its HTTP method for a file. If the function returns false, the
-// server fails the request.
+// OnCall sets a function that is called before each request, with its SOAP method, or its HTTP method for a file.
+// If the function returns false, the server fails the request.
 func (v *Server) OnCall(f func(method string) bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -170,8 +169,7 @@ func (v *Server) VM(name string, content []byte) *simulator.VirtualMachine {
 	return nil
 }
 
-// Unregister makes the server forget a VM, as a host does when the VM moves to
-// another host.
+// Unregister makes the server forget a VM, as a host does when the VM moves to another host.
 func (v *Server) Unregister(vm *simulator.VirtualMachine) { v.Registry.Remove(v.context(), vm.Self) }
 
 // DeviceOf returns a VM's first device of a type.

@@ -40,8 +40,8 @@ type Faults struct {
 	Capacity int64
 	// Delay precedes each operation.
 	Delay time.Duration
-	// Hanging makes operations block until their context ends or SetFaults is
-	// called again. Like a real store's, they time out, after HangTime.
+	// Hanging makes operations block until their context ends or SetFaults is called again. Like a real store's,
+	// they time out, after HangTime.
 	Hanging bool
 	// Vanished fails all operations with ErrVanished.
 	Vanished bool
@@ -163,8 +163,8 @@ func (m *Memory) Archive(name string, archived bool) {
 	m.objects[name][0].cold = archived
 }
 
-// SetDefaultRetention makes the bucket lock each new object for d, unless the
-// object is written with a lock of its own.
+// SetDefaultRetention makes the bucket lock each new object for d, unless the object is written with a lock of its
+// own.
 func (m *Memory) SetDefaultRetention(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
