@@ -37,10 +37,10 @@ func TestLifeOfAVM(t *testing.T) {
 		return fmt.Sprintf(`{"name": "shop", "memory": "8M", "kernel": "talk", "notes": %q,
 			"disks": {"1": {"volume": "main/root"}}, "nics": {"1": {"network": "dmz"}}}`, notes)
 	}
-	onNode := func() v1.VM {
+	onNode := func() *v1.VM {
 		v, err := c.VMs().Get(t.Context(), "shop")
 		require.NoError(t, err)
-		return v
+		return &v
 	}
 
 	network.apply(`{"name": "dmz", "mtu": 1400}`)
