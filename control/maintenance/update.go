@@ -110,7 +110,7 @@ func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, 
 	for _, name := range plan.Others {
 		n, err := rolling.Poll(ctx, r.Cluster.Peers.API(u, name).Rolling())
 		if err != nil {
-			return fmt.Errorf("node %s: %w", name, err)
+			return errcode.About("node "+name, err)
 		}
 		if n.Update != nil {
 			return rolling.Busy(n.Update)

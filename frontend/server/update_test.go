@@ -143,6 +143,7 @@ type rebootingCluster struct {
 	mu              sync.Mutex
 	history         []string
 	rival           bool             // c starts an update of its own right after its first answer
+	busy            bool             // c refuses to report its status after its first answer
 	asked           bool             // c has given that answer
 	migrating       func(users.User) // is called when a migration begins, which never ends
 }
@@ -178,6 +179,12 @@ func (r rebooting) RoundTrip(request *http.Request) (*http.Response, error) {
 	case "/v1/node/restart":
 		r.cluster.note("restart " + r.name)
 	case "/v1/node":
+		if r.isBusy() {
+			w := httptest.NewRecorder()
+			w.WriteHeader(http.StatusServiceUnavailable)
+			err := json.NewEncoder(w).Encode(v1.Error{Status: w.Code, Found: "it is busy"})
+			return w.Result(), err
+		}
 		answer = r.status()
 	case "/v1/cluster":
 		r.cluster.note("rejoin " + r.name)
@@ -189,6 +196,17 @@ func (r rebooting) RoundTrip(request *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
 	err := json.NewEncoder(w).Encode(answer)
 	return w.Result(), err
+}
+
+func (r rebooting) isBusy() bool {
+	if r.name != "c" || !r.cluster.busy {
+		return false
+	}
+	r.cluster.mu.Lock()
+	defer r.cluster.mu.Unlock()
+	asked := r.cluster.asked
+	r.cluster.asked = true
+	return asked
 }
 
 func (r rebooting) status() v1.Node {
@@ -239,6 +257,15 @@ func TestSimultaneousRollingUpdates(t *testing.T) {
 		require.NoError(t, err)
 		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c runs a rolling update")
 		require.Empty(t, peers.history)
+	})
+}
+
+func TestRollingUpdateNamesTheNodeThatRefusesItsStatus(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		b, c := coordinator(t, &rebootingCluster{busy: true}, func() {})
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		require.NoError(t, err)
+		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c: it is busy")
 	})
 }
 
