@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/testkit/tier"
+
 	sources "ringo/internal/release"
 )
 
@@ -107,6 +109,7 @@ func TestPackagesUpgradeInTheOrderOfTheirSources(t *testing.T) {
 
 // TestLicences: everything that is linked has one, and Go's own modules are among it.
 func TestLicences(t *testing.T) {
+	tier.DependsOn(t, "../..") // any import can add a module
 	t.Chdir("../..")
 	all, err := modules()
 	require.NoError(t, err)

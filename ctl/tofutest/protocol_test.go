@@ -15,7 +15,8 @@ import (
 // so "make test" can run them where OpenTofu is not to be had.
 func TestProviderWithoutTofu(t *testing.T) {
 	const provider = "../../cmd/terraform-provider-ringo"
-	tier.DependsOn(t, provider)
+	// The linker leaves those parts of the provider's imports out of this test that only the provider calls.
+	tier.DependsOn(t, provider, "../../api", "../../config/settings", "../../internal", "../workstation")
 	s, keys := servertest.New(t), t.TempDir()
 	require.NoError(t, s.Keys.WriteUser("ann", keys))
 

@@ -18,6 +18,9 @@ import (
 	"ringo/testkit/tier"
 )
 
+// guestSources has the files from which the go command builds the guests' programs.
+var guestSources = []string{"..", "../../go.mod"}
+
 // records reads an archive back.
 func records(t *testing.T, data []byte) map[string]cpio.Record {
 	t.Helper()
@@ -41,6 +44,7 @@ func content(t *testing.T, r cpio.Record) []byte {
 // build makes an image and checks what every image has.
 func build(t *testing.T, name string) map[string]cpio.Record {
 	t.Helper()
+	tier.DependsOn(t, guestSources...)
 	i, err := Find(name)
 	require.NoError(t, err)
 	root, err := filepath.Abs("../..")
@@ -108,6 +112,7 @@ func TestBenchProgram(t *testing.T) {
 // TestDemoImage takes the commands from the module alone: to build them takes
 // most of a minute, which make does when it needs the image.
 func TestDemoImage(t *testing.T) {
+	tier.DependsOn(t, "commands")
 	dir, err := filepath.Abs("commands")
 	require.NoError(t, err)
 	list, err := tools(context.Background(), dir)

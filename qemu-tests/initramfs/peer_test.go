@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/testkit/tier"
 )
 
 func TestLibraryPaths(t *testing.T) {
@@ -29,6 +31,7 @@ func TestFoldersComeFirst(t *testing.T) {
 }
 
 func TestPeerImage(t *testing.T) {
+	tier.DependsOn(t, guestSources...)
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)
 	if _, err := exec.LookPath(peerQEMU); err != nil && os.Getenv("RINGO_REQUIRE_QEMU") != "1" {
