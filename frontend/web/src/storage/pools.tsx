@@ -36,7 +36,8 @@ export async function addPlainPool(): Promise<void> {
 			)}
 		</>
 	))
-	const pool = added && (await api("GET /v1/pools")).find(p => p.name === added)
+	if (!added) return
+	const pool = (await api("GET /v1/pools")).find(p => p.name === added)
 	if (pool?.problem) await format(pool)
 }
 
