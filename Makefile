@@ -22,7 +22,8 @@ export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 
 LINK := -ldflags "-E ringo/nucleus.entry -funcalign 16"
 # The compiler inlines the calls that the image makes most while guests read and send.
-PROFILE := "-pgo=$$PWD/cmd/ringo/calls.pgo"
+# A new profile is recorded without the old one, since a call that is inlined cannot be counted.
+PROFILE = $(if $(filter --pgo,$(ARGS)),-pgo=off,"-pgo=$$PWD/cmd/ringo/calls.pgo")
 DEBUG :=
 FLAGS = $(shell sed -n '$(if $(DEBUG),s/-dwarf=false//;) s/^-.*/"&"/p' cmd/ringo/build.flags)
 # What "make run" needs beside the image is compiled with the image's flags: they share

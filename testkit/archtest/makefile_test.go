@@ -147,3 +147,10 @@ func TestMakeTestPrintsTheTimeOfEachStage(t *testing.T) {
 	require.Regexp(t, `go test -json -vet off -timeout \w+ -p`, out, "unit tests use Go's cache")
 	require.Regexp(t, `go test .*-count 1 .*./qemu-tests/cases`, out, "emulated machines do not")
 }
+
+func TestANewProfileIsRecordedWithoutTheOldOne(t *testing.T) {
+	m := newMakeTree(t)
+	out, err := m.make("-n", "image", "ARGS=--pgo cmd/ringo/calls.pgo")
+	require.NoError(t, err, out)
+	require.Regexp(t, `go build -pgo=off .* ./cmd/ringo\n`, out)
+}
