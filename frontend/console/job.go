@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
+	"ringo/api/errcode"
 	"ringo/node/log"
 )
 
@@ -112,7 +114,7 @@ func (k *Console) finish(f finished) {
 		k.strays.last = time.Now()
 	}
 	if f.err != nil {
-		k.out.text(f.err.Error() + "\n")
+		k.out.text(withAdvice(f.err) + "\n")
 	}
 	k.out.text(f.text)
 	if f.over {
@@ -134,4 +136,17 @@ func (k *Console) logResult(f finished) {
 		return
 	}
 	k.cfg.Node.Log.Infof("console: %s: done", f.job.line)
+}
+
+// withAdvice returns the text of an error, and on a second line the advice of an operation that has refused.
+// An error from deeper down has been wrapped in more text, which has the advice in the console's own terms.
+func withAdvice(err error) string {
+	refusal, _ := err.(*errcode.Error)
+	for refusal != nil && refusal.Code == "" { // it only names the subject
+		refusal, _ = refusal.Unwrap().(*errcode.Error)
+	}
+	if refusal == nil || advice.Of(refusal) == "" {
+		return err.Error()
+	}
+	return err.Error() + "\n" + advice.Of(refusal)
 }

@@ -6,7 +6,8 @@ import (
 	"text/tabwriter"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
 	"ringo/frontend/facts"
 )
 
@@ -113,7 +114,7 @@ func onVolume(k *Console, full, done string, f func() error) (result, error) {
 		return result{}, err
 	}
 	if err := f(); err != nil {
-		return result{}, fmt.Errorf("volume %s: %w", full, err)
+		return result{}, errcode.About("volume "+full, err)
 	}
 	return result{text: full + ": " + done + "\n"}, nil
 }
