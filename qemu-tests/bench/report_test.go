@@ -30,7 +30,7 @@ func TestTable(t *testing.T) {
 	require.Regexp(t, `(?m)^ +port-read +1466 ticks +900 +450 +4971 +0\.29 +MISSED$`, text)
 	require.Regexp(t, `(?m)^ +cpuid: lock +0 +2 +- +- +-$`, text)
 	require.Regexp(t, `(?m)^ +linux-boot +1385\.2 M ticks +1550 +1432\.6 +1629 +0\.85$`, text)
-	require.Regexp(t, `(?m)^ +image +- +12 +10\.4 +- +- +not measured$`, text)
+	require.Regexp(t, `(?m)^ +image +- +15\.5 +- +- +- +not measured$`, text)
 	require.Contains(t, text, "1 rows miss what they must reach, 1 were not measured.")
 	require.Contains(t, text, "image: no image")
 }
@@ -74,7 +74,7 @@ func TestHoldOfWhatFailed(t *testing.T) {
 	require.Equal(t, unitMiB, r.Unit)
 	require.False(t, r.Missed)
 	require.Nil(t, r.Ratio)
-	require.EqualValues(t, 12, *r.Must)
+	require.EqualValues(t, 15.5, *r.Must)
 	require.Equal(t, unitCount, held(failed(errors.New("no"), "something else")[0], vmxBudgets).Unit)
 }
 

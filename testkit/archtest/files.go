@@ -130,12 +130,15 @@ func (t Tree) StrayEmulators() []string {
 	return wrong
 }
 
-// private is what tells of a machine or a network of whoever wrote a file.
-var private = []*regexp.Regexp{
-	regexp.MustCompile(`/(home|Users)/[a-z][\w.-]*/`),
-	regexp.MustCompile(`(?i)\b(goproxy|proxy|registry|mirrors?|artifact\w*|nexus|sum)\.[a-z0-9][a-z0-9.-]*\.(com|net|org|io|dev|cn|local|internal)\b`),
-	regexp.MustCompile(`\bpkg\.dev/`),
+// private has the patterns that tell of the machine or the network of whoever wrote a file. Each is tried only on
+// lines that match its hint, which begins with a fixed character and is therefore found many times faster.
+var private = []struct{ hint, pattern *regexp.Regexp }{
+	{regexp.MustCompile(`/[hU]`), regexp.MustCompile(`/(home|Users)/[a-z][\w.-]*/`)},
+	{regexp.MustCompile(topLevelDomain), regexp.MustCompile(`(?i)\b(goproxy|proxy|registry|mirrors?|artifact\w*|nexus|sum)\.[a-z0-9][a-z0-9.-]*` + topLevelDomain)},
+	{regexp.MustCompile(`\.dev/`), regexp.MustCompile(`\bpkg\.dev/`)},
 }
+
+const topLevelDomain = `\.(?i:com|net|org|io|dev|cn|local|internal)\b`
 
 // Private returns the lines that hold a private path, a registry's host, or one
 // of the strings given, such as the folder of this very tree.
@@ -162,8 +165,11 @@ func privatePart(line string, also []string) string {
 			return s
 		}
 	}
-	for _, re := range private {
-		if found := re.FindString(line); found != "" {
+	for _, p := range private {
+		if !p.hint.MatchString(line) {
+			continue
+		}
+		if found := p.pattern.FindString(line); found != "" {
 			return found
 		}
 	}

@@ -1,12 +1,14 @@
 package nucleusrules
 
 import (
+	"bytes"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"go/types"
 	"io/fs"
+	"os"
 	"path"
 	"path/filepath"
 	"strings"
@@ -35,7 +37,11 @@ func Arguments(root, pkg, function string) ([]string, error) {
 		case d.IsDir() || filepath.Ext(name) != ".go" || strings.HasSuffix(name, "_test.go"):
 			return nil
 		}
-		f, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
+		text, err := os.ReadFile(name)
+		if err != nil || !bytes.Contains(text, []byte(function)) { // parsing every file takes seconds
+			return err
+		}
+		f, err := parser.ParseFile(token.NewFileSet(), name, text, 0)
 		if err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ func TestArguments(t *testing.T) {
 	given, err := Arguments(root, "nucleus", "OnEachCPU")
 	require.NoError(t, err)
 	require.ElementsMatch(t, []string{"ringo/svm.on", "main.start", `"x.run"`}, given)
-	write(t, root, "svm/b.go", "package")
+	write(t, root, "svm/b.go", "package svm\nfunc f() { nucleus.OnEachCPU(")
 	_, err = Arguments(root, "nucleus", "OnEachCPU")
 	require.Error(t, err)
 }
