@@ -45,6 +45,7 @@ type Report struct {
 	summaries []string
 
 	passed, failed, skipped int
+	cached                  int // packages whose results come from Go's test cache
 }
 
 // New returns a report that prints to out.
@@ -134,7 +135,14 @@ func (r *Report) endTest(t *test, action string) {
 func (r *Report) endPackage(p *test, action string) {
 	switch action {
 	case "pass":
-		fmt.Fprintf(r.out, "ok   %s\n", p)
+		if !strings.Contains(p.output.String(), "\t(cached)") {
+			fmt.Fprintf(r.out, "ok   %s\n", p)
+			return
+		}
+		// Its tests have come with the times of an earlier run, and have cost this one nothing.
+		r.cached++
+		r.ended = slices.DeleteFunc(r.ended, func(t *test) bool { return t.pkg == p.pkg })
+		fmt.Fprintf(r.out, "ok     cached  %s\n", p.pkg)
 	case "fail":
 		// After a panic or a timeout, the tests that were running get no verdict.
 		r.abandon(func(t *test) bool { return t.pkg == p.pkg })
@@ -172,6 +180,9 @@ func (r *Report) Finish() bool {
 	}
 	for _, line := range r.summaries {
 		fmt.Fprintln(r.out, line)
+	}
+	if r.cached > 0 {
+		fmt.Fprintf(r.out, "packages with results from Go's test cache: %d\n", r.cached)
 	}
 	fmt.Fprintf(r.out, "tests: %d passed, %d failed, %d skipped\n\nthe slowest tests:\n", r.passed, r.failed, r.skipped)
 	for _, t := range slowest(r.ended) {

@@ -90,3 +90,22 @@ func TestSlowest(t *testing.T) {
 	require.Equal(t, `66.0 s p TestTable 40.0 s p TestParent/heavy 20.0 s p TestQueued 11.0 s p TestTable/11 10.0 s p TestTable/10 `+
 		`9.0 s p TestTable/9 8.0 s p TestTable/8 7.0 s p TestTable/7 6.0 s p TestTable/6 5.0 s p TestTable/5`, strings.Join(strings.Fields(list), " "))
 }
+
+func TestCachedTestsAreNotAmongTheSlowest(t *testing.T) {
+	var out strings.Builder
+	r := New(&out)
+	for _, e := range []Event{
+		{Action: "pass", Package: "old", Test: "TestSlow", Elapsed: 9},
+		{Action: "output", Package: "old", Output: "ok  \told\t(cached)\n"},
+		{Action: "pass", Package: "old"},
+		{Action: "pass", Package: "new", Test: "TestQuick", Elapsed: 1},
+		{Action: "pass", Package: "new", Elapsed: 1},
+	} {
+		r.Add(e)
+	}
+	require.True(t, r.Finish())
+	require.Contains(t, out.String(), "cached  old\n")
+	require.Contains(t, out.String(), "packages with results from Go's test cache: 1\ntests: 2 passed")
+	require.Contains(t, out.String(), "new TestQuick")
+	require.NotContains(t, out.String(), "TestSlow")
+}
