@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// options are those of one run.
+// options configure one run.
 type options struct {
 	root, state  string // the module, and the directory for results
 	harmless     map[string]bool

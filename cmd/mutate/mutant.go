@@ -108,7 +108,7 @@ func (in *instrumenter) visit(n ast.Node) bool {
 }
 
 // condition makes a condition true, and false. Two kinds of mutants are left out: an error path that is always
-// taken, and an && that is always true or an || that is always false, for which those of the operands stand.
+// taken, and an && that is always true or an || that is always false, which the mutants of its operands cover.
 func (in *instrumenter) condition(e ast.Expr, init ast.Stmt) {
 	text, op := in.source(e), operator(e)
 	label := text

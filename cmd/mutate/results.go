@@ -28,7 +28,7 @@ type record struct {
 	Verdict verdict `json:"verdict,omitzero"`
 }
 
-// results are those of this run and of all earlier ones.
+// results records the verdicts of this run and of all earlier ones.
 type results struct {
 	file    *os.File
 	records map[string]record

@@ -53,7 +53,7 @@ func (t *test) below(subtest string) *test {
 	return &test{pkg: t.pkg, function: t.function, subtest: subtest, key: hash(t.key, subtest)}
 }
 
-// name is that of the top-level test.
+// name returns the package and the name of the top-level test.
 func (t *test) name() string { return t.pkg + "." + t.function }
 
 // newSuite reads an area. It builds nothing yet.

@@ -34,7 +34,7 @@ func (t Tree) Requirements() []string {
 	return wrong
 }
 
-// importedModules returns those of the modules whose packages the tree imports.
+// importedModules returns which of the modules have a package that the tree imports.
 func (t Tree) importedModules(modules map[string]bool) map[string]bool {
 	used := map[string]bool{}
 	for name, data := range t {
