@@ -27,6 +27,7 @@ type bed struct {
 	nodes     map[string]*machine
 	leader    string
 	failovers []Failover
+	onSilence func() // if set, it is called with mu held while a request to a node gets no answer
 	receivers []bundle.Receiver
 	broken    map[string]bool     // receivers
 	got       map[string][]string // by receiver: "raised path-lost lun 1"
@@ -117,6 +118,11 @@ func (b *bed) start(name string) {
 		Ask: func(_ context.Context, to Member) (Report, error) {
 			far, err := b.reach(name, to.Name)
 			if err != nil {
+				b.set(func() {
+					if b.onSilence != nil {
+						b.onSilence()
+					}
+				})
 				return Report{}, err
 			}
 			return Report{Problems: slices.Concat(far.problems, far.engine.Problems()), Ready: true, Uptime: time.Since(far.started)}, nil
@@ -154,7 +160,11 @@ func (b *bed) cluster(self string) *Cluster {
 	defer b.mu.Unlock()
 	c := &Cluster{ID: 1, Name: "office", Ready: !b.nodes[self].cut, Leader: b.leader, Epoch: uint64(len(b.failovers)), Failovers: b.failovers}
 	for _, name := range b.names {
-		c.Members = append(c.Members, Member{Name: name, Alerts: true, Heard: name == self || b.nodes[name].engine != nil && !b.nodes[name].cut, VMs: 1})
+		m := Member{Name: name, Alerts: true, Heard: name == self || b.nodes[name].engine != nil && !b.nodes[name].cut}
+		if !slices.ContainsFunc(b.failovers, func(f Failover) bool { return f.From == name }) {
+			m.VMs = 1
+		}
+		c.Members = append(c.Members, m)
 	}
 	return c
 }

@@ -79,6 +79,16 @@ func (c *Cluster) chooses(self string, able func(node string) bool) bool {
 	return chosen == self
 }
 
+// vmsOf returns how many HA VMs a member should run.
+func (c *Cluster) vmsOf(name string) int {
+	for _, m := range c.Members {
+		if m.Name == name {
+			return m.VMs
+		}
+	}
+	return 0
+}
+
 type answer struct {
 	Member
 	Report
@@ -101,7 +111,7 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 		next.Epoch = c.Epoch
 	}
 	r := round{now: time.Now(), found: findings{}, silenced: e.Silences.matcher(), doubt: e.doubts(answers, quiet)}
-	failedOver := recordFailovers(next, c, r)
+	r.failedOver = recordFailovers(next, c, r)
 	maintenance := slices.ContainsFunc(c.Members, func(m Member) bool { return m.Maintenance })
 	for _, a := range answers {
 		for _, p := range a.Problems {
@@ -113,9 +123,10 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 		}
 		if a.err != nil {
 			delay := raiseDelay
-			if slices.Contains(failedOver, a.Name) {
+			if slices.Contains(r.failedOver, a.Name) {
 				delay = 0
 			}
+			a.VMs = c.vmsOf(a.Name) // they may have failed over while ask waited for the node
 			r.found.add(a.Name, lost(a), delay, quiet || a.Maintenance)
 		}
 	}
@@ -123,7 +134,7 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 		e.holdOpen(r.found, nodeLedger(m.Name))
 	}
 	// The first ledger is for its Epoch, and waits for a reason, so that a cluster without VMs stores nothing.
-	if e.shared.step(next, r) || len(failedOver) > 0 || !existed && slices.ContainsFunc(c.Members, func(m Member) bool { return m.VMs > 0 }) {
+	if e.shared.step(next, r) || len(r.failedOver) > 0 || !existed && slices.ContainsFunc(c.Members, func(m Member) bool { return m.VMs > 0 }) {
 		e.store.setLedger(ctx, name, next, clusterLedgerBytes, last.Last)
 		e.cfg.Changed()
 	}
@@ -186,7 +197,7 @@ func lost(a answer) health.Problem {
 	}
 	text := "node " + a.Name + " does not answer"
 	if a.VMs > 0 {
-		text += fmt.Sprintf(", and %d of its HA VMs have no other node", a.VMs)
+		text += fmt.Sprintf(", and %d of its HA VMs have not failed over", a.VMs)
 	}
 	if len(a.LocalVMs) > 0 {
 		text += "; its VMs without HA do not fail over: " + firstOf(a.LocalVMs, 20)

@@ -94,6 +94,33 @@ func TestChangeOfLeader(t *testing.T) {
 	})
 }
 
+func TestAlertOfLostNodeFollowsTheFailover(t *testing.T) {
+	failover := []Failover{{FailedOverVM: v1.FailedOverVM{Name: "web", From: "c", To: "b"}, Epoch: 1}}
+	text := func(b *bed) string {
+		open := b.nodes["a"].engine.List().Open
+		require.Len(b, open, 1)
+		return open[0].Text
+	}
+	t.Run("after the alert was raised", func(t *testing.T) {
+		inBed(t, three, func(b *bed) {
+			b.stop("c")
+			b.expect(time.Minute, "raised node-lost node c")
+			require.Equal(b, "node c does not answer, and 1 of its HA VMs have not failed over", text(b))
+			b.set(func() { b.failovers = failover })
+			b.expect(time.Minute, "occurred vm-failover node c")
+			require.Equal(b, "node c does not answer", text(b))
+		})
+	})
+	t.Run("while the coordinator waits for the node", func(t *testing.T) {
+		inBed(t, three, func(b *bed) {
+			b.set(func() { b.onSilence = func() { b.failovers = failover } })
+			b.stop("c")
+			b.expect(time.Minute, "raised node-lost node c", "occurred vm-failover node c")
+			require.Equal(b, "node c does not answer", text(b))
+		})
+	})
+}
+
 func TestNodeWithoutQuorumSends(t *testing.T) {
 	inBed(t, three, func(b *bed) {
 		b.report("c", path)

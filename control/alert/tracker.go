@@ -91,6 +91,17 @@ type round struct {
 	doubt func(v1.Alert) time.Duration
 	// node is the Node of the summary alerts, which stand for the problems beyond the limit of a kind.
 	node string
+	// failedOver names the lost nodes from which VMs have failed over since the last round.
+	failedOver []string
+}
+
+// outdates reports whether a changed text of an open alert is stored in this round. A failover does not wait for
+// textInterval, because the alert of a lost node counts the VMs that have not failed over.
+func (r round) outdates(a *openAlert) bool {
+	if a.Kind == string(health.NodeLost) && slices.Contains(r.failedOver, a.Node) {
+		return true
+	}
+	return r.now.Sub(a.Written) >= textInterval
 }
 
 const never = time.Duration(1 << 62)
@@ -198,7 +209,7 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 		text = newFirst(f.problems(), a.Text)
 	}
 	tell := (grows || a.Told != a.Severity) && !r.silenced(a.Alert)
-	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.now.Sub(a.Written) >= textInterval {
+	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a) {
 		a.Text, a.Written, t.changed = text, stamp(r.now), true
 	}
 	if tell {
