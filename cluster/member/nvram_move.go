@@ -185,7 +185,7 @@ func (m *Member) SalvageNVRAM(ctx context.Context, name string) error {
 // replaceVolume deletes a VM's NVRAM volume, and gives the state its content.
 func (s *session) replaceVolume(ctx context.Context, name string, v *catalog.Volume, content []byte) (err error) {
 	if x := s.m.VM(name); x != nil {
-		if content, err = s.m.c.Node.Pools.SealNVRAM(content, writtenVolumes(x.Definition)); err != nil {
+		if content, err = s.m.c.Node.Pools.SealNVRAM(content, WrittenVolumes(x.Definition)); err != nil {
 			return err
 		}
 	}

@@ -47,7 +47,7 @@ func (w *writerIndex) update(vms map[string]clusterpool.Definition) map[string]c
 	for _, name := range slices.Sorted(maps.Keys(vms)) {
 		next.written[name] = w.written[name]
 		if w.vms[name] != vms[name] {
-			next.written[name] = writtenVolumes(vms[name].Text)
+			next.written[name] = WrittenVolumes(vms[name].Text)
 		}
 		for _, volume := range next.written[name] {
 			next.byVolume[volume] = vms[name]
@@ -57,9 +57,9 @@ func (w *writerIndex) update(vms map[string]clusterpool.Definition) map[string]c
 	return w.byVolume
 }
 
-// writtenVolumes reads the volumes that a valid definition writes to. Unlike a validation, that does not
+// WrittenVolumes reads the volumes that a valid definition writes to. Unlike a validation, that does not
 // depend on the node's settings, so all nodes agree.
-func writtenVolumes(definition string) (volumes []string) {
+func WrittenVolumes(definition string) (volumes []string) {
 	var d struct {
 		Disks []struct {
 			Volume   string

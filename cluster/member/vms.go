@@ -111,7 +111,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if err := s.checkRules(&v, cmp.Or(last, m.VM(replaces), &state.VM{})); err != nil {
 		return err
 	}
-	if v.NVRAM.Content, err = m.c.Node.Pools.SealNVRAM(v.NVRAM.Content, writtenVolumes(v.Definition)); err != nil {
+	if v.NVRAM.Content, err = m.c.Node.Pools.SealNVRAM(v.NVRAM.Content, WrittenVolumes(v.Definition)); err != nil {
 		return fmt.Errorf("VM %s: %w", v.Name, err)
 	}
 	if v.NVRAM.Volume != 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -77,10 +78,13 @@ func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption
 		if err != nil {
 			d = &bundle.Definition{}
 		}
+		renamed := checkPoolName(member.WrittenVolumes(text), found.Carriers[text])
 		switch _, absent := p.Node.VMs.Identity(d.Name); {
 		case seen[d.Name]:
 		case err == nil && absent == nil:
 			err = errcode.Conflict.New("its name is taken", "")
+		case err == nil && renamed != nil:
+			err = renamed
 		case err == nil:
 			err = p.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error {
 				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
@@ -107,6 +111,26 @@ func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption
 		lines = append(lines, "warning: the LUNs keep no priorities and placement rules; set them with ringoctl vm protect before you start the VMs")
 	}
 	return lines
+}
+
+// checkPoolName fails if a pool was adopted under another name than a VM's definition has for it. named lists the
+// volumes that the definition writes to, and carriers the adopted volumes on which it was found.
+//
+// Such a VM must not be defined as it is: a pool with the old name may exist here, and hold somebody else's volumes.
+// To change the definition would not suffice either, because the VM's snapshots name their volumes with the pool too.
+func checkPoolName(named, carriers []string) error {
+	if slices.ContainsFunc(carriers, func(volume string) bool { return slices.Contains(named, volume) }) {
+		return nil
+	}
+	for _, adopted := range carriers {
+		_, volume, _ := strings.Cut(adopted, "/")
+		for _, former := range named {
+			if pool, ok := strings.CutSuffix(former, "/"+volume); ok {
+				return errcode.Conflict.New(fmt.Sprintf("its definition names the pool %s, but its volume %s is %s now; create the VM again with that volume", pool, former, adopted), "")
+			}
+		}
+	}
+	return nil
 }
 
 // SalvageNVRAM implements volume.Cluster.

@@ -369,7 +369,7 @@ func TestPoolIsAdopted(t *testing.T) {
 		require.Contains(t, refused(t, http.StatusConflict, err).Found, "adopt its other LUNs too")
 		result := completes(t, d)(d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1", "west/1"}}))
 		require.Contains(t, result, "adopted, with 1 volume")
-		require.Contains(t, result, "warning: VM db is not defined", "it names tank/x")
+		require.Contains(t, result, "warning: VM db is not defined: its definition names the pool tank, but its volume tank/x is saved/x now")
 		require.NotContains(t, result, "placement rules")
 		r.requireContent(d, "saved/x")
 		_, err = d.Pools().Adopt(ctx, "saved", v1.Adopt{LUNs: []string{"east/1"}})
