@@ -64,7 +64,7 @@ func New() *cobra.Command {
 		return cli.FollowStarted(cmd, c)(c.Pools().Adopt(cmd.Context(), args[0], adoption))
 	})
 	adopt.Long = "Take over the pool of a cluster that is gone, and fence that cluster if it still runs. Its HA VMs are\n" +
-		"defined here, stopped. If a LUN is missing, repeat the command with that.\n" + lunHelp
+		"defined here, stopped, if NAME is the pool's old name. If a LUN is missing, repeat the command with that.\n" + lunHelp
 	adopt.Flags().BoolVar(&adoption.Force, "force", false, "go on although a current copy is missing or a volume is damaged")
 
 	addRecoveryKeyFlag(adopt, &adoption.RecoveryKey)
@@ -79,16 +79,23 @@ func New() *cobra.Command {
 		cli.AddYesFlag(command("delete NAME", "delete a pool that has no volumes, with its trash", cli.Exactly(1), deletePool)),
 		settingscmd.DeleteEntry("detach NAME", "take an unused pool out of ringo.yaml; its data stays on the disks", "pools"),
 		command("show NAME", "show a pool with its LUNs, their routes and its degraded volumes", cli.Exactly(1), showPool),
-		cli.TableOf((*client.Client).Volumes, client.Volumes.Pools,
-			[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
-				line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, remark(p)}
-				if p.Copies == 0 {
-					return append(line, "local", "", "")
-				}
-				return append(line, kindOf(p), p.Copies, p.DegradedVolumes)
-			}).List("list", "list the pools"))
+		listCommand())
 	group.AddCommand(encryptionCommands()...)
 	return cli.Complete(group, cli.Names{"METHOD": cli.Fixed(v1.UnlockBootDisk, v1.UnlockPeers, v1.UnlockPassphrase), "NAME": cli.Pools, "create NAME": cli.Fixed(), "adopt NAME": cli.Fixed()})
+}
+
+func listCommand() *cobra.Command {
+	list := cli.TableOf((*client.Client).Volumes, client.Volumes.Pools,
+		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
+			line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, remark(p)}
+			if p.Copies == 0 { // a plain pool; scripts rely on its released KIND
+				return append(line, "local", "", "")
+			}
+			return append(line, kindOf(p), p.Copies, p.DegradedVolumes)
+		}).List("list", "list the pools")
+	list.Long = "List the pools. KIND is cluster for a pool that all nodes use, and local for a pool of this node.\n" +
+		"A pool with no number under COPIES is a plain pool: it has one disk, no mirror and no checksums."
+	return list
 }
 
 func remark(p *v1.Pool) string {
