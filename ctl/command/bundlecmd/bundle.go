@@ -54,6 +54,14 @@ func untilInterrupt(run func(cmd *cobra.Command, file string, out io.Writer) err
 // makeOptions are the flags of bundle make.
 type makeOptions struct{ output, files, keys string }
 
+// defaultNodeName is the name of a node whose ringo.yaml has no node.name.
+const defaultNodeName = "ringo"
+
+// unnamedNodeNote tells the user of a node that they did not ask for. The key folder must record that node, because
+// its certificate could not be revoked otherwise, and because a rotation must not leave a running node behind.
+const unnamedNodeNote = "note: ringo.yaml has no node.name, so the bundle has keys for a node named %s, and each key rotation waits for that node.\n" +
+	"If no machine will boot it, run ringoctl key revoke %[1]s, and make such bundles with --keys none.\n"
+
 // run writes the bundle whole or not at all.
 func (o *makeOptions) run(cmd *cobra.Command, config string, out io.Writer) error {
 	if o.output == "" {
@@ -100,6 +108,9 @@ func (o *makeOptions) run(cmd *cobra.Command, config string, out io.Writer) erro
 		return err
 	}
 	printNotes(out, b)
+	if len(own) > 0 && b.Node.Name == defaultNodeName && settings.LineOf(text, "node.name") == 0 {
+		fmt.Fprintf(out, unnamedNodeNote, defaultNodeName)
+	}
 	fmt.Fprintf(out, "%s: %d bytes\n", o.output, archive.Len())
 	return nil
 }
