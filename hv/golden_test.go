@@ -3,6 +3,7 @@ package hv
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -35,6 +36,33 @@ func requireSavesAgain(t *testing.T, v *testVM, golden []byte) {
 	for i, name := range names {
 		require.True(t, bytes.Equal(want[i], got[i]), "%s differs", name)
 	}
+}
+
+// newNestingVM returns a VM with two vCPUs that may run a hypervisor, on a host that offers the features.
+func newNestingVM(t *testing.T, features ...string) *testVM {
+	v := newTestVM(t, func(c *Config) {
+		c.VCPUs = 2
+		c.Nested = true
+	}, counter)
+	v.host.fake.Nested = features
+	return v
+}
+
+// TestGoldenNestingVM restores a snapshot that release 0.4 wrote of a newNestingVM with the features svm and npt. It
+// covers what hv stores: the features that the guest has seen, and a section "nested" after each vCPU. The fake backend
+// wrote the content of those sections; svm and vmx have golden files of their own.
+func TestGoldenNestingVM(t *testing.T) {
+	golden := disktest.GoldenImage(t, "vm-nested-6a4c0055.gz")
+	v := newNestingVM(t, "svm", "npt")
+	defer v.close(t)
+	require.NoError(t, v.Restore(bytes.NewReader(golden)))
+	requireSavesAgain(t, v, golden)
+	require.NoError(t, v.Resume())
+	require.Eventually(t, func() bool { return v.printed() != "" }, time.Minute, time.Millisecond)
+
+	lesser := newNestingVM(t, "svm")
+	defer lesser.close(t)
+	require.ErrorContains(t, lesser.Restore(bytes.NewReader(golden)), "features that this VM lacks: npt")
 }
 
 // newRingo4 returns a VM with UEFI, a TPM, Hyper-V's interface, and each kind of disk and NIC.
