@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -141,7 +140,6 @@ func (o *options) runArea(ctx context.Context, a area, r *results, out io.Writer
 			fmt.Fprintf(out, "%s\n\tline %d: %s\n", m.name, m.line, describeSurvivor(reaching, len(left)))
 		}
 	}
-	o.reportStale(s.mutants, out)
 	return c, nil
 }
 
@@ -157,14 +155,4 @@ func (o *options) choose(all []mutant) []mutant {
 	place := func(m mutant) string { return hash(fmt.Sprint(o.seed), m.name) }
 	all = slices.SortedFunc(slices.Values(all), func(a, b mutant) int { return cmp.Compare(place(a), place(b)) })
 	return all[:min(len(all), cmp.Or(o.sample, len(all)))]
-}
-
-// reportStale prints the entries of harmless.txt that name a file of an area, but none of its mutants.
-func (o *options) reportStale(all []mutant, out io.Writer) {
-	for _, name := range slices.Sorted(maps.Keys(o.harmless)) {
-		inArea := slices.ContainsFunc(all, func(m mutant) bool { return strings.HasPrefix(name, m.file+" ") })
-		if inArea && !slices.ContainsFunc(all, func(m mutant) bool { return m.name == name }) {
-			fmt.Fprintf(out, "harmless.txt lists a mutant that is gone: %s\n", name)
-		}
-	}
 }

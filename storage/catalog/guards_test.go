@@ -6,6 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// Commands find a LUN by this name, so the same disk of two nodes must not share it.
+func TestNameOfADiskIncludesItsNode(t *testing.T) {
+	require.Equal(t, "b:sda", (&LUN{Node: "b", Name: "sda"}).String())
+	require.Equal(t, "sda", (&LUN{Node: LocalNode, Name: "sda"}).String())
+	require.Equal(t, "east/1", (&LUN{Name: "east/1"}).String())
+}
+
 func TestGuards(t *testing.T) {
 	task, trash, remove := held(Task), editing(Edit{Trash: 1}), just(Change{RemoveLUN: 1})
 	ownDisk := func(w world) { w.LUNs[1].Node = "b" }
