@@ -11,8 +11,16 @@ package virtio
 //	coalesce.go   the rest of a batch    when the batch is full, the vCPU halts,  the NICs of driver VMs
 //	                                     or a timer expires
 //
-// Polling ends whenever the vCPU loses its CPU. A driver VM's vCPU loses its CPU to each thread that receives its
-// frames, so it would hardly ever poll.
+// Neither policy can replace the other:
+//
+//   - Polling ends whenever the vCPU loses its CPU. A driver VM's vCPU loses its CPU to each thread that receives its
+//     frames, so it would hardly ever poll.
+//   - Coalescing relies on a call of Halted to serve an incomplete batch at once. A guest that waits for an answer
+//     without halting would get it up to coalesceTime late. A driver VM runs Ringo's own guest, but an ordinary
+//     VM may run one that spins.
+//
+// They have no state in common either. Polling backs off by how many chains its polls find, and coalescing counts
+// the turns since the last halt.
 
 // allEntries makes suppress turn notifications off altogether.
 const allEntries = 1<<16 - 1
