@@ -14,7 +14,7 @@ import (
 // counted is the page in which counter counts.
 const counted = 0x20_0000
 
-// switchOver freezes v and activates w, which lacks the dirty pages: that of the counter and extra ones behind it.
+// switchOver freezes v and activates w, which lacks the dirty pages: the counter's page and extra pages behind it.
 func switchOver(t *testing.T, v, w *testVM, extra []byte) (*MigrationSource, *Remainder, *Missing) {
 	require.NoError(t, v.Start())
 	printsMore(t, v)

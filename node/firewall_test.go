@@ -66,7 +66,7 @@ func (f filtered) passes(inbound bool, peer string, port uint16) bool {
 	return to.Stats().Received.Frames > before
 }
 
-// allowed lists those of some peers that reach the guest.
+// allowed tries four peers, and lists the ones that reach the guest.
 func (f filtered) allowed() (peers []string) {
 	for _, p := range []string{"10.0.0.3", "10.0.0.4", "10.0.0.9", "10.0.0.10"} {
 		if f.passes(true, p, 1000) {

@@ -49,7 +49,7 @@ func duringATrial(t *testing.T, test func(*testing.T, trial)) {
 	})
 }
 
-// ends waits beyond ProofTime, and checks the default slot and that of the next boot.
+// ends waits beyond ProofTime, and checks the default slot and the slot of the next boot.
 func (x trial) ends(usual, next string) {
 	x.t.Helper()
 	time.Sleep(node.ProofTime)

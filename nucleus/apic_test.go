@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// apicRegisters are those of an APIC, at an address that does not change.
+// apicRegisters stands in for an APIC's registers, at an address that does not change.
 var apicRegisters [pageSize / 4]uint32
 
 // TestAdmitInterrupts: what a kernel before Ringo has left keeps no interrupt out.

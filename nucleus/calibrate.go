@@ -247,7 +247,7 @@ func apicFrequency(tscHz uint64) uint64 {
 //
 // Under an emulator or a hypervisor that passes the leaf on, the claim describes another machine. And where somebody
 // has changed the base clock, only the timer shows the true frequency. A base frequency is not exact: a processor of
-// 4000 MHz has a TSC of 4008, and guests whose time is wrong by 0.2 % cannot mend that by NTP.
+// 4000 MHz has a TSC of 4008, and guests whose time is wrong by 0.2 % cannot correct that by NTP.
 func chooseTSC(measured, claimed uint64, exact bool) uint64 {
 	if !exact || max(claimed, measured)-min(claimed, measured) > measured/100 {
 		return measured

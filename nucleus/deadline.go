@@ -6,7 +6,7 @@ import (
 )
 
 // On some of Intel's processors the TSC-deadline timer goes wrong once TSC_ADJUST has been
-// written, by us or by the firmware. Newer microcode mends that. (Linux's apic.c has the
+// written, by us or by the firmware. Newer microcode fixes that. (Linux's apic.c has the
 // same list.)
 
 // deadlineErratum identifies a processor by EAX of CPUID 1.

@@ -43,7 +43,7 @@ func newRace(nCPU int, weights ...uint32) *race {
 	return r
 }
 
-// turn ends that of the guest that CPU i runs, and begins the next.
+// turn ends the turn of the guest that CPU i runs, and begins the next turn.
 func (r *race) turn(i int) {
 	if g := r.run[i]; g != nil {
 		runTime[i].Store(0)
@@ -244,8 +244,8 @@ func TestShareOut(t *testing.T) {
 	require.Zero(t, c.shareAt)
 }
 
-// TestReadyFromHostCPU: where the calling CPU runs no guests, and that of the guest is
-// busy with a host thread, a third one hears of it.
+// TestReadyFromHostCPU: where the calling CPU runs no guests, and the guest's CPU is
+// busy with a host thread, a third CPU hears of it.
 func TestReadyFromHostCPU(t *testing.T) {
 	guests := computing(4)
 	withSparedCPU(t)

@@ -11,7 +11,7 @@ import (
 // vdsoReader finds a symbol as the Go runtime does (runtime/vdso_linux.go):
 // it reads only the parts that the runtime reads, so that an image without the
 // magic number and section headers, which debug/elf wants, will do. The
-// structures are those of debug/elf.
+// structures come from debug/elf.
 type vdsoReader struct {
 	t                      *testing.T
 	offset                 uintptr // load address - recorded address

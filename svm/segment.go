@@ -31,7 +31,7 @@ func toVMCB(s *x86.Segment) SegmentRegister {
 	return SegmentRegister{Selector: s.Selector, Attrib: attrib, Limit: s.Limit, Base: s.Base}
 }
 
-// fromVMCB converts back and mends what AMD's processors do not keep in the
+// fromVMCB converts back and restores what AMD's processors do not keep in the
 // hidden part but Intel's check: G of a limit that needs it, the accessed bit
 // of a segment in use, the busy bit of the task register. D of 64-bit code means
 // nothing, see toVMCB.

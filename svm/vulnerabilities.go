@@ -8,7 +8,7 @@ import (
 )
 
 // This file has the vulnerabilities of AMD's processors of which CPUID does not tell: by family and
-// model, and by the microcode that mends them (Linux, arch/x86/kernel/cpu/amd.c and
+// model, and by the microcode that fixes them (Linux, arch/x86/kernel/cpu/amd.c and
 // common.c).
 
 // zen is a microarchitecture; the processors of one have the same vulnerabilities.
@@ -77,7 +77,7 @@ func (p *processor) errata() (all []mitigation.Bits) {
 }
 
 // Microcode from which on VERW frees the buffers that TSA reads, though CPUID does not
-// say so; that mends Zenbleed; and that mends RDSEED of Zen 5. The upper 24 bits of a
+// say so; that fixes Zenbleed; and that fixes RDSEED of Zen 5. The upper 24 bits of a
 // revision name the processor.
 var (
 	verwMicrocode = []uint32{

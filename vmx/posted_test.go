@@ -20,7 +20,7 @@ import (
 type postedRig struct {
 	*rig
 	notified bool // the notification vector
-	kicked   bool // and that of a kick
+	kicked   bool // the vector of a kick
 	wakes    int  // senders that have not told the vCPU yet
 
 	inside, halted bool

@@ -12,7 +12,7 @@ import (
 	"ringo/x86"
 )
 
-// widths are those of linear addresses that processors have.
+// widths lists the linear address widths that processors have.
 var widths = [...]uint8{x86.LinearBits4, x86.LinearBits5}
 
 // TestStateRoundTrip: what Load takes, Store gives, for values that a

@@ -48,7 +48,7 @@ func TestCloudInit(t *testing.T) {
 		DNS:       []netip.Addr{netip.MustParseAddr("9.9.9.9")},
 	}, v.CloudInit)
 
-	// The VM's name is that of the guest, as far as it can be.
+	// The guest's host name is the VM's name, made valid where needed.
 	v, err = cloudVM(t, "  cloud-init:\n")
 	require.NoError(t, err)
 	require.Equal(t, &CloudInit{Hostname: "web-1"}, v.CloudInit)

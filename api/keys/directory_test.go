@@ -137,7 +137,7 @@ func TestSystemTokens(t *testing.T) {
 	}
 }
 
-// The values are those of RFC 6238, appendix B, cut to six digits.
+// The values come from RFC 6238, appendix B, cut to six digits.
 func TestTOTP(t *testing.T) {
 	secret := base32.StdEncoding.EncodeToString([]byte("12345678901234567890"))
 	for at, code := range map[int64]string{59: "287082", 1111111109: "081804", 1234567890: "005924", 20000000000: "353130"} {

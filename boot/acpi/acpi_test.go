@@ -89,7 +89,7 @@ func (g guest) tables() map[string]uacpi.Table {
 	return found
 }
 
-// Offsets are those of the specification's table "FADT Format".
+// The offsets come from the specification's table "FADT Format".
 func TestFADT(t *testing.T) {
 	g := install(t, 1, 64<<20)
 	f := g.tables()["FACP"]

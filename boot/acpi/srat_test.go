@@ -10,7 +10,7 @@ import (
 	"ringo/boot/layout"
 )
 
-// Offsets are those of the specification's section 5.2.16.
+// The offsets come from the specification's section 5.2.16.
 func TestSRAT(t *testing.T) {
 	const gib = 1 << 30
 	l, err := layout.NewQ35(5 * gib)

@@ -41,7 +41,7 @@ var laterFields = map[string]string{
 // fieldSet has names of the form package.Type.jsonName.
 type fieldSet map[string]bool
 
-// releasedFields reads those of release 0.3: on each line a type, then its fields.
+// releasedFields reads the fields that release 0.3 had. Each line of the file has a type, then its fields.
 func releasedFields(t *testing.T) fieldSet {
 	text, err := os.ReadFile("testdata/fields-0.3")
 	require.NoError(t, err)

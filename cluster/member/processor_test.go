@@ -96,8 +96,8 @@ func TestBaseline(t *testing.T) {
 	})
 }
 
-// TestAnEarlierVersion is a member that does not say what its processor has: guests see that
-// of their node as long as it is there.
+// TestAnEarlierVersion has a member that does not say what its processor has. As long as that member is there,
+// guests see the processor of their own node.
 func TestAnEarlierVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRack(t)

@@ -79,7 +79,7 @@ func TestAllCommands(t *testing.T) {
 		require.Contains(t, c.Example, c.CommandPath(), "add a line to examples.txt")
 		require.Contains(t, c.UsageString(), "Examples:\n"+c.Example)
 		if c.HasSubCommands() && c != root {
-			return // they are those of its commands
+			return // a group only repeats its commands' examples
 		}
 		for _, m := range exampleLine.FindAllStringSubmatch(c.Example, -1) {
 			found, rest, err := command.New(t.Context(), "", io.Discard, io.Discard).Find(shellWord.FindAllString(m[1], -1))

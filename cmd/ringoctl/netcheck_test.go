@@ -61,7 +61,7 @@ func (l *wiredLAN) form(nodes ...client.Config) *client.Client {
 	return c
 }
 
-// TestCheckFindsSwitchPorts: the port of b lacks two VLANs, and that of c has a small MTU.
+// TestCheckFindsSwitchPorts: b's port lacks two VLANs, and c's port has a small MTU.
 func TestCheckFindsSwitchPorts(t *testing.T) {
 	tier.Long(t) // netstack does not run on a fake clock
 	t.Parallel()

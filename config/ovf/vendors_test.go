@@ -12,7 +12,7 @@ import (
 	"ringo/storage/diskimage"
 )
 
-// parts are those of a descriptor with the files a and b, the disks da and db of them, and memory.
+// parts holds the variable parts of a descriptor that has the files a and b, their disks da and db, and memory.
 type parts struct{ a, b, top, system, hardware string }
 
 func (p parts) folder() folder {

@@ -109,7 +109,7 @@ func (m *memory) SyncDir(dir string) error {
 }
 
 // outcomes are the files after the end of the process, and after the two worst power cuts: one keeps only
-// the latest changes of manifests, and the other only those of chunks.
+// the latest changes of manifests, and the other only the latest changes of chunks.
 func (m *memory) outcomes() []map[string][]byte {
 	mixed := func(latest string) map[string][]byte {
 		all := maps.Clone(m.stable)

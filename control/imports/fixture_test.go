@@ -100,7 +100,7 @@ func noise(seed byte, size int) []byte {
 	return data
 }
 
-// someWrites overlap those of other seeds, and have zeroes too.
+// someWrites returns writes that overlap the writes of other seeds. One of them writes zeroes.
 func someWrites(seed byte) []imagetest.Write {
 	return []imagetest.Write{
 		{At: 300<<10 + 512*int(seed), Data: noise(seed, 9<<10)}, {At: 512 * int(seed), Data: noise(seed, 512)}, {At: 8192 * int(seed), Data: make([]byte, 12<<10)},

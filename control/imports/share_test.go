@@ -27,7 +27,7 @@ func (s *site) plan(n v1.NewImport) (p v1.ImportPlan, notes, obstacles string) {
 	return p, strings.Join(p.Notes, "\n"), strings.Join(p.Obstacles, "\n")
 }
 
-// putLinkedClone writes a VM of ESXi with a snapshot, whose base is that of a template. It returns its disk.
+// putLinkedClone writes a VM of ESXi with a snapshot, whose base is a template's disk. It returns its disk.
 func (s *site) putLinkedClone() []byte {
 	const size = 3 << 20
 	disk := noise(1, size)
@@ -124,7 +124,7 @@ func TestImportFromHyperV(t *testing.T) {
 	s.requireVolume("new-disk1", imagetest.Written(blank, someWrites(5)...))
 }
 
-// A running VM locks its checkpoint, and those of VHD cannot be read.
+// A running VM locks its checkpoint, and a checkpoint in the VHD format cannot be read.
 func TestAHyperVDiskWithAnUnreadableCheckpoint(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -23,7 +23,7 @@ import (
 
 const (
 	page = 4096
-	// definition is that of the VM db, for a pool.
+	// definition defines the VM db. Its argument is the pool's name.
 	definition = "name: db\nmemory: 8M\nkernel: talk\ndisks: [{volume: %[1]s/db-0}, {volume: %[1]s/db-1}]\nnics: [{network: lan}]\n"
 )
 

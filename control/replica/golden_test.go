@@ -51,7 +51,7 @@ func TestReplicaOfRelease51955e2cGoesOn(t *testing.T) {
 		require.EqualValues(t, 1280<<10, r.Size)
 		require.Equal(t, goldenState, standby.replicatedAt(r.Points[0].Number).sum())
 
-		// The source of this test has other keys than that of the files.
+		// The source of this test has other keys than the source that wrote the files.
 		standby.storeToken()
 		standby.set()
 		if v, _ := source.c.VMs().Get(t.Context(), "db"); v.State != v1.StateRunning {

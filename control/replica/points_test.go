@@ -40,7 +40,7 @@ func (s *side) set(changes ...func(*v1.ReplicaSettings)) {
 // slowly makes a full sync of db take 13 s.
 func slowly(s *v1.ReplicaSettings) { s.Rate = 64 << 10 }
 
-// problems are those of replicas, as "SEVERITY OBJECT".
+// problems returns the node's problems with replicas, as "SEVERITY OBJECT".
 func (s *side) problems() (all []string) {
 	n, err := s.c.Node().Get(s.t.Context())
 	require.NoError(s.t, err)
@@ -236,7 +236,7 @@ func TestWipedSourceStopsTheSyncs(t *testing.T) {
 	})
 }
 
-// The source has its snapshot, but not that of one disk, as after the loss of one of two pools.
+// The source has the VM's snapshot, but lacks one disk's snapshot, as after the loss of one of two pools.
 func TestDiskWithoutItsBaseStopsTheSyncs(t *testing.T) {
 	twoSides(t, false, func(t *testing.T, source, standby *side) {
 		standby.add()

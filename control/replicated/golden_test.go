@@ -17,7 +17,7 @@ func TestTablesOfRelease51955e2cOpen(t *testing.T) {
 	text, err := os.ReadFile("testdata/tables-51955e2c.json")
 	require.NoError(t, err)
 	require.Equal(t, "3806942075bef3ad2a1cafd69c9b2efb9f3823cfa775c34d21c7f2ac5a944cfa", fmt.Sprintf("%x", sha256.Sum256(text)))
-	synctest.Test(t, func(t *testing.T) { // its clock is that of the file
+	synctest.Test(t, func(t *testing.T) { // the file's times come from this fake clock
 		disk := new(machine)
 		for range 2 { // the second time from what this version has stored
 			tables, err := Open(Config{Node: "a", Storage: disk, Members: func() []string { return nil }}, text)

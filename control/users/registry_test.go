@@ -17,7 +17,7 @@ import (
 	"ringo/storage/faulty"
 )
 
-// newManager is that of a single node with 1 MiB of node.state, and with the users ann and eve.
+// newManager returns the Manager of a single node with 1 MiB of node.state, and with the users ann and eve.
 func newManager(t *testing.T) (*Manager, *faulty.Injector) {
 	f, err := keys.Create(filepath.Join(t.TempDir(), "keys"))
 	require.NoError(t, err)

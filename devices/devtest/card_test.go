@@ -134,8 +134,8 @@ func (c *card) load(reg uint64, size int) uint64 {
 	return devices.Value(p[:size])
 }
 
-// start is what a driver does first. v says which features it takes, but for those of
-// the rings that send does not know.
+// start is what a driver does first. v has the features to accept. start leaves out the ring
+// features that send does not support.
 func (c *card) start(v uint64) {
 	c.root.ECAM().Write(1<<15+4, []byte{6, 0}) // memory and bus master
 	c.store(status, 1, 0)

@@ -28,7 +28,7 @@ func check(err error) {
 	}
 }
 
-// checksum is that of the first n bytes of memory at an address.
+// checksum returns the CRC-32 of the first n bytes of memory at an address.
 func checksum(m memory.Guest, at memory.GPA, n int) uint64 {
 	p := make([]byte, n)
 	check(m.ReadAt(p, at))

@@ -267,7 +267,7 @@ func plain(to, from ether.MAC, n int) []byte {
 	return nettest.Ethernet(to, from, 0x88B5, pattern(n-14))
 }
 
-// ipFrame has a TCP or UDP packet whose checksum is that of its pseudo-header, and says where that begins.
+// ipFrame returns a frame with a TCP or UDP packet, and that packet's offset. Its checksum covers only the pseudo-header.
 func ipFrame(to, from ether.MAC, a [2]netip.Addr, protocol byte, payload []byte) (frame []byte, transport uint32) {
 	p := nettest.Segment(a[0], a[1], 1000, 0x18, payload)
 	if protocol == nettest.UDP {

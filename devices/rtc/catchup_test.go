@@ -50,7 +50,7 @@ func TestLostInterrupts(t *testing.T) {
 	}
 }
 
-// slowClock is that of a thread that is preempted: time passes between any two readings.
+// slowClock is the clock as a preempted thread sees it: time passes between any two readings.
 type slowClock struct {
 	*clocktest.Fake
 	step, ahead time.Duration

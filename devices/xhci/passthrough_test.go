@@ -81,7 +81,7 @@ func (d *driver) settle() {
 	synctest.Wait()
 }
 
-// statuses returns those of the new events: a completion code and a length.
+// statuses returns the status of each new event: a completion code and a length.
 func (d *driver) statuses() (all []uint32) {
 	for _, e := range d.take() {
 		all = append(all, e.status)

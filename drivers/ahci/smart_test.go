@@ -18,7 +18,7 @@ type smartModel struct {
 	pending, wear          byte
 }
 
-// answerSMART returns the data of a SMART command or of a log other than that of errors, or nil if it is aborted.
+// answerSMART returns the data of a SMART command or of a log other than the error log, or nil if it is aborted.
 func (f *fake) answerSMART(fis []byte) []byte {
 	b, s := make([]byte, 512), f.smart
 	switch {

@@ -9,7 +9,7 @@ import (
 )
 
 // model is a CPU by the manuals, with their numbers: registers that it lacks raise #GP, and so do
-// those of HWP until that is enabled.
+// the HWP registers until HWP is enabled.
 type model struct {
 	leaves map[uint32][4]uint32
 	msrs   map[uint32]uint64

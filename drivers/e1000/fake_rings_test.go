@@ -9,7 +9,7 @@ import (
 	"ringo/network/nettest"
 )
 
-// Registers of the first queue; those of the next are 100H further on.
+// Registers of the first queue. The next queue's registers are 100H further on.
 const (
 	rdbal, rdlen, srrctl, rdh, rdt, rxdctl = 0x2800, 0x2808, 0x280C, 0x2810, 0x2818, 0x2828
 	tdbal, tdlen, tdh, tdt, txdctl, tarc   = 0x3800, 0x3808, 0x3810, 0x3818, 0x3828, 0x3840

@@ -235,8 +235,8 @@ func newAMDStand(t *testing.T) (*stand, *amdModel) {
 	return s, u
 }
 
-// TestAMDInterrupts: a device sends its own interrupts, and no others; those of I/O APICs
-// go by.
+// TestAMDInterrupts: a device sends its own interrupts, and no others. Interrupts of I/O APICs
+// pass through.
 func TestAMDInterrupts(t *testing.T) {
 	t.Run("xAPIC", func(t *testing.T) { testAMDInterrupts(t, false) })
 	t.Run("x2APIC", func(t *testing.T) { testAMDInterrupts(t, true) })

@@ -168,7 +168,7 @@ func (u *model) serve() {
 	u.set(regQueueHead, at)
 }
 
-// forget drops all pages, those of a domain, or some of them.
+// forget drops all pages, all of a domain's pages, or a range of a domain's pages.
 func (u *model) forget(domain uint16, part, pages uint64) {
 	u.forgot++
 	first, n := pages>>12, uint64(1)<<(pages&0x3f)
@@ -282,7 +282,7 @@ type stand struct {
 	*model
 	found   Found
 	devices []*pci.Device
-	// functions are those of the devices on the first bus.
+	// functions holds the PCI functions of the devices on the first bus.
 	functions []*pcitest.Function
 	config    Config
 	log       chan string

@@ -129,7 +129,7 @@ func (s *site) description() (d description) {
 	return d
 }
 
-// allRoles are those of users, and the one that only tokens have.
+// allRoles lists the users' roles, and the role that only tokens have.
 var allRoles = append(keys.Roles(), v1.RoleExport)
 
 // TestEveryOperationHasItsRole goes through the description: strangers get nothing,

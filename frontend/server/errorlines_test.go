@@ -80,7 +80,7 @@ func testErrorsOfHAVMs(t *testing.T) {
 	require.NotRegexp(t, anyLine, err.Error())
 }
 
-// A VM that an applied ringo.yaml adds has the lines of that text, and not those of the node's copy.
+// An error in a VM that an applied ringo.yaml adds names a line of that text, and not a line of the node's copy.
 func TestAppliedTextKeepsItsLines(t *testing.T) {
 	c, ctx := newSite(t).As("ann"), t.Context()
 	_, err := c.VMs().Create(ctx, v1.Definition{Name: "made", Memory: 1 << 30, Kernel: "talk"})

@@ -9,7 +9,7 @@ import (
 	"ringo/api/client"
 )
 
-// TestForwardingKeepsEscapedNames: a slash in a name, as in that of a LUN, selects no other route.
+// TestForwardingKeepsEscapedNames: a slash in a name, as in a LUN's name, selects no other route.
 func TestForwardingKeepsEscapedNames(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		a := threeMembers(t, install(t))["a"].As("ann")

@@ -75,8 +75,8 @@ func testDashboard(t *testing.T) {
 	}
 }
 
-// given reports whether a page of metrics has a value with such labels. That of the node
-// comes from Prometheus, and what the user chooses is any value.
+// given reports whether a page of metrics has a value with such labels. It ignores the label
+// instance, which Prometheus adds. A label that the user chooses may have any value.
 func given(page, metric, labels string) bool {
 	return slices.ContainsFunc(strings.Split(page, "\n"), func(line string) bool {
 		name, rest, _ := strings.Cut(strings.ReplaceAll(line, " ", "{"), "{")

@@ -26,7 +26,7 @@ type pluggedVM struct {
 	t testing.TB
 }
 
-// slots are those of disks and NICs in which the guest finds a device.
+// slots returns the hot-plug slots in which the guest finds a device.
 func (p pluggedVM) slots() (all []int) {
 	_, _, mmio := machineOf(p.t, p.Site, "hot").Buses()
 	for slot := layout.FirstHotplugSlot; slot <= layout.LastHotplugSlot; slot++ {

@@ -104,7 +104,7 @@ func (p *tunedVM) change(keys string) {
 	require.Same(p.t, m, p.machine())
 }
 
-// accounts are those of the running VM and the node, when borrowed heap has been given back.
+// accounts returns the memory accounts of the running VM and the node, after borrowed heap has been given back.
 func (p *tunedVM) accounts() any {
 	time.Sleep(3 * time.Second)
 	b := p.machine().Config().Budget

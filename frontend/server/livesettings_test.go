@@ -192,7 +192,7 @@ func allFields(prefix string, t reflect.Type) (names []string) {
 	return names
 }
 
-// changedFields adds those of allFields in which two definitions differ.
+// changedFields adds the fields in which two definitions differ, named as by allFields.
 func changedFields(to map[string]bool, prefix string, a, b reflect.Value) {
 	if a.Kind() == reflect.Slice {
 		if a.Len() != b.Len() {

@@ -20,7 +20,7 @@ import (
 	"ringo/storage/ram"
 )
 
-// withNVMe gives each machine the empty disks nvme0n1 to nvme2n1, and returns those of all.
+// withNVMe gives each machine the empty disks nvme0n1 to nvme2n1, and returns the disks of all machines.
 func withNVMe(i *servertest.Installation) *[]*faulty.Injector {
 	var all []*faulty.Injector
 	i.Customize = func(h *node.Host) {

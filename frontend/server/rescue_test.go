@@ -10,7 +10,7 @@ import (
 	"ringo/node/store"
 )
 
-// TestShortageKeepsNoOperatorOut: neither earlier connections nor those of viewers take the place
+// TestShortageKeepsNoOperatorOut: neither earlier connections nor viewers' connections take the place
 // of one that stops a VM.
 func TestShortageKeepsNoOperatorOut(t *testing.T) {
 	t.Parallel()

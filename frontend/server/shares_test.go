@@ -24,7 +24,7 @@ import (
 
 var sharedISO = v1.DefinedCDROM{Share: "nas/template/iso/Debian 13.iso"}
 
-// withNAS gives each node that is added its own view of the same files. The first is that of the first node.
+// withNAS gives each node that is added its own view of the same files. The first node gets the first view.
 func withNAS(t *testing.T) (*servertest.Installation, *[2]*sharetest.Server) {
 	i, first := install(t), sharetest.NewServer(t)
 	views, added := &[2]*sharetest.Server{first, {Root: first.Root}}, 0

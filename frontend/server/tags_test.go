@@ -39,7 +39,7 @@ func clusterWithTags(t *testing.T) map[string]*site {
 	return all
 }
 
-// Every route, on every node and through every node, for the user's own VMs and for those of others.
+// Every route, on every node and through every node, for the user's own VMs and for other users' VMs.
 func TestTagLimitsEveryRoute(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		all := clusterWithTags(t)

@@ -24,7 +24,7 @@ import (
 	"ringo/frontend/server"
 )
 
-// status is that of a GET with a token.
+// status returns the HTTP status of a GET with a token.
 func (s *site) status(token, path string) int {
 	return s.statusOf(s.browser(), http.MethodGet, path, "", "Authorization", "Bearer "+token)
 }

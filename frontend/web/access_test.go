@@ -24,7 +24,7 @@ func shownSecret(p *browser.Page) string {
 	return p.Eval(`document.querySelector(".secret code").textContent`).(string)
 }
 
-// oneTimeCode is that of RFC 6238.
+// oneTimeCode computes a code as RFC 6238 defines it.
 func oneTimeCode(t *testing.T, secret string, at time.Time) string {
 	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(secret)
 	require.NoError(t, err)

@@ -25,7 +25,7 @@ func stockImage(t *testing.T) string {
 	return file
 }
 
-// extensionsOf are those of a certificate, without the value of the one that depends on its key.
+// extensionsOf returns a certificate's extensions, with the subject key ID cut from their values.
 func extensionsOf(c *x509.Certificate) (all []any) {
 	for _, e := range c.Extensions {
 		all = append(all, e.Id, e.Critical, bytes.ReplaceAll(e.Value, c.SubjectKeyId, nil))

@@ -106,7 +106,7 @@ func TestBootOrderByDraggingAndByKeys(t *testing.T) {
 	require.Empty(t, p.Errors())
 }
 
-// TestScreenInItsOwnWindow opens that of a VM on another node, and then that of its namesake.
+// TestScreenInItsOwnWindow opens the screen of a VM on another node, and then the screen of its namesake on this node.
 func TestScreenInItsOwnWindow(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()

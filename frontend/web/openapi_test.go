@@ -165,7 +165,7 @@ func calledByClient(t *testing.T, all map[string]string) map[string]bool {
 	return called
 }
 
-// callAll calls the methods that take a context, and those of the groups that the others return.
+// callAll calls the methods that take a context. It does the same for each group that another method returns.
 func callAll(t *testing.T, v reflect.Value) {
 	examples := []any{t.Context(), "a/b", int64(1), strings.NewReader("x"), io.Discard}
 	for i := range v.NumMethod() {

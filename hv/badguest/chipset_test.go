@@ -38,7 +38,7 @@ var chipsetActions = []func(*chipsetGuest){
 	(*chipsetGuest).events, (*chipsetGuest).configure, (*chipsetGuest).moveFramebuffer, (*chipsetGuest).hyperV,
 }
 
-// address is that of a page, mostly of RAM.
+// address returns the address of a page, mostly in RAM.
 func (g *chipsetGuest) address() uint64 {
 	r := g.rand
 	if r.IntN(3) != 0 {

@@ -58,7 +58,7 @@ func frameHeader(r *rand.Rand) []byte {
 	return append(append(append(p, to[:]...), badMAC[:]...), 0x88, 0xB5)
 }
 
-// pageNumbers include those of rings and tables.
+// pageNumbers returns a random list of page numbers, which may include the pages of rings and tables.
 func pageNumbers(r *rand.Rand) (p []byte) {
 	first, step := pick[uint32](r, ringsAt>>12, scratchAt>>12, r.Uint32N(memorySize>>12), 1<<32-9), pick[uint32](r, 1, 2, 384, 512)
 	for i := range r.Uint32N(64) {
@@ -99,7 +99,7 @@ func (g *badGuest) start(i int) *virtiotest.Driver {
 	return d
 }
 
-// driver is that of a device which works, unless the seed says otherwise.
+// driver returns the driver of a device. It starts a device that does not work, unless the seed says otherwise.
 func (g *badGuest) driver(i int) *virtiotest.Driver {
 	d := g.drivers[virtioDevices[i].slot]
 	if d == nil || d.Common(virtiotest.Status, 1)&(virtio.StatusDriverOK|virtio.StatusNeedsReset) != virtio.StatusDriverOK && g.rand.IntN(8) != 0 {

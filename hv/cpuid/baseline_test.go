@@ -120,7 +120,7 @@ func TestLevels(t *testing.T) {
 	require.False(t, ok)
 }
 
-// TestBaselineLeaves: vendor, brand and caches are those of the description.
+// TestBaselineLeaves: vendor, brand and caches come from the description.
 func TestBaselineLeaves(t *testing.T) {
 	p := frozen(t, amdZen(), Config{TSCHz: 1e9}, both(t, Intel))
 	require.Equal(t, registers{maxBasicLeaf, 0x756E6547, 0x6C65746E, 0x49656E69}, lookup(t, p, 0, 0, 0))

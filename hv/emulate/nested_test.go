@@ -10,7 +10,7 @@ import (
 	"ringo/x86"
 )
 
-// innerGuest is a vCPU in L2. L1 maps its pages one to one, but for those of moved; 0 is none.
+// innerGuest is a vCPU in L2. L1 maps its pages one to one, except for the pages in moved. There, 0 means not present.
 type innerGuest struct {
 	vcpu.Nester
 	moved     map[memory.GPA]memory.GPA

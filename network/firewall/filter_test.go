@@ -276,7 +276,7 @@ func TestAStreamThatTheServerDrives(t *testing.T) {
 	n.pass(f.udp(in))
 }
 
-// The order of the records is that of the last packets, not that in which the table has admitted them.
+// The records are ordered by their last packets, and not by when the table admitted them.
 func TestAFullTableMovesWhole(t *testing.T) {
 	source, destination := newNIC(t, allow(tcp, 443), nothing), newNIC(t, allow(tcp, 443), nothing)
 	var all []flow

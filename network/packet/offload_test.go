@@ -67,7 +67,7 @@ func TestOffloadThatIsNotTrueIsRefused(t *testing.T) {
 	}
 }
 
-// TestChecksumsGoNowhereElse: a checksum that is still to be written is that of TCP or UDP. At
+// TestChecksumsGoNowhereElse: only a TCP or UDP checksum may be left to be written. At
 // another place it would change an address or a port after the switch has checked it.
 func TestChecksumsGoNowhereElse(t *testing.T) {
 	datagram := nettest.Ethernet(macB, macA, packet.TypeIPv4, nettest.IP(ip4A, ip4B, 0, 17, nil, nettest.Datagram(ip4A, ip4B, 68, 67, make([]byte, 300))))

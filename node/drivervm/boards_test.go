@@ -30,7 +30,7 @@ const hardwarePage = "../../docs/reference/hardware.md"
 
 var predictions = regexp.MustCompile(`(?s)<!-- generated: ./node/drivervm [^\n]*\n(.*?)\n<!-- end -->`)
 
-// TestBoards uses a pack that has those of the listings' drivers which the page names.
+// TestBoards uses a pack with each driver that is both in the listings and on the page.
 func TestBoards(t *testing.T) {
 	page, err := os.ReadFile(hardwarePage)
 	require.NoError(t, err)

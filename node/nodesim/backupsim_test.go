@@ -22,7 +22,7 @@ import (
 // after a VM's repeated failures.
 const catchUpTime = 25 * time.Minute
 
-// backupMemory is that of a node that makes backups.
+// backupMemory is the memory of a node that makes backups.
 const backupMemory = 256 * mib
 
 type targetFault func(context.Context, targettest.Operation) error

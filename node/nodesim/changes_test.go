@@ -130,7 +130,7 @@ func (c *changer) edit(v *modelVM) change {
 	}
 }
 
-// addDisk hot-plugs a new volume, or tries to take that of another VM on any node.
+// addDisk hot-plugs a new volume, or tries to take the volume of another VM on any node.
 func (c *changer) addDisk(v *modelVM) change {
 	if len(v.disks) > 2 {
 		return change{}

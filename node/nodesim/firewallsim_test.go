@@ -97,7 +97,7 @@ func (f *filteredWorld) moveProxy() {
 	f.set(f.proxy, "nics[0].addresses", f.allowed.String())
 }
 
-// changeWhileOff cuts the power of any node, which may be that of either VM.
+// changeWhileOff cuts the power of any node, which may be running either VM.
 func (f *filteredWorld) changeWhileOff() {
 	m := pick(f.world, f.machines)
 	if m == f.hostOfVM(f.web) {

@@ -55,7 +55,7 @@ type guest struct {
 	resting   bool                 // it does nothing, for a snapshot or a revert
 }
 
-// content says which numbers each slot may hold: that of the last flushed write, and those of
+// content says which numbers each slot may hold: the number of the last flushed write, and the numbers of
 // later writes whose result is unknown. nil allows anything, as after a discard.
 type content [slots][]uint64
 

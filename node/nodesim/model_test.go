@@ -30,7 +30,7 @@ type record struct {
 	node      string // that has it; empty for an HA VM
 	revision  string // of its definition
 	disks     []string
-	snapshots []string // those of users, sorted
+	snapshots []string // the snapshots that users took, sorted
 }
 
 func (r record) equal(o record) bool { return fmt.Sprint(r) == fmt.Sprint(o) }

@@ -31,7 +31,7 @@ const (
 const (
 	poolName = "shared"
 	poolDisk = "sdd"
-	// The arrays of the pool follow those of the worlds without one.
+	// The pool's arrays are numbered after the arrays that worlds without a pool have.
 	firstPoolArray = 4
 )
 
@@ -58,7 +58,7 @@ type layout struct {
 	unlock catalog.UnlockKind // of an encrypted pool
 }
 
-// siteNames are those of the two arrays, and of the vote that decides between them.
+// siteNames names the sites of the two arrays, and the site of the vote that decides between them.
 var siteNames = []string{"east", "west", "third"}
 
 func (w *world) randomLayout() layout {
@@ -81,7 +81,7 @@ func (l layout) copies() int {
 	return 2
 }
 
-// site is that of an array or a node. The last of an odd number stands in the third.
+// site returns the site of an array or a node. The last of an odd number stands in the third site.
 func (l layout) site(i, of int) string {
 	switch {
 	case l.roundTrip == 0:

@@ -17,7 +17,7 @@ func unlessAbsent(err error) error {
 	return err
 }
 
-// renameVolume renames that of the first disk. It needs an answer of each node.
+// renameVolume renames the volume of the VM's first disk. It needs an answer from each node.
 func (c *changer) renameVolume(v *modelVM) change {
 	if c.dead != nil {
 		return change{}

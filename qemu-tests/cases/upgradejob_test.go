@@ -24,7 +24,7 @@ type jobBackup struct {
 	firstBlock, lastBlock, starts int
 }
 
-// jobName is also that of its target and its secret.
+// jobName names the job, its target and its secret.
 const jobName = "nightly"
 
 func (j *releasedJob) create() error {

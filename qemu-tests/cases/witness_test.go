@@ -102,7 +102,7 @@ func memberOf(r *poolRun, name string) v1.Member {
 	return v1.Member{}
 }
 
-// witnessAddress is that of a tap device on the nodes' LAN.
+// witnessAddress is the address of a tap device on the nodes' LAN.
 const witnessAddress = "10.9.0.9"
 
 // runWithWitness runs two nodes with two arrays, "ringoctl witness" with more arguments, and a VM on a

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The VM may start on another node, so that this one's next Fence is that of a later failover.
+// The VM may start on another node, so this node's next Fence belongs to a later failover.
 func TestWaiverCoversNoLaterFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r AbortRecord

@@ -81,7 +81,7 @@ func load(b *testing.B, d block.Disk, op block.Op, size uint64, depth, each int)
 }
 
 // BenchmarkBesideRawLUN gives the throughput of allocated space in a cluster volume as a percentage of
-// that of a whole LUN. Both are on tgt, and take turns so that the machine's load hits both alike.
+// a whole LUN's throughput. Both are on tgt, and take turns so that the machine's load hits both alike.
 func BenchmarkBesideRawLUN(b *testing.B) {
 	raw, err := iscsi.Open(b.Context(), startTgt(b)(0))
 	require.NoError(b, err)

@@ -153,7 +153,7 @@ func TestDamagedChecksumsOfTheOnlyCopy(t *testing.T) {
 	}
 }
 
-// The disk that has lost a write and that of its checksum agrees with itself.
+// A disk that has lost the writes of both a block and its checksum agrees with itself.
 func TestADiskThatLosesAllWritesForAWhile(t *testing.T) {
 	onOwnDisks(t, func(b *bed) {
 		d := b.create("a", "v")

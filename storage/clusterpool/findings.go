@@ -50,7 +50,6 @@ func (s *legSet) noteDamage(add func(*catalog.Volume, *catalog.Damage)) {
 	add(v, f.damage)
 }
 
-// damaged implements mirror.Config.Repair.
 // damaged implements mirror.Config.Repair. It logs the damage, and counts it against the LUN. Only an owner repairs.
 func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 	l, owner := s.find(func(x *leg) bool { return &x.mirror == of }), s.epoch.Load() != 0
@@ -73,7 +72,6 @@ func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 	return owner
 }
 
-// lost implements mirror.Config.Lost.
 // lost implements mirror.Config.Lost.
 func (s *legSet) lost(cause error) {
 	if s.findings.mayLog(0) {

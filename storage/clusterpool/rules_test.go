@@ -20,7 +20,7 @@ func without(file, old, new string) deterministic.Edit {
 
 const evict = "return registry.Evict(ctx, keys...)"
 
-// rules are those of the interleavings, as edits that take them out, and the tests that must fail then.
+// rules lists the rules that the interleavings test. Each has an edit that removes it, and the tests that must then fail.
 var rules = []struct {
 	name  string
 	edit  deterministic.Edit

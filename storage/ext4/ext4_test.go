@@ -56,7 +56,7 @@ func open(t testing.TB, image string) *ext4.FS {
 	return f
 }
 
-// same compares files with those of an image. What one FS reads is limited, so it takes
+// same checks that an image holds the given files. What one FS reads is limited, so it takes
 // several.
 func same(t testing.TB, image string, files map[string][]byte) {
 	t.Helper()

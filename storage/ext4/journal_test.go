@@ -39,7 +39,7 @@ func TestJournal(t *testing.T) {
 	for _, name := range []string{"old", "kept"} {
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), bytes.Repeat([]byte(name), 3000), 0o600))
 	}
-	// A file of blocks that look like those of a journal.
+	// A file of blocks that look like journal blocks.
 	magic := bytes.Repeat([]byte{0xC0, 0x3B, 0x39, 0x98, 0, 0, 0, 2}, 2048)
 	for name, options := range map[string][]string{
 		"plain":    {"-b", "1024", "-O", "^metadata_csum,^64bit"},

@@ -64,7 +64,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// agree compares the verdict, the content and the length of a stream with those of compress/flate.
+// agree checks that the decoder and compress/flate find the same verdict, content and length for a stream.
 func agree(t *testing.T, d *Decoder, packed []byte) {
 	const room = 8 << 10
 	input, got := bytes.NewReader(packed), make([]byte, room)

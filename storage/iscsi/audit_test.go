@@ -333,7 +333,7 @@ func TestFenceWithUnavailablePort(t *testing.T) {
 	}
 }
 
-// The write is older than those of the owner in between.
+// The write is older than the writes of the owner in between.
 func TestFenceFailsAWriteThatWaitedThroughAnotherOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, cut := &owner{}, new(atomic.Bool)

@@ -80,7 +80,7 @@ func takeOverConnection(t *testing.T) (*Disk, net.Conn) {
 }
 
 // FuzzSession has a target say anything while it has a read and a write to do. It reaches
-// no memory but that of the read, and both requests come back.
+// no memory but the read's buffer, and both requests come back.
 func FuzzSession(f *testing.F) {
 	f.Add(said(head(pdu.DataIn, 0x81, 0x100, pdu.NoTag, 0, 0, 1024), head(pdu.R2T, 0x80, 0x201, 7, 0, 1024, 0), head(pdu.Response, 0x80, 0x201, 0, 0, 0, 0)))
 	f.Add(said(head(pdu.DataIn, 0x80, 0x100, pdu.NoTag, 512, 0, 1024), head(pdu.NopIn, 0x80, pdu.NoTag, 5, 0, 0, 4)))

@@ -25,7 +25,7 @@ type array struct {
 	config    Config
 	setState  func(portal int, state byte)
 	setPortal func(portal int, up bool)
-	restart   func(withMetadata bool) // that of APTPL
+	restart   func(withMetadata bool) // withMetadata keeps what APTPL has stored
 }
 
 // arrayCase is a test on an array whose LUN has this number.

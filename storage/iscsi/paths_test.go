@@ -19,7 +19,7 @@ import (
 	"ringo/storage/scsi"
 )
 
-// states are those of a disk's paths.
+// states returns the state of each path of a disk.
 func states(d *Disk) (all []string) {
 	for _, p := range d.Paths() {
 		all = append(all, p.State)

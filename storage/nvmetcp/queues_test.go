@@ -17,7 +17,7 @@ import (
 	"ringo/storage/nvmetcp/memtarget"
 )
 
-// deepFake has one portal, and queues as deep as those of Linux.
+// deepFake has one portal, and queues as deep as Linux's queues.
 func deepFake(t *testing.T, queues int) *array {
 	a := newFake(t, func(f *memtarget.Target) { f.Size, f.Entries, f.Queues = 64<<10, 128, queues })
 	a.config.Portals = a.config.Portals[:1]

@@ -65,7 +65,7 @@ func TestWriteAndRead(t *testing.T) {
 }
 
 // TestDamage spoils each part of each copy: the other one is used, and Write
-// mends.
+// repairs the damage.
 func TestDamage(t *testing.T) {
 	const size = 512 << 10
 	for _, at := range []int{512, 530, 1024 + 40, 1024 + 16000, size - 512, size - 500, size - 33*512 + 40} {

@@ -20,7 +20,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-// changedBytes compares two snapshots, and checks that the ranges turn the content of one into that of the other.
+// changedBytes compares two snapshots, and checks that the ranges turn one's content into the other's.
 func changedBytes(t *testing.T, p *Pool, base, name string, from, to []byte) (sum uint64) {
 	c, err := p.Compare(base, name)
 	require.NoError(t, err)

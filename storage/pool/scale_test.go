@@ -240,7 +240,7 @@ func BenchmarkScaleElasticSnapshot(b *testing.B) {
 	}
 }
 
-// BenchmarkScaleLargest opens 100 TiB like those of BenchmarkScaleOpen, and then flushes first writes
+// BenchmarkScaleLargest opens a pool of 100 TiB, filled as in BenchmarkScaleOpen, and then flushes first writes
 // until the journal has been rewritten: a thousand a second during the rewrite.
 func BenchmarkScaleLargest(b *testing.B) {
 	d := population{volumes: 100, extents: 450 << 10, run: 8, snapshots: 7}.store(b, 100<<40)

@@ -145,7 +145,7 @@ func TestWindowGrowsBack(t *testing.T) {
 	})
 }
 
-// results are those of requests, in the order of completion.
+// results receives the requests' results, in the order of completion.
 type results chan error
 
 func (c results) Complete(r *block.Request, _ bool) { c <- r.Err }

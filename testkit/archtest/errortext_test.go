@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestErrorsAreToldApartByCode finds code that searches the text of an API error, or for that of a sentinel.
+// TestErrorsAreToldApartByCode finds code that searches the text of an API error, or searches for a sentinel's text.
 func TestErrorsAreToldApartByCode(t *testing.T) {
 	matching := regexp.MustCompile(`strings\.(Contains|HasPrefix|HasSuffix)\((\w+\.Found\b|.*\bErr[A-Z]\w*\.Error\(\))|\bfound\??\.(includes|startsWith|endsWith)\("`)
 	require.Regexp(t, matching, `strings.Contains(e.Found, "no such VM")`)

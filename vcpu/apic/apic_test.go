@@ -214,7 +214,7 @@ func TestPriorityModel(t *testing.T) {
 }
 
 // TestReturn gives an accepted interrupt back: it is pending as before, and
-// the priority is that of what is still in service.
+// the interrupt that is still in service sets the priority.
 func TestReturn(t *testing.T) {
 	a := newVM(t, 1, true).CPU[0]
 	apic.SetIRR(a, 0x31, false)

@@ -90,7 +90,7 @@ func TestPeriodic(t *testing.T) {
 }
 
 // TestTimerStorm: timers that follow each other closely are exact for as long as a
-// tenth of a second's worth of them, and then as far apart as those of a periodic one.
+// tenth of a second's worth of them, and then as far apart as the ticks of a periodic timer.
 func TestTimerStorm(t *testing.T) {
 	for name, arm := range map[string]func(a *vcpu.Area, now uint64){
 		"one-shot": func(a *vcpu.Area, now uint64) { apic.Write(a, vcpu.APICInitCount, 1000, now) },

@@ -24,7 +24,7 @@ func TestFieldsDoNotOverlap(t *testing.T) {
 	require.Zero(t, v.Revision|v.Abort|v.Launched)
 }
 
-// The places are those of Hyper-V's enlightened VMCS.
+// The fields have the same places as in Hyper-V's enlightened VMCS.
 func TestLayout(t *testing.T) {
 	for f, want := range map[vmcs.Field]Place{
 		vmcs.FieldHostTRSelector: {0x14, 2}, vmcs.FieldHostRIP: {0x50, 8}, vmcs.FieldGuestTRAccessRights: {0xD4, 4},

@@ -63,7 +63,7 @@ func TestBranchFaults(t *testing.T) {
 }
 
 // TestKnownIsOfOneAccess: the processor's translation of an access to the stack is not
-// taken for that of the operand, which has the same place in its page.
+// taken for the translation of the operand, which has the same place in its page.
 func TestKnownIsOfOneAccess(t *testing.T) {
 	m := &testMachine{}
 	s := flatState(m, Mode64)

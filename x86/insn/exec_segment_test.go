@@ -183,7 +183,7 @@ func TestSystemSegments(t *testing.T) {
 	require.Equal(t, x86.Segment{Selector: 0x1234, Attr: s.Seg[x86.DS].Attr, Limit: 0xFFFFFFFF, Base: 0x12340}, s.Seg[x86.DS])
 }
 
-// TestMMX: the registers are those of the x87, whose stack may begin anywhere.
+// TestMMX: MMX uses the x87's registers, whose stack may begin anywhere.
 func TestMMX(t *testing.T) {
 	m := &testMachine{device: 0x1122334455667788}
 	s := flatState(m, Mode64)

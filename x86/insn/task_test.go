@@ -10,7 +10,7 @@ import (
 
 const oldTSS, newTSS, selOld = 0x5800, 0x5000, selGate
 
-// twoTasks runs in the task of oldTSS. That of newTSS has its fields at the offsets of the SDM's
+// twoTasks runs in the task of oldTSS. newTSS has its fields at the offsets of the SDM's
 // figure "32-Bit Task-State Segment".
 func twoTasks(change map[uint64]uint32) (*testMachine, *x86.State) {
 	m := &testMachine{}

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Variables2011 is that of firmwaretest.
+// Variables2011 is set to the function of the same name in firmwaretest.
 var Variables2011 func() []byte
 
 func TestCertificates(t *testing.T) {
@@ -117,7 +117,7 @@ func TestEnrollAfterAPowerCutInAWrite(t *testing.T) {
 	}
 }
 
-// The entry is that of an OVMF which lost the power while it compacted the store.
+// The entry was written by an OVMF that lost power while it compacted the store.
 func TestEnrollAfterAPowerCutInACompaction(t *testing.T) {
 	entry, err := hex.DecodeString("fcffffff76ea5cfe724fe849986f2cd899dffe5dffffffff01000000000000000000000000000000" +
 		"ffffffffffffffff00000000000000004800000000000000b8ff03000000000000e0fbffffffffff")

@@ -97,7 +97,7 @@ func (b *bed) restoreAll() (ids []string) {
 	return ids
 }
 
-// packsOf returns the objects of a backup's pages, and those of its data.
+// packsOf returns the objects that hold a backup's pages, and the objects that hold its data.
 func (b *bed) packsOf(x *backup.Backup) (pages, data []string) {
 	n, _ := b.repo.namespace("web")
 	for _, entry := range x.VM.Disks[0].Index {

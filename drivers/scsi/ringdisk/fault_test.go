@@ -238,7 +238,7 @@ func TestRestartDoesNotCountAsBusy(t *testing.T) {
 	})
 }
 
-// An adapter ends all commands at once while its firmware restarts, and those of a bad path for good.
+// An adapter ends all commands at once while its firmware restarts, and it never stops ending the commands on a bad path.
 func TestAdapterThatEndsCommands(t *testing.T) {
 	for _, standby := range []bool{false, true} {
 		inBubble(t, func(r *rig) {

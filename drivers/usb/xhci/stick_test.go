@@ -31,7 +31,7 @@ type stick struct {
 	luns   scsitest.Target
 	faults []fault // of the next READs and WRITEs
 	hangOn []byte  // operation codes
-	// residue is added to that of each status.
+	// residue is added to the residue that each status reports.
 	residue            uint32
 	resets, portResets int
 

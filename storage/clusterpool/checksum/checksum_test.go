@@ -121,7 +121,7 @@ func TestAnOutdatedCopyProvesNothing(t *testing.T) {
 	table.Load(0, merged, []Copy{{Segment: old}})
 	require.Equal(t, Unknown, merged.page(0).get(0))
 
-	table = NewTable(salt, nil) // that of the next owner
+	table = NewTable(salt, nil) // the next owner's table
 	table.Load(0, merged, []Copy{{Segment: old}, {Segment: next}})
 	require.EqualValues(t, 11, merged.page(0).get(0))
 	require.True(t, table.IsDirty(0))

@@ -73,7 +73,7 @@ type scenario struct {
 
 func filledBlock(b byte) []byte { return bytes.Repeat([]byte{b}, checksum.Block) }
 
-// newScenario takes a letter for each leg, the nearest first. By default the checksum is that of a, and these words
+// newScenario takes a letter for each leg, the nearest first. By default the checksum matches a, and these words
 // change the defaults:
 //
 //	unknown, unverified  the checksum has that value

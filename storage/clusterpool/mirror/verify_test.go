@@ -111,7 +111,7 @@ func TestAFailedWriteLeavesItsBlocksReadable(t *testing.T) {
 	require.NoError(t, block.ReadAt(m, make([]byte, checksum.Block), 0))
 }
 
-// The stored checksum is that of the stale leg's block, and the write after it was answered.
+// The stored checksum matches the stale leg's block, and the write after it was answered.
 func TestAfterACrashNoStaleLegProvesItself(t *testing.T) {
 	a, b := newCopy(), newCopy()
 	m := verifying(t, a, b)

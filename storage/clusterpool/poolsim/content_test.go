@@ -9,7 +9,7 @@ import (
 
 const sectorSize = 512
 
-// content is what a volume may hold. Each write has a stamp; that of zeroes is 0.
+// content is what a volume may hold. Each write has a stamp. Zeroes have the stamp 0.
 type content struct {
 	cells  map[uint64]*cell // by sector; all others are zeroes
 	losses int              // counts the calls of forget

@@ -17,7 +17,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// encryption is that of the pool, in a third of the seeds.
+// encryption describes how the pool is encrypted. A third of the seeds encrypt it.
 type encryption struct {
 	recoveryKey string // empty for a plain pool
 	method      unlock.Method

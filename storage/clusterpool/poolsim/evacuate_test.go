@@ -189,5 +189,5 @@ func (w *world) forgetAbsentLUNs() {
 	w.names = slices.DeleteFunc(w.names, func(name string) bool { return lunNamed(s, name) == nil || lunNamed(s, name).Adder != "" })
 }
 
-// diskName is that of a node's disk without the node.
+// diskName returns the DISK of NODE:DISK.
 func diskName(lun string) string { return lun[strings.Index(lun, ":")+1:] }

@@ -46,7 +46,7 @@ func readGolden(t *testing.T) (g golden) {
 	return g
 }
 
-// keyring returns that of node a, for the pool with only the methods of one kind.
+// keyring returns node a's keyring, and the pool with only the methods of one kind.
 func (g golden) keyring(t *testing.T, kind catalog.UnlockKind, sources unlock.Sources) (*unlock.Keyring, *catalog.Pool) {
 	s := catalog.New()
 	for _, c := range g.Changes {
