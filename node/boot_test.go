@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/advice"
 	"ringo/hv/migrate"
 	"ringo/node"
 	"ringo/node/migration"
@@ -36,7 +37,7 @@ vms:
 		require.NoError(t, err)
 		require.NoError(t, p.Create(false))
 		err = vms[0].Start()
-		require.ErrorContains(t, err, "volume main/talk: there is no volume of this name; bring it from a PC with: ringoctl volume upload FILE main/talk")
+		require.Contains(t, advice.Text(err), "volume main/talk: there is no volume of this name; bring it from a PC with: ringoctl volume upload FILE main/talk")
 		require.EqualValues(t, 64*mib, n.Memory.Usage().Free)
 
 		importKernel(t, n)
@@ -76,7 +77,7 @@ vms:
 		var o migrate.PrecheckError
 		err := first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorAs(t, err, &o)
-		require.ErrorContains(t, err, "ringoctl volume upload FILE main/talk")
+		require.Contains(t, advice.Text(err), "ringoctl volume upload FILE main/talk")
 		importKernel(t, second)
 		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{}))
 		w, err := second.VMs.Find("web")

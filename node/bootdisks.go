@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/wait"
 	"ringo/node/health"
 	"ringo/node/store"
@@ -109,7 +110,7 @@ func (n *Node) bootDisks() (found bootDisks, err error) {
 	if len(found) > 0 {
 		return found, nil
 	}
-	return nil, fmt.Errorf("%w, or has no driver for that disk; see ringoctl disk list", ErrNoMedium)
+	return nil, errcode.WithRemedy(fmt.Errorf("%w, or has no driver for that disk", ErrNoMedium), remedy.ListDisks)
 }
 
 // mayHaveBooted reports false for the disk of another installation, and for one that cannot be read.
@@ -193,10 +194,10 @@ func (n *Node) bootDiskProblems() []health.Problem {
 	switch have, unequal := m.Partitions(), n.unequalBootDisks.Load(); {
 	case len(have) == 1 && m.Diverged() != "":
 		return []health.Problem{health.Criticalf(health.BootDisk, "",
-			"the settings on %s and %s differ, since each was used while the other was missing; the node uses the first, and ringoctl node replace-boot-disk overwrites the second", have[0], m.Diverged())}
+			"the settings on %s and %s differ, since each was used while the other was missing; the node uses the first", have[0], m.Diverged()).Suggest(remedy.RewriteBootDisk)}
 	case len(have) == 1:
 		return []health.Problem{health.Criticalf(health.BootDisk, "",
-			"only %s is left of the two boot disks; give the node another with ringoctl node replace-boot-disk", n.Disks.Describe(have[0].Whole()))}
+			"only %s is left of the two boot disks", n.Disks.Describe(have[0].Whole())).Suggest(remedy.ReplaceBootDisk)}
 	case unequal != nil:
 		return []health.Problem{health.Warningf(health.BootDisk, "", "the boot disks %s start different images; repeat the last update", *unequal)}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/advice"
 	"ringo/hv"
 	"ringo/node/nodetest"
 	"ringo/node/store"
@@ -55,7 +56,7 @@ func TestSnapshotsOfAnEarlierVM(t *testing.T) {
 		boot(base)
 		require.Equal(t, []string{"own"}, nodetest.Snapshots(t, r.Node, "web"))
 		require.ErrorContains(t, nodetest.Revert(t, r.Node, "web", "first"), "belongs to an earlier VM")
-		require.ErrorContains(t, nodetest.Take(t, r.Node, "web", "first", true), "ringoctl snapshot delete web first")
+		require.Contains(t, advice.Text(nodetest.Take(t, r.Node, "web", "first", true)), "ringoctl snapshot delete web first")
 
 		require.NoError(t, r.Snapshots.Delete("web", "second"))
 		require.NoError(t, r.Snapshots.Adopt("web"))

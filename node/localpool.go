@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/config/settings"
 	"ringo/node/errdefs"
 	"ringo/node/storage"
@@ -65,7 +66,7 @@ func (n *Node) CheckEmpty(disks []clusterpool.NewLUN) error {
 			continue
 		}
 		if h, none := at.SlabHeader(); none == nil {
-			return fmt.Errorf("%s: %w: it was in the pool %q; to keep its volumes, use ringoctl pool adopt", disk.Name, hostdisk.ErrNotEmpty, h.PoolName)
+			return errcode.WithRemedy(fmt.Errorf("%s: %w: it was in the pool %q", disk.Name, hostdisk.ErrNotEmpty, h.PoolName), remedy.AdoptPool)
 		}
 		return fmt.Errorf("%s: %w", disk.Name, err)
 	}

@@ -180,7 +180,8 @@ vms:
 
 		_, err = n.VMs.Find("bad")
 		require.ErrorIs(t, err, errdefs.ErrNoVM)
-		require.EqualError(t, err, `no such VM: "bad"; there are: good`)
+		require.EqualError(t, err, `no such VM: "bad"`)
+		require.Equal(t, "; there are: good", errdefs.OtherVMs(err))
 	})
 }
 

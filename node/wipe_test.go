@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/advice"
 	"ringo/node/errdefs"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
@@ -33,7 +34,7 @@ func TestWipedDiskCanBeUsed(t *testing.T) {
 			r, d := nodetest.NewRack(t), nodetest.NewDisk("old")
 			require.NoError(t, fill(d))
 			require.NoError(t, r.Boot(onSda, d))
-			require.ErrorContains(t, r.Use("web", 1), "ringoctl disk wipe sda")
+			require.Contains(t, advice.Text(r.Use("web", 1)), "ringoctl disk wipe sda")
 			require.NoError(t, r.WipeDisk("serial-old"))
 			require.NoError(t, r.Use("web", 1))
 
@@ -115,7 +116,7 @@ func TestWipeKeepsALaterPartitionTable(t *testing.T) {
 		require.NoError(t, block.WriteAt(d, before[:512], 0))
 
 		require.NoError(t, r.Boot(onSda, d))
-		require.ErrorContains(t, r.Use("web", 1), "ringoctl disk wipe sda")
+		require.Contains(t, advice.Text(r.Use("web", 1)), "ringoctl disk wipe sda")
 		require.NoError(t, r.WipeDisk("sda"))
 		after := make([]byte, len(before))
 		require.NoError(t, block.ReadAt(d, after, 0))

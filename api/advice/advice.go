@@ -1,9 +1,13 @@
 package advice
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/v1"
+	"ringo/internal/shell"
 )
 
 // Of returns the advice of an error in the command line's wording, or "" if the
@@ -18,5 +22,50 @@ func Of(e *errcode.Error) string {
 // For returns the command line's wording of a remedy.
 func For(r errcode.Remedy) string {
 	words := commandLine[errcode.Remedy{Name: r.Name}]
-	return strings.NewReplacer("{subject}", r.Subject, "{item}", r.Item).Replace(words)
+	return strings.NewReplacer("{subject}", r.Subject, "{quoted subject}", shell.Quote(r.Subject), "{item}", r.Item).Replace(words)
+}
+
+// Find returns the advice for any error, or "". An attached remedy takes precedence over the advice that comes with
+// the error's code.
+func Find(err error) string {
+	if r, ok := errcode.AttachedRemedy(err); ok {
+		return For(r)
+	}
+	if coded := errcode.Find(err); coded != nil {
+		return Of(coded)
+	}
+	return ""
+}
+
+// Append returns a text followed by advice, which may be empty.
+func Append(text, advice string) string {
+	if advice == "" {
+		return text
+	}
+	return text + "; " + advice
+}
+
+// Compose joins a fact and the command line's wording of a remedy. The result also keeps the two apart, for a
+// client that has its own wording.
+func Compose(fact string, r errcode.Remedy) v1.AdvisedText {
+	return v1.AdvisedText{Text: Append(fact, For(r)), Advice: v1.Advice{Fact: fact, Remedy: r}}
+}
+
+// Text returns the text of an error, followed by its attached remedy if it has one. Use it in place of err.Error()
+// where only text travels on.
+func Text(err error) string {
+	r, _ := errcode.AttachedRemedy(err)
+	return Append(err.Error(), For(r))
+}
+
+// Sprintf formats as fmt.Sprintf does, except that it prints an error with an attached remedy as Text does.
+func Sprintf(format string, args ...any) string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		err, _ := arg.(error)
+		if _, ok := errcode.AttachedRemedy(err); ok {
+			args[i] = Text(err)
+		}
+	}
+	return fmt.Sprintf(format, args...)
 }

@@ -1,4 +1,4 @@
-// Package advice turns the remedies of errors into text for the command line.
+// Package advice turns remedies into text for the command line.
 //
 // The API sends the same text in the field "do", which a client shows when it
 // does not know the remedy.

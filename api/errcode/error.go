@@ -8,7 +8,7 @@ import (
 // Error is an error with a code. If a chain has several, Find picks the one
 // that counts.
 type Error struct {
-	Code    Code   // empty if the error only adds a Subject to its cause
+	Code    Code   // empty if the error only adds a Subject or a Remedy to its cause
 	Subject string // the object that the error concerns, unless the cause's text names it
 
 	// An error has at most one of Do and Remedy.
@@ -67,6 +67,10 @@ func (c Code) Suggest(text string, r Remedy) error { return c.WrapSuggest(errors
 
 // WrapSuggest gives an error a code and a named remedy.
 func (c Code) WrapSuggest(err error, r Remedy) error { return &Error{Code: c, Remedy: r, cause: err} }
+
+// WithRemedy attaches a remedy to one occurrence of an error, and keeps the error's text and code. The remedy
+// replaces the general advice that comes with the code. Unlike that advice, it is also shown in logs and lists.
+func WithRemedy(err error, r Remedy) error { return &Error{Remedy: r, cause: err} }
 
 // Fallback marks the code of an error from New or Suggest as one that counts only if no other error in the chain
 // knows better. That suits two kinds of errors:

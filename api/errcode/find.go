@@ -40,6 +40,16 @@ func SubjectOf(err error) string {
 	return ""
 }
 
+// AttachedRemedy returns the outermost remedy that WithRemedy has attached to err.
+func AttachedRemedy(err error) (r Remedy, ok bool) {
+	for e := range chain(err) {
+		if e.Code == "" && e.Remedy.Name != "" {
+			return e.Remedy, true
+		}
+	}
+	return Remedy{}, false
+}
+
 // chain yields each Error that err wraps, in the order in which errors.As looks at them.
 func chain(err error) iter.Seq[*Error] {
 	return func(yield func(*Error) bool) { walk(err, yield) }

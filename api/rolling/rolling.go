@@ -100,7 +100,7 @@ func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) er
 // before is its status with the old image.
 func (p *Plan) Verify(ctx context.Context, name string, n Node, before *v1.Node) error {
 	if err := p.awaitTrial(ctx, name, n, before); err != nil {
-		return errcode.About("node "+name, err)
+		return err
 	}
 	// The updated node is asked, since an older one drops fields of the others' health.
 	if err := p.awaitRejoin(ctx, n); err != nil {
@@ -109,23 +109,26 @@ func (p *Plan) Verify(ctx context.Context, name string, n Node, before *v1.Node)
 	return nil
 }
 
+// awaitTrial waits until a restarted node has kept the new image. What its errors add to their cause is all in their
+// subject, because a node that passes on another node's refusal keeps only the subject.
 func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.Node) error {
+	node := "node " + name
 	now, err := awaitBoot(ctx, n, before.Version)
 	if err != nil {
-		return err
+		return errcode.About(node, err)
 	}
 	if now.Slot == before.Slot {
-		return errors.New("it has started its old image again; its log says more")
+		return errcode.About(node, errors.New("it has started its old image again; its log says more"))
 	}
 	p.report(name + ": runs the new image")
 	if !wait.Sleep(ctx, trialTime) {
-		return ctx.Err()
+		return errcode.About(node, ctx.Err())
 	}
 	switch still, err := awaitAnswer(ctx, n); {
 	case err != nil:
-		return fmt.Errorf("it has started the new image, and no longer answers: %w", err)
+		return errcode.About(node+": it has started the new image, and no longer answers", err)
 	case still.Version != now.Version:
-		return errors.New("the new image did not run well for a minute; the node goes back to its old one")
+		return errcode.About(node, errors.New("the new image did not run well for a minute; the node goes back to its old one"))
 	}
 	return nil
 }

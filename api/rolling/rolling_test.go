@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 )
 
@@ -99,5 +100,28 @@ func TestUpdateWaitsForANodeWhoseGuestsShutDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &Plan{report: func(string) {}}
 		require.NoError(t, p.Update(t.Context(), "b", &slowNode{hanging{left: 100}, time.Now().Add(30 * time.Minute)}, nil))
+	})
+}
+
+// refusing is a node that has started the new image, and refuses every request after its first answer.
+type refusing struct {
+	Node
+	answered bool
+}
+
+func (n *refusing) Status(context.Context) (v1.Node, error) {
+	if n.answered {
+		return v1.Node{}, &v1.Error{Status: 403, Found: "refused"}
+	}
+	n.answered = true
+	return v1.Node{Version: "2", Slot: "b"}, nil
+}
+
+// A node that passes on a refusal keeps only the subject in front of it.
+func TestRefusalAfterTheTrialSaysThatTheNewImageHasStarted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Plan{report: func(string) {}}
+		err := p.Verify(t.Context(), "b", &refusing{}, &v1.Node{Version: "1", Slot: "a"})
+		require.Equal(t, "node b: it has started the new image, and no longer answers", errcode.SubjectOf(err))
 	})
 }

@@ -10,6 +10,7 @@ type HealthProblem struct {
 	Severity string `json:"severity" enum:"warning,critical"`
 	Cluster  bool   `json:"cluster,omitempty" doc:"the object is the cluster's, so other nodes may report the same"`
 	Text     string `json:"text"`
+	Advice
 }
 
 // Alert is a problem that has lasted.
@@ -22,6 +23,7 @@ type Alert struct {
 	Text     string    `json:"text"`
 	Since    time.Time `json:"since"`
 	Silenced bool      `json:"silenced,omitempty" doc:"a silence keeps it from the receivers"`
+	Advice             // only while the alert is open; events have none
 }
 
 // The values of AlertEvent.Event.

@@ -37,6 +37,7 @@ type AppliancePlan struct {
 	Isolated   []string            `json:"isolated-networks,omitempty" doc:"those of networks that did not reach the LAN; they have no default"`
 	Properties []ApplianceProperty `json:"properties,omitempty" doc:"those that the user may set"`
 	Notes      []string            `json:"notes,omitempty" doc:"what is left out or changed"`
+	Advised    []AdvisedText       `json:"advised,omitempty" doc:"the notes and obstacles that end with advice for ringoctl"`
 
 	Text    string            `json:"text,omitempty" doc:"with choices: the definition, for POST /v1/definitions"`
 	Volumes []ApplianceVolume `json:"volumes,omitempty" doc:"with choices: what the client makes before that"`

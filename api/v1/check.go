@@ -1,5 +1,7 @@
 package v1
 
+import "ringo/api/errcode"
+
 // Ping is the body of POST /v1/networks/NAME/ping.
 type Ping struct {
 	Host  string `json:"host" minLength:"1" maxLength:"253" doc:"an IP address, or a name for the network's DNS servers"`
@@ -53,11 +55,12 @@ type ClusterCheck struct {
 
 // Finding is the result of one test of a ClusterCheck.
 type Finding struct {
-	State string `json:"state" doc:"failed, not-checked, warning or ok"`
-	Check string `json:"check" doc:"nodes, networks, addresses, uplinks, paths, vlans, gateways, storage, witness, clocks, versions or processors"`
-	Node  string `json:"node,omitempty" doc:"absent if it concerns several"`
-	Text  string `json:"text"`
-	Fix   string `json:"fix,omitempty"`
+	State  string         `json:"state" doc:"failed, not-checked, warning or ok"`
+	Check  string         `json:"check" doc:"nodes, networks, addresses, uplinks, paths, vlans, gateways, storage, witness, clocks, versions or processors"`
+	Node   string         `json:"node,omitempty" doc:"absent if it concerns several"`
+	Text   string         `json:"text"`
+	Fix    string         `json:"fix,omitempty"`
+	Remedy errcode.Remedy `json:"remedy,omitzero" required:"false" doc:"the fix by name, if it names a command"`
 }
 
 // CheckFacts is the information that one node contributes to a ClusterCheck.

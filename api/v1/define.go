@@ -10,6 +10,7 @@ type Problem struct {
 	Line    int    `json:"line,omitempty" doc:"line in the submitted text, from 1"`
 	Field   string `json:"field,omitempty" doc:"the key of the definition, such as disks[0].volume, or the field of the request"`
 	Message string `json:"message"`
+	Advice
 }
 
 // String returns "line 3: memory: ...".

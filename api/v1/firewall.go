@@ -31,11 +31,12 @@ type FirewallRule struct {
 // applies.
 type FirewallGroupStatus struct {
 	FirewallGroup
-	Version  string   `json:"version" doc:"for If-Match"`
-	InHits   []uint64 `json:"in-hits,omitempty" doc:"for each rule the allowed connections or denied packets, summed over the nodes, since its direction was changed"`
-	OutHits  []uint64 `json:"out-hits,omitempty"`
-	VMs      []string `json:"vms,omitempty" doc:"those to which it applies"`
-	Warnings []string `json:"warnings,omitempty" doc:"what keeps it from having the intended effect"`
+	Version  string        `json:"version" doc:"for If-Match"`
+	InHits   []uint64      `json:"in-hits,omitempty" doc:"for each rule the allowed connections or denied packets, summed over the nodes, since its direction was changed"`
+	OutHits  []uint64      `json:"out-hits,omitempty"`
+	VMs      []string      `json:"vms,omitempty" doc:"those to which it applies"`
+	Warnings []string      `json:"warnings,omitempty" doc:"what keeps it from having the intended effect"`
+	Advised  []AdvisedText `json:"advised,omitempty" doc:"the warnings that end with advice for ringoctl"`
 }
 
 // AddressSet is a named list of addresses and subnets, to which rules can

@@ -19,5 +19,12 @@ type NewSecret struct {
 
 // Applied is the answer to a change that all nodes of a cluster get.
 type Applied struct {
-	Warnings []string `json:"warnings,omitempty" doc:"about nodes that do not have the change yet, or cannot store it"`
+	Warnings []string      `json:"warnings,omitempty" doc:"about nodes that do not have the change yet, or cannot store it"`
+	Advised  []AdvisedText `json:"advised,omitempty" doc:"the warnings that end with advice for ringoctl"`
+}
+
+// Warn adds a warning that ends with advice.
+func (a *Applied) Warn(warning AdvisedText) {
+	a.Warnings = append(a.Warnings, warning.Text)
+	a.Advised = append(a.Advised, warning)
 }

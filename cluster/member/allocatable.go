@@ -5,6 +5,7 @@ import (
 	"maps"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/node/log"
@@ -61,7 +62,7 @@ const maxReason = 300
 
 // shortReason makes an error printable and short enough for the cluster log.
 func shortReason(why error) string {
-	text := []rune(log.Printable(why.Error()))
+	text := []rune(log.Printable(advice.Text(why)))
 	if len(text) > maxReason {
 		text = append(text[:maxReason], '…')
 	}

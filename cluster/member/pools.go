@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/cluster/core/state"
 	"ringo/internal/release"
 	"ringo/node/admission"
@@ -128,7 +130,8 @@ func (s *session) checkNoStorage(alone bool) error {
 	n := s.m.c.Node
 	for _, l := range s.pools.State().LUNs {
 		if l.Node == s.m.Self() && !alone {
-			return fmt.Errorf("%w: its disk %s is in pool %s; take it out with: ringoctl pool remove %[3]s %[4]s", state.ErrInUse, l.Name, l.Pool, l)
+			err := fmt.Errorf("%w: its disk %s is in pool %s", state.ErrInUse, l.Name, l.Pool)
+			return errcode.WithRemedy(err, remedy.RemoveDisk.ForItem(l.Pool, l.String()))
 		}
 	}
 	for _, v := range n.VMs.List() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/node/health"
 )
 
@@ -33,8 +34,8 @@ func (m *Member) Problems() (all []health.Problem) {
 	if s.lostCapacity != "" {
 		all = append(all, health.Warningf(health.Failover, "cluster", "the cluster lacks failover capacity: %s", s.lostCapacity).OfCluster())
 	}
-	if s.suspension != "" {
-		all = append(all, health.Warningf(health.HASuspended, "cluster", "%s", s.suspension).OfCluster())
+	if s.suspension.Text != "" {
+		all = append(all, s.suspension.OfCluster())
 	}
 	switch {
 	case time.Since(s.leasedAt) < graceTime:
@@ -67,7 +68,7 @@ func (s *session) observe(leased bool, quorumDisk string, disarmed bool) {
 	case s.disarmed == "" && time.Since(s.armedAt) >= graceTime:
 		s.disarmed = fmt.Sprintf("the quorum disk %s is not armed: if the other node is lost, the VMs of the cluster stop on this one too", quorumDisk)
 		if s.quorumDiskErr != nil {
-			s.disarmed += ": " + s.quorumDiskErr.Error()
+			s.disarmed += ": " + advice.Text(s.quorumDiskErr)
 		}
 		log.Errorf("cluster %s: %s", s.bootstrap.Name, s.disarmed)
 	}

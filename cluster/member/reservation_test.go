@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/advice"
 	"ringo/cluster/core/state"
 	"ringo/node/errdefs"
 	"ringo/node/health"
@@ -21,7 +22,7 @@ func TestOneWriterPerLUN(t *testing.T) {
 		x.a.protect("web", onLUN)
 		err := x.b.Define(t.Context(), state.VM{Name: "db", Definition: "name: db\nmemory: 8M\nkernel: talk\ndisks: [{san: alias/01}]\n"})
 		require.ErrorContains(t, err, "LUN alias/1, is still in use by VM web")
-		require.ErrorContains(t, x.b.startOwn("mail", onLUN), "ringoctl disk release array/1")
+		require.Contains(t, advice.Text(x.b.startOwn("mail", onLUN)), "ringoctl disk release array/1")
 		require.ErrorContains(t, x.b.ReleaseLUN(t.Context(), "array/1"), "in use by VM web")
 
 		// An earlier version has accepted such a definition.
@@ -121,7 +122,7 @@ func TestReleaseLUN(t *testing.T) {
 		require.NoError(t, x.a.startOwn("web", onLUN))
 		crash()
 
-		require.ErrorContains(t, x.b.startOwn("web", onLUN), "ringoctl disk release array/1")
+		require.Contains(t, advice.Text(x.b.startOwn("web", onLUN)), "ringoctl disk release array/1")
 		require.NoError(t, x.c.ReleaseLUN(t.Context(), "array/1"))
 		require.NoError(t, x.b.vm("web").Start())
 		require.NoError(t, x.b.write("web", 0, 'A'))
@@ -177,7 +178,7 @@ func TestProtectAfterACrash(t *testing.T) {
 func TestReleaseAnotherType(t *testing.T) {
 	onArray(t, make([]byte, mib), func(t *testing.T, x *array) {
 		x.target.Unit.ReserveForAnother(0x1234)
-		require.ErrorContains(t, x.a.startOwn("web", onLUN), "ringoctl disk release array/1")
+		require.Contains(t, advice.Text(x.a.startOwn("web", onLUN)), "ringoctl disk release array/1")
 		require.NoError(t, x.a.ReleaseLUN(t.Context(), "array/1"))
 		require.NoError(t, x.a.vm("web").Start())
 		require.NoError(t, x.a.write("web", 0, 'A'))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"ringo/api/advice"
 	"ringo/api/errcode"
 	"ringo/cluster/core/state"
 	"ringo/hv/migrate"
@@ -58,7 +59,7 @@ func (s *session) switchOver(ctx context.Context, v *state.VM, open migration.Di
 	case v.SecondaryOn(o.To).ID == 0:
 		s.host.view(func(st *state.State) { err = st.CheckSecondary(v, o.To) })
 		if err != nil {
-			return migrate.PrecheckError{err.Error()}
+			return migrate.PrecheckError{advice.Text(err)}
 		}
 		err = n.Migrations.MigrateHA(ctx, v.Name, v.Epoch, open, migration.Options{To: o.To, Check: true}, nil)
 	}

@@ -23,6 +23,7 @@ import (
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
+	"ringo/node/health"
 	"ringo/storage/clusterpool"
 )
 
@@ -55,12 +56,12 @@ type session struct {
 	bootstrap *bootstrap
 	refused   string // why the cluster does not admit this node
 
-	lostCapacity  string    // the problem, on the leader
-	leasedAt      time.Time // when the node last had a lease
-	armedAt       time.Time // when the quorum disk was last armed, or not needed
-	disarmed      string    // the problem, once it has been unarmed for too long
-	suspension    string    // describes the suspension of HA
-	mayRun        bool      // as in agent.View
+	lostCapacity  string         // the problem, on the leader
+	leasedAt      time.Time      // when the node last had a lease
+	armedAt       time.Time      // when the quorum disk was last armed, or not needed
+	disarmed      string         // the problem, once it has been unarmed for too long
+	suspension    health.Problem // describes the suspension of HA
+	mayRun        bool           // as in agent.View
 	siteProblems  []string
 	quorumDiskErr error // of the last access to it
 
@@ -212,7 +213,7 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		member := false
 		lun := ""
 		leased, disarmed, leads := false, false, false
-		suspension, mayRun := "", false
+		suspension, mayRun := health.Problem{}, false
 		links, sites := s.m.Links(), []string(nil)
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {

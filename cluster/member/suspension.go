@@ -3,15 +3,16 @@ package member
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
+	"ringo/api/errcode/remedy"
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/internal/release"
 	"ringo/internal/wait"
+	"ringo/node/health"
 )
 
 // SuspendHA suspends HA for the time d: HA VMs run without quorum, and do not fail over. 0 ends a suspension.
@@ -56,29 +57,29 @@ func SuspensionEnd(v agent.View) time.Time {
 	return time.Now().Add(left - v.SuspensionAge).Round(time.Second)
 }
 
-// describeSuspension describes the suspension of HA; "" if there is none.
-func describeSuspension(v agent.View) string {
+// describeSuspension describes the suspension of HA. The text is empty if there is none.
+func describeSuspension(v agent.View) health.Problem {
 	switch s := v.Suspension; {
 	case v.SuspensionAge >= s.Wait:
-		return ""
+		return health.Problem{}
 	case s.Left > 0:
-		return "HA is suspended: its VMs run without quorum, and do not fail over; ringoctl cluster set --ha on ends that"
+		return health.Warningf(health.HASuspended, "cluster", "HA is suspended: its VMs run without quorum, and do not fail over").Suggest(remedy.ResumeHA)
 	default:
-		return fmt.Sprintf("HA is still suspended for the VMs of %s, until their nodes answer or the suspension expires", strings.Join(s.Awaited, ", "))
+		return health.Warningf(health.HASuspended, "cluster", "HA is still suspended for the VMs of %s, until their nodes answer or the suspension expires", strings.Join(s.Awaited, ", "))
 	}
 }
 
 // observeSuspension keeps a result of describeSuspension for Problems, and logs its changes.
-func (s *session) observeSuspension(text string, mayRun bool) {
+func (s *session) observeSuspension(now health.Problem, mayRun bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	log := s.m.c.Node.Log
-	switch text {
-	case s.suspension:
+	switch now.Text {
+	case s.suspension.Text:
 	case "":
 		log.Infof("cluster %s: the suspension of HA has ended", s.bootstrap.Name)
 	default:
-		log.Warnf("cluster %s: %s", s.bootstrap.Name, text)
+		log.Warnf("cluster %s: %s", s.bootstrap.Name, now.Text)
 	}
-	s.suspension, s.mayRun = text, mayRun
+	s.suspension, s.mayRun = now, mayRun
 }

@@ -8,11 +8,13 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
@@ -207,12 +209,13 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	for i := range d.Disks {
 		k := &d.Disks[i]
 		if k.Volume != "" && !m.c.Node.VMs.InClusterPool(*k) || k.Device != "" {
-			how := "--all --pool POOL"
+			move := remedy.MoveDisksToClusterPool.For(v.Name)
 			if k.Volume == "" {
-				how = fmt.Sprintf("%d --to POOL/NAME", i)
+				move = remedy.MoveDiskToClusterPool.ForItem(v.Name, strconv.Itoa(i))
 			}
-			return nil, fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has volumes of cluster pools, LUNs, RAM disks, or images of the bundle; "+
-				"move it to a cluster pool with: ringoctl vm move-disk %[1]s %[5]s", v.Name, ErrLocal, i, k.Volume+k.Device, how)
+			err := fmt.Errorf("VM %s: %w: its disk %d is %s, which only this node reaches; an HA VM has volumes of cluster pools, LUNs, RAM disks, or images of the bundle",
+				v.Name, ErrLocal, i, k.Volume+k.Device)
+			return nil, errcode.WithRemedy(err, move)
 		}
 		if k.MultiWriter {
 			return nil, fmt.Errorf("VM %s: %w: its disk %d is multi-writer, and failover needs the reservation of a LUN", v.Name, ErrLocal, i)

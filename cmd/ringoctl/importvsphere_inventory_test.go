@@ -37,7 +37,7 @@ func TestInfrastructureVMsAreNotShutDown(t *testing.T) {
 		change()
 		code, _, told := call(v.args("*", "--shutdown", "--network", "lan")...)
 		require.NotEqual(t, exitOK, code, name)
-		require.Contains(t, told, "--shutdown leaves it on", name)
+		require.Contains(t, told, "an import must not shut it down", name)
 		require.NotContains(t, v.Called(), "ShutdownGuest", name)
 	}
 	vm.Runtime.PowerState = types.VirtualMachinePowerStatePoweredOff

@@ -141,7 +141,7 @@ func TestVSphereObstacles(t *testing.T) {
 	require.Contains(t, fails(t, v.args("*", "--shutdown")...), "3 of 4 VMs were not imported")
 	requireVolume(t, s, "main/DC0_H0_VM2-disk0", content)
 	require.EqualValues(t, "poweredOn", deaf.Runtime.PowerState)
-	require.Contains(t, succeeds(t, v.args("*VM3", "--skip-disk", "scsi0:1")...), "is left out, as --skip-disk says")
+	require.Contains(t, succeeds(t, v.args("*VM3", "--skip-disk", "scsi0:1")...), "is left out, as requested")
 }
 
 func TestVSphereTransferResumes(t *testing.T) {

@@ -14,7 +14,7 @@ func TestSnapshotCommands(t *testing.T) {
 	ok(t, "vm", "start", "web")
 	require.Contains(t, ok(t, "snapshot", "create", "web", "before"), "web: snapshot before was made")
 	require.Regexp(t, `before +20\d\d-.* on `, ok(t, "snapshot", "list", "web"))
-	refused(t, "there is already a volume of this name", "snapshot", "create", "web", "before")
+	refused(t, "already has a snapshot before\nchoose another name, or delete that snapshot first", "snapshot", "create", "web", "before")
 	_, out, errOut := call("snapshot", "revert", "web", "before")
 	require.Contains(t, out, "web: reverted to before")
 	require.Contains(t, errOut, "the guest's clock is behind")

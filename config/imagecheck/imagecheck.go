@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/storage/imagefile"
 	"ringo/storage/qcow2"
@@ -33,7 +34,7 @@ func problems(b *bundle.Bundle, inflate bool) (all bundle.Problems) {
 				checked[key] = err
 			}
 			if err != nil {
-				p := v.Problem("disks", bundle.ErrValue, "%s: %v", d.Image, err)
+				p := v.Problem("disks", bundle.ErrValue, "%s: %s", d.Image, advice.Text(err))
 				p.VM, p.Key = v.Name, p.Key+fmt.Sprintf("[%d].image", j)
 				all = append(all, p)
 			}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/config/vmimport"
 	"ringo/internal/limits"
 )
@@ -34,7 +36,8 @@ func (a *Appliance) readSystem(e *envelope) error {
 	systems := e.systems()
 	switch {
 	case len(systems) == 0:
-		return errors.New("it has no VirtualSystem, as OVF 0.9 and the files of an oVirt storage domain have none; export the VM as an OVA, or give its disks to ringoctl volume upload")
+		err := errors.New("it has no VirtualSystem, so it may be OVF 0.9 or a file of an oVirt storage domain; export the VM as an OVA")
+		return errcode.WithRemedy(err, remedy.UploadDiskImage)
 	case len(systems) > 1:
 		return fmt.Errorf("it describes %d VMs, and an import takes one; export each VM by itself", len(systems))
 	case len(systems[0].Hardware) == 0:

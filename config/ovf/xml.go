@@ -8,6 +8,8 @@ import (
 	"io"
 	"slices"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
@@ -18,7 +20,7 @@ func readEnvelope(f diskimage.File, decode Decoder) (*envelope, error) {
 		return nil, err
 	}
 	if !bytes.HasPrefix(bytes.TrimLeft(head, "\ufeff\xff\xfe\x00 \t\r\n"), []byte("<")) {
-		return nil, errors.New("the file is neither XML nor a tar archive; decompress an OVA first, and give a disk image to ringoctl volume upload")
+		return nil, errcode.WithRemedy(errors.New("the file is neither XML nor a tar archive; decompress an OVA first"), remedy.UploadDiskImage)
 	}
 	text, err := limits.ReadAll(f.Reader(), int64(f.Size()), limits.OVFDescriptor)
 	if err != nil {

@@ -6,7 +6,11 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	"ringo/api/v1"
 	"ringo/storage/diskimage"
 )
 
@@ -15,6 +19,8 @@ type Findings struct {
 	Notes     []string
 	Obstacles []string // what prevents the import
 	Slots     []string // the slots of all its drives
+	// Advised has the notes and obstacles that end with a remedy.
+	Advised []v1.AdvisedText
 }
 
 // maxFindings limits the number of notes, and of obstacles, that a hostile source can cause.
@@ -38,6 +44,15 @@ func (f *Findings) Refuse(format string, args ...any) {
 	f.Obstacles = appendFinding(f.Obstacles, format, args)
 }
 
+// Advise returns the text of a note or an obstacle that suggests a remedy, and records the text's parts in Advised.
+func (f *Findings) Advise(fact string, r errcode.Remedy) string {
+	composed := advice.Compose(fact, r)
+	if len(f.Advised) < maxFindings && !slices.Contains(f.Advised, composed) {
+		f.Advised = append(f.Advised, composed)
+	}
+	return composed.Text
+}
+
 // Drive is a disk of the source VM, or a CD drive with an image.
 type Drive struct {
 	Slot     string // where it is attached, such as scsi0:1
@@ -59,14 +74,14 @@ type Opener func(Drive) (Disk, error)
 func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool {
 	f.Slots = append(f.Slots, d.Slot)
 	if slices.Contains(skip, d.Slot) {
-		f.Note("%s, %.200q, is left out, as --skip-disk says", d.Slot, d.Name)
+		f.Note("%s, %.200q, is left out, as requested", d.Slot, d.Name)
 		return false
 	}
 	var disk Disk
 	if d.Obstacle == "" {
 		var err error
 		if disk, err = open(d); err != nil {
-			d.Obstacle = err.Error()
+			d.Obstacle = advice.Text(err)
 		}
 	}
 	disk.Name, disk.Slot, disk.Bus = d.Name, d.Slot, d.Bus
@@ -74,7 +89,8 @@ func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool
 	case d.Obstacle != "" && d.CD:
 		f.Note("the CD %s, %.200q, is left out: %s", d.Slot, d.Name, d.Obstacle)
 	case d.Obstacle != "":
-		f.Refuse("the disk %s, %.200q: %s (--skip-disk %[1]s leaves it out)", d.Slot, d.Name, d.Obstacle)
+		fact := fmt.Sprintf("the disk %s, %.200q: %s", d.Slot, d.Name, d.Obstacle)
+		f.Refuse("%s", f.Advise(fact, remedy.SkipSourceDisk.For(d.Slot)))
 	case d.CD:
 		s.CDROMs = append(s.CDROMs, disk)
 	default:
@@ -87,7 +103,7 @@ func (f *Findings) AddDrive(s *System, d Drive, open Opener, skip []string) bool
 // charset, whose tables would not fit in their image.
 func UnicodeOnly(text []byte) ([]byte, error) {
 	if text = bundle.ToUTF8(text); !utf8.Valid(text) {
-		return nil, errors.New("it is in neither UTF-8 nor UTF-16; import it from a PC, with ringoctl vm import")
+		return nil, errcode.WithRemedy(errors.New("it is in neither UTF-8 nor UTF-16"), remedy.ImportFromPC)
 	}
 	return text, nil
 }

@@ -7,7 +7,10 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
+	"ringo/api/errcode/remedy"
+	"ringo/api/v1"
 	"ringo/storage/diskimage"
 )
 
@@ -61,6 +64,7 @@ type Plan struct {
 	Definition []byte
 	Volumes    []Volume
 	Notes      []string
+	Advised    []v1.AdvisedText // the notes that end with a remedy
 }
 
 // ChoiceError says that an option is missing or wrong.
@@ -90,7 +94,10 @@ func Make(s *System, o Options) (*Plan, error) {
 	}
 	p := &Plan{Name: name}
 	if o.Name == "" && countAlphanumeric(name) < countAlphanumeric(s.Name) {
-		p.note("%.80q is named %s, since a name has only Latin letters, and at most %d characters; give a NAME, or use ringoctl vm rename", s.Name, name, MaxName)
+		fact := fmt.Sprintf("%.80q is named %s, since a name has only Latin letters, and at most %d characters", s.Name, name, MaxName)
+		renamed := advice.Compose(fact, remedy.RenameImportedVM)
+		p.Notes = append(p.Notes, renamed.Text)
+		p.Advised = append(p.Advised, renamed)
 	}
 	vm := definition{
 		Name: name, Notes: s.Annotation, UUID: s.UUID, Autostart: o.Autostart, Machine: o.Machine, OS: s.OS, Firmware: s.Firmware,

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"ringo/api/errcode/remedy"
 	"ringo/config/vmimport"
 	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
@@ -209,8 +210,8 @@ func (s settings) addNIC(vm *VM, prefix string) {
 		n.Alias = cmp.Or(portGroup, n.Alias)
 	case portGroup != "":
 		n.Network = portGroup
-		if !slices.Contains(vm.Notes, noVLANs) {
-			vm.Note(noVLANs)
+		if note := vm.Advise(noVLANs, remedy.GiveSourceVLANs); !slices.Contains(vm.Notes, note) {
+			vm.Note("%s", note)
 		}
 	case connection == "nat":
 		vm.Note("NIC %d was behind the host's NAT and had its DHCP server; here the other machines of its network can reach it", len(vm.NICs))
@@ -218,4 +219,4 @@ func (s settings) addNIC(vm *VM, prefix string) {
 	vm.AddNIC(n)
 }
 
-const noVLANs = "a .vmx file does not have the VLANs of its port groups and NSX segments; give them with --network THEIRS=NETWORK:VLAN"
+const noVLANs = "a .vmx file does not have the VLANs of its port groups and NSX segments"

@@ -101,7 +101,7 @@ func TestNoDiskIsLeftOutWithoutAWord(t *testing.T) {
 		"sata0:0.present = TRUE":                                                  "has no fileName",
 		disk + "scsi0.present = FALSE":                                            `"a.vmdk", is left out, since it is not connected`,
 		"ide0:0.fileName = a.vmdk":                                                `"a.vmdk", is left out, since it is not connected`,
-		drive("scsi0:5", "a.vmdk", "rawDisk"):                                     "as --skip-disk says",
+		drive("scsi0:5", "a.vmdk", "rawDisk"):                                     "as requested",
 		drive("ide0:0", "missing", "cdrom-image"):                                 `the CD ide0:0, "missing", is left out`,
 		drive("ide0:0", "a.iso", "cdrom-image") + "ide0:0.startConnected = FALSE": `"a.iso", is left out: it is not connected`,
 

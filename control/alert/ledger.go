@@ -26,7 +26,8 @@ type ledger struct {
 	Receivers []string `json:"receivers,omitempty"`
 }
 
-// openAlert is an alert that is raised, and not cleared.
+// openAlert is an alert that is raised, and not cleared. A node of release 0.4 or earlier ignores its Advice, and
+// drops it when it writes the ledger.
 type openAlert struct {
 	v1.Alert
 	// Told is the highest severity that was queued for the receivers, and Seq identifies that event. Told stays
@@ -60,8 +61,9 @@ func (l *ledger) has(k key) bool {
 	return slices.ContainsFunc(l.Open, func(a openAlert) bool { return keyOf(a.Alert) == k })
 }
 
-// record appends an event, and returns it.
+// record appends an event, and returns it. An event has no Advice, since receivers show only its text.
 func (l *ledger) record(what string, a v1.Alert, now time.Time) *event {
+	a.Advice = v1.Advice{}
 	l.Last = max(l.Last+1, now.UnixMilli())
 	if a.ID == "" {
 		sum := sha256.Sum256(fmt.Append(nil, keyOf(a), l.Last))

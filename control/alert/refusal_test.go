@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode/remedy"
 	"ringo/api/v1"
 	"ringo/control/alert/notify"
 	"ringo/node/health"
@@ -193,5 +194,21 @@ func TestOpenAlertHidesNoFurtherProblem(t *testing.T) {
 		b.expect(time.Minute, "escalated backup vm db")
 		require.Equal(b, "nas fails; cloud fails", b.nodes["a"].engine.List().Open[0].Text)
 		b.expect(2 * time.Hour)
+	})
+}
+
+func TestOpenAlertHasTheAdviceOfItsOnlyProblem(t *testing.T) {
+	inBed(t, three, func(b *bed) {
+		locked := health.Criticalf(health.PoolLocked, "pool tank", "it is locked").Suggest(remedy.ShowOrUnlockPool.For("tank")).OfCluster()
+		b.report("b", locked)
+		b.expect(time.Minute, "raised pool-locked pool tank")
+		list := b.nodes["c"].engine.List()
+		require.Contains(b, list.Open[0].Text, "ringoctl pool unlock tank")
+		require.Equal(b, v1.Advice{Fact: "it is locked", Remedy: remedy.ShowOrUnlockPool.For("tank")}, list.Open[0].Advice)
+		require.Zero(b, list.History[0].Advice)
+
+		b.report("b", locked, health.Criticalf(health.PoolLocked, "pool tank", "its key is not stored").OfCluster())
+		b.expect(time.Minute, "escalated pool-locked pool tank")
+		require.Zero(b, b.nodes["c"].engine.List().Open[0].Advice, "the fact would hide the second problem")
 	})
 }

@@ -62,7 +62,8 @@ func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v
 	case n.Object != notify.Line(n.Object, maxObject) || n.Node != notify.Line(n.Node, maxObject) || n.Comment != notify.Line(n.Comment, maxComment):
 		return done, invalid("object, node and comment are each one line of at most %d bytes", maxComment)
 	case n.Object != "" && !strings.ContainsAny(n.Object, " *") && !slices.Contains([]string{"cluster", "ca", others}, n.Object):
-		return done, invalid(`object: found %s, expected a type and a name as ringoctl alert list shows them, such as "vm web"`, limits.Quote(n.Object))
+		err := invalid(`object: found %s, expected a type and a name, such as "vm web"`, limits.Quote(n.Object))
+		return done, errcode.WithRemedy(err, remedy.ListAlerts)
 	case len(s.List()) >= maxSilences:
 		return done, errcode.Conflict.New(fmt.Sprintf("there are %d silences already", maxSilences), "end some")
 	}

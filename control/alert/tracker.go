@@ -56,6 +56,9 @@ func (all findings) add(node string, p health.Problem, delay time.Duration, held
 		Kind: notify.Line(string(p.Kind), maxObject), Object: notify.Line(cmp.Or(p.Object, "node "+node), maxObject), Node: node,
 		Severity: string(health.Warning), Text: notify.Line(p.Text, maxText),
 	}
+	if a.Text == p.Text { // the advice does not describe a text that was cut
+		a.Advice = p.Advice
+	}
 	if p.Cluster {
 		a.Node = ""
 	}
@@ -79,6 +82,7 @@ func (all findings) add(node string, p health.Problem, delay time.Duration, held
 		f.Alert = a
 	case node == f.lead && !strings.Contains(f.Text, a.Text) && len(f.Text)+len(a.Text) < maxText:
 		f.Text += "; " + a.Text
+		f.Advice = v1.Advice{}
 	}
 }
 
@@ -180,6 +184,7 @@ func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 	for _, kind := range slices.Sorted(maps.Keys(rest)) {
 		a := rest[kind][0]
 		a.Object, a.Node, a.Text = others, r.node, fmt.Sprintf("%d more of this kind, such as: %s", len(rest[kind]), a.Text)
+		a.Advice = v1.Advice{}
 		r.found[keyOf(a)] = (&finding{Alert: a})
 		if !l.has(keyOf(a)) {
 			t.open(l, r, a)
@@ -191,6 +196,7 @@ func (t *tracker) open(l *ledger, r round, a v1.Alert) {
 	a.Silenced = r.silenced(a)
 	e := l.record(v1.AlertRaised, a, r.now)
 	o := openAlert{Alert: e.Alert, Written: stamp(r.now), Problems: len(r.found[keyOf(a)].problems())}
+	o.Advice = a.Advice
 	if !a.Silenced {
 		o.Told, o.Seq = a.Severity, e.Seq
 	}
@@ -211,6 +217,10 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 	tell := (grows || a.Told != a.Severity) && !r.silenced(a.Alert)
 	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a) {
 		a.Text, a.Written, t.changed = text, stamp(r.now), true
+		a.Advice = v1.Advice{}
+		if text == f.Text {
+			a.Advice = f.Advice
+		}
 	}
 	if tell {
 		what := v1.AlertEscalated

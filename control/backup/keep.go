@@ -7,7 +7,8 @@ import (
 	"path"
 	"strings"
 
-	"ringo/internal/shell"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // keptSuffix is the suffix of an empty file beside a manifest. The file protects the backup from pruning.
@@ -18,7 +19,7 @@ var ErrKept = errors.New("is kept")
 
 // KeptError returns an error that wraps ErrKept and says how to release the backup.
 func KeptError(id string) error {
-	return fmt.Errorf("backup %s %w; ringoctl backup keep --release %s ends that", id, ErrKept, shell.Quote(id))
+	return errcode.WithRemedy(fmt.Errorf("backup %s %w", id, ErrKept), remedy.ReleaseBackup.For(id))
 }
 
 func keptFileOf(manifest string) string {

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/internal/shell"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // Unreadable is a manifest that cannot be read.
@@ -69,14 +70,11 @@ func (f *Folder) Find(id string) (*Backup, error) {
 	return Pick(id, all, bad, f.path)
 }
 
-// NotFoundError reports that a folder or target has no backup with some ID or name. It matches ErrNotFound.
-type NotFoundError struct{ ID, Place string }
-
-func (e *NotFoundError) Error() string {
-	return fmt.Sprintf("%v: %q; see ringoctl backup list %s", ErrNotFound, e.ID, shell.Quote(e.Place))
+// NotFoundError returns the error that the folder or URL place has no backup with some ID or name. It matches
+// ErrNotFound.
+func NotFoundError(id, place string) error {
+	return errcode.WithRemedy(fmt.Errorf("%w: %q", ErrNotFound, id), remedy.ListBackupsAt.For(place))
 }
-
-func (e *NotFoundError) Unwrap() error { return ErrNotFound }
 
 // Pick selects a backup as Find does, from the result of listing one name. place is the folder or URL, for error
 // messages.
@@ -92,7 +90,7 @@ func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, er
 		}
 	}
 	if exact || len(all) == 0 {
-		return nil, &NotFoundError{ID: id, Place: place}
+		return nil, NotFoundError(id, place)
 	}
 	last := all[len(all)-1]
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {

@@ -75,7 +75,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	}
 	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM}, former: diskNames(b.VM.Definition)}
 	if b.Damage != "" {
-		p.Notes = append(p.Notes, "the backup is marked as damaged: "+strings.TrimPrefix(b.Damage, ErrDamaged.Error()+": "))
+		p.Notes = append(p.Notes, "the backup is marked as damaged ("+b.Damage+")")
 	}
 	if len(t.Disks) > 0 {
 		return p, p.placeChosenDisks(b, &t, top)

@@ -8,6 +8,9 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // Prune removes the given complete or partial backups, and then all chunks that no remaining backup needs. It
@@ -54,7 +57,7 @@ func (f *Folder) used(ctx context.Context, except []string) (map[Sum]bool, error
 			return nil, KeptError(id)
 		}
 		if !slices.ContainsFunc(all, func(b *Backup) bool { return b.ID == id }) && !slices.ContainsFunc(bad, func(u Unreadable) bool { return u.ID == id }) {
-			return nil, fmt.Errorf("%w: %q; give its ID, as ringoctl backup list shows it", ErrNotFound, id)
+			return nil, errcode.WithRemedy(fmt.Errorf("%w: %q", ErrNotFound, id), remedy.GiveBackupID)
 		}
 	}
 	for _, u := range bad {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -168,7 +169,7 @@ func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, errMoved):
-			line = err.Error()
+			line = advice.Text(err)
 		case err != nil:
 			line = describe(err)
 			failed = append(failed, vm+": "+line)

@@ -150,7 +150,7 @@ func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error)
 		defer t.Close()
 		count, failed, err := s.verify(ctx, t, vm, func(x string) bool { return !exact || x == id }, work.Progress)
 		if err == nil && count == 0 {
-			err = &backup.NotFoundError{ID: id}
+			err = fmt.Errorf("%w: %q", backup.ErrNotFound, id)
 		}
 		var damage []repository.Damage
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -153,21 +154,19 @@ func Explain(name string, err error) error {
 		return nil
 	}
 	prefix := "backup target " + name + ": "
-	text := prefix + err.Error()
+	text := prefix + advice.Text(err)
 	switch {
 	case errors.Is(err, target.ErrNoHostKey):
 		return errcode.About("backup target "+name, err)
 	case fault.HasCode(err):
 		return err
 	case errors.Is(err, backup.ErrNotFound):
-		if e, ok := errors.AsType[*backup.NotFoundError](err); ok { // drop its advice, which is meant for a PC with the credentials
-			text = prefix + fmt.Sprintf("%v: %q", backup.ErrNotFound, e.ID)
-		}
-		return errcode.NotFound.Suggest(text, remedy.ListBackupsOfTarget.For(name))
+		// The new error drops the attached remedy, which is meant for a PC that has the target's credentials.
+		return errcode.NotFound.Suggest(prefix+err.Error(), remedy.ListBackupsOfTarget.For(name))
 	case errors.Is(err, repository.ErrWrongKey):
 		return errcode.Conflict.New(text, "give the recovery key with which the target was first added")
 	case errors.Is(err, backup.ErrKept):
-		return errcode.Conflict.New(text, "")
+		return errcode.Conflict.Errorf("%s%w", prefix, err)
 	case errors.Is(err, backup.ErrDamaged):
 		return errcode.Conflict.New(text, "choose another backup")
 	case errors.Is(err, context.DeadlineExceeded):

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/node/log"
 )
@@ -47,7 +49,18 @@ func judge(s *survey) v1.ClusterCheck {
 // add records a finding, unless it is a duplicate. It makes the texts printable, because they may come from other
 // nodes.
 func (r *report) add(state, node, fix, format string, args ...any) {
-	f := v1.Finding{State: state, Check: r.check, Node: node, Text: log.Printable(fmt.Sprintf(format, args...)), Fix: log.Printable(fix)}
+	r.record(v1.Finding{State: state, Node: node, Text: fmt.Sprintf(format, args...), Fix: fix})
+}
+
+// suggest adds a finding whose fix is a named remedy.
+func (r *report) suggest(state, node string, fix errcode.Remedy, format string, args ...any) {
+	r.record(v1.Finding{State: state, Node: node, Text: fmt.Sprintf(format, args...), Fix: advice.For(fix), Remedy: fix})
+}
+
+// record adds a finding to the current check, unless the report has it already.
+func (r *report) record(f v1.Finding) {
+	f.Check, f.Text, f.Fix = r.check, log.Printable(f.Text), log.Printable(f.Fix)
+	f.Remedy = f.Remedy.ForItem(log.Printable(f.Remedy.Subject), log.Printable(f.Remedy.Item))
 	if !slices.Contains(r.findings, f) {
 		r.findings = append(r.findings, f)
 	}

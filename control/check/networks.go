@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode/remedy"
 	"ringo/api/v1"
 	"ringo/node/health"
 	"ringo/node/network"
@@ -20,7 +21,7 @@ func (r *report) networks() string {
 			if health.Kind(p.Kind) == health.NAT {
 				state = v1.CheckWarning
 			}
-			r.add(state, n.name, "correct that setting; ringoctl node show lists the problem until then", "%s", p.Text)
+			r.suggest(state, n.name, remedy.CorrectNodeSetting, "%s", p.Text)
 		}
 	}
 	if len(r.checked()) < 2 {
@@ -48,15 +49,15 @@ func (r *report) compareNodes(name string, have []*nodeInfo) {
 			if some(func(w *v1.Network) bool { return hasUplink(w) && len(w.Ports) > 0 }) { // a VM or a node uses it
 				state = v1.CheckFailed
 			}
-			r.add(state, n.name, "define it for all nodes with ringoctl cluster export and ringoctl cluster apply", "it lacks the network %s of %s", name, list(have))
+			r.suggest(state, n.name, remedy.DefineNetworkForCluster, "it lacks the network %s of %s", name, list(have))
 		case !hasUplink(w) && some(hasUplink):
-			r.add(v1.CheckFailed, n.name, fmt.Sprintf("ringoctl net set %s --uplink %s=NIC", name, n.name), "its network %s has no uplink, unlike that of other nodes", name)
+			r.suggest(v1.CheckFailed, n.name, remedy.GiveUplink.ForItem(name, n.name), "its network %s has no uplink, unlike that of other nodes", name)
 		case !addressed(w) && some(addressed):
 			state := v1.CheckWarning
 			if slices.ContainsFunc(w.Roles, func(role string) bool { return role != string(bundle.RoleGuests) }) {
 				state = v1.CheckFailed
 			}
-			r.add(state, n.name, fmt.Sprintf("check DHCP, or ringoctl net set %s --address %s=ADDRESS/BITS", name, n.name), "it has no address on the network %s, unlike other nodes", name)
+			r.suggest(state, n.name, remedy.GiveAddress.ForItem(name, n.name), "it has no address on the network %s, unlike other nodes", name)
 		}
 	}
 }
@@ -78,7 +79,7 @@ func (r *report) compareKeys(name string, nodes []*nodeInfo) {
 		{"roles", "role", v1.CheckWarning, func(w *v1.Network) string { return strings.Join(w.Roles, "+") }},
 	} {
 		if text := differences(nodes, func(n *nodeInfo) string { return key.value(n.network(name)) }); text != "" {
-			r.add(key.state, "", fmt.Sprintf("make them alike with ringoctl net set %s --%s", name, key.flag), "the %s of the network %s differ: %s", key.what, name, text)
+			r.suggest(key.state, "", remedy.AlignNetwork.ForItem(name, key.flag), "the %s of the network %s differ: %s", key.what, name, text)
 		}
 	}
 }
@@ -109,7 +110,7 @@ func (r *report) duplicates() string {
 	r.eachProbe(ownAddress, func(n *nodeInfo, p *probe) {
 		switch all := owners[address{p.Network, p.Host}]; {
 		case len(all) > 1:
-			r.add(v1.CheckFailed, "", fmt.Sprintf("give each its own with ringoctl net set %s --address NODE=ADDRESS/BITS", p.Network),
+			r.suggest(v1.CheckFailed, "", remedy.GiveDistinctAddresses.For(p.Network),
 				"%s have the same address %s on the network %s", list(all), p.Host, p.Network)
 		case p.result == nil:
 		case p.result.Outcome != v1.PingOK:
@@ -137,8 +138,7 @@ func (r *report) uplinks() string {
 			}
 			for _, p := range n.problems(health.Bond, health.NoLink) { // problems that the node's own monitoring has found
 				if p.Object == "network "+w.Name && len(r.findings) == before {
-					found, fix, _ := strings.Cut(p.Text, "; ")
-					r.add(v1.CheckFailed, n.name, strings.TrimPrefix(fix+"; see ringoctl net show "+w.Name, "; "), "%s", found)
+					r.suggest(v1.CheckFailed, n.name, remedy.ShowNetwork.For(w.Name), "%s", p.Text)
 				}
 			}
 		}
@@ -175,7 +175,7 @@ func (r *report) bond(n *nodeInfo, w *v1.Network) {
 		}
 	}
 	if len(speeds) > 0 && slices.Min(speeds) != slices.Max(speeds) {
-		r.add(v1.CheckWarning, n.name, "check the cable and the switch port of the slower one; ringoctl nic list has the speeds",
+		r.suggest(v1.CheckWarning, n.name, remedy.CheckUplinkSpeeds,
 			"the uplinks of the network %s have %d and %d Mbit/s", w.Name, slices.Min(speeds), slices.Max(speeds))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode/remedy"
 	"ringo/api/v1"
 	"ringo/node/health"
 )
@@ -24,14 +25,14 @@ func (r *report) members() string {
 				"nothing is checked on it or towards it: %s", n.absent)
 			continue
 		case n.old:
-			r.add(v1.CheckSkipped, n.name, "update it with ringoctl cluster update", "its networks and storage are not checked: Ringo %s cannot do that", n.status.Software)
+			r.suggest(v1.CheckSkipped, n.name, remedy.UpdateNode, "its networks and storage are not checked: Ringo %s cannot do that", n.status.Software)
 		case n.facts == nil:
 			r.add(v1.CheckSkipped, n.name, "run the check again", "its networks and storage are not checked: %s", n.absent)
 		case n.probeError != "":
 			r.add(v1.CheckSkipped, n.name, "run the check again", "the paths from it are not checked: %s", n.probeError)
 		}
 		if n.status.Health.NotReady {
-			r.add(v1.CheckFailed, n.name, "repair its heartbeat network, or wait if it has just started; ringoctl node show has details", "it has no lease, or cannot write the cluster's log")
+			r.suggest(v1.CheckFailed, n.name, remedy.AwaitLease, "it has no lease, or cannot write the cluster's log")
 		}
 	}
 	return "answering: " + list(r.nodes)
@@ -48,7 +49,7 @@ func (r *report) witnesses() string {
 		for _, name := range slices.Sorted(maps.Keys(n.facts.Witnesses)) {
 			links++
 			if n.facts.Witnesses[name] != "" {
-				r.add(v1.CheckFailed, n.name, "check that ringoctl witness runs, and that firewalls pass TCP and UDP 7443 in both directions",
+				r.suggest(v1.CheckFailed, n.name, remedy.CheckWitness,
 					"it does not reach the witness %s: %s", name, n.facts.Witnesses[name])
 			}
 		}
@@ -57,7 +58,6 @@ func (r *report) witnesses() string {
 }
 
 func (r *report) clocks() string {
-	const fix = "give all nodes the same time servers: ringoctl node set --all --ntp SERVER"
 	nodes := r.answering()
 	for _, n := range nodes {
 		for _, p := range n.problems(health.TimeServer) {
@@ -75,7 +75,7 @@ func (r *report) clocks() string {
 		if certain > clockFailure {
 			state = v1.CheckFailed
 		}
-		r.add(state, "", fix, "the clock of %s is %v ahead of that of %s", first.name, (first.ahead - last.ahead).Round(100*time.Millisecond), last.name)
+		r.suggest(state, "", remedy.SetTimeServers, "the clock of %s is %v ahead of that of %s", first.name, (first.ahead - last.ahead).Round(100*time.Millisecond), last.name)
 	}
 	earliest, latest := nodes[0].ahead, nodes[0].ahead
 	for _, n := range nodes {
@@ -90,9 +90,9 @@ func (r *report) versions() string {
 		return ""
 	}
 	if text := differences(nodes, func(n *nodeInfo) string { return n.status.Software }); text != "" {
-		r.add(v1.CheckWarning, "", "complete the update with ringoctl cluster update", "the versions differ: %s", text)
+		r.suggest(v1.CheckWarning, "", remedy.CompleteUpdate, "the versions differ: %s", text)
 	} else if slices.ContainsFunc(nodes, func(n *nodeInfo) bool { return n.status.CanGoBack }) {
-		r.add(v1.CheckWarning, "", "make it final with ringoctl cluster finalize", "the upgrade is not final, so the settings of this release are refused")
+		r.suggest(v1.CheckWarning, "", remedy.Finalize, "the upgrade is not final, so the settings of this release are refused")
 	}
 	if text := differences(nodes, func(n *nodeInfo) string { return n.status.Level }); text != "" {
 		r.add(v1.CheckWarning, "", "a node takes its cluster's level once it has a lease", "the levels differ: %s", text)
@@ -103,7 +103,7 @@ func (r *report) versions() string {
 func (r *report) processors() string {
 	for _, n := range r.answering() {
 		if n.status.Machine.Backend == "" {
-			r.add(v1.CheckFailed, n.name, "turn AMD-V or VT-x on in its firmware; ringoctl node show has the reason", "it cannot run VMs")
+			r.suggest(v1.CheckFailed, n.name, remedy.EnableVirtualization, "it cannot run VMs")
 		}
 	}
 	if r.cluster == nil || len(r.nodes) < 2 {
@@ -113,7 +113,7 @@ func (r *report) processors() string {
 		switch {
 		case m.Witness:
 		case m.Processor == nil:
-			r.add(v1.CheckSkipped, m.Name, "update it with ringoctl cluster update", "it has not reported its CPU features, so each VM sees the processor of its node")
+			r.suggest(v1.CheckSkipped, m.Name, remedy.UpdateNode, "it has not reported its CPU features, so each VM sees the processor of its node")
 		case len(m.Lacks) > 0:
 			r.add(v1.CheckWarning, m.Name, "look for features that its firmware or microcode turns off; HA VMs do without them",
 				"it alone lacks these CPU features: %s", strings.Join(m.Lacks, " "))

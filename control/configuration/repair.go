@@ -5,9 +5,11 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/config/settings"
 	"ringo/control/version"
 	"ringo/node"
+	"ringo/node/health"
 	"ringo/node/install"
 )
 
@@ -61,13 +63,13 @@ func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, e
 	return shared, n.Rollback.WithoutTrial(func() error { return n.Editor.Apply(text, seen) })
 }
 
-// overrideProblem returns the text of a health problem if networks were changed at the console and differ from the
+// overrideProblem returns a health problem if networks were changed at the console and differ from the
 // cluster's. Otherwise it returns nil.
-func overrideProblem(t *settings.Tree) *string {
+func overrideProblem(t *settings.Tree) *health.Problem {
 	names := t.Overridden("networks")
 	if names == nil {
 		return nil
 	}
-	return new(fmt.Sprintf("the network %s was changed at the console, and differs from the cluster's definition; correct that with "+
-		"ringoctl net set, and the node takes it again", strings.Join(names, ", ")))
+	p := health.Warningf(health.Settings, "", "the network %s was changed at the console, and differs from the cluster's definition", strings.Join(names, ", "))
+	return new(p.Suggest(remedy.CorrectNetwork))
 }

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -51,15 +52,15 @@ type Shared struct {
 	Locks   *version.Locks
 	Log     *log.Source
 
-	problem atomic.Pointer[string]    // why this node's ringo.yaml does not follow
-	asked   atomic.Pointer[string]    // the last text that a user has given this node
-	trial   atomic.Pointer[time.Time] // the deadline of the last network change that has come from another node
+	problem atomic.Pointer[health.Problem] // why this node's ringo.yaml does not follow
+	asked   atomic.Pointer[string]         // the last text that a user has given this node
+	trial   atomic.Pointer[time.Time]      // the deadline of the last network change that has come from another node
 }
 
 // Problems reports why this node's ringo.yaml differs from the cluster's settings, if it does.
 func (s *Shared) Problems() []health.Problem {
-	if why := s.problem.Load(); why != nil {
-		return []health.Problem{health.Warningf(health.Settings, "", "%s", *why)}
+	if p := s.problem.Load(); p != nil {
+		return []health.Problem{*p}
 	}
 	return nil
 }
@@ -95,12 +96,12 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 		return v1.SharedChanges{}, err
 	}
 	if err := checkSharedSize(text); err != nil {
-		return v1.SharedChanges{}, errcode.Invalid.New(err.Error(), "shorten comments, or merge firewall rules by lists of services and by address sets")
+		return v1.SharedChanges{}, errcode.Invalid.New(advice.Text(err), "shorten comments, or merge firewall rules by lists of services and by address sets")
 	}
 	text = store.Secrets.Restore(text, was.Tree)
 	next, err := s.read(text, was)
 	if err != nil {
-		return v1.SharedChanges{}, errcode.Invalid.New(err.Error(), "")
+		return v1.SharedChanges{}, errcode.Invalid.New(advice.Text(err), "")
 	}
 	changes := settings.Diff(was.Tree, next.Tree)
 	if err := cmp.Or(s.checkHAVMs(changes), s.checkSANs(changes)); err != nil {
@@ -187,7 +188,7 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	all := v1.SharedChanges{Changes: []v1.NodeChange{}}
 	shared, err := readShared(text)
 	if err != nil {
-		return all, errcode.Invalid.New(err.Error(), "")
+		return all, errcode.Invalid.New(advice.Text(err), "")
 	}
 	if err := s.Node.Level().Require(release.Level04, "NTP, syslog or a UPS for the whole cluster"); err != nil && shared.HasServices() {
 		return all, err
@@ -313,7 +314,7 @@ func (s *Shared) follow() error {
 			return nil
 		}
 		why = log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + why)
-		if last := s.problem.Swap(&why); last == nil || *last != why {
+		if last := s.problem.Swap(new(health.Warningf(health.Settings, "", "%s", why))); last == nil || last.Text != why {
 			s.Log.Logf(log.LevelError, "%s", why)
 		}
 		return err

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/config/ovf"
 	"ringo/config/vmimport"
@@ -25,7 +26,7 @@ const maxApplianceFile = 1 << 50
 func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) {
 	a, err := readAppliance(n.Files)
 	if err != nil {
-		return v1.AppliancePlan{}, errcode.Invalid.New(limits.Cut(err.Error(), limits.ErrorText), "")
+		return v1.AppliancePlan{}, errcode.Invalid.Wrap(err, "")
 	}
 	answer := a.Describe()
 	answer.Notes = a.Notes
@@ -40,6 +41,7 @@ func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) 
 		return v1.AppliancePlan{}, errcode.Invalid.New(limits.Cut(err.Error(), limits.ErrorText), "")
 	}
 	answer.Text, answer.Notes = string(plan.Definition), append(answer.Notes, plan.Notes...)
+	answer.Advised = plan.Advised
 	members := map[string]string{} // as the client names them
 	for _, f := range n.Files {
 		members[path.Clean(f.Name)] = f.Name
@@ -106,7 +108,7 @@ func readAppliance(files []v1.ApplianceFile) (*ovf.Appliance, error) {
 	for _, f := range files {
 		kind := strings.ToLower(path.Ext(f.Name))
 		if (kind == ".ovf" || kind == ".mf") && uint64(len(f.Head)) != f.Size || f.Size > maxApplianceFile {
-			return nil, fmt.Errorf("%.80q is too large, or not whole; import the appliance with ringoctl vm import", f.Name)
+			return nil, errcode.WithRemedy(fmt.Errorf("%.80q is too large, or incomplete", f.Name), remedy.ImportFromPC)
 		}
 		archive = append(archive, diskimage.Member{Name: path.Clean(f.Name), File: diskimage.NewFile(fileHead(f.Head), f.Size)})
 	}
@@ -120,7 +122,7 @@ func readAppliance(files []v1.ApplianceFile) (*ovf.Appliance, error) {
 		}
 		head, _ := io.ReadAll(io.LimitReader(d.File.Reader(), 1024)) // a fileHead does not fail
 		if diskimage.IsDescriptor(head) {
-			return nil, fmt.Errorf("the disk %.80q has several files; import the appliance with ringoctl vm import", d.Name)
+			return nil, errcode.WithRemedy(fmt.Errorf("the disk %.80q has several files", d.Name), remedy.ImportFromPC)
 		}
 		if err := imagefile.CheckCapacity(d.File, d.Capacity); err != nil {
 			return nil, fmt.Errorf("%.80q: %w", d.Name, err)

@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/config/settings"
@@ -48,8 +50,8 @@ func (s *Editor) parse(text []byte) (*draft, error) {
 // parseAs parses the definition of the VM with the given name. It fails if the text names another VM.
 func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
 	if x, err := bundle.ReadDefinition(text); err == nil && x.Name != name && x.Name != "" {
-		return nil, fault.Fields(v1.Problem{Line: settings.LineOf(x.Source, x.Prefix+"name"), Field: "name",
-			Message: fmt.Sprintf("found %s, expected %s; ringoctl vm rename gives a VM another name", x.Name, name)})
+		message := advice.Compose(fmt.Sprintf("found %s, expected %s", x.Name, name), remedy.RenameVM)
+		return nil, fault.Fields(v1.Problem{Line: settings.LineOf(x.Source, x.Prefix+"name"), Field: "name", Message: message.Text, Advice: message.Advice})
 	}
 	return s.parse(text)
 }
@@ -66,7 +68,7 @@ func (s *Editor) CheckNameFree(name string) error {
 // made. What the VM has in last, which may be nil, is not looked at again.
 func (s *Editor) obstacles(d *draft, last *bundle.VM, planned []string) (all []v1.Problem) {
 	say := func(key, format string, args ...any) {
-		all = append(all, v1.Problem{Line: settings.LineOf(d.Source, d.Prefix+key), Field: key, Message: fmt.Sprintf(format, args...)})
+		all = append(all, v1.Problem{Line: settings.LineOf(d.Source, d.Prefix+key), Field: key, Message: advice.Sprintf(format, args...)})
 	}
 	if last == nil {
 		last = &bundle.VM{}
@@ -186,7 +188,7 @@ func (s *Editor) admit(d *draft, obstacles []v1.Problem, force bool) error {
 	}
 	_, err := s.Node.VMs.Validate(d.Name, d.Text)
 	if _, explained := errors.AsType[bundle.Problems](err); err != nil && !explained {
-		return fault.Fields(v1.Problem{Message: err.Error()})
+		return fault.Fields(v1.Problem{Message: advice.Text(err)})
 	}
 	return d.locate(err)
 }
@@ -347,7 +349,7 @@ func (s *Editor) choosePool(asked string, shared bool) (string, error) {
 	case slices.Contains(fit, asked):
 		return asked, nil
 	case len(fit) == 0:
-		return "", fault.Field("pool", "the node has no usable %s; make one with ringoctl pool create", kind)
+		return "", fault.FieldWithRemedy("pool", remedy.CreatePool, "the node has no usable %s", kind)
 	case asked != "":
 		return "", fault.Field("pool", "%s is no usable %s; there are: %s", asked, kind, strings.Join(fit, ", "))
 	case len(fit) > 1:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -80,7 +81,7 @@ func (s *Editor) whyKept(ctx context.Context, d *bundle.VM, volume string) strin
 	case len(users[volume]) > 0:
 		return "the VM " + strings.Join(users[volume], ", ") + " uses it"
 	case err != nil:
-		return err.Error()
+		return advice.Text(err)
 	}
 	return ""
 }

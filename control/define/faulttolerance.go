@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/node/vm"
@@ -18,7 +19,7 @@ func (s *Editor) checkFaultTolerance(d *bundle.VM) error {
 		return nil
 	}
 	if s.VMs.HAVM(d.Name) == nil && !cmp.Or(s.Node.VMs.Stored(d.Name), &bundle.VM{}).FaultTolerant {
-		return fault.Field("fault-tolerant", "it needs an HA VM; use ringoctl vm protect %s --fault-tolerant", d.Name)
+		return fault.FieldWithRemedy("fault-tolerant", remedy.ProtectFaultTolerant.For(d.Name), "it needs an HA VM")
 	}
 	v, absent := s.Node.VMs.Find(d.Name)
 	if absent != nil || !vm.IsOn(v.Machine().State()) {

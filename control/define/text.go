@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
@@ -31,7 +32,7 @@ func (s *Editor) TextOf(d *v1.Definition, raw []byte) ([]byte, error) {
 func toYAML(d *v1.Definition, raw []byte) ([]byte, error) {
 	top, err := yamltext.Parse(raw, limits.DefinitionValues)
 	if err != nil {
-		return nil, errcode.Invalid.New("the definition is refused: "+err.Error(), "")
+		return nil, errcode.Invalid.New("the definition is refused: "+advice.Text(err), "")
 	}
 	plain(top)
 	for i := 0; i+1 < len(top.Content); i += 2 {

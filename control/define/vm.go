@@ -3,8 +3,10 @@ package define
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control/backupjob"
@@ -158,5 +160,9 @@ func (s *Editor) deleteVM(ctx context.Context, name string, pre version.Precondi
 	if _, err := s.VMs.Checked(name, pre); err != nil {
 		return err
 	}
-	return s.Node.Editor.Delete(name, store.Any)
+	err = s.Node.Editor.Delete(name, store.Any)
+	if errors.Is(err, vm.ErrHA) { // its usual advice is to unprotect the VM, which a deletion does not need
+		return errcode.Conflict.New("the HA VM "+name+" is not stopped", "stop it first")
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -74,7 +75,7 @@ func (l *Directories) Put(ctx context.Context, u users.User, name string, d v1.D
 	done, err := l.Definitions.Put(ctx, u, loginList, name, d)
 	if err == nil && d.Secret != "" {
 		if _, missing := l.Secrets.Value(d.Secret); missing != nil {
-			done.Warnings = append(done.Warnings, "nobody can log in by it until its secret is set with ringoctl secret set")
+			done.Warn(advice.Compose("nobody can log in through the directory until its secret is set", remedy.SetSecret))
 		}
 	}
 	return done, err

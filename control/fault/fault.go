@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringo/api/advice"
 	"ringo/api/bundle"
@@ -25,16 +24,21 @@ import (
 func Text(s string) string { return log.Printable(limits.Cut(s, limits.ErrorText)) }
 
 // Describe makes the answer to the request asked, which has failed with err. The answer names no other VMs.
-func Describe(asked string, err error) *v1.Error { return describe(asked, err, withoutOtherVMs(err)) }
+func Describe(asked string, err error) *v1.Error { return describe(asked, err, err.Error()) }
 
 // DescribeFully is like Describe, but names other VMs. It is only for a user who sees all of them.
-func DescribeFully(asked string, err error) *v1.Error { return describe(asked, err, err.Error()) }
+func DescribeFully(asked string, err error) *v1.Error {
+	return describe(asked, err, err.Error()+errdefs.OtherVMs(err))
+}
 
 func describe(asked string, err error, text string) *v1.Error {
 	if answer, ok := errors.AsType[*v1.Error](err); ok {
 		return passOn(asked, *answer, errcode.SubjectOf(err))
 	}
 	coded := classify(err)
+	if r, ok := errcode.AttachedRemedy(err); ok {
+		coded = &errcode.Error{Code: coded.Code, Remedy: r}
+	}
 	e := &v1.Error{
 		Status:  coded.Code.Status(),
 		Code:    coded.Code,
@@ -49,6 +53,8 @@ func describe(asked string, err error, text string) *v1.Error {
 		e.Problems = new(slices.Clone(fields.problems))
 	} else if wrong, _ := errors.AsType[bundle.Problems](err); len(wrong) > 0 && e.Code == errcode.Invalid {
 		e.Problems = new(shown(problemsOf(wrong)))
+	} else if field, ok := errors.AsType[*errdefs.FieldError](err); ok {
+		e.Problems = new(shown([]v1.Problem{{Field: field.Field, Message: advice.Text(field.Err)}}))
 	}
 	return e
 }
@@ -67,6 +73,11 @@ func passOn(asked string, e v1.Error, subject string) *v1.Error {
 	e.Do = limits.Cut(e.Do, limits.ProblemText)
 	e.Remedy = shortened(e.Remedy)
 	return &e
+}
+
+// PrintableAdvice makes advice fit for an answer, as Text does with the text that it accompanies.
+func PrintableAdvice(a v1.Advice) v1.Advice {
+	return v1.Advice{Fact: Text(a.Fact), Remedy: shortened(a.Remedy)}
 }
 
 // shortened bounds the fields of a remedy, which may repeat what a user or another node has sent.
@@ -102,27 +113,34 @@ func HasCode(err error) bool {
 	return v1.CodeOf(err) != ""
 }
 
-// Summary returns the text of an error for a log or a list, without request and advice. It is empty for nil.
+// Summary returns the text of an error for a log or a list, without the request. It is empty for nil. It omits
+// general advice, but keeps an attached remedy, and a remedy that another node has named.
 func Summary(err error) string {
 	if err == nil {
 		return ""
 	}
 	if answer, ok := errors.AsType[*v1.Error](err); ok {
-		return Text(answer.Found)
+		if answer.Remedy.Name == "" {
+			return Text(answer.Found)
+		}
+		return Text(advice.Append(answer.Found, answer.Do))
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return "it does not answer"
 	}
-	return Text(cmp.Or(withoutOtherVMs(err), "it does not answer"))
+	return Text(cmp.Or(advice.Text(err), "it does not answer"))
 }
 
-// withoutOtherVMs returns an error's text without the names of other VMs, which its reader may not be allowed to see.
-func withoutOtherVMs(err error) string {
-	text := err.Error()
-	if others, ok := errors.AsType[errdefs.OtherVMs](err); ok {
-		text, _, _ = strings.Cut(text, others.Error())
+// SummaryWithAdvice is like Summary, but also keeps general advice. It suits a report on several VMs, in which each
+// line has its own cause.
+func SummaryWithAdvice(err error) string {
+	if answer, ok := errors.AsType[*v1.Error](err); ok {
+		return Text(advice.Append(answer.Found, answer.Do))
 	}
-	return text
+	if _, attached := errcode.AttachedRemedy(err); attached {
+		return Summary(err)
+	}
+	return advice.Append(Summary(err), Text(advice.Find(err)))
 }
 
 // NoMemory refuses new work for lack of host memory.

@@ -10,6 +10,7 @@ import (
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/hv"
+	"ringo/node/errdefs"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool"
 	"ringo/storage/qcow2"
@@ -56,4 +57,30 @@ func TestWrongFieldsAreListed(t *testing.T) {
 	require.Equal(t, errcode.Invalid, e.Code)
 	require.Equal(t, "memory: too little\nvcpus: too many", e.Found)
 	require.Equal(t, []v1.Problem{{Field: "memory", Message: "too little"}, {Field: "vcpus", Message: "too many"}}, *e.Problems)
+}
+
+func TestAttachedRemedyReplacesGeneralAdvice(t *testing.T) {
+	absent := errcode.NotFound.Suggest("no such volume", remedy.ListVolumes)
+	err := fmt.Errorf("disk 0: %w", errcode.WithRemedy(absent, remedy.UploadVolume.For("main/web")))
+
+	e := Describe("start VM web", err)
+	require.Equal(t, errcode.NotFound, e.Code)
+	require.Equal(t, "disk 0: no such volume", e.Found)
+	require.Equal(t, remedy.UploadVolume.For("main/web"), e.Remedy)
+
+	const flattened = "disk 0: no such volume; bring it from a PC with: ringoctl volume upload FILE main/web"
+	require.Equal(t, flattened, Summary(err))
+	require.Equal(t, flattened, Summary(e), "as another node's answer")
+	require.Equal(t, flattened, SummaryWithAdvice(err))
+	require.EqualError(t, Field("", "%v", err), flattened)
+
+	require.Equal(t, "no such volume", Summary(absent))
+	require.Equal(t, "no such volume; ringoctl volume list shows them", SummaryWithAdvice(absent))
+}
+
+func TestOnlyTheFullDescriptionNamesOtherVMs(t *testing.T) {
+	err := fmt.Errorf("clone: %w", errdefs.WithOtherVMs(errdefs.ErrNoVM, []string{"db", "mail"}))
+	require.Equal(t, "clone: no such VM", Describe("", err).Found)
+	require.Equal(t, "clone: no such VM", Summary(err))
+	require.Equal(t, "clone: no such VM; there are: db, mail", DescribeFully("", err).Found)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
@@ -39,13 +40,21 @@ func shown(all []v1.Problem) []v1.Problem {
 	for i, p := range all {
 		all[i].Field = log.Printable(limits.Cut(p.Field, limits.QuotedText))
 		all[i].Message = log.Printable(limits.Cut(p.Message, limits.ProblemText))
+		all[i].Fact = log.Printable(limits.Cut(p.Fact, limits.ProblemText))
+		all[i].Remedy = shortened(p.Remedy)
 	}
 	return all
 }
 
 // Field makes the error for a request with one wrong field.
 func Field(name, format string, args ...any) error {
-	return Fields(v1.Problem{Field: name, Message: fmt.Sprintf(format, args...)})
+	return Fields(v1.Problem{Field: name, Message: advice.Sprintf(format, args...)})
+}
+
+// FieldWithRemedy is like Field, and suggests a remedy.
+func FieldWithRemedy(name string, r errcode.Remedy, format string, args ...any) error {
+	message := advice.Compose(fmt.Sprintf(format, args...), r)
+	return Fields(v1.Problem{Field: name, Message: message.Text, Advice: message.Advice})
 }
 
 // InText turns bundle.Problems in a text that the user has sent into wrong fields, with their lines.

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/peers"
@@ -85,7 +88,9 @@ func (m *Manager) Local() v1.Firewall {
 		s := v1.FirewallGroupStatus{FirewallGroup: describeGroup(&g.FirewallGroup), InHits: g.InHits, OutHits: g.OutHits, VMs: members[g.Name]}
 		s.Version, s.Warnings = version.Of(s.FirewallGroup), slices.Concat(m.emptyTagWarnings(&g.FirewallGroup), undeclaredWarnings(&g.FirewallGroup, vms))
 		if m.Cluster.Joined() && !m.isShared(g.Name) {
-			s.Warnings = append(s.Warnings, m.notShared(g.Name))
+			warning := advice.Compose(m.notShared(g.Name))
+			s.Warnings = append(s.Warnings, warning.Text)
+			s.Advised = append(s.Advised, warning)
 		}
 		x.Groups = append(x.Groups, s)
 	}
@@ -145,8 +150,8 @@ func (m *Manager) isShared(name string) bool {
 	return m.shared[name]
 }
 
-func (m *Manager) notShared(group string) string {
-	return fmt.Sprintf("only the node %s defines the firewall group %s; give it to the cluster with: ringoctl --on %[1]s firewall set %[2]s", m.Cluster.Self, group)
+func (m *Manager) notShared(group string) (fact string, r errcode.Remedy) {
+	return fmt.Sprintf("only the node %s defines the firewall group %s", m.Cluster.Self, group), remedy.ShareFirewallGroup.ForItem(m.Cluster.Self, group)
 }
 
 // Problems reports each group that only this node defines but that applies to an HA VM. After a failover, the VM
@@ -163,7 +168,9 @@ func (m *Manager) Problems() (all []health.Problem) {
 			}
 		}
 		if len(exposed) > 0 {
-			all = append(all, health.Warningf(health.Settings, "firewall group "+g.Name, "on other nodes the HA VM %s lacks its firewall: %s", abbreviate(exposed), m.notShared(g.Name)))
+			fact, share := m.notShared(g.Name)
+			p := health.Warningf(health.Settings, "firewall group "+g.Name, "on other nodes the HA VM %s lacks its firewall: %s", abbreviate(exposed), fact)
+			all = append(all, p.Suggest(share))
 		}
 	}
 	return all

@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/networks"
 	"ringo/control/peers"
@@ -78,6 +79,7 @@ func (h *Host) health() v1.Health {
 		problems = append(problems, log.Printable(p.Text))
 		details = append(details, v1.HealthProblem{
 			Kind: string(p.Kind), Object: log.Printable(p.Object), Severity: string(cmp.Or(p.Severity, health.Warning)), Cluster: p.Cluster, Text: log.Printable(p.Text),
+			Advice: fault.PrintableAdvice(p.Advice),
 		})
 		if p.Kind == health.Membership || p.Kind == health.QuorumDisk {
 			cluster = append(cluster, log.Printable(p.Text))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode/remedy"
 	"ringo/hv"
 	"ringo/node/audit"
 	"ringo/node/health"
@@ -62,7 +63,7 @@ func (h *Host) certificateProblems(now time.Time) (all []health.Problem) {
 	for _, c := range h.Users.Keys().Certificates {
 		if end, ok := c.End(); ok && end.Sub(now) < browserExpiry && !h.Renewed(c.Name) {
 			all = append(all, health.Warningf(health.Certificate, "certificate "+c.Name,
-				"the certificate for %s is valid until %s; renew it with: ringoctl certificate set", c.Name, end.UTC().Format(time.DateOnly)).OfCluster())
+				"the certificate for %s is valid until %s", c.Name, end.UTC().Format(time.DateOnly)).Suggest(remedy.RenewCertificate).OfCluster())
 		}
 	}
 	return all

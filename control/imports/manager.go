@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/define"
@@ -73,7 +74,7 @@ func withErrorCode(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return errcode.Timeout.New("the source has not answered in time", "check the node's way to it")
 	}
-	return errcode.Conflict.New(err.Error(), "")
+	return errcode.Conflict.New(advice.Text(err), "")
 }
 
 // withRequestLimits runs do, which reads a source for a request, within planTime and with

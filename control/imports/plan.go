@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
@@ -37,7 +38,7 @@ func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare v
 		return p, nil
 	}
 	if p.Plan, err = m.makePlan(*vm.System, n.Choices); err != nil {
-		return nil, errcode.Invalid.New(err.Error(), "")
+		return nil, errcode.Invalid.New(advice.Text(err), "")
 	}
 	if have, err := m.Node.VMs.Find(p.Name); err == nil && vm.UUID != "" && m.Editor.VMs.Describe(have).Definition.UUID == vm.UUID {
 		p.imported = true
@@ -115,13 +116,21 @@ func (p *plan) describe() v1.ImportPlan {
 		return all
 	}
 	a := v1.ImportPlan{AppliancePlan: p.vm.Describe(), Running: p.vm.Running, Slots: p.vm.Slots, Obstacles: printable(p.vm.Obstacles), Imported: p.imported}
-	a.Notes = printable(p.vm.Notes)
+	a.Notes, a.Advised = printable(p.vm.Notes), printableAdvised(p.vm.Advised)
 	if p.Plan == nil {
 		return a
 	}
+	a.Advised = append(a.Advised, printableAdvised(p.Advised)...)
 	a.Name, a.Text, a.Notes = p.Name, string(p.Definition), printable(p.vm.Notes, p.Notes, p.cannotStart)
 	for _, v := range p.Volumes {
 		a.Volumes = append(a.Volumes, v1.ApplianceVolume{Name: v.Volume, Files: []string{v.Name}, Size: cmp.Or(v.Capacity, v.File.Size())})
 	}
 	return a
+}
+
+func printableAdvised(texts []v1.AdvisedText) (all []v1.AdvisedText) {
+	for _, t := range texts {
+		all = append(all, v1.AdvisedText{Text: fault.Text(t.Text), Advice: fault.PrintableAdvice(t.Advice)})
+	}
+	return all
 }

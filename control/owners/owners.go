@@ -85,7 +85,7 @@ func (m *Manager) isoVolumes() (names []string) {
 // another VM's disk.
 func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDROM) error {
 	if isOwner(u) && !slices.Contains(m.isoVolumes(), c.Volume) && !m.Library.HasISO(ctx, c.Share) {
-		return forbid("an owner inserts only ISO images in pools and in the library; ringoctl vm cdrom media lists them")
+		return errcode.WithRemedy(forbid("an owner inserts only ISO images in pools and in the library"), remedy.ListMedia)
 	}
 	return nil
 }

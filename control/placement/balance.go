@@ -131,7 +131,7 @@ func (p *prechecks) run(moves []place.Move) bool {
 				p.mu.Lock()
 				v := byName[m.VM]
 				if err != nil {
-					p.failed = append(p.failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.Summary(err)))
+					p.failed = append(p.failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.SummaryWithAdvice(err)))
 					p.failures[m.VM]++
 					v.Nodes = slices.DeleteFunc(v.Nodes, func(name string) bool { return name == m.To })
 				} else {
@@ -206,7 +206,7 @@ func migrateAll(ctx context.Context, moves []v1.BalanceMove, groupOf func(vm str
 			return ctx.Err()
 		}
 		if err != nil {
-			stay = append(stay, fmt.Errorf("%s to %s: %s", m.VM, m.To, fault.Summary(err)))
+			stay = append(stay, fmt.Errorf("%s to %s: %s", m.VM, m.To, fault.SummaryWithAdvice(err)))
 		}
 		if group != "" && !begun {
 			first[group] = err

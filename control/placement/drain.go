@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
+	"ringo/control/fault"
 	"ringo/control/load"
 	"ringo/control/locate"
 	"ringo/control/migrations"
@@ -77,7 +79,7 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 			err = placeOn(ctx, nodes, v.need, following, migrate)
 		}
 		if err != nil {
-			stay = append(stay, fmt.Errorf("%s: %w", name, err))
+			stay = append(stay, errors.New(advice.Append(name+": "+err.Error(), advice.Find(err))))
 		}
 		progress(uint64(i+1), uint64(len(vms)))
 	}
@@ -197,7 +199,7 @@ func placeOn(ctx context.Context, nodes []*place.Node, v *place.VM, following []
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		failed = append(failed, fmt.Errorf("to %s: %w", left[i].Name, err))
+		failed = append(failed, fmt.Errorf("to %s: %s", left[i].Name, fault.SummaryWithAdvice(err)))
 		left = slices.Delete(left, i, i+1)
 	}
 	return errors.Join(failed...)

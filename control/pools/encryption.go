@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/peers"
 	"ringo/control/users"
@@ -111,7 +113,7 @@ func (p *Manager) RemoveUnlock(ctx context.Context, name, method string) (done v
 		return done, err
 	}
 	if len(p.Volumes.UnlockMethods(name)) == 0 {
-		done.Warnings = append(done.Warnings, onlyRecoveryKey(name))
+		done.Warn(onlyRecoveryKey(name))
 	}
 	if m == p.Node.Pools.Cluster() && (method == v1.UnlockBootDisk || method == v1.UnlockPeers) {
 		for _, n := range p.Nodes() {
@@ -123,8 +125,8 @@ func (p *Manager) RemoveUnlock(ctx context.Context, name, method string) (done v
 	return done, nil
 }
 
-func onlyRecoveryKey(pool string) string {
-	return fmt.Sprintf("only its recovery key unlocks pool %s after a power failure; see ringoctl pool add-unlock", pool)
+func onlyRecoveryKey(pool string) v1.AdvisedText {
+	return advice.Compose("only its recovery key unlocks pool "+pool+" after a power failure", remedy.AddUnlockMethod)
 }
 
 // unlockAdopted unlocks a pool during or after its adoption. It does nothing without a recovery key.
@@ -141,7 +143,7 @@ func (p *Manager) adoptionWarnings(name string) []string {
 	case p.Node.Pools.CheckUnlocked(name) != nil:
 		return []string{"it is encrypted and locked; unlock it with ringoctl pool unlock " + name}
 	case p.Node.Pools.Encrypted(name) && len(p.Volumes.UnlockMethods(name)) == 0:
-		return []string{onlyRecoveryKey(name)}
+		return []string{onlyRecoveryKey(name).Text}
 	}
 	return nil
 }

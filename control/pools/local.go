@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
@@ -83,7 +84,7 @@ func (p *Manager) addLocal(ctx context.Context, pool *storage.LocalPool, a v1.Ad
 	case now == nil:
 		return errcode.NotFound.New("pool "+pool.Name+" is being deleted", "")
 	case !areDisks(a.LUN) || a.Adopt:
-		return fault.Field("lun", "%s is a local pool; name a disk of this node as ringoctl disk list does, not %q", pool.Name, a.LUN)
+		return fault.FieldWithRemedy("lun", remedy.ListDisks, "%s is a local pool; name a disk of this node, not %q", pool.Name, a.LUN)
 	case a.Copies != 0 && (a.Copies < now.Copies || a.Copies > len(s.LUNs)+1):
 		return fault.Field("copies", "found %d, expected at least the pool's %d, and at most one for each of its %d disks", a.Copies, now.Copies, len(s.LUNs)+1)
 	}

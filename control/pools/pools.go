@@ -160,7 +160,7 @@ func (p *Manager) Add(ctx context.Context, u users.User, pool string, a v1.AddLU
 		return p.addLocal(ctx, local, a)
 	}
 	if a.Copies != 0 {
-		return fault.Field("copies", "only a local pool changes its number; set that of a volume with ringoctl volume copies")
+		return fault.FieldWithRemedy("copies", remedy.ChangeVolumeCopies, "only a local pool can change its number of copies")
 	}
 	m, err := p.manager()
 	if !a.Adopt {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -122,7 +123,10 @@ func (a *Manager) ask(ctx context.Context, m alert.Member) (alert.Report, error)
 	}
 	r := alert.Report{Ready: !n.Health.NotReady, Uptime: time.Duration(n.Uptime * float64(time.Second))}
 	for _, p := range n.Health.Details {
-		r.Problems = append(r.Problems, health.Problem{Kind: health.Kind(p.Kind), Object: p.Object, Severity: health.Severity(p.Severity), Cluster: p.Cluster, Text: p.Text})
+		r.Problems = append(r.Problems, health.Problem{
+			Kind: health.Kind(p.Kind), Object: p.Object, Severity: health.Severity(p.Severity), Cluster: p.Cluster, Text: p.Text,
+			Advice: fault.PrintableAdvice(p.Advice),
+		})
 	}
 	return r, nil
 }
@@ -132,7 +136,7 @@ func (a *Manager) PutReceiver(ctx context.Context, u users.User, name string, r 
 	done, err := a.Definitions.Put(ctx, u, receiverList, name, r)
 	if err == nil && r.Secret != "" {
 		if _, missing := a.Secrets.Value(r.Secret); missing != nil {
-			done.Warnings = append(done.Warnings, "the receiver gets nothing until its secret is set with ringoctl secret set")
+			done.Warn(advice.Compose("the receiver gets nothing until its secret is set", remedy.SetSecret))
 		}
 	}
 	return done, err

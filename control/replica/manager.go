@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -235,7 +236,7 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 		return nil, fault.Field("pool", "%v", err)
 	}
 	if _, err := m.env.Secret(s.Secret); err != nil {
-		return nil, fault.Field("secret", "there is no such secret; set it with ringoctl secret set") // it may be the token itself
+		return nil, fault.FieldWithRemedy("secret", remedy.SetSecret, "there is no such secret") // it may be the token itself
 	}
 	s.From = slices.Clone(s.From)
 	for i, from := range s.From {
@@ -309,7 +310,7 @@ func (m *Manager) Remove(ctx context.Context, name string) (done v1.Applied, err
 	}
 	if !promoted { // else the source's snapshot is the base of the way back
 		if err := m.release(ctx, d); err != nil {
-			done.Warnings = append(done.Warnings, "the source keeps its snapshot until ringoctl snapshot delete removes it there: "+fault.Summary(err))
+			done.Warn(advice.Compose("the source keeps its snapshot: "+fault.Summary(err), remedy.DeleteSourceSnapshot))
 		}
 	}
 	done.Warnings = append(done.Warnings, m.forget(ctx, name)...)

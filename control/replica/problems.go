@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode/remedy"
 	"ringo/api/v1"
 	"ringo/node/health"
 )
@@ -21,9 +22,12 @@ func (m *Manager) Own() []v1.Replica {
 // its own alert object, so that one open alert does not hide another.
 func (m *Manager) Problems() (all []health.Problem) {
 	for _, r := range m.Own() {
-		add := func(severity health.Severity, part, format string, args ...any) {
+		problem := func(severity health.Severity, part, format string, args ...any) health.Problem {
 			text := "the replica " + r.Name + " " + fmt.Sprintf(format, args...)
-			all = append(all, health.Problem{Kind: health.Replica, Object: "replica " + r.Name + part, Severity: severity, Cluster: true, Text: text})
+			return health.Problem{Kind: health.Replica, Object: "replica " + r.Name + part, Severity: severity, Cluster: true, Text: text}
+		}
+		add := func(severity health.Severity, part, format string, args ...any) {
+			all = append(all, problem(severity, part, format, args...))
 		}
 		why := r.Error
 		if r.Node != m.env.Self {
@@ -44,16 +48,18 @@ func (m *Manager) Problems() (all []health.Problem) {
 			add(health.Critical, "/promotion", "could not be promoted: %s", r.Obstacle)
 		}
 		if r.NeedsResync {
-			add(health.Critical, "/resync", "has stopped, and keeps the VM as of %s UTC: the source has no snapshot in common with it, and may have lost its data. "+
-				"Promote the replica, or confirm a full copy with: ringoctl replica resync %s", r.Taken.UTC().Format(time.DateTime), r.Name)
+			stopped := problem(health.Critical, "/resync", "has stopped, and keeps the VM as of %s UTC: the source has no snapshot in common with it, and may have lost its data",
+				r.Taken.UTC().Format(time.DateTime))
+			all = append(all, stopped.Suggest(remedy.PromoteOrResync.For(r.Name)))
 		}
 		if r.PoolCrowded {
 			add(health.Warning, "/retention", "gets no more recovery points, since the pool %s has %d volumes and snapshots or more; lower the retention of some replicas", r.Settings.Pool, crowdedPool)
 		}
 		for _, p := range r.Points {
 			if p.Reason != "" {
-				add(health.Critical, fmt.Sprint("/point-", p.Number), "holds its recovery point %d of %s UTC, since %s. If the VM is intact: ringoctl replica release %[4]s %[1]d; "+
-					"if it is damaged: ringoctl replica promote %[4]s --point %[1]d", p.Number, p.Taken.Format(time.DateTime), p.Reason, r.Name)
+				held := problem(health.Critical, fmt.Sprint("/point-", p.Number), "holds its recovery point %d of %s UTC, since %s",
+					p.Number, p.Taken.Format(time.DateTime), p.Reason)
+				all = append(all, held.Suggest(remedy.ReleaseOrPromotePoint.ForItem(r.Name, fmt.Sprint(p.Number))))
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/pool"
@@ -95,7 +96,7 @@ func (m *Manager) acquire(d *definition) (*lockedReplica, error) {
 	}
 	h := &lockedReplica{Manager: m, definition: d, home: home}
 	if h.lock, err = home.Volume(d.lockName()); absent(err) {
-		return nil, fmt.Errorf("the replica was created, promoted or deleted only in part; delete it with ringoctl replica delete: %w", err)
+		return nil, errcode.WithRemedy(fmt.Errorf("the replica was created, promoted or deleted only in part: %w", err), remedy.DeletePartialReplica)
 	} else if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/control/event"
@@ -53,7 +54,7 @@ func (s *Manager) Support(vmName string) (v1.SnapshotSupport, error) {
 	if p, ok := errors.AsType[*bundle.Problem](obstacle); ok {
 		x.Why = p.Msg
 	} else if obstacle != nil {
-		x.Why = obstacle.Error()
+		x.Why = advice.Text(obstacle)
 	}
 	return x, err
 }

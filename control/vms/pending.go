@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/node/log"
@@ -28,7 +29,7 @@ func pendingChanges(old, next v1.Definition, problem func(slot int) error) (all 
 			c.Old, c.New = hidden(c.Old), hidden(c.New)
 		}
 		if why := problem(slot); why != nil {
-			c.Reason = log.Printable(why.Error())
+			c.Reason = log.Printable(advice.Text(why))
 		}
 		all = append(all, c)
 	}

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 
+	"ringo/api/advice"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/load"
@@ -50,7 +51,7 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 		x.Reason = v1.ReasonHibernated
 	}
 	if why := v.AutostartFailure(); why != nil {
-		x.Reason = log.Printable(why.Error())
+		x.Reason = log.Printable(advice.Text(why))
 	}
 	x.Failure = fault.Summary(v.StartFailure())
 	if !st.RestartAt.IsZero() {
@@ -76,7 +77,7 @@ func describePending(x *v1.VM, v *vm.VM, next v1.Definition) {
 	}
 	x.Next, x.Pending = &next, pendingChanges(x.Definition, next, v.Hotplug().Problem)
 	if i := slices.IndexFunc(x.Pending, func(c v1.PendingChange) bool { return c.Key == "memory" }); i >= 0 && why != nil {
-		x.Pending[i].Reason = why.Error()
+		x.Pending[i].Reason = advice.Text(why)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/errcode/remedy"
 	"ringo/config/vmimport"
 	"ringo/control/vsphere"
 	"ringo/storage/diskimage"
@@ -56,11 +57,11 @@ func IsOwnSnapshot(name string) bool { return strings.HasPrefix(name, SnapshotPr
 func (s *Server) judgeRunning(vm *vsphere.VM) {
 	switch {
 	case vm.NoShutdown != "":
-		vm.Refuse("the VM is running, and --shutdown leaves it on: %s", vm.NoShutdown)
+		vm.Refuse("the VM is running, and an import must not shut it down: %s", vm.NoShutdown)
 	case !vm.HasTools && (s.Shutdown || !s.Warm):
-		vm.Refuse("the VM is running, without the VMware Tools that --shutdown needs; shut its guest down, or give --warm alone")
+		vm.Refuse("%s", vm.Advise("the VM is running, without the VMware Tools that a shutdown needs", remedy.ShutDownOrCopyWarm))
 	case !s.Shutdown && !s.Warm:
-		vm.Refuse("the VM is running; shut its guest down, or give --shutdown or --warm")
+		vm.Refuse("%s", vm.Advise("the VM is running", remedy.ShutDownSource))
 	case !s.Warm:
 		vm.Note("the VM is running, so its disks' files are checked only after the shutdown")
 	default:

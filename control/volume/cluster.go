@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	v1 "ringo/api/v1"
 	"ringo/control/version"
 	"ringo/internal/wait"
@@ -120,7 +121,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 		if err == nil {
 			d.Pool = describePool(plain)
 		} else if m.node.Pools.Local(name) != nil {
-			d.Pool, err = v1.Pool{Name: name, Problem: log.Printable(err.Error())}, nil
+			d.Pool, err = v1.Pool{Name: name, Problem: log.Printable(advice.Text(err))}, nil
 		}
 		return d, err
 	}
@@ -165,7 +166,7 @@ func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
 				r.Paths = paths[x.Name]
 				r.IO = DescribeIO(&now.Latency)
 				if now.Why != nil && (!ok || now.Via != "" && l.Node == "") {
-					r.Reason = log.Printable(now.Why.Error())
+					r.Reason = log.Printable(advice.Text(now.Why))
 				}
 			}
 			switch {

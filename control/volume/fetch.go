@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
@@ -101,7 +102,7 @@ func (s *Fetches) Run(ctx context.Context, t *task.Task, q v1.Fetch) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		f.expiry = time.AfterFunc(uploadIdle, f.cancel)
-		return errcode.PeerFailed.New(err.Error(), "the same request continues it within an hour")
+		return errcode.PeerFailed.New(advice.Text(err), "the same request continues it within an hour")
 	}
 }
 
@@ -209,9 +210,9 @@ func sourceError(err error) error {
 	case err == io.EOF || errors.Is(err, context.Canceled) || fault.Describe("", err).Code != errcode.Internal:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return errcode.NotFound.New(err.Error(), "")
+		return errcode.NotFound.New(advice.Text(err), "")
 	}
-	return errcode.PeerFailed.New(err.Error(), "")
+	return errcode.PeerFailed.New(advice.Text(err), "")
 }
 
 // patientReader reads a fetch's source. After an interruption it blocks until the fetch is resumed.

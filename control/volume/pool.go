@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"ringo/api/advice"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
@@ -15,7 +16,7 @@ func (m *Manager) Pools() (all []v1.Pool) {
 	}
 	for _, p := range m.node.Pools.Locals() {
 		if _, err := p.Use(); err != nil {
-			all = append(all, v1.Pool{Name: p.Name, Problem: log.Printable(err.Error())})
+			all = append(all, v1.Pool{Name: p.Name, Problem: log.Printable(advice.Text(err))})
 		}
 	}
 	for _, name := range m.node.Pools.SlabPools() {
@@ -46,7 +47,7 @@ func describePool(p *storage.Pool) v1.Pool {
 	x := v1.Pool{Name: p.Name, Device: p.Device}
 	open, err := p.Use()
 	if err != nil {
-		x.Problem = log.Printable(err.Error())
+		x.Problem = log.Printable(advice.Text(err))
 		return x
 	}
 	x.Size, x.Free = open.Space()

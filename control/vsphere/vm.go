@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringo/api/errcode/remedy"
 	"ringo/config/vmimport"
 	"ringo/config/vmware"
 )
@@ -180,7 +181,7 @@ func (r *reader) readProperties() {
 		key, password := strings.Trim(p.str("classId")+"."+p.str("id")+"."+p.str("instanceId"), "."), strings.HasPrefix(p.str("type"), "password")
 		text := cmp.Or(p.str("value"), p.str("defaultValue"))
 		if password && text == "" {
-			r.vm.Note("the server does not reveal the property %.80q; give it with --property if the guest needs it again", key)
+			r.vm.Note("%s", r.vm.Advise(fmt.Sprintf("the server does not reveal the property %.80q", key), remedy.GiveProperty))
 		}
 		r.vm.Properties = append(r.vm.Properties, vmimport.Property{Key: key, Label: p.str("label"), Type: p.str("type"), Value: text, Configurable: true, Password: password})
 	}

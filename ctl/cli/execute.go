@@ -96,7 +96,9 @@ func Execute(root *cobra.Command, args []string) int {
 	err = ExplainVersion(err)
 	errOut := root.ErrOrStderr()
 	fmt.Fprintf(errOut, "%s: %v\n", c.CommandPath(), ShortError(err))
-	if own := errcode.Find(err); own != nil && own.Remedy.Name != "" { // a node's error already includes its advice
+	if attached, ok := errcode.AttachedRemedy(err); ok {
+		fmt.Fprintln(errOut, advice.For(attached))
+	} else if own := errcode.Find(err); own != nil && own.Remedy.Name != "" { // a node's error already includes its advice
 		fmt.Fprintln(errOut, advice.For(own.Remedy))
 	}
 	switch {

@@ -57,6 +57,9 @@ func NeedsUpdate(err error) error {
 
 // ExplainVersion rewrites the error of a node that does not know a route or a
 // field, to say that the node's version is too old.
+//
+// It is an exception to the rule that no code edits an error's text. The answer of an older node says only that the
+// path does not exist, and the command has already embedded that answer in a text that tells what else it has done.
 func ExplainVersion(err error) error {
 	e, _ := errors.AsType[*v1.Error](err)
 	switch {

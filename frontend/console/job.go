@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ringo/api/advice"
-	"ringo/api/errcode"
+	"ringo/node/errdefs"
 	"ringo/node/log"
 )
 
@@ -138,15 +138,11 @@ func (k *Console) logResult(f finished) {
 	k.cfg.Node.Log.Infof("console: %s: done", f.job.line)
 }
 
-// withAdvice returns the text of an error, and on a second line the advice of an operation that has refused.
-// An error from deeper down has been wrapped in more text, which has the advice in the console's own terms.
+// withAdvice returns the text of an error, and its advice on a second line. The console's user sees all VMs.
 func withAdvice(err error) string {
-	refusal, _ := err.(*errcode.Error)
-	for refusal != nil && refusal.Code == "" { // it only names the subject
-		refusal, _ = refusal.Unwrap().(*errcode.Error)
+	text := err.Error() + errdefs.OtherVMs(err)
+	if do := advice.Find(err); do != "" {
+		return text + "\n" + do
 	}
-	if refusal == nil || advice.Of(refusal) == "" {
-		return err.Error()
-	}
-	return err.Error() + "\n" + advice.Of(refusal)
+	return text
 }

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ringo/api/advice"
 	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/control/configuration"
@@ -123,7 +124,7 @@ func errorText(err error) string {
 	if fault.HasCode(err) {
 		return fault.Summary(err)
 	}
-	return err.Error()
+	return advice.Text(err)
 }
 
 // ping implements "net ping".

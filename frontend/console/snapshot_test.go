@@ -35,7 +35,7 @@ func TestSnapshotLosses(t *testing.T) {
 			"snapshot revert web first": "reverted to", "snapshot delete web first": "was deleted", "snapshot create web second": "was made",
 		} {
 			out := run(command)
-			require.Regexp(t, "no such snapshot|already a volume", out)
+			require.Regexp(t, "no such snapshot|already has a snapshot", out)
 			require.NotContains(t, out, success, command)
 		}
 		require.Contains(t, run("volume delete main/web@second"), "ringoctl snapshot delete web second")

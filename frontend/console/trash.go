@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/storage/pool"
 )
@@ -49,7 +50,7 @@ func restoreVolume(_ context.Context, k *Console, args []string) (result, error)
 			return fmt.Errorf("a volume is restored in its own pool; give a name that begins with %s/", poolName)
 		}
 		if _, err := k.cfg.Control.Volumes.Find(full); err == nil {
-			return fmt.Errorf("%w; give another: volume restore %s %s/NEW", pool.ErrExists, args[0], poolName)
+			return errcode.Exists.Wrap(pool.ErrExists, fmt.Sprintf("give another name: volume restore %s %s/NEW", args[0], poolName))
 		}
 		return k.cfg.Control.Volumes.Restore(x.ID, full)
 	})

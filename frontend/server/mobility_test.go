@@ -150,6 +150,7 @@ func TestMovingItsStorageMakesAVMFitForHA(t *testing.T) {
 		require.Equal(t, []string{"slow/db", "slow/log"}, r.requireHistory().Volumes())
 		move("tank")
 		require.NoError(t, r.a.VMs().Protect(ctx, "db", client.Any, v1.Protect{}))
+		require.ErrorContains(t, r.a.VMs().Delete(ctx, "db", client.Any), "is not stopped\nstop it first")
 		r.act(v1.ActionStop)
 		time.Sleep(5 * time.Second)
 		_, err := r.b.VMs().Migrate(ctx, "db", client.Any, v1.Move{To: "c"})

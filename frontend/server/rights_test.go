@@ -34,7 +34,7 @@ func TestFiltersLeaveOutTheVMsOfOtherTags(t *testing.T) {
 }
 
 func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
-	err := fmt.Errorf("%w: %q%w", errdefs.ErrNoVM, "web", errdefs.OtherVMs("mail"))
+	err := errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, "web"), []string{"mail"})
 	require.Equal(t, `no such VM: "web"`, errorFor(&auth.Identity{User: shopUser}, err).Found)
 }
 

@@ -70,5 +70,5 @@ func TestBackupJobs(t *testing.T) {
 	p.See("Release")
 	bucket.Damage(bucket.Names("packs")[0], nil)
 	p.Click("Verify")
-	p.See("Damaged: ")
+	p.See("damaged: ")
 }

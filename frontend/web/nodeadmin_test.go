@@ -36,6 +36,7 @@ func TestSuspendHAAndPowerOn(t *testing.T) {
 	p.Click("Suspend HA")
 	submit(p)
 	p.See("HA is suspended until")
+	p.See("do not fail over; Resume HA under Cluster ends that")
 	p.Click("Resume HA")
 	p.Wait(`!document.body.textContent.includes("HA is suspended until")`)
 	all[2].Fail()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/node/errdefs"
 	"ringo/node/log"
@@ -209,7 +210,7 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 	}
 	m.manager.Log.Infof("VM %s: its disk has moved from %s to %s", m.name, m.From.Source(), m.To.Source())
 	if err := m.manager.Snapshots.DeleteSuperseded(m.name); err != nil {
-		return fmt.Errorf("the disk has moved, but %s is still there with its snapshots: %v", m.From.Source(), err)
+		return fmt.Errorf("the disk has moved, but %s is still there with its snapshots: %s", m.From.Source(), advice.Text(err))
 	}
 	if !m.options.DeleteSource || m.From.Volume == "" {
 		return nil
@@ -222,7 +223,7 @@ func (m *Move) Run(ctx context.Context, progress func(done, total uint64)) error
 		err = p.MoveToTrash(name)
 	}
 	if err != nil {
-		return fmt.Errorf("the disk has moved, but volume %s is still there: %v", m.From.Volume, err) // it is no refusal
+		return fmt.Errorf("the disk has moved, but volume %s is still there: %s", m.From.Volume, advice.Text(err)) // it is no refusal
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/internal/release"
@@ -67,7 +68,7 @@ func (m *Move) planSnapshots() error {
 		if name := path.Base(l.To); p.Has(name) {
 			return fmt.Errorf("volume %s: %w", l.To, pool.ErrExists)
 		} else if err := pool.CheckName(name); err != nil {
-			return fmt.Errorf("%w: %v", vm.ErrCannotMove, err)
+			return fmt.Errorf("%w: %s", vm.ErrCannotMove, advice.Text(err))
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package errdefs
 
 import (
 	"errors"
+	"strings"
 
 	"ringo/api/errcode"
 )
@@ -24,7 +25,31 @@ var (
 // ErrCutOff says that a change of the networks would leave the node without a way in.
 var ErrCutOff = errcode.Conflict.New("the node would be cut off", "")
 
-// OtherVMs is the part of an error that names other VMs, which its reader may not be allowed to see.
-type OtherVMs string
+// WithOtherVMs attaches the names of the node's VMs to an error. They are not part of its text, because its reader may
+// not be allowed to see them.
+func WithOtherVMs(err error, names []string) error { return &withOtherVMs{err, names} }
 
-func (o OtherVMs) Error() string { return "; there are: " + string(o) }
+type withOtherVMs struct {
+	error
+	names []string
+}
+
+func (w *withOtherVMs) Unwrap() error { return w.error }
+
+// OtherVMs returns the names that WithOtherVMs has attached to err, as a suffix for its text. Only a reader who may
+// see all VMs must get it.
+func OtherVMs(err error) string {
+	if w, ok := errors.AsType[*withOtherVMs](err); ok {
+		return "; there are: " + strings.Join(w.names, ", ")
+	}
+	return ""
+}
+
+// FieldError is an error in one field of a request. The API's answer names the field, so that a form can mark it.
+type FieldError struct {
+	Field string
+	Err   error
+}
+
+func (e *FieldError) Error() string { return e.Field + ": " + e.Err.Error() }
+func (e *FieldError) Unwrap() error { return e.Err }

@@ -1,6 +1,10 @@
 package health
 
-import "fmt"
+import (
+	"ringo/api/advice"
+	"ringo/api/errcode"
+	"ringo/api/v1"
+)
 
 // Problem is something that an administrator should look at. Problems with the same kind and object are one
 // alert, whatever their texts.
@@ -12,6 +16,8 @@ type Problem struct {
 	// Cluster says that the object belongs to the cluster, so that the reports of all nodes are one alert.
 	Cluster bool
 	Text    string // one sentence
+	// Advice is set if Text ends with the advice that Suggest has added.
+	Advice v1.Advice
 }
 
 // Severity says how urgent a problem is.
@@ -25,12 +31,19 @@ const (
 
 // Warningf makes a problem that is a Warning.
 func Warningf(kind Kind, object, format string, args ...any) Problem {
-	return Problem{Kind: kind, Object: object, Severity: Warning, Text: fmt.Sprintf(format, args...)}
+	return Problem{Kind: kind, Object: object, Severity: Warning, Text: advice.Sprintf(format, args...)}
 }
 
 // Criticalf makes a problem that is Critical.
 func Criticalf(kind Kind, object, format string, args ...any) Problem {
-	return Problem{Kind: kind, Object: object, Severity: Critical, Text: fmt.Sprintf(format, args...)}
+	return Problem{Kind: kind, Object: object, Severity: Critical, Text: advice.Sprintf(format, args...)}
+}
+
+// Suggest returns the problem with a remedy, whose wording for the command line it appends to the text.
+func (p Problem) Suggest(r errcode.Remedy) Problem {
+	composed := advice.Compose(p.Text, r)
+	p.Text, p.Advice = composed.Text, composed.Advice
+	return p
 }
 
 // OfCluster returns the problem with Cluster set.

@@ -11,12 +11,14 @@ import (
 	"strconv"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/node"
+	"ringo/node/errdefs"
 	"ringo/node/network"
 	"ringo/node/store"
 )
@@ -78,7 +80,7 @@ func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte
 	case b.Node.State != "":
 		return nil, fmt.Errorf("%w: the node has its settings on %s already", ErrRefused, b.Node.State)
 	case slices.ContainsFunc(b.Pools, func(p bundle.Pool) bool { return p.Name == name }):
-		return nil, fmt.Errorf("%w: pool: the node has a pool %s already; name the new one otherwise", ErrRefused, name)
+		return nil, refuseField("pool", "the node has a pool %s already; name the new one otherwise", name)
 	}
 	t, err := settings.Read(b.Config())
 	if err != nil {
@@ -93,7 +95,7 @@ func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte
 		return nil, err
 	}
 	if _, err := b.With(config); err != nil {
-		return nil, fmt.Errorf("%w: %s", ErrRefused, withoutLines(err))
+		return nil, refuseConfig(err)
 	}
 	own, err := i.Keys.Encode()
 	if err != nil {
@@ -105,17 +107,32 @@ func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte
 
 func poolName(q v1.Install) string { return cmp.Or(q.Pool, "main") }
 
-// withoutLines describes problems in a text that the user has not seen.
-func withoutLines(err error) string {
-	all, ok := errors.AsType[bundle.Problems](err)
-	if !ok {
-		return err.Error()
+// refuseField refuses an installation because of one field of the request.
+func refuseField(field, format string, args ...any) error {
+	return fmt.Errorf("%w: %w", ErrRefused, &errdefs.FieldError{Field: field, Err: fmt.Errorf(format, args...)})
+}
+
+// refuseConfig refuses an installation whose ringo.yaml would be invalid. The user has not seen that text, so the
+// error names fields of the request instead of lines.
+func refuseConfig(err error) error {
+	all, _ := errors.AsType[bundle.Problems](err)
+	if len(all) == 0 {
+		return fmt.Errorf("%w: %s", ErrRefused, advice.Text(err))
 	}
-	var texts []string
-	for _, p := range all {
-		texts = append(texts, p.Key[strings.LastIndex(p.Key, ".")+1:]+": "+p.Msg)
+	message := all[0].Msg
+	for _, p := range all[1:] {
+		message += "; " + fieldOf(p.Key) + ": " + p.Msg
 	}
-	return strings.Join(texts, "; ")
+	return refuseField(fieldOf(all[0].Key), "%s", message)
+}
+
+// fieldOf returns the field of the request from which a key of ringo.yaml was made.
+func fieldOf(key string) string {
+	field, _, _ := strings.Cut(key[strings.LastIndex(key, ".")+1:], "[")
+	if field == "addresses" {
+		return "address"
+	}
+	return field
 }
 
 // put adds an entry to a list. keys are its other keys, in YAML.

@@ -8,6 +8,7 @@ import (
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/internal/limits"
+	"ringo/node/errdefs"
 	"ringo/node/storage/hostdisk"
 	"ringo/node/store"
 	"ringo/storage/block"
@@ -61,7 +62,7 @@ func (i Installer) openAll(q v1.Install) ([]*target, error) {
 	}
 	var second *target
 	if i.Node.Disks.Overlaps(first.at, q.Mirror) {
-		err = fmt.Errorf("%w: mirror: %s is on the disk %s too; name another", ErrRefused, q.Mirror, q.Disk)
+		err = refuseField("mirror", "%s is on the disk %s too; name another", q.Mirror, q.Disk)
 	} else if second, err = i.open("mirror", q.Mirror); err == nil {
 		return []*target{first, second}, nil
 	}
@@ -80,10 +81,10 @@ func (i Installer) open(field, name string) (*target, error) {
 	n := i.Node
 	at, err := n.Disks.Find(name)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", field, err)
+		return nil, &errdefs.FieldError{Field: field, Err: err}
 	}
 	if at.String() != at.Host().Name {
-		return nil, fmt.Errorf("%w: %s: %s is a partition of %s; it takes a whole disk", ErrRefused, field, name, at.Host().Name)
+		return nil, refuseField(field, "%s is a partition of %s; it takes a whole disk", name, at.Host().Name)
 	}
 	d, err := n.OpenToErase(name, "the installation")
 	if err != nil {
@@ -92,12 +93,12 @@ func (i Installer) open(field, name string) (*target, error) {
 	t, info := &target{name: at.String(), at: at, disk: d}, at.Host().Info()
 	switch {
 	case info.Sector != sector && info.Sector != sector4Kn:
-		err = fmt.Errorf("%w: %s: %s has sectors of %d bytes, and the boot loader needs %d or %d", ErrRefused, field, name, info.Sector, sector, sector4Kn)
+		err = refuseField(field, "%s has sectors of %d bytes, and the boot loader needs %d or %d", name, info.Sector, sector, sector4Kn)
 	case info.Sector != sector && n.BootedByBIOS():
-		err = fmt.Errorf("%w: %s: %s has sectors of %d bytes, from which a BIOS cannot boot; boot this machine by UEFI, or take a disk with sectors of %d",
-			ErrRefused, field, name, info.Sector, sector)
+		err = refuseField(field, "%s has sectors of %d bytes, from which a BIOS cannot boot; boot this machine by UEFI, or take a disk with sectors of %d",
+			name, info.Sector, sector)
 	case info.Size < minDisk:
-		err = fmt.Errorf("%w: %s: %s has %d MiB, and it takes %d", ErrRefused, field, name, info.Size/mib, minDisk/mib)
+		err = refuseField(field, "%s has %d MiB, and it takes %d", name, info.Size/mib, minDisk/mib)
 	default:
 		t.contents, err = contents(d)
 	}

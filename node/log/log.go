@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/internal/wait"
 )
@@ -144,7 +145,7 @@ func (l *Log) end() uint64 {
 func (l *Log) Watch() *wait.Watch { return l.changed.Watch() }
 
 func (l *Log) add(s *share, level Level, format string, args []any) {
-	if l.put(s, level, printable(fmt.Sprintf(format, args...))) {
+	if l.put(s, level, printable(advice.Sprintf(format, args...))) {
 		l.changed.Notify()
 	}
 }

@@ -2,12 +2,12 @@ package migration
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/migrate"
@@ -21,17 +21,17 @@ import (
 // findings are the result of the destination's precheck.
 type findings []string
 
-func (f *findings) add(format string, args ...any) { *f = append(*f, fmt.Sprintf(format, args...)) }
+func (f *findings) add(format string, args ...any) { *f = append(*f, advice.Sprintf(format, args...)) }
 
 // Obstacles implements migrate.Host. It is the destination's part of the precheck.
 func (d *destination) Obstacles(h *migrate.Hello) []string {
 	var found findings
 	if err := d.VMs.Open(); err != nil {
-		return []string{err.Error()}
+		return []string{advice.Text(err)}
 	}
 	if h.Secondary {
 		if err := d.admitSecondary(h); err != nil {
-			return []string{err.Error()}
+			return []string{advice.Text(err)}
 		}
 	}
 	if !d.awaitName(h.VM) {
@@ -55,7 +55,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	defer dry.Close()
 	m, err := manifestOf(h)
 	if err != nil {
-		return []string{err.Error()}
+		return []string{advice.Text(err)}
 	}
 	d.addDisks(m, h, def)
 	if !h.Stopped {
@@ -105,14 +105,14 @@ func (d *destination) awaitName(name string) bool {
 func (d *destination) checkBaseline(h *migrate.Hello, t *hv.Traits) []string {
 	own, err := d.VMs.Offer()
 	if err != nil {
-		return []string{err.Error()}
+		return []string{advice.Text(err)}
 	}
 	if why := own.Takes(*t.CPU); why != "" {
 		return []string{why + "; it can migrate after it was stopped and started"}
 	}
 	_, dry, err := d.VMs.DryRun(h.VM, []byte(h.Definition), t.CPU)
 	if err != nil {
-		return []string{err.Error()}
+		return []string{advice.Text(err)}
 	}
 	defer dry.Close()
 	return dry.Misses(t)
@@ -237,7 +237,7 @@ func (d *destination) checkMachine(h *migrate.Hello, def *bundle.VM, dry *hv.VM)
 		return found
 	}
 	if err := d.VMs.CheckNesting(t.Nested, t.TSCHz); def.Nested && err != nil {
-		return append(found, err.Error()) // differences in CPUID would only obscure it
+		return append(found, advice.Text(err)) // differences in CPUID would only obscure it
 	}
 	if def.CPUID.Baseline != "" || t.CPU == nil {
 		return append(found, dry.Misses(&t)...)

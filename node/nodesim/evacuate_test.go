@@ -86,7 +86,7 @@ func TestSwappedDiskIsRebuiltAfterPoolAdd(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		require.Regexp(t, `takes its place: ringoctl pool replace shared b:sdd#[0-9a-f]{6}`, a.healthProblems())
 		a.awaitMirrors(11*time.Minute, 3)
-		require.Contains(t, a.healthProblems(), "it has no copies, so take it out with: ringoctl pool remove shared b:sdd#")
+		require.Contains(t, a.healthProblems(), "it holds no copies; take it out with: ringoctl pool remove shared b:sdd#")
 		w.must(a, http.MethodPost, poolRequests+"/remove", v1.RemoveLUN{LUN: "b:sdd"})
 		a.cutPower()
 		w.mustWrite(recoveryTime, g)

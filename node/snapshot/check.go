@@ -74,7 +74,8 @@ func (m *Manager) checkFree(vmName, name string) error {
 	case s.foreign:
 		return errForeign(vmName, name)
 	}
-	return fmt.Errorf("VM %s has a snapshot %s: %w", vmName, name, pool.ErrExists)
+	taken := errcode.Restate(pool.ErrExists, fmt.Sprintf("VM %s already has a snapshot %s", vmName, name))
+	return errcode.Exists.Wrap(taken, "choose another name, or delete that snapshot first")
 }
 
 func errNoPool(vmName string) error {

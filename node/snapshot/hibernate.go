@@ -67,7 +67,7 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 	case err != nil:
 		return fmt.Errorf("VM %s cannot hibernate: %w", d.Name, err)
 	case d.FaultTolerant && v.IsHA(): // a takeover would outdate the saved state
-		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it is fault-tolerant", "turn fault-tolerant off first")
+		return errcode.Conflict.Suggest("the VM "+d.Name+" cannot hibernate: it is fault-tolerant", remedy.EndFaultTolerance.For(d.Name))
 	case slices.ContainsFunc(d.Disks, isWritableImage): // closing it writes to its volume
 		return errcode.Conflict.Suggest("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", remedy.ConvertDisk)
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):

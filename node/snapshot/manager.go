@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
 	"ringo/node/errdefs"
@@ -126,8 +127,8 @@ func (m *Manager) Adopt(vm string) error {
 }
 
 func errForeign(vm, name string) error {
-	return fmt.Errorf("VM %[1]s: %[3]w: %[2]q belongs to an earlier VM of this name; delete it with: ringoctl snapshot delete %[1]s %[2]s; "+
-		"or give this VM all such snapshots with: ringoctl snapshot adopt %[1]s", vm, name, errdefs.ErrInUse)
+	err := fmt.Errorf("VM %s: %w: %q belongs to an earlier VM of this name", vm, errdefs.ErrInUse, name)
+	return errcode.WithRemedy(err, remedy.DeleteOrAdoptSnapshot.ForItem(vm, name))
 }
 
 // listByName lists the snapshots of all VMs that have had a name. It omits the snapshots of another node's VM with that

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
@@ -53,7 +54,8 @@ func (c *Checkpoint) Check(vm string) error {
 	if c.Problem == "" {
 		return nil
 	}
-	return errcode.Conflict.Errorf("its snapshot %s is incomplete: %s; delete it with: ringoctl snapshot delete %s %[1]s", c.Snapshot, c.Problem, vm)
+	err := errcode.Conflict.Errorf("its snapshot %s is incomplete: %s", c.Snapshot, c.Problem)
+	return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(vm, c.Snapshot))
 }
 
 // Parts returns the snapshots of one volume, in the order of the checkpoints.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/node/errdefs"
 	"ringo/node/storage"
@@ -94,8 +96,8 @@ func (m *Manager) CheckDeleteVolume(full string) error {
 			user, _ = m.namesakeUsing(a.VM, a) // as far as the nodes answer
 		}
 		if user != "" {
-			return fmt.Errorf("it is %w as a part of the snapshot %s of VM %s; delete all of that with: ringoctl snapshot delete %s %[2]s",
-				errdefs.ErrInUse, part, user, a.VM)
+			err := fmt.Errorf("it is %w as a part of the snapshot %s of VM %s", errdefs.ErrInUse, part, user)
+			return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(a.VM, part))
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
@@ -128,7 +129,7 @@ func (m *Manager) checkFiles(a *checkpoint.About) error {
 // checkNesting fails if the node cannot continue the hypervisor in a snapshot's memory.
 func (m *Manager) checkNesting(a *checkpoint.About) error {
 	if err := m.env.VMs.CheckNesting(a.Nested, a.TSCHz); len(a.Nested) > 0 && err != nil {
-		return errcode.Conflict.Errorf("%v", err)
+		return errcode.Conflict.New(advice.Text(err), "")
 	}
 	return nil
 }

@@ -7,7 +7,10 @@ import (
 	"strings"
 	"sync"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/boot"
 	"ringo/hv"
 	"ringo/storage/block"
@@ -77,7 +80,7 @@ func (s *Backends) volumeFile(full string) (*volumeFile, error) {
 
 func explainNoFile(full string, err error) error {
 	if errors.Is(err, pool.ErrAbsent) {
-		return fmt.Errorf("volume %s: %w; bring it from a PC with: ringoctl volume upload FILE %[1]s", full, pool.ErrAbsent)
+		return errcode.WithRemedy(fmt.Errorf("volume %s: %w", full, pool.ErrAbsent), remedy.UploadVolume.For(full))
 	}
 	return fmt.Errorf("volume %s: %w", full, err)
 }
@@ -103,7 +106,7 @@ func (s *Backends) BootFiles(b *bundle.Bundle, d *bundle.VM) (*hv.Files, error) 
 		}
 		v, err := s.volumeFile(volume)
 		if err != nil {
-			errs = append(errs, d.Problem(key, bundle.ErrValue, "%v", err))
+			errs = append(errs, d.Problem(key, bundle.ErrValue, "%s", advice.Text(err)))
 			return nil
 		}
 		opened = append(opened, v)

@@ -3,6 +3,7 @@ package storage
 import (
 	"time"
 
+	"ringo/api/errcode/remedy"
 	"ringo/internal/plural"
 	"ringo/node/health"
 	"ringo/storage/catalog"
@@ -44,8 +45,8 @@ func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
 		switch {
 		case !v.Listed():
 		case v.Damaged:
-			all = append(all, health.Criticalf(health.DataDamaged, object, "the volume %s or a snapshot of it has blocks without a sound copy, so reads of them, backups, clones and moves fail; "+
-				"restore it, or stop its VM and copy what is left with: ringoctl volume salvage %[1]s %[1]s-salvaged --unverified", v.FullName()).OfCluster())
+			p := health.Criticalf(health.DataDamaged, object, "the volume %s or a snapshot of it has blocks without a sound copy, so reads of them, backups, clones and moves fail", v.FullName())
+			all = append(all, p.Suggest(remedy.RestoreOrSalvage.For(v.FullName())).OfCluster())
 		case v.Scrub.Differing > 0:
 			all = append(all, health.Criticalf(health.DataDamaged, object, "the copies of the volume %s differ in %s without a checksum, so its guest may read wrong data; "+
 				"check or restore its files, and then scrub the pool", v.FullName(), plural.Of(int(v.Scrub.Differing), "block")).OfCluster())

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/release"
 	"ringo/memory/budget"
 	"ringo/node/admission"
@@ -67,7 +68,8 @@ func (s *Pools) AdoptDraft(name string, disks []string, force bool) (*Draft, err
 	case open != nil && !slices.ContainsFunc(headers, func(h slab.Header) bool { return open.Manager.MayHave(&h) }):
 		return nil, localpool.ErrNoCatalog // the disks were removed from it, and become a pool with another ID
 	case open != nil:
-		return nil, errcode.Conflict.Errorf("%s is in pool %s; to adopt it as another pool, take it out first with: ringoctl pool remove", disks[0], known.Name)
+		err := errcode.Conflict.Errorf("%s is in pool %s, so it cannot be adopted as another pool", disks[0], known.Name)
+		return nil, errcode.WithRemedy(err, remedy.RemoveFromPool.For(known.Name))
 	case known.Name != name:
 		return nil, errcode.Conflict.Errorf("%s is of pool %s in ringo.yaml; adopt it under that name", disks[0], known.Name)
 	}

@@ -175,7 +175,8 @@ func (s *Pools) EncryptionProblems() (all []health.Problem) {
 			// A pool is no problem before its first attempt has failed. The text omits the reasons, since they change
 			// too often.
 			if m.Locked(name) && m.Keys().WhyLocked(state.Pools[name].KeyID()) != "" {
-				all = append(all, health.Criticalf(health.PoolLocked, "pool "+name, "the encrypted pool %s is locked, so its VMs cannot start; see ringoctl pool show %[1]s, or unlock it with ringoctl pool unlock %[1]s", name))
+				p := health.Criticalf(health.PoolLocked, "pool "+name, "the encrypted pool %s is locked, so its VMs cannot start", name)
+				all = append(all, p.Suggest(remedy.ShowOrUnlockPool.For(name)))
 			}
 		}
 		if err := m.Keys().StoreError(); err != nil {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/node/health"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -21,66 +23,96 @@ func lunProblems(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) (all 
 	if l.Node == "" {
 		object, what = "lun "+name, fmt.Sprintf("the LUN %s of pool %s", name, l.Pool)
 	}
-	command := func(verb string) string { return fmt.Sprintf("ringoctl pool %s %s %s", verb, l.Pool, name) }
-	add := func(p health.Problem, ofCluster bool) {
+	add := func(p health.Problem, next nextStep, ofCluster bool) {
 		p.Cluster = ofCluster
+		if next.remark != "" {
+			p.Text += "; " + next.remark
+		}
+		if next.remedy.Name != "" {
+			p = p.Suggest(next.remedy.ForItem(l.Pool, name))
+		}
 		all = append(all, p)
 	}
-	next := "replace it with: " + command("replace") + " NEW"
 	switch {
 	case e.Obstacle != "":
-		add(health.Warningf(health.Evacuation, object, "the copies on %s cannot be replaced: %s", what, e.Obstacle), true)
+		add(health.Warningf(health.Evacuation, object, "the copies on %s cannot be replaced: %s", what, e.Obstacle), nextStep{}, true)
 	case l.State == catalog.Failed && l.Successor == 0:
-		add(health.Warningf(health.Evacuation, object, "%s is failed by hand; %s, or use it again with: %s", what, next, command("activate")), true)
-	}
-	switch {
-	case l.Successor != 0:
-		next = "it is being replaced"
-	case r.Failed && s.SlabsToMove(l.ID) == 0:
-		next = "it has no copies, so take it out with: " + command("remove")
-	case r.Failed && hasNamesake(m, s, l):
-		next = "if the new disk of that name takes its place: " + command("replace")
-	case r.Failed && l.State == catalog.Active:
-		next = lostRemedy(l, next)
-	case l.State == catalog.Evacuating:
-		next = "it is being evacuated"
+		add(health.Warningf(health.Evacuation, object, "%s is failed by hand", what), nextStep{remedy: remedy.ActivateOrReplaceDisk}, true)
 	}
 	switch {
 	case r.Failed && l.Node == catalog.LocalNode:
-		add(health.Criticalf(health.PoolUnreachable, object, "%s is unreachable: %v; %s", what, cmp.Or(r.Why, errSilent), next), false)
+		add(health.Criticalf(health.PoolUnreachable, object, "%s is unreachable: %v", what, cmp.Or(r.Why, errSilent)), stepForUnreachable(m, s, l), false)
 	case r.Failed && l.Node != "":
-		add(health.Criticalf(health.PoolUnreachable, object, "%s is unreachable; %s", what, next), true)
+		add(health.Criticalf(health.PoolUnreachable, object, "%s is unreachable", what), stepForUnreachable(m, s, l), true)
 	case r.Failed:
-		add(health.Criticalf(health.PoolUnreachable, object, "%s is unreachable, also through other nodes: %v; %s", what, cmp.Or(r.Why, errSilent), next), false)
+		add(health.Criticalf(health.PoolUnreachable, object, "%s is unreachable, also through other nodes: %v", what, cmp.Or(r.Why, errSilent)), stepForUnreachable(m, s, l), false)
 	case r.Ready && r.Via != "" && l.Node == "":
-		add(health.Warningf(health.Redirected, object, "I/O to %s is redirected through node %s: %v", what, r.Via, r.Why), false)
+		add(health.Warningf(health.Redirected, object, "I/O to %s is redirected through node %s: %v", what, r.Via, r.Why), nextStep{}, false)
 	case r.Ready && r.Via == "" && r.Latency.Slow && l.State != catalog.Failed: // through a peer, the network or others' load may be the cause
-		add(health.Warningf(health.DiskSlow, object, "%s is slow, with a latency of %v, and delays all writes to it; %s",
-			what, r.Latency.Mean.Round(time.Millisecond), slowRemedy(s, l, command("fail"), next)), true)
+		add(health.Warningf(health.DiskSlow, object, "%s is slow, with a latency of %v, and delays all writes to it",
+			what, r.Latency.Mean.Round(time.Millisecond)), stepForSlow(s, l), true)
 	}
 	return all
 }
 
-// lostRemedy returns the advice for an unreachable LUN. If only its node or its array may be down, the advice is to
-// bring that back first.
-func lostRemedy(l *catalog.LUN, replace string) string {
-	next := replace + ", or rebuild its copies in free room now with: ringoctl pool rebuild " + l.Pool
-	switch l.Node {
-	case catalog.LocalNode:
-		return next
-	case "":
-		return "if its array or its paths are down, bring them back; otherwise " + next
-	}
-	return "if node " + l.Node + " is down, bring it back; otherwise " + next
+// nextStep says what to do about a LUN. Either part may be empty.
+type nextStep struct {
+	remark string // in words that suit every front end
+	remedy errcode.Remedy
 }
 
-// slowRemedy returns the advice for a slow LUN. It does not suggest failing a pool's only LUN, which holds all its
-// data.
-func slowRemedy(s *catalog.State, l *catalog.LUN, fail, next string) string {
-	if len(s.LUNsOf(l.Pool)) == 1 {
-		return "check its load and its health, or " + next
+const (
+	beingReplaced  = "it is being replaced"
+	beingEvacuated = "it is being evacuated"
+)
+
+// stepForUnreachable returns the advice for an unreachable LUN.
+func stepForUnreachable(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) nextStep {
+	switch {
+	case l.Successor != 0:
+		return nextStep{remark: beingReplaced}
+	case s.SlabsToMove(l.ID) == 0:
+		return nextStep{"it holds no copies", remedy.RemoveDisk}
+	case hasNamesake(m, s, l):
+		return nextStep{remedy: remedy.ReplaceByNamesake}
+	case l.State == catalog.Evacuating:
+		return nextStep{remark: beingEvacuated}
+	case l.State != catalog.Active:
+		return nextStep{remedy: remedy.ReplaceDisk}
 	}
-	return "take it out of use with: " + fail + "; " + next
+	return stepForLost(l)
+}
+
+// stepForLost returns the advice for an unreachable LUN that is in use. If only its node or its array may be down, the
+// advice is to bring that back first.
+func stepForLost(l *catalog.LUN) nextStep {
+	switch l.Node {
+	case catalog.LocalNode:
+		return nextStep{remedy: remedy.ReplaceOrRebuild}
+	case "":
+		return nextStep{"if its array or its paths are down, bring them back", remedy.OtherwiseReplaceOrRebuild}
+	}
+	return nextStep{"if node " + l.Node + " is down, bring it back", remedy.OtherwiseReplaceOrRebuild}
+}
+
+// stepForSlow returns the advice for a slow LUN. It does not suggest failing a pool's only LUN, which holds all its
+// data.
+func stepForSlow(s *catalog.State, l *catalog.LUN) nextStep {
+	var underway string
+	if l.Successor != 0 {
+		underway = beingReplaced
+	} else if l.State == catalog.Evacuating {
+		underway = beingEvacuated
+	}
+	switch only := len(s.LUNsOf(l.Pool)) == 1; {
+	case only && underway != "":
+		return nextStep{remark: underway}
+	case only:
+		return nextStep{remedy: remedy.CheckOrReplaceDisk}
+	case underway != "":
+		return nextStep{underway, remedy.FailDisk}
+	}
+	return nextStep{remedy: remedy.FailAndReplaceDisk}
 }
 
 // hasNamesake reports whether another disk, which works, has the same name as l.

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -130,8 +132,8 @@ func findDevice(disks *hostdisk.Disks, name, seal string) (hostdisk.Location, er
 	case there || len(unsure) == 0:
 		return named, err
 	}
-	return hostdisk.Location{}, fmt.Errorf("%w: %s holds settings that may be this node's; write the stable name of the right device in node.state, "+
-		"or clear the other one with ringoctl disk wipe", ErrUnusable, disks.Describe(unsure[0]))
+	err = fmt.Errorf("%w: %s holds settings that may be this node's", ErrUnusable, disks.Describe(unsure[0]))
+	return hostdisk.Location{}, errcode.WithRemedy(err, remedy.WipeOtherState)
 }
 
 // isOriginal reports whether sealed settings remember a name as the disk that they lie on.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	hw "ringo/machine"
@@ -172,15 +173,21 @@ func (s *Backends) openCloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle,
 }
 
 // backendProblem names the entry of the definition whose storage or network cannot be opened. Storage that may
-// come back keeps its kind, by which a start is repeated later. Anything else is a bad value.
+// come back keeps its kind, by which a start is repeated later. Anything else is a bad value. The problem
+// keeps a remedy that is attached to err.
 func backendProblem(v *bundle.VM, list string, i int, err error) error {
-	key := fmt.Sprintf("%s[%d]", list, i)
-	for _, kind := range []error{san.ErrUnavailable, clusterpool.ErrLocked, clusterpool.ErrUnavailable} {
-		if errors.Is(err, kind) {
-			return v.Problem(key, errcode.Restate(kind, "cannot be opened"), "%v", err)
+	kind := bundle.ErrValue
+	for _, temporary := range []error{san.ErrUnavailable, clusterpool.ErrLocked, clusterpool.ErrUnavailable} {
+		if errors.Is(err, temporary) {
+			kind = errcode.Restate(temporary, "cannot be opened")
+			break
 		}
 	}
-	return v.Problem(key, bundle.ErrValue, "%v", err)
+	problem := v.Problem(fmt.Sprintf("%s[%d]", list, i), kind, "%v", err)
+	if r, ok := errcode.AttachedRemedy(err); ok {
+		return errcode.WithRemedy(problem, r)
+	}
+	return problem
 }
 
 func limitsOf(d *bundle.Disk) qos.Limits {
@@ -302,7 +309,7 @@ func (s *Backends) onHold(slot int, why error) {
 			disk = d.Disks[i].Source()
 		}
 	}
-	now := &heldRequest{time.Now(), fmt.Sprintf("waits for its disk %s: %v", disk, why)}
+	now := &heldRequest{time.Now(), advice.Sprintf("waits for its disk %s: %v", disk, why)}
 	if last := s.lastHeld.Swap(now); last == nil || now.at.Sub(last.at) > heldTime {
 		s.vm.log.Logf(log.LevelWarn, "VM %s: %s", s.vm.Name(), now.text)
 	}

@@ -3,11 +3,11 @@ package vm
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/hv"
@@ -112,7 +112,7 @@ func (c *clusterVolumes) arrived() (err error) {
 func (c *clusterVolumes) waiting() string {
 	for _, v := range c.list() {
 		if why := v.Waiting(); why != nil {
-			return fmt.Sprintf("waits for its disk %s: %v", v.name, why)
+			return advice.Sprintf("waits for its disk %s: %v", v.name, why)
 		}
 	}
 	return ""

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/cpuid"
@@ -105,7 +106,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	h.Log = func(format string, args ...any) { v.log.Logf(log.LevelInfo, format, args...) }
 	m, err := hv.New(&h, c)
 	if err != nil {
-		return nil, d.Problem("", bundle.ErrValue, "%v", err)
+		return nil, d.Problem("", bundle.ErrValue, "%s", advice.Text(err))
 	}
 	return &instance{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), budget: c.Budget, cpu: c.CPU}, nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -140,7 +139,7 @@ func (m *Manager) Find(name string) (*VM, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("%w: %q; this node has none", errdefs.ErrNoVM, name)
 	}
-	return nil, fmt.Errorf("%w: %q%w", errdefs.ErrNoVM, name, errdefs.OtherVMs(strings.Join(names, ", ")))
+	return nil, errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, name), names)
 }
 
 // lookup returns a VM by its name; nil if there is none.

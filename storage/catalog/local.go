@@ -3,6 +3,9 @@ package catalog
 import (
 	"fmt"
 	"slices"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 // LocalNode is the name of the only node in a local pool's catalog. No real node can have this name, so the catalog
@@ -62,7 +65,7 @@ func (s *State) RaiseCopies(pool string, copies int) error {
 		return err
 	}
 	if copies < p.Copies {
-		return fmt.Errorf("%w: copies: pool %s has %d; to keep fewer copies of one volume, use ringoctl volume copies", ErrInvalid, pool, p.Copies)
+		return errcode.WithRemedy(fmt.Errorf("%w: copies: pool %s has %d, and cannot have fewer", ErrInvalid, pool, p.Copies), remedy.ChangeVolumeCopies)
 	}
 	s.Clock++
 	s.each(func(v *Volume) bool { return v.Pool == pool && v.Listed() && v.Copies == p.Copies }, func(v *Volume) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/fenceprobe"
@@ -130,7 +131,7 @@ func (c *candidate) evict(ctx context.Context, which func(key uint64) bool) erro
 	case err != nil:
 		return err
 	case slices.ContainsFunc(keys, func(key uint64) bool { return !which(key) }):
-		return fmt.Errorf("%w: another cluster or VM has keys on it; if that is gone: ringoctl disk release %s", catalog.ErrInUse, c.Name)
+		return errcode.WithRemedy(fmt.Errorf("%w: another cluster or VM has keys on it", catalog.ErrInUse), remedy.ReleaseForeignLUN.For(c.Name))
 	case len(keys) == 0:
 		return nil
 	}

@@ -26,7 +26,7 @@ type format struct {
 }
 
 // ErrAppliance is the ErrFormat of an OVA, which is of no use as a raw disk either.
-var ErrAppliance = errcode.Invalid.Wrap(ErrFormat, "")
+var ErrAppliance = errcode.WithRemedy(errcode.Invalid.Wrap(ErrFormat, ""), remedy.ImportAppliance)
 
 const ova = "an OVA archive"
 
@@ -70,7 +70,7 @@ var formats = []format{
 	{name: "a qcow image of version 1", remedy: convert("qcow"), match: at(0, "QFI\xfb\x00\x00\x00\x01")},
 	{name: "a Parallels image", remedy: convert("parallels"), match: at(0, "WithoutFreeSpace", "WithouFreSpacExt")},
 	{name: "a backup of Proxmox VE", remedy: "unpack its disks with: vma extract FILE FOLDER", match: at(0, "VMA\x00\x00\x00\x00\x01")},
-	{name: ova, remedy: `make a VM of it with "Import an OVA" on the page, or with: ringoctl vm import FILE; for its disks alone, unpack it with: tar -xf FILE`, match: isOVA},
+	{name: ova, remedy: "to get its disks alone, unpack it with: tar -xf FILE", match: isOVA},
 	{name: "a tar archive", remedy: "unpack it with: tar -xf FILE", match: isTar},
 	{name: "a zip archive", remedy: "unpack it with: unzip FILE", match: at(0, "PK\x03\x04")},
 	{name: "a 7z archive", remedy: "unpack it with: 7z x FILE", match: at(0, "7z\xbc\xaf\x27\x1c")},

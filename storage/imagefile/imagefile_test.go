@@ -18,6 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/ulikunitz/xz"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/limits"
 	"ringo/storage/qcow2"
 	"ringo/testkit/alloctest"
@@ -143,7 +145,9 @@ func TestArchivesAndPages(t *testing.T) {
 			return a, a.WriteHeader(&tar.Header{Name: member, Format: f})
 		})
 	}
-	requireRefused(t, archive("web.ovf", tar.FormatUSTAR), "OVA", "tar -xf", "Import an OVA")
+	requireRefused(t, archive("web.ovf", tar.FormatUSTAR), "OVA", "tar -xf")
+	suggested, _ := errcode.AttachedRemedy(judge(t, archive("web.ovf", tar.FormatUSTAR)))
+	require.Equal(t, remedy.ImportAppliance, suggested)
 	requireRefused(t, archive("disk.raw", tar.FormatGNU), "tar archive")
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/memory/budget"
 	"ringo/storage/diskimage"
 	"ringo/storage/sparse"
@@ -97,7 +99,8 @@ func imageFormat(head []byte) (diskimage.Format, error) {
 	case f == nil:
 		return "", nil
 	case isDescriptor(head):
-		return "", fmt.Errorf("%w: it is the descriptor of a VMDK image without its extents; give it to ringoctl uncompressed and with them beside it, or choose all of the files on the page", diskimage.ErrUnsupported)
+		err := fmt.Errorf("%w: it is the descriptor of a VMDK image without its extents", diskimage.ErrUnsupported)
+		return "", errcode.WithRemedy(err, remedy.GiveVMDKWithExtents)
 	case f.image == "":
 		return "", f.refusal()
 	default:

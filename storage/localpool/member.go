@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
@@ -196,7 +198,8 @@ func (p *Pool) attach(ctx context.Context, id catalog.ID) (*member, error) {
 // mirror, where each failed attempt would begin a new branch.
 func (p *Pool) join(m *member) error {
 	if !p.log.mirror.Accepts(m.copy) {
-		return fmt.Errorf("%s and the pool's other disks differ: %w. It is left as it is; to reuse it, take it out with ringoctl pool remove, and add it with --erase", m.disk.Name, state.ErrDiverged)
+		err := fmt.Errorf("%s and the pool's other disks differ: %w. It is left as it is", m.disk.Name, state.ErrDiverged)
+		return errcode.WithRemedy(err, remedy.ReaddDisk)
 	}
 	if err := block.WriteAt(m.data, make([]byte, block4K), slab.Scratch); err != nil {
 		return err

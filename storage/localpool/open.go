@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -100,11 +102,12 @@ func (s *survey) newest(pool string, counts func(candidate) bool) (candidate, er
 	case len(s.disks) == 0:
 		return candidate{}, ErrNoDisk
 	case len(copies) == 0:
-		return candidate{}, fmt.Errorf("%w; find its volumes with: ringoctl pool adopt %s DISK…", ErrNoCatalog, pool)
+		return candidate{}, errcode.WithRemedy(ErrNoCatalog, remedy.AdoptPoolAgain.For(pool))
 	}
 	newest, rivals := state.Newest(copies)
 	if len(rivals) > 0 {
-		return candidate{}, fmt.Errorf("%s and %s differ: %w. Keep one of them with: ringoctl pool adopt %s DISK --force", of[newest], of[rivals[0]], state.ErrDiverged, pool)
+		err := fmt.Errorf("%s and %s differ: %w", of[newest], of[rivals[0]], state.ErrDiverged)
+		return candidate{}, errcode.WithRemedy(err, remedy.AdoptOneDisk.For(pool))
 	}
 	return of[newest], nil
 }
@@ -126,7 +129,7 @@ func Open(env Env, name, id string, branch uint64) (*Pool, error) {
 	s := takeSurvey(&env, id)
 	newest, err := s.newest(name, func(c candidate) bool { return !s.overruled(c) })
 	if err == nil && !newest.copy.Includes(branch) && len(s.lacking(newest.record, func(candidate) bool { return true })) > 0 {
-		err = fmt.Errorf("%w; %s is older. Put them back, or give up what only they have with: ringoctl pool adopt %s %s --force", ErrOutdated, newest, name, newest.disk.Name)
+		err = errcode.WithRemedy(fmt.Errorf("%s is outdated: %w", newest, ErrOutdated), remedy.AdoptOlderDisk.ForItem(name, newest.disk.Name))
 	}
 	if err != nil {
 		s.close()

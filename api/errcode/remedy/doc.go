@@ -1,7 +1,7 @@
-// Package remedy names the actions that errors suggest, where the words for them depend on the front end.
+// Package remedy names the actions that errors, problems and warnings suggest, where the words for them depend on the front end.
 //
 // A new remedy needs its words in api/advice, for ringoctl, and in the page's remedies.ts. A test demands both.
-// Names travel in the API's errors, so a released name keeps its meaning.
+// Names travel in the API's answers, so a released name keeps its meaning.
 //
 // Imports allowed: api/errcode.
 package remedy

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv/ft"
@@ -202,6 +203,6 @@ func reason(err error) string {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return "the other node has closed the connection"
 	}
-	text := log.Printable(strings.Join(strings.Fields(err.Error()), " "))
+	text := log.Printable(strings.Join(strings.Fields(advice.Text(err)), " "))
 	return strings.ToValidUTF8(text[:min(len(text), most)], "")
 }

@@ -12,7 +12,7 @@ import (
 // Keep protects a backup from pruning and deletion. If kept is false, it removes the protection.
 func (r *Repository) Keep(ctx context.Context, id string, kept bool) error {
 	return r.each(ctx, []string{path.Dir(id)}, func(n *namespace, d documents) error {
-		manifest, gone := manifestOf(id), &backup.NotFoundError{ID: id, Place: r.store.String()}
+		manifest, gone := manifestOf(id), backup.NotFoundError(id, r.store.String())
 		mark := sibling(manifest, keptSuffix)
 		switch {
 		case d.has(mark) && !kept:

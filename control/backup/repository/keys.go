@@ -14,6 +14,9 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 )
 
 const (
@@ -46,7 +49,7 @@ func parseKey(text string) (*age.X25519Identity, error) {
 			break
 		}
 	}
-	return nil, errors.New("the recovery key is not a line that begins with AGE-SECRET-KEY-1; ringoctl backup key makes one")
+	return nil, errcode.WithRemedy(errors.New("the recovery key is not a line that begins with AGE-SECRET-KEY-1"), remedy.MakeBackupKey)
 }
 
 // secret is a key from which others are derived.

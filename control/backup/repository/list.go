@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/control/backup"
 	"ringo/internal/oplock"
 )
@@ -59,7 +61,8 @@ func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup
 		}
 	}
 	for _, name := range d.lost() {
-		err := fmt.Errorf("%w; the backup was kept, and ringoctl backup keep --release gives it up", missing(n.backups+"/"+name))
+		err := fmt.Errorf("%w; the backup was kept", missing(n.backups+"/"+name))
+		err = errcode.WithRemedy(err, remedy.ReleaseBackup.For(n.idOf(name)))
 		bad = append(bad, backup.Unreadable{ID: n.idOf(name), Err: err, Kept: true})
 	}
 	backup.Sort(all)

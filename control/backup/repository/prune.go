@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/control/backup"
 	"ringo/control/backup/target"
 )
@@ -72,7 +74,7 @@ func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (re
 func (n *namespace) checkDeletable(d documents, ids []string) error {
 	for _, id := range ids {
 		if len(n.documentsOf(d, id)) == 0 {
-			return fmt.Errorf("%w: %q; give its ID, as ringoctl backup list shows it", backup.ErrNotFound, id)
+			return errcode.WithRemedy(fmt.Errorf("%w: %q", backup.ErrNotFound, id), remedy.GiveBackupID)
 		} else if d.has(sibling(manifestOf(id), keptSuffix)) {
 			return backup.KeptError(id)
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/v1"
 	"ringo/config/vmimport"
 	"ringo/control/vmsource"
@@ -64,9 +65,9 @@ func (m *importer) importEach(labels []string, importOne func(i int) error) erro
 		}
 		if err != nil {
 			if !errors.Is(err, errObstacles) {
-				cli.Note(m.cmd, label)("%v", err)
+				cli.Note(m.cmd, label)("%s", advice.Text(err))
 			}
-			failed = append(failed, fmt.Errorf("%s: %v", cli.OneLine(label), err))
+			failed = append(failed, fmt.Errorf("%s: %s", cli.OneLine(label), advice.Text(err)))
 		}
 	}
 	if len(failed) == 0 {

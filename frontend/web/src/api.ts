@@ -2,7 +2,7 @@
 // and the compiler checks its parameters, its body and its answer against that file.
 import {sentence} from "./format"
 import type {components, paths} from "./openapi"
-import {adviceOf} from "./remedies"
+import {adviceOf, reword} from "./remedies"
 
 export type Schema = components["schemas"]
 
@@ -49,7 +49,7 @@ export class Refused extends Error {
 				.flatMap(text => (text ? [sentence(text).replace(/(?<![.!?\n])$/, ".")] : []))
 				.join(" "),
 		)
-		this.problems = body.problems ?? []
+		this.problems = body.problems?.map(p => ({...p, message: reword(p.message, p)})) ?? []
 		this.found = body.found ?? ""
 		this.code = body.code
 		this.remedy = body.remedy
@@ -171,9 +171,12 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 
 export const pause = (ms: number): Promise<void> => new Promise(done => setTimeout(done, ms))
 
-// failureOf says why a task has failed. Many errors name their task themselves.
+// withAdvice returns the text of a task's error, followed by its remedy if it names one.
+export const withAdvice = (e: Schema["Error"]): string => (e.remedy ? `${e.found}; ${adviceOf(e)}` : e.found)
+
+// failureOf says why a task has failed, and what helps. Many errors name their task themselves.
 export function failureOf({what, error, state}: Schema["Task"]): string {
-	const found = error?.found ?? state
+	const found = error ? withAdvice(error) : state
 	return sentence(found.startsWith(what) || /^VM \S+: /.test(found) ? found : `${what}: ${found}`)
 }
 

@@ -1,40 +1,71 @@
-// The page's wording of the remedies that a node's errors name. The Go package
-// remedy defines the names.
+// The page's wording of the remedies that a node names. The Go package remedy
+// defines the names.
 import type {components} from "./openapi"
 
 type Answer = Partial<components["schemas"]["Error"]>
+type Remedy = components["schemas"]["Remedy"]
+type Advice = {fact?: string; remedy?: Remedy}
 
 // {subject} and {item} stand for the remedy's fields. null means that only
 // ringoctl can apply the remedy.
 const words: Record<string, string | null> = {
+	"activate-or-replace-disk": "choose Replace or Activate at {item}, in the pool {subject} under Storage",
 	"add-lun": "choose Add a LUN to give it more",
+	"add-unlock-method": "choose Add an unlock method at the pool under Storage",
+	"adopt-older-disk":
+		"put them back; or, to give up what only they have, choose Adopt a pool under Storage, name {item}, and go on although a current copy is missing",
+	"adopt-one-disk":
+		"to keep one of them, choose Adopt a pool under Storage, name only that disk, and go on although a current copy is missing",
+	"adopt-pool": "to keep its volumes, choose Adopt a pool under Storage",
+	"adopt-pool-again": "to find its volumes, choose Adopt a pool under Storage",
+	"align-network": "make them alike with Edit at the network {subject} under Network",
 	"allow-decryption": "choose an encrypted pool, or confirm that the data is decrypted",
 	"apply-cluster-settings": "change it with Edit the shared settings, in the menu More under Cluster",
+	"await-lease": "repair its heartbeat network, or wait if it has just started; its Health under Node has details",
 	"await-second-copy": "wait for the resync, add a copy in the column Copies under Storage, or force it",
 	"change-allowed-nodes": "choose one of its nodes, or change them under High availability in the VM's tab Options",
+	"change-volume-copies": "change the copies of a single volume in the column Copies under Storage",
 	"check-cluster": "the check under Cluster tests such networks between nodes",
+	"check-or-replace-disk":
+		"check its load and its health, or choose Replace at {item}, in the pool {subject} under Storage",
+	"check-uplink-speeds":
+		"check the cable and the switch port of the slower one; NICs of the node under Network has the speeds",
+	"check-witness": "check that the witness runs, and that firewalls pass TCP and UDP 7443 in both directions",
 	"choose-earlier-point": "choose an earlier recovery point, such as {subject}",
 	"clone-then-move": "clone it without a pool, and then choose Move storage",
+	"complete-update": "complete the update with Update under Cluster",
 	"convert-disk": "choose Move at that disk in the VM's tab Hardware, and give it a new volume",
 	"convert-or-upload-raw": null,
 	"copy-again-or-upload-raw": "download or copy the image again",
+	"correct-network": "correct that with Edit under Network, and the node uses the cluster's definition again",
+	"correct-node-setting": "correct that setting; Health under Node lists the problem until then",
 	"create-cluster-pool": "choose New cluster pool under Storage",
 	"create-from-template": "clone it on this node, and then change its NICs",
 	"create-local-pool": "choose New local pool under Storage, and then Move storage on each VM",
 	"create-log-pool": "create a pool under Storage",
 	"create-or-adopt-pool": "create it under Storage, or choose Adopt a pool there",
 	"create-or-join-cluster": "create or join a cluster under Cluster",
+	"create-pool": "create one under Storage",
 	"create-token": "New token under Users makes one for a local user",
 	"define-for-cluster": null,
+	"define-network-for-cluster": "define it for all nodes with Edit the shared settings, in the menu More under Cluster",
 	"delete-discarding-tpm": "back the VM up, or have its recovery keys; then confirm that its TPM is discarded",
+	"delete-or-adopt-snapshot":
+		"in the tab Snapshots of {subject}, delete it, or choose Adopt to give this VM all such snapshots",
+	"delete-partial-replica": "delete it under Replicas",
 	"delete-replica": "deleting the replica under Replicas deletes all of that",
 	"delete-replica-snapshots": "delete the snapshots of replicas that are gone, in the VM's tab Snapshots",
+	"delete-snapshot": "delete the snapshot {item} in the tab Snapshots of {subject}",
 	"delete-snapshots-first": "delete its snapshots first",
+	"delete-source-snapshot": "delete it there, in the VM's tab Snapshots",
 	"discard-saved-state": "choose Discard saved state, and boot it anew",
 	"enable-agent": "turn Guest agent on in the VM's tab Options, and restart it",
+	"enable-virtualization": "turn AMD-V or VT-x on in its firmware; its Health under Node has the reason",
 	"end-delete-protection": "turn that off first, in the VM's tab Options",
 	"end-failover-test": "end the test under Replicas",
 	"end-fault-tolerance": "turn that off first, under Fault tolerance in the VM's tab Overview",
+	"fail-and-replace-disk": "choose Fail and then Replace at {item}, in the pool {subject} under Storage",
+	"fail-disk": "choose Fail at {item}, in the pool {subject} under Storage",
 	finalize: 'once the new version has proven itself, choose Finalize under "The upgrade is not final"',
 	"finalize-before-join": "remove that, or first finalize the cluster's upgrade",
 	"fix-sectors-or-upload-raw": null,
@@ -42,14 +73,23 @@ const words: Record<string, string | null> = {
 	"force-reversal":
 		"if it is the right VM, force the reversal: this one is deleted with its TPM, its volumes stay, and all is copied",
 	"free-host-memory": "stop a VM or migrate one away, and look at the memory under Node",
+	"give-address": "check DHCP, or give {item} an address with Edit at the network {subject} under Network",
+	"give-backup-id": "choose it among the backups of its target under Backups",
 	"give-discovery-chap": "enter Discovery user and Discovery secret, or allow that initiator on the array",
+	"give-distinct-addresses": "give each its own with Edit at the network {subject} under Network",
 	"give-host-key": "compare it with ssh-keygen -l on the server, and enter it as Host key",
 	"give-member-address":
 		"give an address at which the joining node reaches a member; Create a cluster makes the first member",
+	"give-property": "enter it under Properties if the guest needs it again",
 	"give-recovery-key": "enter it as Recovery key",
 	"give-root-certificate": "for a private CA, register the account with its root certificate",
+	"give-source-vlans": "enter each network's VLAN",
 	"give-thumbprint": "if tang-show-keys prints the same on that server, enter it as Thumbprint",
+	"give-uplink": "give {item} an uplink with Edit at the network {subject} under Network",
 	"give-vlan": "enter it as VLAN, where 0 is none",
+	"give-vmdk-with-extents": "choose the uncompressed descriptor together with its extents",
+	"import-appliance": "choose Import an OVA under VMs to make a VM of it",
+	"import-from-pc": null,
 	"install-agent-or-keep-test-copy":
 		"install qemu-guest-agent in the guest, or turn Guest agent off for the VM, and back it up again",
 	"keep-fewer-points": "free space in the pool, or edit the replica {subject} to keep fewer recovery points",
@@ -57,16 +97,20 @@ const words: Record<string, string | null> = {
 	"leave-cluster": "first choose Leave the cluster, in the menu More under Cluster",
 	"list-address-sets": "see Address sets under Firewall",
 	"list-alert-rules": "see Rules under Alerts",
+	"list-alerts": "the column Object under Alerts has examples",
 	"list-backup-jobs": "see Jobs under Backups",
 	"list-backup-targets": "see Targets under Backups",
+	"list-backups-at": "see the backups of the target under Backups",
 	"list-backups-of-target": "see the backups of the target {subject} under Backups",
 	"list-backups-of-vm": "see the tab Backups of {subject}",
 	"list-boots": "choose another boot under Log",
 	"list-certificates": "see TLS certificates under Node",
 	"list-damaged-backups": "the VM's next backup stores the affected data again; Backups marks the damaged ones",
 	"list-directories": "see Directories under Users",
+	"list-disks": "see Disks of the node under Storage",
 	"list-firewall-groups": "see Groups under Firewall",
 	"list-held-points": "the recovery points of {subject} under Replicas show which are",
+	"list-media": "Insert, in the VM's tab Hardware, offers them",
 	"list-nodes": "see Nodes under Cluster",
 	"list-nodes-to-power-on": "see Nodes under Cluster; a witness cannot be powered on",
 	"list-receivers": "see Receivers under Alerts",
@@ -81,46 +125,115 @@ const words: Record<string, string | null> = {
 	"list-volumes": "see Storage",
 	"log-in-by-directory": "programs need a local user",
 	"make-backup-key": "enter the target's Recovery key under Backups; for a new target, choose Make a new key",
+	"move-disk-to-cluster-pool":
+		"choose Move at disk {item} in the tab Hardware of {subject}, and give it a volume of a cluster pool",
+	"move-disks-to-cluster-pool": "choose Move storage on the VM {subject}, and pick a cluster pool",
 	"name-node": "open one of these nodes first, such as {subject}",
 	"name-successor-or-remove-lun": "name the successor, or first remove {item} from the pool {subject}",
+	"otherwise-replace-or-rebuild":
+		"otherwise choose Replace at {item}, or Rebuild now, in the pool {subject} under Storage",
 	"power-off-each-node": "open each node, and choose Power off under Node",
 	"promote-or-delete-points": "repeat the promotion; or delete them with the replica {subject}",
 	"promote-or-delete-replica":
 		"repeat the promotion before you start it; or do without, and delete the replica {subject}",
+	"promote-or-resync": "under Replicas, choose Promote, or choose Resync to confirm a full copy",
 	"promote-unplanned": "if the source is lost, say so in the dialog Promote",
+	"protect-fault-tolerant": "first choose Protect (HA) in the VM's menu More",
+	"readd-disk":
+		"to reuse it, remove it from the pool under Storage, choose Add a disk, and confirm that its data is lost",
 	"reduce-failover-capacity": "make room, or turn Admission control off under Cluster",
 	"register-acme": "register an account in the section ACME under Node",
+	"release-backup": "choose Release at that backup under Backups",
+	"release-foreign-lun": "if that is gone, choose Release a LUN under Storage for {subject}",
+	"release-or-promote-point":
+		"under Replicas, choose Release at point {item} of {subject} if the VM is intact; if it is damaged, promote the replica to that point",
+	"release-unproven-lun":
+		"if this lasts, make sure on the array that it runs no old command, and then choose Release a LUN under Storage for {subject}",
+	"release-unused-lun": "if no VM uses the LUN any more, choose Release a LUN under Storage for {subject}",
+	"remove-disk": "choose Remove at {item}, in the pool {subject} under Storage",
+	"remove-from-pool": "first remove it from the pool {subject} under Storage",
 	"remove-unknown-key":
 		"the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key in the VM's tab YAML",
+	"rename-imported-vm": "enter another name, or rename the VM later",
 	"rename-on-other-node": "open the node of that VM, and rename the volume there",
 	"rename-or-reverse-replica": "give the replica another name; for the way back from a promotion, choose Reverse",
+	"rename-vm": "Rename, in the VM's menu More, gives it another name",
+	"renew-certificate": "renew it with Upload a certificate under Node",
+	"replace-boot-disk": "choose Replace a boot disk under Node",
+	"replace-by-namesake":
+		"if the new disk of that name takes its place, choose Replace at {item}, in the pool {subject} under Storage",
+	"replace-disk": "choose Replace at {item}, in the pool {subject} under Storage",
+	"replace-or-rebuild": "choose Replace at {item}, or Rebuild now, in the pool {subject} under Storage",
 	"restore-discarding-tpm": "restore under another name, or back the VM up and then choose to discard its TPM",
+	"restore-or-salvage": "restore it, or stop its VM and copy what is left with Salvage at the volume under Storage",
 	"restore-settings": null,
+	"resume-ha": "Resume HA under Cluster ends that",
 	"resync-or-promote":
 		"if the source's disks are right, choose Resync; if they are lost, choose Promote and say so there",
 	"reverse-or-delete-replica": "repeat it, or keep the VM by deleting the replica {subject}",
 	"revert-or-discard-saved-state":
 		"revert {subject} to its snapshot {item}; or choose Discard saved state, and boot it anew",
+	"rewrite-boot-disk": "Replace a boot disk under Node overwrites the second",
 	"rotate-keys": null,
 	"send-to-syslog": "a syslog server keeps it elsewhere; set one in Time, syslog and UPS under Node",
 	"set-cluster-services": "change or remove that with Time, syslog and UPS, in the menu More under Cluster",
 	"set-secret": "choose New secret under Users",
+	"set-time-servers": "give all nodes the same time servers with Time, syslog and UPS, in the menu More under Cluster",
+	"share-firewall-group":
+		"to give it to the cluster, open the node {subject}, and edit and save the group {item} under Firewall",
 	"show-failed-backups": "they are repeated; see Last backups under Backups",
+	"show-network": "see the network {subject} under Network",
+	"show-or-unlock-pool": "the pool {subject} under Storage says why; choose Unlock there",
 	"show-pool": "look at the pool under Storage, and at the cluster's quorum",
 	"show-routes": "the pool {subject} under Storage shows its routes",
+	"shut-down-or-copy-warm": 'shut its guest down, or choose "Copy it while it runs, and wait until I shut it down"',
+	"shut-down-source": 'shut its guest down, or choose a method under "The VM is running"',
 	"shut-down-to-rename": "shut it down first",
 	"skip-disk": "a backup job leaves out what is listed under Excluded disks, here {subject}:{item}",
+	"skip-source-disk": 'turn "Copy {subject}" off to leave it out',
 	"start-or-discard-saved-state": "start it first, or give up its memory with Discard saved state",
 	"stop-source-or-force":
 		"shut it down, and promote without declaring the source lost; or force the promotion, and have two of it",
 	unlock: "the pool under Storage says why; choose Unlock there",
 	unprotect: "stop it, and choose Unprotect (HA) in its menu More",
+	"update-node": "update it with Update under Cluster",
+	"upload-disk-image": "for a disk image, choose Upload an image under Storage",
+	"upload-volume": "choose Upload an image under Storage, and name the volume {subject}",
+	"wipe-disk":
+		"choose another device, or, if its data may be lost, choose Wipe at {subject} in Disks of the node under Storage",
+	"wipe-other-state":
+		"write the stable name of the right device in node.state, or choose Wipe at the other one under Storage",
+}
+
+// wordsFor returns the page's wording of a remedy, if it has one.
+export function wordsFor(remedy?: Remedy): string | undefined {
+	const known = remedy && Object.hasOwn(words, remedy.name) && words[remedy.name]
+	if (!known) return undefined
+	return known.replace(/\{(subject|item)\}/g, (_, field: "subject" | "item") => remedy[field] ?? "")
 }
 
 // adviceOf returns the advice for an error. If the page has no wording for the
 // remedy, it returns the node's text, which is written for ringoctl.
-export function adviceOf({remedy, do: forCommandLine}: Answer): string | undefined {
-	const known = remedy && Object.hasOwn(words, remedy.name) && words[remedy.name]
-	if (!known) return forCommandLine
-	return known.replace(/\{(subject|item)\}/g, (_, field: "subject" | "item") => remedy[field] ?? "")
+export const adviceOf = (answer: Answer): string | undefined => wordsFor(answer.remedy) ?? answer.do
+
+// reword returns a node's text with its advice in the page's wording. The text
+// stays as it is if the node has named no remedy, or one that the page lacks.
+export function reword(text: string, {fact, remedy}: Advice = {}): string {
+	const advice = wordsFor(remedy)
+	return fact && advice ? `${fact}; ${advice}` : text
 }
+
+// rewordAll rewords a list of texts. advised has the entries that end with advice.
+export const rewordAll = (texts: string[] = [], advised: (Advice & {text: string})[] = []): string[] =>
+	texts.map(text =>
+		reword(
+			text,
+			advised.find(a => a.text === text),
+		),
+	)
+
+export const warningsOf = (answer: components["schemas"]["Applied"]): string[] =>
+	rewordAll(answer.warnings, answer.advised)
+
+export const problemsOf = (health: components["schemas"]["Health"]): string[] =>
+	rewordAll(health.problems, health.details)

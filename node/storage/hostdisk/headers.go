@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"ringo/api/errcode"
-	"ringo/internal/shell"
+	"ringo/api/errcode/remedy"
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
 	"ringo/storage/block"
@@ -168,8 +168,8 @@ func (s *Disks) occupied(h Header, so string) error {
 	if h.pool {
 		what = "a storage pool"
 	}
-	return fmt.Errorf("%w: %s holds %s, so %s; name another device from disk list, or, if that may be lost, clear it with: ringoctl disk wipe %s",
-		errdefs.ErrInUse, describe(s.List(), h.At), what, so, shell.Quote(h.At.String()))
+	err := fmt.Errorf("%w: %s holds %s, so %s", errdefs.ErrInUse, describe(s.List(), h.At), what, so)
+	return errcode.WithRemedy(err, remedy.WipeDisk.For(h.At.String()))
 }
 
 // FindPool gives the device of a pool: the one with the header that the pool had last time,

@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/node/errdefs"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/slab"
@@ -55,7 +56,8 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 }
 
 func errInClusterPool(name, done string, h Header) error {
-	return fmt.Errorf("%w: %s is not %s, because it is in the pool %s; take it out with: ringoctl pool remove", errdefs.ErrInUse, name, done, h.lun.PoolName)
+	err := fmt.Errorf("%w: %s is not %s, because it is in the pool %s", errdefs.ErrInUse, name, done, h.lun.PoolName)
+	return errcode.WithRemedy(err, remedy.RemoveFromPool.For(h.lun.PoolName))
 }
 
 // OpenToErase opens a location in order to erase it. It fails if the location is open by any path, or belongs to a pool

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/internal/oplock"
-	"ringo/internal/shell"
 	"ringo/node/log"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
@@ -114,9 +115,9 @@ func (r *reservation) take(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, block.ErrFenced) {
-		err = fmt.Errorf("%w; if no VM uses the LUN any more: ringoctl disk release %s", err, shell.Quote(r.lun.name))
+		err = errcode.WithRemedy(err, remedy.ReleaseUnusedLUN.For(r.lun.name))
 	} else if errors.Is(err, block.ErrUnproven) {
-		err = withRemedy(err, r.lun.name)
+		err = errcode.WithRemedy(err, remedy.ReleaseUnprovenLUN.For(r.lun.name))
 	}
 	r.end()
 	return errors.Join(fmt.Errorf("LUN %s: %w", r.lun.name, err), r.manager.closeAfterAbort(r.lun))

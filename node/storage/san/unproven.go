@@ -3,11 +3,10 @@ package san
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
-	"ringo/internal/shell"
+	"ringo/api/errcode/remedy"
 	"ringo/node/health"
 	"ringo/storage/block"
 )
@@ -57,11 +56,6 @@ func (m *Manager) closeAfterAbort(u *lun) error {
 	return nil
 }
 
-// withRemedy adds to an ErrUnproven what the administrator can do.
-func withRemedy(err error, lun string) error {
-	return fmt.Errorf("%w; if this lasts, make sure on the array that it runs no old command, and then: ringoctl disk release %s", err, shell.Quote(lun))
-}
-
 func (m *Manager) unprovenFences() (all []health.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -69,7 +63,8 @@ func (m *Manager) unprovenFences() (all []health.Problem) {
 		if err := a.Err(); err != nil && a.onShare {
 			all = append(all, health.Criticalf(health.FenceUnproven, "lun "+a.name, "the users of LUN %s wait: %v; if this lasts, restart the NFS service of the NAS", a.name, err))
 		} else if err != nil {
-			all = append(all, health.Criticalf(health.FenceUnproven, "lun "+a.name, "the users of LUN %s wait: %v", a.name, withRemedy(err, a.name)))
+			p := health.Criticalf(health.FenceUnproven, "lun "+a.name, "the users of LUN %s wait: %v", a.name, err)
+			all = append(all, p.Suggest(remedy.ReleaseUnprovenLUN.For(a.name)))
 		}
 	}
 	slices.SortFunc(all, func(a, b health.Problem) int { return strings.Compare(a.Text, b.Text) })

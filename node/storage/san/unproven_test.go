@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/node/health"
 	"ringo/node/log"
@@ -62,7 +63,7 @@ func TestUnprovenFenceKeepsTheVMWaiting(t *testing.T) {
 		for i, m := range []*Manager{b, b, c} {
 			_, err := start(m, uint64(2+i))
 			require.ErrorIs(t, err, block.ErrUnproven)
-			require.ErrorContains(t, err, "ringoctl disk release array/1")
+			require.Contains(t, advice.Text(err), "ringoctl disk release array/1")
 			require.Len(t, m.Problems(), 1)
 			require.Equal(t, health.FenceUnproven, m.Problems()[0].Kind)
 		}

@@ -1,5 +1,6 @@
 // What follows a change of users, tokens or certificates.
 import type {Schema} from "../api"
+import {warningsOf} from "../remedies"
 import {inform} from "../ui/dialog"
 import {say} from "../ui/notes"
 import {Button, Hint} from "../ui/parts"
@@ -21,7 +22,7 @@ export const showOnce = (title: string, secret: string): void =>
 	)
 
 // reportChange shows the nodes that lack a change, and the password that it has generated for a user.
-export function reportChange(change: Schema["AccessChange"], user?: string): void {
-	if (change.warnings?.length) say(new Error(`Warning: ${change.warnings.join("; ")}`))
+export function reportChange(change: Schema["AccessChange"] & Schema["Applied"], user?: string): void {
+	if (change.warnings?.length) say(new Error(`Warning: ${warningsOf(change).join("; ")}`))
 	if (change.password) showOnce(`Password of ${user}`, change.password)
 }

@@ -1,6 +1,7 @@
 // The alerts of the cluster, with their silences and receivers.
 import {api, type Schema} from "../api"
 import {moment, to} from "../format"
+import {reword} from "../remedies"
 import {may} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Await, Button, Head, Section, Table} from "../ui/parts"
@@ -55,7 +56,7 @@ export function AlertsView() {
 								a.object,
 								a.node,
 								<time>{moment(a.since)}</time>,
-								a.text,
+								reword(a.text, a),
 								may("operate") && !a.silenced && (
 									<Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>
 										Silence

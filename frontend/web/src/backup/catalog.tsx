@@ -222,8 +222,7 @@ export function Backups({target, vm, newest}: {target: string; vm: string; newes
 						size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
 						<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
 						<>
-							{b.kept && "kept"}{" "}
-							{b.damage && <span class="long wrong">Damaged: {b.damage.replace(/^damaged: /, "")}</span>}
+							{b.kept && "kept"} {b.damage && <span class="long wrong">{b.damage}</span>}
 						</>,
 						<Buttons>
 							{!b.error && vm !== settings && (

@@ -3,6 +3,7 @@
 import {api, hasStatus, type Schema} from "../api"
 import {button, fill, h, refill, text} from "../dom"
 import {percent, size, stateOf, to} from "../format"
+import {problemsOf} from "../remedies"
 import {may, visit} from "../state"
 import {say} from "../ui/notes"
 import {busy, draggable} from "./drag"
@@ -245,7 +246,7 @@ function card(c: Cluster, m: Member, map: Owner): HTMLElement {
 					{class: "quiet", "aria-label": `${all ? "Less" : "All"} VMs of ${m.name}`},
 				),
 		),
-		h("div", {class: "how", title: m.problem || m.health.problems.join("; ")}, state, h("span", {class: "trip"})),
+		h("div", {class: "how", title: m.problem || problemsOf(m.health).join("; ")}, state, h("span", {class: "trip"})),
 		siteOf(c, m),
 		!m.problem &&
 			!m.witness &&

@@ -6,6 +6,7 @@ import {check} from "../node/check"
 import {editSharedServices} from "../node/services"
 import {editSharedSettings} from "../node/settings"
 import {Upgrade} from "../node/upgrade"
+import {problemsOf} from "../remedies"
 import {may, poll, state, visit} from "../state"
 import {useEvents, useInterval} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -82,7 +83,7 @@ function Nodes({c}: Props) {
 						</Button>
 					),
 					m.problem || m.health.problems.length ? (
-						<span class="wrong">{m.problem ?? m.health.problems.join("; ")}</span>
+						<span class="wrong">{m.problem ?? problemsOf(m.health).join("; ")}</span>
 					) : (
 						"up"
 					),

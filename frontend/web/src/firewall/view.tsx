@@ -1,6 +1,7 @@
 // The firewall groups and address sets, and one group with its rules.
 import {api, type Schema} from "../api"
 import {count, sentence, to} from "../format"
+import {warningsOf} from "../remedies"
 import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Button, Buttons, Facts, Head, Hint, Section, Table, Tags, Wrong} from "../ui/parts"
@@ -19,7 +20,13 @@ import {
 
 const rules = (list: unknown[] = []): string =>
 	list.length ? `${count(list.length)} ${list.length === 1 ? "rule" : "rules"}` : "no rules"
-const Warnings = ({of: g}: {of: Group}) => <Wrong>{g.warnings?.map(w => `${sentence(w)}.`).join("\n")}</Wrong>
+const Warnings = ({of: g}: {of: Group}) => (
+	<Wrong>
+		{warningsOf(g)
+			.map(w => `${sentence(w)}.`)
+			.join("\n")}
+	</Wrong>
+)
 
 // test opens the dialog that tests a connection. It lists the VMs in first
 // before all others.

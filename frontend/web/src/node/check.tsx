@@ -1,6 +1,7 @@
 // Tests of the network: a ping from the node, and the check of the whole cluster.
 import {useState} from "preact/hooks"
 import {api, type Schema} from "../api"
+import {wordsFor} from "../remedies"
 import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
@@ -81,7 +82,7 @@ function Findings() {
 					f.node,
 					<>
 						{f.text}
-						{f.fix && <Hint>Fix: {f.fix}</Hint>}
+						{f.fix && <Hint>Fix: {wordsFor(f.remedy) ?? f.fix}</Hint>}
 					</>,
 				])}
 			/>

@@ -1,20 +1,11 @@
 // The dialog that installs a node on one or two of its disks and restarts it from there, and the one that replaces a boot disk.
-import {api, finished, Refused, type Schema} from "../api"
+import {api, finished, type Schema} from "../api"
 import {state} from "../state"
 import {diskChoices} from "../storage/resources"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {Hint} from "../ui/parts"
-
-// byField gives an error about a key of the installation to the field that has it.
-function byField(e: unknown): never {
-	const [, field, message] =
-		(e instanceof Refused &&
-			/(?:^|install: )(disk|mirror|pool|address|gateway|dns)(?:es)?(?:\[\d+\])?: (.*)/.exec(e.message)) ||
-		[]
-	throw field && message ? new Refused((e as Refused).status, {problems: [{field, message}]}) : e
-}
 
 const unusedDisks = async (node?: string) =>
 	(await api("GET /v1/disks", {node})).filter(d => d.driver && !d.user && !d["read-only"] && !d.paths)
@@ -88,7 +79,7 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 				address,
 				...(address && {gateway: gateway.trim(), dns: dns.trim()}),
 			}
-			const plan = await api("GET /v1/node/install", {node, query}).catch(byField)
+			const plan = await api("GET /v1/node/install", {node, query})
 			if (mirror && !plan.mirror) throw new Error(`The version of Ringo on ${n.name} installs on one disk only.`)
 			const erases = (
 				<>

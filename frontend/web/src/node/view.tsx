@@ -2,6 +2,7 @@
 import {Certificates} from "../access/certificates"
 import {any, api, hasStatus, type Schema, url} from "../api"
 import {clock, size, span} from "../format"
+import {problemsOf} from "../remedies"
 import {may, seesNode, state} from "../state"
 import {Charts} from "../ui/charts"
 import {dialog} from "../ui/dialog"
@@ -23,7 +24,7 @@ const Health = ({health}: {health: Schema["Health"]}) => (
 			<p class="good">There are no problems.</p>
 		) : health.problems.length ? (
 			<ul class="wrong">
-				{health.problems.map(p => (
+				{problemsOf(health).map(p => (
 					<li>{p}</li>
 				))}
 			</ul>

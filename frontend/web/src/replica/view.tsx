@@ -1,6 +1,7 @@
 // The replicas of other installations' VMs, with their ages.
 import {api, finished, type Schema} from "../api"
 import {join, moment, size, span} from "../format"
+import {warningsOf} from "../remedies"
 import {may} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -93,7 +94,8 @@ const remove = ({name}: Replica) =>
 		`Delete the replica ${name}?`,
 		"Its volumes go to the trash, and its earlier recovery points are deleted, also the held ones. The source's VM stays as it is.",
 		"Delete",
-		async () => showNotes(`The replica ${name} is removed`, (await api("DELETE /v1/replicas/{name}", {name})).warnings),
+		async () =>
+			showNotes(`The replica ${name} is removed`, warningsOf(await api("DELETE /v1/replicas/{name}", {name}))),
 	)
 
 function State({r}: {r: Replica}) {

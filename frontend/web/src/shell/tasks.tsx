@@ -1,6 +1,6 @@
 // Tasks: the running and the failed ones below every view, and their history.
 import {useLayoutEffect, useState} from "preact/hooks"
-import {api, awaited, failureOf, hasStatus, type Schema} from "../api"
+import {api, awaited, failureOf, hasStatus, type Schema, withAdvice} from "../api"
 import {byTime, moment, percent, sentence, size, span} from "../format"
 import {changed, listen, state} from "../state"
 import {uploads} from "../storage/upload"
@@ -136,7 +136,7 @@ const outcome = (t: Placed) =>
 	) : (
 		<>
 			<span class={t.state === "failed" ? "wrong" : t.state === "done" ? "good" : ""}>{t.state}</span>{" "}
-			<span class="long">{t.error?.found ?? t.result ?? ""}</span>
+			<span class="long">{t.error ? withAdvice(t.error) : (t.result ?? "")}</span>
 		</>
 	)
 

@@ -1,6 +1,7 @@
 // The encryption of pools: the recovery key of a new one, unlocking, and the unlock methods.
 import {Secret} from "../access/change"
 import {api, Refused, type Schema} from "../api"
+import {warningsOf} from "../remedies"
 import {dialog, warn} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {say} from "../ui/notes"
@@ -112,8 +113,8 @@ export async function createPool(body: Schema["NewClusterPool"], v: EncryptionVa
 	confirmed.delete(body.name)
 }
 
-function tell({warnings}: Schema["Applied"]): void {
-	if (warnings?.length) say(new Error(`Warning: ${warnings.join("; ")}`))
+function tell(done: Schema["Applied"]): void {
+	if (done.warnings?.length) say(new Error(`Warning: ${warningsOf(done).join("; ")}`))
 }
 
 export const unlockPool = ({name}: Named) =>

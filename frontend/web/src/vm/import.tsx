@@ -1,6 +1,7 @@
 // The import of an OVA. The node reads the descriptor; the browser uploads the archive's disks.
 import {any, api, inPool, type Schema, target} from "../api"
 import {join, sentence, size, to} from "../format"
+import {rewordAll} from "../remedies"
 import {poll, state} from "../state"
 import {type Resources, resources} from "../storage/resources"
 import {send, uploads} from "../storage/upload"
@@ -130,8 +131,8 @@ export const Remarks = ({about}: {about: Plan}) =>
 		<>
 			<Hint>Left out or changed:</Hint>
 			<ul>
-				{about.notes.map(n => (
-					<li>{sentence(n.replace(/, as --skip-disk says$/, ""))}</li>
+				{rewordAll(about.notes, about.advised).map(n => (
+					<li>{sentence(n)}</li>
 				))}
 			</ul>
 		</>

@@ -1,6 +1,7 @@
 // The import of VMs from vSphere or from a share. The node reads them, in a task.
 import {api, type Schema, target} from "../api"
 import {join, sentence, size} from "../format"
+import {rewordAll} from "../remedies"
 import {state} from "../state"
 import {type Resources, resources} from "../storage/resources"
 import {dialog} from "../ui/dialog"
@@ -195,10 +196,8 @@ function fields(f: Form<Values>, about: Schema["ImportPlan"], r: Resources, rere
 						<span>Copy {slot}</span>
 					</label>
 				))}
-				{about.obstacles?.map(o => (
-					<Wrong>
-						{sentence(o.replace(/ \(--skip-disk .* leaves it out\)$/, "").replace(/--shutdown/g, "the import"))}
-					</Wrong>
+				{rewordAll(about.obstacles, about.advised).map(o => (
+					<Wrong>{sentence(o)}</Wrong>
 				))}
 				<Remarks about={about} />
 			</fieldset>
