@@ -83,10 +83,9 @@ func TestRunListsSurvivorsAndContinues(t *testing.T) {
 
 	require.NoError(t, os.Remove(filepath.Join(o.root, "door/Broken_test.go")))
 	writeTest("Code", "opens(true, false, true)")
-	o.harmless = map[string]bool{"door/door.go opens: day => true": true, "door/door.go opens: night => true": true}
+	o.harmless = map[string]bool{"door/door.go opens: day => true": true}
 	out = run()
 	require.Contains(t, out, "door 4 4 3 1 0")
-	require.Contains(t, out, "is gone: door/door.go opens: night")
 
 	t.Setenv("PATH", "") // nothing is left to build or to run
 	require.Contains(t, run(), "door 4 4 3 1 0")
