@@ -153,3 +153,16 @@ func TestWipeRefusesASecondPath(t *testing.T) {
 		})
 	}
 }
+
+// The VM's status and the alert of a failed autostart show StartFailure, which restates the error without its line.
+func TestStartFailureKeepsItsRemedy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, d := nodetest.NewRack(t), nodetest.NewDisk("old")
+		require.NoError(t, pool.Create(d, 0))
+		require.NoError(t, r.Boot(onSda, d))
+		v, err := r.VMs.Find("web")
+		require.NoError(t, err)
+		require.Error(t, v.Start())
+		require.Contains(t, advice.Text(v.StartFailure()), "ringoctl disk wipe sda")
+	})
+}

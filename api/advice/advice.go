@@ -69,3 +69,12 @@ func Sprintf(format string, args ...any) string {
 	}
 	return fmt.Sprintf(format, args...)
 }
+
+// KeepRemedy returns err with the remedy that is attached to cause, if there is one. Use it where a new error repeats
+// the text of its cause, but does not wrap it.
+func KeepRemedy(err, cause error) error {
+	if r, ok := errcode.AttachedRemedy(cause); ok {
+		return errcode.WithRemedy(err, r)
+	}
+	return err
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 )
 
@@ -32,7 +33,7 @@ func (v *VM) StartFailure() error {
 // withoutLine leaves out where in ringo.yaml the cause of an error is.
 func withoutLine(err error) error {
 	if p, ok := errors.AsType[*bundle.Problem](err); ok {
-		return errors.New(p.Msg)
+		return advice.KeepRemedy(errors.New(p.Msg), err)
 	}
 	return err
 }

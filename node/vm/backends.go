@@ -183,11 +183,7 @@ func backendProblem(v *bundle.VM, list string, i int, err error) error {
 			break
 		}
 	}
-	problem := v.Problem(fmt.Sprintf("%s[%d]", list, i), kind, "%v", err)
-	if r, ok := errcode.AttachedRemedy(err); ok {
-		return errcode.WithRemedy(problem, r)
-	}
-	return problem
+	return advice.KeepRemedy(v.Problem(fmt.Sprintf("%s[%d]", list, i), kind, "%v", err), err)
 }
 
 func limitsOf(d *bundle.Disk) qos.Limits {
