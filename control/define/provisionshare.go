@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/fault"
@@ -47,7 +48,7 @@ func (p *provisioning) fetchImage(ctx context.Context, t *task.Task, n v1.Provis
 	if err := p.Fetches.Run(ctx, t, v1.Fetch{Volume: p.disk, URL: n.Image}); err != nil {
 		p.Fetches.Discard(p.disk)
 		e := fault.Describe("", err)
-		return nil, e.Code.Errorf("%s: %s", n.Image, e.Found)
+		return nil, advice.KeepRemedy(e.Code.Errorf("%s: %s", n.Image, e.Found), err)
 	}
 	n.Upload = v1.UploadImage
 	n.Pool, _, _ = strings.Cut(p.disk, "/")

@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"archive/tar"
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
@@ -215,4 +216,21 @@ func testNewVMFromAShare(t *testing.T) {
 
 	require.NoError(t, create(v1.Provision{Name: "desk", ISO: "share:" + sharedISO.Share, Disk: mib}))
 	require.Equal(t, []v1.DefinedCDROM{sharedISO}, s.details("desk").Definition.CDROMs)
+}
+
+func TestOVAIsNoImageForANewVM(t *testing.T) { onFakeClock(t, testOVAIsNoImageForANewVM) }
+
+func testOVAIsNoImageForANewVM(t *testing.T) {
+	s, nas := siteWithShare(t)
+	var ova bytes.Buffer
+	archive := tar.NewWriter(&ova)
+	require.NoError(t, archive.WriteHeader(&tar.Header{Name: "web.ovf", Format: tar.FormatUSTAR}))
+	require.NoError(t, archive.Close())
+	nas.Put(t, "vol/web.ova", ova.Bytes())
+
+	task, err := s.As("ann").VMs().Provision(t.Context(), v1.Provision{Name: "appliance", Memory: 8 * mib, Image: "share:nas/web.ova"})
+	require.NoError(t, err)
+	err = s.As("ann").Wait(t.Context(), task.ID, nil)
+	require.ErrorContains(t, err, "it is an OVA archive")
+	require.ErrorContains(t, err, "ringoctl vm import FILE")
 }
