@@ -11,6 +11,7 @@ import (
 	"ringo/node/health"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
+	"ringo/storage/pool"
 	"ringo/storage/ram"
 )
 
@@ -76,5 +77,16 @@ func TestSwapThatIsNotBlankIsAProblem(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Empty(t, n.Problems())
 		require.ErrorContains(t, n.WipeDisk("sdb"), "swap")
+	})
+}
+
+func TestRefusalForLackOfSwapSaysHowToFreeItsDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, disk := nodetest.NewMachine(t, 200*mib), nodetest.NewDisk("old")
+		require.NoError(t, pool.Create(disk, 0))
+		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Driver: "ram", Disk: disk})
+		n, err := m.NewNode(t, overcommitted)
+		require.NoError(t, err)
+		require.ErrorContains(t, n.VMs.List()[0].Start(), "ringoctl disk wipe sdb")
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/internal/wait"
 	"ringo/node/health"
 	"ringo/storage/medium"
@@ -100,7 +101,7 @@ func (n *Node) keepImage() (why string) {
 		if !medium.Blank(n.host.BootBundle) { // else it runs the stock image, perhaps from a CD
 			n.Log.Warnf("the running image cannot be made the default: %v", err)
 		}
-		return err.Error()
+		return advice.Text(err)
 	}
 	switch running, err := disks.withDefault(n.host.Slot); {
 	case err != nil:

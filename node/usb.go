@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/drivers/usb/registry"
 	"ringo/internal/wait"
 	"ringo/node/hostusb"
@@ -71,7 +72,7 @@ func (n *Node) usbDiskRefusal(k hostdisk.Disk) string {
 		return fmt.Sprintf("its disk %s is a boot medium of Ringo", k.Name)
 	}
 	if err := n.Disks.CheckForGuest(k); err != nil {
-		return err.Error()
+		return advice.Text(err)
 	}
 	if probed.err != nil {
 		return fmt.Sprintf("its disk %s may be the node's, and cannot be read: %v", k.Name, probed.err)

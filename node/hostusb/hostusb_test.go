@@ -125,6 +125,7 @@ func TestTheNodeKeepsItsDisks(t *testing.T) {
 		for path, why := range map[string]string{"1": "sda is used by", "2": "used by pool main", "3": "boot medium", "4": "VM raw", "5": "holds a storage pool"} {
 			require.Contains(t, s.at(path), why)
 		}
+		require.Contains(t, s.at("5"), "ringoctl disk wipe")
 		s.bus.Unplug("2")
 		s.bus.Plug("2", stick, s.pool)
 		require.Equal(t, "it was unplugged while the node used it as a disk", s.at("2"))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"ringo/api/advice"
 	"ringo/memory/backing"
 	"ringo/node/admission"
 )
@@ -136,7 +137,7 @@ func (m *Manager) explain(s *Spec, size uint64, g grant, err error) error {
 	}
 	why := fmt.Sprintf("swap has %s left for its %s", mib(m.available(nil).swap), mib(size))
 	if problem := m.swap.problem(); problem != nil && m.swap.get() == nil {
-		why = problem.Error()
+		why = advice.Text(problem)
 	} else if m.swap.get() == nil && m.env.Settings().Swap != "" {
 		why = "the node's swap is not open yet"
 	} else if m.swap.get() == nil {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/internal/oplock"
 	"ringo/internal/wait"
 	"ringo/memory"
@@ -149,7 +150,7 @@ func (m *Manager) AwaitReservations() error {
 		case time.Since(since) >= reclaimTime:
 			why := "their unbacked memory has nowhere to go; add swap or stop one of them"
 			if err := m.swap.problem(); err != nil {
-				why = err.Error()
+				why = advice.Text(err)
 			}
 			return admission.Lack(fmt.Sprintf("dynamic VMs still hold %s of its reservation: %s", mib(uint64(owed)), why))
 		}
