@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/advice"
 	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/ctl/cli"
@@ -92,7 +93,7 @@ func chosenBackups(ctx context.Context, l transfer.Location, chosen []string, wi
 	all = slices.DeleteFunc(all, left)
 	for _, u := range bad {
 		if !left(&backup.Backup{ID: u.ID, Name: path.Dir(u.ID)}) {
-			unreadable = errors.Join(unreadable, fmt.Errorf("backup %s: %w", u.ID, u.Err))
+			unreadable = errors.Join(unreadable, fmt.Errorf("backup %s: %s", u.ID, advice.Text(u.Err))) // each line has its own advice
 		}
 	}
 	if len(unmatched) > 0 {
