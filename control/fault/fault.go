@@ -44,7 +44,7 @@ func describe(asked string, err error, text string) *v1.Error {
 		Code:    coded.Code,
 		Asked:   asked,
 		Found:   Text(text),
-		Do:      limits.Cut(advice.Of(coded), limits.ProblemText),
+		Do:      log.Printable(limits.Cut(advice.Of(coded), limits.ProblemText)),
 		Remedy:  shortened(coded.Remedy),
 		Subject: Text(errcode.SubjectOf(err)),
 	}

@@ -84,3 +84,9 @@ func TestOnlyTheFullDescriptionNamesOtherVMs(t *testing.T) {
 	require.Equal(t, "clone: no such VM", Summary(err))
 	require.Equal(t, "clone: no such VM; there are: db, mail", DescribeFully("", err).Found)
 }
+
+// A remedy may repeat a name that was read from a disk or from a backup target.
+func TestAdviceIsPrintable(t *testing.T) {
+	err := errcode.WithRemedy(errdefs.ErrInUse, remedy.DeleteSnapshot.ForItem("web", "a\x1bb"))
+	require.Equal(t, "delete that snapshot with: ringoctl snapshot delete web a?b", Describe("", err).Do)
+}
