@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -87,6 +88,16 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members, Level: level})
 }
 
+// errCannotJoin explains why the node at the address to has not invited this one. It omits that node's advice, which
+// is meant for that node's own user: it may say to create or to join a cluster.
+func errCannotJoin(to string, err error) error {
+	why := fault.Summary(err)
+	if answer, ok := errors.AsType[*v1.Error](err); ok {
+		why = fault.Text(answer.Found)
+	}
+	return errcode.PeerFailed.Suggest(fmt.Sprintf("cannot join through %s: %s", to, why), remedy.GiveMemberAddress)
+}
+
 // settingsAbove describes the settings of this node that require a level above the given one.
 func (c *Manager) settingsAbove(level release.Level) []string {
 	later := levels.Above(level, c.Node.Config.Bundle().Config())
@@ -96,11 +107,6 @@ func (c *Manager) settingsAbove(level release.Level) []string {
 		}
 	}
 	return later
-}
-
-func errCannotJoin(to string, err error) error {
-	return errcode.PeerFailed.Suggest(fmt.Sprintf("cannot join through %s: %s", to, fault.Summary(err)),
-		remedy.GiveMemberAddress)
 }
 
 // Invite admits another node.
