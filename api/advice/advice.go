@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,23 +52,53 @@ func Compose(fact string, r errcode.Remedy) v1.AdvisedText {
 	return v1.AdvisedText{Text: Append(fact, For(r)), Advice: v1.Advice{Fact: fact, Remedy: r}}
 }
 
-// Text returns the text of an error, followed by its attached remedy if it has one. Use it in place of err.Error()
-// where only text travels on.
+// Text returns the text of an error, followed by its attached remedy if it has one. In a result of errors.Join, each
+// error is followed by its own remedy. Use Text in place of err.Error() where only text travels on.
 func Text(err error) string {
-	r, _ := errcode.AttachedRemedy(err)
+	r, ok := errcode.AttachedRemedy(err)
+	if !ok {
+		return err.Error()
+	}
+	var lines []string
+	for _, part := range joinedErrors(err) {
+		lines = append(lines, Text(part))
+	}
+	if lines != nil {
+		return strings.Join(lines, "\n")
+	}
 	return Append(err.Error(), For(r))
+}
+
+// joinedErrors returns the errors that err lists line by line, or nil. An error from fmt.Errorf may wrap several
+// errors too, but has a text of its own.
+func joinedErrors(err error) []error {
+	wrapper, ok := err.(interface{ Unwrap() []error })
+	if !ok || err.Error() != errors.Join(wrapper.Unwrap()...).Error() {
+		return nil
+	}
+	return wrapper.Unwrap()
 }
 
 // Sprintf formats as fmt.Sprintf does, except that it prints an error with an attached remedy as Text does.
 func Sprintf(format string, args ...any) string {
-	args = slices.Clone(args)
+	// go vet checks the callers' formats only because this call passes format and args on unchanged.
+	if !slices.ContainsFunc(args, hasRemedy) {
+		return fmt.Sprintf(format, args...)
+	}
+	worded := slices.Clone(args)
 	for i, arg := range args {
-		err, _ := arg.(error)
-		if _, ok := errcode.AttachedRemedy(err); ok {
-			args[i] = Text(err)
+		if hasRemedy(arg) {
+			worded[i] = Text(arg.(error))
 		}
 	}
-	return fmt.Sprintf(format, args...)
+	return fmt.Sprintf(format, worded...)
+}
+
+// hasRemedy reports whether a value is an error with an attached remedy.
+func hasRemedy(value any) bool {
+	err, _ := value.(error)
+	_, ok := errcode.AttachedRemedy(err)
+	return ok
 }
 
 // KeepRemedy returns err with the remedy that is attached to cause, if there is one. Use it where a new error repeats
