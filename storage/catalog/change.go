@@ -44,7 +44,7 @@ type Change struct {
 var (
 	ErrStale    = errcode.Conflict.New("changed meanwhile", "look at it again")
 	ErrNotFound = errcode.NotFound.New("not found", "")
-	ErrExists   = errcode.Exists.New("exists already", "")
+	ErrExists   = errcode.Exists.New("it exists already", "")
 	ErrInUse    = errcode.InUse.New("in use", "")
 	ErrNoSpace  = errcode.NoSpace.New("the pool is full", "")
 	ErrInvalid  = errcode.Invalid.New("not possible", "")

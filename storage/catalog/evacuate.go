@@ -32,7 +32,7 @@ func (s *State) mark(m *Mark) error {
 	}
 	for _, id := range m.LUNs {
 		if s.LUNs[id] == nil || s.LUNs[id].Adder != "" {
-			return fmt.Errorf("the LUN: %w", ErrNotFound)
+			return fmt.Errorf("the disk or LUN: %w", ErrNotFound)
 		}
 		if m.State == Failed {
 			if err := s.checkFailure(s.LUNs[id], m.LUNs); err != nil {
@@ -78,7 +78,7 @@ func (v *Volume) TrashNote() string {
 // removeReplaced takes a LUN out of its pool, provided that it has a successor and is empty.
 func (s *State) removeReplaced(id ID) error {
 	if l := s.LUNs[id]; l == nil || l.Successor == 0 || s.SlabsToMove(id) > 0 {
-		return fmt.Errorf("the LUN: %w", ErrStale)
+		return fmt.Errorf("the disk or LUN: %w", ErrStale)
 	}
 	return s.removeLUN(id)
 }

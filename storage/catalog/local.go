@@ -24,6 +24,14 @@ func (v *Volume) localUser() string {
 	return ""
 }
 
+// domainKinds says for a user what the failure domains of a pool are.
+func (s *State) domainKinds(pool string) string {
+	if slices.ContainsFunc(s.LUNsOf(pool), func(l *LUN) bool { return l.Node == LocalNode }) {
+		return "disks"
+	}
+	return "SANs or nodes with disks"
+}
+
 // RenameDisks renames disks of a local pool, and with them the domains of their legs. The caller ensures that the names
 // stay unique.
 func (s *State) RenameDisks(names map[ID]string) {

@@ -123,7 +123,7 @@ func (s *State) addLUN(from string, a *AddLUN) error {
 
 func (s *State) sizeLUN(z *SizeLUN) error {
 	if s.LUNs[z.LUN] == nil {
-		return fmt.Errorf("the LUN: %w", ErrNotFound)
+		return fmt.Errorf("the disk or LUN: %w", ErrNotFound)
 	}
 	l := s.editLUN(z.LUN)
 	l.Adder = ""
@@ -137,7 +137,7 @@ func (s *State) sizeLUN(z *SizeLUN) error {
 func (s *State) removeLUN(id ID) error {
 	l := s.LUNs[id]
 	if l == nil {
-		return fmt.Errorf("the LUN: %w", ErrNotFound)
+		return fmt.Errorf("the disk or LUN: %w", ErrNotFound)
 	}
 	on := func(g Leg) bool { return slices.Contains(g.LUNs(), id) }
 	volumes := slices.DeleteFunc(s.VolumesOf(l.Pool), func(v *Volume) bool { return !slices.ContainsFunc(v.Legs, on) })

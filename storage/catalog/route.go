@@ -39,7 +39,7 @@ func (s *State) route(from string, n *NewRoute) error {
 	l := s.LUNs[n.LUN]
 	switch {
 	case l == nil:
-		return fmt.Errorf("the LUN: %w", ErrNotFound)
+		return fmt.Errorf("the disk or LUN: %w", ErrNotFound)
 	case n.Number <= l.Last[from]:
 		return fmt.Errorf("%w: node %s has had route %d to %s", ErrStale, from, l.Last[from], l)
 	case n.Via == from || n.Via == "" && l.Node != "" && l.Node != from:
@@ -82,7 +82,7 @@ func (s *State) retireListed(list *RouteList) error {
 // have forwarded writes and lost track of them.
 func (s *State) closed(from string, list *RouteList) error {
 	if s.LUNs[list.LUN] == nil {
-		return fmt.Errorf("the LUN: %w", ErrNotFound)
+		return fmt.Errorf("the disk or LUN: %w", ErrNotFound)
 	}
 	l := s.editLUN(list.LUN)
 	unsettled := slices.ContainsFunc(l.Retired, func(r Route) bool { return r.Node == from && r.Via == "" })

@@ -197,7 +197,7 @@ func (s *State) checkCopies(pool string, copies int) error {
 		return fmt.Errorf("%w: copies: want 1 to %d, not %d", ErrInvalid, MaxCopies, copies)
 	}
 	if copies > s.MostCopies(pool) {
-		return fmt.Errorf("%w: copies: %d need as many SANs or nodes with disks, and pool %s has %d", ErrInvalid, copies, pool, len(s.Domains(pool)))
+		return fmt.Errorf("%w: copies: %d need as many %s, and pool %s has %d", ErrInvalid, copies, s.domainKinds(pool), pool, len(s.Domains(pool)))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -83,10 +82,7 @@ func (l *log) apply(r *record, c *catalog.Change) error {
 		}
 		r.ignore(lun.ID)
 	}
-	if err := r.Catalog.Apply(c); err != nil {
-		return localError{err}
-	}
-	return nil
+	return r.Catalog.Apply(c)
 }
 
 // change applies edit to a copy of the record, stores the result, and publishes it. If no disk accepts it, change
@@ -161,16 +157,6 @@ func (l *log) checkRoom() error {
 func (l *log) errFull() error {
 	return fmt.Errorf("%w: the catalog of pool %s has no room for more; delete volumes or snapshots", catalog.ErrInvalid, l.pool.name)
 }
-
-// localError rewords an error of the catalog for a local pool, which has disks instead of LUNs.
-type localError struct{ error }
-
-var localTerms = strings.NewReplacer(
-	catalog.ErrExists.Error(), "it exists already", catalog.ErrNotFound.Error(), "not found",
-	"SANs or nodes with disks", "disks", "the LUN", "the disk")
-
-func (e localError) Error() string { return localTerms.Replace(e.error.Error()) }
-func (e localError) Unwrap() error { return e.error }
 
 // settleTime is how long Close waits for a change that is being stored.
 const settleTime = 5 * time.Second

@@ -98,10 +98,7 @@ func (p *Pool) RaiseCopies(ctx context.Context, copies int) error {
 		if r.pool() == nil {
 			return errClosed
 		}
-		if err := r.Catalog.RaiseCopies(p.name, copies); err != nil {
-			return localError{err}
-		}
-		return nil
+		return r.Catalog.RaiseCopies(p.name, copies)
 	})
 }
 
