@@ -132,7 +132,7 @@ func (k *Console) finish(f finished) {
 // logResult logs the result of a background command.
 func (k *Console) logResult(f finished) {
 	if f.err != nil {
-		k.cfg.Node.Log.Errorf("console: %s: %v", f.job.line, f.err)
+		k.cfg.Node.Log.Errorf("console: %s: %v%s", f.job.line, f.err, errdefs.OtherVMs(f.err))
 		return
 	}
 	k.cfg.Node.Log.Infof("console: %s: done", f.job.line)

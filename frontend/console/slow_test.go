@@ -14,6 +14,7 @@ import (
 
 	"ringo/frontend/tty"
 	"ringo/node"
+	"ringo/node/errdefs"
 	"ringo/node/vm"
 )
 
@@ -160,7 +161,7 @@ func TestCommandThatHangs(t *testing.T) {
 		defer func() { commands = all }()
 		commands = append(slices.Clone(all), command{name: "hang", run: func(context.Context, *Console, []string) (result, error) {
 			<-hold
-			return result{}, errors.New("it was stuck")
+			return result{}, errdefs.WithOtherVMs(errors.New("it was stuck"), []string{"demo"})
 		}})
 		r := newStuckRig(t, talker)
 		for range maxBackground {
@@ -174,7 +175,7 @@ func TestCommandThatHangs(t *testing.T) {
 		require.Contains(t, r.screen.take(), "too many commands still run")
 		close(hold)
 		synctest.Wait()
-		require.Contains(t, r.screen.take(), "error console: hang: it was stuck")
+		require.Contains(t, r.screen.take(), "error console: hang: it was stuck; there are: demo")
 		r.enter("vm list\r")
 		require.Contains(t, r.screen.take(), "demo  running")
 	})
