@@ -11,7 +11,7 @@ type Advice = {fact?: string; remedy?: Remedy}
 const words: Record<string, string | null> = {
 	"activate-or-replace-disk": "choose Replace or Activate at {item}, in the pool {subject} under Storage",
 	"add-lun": "choose Add a LUN to give it more",
-	"add-unlock-method": "choose Add an unlock method at the pool under Storage",
+	"add-unlock-method": "choose Add an unlock method in the menu More of the pool under Storage",
 	"adopt-older-disk":
 		"put them back; or, to give up what only they have, choose Adopt a pool under Storage, name {item}, and go on although a current copy is missing",
 	"adopt-one-disk":
@@ -73,7 +73,8 @@ const words: Record<string, string | null> = {
 	"force-reversal":
 		"if it is the right VM, force the reversal: this one is deleted with its TPM, its volumes stay, and all is copied",
 	"free-host-memory": "stop a VM or migrate one away, and look at the memory under Node",
-	"give-address": "check DHCP, or give {item} an address with Edit at the network {subject} under Network",
+	"give-address":
+		"check DHCP; or open the node {item}, and give it an address with Edit at the network {subject} under Network",
 	"give-backup-id": "choose it among the backups of its target under Backups",
 	"give-discovery-chap": "enter Discovery user and Discovery secret, or allow that initiator on the array",
 	"give-distinct-addresses": "give each its own with Edit at the network {subject} under Network",
@@ -85,7 +86,7 @@ const words: Record<string, string | null> = {
 	"give-root-certificate": "for a private CA, register the account with its root certificate",
 	"give-source-vlans": "enter each network's VLAN",
 	"give-thumbprint": "if tang-show-keys prints the same on that server, enter it as Thumbprint",
-	"give-uplink": "give {item} an uplink with Edit at the network {subject} under Network",
+	"give-uplink": "open the node {item}, and give it an uplink with Edit at the network {subject} under Network",
 	"give-vlan": "enter it as VLAN, where 0 is none",
 	"give-vmdk-with-extents": "choose the uncompressed descriptor together with its extents",
 	"import-appliance": "choose Import an OVA under VMs to make a VM of it",
@@ -127,7 +128,7 @@ const words: Record<string, string | null> = {
 	"make-backup-key": "enter the target's Recovery key under Backups; for a new target, choose Make a new key",
 	"move-disk-to-cluster-pool":
 		"choose Move at disk {item} in the tab Hardware of {subject}, and give it a volume of a cluster pool",
-	"move-disks-to-cluster-pool": "choose Move storage on the VM {subject}, and pick a cluster pool",
+	"move-disks-to-cluster-pool": "choose Move storage in the menu More of {subject}, and pick a cluster pool",
 	"name-node": "open one of these nodes first, such as {subject}",
 	"name-successor-or-remove-lun": "name the successor, or first remove {item} from the pool {subject}",
 	"otherwise-replace-or-rebuild":
@@ -144,12 +145,12 @@ const words: Record<string, string | null> = {
 	"reduce-failover-capacity": "make room, or turn Admission control off under Cluster",
 	"register-acme": "register an account in the section ACME under Node",
 	"release-backup": "choose Release at that backup under Backups",
-	"release-foreign-lun": "if that is gone, choose Release a LUN under Storage for {subject}",
+	"release-foreign-lun": "if that is gone, release {subject} in the tab SANs under Storage",
 	"release-or-promote-point":
 		"under Replicas, choose Release at point {item} of {subject} if the VM is intact; if it is damaged, promote the replica to that point",
 	"release-unproven-lun":
-		"if this lasts, make sure on the array that it runs no old command, and then choose Release a LUN under Storage for {subject}",
-	"release-unused-lun": "if no VM uses the LUN any more, choose Release a LUN under Storage for {subject}",
+		"if this lasts, make sure on the array that it runs no old command, and then release {subject} in the tab SANs under Storage",
+	"release-unused-lun": "if no VM uses the LUN any more, release {subject} in the tab SANs under Storage",
 	"remove-disk": "choose Remove at {item}, in the pool {subject} under Storage",
 	"remove-from-pool": "first remove it from the pool {subject} under Storage",
 	"remove-unknown-key":
@@ -202,7 +203,7 @@ const words: Record<string, string | null> = {
 	"wipe-disk":
 		"choose another device, or, if its data may be lost, choose Wipe at {subject} in Disks of the node under Storage",
 	"wipe-other-state":
-		"write the stable name of the right device in node.state, or choose Wipe at the other one under Storage",
+		"write the stable name of the right device in node.state, or choose Wipe at the other one in Disks of the node under Storage",
 }
 
 // wordsFor returns the page's wording of a remedy, if it has one.
