@@ -44,6 +44,10 @@ type alias struct {
 func (a alias) Unwrap() []error { return []error{a.error, a.also} }
 
 // rename gives an error of the private pool the names that users know.
+//
+// It is an exception to the rule that no code edits an error's text. The private pool stores every volume as mainName,
+// and package pool quotes the stored name in its errors. To avoid the edit, each of these errors would have to look up
+// a second name.
 func (o *owned) rename(err error) error {
 	if err == nil {
 		return nil

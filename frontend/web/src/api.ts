@@ -174,7 +174,8 @@ export const pause = (ms: number): Promise<void> => new Promise(done => setTimeo
 // withAdvice returns the text of a task's error, followed by its remedy if it names one.
 export const withAdvice = (e: Schema["Error"]): string => (e.remedy ? `${e.found}; ${adviceOf(e)}` : e.found)
 
-// failureOf says why a task has failed, and what helps. Many errors name their task themselves.
+// failureOf says why a task has failed, and what helps. Many errors name their task or its VM themselves, and no
+// field of an error says so. Therefore this looks at the text. A wrong guess only repeats or omits the task's name.
 export function failureOf({what, error, state}: Schema["Task"]): string {
 	const found = error ? withAdvice(error) : state
 	return sentence(found.startsWith(what) || /^VM \S+: /.test(found) ? found : `${what}: ${found}`)

@@ -11,8 +11,10 @@ export type Group = Schema["FirewallGroupStatus"]
 export type Rule = Schema["FirewallRule"]
 export type Direction = "in" | "out"
 
+// stored reports a change, without the warnings about tags, which the view shows. It knows them by their first word,
+// because the API gives a warning no kind. If their wording changes, they are only shown twice.
 function stored({warnings}: Schema["Applied"]): void {
-	reportChange({warnings: warnings?.filter(w => !w.startsWith("tag:"))}) // the view shows the warnings about tags
+	reportChange({warnings: warnings?.filter(w => !w.startsWith("tag:"))})
 	changed("settings")
 }
 

@@ -51,7 +51,8 @@ function inTray(t: Task & {endSeen?: number}): boolean {
 }
 
 // causeOf drops the counts of failed backups from a failure, so that the
-// retries of a task have the same cause.
+// retries of a task have the same cause. It compares texts, because different
+// failures share one code and one remedy, and grouping them would hide some.
 const causeOf = (t: Task): string => failureOf(t).replace(/\d+ of \d+/g, "")
 
 export function Tray() {
