@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -28,7 +27,9 @@ type routes struct {
 	server *Server
 	mux    *http.ServeMux
 	api    huma.API
-	text   func() []byte // of the description
+	// describing is set in the routes from which the description is made. The routes that serve requests validate
+	// only their inputs, so they save the time and memory of all other schemas.
+	describing bool
 }
 
 func init() {
@@ -43,9 +44,27 @@ func init() {
 	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError { return invalid("", status, msg, errs) }
 }
 
+// newRoutes returns the routes that serve requests.
 func (s *Server) newRoutes() *routes {
-	mux := http.NewServeMux()
-	r := &routes{server: s, mux: mux}
+	r := &routes{server: s}
+	r.addAll()
+	return r
+}
+
+// describeAPI returns the OpenAPI description as JSON.
+func (s *Server) describeAPI() []byte {
+	r := &routes{server: s, describing: true}
+	r.addAll()
+	description := r.api.OpenAPI()
+	listCodes(description.Components.Schemas.Map()["Error"].Properties["code"])
+	text, _ := json.Marshal(description) // a test reads it
+	return text
+}
+
+// addAll registers every operation of the API.
+func (r *routes) addAll() {
+	s := r.server
+	r.mux = http.NewServeMux()
 	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
 	schemas.RegisterTypeAlias(reflect.TypeFor[v1.Names](), reflect.TypeFor[[]string]())
 	r.api = huma.NewAPI(huma.Config{
@@ -73,19 +92,13 @@ func (s *Server) newRoutes() *routes {
 	} {
 		add(r, s.control)
 	}
-	mux.HandleFunc("/", noRoute)
-	listCodes(schemas.Map()["Error"].Properties["code"])
-	r.text = sync.OnceValue(func() []byte {
-		text, _ := json.Marshal(r.api.OpenAPI()) // a test reads it
-		return text
-	})
-	return r
+	r.mux.HandleFunc("/", noRoute)
 }
 
 // description answers GET /v1/openapi.json.
 func (s *Server) description(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "application/json")
-	_, _ = w.Write(s.api().text())
+	_, _ = w.Write(s.apiText())
 }
 
 // operation is the OpenAPI description of a route.

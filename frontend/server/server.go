@@ -75,6 +75,7 @@ type Server struct {
 	writers consoleWriters
 	viewers screen.Limiter
 	api     func() *routes // made on first use
+	apiText func() []byte  // the OpenAPI description, made on first use
 }
 
 // New makes a server. It does nothing before Serve.
@@ -111,6 +112,7 @@ func New(c Config) *Server {
 		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, OpenTarget: c.OpenTarget, Software: c.Software, Machine: c.Machine,
 	})
 	s.api = sync.OnceValue(s.newRoutes)
+	s.apiText = sync.OnceValue(s.describeAPI)
 	return s
 }
 

@@ -80,7 +80,11 @@ func binary() map[string]*huma.MediaType {
 	return map[string]*huma.MediaType{"application/octet-stream": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}
 }
 
+// schema returns the schema of v's type for the description. No request is validated against it.
 func (r *routes) schema(v any) *huma.Schema {
+	if !r.describing {
+		return &huma.Schema{}
+	}
 	return r.api.OpenAPI().Components.Schemas.Schema(reflect.TypeOf(v), true, "")
 }
 
