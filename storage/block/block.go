@@ -20,7 +20,9 @@ var (
 type Op uint8
 
 const (
+	// Read fills the pieces from the disk.
 	Read Op = iota
+	// Write stores the pieces. Without FUA, a disk with a cache may lose them until the next Flush.
 	Write
 	// Flush makes durable the writes of all requests that had completed when it was submitted.
 	Flush
