@@ -1,4 +1,4 @@
-package volume_test
+package control_test
 
 import (
 	"context"
@@ -30,8 +30,8 @@ func (c stillCluster) VolumesOfVMs() map[string][]string {
 	return vms
 }
 
-// BenchmarkList shows that the time for each volume does not grow with their number.
-func BenchmarkList(b *testing.B) {
+// BenchmarkVolumeList shows that the time for each volume does not grow with their number.
+func BenchmarkVolumeList(b *testing.B) {
 	for _, count := range []int{1000, 8000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {
 			c := stillCluster{catalog.New()}
