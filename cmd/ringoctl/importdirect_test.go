@@ -32,7 +32,7 @@ func TestTheNodeImportsFromVSphere(t *testing.T) {
 	require.Equal(t, []string{"before"}, vm.Snapshots())
 
 	out := succeeds(t, v.args("*", "--warm", "--shutdown")...)
-	require.Regexp(t, "(?s)3 passes.*VM0: imported.*VM1: imported", out)
+	require.Regexp(t, "(?s)VM0: 3 passes.*VM0: imported.*VM1: imported", out)
 	requireVolume(t, s, "main/DC0_H0_VM0-disk0", vm.Content(0))
 	requireVolume(t, s, "main/DC0_H0_VM1-disk0", other)
 	require.Equal(t, 2, strings.Count(succeeds(t, v.args("*", "--direct")...), "was imported before"))

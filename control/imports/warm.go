@@ -85,7 +85,7 @@ func (j *job) runWarm(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	j.result = append(j.result, summary)
+	j.result = append(j.result, j.plan.Name+": "+summary)
 	return j.define(ctx)
 }
 
