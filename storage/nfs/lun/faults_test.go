@@ -1,11 +1,14 @@
 package lun
 
 import (
+	"context"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
@@ -146,4 +149,37 @@ func TestErrorsOfRequests(t *testing.T) {
 		n.fail(opRead, 1, proto.ErrBadSession)
 		require.ErrorIs(t, block.ReadAt(r, data, 0), block.ErrNotSent)
 	})
+}
+
+// The connection ends before each reply of an eviction in turn. The victim's key may be retired by then, although
+// its client has not been replaced.
+func TestEvictionThatLosesItsConnectionIsUnproven(t *testing.T) {
+	for lost, finished := 1, false; !finished; lost++ {
+		withNAS(t, options{}, func(t *testing.T, n nas) {
+			n.open(1)
+			var conn net.Conn
+			n.config.Share.Dial = func(ctx context.Context, network, address string) (c net.Conn, err error) {
+				conn, err = n.Dial(ctx, network, address)
+				return conn, err
+			}
+			r := n.open(2)
+			first, replies := conn, 0
+			n.Set(func(o *options) {
+				o.Tamper = func(reply []byte) []byte {
+					replies++
+					if replies == lost {
+						_ = first.Close()
+					}
+					return reply
+				}
+			})
+			err := r.Evict(t.Context(), 1)
+			finished = err == nil
+			if finished {
+				require.Greater(t, lost, 3, "an eviction lists the keys, retires one, and replaces its client")
+			} else {
+				assert.ErrorIs(t, err, block.ErrUnproven, "reply %d", lost)
+			}
+		})
+	}
 }

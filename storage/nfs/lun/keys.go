@@ -9,6 +9,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/nfs/nfs4"
 	"ringo/storage/nfs/proto"
+	"ringo/storage/nfs/rpc"
 	"ringo/storage/share"
 )
 
@@ -105,6 +106,9 @@ func (r *Registry) Fences(ctx context.Context) (block.Fences, error) {
 // Evict implements block.Registry.
 func (r *Registry) Evict(ctx context.Context, keys ...uint64) error {
 	err := r.preempt(ctx, keys, true)
+	if errors.Is(err, rpc.ErrUnanswered) || errors.Is(err, rpc.ErrNotSent) { // a key may be retired, but not expelled
+		err = fmt.Errorf("%w: %w", block.ErrUnproven, err)
+	}
 	if record := r.config.Load().Aborts; record != nil {
 		return record.Note(err)
 	}
