@@ -31,7 +31,7 @@ const (
 	regRETA    = 0x5C00 // a byte for each of retaEntries
 	regRSSRK   = 0x5C80
 
-	queueStride = 0x100 // distance between the ring registers of two queues; Linux has no name for it
+	queueStride = 0x100 // distance between the ring registers of two queues; Linux: none
 	retaEntries = 128   // Linux: none
 )
 
