@@ -18,7 +18,8 @@ func TestPacketsAreTranslatedBothWays(t *testing.T) {
 	r := newRig(t)
 	for i := range 500 {
 		own, payload := port(web, uint16(1+rand.N(0xFFFF))), bytes.Repeat([]byte{byte(rand.Uint32())}, i)
-		to := netip.AddrPortFrom(netip.AddrFrom4([4]byte{198, 51, byte(i >> 8), byte(i)}), uint16(rand.Uint32()))
+		remotePort := dhcpPort + 1 + rand.N[uint16](0xFFFF) // any but DHCP's, to which the router lets no guest send
+		to := netip.AddrPortFrom(netip.AddrFrom4([4]byte{198, 51, byte(i >> 8), byte(i)}), remotePort)
 		for _, build := range []func(from, to netip.AddrPort) []byte{
 			func(from, to netip.AddrPort) []byte { return datagram(from, to, payload) },
 			func(from, to netip.AddrPort) []byte { return segmentWith(from, to, ack, nil, payload) },
