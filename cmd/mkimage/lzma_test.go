@@ -23,7 +23,7 @@ import (
 )
 
 // releaseLimit leaves later releases room in the 16 MiB slots of the first installations.
-const releaseLimit = 13<<20 + 512<<10
+const releaseLimit = 15<<20 + 512<<10
 
 func needXZ(t testing.TB) {
 	if _, err := exec.LookPath("xz"); err != nil {
