@@ -183,3 +183,13 @@ func TestEvictionThatLosesItsConnectionIsUnproven(t *testing.T) {
 		})
 	}
 }
+
+func TestEvictionThatTimesOutIsUnproven(t *testing.T) {
+	withNAS(t, options{}, func(t *testing.T, n nas) {
+		n.open(1)
+		r := n.open(2)
+		ctx, cancel := context.WithTimeout(t.Context(), 0)
+		defer cancel()
+		require.ErrorIs(t, r.Evict(ctx, 1), block.ErrUnproven)
+	})
+}

@@ -106,7 +106,8 @@ func (r *Registry) Fences(ctx context.Context) (block.Fences, error) {
 // Evict implements block.Registry.
 func (r *Registry) Evict(ctx context.Context, keys ...uint64) error {
 	err := r.preempt(ctx, keys, true)
-	if errors.Is(err, rpc.ErrUnanswered) || errors.Is(err, rpc.ErrNotSent) { // a key may be retired, but not expelled
+	timedOut := err != nil && errors.Is(err, ctx.Err())
+	if timedOut || errors.Is(err, rpc.ErrUnanswered) || errors.Is(err, rpc.ErrNotSent) { // a key may be retired, but not expelled
 		err = fmt.Errorf("%w: %w", block.ErrUnproven, err)
 	}
 	if record := r.config.Load().Aborts; record != nil {
