@@ -145,7 +145,7 @@ func (m *Manager) Test(ctx context.Context, name, user string) (found v1.Directo
 	}
 	err = d.ask(ctx, d.logins, queueTime, func(ctx context.Context) error {
 		if d.OIDC != "" {
-			return d.testProvider(ctx)
+			return d.testClient(ctx)
 		}
 		return d.withLDAP(ctx, func(c *ldapConn) error {
 			if user == "" {

@@ -33,6 +33,8 @@ func TestZitadel(t *testing.T) {
 	z := lt.StartZitadel(t, "../../build", flow.Redirect)
 	z.SetUsers(map[string][]string{"ann": {"ops"}, "bob": {"ops"}})
 	m := managerOf(t, sso(z.Issuer, z.CA), nil)
+	_, err := m.Test(t.Context(), "sso", "")
+	require.NoError(t, err)
 	origin, _ := url.Parse(z.Issuer)
 	browser := outbound.Config{CA: z.CA}.Client(origin)
 	next := func(a *http.Response, err error) *url.URL {
@@ -76,6 +78,19 @@ func ann(name string, value any) lt.Object {
 	c := lt.Object{"preferred_username": "ann", "groups": []string{"ops"}}
 	c[name] = value
 	return c
+}
+
+func TestDirectoryTestFindsAWrongClientSecret(t *testing.T) {
+	inMemory(t, "OIDC", func(t *testing.T, l net.Listener, n *memnet.Network) {
+		i := lt.ServeIssuer(t, l)
+		definition := sso(i.URL, i.CA)
+		_, err := managerOf(t, definition, n.Dial).Test(t.Context(), "sso", "")
+		require.NoError(t, err)
+
+		definition.Secret = "wrong"
+		_, err = managerOf(t, definition, n.Dial).Test(t.Context(), "sso", "")
+		require.ErrorContains(t, err, "refuses the client's ID or secret")
+	})
 }
 
 func TestRefusedOIDCLogins(t *testing.T) {

@@ -101,14 +101,41 @@ func (d directory) testProvider(ctx context.Context) error {
 // testTokens tests the token endpoint with a bogus refresh token. A working endpoint authenticates the client, and
 // then rejects the token.
 func (d directory) testTokens(ctx context.Context, p *provider) error {
+	err := d.tokenError(d.sendBogusToken(ctx, p), true)
+	if IsDenied(err) {
+		return nil
+	}
+	return err
+}
+
+// testClient tests the provider, and whether it accepts the client's ID and secret. The regular probes do not ask
+// that, since it would fill the provider's log with failed requests.
+func (d directory) testClient(ctx context.Context) error {
+	if err := d.testProvider(ctx); err != nil {
+		return err
+	}
+	p, err := d.discovered(ctx)
+	if err != nil {
+		return err
+	}
+	err = d.sendBogusToken(ctx, p)
+	answer, answered := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case !answered:
+		return err
+	case answer.ErrorCode == "invalid_client" || answer.ErrorCode == "unauthorized_client": // RFC 6749, section 5.2
+		return fmt.Errorf("the provider refuses the client's ID or secret: %w", d.tokenError(err, true))
+	}
+	return nil // providers differ in how they reject the token itself
+}
+
+// sendBogusToken asks the token endpoint to renew a refresh token that it has never issued.
+func (d directory) sendBogusToken(ctx context.Context, p *provider) error {
 	c, err := d.oauth(p, "")
 	if err != nil {
 		return err
 	}
 	_, err = c.TokenSource(oidc.ClientContext(ctx, p.client), &oauth2.Token{RefreshToken: "ringo-test"}).Token()
-	if err = d.tokenError(err, true); IsDenied(err) {
-		return nil
-	}
 	return err
 }
 
