@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/internal/wait"
 )
 
@@ -93,5 +94,5 @@ func describe(s Store, operation, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: %s: %w", s, strings.TrimSpace(operation+" "+name), err)
+	return errcode.About(s.String(), fmt.Errorf("%s: %w", strings.TrimSpace(operation+" "+name), err))
 }
