@@ -31,7 +31,9 @@ func (s *Server) installRoutes(r *routes) {
 			return taskBody(s.control.Pools.StartBootDisk(userOf(ctx), in.Body))
 		})
 	op := operation(http.MethodPost, installPath, "install-node", "Partition a disk with boot slots, the node's bundle, node.state and a pool. The body is the stock image")
-	op.Parameters = r.api.OpenAPI().Paths[installPath].Get.Parameters
+	if r.describing {
+		op.Parameters = r.api.OpenAPI().Paths[installPath].Get.Parameters
+	}
 	op.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
 	op.Responses = map[string]*huma.Response{"204": {Description: "it is there; restart the node"}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, op, func(w http.ResponseWriter, q *http.Request) {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -27,8 +28,8 @@ type routes struct {
 	server *Server
 	mux    *http.ServeMux
 	api    huma.API
-	// describing is set in the routes from which the description is made. The routes that serve requests validate
-	// only their inputs, so they save the time and memory of all other schemas.
+	// describing is set in the routes from which the description is made. The routes that serve requests need
+	// only the schemas of inputs, and build those of an operation at its first request.
 	describing bool
 }
 
@@ -61,13 +62,11 @@ func (s *Server) describeAPI() []byte {
 	return text
 }
 
-// addAll registers every operation of the API.
-func (r *routes) addAll() {
-	s := r.server
-	r.mux = http.NewServeMux()
+// newAPI returns an API without operations. huma passes the handler of each new operation to the adapter.
+func newAPI(adapter huma.Adapter) huma.API {
 	schemas := huma.NewMapRegistry("#/components/schemas/", huma.DefaultSchemaNamer)
 	schemas.RegisterTypeAlias(reflect.TypeFor[v1.Names](), reflect.TypeFor[[]string]())
-	r.api = huma.NewAPI(huma.Config{
+	return huma.NewAPI(huma.Config{
 		OpenAPI: &huma.OpenAPI{
 			OpenAPI: "3.1.0",
 			Info:    &huma.Info{Title: "Ringo", Version: "1", Description: "The management API of a node."},
@@ -83,7 +82,14 @@ func (r *routes) addAll() {
 		},
 		Formats:       map[string]huma.Format{"application/json": huma.DefaultJSONFormat, "json": huma.DefaultJSONFormat},
 		DefaultFormat: "application/json",
-	}, r)
+	}, adapter)
+}
+
+// addAll registers every operation of the API.
+func (r *routes) addAll() {
+	s := r.server
+	r.mux = http.NewServeMux()
+	r.api = newAPI(new(boundOperation))
 	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.exportRoutes, s.backupRoutes} {
 		add(r)
 	}
@@ -129,9 +135,29 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 // add registers an operation. It uses reflection instead of generics, so that
 // all operations share its code.
 func (r *routes) add(role string, op *huma.Operation, handler any) {
+	mark(op, roleKey, role)
+	if r.describing {
+		r.register(r.api, op, handler)
+		return
+	}
+	// Each operation has an API of its own, because huma reads an API's schemas without a lock.
+	bound := sync.OnceValue(func() *boundOperation {
+		b := new(boundOperation)
+		r.register(newAPI(b), op, handler)
+		return b
+	})
+	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
+		b := bound()
+		if r.allowed(w, q, b.op) {
+			r.serveWhole(w, q, b.op, b.ServeHTTP)
+		}
+	})
+}
+
+// register builds the schemas of an operation, and adds it to an API.
+func (r *routes) register(api huma.API, op *huma.Operation, handler any) {
 	f := reflect.ValueOf(handler)
 	input, output := f.Type().In(1).Elem(), f.Type().Out(0).Elem()
-	mark(op, roleKey, role)
 	op.Errors = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict}
 	op.MaxBodyBytes = -1 // admit has checked it
 	empty := output.NumField() == 0
@@ -146,7 +172,7 @@ func (r *routes) add(role string, op *huma.Operation, handler any) {
 	if !empty {
 		success.Content = r.json(reflect.New(output.Field(0).Type).Elem().Interface())
 	}
-	bind.Register(r.api, *op, input, func(ctx context.Context, in reflect.Value) (any, error) {
+	bind.Register(api, *op, input, func(ctx context.Context, in reflect.Value) (any, error) {
 		var out []reflect.Value
 		err := users.CheckGuards(ctx) // the body may have come long after the head
 		if err == nil {
@@ -205,13 +231,18 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 	})
 }
 
-// Handle registers an operation for huma.
-func (r *routes) Handle(op *huma.Operation, f func(huma.Context)) {
-	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
-		if r.allowed(w, q, op) {
-			r.serveWhole(w, q, op, func(w http.ResponseWriter, q *http.Request) { f(humago.NewContext(op, q, w)) })
-		}
-	})
+// boundOperation is a huma.Adapter for a single operation.
+type boundOperation struct {
+	op      *huma.Operation
+	handler func(huma.Context) // validates the request, and calls the operation's function
+}
+
+func (b *boundOperation) Handle(op *huma.Operation, handler func(huma.Context)) {
+	b.op, b.handler = op, handler
+}
+
+func (b *boundOperation) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+	b.handler(humago.NewContext(b.op, q, w))
 }
 
 // serveWhole runs a handler within a share of memory. The response is buffered until it is complete.
@@ -240,9 +271,6 @@ func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Ope
 	w.WriteHeader(b.status)
 	_, _ = w.Write(b.body.Bytes()) // fails only if the client has disconnected
 }
-
-// ServeHTTP is for huma.
-func (r *routes) ServeHTTP(w http.ResponseWriter, q *http.Request) { r.mux.ServeHTTP(w, q) }
 
 // buffer is an answer that is not sent yet. It has no Unwrap, so that huma cannot replace
 // the request's read deadline with its own.
