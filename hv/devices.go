@@ -54,11 +54,11 @@ func (b builder) addDevices() (err error) {
 	}
 	b.wire = newWire(b.machine.Serial(), b.inputPanicked)
 	b.all = append(b.all, b.machine.Devices()...)
-	b.vm.vsock.Store(b.machine.Vsock())
-	b.vm.output.Store(b.output)
+	channels := &guestChannels{vsock: b.machine.Vsock(), output: b.output}
 	if port := b.machine.Agent(); port != nil {
-		b.vm.agent.Store(&AgentPort{port, b.output})
+		channels.agent = &AgentPort{port, b.output}
 	}
+	b.vm.channels.Store(channels)
 	b.watchMemory()
 	return nil
 }

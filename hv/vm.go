@@ -18,6 +18,13 @@ import (
 // the guest in microseconds; only one that is stuck in a failed device model takes longer.
 const restTimeout = 5 * time.Second
 
+// guestChannels holds the devices through which the node talks to programs in the guest.
+type guestChannels struct {
+	vsock  *vsock.Vsock // nil if the VM has none
+	agent  *AgentPort   // nil if the VM has none
+	output *output.Gate
+}
+
 // VM is one virtual machine: its definition and, while it is powered on, a board with the hardware
 // that the guest sees. Its methods may be called from any goroutine, but not from within a device
 // model.
@@ -26,10 +33,8 @@ type VM struct {
 	cfg         Config
 	console     *Console
 	nvram       NVRAM
-	vsock       atomic.Pointer[vsock.Vsock] // of the last start; nil before, and without one
-	agent       atomic.Pointer[AgentPort]   // likewise
-	output      atomic.Pointer[output.Gate] // of the last start
-	changedCPUs atomic.Pointer[CPUs]        // nil while the values in cfg hold
+	channels    atomic.Pointer[guestChannels] // of the last start; nil before the first
+	changedCPUs atomic.Pointer[CPUs]          // nil while the values in cfg hold
 	// patience is restTimeout, except in tests.
 	patience time.Duration
 
@@ -105,7 +110,12 @@ func (vm *VM) Config() Config {
 }
 
 // Agent returns the guest agent's port of the last start; nil before the first start, or if there is none.
-func (vm *VM) Agent() *AgentPort { return vm.agent.Load() }
+func (vm *VM) Agent() *AgentPort {
+	if channels := vm.channels.Load(); channels != nil {
+		return channels.agent
+	}
+	return nil
+}
 
 // Console returns the VM's serial console, which outlives resets and restarts.
 func (vm *VM) Console() *Console { return vm.console }

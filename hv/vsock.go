@@ -29,16 +29,16 @@ type Stream interface {
 // Dial connects to a program in the guest that listens on a port of its AF_VSOCK. The
 // connection ends when the VM moves or stops.
 func (vm *VM) Dial(ctx context.Context, port uint32) (Stream, error) {
-	s := vm.vsock.Load()
+	channels := vm.channels.Load()
 	switch state := vm.State(); {
 	case !vm.cfg.Vsock:
 		return nil, fmt.Errorf("VM %s: cannot connect to port %d: %w", vm.cfg.Name, port, ErrNoVsock)
-	case state != StateRunning || s == nil:
+	case state != StateRunning || channels == nil || channels.vsock == nil:
 		return nil, fmt.Errorf("VM %s: cannot connect to port %d: %w: it is %s, and must be running", vm.cfg.Name, port, ErrState, state)
 	}
-	c, err := s.Dial(ctx, port)
+	c, err := channels.vsock.Dial(ctx, port)
 	if err != nil {
 		return nil, fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
 	}
-	return newCommittedStream(c, vm.output.Load()), nil
+	return newCommittedStream(c, channels.output), nil
 }

@@ -105,7 +105,7 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 	if via != nil {
 		settings.Via, used[via.own] = m.outsideOf(via), true
 	}
-	g.Configure(settings)
+	g.inside.Configure(settings)
 	w.gateway.Store(g)
 	return m.serveNames(g, w)
 }

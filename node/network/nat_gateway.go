@@ -22,7 +22,7 @@ const GatewayPort = "gateway"
 
 // gateway is the node's port on a NAT network. It is replaced when the switch or the subnet changes.
 type gateway struct {
-	*nat.Inside
+	inside  *nat.Inside
 	manager *Manager
 	sw      *vswitch.Switch
 	subnet  netip.Prefix
@@ -43,12 +43,12 @@ func (m *Manager) newGateway(w *Network, r *nat.Router) (g *gateway, err error) 
 	if g.port, err = w.Add(vswitch.PortConfig{Name: GatewayPort, Group: name, MAC: g.mac}); err != nil {
 		return nil, err
 	}
-	g.Inside = r.AddInside(g.port, g.mac, g.subnet, func(format string, args ...any) { m.env.Log.Warnf("network "+name+": "+format, args...) })
+	g.inside = r.AddInside(g.port, g.mac, g.subnet, func(format string, args ...any) { m.env.Log.Warnf("network "+name+": "+format, args...) })
 	g.names = &dns.Server{
-		Domain: w.Domain(), Subnet: g.subnet, Hosts: g.Inside, Go: m.goNames,
+		Domain: w.Domain(), Subnet: g.subnet, Hosts: g.inside, Go: m.goNames,
 		Upstreams: func() []dns.Upstream { return m.upstreams(name) },
 	}
-	g.port.Connect(g.Inside)
+	g.port.Connect(g.inside)
 	return g, nil
 }
 
@@ -68,7 +68,7 @@ func (m *Manager) serveNames(g *gateway, w *Network) error {
 		return err
 	}
 	s, err := stack.New(stack.Config{
-		Link: g.Local(), MAC: g.mac, Account: m.env.Memory.Account(admission.Network),
+		Link: g.inside.Local(), MAC: g.mac, Account: m.env.Memory.Account(admission.Network),
 		Addresses: []netip.Prefix{netip.PrefixFrom(w.def.NAT.Gateway(), g.subnet.Bits())},
 	})
 	if err != nil {
@@ -110,7 +110,7 @@ func (g *gateway) closeStack() error {
 }
 
 func (g *gateway) close() error {
-	defer g.Close()
+	defer g.inside.Close()
 	return errors.Join(g.port.Close(), g.closeStack())
 }
 

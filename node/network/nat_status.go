@@ -26,7 +26,7 @@ func (w *Network) NAT() *NATStatus {
 	if g == nil {
 		return nil
 	}
-	s := &NATStatus{Status: g.Status(), DNS: g.names.Stats()}
+	s := &NATStatus{Status: g.inside.Status(), DNS: g.names.Stats()}
 	if via := outsideNetwork(w, g.manager.List()); via != nil {
 		s.Via, s.Addresses = via.Name, via.ipv4Addresses()
 	}
@@ -91,7 +91,7 @@ func (g *gateway) wayOutProblems(w *Network, all []*Network) (texts []string) {
 }
 
 func (g *gateway) leaseProblems() (texts []string) {
-	for _, l := range g.Leases() {
+	for _, l := range g.inside.Leases() {
 		if l.Running && !l.Address.IsValid() {
 			texts = append(texts, fmt.Sprintf("has no address for VM %s: %v is full, or its NIC's addresses allow none that is free", l.VM, g.subnet))
 		}

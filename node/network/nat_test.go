@@ -331,5 +331,5 @@ func TestCloudInitTakesNoAddressInUse(t *testing.T) {
 	leased := n.start(0).Addresses()[0]
 	n.apply(natConfig + "  - {name: tenant, VM, nics: [{network: lab}], cloud-init: {address: " + leased.String() + "}}")
 	n.plug(3)
-	require.Equal(t, "web", byName(n.List(), "lab").gateway.Load().VMAt(leased.Addr()))
+	require.Equal(t, "web", byName(n.List(), "lab").gateway.Load().inside.VMAt(leased.Addr()))
 }
