@@ -20,6 +20,7 @@ import (
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	ramdisk "ringo/storage/ram"
+	"ringo/testkit/zeroed"
 )
 
 // arenaSize is the least that a machine has for VMs, tables and vCPUs together.
@@ -94,7 +95,7 @@ func NewMachine(t testing.TB, ram uint64) *Machine {
 		},
 		Memory:   ram,
 		PowerOff: m.powerOff,
-		Disks:    []hostdisk.Disk{{Name: "sda", Driver: "ram", Disk: ramdisk.NewBytes(make([]byte, diskSize), false)}},
+		Disks:    []hostdisk.Disk{{Name: "sda", Driver: "ram", Disk: ramdisk.NewBytes(zeroed.Bytes(t, diskSize), false)}},
 	}
 	return m
 }
