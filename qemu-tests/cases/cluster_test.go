@@ -52,6 +52,7 @@ func TestTryCluster(t *testing.T) {
 				}
 				last = lines.Text()
 			}
+			require.NoError(t, lines.Err())
 			require.Fail(t, "never came", "%s; the last line was %q", pattern, last)
 			return ""
 		}

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	_ "embed"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -85,15 +86,15 @@ func (s *Samba) run(args []string) {
 	require.NoError(s.t, err)
 	require.NoError(s.t, cmd.Start())
 	s.t.Cleanup(func() { _ = cmd.Wait() })
-	for lines := bufio.NewScanner(out); lines.Scan(); s.t.Log(lines.Text()) {
+	lines := bufio.NewScanner(out)
+	for lines.Scan() {
 		if lines.Text() == "ready" {
-			go func() {
-				for lines.Scan() {
-				}
-			}()
+			go func() { _, _ = io.Copy(io.Discard, out) }() // a full pipe would stop the server
 			return
 		}
+		s.t.Log(lines.Text())
 	}
+	require.NoError(s.t, lines.Err())
 	require.FailNow(s.t, "Samba has not started")
 }
 

@@ -67,6 +67,7 @@ func (f *fakeQEMU) serve(conn net.Conn) {
 		fmt.Fprintln(conn, `{"event": "RTC_CHANGE"}`)
 		fmt.Fprintln(conn, f.answer(lines.Text()))
 	}
+	_ = lines.Err() // the client may hang up at any time
 }
 
 func (f *fakeQEMU) answer(command string) string {
