@@ -32,11 +32,11 @@ AS_IMAGE = $(PROFILE) $(FLAGS)
 # The compiler takes a quarter less time without garbage collection, and few packages need that much memory.
 NO_GC := GOGC=off GOMEMLIMIT=1GiB
 BUILD := $(NO_GC) go build
-GOTEST := go test -json -vet off
+GOTEST = $(WITH_TEST_FLAGS) go test -json -vet off
 STAGE := scripts/stage.sh
 RACE_TESTS := TestStorm$$|TestRandom
 RACE_PACKAGES := ./hv ./node ./frontend/console
-QUICK_FLAGS = $(shell sed -n "s/^-.*/'&'/p" testkit/tier/quick.flags)
+WITH_TEST_FLAGS := scripts/with-test-flags.sh
 EMULATOR := qemu
 GUEST := demo
 PORT := 8080
@@ -84,12 +84,15 @@ cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM
 # chain, so it begins before lint.
 SOURCES := need-tpm tools build/bin/testreport page need-firmware need-packages
 QUICK_GUESTS := $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio
-SLOWEST := ./node/nodesim ./frontend/server ./cmd/ringoctl
+SLOWEST := ./node/nodesim ./frontend/server ./cmd/ringoctl ./frontend/web ./storage/clusterpool/poolsim ./testkit/archtest ./testkit/nucleusrules
 # A cached result counts only under the same PATH, so this one names the checkout only if that has a toolchain.
 TEST_PATH = $(if $(wildcard build/toolchain),$(PATH),$(subst $(CURDIR)/build/toolchain/bin:,,$(PATH)))
+# The unit tests take less time if Go collects less often, and lets the kernel take free pages only when it needs them.
+LESS_GC := GOGC=400 GODEBUG=madvdontneed=0
+# This package has no tests. Unless it is named, go compiles the node once more (docs/internals/testing.md).
+WHOLE_NODE := ./frontend/server/servertest
 TESTED := release lint ringoctl need-iso need-tgt need-linux-headers test-image $(QUICK_GUESTS)
 
-test lint: export GOFLAGS := $(GOFLAGS) $(QUICK_FLAGS)
 test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
 test: export RINGO_ACCEL := $(ACCEL)
@@ -97,11 +100,11 @@ test: export RINGO_ACCEL := $(ACCEL)
 # so that no core is idle at the end. Emulated machines want both cores, and always run.
 test: need-go ## lint, unit tests, and each subsystem once in an emulator; ACCEL=kvm: on this PC's KVM
 	@rm -f build/stage-times
-	@$(STAGE) "tools and generated sources" $(MAKE) $(AT_ONCE) $(SOURCES)
-	@$(STAGE) "images and linters" $(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) $(TESTED)
+	@$(STAGE) "tools and generated sources" $(WITH_TEST_FLAGS) $(MAKE) $(AT_ONCE) $(SOURCES)
+	@$(STAGE) "images and linters" $(WITH_TEST_FLAGS) $(MAKE) $(AT_ONCE) $(addprefix -o ,$(SOURCES)) $(TESTED)
 	@packages=$$(go list $(SLOWEST) ./... | grep -vxE "ringo/qemu-tests(/cases)?") && \
-	{ PATH="$(TEST_PATH)" $(STAGE) "unit tests" $(GOTEST) -timeout 30m -p 4 $$packages && \
-	$(STAGE) "emulated machines" $(GOTEST) -count 1 -timeout 4h ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
+	{ PATH="$(TEST_PATH)" $(STAGE) "unit tests" env $(LESS_GC) $(GOTEST) -timeout 30m -p 4 $$packages && \
+	$(STAGE) "emulated machines" $(GOTEST) -count 1 -timeout 4h $(WHOLE_NODE) ./qemu-tests ./qemu-tests/cases; } | build/bin/testreport
 	@echo && cat build/stage-times
 
 # cmd/testrun/suites.go has the parts of both targets, and what each part needs.
@@ -145,9 +148,9 @@ LINK_IMAGE = $(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo.elf ./cmd/ringo
 
 FOR_IMAGE := page need-firmware $(if $(wildcard $(TRANSLATED)),need-tpm) tools
 
-# The images and ringoctl share most packages. Side by side, two go commands would both compile them.
+# The images, ringoctl and the linter share most packages. Side by side, two go commands would both compile them.
 ifdef SIDE_BY_SIDE
-image test-image ringoctl: compiled
+image test-image ringoctl lint: compiled
 endif
 
 compiled: $(FOR_IMAGE)
@@ -227,9 +230,7 @@ guests: $(QUICK_GUESTS) $(CACHE)/initramfs-test32.cpio ## build what the guests 
 
 lint: need-go need-staticcheck page ## gofmt, go vet and staticcheck; the page's format, linter and types
 	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
-	GOGC=400 go vet -tags lint -unsafeptr=false -framepointer=false ./... # the nucleus makes pointers and owns RBP
-	GOGC=400 build/bin/staticcheck -tags lint ./...
-	cd cmd/terraform-provider-ringo && go vet . && GOGC=400 ../../build/bin/staticcheck . # a module of its own
+	scripts/lint.sh . cmd/lint cmd/terraform-provider-ringo
 	scripts/page.sh check
 
 install: ## install all that building and testing needs; the other targets install their own part

@@ -70,7 +70,7 @@
 #   ceph         Ceph's monitor and OSD, and tgt with RBD, unpacked into build/cache, for "make soak"
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
 #   linux-source   the same for the headers of its drivers, which only the source package has
-#   staticcheck  the linter, into build/bin
+#   staticcheck  the linter cmd/lint, which also has the checks of go vet, into build/bin
 #   generator    makes a client of the API for a test, into build/bin
 #
 # It may be called any number of times, does only what is missing, says what
@@ -81,7 +81,6 @@ cd "$(dirname "$0")/.."
 ROOT=$(pwd)
 
 TOOLCHAIN=go1.26.8
-STATICCHECK=v0.8.2
 GENERATOR=v2.9.0
 SEAWEEDFS=4.18
 MINIO=2025.01.20.14.49.07
@@ -805,7 +804,12 @@ step_tpm_tools() {
 	unpack_debian tpm-tools "$wanted $(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \([^ ]*\) .*/\1/p')"
 }
 
-step_staticcheck() { install_tool honnef.co/go/tools/cmd/staticcheck "$STATICCHECK"; }
+# The linter runs for minutes, so all its packages are compiled with inlining, whatever GOFLAGS says.
+# Every caller must get the same program, because another one would not use the results in the linter's cache.
+step_staticcheck() {
+	PATH="$ROOT/build/toolchain/bin:$PATH" scripts/with-test-flags.sh \
+		go build -C cmd/lint -buildvcs=false -gcflags=all=-dwarf=false -gcflags=runtime= -o "$ROOT/build/bin/lint" .
+}
 
 step_generator() { install_tool github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen "$GENERATOR"; }
 

@@ -31,7 +31,8 @@ check)
 		echo '"scripts/page.sh format" fixes the formatting and the order of imports' >&2
 		exit 1
 	}
-	RINGO_OPENAPI="$build/openapi.json" go test -vet off -count 1 -run TestWriteDescription .
+	# servertest has no tests. Unless it is named, go compiles the node once more (docs/internals/testing.md).
+	RINGO_OPENAPI="$build/openapi.json" ../../scripts/with-test-flags.sh go test -vet off -count 1 -run TestWriteDescription . ../server/servertest
 	node_modules/.bin/openapi-typescript "$build/openapi.json" --default-non-nullable=false -o src/openapi.d.ts
 	"$build/bin/tsc" -p .
 	;;

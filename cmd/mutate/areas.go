@@ -22,7 +22,7 @@ var areas = []area{
 		"frontend/server/session.go",
 		"frontend/server/users.go",
 		"frontend/server/forward.go",
-		"frontend/server/routes.go add stream Handle",
+		"frontend/server/routes.go add register stream",
 		"frontend/server/front.go front authenticated",
 		"frontend/server/auth/auth.go",
 		"frontend/server/auth/login.go",

@@ -29,6 +29,7 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("scripts/install.sh", "")
 	m.script("scripts/installer.sh", "")
 	m.script("scripts/page.sh", "")
+	m.script("scripts/with-test-flags.sh", `exec "$@"`)
 	m.script("cmd/ringo/calls.pgo", "")
 	for _, name := range []string{"Makefile", "demo", "testkit", "cmd/ringo/build.flags", "scripts/stage.sh"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
@@ -112,16 +113,17 @@ func TestInstallerWaitsForAnother(t *testing.T) {
 	require.NoError(t, err, out)
 }
 
-// TestQuickFlagsStayWithTestAndLint: what users install is compiled without them.
-func TestQuickFlagsStayWithTestAndLint(t *testing.T) {
+// What users install is compiled without the flags of the tests.
+func TestOnlyMakeTestHasTheTestFlags(t *testing.T) {
 	t.Setenv("GOFLAGS", "")
 	m := newMakeTree(t)
+	m.script("scripts/with-test-flags.sh", `GOFLAGS=-gcflags=-l exec "$@"`)
 	m.script("build/toolchain/bin/go", `[ "$1" = env ] || echo "flags: $GOFLAGS"`)
 	m.script("build/bin/testreport", "cat")
 	out, err := m.make("test", "SOURCES=need-go", "TESTED=need-go", "provider")
 	require.NoError(t, err, out)
 	test, provider, _ := strings.Cut(out, "./cmd/mkdist")
-	require.Contains(t, test, " '-gcflags=all=-l -dwarf=false' ", "go splits GOFLAGS at spaces outside quotes")
+	require.Contains(t, test, "flags: -gcflags=-l")
 	require.Contains(t, provider, "flags: ")
 	require.NotContains(t, provider, "-gcflags")
 }

@@ -9,5 +9,5 @@
 // The test must run in a synctest bubble, make no system call that waits, and fix crypto/rand
 // with testing/cryptotest.
 //
-// Imports allowed: testkit/tier.
+// Imports allowed: none.
 package deterministic

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,7 +82,26 @@ func writeOverlay(goroot, dir string, more []Edit) (string, error) {
 			return "", err
 		}
 	}
+	if err := addTestImports(texts); err != nil {
+		return "", err
+	}
 	return WriteOverlay(dir, texts)
+}
+
+// addTestImports adds a file to the package in the working directory, which imports all that its tests import.
+// With a profile, the go command would otherwise compile those packages again, although they are in its cache.
+func addTestImports(texts map[string]string) error {
+	const template = `package {{.Name}}{{range .TestImports}}; import _ "{{.}}"{{end}}`
+	source, err := exec.Command("go", "list", "-f", template).Output()
+	if err != nil {
+		return fmt.Errorf("go list: %w", err)
+	}
+	file, err := filepath.Abs("testimports.go")
+	if err != nil {
+		return err
+	}
+	texts[file] = string(source)
+	return nil
 }
 
 // WriteOverlay writes texts for some files, by their absolute names, into dir, and returns the file for go's -overlay.

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-
-	"ringo/testkit/tier"
 )
 
 // marker is set in the environment of the processes that Run starts.
@@ -44,13 +42,14 @@ func BuildWith(ctx context.Context, dir string, flags []string, edits ...Edit) (
 
 // command returns a go command that compiles with the overlay, which it writes into dir.
 func command(ctx context.Context, dir string, edits []Edit, verb string, args ...string) (*exec.Cmd, error) {
-	installed, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
+	paths, err := exec.CommandContext(ctx, "go", "env", "GOROOT", "GOMOD").Output()
 	if err != nil {
-		return nil, fmt.Errorf("go env GOROOT: %w", err)
+		return nil, fmt.Errorf("go env: %w", err)
 	}
+	installed, goMod, _ := strings.Cut(strings.TrimSpace(string(paths)), "\n")
 	// go refuses an overlay of the module cache, where a downloaded toolchain lies.
 	goroot := filepath.Join(dir, "go")
-	if err := os.Symlink(strings.TrimSpace(string(installed)), goroot); err != nil {
+	if err := os.Symlink(installed, goroot); err != nil {
 		return nil, err
 	}
 	overlay, err := writeOverlay(goroot, dir, edits)
@@ -59,11 +58,12 @@ func command(ctx context.Context, dir string, edits []Edit, verb string, args ..
 	}
 	// Inlining decides what is allocated, and so the order of maps whose keys
 	// are addresses. A seed must behave the same under make and under a plain
-	// go test, so these -gcflags override any in GOFLAGS. "make test" uses the
+	// go test, so the script's flags override any in GOFLAGS. "make test" uses the
 	// same flags, and so has compiled most packages already.
-	args = slices.Concat([]string{verb, "-trimpath", "-overlay", overlay}, tier.QuickCompilerFlags(), args)
-	cmd := exec.CommandContext(ctx, filepath.Join(goroot, "bin", "go"), args...)
-	cmd.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local", "CGO_ENABLED=0")
+	script := filepath.Join(filepath.Dir(goMod), "scripts", "with-test-flags.sh")
+	args = slices.Concat([]string{filepath.Join(goroot, "bin", "go"), verb, "-overlay", overlay}, args)
+	cmd := exec.CommandContext(ctx, script, args...)
+	cmd.Env = append(os.Environ(), "GOROOT="+goroot, "GOTOOLCHAIN=local")
 	return cmd, nil
 }
 

@@ -93,7 +93,8 @@ func TestCompilerFlagsOfTheEnvironmentAreIgnored(t *testing.T) {
 
 // TestCompiledPackagesAreShared: otherwise "make test" compiles the whole node once more.
 func TestCompiledPackagesAreShared(t *testing.T) {
-	list := []string{"-export", "-f", "{{.Export}}", "runtime", "strings"}
+	tier.DependsOn(t, "../../scripts/with-test-flags.sh")
+	list := []string{"-export", "-f", "{{.Export}}", "runtime", "go/token"}
 	files := func(cmd *exec.Cmd) []string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
@@ -102,9 +103,18 @@ func TestCompiledPackagesAreShared(t *testing.T) {
 	cmd, err := command(t.Context(), t.TempDir(), nil, "list", list...)
 	require.NoError(t, err)
 	changed := files(cmd)
-	plain := files(exec.Command("go", slices.Concat([]string{"list", "-trimpath"}, tier.QuickCompilerFlags(), list)...))
+	plain := files(exec.Command("../../scripts/with-test-flags.sh", slices.Concat([]string{"go", "list"}, list)...))
 	require.NotEqual(t, plain[0], changed[0], "the runtime")
 	require.Equal(t, plain[1], changed[1], "a package that imports it through sync")
+}
+
+// The go command marks a package that it compiles for one test alone with that test's name.
+func TestImportsOfTestsAreNotCompiledAgain(t *testing.T) {
+	cmd, err := command(t.Context(), t.TempDir(), nil, "list", "-test", "-deps")
+	require.NoError(t, err)
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, strings.Split(string(out), "\n"), "github.com/stretchr/testify/require")
 }
 
 func TestAnotherRuntimeIsReported(t *testing.T) {
