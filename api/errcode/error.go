@@ -7,6 +7,8 @@ import (
 
 // Error is an error with a code. If a chain has several, Find picks the one
 // that counts.
+//
+// Its text has no advice. Where only text travels on, advice.Text keeps an attached remedy.
 type Error struct {
 	Code    Code   // empty if the error only adds a Subject or a Remedy to its cause
 	Subject string // the object that the error concerns, unless the cause's text names it

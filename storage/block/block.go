@@ -6,7 +6,8 @@ import (
 	"ringo/api/errcode"
 )
 
-// Errors of a request; ErrGone also holds for all later requests. Disks wrap these with details.
+// The errors of a request. Disks wrap them with details, so test for them with errors.Is.
+// After ErrGone, every later request to that disk fails too.
 var (
 	ErrRange       = errcode.Invalid.New("beyond the end of the disk, or not a multiple of its sectors", "")
 	ErrReadOnly    = errcode.Conflict.New("the disk is read-only", "")
