@@ -1,12 +1,14 @@
 package clusterpool_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool/pooltest"
 )
 
 func TestFailByHand(t *testing.T) {
@@ -131,5 +133,22 @@ func TestReadsAvoidASlowDiskUntilItRecovers(t *testing.T) {
 		near.Store(0)
 		_, n := read(10 * time.Second)
 		require.GreaterOrEqual(b, near.Load(), n)
+	})
+}
+
+// A failover retires the routes of the old owner, also the one to its own disk. If that node is alive, it commits
+// a new route. A distant peer then needs longer to connect again than a lost disk is waited for.
+func TestFailoverKeepsTheLegOfADistantLiveNode(t *testing.T) {
+	const roundTrip = 150 * time.Millisecond
+	inBed(t, pooltest.Disk, 2, []string{"a:d", "b:d"}, func(b *bed) {
+		b.put(b.create("a", "v"), 0, 7)
+		b.put(b.create("b", "w"), 0, 8)
+		b.Network.SetRoundTrip("a", "b", roundTrip)
+		b.Cluster.Log.SetFate(func(*catalog.Change) pooltest.Fate { return pooltest.Fate{Delay: roundTrip} })
+
+		b.Cluster.Log.MoveVMs(map[string]string{"w": "a"}, false)
+		b.expect(b.failOver("b"), 0, 7)
+		time.Sleep(10 * time.Second)
+		require.NotContains(b, strings.Join(b.logged(), "\n"), "degraded")
 	})
 }

@@ -40,6 +40,8 @@ type changer struct {
 	number  uint32 // the last one that was used for a key or a connection
 	drained uint32 // routes from this number on have no write in doubt
 	dials   int
+	// hostRoute is the last route that this node has seen a disk's own node commit.
+	hostRoute uint32
 
 	holdoff    time.Duration
 	returnedAt time.Time // from the last redirection
@@ -53,6 +55,8 @@ func (c *changer) run() {
 	defer c.giveUp()
 	for c.life.Err() == nil {
 		for c.current != nil && c.works() && !c.improvable() {
+			_, l := c.lun()
+			c.noteHostRoute(l)
 			if info := c.current.Info(); info.Size != c.queue.state().info.Size {
 				c.queue.resize(info)
 				c.manager.changed.Notify()
@@ -155,6 +159,18 @@ func (c *changer) strand(stranded bool) {
 	}
 }
 
+// noteHostRoute reports whether l is another node's disk, and that node has committed a route to it since the last
+// call. Such a route shows that node and disk work, so the disk must not count as failed while one dial is under way.
+// Between distant nodes a dial alone can outlast diskGrace.
+func (c *changer) noteHostRoute(l *catalog.LUN) (renewed bool) {
+	number := l.Routes[l.Node].Number
+	if l.Node == c.env.Node || number <= c.hostRoute {
+		return false
+	}
+	c.hostRoute = number
+	return true
+}
+
 // change is steps 2 to 5.
 func (c *changer) change() error {
 	s, l := c.lun()
@@ -168,6 +184,9 @@ func (c *changer) change() error {
 	}
 	c.number = max(c.number, l.Last[c.env.Node]) + 1
 	c.drained = max(cmp.Or(c.drained, c.number), q.doubt+1)
+	if c.noteHostRoute(l) {
+		c.strand(false)
+	}
 	t, via, err := c.connect(s, l)
 	c.strand(err != nil)
 	if err != nil {
