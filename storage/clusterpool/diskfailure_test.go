@@ -1,14 +1,15 @@
 package clusterpool_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
+	"ringo/storage/clusterpool/remote"
 )
 
 func TestFailByHand(t *testing.T) {
@@ -136,19 +137,102 @@ func TestReadsAvoidASlowDiskUntilItRecovers(t *testing.T) {
 	})
 }
 
+// keepLegs fails the test if any state of the catalog has a leg that is not current. The last state would not show
+// that, since a resync soon brings a dropped leg back.
+func (b *bed) keepLegs() {
+	reported := false
+	b.Cluster.Log.Observe(func(s *catalog.State, _ *catalog.Change) {
+		for _, v := range s.Volumes {
+			for _, g := range v.Legs {
+				if g.State != catalog.Current && !reported {
+					reported = true
+					b.Errorf("the leg of %s on %s is %v", v.Name, g.Domain, g.State)
+				}
+			}
+		}
+	})
+}
+
+// failOverCrosswise gives the VM v to b, and the VM w to a. That retires all routes of both nodes, which stay alive.
+func (b *bed) failOverCrosswise() *clusterpool.Disk {
+	b.Helper()
+	b.Cluster.Log.MoveVMs(map[string]string{"w": "a"}, false)
+	return b.failOver("b")
+}
+
+// delays are the times that a cluster's links, log and disks take.
+type delays struct{ roundTrip, commit, disk time.Duration }
+
+// inSlowBed runs a test with two mirrored volumes: v on node a, and w on node b. It passes w to the test.
+func inSlowBed(t *testing.T, d delays, f func(b *bed, w *clusterpool.Disk)) {
+	inBed(t, pooltest.Disk, 2, []string{"a:d", "b:d"}, func(b *bed) {
+		b.put(b.create("a", "v"), 0, 7)
+		w := b.create("b", "w")
+		b.put(w, 0, 8)
+		b.Network.SetRoundTrip("a", "b", d.roundTrip)
+		b.Cluster.Log.SetFate(func(*catalog.Change) pooltest.Fate { return pooltest.Fate{Delay: d.commit} })
+		for name := range b.luns {
+			b.setRules(name, func(*pooltest.Command) (pooltest.Timing, bool) { return pooltest.Timing{Run: d.disk}, true })
+		}
+		f(b, w)
+	})
+}
+
 // A failover retires the routes of the old owner, also the one to its own disk. If that node is alive, it commits
 // a new route. A distant peer then needs longer to connect again than a lost disk is waited for.
 func TestFailoverKeepsTheLegOfADistantLiveNode(t *testing.T) {
 	const roundTrip = 150 * time.Millisecond
-	inBed(t, pooltest.Disk, 2, []string{"a:d", "b:d"}, func(b *bed) {
-		b.put(b.create("a", "v"), 0, 7)
-		b.put(b.create("b", "w"), 0, 8)
-		b.Network.SetRoundTrip("a", "b", roundTrip)
-		b.Cluster.Log.SetFate(func(*catalog.Change) pooltest.Fate { return pooltest.Fate{Delay: roundTrip} })
+	for _, disk := range []time.Duration{100 * time.Microsecond, 5 * time.Millisecond, 50 * time.Millisecond} {
+		t.Run(disk.String(), func(t *testing.T) {
+			inSlowBed(t, delays{roundTrip: roundTrip, commit: roundTrip, disk: disk}, func(b *bed, _ *clusterpool.Disk) {
+				b.keepLegs()
+				b.expect(b.failOverCrosswise(), 0, 7)
+				time.Sleep(10 * time.Second)
+			})
+		})
+	}
+}
 
-		b.Cluster.Log.MoveVMs(map[string]string{"w": "a"}, false)
-		b.expect(b.failOver("b"), 0, 7)
+// nearby are the delays of nodes in one room.
+var nearby = delays{roundTrip: 2 * time.Millisecond, commit: time.Millisecond, disk: 5 * time.Millisecond}
+
+// deadNodeStall is the longest that a write may wait for a dead node's disk: the silence that ends the connection,
+// the grace of 500 ms, and some time to drop the leg.
+const deadNodeStall = remote.Silence + 750*time.Millisecond
+
+// writeWithoutNodeA cuts the power of node a, and requires that w soon goes on without that node's disk.
+func (b *bed) writeWithoutNodeA(w *clusterpool.Disk) {
+	b.Helper()
+	b.powerCut("a")
+	began := time.Now()
+	b.put(w, 0, 9)
+	require.Less(b, time.Since(began), deadNodeStall)
+	require.Equal(b, "a:d stale, b:d", b.placesOf("w"))
+	b.expect(w, 0, 9)
+}
+
+// Node a commits a new route to its disk while b stays connected. When a dies later, that route is no sign of life
+// any more, so b must not wait for a whole dial.
+func TestOldRouteOfADeadNodeDelaysNoWrite(t *testing.T) {
+	inSlowBed(t, nearby, func(b *bed, w *clusterpool.Disk) {
+		before := b.lun("a:d").Routes
+		b.failOver("b")
 		time.Sleep(10 * time.Second)
-		require.NotContains(b, strings.Join(b.logged(), "\n"), "degraded")
+		after := b.lun("a:d").Routes
+		require.Greater(b, after["a"].Number, before["a"].Number)
+		require.Equal(b, before["b"], after["b"])
+		b.writeWithoutNodeA(w)
+	})
+}
+
+// The new route earns the disk one dial, and no more.
+func TestNodeThatDiesAfterItsNewRouteStallsWritesBriefly(t *testing.T) {
+	inSlowBed(t, nearby, func(b *bed, w *clusterpool.Disk) {
+		l := b.lun("a:d")
+		retire := &catalog.RouteList{LUN: l.ID, Routes: []catalog.Route{l.Routes["a"], l.Routes["b"]}}
+		require.NoError(b, b.nodes["c"].View.Propose(b.Context(), &catalog.Change{Retire: retire}))
+		b.await("a new route of node a", time.Second, func() bool { return b.lun("a:d").Routes["a"].Number != 0 })
+		require.Zero(b, b.lun("a:d").Routes["b"].Number, "b has not connected again yet")
+		b.writeWithoutNodeA(w)
 	})
 }
