@@ -19,6 +19,7 @@ import (
 const (
 	opLink          = 11
 	opRead          = 25
+	opReadDir       = 26
 	opRemove        = 28
 	opWrite         = 38
 	opExchangeID    = 42
@@ -192,4 +193,32 @@ func TestEvictionThatTimesOutIsUnproven(t *testing.T) {
 		defer cancel()
 		require.ErrorIs(t, r.Evict(ctx, 1), block.ErrUnproven)
 	})
+}
+
+// A busy server asks for a later attempt until the eviction's time is over. A broken one fails at once.
+func TestEvictionThatTheServerRefusesIsUnproven(t *testing.T) {
+	steps := map[string]uint32{"listing": opReadDir, "retiring": opRemove, "expelling": opExchangeID}
+	servers := map[string]proto.Status{"busy": proto.ErrDelay, "broken": proto.ErrIO}
+	for step, operation := range steps {
+		for server, status := range servers {
+			t.Run(step+"/"+server, func(t *testing.T) {
+				withNAS(t, options{}, func(t *testing.T, n nas) {
+					n.open(1)
+					r := n.open(2)
+					synctest.Wait()
+					n.Set(func(o *options) {
+						o.Fail = func(code uint32) uint32 {
+							if code == operation {
+								return uint32(status)
+							}
+							return 0
+						}
+					})
+					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+					defer cancel()
+					require.ErrorIs(t, r.Evict(ctx, 1), block.ErrUnproven)
+				})
+			})
+		}
+	}
 }

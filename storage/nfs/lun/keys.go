@@ -9,7 +9,6 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/nfs/nfs4"
 	"ringo/storage/nfs/proto"
-	"ringo/storage/nfs/rpc"
 	"ringo/storage/share"
 )
 
@@ -105,16 +104,23 @@ func (r *Registry) Fences(ctx context.Context) (block.Fences, error) {
 
 // Evict implements block.Registry.
 func (r *Registry) Evict(ctx context.Context, keys ...uint64) error {
-	err := r.preempt(ctx, keys, true)
-	timedOut := err != nil && errors.Is(err, ctx.Err())
-	if timedOut || errors.Is(err, rpc.ErrUnanswered) || errors.Is(err, rpc.ErrNotSent) { // a key may be retired, but not expelled
-		err = fmt.Errorf("%w: %w", block.ErrUnproven, err)
-	}
+	err := evictionResult(r.preempt(ctx, keys, true))
 	if record := r.config.Load().Aborts; record != nil {
 		return record.Note(err)
 	}
 	return err
 }
+
+// evictionResult words the result of a preemption as block.Registry demands. Whatever interrupts an eviction may
+// leave a key retired but not expelled, so that its node still writes.
+func evictionResult(err error) error {
+	if err == nil || errors.Is(err, block.ErrFenced) || errors.Is(err, errOwnKey) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", block.ErrUnproven, err)
+}
+
+var errOwnKey = errors.New("a node preempts neither its own key nor 0")
 
 // Sweep implements block.Registry.
 func (r *Registry) Sweep(ctx context.Context, keys ...uint64) error {
@@ -129,7 +135,7 @@ func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 	case w == nil || l.Conn.Err() != nil:
 		return block.ErrFenced
 	case slices.Contains(keys, 0) || slices.Contains(keys, w.key):
-		return errors.New("a node preempts neither its own key nor 0")
+		return errOwnKey
 	}
 	entries, err := l.list(ctx)
 	if err != nil {
@@ -160,7 +166,7 @@ func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 			r.fenced(w)
 			return block.ErrFenced
 		case err != nil:
-			return fmt.Errorf("%w: key %#x: %v", block.ErrUnproven, key, err)
+			return fmt.Errorf("key %#x: %v", key, err)
 		}
 	}
 	for _, key := range listed { // the next Register takes the reservation
