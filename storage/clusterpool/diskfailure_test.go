@@ -236,3 +236,20 @@ func TestNodeThatDiesAfterItsNewRouteStallsWritesBriefly(t *testing.T) {
 		b.writeWithoutNodeA(w)
 	})
 }
+
+// The live node needs longer to commit its new route than a lost disk is waited for, so the peer has nobody to dial
+// meanwhile.
+func TestFailoverKeepsTheLegOfALiveNodeThatCommitsSlowly(t *testing.T) {
+	for name, d := range map[string]delays{
+		"slow log":           {roundTrip: 2 * time.Millisecond, commit: 600 * time.Millisecond, disk: 100 * time.Microsecond},
+		"slow log and disks": {roundTrip: 2 * time.Millisecond, commit: 450 * time.Millisecond, disk: 50 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSlowBed(t, d, func(b *bed, _ *clusterpool.Disk) {
+				b.keepLegs()
+				b.expect(b.failOverCrosswise(), 0, 7)
+				time.Sleep(10 * time.Second)
+			})
+		})
+	}
+}

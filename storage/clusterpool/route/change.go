@@ -171,6 +171,15 @@ func (c *changer) noteHostRoute(l *catalog.LUN) (renewed bool) {
 	return true
 }
 
+// awaitsHostRoute reports whether l is another node's disk, and that node may still be committing a route to it.
+// Until then there is nobody to dial, so a failed attempt says nothing about the disk.
+func (c *changer) awaitsHostRoute(l *catalog.LUN) bool {
+	if !c.local || l.Node == c.env.Node || l.Routes[l.Node].Number != 0 {
+		return false
+	}
+	return time.Since(c.queue.state().heldSince) < hostRouteGrace
+}
+
 // change is steps 2 to 5.
 func (c *changer) change() error {
 	s, l := c.lun()
@@ -188,7 +197,7 @@ func (c *changer) change() error {
 		c.strand(false)
 	}
 	t, via, err := c.connect(s, l)
-	c.strand(err != nil)
+	c.strand(err != nil && !c.awaitsHostRoute(l))
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,8 @@ const (
 	// up, which takes 3 s for a SAN and remote.Silence for a peer.
 	sanGrace  = 2 * time.Second
 	diskGrace = 500 * time.Millisecond
+	// hostRouteGrace is the same for another node's disk, while the log has no route of that node to it.
+	hostRouteGrace = 2 * time.Second
 	// changeLimit is the same for a LUN that is reached, while its route cannot be changed.
 	changeLimit = 10 * time.Second
 	// stallLimit is the same for a LUN that keeps its connections and answers no request.
