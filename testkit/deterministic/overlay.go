@@ -56,6 +56,9 @@ var runtimeEdits = []Edit{
 	before("proc.go", "func LockOSThread()", "if "+always+" { return }"),
 	before("proc.go", "func lockOSThread()", "if "+always+" { return }"),
 	before("proc.go", "func unlockOSThread()", "if "+always+" { return }"),
+	// This one only saves time. A run never collects its garbage, so its heap grows by gigabytes, and each new page
+	// costs a fault.
+	{"mem_linux.go", "if debug.disablethp != 0 {", "sysHugePageOS(v, n); if debug.disablethp != 0 {"},
 }
 
 // writeOverlay writes the changed files into dir, and returns the file for go's -overlay.

@@ -3,9 +3,7 @@ package poolsim
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -25,7 +23,6 @@ const hangTime = time.Minute
 func TestSeeds(t *testing.T) {
 	only := deterministic.Number(t, "RINGO_SEED", 0)
 	if deterministic.Active() {
-		useHugePages()
 		cryptotest.SetGlobalRandom(t, only)
 		synctest.Test(t, func(*testing.T) { newWorld(only).run() })
 		return
@@ -59,11 +56,4 @@ func TestSeeds(t *testing.T) {
 		}
 		return true
 	})
-}
-
-// useHugePages prepares the heap. A seed never collects its garbage, and would spend half of its time
-// in page faults.
-func useHugePages() {
-	_ = syscall.Madvise(make([]byte, 192<<20), syscall.MADV_HUGEPAGE) // it only saves time
-	runtime.GC()
 }
