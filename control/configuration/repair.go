@@ -24,8 +24,16 @@ type NetworkRepair struct {
 // locked out, and a rollback might restore the settings that cut the node off. shared reports that the cluster
 // defines the network; see settings.Tree.Override.
 func (r NetworkRepair) Apply(n *node.Node, locks *version.Locks) (shared bool, err error) {
-	const list = "networks"
 	defer locks.Lock("settings")()
+	err = repeatIfChanged(func() (err error) {
+		shared, err = r.apply(n)
+		return err
+	})
+	return shared, err
+}
+
+func (r NetworkRepair) apply(n *node.Node) (shared bool, err error) {
+	const list = "networks"
 	text, seen, err := n.Config.Text()
 	if err != nil {
 		return false, err

@@ -193,6 +193,16 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	if err := s.Node.Level().Require(release.Level04, "NTP, syslog or a UPS for the whole cluster"); err != nil && shared.HasServices() {
 		return all, err
 	}
+	err = repeatIfChanged(func() (err error) {
+		all, err = s.preview(shared)
+		return err
+	})
+	return all, err
+}
+
+// preview returns what the cluster's definitions would change in this node's ringo.yaml.
+func (s *Shared) preview(shared settings.Shared) (v1.SharedChanges, error) {
+	all := v1.SharedChanges{Changes: []v1.NodeChange{}}
 	r, err := s.render(shared)
 	if err != nil {
 		return all, err
@@ -201,7 +211,7 @@ func (s *Shared) Check(text []byte) (v1.SharedChanges, error) {
 	if err == nil {
 		err = checkUplinks(s.Node, r.text)
 	}
-	if errors.Is(err, release.ErrNotFinal) {
+	if errors.Is(err, release.ErrNotFinal) || errors.Is(err, store.ErrChanged) {
 		return all, err // it has its own code and advice
 	} else if err != nil {
 		return all, errcode.Invalid.New(s.explain(s.explainRefusal(r.text, err), shared, r.tree), "")
@@ -290,34 +300,51 @@ func (s *Shared) follow() error {
 	if err != nil || defined == "" {
 		return err
 	}
-	for {
-		r, err := s.render(shared)
-		if err == nil && !s.Node.Config.Is(r.text) {
-			before := s.Node.Rollback.Status().Deadline
-			err = s.Node.Editor.Apply(r.text, r.seen)
-			if now, asked := s.Node.Rollback.Status().Deadline, s.asked.Load(); !now.Equal(before) && (asked == nil || *asked != defined) {
-				s.trial.Store(&now)
-			}
-		}
-		why := r.withheld + tryAgain
-		switch {
-		case errors.Is(err, store.ErrChanged):
-			continue
-		case err != nil:
-			why = s.explain(err, shared, r.tree)
-			if s.followFirewall(shared) != nil {
-				why += "; the firewall's rules are outdated too"
-			}
-		case r.withheld == "":
-			s.Node.Rollback.Forget()
-			s.problem.Store(overrideProblem(r.tree))
-			return nil
-		}
-		why = log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + why)
-		if last := s.problem.Swap(new(health.Warningf(health.Settings, "", "%s", why))); last == nil || last.Text != why {
-			s.Log.Logf(log.LevelError, "%s", why)
-		}
+	var r rendering
+	err = repeatIfChanged(func() (err error) {
+		r, err = s.takeOver(defined, shared)
 		return err
+	})
+	why := r.withheld + tryAgain
+	switch {
+	case err != nil:
+		why = s.explain(err, shared, r.tree)
+		if repeatIfChanged(func() error { return s.followFirewall(shared) }) != nil {
+			why += "; the firewall's rules are outdated too"
+		}
+	case r.withheld == "":
+		s.Node.Rollback.Forget()
+		s.problem.Store(overrideProblem(r.tree))
+		return nil
+	}
+	why = log.Printable("the cluster's networks, SANs and pools cannot be taken over: " + why)
+	if last := s.problem.Swap(new(health.Warningf(health.Settings, "", "%s", why))); last == nil || last.Text != why {
+		s.Log.Logf(log.LevelError, "%s", why)
+	}
+	return err
+}
+
+// takeOver stores this node's ringo.yaml with the cluster's definitions. defined is their text.
+func (s *Shared) takeOver(defined string, shared settings.Shared) (rendering, error) {
+	r, err := s.render(shared)
+	if err != nil || s.Node.Config.Is(r.text) {
+		return r, err
+	}
+	before := s.Node.Rollback.Status().Deadline
+	err = s.Node.Editor.Apply(r.text, r.seen)
+	if now, asked := s.Node.Rollback.Status().Deadline, s.asked.Load(); !now.Equal(before) && (asked == nil || *asked != defined) {
+		s.trial.Store(&now)
+	}
+	return r, err
+}
+
+// repeatIfChanged runs a step that reads ringo.yaml, and then checks or stores a text made from it. If the file has
+// changed in between, the step runs again. The user has not seen the version that it read, so the conflict is not theirs.
+func repeatIfChanged(step func() error) error {
+	for {
+		if err := step(); !errors.Is(err, store.ErrChanged) {
+			return err
+		}
 	}
 }
 

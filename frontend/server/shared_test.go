@@ -1,14 +1,18 @@
 package server_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
+	"ringo/config/settings"
 )
 
 // sharing makes a cluster that defines a network.
@@ -107,4 +111,31 @@ func TestSANOfAClusterPoolStays(t *testing.T) {
 		require.Equal(t, "san: east cannot be deleted, because east/1 is in the pool tank", refused(t, http.StatusConflict, apply("san:\n"+west)).Found)
 		require.NoError(t, apply(east))
 	}, "east/1")
+}
+
+// A member rewrites its ringo.yaml when it follows the previous change, or when one of its VMs changes. The user of
+// the cluster's settings has read no version of that file, so this must not fail the request.
+func TestSharedSettingsAreCheckedWhileAMemberChanges(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		all := sharing(t, "networks: [{name: store}]", "a", "b")
+		a, b := all[0], all[1]
+		// With two editors, one always waits for the lock, and gets it between two steps of the check.
+		var editors sync.WaitGroup
+		for _, network := range []string{"first", "second"} {
+			editors.Go(func() {
+				for mtu := 1400; mtu < 1420; mtu++ {
+					assert.NoError(t, b.Node.Editor.Change(func(tree *settings.Tree) error {
+						time.Sleep(10 * time.Millisecond)
+						return tree.Put("networks", network, fmt.Appendf(nil, "{name: %s, mtu: %d}", network, mtu))
+					}))
+					time.Sleep(time.Millisecond) // or this editor would take the lock again at once
+				}
+			})
+		}
+		done, err := a.As("ann").Settings().ApplyShared(t.Context(), client.Any, "networks: [{name: store, mtu: 9000}]", false)
+		editors.Wait()
+		require.NoError(t, err)
+		require.Empty(t, done.Warnings)
+		eventually(t, "b has the change", func() bool { return b.mtus()["store"] == 9000 })
+	})
 }
