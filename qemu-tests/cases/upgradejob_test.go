@@ -3,6 +3,7 @@ package cases
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"time"
 
 	"ringo/api/v1"
@@ -41,8 +42,27 @@ func (j *releasedJob) create() error {
 		func() error { return errorOf(n.Secrets().Set(ctx, "recovery-key", key)) },
 		func() error { return errorOf(n.Secrets().Set(ctx, jobName, j.server.Key)) },
 		func() error { return errorOf(n.Backups().PutTarget(ctx, jobName, target)) },
+		j.awaitTarget,
 		func() error { return errorOf(n.Backups().PutJob(ctx, jobName, job)) },
 	)
+}
+
+// awaitTarget waits until each member has the target in its ringo.yaml. Releases up to 0.4 can refuse the next change
+// of the cluster's settings while a member writes that file.
+func (j *releasedJob) awaitTarget() error {
+	for _, n := range j.u.nodes {
+		for {
+			own, err := n.Settings().Get(j.u.ctx)
+			if err != nil {
+				return err
+			}
+			if strings.Contains(own.Text, j.server.URL("10.0.2.2", "backups")) {
+				break
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	return nil
 }
 
 func (j *releasedJob) run() error {
