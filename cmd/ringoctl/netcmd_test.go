@@ -73,7 +73,8 @@ func TestOnNamesANodeOrANetwork(t *testing.T) {
 	ok(t, "net", "set", "own", "--on", "trunk", "--on", "b", "--vlan", "7")
 	require.Regexp(t, `on +trunk\nvlan +7\nmtu +1400`, ok(t, "net", "show", "own", onB))
 
-	ok(t, "net", "create", "wire")
+	require.Contains(t, succeeds(t, "--on", "b", "net", "create", "trunk"), "the node had its own trunk")
+	require.NotContains(t, succeeds(t, "net", "create", "wire"), "had its own")
 	ok(t, "net", "create", "san", "--on", "wire", "--vlan", "30", "--role", "storage", "--address", "a=10.9.0.5/24,b=10.9.0.6/24",
 		"--route", "10.8.0.0/16=10.9.0.1", "--route", "b=10.7.0.0/16=10.9.0.2")
 	require.NotContains(t, succeeds(t, "net", "set", "wire", "--mtu", "1400"), "Only one node")

@@ -1,6 +1,7 @@
 package settingscmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -27,24 +28,32 @@ func entryCommand(use, about string, flags []settings.Flag) *cobra.Command {
 func CreateEntry(use, about, list string, flags []settings.Flag) *cobra.Command {
 	c := entryCommand(use, about, flags)
 	c.RunE = onChosenNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		s, err := sharedText(cmd, c)
-		if err == nil && s == nil {
-			s, err = OwnText(cmd, c)
-		}
+		shared, err := sharedText(cmd, c)
 		if err != nil {
 			return err
 		}
+		own, err := OwnText(cmd, c)
+		if err != nil {
+			return err
+		}
+		s := cmp.Or(shared, own)
 		if s.Has(list, args[0]) {
 			return &v1.Error{Status: http.StatusConflict, Found: fmt.Sprintf("%s has %s already", list, args[0])}
 		}
+		replaces := own.Has(list, args[0])
 		text, err := definitionOf(cmd, args[0], flags, s.shared)
 		if err == nil {
 			err = s.Put(list, args[0], text)
 		}
-		if err != nil {
-			return err
+		if err == nil {
+			err = StoreText(cmd, c, s, flags, false)
 		}
-		return StoreText(cmd, c, s, flags, false)
+		if err == nil && replaces {
+			// This is no error, since it is how the nodes' own entries become one of the cluster.
+			cli.Warn(cmd, []string{fmt.Sprintf("the node had its own %s, which the cluster's definition replaces: "+
+				"keys that you left out may have their defaults now", args[0])})
+		}
+		return err
 	})
 	return c
 }
