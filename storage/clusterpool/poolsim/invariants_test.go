@@ -54,6 +54,7 @@ func (w *world) checkEntry(s *catalog.State, c *catalog.Change) {
 		w.wasFull = w.wasFull || d.Free < 2
 	}
 	for _, x := range s.Volumes {
+		w.wasFull = w.wasFull || onlyOnFailedLUN(s, x)
 		for _, v := range w.vms {
 			v.wasAlone = v.wasAlone || x.Count(catalog.Current) == 1 && strings.HasPrefix(x.Name, v.name)
 		}
@@ -224,7 +225,21 @@ func (w *world) checkData(ctx context.Context) {
 		r, err = n.Check(ctx, poolName, true)
 	}
 	w.must(err)
+	if len(r.Problems) > 0 && len(r.Busy) > 0 && !w.mayHaveLostBlocks() {
+		// The check could not read these volumes, so it has repeated what a read found during a passing fault.
+		w.logf("the check has not read %v", r.Busy)
+		w.await("an idle pool", func() bool { return w.healed(true) })
+		r, err = n.Check(ctx, poolName, true)
+		w.must(err)
+	}
 	if len(r.Problems) > 0 && !w.mayHaveLostBlocks() {
 		w.broken("the check finds: %v", r.Problems)
 	}
+}
+
+// onlyOnFailedLUN reports whether the last current leg of a volume is on a LUN that was failed by hand. Such a LUN
+// gives no slabs, so the volume cannot grow until another leg is current (docs/reference/storage-rules.md).
+func onlyOnFailedLUN(s *catalog.State, v *catalog.Volume) bool {
+	onFailed := func(g catalog.Leg) bool { return g.State == catalog.Current && s.OnLUN(&g, catalog.Failed) }
+	return v.Count(catalog.Current) == 1 && slices.ContainsFunc(v.Legs, onFailed)
 }
