@@ -25,13 +25,14 @@ func (m *Manager) nfsConfig(u *lun) nfslun.Config {
 	return nfslun.Config{Share: share.Config{Address: u.san.NFS, Dial: m.env.DialNAS}, Number: u.number}
 }
 
-// onShare runs an operation on the files of a LUN on a share.
+// onShare runs an operation on the files of a LUN on a share. It outlasts the grace period of a NAS that has just
+// started. One that does not answer fails it within seconds.
 func (m *Manager) onShare(ctx context.Context, name string, f func(context.Context, nfslun.Config) error) error {
 	u, err := m.find(name, "")
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, openTimeout)
+	ctx, cancel := context.WithTimeout(ctx, share.DefaultTimeout)
 	defer cancel()
 	if err := f(ctx, m.nfsConfig(u)); err != nil {
 		return fmt.Errorf("%w: LUN %s: %w", ErrUnavailable, name, err)
