@@ -24,7 +24,6 @@ type committer struct {
 	journal        journal
 	rewriteJournal bool     // the journal's end is unknown: begin a new one
 	needsNewest    bool     // metadata.largest, as of the commit under way
-	needsFlush     bool     // metadata.barrier, likewise
 	needsPartial   bool     // the commit under way has partial extents
 	rewrite        *rewrite // in the background
 	rewriteFailed  bool
@@ -54,7 +53,9 @@ func (cm *committer) writeChanges() error {
 	}
 	whole := cm.rewriteJournal
 	cm.rewriteJournal = whole || c.length() > 0 // until it is known to be written
-	if err = cm.flushContent(); err == nil && cm.needsPartial && !cm.partial {
+	// The flush comes first, so that the journal names nothing that a power cut could take back.
+	err = block.Sync(cm.below)
+	if err == nil && cm.needsPartial && !cm.partial {
 		err = cm.setFormat(cm.version, true)
 	}
 	switch {
@@ -78,18 +79,6 @@ func (cm *committer) writeChanges() error {
 	}
 	cm.meta.locked(cm.merger.start)
 	return nil
-}
-
-// flushContent precedes a write of the journal, so that it names nothing that a power cut could take
-// back. An elastic pool has written its new extents with FUA, and flushes only for a change of a
-// volume as a whole, such as a snapshot.
-func (cm *committer) flushContent() error {
-	if cm.elastic != nil && !cm.needsFlush {
-		return nil
-	}
-	err := block.Sync(cm.below)
-	cm.needsFlush = err != nil
-	return err
 }
 
 // takeChange returns the changes that the journal lacks and the number of this commit, and adds to
@@ -117,7 +106,6 @@ func (cm *committer) takeChange(freed *pendingFree) (c change, due *view, number
 			due = cm.meta.state.openView(&cm.meta.mu)
 		}
 		cm.needsNewest, cm.needsPartial = cm.meta.largest, w == nil && n.partials || w != nil && w.partials != nil
-		cm.needsFlush, cm.meta.barrier = cm.needsFlush || cm.meta.barrier, false
 	}
 	cm.meta.locked(take)
 	if err == nil && w == nil {

@@ -17,9 +17,9 @@
 // A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a trash,
 // which is evicted whenever its space is needed (trash.go).
 //
-// An elastic pool lies on a disk that grows (groups.go, grow.go). It writes new extents and the
-// journal with FUA instead of the flushes. It can have a base (base.go), and be handed over to
-// another node (freeze.go, follow.go).
+// An elastic pool lies on a disk that grows (groups.go, grow.go). It writes its journal with FUA,
+// which saves the second flush. It can have a base (base.go), and be handed over to another node
+// (freeze.go, follow.go).
 //
 // Pool lists the parts that do these jobs.
 //

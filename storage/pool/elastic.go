@@ -156,7 +156,6 @@ func (p *Pool) closeElastic() (err error) {
 		p.meta.locked(func() { // a shorter journal may need less of the disk
 			p.commits.rewriteJournal = p.commits.rewriteJournal || p.grower.journalNeeds() > p.grower.contentNeeds()
 		})
-		p.commits.needsFlush = true
 		err = p.commits.writeElastic()
 		p.commits.mu.Unlock()
 	}

@@ -249,15 +249,19 @@ func TestElasticRoundTrips(t *testing.T) {
 		written := s.changes()
 		require.Len(t, written, len(list))
 		for _, r := range written {
-			require.True(t, r.Op == block.Write && r.FUA && r.Length == extent, r)
+			require.True(t, r.Op == block.Write && !r.FUA && r.Length == extent, r)
 		}
 		require.NoError(t, block.Sync(d))
-		require.Equal(t, 1, trips(), "flush")
-		kinds := map[string]int{}
+		require.Equal(t, 2, trips(), "a flush that commits the map")
+		var kinds []string
 		for _, r := range s.changes() {
-			kinds[fmt.Sprint(r.Op, " ", r.FUA)]++
+			kinds = append(kinds, fmt.Sprint(r.Op, " ", r.FUA))
 		}
-		require.Equal(t, map[string]int{"flush false": 1, "write true": 2}, kinds)
+		require.Equal(t, []string{"flush false", "write true", "write true"}, kinds)
+
+		require.NoError(t, block.Do(d, writeOf(2, 4096, 512)))
+		require.NoError(t, block.Sync(d))
+		require.Equal(t, 2, trips(), "a write in place, and a flush")
 	})
 }
 

@@ -205,7 +205,7 @@ func TestLostCacheExposesNothing(t *testing.T) {
 	require.NoError(t, err)
 	d := withVolume(t, p, 16384)
 	require.NoError(t, block.Do(d, writeOf(1, 512, 8192)))
-	require.NoError(t, d.commit())
+	require.NoError(t, d.pool.commits.commitShared())
 	for range 10 {
 		after, err := OpenElastic(ram.NewBytes(below.AfterCut(), false), Elastic{})
 		require.NoError(t, err)

@@ -2,22 +2,17 @@ package pool
 
 import "sync"
 
-// commitVolume makes a volume's changes and its earlier writes stable. Callers that wait for the same
-// commit share it.
-func (cm *committer) commitVolume(d *Disk) error {
-	if cm.elastic != nil {
-		return cm.commitElastic(func() bool { return cm.unstable(d) })
-	}
+// commitShared makes all earlier changes and writes stable. Callers that wait for the same commit share it.
+func (cm *committer) commitShared() error {
 	// Only a commit that begins after the call has flushed the writes before it.
 	var next uint64
 	cm.meta.locked(func() { next = cm.meta.commitNumber })
 	for {
 		running, mine := cm.group.join()
-		if !mine {
-			<-running
-		} else if err := cm.lead(next); err != nil {
-			return err
+		if mine {
+			return cm.lead(next)
 		}
+		<-running
 		if cm.stable.Load() >= next {
 			return nil
 		}
@@ -26,9 +21,13 @@ func (cm *committer) commitVolume(d *Disk) error {
 
 func (cm *committer) lead(number uint64) error {
 	defer cm.group.end()
+	needed := func() bool { return cm.stable.Load() < number }
+	if cm.elastic != nil {
+		return cm.commitElastic(needed)
+	}
 	cm.mu.Lock()
 	defer cm.mu.Unlock()
-	if cm.stable.Load() >= number {
+	if !needed() {
 		return nil
 	}
 	return cm.writeChanges()

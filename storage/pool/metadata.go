@@ -20,7 +20,6 @@ type metadata struct {
 	pendingFree  pendingFree // free once the pending changes are in the journal
 	commitNumber uint64      // of the next one
 	largest      bool        // a volume may have maxExtents
-	barrier      bool        // an elastic pool's next commit begins with a flush
 	admitted     int         // runs for which an operation on an elastic pool has made room
 	evictions    int         // from the trash, so far
 }
@@ -54,9 +53,7 @@ func (m *metadata) recordVolume(v *volume) {
 	v.changed.Store(m.commitNumber)
 	m.largest = m.largest || m.state.isLargest(v)
 	m.pending.volume(v)
-	if m.elastic != nil {
-		m.barrier, m.admitted = true, 0
-	}
+	m.admitted = 0
 }
 
 // mapRun maps one run and records it. The caller holds metadata.mu.

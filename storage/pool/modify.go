@@ -55,18 +55,18 @@ func (t *task) erase(r *block.Request) error {
 		return nil
 	}
 	headEnd := min(first*size, end)
-	if err := t.clear(r.Offset, headEnd, r.FUA); err != nil {
+	if err := t.clear(r.Offset, headEnd); err != nil {
 		return err
 	}
-	return t.clear(max(last*size, headEnd), end, r.FUA)
+	return t.clear(max(last*size, headEnd), end)
 }
 
 // clear zeroes a range within one extent.
-func (t *task) clear(from, to uint64, fua bool) error {
+func (t *task) clear(from, to uint64) error {
 	if from >= to || t.disk.isBlank(from) {
 		return nil
 	}
-	return t.write(&block.Request{Op: block.Write, Offset: from, Length: to - from, Pieces: zeroes(to - from), FUA: fua}, func() {})
+	return t.write(&block.Request{Op: block.Write, Offset: from, Length: to - from, Pieces: zeroes(to - from)}, func() {})
 }
 
 // prepareGrowth clears the rest of the last extent of a volume that grows to a size, and makes room
@@ -87,5 +87,5 @@ func (d *Disk) prepareGrowth(size uint64) error {
 			return err
 		}
 	}
-	return t.clear(v.size, min(size, uint64(v.extents(p.extent))*p.extent), false)
+	return t.clear(v.size, min(size, uint64(v.extents(p.extent))*p.extent))
 }

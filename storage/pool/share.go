@@ -90,9 +90,7 @@ func (dv *device) copyRange(buffers copyBuffers, to, n uint64, read func(buf []b
 		if err := read(part, done); err != nil {
 			return err
 		}
-		w := transfer(block.Write, part, to+done)
-		w.FUA = dv.elastic != nil
-		if err := block.Do(dv.below, w); err != nil {
+		if err := block.WriteAt(dv.below, part, to+done); err != nil {
 			return err
 		}
 	}

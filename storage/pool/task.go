@@ -186,6 +186,9 @@ func (t *task) serve(r *block.Request) error {
 	case d.closed.Load():
 		return block.ErrGone
 	case r.Op == block.Flush:
+		if err := t.enter(); err != nil {
+			return err
+		}
 		return t.flush()
 	case r.Op == block.Read:
 		if err := t.enter(); err != nil {
@@ -201,11 +204,8 @@ func (t *task) serve(r *block.Request) error {
 	if err := t.change(r); err != nil {
 		return err
 	}
-	if r.FUA && p.elastic == nil {
+	if r.FUA {
 		return t.flush()
-	}
-	if r.FUA && p.commits.unstable(d) {
-		return t.await(background(d.commit))
 	}
 	p.commits.commitIfBacklogged()
 	return nil
@@ -225,26 +225,13 @@ func (t *task) settle() error {
 	return t.await(background(func() error { return p.commits.commitElastic(needed) }))
 }
 
-// commit writes the journal, which lacks a change of the volume.
-func (d *Disk) commit() error { return d.pool.commits.commitVolume(d) }
-
-// flush flushes the disk and commits the map; an elastic pool does both in one round trip.
+// flush makes the volume's earlier writes stable, and its map. The task has entered.
 func (t *task) flush() error {
-	d := t.disk
-	if err := t.enter(); err != nil {
-		return err
+	d, p := t.disk, t.disk.pool
+	if p.commits.unstable(d) { // a commit begins with a flush
+		return t.await(background(p.commits.commitShared))
 	}
-	if d.pool.elastic == nil && d.pool.commits.unstable(d) {
-		return t.await(background(d.commit))
-	}
-	committed := background(func() error {
-		if d.pool.elastic == nil || !d.pool.commits.unstable(d) {
-			return nil
-		}
-		return d.commit()
-	})
-	err := t.do(&block.Request{Op: block.Flush}, func(j *layer.Job, _ *block.Request) { j.To(d.pool.below, 0, 0) })
-	return cmp.Or(err, t.await(committed))
+	return t.do(&block.Request{Op: block.Flush}, func(j *layer.Job, _ *block.Request) { j.To(p.below, 0, 0) })
 }
 
 // background runs a commit, which serves other requests too and is never aborted.

@@ -42,7 +42,7 @@ func (t *task) writeSparingly(r *block.Request) error {
 		if n == 0 {
 			continue
 		}
-		w := &block.Request{Op: block.Write, Offset: at, Length: n, Pieces: layer.Slice(nil, r.Pieces, at-r.Offset, n), FUA: r.FUA, Priority: r.Priority}
+		w := &block.Request{Op: block.Write, Offset: at, Length: n, Pieces: layer.Slice(nil, r.Pieces, at-r.Offset, n), Priority: r.Priority}
 		if err := t.place(w, func() {}, true); err != nil {
 			return err
 		}
@@ -62,8 +62,8 @@ func (t *task) place(r *block.Request, release func(), sparing bool) error {
 	if !t.entered { // its wait for space was ended, which is no error if it has proved needless
 		err = cmp.Or(err, t.enter())
 	}
-	// In a pool of a fixed size the commit after the write flushes the disk.
-	w := &block.Request{Op: block.Write, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, FUA: r.FUA && p.elastic != nil, Priority: r.Priority}
+	// The write needs no FUA, since serve flushes afterwards if the request asks for that.
+	w := &block.Request{Op: block.Write, Offset: r.Offset, Length: r.Length, Pieces: r.Pieces, Priority: r.Priority}
 	if err == nil {
 		err = x.holdPartials(t)
 	}
@@ -191,8 +191,7 @@ func (x *placement) unit(at uint64) uint64 {
 	return 1
 }
 
-// writePadded extends the write at both ends with what the volume holds there. In an elastic pool it
-// has FUA, so that no map ever names space with somebody's old data.
+// writePadded extends the write at both ends with what the volume holds there.
 func (x *placement) writePadded(t *task, w *block.Request) error {
 	p := x.disk.pool
 	head, tail := x.unit(x.start), x.unit(x.end-1)
@@ -205,7 +204,6 @@ func (x *placement) writePadded(t *task, w *block.Request) error {
 	if last := len(x.fresh) - 1; p.elastic == nil && tail == p.extent && after > 0 && x.fresh[last] != 0 && x.disk.isBlank(x.end) {
 		clearTail, after = p.startClear(p.at(x.fresh[last]-1)+p.extent-after, after), 0
 	}
-	w.FUA = p.elastic != nil
 	err := t.padAndWrite(w, before, after, x.mapWrite)
 	return cmp.Or(err, p.endClear(clearHead), p.endClear(clearTail))
 }
