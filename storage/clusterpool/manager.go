@@ -120,7 +120,8 @@ func NewManager(env Env) *Manager {
 	m.scrubbing = make(turn, 1)
 	m.life, m.end = context.WithCancel(context.Background())
 	m.routes = route.NewManager(route.Env{
-		Node: env.Node, Site: env.Site, Cluster: env.Cluster, Log: env.Log, Dial: env.Dial, Infof: env.Infof, Warnf: env.Warnf,
+		Node: env.Node, Site: env.Site, Cluster: env.Cluster, Log: env.Log, Account: env.Account,
+		Dial: env.Dial, Infof: env.Infof, Warnf: env.Warnf,
 		Open: func(ctx context.Context, l *catalog.LUN) (block.Registry, func() error, error) {
 			return env.Open(ctx, l, 0)
 		},

@@ -34,6 +34,9 @@ var jobs = sync.Pool{New: func() any { return new(Job) }}
 // Guarded implements block.Guard.
 func (j *Job) Guarded(f func()) { block.Guarded(j.request, f) }
 
+// Lend implements Lender. The parts lie in the memory of the request.
+func (j *Job) Lend() *Buffer { return borrow(j.request) }
+
 // To sends the next n bytes to disk d at off.
 func (j *Job) To(d block.Disk, off, n uint64) {
 	p := j.last()

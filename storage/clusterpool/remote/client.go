@@ -26,6 +26,8 @@ type Client struct {
 	changed func()
 	failed  chan struct{} // closed when err is set
 	ended   chan struct{} // closed when all requests have completed after the connection's end
+	// writeThrough gives all writes FUA, since the server would not tell if its LUN lost its cache.
+	writeThrough bool
 
 	mu      sync.Mutex // protects the fields below, and the fields of each call
 	work    sync.Cond  // the sender may have something to do
@@ -63,8 +65,10 @@ func Open(ctx context.Context, conn net.Conn, h Hello, changed func()) (*Client,
 	}
 	c := &Client{
 		conn: conn, changed: changed, failed: make(chan struct{}), ended: make(chan struct{}), window: maxWindow / 4, fastest: Silence,
-		info: block.Info{Size: w.Size, Sector: w.Sector, Physical: w.Sector, Queues: 1, Cache: true, Discard: w.Discard},
+		info: block.Info{Size: w.Size, Sector: w.Sector, Physical: w.Sector, Queues: 1, Discard: w.Discard},
 	}
+	c.writeThrough = w.Cache == nil
+	c.info.Cache = w.Cache != nil && *w.Cache
 	c.work.L = &c.mu
 	for tag := range uint32(maxParts) {
 		c.free = append(c.free, tag)
@@ -200,7 +204,8 @@ func (c *Client) next() (f frame, p part, ok bool) {
 		return f, p, false
 	}
 	r := k.request
-	f = frame{op: r.Op, fua: r.FUA, unmap: r.Unmap, offset: r.Offset + k.sent, length: r.Length - k.sent}
+	fua := r.FUA || c.writeThrough && r.Op == block.Write
+	f = frame{op: r.Op, fua: fua, unmap: r.Unmap, offset: r.Offset + k.sent, length: r.Length - k.sent}
 	if r.Op <= block.Write {
 		f.length = min(f.length, maxPart)
 	}

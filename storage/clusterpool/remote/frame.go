@@ -100,6 +100,9 @@ type welcome struct {
 	Size    uint64 `json:"size"`
 	Sector  uint32 `json:"sector"`
 	Discard bool   `json:"discard,omitempty"`
+	// Cache says whether the LUN has a volatile cache. A server that sends it ends the connection if that cache may have
+	// lost a write. Releases up to 0.4 do neither.
+	Cache *bool `json:"cache,omitempty"`
 }
 
 func writeGreeting(w io.Writer, v any) error {

@@ -73,7 +73,7 @@ func Serve(ctx context.Context, conn net.Conn, find func(Hello) (Export, error),
 		return writeGreeting(conn, welcome{Refused: err.Error()})
 	}
 	info := export.Info()
-	if err := writeGreeting(conn, welcome{Size: info.Size, Sector: info.Sector, Discard: info.Discard}); err != nil {
+	if err := writeGreeting(conn, welcome{Size: info.Size, Sector: info.Sector, Discard: info.Discard, Cache: &info.Cache}); err != nil {
 		return err
 	}
 	s := &server{conn: conn, export: export, answers: make(chan *forwarded, maxParts+2)}

@@ -11,8 +11,14 @@
 //  4. If a write is unanswered, wait until the old route is closed.
 //  5. Repeat the requests of those volumes that the log still gives to this node.
 //
+// A LUN with a volatile cache loses writes when it restarts, or the peer that forwards to it does. Either ends the
+// route. So a queue keeps each write until a flush has covered it (kept.go), and repeats it after a change of the route,
+// before the next flush (replay.go). Reads get the kept data meanwhile. Users of a port thus never see a loss: a flush
+// that succeeds covers all their earlier writes.
+//
 // Each node with a direct route also closes retired routes, whichever node they belong to (close.go),
 // and forwards the requests of peers (forward.go).
 //
-// Imports allowed: internal/oplock, internal/wait, storage/block, storage/burst, storage/catalog, storage/clusterpool/remote.
+// Imports allowed: internal/oplock, internal/wait, memory/budget, storage/block, storage/burst, storage/catalog,
+// storage/clusterpool/remote, storage/layer.
 package route

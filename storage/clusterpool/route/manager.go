@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/internal/wait"
+	"ringo/memory/budget"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 )
@@ -16,6 +17,8 @@ type Env struct {
 	Node, Site string
 	Cluster    uint64
 	Log        catalog.Log
+	// Account is charged for the kept writes. It may be nil.
+	Account *budget.Account
 	// Open connects to a LUN of a SAN, or opens one of this node's disks (Local).
 	Open func(ctx context.Context, l *catalog.LUN) (r block.Registry, free func() error, err error)
 	// Verify says why a disk is not this LUN of this cluster.

@@ -12,6 +12,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/burst"
 	"ringo/storage/catalog"
+	"ringo/storage/layer"
 )
 
 // Errors of requests.
@@ -32,18 +33,18 @@ type transport interface {
 type queue struct {
 	log    catalog.Log
 	events *wait.Signal // fires when the route is broken, or a request has ended that somebody waits for
-	// writeThrough is for the disk of another node. A restart of that node loses the disk's cache while
-	// the writer lives, whose next flush would succeed without its writes.
-	writeThrough bool
+	// flushDue asks for a flush of the kept writes (replay.go).
+	flushDue chan struct{}
 
-	mu      sync.Mutex // protects the fields below, and the fields of each port
-	through transport  // nil while requests are held
-	number  uint32     // of the route that through belongs to, or last belonged to
-	info    block.Info // of the last transport
-	refusal error      // with which requests fail instead of being held
-	ports   []*Port
-	held    []*request
-	flying  int
+	mu       sync.Mutex // protects the fields below, and the fields of each port
+	through  transport  // nil while requests are held
+	number   uint32     // of the route that through belongs to, or last belonged to
+	info     block.Info // of the last transport
+	refusal  error      // with which requests fail instead of being held
+	ports    []*Port
+	held     []*request
+	flying   int
+	changing int // the requests in flight other than reads
 	// doubt is the number of the route by which a write was sent and not answered; 0 if there is none.
 	// Nothing is sent before that route is closed.
 	doubt     uint32
@@ -51,6 +52,12 @@ type queue struct {
 	progress  time.Time // when a request last ended, or began to fly alone
 	bytes     uint64    // read and written so far
 	meter     block.Meter
+
+	kept      keptWrites
+	flushed   uint64 // the clock of kept when the last successful flush was sent
+	losses    uint64 // counts the times at which the LUN may have lost its cache
+	replaying bool
+	settling  int // ports that wait in Settle
 }
 
 // request wraps one of a port, so that its failure can be hidden.
@@ -60,6 +67,14 @@ type request struct {
 	port     *Port
 	beyond   time.Time // when it was first held since it lies beyond the end
 	self     [1]*block.Request
+
+	buffer  *layer.Buffer // has the data of a write that is to be kept
+	piece   [1][]byte
+	replays bool // it repeats a kept write
+
+	// Only a flush uses the fields below.
+	clock, losses uint64 // of the queue, when it was sent
+	replayed      uint64 // the losses that were made up for while it waited
 }
 
 var requests = sync.Pool{New: func() any { return new(request) }}
@@ -83,15 +98,13 @@ func (q *queue) send(queue int, w *request) {
 	through, err := q.through, w.port.err
 	switch {
 	case err != nil:
-	case through != nil && w.Offset+w.Length <= q.info.Size && (!w.port.frozen || w.Op == block.Read):
-		if q.flying == 0 {
-			q.progress = time.Now()
-		}
-		q.flying++
-		w.port.flying++
-		q.meter.Begin(&w.Request)
+	case through != nil && w.Offset+w.Length <= q.info.Size && !w.isFrozen() && !q.awaitsReplay(w):
+		copies := q.info.Cache && w.needsCopy() && q.reserve(w)
+		q.takeOff(w)
 		q.mu.Unlock()
-		w.FUA = w.FUA || q.writeThrough && w.Op == block.Write
+		if copies {
+			w.copyData()
+		}
 		through.Submit(queue, w.self[:])
 		return
 	case q.refusal != nil:
@@ -107,6 +120,23 @@ func (q *queue) send(queue int, w *request) {
 	if err != nil {
 		w.finish(err, nil)
 	}
+}
+
+// isFrozen reports whether a request's port holds it. A replay passes, since Settle waits for it. The caller holds mu.
+func (w *request) isFrozen() bool { return w.port.frozen && w.Op != block.Read && !w.replays }
+
+// takeOff counts a request as in flight. The caller holds mu.
+func (q *queue) takeOff(w *request) {
+	if q.flying == 0 {
+		q.progress = time.Now()
+	}
+	q.flying++
+	w.port.flying++
+	if w.Op != block.Read {
+		q.changing++
+	}
+	w.clock, w.losses = q.kept.clock, q.losses
+	q.meter.Begin(&w.Request)
 }
 
 // isBeyond reports whether only the size of the LUN holds a request. The caller holds mu.
@@ -134,6 +164,9 @@ func (w *request) CompleteIn(_ *block.Request, b *burst.Burst) {
 	q.mu.Lock()
 	q.flying--
 	w.port.flying--
+	if w.Op != block.Read {
+		q.changing--
+	}
 	q.meter.End(&w.Request, err)
 	if lost && w.Op != block.Read && w.Op != block.Flush {
 		q.doubt = q.number
@@ -146,12 +179,13 @@ func (w *request) CompleteIn(_ *block.Request, b *burst.Burst) {
 	if err == nil && w.Op <= block.Write {
 		q.bytes += w.Length
 	}
-	awaited := q.through == nil || w.port.err != nil || w.port.frozen
+	again := broken || !q.noteAnswer(w, err)
+	awaited := q.through == nil || w.port.err != nil || w.port.frozen || q.replaying || w.Op == block.Flush && q.settling > 0
 	q.mu.Unlock()
 	if awaited {
 		q.events.Notify()
 	}
-	if broken {
+	if again {
 		w.Err = nil
 		q.send(0, w)
 		return
@@ -166,6 +200,9 @@ func (w *request) finish(err error, b *burst.Burst) {
 	r := w.original
 	if err != nil && r.Op == block.Flush && errors.Is(err, errRemoved) { // the port is not revoked, so its volume has no slab on the removed LUN
 		err = nil
+	}
+	if w.buffer != nil { // the write is not kept after all
+		w.port.queue.unreserve(w.buffer)
 	}
 	*w = request{}
 	requests.Put(w)
@@ -198,12 +235,17 @@ func (q *queue) revoke() {
 
 func (q *queue) revokeLocked() {
 	s, _ := q.log.State()
+	revoked := false
 	q.ports = slices.DeleteFunc(q.ports, func(p *Port) bool {
 		if p.err == nil && !p.allowed(s) {
 			p.err = ErrRevoked
 		}
+		revoked = revoked || p.err != nil
 		return p.err != nil && p.flying == 0
 	})
+	if revoked { // their slabs may have another owner soon
+		q.kept.forget(func(w *keptWrite) bool { return w.port.err != nil })
+	}
 }
 
 // hold stops the sending of requests.
@@ -227,10 +269,12 @@ func (q *queue) refuse(err error) {
 	q.failHeld(func(*request) error { return err })
 }
 
-// resume sends requests by a new route, which this node's catalog has. No write is in doubt any more.
+// resume sends requests by a new route, which this node's catalog has. No write is in doubt any more. Whatever has
+// ended the last route may have cost the LUN its cache.
 func (q *queue) resume(t transport, number uint32) {
 	info := t.Info()
 	q.mu.Lock()
+	q.loseCache(nil)
 	q.revokeLocked()
 	q.through = t
 	q.number = number
@@ -239,6 +283,7 @@ func (q *queue) resume(t transport, number uint32) {
 	q.info = info
 	q.mu.Unlock()
 	q.retry()
+	q.requestFlush()
 	q.events.Notify()
 }
 
@@ -265,17 +310,22 @@ func (q *queue) retry() {
 type queueState struct {
 	sending   bool
 	flying    int
+	changing  int
 	doubt     uint32
 	heldSince time.Time
 	progress  time.Time
 	info      block.Info
 	bytes     uint64
+	lost      int // kept writes
 }
 
 func (q *queue) state() queueState {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return queueState{q.through != nil, q.flying, q.doubt, q.heldSince, q.progress, q.info, q.bytes}
+	return queueState{
+		sending: q.through != nil, flying: q.flying, changing: q.changing, doubt: q.doubt,
+		heldSince: q.heldSince, progress: q.progress, info: q.info, bytes: q.bytes, lost: q.kept.lost,
+	}
 }
 
 // drained reports whether no write that was forwarded for a retired route can land any more.

@@ -60,7 +60,8 @@ func newRouter(m *Manager, l *catalog.LUN) *Router {
 	r := &Router{manager: m, env: &m.env, id: l.ID, name: l.String(), local: l.Node != ""}
 	r.life, r.end = context.WithCancel(m.life)
 	r.queue.log, r.queue.events, r.queue.heldSince = m.env.Log, &r.events, time.Now()
-	r.queue.writeThrough = r.local && l.Node != m.env.Node
+	r.queue.flushDue = make(chan struct{}, 1)
+	r.queue.kept.account = m.env.Account
 	r.paths.router = r
 	return r
 }
@@ -70,6 +71,7 @@ func (r *Router) run() {
 	var work sync.WaitGroup
 	work.Go(r.follow)
 	work.Go(r.measure)
+	work.Go(r.flushKept)
 	work.Go(r.paths.connect)
 	work.Go((&closer{Router: r}).run)
 	(&changer{Router: r, holdoff: firstHoldoff}).run()
@@ -82,6 +84,7 @@ func (r *Router) run() {
 	r.stopExport()
 	work.Wait()
 	r.paths.close()
+	r.queue.forgetKept()
 }
 
 // follow revokes ports as the catalog changes, whatever the other goroutines wait for.
