@@ -64,7 +64,7 @@ var areas = []area{
 		"storage/clusterpool/checksum/table.go LookupWith Current Load",
 		"storage/clusterpool/checksum/store.go Seal Stored",
 		"storage/clusterpool/mirror/reconcile.go",
-		"storage/clusterpool/mirror/segments.go readSegment storeSegment",
+		"storage/clusterpool/mirror/segments.go readSegment storeSegment copySegment seal",
 		"storage/clusterpool/mirror/verify.go beginVerified verify readSound readNearest copyVerified",
 		"storage/clusterpool/checksums.go addChecksums followLayout",
 		"storage/clusterpool/scrub.go needsScrub report",
@@ -120,11 +120,27 @@ var areas = []area{
 		"storage/clusterpool/mirror/mirror.go",
 		"storage/clusterpool/mirror/write.go",
 		"storage/clusterpool/mirror/resync.go",
-		"storage/clusterpool/mirror/bitmap.go",
+		"storage/clusterpool/mirror/equalize.go",
+		"storage/clusterpool/mirror/legwrites.go",
+		"storage/clusterpool/mirror/blockset.go",
 		"storage/clusterpool/mirror/locks.go",
 		"storage/clusterpool/mirror/job.go",
 		"storage/clusterpool/mirror/badsectors.go",
 	}, []string{"storage/clusterpool/mirror"}},
+
+	{"marks", []string{
+		"storage/clusterpool/mirror/bitmap.go",
+		"storage/clusterpool/mirror/bitmapformat.go",
+		"storage/clusterpool/mirror/sweep.go",
+		"storage/clusterpool/mirror/flush.go",
+	}, []string{"storage/clusterpool/mirror"}},
+
+	{"replay", []string{
+		"storage/clusterpool/route/kept.go",
+		"storage/clusterpool/route/replay.go",
+		"storage/clusterpool/route/port.go wrap Settle",
+		"storage/clusterpool/legset.go track degraded",
+	}, []string{"storage/clusterpool/route", "storage/clusterpool"}},
 
 	{"commit", []string{
 		"storage/pool/allocate.go allocExtent free",

@@ -184,13 +184,13 @@ func TestFreezeThatOutlastsItsMigrationLeavesTheVolumeRunning(t *testing.T) {
 }
 
 // The destination would not equalize the legs.
-func TestFreezeFailsAfterAFailedWriteToAMirror(t *testing.T) {
+func TestFreezeEqualizesTheBlocksOfAFailedWrite(t *testing.T) {
 	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
 		d := b.create("a", "v")
 		b.put(d, 0, 1)
-		fault.Store(&writeFault{"", fillHead(2)})
-		require.Error(b, write(d, 0, 2))
-		require.ErrorContains(b, b.freeze(d), "not equal")
+		b.failOnBothAfterLanding(d, fault)
+		require.NoError(b, b.freeze(d))
+		require.Len(b, b.places(x, 1), 1, "the legs are equal again")
 		d.Thaw()
 	})
 }

@@ -19,13 +19,13 @@
 //     volume cleanly, the same entry retires that owner's routes. A failover has done this step already.
 //  2. Wait for the fence (legSet.own). No leg is read until the retired routes to it are closed. A leg that stays
 //     unreachable or unfenced is dropped, provided that another one is usable.
-//  3. Write the headers of the legs (stamp.go), and load the write-intent bitmap. After a crash the mirror equalizes
-//     each marked region before its first read.
+//  3. Write the headers of the legs (stamp.go), flush what the last owner has left, and load the write-intent bitmap.
+//     After a crash the mirror equalizes each active region before its first read.
 //  4. Open the private pool (content.go). From here on the volume takes requests.
 //  5. Maintain it (maintain.go). The owner reserves slabs ahead of its writes (space.go), stores checksums, drops legs
 //     that fail (monitor.go), brings them back or replaces them (plan.go, repair.go), and scrubs (scrub.go).
-//  6. Release (owned.close). The owner closes the private pool, stores the checksums, clears the bitmap, and waits
-//     until no write is in doubt. If all of that succeeds, the release is drained. Otherwise it is undrained, and the
+//  6. Release (owned.close). The owner closes the private pool, stores the checksums, flushes, clears the bitmap, and
+//     waits until no write is in doubt. If all of that succeeds, the release is drained. Otherwise it is undrained, and the
 //     next owner fences as after a crash.
 //
 // A live migration replaces steps 6 and 1. The source freezes the volume (freeze.go), the catalog hands it over without
@@ -41,8 +41,8 @@
 //   - A write is answered without a leg only after the catalog has dropped that leg, and the headers of the other legs
 //     say so. So neither a takeover nor an adoption takes a stale leg for current.
 //   - A slab is labelled before the private pool can use it. So the LUNs alone describe all stored data.
-//   - A bit of the write-intent bitmap is cleared only while no leg is stale, and after its region's checksums are
-//     stored.
+//   - A bit of the write-intent bitmap is cleared only while no leg is stale, and after its region's data and checksums
+//     are stable.
 //   - A reader never writes. It reports the damage that it finds, and leaves the repair to an owner.
 //
 // # Locks

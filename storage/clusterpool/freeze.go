@@ -67,8 +67,8 @@ func (f *freezer) begin() uint64 {
 
 var errThawed = errors.New("the migration has ended meanwhile")
 
-// freeze commits the journal, waits for aborted writes, stores the checksums, and then holds all further writes. Only
-// background work such as a resync can still be writing, and it may stop anywhere, as in a crash.
+// freeze commits the journal, waits for aborted writes, stores the checksums, flushes, and then holds all further writes.
+// Only background work such as a resync can still be writing, and it may stop anywhere, as in a crash.
 func (o *owned) freeze(ctx context.Context, attempt uint64) error {
 	f, p := &o.freezer, o.content.pool
 	f.running.Lock()
@@ -76,7 +76,7 @@ func (o *owned) freeze(ctx context.Context, attempt uint64) error {
 	err := p.Freeze()
 	if err == nil {
 		o.legs.mirror.Drain()
-		if err = o.legs.mirror.StoreChecksums(); err != nil {
+		if err = o.comeToRest(); err != nil {
 			p.Thaw()
 		}
 	}

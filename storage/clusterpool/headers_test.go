@@ -67,12 +67,32 @@ func TestLegThatTakesNoHeaderIsDropped(t *testing.T) {
 	})
 }
 
-func TestVolumeIsReleasedAsUnequalAfterAFailedWrite(t *testing.T) {
+// failOnBothAfterLanding has a write to the first block fail on both legs, although it has changed the one on x. The
+// block holds ones before.
+func (b *bed) failOnBothAfterLanding(d block.Disk, fault *atomic.Pointer[writeFault]) {
+	fault.Store(&writeFault{"", fillHead(2)})
+	require.Error(b, write(d, 0, 2))
+	b.flip(x, 1)
+}
+
+// The next owner would have to distrust all that was written lately.
+func TestReleaseEqualizesTheBlocksOfAFailedWrite(t *testing.T) {
 	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
 		d := b.create("a", "v")
 		b.put(d, 0, 1)
-		fault.Store(&writeFault{"", fillHead(2)})
-		require.Error(b, write(d, 0, 2))
+		b.failOnBothAfterLanding(d, fault)
+		require.NoError(b, d.Close())
+		require.Zero(b, b.volume("v").Legs[0].Fence, "the release is drained")
+		require.Len(b, b.places(x, 1), 1)
+	})
+}
+
+func TestVolumeIsReleasedAsUnequalIfItCannotBeEqualized(t *testing.T) {
+	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
+		d := b.create("a", "v")
+		b.put(d, 0, 1)
+		b.failOnBothAfterLanding(d, fault)
+		fault.Store(&writeFault{"", fillHead(1)})
 		require.NoError(b, d.Close())
 		b.await("the release", time.Minute, func() bool { return b.volume("v").Holder.Kind != catalog.HAVM })
 		require.NotZero(b, b.volume("v").Legs[0].Fence, "it is taken over as after a crash")

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/internal/release"
+	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/mirror"
 	"ringo/storage/clusterpool/route"
@@ -44,13 +46,17 @@ type legSet struct {
 }
 
 func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
-	p := s.Pools[v.Pool]
+	p, local := s.Pools[v.Pool], s.IsLocal()
 	set := &legSet{manager: m, id: v.ID, name: v.FullName(), pool: *p}
 	set.setLayout(v)
 	set.life, set.end = context.WithCancel(m.life)
 	set.stamper.set = set
 	set.mirror = mirror.New(mirror.Config{
-		ID: uint64(v.ID), Sector: p.Sector, Region: slab.Size(p.Slab).Region(), BitmapBytes: slab.DataOffset - slab.BitmapOffset,
+		ID: uint64(v.ID), Sector: p.Sector, Region: slab.Size(p.Slab).Region(), Group: slab.Size(p.Slab).Group(),
+		BitmapBytes: slab.DataOffset - slab.BitmapOffset,
+		Degraded:    set.degraded, RecordsActivity: m.isFinal,
+		// A member of 0.4 that takes a volume over would trust what this node has left in the legs' caches.
+		WritesThrough: func() bool { return !local && !m.isFinal() },
 		Drop: func(l *mirror.Leg, cause error) error {
 			return set.drop(set.find(func(x *leg) bool { return &x.mirror == l }), cause)
 		},
@@ -63,6 +69,15 @@ func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 	defer m.mu.Unlock()
 	m.sets = append(slices.Clip(m.sets), set)
 	return set
+}
+
+// isFinal reports whether no release before 0.5 can own a volume any more.
+func (m *Manager) isFinal() bool { return m.Level() >= release.Level05 }
+
+// degraded reports whether a leg of an owned volume is out, or is not current yet.
+func (s *legSet) degraded() bool {
+	_, v, err := s.owner()
+	return err != nil || v.Count(catalog.Stale) > 0 || len(s.list()) != v.Count(catalog.Current)
 }
 
 // close fails all requests. Those in flight may still land, so the volume is not opened again in this
@@ -231,18 +246,30 @@ func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error
 	s.mirror.SetSize(s.layout.Load().Data(v.Length))
 	s.useChecksums(v)
 	loadBadRanges(s.mirror, v)
-	if len(v.Unreadable) > 0 {
-		if err := s.mirror.Track(); err != nil {
-			return err
-		}
-	}
-	if err := s.stamper.begin(definition); err != nil || len(v.Legs) == 1 && v.Checksums.Salt == 0 {
+	if err := s.stamper.begin(definition); err != nil {
 		return err
 	}
-	if v.Incomplete {
+	return s.track(v)
+}
+
+// track starts the write-intent bitmap, unless the volume can pass its writes through.
+//
+// It first flushes what the last owner may have left in the legs' caches. No route of this node keeps those writes, so
+// they could vanish after the guest has read them, or after they have got their checksums.
+func (s *legSet) track(v *catalog.Volume) error {
+	// Releases up to 0.4 hand a volume over without a flush.
+	flushed := v.Handed && s.manager.isFinal()
+	simple := len(v.Legs) == 1 && v.Checksums.Salt == 0
+	switch {
+	case simple && len(v.Unreadable) > 0:
+		return s.mirror.Track()
+	case simple && (flushed || v.Incomplete):
+		return nil
+	case simple:
+		return block.Sync(s.mirror)
+	case v.Incomplete:
 		return errors.Join(s.mirror.Track(), s.mirror.Prepare(s.mirror.Size()))
-	}
-	if v.Count(catalog.Current, catalog.Stale) == 1 && !v.Checksums.Complete { // the last owner may have written without FUA
+	case !flushed:
 		if err := s.mirror.Track(); err != nil {
 			return err
 		}

@@ -85,9 +85,11 @@ func (o *owned) keepChecksums(ctx context.Context) {
 		pause, m := time.Second, o.legs.mirror
 		switch { // after an error the checksums stay in memory, and their bits stay set
 		case time.Since(swept) >= sweepInterval:
-			_, _, swept = m.StoreChecksums(), o.sweep(), time.Now()
+			_ = m.Sweep()
+			swept = time.Now()
 		case o.hurried.Load():
-			_, pause = m.StoreChecksums(), busyReview
+			_ = m.StoreChecksums()
+			pause = busyReview
 		default:
 			_ = m.StoreSomeChecksums(storesPerSecond)
 		}

@@ -203,7 +203,7 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 	}
 	o.work.Wait()
 	o.legs.mirror.Drain()
-	err = errors.Join(err, o.legs.mirror.StoreChecksums(), o.sweep(), o.sweep())
+	err = errors.Join(err, o.comeToRest(), o.legs.mirror.Sweep(), o.legs.mirror.Sweep())
 	o.legs.setFrozen(true)
 	if err != nil || o.legs.settleWrites(ctx) != nil || o.hidesUnequal() {
 		return catalog.Update{Release: catalog.Undrained}
@@ -215,14 +215,14 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 	return u
 }
 
+// comeToRest makes all writes stable, with their checksums. It also equalizes the blocks of failed writes, which only
+// this owner can tell from the rest of their regions.
+func (o *owned) comeToRest() error {
+	if o.hidesUnequal() {
+		return o.legs.mirror.Equalize(func(_, _ uint64) error { return nil })
+	}
+	return o.legs.mirror.StoreChecksums()
+}
+
 // hidesUnequal reports whether the legs may differ although the catalog may not say so.
 func (o *owned) hidesUnequal() bool { return o.legs.mirror.Unequal() && o.equal.Load() }
-
-// sweep clears the bits of idle regions, unless a leg is out that needs them.
-func (o *owned) sweep() error {
-	_, v, err := o.legs.owner()
-	if err != nil || v.Count(catalog.Stale) > 0 || len(o.legs.list()) != v.Count(catalog.Current) {
-		return err
-	}
-	return o.legs.mirror.Sweep()
-}

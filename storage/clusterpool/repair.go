@@ -237,6 +237,9 @@ func (r *repairer) pace(ctx context.Context, l *leg, total *uint64) mirror.Pace 
 			}
 			reported = time.Now()
 			progress := catalog.Resync{Leg: l.number, Total: *total, Left: left, Copied: l.mirror.Copied, Fence: l.fence}
+			if err := r.legs.mirror.Flush(); err != nil { // the next owner may go on from there
+				return err
+			}
 			_ = r.commit(catalog.Update{Resync: &progress}) // the last one stays true
 		}
 		return r.manager.pacer.pace(ctx, bytes)

@@ -275,6 +275,9 @@ func (p *space) giveBack(ctx context.Context) {
 			p.manager.env.Warnf("volume %s: its stale copy on %s cannot be salvaged any more, since the pool is full", p.legs.name, g.Domain)
 		}
 	}
+	if p.legs.mirror.Flush() != nil { // a route could repeat an unflushed write in a slab that is free by then
+		return
+	}
 	p.mu.Lock()
 	keep := p.least(p.visible())
 	p.labelled = min(p.labelled, keep)

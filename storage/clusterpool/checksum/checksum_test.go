@@ -127,6 +127,25 @@ func TestAnOutdatedCopyProvesNothing(t *testing.T) {
 	require.True(t, table.IsDirty(0))
 }
 
+// A leg may have missed a store that has changed other sectors, or none.
+func TestAnOlderCopyServesForTheSectorsThatHaveNotChanged(t *testing.T) {
+	table := NewTable(salt, nil)
+	table.Record(0, []Sum{10})
+	old, merged := store(table, 0, new(Segment), func() {}), new(Segment)
+
+	table = NewTable(salt, nil) // the next owner's table
+	table.Load(0, merged, []Copy{{Segment: old}})
+	table.Record(perSector, []Sum{11})
+	store(table, 0, old, func() {})
+	table.Load(0, merged, []Copy{{Segment: old}})
+	require.EqualValues(t, 10, merged.page(0).get(0))
+	require.True(t, table.IsDirty(0))
+
+	table.Load(0, merged, []Copy{{Segment: new(Segment)}})
+	_, blank := table.Known(0)
+	require.False(t, blank, "a segment that was valid is read again")
+}
+
 // Random reads and writes fill the cache and the updates of a volume of 128 GiB.
 func TestMemory(t *testing.T) {
 	const size, most = 128 << 30, 64 << 20 / 8

@@ -20,10 +20,11 @@ const (
 	perPage  = PageSize / sectorSize * perSector
 
 	// SegmentSize is the unit in which checksums are written. One segment covers SegmentData bytes of data.
-	SegmentSize     = 64 << 10
-	SegmentData     = perSegment * Block
-	pagesPerSegment = SegmentSize / PageSize
-	perSegment      = pagesPerSegment * perPage
+	SegmentSize       = 64 << 10
+	SegmentData       = perSegment * Block
+	pagesPerSegment   = SegmentSize / PageSize
+	perSegment        = pagesPerSegment * perPage
+	sectorsPerSegment = SegmentSize / sectorSize
 )
 
 // Sum is the checksum of a block, or one of the three special values below.
@@ -91,15 +92,24 @@ type Copy struct {
 
 func (c *Copy) sector(at int) []byte { return c.Segment[at : at+sectorSize] }
 
-// merge builds a segment from the copies of several legs. For each sector it takes the newest valid copy whose
-// generation is at least least.
-func (s Salt) merge(number uint64, to *Segment, copies []Copy, least uint64) merged {
+// sectorSet is a set of the sectors of one segment.
+type sectorSet [sectorsPerSegment / 64]uint64
+
+func (s *sectorSet) add(sector int)      { s[sector/64] |= 1 << (sector % 64) }
+func (s *sectorSet) has(sector int) bool { return s[sector/64]>>(sector%64)&1 != 0 }
+
+// merge builds a segment from the copies of several legs. For each sector it takes the newest valid copy. A copy of a
+// changed sector counts only if its generation is at least least: an older one is the result of a lost write. The other
+// sectors have the same checksums in all generations that the table has seen.
+func (s Salt) merge(number uint64, to *Segment, copies []Copy, changed sectorSet, least uint64) merged {
 	m := merged{oldest: ^uint64(0)}
 	for at := 0; at < SegmentSize; at += sectorSize {
 		sector, best := to[at:at+sectorSize], uint64(0)
 		clear(sector)
 		for _, c := range copies {
-			if g := s.generation((number*SegmentSize+uint64(at))/sectorSize, c.sector(at)); g > best && g >= least && !c.Unreadable[at/PageSize] {
+			g := s.generation((number*SegmentSize+uint64(at))/sectorSize, c.sector(at))
+			outdated := g < least && changed.has(at/sectorSize)
+			if g > best && !outdated && !c.Unreadable[at/PageSize] {
 				best = g
 				copy(sector, c.sector(at))
 			}
@@ -111,7 +121,7 @@ func (s Salt) merge(number uint64, to *Segment, copies []Copy, least uint64) mer
 	}
 	for at := 0; at < SegmentSize && m.oldest == 0; at += sectorSize {
 		if binary.LittleEndian.Uint64(to[at+8:]) == 0 {
-			rescue(to, at, copies, m.newest)
+			rescue(to, at, copies, max(m.newest, least))
 		}
 	}
 	m.uneven = m.uneven || m.oldest != m.newest

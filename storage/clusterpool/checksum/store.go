@@ -51,22 +51,25 @@ func (t *Table) EachPending(f func(offset uint64)) {
 	}
 }
 
-// Seal applies the pending updates to the stored content of a segment, and gives it the next generation. If there were
-// any updates, it returns the offset of one updated block.
-func (t *Table) Seal(number uint64, content *Segment) (offset uint64, changed bool) {
+// Seal applies the pending updates to the stored content of a segment, and gives it the next generation. It returns the
+// offset of a block that the segment covers: an updated one, if there is any.
+func (t *Table) Seal(number uint64, content *Segment) (offset uint64) {
+	offset = number * SegmentData
 	t.mu.Lock()
 	s := t.segment(number)
 	for page, list := range s.updates {
 		for _, u := range list {
 			content.page(page).set(u.n, u.sum)
-			offset, changed = (number*perSegment+uint64(page)*perPage+uint64(u.n))*Block, true
+			block := page*perPage + int(u.n)
+			s.changed.add(block / perSector)
+			offset = (number*perSegment + uint64(block)) * Block
 		}
 	}
 	s.newest++
 	generation := s.newest
 	t.mu.Unlock()
 	t.seal(number, content, generation)
-	return offset, changed
+	return offset
 }
 
 // Forget drops the pending updates of a segment that lies beyond the end of the volume.

@@ -40,7 +40,8 @@ type segment struct {
 	// result of a lost write.
 	loaded         bool
 	oldest, newest uint64
-	blank          bool // it was never written: no leg has a valid sector of it, or an unreadable one
+	changed        sectorSet // the sectors in which this table has stored updates
+	blank          bool      // it was never written: no leg has a valid sector of it, or an unreadable one
 	dirty          bool
 }
 
@@ -217,12 +218,12 @@ func (t *Table) Current(number uint64, c *Segment) bool {
 func (t *Table) Load(number uint64, to *Segment, copies []Copy) {
 	t.mu.Lock()
 	s := t.segment(number)
-	least := s.oldest
+	changed, least := s.changed, s.oldest
 	t.mu.Unlock()
-	m := t.merge(number, to, copies, least)
+	m := t.merge(number, to, copies, changed, least)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	s.blank = m.newest == 0 && !m.uneven
+	s.blank = s.newest == 0 && m.newest == 0 && !m.uneven
 	s.loaded, s.oldest, s.newest = true, max(s.oldest, m.oldest), max(s.newest, m.newest)
 	t.setDirty(s, s.dirty || m.uneven)
 	s.refresh(to)

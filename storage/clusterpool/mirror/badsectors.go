@@ -152,6 +152,9 @@ func (m *Mirror) rewritten(offset, length uint64) error {
 	if gone == nil {
 		return nil
 	}
+	if err := m.Flush(); err != nil { // or a crash could leave a leg without the sectors, and no record of that
+		return err
+	}
 	m.bad.change(func(holders map[uint64]uint32) {
 		for at := range gone {
 			delete(holders, at)

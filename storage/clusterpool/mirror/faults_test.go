@@ -130,7 +130,11 @@ func (x *bench) readBy(l *copyOf, at uint64) byte {
 func marked(t *testing.T, l *copyOf) (all []uint64) {
 	m := open(l)
 	require.NoError(t, m.Load(size, false))
-	m.eachMarked(size, func(region uint64) { all = append(all, region) })
+	for r := range uint64(size / region) {
+		if m.bitmap.hasChanged(r) {
+			all = append(all, r)
+		}
+	}
 	return all
 }
 
@@ -318,7 +322,7 @@ func TestSectorThatACopyLeavesOutIsNeverReadFromIt(t *testing.T) {
 			x.keepLegs, x.b.data[bad] = true, 0
 			require.NoError(x.t, errors.Join(x.Sweep(), x.Sweep()))
 			came := x.failNth(n)
-			err := x.copyRange(bad, 512, nil, x.b.write)
+			err := x.copyRange(bad, 512, nil, x.writerTo(&x.b.Leg))
 			failed = came()
 			require.Equal(x.t, failed, err != nil)
 			require.Equal(x.t, failed, x.BadRanges() != nil)

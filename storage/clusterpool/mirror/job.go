@@ -25,7 +25,7 @@ type job struct {
 
 	op             block.Op
 	queue          int // of the legs
-	priority       bool
+	priority, fua  bool
 	offset, length uint64
 	read           block.Request // as it is sent to a leg
 	self           [1]*block.Request
@@ -57,13 +57,17 @@ func (m *Mirror) begin(queue int, r *block.Request) {
 	j.op = r.Op
 	j.offset = r.Offset
 	j.length = r.Length
-	j.queue, j.priority = queue, r.Priority
+	j.queue = queue
+	j.priority = r.Priority
+	j.fua = r.FUA
 	m.mu.Lock()
 	j.index, m.active = len(m.active), append(m.active, j)
 	m.mu.Unlock()
 	switch {
-	case r.Op == block.Flush || m.legs.Load().current == 0:
+	case m.legs.Load().current == 0:
 		j.end(errNoLeg, nil)
+	case r.Op == block.Flush:
+		j.flush()
 	case r.Length == 0:
 		j.end(nil, nil)
 	case r.Op != block.Read:

@@ -16,11 +16,22 @@ type Config struct {
 	ID     uint64 // random; goes into the checksums of the bitmap, and selects the legs' queues
 	Sector uint32
 	Region uint64 // bytes for each bit of the bitmap
+	// Group is how many regions are marked at once, so that few writes wait for a mark. It is a power of two up to 32;
+	// 0 means 1.
+	Group uint64
 	// BitmapBytes is the size of each leg's Bitmap, a multiple of 4096.
 	BitmapBytes uint64
 	// Drop is called when a write has failed on a leg and succeeded on another. It returns nil when the
 	// leg is detached for good, and an error if the write has to fail instead, as on the last current one.
 	Drop func(l *Leg, cause error) error
+	// Degraded reports whether a leg is out, or is being resynced. The bitmap then keeps all that this leg lacks.
+	Degraded func() bool
+	// RecordsActivity reports whether the bitmap may have a page of activity, which releases up to 0.4 do not keep up.
+	RecordsActivity func() bool
+	// WritesThrough reports whether all tracked writes need FUA. It must be cheap.
+	//
+	// Each of these three may be nil, which means false.
+	WritesThrough func() bool
 	// Repair reports a *DamageError of a leg. If it returns true, the mirror rewrites the range from another leg.
 	Repair func(l *Leg, cause error) bool
 	// Lost, unless it is nil, is called when no leg has a sound copy of a block.
@@ -60,23 +71,23 @@ type legs struct {
 
 // Mirror is a disk. Any goroutine may use it.
 type Mirror struct {
-	c         Config
-	size      atomic.Uint64
-	legs      atomic.Pointer[legs]
-	tracking  atomic.Bool // writes are marked, and have FUA
-	unflushed atomic.Bool // a write from before that may be in the cache of the first leg
-	direct    layer.Gate  // of the requests that are passed through
+	c        Config
+	size     atomic.Uint64
+	legs     atomic.Pointer[legs]
+	tracking atomic.Bool // writes are marked
+	flushes  flushCounter
+	direct   layer.Gate // of the requests that are passed through
 
 	locks      rangeLocks
 	bitmap     bitmap
-	unequal    regionSet  // where current legs may differ, so that a read has to wait
+	unequal    blockSet   // where current legs may differ, so that a read has to wait
 	equalizing rangeLocks // by number of region, so that one copy serves all who wait for it
 	buffers    quota
 	bad        badSectors
 	policy     atomic.Pointer[ErrorPolicy]
 	checksums  atomic.Pointer[checksums]
 	refunded   atomic.Bool
-	unverified regionSet // see SkipMarked
+	unverified blockSet // see SkipMarked
 
 	mu      sync.Mutex // protects active, and serializes the changes of legs
 	active  []*job     // in no order
@@ -85,12 +96,16 @@ type Mirror struct {
 
 var errNoLeg = errors.New("the mirror has no current leg")
 
+// ask returns the answer of an optional function of Config.
+func ask(f func() bool) bool { return f != nil && f() }
+
 // New returns a mirror without legs, and of size 0.
 func New(c Config) *Mirror {
 	m := &Mirror{c: c}
 	m.legs.Store(&legs{})
 	m.policy.Store(&ErrorPolicy{})
 	m.bitmap.init(m)
+	m.unequal.regionSize, m.unverified.regionSize = c.Region, c.Region
 	m.drained.L = &m.mu
 	return m
 }
@@ -139,30 +154,33 @@ func (m *Mirror) SetSize(size uint64) {
 }
 
 // Track begins to mark writes, for a mirror that is about to get a second leg. All earlier writes are
-// stable when it returns nil.
+// stable when it returns nil, including those of an earlier owner.
 func (m *Mirror) Track() error {
 	if !m.tracking.Load() {
-		m.unflushed.Store(m.legs.Load().current == 1) // only then are writes passed through, without FUA
+		m.flushes.uncounted.Store(true)
 		m.tracking.Store(true)
 	}
-	if !m.unflushed.Load() {
+	if !m.flushes.uncounted.Load() {
 		return nil
 	}
 	m.direct.Wait()
-	err := block.Sync(m)
-	m.unflushed.Store(err != nil)
+	err := m.Flush()
+	if err == nil {
+		m.flushes.uncounted.Store(false)
+	}
 	return err
 }
 
 // Load reads the bitmaps of the attached legs, and starts tracking writes. unequal says that the last writer stopped
 // with writes in flight, or without storing its checksums. Call Load after UseChecksums and before the first write.
+// Unless that writer has flushed the legs, call Track first.
 func (m *Mirror) Load(size uint64, unequal bool) error {
 	if err := m.bitmap.load(size); err != nil {
 		return err
 	}
 	m.tracking.Store(true)
 	if unequal && (m.legs.Load().current > 1 || m.HasChecksums()) {
-		m.eachMarked(size, m.unequal.add)
+		m.eachActive(size, m.unequal.addRegion)
 	}
 	return nil
 }
@@ -200,9 +218,9 @@ func (m *Mirror) passThrough(b *layer.Batch, r *block.Request) bool {
 	j := b.Job(r)
 	legs, tracking := m.legs.Load(), m.tracking.Load()
 	switch {
-	case r.Op == block.Flush && tracking && !m.unflushed.Load():
+	case r.Op == block.Flush && tracking && !m.flushes.needed():
 		b.Add(j)
-	case legs.current == 1 && (!tracking && m.bad.count.Load() == 0 && !m.HasChecksums() || r.Op == block.Flush):
+	case legs.current == 1 && !tracking && (m.bad.count.Load() == 0 && !m.HasChecksums() || r.Op == block.Flush):
 		j.To(legs.all[0].Data, r.Offset, r.Length)
 		b.Add(j)
 	default:

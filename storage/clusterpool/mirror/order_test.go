@@ -13,25 +13,6 @@ import (
 	"ringo/storage/faulty"
 )
 
-// A flush is passed on, unless all writes have had FUA.
-func TestAnsweredWritesAreStableAtTheNextFlush(t *testing.T) {
-	onBench(t, false, func(x *bench) {
-		x.onData(x.a, block.Flush, block.ErrMedium)
-		require.ErrorIs(x.t, block.Sync(x), block.ErrMedium)
-		require.Error(x.t, x.Track())
-		x.Attach(&x.b.Leg, true)
-		require.Error(x.t, x.Track(), "the earlier writes are still not flushed")
-	})
-	onBench(t, true, func(x *bench) {
-		x.reopen(x.a, x.b) // without Track
-		x.setFault(func(_ *copyOf, _ bool, r *block.Request) error {
-			return map[bool]error{false: block.ErrUnsupported}[r.FUA]
-		})
-		require.NoError(x.t, x.write(0, 1))
-		require.EqualValues(x.t, []byte{1, 1}, []byte{x.a.data[0], x.b.data[0]})
-	})
-}
-
 func TestOverlappingWritesWaitForAllEarlierOnes(t *testing.T) {
 	var q rangeLocks
 	left, right, apart := q.enqueue(0, 1), q.enqueue(1, 1), q.enqueue(9, 1)
@@ -48,17 +29,17 @@ func TestOverlappingWritesWaitForAllEarlierOnes(t *testing.T) {
 }
 
 func TestRegionThatBecomesUnequalAgainStaysSo(t *testing.T) {
-	var s regionSet
-	s.add(1)
-	version, _ := s.get(1)
-	s.add(1)
+	s := blockSet{regionSize: region}
+	s.addRegion(1)
+	_, version := s.get(1)
+	s.add(region, 512)
 	s.remove(1, version)
 	require.Equal(t, []uint64{1}, s.list())
 }
 
 func TestUnequalRegionIsNeitherReadNorCopied(t *testing.T) {
 	onBench(t, true, func(x *bench) {
-		x.unequal.add(0)
+		x.unequal.addRegion(0)
 		x.keepLegs = true
 		x.onData(x.b, block.Write, block.ErrGone)
 		require.ErrorIs(x.t, block.ReadAt(x, make([]byte, 512), 0), block.ErrGone)
@@ -71,7 +52,7 @@ func TestUnequalRegionIsNeitherReadNorCopied(t *testing.T) {
 // A second copy would delay the guest, and could land after the owner has declared the legs equal.
 func TestUnequalRegionIsCopiedOnceForAllWhoWait(t *testing.T) {
 	onBench(t, true, func(x *bench) {
-		x.unequal.add(0)
+		x.unequal.addRegion(0)
 		var copies atomic.Int32
 		x.setFault(func(_ *copyOf, _ bool, r *block.Request) error {
 			if r.Op == block.Write && copies.Add(1) == 1 {
@@ -183,7 +164,7 @@ func TestResyncSkipsWhatItInheritsUnlessThatWasWritten(t *testing.T) {
 			return nil
 		}
 		require.NoError(x.t, x.Resync(&c.Leg, size, true, note))
-		require.Equal(x.t, []uint64{region, size - 2*region, size - region}, copied)
+		require.Equal(x.t, []uint64{region, region, size - 2*region}, copied, "the chunk in flight does not count")
 		require.Equal(x.t, x.a.data, c.data)
 
 		x.SetBadRanges([]BadRange{{0, 512, x.a.ID}})

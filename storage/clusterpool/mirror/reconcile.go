@@ -177,7 +177,7 @@ func (r *reconciliation) settleBlock(i int) {
 	copy(to, best.block(i))
 	switch w := r.want[i]; {
 	case w == checksum.Exempt:
-	case r.isUnequal(at, 1): // the checksum may predate the last write, which was never answered if the legs differ
+	case r.isUnequal(at, 1): // the checksum may predate the last write, which was never flushed if the legs differ
 	case w > checksum.Exempt || w == checksum.Unknown && r.sums != nil && r.sums.complete.Load() && votes < 2:
 		r.lose(i, ErrChecksum)
 		return

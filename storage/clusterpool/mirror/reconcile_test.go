@@ -125,7 +125,7 @@ func newScenario(t *testing.T, legs, options string) *scenario {
 		s.SetBadRanges([]BadRange{{probed, checksum.Block, last.ID}})
 	}
 	if has("crashed") {
-		s.unequal.add(probed / region)
+		s.unequal.addRegion(probed / region)
 	}
 	if has("metadata") {
 		s.c.Judge = oneBlockJudge{}

@@ -3,10 +3,7 @@ package mirror
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/checksum"
@@ -21,41 +18,24 @@ func (m *Mirror) regions(offset, length uint64) (first, end uint64) {
 	return offset / m.c.Region, (offset + length + m.c.Region - 1) / m.c.Region
 }
 
-func (m *Mirror) eachMarked(size uint64, f func(region uint64)) {
-	for region, end := m.regions(0, size); region < end; region++ {
-		if m.bitmap.isMarked(region) {
-			f(region)
-		}
-	}
-}
-
 // Pace is called before each region that is copied, with its size and the bytes that are left. It may
 // wait, and ends the copy by an error.
 type Pace func(bytes, left uint64) error
 
-// Resync brings a leg that is attached and not current up to date: the marked regions of a size, or
-// all of them. Afterwards it has what the current legs have, and their bitmap.
+// Resync brings a leg that is attached and not current up to date: the regions of a size that it has missed, or all of
+// them. Afterwards it has what the current legs have, and their bitmap, and all of that is stable.
 func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 	var due []uint64
 	for region, end := m.regions(0, size); region < end; region++ {
-		if (all || m.bitmap.isMarked(region)) && (region >= l.Inherited/m.c.Region || m.bitmap.wasWritten(region)) {
+		if (all || m.bitmap.hasChanged(region)) && (region >= l.Inherited/m.c.Region || m.bitmap.wasWritten(region)) {
 			due = append(due, region)
 		}
 	}
-	var segments uint64 // segments of checksums below this number are on the leg, or not needed there
-	for i, region := range due {
-		l.Copied = region * m.c.Region
-		if m.bad.count.Load() > 0 { // the next owner may not know of the bad sectors
-			l.Copied = 0
-		}
-		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
-			return err
-		}
-		if err := m.resyncRegion(l, region, size, &segments); err != nil {
-			return err
-		}
+	r := resync{Mirror: m, leg: l}
+	if err := errors.Join(r.copyRegions(due, size, pace), r.awaitChunk()); err != nil {
+		return err
 	}
-	if err := m.bitmap.rewrite(size); err != nil {
+	if err := errors.Join(m.bitmap.rewrite(size), m.Flush()); err != nil {
 		return err
 	}
 	if !slices.Contains(m.legs.Load().all, l) {
@@ -64,21 +44,76 @@ func (m *Mirror) Resync(l *Leg, size uint64, all bool, pace Pace) error {
 	return nil
 }
 
-func (m *Mirror) resyncRegion(l *Leg, region, size uint64, segments *uint64) error {
-	if err := m.equalize(region); err != nil {
-		return err
-	}
-	offset, c := region*m.c.Region, m.checksums.Load()
-	length := min(m.c.Region, size-offset)
-	if c == nil {
-		return m.copyRange(offset, length, nil, l.write)
-	}
-	for *segments = max(*segments, offset/checksum.SegmentData); *segments*checksum.SegmentData < offset+length; *segments++ {
-		if err := m.storeSegment(c, *segments, true); err != nil {
+// resync is the state of one Resync. It reads each chunk while the one before it is written.
+type resync struct {
+	*Mirror
+	leg      *Leg
+	segments uint64     // segments of checksums below this number are on the leg, or not needed there
+	chunk    chan error // has the result of the chunk in flight; nil if there is none
+	chunkAt  uint64
+}
+
+func (r *resync) copyRegions(due []uint64, size uint64, pace Pace) error {
+	for i, region := range due {
+		offset := region * r.c.Region
+		switch {
+		case r.bad.count.Load() > 0: // the next owner may not know of the bad sectors
+			r.leg.Copied = 0
+		case r.chunk != nil:
+			r.leg.Copied = r.chunkAt
+		default:
+			r.leg.Copied = offset
+		}
+		if err := pace(r.c.Region, uint64(len(due)-i)*r.c.Region); err != nil {
+			return err
+		}
+		if err := r.equalize(region); err != nil {
+			return err
+		}
+		if err := r.copyRegion(offset, min(offset+r.c.Region, size)); err != nil {
 			return err
 		}
 	}
-	return m.eachChunk(offset, length, func(buffer []byte, at uint64) error { return m.copyVerified(c, buffer, at, l.write) })
+	return nil
+}
+
+func (r *resync) copyRegion(offset, end uint64) error {
+	c := r.checksums.Load()
+	for r.segments = max(r.segments, offset/checksum.SegmentData); c != nil && r.segments*checksum.SegmentData < end; r.segments++ {
+		if err := r.copySegment(c, r.segments, r.leg); err != nil {
+			return err
+		}
+	}
+	for ; offset < end; offset += maxChunk {
+		at, result := offset, make(chan error, 1)
+		go func() { result <- r.copyChunk(c, at, min(end-at, maxChunk)) }()
+		err := r.awaitChunk()
+		r.chunk, r.chunkAt = result, at
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *resync) copyChunk(c *checksums, offset, length uint64) error {
+	write := r.writerTo(r.leg)
+	return r.withChunk(offset, length, func(buffer []byte) error {
+		if c == nil {
+			return r.copySectors(buffer, offset, nil, write)
+		}
+		return r.copyVerified(c, buffer, offset, write)
+	})
+}
+
+// awaitChunk returns the result of the chunk in flight.
+func (r *resync) awaitChunk() error {
+	if r.chunk == nil {
+		return nil
+	}
+	err := <-r.chunk
+	r.chunk = nil
+	return err
 }
 
 // A writer receives one part of a range that is being copied. from is a leg that has this part already, or nil.
@@ -174,136 +209,14 @@ func (m *Mirror) restore(r block.Request, from *Leg) error {
 	return m.rewritten(r.Offset, r.Length)
 }
 
-// equalize makes all legs agree in a region, if they may differ there. No write was answered where
-// they do, so the content of any current leg is right. It stays within the mirror's size: the owner may
-// free what the legs have beyond that.
-func (m *Mirror) equalize(region uint64) error {
-	if !m.unequal.overlaps(region, region+1) {
-		return nil
-	}
-	turn := m.equalizing.enqueue(region, 1)
-	turn.wait()
-	defer m.equalizing.unlock(turn)
-	for {
-		version, unequal := m.unequal.get(region)
-		if !unequal {
-			return nil
-		}
-		offset, size := region*m.c.Region, m.Size()
-		if err := m.equalizeRange(offset, min(m.c.Region, size-min(size, offset))); err != nil {
-			return err
-		}
-		m.unequal.remove(region, version)
-	}
-}
-
-func (m *Mirror) equalizeRange(offset, length uint64) error {
-	if c := m.checksums.Load(); c != nil {
-		start, end := wholeBlocks(offset, length)
-		return m.recoverRange(c, start, end-start)
-	}
-	return m.copyRange(offset, length, nil, m.writeOthers)
-}
-
-// writeOthers is a writer that writes to all legs except from.
-func (m *Mirror) writeOthers(r block.Request, from *Leg) error { return m.writeAll(r, dataOf, from) }
-
-func (m *Mirror) isUnequal(offset, length uint64) bool {
-	return m.unequal.count.Load() > 0 && m.unequal.overlaps(m.regions(offset, length))
-}
-
-// equalizeFor equalizes the regions that a read touches. If a region has a bad sector, it equalizes only the range of
-// the read.
-func (m *Mirror) equalizeFor(offset, length uint64) error {
-	for region, end := m.regions(offset, length); region < end; region++ {
-		err := m.equalize(region)
-		if _, bad := errors.AsType[*UnreadableError](err); bad {
-			return m.equalizeRange(offset, length)
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Unequal reports whether current legs may differ where no write is in flight.
-func (m *Mirror) Unequal() bool { return m.unequal.count.Load() > 0 }
-
-// Equalize ends that.
-func (m *Mirror) Equalize(pace Pace) error {
-	due := m.unequal.list()
-	for i, region := range due {
-		if err := pace(m.c.Region, uint64(len(due)-i)*m.c.Region); err != nil {
-			return err
-		}
-		if err := m.equalize(region); err != nil {
-			return err
-		}
-	}
-	return m.StoreChecksums()
-}
-
 // repair rewrites a range that a leg cannot read, which lets its disk remap the sectors.
 func (m *Mirror) repair(l *Leg, offset, length uint64, cause error) {
 	if m.c.Repair(l, &DamageError{Offset: offset, Unreadable: 1, Err: cause}) {
-		_ = m.copyRange(offset, length, l, l.write) // the next read tries again
+		_ = m.copyRange(offset, length, l, m.writerTo(l)) // the next read tries again
 	}
 }
 
-// write writes to one leg alone.
-func (l *Leg) write(r block.Request, _ *Leg) error {
-	r.FUA = true
-	return block.Do(l.Data, &r)
-}
-
-// regionSet is a set of regions that is empty as a rule.
-type regionSet struct {
-	count atomic.Int64
-
-	mu       sync.Mutex        // protects the fields below
-	versions map[uint64]uint64 // when each was last added
-	clock    uint64
-}
-
-func (s *regionSet) add(region uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.versions == nil {
-		s.versions = map[uint64]uint64{}
-	}
-	s.clock++
-	s.versions[region] = s.clock
-	s.count.Store(int64(len(s.versions)))
-}
-
-func (s *regionSet) get(region uint64) (version uint64, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	version, ok = s.versions[region]
-	return version, ok
-}
-
-// remove removes a region, unless it was added again since get.
-func (s *regionSet) remove(region, version uint64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.versions[region] == version {
-		delete(s.versions, region)
-	}
-	s.count.Store(int64(len(s.versions)))
-}
-
-func (s *regionSet) overlaps(first, end uint64) bool {
-	for ; first < end && s.count.Load() > 0; first++ {
-		if _, ok := s.get(first); ok {
-			return true
-		}
-	}
-	return false
-}
-
-func (s *regionSet) list() []uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Sorted(maps.Keys(s.versions))
+// writerTo returns a writer that writes to one leg alone.
+func (m *Mirror) writerTo(l *Leg) writer {
+	return func(r block.Request, _ *Leg) error { return m.writeOne(l, r, dataOf) }
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 
 	"ringo/storage/block"
@@ -140,7 +141,7 @@ func (m *Mirror) expected(c *checksums, offset uint64, want []checksum.Sum, comp
 // SkipMarked.
 func (m *Mirror) exempt(offset uint64, want []checksum.Sum) {
 	for i := range want {
-		if at := offset + uint64(i)*checksum.Block; m.isMetadata(at) || m.unverified.overlaps(m.regions(at, 1)) {
+		if at := offset + uint64(i)*checksum.Block; m.isMetadata(at) || m.unverified.overlaps(at, 1) {
 			want[i] = checksum.Exempt
 		}
 	}
@@ -158,39 +159,73 @@ func (c *checksums) record(offset uint64, data []byte) {
 	}
 }
 
-// storeSegment writes a segment to all legs. Unless always is set, it skips a segment that is not dirty.
-func (m *Mirror) storeSegment(c *checksums, number uint64, always bool) error {
+// storeSegment writes a segment to all legs, if it is dirty.
+func (m *Mirror) storeSegment(c *checksums, number uint64) error {
 	return c.withSegment(number, func(s *checksum.Segment) error {
-		if number*checksum.SegmentData >= m.Size() { // the volume has shrunk, and the owner may free the slabs there
-			c.Forget(number)
-			return nil
-		}
-		if !always && !c.IsDirty(number) {
+		if m.isBeyond(c, number) || !c.IsDirty(number) {
 			return nil
 		}
 		if err := m.readSegment(c, number, s, false); err != nil {
 			return err
 		}
-		// A stale leg gets a segment only when its resync copies a marked region of that segment. A scrub changes
-		// checksums without marking anything, so one region is marked here.
-		if offset, changed := c.Seal(number, s); changed {
-			if err := m.bitmap.mark(m.regions(offset, 1)); err != nil {
-				return err
-			}
-		}
-		r := block.Request{Op: block.Write, Offset: number * checksum.SegmentSize, Length: checksum.SegmentSize, Pieces: [][]byte{s[:]}}
-		err := m.writeAll(r, sumsOf, nil)
-		if err == nil {
-			c.Stored(number, s)
-		}
-		return err
+		return m.seal(c, number, s)
 	})
 }
 
-// StoreChecksums makes the checksums of all answered writes stable.
-func (m *Mirror) StoreChecksums() error { return m.StoreSomeChecksums(int(^uint(0) >> 1)) }
+// copySegment gives a segment to a leg that is being resynced. A segment that is not dirty keeps its generation, so a
+// third leg that is out misses nothing.
+func (m *Mirror) copySegment(c *checksums, number uint64, to *Leg) error {
+	return c.withSegment(number, func(s *checksum.Segment) error {
+		if m.isBeyond(c, number) {
+			return nil
+		}
+		if err := m.readSegment(c, number, s, false); err != nil {
+			return err
+		}
+		if c.IsDirty(number) {
+			return m.seal(c, number, s)
+		}
+		return m.writeOne(to, segmentWrite(number, s), sumsOf)
+	})
+}
 
-// StoreSomeChecksums writes at most the given number of dirty segments. The others wait for later calls.
+// isBeyond reports whether a locked segment lies beyond the mirror's end, and then forgets its updates. The volume has
+// shrunk, and the owner may free the slabs there.
+func (m *Mirror) isBeyond(c *checksums, number uint64) bool {
+	if number*checksum.SegmentData < m.Size() {
+		return false
+	}
+	c.Forget(number)
+	return true
+}
+
+// seal writes the next generation of a locked segment to all legs. s has its stored content.
+func (m *Mirror) seal(c *checksums, number uint64, s *checksum.Segment) error {
+	// A stale leg gets a segment only when its resync copies a region of that segment. A scrub or a repair changes
+	// segments without writing data, so one region is marked here.
+	if err := m.bitmap.mark(m.regions(c.Seal(number, s), 1)); err != nil {
+		return err
+	}
+	err := m.writeAll(segmentWrite(number, s), sumsOf, nil)
+	if err == nil {
+		c.Stored(number, s)
+	}
+	return err
+}
+
+func segmentWrite(number uint64, s *checksum.Segment) block.Request {
+	return block.Request{Op: block.Write, Offset: number * checksum.SegmentSize, Length: checksum.SegmentSize, Pieces: [][]byte{s[:]}}
+}
+
+// StoreChecksums makes all answered writes stable, with their checksums.
+func (m *Mirror) StoreChecksums() error {
+	if err := m.StoreSomeChecksums(math.MaxInt); err != nil {
+		return err
+	}
+	return m.Flush()
+}
+
+// StoreSomeChecksums writes at most the given number of dirty segments, without a flush. The others wait for later calls.
 func (m *Mirror) StoreSomeChecksums(segments int) error {
 	c := m.checksums.Load()
 	if c == nil {
@@ -200,7 +235,7 @@ func (m *Mirror) StoreSomeChecksums(segments int) error {
 	var next atomic.Int64
 	return errors.Join(layer.Parallel(min(len(due), parallelStores), func(int) error {
 		for i := int(next.Add(1)); i <= len(due); i = int(next.Add(1)) {
-			if err := m.storeSegment(c, due[i-1], false); err != nil {
+			if err := m.storeSegment(c, due[i-1]); err != nil {
 				return err
 			}
 		}

@@ -173,8 +173,8 @@ func TestAStoreMarksARegionOfItsChanges(t *testing.T) {
 	x := newSumsBed(t)
 	require.NoError(t, errors.Join(x.Sweep(), x.Sweep(), x.Sweep()))
 	c := x.checksums.Load()
-	require.Equal(t, [2]uint64{}, x.requests(block.Write, func() { require.NoError(t, x.storeSegment(c, 0, false)) }))
-	require.Equal(t, [2]uint64{1, 1}, x.requests(block.Write, func() { require.NoError(t, x.storeSegment(c, 0, true)) }))
+	require.Equal(t, [2]uint64{}, x.requests(block.Write, func() { require.NoError(t, x.storeSegment(c, 0)) }))
+	require.Equal(t, [2]uint64{0, 1}, x.requests(block.Write, func() { require.NoError(t, x.copySegment(c, 0, &x.b.Leg)) }))
 	require.Empty(t, marked(t, x.a.copyOf))
 
 	c.record(3*region, filledBlock(0))

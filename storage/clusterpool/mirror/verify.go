@@ -251,12 +251,12 @@ func (m *Mirror) ScrubChecksums(offset uint64) (next uint64, err error) {
 	return (number + 1) * checksum.SegmentData, err
 }
 
-// SkipMarked turns verification off for the marked regions. A reader of a stale leg needs that, since the leg's
+// SkipMarked turns verification off for the regions that were being written. A reader of a stale leg needs that, since the leg's
 // checksums may be older than its data there.
 func (m *Mirror) SkipMarked() error {
 	if err := m.bitmap.load(m.Size()); err != nil {
 		return err
 	}
-	m.eachMarked(m.Size(), m.unverified.add)
+	m.eachActive(m.Size(), m.unverified.addRegion)
 	return nil
 }

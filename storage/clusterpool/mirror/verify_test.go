@@ -91,9 +91,15 @@ func TestARegionStaysMarkedUntilItsChecksumsAreStored(t *testing.T) {
 	a := newCopy()
 	m := verifying(t, a)
 	put(t, m, 3)
-	require.NoError(t, errors.Join(m.Sweep(), m.Sweep(), m.Sweep()))
+	sums := &faulty.Injector{Disk: a.Sums}
+	a.Sums = sums
+	sums.Fail(block.ErrNoSpace)
+	for range 3 {
+		require.ErrorIs(t, m.Sweep(), block.ErrNoSpace)
+	}
 	require.Equal(t, []uint64{3}, marked(t, a))
-	require.NoError(t, errors.Join(m.StoreChecksums(), m.Sweep(), m.Sweep()))
+	sums.Fail(nil)
+	require.NoError(t, errors.Join(m.Sweep(), m.Sweep()))
 	require.Empty(t, marked(t, a))
 }
 

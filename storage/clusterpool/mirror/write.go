@@ -1,11 +1,7 @@
 package mirror
 
 import (
-	"cmp"
-	"errors"
-	"slices"
 	"sync"
-	"sync/atomic"
 
 	"ringo/storage/block"
 	"ringo/storage/burst"
@@ -42,9 +38,14 @@ func (j *job) writeAtOnce() bool {
 		w.end(block.ErrAborted, nil)
 		return true
 	}
-	w.legs.done, w.legs.queue = w, j.queue
-	w.legs.send(m.legs.Load().all, block.Request{Op: block.Write, Offset: j.offset, Length: j.length, Pieces: w.piece[:], Priority: j.priority}, dataOf, nil)
+	w.legs.done, w.legs.queue, w.legs.buffer = w, j.queue, w.buffer
+	w.legs.send(m, m.legs.Load().all, j.writeOf(j.offset, w.piece[:]), dataOf, nil)
 	return true
+}
+
+// writeOf returns the request that writes one piece of the job.
+func (j *job) writeOf(offset uint64, piece [][]byte) block.Request {
+	return block.Request{Op: block.Write, Offset: offset, Length: uint64(len(piece[0])), Pieces: piece, FUA: j.fua, Priority: j.priority}
 }
 
 // legsAnswered implements legWaiter.
@@ -124,7 +125,7 @@ func (j *job) writeChunk(offset, n uint64) error {
 		return block.ErrAborted
 	}
 	j.piece[0] = b.Bytes
-	err := m.writeAll(block.Request{Op: block.Write, Offset: offset, Length: n, Pieces: j.piece[:], Priority: j.priority}, dataOf, nil)
+	err := m.writeLent(j.writeOf(offset, j.piece[:]), dataOf, nil, b)
 	if j.sums != nil && err == nil {
 		j.sums.record(offset, b.Bytes)
 	}
@@ -146,13 +147,15 @@ func (j *job) readEdges(chunk []byte, offset, from, to uint64) error {
 	return nil
 }
 
-// wrote passes on the result of a chunk. After an error the legs may differ, from each other and from the checksums.
+// wrote passes on the result of a chunk. After an error the legs may differ in its blocks, from each other and from the
+// checksums.
 func (j *job) wrote(offset, n uint64, err error) error {
 	m := j.mirror
 	if err != nil && (len(m.legs.Load().all) > 1 || j.sums != nil) {
-		for first, end := m.regions(offset, n); first < end; first++ {
-			m.unequal.add(first)
-		}
+		m.unequal.add(offset, n)
+		// Nobody keeps a failed write, so a leg could still lose what has landed, after that has got a checksum. If
+		// the flush fails too, these blocks may be unreadable until they are written again.
+		_ = m.Flush()
 	}
 	return err
 }
@@ -170,126 +173,3 @@ func (j *job) copy(to []byte, from uint64) bool {
 	}
 	return true
 }
-
-// legWrites is a write or a discard on its way to the legs.
-type legWrites struct {
-	legs     []*Leg
-	queue    int
-	requests []legRequest  // for each
-	usual    [2]legRequest // the memory of requests, unless there are more legs
-	left     atomic.Int32
-	done     legWaiter
-}
-
-type legRequest struct {
-	block.Request
-	self [1]*block.Request
-}
-
-// legWaiter is told when all legs have answered. It must not block.
-type legWaiter interface{ legsAnswered(*burst.Burst) }
-
-// send submits a request to legs, except one that has the data already.
-func (w *legWrites) send(legs []*Leg, r block.Request, disk func(*Leg) block.Disk, except *Leg) {
-	w.legs, w.requests = legs, slices.Grow(w.usual[:0], len(legs))[:len(legs)]
-	r.FUA, r.Done = r.Op == block.Write, w
-	w.left.Store(1)
-	for i, l := range legs {
-		own := &w.requests[i]
-		if l != except {
-			own.Request, own.self[0] = r, &own.Request
-			w.left.Add(1)
-			disk(l).Submit(w.queue, own.self[:])
-		}
-	}
-	w.Complete(nil, false)
-}
-
-// Complete implements block.Completer.
-func (w *legWrites) Complete(r *block.Request, _ bool) { w.CompleteIn(r, nil) }
-
-// CompleteIn implements burst.Completer.
-func (w *legWrites) CompleteIn(_ *block.Request, b *burst.Burst) {
-	if w.left.Add(-1) == 0 {
-		w.done.legsAnswered(b)
-	}
-}
-
-func (w *legWrites) succeeded() bool {
-	for i := range w.requests {
-		if w.requests[i].Err != nil {
-			return false
-		}
-	}
-	return len(w.legs) > 0
-}
-
-// settle gives the result of a write. Unless it has failed on all legs, those on which it has are
-// dropped: a leg that was being resynced at first may be the only current one by then.
-func (m *Mirror) settle(w *legWrites) error {
-	errs := make([]error, len(w.legs))
-	for i := range errs {
-		errs[i] = w.requests[i].Err
-	}
-	if !slices.Contains(errs, nil) {
-		return cmp.Or(errors.Join(errs...), errNoLeg)
-	}
-	for i, err := range errs {
-		if err != nil {
-			if err := m.c.Drop(w.legs[i], err); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// writeAll sends a request to the attached legs, except one, and waits for the result.
-func (m *Mirror) writeAll(r block.Request, disk func(*Leg) block.Disk, except *Leg) error {
-	w := awaitedWrites.Get().(*awaitedWrite)
-	w.legs.done, w.legs.queue = w, m.firstQueue()
-	w.legs.send(m.legs.Load().all, r, disk, except)
-	w.wait()
-	var err error
-	if !w.legs.succeeded() {
-		err = m.settle(&w.legs)
-	}
-	w.legs = legWrites{}
-	awaitedWrites.Put(w)
-	return err
-}
-
-// awaitedWrite is the state of one writeAll.
-type awaitedWrite struct {
-	legs legWrites
-
-	mu       sync.Mutex // protects answered
-	wake     sync.Cond
-	answered bool
-}
-
-var awaitedWrites = sync.Pool{New: func() any {
-	w := new(awaitedWrite)
-	w.wake.L = &w.mu
-	return w
-}}
-
-// legsAnswered implements legWaiter.
-func (w *awaitedWrite) legsAnswered(*burst.Burst) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.answered = true
-	w.wake.Signal()
-}
-
-func (w *awaitedWrite) wait() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for !w.answered {
-		w.wake.Wait()
-	}
-	w.answered = false
-}
-
-func dataOf(l *Leg) block.Disk   { return l.Data }
-func bitmapOf(l *Leg) block.Disk { return l.Bitmap }

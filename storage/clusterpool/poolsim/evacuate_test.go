@@ -111,7 +111,6 @@ func (w *world) replace(m *machine, lun string) {
 	if w.oneIn(3) {
 		w.logf("%s dies", lun)
 		w.luns[lun].SetPower(false)
-		w.losesCache(lun)
 		w.faults.repairs = append(w.faults.repairs, func() { w.luns[lun].SetPower(true) }) // it may have a last copy
 	}
 	w.administer(m, "replace "+lun+" by "+name, func(ctx context.Context, n *pooltest.Node) error {

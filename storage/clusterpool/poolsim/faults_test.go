@@ -17,7 +17,7 @@ type faults struct {
 	slow    int    // one in so many commands and proposals is late; 0: none
 	bad     string // the only LUN that has medium errors; empty if none has had one
 	spoiled bool
-	aim     string // the kind of write at which a node loses its power
+	aim     string // the kind of write at which a node loses its power; with "cache", a LUN loses its cache instead
 	repairs []func()
 }
 
@@ -26,6 +26,13 @@ func (w *world) timing(lun string, c *pooltest.Command) pooltest.Timing {
 	f, half := &w.faults, w.between(lun, c.Node)/2
 	w.noteSent(lun, c)
 	t := pooltest.Timing{Send: half, Run: w.upTo(2*time.Millisecond) + w.disks.delays[lun], Answer: half}
+	if c.Stabilizes() {
+		t.Run += w.flushTime
+	}
+	if f.on && f.aim == "cache" && c.Step == "" && w.oneIn(8) {
+		f.aim = ""
+		time.AfterFunc(pick(w, 0, t.Send, t.Send+t.Run, 2*half+t.Run+1), func() { w.blink(nil, lun) })
+	}
 	if f.on && f.slow > 0 && w.oneIn(f.slow) {
 		*pick(w, &t.Send, &t.Run, &t.Answer) += pick(w, w.upTo(time.Second), w.upTo(10*time.Second))
 	}
@@ -43,10 +50,16 @@ func (w *world) timing(lun string, c *pooltest.Command) pooltest.Timing {
 	return t
 }
 
-var aims = []string{"RINGOSLB", "RINGOLEG", "RINGOJNL", "RINGOPOL", "bitmap", "bitmap", "checksums", "checksums", "register", "preempt", "reset"}
+var aims = []string{
+	"RINGOSLB", "RINGOLEG", "RINGOJNL", "RINGOPOL", "bitmap", "bitmap", "checksums", "checksums", "register", "preempt", "reset",
+	"flush", "flush", "cache", "cache",
+}
 
 // kindOf returns the aim that a command is.
 func (w *world) kindOf(lun string, c *pooltest.Command) string {
+	if c.Op == block.Flush {
+		return "flush"
+	}
 	if c.Step != "" || c.Op != block.Write {
 		return c.Step
 	}
@@ -98,7 +111,8 @@ func (w *world) injectFaults(d time.Duration) {
 		func(m *machine, _ string) { w.restart(m) },
 		func(*machine, string) { f.aim = pick(w, aims...) },
 		func(*machine, string) { f.aim = pick(w, aims...) },
-		w.cutPath, w.cutPaths, w.cutPaths, w.cutLink, w.isolate, w.hang, w.loseQuorum, w.lag, w.turnOff, w.turnOff, w.loseSite, w.spoil, w.spoilUnwritten,
+		w.cutPath, w.cutPaths, w.cutPaths, w.cutLink, w.isolate, w.hang, w.loseQuorum, w.lag, w.turnOff, w.turnOff, w.blink, w.blink,
+		w.loseSite, w.spoil, w.spoilUnwritten,
 	}
 	if w.oneIn(2) {
 		all = append(all, w.diskFaults()...)
@@ -233,12 +247,16 @@ func (w *world) turnOff(_ *machine, lun string) {
 		for _, name := range w.names {
 			if name[0] == lun[0] {
 				w.luns[name].SetPower(!off)
-				if off {
-					w.losesCache(name)
-				}
 			}
 		}
 	}, "the storage %c is off", lun[0])
+}
+
+// blink restarts one LUN so quickly that its users may notice nothing but a lost connection. It loses its cache.
+func (w *world) blink(_ *machine, lun string) {
+	w.logf("%s loses its cache", lun)
+	w.luns[lun].SetPower(false)
+	w.luns[lun].SetPower(true)
 }
 
 func (w *world) spoil(_ *machine, lun string) {
@@ -257,13 +275,4 @@ func (w *world) spoil(_ *machine, lun string) {
 			l.Repair()
 		}
 	}, "%s has medium errors (of writes: %v)", f.bad, writes)
-}
-
-// losesCache tells the guests' models that writes without a flush may be gone.
-func (w *world) losesCache(lun string) {
-	for _, v := range w.vms {
-		if v.content != nil && w.luns[lun] != nil {
-			v.content.forget()
-		}
-	}
 }

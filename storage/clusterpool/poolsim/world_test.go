@@ -32,6 +32,7 @@ type world struct {
 	names     []string          // of the LUNs
 	sites     map[string]string // of the nodes and the LUNs
 	roundTrip time.Duration     // between the sites
+	flushTime time.Duration     // that a flush or a write with FUA takes more
 	copies    int
 	domains   int
 
@@ -129,6 +130,7 @@ func newWorld(seed uint64) *world {
 	}
 	nodes := []string{"a", "b", "c", "d", "e"}[:2+w.IntN(4)]
 	w.roundTrip = pick(w, 200*time.Microsecond, 5*time.Millisecond, 150*time.Millisecond)
+	w.flushTime = pick(w, 20*time.Microsecond, time.Millisecond, 5*time.Millisecond)
 	for i, name := range nodes {
 		w.sites[name] = []string{"east", "west"}[i%2]
 	}
@@ -211,11 +213,6 @@ func (w *world) powerCut(m *machine) {
 		return
 	}
 	m.node = nil
-	for _, name := range w.names {
-		if isDisk(name) && name[:1] == m.name {
-			w.losesCache(name)
-		}
-	}
 	w.luns.PowerCut(m.name)
 	n.View.End()
 	for _, v := range w.vms {

@@ -27,6 +27,7 @@ type initiator struct {
 	key      uint64
 	turn     int
 	closed   bool
+	gone     bool // a disk that has lost its power has to be opened anew
 	changed  func()
 }
 
@@ -57,7 +58,7 @@ func (i *initiator) login() {
 	l := i.lun
 	for path, s := range i.sessions {
 		n := nexus{port: port{i.node, path}, instance: i.instance}
-		if s != nil || i.closed || l.off || l.cut[n.port] {
+		if s != nil || i.closed || i.gone || l.off || l.cut[n.port] {
 			continue
 		}
 		l.logins++

@@ -56,6 +56,9 @@ func (c *Command) Head() []byte { return c.patches[0].data[c.patches[0].from:][:
 // Changes reports whether the command alters the medium.
 func (c *Command) Changes() bool { return c.Step == "" && c.Op != block.Read && c.Op != block.Flush }
 
+// Stabilizes reports whether the command is a flush, or has FUA.
+func (c *Command) Stabilizes() bool { return c.Op == block.Flush || c.fua }
+
 // Timing says how long a command takes to be admitted, then to be applied, and then to be answered.
 type Timing struct{ Send, Run, Answer time.Duration }
 
@@ -159,12 +162,15 @@ func (l *LUN) losePower() {
 	l.sessions = nil
 	l.abort(func(*Command) bool { return true })
 	l.medium.loseCache()
+	for _, i := range l.initiators {
+		i.gone = l.kind == Disk
+	}
 	if l.kind == Tgt {
 		l.keys, l.holder = map[nexus]uint64{}, nil
 	}
 }
 
-// SetBroken has all writes fail with a medium error, or ends that.
+// SetBroken has all writes fail with a medium error, and the flushes of a Disk too, or ends that.
 func (l *LUN) SetBroken(broken bool) { l.locked(func() { l.broken = broken }) }
 
 // Spoil has reads of the page at an offset fail, until that is written or Repair is called.
@@ -305,6 +311,9 @@ func (l *LUN) apply(c *Command) error {
 	case c.control != nil:
 		return c.control(c)
 	case c.Op == block.Read && !l.medium.read(c.patches), c.Op == block.Write && l.broken:
+		return block.ErrMedium
+	case c.Op == block.Flush && l.broken && l.kind == Disk:
+		l.medium.loseCache() // a disk drops what it cannot write, and reports that once
 		return block.ErrMedium
 	case c.Op == block.Flush:
 		l.medium.flush()

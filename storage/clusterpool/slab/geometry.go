@@ -66,3 +66,7 @@ func (s Size) Slabs(data uint64) uint32 {
 
 // Region is how many bytes one bit of a leg's bitmap stands for.
 func (s Size) Region() uint64 { return min(4<<20, uint64(s)/4) }
+
+// Group is how many regions of a leg's bitmap are marked at once: 16, or those of one slab if that is less. The page of
+// activity has one bit for each group.
+func (s Size) Group() uint64 { return min(16, uint64(s)/s.Region()) }

@@ -1,0 +1,79 @@
+package mirror
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"ringo/storage/block"
+	"ringo/storage/burst"
+)
+
+// flushCounter knows whether the legs have unflushed writes, so that an idle mirror sends no flushes.
+type flushCounter struct {
+	written   atomic.Uint64 // counts the writes without FUA that the legs have answered
+	flushed   atomic.Uint64 // how many of them are stable
+	uncounted atomic.Bool   // there may be others, from before Track
+}
+
+func (c *flushCounter) needed() bool {
+	return c.uncounted.Load() || c.flushed.Load() < c.written.Load()
+}
+
+// succeeded notes that the legs have answered a flush, which was sent after so many writes.
+func (c *flushCounter) succeeded(written uint64) {
+	for {
+		last := c.flushed.Load()
+		if last >= written || c.flushed.CompareAndSwap(last, written) {
+			return
+		}
+	}
+}
+
+// Flush makes the writes that a tracking mirror has sent stable on all attached legs. A leg that fails is dropped.
+func (m *Mirror) Flush() error {
+	if !m.flushes.needed() {
+		return nil
+	}
+	written := m.flushes.written.Load()
+	err := m.writeAll(block.Request{Op: block.Flush}, dataOf, nil)
+	if err == nil {
+		m.flushes.succeeded(written)
+	}
+	return err
+}
+
+// userFlush is Flush for a request. It needs no goroutine unless a leg fails.
+type userFlush struct {
+	job     *job
+	written uint64
+	legs    legWrites
+}
+
+var userFlushes = sync.Pool{New: func() any { return new(userFlush) }}
+
+func (j *job) flush() {
+	m := j.mirror
+	f := userFlushes.Get().(*userFlush)
+	f.job, f.written = j, m.flushes.written.Load()
+	f.legs.done, f.legs.queue = f, j.queue
+	f.legs.send(m, m.legs.Load().all, block.Request{Op: block.Flush, Priority: j.priority}, dataOf, nil)
+}
+
+// legsAnswered implements legWaiter.
+func (f *userFlush) legsAnswered(b *burst.Burst) {
+	if f.legs.succeeded() {
+		f.end(nil, b)
+		return
+	}
+	go func() { f.end(f.job.mirror.settle(&f.legs), nil) }()
+}
+
+func (f *userFlush) end(err error, b *burst.Burst) {
+	j := f.job
+	if err == nil {
+		j.mirror.flushes.succeeded(f.written)
+	}
+	*f = userFlush{}
+	userFlushes.Put(f)
+	j.end(err, b)
+}
