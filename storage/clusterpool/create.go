@@ -233,9 +233,10 @@ func (p *Pool) copyDisk(source block.Disk, to string, copies int, progress func(
 			return err
 		}
 		defer d.Close()
+		out := layer.NewStream(d)
 		err = eachData(source, func(offset uint64, data []byte) error {
 			if slices.ContainsFunc(data, func(b byte) bool { return b != 0 }) {
-				if err := block.WriteAt(d, data, offset); err != nil {
+				if err := out.WriteAt(data, offset); err != nil {
 					return err
 				}
 			}
@@ -244,7 +245,7 @@ func (p *Pool) copyDisk(source block.Disk, to string, copies int, progress func(
 			}
 			return progress(uint64(len(data)))
 		})
-		if err != nil {
+		if err := cmp.Or(out.Wait(), err); err != nil {
 			return err
 		}
 		return errors.Join(block.Sync(d), valid())

@@ -3,6 +3,7 @@
 //   - Job, one request that becomes several below, and Batch, which submits the parts of many jobs
 //     together;
 //   - Gate, which waits for the users of an old mapping, as an RCU grace period does;
+//   - Stream, which writes bulk data at a disk's sequential rate;
 //   - RangeLock, which orders operations on overlapping ranges;
 //   - Worker, a goroutine for requests that have to wait, since Submit never does. A panic in it
 //     fails that disk only.

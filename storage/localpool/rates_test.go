@@ -1,7 +1,6 @@
 package localpool
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -17,7 +16,6 @@ import (
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/slab"
 	"ringo/storage/disktest"
-	"ringo/storage/layer"
 	"ringo/testkit/tier"
 )
 
@@ -27,53 +25,6 @@ const (
 	ratesUsers  = 64
 	page        = 4096
 )
-
-// zeroless is a disk that stores only the pages that have other bytes than zeroes.
-type zeroless struct {
-	mu    sync.Mutex
-	pages map[uint64][]byte
-}
-
-var zeroPage [page]byte
-
-func (d *zeroless) Info() block.Info {
-	return block.Info{Size: 100 << 30, Sector: page, Physical: page, Queues: 1}
-}
-
-func (d *zeroless) Submit(_ int, batch []*block.Request) {
-	for _, r := range batch {
-		d.mu.Lock()
-		var few [2][]byte
-		for done := uint64(0); r.Op <= block.Write && done < r.Length; done += page {
-			d.move(r.Op, r.Offset+done, layer.Slice(few[:0], r.Pieces, done, page))
-		}
-		d.mu.Unlock()
-		r.Finish(nil, false)
-	}
-}
-
-func (d *zeroless) Abort(func(*block.Request) bool)           {}
-func (d *zeroless) NextData(at uint64) (start, length uint64) { return block.AllData(d, at) }
-func (d *zeroless) OnResize(func())                           {}
-
-func (d *zeroless) move(op block.Op, at uint64, pieces [][]byte) {
-	stored := d.pages[at]
-	switch {
-	case op == block.Read && stored == nil:
-		stored = zeroPage[:]
-		fallthrough
-	case op == block.Read:
-		for _, p := range pieces {
-			stored = stored[copy(p, stored):]
-		}
-	case bytes.Equal(pieces[0], zeroPage[:]):
-		delete(d.pages, at)
-	default:
-		d.pages[at] = bytes.Join(pieces, nil)
-	}
-}
-
-func (d *zeroless) Close() error { return nil }
 
 // modelPool is a pool of model disks with a volume that is all written.
 type modelPool struct {
@@ -97,7 +48,7 @@ func newModelPool(t *testing.T, copies int, checksums bool) *modelPool {
 	m := p.Manager
 	require.NoError(t, m.CreatePool(t.Context(), "p", copies))
 	for i := range copies {
-		disks[fmt.Sprint("d", i)] = &disktest.NVMe{Disk: &zeroless{pages: map[uint64][]byte{}}}
+		disks[fmt.Sprint("d", i)] = &disktest.NVMe{Disk: disktest.NewSparse(100 << 30)}
 	}
 	for name := range disks {
 		require.NoError(t, m.AddLUN(t.Context(), "p", clusterpool.NewLUN{Name: name, Local: true}))

@@ -2,9 +2,11 @@ package pool
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"ringo/storage/block"
+	"ringo/storage/layer"
 )
 
 // CopyOptions say how a volume is copied.
@@ -45,6 +47,12 @@ func (p *Pool) source(name string, resting bool) (d *Disk, done func(), err erro
 
 // copy copies the extents that are mapped and not all zeroes.
 func (d *Disk) copy(from *Disk, progress func(uint64) error) error {
+	out := layer.NewStream(d)
+	err := d.copyThrough(out, from, progress)
+	return cmp.Or(out.Wait(), err)
+}
+
+func (d *Disk) copyThrough(out *layer.Stream, from *Disk, progress func(uint64) error) error {
 	buf, blank := make([]byte, d.pool.extent), make([]byte, d.pool.extent)
 	for at := uint64(0); at < d.size.Load(); at += d.pool.extent {
 		start, length := from.NextData(at)
@@ -57,7 +65,7 @@ func (d *Disk) copy(from *Disk, progress func(uint64) error) error {
 			return fmt.Errorf("volume %q: %w", from.volume.name, err)
 		}
 		if !bytes.Equal(p, blank[:len(p)]) {
-			if err := block.WriteAt(d, p, at); err != nil {
+			if err := out.WriteAt(p, at); err != nil {
 				return err
 			}
 		}

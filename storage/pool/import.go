@@ -2,6 +2,7 @@ package pool
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"ringo/storage/block"
+	"ringo/storage/layer"
 	"ringo/storage/sparse"
 )
 
@@ -147,6 +149,12 @@ func (p *Pool) begin(name string, size uint64) (*Disk, error) {
 // fill writes a stream extent by extent, and leaves out the extents that are all zeroes. It does
 // not read those that the stream can skip.
 func (d *Disk) fill(r io.Reader, size uint64) error {
+	out := layer.NewStream(d)
+	err := d.fillThrough(out, r, size)
+	return cmp.Or(out.Wait(), err)
+}
+
+func (d *Disk) fillThrough(out *layer.Stream, r io.Reader, size uint64) error {
 	buf := make([]byte, d.pool.extent)
 	blank := make([]byte, len(buf))
 	sector := uint64(d.info.Sector)
@@ -168,10 +176,10 @@ func (d *Disk) fill(r io.Reader, size uint64) error {
 			}
 		}
 		if !bytes.Equal(buf[:whole], blank[:whole]) {
-			if err := d.pool.checkReserve(r); err != nil {
+			if err := d.pool.checkReserveBehind(out, r); err != nil {
 				return err
 			}
-			if err := block.WriteAt(d, buf[:whole], at); err != nil {
+			if err := out.WriteAt(buf[:whole], at); err != nil {
 				return err
 			}
 		}

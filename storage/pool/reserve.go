@@ -1,11 +1,13 @@
 package pool
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
 	"ringo/api/errcode"
 	"ringo/storage/block"
+	"ringo/storage/layer"
 	"ringo/storage/sparse"
 )
 
@@ -28,11 +30,25 @@ func (f Foreign) SkipZeroes(unit uint64) uint64 { return sparse.SkipZeroes(f.Rea
 // checkReserve fails if another extent of a foreign stream would come out of the reserve. The reserve of an elastic
 // pool is enforced by its owner instead.
 func (p *Pool) checkReserve(r io.Reader) error {
-	if _, foreign := r.(Foreign); !foreign || p.elastic != nil {
-		return nil
-	}
-	if all, free := p.Space(); free < ImportReserve(all)/p.extent*p.extent+p.extent {
+	if p.isNearReserve(r, 0) {
 		return ErrReserve
 	}
 	return nil
+}
+
+// checkReserveBehind is checkReserve for an import whose last writes may not have taken their space yet.
+func (p *Pool) checkReserveBehind(out *layer.Stream, r io.Reader) error {
+	if !p.isNearReserve(r, layer.MaxBehind+2*p.extent) {
+		return nil
+	}
+	return cmp.Or(out.Wait(), p.checkReserve(r))
+}
+
+// isNearReserve reports whether another extent would come out of the reserve, once so many more bytes are taken.
+func (p *Pool) isNearReserve(r io.Reader, more uint64) bool {
+	if _, foreign := r.(Foreign); !foreign || p.elastic != nil {
+		return false
+	}
+	all, free := p.Space()
+	return free < ImportReserve(all)/p.extent*p.extent+p.extent+more
 }

@@ -365,3 +365,21 @@ func TestGoldenActivity(t *testing.T) {
 	require.Equal(t, []uint64{8, 9}, x.unequal.list())
 	require.True(t, x.bitmap.hasChanged(3))
 }
+
+func TestFlushOutlastsTheReplacementOfItsOnlyLeg(t *testing.T) {
+	for name, flush := range map[string]func(*crashBed) error{
+		"a request": func(x *crashBed) error { return block.Sync(x) },
+		"the owner": func(x *crashBed) error { return x.Flush() },
+	} {
+		x := newCrashBed(t, 1)
+		x.write(3, 1, false)
+		old, next := x.current[0], x.newLeg()
+		old.fails = func(*block.Request) error {
+			x.Attach(&next.Leg, true)
+			x.Detach(&old.Leg)
+			return block.ErrFenced
+		}
+		require.NoError(t, flush(x), name)
+		require.Equal(t, 1, next.disk.Changes(), name)
+	}
+}

@@ -30,22 +30,28 @@ func (c *flushCounter) succeeded(written uint64) {
 }
 
 // Flush makes the writes that a tracking mirror has sent stable on all attached legs. A leg that fails is dropped.
+//
+// Unlike a write, a flush holds no resync up. So all its legs may be replaced while it is in flight, and it is repeated
+// if it has failed on legs that have changed meanwhile.
 func (m *Mirror) Flush() error {
-	if !m.flushes.needed() {
-		return nil
+	for m.flushes.needed() {
+		written, legs := m.flushes.written.Load(), m.legs.Load()
+		err := m.writeAll(block.Request{Op: block.Flush}, dataOf, nil)
+		if err == nil {
+			m.flushes.succeeded(written)
+		}
+		if err == nil || m.legs.Load() == legs {
+			return err
+		}
 	}
-	written := m.flushes.written.Load()
-	err := m.writeAll(block.Request{Op: block.Flush}, dataOf, nil)
-	if err == nil {
-		m.flushes.succeeded(written)
-	}
-	return err
+	return nil
 }
 
 // userFlush is Flush for a request. It needs no goroutine unless a leg fails.
 type userFlush struct {
 	job     *job
 	written uint64
+	to      *legs
 	legs    legWrites
 }
 
@@ -54,9 +60,11 @@ var userFlushes = sync.Pool{New: func() any { return new(userFlush) }}
 func (j *job) flush() {
 	m := j.mirror
 	f := userFlushes.Get().(*userFlush)
-	f.job, f.written = j, m.flushes.written.Load()
+	f.job = j
+	f.written = m.flushes.written.Load()
+	f.to = m.legs.Load()
 	f.legs.done, f.legs.queue = f, j.queue
-	f.legs.send(m, m.legs.Load().all, block.Request{Op: block.Flush, Priority: j.priority}, dataOf, nil)
+	f.legs.send(m, f.to.all, block.Request{Op: block.Flush, Priority: j.priority}, dataOf, nil)
 }
 
 // legsAnswered implements legWaiter.
@@ -65,7 +73,14 @@ func (f *userFlush) legsAnswered(b *burst.Burst) {
 		f.end(nil, b)
 		return
 	}
-	go func() { f.end(f.job.mirror.settle(&f.legs), nil) }()
+	go func() {
+		m := f.job.mirror
+		err := m.settle(&f.legs)
+		if err != nil && m.legs.Load() != f.to {
+			err = m.Flush()
+		}
+		f.end(err, nil)
+	}()
 }
 
 func (f *userFlush) end(err error, b *burst.Burst) {

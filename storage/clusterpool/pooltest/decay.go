@@ -12,14 +12,20 @@ func (c *Command) EachLanding(f func(page uint64, whole bool)) {
 	}
 }
 
-// Lose makes the write succeed without any effect.
-func (c *Command) Lose() { c.landing = nil }
+// Lose makes the write succeed without any effect on the data. Its pages are readable afterwards.
+func (c *Command) Lose() {
+	for _, p := range c.landing {
+		delete(c.medium.bad, p.number)
+	}
+	c.landing = nil
+}
 
 // Misdirect makes a write of one page land at another offset. replaced is called with the old content there.
 func (c *Command) Misdirect(offset uint64, replaced func(old []byte)) {
 	p := c.patches[0]
 	p.number = offset / pageSize
 	replaced(c.medium.get(p.number)[:])
+	c.Lose()
 	c.landing = []patch{p}
 }
 
