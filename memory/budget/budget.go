@@ -23,7 +23,9 @@ type Source interface {
 type Account struct {
 	limit  atomic.Uint64
 	source Source // nil if the limit was set aside beforehand
+	lender Lender // of an account with a source; it may be nil
 	used   atomic.Uint64
+	loans  Loans // of a Fixed account
 }
 
 // Fixed makes an account with a budget that its maker has set aside.
@@ -38,6 +40,9 @@ func (a *Account) SetLimit(limit uint64) { a.limit.Store(limit) }
 
 // From makes an account that grows for as long as its source has memory.
 func From(s Source) *Account { return &Account{source: s} }
+
+// FromLender is From for an account whose caches can also borrow memory.
+func FromLender(s Source, l Lender) *Account { return &Account{source: s, lender: l} }
 
 // Capped returns an account that takes from s, and never holds more than limit.
 func Capped(s Source, limit uint64) *Account { return From(both{Fixed(limit), s}) }
@@ -82,9 +87,13 @@ func (a *Account) Take(n uint64) bool {
 		if used > limit || n > limit-used {
 			return false
 		}
-		if a.used.CompareAndSwap(used, used+n) {
-			return true
+		if !a.used.CompareAndSwap(used, used+n) {
+			continue
 		}
+		if a.loans.Due(limit - used - n) {
+			go a.loans.Recall()
+		}
+		return true
 	}
 }
 

@@ -5,5 +5,7 @@
 // decides, and gives them back when it drops its last reference. It counts what it keeps alive;
 // the garbage collector's headroom is the node's business.
 //
+// A cache can also borrow memory that nobody needs now, and gives it back when it is asked (loans.go).
+//
 // Imports allowed: none.
 package budget

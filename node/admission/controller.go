@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"ringo/api/errcode"
+	"ringo/internal/oplock"
 	"ringo/memory/budget"
 )
 
@@ -35,11 +36,14 @@ type Controller struct {
 	owners  [numOwners]*budget.Account
 	lent    atomic.Int64
 
-	mu       sync.Mutex // makes a check and its charge one step; guards what follows
-	reserved uint64     // guest memory
-	lastHeld uint64     // what held said last
-	lending  bool
-	limit    uint64 // that the runtime was given last
+	recalling oplock.Mutex // held while caches shrink, and taken before mu
+
+	mu          sync.Mutex // makes a check and its charge one step; guards what follows
+	reserved    uint64     // guest memory
+	lastHeld    uint64     // what held said last
+	lending     bool
+	limit       uint64 // that the runtime was given last
+	recallAsked bool
 }
 
 // New makes a controller for so much guest memory, which Allocatable has given. held is what
@@ -56,6 +60,7 @@ func New(total uint64, held func() uint64, r Runtime) *Controller {
 
 // Reserve admits a VM: ram of guest memory, and overhead of host memory on its account.
 func (c *Controller) Reserve(ram, overhead uint64, a *budget.Account) error {
+	defer c.recallLoans()
 	return c.decide(func() error {
 		err := c.fits(ram, overhead)
 		if err == nil {
@@ -143,9 +148,11 @@ func (c *Controller) borrowed(live uint64) uint64 {
 	return need - min(need, c.reserve)
 }
 
-// setLimit lets the heap grow into all memory that no guest can claim. The caller holds mu.
+// setLimit lets the heap grow into all memory that no guest can claim, and makes caches leave the rest. The caller holds
+// mu.
 func (c *Controller) setLimit() {
 	const step = 1 << 20
+	c.recallLoansSoon()
 	spare := c.total - min(c.reserved+c.lastHeld, c.total)
 	if c.lending {
 		spare = min(spare, c.borrowed(c.heap.used()))

@@ -8,4 +8,6 @@
 // its account before it allocates. The heap has a reserve of its own. What the owners need
 // beyond that is taken from unreserved guest memory, and is refused when there is none.
 // Memory that nobody has charged is measured and counts in the same way.
+//
+// Caches may borrow a quarter of what is left of both. That counts nowhere, and they give it back when it is needed.
 package admission

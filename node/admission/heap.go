@@ -1,10 +1,12 @@
 package admission
 
 import (
-	"runtime"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ringo/memory/budget"
 )
 
 // Runtime is the Go runtime of a program that is one node.
@@ -12,6 +14,7 @@ type Runtime interface {
 	// Live is the heap that the last collection has left, with the goroutine stacks, and the
 	// number of that collection.
 	Live() (bytes, cycle uint64)
+	// Collect collects the garbage, and returns its frames.
 	Collect()
 	// SetLimit makes the collector keep all of the runtime's memory below n, as far as it can.
 	SetLimit(n uint64)
@@ -32,7 +35,7 @@ func (goRuntime) Live() (bytes, cycle uint64) {
 	return m[0] + m[1], m[2]
 }
 
-func (goRuntime) Collect() { runtime.GC() }
+func (goRuntime) Collect() { debug.FreeOSMemory() }
 
 func (r goRuntime) SetLimit(n uint64) { r.pacer.set(&r.pacer.limit, n) }
 
@@ -49,6 +52,7 @@ type heapGauge struct {
 	runtime   Runtime       // may be nil
 	charged   atomic.Uint64 // by all owners
 	uncharged atomic.Uint64 // at the last measurement, rounded up to ownHeap
+	loans     budget.Loans  // of caches, which do not count
 
 	mu        sync.Mutex // guards what follows
 	cycle     uint64     // of the last measurement
@@ -70,7 +74,7 @@ func (g *heapGauge) measure() {
 		return // no collection since: what was given back meanwhile is still in it
 	}
 	g.cycle = cycle
-	beyond := live - min(live, g.charged.Load())
+	beyond := live - min(live, g.charged.Load()+g.loans.Total())
 	g.uncharged.Store((beyond + ownHeap - 1) / ownHeap * ownHeap)
 }
 

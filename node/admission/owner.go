@@ -16,7 +16,9 @@ const (
 
 // Account opens an account for one VM, pool or the like. It needs no closing once it is empty.
 // Its Force and Give take no lock. Its Take does only when the heap's reserve is used up.
-func (c *Controller) Account(o Owner) *budget.Account { return budget.From(c.owners[o]) }
+func (c *Controller) Account(o Owner) *budget.Account {
+	return budget.FromLender(c.owners[o], (*source)(c))
+}
 
 // source is the controller as its accounts see it.
 type source Controller

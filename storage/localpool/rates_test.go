@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// The checksums of such a volume are 48 times their cache, which grows in proportion from here on.
+	// The checksums of such a volume are 48 times their cache's own share of memory. It borrows the rest.
 	ratesVolume = 8 << 30
 	ratesUsers  = 64
 	page        = 4096
@@ -122,7 +122,7 @@ func TestRates(t *testing.T) {
 	for _, copies := range []int{2, 1} {
 		with, without := measureRates(t, copies, true), measureRates(t, copies, false)
 		name := fmt.Sprint(copies, " copies, ")
-		cost(name+"reads", with.reads, without.reads, map[int]float64{2: 0.25, 1: 0.4}[copies]) // one disk gets both commands
+		cost(name+"reads", with.reads, without.reads, 0.25)
 		cost(name+"writes", with.writes, without.writes, 0.25)
 		cost(name+"reads during a scrub", with.scrubbedReads, with.reads, 0.1)
 		cost(name+"writes during a scrub", with.scrubbedWrites, with.writes, 0.1)

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -168,4 +169,35 @@ func TestMemory(t *testing.T) {
 	require.InEpsilon(t, after.HeapAlloc-before.HeapAlloc, account.Used(), 0.05)
 	table.Close()
 	require.Zero(t, account.Used())
+}
+
+func TestCacheGrowsIntoIdleMemoryUntilThatIsNeeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pages, idle = 1000, 64 << 20
+		content, account := new(Segment), budget.Fixed(idle)
+		table, sums := NewTable(salt, account), []Sum{0}
+		table.UseIdleMemory()
+		table.Grow(pages * perPage * Block)
+		cachedAfterReads := func(read bool) (n int) {
+			for page := uint64(0); read && page < pages; page++ {
+				table.LookupIn(page*perPage, sums, content)
+			}
+			for page := range uint64(pages) {
+				if _, ok := table.Lookup(page*perPage, sums); ok {
+					n++
+				}
+			}
+			return n
+		}
+		require.Equal(t, pages, cachedAfterReads(true))
+
+		require.True(t, account.Take(idle-account.Used()))
+		synctest.Wait()
+		require.Equal(t, table.cache.limit, cachedAfterReads(false))
+		require.Equal(t, table.cache.limit, cachedAfterReads(true))
+
+		account.Give(idle / 2)
+		cachedAfterReads(true)
+		require.Equal(t, pages, cachedAfterReads(true))
+	})
 }

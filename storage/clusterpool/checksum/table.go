@@ -66,10 +66,27 @@ func (t *Table) Grow(size uint64) {
 	}
 }
 
+// UseIdleMemory lets the cache grow beyond its share, into memory that the account lends.
+func (t *Table) UseIdleMemory() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.cache.borrow = func() bool { return t.account.Lend(t, loanPages*(PageSize+cachedBytes)) }
+}
+
+// Shrink implements budget.Cache.
+func (t *Table) Shrink() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.cache.shrink()
+	t.account.Repay(t)
+}
+
 // Close returns the table's memory to the account.
 func (t *Table) Close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.cache.shrink()
+	t.account.Repay(t)
 	t.account.Give(t.covered * (recordBytes + cacheBytes + pendingBytes))
 	t.covered, t.account = 0, nil
 }

@@ -30,6 +30,7 @@ type checksums struct {
 func (m *Mirror) UseChecksums(salt uint64, complete bool) {
 	c := &checksums{Table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
 	c.complete.Store(complete)
+	c.UseIdleMemory()
 	last := m.checksums.Swap(c)
 	c.Grow(m.Size())
 	if last != nil {
