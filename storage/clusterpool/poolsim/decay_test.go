@@ -1,6 +1,7 @@
 package poolsim
 
 import (
+	"cmp"
 	"time"
 
 	"ringo/storage/catalog"
@@ -17,6 +18,10 @@ const (
 type place struct {
 	lun  string
 	page uint64
+}
+
+func comparePlaces(a, b place) int {
+	return cmp.Or(cmp.Compare(a.lun, b.lun), cmp.Compare(a.page, b.page))
 }
 
 // pageOf returns where a byte of a leg is.

@@ -90,10 +90,10 @@ func (w *world) checkLanding(lun string, c *pooltest.Command) {
 	if v == nil || g.State != catalog.Current || c.Op != block.Write || v.Unequal || w.faults.bad != "" {
 		return
 	}
-	at, isData := inPool(v, at)
+	at, inside := inPool(v, at)
 	region := at / size.Region()
 	for _, o := range v.Legs {
-		if isData && o.State == catalog.Current && (o.Number != g.Number || v.Checksums.Complete) {
+		if inside && o.State == catalog.Current && (o.Number != g.Number || v.Checksums.Complete) {
 			bits, at, first := make([]byte, sectorSize), size.Offset(o.Runs[0].First)+slab.BitmapOffset, s.LUNs[o.Runs[0].LUN].String()
 			if first == lun { // it is locked
 				bits = c.Stored(at)
@@ -168,8 +168,8 @@ func (w *world) checkEnd(ctx context.Context) {
 	if w.rot.on || w.oneIn(2) {
 		w.scrubAll(ctx)
 	}
-	if w.domains > 1 && w.oneIn(2) {
-		w.damageMetadata()
+	if w.domains > 1 {
+		pick(w, w.damageMetadata, w.tryLongOutage)()
 	}
 	for _, v := range w.vms {
 		for _, g := range v.guests {

@@ -78,9 +78,15 @@ func (w *world) protected(page uint64) (t truth, ok bool) {
 		return t, false
 	}
 	t.volume = v.ID
-	t.at, ok = inPool(v, at)
-	metadata, _ := pool.NewJudge(v.Extent).Next(t.at)
-	return t, ok && t.at < metadata
+	t.at, _ = inPool(v, at)
+	return t, isData(v, at)
+}
+
+// isData reports whether a byte of a volume's legs belongs to an extent of its private pool.
+func isData(v *catalog.Volume, at uint64) bool {
+	at, ok := inPool(v, at)
+	metadata, _ := pool.NewJudge(v.Extent).Next(at)
+	return ok && at < metadata
 }
 
 // decay flips bits in data and in checksums, or has writes go wrong for a time.
