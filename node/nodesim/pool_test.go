@@ -110,6 +110,7 @@ func (w *world) build(l layout) {
 	for i := 0; i < l.copies() && l.kind != ownDisks; i++ {
 		n, likeTGT := firstPoolArray+i, w.rand.IntN(2) == 0
 		w.addArray(&memtarget.Target{Unit: memtarget.NewUnit(size), WithoutAPTPL: !persistent, WithoutPreemptAbort: likeTGT, AttentionAtLogin: likeTGT, Latency: l.latency}, l.site(i, 2))
+		w.targets[n].Unit.Volatile()
 		luns = append(luns, siteNames[i]+"/1")
 		if l.nas && i == 0 {
 			shares = w.addNAS(n, l.site(i, 2), size)

@@ -14,7 +14,7 @@ func (w *world) randomPoolFault(m *machine) {
 		w.randomFault(m)
 		return
 	}
-	faults := []fault{w.arrayOff}
+	faults := []fault{w.arrayOff, w.arrayLosesCache}
 	if w.layout.kind == ownDisks {
 		faults = []fault{w.hungPoolDisk, w.failingPoolDisk, w.powerLoss}
 	}
@@ -42,6 +42,12 @@ func (w *world) failingPoolDisk(m *machine) func() {
 func (w *world) witnessOff(*machine) func() {
 	w.witness.stop()
 	return w.all("the witness is off", []func(){w.witness.start})
+}
+
+// arrayLosesCache restarts one array or the NAS so quickly that no leg is dropped.
+func (w *world) arrayLosesCache(*machine) func() {
+	w.turnOff(w.rand.IntN(w.layout.copies()))()
+	return func() {}
 }
 
 func (w *world) arrayOff(*machine) func() { return w.turnOff(w.rand.IntN(w.layout.copies())) }

@@ -13,16 +13,25 @@ import (
 // idleTime lets all marks of a volume expire.
 const idleTime = 70 * time.Second
 
-// mirroredGuest returns a running guest whose volume has complete checksums, and only current legs, at least two. It may
-// return nil.
-func (w *world) mirroredGuest() *guest {
+// runOneMirroredGuest stops all guests, since their only legs may be on the LUNs that are about to fail. Then it starts
+// one whose volume has complete checksums, and at least two legs, all current. It returns nil if there is none.
+func (w *world) runOneMirroredGuest() *guest {
+	w.await("an end of all actions", func() bool { return w.busy == 0 })
 	for _, v := range w.vms {
-		g := v.guest
-		if g == nil || g.doomed || g.failed {
+		v.doom()
+		for _, g := range v.guests {
+			g.end()
+		}
+	}
+	w.await("an idle pool", func() bool { return w.healed(true) })
+	for _, v := range w.vms {
+		x := w.find(v.volume)
+		if x == nil || !x.Checksums.Complete || x.Base != 0 || len(x.Legs) < 2 || len(x.Legs) != x.Count(catalog.Current) {
 			continue
 		}
-		if x := w.find(v.volume); x.Checksums.Complete && x.Base == 0 && len(x.Legs) > 1 && len(x.Legs) == x.Count(catalog.Current) {
-			return g
+		v.start(w.anyMachine())
+		if v.guest != nil {
+			return v.guest
 		}
 	}
 	return nil
@@ -39,23 +48,20 @@ func (w *world) setLegPower(g catalog.Leg, on bool) {
 // tryLongOutage keeps a leg of a mirror out for longer than the random faults last. It needs a healed pool, and leaves
 // one.
 func (w *world) tryLongOutage() {
-	g := w.mirroredGuest()
-	if g == nil || w.rot.on || w.wasFull {
+	if w.rot.on {
 		return
 	}
-	for _, v := range w.vms {
-		if v.guest != nil && v.guest != g { // its only leg may be on those LUNs
-			v.stop(nil)
-		}
+	g := w.runOneMirroredGuest()
+	if g == nil {
+		return
 	}
-	w.await("a healed pool", func() bool { return w.healed(false) })
 	legs := w.find(g.volume).Legs
 	out := legs[w.IntN(len(legs))]
 	g.pause()
 	time.Sleep(idleTime)
 	w.logf("leg %d of %s is out for long", out.Number, g.volume)
 	w.setLegPower(out, false)
-	w.await("a stale leg", func() bool { return w.find(g.volume).Count(catalog.Stale) > 0 })
+	g.awaitLegs("a stale leg", func(x *catalog.Volume) bool { return x.Count(catalog.Stale) > 0 })
 	if w.oneIn(2) {
 		g.crashWithOldDamage()
 		w.setLegPower(out, true)
@@ -63,6 +69,17 @@ func (w *world) tryLongOutage() {
 		g.returnAfterRebuild(out)
 	}
 	w.await("a healed pool", func() bool { return w.healed(false) })
+}
+
+// awaitLegs waits for the loss of legs. The paused guest goes on only if that takes long, since the loss of a node's
+// disk shows only in a request.
+func (g *guest) awaitLegs(what string, done func(*catalog.Volume) bool) {
+	began := time.Now()
+	g.await(what, func() bool {
+		g.paused = time.Since(began) < 20*time.Second
+		return done(g.find(g.volume))
+	})
+	g.pause()
 }
 
 // crashWithOldDamage writes for a while, damages all current copies of a block much later, and takes the volume from its
@@ -127,7 +144,7 @@ func (g *guest) returnAfterRebuild(out catalog.Leg) {
 	for _, o := range others {
 		w.setLegPower(o, false)
 	}
-	w.await("a single leg", func() bool { return w.find(g.volume).Count(catalog.Current) == 1 })
+	g.awaitLegs("a single leg", func(x *catalog.Volume) bool { return x.Count(catalog.Current) == 1 })
 	if failed, wrong := g.content.verify(g.disk); failed != nil || wrong != nil {
 		w.broken("%s on the leg that has returned: %v, %v", g.volume, failed, wrong)
 	}
