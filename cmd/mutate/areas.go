@@ -72,7 +72,8 @@ var areas = []area{
 	}, []string{"storage/catalog", "storage/clusterpool/checksum", "storage/clusterpool/mirror", "storage/clusterpool", "storage/clusterpool/poolsim"}},
 
 	{"merge", []string{
-		"storage/pool/mergedown.go prefersDown mergeDown pin referrersOf fits",
+		"storage/pool/mergedown.go prefersDown mergeDown pin pinIf referrersOf fits",
+		"storage/pool/compact.go move copyAndReplace Cut",
 	}, []string{"storage/pool"}},
 
 	{"lease", []string{

@@ -21,6 +21,7 @@ func (o *owned) maintain() {
 	ctx, o.stop = context.WithCancel(o.legs.life)
 	o.work.Go(func() { o.followCatalog(ctx) })
 	o.work.Go(func() { o.keepSpace(ctx) })
+	o.work.Go(func() { o.keepCompact(ctx) })
 	o.work.Go(func() { o.keepRepaired(ctx) })
 	o.work.Go(func() { o.keepChecksums(ctx) })
 	o.work.Go(func() { o.keepScrubbed(ctx) })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -227,6 +228,16 @@ func (p *Pool) withVolume(v *catalog.Volume, u catalog.Update, f func(*pool.Pool
 	return o.change(u, f)
 }
 
+// withFreeing is withVolume for an operation that frees space; see owned.changeAndCompact.
+func (p *Pool) withFreeing(v *catalog.Volume, limit time.Duration, f func(*pool.Pool) error) error {
+	o, err := p.manager.hold(v.ID, task, "")
+	if err != nil {
+		return err
+	}
+	defer o.release()
+	return o.changeAndCompact(limit, f)
+}
+
 // edit commits a user's change. A repair that comes between does not make it fail.
 func (m *Manager) edit(v *catalog.Volume, e catalog.Edit) error {
 	for {
@@ -240,22 +251,32 @@ func (m *Manager) edit(v *catalog.Volume, e catalog.Edit) error {
 	}
 }
 
-// ResizeKeeping lets a volume grow, also while a VM on any node uses it. It does not shrink one.
+// ResizeKeeping lets a volume grow, also while a VM on any node uses it. It shrinks one that no other node uses, and
+// keeps no copy of it.
 func (p *Pool) ResizeKeeping(name string, size uint64) error {
 	v, err := p.findWritable(name)
 	switch {
 	case err != nil || size == v.Size:
 		return err
-	case size < v.Size:
-		return fmt.Errorf("%w: size: volume %s has %s, and a volume of this pool does not shrink", catalog.ErrInvalid, v.FullName(), limits.FormatBytes(v.Size))
-	case size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
+	case size == 0 || size%uint64(p.Sector()) != 0 || size > pool.MaxSize(v.Extent):
 		return fmt.Errorf("%w: size: want a multiple of %d bytes up to %s for volume %s", catalog.ErrInvalid, p.Sector(), limits.FormatBytes(pool.MaxSize(v.Extent)), v.FullName())
+	case size < v.Size:
+		return p.shrink(v, size)
 	}
 	if err := p.manager.edit(v, catalog.Edit{Grow: size}); err != nil || v.User() != "" {
 		return err
 	}
 	// Its next owner would do the same, but a reader would not.
 	return p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil })
+}
+
+func (p *Pool) shrink(v *catalog.Volume, size uint64) error {
+	o, err := p.manager.holdToWrite(v.ID)
+	if err != nil {
+		return err
+	}
+	defer o.release()
+	return o.changeAndCompact(math.MaxInt64, func(inner *pool.Pool) error { return inner.Resize(mainName, size) })
 }
 
 // SetCopies sets how many copies a volume has. They are added or removed in the background.
@@ -286,7 +307,7 @@ func (p *Pool) Delete(name string) error {
 	case snapshot == "":
 		return p.manager.purge(v)
 	}
-	return p.withVolume(v, catalog.Update{}, func(inner *pool.Pool) error { return inner.Delete(innerName(snapshot)) })
+	return p.withFreeing(v, briefCompaction, func(inner *pool.Pool) error { return inner.Delete(innerName(snapshot)) })
 }
 
 // MoveToTrash deletes a volume so that it can be restored, with its snapshots. A snapshot is deleted

@@ -41,6 +41,7 @@ type space struct {
 	mu       sync.Mutex // protects the fields below, and the size of the mirror
 	labelled uint32     // slabs that are certain to be the volume's, and have their labels
 	recent   []time.Time
+	hidden   uint32 // slabs that the mirror had before hide, while it may still use them
 }
 
 func (p *space) labels() uint32 {
@@ -81,6 +82,25 @@ func (p *space) reveal(size uint64) (slabs uint32, ok bool) {
 	}
 	p.legs.mirror.SetSize(max(p.legs.mirror.Size(), layout.Data(slabs)))
 	return slabs, true
+}
+
+// hide shrinks the mirror to the slabs that hold so many bytes. The others become a part of the reserve by
+// endHiding.
+func (p *space) hide(needs uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	layout := p.legs.layout.Load()
+	p.hidden = p.visible()
+	p.legs.mirror.SetSize(min(p.legs.mirror.Size(), layout.Data(layout.Slabs(needs))))
+	p.recent = nil
+}
+
+// endHiding waits for the scrubs and stores that have begun before hide.
+func (p *space) endHiding() {
+	p.legs.mirror.AwaitBeyond(p.legs.mirror.Size())
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hidden = 0
 }
 
 func (p *space) visible() uint32 { return p.legs.layout.Load().Slabs(p.legs.mirror.Size()) }
@@ -275,16 +295,36 @@ func (p *space) giveBack(ctx context.Context) {
 			p.manager.env.Warnf("volume %s: its stale copy on %s cannot be salvaged any more, since the pool is full", p.legs.name, g.Domain)
 		}
 	}
-	if p.legs.mirror.Flush() != nil { // a route could repeat an unflushed write in a slab that is free by then
-		return
+	_ = p.shorten(v) // the next review tries again
+}
+
+// giveBackReserve returns all slabs that the private pool does not see.
+func (p *space) giveBackReserve() error {
+	p.updating.Lock()
+	defer p.updating.Unlock()
+	_, v, err := p.legs.owner()
+	if err != nil || !p.legs.settled() {
+		return err
+	}
+	return p.shorten(v)
+}
+
+// shorten returns the reserve. The caller holds updating, and no write is in doubt.
+func (p *space) shorten(v *catalog.Volume) error {
+	p.mu.Lock()
+	used := max(p.visible(), p.hidden)
+	p.mu.Unlock()
+	if err := p.legs.mirror.Flush(); err != nil { // or a route could repeat a write in a slab that is free by then
+		return err
 	}
 	p.mu.Lock()
-	keep := p.least(p.visible())
+	keep := p.least(max(used, p.visible()))
 	p.labelled = min(p.labelled, keep)
 	p.mu.Unlock()
-	if keep < v.Length {
-		_ = p.update(catalog.Update{Shorten: keep}) // the next review tries again
+	if keep >= v.Length {
+		return nil
 	}
+	return p.update(catalog.Update{Shorten: keep})
 }
 
 // least returns the length to which the legs may be cut if the volume needs so many slabs. The map on a

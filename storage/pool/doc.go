@@ -18,8 +18,8 @@
 // which is evicted whenever its space is needed (trash.go).
 //
 // An elastic pool lies on a disk that grows (groups.go, grow.go). It writes its journal with FUA,
-// which saves the second flush. It can have a base (base.go), and be handed over to another node
-// (freeze.go, follow.go).
+// which saves the second flush. It can have a base (base.go), give the end of its disk back
+// (compact.go), and be handed over to another node (freeze.go, follow.go).
 //
 // Pool lists the parts that do these jobs.
 //

@@ -8,8 +8,8 @@ import (
 	"ringo/storage/part"
 )
 
-// Elastic has the options of a pool on a disk that grows at its end. The disk must not shrink while
-// the pool is open.
+// Elastic has the options of a pool on a disk that grows at its end. While the pool is open, the disk
+// shrinks only in Cut.
 type Elastic struct {
 	Account *budget.Account
 	// Grow returns when the disk has at least size bytes, or fails (block.ErrNoSpace). It may block
@@ -146,6 +146,13 @@ func (cm *committer) writeElastic() error {
 	return nil
 }
 
+// writeShortJournal commits. It begins a new journal if the old one takes more of the disk than the content does. The
+// caller holds committer.mu.
+func (cm *committer) writeShortJournal() error {
+	cm.meta.locked(func() { cm.rewriteJournal = cm.rewriteJournal || cm.grower.journalNeeds() > cm.grower.contentNeeds() })
+	return cm.writeElastic()
+}
+
 // closeElastic ends Close. It writes only if the pool runs and has written before.
 func (p *Pool) closeElastic() (err error) {
 	e := p.elastic
@@ -153,10 +160,7 @@ func (p *Pool) closeElastic() (err error) {
 		p.merger.stop()
 		p.expire()
 		p.commits.mu.Lock()
-		p.meta.locked(func() { // a shorter journal may need less of the disk
-			p.commits.rewriteJournal = p.commits.rewriteJournal || p.grower.journalNeeds() > p.grower.contentNeeds()
-		})
-		err = p.commits.writeElastic()
+		err = p.commits.writeShortJournal()
 		p.commits.mu.Unlock()
 	}
 	p.Abandon()

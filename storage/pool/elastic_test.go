@@ -23,7 +23,7 @@ func TestElasticModel(t *testing.T) {
 			Late: true, Plain: rapid.Bool().Draw(t, "plain"), Seed: rapid.Uint64().Draw(t, "seed"),
 		}), slab)
 		require.NoError(t, CreateElastic(below, minExtent))
-		var o Elastic
+		o := Elastic{AllowPartial: always}
 		want := make([]byte, 99<<9)
 		if n := rapid.SampledFrom([]int{0, 61 << 9, 120 << 9}).Draw(t, "base"); n > 0 {
 			o.Base = ram.NewBytes(fill(0xbb, n), true)
@@ -35,6 +35,7 @@ func TestElasticModel(t *testing.T) {
 		s.Reopen = func() block.Disk {
 			require.NoError(t, p.Delete("a@1"))
 			require.NoError(t, p.Snapshot(Pair{"a", "a@1"}))
+			require.NoError(t, p.Compact(unpaced))
 			want = contentOf(t, s.Disk)
 			require.NoError(t, s.Disk.Close())
 			p.check(t)

@@ -150,11 +150,7 @@ func (p *Pool) Freeze() error {
 	if f.mode.Load() == frozen {
 		return nil
 	}
-	f.drain()
-	p.meta.locked(p.trimmer.pause)
-	for _, d := range p.meta.openDisks() {
-		d.gate.Wait()
-	}
+	p.quiesce()
 	defer p.grower.announce()
 	p.commits.mu.Lock()
 	defer p.commits.mu.Unlock()
@@ -170,6 +166,13 @@ func (p *Pool) Freeze() error {
 	}
 	f.set(frozen)
 	return nil
+}
+
+// quiesce holds new requests, and waits for those in flight and for the discards. The caller holds flow.freezing.
+func (p *Pool) quiesce() {
+	p.elastic.flow.drain()
+	p.meta.locked(p.trimmer.pause)
+	p.merger.awaitRequests()
 }
 
 // Thaw ends Freeze. No other node may have written the pool meanwhile.

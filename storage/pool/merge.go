@@ -82,7 +82,7 @@ func (mg *merger) retry() {
 func (mg *merger) run() {
 	for err := error(nil); ; {
 		mg.meta.mu.Lock()
-		more := err == nil || err == errFrozen && mg.elastic.flow.mode.Load() == running // thawed meanwhile
+		more := err == nil || err == ErrFrozen && mg.elastic.flow.mode.Load() == running // thawed meanwhile
 		if mg.stopped || !more || !mg.passing && !mg.meta.state.partials.unmerged {
 			mg.running = false
 			mg.done.Broadcast()
@@ -96,7 +96,8 @@ func (mg *merger) run() {
 	}
 }
 
-var errFrozen = errors.New("the storage pool is frozen")
+// ErrFrozen says that work in the background has stopped, because the pool is frozen.
+var ErrFrozen = errors.New("the storage pool is frozen")
 
 func (mg *merger) fail(err error) {
 	mg.meta.locked(func() {
@@ -107,7 +108,7 @@ func (mg *merger) fail(err error) {
 func (mg *merger) step() error {
 	if e := mg.elastic; e != nil {
 		if !e.flow.tryEnter() {
-			return errFrozen
+			return ErrFrozen
 		}
 		defer e.flow.leave()
 	}

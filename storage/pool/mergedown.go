@@ -64,14 +64,20 @@ func (mg *merger) mergeDown(extent uint32) (parent uint32, ok bool) {
 	if !ok {
 		return 0, false
 	}
+	mg.freeReplaced(extent, gone)
+	return parent, true
+}
+
+// freeReplaced has the next commit free a pinned extent that no map names any more, together with gone.
+func (mg *merger) freeReplaced(extent uint32, gone pendingFree) {
+	m := mg.meta
 	mg.awaitRequests()
 	m.record(nil, func(*pendingChanges) {
 		m.merged.Store(m.commitNumber)
-		s.markReplaced(extent) // before the next commit, so that the parent can already be written in place
+		m.state.markReplaced(extent) // before the next commit, so that its parent can already be written in place
 		gone.parents = append(gone.parents, extent)
 		m.pendingFree.add(gone)
 	})
-	return parent, true
 }
 
 // awaitRequests waits for the requests in flight, which may still use the old mapping.
@@ -81,10 +87,19 @@ func (mg *merger) awaitRequests() {
 	}
 }
 
-// pin stops all writes to an extent and takes a reference to it. It returns the extent's index within the volumes, and
-// a function that lets their writes continue. On failure the function is nil.
+// pin calls pinIf for a partial extent that is about to be merged down. It returns the extent's index in the volumes.
 func (mg *merger) pin(extent uint32, x partial) (n uint32, release func()) {
 	s := mg.meta.state
+	mg.meta.locked(func() { n = s.partials.position(extent) })
+	return n, mg.pinIf(mappedExtent{extent, n}, func(r referrers) bool {
+		return s.partials.get(extent) == x && mg.fits(r, n, extent, x.parent-1)
+	})
+}
+
+// pinIf stops all writes to an extent and takes a reference to it. It returns a function that lets the writes continue,
+// or nil on failure. allowed is asked with metadata.mu held.
+func (mg *merger) pinIf(x mappedExtent, allowed func(referrers) bool) (release func()) {
+	s, extent, n := mg.meta.state, x.extent, x.index
 	var writers []*Disk
 	var held []*layer.Range
 	unlock := func() {
@@ -93,9 +108,8 @@ func (mg *merger) pin(extent uint32, x partial) (n uint32, release func()) {
 		}
 	}
 	mg.meta.locked(func() {
-		n = s.partials.position(extent)
 		r, all := s.referrersOf(extent, n, 0)
-		if !all || s.partials.get(extent) != x || !mg.fits(r, n, extent, x.parent-1) {
+		if !all || !allowed(r) {
 			return
 		}
 		for _, v := range r.volumes {
@@ -122,7 +136,7 @@ func (mg *merger) pin(extent uint32, x partial) (n uint32, release func()) {
 	for i := 0; release != nil && i < len(writers); i++ {
 		writers[i].gate.Wait()
 	}
-	return n, release
+	return release
 }
 
 // referrersOf finds the references to an extent that is mapped at index n of the volumes. own is how many references

@@ -89,10 +89,15 @@ func (tr *trimmer) stop() {
 	tr.pause()
 }
 
-// pause starts no more discards, and waits for the one in flight. The caller holds metadata.mu.
-func (tr *trimmer) pause() {
-	tr.paused = true
+// finish waits for the pending discards, unless they are paused. The caller holds metadata.mu.
+func (tr *trimmer) finish() {
 	for tr.running {
 		tr.done.Wait()
 	}
+}
+
+// pause starts no more discards, and waits for the one in flight. The caller holds metadata.mu.
+func (tr *trimmer) pause() {
+	tr.paused = true
+	tr.finish()
 }

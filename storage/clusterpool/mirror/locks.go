@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"iter"
+	"math"
 	"sync"
 )
 
@@ -99,6 +100,13 @@ func (q *rangeLocks) unlock(l *rangeLock) {
 			q.waiting--
 		}
 	}
+}
+
+// awaitFrom waits for all who hold or await a lock from an offset on.
+func (q *rangeLocks) awaitFrom(offset uint64) {
+	l := q.enqueue(offset, math.MaxInt64-offset)
+	l.wait()
+	q.unlock(l)
 }
 
 // each calls f with the range of each lock that is held or awaited.

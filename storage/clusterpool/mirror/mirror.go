@@ -8,6 +8,7 @@ import (
 
 	"ringo/memory/budget"
 	"ringo/storage/block"
+	"ringo/storage/clusterpool/checksum"
 	"ringo/storage/layer"
 )
 
@@ -150,6 +151,15 @@ func (m *Mirror) SetSize(size uint64) {
 	m.size.Store(size)
 	if c := m.checksums.Load(); c != nil {
 		c.Grow(size)
+	}
+}
+
+// AwaitBeyond waits for the copies, scrubs and stores that may still use the legs beyond a size, to which SetSize has
+// shrunk the mirror.
+func (m *Mirror) AwaitBeyond(size uint64) {
+	m.locks.awaitFrom(size)
+	if c := m.checksums.Load(); c != nil {
+		c.segments.awaitFrom(size / checksum.SegmentData)
 	}
 }
 

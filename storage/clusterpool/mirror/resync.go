@@ -132,11 +132,17 @@ func (m *Mirror) eachChunk(offset, length uint64, f func(buffer []byte, at uint6
 	return err
 }
 
-// withChunk locks a range, and calls f with a buffer of its size. Guests' writes to the range wait meanwhile.
+// withChunk locks a range, and calls f with a buffer of its size. Guests' writes to the range wait meanwhile. It
+// leaves out what lies beyond the mirror's size by then.
 func (m *Mirror) withChunk(offset, n uint64, f func(buffer []byte) error) error {
 	lock := m.locks.enqueue(offset, n)
 	lock.wait()
 	defer m.locks.unlock(lock)
+	size := m.Size()
+	if offset >= size {
+		return nil
+	}
+	n = min(n, size-offset)
 	m.buffers.take(n)
 	defer m.buffers.give(n)
 	b := layer.NewBuffer(n)

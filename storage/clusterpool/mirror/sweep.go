@@ -57,7 +57,8 @@ func (b *bitmap) idleGroups() (idle []groupOf) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	keep := func(offset, length uint64) {
-		for region, end := m.regions(offset, length); region < end; region++ {
+		size := m.Size()
+		for region, end := m.regions(offset, min(length, size-min(size, offset))); region < end; region++ {
 			p, bit := b.find(region)
 			p.touched.set(bit)
 		}

@@ -157,3 +157,15 @@ func (c *content) allow(other *content) {
 	}
 	c.forget()
 }
+
+// mayEndAt lets the sectors from one on be zeroes, as after a shrink.
+func (c *content) mayEndAt(end uint64) {
+	for sector, x := range c.cells {
+		if sector >= end {
+			x.durable = append(x.durable, 0)
+			x.settled = nil
+			x.zeroed = true
+		}
+	}
+	c.forget()
+}

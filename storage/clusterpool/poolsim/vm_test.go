@@ -37,11 +37,11 @@ func (v *vm) live() {
 		case v.volume == "":
 			v.create(m.node)
 		case g == nil:
-			pick(v.world, v.start, v.start, v.start, v.start, v.revert, v.read, v.clone, v.copy, v.delete, v.setCopies, v.grow)(m)
+			pick(v.world, v.start, v.start, v.start, v.start, v.revert, v.read, v.clone, v.copy, v.delete, v.setCopies, v.grow, v.shrink)(m)
 		case g.doomed || g.machine.expired():
 			v.failOver(m)
 		default:
-			pick(v.world, v.idle, v.idle, v.idle, v.idle, v.migrate, v.migrate, v.failOver, v.stop, v.takeSnapshot, v.setCopies, v.grow)(m)
+			pick(v.world, v.idle, v.idle, v.idle, v.idle, v.migrate, v.migrate, v.failOver, v.stop, v.takeSnapshot, v.deleteSnapshot, v.setCopies, v.grow)(m)
 		}
 	}
 }
@@ -210,6 +210,14 @@ func (v *vm) takeSnapshot(*machine) {
 	}
 }
 
+// deleteSnapshot frees space in the running volume, which is then compacted.
+func (v *vm) deleteSnapshot(*machine) {
+	if name := v.snapshot; name != "" {
+		v.snapshot = ""
+		v.note(v.guest.node.Pool(poolName).Delete(name), "deletes %s", name)
+	}
+}
+
 // unused reports whether a task can have the volume, which no instance writes any more.
 func (v *vm) unused(n *pooltest.Node) bool {
 	if slices.ContainsFunc(v.guests, func(g *guest) bool { return !g.closed }) || v.find(v.volume).User() != "" || !v.catchUp(n) {
@@ -303,4 +311,14 @@ func (v *vm) grow(m *machine) {
 	if v.snapshot == "" {
 		v.note(m.node.Pool(poolName).ResizeKeeping(v.volume, size), "%s lets it grow", m.name)
 	}
+}
+
+// shrink halves the volume, which moves its data down.
+func (v *vm) shrink(m *machine) {
+	n, size := m.node, max(v.find(v.volume).Size/2>>20, 1)<<20
+	if v.snapshot != "" || !v.unused(n) {
+		return
+	}
+	v.content.mayEndAt(size / sectorSize)
+	v.note(n.Pool(poolName).ResizeKeeping(v.volume, size), "%s lets it shrink", n.Name)
 }
