@@ -123,6 +123,7 @@ bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs 
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
 	$(if $(ARGS),,go test -run '^$$' -bench Scale -benchtime 1x -p 1 ./memory ./memory/zpool ./node/overcommit ./storage/pool ./hv ./node)
 	$(if $(ARGS),,go test -count 1 -v -run TestRates ./storage/pool ./storage/localpool)
+	$(if $(ARGS),,go test -count 1 -v ./storage/writebench)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -run '^$$' -bench 'BesideRestic|BesideQEMU' -benchtime 5x -p 1 ./control/backup ./storage/diskimage)
 	$(if $(ARGS),,go test -run '^$$' -bench S3Speed -benchtime 3x ./control/backup/repository)

@@ -5,5 +5,5 @@
 // The header is written last, so a checkpoint without one is incomplete. docs/internals/storage.md
 // has the format.
 //
-// Imports allowed: memory, storage/block, storage/sector512.
+// Imports allowed: memory, storage/block, storage/layer, storage/sector512.
 package checkpoint

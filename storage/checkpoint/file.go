@@ -6,6 +6,7 @@ import (
 
 	"ringo/memory"
 	"ringo/storage/block"
+	"ringo/storage/layer"
 	"ringo/storage/sector512"
 )
 
@@ -15,6 +16,9 @@ type File struct {
 	disk  block.Disk
 	disks map[int]uint64 // where each begins
 	end   uint64
+
+	out       *layer.Stream
+	untouched uint64 // nothing was written from this offset on
 }
 
 // New begins a checkpoint. The disk must hold only zeroes.
@@ -22,7 +26,7 @@ func New(d block.Disk, a About) *File {
 	if d.Info().Sector > sector512.Sector { // disks that lie in memory have such sectors
 		d = sector512.New(d)
 	}
-	f := &File{About: a, disk: d}
+	f := &File{About: a, disk: d, out: layer.NewStream(d)}
 	f.disks, f.end = a.diskOffsets()
 	return f
 }
@@ -36,12 +40,28 @@ func Open(d block.Disk) (*File, error) {
 	return New(d, *a), nil
 }
 
+// gap is zeroes for the gaps between pieces. A longer gap may cover a whole extent, which then takes no space.
+var gap [64<<10 - page]byte
+
+// write has a piece written. An error may be reported by a later call, at the latest by Finish.
+//
+// A guest's memory is dotted with pages of zeroes, which are left out. Writing these too keeps the writes long.
+func (f *File) write(p []byte, at uint64) error {
+	if at > f.untouched && at-f.untouched <= uint64(len(gap)) {
+		if err := f.out.WriteAt(gap[:at-f.untouched], f.untouched); err != nil {
+			return err
+		}
+	}
+	f.untouched = max(f.untouched, at+uint64(len(p)))
+	return f.out.WriteAt(p, at)
+}
+
 // Memory takes a piece of the VM's memory.
 func (f *File) Memory(at memory.GPA, p []byte) error {
 	if end := uint64(at) + uint64(len(p)); end < uint64(at) || end > f.memoryEnd() {
 		return fmt.Errorf("memory at %#x: %w", uint64(at), block.ErrRange)
 	}
-	return block.WriteAt(f.disk, p, memoryAt+uint64(at))
+	return f.write(p, memoryAt+uint64(at))
 }
 
 // ZeroMemory says that a range is zeros, whatever came before.
@@ -52,18 +72,24 @@ func (f *File) Disk(i int, at uint64, p []byte) error {
 	if _, ok := f.disks[i]; !ok || at+uint64(len(p)) > f.Disks[i] {
 		return fmt.Errorf("disk %d at %#x: %w", i, at, block.ErrRange)
 	}
-	return block.WriteAt(f.disk, p, f.disks[i]+at)
+	return f.write(p, f.disks[i]+at)
 }
 
 // ZeroDisk makes a range of disk i read as zeroes.
 func (f *File) ZeroDisk(i int, at, n uint64) error { return f.zero(f.disks[i]+at, n) }
 
 func (f *File) zero(at, n uint64) error {
+	if err := f.out.Wait(); err != nil {
+		return err
+	}
 	return block.Do(f.disk, &block.Request{Op: block.WriteZeroes, Offset: at, Length: n, Unmap: true})
 }
 
 // Finish writes the state, and then the header.
 func (f *File) Finish(state []byte) error {
+	if err := f.out.Wait(); err != nil {
+		return err
+	}
 	if len(state) > memoryAt-stateAt {
 		return fmt.Errorf("the VM's state is too large to be kept: %d bytes", len(state))
 	}

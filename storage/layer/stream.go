@@ -32,7 +32,7 @@ type streamDone chan struct{}
 // Complete implements block.Completer.
 func (c streamDone) Complete(*block.Request, bool) { c <- struct{}{} }
 
-// NewStream returns a stream to a disk. The caller ends with Wait, also after an error.
+// NewStream returns a stream to a disk. Only Wait tells that all writes have succeeded.
 func NewStream(d block.Disk) *Stream { return &Stream{disk: d, done: make(streamDone, 1)} }
 
 // WriteAt has whole sectors written. It does not keep p.

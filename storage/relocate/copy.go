@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	copiers  = 4
-	maxCopy  = 512 << 10
+	copiers = 3
+	// maxCopy is also the largest extent of a cluster volume. A write to a part of a new extent has to pad the rest.
+	maxCopy  = 1 << 20
 	maxZero  = 16 << 20 // a write to the same range waits for it
 	zeroUnit = 64 << 10 // in which zeroes are found
 )
@@ -76,7 +77,7 @@ func (m *Move) plan(spans chan<- span, progress func(done, total uint64)) {
 		if at = max(at, min(source.start, destination.start)); at >= total {
 			return
 		}
-		end := min(at+maxCopy, source.end)
+		end := min(at-at%maxCopy+maxCopy, source.end)
 		if at < source.start {
 			end = min(at+maxZero, source.start, destination.end)
 		}
