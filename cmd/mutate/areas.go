@@ -111,9 +111,11 @@ var areas = []area{
 	}, []string{"storage/nvmetcp"}},
 
 	{"nfs", []string{
-		"storage/nfs/lun/keys.go Register enter retire preempt expel replaceClient WriteUnchecked",
+		"storage/nfs/lun/keys.go Register tryExpel enter retire preempt expel replaceClient WriteUnchecked",
 		"storage/nfs/lun/probe.go ProbeDrain probeOnce",
-		"storage/nfs/lun/task.go Submit Answered Failed notSent",
+		"storage/nfs/lun/task.go Submit partEnded finish",
+		"storage/nfs/lun/part.go Answered decode Failed",
+		"storage/nfs/lun/link.go keptCache",
 		"storage/nfs/file.go WriteFile store",
 	}, []string{"storage/nfs/lun", "storage/nfs"}},
 

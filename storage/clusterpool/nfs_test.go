@@ -88,7 +88,7 @@ func TestFailoverOnNASWaitsForTheLastWrite(t *testing.T) {
 		b.isolate("a", false)
 		require.Error(b, <-late)
 		time.Sleep(time.Minute)
-		require.Len(b, b.nas.Names("/vms/ringo-lun-1"), 2+3+1, "three keys and a holder")
+		require.Len(b, b.nas.Names("/vms/ringo-lun-1"), 2+2*3+1, "three keys with their servers, and a holder")
 	})
 }
 

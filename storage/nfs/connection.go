@@ -53,6 +53,7 @@ func (p *protocol) Mount(ctx context.Context) (m *Mount, final bool, err error) 
 	p.versions = Version3
 	if m.Session != nil {
 		p.versions = Version4
+		p.server.Path = cmp.Or(m.path4, p.server.Path) // a NAS that restarts may answer before it lists its exports
 	}
 	return m, false, nil
 }

@@ -29,6 +29,8 @@ type Mount struct {
 	// base is the deepest directory of the share's path that existed when it was mounted. rest is the path below it.
 	base proto.Handle
 	rest []string
+	// path4 is the share's path in version 4, if that was found through the list of exports.
+	path4 string
 }
 
 // Versions selects among the major versions of the protocol.
@@ -77,6 +79,9 @@ func (s Server) negotiate(ctx context.Context, m *Mount, versions Versions) erro
 	}
 	err := s.mount3(ctx, m)
 	switch {
+	case err == nil && versions&Version3 == 0 && refusal != nfs4.ErrVersion:
+		return fmt.Errorf("%w: it has NFS 4.1, but offers %s only by NFS 3; allow NFS 4 in that export, "+
+			"and keep the export below the root of NFS 4, which on Linux is the export with fsid=0", share.ErrRefused, s.Path)
 	case err == nil && versions&Version3 == 0:
 		return fmt.Errorf("%w: it exports %s only by NFS 3; turn on NFS 4.1 on the NAS", share.ErrRefused, s.Path)
 	case err == nil || ctx.Err() != nil:
@@ -93,7 +98,7 @@ func (s Server) negotiate(ctx context.Context, m *Mount, versions Versions) erro
 
 func isRefusal(err error) bool {
 	return err == nfs4.ErrVersion || errors.Is(err, rpc.ErrAuth) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) ||
-		errors.Is(err, proto.ErrWrongSecurity)
+		errors.Is(err, proto.ErrWrongSecurity) || errors.Is(err, proto.ErrNoHandle)
 }
 
 // mount4 walks down the server's name space.
@@ -102,33 +107,27 @@ func (s Server) mount4(ctx context.Context, m *Mount) (err error) {
 		return err
 	}
 	m.Client = m.Session
-	if m.base, err = m.Session.Root(ctx); err != nil {
+	root, err := m.Session.Root(ctx)
+	if err != nil {
 		return err
 	}
-	if m.rest = split(s.Path); len(m.rest) == 0 {
-		return nil
+	err = m.descend(ctx, root, split(s.Path))
+	if errors.Is(err, proto.ErrNoEntry) {
+		return s.placeMissing(ctx, m, root)
 	}
-	for ; len(m.rest) > 0; m.rest = m.rest[1:] {
+	return err
+}
+
+// descend moves base from a directory along a path, as far as it can.
+func (m *Mount) descend(ctx context.Context, from proto.Handle, names []string) error {
+	for m.base, m.rest = from, names; len(m.rest) > 0; m.rest = m.rest[1:] {
 		next, _, err := m.Lookup(ctx, m.base, m.rest[0])
-		if errors.Is(err, proto.ErrNoEntry) && s.inExport(ctx, m) {
-			return nil
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		m.base = next
 	}
 	return nil
-}
-
-// inExport reports whether m.base lies inside an export. If so, a missing name is a folder that can be created. If not,
-// it is an export that the server hides from this client. The directories above the exports are read-only.
-func (s Server) inExport(ctx context.Context, m *Mount) bool {
-	if writable, _ := m.Session.Writable(ctx, m.base); writable {
-		return true
-	}
-	exports, _ := s.listMounts(ctx)
-	e := covering(exports, s.Path)
-	return e != nil && len(split(e.Path)) <= len(split(s.Path))-len(m.rest)
 }
 
 // mount3 mounts the longest part of the path that the server grants.
@@ -146,10 +145,29 @@ func (s Server) mount3(ctx context.Context, m *Mount) error {
 	for n := len(names); ; n-- {
 		m.base, err = nfs3.Mount(ctx, service, join(names[:n]))
 		m.rest = names[n:]
+		if err == nil {
+			return s.requireExport(ctx, m)
+		}
 		if n == 0 || !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
 			return err
 		}
 	}
+}
+
+// requireExport fails if a listed export lies in m.rest and is missing. Such a folder must not be created: it may be the
+// place of a volume that the NAS has not mounted.
+func (s Server) requireExport(ctx context.Context, m *Mount) error {
+	if len(m.rest) == 0 {
+		return nil
+	}
+	exports, _ := s.listMounts(ctx)
+	e := covering(exports, s.Path)
+	if e == nil {
+		return nil
+	}
+	mounted := len(split(s.Path)) - len(m.rest)
+	_, _, err := m.walk(ctx, m.rest[:max(len(split(e.Path))-mounted, 0)])
+	return err
 }
 
 // exportLost reports whether the server no longer knows the handle of the export itself.

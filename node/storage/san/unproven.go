@@ -9,6 +9,7 @@ import (
 	"ringo/api/errcode/remedy"
 	"ringo/node/health"
 	"ringo/storage/block"
+	nfslun "ringo/storage/nfs/lun"
 )
 
 // aborts is the record of a LUN, which is kept while the LUN is closed.
@@ -60,7 +61,7 @@ func (m *Manager) unprovenFences() (all []health.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, a := range m.aborts {
-		if err := a.Err(); err != nil && a.onShare {
+		if err := a.Err(); err != nil && a.onShare && !errors.Is(err, nfslun.ErrOtherServer) {
 			all = append(all, health.Criticalf(health.FenceUnproven, "lun "+a.name, "the users of LUN %s wait: %v; if this lasts, restart the NFS service of the NAS", a.name, err))
 		} else if err != nil {
 			p := health.Criticalf(health.FenceUnproven, "lun "+a.name, "the users of LUN %s wait: %v", a.name, err)

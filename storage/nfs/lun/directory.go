@@ -86,8 +86,13 @@ func (d directory) add(ctx context.Context, name string) error {
 	return change(ctx, proto.ErrExist, func() error { return d.Link(ctx, d.id, d.dir, name) })
 }
 
-func (d directory) remove(ctx context.Context, name string) error {
-	return change(ctx, proto.ErrNoEntry, func() error { return d.Remove(ctx, d.dir, name, proto.Regular) })
+func (d directory) remove(ctx context.Context, names ...string) error {
+	for _, name := range names {
+		if err := change(ctx, proto.ErrNoEntry, func() error { return d.Remove(ctx, d.dir, name, proto.Regular) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replace renames a marker by adding the new name before it removes the old one. RENAME would not do: between two links

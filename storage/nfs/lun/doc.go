@@ -1,5 +1,6 @@
-// Package lun makes a LUN for cluster pools of a sparse file on an NFS 4.1 share. Every write is stable before it
-// is answered, so a restart of the server loses nothing.
+// Package lun makes a LUN for cluster pools of a sparse file on an NFS 4.1 share. A write without FUA stays in the
+// server's cache until a flush. If the server may have lost that cache, the registration ends, and the user repeats
+// the writes that it has not flushed.
 //
 // NFS has no reservations, so Registry builds them from client IDs. Each key is a client of its own, whose owner
 // ID has the key in it, and only its session writes. To preempt a key, another node presents that owner ID with a
@@ -14,8 +15,9 @@
 //	key-KEY      a registered key. Its node stops writing when that is gone, so that it cannot keep a fence waiting
 //	retired-KEY  a key whose writes may still be running. The next Evict of any node ends them
 //	holder-KEY   the holder of the reservation
+//	server-KEY-ID  the server at which a key was registered. No other server can fence it
 //
-// No fence depends on those names: Evict replaces the clients of its keys whether they are listed or not.
+// Evict replaces the clients of its keys whether they are listed or not.
 // docs/internals/nfs.md has the invariants and the failure cases.
 //
 // Imports allowed: internal/wait, storage/block, storage/burst, storage/layer, storage/nfs, storage/nfs/nfs4,

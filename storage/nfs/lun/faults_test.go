@@ -17,6 +17,7 @@ import (
 
 // Operations of RFC 8881 and RFC 7862.
 const (
+	opCommit        = 5
 	opLink          = 11
 	opRead          = 25
 	opReadDir       = 26
@@ -50,9 +51,10 @@ func TestNoWriteAfterAFailedRegistration(t *testing.T) {
 		nth       int32
 	}{
 		"the key":                   {0, opLink, 1},
-		"the first reservation":     {0, opLink, 2},
-		"the inherited reservation": {1, opLink, 2},
-		"the retired key":           {1, opLink, 3},
+		"the server":                {0, opLink, 2},
+		"the first reservation":     {0, opLink, 3},
+		"the inherited reservation": {1, opLink, 3},
+		"the retired key":           {1, opLink, 4},
 		"the last reservation":      {1, opRemove, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -107,18 +109,45 @@ func TestProbeRepeatsUntilTheServerHasWaited(t *testing.T) {
 			r, counts := n.open(1), map[uint32]int{}
 			n.Set(func(o *options) {
 				o.Fail = func(code uint32) uint32 {
-					// No write has an effect, so none is late.
+					// A write takes no time, and none succeeds after the claim. So none is late.
 					counts[code]++
-					if code == opWrite || waits && code == opCreateSession && counts[code] == 2 {
+					claimed := counts[opExchangeID]%2 == 0
+					if code == opWrite && claimed || waits && code == opCreateSession && counts[code] == 2 {
 						return uint32(proto.ErrDelay)
 					}
 					return 0
 				}
+				o.RoundTrip = time.Millisecond
 			})
 			require.NoError(t, r.ProbeDrain(t.Context(), 0))
 			synctest.Wait()
 			require.Equal(t, 2*rounds, counts[opExchangeID], "each round has a victim, and one claim of its ID")
 		})
+	}
+}
+
+func TestProbeCountsNoRoundWithoutAWrite(t *testing.T) {
+	for delays, want := range map[int]error{3 * probeStreams: block.ErrLateWrite, 1 << 30: errIdleVictim} {
+		withNAS(t, options{ReplacesBusy: true, WriteTime: time.Millisecond}, func(t *testing.T, n nas) {
+			r := n.open(1)
+			n.Set(func(o *options) { o.Delay = delays })
+			require.ErrorIs(t, r.ProbeDrain(t.Context(), 0), want)
+		})
+	}
+}
+
+func TestOnlyAnIOErrorReachesTheGuest(t *testing.T) {
+	for _, status := range []proto.Status{proto.ErrNoHandle, proto.ErrServerFault, proto.ErrMoved, proto.ErrInvalid, 12345} {
+		for operation, op := range map[uint32]block.Op{opRead: block.Read, opWrite: block.Write, opCommit: block.Flush, opDeallocate: block.Discard} {
+			withNAS(t, options{}, func(t *testing.T, n nas) {
+				r := n.open(1)
+				n.fail(operation, 1, status)
+				err := block.Do(r, &block.Request{Op: op, Length: sector, Pieces: [][]byte{make([]byte, sector)}})
+				require.ErrorIs(t, err, block.ErrNotSent, "%d", status)
+				time.Sleep(time.Second)
+				require.Equal(t, block.RegistryState{Up: 1}, r.State())
+			})
+		}
 	}
 }
 

@@ -73,6 +73,7 @@ func TestLUNOfRelease6a4c0055GoesOn(t *testing.T) {
 		require.NoError(t, r.Evict(t.Context(), 0x12))
 		require.Equal(t, []string{
 			"data", "holder-0000000000000031", "id-piwin5p2wiodxucdx6fxhcbjba", "key-0000000000000021", "key-0000000000000031",
+			"server-0000000000000031-7b90c95110144d6a", // all later releases must derive this name
 		}, n.Names(lunPath))
 		copy(want[4096:], "written by a later release")
 		require.NoError(t, block.WriteAt(r, want[4096:2*4096], 4096))

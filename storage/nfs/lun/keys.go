@@ -43,27 +43,43 @@ func (r *Registry) Register(ctx context.Context, key uint64) error {
 	r.key.Store(key)
 	l.writer.Store(w)
 	if last != 0 && last != key {
-		l.tryExpel(ctx, last)
+		l.tryExpel(ctx, last, r.unanswered.Swap(false))
 	}
 	return nil
 }
 
 // tryExpel makes one attempt to expel this node's previous key. Without it the retired keys would pile up: a node that
-// cannot commit its routes registers one key after the other, and nobody evicts them.
-func (l *link) tryExpel(ctx context.Context, key uint64) {
+// cannot commit its routes registers one key after the other, and nobody evicts them. running says that a request under
+// the key may still be running.
+func (l *link) tryExpel(ctx context.Context, key uint64, running bool) {
+	entries, err := l.list(ctx)
+	if err != nil || running && len(l.elsewhere(entries, key)) > 0 {
+		return
+	}
 	claim, err := l.Session.Claim(ctx, l.owner(key))
 	if err == nil && l.Session.Confirm(ctx, claim, "", nil, 0) == nil {
-		_ = l.remove(ctx, retired.of(key)) // if this fails, the next Evict removes it
+		_ = l.forget(ctx, entries, key) // if this fails, the next Evict does it
 	}
+}
+
+// forget removes the markers of a retired key whose writes have ended.
+func (d directory) forget(ctx context.Context, l listing, key uint64) error {
+	return d.remove(ctx, append(l.serverMarkersOf(key), retired.of(key))...)
 }
 
 // enter lists key as registered, and retires last, the node's previous key. If nobody holds the reservation, key takes
 // it.
 func (d directory) enter(ctx context.Context, key, last uint64) error {
-	if err := d.add(ctx, registered.of(key)); err != nil {
-		return err
+	// The key comes first, or another node would take its server marker for an orphan.
+	for _, name := range []string{registered.of(key), d.serverMarker(key)} {
+		if err := d.add(ctx, name); err != nil {
+			return err
+		}
 	}
 	l, err := d.list(ctx)
+	if err == nil {
+		err = d.remove(ctx, l.orphans()...)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -127,8 +143,9 @@ func (r *Registry) Sweep(ctx context.Context, keys ...uint64) error {
 	return r.preempt(ctx, keys, false)
 }
 
-// preempt fences the given keys by replacing their clients. With all, it also replaces the clients of all retired keys.
-func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
+// preempt fences the given keys by replacing their clients. evicts says that their writes may be running. It then also
+// replaces the clients of all retired keys, and fails if one of the keys was registered at another server.
+func (r *Registry) preempt(ctx context.Context, keys []uint64, evicts bool) error {
 	l := r.link.Load()
 	w := l.registered()
 	switch {
@@ -154,20 +171,31 @@ func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 			return err
 		}
 	}
-	if all {
+	if evicts {
 		keys = slices.Concat(keys, entries.keys(retired))
 	}
+	var unproven []string
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
 		if key == w.key {
 			continue
 		}
-		switch err := l.expel(ctx, w.Session, key); {
+		if markers := l.elsewhere(entries, key); evicts && len(markers) > 0 {
+			unproven = append(unproven, markers...)
+			continue
+		}
+		switch err := l.expel(ctx, w.Session, entries, key); {
 		case proto.StatusOf(err).SessionLost():
 			r.fenced(w)
 			return block.ErrFenced
 		case err != nil:
 			return fmt.Errorf("key %#x: %v", key, err)
 		}
+	}
+	if evicts {
+		r.unproven.Store(&unproven)
+	}
+	if len(unproven) > 0 {
+		return ErrOtherServer
 	}
 	for _, key := range listed { // the next Register takes the reservation
 		if err := errors.Join(l.remove(ctx, holder.of(key)), l.remove(ctx, registered.of(key))); err != nil {
@@ -177,12 +205,12 @@ func (r *Registry) preempt(ctx context.Context, keys []uint64, all bool) error {
 	return nil
 }
 
-// expel replaces the client of a key, and then removes the key's retired marker.
-func (l *link) expel(ctx context.Context, by *nfs4.Session, key uint64) error {
+// expel replaces the client of a key, and then forgets the key.
+func (l *link) expel(ctx context.Context, by *nfs4.Session, entries listing, key uint64) error {
 	if err := replaceClient(ctx, by, l.owner(key), func(c nfs4.Claim) error { return by.Confirm(ctx, c, "", nil, 0) }); err != nil {
 		return err
 	}
-	return l.remove(ctx, retired.of(key))
+	return l.forget(ctx, entries, key)
 }
 
 // replaceClient claims an owner ID, and calls confirm until the server accepts the claim.
@@ -204,9 +232,6 @@ func replaceClient(ctx context.Context, by *nfs4.Session, owner string, confirm 
 	})
 }
 
-// WaiveAborts implements block.Waiver. An NFS server always confirms a fence in the end, so there is nothing to waive.
-func (r *Registry) WaiveAborts(context.Context) (bool, error) { return false, nil }
-
 // Release preempts all keys, and ends the reservation.
 func (r *Registry) Release(ctx context.Context) error {
 	l := r.link.Load()
@@ -215,7 +240,7 @@ func (r *Registry) Release(ctx context.Context) error {
 		return err
 	}
 	for _, key := range slices.Concat(entries.keys(registered), entries.keys(retired)) {
-		if err := errors.Join(l.replace(ctx, registered.of(key), retired.of(key)), l.expel(ctx, l.Session, key)); err != nil {
+		if err := errors.Join(l.replace(ctx, registered.of(key), retired.of(key)), l.expel(ctx, l.Session, entries, key)); err != nil {
 			return err
 		}
 	}

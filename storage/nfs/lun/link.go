@@ -41,10 +41,25 @@ type link struct {
 type writer struct {
 	*nfs4.Session
 	key    uint64
-	fenced atomic.Bool
+	fenced atomic.Bool // the registration has ended
+
+	// Only the connection's receiver uses the fields below.
+	verifier  uint64 // of the first WRITE or COMMIT that was answered
+	answered  bool
+	cacheLost bool
 }
 
-// registered returns the writer, unless it has lost its key.
+// keptCache notes the verifier of an answer, and reports whether the server still has all unstable writes of this
+// session. Once it has reported false it stays so, since a late answer may still have the first verifier.
+func (w *writer) keptCache(verifier uint64) bool {
+	if !w.answered {
+		w.verifier, w.answered = verifier, true
+	}
+	w.cacheLost = w.cacheLost || verifier != w.verifier
+	return !w.cacheLost
+}
+
+// registered returns the writer, unless its registration has ended.
 func (l *link) registered() *writer {
 	if w := l.writer.Load(); w != nil && !w.fenced.Load() {
 		return w
@@ -91,7 +106,8 @@ func attach(ctx context.Context, m *nfs.Mount, number uint16) (*link, error) {
 	// A copy of the files has another file ID, so it is another LUN.
 	name := sha256.Sum256(fmt.Append(nil, entries.id(), a.FileID))
 	l.info.Store(&block.Info{
-		Size: a.Size / physical * physical, Sector: sector, Physical: physical, Queues: 1, InFile: true, Discard: m.Session.Minor() >= 2,
+		Size: a.Size / physical * physical, Sector: sector, Physical: physical, Queues: 1,
+		Cache: true, InFile: true, Discard: m.Session.Minor() >= 2,
 		Model: fmt.Sprint("NFS 4.", m.Session.Minor()), WWN: fmt.Sprintf("%x", name[:16]),
 	})
 	return l, nil

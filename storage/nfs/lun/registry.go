@@ -67,6 +67,10 @@ type Registry struct {
 	space   atomic.Pointer[Space]
 	key     atomic.Uint64 // the key of the last Register
 	why     atomic.Pointer[error]
+	// unanswered says that a request under key has had no answer, and so may still be running.
+	unanswered atomic.Bool
+	// unproven has the server markers that have made the last Evict fail.
+	unproven atomic.Pointer[[]string]
 }
 
 // Space is the size and the free space of the share, in bytes.
@@ -155,7 +159,7 @@ func (r *Registry) poll(l *link) error {
 	return nil
 }
 
-// fenced notes that a writer has lost its key.
+// fenced ends a registration: the writer has lost its key, or the server its cache.
 func (r *Registry) fenced(w *writer) {
 	if !w.fenced.Swap(true) {
 		r.notify()

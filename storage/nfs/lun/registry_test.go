@@ -87,6 +87,8 @@ func TestProbe(t *testing.T) {
 	}{
 		"Linux":                 {options{WriteTime: time.Millisecond}, nil},
 		"does not wait":         {options{WriteTime: time.Millisecond, ReplacesBusy: true}, block.ErrLateWrite},
+		"ends at the claim":     {options{WriteTime: time.Millisecond, ReplacesBusy: true, EndsAtClaim: true}, block.ErrLateWrite},
+		"ends early, and waits": {options{WriteTime: time.Millisecond, EndsAtClaim: true}, nil},
 		"keeps the old session": {options{KeepsReplaced: true}, fenceprobe.ErrNotEnforced},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -139,7 +141,7 @@ func TestEvictEndsRetiredKeys(t *testing.T) {
 func TestRestart(t *testing.T) {
 	withNAS(t, options{Grace: 90 * time.Second}, func(t *testing.T, n nas) {
 		r, data := n.open(1), bytes.Repeat([]byte{7}, 2<<20)
-		require.NoError(t, block.WriteAt(r, data, 0))
+		require.NoError(t, writeStable(r, data, 0))
 		n.Set(func(o *options) { o.Withdrawn = true }) // as exportfs -au does
 		require.ErrorIs(t, block.WriteAt(r, data, 0), block.ErrNotSent)
 		n.Stop()
@@ -218,7 +220,7 @@ func TestWriteThatIsNotStable(t *testing.T) {
 		n.Set(func(o *options) {
 			o.Tamper = func(reply []byte) []byte { return append(reply[:len(reply)-12], make([]byte, 12)...) }
 		})
-		require.ErrorIs(t, block.WriteAt(r, make([]byte, sector), 0), block.ErrUnanswered)
+		require.ErrorIs(t, writeStable(r, make([]byte, sector), 0), block.ErrUnanswered)
 	})
 }
 
@@ -304,7 +306,7 @@ func FuzzReplies(f *testing.F) {
 			})
 			defer time.AfterFunc(5*time.Second, r.Disconnect).Stop()
 			buffer := bytes.Repeat([]byte{1}, 3*sector)
-			_ = errors.Join(block.WriteAt(r, buffer, 0), block.ReadAt(r, buffer[sector:2*sector], 8192))
+			_ = errors.Join(block.WriteAt(r, buffer, 0), block.Sync(r), block.ReadAt(r, buffer[sector:2*sector], 8192))
 			require.Equal(t, 2*sector, bytes.Count(buffer[:sector], []byte{1})+bytes.Count(buffer[2*sector:], []byte{1}))
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()

@@ -132,7 +132,9 @@ func TestLinuxLosesPower(t *testing.T) {
 	n := startNAS(t, nfsd...)
 	r, data := n.newLUN(t).open(1), bytes.Repeat([]byte("stable!!"), 3<<17)
 	disktest.Stress(t, r, 5)
-	require.NoError(t, block.WriteAt(r, data, 1<<20))
+	require.NoError(t, block.WriteAt(r, data[:2<<20], 1<<20))
+	require.NoError(t, block.Sync(r))
+	require.NoError(t, writeStable(r, data[2<<20:], 3<<20))
 	n.vm.Close()
 	n.boot()
 	require.Eventually(t, func() bool { return r.State() == block.RegistryState{Up: 1} }, 2*time.Minute, 100*time.Millisecond)
@@ -145,6 +147,7 @@ func TestLinuxLosesPower(t *testing.T) {
 	require.NoError(t, block.Do(r, &block.Request{Op: block.Discard, Offset: 5 << 20, Length: 3 << 20}))
 	n.run("fill")
 	require.ErrorIs(t, block.WriteAt(r, data, 5<<20), block.ErrNoSpace)
+	require.ErrorIs(t, block.Sync(r), block.ErrUnanswered, "a failed write changes the verifier")
 	require.NoError(t, r.Register(t.Context(), 3), "a node can change its route")
 	n.run("empty")
 	require.NoError(t, block.WriteAt(r, data, 5<<20))
@@ -156,5 +159,19 @@ func TestGaneshaIsRefused(t *testing.T) {
 	for range 10 {
 		l := n.newLUN(t)
 		require.ErrorIs(t, fenceprobe.Run(t.Context(), l.open(0), l.open(0), 1, 2, 0), block.ErrLateWrite)
+	}
+}
+
+func TestLinuxWithAnExportAsTheRoot(t *testing.T) {
+	const rights = ",insecure,no_root_squash"
+	n := startNAS(t, "nfsd", "export /srv/export * rw,fsid=0"+rights, "export /srv/export/vms * rw"+rights)
+	at := func(path string) Config {
+		return Config{Share: share.Config{Address: share.Address{Host: "nas", Path: path}, Dial: n.dial}, Number: 1}
+	}
+	require.NoError(t, nas{t: t, config: at("/srv/export/vms/pool")}.create(8<<20))
+	for _, path := range []string{"/srv/export/vms/pool", "/vms/pool"} {
+		units, err := List(t.Context(), at(path))
+		require.NoError(t, err)
+		require.Len(t, units, 1, path)
 	}
 }

@@ -37,12 +37,17 @@ type Options struct {
 	Fragment                  int    // the largest fragment of a reply in bytes; 0: no limit
 	TargetSlots               int    // how many slots it wants used; 0: all
 	Grace                     time.Duration
-	WriteTime                 time.Duration
-	ReplacesBusy              bool // it ends a client without waiting for its requests, as NFS-Ganesha does
-	KeepsReplaced             bool // it serves the sessions of a client that was replaced
-	Endless                   bool // no directory's listing ends
-	Delay                     int  // how many reads and writes get NFS4ERR_DELAY
-	Hang                      bool // it answers nothing
+	RoundTrip                 time.Duration // what the network adds to each request
+	WriteTime                 time.Duration // what each WRITE takes, stable or not
+	StableTime                time.Duration // one round of the disk, which concurrent COMMITs and stable WRITEs share
+	Root4                     string        // the root of version 4, like Linux's export with fsid=0; empty: "/"
+	Name                      string        // the server's owner and scope; empty: "memserver"
+	ReplacesBusy              bool          // it ends a client without waiting for its requests, as NFS-Ganesha does
+	EndsAtClaim               bool          // it ends the sessions of a client at the EXCHANGE_ID that is to replace it
+	KeepsReplaced             bool          // it serves the sessions of a client that was replaced
+	Endless                   bool          // no directory's listing ends
+	Delay                     int           // how many reads and writes get NFS4ERR_DELAY
+	Hang                      bool          // it answers nothing
 	Tamper                    func(reply []byte) []byte
 	Withdrawn, VolatileHandle bool // Withdrawn makes all handles stale, VolatileHandle only handles from before a restart
 	// Fail is asked before each operation of version 4. A status other than 0 is the operation's result.
@@ -54,11 +59,13 @@ type Server struct {
 	network memnet.Network
 	running sync.WaitGroup
 
-	mu sync.Mutex
+	mu *sync.Mutex // shared with its twins
 	o  Options
 	tree
 	state
 	boot      uint32
+	verifier  uint64    // of writes
+	round     time.Time // when the disk's latest round begins
 	off       bool
 	graceEnd  time.Time
 	conns     map[net.Conn]bool // true if a CREATE_SESSION on the connection was told to wait
@@ -69,10 +76,21 @@ type Server struct {
 
 // New starts a server, which Close ends.
 func New(o Options) *Server {
-	s := &Server{o: o, boot: 1, conns: map[net.Conn]bool{}}
+	s := &Server{mu: new(sync.Mutex), o: o, boot: 1, conns: map[net.Conn]bool{}}
 	s.tree.init(s.o.Exports)
 	s.Serve(s.network.Listen("nas:2049"))
 	return s
+}
+
+// Twin starts a second server of the same file system, as in a scale-out NAS. It has its own clients.
+// Both see the same files, but each counts space and gives out file IDs by itself, so only one should create files.
+func (s *Server) Twin(name string) *Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	twin := &Server{mu: s.mu, o: s.o, tree: s.tree, boot: 1, conns: map[net.Conn]bool{}}
+	twin.o.Name = name
+	twin.listen(twin.network.Listen("nas:2049"))
+	return twin
 }
 
 // Set changes the options, except for the exports' paths.
@@ -97,6 +115,10 @@ func (s *Server) Dial(ctx context.Context, network, _ string) (net.Conn, error) 
 func (s *Server) Serve(l net.Listener) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.listen(l)
+}
+
+func (s *Server) listen(l net.Listener) {
 	s.listeners = append(s.listeners, l)
 	s.running.Go(func() {
 		for {
@@ -115,7 +137,7 @@ func (s *Server) Stop() {
 	defer s.mu.Unlock()
 	s.off, s.state = true, state{}
 	s.boot++
-	s.loseUnstable()
+	s.loseCache()
 	for c := range s.conns {
 		_ = c.Close()
 	}
@@ -172,13 +194,20 @@ func (s *Server) awaitWrite() bool {
 	stall := s.stallNext
 	stalled := s.stalled
 	pause := s.o.WriteTime
-	boot := s.boot
 	s.stallNext = false
+	return s.unlocked(func() {
+		if stall {
+			<-stalled
+		}
+		time.Sleep(pause)
+	})
+}
+
+// unlocked releases the lock during wait. It returns false if the server was stopped meanwhile.
+func (s *Server) unlocked(wait func()) bool {
+	boot := s.boot
 	s.mu.Unlock()
-	if stall {
-		<-stalled
-	}
-	time.Sleep(pause)
+	wait()
 	s.mu.Lock()
 	return s.boot == boot
 }
@@ -196,7 +225,10 @@ func (s *Server) serve(c net.Conn) {
 			break
 		}
 		s.running.Go(func() {
+			oneWay := s.oneWay()
+			time.Sleep(oneWay)
 			if reply := s.answer(c, boot, call); reply != nil {
+				time.Sleep(oneWay)
 				turn <- struct{}{}
 				_, _ = c.Write(reply)
 				<-turn
@@ -207,6 +239,12 @@ func (s *Server) serve(c net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
+}
+
+func (s *Server) oneWay() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.o.RoundTrip / 2
 }
 
 func readRecord(c net.Conn) (record []byte, err error) {

@@ -84,11 +84,15 @@ func (c *compound) exchangeID() status {
 		}
 		k, flags = &client{id: c.newID(), owner: owner, verifier: verifier}, nonPNFS
 		c.clients[k.id] = k
+		if c.o.EndsAtClaim {
+			maps.DeleteFunc(c.sessions, func(_ string, s *session) bool { return s.owner == owner })
+		}
 	}
 	c.out.Uint64(k.id)
 	c.out.Uint32(k.sequence+1, flags, 0, 0, 0)
-	c.out.String("memserver")
-	c.out.String("memserver")
+	name := cmp.Or(c.o.Name, "memserver")
+	c.out.String(name) // the major ID of the owner
+	c.out.String(name) // the scope
 	c.out.Uint32(0)
 	return ok
 }

@@ -44,7 +44,7 @@ type inode struct {
 	entries  map[string]*inode // nil for a file
 	size     uint64
 	pages    map[uint64][]byte
-	unstable [][2]uint64 // offsets and lengths
+	dirty    map[uint64]*dirtyPage
 }
 
 func (n *inode) kind() uint32 {
@@ -55,10 +55,11 @@ func (n *inode) kind() uint32 {
 }
 
 type tree struct {
-	root   *inode
-	inodes map[uint64]*inode
-	lastID uint64
-	used   uint64 // bytes
+	root    *inode
+	inodes  map[uint64]*inode
+	lastID  uint64
+	used    uint64 // bytes
+	version uint64 // counts the unstable writes
 }
 
 func (t *tree) init(exports []Export) {
@@ -82,7 +83,7 @@ func names(path string) []string {
 
 func (t *tree) newInode(e *Export, dir bool) *inode {
 	t.lastID++
-	n := &inode{id: t.lastID, export: e, links: 1, modified: time.Now(), pages: map[uint64][]byte{}}
+	n := &inode{id: t.lastID, export: e, links: 1, modified: time.Now(), pages: map[uint64][]byte{}, dirty: map[uint64]*dirtyPage{}}
 	t.inodes[n.id] = n
 	if dir {
 		n.entries = map[string]*inode{}
@@ -100,22 +101,15 @@ func (t *tree) at(path string) *inode {
 	return n
 }
 
-func (t *tree) loseUnstable() {
-	for _, n := range t.inodes {
-		for _, r := range n.unstable {
-			t.store(n, r[0], make([]byte, r[1]))
-		}
-		n.unstable = nil
-	}
-}
-
+// store replaces the pages that it changes, so a dirtyPage can keep the earlier ones.
 func (t *tree) store(n *inode, offset uint64, p []byte) {
 	for n.size = max(n.size, offset+uint64(len(p))); len(p) > 0; {
-		page := n.pages[offset/pageSize]
-		if page == nil {
-			page = make([]byte, pageSize)
-			n.pages[offset/pageSize], t.used = page, t.used+pageSize
+		old, page := n.pages[offset/pageSize], make([]byte, pageSize)
+		if old == nil {
+			t.used += pageSize
 		}
+		copy(page, old)
+		n.pages[offset/pageSize] = page
 		done := copy(page[offset%pageSize:], p)
 		p, offset = p[done:], offset+uint64(done)
 	}
@@ -126,6 +120,7 @@ func (t *tree) deallocate(n *inode, offset, length uint64) {
 		from, to := max(offset, number*pageSize), min(offset+length, (number+1)*pageSize)
 		if from+pageSize == to {
 			delete(n.pages, number)
+			delete(n.dirty, number)
 			t.used -= pageSize
 		} else if from < to {
 			clear(page[from%pageSize:][:to-from])
@@ -351,7 +346,7 @@ func (s *Server) write(n *inode, offset uint64, data []byte, stable bool) (count
 	if st = cmp.Or(st, mayChange(n)); st != ok {
 		return 0, st
 	}
-	if !s.awaitWrite() {
+	if !s.awaitWrite() || stable && !s.awaitDisk() {
 		return 0, errStale
 	}
 	needed := uint64(0)
@@ -361,13 +356,16 @@ func (s *Server) write(n *inode, offset uint64, data []byte, stable bool) (count
 		}
 	}
 	if needed > s.free() {
+		s.verifier++ // Linux changes it after any failed write, for all clients
 		return 0, errNoSpc
+	}
+	if stable {
+		n.markClean(offset, count)
+	} else {
+		s.markDirty(n, offset, count)
 	}
 	s.store(n, offset, data[:count])
 	n.modified = time.Now()
-	if !stable {
-		n.unstable = append(n.unstable, [2]uint64{offset, uint64(count)})
-	}
 	return count, ok
 }
 

@@ -106,7 +106,8 @@ func (c *call) procedure3(procedure uint32, n *inode) status {
 		offset, _, stable := c.in.Uint64(), c.in.Uint32(), c.in.Uint32()
 		count, st := c.write(n, offset, c.in.Opaque(c.transfer()), stable != 0)
 		c.wcc(n)
-		c.out.Uint32(uint32(count), stable, 0, c.boot)
+		c.out.Uint32(uint32(count), stable)
+		c.out.Uint64(c.verifier)
 		return st
 	case 8, 9: // CREATE, MKDIR
 		name := c.in.String(255)
@@ -159,9 +160,10 @@ func (c *call) procedure3(procedure uint32, n *inode) status {
 		c.out.Uint64(cmp.Or(c.o.MaxFile, 1<<62))
 		c.out.Uint32(0, 1, 0x1b)
 	case 21: // COMMIT
-		n.unstable = nil
+		st := c.commit(n)
 		c.wcc(n)
-		c.out.Uint32(0, c.boot)
+		c.out.Uint64(c.verifier)
+		return st
 	default:
 		return errNotSupp
 	}

@@ -77,8 +77,8 @@ func (c *compound) operation(code uint32) (st status) {
 		c.current, st = c.resolve(c.in.Opaque(128))
 		return st
 	case code == 24: // PUTROOTFH
-		c.current = c.root
-		if !c.visible(c.root) {
+		c.current = c.at(c.o.Root4)
+		if !c.visible(c.current) {
 			return errNoEnt
 		}
 		return ok
@@ -108,8 +108,8 @@ func (c *compound) onFile(code uint32, n *inode) (st status) {
 		c.out.Fixed(make([]byte, 16))
 	case 5: // COMMIT
 		c.in.Fixed(12)
-		n.unstable = nil
-		c.out.Uint32(0, c.boot)
+		st = c.commit(n)
+		c.out.Uint64(c.verifier)
 	case 6: // CREATE
 		c.in.Require(c.in.Uint32() == 2)
 		name := c.in.String(255)
@@ -171,7 +171,8 @@ func (c *compound) withState(code uint32, n *inode) status {
 	case 38: // WRITE
 		offset, stable := c.in.Uint64(), c.in.Uint32()
 		count, st := c.write(n, offset, c.in.Opaque(c.transfer()), stable != 0)
-		c.out.Uint32(uint32(count), stable, 0, c.boot)
+		c.out.Uint32(uint32(count), stable)
+		c.out.Uint64(c.verifier)
 		return st
 	}
 	if c.minor < 2 {

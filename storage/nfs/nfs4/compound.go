@@ -92,21 +92,28 @@ func (c *Compound) io(code uint32, state *[16]byte, offset uint64) *xdr.Encoder 
 // Read adds a READ.
 func (c *Compound) Read(offset uint64, n int) { c.io(opRead, &anonymous, offset).Uint32(uint32(n)) }
 
-// Write ends the request with a stable WRITE of the n bytes in pieces, which are not copied.
-func (c *Compound) Write(offset uint64, pieces [][]byte, n int) {
-	c.io(opWrite, &anonymous, offset).Uint32(fileSync, uint32(n))
+// Write ends the request with a WRITE of the n bytes in pieces, which are not copied.
+func (c *Compound) Write(offset uint64, pieces [][]byte, n int, stable bool) {
+	c.io(opWrite, &anonymous, offset).Uint32(stability(stable), uint32(n))
 	c.call.Data = pieces
 }
 
 // WriteCopy adds a WRITE.
 func (c *Compound) WriteCopy(offset uint64, p []byte, stable bool) {
-	args, how := c.io(opWrite, &anonymous, offset), uint32(unstable)
-	if stable {
-		how = fileSync
-	}
-	args.Uint32(how)
+	args := c.io(opWrite, &anonymous, offset)
+	args.Uint32(stability(stable))
 	args.Opaque(p)
 }
+
+func stability(stable bool) uint32 {
+	if stable {
+		return fileSync
+	}
+	return unstable
+}
+
+// Commit adds a COMMIT of the whole file.
+func (c *Compound) Commit() { c.op(opCommit).Uint32(0, 0, 0) }
 
 // Deallocate adds a DEALLOCATE, which needs version 4.2.
 func (c *Compound) Deallocate(offset, n uint64) { c.io(opDeallocate, &anonymous, offset).Uint64(n) }
@@ -142,4 +149,19 @@ func written(d *xdr.Decoder, asked int) (proto.Written, error) {
 	expect(d, opPutFH, opWrite)
 	w := proto.Written{Count: d.Count(asked), Stable: d.Uint32() != unstable, Verifier: d.Uint64()}
 	return w, d.Err()
+}
+
+// CommitResult decodes the results of PutFH and Commit.
+func CommitResult(r *rpc.Record) (verifier uint64, err error) {
+	d, err := r.Decode(24)
+	if err != nil {
+		return 0, err
+	}
+	return committed(&d)
+}
+
+func committed(d *xdr.Decoder) (verifier uint64, err error) {
+	expect(d, opPutFH, opCommit)
+	verifier = d.Uint64()
+	return verifier, d.Err()
 }

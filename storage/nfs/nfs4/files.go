@@ -103,14 +103,12 @@ func (s *Session) Write(ctx context.Context, file proto.Handle, p []byte, offset
 // Commit implements proto.Client.
 func (s *Session) Commit(ctx context.Context, file proto.Handle) (uint64, error) {
 	c := s.begin(file)
-	c.op(opCommit).Uint32(0, 0, 0) // all of the file
+	c.Commit()
 	d, err := s.do(ctx, c, nil)
 	if err != nil {
 		return 0, err
 	}
-	expect(d, opPutFH, opCommit)
-	verifier := d.Uint64()
-	return verifier, d.Err()
+	return committed(d)
 }
 
 // completeReclaim sends RECLAIM_COMPLETE, which must precede a client's first OPEN. It is sent no earlier than that:

@@ -2,6 +2,7 @@ package nfs4
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -29,7 +30,12 @@ var ErrVersion = errors.New("the server does not offer NFS 4.1")
 type Claim struct {
 	client   uint64
 	sequence uint32
+	server   ServerID
 }
+
+// ServerID is a digest of a server's scope and of its owner's major ID. Two connections with the same ServerID have the
+// same clients (RFC 8881, sections 2.10.4 and 2.10.5). It is stored, so all releases must derive it alike.
+type ServerID [8]byte
 
 // Open creates a client with an owner ID and its session, in the newest minor version that the server supports.
 func Open(ctx context.Context, conn *rpc.Conn, owner string) (*Session, error) {
@@ -66,7 +72,7 @@ func OpenMinor(ctx context.Context, conn *rpc.Conn, owner string, minor uint32) 
 	if s.slots == 0 || s.maxOps < leastOps || s.maxMessage < 4096+overhead {
 		return nil, fmt.Errorf("the server grants a session of only %d slots, %d operations and %d bytes", s.slots, s.maxOps, s.maxMessage)
 	}
-	s.client, s.target = claim.client, s.slots
+	s.client, s.server, s.target = claim.client, claim.server, s.slots
 	return s, nil
 }
 
@@ -94,12 +100,18 @@ func (c *Compound) exchangeID(owner string) {
 }
 
 func decodeClaim(d *xdr.Decoder) (Claim, error) {
-	const confirmed = 1 << 31
+	const confirmed, noProtection, maxOpaque = 1 << 31, 0, 1024
 	expect(d, opExchangeID)
 	claim := Claim{client: d.Uint64(), sequence: d.Uint32()}
 	if d.Uint32()&confirmed != 0 {
 		return claim, proto.ErrClientInUse // the server has ignored the new verifier
 	}
+	d.Require(d.Uint32() == noProtection)
+	d.Uint64() // the owner's minor ID, which may differ between the addresses of one server
+	owner := d.Opaque(maxOpaque)
+	scope := d.Opaque(maxOpaque)
+	digest := sha256.Sum256(fmt.Appendf(nil, "%x %x", owner, scope))
+	claim.server = ServerID(digest[:])
 	return claim, d.Err()
 }
 

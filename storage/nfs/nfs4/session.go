@@ -21,6 +21,7 @@ type Session struct {
 	minor uint32
 	channel
 	client    uint64
+	server    ServerID
 	opens     atomic.Uint64 // counts the OPENs, so that each gets a new open owner
 	reclaimed atomic.Bool
 
@@ -41,6 +42,9 @@ type channel struct {
 
 // Minor is the minor version of the protocol.
 func (s *Session) Minor() uint32 { return s.minor }
+
+// Server identifies the server that has this client.
+func (s *Session) Server() ServerID { return s.server }
 
 // MaxOps is how many operations a request may have after Begin.
 func (s *Session) MaxOps() int { return s.maxOps - 1 }

@@ -31,6 +31,7 @@ const (
 	ErrStale         Status = 70
 	ErrBadHandle     Status = 10001
 	ErrNotSupported  Status = 10004
+	ErrServerFault   Status = 10006
 	ErrDelay         Status = 10008
 	ErrExpired       Status = 10011
 	ErrLocked        Status = 10012
@@ -38,6 +39,8 @@ const (
 	ErrHandleExpired Status = 10014
 	ErrWrongSecurity Status = 10016
 	ErrClientInUse   Status = 10017
+	ErrMoved         Status = 10019
+	ErrNoHandle      Status = 10020
 	ErrMinorVersion  Status = 10021
 	ErrStaleClient   Status = 10022
 	ErrSymlink       Status = 10029
@@ -71,6 +74,9 @@ var statuses = map[Status]struct {
 	ErrStale:         {"the file or the export is gone from the NFS server (stale file handle)", fs.ErrNotExist},
 	ErrNotSupported:  {"the NFS server does not support the operation", errors.ErrUnsupported},
 	ErrIllegal:       {"the NFS server does not know the operation", errors.ErrUnsupported},
+	ErrServerFault:   {"the NFS server reports an internal error", nil},
+	ErrMoved:         {"the export has moved to another NFS server, and Ringo follows no referrals; name that server in the URL", nil},
+	ErrNoHandle:      {"the NFS server does not export the folder to this client", nil},
 	ErrDelay:         {"the NFS server is busy", nil},
 	ErrGrace:         {"the NFS server is in the grace period after its start", nil},
 	ErrLocked:        {"another client has locked the file", nil},
@@ -110,10 +116,8 @@ func (s Status) SessionLost() bool {
 	return s == ErrBadSession || s == ErrDeadSession || s == ErrStaleClient || s == ErrExpired
 }
 
-// Denied reports whether the export or the file's permissions refuse a request.
-func (s Status) Denied() bool {
-	return s == ErrPerm || s == ErrAccess || s == ErrReadOnly || s == ErrWrongSecurity
+// HandleLost reports whether a handle has to be looked up again. FreeBSD answers ErrNoHandle to a client that the export
+// does not list.
+func (s Status) HandleLost() bool {
+	return s == ErrStale || s == ErrBadHandle || s == ErrHandleExpired || s == ErrNoHandle
 }
-
-// HandleLost reports whether a handle has to be looked up again.
-func (s Status) HandleLost() bool { return s == ErrStale || s == ErrBadHandle || s == ErrHandleExpired }
