@@ -114,8 +114,8 @@ var areas = []area{
 		"storage/nfs/lun/keys.go Register tryExpel enter retire preempt expel replaceClient WriteUnchecked",
 		"storage/nfs/lun/probe.go ProbeDrain probeOnce",
 		"storage/nfs/lun/task.go Submit partEnded finish",
-		"storage/nfs/lun/part.go Answered decode Failed",
-		"storage/nfs/lun/link.go keptCache",
+		"storage/nfs/lun/part.go Answered advance decode Failed",
+		"storage/nfs/lun/cache.go intact reported endAfterLoss",
 		"storage/nfs/file.go WriteFile store",
 	}, []string{"storage/nfs/lun", "storage/nfs"}},
 

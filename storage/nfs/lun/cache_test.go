@@ -186,3 +186,30 @@ func TestARequestThatIsHalfDoneWasSent(t *testing.T) {
 		require.ErrorIs(t, block.WriteAt(r, make([]byte, 2*4096), 0), block.ErrUnanswered)
 	})
 }
+
+// A full ZFS takes no new name, so a node without its registration could not even read there.
+func TestAShareTooFullForAnotherRegistration(t *testing.T) {
+	withNAS(t, options{Capacity: 4 * physical, CopyOnWrite: true}, func(t *testing.T, n nas) {
+		r := n.open(1)
+		overfill := func() {
+			require.ErrorIs(t, block.WriteAt(r, filled(2), 4*physical), block.ErrNoSpace) // changes the verifier
+		}
+		require.NoError(t, block.WriteAt(r, bytes.Repeat(filled(1), 4), 0))
+		overfill()
+		require.ErrorIs(t, block.Sync(r), block.ErrNoSpace)
+		synctest.Wait()
+		require.Equal(t, block.RegistryState{Up: 1, Registered: 1}, r.State())
+		require.NoError(t, block.Sync(r), "the loss is reported once")
+
+		overfill()
+		n.Set(func(o *options) { o.Capacity += physical })
+		require.NoError(t, block.WriteAt(r, filled(2), 4*physical), "the share is full again afterwards")
+		require.ErrorIs(t, block.Sync(r), block.ErrNoSpace, "a write has seen the new verifier first")
+
+		overfill()
+		n.Set(func(o *options) { o.Capacity = 0 })
+		require.ErrorIs(t, block.Sync(r), block.ErrUnanswered)
+		require.Zero(t, r.State().Registered)
+		require.NotContains(t, n.Names(lunPath), roomName)
+	})
+}

@@ -1,6 +1,6 @@
 // Package lun makes a LUN for cluster pools of a sparse file on an NFS 4.1 share. A write without FUA stays in the
 // server's cache until a flush. If the server may have lost that cache, the registration ends, and the user repeats
-// the writes that it has not flushed.
+// the writes that it has not flushed (cache.go).
 //
 // NFS has no reservations, so Registry builds them from client IDs. Each key is a client of its own, whose owner
 // ID has the key in it, and only its session writes. To preempt a key, another node presents that owner ID with a

@@ -42,21 +42,7 @@ type writer struct {
 	*nfs4.Session
 	key    uint64
 	fenced atomic.Bool // the registration has ended
-
-	// Only the connection's receiver uses the fields below.
-	verifier  uint64 // of the first WRITE or COMMIT that was answered
-	answered  bool
-	cacheLost bool
-}
-
-// keptCache notes the verifier of an answer, and reports whether the server still has all unstable writes of this
-// session. Once it has reported false it stays so, since a late answer may still have the first verifier.
-func (w *writer) keptCache(verifier uint64) bool {
-	if !w.answered {
-		w.verifier, w.answered = verifier, true
-	}
-	w.cacheLost = w.cacheLost || verifier != w.verifier
-	return !w.cacheLost
+	cache  cacheWatch
 }
 
 // registered returns the writer, unless its registration has ended.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/storage/block"
+	"ringo/storage/burst"
 	"ringo/storage/layer"
 	"ringo/storage/nfs/nfs4"
 	"ringo/storage/nfs/proto"
@@ -20,8 +21,6 @@ const maxDelays = 100
 
 // zeroes is the data of WriteZeroes. DEALLOCATE would be cheaper, but nothing says that a COMMIT makes it stable.
 var zeroes [64 << 10]byte
-
-var errCacheLost = fmt.Errorf("%w: the server may have lost unflushed writes", block.ErrUnanswered)
 
 // A part carries out one range of a request. It needs a second compound only if the server transfers less than asked.
 type part struct {
@@ -86,20 +85,26 @@ func (p *part) Answered(r *rpc.Record) error {
 		return err
 	}
 	p.effect = true
+	if op := t.request.Op; op == block.Read || op == block.Discard || t.writer.cache.intact(verifier, t.epoch) {
+		p.advance(n, r.Burst())
+	} else {
+		go p.endAfterLoss(n)
+	}
+	return nil
+}
+
+// advance goes on after a compound that has dealt with n bytes.
+func (p *part) advance(n uint64, b *burst.Burst) {
+	t := p.task
 	p.from += n
-	switch op := t.request.Op; {
-	case op != block.Read && op != block.Discard && !t.writer.keptCache(verifier):
-		t.registry.fenced(t.writer)
-		err = errCacheLost
+	switch {
 	case p.from == p.to:
+		t.partEnded(p, nil, b)
 	case n == 0:
-		err = fmt.Errorf("%w: the server moves no data at byte %d; has the file shrunk?", block.ErrMedium, t.request.Offset+p.from)
+		t.partEnded(p, fmt.Errorf("%w: the server moves no data at byte %d; has the file shrunk?", block.ErrMedium, t.request.Offset+p.from), b)
 	default:
 		p.send()
-		return nil
 	}
-	t.partEnded(p, err, r.Burst())
-	return nil
 }
 
 // decode reads the results of a compound. n is how many bytes it has dealt with. Only writes and flushes have a

@@ -145,9 +145,10 @@ func TestLinuxLosesPower(t *testing.T) {
 	require.True(t, bytes.Equal(data, got))
 
 	require.NoError(t, block.Do(r, &block.Request{Op: block.Discard, Offset: 5 << 20, Length: 3 << 20}))
+	require.NoError(t, block.Sync(r))
 	n.run("fill")
 	require.ErrorIs(t, block.WriteAt(r, data, 5<<20), block.ErrNoSpace)
-	require.ErrorIs(t, block.Sync(r), block.ErrUnanswered, "a failed write changes the verifier")
+	require.Error(t, block.Sync(r), "a failed write changes the verifier")
 	require.NoError(t, r.Register(t.Context(), 3), "a node can change its route")
 	n.run("empty")
 	require.NoError(t, block.WriteAt(r, data, 5<<20))

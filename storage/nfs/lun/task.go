@@ -18,6 +18,7 @@ type task struct {
 	registry *Registry
 	link     *link
 	writer   *writer // nil for a read
+	epoch    uint64  // of the writer's cache, when the request was submitted
 	request  *block.Request
 
 	mu     sync.Mutex // protects the fields below
@@ -54,7 +55,7 @@ func (r *Registry) start(l *link, w *writer, q *block.Request) {
 	t := tasks.Get().(*task)
 	t.registry, t.link, t.request = r, l, q
 	if q.Op != block.Read {
-		t.writer = w
+		t.writer, t.epoch = w, w.cache.currentEpoch()
 	}
 	l.flying.Add(1)
 	size, count := q.Length, uint64(1)
