@@ -61,6 +61,7 @@ const (
 	PoolFull        Kind = "pool-full"         // a pool is full, or the share under it
 	PoolUnreachable Kind = "pool-unreachable"  // a pool, or one of its LUNs or disks, cannot be used
 	PoolLocked      Kind = "pool-locked"       // the node lacks the key of an encrypted pool, or cannot store it
+	UnlockMethod    Kind = "unlock-method"     // a Tang server fails its daily check, or has rotated the key of a pool
 	Redirected      Kind = "redirected"        // I/O to a LUN of a cluster pool goes through another node
 	MirrorDegraded  Kind = "mirror-degraded"   // a volume lacks a current copy
 	DataDamaged     Kind = "data-damaged"      // a volume has blocks without a sound copy
@@ -119,7 +120,7 @@ const (
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
-		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
+		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, UnlockMethod, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, FaultTolerance, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}

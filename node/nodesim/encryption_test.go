@@ -254,6 +254,14 @@ func TestTangUnlocksAfterAnOutage(t *testing.T) {
 		defer serve()()
 		time.Sleep(time.Minute)
 		w.mustWrite(failoverTime, g)
+
+		server.Rotate()
+		time.Sleep(10 * time.Minute) // until the first check after the start
+		require.True(t, a.reports(health.UnlockMethod))
+		require.Contains(t, a.get("/v1/pools"), unlock.ErrRotated.Error())
+		method.Thumbprint = server.Thumbprint
+		w.must(a, http.MethodPost, path, method)
+		require.False(t, a.reports(health.UnlockMethod))
 	})
 }
 

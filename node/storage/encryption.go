@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -178,10 +179,32 @@ func (s *Pools) EncryptionProblems() (all []health.Problem) {
 				p := health.Criticalf(health.PoolLocked, "pool "+name, "the encrypted pool %s is locked, so its VMs cannot start", name)
 				all = append(all, p.Suggest(remedy.ShowOrUnlockPool.For(name)))
 			}
+			all = append(all, bindingProblems(m, state.Pools[name])...)
 		}
 		if err := m.Keys().StoreError(); err != nil {
 			all = append(all, health.Warningf(health.PoolLocked, "", "encrypted pools may stay locked after a restart: %v", err))
 		}
 	}
 	return slices.Compact(all)
+}
+
+// bindingProblems lists the Tang servers of a pool that have failed their last check. The texts omit the reasons, which
+// may change with each check.
+func bindingProblems(m *clusterpool.Manager, p *catalog.Pool) (all []health.Problem) {
+	if p.KeyID() == "" {
+		return nil
+	}
+	for _, method := range p.Encryption.Methods {
+		var text string
+		switch err := m.Keys().BindingError(method.ID); {
+		case err == nil:
+			continue
+		case errors.Is(err, unlock.ErrRotated):
+			text = "the Tang server %s has rotated its keys; add it to pool %s again before it deletes the old ones"
+		default:
+			text = "the Tang server %s cannot unlock pool %s, which may stay locked after a restart; repair the server, or add it to the pool again"
+		}
+		all = append(all, health.Warningf(health.UnlockMethod, "pool "+p.Name, text, method.URL, p.Name))
+	}
+	return all
 }

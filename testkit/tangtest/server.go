@@ -66,6 +66,13 @@ func (s *Server) Rotate() {
 	}
 }
 
+// ThumbprintBy returns the thumbprint of the advertised signing key with a hash of jose, such as S1.
+func (s *Server) ThumbprintBy(hash string) string {
+	thumbprint, err := s.command("bin/jose", "jwk", "thp", "-a", hash, "-i", filepath.Join(s.keys, s.Thumbprint+".jwk")).Output()
+	require.NoError(s.t, err)
+	return strings.TrimSpace(string(thumbprint))
+}
+
 // AddHidden adds a key in JWK format that works for recovery, but is not
 // advertised.
 func (s *Server) AddHidden(key []byte) {

@@ -1,6 +1,7 @@
 package unlock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,11 +20,13 @@ import (
 )
 
 const (
-	// attemptTimeout limits one round of questions to peers and Tang servers. retryInterval is the pause between two
-	// rounds.
-	attemptTimeout = 4 * time.Second
-	retryInterval  = 2 * time.Second
-	briefWait      = 100 * time.Millisecond
+	// attemptTimeout limits a question to a peer or a Tang server.
+	attemptTimeout = 30 * time.Second
+	// roundTime is how long a round of questions is waited for. Slower ones go on beside the next rounds, so that a
+	// silent source delays no other. retryInterval is the pause between two rounds.
+	roundTime     = 4 * time.Second
+	retryInterval = 2 * time.Second
+	briefWait     = 100 * time.Millisecond
 )
 
 // Sources are the places where a node can get the keys of its pools. The zero value has none.
@@ -49,12 +52,15 @@ type Env struct {
 // Keyring has the keys of the pools of one catalog. Any goroutine may use it.
 type Keyring struct {
 	env    Env
-	hurry  chan struct{} // asks for an attempt now
-	change wait.Signal   // a key has come, or an attempt has ended
+	hurry  chan struct{}  // asks for an attempt now
+	change wait.Signal    // a key has come, or an attempt has ended
+	work   sync.WaitGroup // the goroutines for which Run waits
 
 	mu         sync.Mutex              // protects the fields below
 	keys       map[string]*poolkey.Key // by ID; never forgotten, since an NVRAM may be sealed with one
 	reasons    map[string]string       // why the last attempt has failed, by the ID of the key
+	failures   map[sourceID]error      // the last one of each source of a locked pool
+	bindings   map[string]bindingCheck // by the ID of a Tang method
 	begun      uint64                  // counts the attempts that have begun
 	ended      uint64
 	storeError error
@@ -62,7 +68,10 @@ type Keyring struct {
 
 // New returns a keyring without keys. The caller runs it.
 func New(env Env) *Keyring {
-	return &Keyring{env: env, hurry: make(chan struct{}, 1), keys: map[string]*poolkey.Key{}, reasons: map[string]string{}}
+	return &Keyring{
+		env: env, hurry: make(chan struct{}, 1),
+		keys: map[string]*poolkey.Key{}, reasons: map[string]string{}, failures: map[sourceID]error{},
+	}
 }
 
 // Key returns the key with the given ID, or nil.
@@ -135,8 +144,10 @@ func (r *Keyring) StoreError() error {
 	return r.storeError
 }
 
-// Run unlocks pools and keeps the vault in line with their methods, until ctx ends.
+// Run unlocks pools, keeps the vault in line with their methods, and checks their Tang servers, until ctx ends.
 func (r *Keyring) Run(ctx context.Context) {
+	defer r.work.Wait()
+	r.work.Go(func() { r.watchBindings(ctx) })
 	var seen map[string]*catalog.Encryption
 	var number uint16 // this node's number in the catalog, which its shares depend on
 	var retry <-chan time.Time
@@ -199,39 +210,74 @@ type source struct {
 	get  func(context.Context) (*poolkey.Key, error)
 }
 
-// attempt tries to unlock one pool. It tries the stored key first, and then asks all other sources at once.
+type sourceID struct{ keyID, name string }
+
+var errSilent = errors.New("it does not answer")
+
+// attempt tries to unlock one pool. It tries the stored key first, and then asks all other sources at once. It waits
+// for them at most for roundTime.
 func (r *Keyring) attempt(ctx context.Context, s *catalog.State, p *catalog.Pool) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
-	defer cancel()
-	stored, sources := r.storedSource(p), slices.Concat(r.tangSources(p), r.peerSources(s, p))
-	failures := make([]string, len(sources)+1)
-	var first sync.Once
-	try := func(i int, x source) {
-		k, err := x.get(ctx)
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
-			err = errors.New("it does not answer")
-		}
-		if err != nil {
-			failures[i] = fmt.Sprintf("%s: %v", x.name, err)
+	sources := slices.Concat(r.tangSources(p), r.peerSources(s, p))
+	listed := sources
+	if stored := r.storedSource(p); stored != nil {
+		listed = slices.Concat([]source{*stored}, sources)
+		if r.ask(ctx, p, *stored) {
+			cancel()
 			return
 		}
-		first.Do(func() {
-			r.Add(k)
-			r.env.Infof("pool %s: unlocked by %s", p.Name, x.name)
-		})
-		cancel()
-	}
-	if stored != nil {
-		try(0, *stored)
 	}
 	var all sync.WaitGroup
-	for i := 0; i < len(sources) && ctx.Err() == nil; i++ {
-		all.Go(func() { try(i+1, sources[i]) })
+	for _, x := range sources {
+		all.Go(func() {
+			if r.ask(ctx, p, x) {
+				cancel()
+			}
+		})
 	}
-	all.Wait()
+	ended := make(chan struct{})
+	r.work.Go(func() {
+		all.Wait()
+		cancel()
+		close(ended)
+	})
+	select {
+	case <-ended:
+	case <-time.After(roundTime):
+	}
 	if len(s.LUNsOf(p.Name)) > 0 { // a pool without LUNs is still being created
-		r.noteFailure(p, slices.DeleteFunc(failures, func(text string) bool { return text == "" }))
+		r.noteFailure(p, r.lastFailures(p, listed))
 	}
+}
+
+// ask asks one source for a pool's key, and reports whether it has given it.
+func (r *Keyring) ask(ctx context.Context, p *catalog.Pool, x source) bool {
+	k, err := x.get(ctx)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = errSilent
+	}
+	r.mu.Lock()
+	r.failures[sourceID{p.KeyID(), x.name}] = err
+	first := err == nil && r.keys[p.KeyID()] == nil
+	if first {
+		r.keys[k.ID()] = k
+	}
+	r.mu.Unlock()
+	if first {
+		r.Add(k)
+		r.env.Infof("pool %s: unlocked by %s", p.Name, x.name)
+	}
+	return err == nil
+}
+
+// lastFailures words the last failure of each source. For a slow source it is from an earlier round.
+func (r *Keyring) lastFailures(p *catalog.Pool, sources []source) (all []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, x := range sources {
+		all = append(all, fmt.Sprintf("%s: %v", x.name, cmp.Or(r.failures[sourceID{p.KeyID(), x.name}], errSilent)))
+	}
+	return all
 }
 
 // noteFailure records why a pool is still locked. It logs only the first failed attempt.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"ringo/api/errcode"
@@ -18,7 +17,7 @@ import (
 const (
 	minPassphrase, maxPassphrase = 12, 512 // characters
 	maxURL                       = 256
-	bindTimeout                  = 10 * time.Second
+	bindTimeout                  = attemptTimeout
 )
 
 // ErrTang says that a Tang server cannot be used.

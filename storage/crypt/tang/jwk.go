@@ -1,15 +1,19 @@
 package tang
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash"
 	"math/big"
+	"strings"
 )
 
 const coordinateSize = 66
@@ -26,10 +30,33 @@ type jwk struct {
 	Y          string   `json:"y"`
 }
 
-// thumbprint computes the key's thumbprint with SHA-256 (RFC 7638).
-func (k *jwk) thumbprint() string {
-	sum := sha256.Sum256(fmt.Appendf(nil, `{"crv":%q,"kty":%q,"x":%q,"y":%q}`, k.Curve, k.Type, k.X, k.Y))
-	return b64.EncodeToString(sum[:])
+// digest hashes the members of a key that a thumbprint covers (RFC 7638).
+func (k *jwk) digest(h hash.Hash) []byte {
+	_, _ = fmt.Fprintf(h, `{"crv":%q,"kty":%q,"x":%q,"y":%q}`, k.Curve, k.Type, k.X, k.Y)
+	return h.Sum(nil)
+}
+
+// thumbprint computes the key's thumbprint with SHA-256.
+func (k *jwk) thumbprint() string { return b64.EncodeToString(k.digest(sha256.New())) }
+
+// thumbprintHashes has the hashes of jose by their size. Older releases of Tang show SHA-1. Its collisions do no harm
+// here, since a false server would need a second key for a given digest.
+var thumbprintHashes = map[int]func() hash.Hash{
+	sha1.Size: sha1.New, sha256.Size224: sha256.New224, sha256.Size: sha256.New, sha512.Size384: sha512.New384, sha512.Size: sha512.New,
+}
+
+// parseThumbprint returns a thumbprint's digest and its hash, which is nil if the text is no thumbprint.
+func parseThumbprint(text string) ([]byte, func() hash.Hash) {
+	digest, err := b64.DecodeString(strings.TrimRight(text, "="))
+	if err != nil {
+		return nil, nil
+	}
+	return digest, thumbprintHashes[len(digest)]
+}
+
+func (k *jwk) hasThumbprint(text string) bool {
+	digest, newHash := parseThumbprint(text)
+	return newHash != nil && bytes.Equal(digest, k.digest(newHash()))
 }
 
 func (k *jwk) point() (point, error) {

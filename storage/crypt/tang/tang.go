@@ -81,37 +81,79 @@ type signature struct {
 	Signature string `json:"signature"`
 }
 
-// exchangeKey fetches the server's advertisement, and returns its key for the exchange. The advertisement must be
-// signed by the key with the given thumbprint.
-func (s Server) exchangeKey(ctx context.Context, thumbprint string) (point, error) {
-	var signed struct {
-		Payload string `json:"payload"`
-		signature
-		Signatures []signature `json:"signatures"`
-	}
-	if err := s.call(ctx, "adv", nil, &signed); err != nil {
-		return point{}, err
+// advertisement is a server's current keys, with the signatures over them.
+type advertisement struct {
+	Payload string `json:"payload"`
+	signature
+	Signatures []signature `json:"signatures"`
+	keys       []jwk
+}
+
+func signs(k jwk) bool     { return slices.Contains(k.Operations, "verify") }
+func exchanges(k jwk) bool { return k.Algorithm == "ECMR" }
+
+// advertisement fetches the server's keys. It does not check the signatures.
+func (s Server) advertisement(ctx context.Context) (a advertisement, err error) {
+	if err := s.call(ctx, "adv", nil, &a); err != nil {
+		return a, err
 	}
 	var set struct {
 		Keys []jwk `json:"keys"`
 	}
-	payload, _ := b64.DecodeString(signed.Payload)
+	payload, _ := b64.DecodeString(a.Payload)
 	_ = json.Unmarshal(payload, &set) // a failure leaves no keys, which is checked below
-	signs := func(k jwk) bool { return slices.Contains(k.Operations, "verify") }
-	exchange, first := slices.IndexFunc(set.Keys, func(k jwk) bool { return k.Algorithm == "ECMR" }), slices.IndexFunc(set.Keys, signs)
-	if exchange < 0 || first < 0 || len(signed.Signatures) > maxSignatures {
-		return point{}, errors.New("it does not advertise the keys of a Tang server")
+	a.keys = set.Keys
+	if !slices.ContainsFunc(a.keys, exchanges) || !slices.ContainsFunc(a.keys, signs) || len(a.Signatures) > maxSignatures {
+		return a, errors.New("it does not advertise the keys of a Tang server")
 	}
-	trusted := slices.IndexFunc(set.Keys, func(k jwk) bool { return signs(k) && k.thumbprint() == thumbprint })
+	return a, nil
+}
+
+// Advertises reports whether the key of a binding is still a current one. After a rotation the server only hides it,
+// and its administrator may delete it at any time.
+func (s Server) Advertises(ctx context.Context, binding []byte) (bool, error) {
+	a, err := s.advertisement(ctx)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(a.keys, func(k jwk) bool {
+		p, err := k.point()
+		return err == nil && bytes.HasPrefix(binding, p.bytes())
+	}), nil
+}
+
+// exchangeKey fetches the server's advertisement, and returns its key for the exchange. The advertisement must be
+// signed by the key with the given thumbprint.
+func (s Server) exchangeKey(ctx context.Context, thumbprint string) (point, error) {
+	a, err := s.advertisement(ctx)
+	if err != nil {
+		return point{}, err
+	}
+	trusted := slices.IndexFunc(a.keys, func(k jwk) bool { return signs(k) && k.hasThumbprint(thumbprint) })
 	if trusted < 0 {
-		return point{}, fmt.Errorf("%w: its signing key has the thumbprint %s", ErrUntrusted, set.Keys[first].thumbprint())
+		signer := a.keys[slices.IndexFunc(a.keys, signs)]
+		return point{}, fmt.Errorf("%w: %s; its signing key has the thumbprint %s", ErrUntrusted, a.mismatch(thumbprint), signer.thumbprint())
 	}
-	if !slices.ContainsFunc(append(signed.Signatures, signed.signature), func(x signature) bool {
-		return set.Keys[trusted].verifies(x.Protected+"."+signed.Payload, x.Signature)
+	if !slices.ContainsFunc(append(a.Signatures, a.signature), func(x signature) bool {
+		return a.keys[trusted].verifies(x.Protected+"."+a.Payload, x.Signature)
 	}) {
 		return point{}, fmt.Errorf("%w: the signature of its keys is wrong", ErrUntrusted)
 	}
-	return set.Keys[exchange].point()
+	return a.keys[slices.IndexFunc(a.keys, exchanges)].point()
+}
+
+// mismatch says why a thumbprint belongs to none of the signing keys.
+func (a advertisement) mismatch(thumbprint string) string {
+	_, hash := parseThumbprint(thumbprint)
+	switch {
+	case thumbprint == "":
+		return "no thumbprint was given"
+	case hash == nil:
+		return "the given thumbprint is no SHA-1 or SHA-2 digest in base64url"
+	case slices.ContainsFunc(a.keys, func(k jwk) bool { return k.hasThumbprint(thumbprint) }):
+		return "the given thumbprint belongs to its exchange key"
+	}
+	return "the given thumbprint belongs to none of its current keys"
 }
 
 // call sends a POST with a key, or a GET if key is nil, and decodes the answer.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -115,5 +116,26 @@ func TestAdvertisementNeedsBothKeysAndFewSignatures(t *testing.T) {
 		text, _ := json.Marshal(map[string]any{"payload": b64.EncodeToString(payload), "signatures": make([]signature, c.signatures)})
 		_, _, err := answering(t, string(text)).Bind(t.Context(), c.thumbprint)
 		require.ErrorContains(t, err, c.want)
+	}
+}
+
+func TestTheFormsOfAThumbprint(t *testing.T) {
+	real := tangtest.New(t, "../../../build")
+	s := serverAt(t, real.Listen())
+	for _, thumbprint := range []string{real.ThumbprintBy("S1"), real.ThumbprintBy("S384"), real.ThumbprintBy("S512"), real.Thumbprint + "="} {
+		_, _, err := s.Bind(t.Context(), thumbprint)
+		require.NoError(t, err, thumbprint)
+	}
+	a, err := s.advertisement(t.Context())
+	require.NoError(t, err)
+	for thumbprint, want := range map[string]string{
+		"":                      "no thumbprint was given",
+		real.Thumbprint[:20]:    "no SHA-1 or SHA-2 digest",
+		strings.Repeat("A", 27): "none of its current keys",
+		a.keys[slices.IndexFunc(a.keys, exchanges)].thumbprint(): "its exchange key",
+	} {
+		_, _, err := s.Bind(t.Context(), thumbprint)
+		require.ErrorIs(t, err, ErrUntrusted)
+		require.ErrorContains(t, err, want)
 	}
 }
