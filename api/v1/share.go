@@ -68,7 +68,7 @@ type Fetch struct {
 	Volume   string `json:"volume" maxLength:"127" doc:"POOL/NAME; must not exist"`
 	URL      string `json:"url" maxLength:"8192" doc:"http:// or https://, or a file as share:SHARE/PATH"`
 	Format   string `json:"format,omitempty" enum:"auto,raw" doc:"as for an upload"`
-	Checksum string `json:"checksum,omitempty" maxLength:"135" doc:"of the file: sha256: or sha512: and hexadecimal digits, or the digits alone. If it differs, no volume is made"`
+	Checksum string `json:"checksum,omitempty" maxLength:"1024" doc:"of the file: sha256: or sha512: and hexadecimal digits, the digits alone, or a line of a checksum file. If it differs, no volume is made"`
 	Proxy    string `json:"proxy,omitempty" maxLength:"255" doc:"http://HOST:PORT"`
 	CA       string `json:"ca,omitempty" doc:"certificates in PEM format. Default: the public CAs"`
 }

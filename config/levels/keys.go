@@ -50,4 +50,12 @@ var values = []struct {
 	{release.Level04, "networks.bond", "bond: static", lazyregexp.New(`(?i)static`)},
 	{release.Level04, "logins.groups.role", "the role own", lazyregexp.New(`(?i)^own$`)},
 	{release.Level04, "alerts.template", "a template with the fields of an event", lazyregexp.New(`\{\{(id|event|action|kind|object)\}\}`)},
+	{release.Level05, "shares.url", unescapedURL, needsEscapes},
+	{release.Level05, "backup-targets.url", unescapedURL, needsEscapes},
 }
+
+const unescapedURL = "a share's URL with a character that 0.4 takes only as an escape, such as %23 for #, or %5C for \\,"
+
+// needsEscapes matches the URL of a share that has a special character in its user, a # before its end, or a % that
+// begins no escape.
+var needsEscapes = lazyregexp.New(`(?i)^(nfs|smb)://([^/]*[^-\w.:~!$&'()*+,;=%@/][^/]*@|.*#.|.*%([^0-9a-f]|.[^0-9a-f]|.?$))`)

@@ -68,3 +68,15 @@ func TestEachNewKeyHasItsLevel(t *testing.T) {
 		}
 	}
 }
+
+func TestShareURLsThatNeedEscapesIn04(t *testing.T) {
+	for url, want := range map[string]release.Level{
+		`smb://CORP\ann@nas/isos`: release.Level05, "smb://jürgen@nas/isos": release.Level05,
+		"nfs://nas/ISO #2": release.Level05, "nfs://nas/100%": release.Level05, "nfs://nas/5%a": release.Level05,
+		"smb://CORP;a.b@c@nas/für ISO %232": release.Level04, "smb://CORP%5Cann@nas/a#": release.Level04,
+	} {
+		for _, list := range []string{"shares", "backup-targets"} {
+			require.Equal(t, want, Added(nil, fmt.Appendf(nil, "%s: [{url: '%s'}]", list, url)).Level, url)
+		}
+	}
+}

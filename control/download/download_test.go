@@ -30,8 +30,9 @@ var content = func() []byte {
 // web is a network in memory with web servers.
 type web struct {
 	*testing.T
-	network memnet.Network
-	config  outbound.Config
+	network  memnet.Network
+	config   outbound.Config
+	verified bool
 
 	mu       sync.Mutex
 	requests []*http.Request
@@ -72,7 +73,11 @@ func (w *web) redirect(address, to string) {
 func (w *web) open(text string) (*File, error) {
 	u, err := ParseURL(text)
 	require.NoError(w, err)
-	f, err := Open(w.Context(), w.config, u)
+	open := Open
+	if w.verified {
+		open = OpenVerified
+	}
+	f, err := open(w.Context(), w.config, u)
 	if err == nil {
 		w.Cleanup(f.Close)
 	}
@@ -81,11 +86,11 @@ func (w *web) open(text string) (*File, error) {
 
 // get fails unless the file is content.
 func (w *web) get(text string, verified bool) error {
+	w.verified = verified
 	f, err := w.open(text)
 	if err != nil {
 		return err
 	}
-	f.Verified = verified
 	got, err := io.ReadAll(f)
 	require.True(w, bytes.HasPrefix(content, got) && (err != nil || len(got) == len(content)), "%d wrong bytes", len(got))
 	return err
@@ -243,6 +248,8 @@ func TestRedirects(t *testing.T) {
 		for _, q := range w.requests {
 			require.NotContains(w, []string{"plain.example.com", "localhost", "127.0.0.1"}, q.Host)
 		}
+		require.NoError(w, w.get("https://ann:hush@example.com/down", true))
+		require.Empty(w, w.requests[len(w.requests)-1].Header.Get("Authorization"))
 		w.config.CA = ""
 		require.ErrorContains(w, w.get("https://cdn.example.com/c", false), "certificate")
 	})
@@ -257,13 +264,22 @@ func TestRefusals(t *testing.T) {
 			case "/brotli":
 				a.Header().Set("Content-Encoding", "br")
 				_, _ = a.Write([]byte("x"))
+			case "/page":
+				a.(http.Flusher).Flush()
+				_, _ = io.WriteString(a, "<!DOCTYPE html><html></html>")
+			case "/framed":
+				a.Header().Set("Content-Encoding", "aws-chunked")
+				_, _ = io.WriteString(a, "1;chunk-signature=00\r\nx\r\n")
 			case "/silent":
 				<-q.Context().Done()
 			case "/absent":
 				http.NotFound(a, q)
 			}
 		})
-		for path, want := range map[string]string{"endless": "size", "brotli": "encoding", "silent": "silent for 2m", "absent": "404 Not Found", "empty": "is empty"} {
+		for path, want := range map[string]string{
+			"endless": "is empty", "empty": "is empty", "page": "web page", "brotli": "encoding", "framed": "encoding",
+			"silent": "silent for 2m", "absent": "404 Not Found",
+		} {
 			require.ErrorContains(w, w.get("http://example.com/"+path, false), want)
 		}
 	})
@@ -295,4 +311,77 @@ func TestProxy(t *testing.T) {
 		}
 		require.Equal(w, []string{"GET http://behind.example.com/a", "CONNECT example.com:443", "GET /b"}, asked)
 	})
+}
+
+func TestAFileWithoutASize(t *testing.T) {
+	chunked := func(a http.ResponseWriter, tag string, most int) {
+		a.Header().Set("ETag", tag)
+		a.(http.Flusher).Flush()
+		_, _ = (&breaking{a, most}).Write(content)
+	}
+	for name, c := range map[string]struct {
+		tag    string
+		first  int // bytes before the first connection breaks
+		ranges bool
+		want   string
+	}{
+		"resumed by a range":     {tag: `"1"`, first: 40_000, ranges: true},
+		"resumed from the start": {tag: `"1"`, first: 40_000},
+		"broken at its end":      {tag: `"1"`, first: len(content), ranges: true},
+		"broken for good":        {first: 40_000, want: "only with a checksum"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWeb(t, func(w *web) {
+				w.serve("example.com:80", func(a http.ResponseWriter, q *http.Request, n int) {
+					switch {
+					case n == 0:
+						chunked(a, c.tag, c.first)
+						a.(http.Flusher).Flush()
+						panic(http.ErrAbortHandler)
+					case c.ranges:
+						whole(a, q, n)
+					default:
+						chunked(a, c.tag, len(content))
+					}
+				})
+				if err := w.get("http://example.com/a", false); c.want == "" {
+					require.NoError(w, err)
+				} else {
+					require.ErrorContains(w, err, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestEncodingsThatAreOnlyAnnounced(t *testing.T) {
+	for encoding, verified := range map[string]bool{"aws-chunked": false, "gzip, aws-chunked": false, "UTF-8": false, "br": true} {
+		inWeb(t, func(w *web) {
+			w.serve("example.com:80", func(a http.ResponseWriter, _ *http.Request, _ int) {
+				a.Header().Set("Content-Encoding", encoding)
+				_, _ = a.Write(content)
+			})
+			require.NoError(w, w.get("http://example.com/a", verified), encoding)
+		})
+	}
+}
+
+func TestLooseBytesAreEscaped(t *testing.T) {
+	for given, want := range map[string]string{
+		"/a?name=Server 2025.iso&s=a%2Fb": "/a?name=Server%202025.iso&s=a%2Fb",
+		"/für a%2Fb|c?ü=\"{}\"":           "/f%C3%BCr%20a%2Fb%7Cc?%C3%BC=%22{}%22",
+		"/100%.iso":                       "/100%25.iso",
+	} {
+		inWeb(t, func(w *web) {
+			w.serve("example.com:80", whole)
+			w.serve("mirror.example.com:80", func(a http.ResponseWriter, _ *http.Request, _ int) {
+				a.Header().Set("Location", "http://example.com"+given)
+				a.WriteHeader(http.StatusFound)
+			})
+			for _, url := range []string{"http://example.com" + given, "http://mirror.example.com/"} {
+				require.NoError(w, w.get(url, false))
+				require.Equal(w, want, w.requests[len(w.requests)-1].RequestURI)
+			}
+		})
+	}
 }

@@ -29,10 +29,10 @@ var (
 
 // File is a download in progress. It is not safe for concurrent use.
 type File struct {
-	// Size is the length that the server has announced.
+	// Size is the length that the server has announced. If it has announced none, Size is 0 until the length shows.
 	Size uint64
 	// Verified means that the caller checks a checksum. The download may then resume even if the server cannot
-	// prove that the file is unchanged, as on another mirror.
+	// prove that the file is unchanged, as on another mirror, and may follow a redirect from https to http.
 	Verified bool
 
 	ctx         context.Context
@@ -45,24 +45,36 @@ type File struct {
 
 // Open requests a file. ctx applies to the whole download, including later reads.
 func Open(ctx context.Context, c outbound.Config, u *url.URL) (*File, error) {
-	a, err := get(ctx, c, u, u, header())
+	return open(&File{ctx: ctx, config: c, first: u})
+}
+
+// OpenVerified requests a file whose checksum the caller checks. It sets File.Verified before the first request.
+func OpenVerified(ctx context.Context, c outbound.Config, u *url.URL) (*File, error) {
+	return open(&File{ctx: ctx, config: c, first: u, Verified: true})
+}
+
+func open(f *File) (*File, error) {
+	a, err := f.get(f.first, header())
 	if err != nil {
 		return nil, err
 	}
-	switch encoding := a.Header.Get("Content-Encoding"); {
+	switch {
 	case a.StatusCode != http.StatusOK:
 		err = refusal(a)
-	case a.ContentLength < 0:
-		err = errors.New("the server does not tell the size of the file; the URL may be that of a web page")
 	case a.ContentLength == 0:
 		err = errors.New("the file is empty")
-	case encoding != "" && !strings.Contains("identity gzip x-gzip zstd", strings.ToLower(encoding)): // servers often announce a compressed file as an encoding
-		err = fmt.Errorf("the server sends the file in the encoding %s", limits.Quote(encoding))
+	case a.ContentLength < 0 && strings.HasPrefix(http.DetectContentType([]byte(peek(a))), "text/html"):
+		err = errors.New("the server sends a web page, and no file")
 	default:
-		return &File{Size: uint64(a.ContentLength), ctx: ctx, config: c, first: u, last: a.Request.URL, validator: validatorOf(a), body: a.Body}, nil
+		err = checkEncoding(a, f.Verified)
 	}
-	a.Body.Close()
-	return nil, err
+	if err != nil {
+		a.Body.Close()
+		return nil, err
+	}
+	f.Size = uint64(max(a.ContentLength, 0))
+	f.last, f.validator, f.body = a.Request.URL, validatorOf(a), a.Body
+	return f, nil
 }
 
 func header() http.Header {
@@ -82,11 +94,11 @@ func validatorOf(a *http.Response) string {
 
 // Read implements io.Reader.
 func (f *File) Read(p []byte) (int, error) {
-	if f.at == f.Size {
+	if f.Size != 0 && f.at == f.Size {
 		return 0, io.EOF
 	}
 	for retry := 0; len(p) > 0; retry++ {
-		n, err := f.read(p[:min(uint64(len(p)), f.Size-f.at)])
+		n, err := f.read(p)
 		f.at += uint64(n)
 		if err != nil {
 			f.Close()
@@ -94,12 +106,18 @@ func (f *File) Read(p []byte) (int, error) {
 		switch {
 		case n > 0 || err == nil:
 			return n, nil
+		case err == io.EOF && f.at == 0:
+			return 0, errors.New("the file is empty: the server announces no size, and sends nothing")
+		case err == io.EOF:
+			return 0, io.EOF
 		case f.ctx.Err() != nil:
 			return 0, f.ctx.Err()
 		case errors.Is(err, ErrChanged) || errors.Is(err, errRedirect):
 			return 0, err
 		case f.validator == "" && !f.Verified:
 			return 0, fmt.Errorf("the download has broken off, and resumes from this server only with a checksum: %w", err)
+		case retry == maxRetries && f.Size == 0:
+			return 0, fmt.Errorf("%w at byte %d: %w", ErrInterrupted, f.at, err)
 		case retry == maxRetries:
 			return 0, fmt.Errorf("%w at byte %d of %d: %w", ErrInterrupted, f.at, f.Size, err)
 		}
@@ -108,13 +126,14 @@ func (f *File) Read(p []byte) (int, error) {
 	return 0, nil
 }
 
+// read makes one attempt. It returns io.EOF only at the end of the file.
 func (f *File) read(p []byte) (int, error) {
 	if f.body == nil {
 		if f.validator == "" && !f.Verified {
 			return 0, io.ErrUnexpectedEOF
 		}
 		err := f.resume(f.last)
-		if err != nil && f.last.String() != f.first.String() { // a signed URL expires, and a mirror may be gone
+		if err != nil && err != io.EOF && f.last.String() != f.first.String() { // a signed URL expires, and a mirror may be gone
 			err = f.resume(f.first)
 		}
 		if err != nil {
@@ -125,7 +144,16 @@ func (f *File) read(p []byte) (int, error) {
 		return 0, cmp.Or(unexpected(err), err)
 	}
 	f.skip = 0
+	if f.Size != 0 {
+		p = p[:min(uint64(len(p)), f.Size-f.at)]
+	}
 	n, err := f.body.Read(p)
+	if err == io.EOF && f.Size == 0 { // a chunked body that breaks off gives another error
+		f.Size = f.at + uint64(n)
+	}
+	if err == io.EOF && f.at+uint64(n) == f.Size {
+		return n, io.EOF
+	}
 	return n, cmp.Or(unexpected(err), err)
 }
 
@@ -146,7 +174,7 @@ func (f *File) resume(u *url.URL) error {
 	if f.validator != "" {
 		h.Set("If-Range", f.validator)
 	}
-	a, err := get(f.ctx, f.config, f.first, u, h)
+	a, err := f.get(u, h)
 	if err != nil {
 		return err
 	}
@@ -154,19 +182,24 @@ func (f *File) resume(u *url.URL) error {
 	now := validatorOf(a)
 	switch a.StatusCode {
 	case http.StatusOK:
-		if a.ContentLength != int64(f.Size) || now != f.validator && !f.Verified {
+		size = uint64(max(a.ContentLength, 0))
+		if f.isOtherSize(size) || now != f.validator && !f.Verified {
 			err = ErrChanged
 		}
 	case http.StatusPartialContent:
-		_, err = fmt.Sscanf(a.Header.Get("Content-Range"), "bytes %d-%d/%d", &from, &to, &size)
+		known := strings.Replace(a.Header.Get("Content-Range"), "/*", "/0", 1)
+		_, err = fmt.Sscanf(known, "bytes %d-%d/%d", &from, &to, &size)
 		sameKind := now != "" && strings.HasPrefix(now, `"`) == strings.HasPrefix(f.validator, `"`)
 		if err != nil || from > f.at {
 			err = errors.New("the server answers with another part of the file than was asked for")
-		} else if size != f.Size || sameKind && now != f.validator && !f.Verified { // the server may have ignored If-Range
+		} else if f.isOtherSize(size) || sameKind && now != f.validator && !f.Verified { // the server may have ignored If-Range
 			err = ErrChanged
 		}
 	case http.StatusRequestedRangeNotSatisfiable:
 		err = ErrChanged
+		if f.Size == 0 && a.Header.Get("Content-Range") == fmt.Sprint("bytes */", f.at) { // only the body's end mark was missing
+			f.Size, err = f.at, io.EOF
+		}
 	default:
 		err = refusal(a)
 	}
@@ -175,7 +208,13 @@ func (f *File) resume(u *url.URL) error {
 		return err
 	}
 	f.body, f.skip, f.last = a.Body, f.at-from, a.Request.URL
+	f.Size = cmp.Or(f.Size, size)
 	return nil
+}
+
+// isOtherSize reports whether a size that the server announces now cannot be the file's. 0 stands for none.
+func (f *File) isOtherSize(size uint64) bool {
+	return size != 0 && (size < f.at || f.Size != 0 && size != f.Size)
 }
 
 // Close ends the connection.

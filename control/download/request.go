@@ -1,7 +1,6 @@
 package download
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,23 +18,15 @@ const maxRedirects = 10
 // errRedirect marks a redirect that is refused.
 var errRedirect = errors.New("the server redirects")
 
-// ParseURL parses a URL from a user. Its errors do not quote the URL, which may contain a secret.
-func ParseURL(text string) (*url.URL, error) {
-	u, err := url.Parse(strings.TrimSpace(text))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		return nil, errors.New("expected http:// or https:// and a server")
-	}
-	return u, nil
-}
-
-// get requests u, and follows redirects. The credentials in first are sent only to the origin of first. The
-// response's Request holds the final URL.
-func get(ctx context.Context, c outbound.Config, first, u *url.URL, header http.Header) (*http.Response, error) {
+// get requests u, and follows redirects. The credentials in the first URL are sent only to its origin. The response's
+// Request holds the final URL.
+func (f *File) get(u *url.URL, header http.Header) (*http.Response, error) {
+	c, first := f.config, f.first
 	c.Forward = true
 	for range maxRedirects + 1 {
 		bare := *u
 		bare.User = nil
-		q := (&http.Request{Method: http.MethodGet, URL: &bare, Header: header.Clone(), Close: true}).WithContext(ctx)
+		q := (&http.Request{Method: http.MethodGet, URL: &bare, Header: header.Clone(), Close: true}).WithContext(f.ctx)
 		if first.User != nil && outbound.SameOrigin(first, u) {
 			password, _ := first.User.Password()
 			q.SetBasicAuth(first.User.Username(), password)
@@ -48,22 +39,23 @@ func get(ctx context.Context, c outbound.Config, first, u *url.URL, header http.
 			return a, nil
 		}
 		a.Body.Close()
-		if u, err = redirected(u, a); err != nil {
+		if u, err = redirected(u, a, f.Verified); err != nil {
 			return nil, err
 		}
 	}
 	return nil, fmt.Errorf("%w more than %d times", errRedirect, maxRedirects)
 }
 
-// redirected returns the target of a redirect from the URL from. It refuses redirects from https to http, and from
-// another host to a local address.
-func redirected(from *url.URL, a *http.Response) (*url.URL, error) {
-	to, err := a.Location()
+// redirected returns the target of a redirect from the URL from. It refuses one from another host to a local address.
+// It refuses one from https to http too, unless a checksum verifies the file.
+func redirected(from *url.URL, a *http.Response, verified bool) (*url.URL, error) {
+	location := a.Header.Get("Location")
+	to, err := a.Request.URL.Parse(escapeLoose(location))
 	switch {
-	case err != nil || to.Scheme != "http" && to.Scheme != "https" || to.Hostname() == "":
+	case location == "" || err != nil || !isHTTP(to):
 		return nil, fmt.Errorf("%w to something that is no HTTP URL", errRedirect)
-	case from.Scheme == "https" && to.Scheme != "https":
-		return nil, fmt.Errorf("%w from https to http, at %s", errRedirect, limits.Quote(to.Host))
+	case from.Scheme == "https" && to.Scheme != "https" && !verified:
+		return nil, fmt.Errorf("%w from https to http, at %s; that is followed only with a checksum", errRedirect, limits.Quote(to.Host))
 	case isLocal(to) && to.Hostname() != from.Hostname():
 		return nil, fmt.Errorf("%w to the local address %s", errRedirect, limits.Quote(to.Host))
 	}

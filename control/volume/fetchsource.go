@@ -15,7 +15,6 @@ import (
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/internal/certfile"
-	"ringo/internal/lazyregexp"
 	"ringo/node/storage/shares"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
@@ -29,7 +28,7 @@ const maxExtents = 1025
 // again.
 type source struct {
 	io.Reader
-	size  uint64
+	size  uint64 // 0 if it is unknown
 	close func()
 }
 
@@ -37,19 +36,14 @@ func isInterruption(err error) bool {
 	return errors.Is(err, download.ErrInterrupted) || shares.IsOutage(err)
 }
 
-var checksumText = lazyregexp.New(`^(?:(?:sha256:)?[0-9a-f]{64}|(?:sha512:)?[0-9a-f]{128})$`)
-
 // checkFetch validates a request, and normalizes its fields so that equivalent requests compare equal.
 func (s *Fetches) checkFetch(q *v1.Fetch) error {
 	if q.Format == v1.FormatAuto {
 		q.Format = ""
 	}
-	switch q.Checksum = strings.ToLower(strings.TrimSpace(q.Checksum)); {
-	case q.Checksum == "":
-	case !checksumText.MatchString(q.Checksum):
-		return fault.Field("checksum", "expected the 64 hexadecimal digits of SHA-256 or the 128 of SHA-512, with or without sha256: or sha512:")
-	case !strings.Contains(q.Checksum, ":"):
-		q.Checksum = fmt.Sprintf("sha%d:%s", 4*len(q.Checksum), q.Checksum)
+	var valid bool
+	if q.Checksum, valid = parseChecksum(q.Checksum); !valid {
+		return fault.Field("checksum", "expected the 64 hexadecimal digits of SHA-256 or the 128 of SHA-512, with or without sha256: or sha512:, or one line of a checksum file")
 	}
 	if full, ok := strings.CutPrefix(q.URL, bundle.SharePrefix); ok {
 		if err := bundle.CheckSharedFile(full); err != nil {
@@ -82,11 +76,14 @@ func (s *Fetches) open(ctx context.Context, q v1.Fetch) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := download.Open(ctx, outbound.Config{Dial: s.dial, CA: q.CA, Proxy: q.Proxy}, u)
+	open := download.Open
+	if q.Checksum != "" {
+		open = download.OpenVerified
+	}
+	f, err := open(ctx, outbound.Config{Dial: s.dial, CA: q.CA, Proxy: q.Proxy}, u)
 	if err != nil {
 		return nil, certfile.Explain(err)
 	}
-	f.Verified = q.Checksum != ""
 	return &source{f, f.Size, f.Close}, nil
 }
 

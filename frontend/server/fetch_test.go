@@ -11,6 +11,7 @@ import (
 	"log"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,9 +26,10 @@ import (
 
 // mirror is a web server with one file.
 type mirror struct {
-	file  atomic.Pointer[[]byte]
-	limit atomic.Int64 // where it breaks off; 0: nowhere
-	sent  atomic.Int64
+	file     atomic.Pointer[[]byte]
+	limit    atomic.Int64 // where it breaks off; 0: nowhere
+	sent     atomic.Int64
+	sizeless atomic.Bool
 }
 
 const mirrorURL = "http://mirror/file?token=hush"
@@ -37,6 +39,11 @@ func (s *site) addMirror(file []byte) *mirror {
 	m.file.Store(&file)
 	server := &http.Server{ErrorLog: log.New(io.Discard, "", 0), Handler: http.HandlerFunc(func(a http.ResponseWriter, q *http.Request) {
 		a.Header().Set("Content-Type", "application/octet-stream")
+		if m.sizeless.Load() {
+			a.(http.Flusher).Flush()
+			_, _ = a.Write(*m.file.Load())
+			return
+		}
 		http.ServeContent(a, q, "", time.Unix(1e8, 0), io.NewSectionReader(m, 0, int64(len(*m.file.Load()))))
 	})}
 	l := s.Network.Listen("mirror:80")
@@ -133,6 +140,33 @@ func testFetch(t *testing.T) {
 	m.file.Store(new([]byte("<html>Log in</html>")))
 	require.ErrorContains(t, s.fetchVolume(v1.Fetch{Volume: "main/new", URL: mirrorURL}), "an HTML page")
 	require.NotContains(t, fmt.Sprint(fetch[any](t, s.As("ann"), "/v1/audit"), s.Control.Tasks.List()), "hush")
+}
+
+func TestFetchWithoutASize(t *testing.T) { onFakeClock(t, testFetchWithoutASize) }
+
+func testFetchWithoutASize(t *testing.T) {
+	s, _ := siteWithShare(t)
+	disk, files := fetchedDisk(t)
+	files["byte-for-byte"] = disk
+	m := s.addMirror(nil)
+	m.sizeless.Store(true)
+	for name, file := range files {
+		m.file.Store(&file)
+		q := v1.Fetch{Volume: "main/" + name, URL: mirrorURL, Checksum: fmt.Sprintf("%x", sha256.Sum256(file[1:]))}
+		if name == "byte-for-byte" {
+			q.Format = v1.FormatRaw
+		}
+		require.ErrorContains(t, s.fetchVolume(q), "expected checksum", name)
+		require.Empty(t, s.Control.Volumes.List())
+		q.Checksum = fmt.Sprintf("SHA256 (%s) = %x", strings.Repeat("long name ", 10), sha256.Sum256(file))
+		require.NoError(t, s.fetchVolume(q), name)
+		s.requireVolume(q.Volume, disk)
+		p, volume, _ := s.Node.Pools.Volume(q.Volume)
+		require.NoError(t, p.Delete(volume))
+	}
+	m.file.Store(new(bytes.Repeat(disk, 12)))
+	require.ErrorContains(t, s.fetchVolume(v1.Fetch{Volume: "main/large", URL: mirrorURL}), "space")
+	require.Empty(t, s.Control.Volumes.List())
 }
 
 func TestFetchContinues(t *testing.T) { onFakeClock(t, testFetchContinues) }

@@ -2,8 +2,6 @@ package imagefile
 
 import (
 	"bufio"
-	"compress/bzip2"
-	"compress/gzip"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -41,8 +39,8 @@ type grant struct {
 }
 
 var (
-	gzipCodec  = codec{name: "gzip", open: func(r *bufio.Reader, _ grant) (io.Reader, error) { return gzip.NewReader(r) }}
-	bzip2Codec = codec{name: "bzip2", open: func(r *bufio.Reader, _ grant) (io.Reader, error) { return bzip2.NewReader(r), nil }}
+	gzipCodec  = codec{name: "gzip", open: openGzip}
+	bzip2Codec = codec{name: "bzip2", open: openBzip2}
 	// The reader of github.com/ulikunitz/xz allocates any dictionary that a block asks for, and
 	// takes a file that is cut between two blocks for whole.
 	xzCodec = codec{name: "xz", window: xzWindow, open: func(r *bufio.Reader, g grant) (io.Reader, error) {

@@ -31,7 +31,7 @@ type Stream struct {
 }
 
 // NewStream judges the beginning of a file for a volume with this sector size. A compressed kernel
-// or initial RAM disk stays as it is. The memory of a decompressor is charged until Close.
+// or initial RAM disk stays as it is. The memory of a decompressor is charged until Close. length is 0 if it is unknown.
 func NewStream(r io.Reader, length uint64, sector uint32, heap *budget.Account) (*Stream, error) {
 	s := &Stream{Size: length, r: r, sector: sector, heap: heap}
 	if err := s.begin(); err != nil {
@@ -42,11 +42,11 @@ func NewStream(r io.Reader, length uint64, sector uint32, heap *budget.Account) 
 }
 
 func (s *Stream) begin() (err error) {
-	if s.head, s.r, err = peek(s.r, min(s.Size, headSize)); err != nil {
+	if s.head, s.r, err = peek(s.r, s.atMost(headSize)); err != nil {
 		return err
 	}
 	if f := recognise(s.head); f != nil && f.codec != nil {
-		if s.head, s.r, err = peek(s.r, min(s.Size, compressedHead)); err != nil {
+		if s.head, s.r, err = peek(s.r, s.atMost(compressedHead)); err != nil {
 			return err
 		}
 		if s.bootFile = f.holdsBootFile(s.head); s.bootFile {
@@ -61,6 +61,9 @@ func (s *Stream) begin() (err error) {
 	}
 	return s.checkDisk(s.Size)
 }
+
+// atMost limits a number of bytes to the file's length, if that is known.
+func (s *Stream) atMost(n uint64) uint64 { return min(cmp.Or(s.Size, n), n) }
 
 // decompress goes on with the content of the file.
 func (s *Stream) decompress(c *codec) error {

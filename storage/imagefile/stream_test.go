@@ -107,3 +107,31 @@ func TestErrorOfTheSource(t *testing.T) {
 	_, err = io.Copy(io.Discard, s)
 	require.Equal(t, broken, err)
 }
+
+func TestWhatFollowsACompleteStream(t *testing.T) {
+	disk := slices.Concat(noise(512), make([]byte, 2*headSize))
+	for _, command := range []string{"gzip", "bzip2 -1"} {
+		file := compressed(t, command, disk)
+		for _, trailer := range [][]byte{[]byte("# a signature\n"), make([]byte, 2*compressedHead), {0, 0}} {
+			r := bytes.NewReader(slices.Concat(file, file, trailer))
+			s, err := NewStream(r, uint64(r.Len()), 512, nil)
+			require.NoError(t, err)
+			got, err := io.ReadAll(s)
+			require.NoError(t, err, command)
+			require.True(t, bytes.Equal(slices.Concat(disk, disk), got))
+			require.Zero(t, r.Len(), "a checksum covers the trailer")
+		}
+		for _, n := range []int{1, 2, 20} {
+			_, _, err := streamed(slices.Concat(file, file[:n]), nil)
+			require.ErrorIs(t, err, diskimage.ErrIncomplete, "%s: %d bytes of a second stream", command, n)
+		}
+	}
+}
+
+func TestAFileOfUnknownLength(t *testing.T) {
+	s, err := NewStream(bytes.NewReader(compressed(t, "gzip", []byte("vhdxfile"))), 0, 512, nil)
+	require.NoError(t, err)
+	require.Equal(t, diskimage.VHDX, s.Format)
+	_, err = NewStream(strings.NewReader("<!DOCTYPE html><html></html>"), 0, 512, nil)
+	require.ErrorContains(t, err, "HTML")
+}

@@ -3,15 +3,10 @@ package share
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net"
 	"net/url"
-	"path"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode"
 )
 
 // The schemes of a share's URL.
@@ -38,37 +33,10 @@ type Config struct {
 // Address is a parsed URL.
 type Address struct {
 	Scheme string
-	User   string // only for SMB; may be DOMAIN;USER
+	User   string // only for SMB; may be DOMAIN;USER or DOMAIN\USER
 	Host   string
 	Port   string // "": the default
 	Path   string // clean, and with a leading slash. For SMB its first element is the share
-}
-
-// ParseURL reads nfs://HOST[:PORT]/EXPORT[/FOLDER] or smb://[DOMAIN;]USER@HOST[:PORT]/SHARE[/FOLDER]. The path may be
-// missing, as for a list of shares. Its errors do not quote the URL, into which a user may have put a password.
-func ParseURL(text string) (Address, error) {
-	const forms = "nfs://HOST/EXPORT or smb://USER@HOST/SHARE"
-	u, err := url.Parse(text)
-	switch {
-	case strings.HasPrefix(text, `\\`) || strings.HasPrefix(text, "//"):
-		return Address{}, errors.New("write a Windows path as smb://USER@HOST/SHARE")
-	case err != nil || u.Scheme != NFS && u.Scheme != SMB || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
-		return Address{}, errors.New("the URL is not " + forms)
-	}
-	a := Address{Scheme: u.Scheme, User: u.User.Username(), Host: u.Hostname(), Port: u.Port(), Path: path.Clean("/" + u.Path)}
-	_, password := u.User.Password()
-	port, err := strconv.ParseUint(a.Port, 10, 16)
-	switch {
-	case password:
-		return Address{}, errors.New("the URL has a password; give it as the secret")
-	case a.Scheme == NFS && u.User != nil:
-		return Address{}, errors.New("NFS has no user; expected nfs://HOST/EXPORT")
-	case a.Port != "" && (err != nil || port == 0):
-		return Address{}, errors.New("the URL's port is not between 1 and 65535")
-	case strings.ContainsFunc(u.Path+a.User, unicode.IsControl) || slices.Contains(strings.Split(u.Path, "/"), ".."):
-		return Address{}, errors.New("the URL has a control character or .. in it")
-	}
-	return a, nil
 }
 
 // NFSServer returns HOST:PORT of an NFS server.

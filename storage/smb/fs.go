@@ -118,10 +118,13 @@ func (f folder) Space(ctx context.Context) (total, free uint64, err error) {
 	return total, free, err
 }
 
+// maxSkipped is how many unusable names a folder may have, so that its listing ends.
+const maxSkipped = 1 << 16
+
 func (f folder) ReadDir(ctx context.Context, dir string, limit int) (all []share.Info, err error) {
 	err = f.inspect(ctx, dir, wire.ReadData, wire.Folder, func(ctx context.Context, h *wire.File) error {
 		all = nil
-		for dots := 0; ; {
+		for dots, skipped := 0, 0; ; {
 			some, err := h.List(ctx)
 			if err == io.EOF {
 				return nil
@@ -132,8 +135,10 @@ func (f folder) ReadDir(ctx context.Context, dir string, limit int) (all []share
 				switch {
 				case (i.Name == "." || i.Name == "..") && dots < 2:
 					dots++
-				case i.Name == "." || !fs.ValidPath(i.Name) || strings.ContainsAny(i.Name, "/\\\x00"):
+				case i.Name == "." || i.Name == ".." || skipped == maxSkipped:
 					return wire.ErrMalformed
+				case !fs.ValidPath(i.Name) || strings.ContainsAny(i.Name, "/\\\x00"): // no path can reach it
+					skipped++
 				case len(all) >= limit:
 					return share.ErrTooMany
 				default:

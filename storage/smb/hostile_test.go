@@ -163,6 +163,41 @@ func TestListingsWithoutEnd(t *testing.T) {
 	})
 }
 
+func TestOnlyAStatusAboutTheAccountRefusesALogon(t *testing.T) {
+	const noLogonServers, netlogonNotStarted, timeout, lockedOut = 0xC000005E, 0xC0000192, 0xC00000B5, 0xC0000234
+	for status, want := range map[wire.Status]error{
+		noLogonServers: share.ErrUnreachable, netlogonNotStarted: share.ErrUnreachable, timeout: share.ErrUnreachable,
+		lockedOut: share.ErrRefused, wire.ErrLogonFailure: share.ErrRefused,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, err := replay(t, "3.1.1-gmac", from(logonReply, func(conn net.Conn, _ int, request, _ []byte) {
+				answer(conn, request, uint32(status), uint64(9), uint8(0))
+			})).Stat(t.Context(), ".")
+			time.Sleep(time.Hour) // the server's goroutines end
+			require.ErrorIs(t, err, want)
+		})
+	}
+}
+
+func TestANameThatNoPathReachesIsSkipped(t *testing.T) {
+	const noMoreFiles = 0x80000006
+	synctest.Test(t, func(t *testing.T) {
+		names := []string{`drivers\readme.txt`, "../up", "debian.iso"}
+		all, err := replay(t, "guest", serving(func(conn net.Conn, request []byte) {
+			if len(names) == 0 {
+				answer(conn, request, noMoreFiles, uint64(9), uint8(0))
+				return
+			}
+			text := wire.UTF16(names[0])
+			names = names[1:]
+			answer(conn, request, 0, []uint16{9, 72}, uint32(68+len(text)), make([]byte, 60), uint64(len(text)), text)
+		})).ReadDir(t.Context(), ".", 1)
+		require.NoError(t, err)
+		require.Len(t, all, 1)
+		require.Equal(t, "debian.iso", all[0].Name)
+	})
+}
+
 func TestReadsOverlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := replay(t, "guest", serving(func(conn net.Conn, request []byte) {

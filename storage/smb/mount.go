@@ -119,8 +119,15 @@ func (s server) who() string {
 }
 
 func isRefusal(err error) bool {
-	status := wire.StatusOf(err)
-	return status != 0 && !status.Later() || errors.Is(err, wire.ErrNoCipher) || errors.Is(err, wire.ErrGuest) || errors.Is(err, wire.ErrSignature)
+	return wire.StatusOf(err).Refuses() || errors.Is(err, wire.ErrNoCipher) || errors.Is(err, wire.ErrGuest) || errors.Is(err, wire.ErrSignature)
+}
+
+// asOutage reports a status that is no refusal as an outage. A NAS that is starting has many ways to say so.
+func asOutage(err error) error {
+	if wire.StatusOf(err) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w: %v", share.ErrUnreachable, err)
 }
 
 // explainLogon and explainShare hide the status, so that a refusal never passes for a missing file.
@@ -128,7 +135,7 @@ func (s server) explainLogon(err error) error {
 	advice := "check the account on the NAS"
 	switch {
 	case !isRefusal(err):
-		return err
+		return asOutage(err)
 	case s.User == "":
 		advice = "name a user, as in smb://USER@HOST/SHARE, or enable guest access on the NAS"
 	case errors.Is(err, wire.ErrGuest):
@@ -145,7 +152,7 @@ func (s server) explainShare(name string, err error) error {
 	name = limits.Quote(name)
 	switch {
 	case !isRefusal(err):
-		return err
+		return asOutage(err)
 	case errors.Is(err, wire.ErrBadNetworkName):
 		return fmt.Errorf("%w: it has no share %s, or its volume is not mounted; check the shared folders of the NAS", share.ErrRefused, name)
 	case errors.Is(err, wire.ErrAccessDenied) && s.User == "":

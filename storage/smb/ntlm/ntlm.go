@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"strings"
 	"unicode/utf16"
 
 	//lint:ignore SA1019 the protocol prescribes it
@@ -66,7 +65,7 @@ func (a Account) Authenticate(challenge []byte, nonce [8]byte, now uint64) (mess
 	}
 	hash := md4.New()
 	hash.Write(UTF16(a.Password))
-	secret := mac(hash.Sum(nil), UTF16(strings.ToUpper(a.User)+a.Domain))
+	secret := mac(hash.Sum(nil), UTF16(upper(a.User)+a.Domain))
 	blob := slices.Concat(le.AppendUint64([]byte{1, 1, 0, 0, 0, 0, 0, 0}, now), nonce[:], make([]byte, 4), info, make([]byte, 4))
 	proof := mac(secret, slices.Concat(serverNonce, blob))
 	return authenticate(agreed, make([]byte, 24), slices.Concat(proof, blob), UTF16(a.Domain), UTF16(a.User)), mac(secret, proof), nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"ringo/storage/share"
 )
@@ -54,6 +55,7 @@ var meanings = map[Status]struct {
 	0xC0000044:          {"the quota is used up; raise the user's or the share's quota on the NAS", share.ErrNoSpace},
 	0xC0000054:          {"another program has locked the file", nil},
 	ErrDeletePending:    {"it is being deleted", fs.ErrNotExist},
+	0xC000005E:          {"the server reaches no domain controller", errLater},
 	0xC0000064:          {"there is no such user", nil},
 	0xC000006A:          {"the password is wrong", nil},
 	ErrLogonFailure:     {"the user name or the password is wrong", nil},
@@ -80,6 +82,8 @@ var meanings = map[Status]struct {
 	0xC0000128:          {"the server has closed the file", errSessionLost},
 	0xC000015B:          {"the account may not log on over the network", nil},
 	0xC0000185:          {"the server reports an I/O error", share.ErrMedium},
+	0xC000018D:          {"the server's domain does not trust it", nil},
+	0xC0000192:          {"the server's logon service has not started", errLater},
 	0xC0000193:          {"the account has expired", nil},
 	0xC0000203:          {"the session was ended", errSessionLost},
 	0xC0000205:          {"the server lacks resources", errLater},
@@ -105,6 +109,20 @@ func (s Status) Unwrap() error { return meanings[s].is }
 
 // Later reports whether the server may succeed with the same request after a pause.
 func (s Status) Later() bool { return s.Unwrap() == errLater }
+
+// refusals are the statuses about an account, its rights, or the name of a share.
+var refusals = []Status{
+	ErrAccessDenied, ErrLogonFailure, ErrBadNetworkName,
+	0xC0000062, 0xC0000064, 0xC000006A, // an invalid or unknown user, or a wrong password
+	0xC000006E, 0xC000006F, 0xC0000070, 0xC000015B, 0xC0000413, // a restriction of the account
+	0xC0000071, 0xC0000072, 0xC0000193, 0xC0000224, 0xC0000234, // an expired, disabled or locked account or password
+	0xC0000198, 0xC0000199, 0xC000019A, // a machine's account
+	0xC00002FA, 0xC0000418, // a smart card or Kerberos is demanded
+	0xC00000CA, 0xC00000CB, 0xC0000257, // the share is closed to the user, is no folder, or is a DFS link
+}
+
+// Refuses reports whether a logon, or the connection to a share, has failed for a reason that waiting does not remove.
+func (s Status) Refuses() bool { return slices.Contains(refusals, s) }
 
 // StatusOf returns the status in an error, or 0.
 func StatusOf(err error) Status {
