@@ -258,7 +258,7 @@ func TestTangUnlocksAfterAnOutage(t *testing.T) {
 		server.Rotate()
 		time.Sleep(10 * time.Minute) // until the first check after the start
 		require.True(t, a.reports(health.UnlockMethod))
-		require.Contains(t, a.get("/v1/pools"), unlock.ErrRotated.Error())
+		require.Contains(t, a.get("/v1/pools/"+poolName), unlock.ErrRotated.Error())
 		method.Thumbprint = server.Thumbprint
 		w.must(a, http.MethodPost, path, method)
 		require.False(t, a.reports(health.UnlockMethod))
