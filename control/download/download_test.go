@@ -344,7 +344,8 @@ func TestAFileWithoutASize(t *testing.T) {
 						chunked(a, c.tag, len(content))
 					}
 				})
-				if err := w.get("http://example.com/a", false); c.want == "" {
+				err := w.get("http://example.com/a", false)
+				if c.want == "" {
 					require.NoError(w, err)
 				} else {
 					require.ErrorContains(w, err, c.want)
@@ -374,11 +375,11 @@ func TestLooseBytesAreEscaped(t *testing.T) {
 	} {
 		inWeb(t, func(w *web) {
 			w.serve("example.com:80", whole)
-			w.serve("mirror.example.com:80", func(a http.ResponseWriter, _ *http.Request, _ int) {
+			w.serve("cdn.example.com:80", func(a http.ResponseWriter, _ *http.Request, _ int) {
 				a.Header().Set("Location", "http://example.com"+given)
 				a.WriteHeader(http.StatusFound)
 			})
-			for _, url := range []string{"http://example.com" + given, "http://mirror.example.com/"} {
+			for _, url := range []string{"http://example.com" + given, "http://cdn.example.com/"} {
 				require.NoError(w, w.get(url, false))
 				require.Equal(w, want, w.requests[len(w.requests)-1].RequestURI)
 			}

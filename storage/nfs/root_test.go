@@ -52,7 +52,8 @@ func TestFilesLandInTheExportThatWasNamed(t *testing.T) {
 				require.NoError(t, f.MakeDir(t.Context(), "."))
 				require.NoError(t, f.WriteFile(t.Context(), "pack", []byte("data")))
 				require.Equal(t, []string{"pack"}, s.Names(c.folder))
-				if err := mount4(t, s, c.folder); c.only3 {
+				err := mount4(t, s, c.folder)
+				if c.only3 {
 					require.ErrorContains(t, err, "below the root of NFS 4")
 				} else {
 					require.NoError(t, err)
