@@ -76,7 +76,7 @@ type result struct {
 
 func (s *site) run(l load, d block.Disk) result {
 	time.Sleep(pause)
-	s.timelines[0].Count()
+	s.takeStabilizing()
 	began := time.Now()
 	var users sync.WaitGroup
 	for user := range l.users {
@@ -87,8 +87,18 @@ func (s *site) run(l load, d block.Disk) result {
 		})
 	}
 	users.Wait()
-	writes, count := float64(l.users*l.each), s.timelines[0].Count()
-	return result{writes / time.Since(began).Seconds(), 1000 * float64(count.Flushes+count.FUA) / writes}
+	writes := float64(l.users * l.each)
+	return result{writes / time.Since(began).Seconds(), 1000 * s.takeStabilizing() / writes}
+}
+
+// takeStabilizing returns the flushes and writes with FUA that the first disk has got since the last call. It is 0
+// for a NAS, which does not count them.
+func (s *site) takeStabilizing() float64 {
+	if len(s.timelines) == 0 {
+		return 0
+	}
+	count := s.timelines[0].Count()
+	return float64(count.Flushes + count.FUA)
 }
 
 // A subject builds a volume on a site.
@@ -122,7 +132,11 @@ func compare(t *testing.T, flushTime time.Duration, plain func(*site) block.Disk
 		t.Run(fmt.Sprint(x.name, ", flush ", flushTime), func(t *testing.T) {
 			for i, r := range measure(t, flushTime, x.build) {
 				share := r.rate / base[i].rate
-				t.Logf("%-31s %6.0f a second, %4.2f of a plain pool; %6.1f flushes and FUA for 1,000", loads[i].name, r.rate, share, r.stabilizing)
+				line := fmt.Sprintf("%-31s %6.0f a second, %4.2f of a plain pool", loads[i].name, r.rate, share)
+				if r.stabilizing > 0 {
+					line += fmt.Sprintf("; %6.1f flushes and FUA for 1,000", r.stabilizing)
+				}
+				t.Log(line)
 				if share < leastShare && !loads[i].waitsForMarks {
 					t.Errorf("%s: the limit is %v", loads[i].name, leastShare)
 				}

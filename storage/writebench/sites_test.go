@@ -122,13 +122,13 @@ func (s *site) clusterPool(names ...string) *clusterpool.Manager {
 			luns[name] = s.newLUN(pooltest.Standard, name, lanRoundTrip)
 		}
 	}
-	return s.startCluster(luns.Open, names, func(*pooltest.Cluster) {})
+	return s.startCluster(luns.Open, names...)
 }
 
 type opener = func(ctx context.Context, node string, l *catalog.LUN, instance int) (block.Registry, func() error, error)
 
-// startCluster starts the nodes a and b, calls prepare, and makes the pool p of the LUNs.
-func (s *site) startCluster(open opener, luns []string, prepare func(*pooltest.Cluster)) *clusterpool.Manager {
+// startCluster starts the nodes a and b, and makes the pool p of the LUNs.
+func (s *site) startCluster(open opener, luns ...string) *clusterpool.Manager {
 	c := pooltest.New(pooltest.Config{Open: open})
 	c.Log.SetFate(func(*catalog.Change) pooltest.Fate {
 		return pooltest.Fate{Delay: lanRoundTrip + s.flushTime} // the members store the entry
@@ -136,7 +136,6 @@ func (s *site) startCluster(open opener, luns []string, prepare func(*pooltest.C
 	c.Network.SetRoundTrip("a", "b", lanRoundTrip)
 	nodes := map[string]*pooltest.Node{"a": c.Start("a", ""), "b": c.Start("b", "")}
 	s.Cleanup(c.Close)
-	prepare(c)
 	require.NoError(s, nodes["a"].CreatePool(s.Context(), "p", len(luns)))
 	for _, name := range luns {
 		node, lun := "a", clusterpool.NewLUN{Name: name}
