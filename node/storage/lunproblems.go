@@ -12,6 +12,7 @@ import (
 	"ringo/node/health"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/route"
 )
 
 var errSilent = errors.New("it does not answer")
@@ -50,7 +51,7 @@ func lunProblems(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) (all 
 		add(health.Warningf(health.Redirected, object, "I/O to %s is redirected through node %s: %v", what, r.Via, r.Why), nextStep{}, false)
 	case r.Ready && r.Via == "" && r.Latency.Slow && l.State != catalog.Failed: // through a peer, the network or others' load may be the cause
 		add(health.Warningf(health.DiskSlow, object, "%s is slow, with a latency of %v, and delays all writes to it",
-			what, r.Latency.Mean.Round(time.Millisecond)), stepForSlow(s, l), true)
+			what, r.Latency.Mean.Round(time.Millisecond)), stepForSlow(s, l, func(id catalog.ID) bool { return isQuick(m.Route(id)) }), true)
 	}
 	return all
 }
@@ -95,24 +96,49 @@ func stepForLost(l *catalog.LUN) nextStep {
 	return nextStep{"if node " + l.Node + " is down, bring it back", remedy.OtherwiseReplaceOrRebuild}
 }
 
-// stepForSlow returns the advice for a slow LUN. It does not suggest failing a pool's only LUN, which holds all its
-// data.
-func stepForSlow(s *catalog.State, l *catalog.LUN) nextStep {
+// quickLatency is the mean latency below which a LUN can stand in for a slow one. It matters for a LUN in another
+// site, which never counts as slow, and for one that has only just become slow.
+const quickLatency = 50 * time.Millisecond
+
+func isQuick(r route.Status) bool { return r.Ready && !r.Latency.Slow && r.Latency.Mean < quickLatency }
+
+// stepForSlow returns the advice for a slow LUN. It suggests failing the LUN only if the pool can do without it.
+func stepForSlow(s *catalog.State, l *catalog.LUN, quick func(catalog.ID) bool) nextStep {
 	var underway string
 	if l.Successor != 0 {
 		underway = beingReplaced
 	} else if l.State == catalog.Evacuating {
 		underway = beingEvacuated
 	}
-	switch only := len(s.LUNsOf(l.Pool)) == 1; {
-	case only && underway != "":
+	switch needed := !isDispensable(s, l, quick); {
+	case needed && underway != "":
 		return nextStep{remark: underway}
-	case only:
+	case needed:
 		return nextStep{remedy: remedy.CheckOrReplaceDisk}
 	case underway != "":
 		return nextStep{underway, remedy.FailDisk}
 	}
 	return nextStep{remedy: remedy.FailAndReplaceDisk}
+}
+
+// isDispensable reports whether the pool has another quick LUN, and each volume on l has a current copy that lies only
+// on such LUNs.
+func isDispensable(s *catalog.State, l *catalog.LUN, quick func(catalog.ID) bool) bool {
+	var unfit []catalog.ID
+	luns := s.LUNsOf(l.Pool)
+	for _, o := range luns {
+		if o.ID == l.ID || o.State == catalog.Failed || o.State == catalog.Lost || !quick(o.ID) {
+			unfit = append(unfit, o.ID)
+		}
+	}
+	isHere := func(g catalog.Leg) bool { return g.State != catalog.Removed && g.On(l.ID) }
+	standsIn := func(g catalog.Leg) bool { return g.State == catalog.Current && !g.On(unfit...) }
+	for _, v := range s.VolumesOf(l.Pool) {
+		if !v.Deleting && slices.ContainsFunc(v.Legs, isHere) && !slices.ContainsFunc(v.Legs, standsIn) {
+			return false
+		}
+	}
+	return len(unfit) < len(luns)
 }
 
 // hasNamesake reports whether another disk, which works, has the same name as l.
