@@ -163,6 +163,18 @@ func TestMoveDisk(t *testing.T) {
 	})
 }
 
+func TestMoveDiskErasesTheEndOfALargerDevice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, n, _ := moving(t, nil)
+		device, end := m.Host.Disks[2].Disk, bytes.Repeat([]byte{1}, 512)
+		at := device.Info().Size - 512
+		require.NoError(t, block.WriteAt(device, end, at))
+		require.NoError(t, moveDisk(t.Context(), n, 0, diskmove.Options{Device: "sdc", Erase: true}))
+		require.NoError(t, block.ReadAt(device, end, at))
+		require.Equal(t, make([]byte, 512), end)
+	})
+}
+
 func TestMoveDiskRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, n, v := moving(t, nil)

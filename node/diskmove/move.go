@@ -18,6 +18,7 @@ import (
 	"ringo/node/store"
 	"ringo/node/vm"
 	"ringo/storage/block"
+	"ringo/storage/label"
 	"ringo/storage/pool"
 )
 
@@ -235,12 +236,17 @@ func (m *Move) copy(ctx context.Context, progress func(done, total uint64)) erro
 			return err
 		}
 	}
-	return m.DiskMove.Run(ctx, m.checkEmpty, func(done, total uint64) { progress(first+done, first+total) })
+	return m.DiskMove.Run(ctx, m.prepare, func(done, total uint64) { progress(first+done, first+total) })
 }
 
-func (m *Move) checkEmpty(d block.Disk) error {
-	if m.options.Erase || m.To.Volume != "" {
+// prepare erases a LUN or device if that is allowed, and otherwise checks that it is empty. The copy alone would leave
+// the labels at the end of a larger destination.
+func (m *Move) prepare(d block.Disk) error {
+	if m.To.Volume != "" {
 		return nil
+	}
+	if m.options.Erase {
+		return label.Erase(d)
 	}
 	if err := hostdisk.CheckEmpty(d); err != nil {
 		return fmt.Errorf("%s: %w", m.To.Source(), err)

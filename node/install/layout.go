@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringo/storage/block"
+	"ringo/storage/label"
 	"ringo/storage/medium"
 	"ringo/storage/part"
 	"ringo/storage/pool"
@@ -90,15 +91,9 @@ func (l *layout) add(name string, kind part.GUID, start, size uint64) part.Parti
 	return p
 }
 
-// erase clears the old partition table, the old headers, and the settings of an earlier installation.
+// erase removes all labels. The new partitions may have some from an installation whose table is gone.
 func (l *layout) erase(d block.Disk) error {
-	zeros, state := make([]byte, mib), l.state.Start
-	for _, at := range []uint64{0, d.Info().Size - mib, state, state + stateSize/2, state + stateSize - mib, l.pool.Start} {
-		if err := block.WriteAt(d, zeros, at); err != nil {
-			return err
-		}
-	}
-	return block.Sync(d)
+	return errors.Join(label.Erase(d), label.ErasePartition(d, l.state), label.ErasePartition(d, l.pool))
 }
 
 func (l *layout) createPlainPool(d block.Disk) error {

@@ -21,6 +21,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/faulty"
 	"ringo/storage/iso9660"
+	"ringo/storage/label/labeltest"
 	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
@@ -60,7 +61,13 @@ func onTwoDisks(t *testing.T, test func(*server)) {
 		require.NoError(t, block.WriteAt(s.disks[1], bytes.Repeat([]byte{1}, sector), 0))
 		require.ErrorIs(t, i.Install(v1.Install{Disk: "sda", Mirror: "sdb"}, image), hostdisk.ErrNotEmpty)
 		require.Zero(t, s.disks[0].Count(block.Write))
+		single, err := layOut(image, s.disks[1]) // an installation on one disk, whose table is gone
+		require.NoError(t, err)
+		require.NoError(t, single.createPlainPool(s.disks[1]))
 		require.NoError(t, i.Install(v1.Install{Disk: "sda", Mirror: "sdb", Erase: true}, image))
+		partition, err := single.pool.Open(s.disks[1])
+		require.NoError(t, err)
+		require.Equal(t, []string{labeltest.LUN, labeltest.Catalog}, labeltest.Found(partition))
 		s.boot(0, 1)
 		require.Empty(t, s.problems())
 		p, _, err := s.Pools.Volume("main/web")

@@ -13,6 +13,7 @@ import (
 	"ringo/node/health"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
+	"ringo/storage/label"
 	"ringo/storage/pool"
 )
 
@@ -83,6 +84,9 @@ func (p *Pool) Create(erase bool) error {
 			if err := hostdisk.CheckEmpty(d); err != nil {
 				return err
 			}
+		}
+		if err := label.Erase(d); err != nil {
+			return err
 		}
 		if p.sector512.Load() {
 			return pool.Create512(d, 0)

@@ -153,8 +153,8 @@ func (m *DiskMove) redefined(definition []byte) ([]byte, error) {
 	return text, err
 }
 
-// Run copies the disk, changes the definition and switches the VM over. check may refuse the
-// destination before it is written. After an error the VM keeps the source disk, unless the error is
+// Run copies the disk, changes the definition and switches the VM over. check may refuse or erase the
+// destination before the copy. After an error the VM keeps the source disk, unless the error is
 // ErrInDoubt: then the VM has stopped on this node, and both disks have all its writes.
 func (m *DiskMove) Run(ctx context.Context, check func(block.Disk) error, progress func(done, total uint64)) error {
 	ctx, cancel := context.WithCancel(ctx)

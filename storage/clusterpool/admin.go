@@ -13,6 +13,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/label"
 )
 
 // minSlabs is the least that a LUN must have.
@@ -133,7 +134,12 @@ func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 		if err := c.probe(ctx); err != nil {
 			return err
 		}
-		return c.write(ctx, func(d block.Disk) error { return errors.Join(slab.Erase(d), h.Write(d)) })
+		return c.write(ctx, func(d block.Disk) error {
+			if err := label.Erase(d); err != nil {
+				return err
+			}
+			return h.Write(d)
+		})
 	})
 }
 

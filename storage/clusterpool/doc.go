@@ -60,5 +60,5 @@
 // Imports allowed: internal/background, internal/lazyregexp, internal/limits, internal/oplock, internal/release, internal/wait, memory/budget, storage/block, storage/catalog,
 // storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
 // storage/clusterpool/route, storage/clusterpool/slab, storage/clusterpool/unlock, storage/crypt, storage/crypt/poolkey,
-// storage/crypt/xts, storage/state.
+// storage/crypt/xts, storage/label, storage/state.
 package clusterpool

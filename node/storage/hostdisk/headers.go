@@ -43,12 +43,26 @@ func (l Location) Peek() (block.Disk, error) {
 
 func readHeader(l Location, d block.Disk) (h Header, err error) {
 	h.At = l
+	// The second copies of the other headers would lie in a LUN's slabs, where a guest can write anything.
+	if beginsWith(d, slab.Magic) {
+		return withLUNHeader(h, d)
+	}
 	if h.pool, h.poolID, err = pool.Probe(d); err == nil {
 		h.Settings, _, err = state.Probe(d)
 	}
 	if err != nil || h.pool || h.Settings {
 		return h, err
 	}
+	return withLUNHeader(h, d)
+}
+
+func beginsWith(d block.Disk, magic string) bool {
+	first := make([]byte, d.Info().Sector)
+	return block.ReadAt(d, first, 0) == nil && bytes.HasPrefix(first, []byte(magic))
+}
+
+// withLUNHeader completes h by the header of a local pool's or cluster pool's disk, if d has one.
+func withLUNHeader(h Header, d block.Disk) (_ Header, err error) {
 	switch lun, failed := slab.ReadHeader(d); {
 	case failed == nil:
 		h.pool, h.lun = true, *lun

@@ -12,6 +12,7 @@ import (
 	"ringo/node/errdefs"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/slab"
+	"ringo/storage/label"
 	"ringo/storage/part"
 	"ringo/storage/swap"
 )
@@ -193,7 +194,6 @@ func wipe(l Location) (err error) {
 	}
 	defer func() { err = errors.Join(err, block.Sync(d), d.Close()) }()
 	size := d.Info().Size
-	edge := min(emptyEdge, size)
 	h, err := readHeader(l, d)
 	if err == nil && h.pool {
 		err = clearHeader(d, size/headerBytes*headerBytes-headerBytes, headerBytes, headerMagic)
@@ -213,10 +213,7 @@ func wipe(l Location) (err error) {
 	if _, err := part.Read(d); l.partition == 0 && !errors.Is(err, part.ErrNone) {
 		return clearHeader(d, 0, bootCodeBytes, headerMagic)
 	}
-	if err := block.WriteAt(d, make([]byte, edge), size-edge); err != nil {
-		return err
-	}
-	return block.WriteAt(d, make([]byte, edge), 0)
+	return label.Erase(d)
 }
 
 // clearHeader zeroes the first n bytes of a header, unless other data has replaced it.

@@ -62,9 +62,6 @@ func (h *Header) Write(d block.Disk) error {
 	return r.write(h, h.version())
 }
 
-// Erase zeroes the start of a LUN, with its header or any other.
-func Erase(d block.Disk) error { return writeStable(d, make([]byte, lunHead), 0) }
-
 // Verify says why a disk is not a LUN of a cluster.
 func Verify(d block.Disk, cluster uint64, l *catalog.LUN) error {
 	h, err := ReadHeader(d)
