@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/log"
+	"ringo/storage/block"
 )
 
 // beginJob reserves the VM for a job. Its error names the job that is in progress.
@@ -150,6 +151,10 @@ func (o *Outgoing) Commit(address string) error {
 	return o.vm.operate(func() (err error) {
 		if IsOn(o.vm.machine().State()) {
 			err = o.MigrationSource.Commit(address)
+		}
+		// Closing a shared image flushes it once more. It was flushed at the freeze, and is the destination's now.
+		if errors.Is(err, block.ErrFenced) && slices.ContainsFunc(o.vm.Definition().Disks, IsSharedImage) {
+			err = nil
 		}
 		o.vm.memory.releaseIfOff()
 		return err
