@@ -22,32 +22,33 @@ import (
 // board is the hardware of one VM while it is on: memory, vCPUs and devices. Callers of its
 // methods hold the VM's operation lock, unless a method says otherwise.
 type board struct {
-	vm       *VM
-	policy   *cpuid.Policy
-	nested   []string // of policy, which a restore may replace
-	efer     uint64   // bits that the guest may set in EFER
-	cr4      uint64   // and in CR4
-	clock    Clock
-	budget   *budget.Account // this run's charge to Config.Budget, or nil
-	meter    *devices.Meter
-	polls    dma.PollOffer
-	share    atomic.Pointer[vcpu.Share] // the definition's, or less during auto-converge
-	gate     *gate
-	stage2   memory.Stage2
-	layout   *layout.Layout
-	space    *memory.Space
-	pager    Pager // nil unless the VM is dynamic
-	waits    memoryWaits
-	backVM   vcpu.VM
-	pio      *devices.Bus
-	mmio     *devices.Bus
-	cpus     []*cpu            // also those that can be hot-added; see present
-	machine  *machine.Machine  // the devices and firmware tables
-	files    *Files            // the boot files, or nil
-	backends *machine.Backends // the backends of its disks and NICs, or nil
-	wire     *wire             // from the console to the first serial port
-	all      deviceList
-	waker    func(a *vcpu.Area) // wake, as a value that is made only once
+	vm        *VM
+	policy    *cpuid.Policy
+	nested    []string // of policy, which a restore may replace
+	efer      uint64   // bits that the guest may set in EFER
+	cr4       uint64   // and in CR4
+	clock     Clock
+	budget    *budget.Account // this run's charge to Config.Budget, or nil
+	meter     *devices.Meter
+	polls     dma.PollOffer
+	share     atomic.Pointer[vcpu.Share] // the definition's, or less during auto-converge
+	gate      *gate
+	stage2    memory.Stage2
+	layout    *layout.Layout
+	space     *memory.Space
+	pager     Pager // nil unless the VM is dynamic
+	waits     memoryWaits
+	diskStall diskStall
+	backVM    vcpu.VM
+	pio       *devices.Bus
+	mmio      *devices.Bus
+	cpus      []*cpu            // also those that can be hot-added; see present
+	machine   *machine.Machine  // the devices and firmware tables
+	files     *Files            // the boot files, or nil
+	backends  *machine.Backends // the backends of its disks and NICs, or nil
+	wire      *wire             // from the console to the first serial port
+	all       deviceList
+	waker     func(a *vcpu.Area) // wake, as a value that is made only once
 
 	migration atomic.Pointer[preCopy] // the latest outgoing migration, or nil
 	missing   *Missing                // of the post-copy migration by which it came, or nil

@@ -28,6 +28,7 @@ func (b builder) addDevices() (err error) {
 	}
 	b.addBudget()
 	b.addMeter()
+	b.addDiskStall()
 	present := 0
 	if cfg.VCPUsMax != 0 {
 		present = len(b.present())
@@ -37,7 +38,7 @@ func (b builder) addDevices() (err error) {
 		OpenFirmware: b.vm.host.Firmware, NVRAM: kept, NVRAMChanged: b.vm.nvram.written,
 		CommitVariables: b.commitVariables, StoreNVRAM: b.storeNVRAM, NewTPM: b.vm.host.NewTPM,
 		APICHz: apicTimerHz, HotAdd: cfg.hotAdd(), Present: present, OnEject: cfg.OnEject,
-		Backends: b.backends, Output: b.output, Log: b.logf, Failed: b.devicePanicked,
+		Backends: b.backends, Output: b.output, DiskStall: &b.diskStall, Log: b.logf, Failed: b.devicePanicked,
 		PIO: b.pio, MMIO: b.mmio, Clock: b.meter.Clock(b.clock), Budget: b.budget, Meter: b.meter, PollOffer: &b.polls, Layout: b.layout, Memory: b.space, Stage2: b.stage2,
 		Areas: b.areas(), TSC: b.tsc, TSCHz: b.tscHz,
 		AddressBits: uint(b.policy.PhysAddrBits()),

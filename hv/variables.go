@@ -58,12 +58,12 @@ func (n *NVRAM) AwaitCommit(ctx context.Context) error {
 	return nil
 }
 
-// awaitCommit makes a vCPU wait until its UEFI variables are stored, and for an overdue checkpoint. The vCPU can be
-// paused meanwhile. It reports whether the vCPU continues.
+// awaitCommit makes a vCPU wait until its UEFI variables are stored, for space on a disk, and for an overdue
+// checkpoint. The vCPU can be paused meanwhile. It reports whether the vCPU continues.
 func (c *cpu) awaitCommit() bool {
 	b := c.board
 	for b.gate.pass() {
-		done := b.vm.nvram.committing.Load()
+		done := cmp.Or(b.vm.nvram.committing.Load(), b.diskStall.ended.Load())
 		for _, p := range b.allPrimaries() {
 			done = cmp.Or(done, p.stall.Load())
 		}

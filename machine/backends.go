@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"ringo/devices/diskerror"
 	"ringo/devices/dma"
 	"ringo/internal/passthrough"
 	"ringo/internal/scsiring"
@@ -63,10 +64,10 @@ type Disk struct {
 	Serial string
 	Bus    Bus
 	Slot   int // on the PCI bus, 1 to 16; 0: by its position in the list
-	// Hold retries failed requests until the disk is back; otherwise the guest gets the error.
-	Hold bool
-	// OnHold is called with the error each time a request is held. It must not block, and may be nil.
-	OnHold func(error)
+	diskerror.Policy
+	// TimesOut says that the guest's driver gives up a request that takes long. So the guest must not run while a
+	// request is held for lack of space.
+	TimesOut bool
 	// InMemory is true if the content is in the host's memory, and so is saved with the VM.
 	InMemory bool
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 
 	"ringo/boot/layout"
 	"ringo/devices/ahci"
+	"ringo/devices/diskerror"
 	"ringo/devices/diskio"
 	"ringo/devices/nvme"
 	"ringo/devices/virtio/blk"
@@ -53,7 +55,37 @@ func (m *Machine) addSATA() error {
 }
 
 func (c *Config) backend(d *Disk) diskio.Backend {
-	return diskio.Backend{Disk: c.forGuest(d), Hold: d.Hold, OnHold: d.OnHold}
+	return diskio.Backend{Disk: c.forGuest(d), Policy: c.policy(d)}
+}
+
+// DiskStall keeps the vCPUs from running while the devices go on. Any thread may call its methods, which do not wait.
+type DiskStall interface {
+	// Begin begins or prolongs the stall. It ends by itself after diskerror.MaxSilence.
+	Begin()
+	End()
+	IsActive() bool
+}
+
+// policy returns the disk's policy. If the guest's driver times out, that also stalls the guest while the disk is full.
+func (c *Config) policy(d *Disk) diskerror.Policy {
+	own, stall := d.Policy, c.DiskStall
+	if !d.TimesOut || stall == nil {
+		return own
+	}
+	stalling := own
+	stalling.OnHold = func(err error) {
+		if errors.Is(err, block.ErrNoSpace) {
+			stall.Begin()
+		}
+		if own.OnHold != nil {
+			own.OnHold(err)
+		}
+	}
+	stalling.OnRelease = func() {
+		stall.End()
+		own.Released()
+	}
+	return stalling
 }
 
 // addDisk makes the device of a disk that has a PCI function of its own.
@@ -67,7 +99,7 @@ func (m *Machine) addDisk(d Disk) error {
 		}))
 	}
 	v, err := blk.New(c.virtioHost(), blk.Config{
-		Name: name, Disk: c.forGuest(&d), Serial: d.Serial, Hold: d.Hold, OnHold: d.OnHold, Queues: min(len(c.Areas), blk.MaxQueues),
+		Name: name, Disk: c.forGuest(&d), Serial: d.Serial, Policy: c.policy(&d), Queues: min(len(c.Areas), blk.MaxQueues),
 	})
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@
 //
 // Imports allowed: boot, boot/acpi, boot/firmware, boot/firmware/secureboot, boot/layout, boot/smbios, devices,
 // devices/acpigpe, devices/acpipm, devices/ahci, devices/backlog, devices/debugcon,
-// devices/debugexit, devices/diskio, devices/dma, devices/e1000e, devices/flash, devices/fwcfg,
+// devices/debugexit, devices/diskerror, devices/diskio, devices/dma, devices/e1000e, devices/flash, devices/fwcfg,
 // devices/hpet, devices/hyperv, devices/i8042, devices/ioapic, devices/kvmclock, devices/nvme,
 // devices/passthrough, devices/pci, devices/pic, devices/pit, devices/rtc, devices/tpm, devices/uart, devices/vga, devices/virtio,
 // devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/mem,

@@ -54,8 +54,9 @@ type Config struct {
 	OnEject func()
 
 	// Backends belong to the caller, who closes them after the devices.
-	Backends *Backends
-	Output   *output.Gate // in front of the disks and NICs, or nil
+	Backends  *Backends
+	Output    *output.Gate // in front of the disks and NICs, or nil
+	DiskStall DiskStall    // or nil
 
 	PIO, MMIO *devices.Bus
 	Clock     devices.Clock

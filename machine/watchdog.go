@@ -19,6 +19,9 @@ const (
 
 func (m *Machine) addWatchdog() error {
 	w := watchdog.New(m.cfg.Clock, m.cfg.WatchdogExpired)
+	if stall := m.cfg.DiskStall; stall != nil {
+		w.IsGuestStalled = stall.IsActive
+	}
 	m.all = append(m.all, w)
 	return m.cfg.PIO.Add("watchdog", layout.WatchdogPort, watchdog.Size, w)
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -28,6 +29,7 @@ func (n *Node) Problems() (all []health.Problem) {
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Shares.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
 		n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
+	all = n.withStarvedVMs(all)
 	if s := n.syslog.Load(); s != nil {
 		if err := s.Problem(); err != nil {
 			all = append(all, health.Warningf(health.Syslog, "", "%v", err))
@@ -48,6 +50,29 @@ func (n *Node) Problems() (all []health.Problem) {
 		}
 		if why := v.NVRAM().Problem(); why != nil {
 			all = append(all, health.Warningf(health.NVRAM, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
+		}
+	}
+	return all
+}
+
+// withStarvedVMs adds a problem of its pool for each VM whose requests lack space there. The pool itself may show free
+// space, as when the thin LUN under it is full.
+func (n *Node) withStarvedVMs(all []health.Problem) []health.Problem {
+	for _, v := range n.VMs.List() {
+		for _, d := range v.Backends().FullDisks() {
+			pool, _, isVolume := strings.Cut(d.Volume, "/")
+			if !isVolume {
+				continue
+			}
+			suffers := "gets I/O errors for lack of"
+			if d.Waits {
+				suffers = "waits for"
+			}
+			p := health.Criticalf(health.PoolFull, "pool "+pool, "the VM %s %s space in the pool %s", v.Name(), suffers, pool)
+			p.Cluster = n.VMs.InClusterPool(d.Disk)
+			if !slices.Contains(all, p) {
+				all = append(all, p)
+			}
 		}
 	}
 	return all

@@ -81,8 +81,10 @@ type ErrorPolicy string
 
 // Error policies.
 const (
-	ErrorReport ErrorPolicy = "report" // the error
-	ErrorHold   ErrorPolicy = "hold"   // nothing: the request waits until the disk is back
+	// ErrorDefault is that of a disk without the key. It holds a request that lacks space, and reports other errors.
+	ErrorDefault ErrorPolicy = ""
+	ErrorReport  ErrorPolicy = "report" // the error
+	ErrorHold    ErrorPolicy = "hold"   // nothing: the request waits until the disk is back
 )
 
 // Pool holds volumes on the machine's own disks. Either Device or ID is set.
@@ -148,7 +150,7 @@ var diskKeys = []key[Disk]{
 	{"snapshot", func(f field, d *Disk) { d.NoSnapshot = !f.boolean() }},
 	// The serial number that the guest sees, as in `/dev/disk/by-id`.
 	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
-	// `report` passes errors to the guest; `hold` waits until the disk is back. Default: `report`.
+	// `report` passes all errors to the guest; `hold` waits until the disk is back. Default: a lack of space is held, and other errors are reported.
 	{"on-error", func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
 	// Requests a second; flushes and discards count too. Default: no limit.
 	{"iops", func(f field, d *Disk) { d.IOPS = f.integer(1, MaxIOPS) }},
@@ -178,7 +180,7 @@ var poolKeys = []key[Pool]{
 
 // disk reads one disk, which has one source.
 func (f field) disk() Disk {
-	d := Disk{Format: FormatAuto, OnError: ErrorReport}
+	d := Disk{Format: FormatAuto}
 	lines := mapping(f, diskKeys, &d)
 	if lines == nil {
 		return d

@@ -35,10 +35,10 @@ vms:
 	v := b.VMs[0]
 	require.Equal(t, "ringo-2", v.Machine)
 	require.Equal(t, []Disk{
-		{Image: "initrd", Format: FormatAuto, OnError: ErrorReport},
+		{Image: "initrd", Format: FormatAuto},
 		{Volume: "main/web", Serial: "W1", Format: FormatAuto, OnError: ErrorHold},
-		{Device: "sda", Format: FormatQcow2, ReadOnly: true, OnError: ErrorReport},
-		{RAM: 1 << 30, Format: FormatAuto, OnError: ErrorReport, IOPS: 500, Rate: 20 << 20, Burst: 30 * time.Second},
+		{Device: "sda", Format: FormatQcow2, ReadOnly: true},
+		{RAM: 1 << 30, Format: FormatAuto, IOPS: 500, Rate: 20 << 20, Burst: 30 * time.Second},
 	}, v.Disks)
 	require.Equal(t, []NIC{{Network: "lan", MAC: "52:54:00:ab:cd:ef", VLAN: 7}, {
 		Network: "inside", Isolated: true, Rate: 10 << 20, Addresses: []netip.Prefix{

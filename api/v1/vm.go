@@ -67,6 +67,9 @@ func (v *VM) Latest() *Definition {
 	return &v.Definition
 }
 
+// WaitsForDisk reports whether Waiting names a disk.
+func (v *VM) WaitsForDisk() bool { return v.Waiting != "" && v.Waiting != WaitingForMemory }
+
 // VMDetails is a VM with what only its own page needs.
 type VMDetails struct {
 	VM
@@ -152,6 +155,9 @@ type DiskTraffic struct {
 	Writes       uint64 `json:"writes"`
 	BytesRead    uint64 `json:"bytes-read"`
 	BytesWritten uint64 `json:"bytes-written"`
+	Failed       uint64 `json:"failed,omitempty" doc:"requests for which the guest got an error"`
+	Retried      uint64 `json:"retried,omitempty" doc:"failed tries of requests that were held instead"`
+	LastError    string `json:"last-error,omitempty" doc:"why the last of either kind has failed"`
 }
 
 // NICTraffic counts the frames of a NIC since the last start.
@@ -290,7 +296,7 @@ type DefinedDisk struct {
 	Format   string `json:"format,omitempty" enum:"auto,raw,qcow2"`
 	ReadOnly bool   `json:"read-only,omitempty"`
 	Serial   string `json:"serial,omitempty"`
-	OnError  string `json:"on-error,omitempty" enum:"report,hold"`
+	OnError  string `json:"on-error,omitempty" enum:"report,hold" doc:"Default: a request that lacks space is held, and other errors are reported"`
 
 	MultiWriter bool  `json:"multi-writer,omitempty" doc:"do not reserve the LUN, so that several VMs can write to it"`
 	Snapshot    *bool `json:"snapshot,omitempty" doc:"false leaves the disk out of snapshots. Default: true"`

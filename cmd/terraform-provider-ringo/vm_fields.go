@@ -57,6 +57,7 @@ var diskFields = []field{
 	{name: "bus", mode: unmanaged, canonical: canonicalChoice},
 	{name: "read_only", kind: kindBool, mode: unmanaged},
 	{name: "serial", mode: unmanaged},
+	{name: "on_error", mode: unmanaged, canonical: canonicalChoice, about: "report, hold, or \"\" to hold only while space is lacking."},
 	{name: "iops", kind: kindNumber},
 	{name: "rate", kind: kindSize},
 }

@@ -197,6 +197,20 @@ func TestOpenAlertHidesNoFurtherProblem(t *testing.T) {
 	})
 }
 
+func TestFullPoolNamesTheVMsOfAllNodes(t *testing.T) {
+	inBed(t, three, func(b *bed) {
+		full := func(text string) health.Problem {
+			return health.Criticalf(health.PoolFull, "pool tank", "%s", text).OfCluster()
+		}
+		b.report("a", full("it is full"), full("web waits"))
+		b.expect(time.Minute, "raised pool-full pool tank")
+		b.report("b", full("it is full"), full("db waits"))
+		b.expect(time.Minute, "escalated pool-full pool tank")
+		text := b.nodes["a"].engine.List().Open[0].Text
+		require.ElementsMatch(b, []string{"it is full", "web waits", "db waits"}, strings.Split(text, "; "))
+	})
+}
+
 func TestOpenAlertHasTheAdviceOfItsOnlyProblem(t *testing.T) {
 	inBed(t, three, func(b *bed) {
 		locked := health.Criticalf(health.PoolLocked, "pool tank", "it is locked").Suggest(remedy.ShowOrUnlockPool.For("tank")).OfCluster()

@@ -65,6 +65,9 @@ func (all findings) add(node string, p health.Problem, delay time.Duration, held
 	if p.Severity == health.Critical {
 		a.Severity = critical
 	}
+	if p.Kind == health.PoolFull { // each node names only its own VMs, and all use the same words
+		node = ""
+	}
 	f := all[keyOf(a)]
 	if f == nil {
 		all[keyOf(a)] = &finding{a, delay, held, map[string][]string{node: {a.Text}}, node}

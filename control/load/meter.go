@@ -50,6 +50,7 @@ type Counters struct {
 	Read, Written, Received, Sent uint64 // bytes
 	ReflectedExits, ShadowFaults  uint64
 	Reads, Writes                 uint64
+	Failed, Retried               uint64 // see vm.DiskErrors
 	Latency                       block.Latency
 	Memory                        uint64
 	Throttled                     vm.Throttled
@@ -171,6 +172,10 @@ func (m *Meter) Counters() map[string]Counters {
 		}
 		for _, d := range v.Backends().DiskCounts(block.Write) {
 			c.Written, c.Writes = c.Written+d.Bytes, c.Writes+d.Requests
+		}
+		for _, d := range v.Backends().DiskErrors() {
+			c.Failed += d.Failed
+			c.Retried += d.Retried
 		}
 		c.Latency = v.Backends().DiskLatency()
 		all[v.Name()] = c

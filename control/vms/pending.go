@@ -109,7 +109,7 @@ func (e *listEntry) keys() any {
 	}
 	values := maps.Clone(e.values)
 	maps.DeleteFunc(values, func(key string, value any) bool {
-		return key == "slot" || key == "format" && value == "auto" || key == "on-error" && value == "report"
+		return key == "slot" || key == "format" && value == "auto"
 	})
 	return values
 }

@@ -113,6 +113,7 @@ func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
 	}
 	d.MissingCertificates, _ = l.missingCertificates(&x) // unknown is none
 	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
+	failures := v.Backends().DiskErrors()
 	for i := range d.Definition.Disks {
 		var t v1.DiskTraffic
 		if i < len(reads) && i < len(writes) {
@@ -120,6 +121,10 @@ func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
 				Reads: reads[i].Requests, BytesRead: reads[i].Bytes,
 				Writes: writes[i].Requests, BytesWritten: writes[i].Bytes,
 			}
+		}
+		if i < len(failures) && failures[i].Last != nil {
+			t.Failed, t.Retried = failures[i].Failed, failures[i].Retried
+			t.LastError = log.Printable(failures[i].Last.Error())
 		}
 		d.Disks = append(d.Disks, t)
 	}

@@ -23,6 +23,7 @@ type Command struct {
 	pins    memory.Pins
 	charged int  // bytes of heap for the pins
 	flying  bool // the disk has it
+	held    bool // its last try has failed, and the policy holds it
 	stale   bool // it was cancelled while the disk had it
 }
 

@@ -1,22 +1,17 @@
 package diskio
 
 import (
-	"errors"
 	"math/rand/v2"
 	"slices"
-	"time"
 
+	"ringo/devices/diskerror"
 	"ringo/memory"
 	"ringo/storage/block"
 	"ringo/storage/burst"
 )
 
-const (
-	// retryEvery is how long a request that is held waits for the next try.
-	retryEvery = time.Second
-	// sampleEvery is how many completions one that is timed stands for, on average.
-	sampleEvery = 32
-)
+// sampleEvery is how many completions one that is timed stands for, on average.
+const sampleEvery = 32
 
 // completer is a Queue as its disk sees it.
 type completer Queue
@@ -70,13 +65,15 @@ func (q *Queue) complete(c *Command, more bool) (inTurn bool) {
 	defer q.land()
 	c.unpin()
 	c.flying = false
+	if c.held && c.Err == nil {
+		c.held = false
+		q.policy.Released()
+	}
 	switch {
 	case c.stale:
 		c.stale, q.stale, q.freed = false, q.stale-1, append(q.freed, c)
-	case c.Err != nil && q.holds(c.Err):
-		q.keep(c, retryEvery)
 	case c.Err != nil:
-		c.Failure, q.done = failureOf(c.Err), append(q.done, c)
+		q.fail(c)
 	case c.Step != 0:
 		c.Progress, c.Cursor, q.again = c.Progress+c.Step, c.NextCursor, append(q.again, c)
 		q.Later()
@@ -104,16 +101,18 @@ func (q *Queue) land() {
 	}
 }
 
-// holds reports whether a request with that error is tried again. One that is wrong stays wrong.
-func (q *Queue) holds(err error) bool {
-	if errors.Is(err, block.ErrAborted) {
-		return true
+// fail keeps a failed command for another try, or finishes it with its error. mu is held.
+func (q *Queue) fail(c *Command) {
+	switch q.policy.Judge(c.Err) {
+	case diskerror.Hold:
+		c.held = true
+		q.keep(c, diskerror.RetryEvery)
+	case diskerror.Repeat:
+		q.keep(c, diskerror.RetryEvery)
+	default:
+		c.held = false
+		c.Failure, q.done = failureOf(c.Err), append(q.done, c)
 	}
-	held := q.hold && failureOf(err) == IOError
-	if held && q.onHold != nil {
-		q.onHold(err)
-	}
-	return held
 }
 
 // post offers the finished commands to the Model. mu is held.

@@ -10,5 +10,5 @@
 // the Model's own, under which nobody faults guest memory in or calls a Queue, except for Later
 // and Busy.
 //
-// Imports allowed: devices, devices/dma, memory, snapshot, storage/block, storage/burst.
+// Imports allowed: devices, devices/diskerror, devices/dma, memory, snapshot, storage/block, storage/burst.
 package diskio

@@ -117,6 +117,30 @@ func TestHold(t *testing.T) {
 	})
 }
 
+func TestHoldIfFull(t *testing.T) {
+	onBoth(t, func(t *testing.T, r *rig) {
+		released, reported := 0, 0
+		r.backend.HoldIfFull = true
+		r.backend.OnRelease = func() { released++ }
+		r.backend.OnReport = func(error) { reported++ }
+		r.boot()
+		r.disk.Err = block.ErrNoSpace
+		r.submit(0, true, 0, dataAt)
+		r.Clock.Advance(time.Minute)
+		r.expect(0, 1)
+		require.Zero(t, released)
+		r.disk.Err = nil
+		r.Clock.Advance(time.Second)
+		r.expect(1, 1)
+
+		r.disk.Err = block.ErrMedium
+		r.submit(0, true, 0, dataAt)
+		_, failed := r.reap(1)
+		require.True(t, failed)
+		require.Equal(t, []int{1, 1}, []int{released, reported})
+	})
+}
+
 func TestWaitsForBusMaster(t *testing.T) {
 	onBoth(t, func(t *testing.T, r *rig) {
 		r.boot()

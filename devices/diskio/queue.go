@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/devices"
+	"ringo/devices/diskerror"
 	"ringo/devices/dma"
 	"ringo/storage/block"
 )
@@ -30,11 +31,7 @@ type Model interface {
 // Backend is the disk behind a queue.
 type Backend struct {
 	Disk block.Disk // stays the caller's; nil if there is none
-	// Hold keeps a request that the disk fails for want of medium, space or connection, and tries
-	// it again until the disk is back. Otherwise the guest is told of the error.
-	Hold bool
-	// OnHold is told why each time Hold keeps a request. It must not wait, and may be nil.
-	OnHold func(error)
+	diskerror.Policy
 }
 
 // Queue is a source of commands: a port, or a submission queue.
@@ -42,8 +39,7 @@ type Queue struct {
 	engine      *Engine
 	model       Model
 	number      int // of the disk's queue
-	hold        bool
-	onHold      func(error)
+	policy      diskerror.Policy
 	task, retry devices.Timer
 	flying      atomic.Int32 // requests that the disk has
 
@@ -68,7 +64,7 @@ type Queue struct {
 // NewQueue adds a queue that has up to depth commands at a time. number chooses the disk's queue.
 func (e *Engine) NewQueue(m Model, b Backend, number, depth int) *Queue {
 	q := &Queue{
-		engine: e, model: m, number: number, disk: b.Disk, hold: b.Hold, onHold: b.OnHold,
+		engine: e, model: m, number: number, disk: b.Disk, policy: b.Policy,
 		commands: make([]*Command, depth),
 		writer:   Writer{space: e.host.Memory, recent: e.host.Memory.NewRecent()},
 	}

@@ -28,6 +28,8 @@ const (
 // the guest had no chance to feed the watchdog in that time.
 type Watchdog struct {
 	devices.Passive
+	// IsGuestStalled reports whether the host keeps the guest from running. Such ticks do not count. It may be nil.
+	IsGuestStalled func() bool
 
 	clock    devices.Clock
 	timer    devices.Timer
@@ -95,6 +97,10 @@ func (w *Watchdog) countDown() (expired bool) {
 	}
 	if early := w.nextTick - w.clock.Now(); early > 0 { // a reload has overtaken this call
 		w.timer.Reset(early)
+		return false
+	}
+	if w.IsGuestStalled != nil && w.IsGuestStalled() {
+		w.schedule(Tick)
 		return false
 	}
 	if w.left = max(w.left, 1) - 1; w.left == 0 {

@@ -78,3 +78,16 @@ func TestSavedState(t *testing.T) {
 	require.NoError(t, to.Restore(schema, snapshot.NewDecoder(schema, golden)))
 	to.expiresIn(t, 7700*time.Millisecond)
 }
+
+func TestStalledGuestIsNotBlamed(t *testing.T) {
+	f, stalled := newFixture(), true
+	f.IsGuestStalled = func() bool { return stalled }
+	f.out(watchdog.RegTimeout, 5)
+	f.out(watchdog.RegControl, 1)
+	f.clock.Advance(time.Minute)
+	stalled = false
+	f.clock.Advance(4 * time.Second)
+	require.Zero(t, f.expiries)
+	f.clock.Advance(time.Second)
+	require.Equal(t, 1, f.expiries)
+}

@@ -58,6 +58,8 @@ func State(v *v1.VM) string {
 		return "reverting"
 	case v.Definition.Template && v.State != v1.StateUnknown:
 		return "template"
+	case v.State == v1.StateRunning && v.WaitsForDisk():
+		return "waiting"
 	}
 	return v.State
 }
@@ -86,9 +88,12 @@ func (w vmWriter) state(v *v1.VM) {
 		w.value("notes", strings.TrimSpace(line))
 	}
 	state, end := State(v), LastEnd(v, w.style, w.size)
-	if w.style == Console || v.Waiting == v1.WaitingForMemory {
+	switch {
+	case v.State == v1.StateRunning && v.WaitsForDisk():
+		state = join(", ", v.State, v.Waiting)
+	case w.style == Console || v.Waiting == v1.WaitingForMemory:
 		state = join(", ", state, v.Waiting)
-	} else {
+	default:
 		end = join("; ", v.Waiting, end)
 	}
 	w.value("state", state)
@@ -196,6 +201,9 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	for i, k := range d.Disks {
 		t := v.Disks[i]
 		w.value(fmt.Sprint("disk ", i), fmt.Sprintf("%s; %d reads, %d writes", w.disk(&k), t.Reads, t.Writes))
+		if t.Failed+t.Retried > 0 {
+			w.row("  errors", fmt.Sprintf("%d failed requests, %d retries of held ones; last: %s", t.Failed, t.Retried, t.LastError))
+		}
 	}
 	if c := d.CloudInit; c != nil {
 		w.value("cloud-init", join(", ", "seed disk for "+cmp.Or(c.Hostname, "the guest"), strings.Join(c.Address, ", ")))

@@ -49,6 +49,18 @@ func TestVMInBothStyles(t *testing.T) {
 	require.Equal(t, want, rows(facts.Console))
 }
 
+func TestVMThatWaitsForItsDisk(t *testing.T) {
+	v := v1.VMDetails{
+		VM:    v1.VM{State: v1.StateRunning, Waiting: "waits for its disk", Definition: v1.Definition{Disks: []v1.DefinedDisk{{Volume: "main/web"}}}},
+		Disks: []v1.DiskTraffic{{Failed: 2, Retried: 30, LastError: "no space"}},
+	}
+	rows := map[string]string{}
+	facts.Writer{Row: func(label, text string) { rows[label] = text }, Size: func(n uint64) string { return fmt.Sprint(n) }}.VM(&v, facts.Ringoctl)
+	require.Equal(t, "running, waits for its disk", rows["state"])
+	require.Equal(t, "2 failed requests, 30 retries of held ones; last: no space", rows["  errors"])
+	require.Equal(t, "waiting", facts.State(&v.VM))
+}
+
 func TestCheckpointRateBelowOne(t *testing.T) {
 	v := v1.VMDetails{VM: v1.VM{FaultTolerance: &v1.FaultTolerance{State: v1.FTProtected, CheckpointRate: 0.5}}}
 	rows := map[string]string{}

@@ -27,7 +27,7 @@ func TestDefine(t *testing.T) {
 	require.Equal(t, v1.StateCreated, v.State)
 	require.Equal(t, d.Cmdline, v.Definition.Cmdline)
 	require.Equal(t, d.StartDelay, v.Definition.StartDelay)
-	d.Disks[0].Format, d.Disks[0].OnError = "auto", "report"
+	d.Disks[0].Format = "auto"
 	require.Equal(t, d.Disks, v.Definition.Disks)
 	require.Equal(t, d.NICs[0].Addresses, v.Definition.NICs[0].Addresses)
 	d.CloudInit.Hostname = "new"

@@ -127,6 +127,10 @@ func (s *Server) vmMetrics(e *exposition) {
 	for _, v := range all {
 		e.value(oneIf(v.State == v1.StateRunning), v.Name)
 	}
+	e.metric("ringo_vm_disk_waiting", "gauge", "1 if the VM waits for a disk, as in a full pool.", "vm")
+	for _, v := range all {
+		e.value(oneIf(v.WaitsForDisk()), v.Name)
+	}
 	dynamicVMMetrics(e, all)
 	faultToleranceMetrics(e, all)
 	for _, m := range []struct {
@@ -141,6 +145,8 @@ func (s *Server) vmMetrics(e *exposition) {
 		{"ringo_vm_disk_written_bytes_total", "counter", "Bytes written to a VM's disks.", func(c load.Counters) float64 { return float64(c.Written) }},
 		{"ringo_vm_disk_reads_total", "counter", "Read requests to a VM's disks.", func(c load.Counters) float64 { return float64(c.Reads) }},
 		{"ringo_vm_disk_writes_total", "counter", "Write requests to a VM's disks.", func(c load.Counters) float64 { return float64(c.Writes) }},
+		{"ringo_vm_disk_failed_requests_total", "counter", "Requests to a VM's disks for which the guest got an error.", func(c load.Counters) float64 { return float64(c.Failed) }},
+		{"ringo_vm_disk_retries_total", "counter", "Failed tries of requests to a VM's disks that were held, as in a full pool.", func(c load.Counters) float64 { return float64(c.Retried) }},
 		{"ringo_vm_disk_timed_requests_total", "counter", "Requests to a VM's disks whose latency was measured.", func(c load.Counters) float64 { return float64(c.Latency.Requests) }},
 		{"ringo_vm_disk_timed_seconds_total", "counter", "Total latency of the measured requests to a VM's disks.", func(c load.Counters) float64 { return c.Latency.Total.Seconds() }},
 		{"ringo_vm_disk_throttled_seconds_total", "counter", "Time in which requests of a VM waited for iops or rate, summed over its disks.", func(c load.Counters) float64 { return c.Throttled.Limits.Seconds() }},

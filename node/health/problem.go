@@ -58,7 +58,7 @@ type Kind string
 // The kinds. docs/reference/alerts.md is generated from their comments.
 const (
 	PoolAlmostFull  Kind = "pool-almost-full"  // a pool is over 85 % full, or the share under it over 90 %
-	PoolFull        Kind = "pool-full"         // a pool is full, or the share under it
+	PoolFull        Kind = "pool-full"         // a pool is full, or the share or LUN under it; it names the VMs that lack space
 	PoolUnreachable Kind = "pool-unreachable"  // a pool, or one of its LUNs or disks, cannot be used
 	PoolLocked      Kind = "pool-locked"       // the node lacks the key of an encrypted pool, or cannot store it
 	UnlockMethod    Kind = "unlock-method"     // a Tang server fails its daily check, or has rotated the key of a pool

@@ -173,7 +173,7 @@ func TestKernelAndISOOnAllNodes(t *testing.T) {
 	})
 }
 
-// TestFullPool: only the writes that need space fail, which on-error: hold repeats, until there is some.
+// TestFullPool: only the writes that need space fail, which the device repeats, until there is some.
 func TestFullPool(t *testing.T) {
 	scenario(t, layout{kind: twoArrays, nodes: 3, lunSize: 40 * mib}, func(t *testing.T, w *world) {
 		a, b := w.machines[0], w.machines[1]

@@ -42,6 +42,8 @@ func TestSeeds(t *testing.T) {
 				runFaultTolerant(newRoom(t, seed, medium), int(seed-nodeseeds.FaultTolerant-1))
 			case seed > nodeseeds.Suspension:
 				runWithSuspensions(newWorld(t, seed, medium), seed)
+			case seed > nodeseeds.Full:
+				runOutOfSpace(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.Share:
 				runWithShare(newRoom(t, seed, medium))
 			case seed > nodeseeds.Firewall:

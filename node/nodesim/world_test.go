@@ -69,6 +69,7 @@ type world struct {
 	machines []*machine
 	witness  *witnessPC // nil in most worlds
 	targets  []*memtarget.Target
+	thinLUNs []*thinLUN        // by target
 	nas      *memserver.Server // nil in most worlds
 	isos     sharetest.Server  // the NAS of CDs
 	target   backupTarget
@@ -139,6 +140,9 @@ func (w *world) addArrays(persistent bool) {
 }
 
 func (w *world) addArray(target *memtarget.Target, site string) {
+	thin := new(thinLUN)
+	target.Override = thin.override
+	w.thinLUNs = append(w.thinLUNs, thin)
 	i := len(w.targets)
 	target.Name, target.Unit.Serial = fmt.Sprint("iqn.2026-01.org.example:", i), fmt.Sprint("memory-", i)
 	for fabric := range 2 {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
 	"ringo/node/hostusb"
-	"ringo/node/log"
 	"ringo/node/network"
 	"ringo/node/storage"
 	"ringo/node/storage/san"
@@ -29,17 +27,17 @@ import (
 
 // Backends are the disks, switch ports and PCI and USB devices behind a VM's devices.
 type Backends struct {
-	vm       *VM
-	env      *Env
-	owner    san.Owner
-	volumes  clusterVolumes
-	lastHeld atomic.Pointer[heldRequest]
-	usb      atomic.Pointer[hostusb.Assignment] // the last one; it may be closed
+	vm      *VM
+	env     *Env
+	owner   san.Owner
+	volumes clusterVolumes
+	usb     atomic.Pointer[hostusb.Assignment] // the last one; it may be closed
 
 	mu       sync.Mutex      // guards the fields below, which describe the last start
 	disks    []*block.Handle // in the order of the definition
 	opened   *hw.Backends
 	limiters map[int]*qos.Limiter // of the disks, by slot
+	errors   map[int]*errorRecord // likewise
 	pending  []*pendingImage      // the disks that wait for the end of a live migration
 }
 
@@ -63,6 +61,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}
 	var disks []*block.Handle
 	limiters := map[int]*qos.Limiter{}
+	records := map[int]*errorRecord{}
 	var pending []*pendingImage
 	for i := range v.Disks {
 		d := &v.Disks[i]
@@ -82,8 +81,9 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 			disk = relocate.Emulate(disk)
 		}
 		disks = append(disks, disk)
-		backend, limiter := s.diskBackend(v, i, disk)
-		c.Disks, limiters[backend.Slot] = append(c.Disks, backend), limiter
+		backend, limiter, record := s.diskBackend(v, i, disk)
+		c.Disks = append(c.Disks, backend)
+		limiters[backend.Slot], records[backend.Slot] = limiter, record
 	}
 	if v.CloudInit != nil {
 		disk, err := s.openCloudInit(b, v)
@@ -113,21 +113,23 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	s.opened = c
 	s.disks = disks
 	s.limiters = limiters
+	s.errors = records
 	s.pending = pending
 	return c, nil
 }
 
-// diskBackend wraps the open disk i of a definition with its limiter. A disk without limits gets one
-// too, so that limits can be set while the VM runs.
-func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter) {
+// diskBackend wraps the open disk i of a definition with its limiter and the record of its errors. A disk without
+// limits gets a limiter too, so that limits can be set while the VM runs.
+func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter, *errorRecord) {
 	d, slot := &v.Disks[i], v.DiskSlot(i)
+	record := &errorRecord{vm: s.vm, slot: slot}
 	backend := hw.Disk{
-		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Slot: slot, Hold: d.OnError == bundle.ErrorHold, InMemory: d.RAM != 0 || d.Image != "",
-		OnHold: func(why error) { s.onHold(slot, why) },
+		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Slot: slot, InMemory: d.RAM != 0 || d.Image != "",
+		Policy: record.policy(d.OnError), TimesOut: timesOut(v, d),
 	}
 	l := qos.NewLimiter(disk, limitsOf(d))
 	backend.Limited = l
-	return backend, l
+	return backend, l, record
 }
 
 // nicBackend connects NIC i of a definition to its network.
@@ -194,7 +196,7 @@ func limitsOf(d *bundle.Disk) qos.Limits {
 func (s *Backends) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.opened, s.disks = nil, nil
+	s.opened, s.disks, s.errors = nil, nil, nil
 }
 
 // moved records that a disk of the running VM is no longer in the node's memory.
@@ -288,36 +290,13 @@ func (s *Backends) Throttled() (t Throttled) {
 	return t
 }
 
-// heldTime is how long after its last held request a VM counts as waiting. The device retries
-// such a request much sooner.
-const heldTime = 5 * time.Second
-
-// heldRequest is the last failed request that is being retried under on-error: hold.
-type heldRequest struct {
-	at   time.Time
-	text string
-}
-
-func (s *Backends) onHold(slot int, why error) {
-	disk, d := "in slot "+strconv.Itoa(slot), s.vm.Definition()
-	for i := range d.Disks {
-		if d.DiskSlot(i) == slot {
-			disk = d.Disks[i].Source()
-		}
-	}
-	now := &heldRequest{time.Now(), advice.Sprintf("waits for its disk %s: %v", disk, why)}
-	if last := s.lastHeld.Swap(now); last == nil || now.at.Sub(last.at) > heldTime {
-		s.vm.log.Logf(log.LevelWarn, "VM %s: %s", s.vm.Name(), now.text)
-	}
-}
-
 // Waiting returns which disk a powered-on VM waits for, and why; empty if there is none.
 func (s *Backends) Waiting() string {
 	if !IsOn(s.vm.machine().State()) {
 		return ""
 	}
-	if h := s.lastHeld.Load(); h != nil && time.Since(h.at) <= heldTime {
-		return h.text
+	if why := s.heldRequest(); why != "" {
+		return why
 	}
 	if lun := s.env.SAN.WithoutPath(s.vm.Name()); lun != "" {
 		return "waits for its disk " + lun + ": there is no path to the LUN"

@@ -21,13 +21,14 @@ func (s *Backends) plug(d *bundle.VM, c device) error {
 	if err != nil {
 		return err
 	}
-	backend, l := s.diskBackend(d, c.index, disk)
+	backend, l, record := s.diskBackend(d, c.index, disk)
 	if err := s.vm.machine().PlugDisk(c.index, backend); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.disks, s.limiters[c.slot] = slices.Insert(s.disks, c.index, disk), l
+	s.errors[c.slot] = record
 	return nil
 }
 
@@ -40,6 +41,7 @@ func (s *Backends) unplug(c device) error {
 	defer s.mu.Unlock()
 	s.disks = slices.Delete(s.disks, c.index, c.index+1)
 	delete(s.limiters, c.slot)
+	delete(s.errors, c.slot)
 	return nil
 }
 

@@ -1,13 +1,12 @@
 package blk
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"ringo/devices"
+	"ringo/devices/diskerror"
 	"ringo/devices/virtio"
 	"ringo/memory"
 	"ringo/snapshot"
@@ -23,16 +22,8 @@ type Config struct {
 	Disk   block.Disk // stays the caller's, who closes it after the device
 	Queues int        // 1 to MaxQueues: one for each vCPU is best
 	Serial string     // what the guest reads as ID, up to 20 bytes; empty for the Disk's own
-	// Hold keeps a request that the disk fails for want of medium, space or
-	// connection, and tries it again until the disk is back. Otherwise the guest
-	// is told of the error.
-	Hold bool
-	// OnHold is told why each time Hold keeps a request. It must not wait, and may be nil.
-	OnHold func(error)
+	diskerror.Policy
 }
-
-// retryEvery is the delay between tries of a held request.
-const retryEvery = time.Second
 
 // popMax is the batch size for popping and pushing chains.
 const popMax = 32
@@ -44,8 +35,7 @@ type model struct {
 	disk      block.Disk
 	serial    string
 	part      uint64 // bytes of a request that are pinned at a time
-	hold      bool
-	onHold    func(error)
+	policy    diskerror.Policy
 	writeback atomic.Bool
 	queues    []queue
 	retry     devices.Timer
@@ -74,7 +64,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 			virtio.ErrConfig, c.Name, c.Queues, len(c.Serial), i.Sector, MaxQueues, idSize, sectorSize)
 	}
 	f := features(h.Features.Block, &i)
-	m := &model{space: h.Memory, disk: c.Disk, serial: c.Serial, hold: c.Hold, onHold: c.OnHold, meter: h.Meter, queues: make([]queue, c.Queues)}
+	m := &model{space: h.Memory, disk: c.Disk, serial: c.Serial, policy: c.Policy, meter: h.Meter, queues: make([]queue, c.Queues)}
 	if m.serial == "" {
 		m.serial = i.Serial
 	}
@@ -154,21 +144,6 @@ func (m *model) again() {
 	for i := range m.queues {
 		m.device.Queue(i).ReplayLater()
 	}
-}
-
-// held reports whether a request with that error is to be kept and tried again. A
-// request that is wrong stays wrong.
-func (m *model) held(err error) bool {
-	switch {
-	case errors.Is(err, block.ErrAborted):
-		return true
-	case errors.Is(err, block.ErrRange), errors.Is(err, block.ErrReadOnly), errors.Is(err, block.ErrUnsupported):
-		return false
-	}
-	if m.hold && m.onHold != nil {
-		m.onHold(err)
-	}
-	return m.hold
 }
 
 // Save writes what the driver has set, and the size that it was told.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 
+	"ringo/devices/diskerror"
 	"ringo/devices/virtio"
 	"ringo/storage/block"
 	"ringo/storage/burst"
@@ -39,6 +40,10 @@ func (q *queue) Complete(done *block.Request, more bool) {
 	}
 	r.skip--
 	r.unpin()
+	if r.held && r.Err == nil {
+		r.held = false
+		r.model.policy.Released()
+	}
 	if r.Err == nil && r.rest != 0 {
 		r.chain.Progress += r.Length
 		r.chain.Queue().Requeue(r.chain)
@@ -48,11 +53,18 @@ func (q *queue) Complete(done *block.Request, more bool) {
 		r.finish(statusOK, r.written(), more)
 		return
 	}
-	if r.model.held(r.Err) {
+	r.fail(more)
+}
+
+// fail keeps a failed request for another try, or finishes it with its error.
+func (r *request) fail(more bool) {
+	if verdict := r.model.policy.Judge(r.Err); verdict != diskerror.Report {
+		r.held = r.held || verdict == diskerror.Hold
 		r.chain.Queue().Keep(r.chain)
-		r.model.retry.Reset(retryEvery)
+		r.model.retry.Reset(diskerror.RetryEvery)
 		return
 	}
+	r.held = false
 	status := uint8(statusIOError)
 	if errors.Is(r.Err, block.ErrUnsupported) {
 		status = statusUnsupported
@@ -90,7 +102,7 @@ func (q *queue) CompleteBatch(batch []*block.Request) (n int) {
 			break
 		}
 		r := requests[done.Tag]
-		if r.rest != 0 {
+		if r.rest != 0 || r.held {
 			break
 		}
 		n = i + 1

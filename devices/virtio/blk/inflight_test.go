@@ -46,6 +46,33 @@ func TestHeldRequests(t *testing.T) {
 	})
 }
 
+func TestFullDiskHoldsEveryKindOfChange(t *testing.T) {
+	released, reported := 0, 0
+	r := newRig(t, ^uint64(0), func(c *blk.Config, _ *disk) {
+		c.HoldIfFull = true
+		c.OnRelease = func() { released++ }
+		c.OnReport = func(error) { reported++ }
+	})
+	r.disk.err = block.ErrNoSpace
+	calls := []call{r.send(0, out, 1, r.Room(512)), r.send(0, flush, 0), r.send(0, zeroes, 0, r.ranges(8, 8, 0)), r.send(0, discard, 0, r.ranges(16, 8, 0))}
+	r.Queues[0].Kick()
+	r.Clock.Advance(time.Minute)
+	_, _, done := r.Queues[0].Used()
+	require.False(t, done)
+	require.Zero(t, released)
+
+	r.disk.err = nil
+	r.Clock.Advance(time.Second)
+	for _, c := range calls {
+		_, _, done := r.Queues[0].Used()
+		require.True(t, done)
+		require.EqualValues(t, ok, r.Get(c.status)[0])
+	}
+	r.disk.err = block.ErrMedium
+	require.EqualValues(t, ioError, r.do(t, out, 1, r.Room(512)))
+	require.Equal(t, []int{len(calls), 1}, []int{released, reported})
+}
+
 // TestMovesWithRequests: what the disk does not finish before a pause is done by
 // the device that takes over.
 func TestMovesWithRequests(t *testing.T) {

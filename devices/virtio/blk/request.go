@@ -49,6 +49,7 @@ type request struct {
 	in    uint64 // bytes for the device to write, with the status
 	rest  uint64 // bytes of data behind the part that is under way
 	skip  uint32 // completions until the next one that is timed
+	held  bool   // its last try has failed, and the policy holds it
 	buf   [max(segmentSize, idSize)]byte
 }
 

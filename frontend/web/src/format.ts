@@ -100,7 +100,9 @@ export const stateOf = (vm: Marked & {failure?: string; reason?: string}): strin
 				? "start failed"
 				: isHibernated(vm)
 					? "hibernated"
-					: stateName(vm.state)
+					: waitsForDisk(vm)
+						? "waiting for a disk"
+						: stateName(vm.state)
 
 // Marked has the fields that a node's VM and a VM in the cluster's overview
 // share.
@@ -108,10 +110,15 @@ export interface Marked {
 	state: string
 	template?: boolean
 	reverting?: boolean
+	waiting?: string
 	definition?: {template?: boolean}
 }
 
 export const isTemplate = (vm: Marked): boolean => !!(vm.template ?? vm.definition?.template)
+
+export const waitsForMemory = (vm: {waiting?: string}): boolean => vm.waiting === "waiting for memory"
+
+export const waitsForDisk = (vm: Marked): boolean => vm.state === "running" && !!vm.waiting && !waitsForMemory(vm)
 
 export const isHibernated = (vm: {state: string; reason?: string; hibernated?: boolean}): boolean =>
 	!!vm.hibernated || vm.reason === "hibernated"

@@ -1,6 +1,6 @@
 // The nodes of the cluster with their VMs, beside every view.
 import {useState} from "preact/hooks"
-import {isTemplate, stateOf, to} from "../format"
+import {isTemplate, stateOf, to, waitsForDisk} from "../format"
 import {state, visit} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
 import {Button, Search, Tags} from "../ui/parts"
@@ -91,7 +91,7 @@ export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 						) : (
 							<li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
 								<span
-									class={`dot ${isTemplate(r) ? "template" : r.failure ? "crashed" : r.state}`}
+									class={`dot ${isTemplate(r) ? "template" : r.failure ? "crashed" : waitsForDisk(r) ? "waiting" : r.state}`}
 									role="img"
 									aria-label={stateOf(r)}
 									title={stateOf(r)}

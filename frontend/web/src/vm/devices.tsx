@@ -135,7 +135,7 @@ export const editDisk = (vm: VM, d: Disk, i: number) =>
 			serial: d.serial ?? "",
 			iops: String(d.iops ?? ""),
 			rate: d.rate ?? 0,
-			"on-error": d["on-error"] ?? "report",
+			"on-error": d["on-error"] ?? "",
 			snapshot: d.snapshot ?? true,
 		},
 		stored: v => ({...v, snapshot: v.snapshot ? "" : "false"}),
@@ -146,6 +146,7 @@ export const editDisk = (vm: VM, d: Disk, i: number) =>
 				{f.number("iops", "IOPS limit", 1, 1e7, {placeholder: "none"})}
 				{f.size("rate", "Bandwidth limit per second", 1024, {placeholder: "none", unit: MiB})}
 				{f.select("on-error", "On an I/O error", [
+					["", "Wait for space; report other errors"],
 					["report", "Report it to the guest"],
 					["hold", "Wait until the disk is back"],
 				])}

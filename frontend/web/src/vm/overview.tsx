@@ -27,6 +27,13 @@ export const memoryUsage = (m?: Schema["DynamicMemory"]): Fact[] =>
 				],
 			]
 
+const errorsOf = (t: Schema["DiskTraffic"]) =>
+	t["last-error"] && (
+		<span class="wrong">
+			{t.failed ?? 0} failed, {t.retried ?? 0} retries; last: {t["last-error"]}
+		</span>
+	)
+
 // backupFacts reads the VM's details, because a backup causes no event for its
 // VM.
 const backupFacts = (vm?: Schema["VMDetails"]): Fact[] =>
@@ -49,6 +56,7 @@ export function Overview({vm, details}: {vm: Schema["VM"]; details?: Schema["VMD
 	const d = vm.definition,
 		disks = d.disks ?? [],
 		notes = latest(vm).notes,
+		failing = details?.disks.some(t => t.failed || t.retried),
 		filtered = details?.nics.some(n => n.firewall)
 	return (
 		<>
@@ -122,11 +130,17 @@ export function Overview({vm, details}: {vm: Schema["VM"]; details?: Schema["VMD
 				<FileSystems guest={details?.guest} />
 				<Section title="Disks">
 					<Table
-						head={["Disk", "Source", "Read", "Written"]}
+						head={["Disk", "Source", "Read", "Written", ...(failing ? ["Errors"] : [])]}
 						none="It has no disks."
 						rows={disks.map((disk, i) => {
 							const t = details?.disks[i]
-							return [diskName(disks, i), sourceOf(disk), t && size(t["bytes-read"]), t && size(t["bytes-written"])]
+							return [
+								diskName(disks, i),
+								sourceOf(disk),
+								t && size(t["bytes-read"]),
+								t && size(t["bytes-written"]),
+								...(failing ? [t && errorsOf(t)] : []),
+							]
 						})}
 					/>
 				</Section>
