@@ -158,6 +158,7 @@ var parts = []part{
 	{"transfers", withTaps, (*lab).transfers},
 	{thinRows, unlessQuickSVM, (*lab).thin},
 	{mirrorRows, unlessQuickSVM, (*lab).mirror},
+	{flushRows, unlessQuickSVM, (*lab).flushes},
 	{driverVMRows, unlessQuickSVM, (*lab).driverVM},
 	{driverPortRows, withTaps, (*lab).driverPorts},
 	{"footprint", always, (*lab).footprint},

@@ -32,26 +32,32 @@ func (l *lab) mirror(ctx context.Context) (rows []Row) {
 		if loads == nil {
 			continue
 		}
-		s := ownMirror(volume, strings.Join(loads, ","))
-		own, linux := l.figures(ctx, s), (*figures)(nil)
-		if !l.alone {
-			kernel, err := l.packKernel()
-			if err != nil {
-				return failed(err, mirrorRows)
-			}
-			s.Name = s.Name + "-linux"
-			s.Image = ""
-			s.Config = ""
-			s.Kernel = kernel
-			s.Initrd = thinInitrd
-			s.Append += " " + guestCmdline + " mitigations=off tsc=reliable cryptomgr.notests " + cardCmdline
-			linux = new(l.figures(ctx, s))
+		own, linux, err := l.mirrorFigures(ctx, ownMirror(volume, strings.Join(loads, ",")))
+		if err != nil {
+			return failed(err, mirrorRows)
 		}
 		for _, load := range loads {
 			rows = append(rows, besideLinux(mirrorRow(volume, load), load, own, linux, mirrorAim)...)
 		}
 	}
 	return rows
+}
+
+// mirrorFigures runs a job in Ringo, and then on Linux in the same machine. linux is nil if it was not to be measured.
+func (l *lab) mirrorFigures(ctx context.Context, s qemutests.Case) (own figures, linux *figures, err error) {
+	own = l.figures(ctx, s)
+	if l.alone {
+		return own, nil, nil
+	}
+	if s.Kernel, err = l.packKernel(); err != nil {
+		return own, nil, err
+	}
+	s.Name += "-linux"
+	s.Image = ""
+	s.Config = ""
+	s.Initrd = thinInitrd
+	s.Append += " " + guestCmdline + " mitigations=off tsc=reliable cryptomgr.notests " + cardCmdline
+	return own, new(l.figures(ctx, s)), nil
 }
 
 func ownMirror(volume, loads string) qemutests.Case {

@@ -8,6 +8,7 @@
 //	job=driver-vm loads=... [restart]
 //	job=tcp loads=send-mib,receive-mib [nics=driver-vm]
 //	job=mirror volume=encrypted loads=read-4k-1,write-1m
+//	job=flushes
 //	job=thin loads=4k-1,4k-32
 //	job=pools target=IQN direct=LOADS redirected=LOADS ...   on two machines
 package main

@@ -27,6 +27,7 @@ var jobs = map[string]func(*machine) error{
 	"driver-vm":   (*machine).measureDriverVM,
 	"iscsi":       (*machine).measureISCSI,
 	"mirror":      (*machine).measureMirror,
+	"flushes":     (*machine).countFlushes,
 	"nfs":         (*machine).measureNFS,
 	"nvme-tcp":    (*machine).measureNVMe,
 	"pools":       (*machine).measurePools,

@@ -16,11 +16,31 @@ import (
 )
 
 // measureMirror measures a volume of a local pool on the machine's two disks.
-func (m *machine) measureMirror() (err error) {
-	const name, copies = "tank", 2
-	if len(m.disks) < copies {
-		return errors.New("the machine needs two disks")
+func (m *machine) measureMirror() error {
+	disks, err := m.twoDisks()
+	if err != nil {
+		return err
 	}
+	d, err := m.mirroredVolume(disks, pathspeed.Region)
+	if err != nil {
+		return err
+	}
+	b := diskBench(d)
+	b.Passes = poolPasses
+	return b.Run(m.options)
+}
+
+func (m *machine) twoDisks() ([]block.Disk, error) {
+	if len(m.disks) < 2 {
+		return nil, errors.New("the machine needs two disks")
+	}
+	return []block.Disk{m.disks[0].Disk, m.disks[1].Disk}, nil
+}
+
+// mirroredVolume creates a local pool, and in it a volume with checksums and a copy on each disk.
+func (m *machine) mirroredVolume(disks []block.Disk, size uint64) (d block.Disk, err error) {
+	const name = "tank"
+	copies := len(disks)
 	ctx := context.Background()
 	pools := localpool.New(localpool.Env{
 		Manager: clusterpool.Env{
@@ -30,7 +50,7 @@ func (m *machine) measureMirror() (err error) {
 		Headers: func() []slab.Header { return nil },
 		Open: func(name string, _ catalog.ID) (localpool.Disk, error) {
 			i, err := strconv.Atoi(name)
-			return localpool.Disk{Disk: block.NewHandle(m.disks[i].Disk, false, nil), Name: name}, err
+			return localpool.Disk{Disk: block.NewHandle(disks[i], false, nil), Name: name}, err
 		},
 	}, name).Manager
 	if m.options["volume"] == pathspeed.Encrypted {
@@ -42,19 +62,17 @@ func (m *machine) measureMirror() (err error) {
 		err = pools.AddLUN(ctx, name, clusterpool.NewLUN{Name: strconv.Itoa(i), Local: true})
 	}
 	if err == nil {
-		err = pools.Pool(name).Create(name, pathspeed.Region)
+		err = pools.Pool(name).Create(name, size)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	d, err := pools.Pool(name).OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: name}, "")
+	d, err = pools.Pool(name).OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: name}, "")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if v := pools.State().Find(name, name); !v.Checksums.Complete || v.Count(catalog.Current) != copies {
-		return errors.New("the volume lacks checksums or a copy")
+		return nil, errors.New("the volume lacks checksums or a copy")
 	}
-	b := diskBench(d)
-	b.Passes = poolPasses
-	return b.Run(m.options)
+	return d, nil
 }

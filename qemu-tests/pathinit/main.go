@@ -56,6 +56,9 @@ func run() error {
 	if o["job"] == "mirror" {
 		return measureMirror(o)
 	}
+	if o["job"] == "flushes" {
+		return countFlushes(o)
+	}
 	if o["job"] == "thin" {
 		return measureThin(o)
 	}

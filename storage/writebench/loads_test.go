@@ -2,8 +2,6 @@ package writebench
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,60 +11,28 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/testkit/tier"
+	"ringo/testkit/writeloads"
 )
 
 const (
-	page = 4 << 10
-	mib  = 1 << 20
-	// The first half of the volume has data before the loads begin.
-	volumeSize = 4 << 30
-	written    = volumeSize / 2
+	page       = 4 << 10
+	mib        = 1 << 20
+	volumeSize = writeloads.VolumeSize
 	// pause precedes each load, and lets all marks expire.
 	pause = 2 * time.Minute
 
 	leastShare = 0.7
 )
 
-// A load is what a guest does. Each of its users has one write in flight.
-type load struct {
-	name         string
-	users, each  int
-	size         uint64
-	flushEvery   int    // writes; 0: never
-	start, among uint64 // the writes are in order from start on, or else scattered among so many bytes
-	// waitsForMarks says that most writes are the first to their group. The limit for that load is a count of flushes.
-	waitsForMarks bool
+// loadedVolume implements writeloads.Volume.
+type loadedVolume struct{ disk block.Disk }
+
+func (v loadedVolume) WriteAt(data []byte, offset uint64) error {
+	return block.WriteAt(v.disk, data, offset)
 }
 
-var loads = []load{
-	{name: "4 KiB in order", users: 1, each: 1000, size: page},
-	{name: "4 KiB scattered, after a pause", users: 1, each: 200, size: page, among: written, waitsForMarks: true},
-	{name: "4 KiB scattered, 32 at once", users: 32, each: 400, size: page, among: written},
-	{name: "4 KiB, a flush after 16", users: 1, each: 1024, size: page, flushEvery: 16, start: written / 2},
-	{name: "4 KiB, a flush after each", users: 1, each: 200, size: page, flushEvery: 1, start: written / 4},
-	{name: "1 MiB to new space", users: 1, each: 256, size: mib, start: written},
-	{name: "4 KiB to new space", users: 1, each: 200, size: page, start: volumeSize / 4 * 3, among: volumeSize / 4},
-}
-
-// write is the work of one user.
-func (l load) write(d block.Disk, user int) error {
-	random, data := rand.New(rand.NewPCG(uint64(user), 0)), make([]byte, l.size)
-	for i := range l.each {
-		offset := uint64(i) * l.size
-		if l.among > 0 {
-			offset = random.Uint64N(l.among/l.size) * l.size
-		}
-		if err := block.WriteAt(d, data, l.start+offset); err != nil {
-			return err
-		}
-		if l.flushEvery > 0 && (i+1)%l.flushEvery == 0 {
-			if err := block.Sync(d); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
+func (v loadedVolume) Flush() error               { return block.Sync(v.disk) }
+func (loadedVolume) NewBuffer(size uint64) []byte { return make([]byte, size) }
 
 // result is what a load has reached.
 type result struct {
@@ -74,20 +40,12 @@ type result struct {
 	stabilizing float64 // flushes and writes with FUA on one disk, for 1,000 writes
 }
 
-func (s *site) run(l load, d block.Disk) result {
+func (s *site) run(l writeloads.Load, v writeloads.Volume) result {
 	time.Sleep(pause)
 	s.takeStabilizing()
 	began := time.Now()
-	var users sync.WaitGroup
-	for user := range l.users {
-		users.Go(func() {
-			if err := l.write(d, user); err != nil {
-				s.Error(err)
-			}
-		})
-	}
-	users.Wait()
-	writes := float64(l.users * l.each)
+	require.NoError(s, l.Run(v))
+	writes := float64(l.Writes())
 	return result{writes / time.Since(began).Seconds(), 1000 * s.takeStabilizing() / writes}
 }
 
@@ -112,14 +70,11 @@ func measure(t *testing.T, flushTime time.Duration, build func(*site) block.Disk
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // timeouts run out
 		s := &site{T: t, flushTime: flushTime}
-		d := build(s)
-		for at, data := uint64(0), make([]byte, mib); at < written; at += mib {
-			require.NoError(t, block.WriteAt(d, data, at))
-		}
-		require.NoError(t, block.Sync(d))
+		v := loadedVolume{build(s)}
+		require.NoError(t, writeloads.Fill(v))
 		s.startTiming()
-		for _, l := range loads {
-			all = append(all, s.run(l, d))
+		for _, l := range writeloads.All {
+			all = append(all, s.run(l, v))
 		}
 	})
 	return all
@@ -131,14 +86,15 @@ func compare(t *testing.T, flushTime time.Duration, plain func(*site) block.Disk
 	for _, x := range subjects {
 		t.Run(fmt.Sprint(x.name, ", flush ", flushTime), func(t *testing.T) {
 			for i, r := range measure(t, flushTime, x.build) {
+				load := writeloads.All[i]
 				share := r.rate / base[i].rate
-				line := fmt.Sprintf("%-31s %6.0f a second, %4.2f of a plain pool", loads[i].name, r.rate, share)
+				line := fmt.Sprintf("%-21s %6.0f a second, %4.2f of a plain pool", load.Name, r.rate, share)
 				if r.stabilizing > 0 {
 					line += fmt.Sprintf("; %6.1f flushes and FUA for 1,000", r.stabilizing)
 				}
 				t.Log(line)
-				if share < leastShare && !loads[i].waitsForMarks {
-					t.Errorf("%s: the limit is %v", loads[i].name, leastShare)
+				if share < leastShare && !load.WaitsForMarks {
+					t.Errorf("%s: the limit is %v", load.Name, leastShare)
 				}
 			}
 		})
