@@ -119,16 +119,17 @@ func (c *compaction) move(from mappedExtent) error {
 	if !ok {
 		return nil
 	}
-	defer c.meta.freeExtents([]uint32{to}) // after a move the maps have references of their own
-	if to > from.extent {
-		return nil
+	var release func()
+	if to < from.extent {
+		release = c.pinIf(from, func(r referrers) bool { return c.fits(r, from.index, from.extent, to) })
 	}
-	release := c.pinIf(from, func(r referrers) bool { return c.fits(r, from.index, from.extent, to) })
-	if release == nil {
-		return nil
+	var err error
+	if release != nil {
+		defer release() // last, or a write that waits would take the new extent for a shared one
+		err = c.copyAndReplace(from, to)
 	}
-	defer release()
-	return c.copyAndReplace(from, to)
+	c.meta.freeExtents([]uint32{to}) // after a move the maps have references of their own
+	return err
 }
 
 // copyAndReplace moves a pinned extent, and drops the pin's reference.

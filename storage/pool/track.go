@@ -133,7 +133,10 @@ func (s *state) beginEpoch(v *volume, snapshots ...*volume) {
 // overwrote the other slot, so an origin that named it is invalidated. e may be nil.
 func (e *epoch) replaceOrigin(n, slot, by uint32) {
 	const none = hasOrigin | (zeroMark - 1) // no slot is that high
-	for ; e != nil && int(n/leafSize) < len(e.pages); e = e.previous {
+	for ; e != nil; e = e.previous {
+		if int(n/leafSize) >= len(e.pages) { // the volume has grown since, or shrunk before
+			continue
+		}
 		if page := e.pages[n/leafSize].Load(); page != nil && page != untracked {
 			page.origin[n%leafSize].CompareAndSwap(by|hasOrigin, none)
 			page.origin[n%leafSize].CompareAndSwap(slot|hasOrigin, by|hasOrigin)
