@@ -270,7 +270,7 @@ func (s *legSet) track(v *catalog.Volume) error {
 	case v.Incomplete:
 		return errors.Join(s.mirror.Track(), s.mirror.Prepare(s.mirror.Size()))
 	case !flushed:
-		if err := s.mirror.Track(); err != nil {
+		if err := s.mirror.FlushLegs(); err != nil {
 			return err
 		}
 	}

@@ -314,7 +314,7 @@ func (p *space) shorten(v *catalog.Volume) error {
 	p.mu.Lock()
 	used := max(p.visible(), p.hidden)
 	p.mu.Unlock()
-	if err := p.legs.mirror.Flush(); err != nil { // or a route could repeat a write in a slab that is free by then
+	if err := p.legs.mirror.FlushLegs(); err != nil { // or a route could repeat a write in a slab that is free by then
 		return err
 	}
 	p.mu.Lock()

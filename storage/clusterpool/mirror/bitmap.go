@@ -98,6 +98,14 @@ func (b *bitmap) init(m *Mirror) {
 	b.activity = storedPage{marked: allBits, stable: allBits}
 }
 
+// distrustActivity has the next write of the bitmap replace a page of activity that the legs may have from earlier.
+func (b *bitmap) distrustActivity() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.activity.stable = pageOfBits{}
+	b.activity.dirty = true
+}
+
 // find returns the page of a region, and its bit there. The caller holds mu.
 func (b *bitmap) find(region uint64) (p *page, bit uint64) {
 	bit = region % b.bits

@@ -47,6 +47,14 @@ func (m *Mirror) Flush() error {
 	return nil
 }
 
+// FlushLegs is Flush for any mirror. One that does not track cannot know what is unflushed, and flushes in any case.
+func (m *Mirror) FlushLegs() error {
+	if m.tracking.Load() {
+		return m.Flush()
+	}
+	return m.writeAll(block.Request{Op: block.Flush}, dataOf, nil)
+}
+
 // userFlush is Flush for a request. It needs no goroutine unless a leg fails.
 type userFlush struct {
 	job     *job

@@ -163,10 +163,11 @@ func (m *Mirror) AwaitBeyond(size uint64) {
 	}
 }
 
-// Track begins to mark writes, for a mirror that is about to get a second leg. All earlier writes are
-// stable when it returns nil, including those of an earlier owner.
+// Track begins to mark writes, for a mirror whose stored bitmap does not matter: it is new, or is about to get a second
+// leg or checksums. All earlier writes are stable when it returns nil, including those of an earlier owner.
 func (m *Mirror) Track() error {
 	if !m.tracking.Load() {
+		m.bitmap.distrustActivity()
 		m.flushes.uncounted.Store(true)
 		m.tracking.Store(true)
 	}
@@ -183,7 +184,7 @@ func (m *Mirror) Track() error {
 
 // Load reads the bitmaps of the attached legs, and starts tracking writes. unequal says that the last writer stopped
 // with writes in flight, or without storing its checksums. Call Load after UseChecksums and before the first write.
-// Unless that writer has flushed the legs, call Track first.
+// Unless that writer has flushed the legs, call FlushLegs first.
 func (m *Mirror) Load(size uint64, unequal bool) error {
 	if err := m.bitmap.load(size); err != nil {
 		return err
