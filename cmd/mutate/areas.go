@@ -115,7 +115,7 @@ var areas = []area{
 		"storage/nfs/lun/probe.go ProbeDrain probeOnce",
 		"storage/nfs/lun/task.go Submit partEnded finish",
 		"storage/nfs/lun/part.go Answered advance decode Failed",
-		"storage/nfs/lun/cache.go intact reported endAfterLoss",
+		"storage/nfs/lun/cache.go intact reported failFlush",
 		"storage/nfs/file.go WriteFile store",
 	}, []string{"storage/nfs/lun", "storage/nfs"}},
 
@@ -139,6 +139,7 @@ var areas = []area{
 	}, []string{"storage/clusterpool/mirror"}},
 
 	{"replay", []string{
+		"storage/clusterpool/route/flush.go",
 		"storage/clusterpool/route/kept.go",
 		"storage/clusterpool/route/replay.go",
 		"storage/clusterpool/route/port.go wrap Settle",

@@ -15,6 +15,8 @@ var (
 	ErrNoSpace     = errcode.NoSpace.New("no space is left under the disk", "delete volumes, or add space: to the pool, or to the NAS or array under it if that is full")
 	ErrMedium      = errors.New("the medium failed")
 	ErrGone        = errors.New("the disk is gone")
+	// ErrCacheLost fails one flush of a disk that is sound otherwise. Its user may repeat the writes and the flush.
+	ErrCacheLost = errors.New("the disk may have lost unflushed writes")
 )
 
 // Op is the operation of a Request.

@@ -263,7 +263,7 @@ func TestKeptWritesTakeBoundedMemoryAndTime(t *testing.T) {
 		for range 2 * route.MaxKept / megabyte {
 			require.NoError(b, block.WriteAt(port, data, at))
 		}
-		require.InDelta(b, 4, count.Load(), 1, "a flush at each half of the limit")
+		require.InDelta(b, 3, count.Load(), 1, "a flush at two thirds of the limit")
 
 		b.setRules(x, func(c *pooltest.Command) (pooltest.Timing, bool) {
 			return pooltest.Timing{Run: time.Second}, c.Op == block.Flush

@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// MaxKept is how many bytes of unflushed writes a node keeps for one LUN. The queue flushes by itself at half of
-	// that. A write that finds no room goes with FUA.
-	MaxKept = 32 << 20
+	// MaxKept is how many bytes of unflushed writes a node keeps for one LUN. A write that finds no room goes with FUA.
+	MaxKept = 48 << 20
+	// flushFrom is the amount at which the queue flushes by itself. The rest takes the writes during that flush.
+	flushFrom = 32 << 20
 	// chargeStep is the unit in which the account is charged, so that few writes have to ask it.
 	chargeStep = 1 << 20
 

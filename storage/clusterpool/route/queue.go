@@ -58,6 +58,10 @@ type queue struct {
 	losses    uint64 // counts the times at which the LUN may have lost its cache
 	replaying bool
 	settling  int // ports that wait in Settle
+	flushes   flushLine
+
+	rewritten  bool   // there has been a replay since the last successful flush
+	recoveries uint64 // counts the flushes that have released replayed writes
 }
 
 // request wraps one of a port, so that its failure can be hidden.
@@ -72,9 +76,8 @@ type request struct {
 	piece   [1][]byte
 	replays bool // it repeats a kept write
 
-	// Only a flush uses the fields below.
-	clock, losses uint64 // of the queue, when it was sent
-	replayed      uint64 // the losses that were made up for while it waited
+	clock, losses, recoveries uint64 // of the queue, when it was sent
+	replayed                  uint64 // the losses that were made up for while a flush waited
 }
 
 var requests = sync.Pool{New: func() any { return new(request) }}
@@ -101,11 +104,14 @@ func (q *queue) send(queue int, w *request) {
 	case through != nil && w.Offset+w.Length <= q.info.Size && !w.isFrozen() && !q.awaitsReplay(w):
 		copies := q.info.Cache && w.needsCopy() && q.reserve(w)
 		q.takeOff(w)
+		waits := w.Op == block.Flush && q.flushes.join(w, through)
 		q.mu.Unlock()
 		if copies {
 			w.copyData()
 		}
-		through.Submit(queue, w.self[:])
+		if !waits {
+			through.Submit(queue, w.self[:])
+		}
 		return
 	case q.refusal != nil:
 		err = q.refusal
@@ -135,7 +141,9 @@ func (q *queue) takeOff(w *request) {
 	if w.Op != block.Read {
 		q.changing++
 	}
-	w.clock, w.losses = q.kept.clock, q.losses
+	w.clock = q.kept.clock
+	w.losses = q.losses
+	w.recoveries = q.recoveries
 	q.meter.Begin(&w.Request)
 }
 
@@ -158,6 +166,15 @@ func (w *request) Complete(r *block.Request, _ bool) { w.CompleteIn(r, nil) }
 
 // CompleteIn implements burst.Completer.
 func (w *request) CompleteIn(_ *block.Request, b *burst.Burst) {
+	if w.Op == block.Flush {
+		w.port.queue.flushAnswered(w, b)
+		return
+	}
+	w.land(false, b)
+}
+
+// land ends the flight of a request. It finishes the request, or sends it again. repeat demands the latter.
+func (w *request) land(repeat bool, b *burst.Burst) {
 	q, err := w.port.queue, w.Err
 	lost := err != nil && (errors.Is(err, block.ErrUnanswered) || errors.Is(err, block.ErrGone))
 	broken := lost || err != nil && (errors.Is(err, block.ErrNotSent) || errors.Is(err, block.ErrFenced))
@@ -179,7 +196,7 @@ func (w *request) CompleteIn(_ *block.Request, b *burst.Burst) {
 	if err == nil && w.Op <= block.Write {
 		q.bytes += w.Length
 	}
-	again := broken || !q.noteAnswer(w, err)
+	again := repeat || broken || !q.noteAnswer(w, err)
 	awaited := q.through == nil || w.port.err != nil || w.port.frozen || q.replaying || w.Op == block.Flush && q.settling > 0
 	q.mu.Unlock()
 	if awaited {

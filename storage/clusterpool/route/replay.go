@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -63,11 +64,14 @@ func (w *request) copyData() {
 	w.Pieces = w.piece[:]
 }
 
-// noteAnswer updates the kept writes for a request that the LUN has answered. It reports false if the request is a
-// flush that has to be sent again. The caller holds mu.
+// noteAnswer updates the kept writes for a request that the LUN has answered. It reports false if the request has to
+// be sent again. The caller holds mu.
 func (q *queue) noteAnswer(w *request, err error) (final bool) {
 	switch {
 	case w.replays:
+	case w.Op == block.Flush && errors.Is(err, block.ErrCacheLost):
+		q.loseCache(nil)
+		return false
 	case w.Op == block.Flush && err != nil:
 		q.loseCache(w.port) // a cache that fails to write its data may drop it, and report that only once
 	case w.Op == block.Flush && w.losses != q.losses:
@@ -75,13 +79,22 @@ func (q *queue) noteAnswer(w *request, err error) (final bool) {
 	case w.Op == block.Flush:
 		q.flushed = max(q.flushed, w.clock)
 		q.kept.flushed(w.clock)
+		if q.rewritten {
+			q.rewritten = false
+			q.recoveries++
+		}
 	case err != nil:
+	case w.Op == block.Read && w.recoveries != q.recoveries:
+		return false // the LUN may have answered before the replay, and the data is no longer kept
 	case w.Op == block.Read:
 		q.kept.overlay(&w.Request)
+	case w.Op == block.Write && !w.FUA && w.losses != q.losses:
+		w.FUA = true // the loss may have taken it; this way no further loss can
+		return false
 	case w.buffer != nil && w.port.err == nil:
 		q.kept.add(w.port, w.buffer, w.Pieces[0], w.Offset)
 		w.buffer = nil
-		if q.kept.used >= MaxKept/2 {
+		if q.kept.used >= flushFrom {
 			q.requestFlush()
 		}
 	default:
@@ -196,6 +209,7 @@ func (q *queue) endReplay(losses uint64, failures map[*Port]error) {
 	for _, w := range q.kept.writes {
 		if w.lost && losses == q.losses && failures[w.port] == nil {
 			q.kept.rewritten(w)
+			q.rewritten = true
 		}
 	}
 	for _, w := range q.held {
@@ -220,7 +234,7 @@ func (q *queue) requestFlush() {
 func (q *queue) needsFlush(overdue bool) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return len(q.kept.writes) > 0 && (overdue || q.kept.used >= MaxKept/2 || q.kept.lost > 0 || q.settling > 0)
+	return len(q.kept.writes) > 0 && (overdue || q.kept.used >= flushFrom || q.kept.lost > 0 || q.settling > 0)
 }
 
 // flushKept flushes the LUN whenever its kept writes need that, until the router ends.

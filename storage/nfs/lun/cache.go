@@ -1,21 +1,9 @@
 package lun
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"sync"
 
 	"ringo/storage/block"
-	"ringo/storage/share"
-)
-
-// roomName is a name that exists for a moment, to test whether the share takes new ones.
-const roomName = "room"
-
-var (
-	errCacheLost = fmt.Errorf("%w: the server may have lost unflushed writes", block.ErrUnanswered)
-	errFullCache = fmt.Errorf("%w: the share is full, and may have lost unflushed writes", block.ErrNoSpace)
 )
 
 // cacheWatch follows the write verifiers that one registration sees.
@@ -56,34 +44,13 @@ func (c *cacheWatch) reported(epoch uint64) {
 	}
 }
 
-// endAfterLoss ends a part that was answered by a server that may have lost its cache. That ends the registration.
+// failFlush tells the user that the server may have lost its cache.
 //
-// The exception is a share that is too full for the names of another registration, since the node could then not even
-// read or discard. Linux changes its verifier with each write that it refuses, so this is the rule on a full ZFS. The
-// user then learns of the loss by a flush that fails for lack of space.
-func (p *part) endAfterLoss(n uint64) {
-	t := p.task
-	w := t.writer
-	switch {
-	case w.fenced.Load() || !t.link.isFull(t.registry.life):
-		t.registry.fenced(w)
-		t.partEnded(p, errCacheLost, nil)
-	case t.request.Op == block.Flush:
-		epoch := w.cache.currentEpoch()
-		t.partEnded(p, errFullCache, nil)
-		w.cache.reported(epoch) // only now, or a later flush could succeed before the user knows
-	default:
-		p.advance(n, nil)
-	}
-}
-
-// isFull reports whether the share refuses a new name for lack of space.
-func (d directory) isFull(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
-	defer cancel()
-	err := d.add(ctx, roomName)
-	if err == nil {
-		_ = d.remove(ctx, roomName) // if this fails, the next test removes it
-	}
-	return errors.Is(err, share.ErrNoSpace)
+// The registration stays. Linux changes its verifier with each write that it refuses, so this is the rule on a full
+// share, and a full ZFS would not even take the names of another registration.
+func (p *part) failFlush() {
+	cache := &p.task.writer.cache
+	epoch := cache.currentEpoch()
+	p.task.partEnded(p, block.ErrCacheLost, nil)
+	cache.reported(epoch) // only now, or a later flush could succeed before the user knows
 }

@@ -3,7 +3,6 @@ package lun
 import (
 	"bytes"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -66,29 +65,23 @@ func TestAWriteDuringAFlushStaysInTheCache(t *testing.T) {
 	})
 }
 
-func TestANewVerifierEndsTheRegistration(t *testing.T) {
-	requests := map[string]func(*Registry) error{
-		"flush":        func(r *Registry) error { return block.Sync(r) },
-		"write":        func(r *Registry) error { return block.WriteAt(r, filled(2), physical) },
-		"stable write": func(r *Registry) error { return writeStable(r, filled(2), physical) },
-		"zeroes":       func(r *Registry) error { return block.Do(r, &block.Request{Op: block.WriteZeroes, Length: physical}) },
+func TestANewVerifierFailsOneFlush(t *testing.T) {
+	seenFirstBy := map[string]func(*Registry) error{
+		"the flush":      func(*Registry) error { return nil },
+		"a write":        func(r *Registry) error { return block.WriteAt(r, filled(2), physical) },
+		"a stable write": func(r *Registry) error { return writeStable(r, filled(2), physical) },
+		"zeroes":         func(r *Registry) error { return block.Do(r, &block.Request{Op: block.WriteZeroes, Length: physical}) },
 	}
-	for name, notices := range requests {
+	for name, request := range seenFirstBy {
 		t.Run(name, func(t *testing.T) {
 			withNAS(t, options{}, func(t *testing.T, n nas) {
 				r := n.open(1)
 				require.NoError(t, block.WriteAt(r, filled(1), 0))
-				synctest.Wait()
-				var changes atomic.Int32
-				r.OnChange(func() { changes.Add(1) })
 				n.LoseCache()
-				require.ErrorIs(t, notices(r), block.ErrUnanswered)
-				require.Equal(t, block.RegistryState{Up: 1}, r.State())
-				require.NotZero(t, changes.Load())
-				for _, later := range requests {
-					require.ErrorIs(t, later(r), block.ErrNotSent)
-				}
-				require.NoError(t, r.Register(t.Context(), 2))
+				require.NoError(t, request(r))
+				require.ErrorIs(t, block.Sync(r), block.ErrCacheLost)
+				synctest.Wait()
+				require.Equal(t, block.RegistryState{Up: 1, Registered: 1}, r.State())
 				require.NoError(t, block.Sync(r))
 			})
 		})
@@ -104,9 +97,9 @@ func TestNoFlushSucceedsAfterALoss(t *testing.T) {
 		time.AfterFunc(150*time.Millisecond, func() {
 			n.Set(func(o *options) { o.RoundTrip = 0 })
 			n.LoseCache()
-			assert.Error(t, block.WriteAt(r, filled(2), 0))
+			assert.NoError(t, block.WriteAt(r, filled(2), 0))
 		})
-		require.ErrorIs(t, block.Sync(r), block.ErrUnanswered)
+		require.ErrorIs(t, block.Sync(r), block.ErrCacheLost)
 	})
 }
 
@@ -191,25 +184,11 @@ func TestARequestThatIsHalfDoneWasSent(t *testing.T) {
 func TestAShareTooFullForAnotherRegistration(t *testing.T) {
 	withNAS(t, options{Capacity: 4 * physical, CopyOnWrite: true}, func(t *testing.T, n nas) {
 		r := n.open(1)
-		overfill := func() {
-			require.ErrorIs(t, block.WriteAt(r, filled(2), 4*physical), block.ErrNoSpace) // changes the verifier
-		}
 		require.NoError(t, block.WriteAt(r, bytes.Repeat(filled(1), 4), 0))
-		overfill()
-		require.ErrorIs(t, block.Sync(r), block.ErrNoSpace)
+		require.ErrorIs(t, block.WriteAt(r, filled(2), 4*physical), block.ErrNoSpace) // changes the verifier
+		require.ErrorIs(t, block.Sync(r), block.ErrCacheLost)
 		synctest.Wait()
 		require.Equal(t, block.RegistryState{Up: 1, Registered: 1}, r.State())
 		require.NoError(t, block.Sync(r), "the loss is reported once")
-
-		overfill()
-		n.Set(func(o *options) { o.Capacity += physical })
-		require.NoError(t, block.WriteAt(r, filled(2), 4*physical), "the share is full again afterwards")
-		require.ErrorIs(t, block.Sync(r), block.ErrNoSpace, "a write has seen the new verifier first")
-
-		overfill()
-		n.Set(func(o *options) { o.Capacity = 0 })
-		require.ErrorIs(t, block.Sync(r), block.ErrUnanswered)
-		require.Zero(t, r.State().Registered)
-		require.NotContains(t, n.Names(lunPath), roomName)
 	})
 }

@@ -85,10 +85,12 @@ func (p *part) Answered(r *rpc.Record) error {
 		return err
 	}
 	p.effect = true
-	if op := t.request.Op; op == block.Read || op == block.Discard || t.writer.cache.intact(verifier, t.epoch) {
-		p.advance(n, r.Burst())
+	op := t.request.Op
+	lost := op != block.Read && op != block.Discard && !t.writer.cache.intact(verifier, t.epoch)
+	if lost && op == block.Flush {
+		p.failFlush()
 	} else {
-		go p.endAfterLoss(n)
+		p.advance(n, r.Burst())
 	}
 	return nil
 }
