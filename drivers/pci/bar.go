@@ -130,5 +130,9 @@ func (d *Device) Map(b BAR, n uint32) (Registers, error) {
 	if b.Ports {
 		return d.m.Ports(uint16(b.Addr), n), nil
 	}
-	return d.m.Memory(b.Addr, n)
+	r, err := d.m.Memory(b.Addr, n)
+	if err != nil || d.card == nil {
+		return r, err
+	}
+	return cardRegisters{r, d.card}, nil
 }

@@ -25,7 +25,8 @@ type Device struct {
 	SRIOV                 *SRIOV   // of a physical function, after PrepareSRIOV
 	PF                    *Device  // of a virtual function
 
-	vf     int // the index of a virtual function
+	vf     int   // the index of a virtual function
+	card   *card // nil unless it is in a hot-plug slot that Ringo runs
 	m      Machine
 	mem    dma.Memory
 	driver atomic.Pointer[string]
@@ -83,6 +84,9 @@ const (
 // bridges above it too: without Bus Master Enable, which UEFI may leave clear and Linux
 // clears before a kexec, a bridge forwards neither DMA nor MSI.
 func (d *Device) Enable() {
+	if d.isCutOff() {
+		return
+	}
 	for _, b := range d.Bridges {
 		d.bridge(b).command(commandMemory|commandMaster, 0)
 	}
@@ -121,11 +125,17 @@ func (d *Device) DisableASPM() {
 
 // EnableRegisters makes the device's registers accessible, but does not allow it DMA.
 func (d *Device) EnableRegisters() {
+	if d.isCutOff() {
+		return
+	}
 	for _, b := range d.Bridges {
 		d.bridge(b).command(commandMemory|commandMaster, 0)
 	}
 	d.command(d.decoding()|commandNoLine, commandMaster)
 }
+
+// DecodesMemory reports whether the device's registers are enabled. After Enable, only a reset disables them.
+func (d *Device) DecodesMemory() bool { return d.Config.Load16(regCommand)&commandMemory != 0 }
 
 // Disable ends its use of memory. A driver does this first when it gives up a
 // device, and then frees what the device has used.

@@ -86,3 +86,12 @@ func (d *Device) watchMessages(irqs []Interrupt) {
 		f.messages, f.driver = append(f.messages, i.(Message)), d.Driver()
 	}
 }
+
+// unwatchFloods forgets a device that has left the machine.
+func (d *Device) unwatchFloods() {
+	if w := d.floods; w != nil {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.devices, d)
+	}
+}

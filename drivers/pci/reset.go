@@ -140,9 +140,8 @@ func (d *Device) SurvivesBusReset() bool { return !brokenBusReset(d) }
 // muteSlot keeps a port from reporting that its link goes down, until unmute is called. Otherwise firmware that handles
 // hot-plug would assume that the card was removed.
 func (d *Device) muteSlot() (unmute func()) {
-	const hasSlot = 1 << 8
 	c := d.Capability(CapExpress)
-	if c == 0 || d.Config.Load16(c+expressFlags)&hasSlot == 0 || d.Config.Load16(c+expressSlotCtl)&slotCtlPresence == 0 {
+	if c == 0 || d.Config.Load16(c+expressFlags)&expressHasSlot == 0 || d.Config.Load16(c+expressSlotCtl)&slotCtlPresence == 0 {
 		return func() {}
 	}
 	before := d.Config.Load16(c + expressSlotCtl)

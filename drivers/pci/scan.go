@@ -30,11 +30,18 @@ type scanner struct {
 	m    Machine
 	seen map[uint32]bool // segment and bus
 	list []*Device
+	ways [][]Bridge // to each bridge, which is the last of its way
 }
 
+func newScanner(m Machine) *scanner { return &scanner{m: m, seen: map[uint32]bool{}} }
+
+func busKey(segment uint16, bus uint8) uint32 { return uint32(segment)<<8 | uint32(bus) }
+
 // Scan finds all functions that are no bridges.
-func Scan(m Machine) []*Device {
-	s := &scanner{m: m, seen: map[uint32]bool{}}
+func Scan(m Machine) []*Device { return scan(m).list }
+
+func scan(m Machine) *scanner {
+	s := newScanner(m)
 	for _, seg := range m.Segments() {
 		// A bus that no bridge has led to may be the root bus of another host bridge.
 		// It need not have a device 0.
@@ -42,24 +49,27 @@ func Scan(m Machine) []*Device {
 			s.bus(seg.Number, uint8(bus), nil)
 		}
 	}
-	return s.list
+	return s
 }
 
 // bus looks at a bus and those behind it; way are the bridges in front of it.
 func (s *scanner) bus(segment uint16, bus uint8, way []Bridge) {
-	key := uint32(segment)<<8 | uint32(bus)
-	if s.seen[key] {
+	if s.seen[busKey(segment, bus)] {
 		return
 	}
-	s.seen[key] = true
+	s.seen[busKey(segment, bus)] = true
 	for dev := range uint8(32) {
-		a := Address{Segment: segment, Bus: bus, Device: dev}
-		if s.function(a, way)&headerMulti == 0 {
-			continue
-		}
-		for a.Function = 1; a.Function < 8; a.Function++ {
-			s.function(a, way)
-		}
+		s.device(Address{Segment: segment, Bus: bus, Device: dev}, way)
+	}
+}
+
+// device looks at the functions of a device. a is its function 0.
+func (s *scanner) device(a Address, way []Bridge) {
+	if s.function(a, way)&headerMulti == 0 {
+		return
+	}
+	for a.Function = 1; a.Function < 8; a.Function++ {
+		s.function(a, way)
 	}
 }
 
@@ -72,8 +82,11 @@ func (s *scanner) function(a Address, way []Bridge) (header uint8) {
 	}
 	header = c.Load8(regHeader)
 	if header&^headerMulti == headerBridge {
-		if behind := c.Load8(regSecondary); behind != 0 {
-			s.bus(a.Segment, behind, append(slices.Clip(way), Bridge{a, behind, kindOf(bridgeAt(s.m, a), way)}))
+		behind := c.Load8(regSecondary)
+		way = append(slices.Clip(way), Bridge{a, behind, kindOf(bridgeAt(s.m, a), way)})
+		s.ways = append(s.ways, way)
+		if behind != 0 {
+			s.bus(a.Segment, behind, way)
 		}
 		return header
 	}

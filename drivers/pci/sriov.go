@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"sync/atomic"
 	"time"
 )
 
@@ -57,6 +58,7 @@ type SRIOV struct {
 
 	bars     [nBARs]BAR // of the first VF, after Plan
 	vfs      []*Device
+	planned  atomic.Bool
 	enabled  bool
 	disabled time.Time
 }
@@ -154,6 +156,9 @@ func (s *SRIOV) routing(n int) routing {
 // Total returns how many VFs the device offers.
 func (s *SRIOV) Total() int { return len(s.routings) }
 
+// Planned reports whether Plan has succeeded. Any goroutine may call it.
+func (s *SRIOV) Planned() bool { return s.planned.Load() }
+
 // Check returns why the PF cannot have n VFs, or nil.
 func (s *SRIOV) Check(n int) error {
 	_, _, err := s.layOut(n)
@@ -184,6 +189,7 @@ func (s *SRIOV) Plan(n int) ([]*Device, error) {
 		return nil, err
 	}
 	s.bars = bars
+	s.planned.Store(true)
 	for i, a := range addresses {
 		pf := s.pf
 		s.vfs = append(s.vfs, &Device{

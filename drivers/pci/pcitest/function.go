@@ -33,6 +33,9 @@ type Function struct {
 	sriov *SRIOV    // of a physical function
 	vfBAR uint64    // of a virtual function: where its BAR 0 is
 	ready time.Time // and when it begins to answer
+
+	retryUntil time.Time                  // of a card in a slot: until then it asks for retries
+	written    func(off uint32, v uint64) // of a slot's port: follows each write to Config
 }
 
 type bar struct {

@@ -19,6 +19,7 @@ type Machine struct {
 	functions map[pci.Address]*Function
 	msis      []*Interrupt // by the data of their message
 	lines     map[int]*Interrupt
+	slots     []*Slot
 }
 
 var _ pci.Machine = (*Machine)(nil)
@@ -71,6 +72,11 @@ func (m *Machine) Ports(base uint16, n uint32) pci.Registers {
 func (m *Machine) window(addr uint64, n uint32, ports bool) (pci.Registers, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for _, s := range m.slots {
+		if !ports && s.routes(addr) {
+			return registers{slotWindow{s, addr}, n}, nil
+		}
+	}
 	for _, f := range m.functions {
 		for i := range f.bars {
 			b := &f.bars[i]
@@ -203,4 +209,18 @@ func (m *Machine) LastMSI() *Interrupt {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.msis[len(m.msis)-1]
+}
+
+// OpenMSIs counts the interrupts of MSI that are not closed.
+func (m *Machine) OpenMSIs() (n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, i := range m.msis {
+		select {
+		case <-i.closed:
+		default:
+			n++
+		}
+	}
+	return n
 }

@@ -81,7 +81,13 @@ func (c config) Load(off uint32, width int) (v uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if time.Now().Before(f.ready) {
-		panic("a VF is accessed within 100 ms of VF Enable")
+		panic("a function is accessed within 100 ms of VF Enable, or of its link coming up")
+	}
+	if time.Now().Before(f.retryUntil) {
+		if off == 0 {
+			return 0xffff0001
+		}
+		return ^uint64(0)
 	}
 	for i := range width {
 		v |= uint64(f.Config[off+uint32(i)]) << (8 * i)
@@ -93,6 +99,9 @@ func (c config) Store(off uint32, width int, v uint64) {
 	if f := c.function(); f != nil {
 		for i := range width {
 			f.write(off+uint32(i), byte(v>>(8*i)))
+		}
+		if f.written != nil {
+			f.written(off, v)
 		}
 		if f.sriov != nil {
 			f.sriov.written(c.m, c.a, off)
