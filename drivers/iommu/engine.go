@@ -25,7 +25,7 @@ type engine interface {
 	nextDomain() (uint16, error)
 	// attach gives a requester its domain, before start.
 	attach(requester uint16, d *Domain) error
-	// add is attach after start, for a device that has one requester ID. It remaps its interrupts too.
+	// add is attach after start, for all requester IDs of a device. It remaps its interrupts too.
 	add(*pci.Device, *Domain) error
 	// freeDomain takes such a number back.
 	freeDomain(number uint16)

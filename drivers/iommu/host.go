@@ -7,6 +7,7 @@ import (
 
 // Machine is what Host finds.
 type Machine struct {
+	Buses   pci.Machine
 	Devices []*pci.Device
 	System  *System // nil unless an IOMMU is used
 	About   string  // what there is
@@ -21,10 +22,10 @@ func Host(on bool, log func(string)) (Machine, error) {
 	pci.WatchFloods(devices, log, nil)
 	found, err := Find(m, nucleus.ACPITable("DMAR"), nucleus.ACPITable("IVRS"))
 	if err != nil {
-		return Machine{Devices: devices, About: "not used, see the log"}, err
+		return Machine{Buses: m, Devices: devices, About: "not used, see the log"}, err
 	}
 	if !on {
-		return Machine{Devices: devices, About: found.String() + "; off (iommu=off)"}, found.Leave()
+		return Machine{Buses: m, Devices: devices, About: found.String() + "; off (iommu=off)"}, found.Leave()
 	}
 	var ram []Span
 	for _, r := range nucleus.RAM() {
@@ -35,7 +36,7 @@ func Host(on bool, log func(string)) (Machine, error) {
 		X2APIC: nucleus.X2APIC(), IOAPICs: nucleus.IOAPICs(), RoutePins: nucleus.RoutePins,
 	})
 	if err != nil {
-		return Machine{Devices: devices, About: found.String() + "; not used, see the log"}, err
+		return Machine{Buses: m, Devices: devices, About: found.String() + "; not used, see the log"}, err
 	}
-	return Machine{devices, system, found.String()}, nil
+	return Machine{m, devices, system, found.String()}, nil
 }

@@ -234,6 +234,6 @@ func (s *starter) tell(e engine, f fault) {
 		s.Log(line)
 	}
 	if who.hush() {
-		s.Log(who.name(f.requester) + " goes on, so it cannot use memory any more")
+		s.Log(who.lockedName(f.requester) + " goes on, so it cannot use memory any more")
 	}
 }

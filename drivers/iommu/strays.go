@@ -2,6 +2,7 @@ package iommu
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -11,12 +12,11 @@ import (
 
 // strays are the accesses of a domain's devices to memory that they were not given.
 type strays struct {
-	devices []*pci.Device
-
-	mu     sync.Mutex
-	since  int // accesses since the driver has asked
-	told   time.Time
-	untold int
+	mu      sync.Mutex
+	devices []*pci.Device // never changed once the IOMMU runs, only replaced
+	since   int           // accesses since the driver has asked
+	told    time.Time
+	untold  int
 }
 
 const (
@@ -53,6 +53,22 @@ func (s *strays) note(now time.Time, requester uint16, what string) string {
 	return fmt.Sprintf("%s %s%s", s.name(requester), what, more)
 }
 
+// enter adds a device, in the place of one that had its address.
+func (s *strays) enter(d *pci.Device) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	others := slices.DeleteFunc(slices.Clone(s.devices), func(o *pci.Device) bool { return o.Address == d.Address })
+	s.devices = append(others, d)
+	s.since = 0
+}
+
+// lockedName is name for a caller that does not hold mu.
+func (s *strays) lockedName(requester uint16) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.name(requester)
+}
+
 // name names the device with a requester ID. If there is none, it lists all devices that may be behind that ID, with
 // their drivers.
 func (s *strays) name(requester uint16) string {
@@ -77,17 +93,18 @@ func (s *strays) name(requester uint16) string {
 // hush takes the memory from devices that go on without a driver to look after them.
 func (s *strays) hush() (done bool) {
 	s.mu.Lock()
-	many := s.since > strayLimit && len(s.devices) > 0
+	devices := s.devices
+	many := s.since > strayLimit && len(devices) > 0
 	s.mu.Unlock()
 	if !many {
 		return false
 	}
-	for _, d := range s.devices {
+	for _, d := range devices {
 		if d.Driver() != "" {
 			return false
 		}
 	}
-	for _, d := range s.devices {
+	for _, d := range devices {
 		d.Disable()
 	}
 	s.goOn()

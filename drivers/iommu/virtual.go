@@ -39,8 +39,10 @@ func (y *System) AddVF(vf *pci.Device) error {
 func (v *vtd) add(d *pci.Device, domain *Domain) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if err := v.attach(d.Requester(), domain); err != nil {
-		return err
+	for _, r := range d.Requesters() {
+		if err := v.attach(r, domain); err != nil {
+			return err
+		}
 	}
 	if v.remapper != nil {
 		d.SendBy(&guard{r: v.remapper, sender: senderOf(d)})
@@ -52,12 +54,14 @@ func (v *vtd) add(d *pci.Device, domain *Domain) error {
 func (a *amd) add(d *pci.Device, domain *Domain) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if err := a.attach(d.Requester(), domain); err != nil {
-		return err
+	for _, r := range d.Requesters() {
+		if err := a.attach(r, domain); err != nil {
+			return err
+		}
+		a.queue.put(amdForgetDevice|uint64(r), 0)
+		a.queue.put(amdForgetTable|uint64(r), 0)
 	}
 	a.guardBy(d, domain)
-	a.queue.put(amdForgetDevice|uint64(d.Requester()), 0)
-	a.queue.put(amdForgetTable|uint64(d.Requester()), 0)
 	a.queue.put(amdForgetPages|uint64(domain.number)<<amdDomain, amdAllPages)
 	return a.queue.finish()
 }

@@ -60,8 +60,10 @@ type device struct {
 	bars  [6]pci.BAR
 	regs  [6]window
 
-	claimed bool
-	broken  error // why it cannot be used until the node restarts
+	claimed  bool
+	guests   bool  // the last claim was for a VM other than a driver VM
+	assigned bool  // a VM has had it since the node started
+	broken   error // why it cannot be used until the node restarts
 }
 
 // New reads the devices' groups and reset methods. No driver runs yet.
@@ -189,6 +191,7 @@ func (h *Host) take(c passthrough.Claim) (*assignment, error) {
 	}
 	for _, f := range a.functions {
 		h.owners[f.group], f.claimed = c.Owner, true
+		f.guests, f.assigned = !c.DriverVM, true
 		f.SetDriver("of " + c.Owner)
 	}
 	return a, nil
