@@ -65,6 +65,11 @@ func (n Node) WipeDisk(ctx context.Context, name string) error {
 	return n.c.Do(ctx, http.MethodPost, "/v1/disks/"+url.PathEscape(name)+"/wipe", "", nil, nil)
 }
 
+// LocateDisk switches the light at a disk's slot on or off.
+func (n Node) LocateDisk(ctx context.Context, name string, on bool) error {
+	return n.c.Do(ctx, http.MethodPost, "/v1/disks/"+url.PathEscape(name)+"/locate", "", v1.LocateDisk{On: on}, nil)
+}
+
 // ReleaseLUN removes the reservations from a LUN that no VM uses.
 func (n Node) ReleaseLUN(ctx context.Context, lun string) error {
 	return n.c.Do(ctx, http.MethodPost, "/v1/disks/release", "", v1.ReleaseLUN{LUN: lun}, nil)

@@ -10,6 +10,8 @@ type Disk struct {
 	Driver   string   `json:"driver,omitempty" doc:"absent for a partition"`
 	Model    string   `json:"model,omitempty"`
 	Serial   string   `json:"serial,omitempty"`
+	Slot     string   `json:"slot,omitempty" doc:"where the disk is plugged in; absent if that is unknown"`
+	Light    bool     `json:"light,omitempty" doc:"the slot has a light that locate-disk can switch"`
 	Label    string   `json:"label,omitempty" doc:"the partition's name, or why the partition table cannot be read"`
 	ReadOnly bool     `json:"read-only,omitempty"`
 	User     string   `json:"user,omitempty" doc:"the VM, pool or setting that uses the disk"`
@@ -18,6 +20,11 @@ type Disk struct {
 	SMART    *SMART   `json:"smart,omitempty" doc:"absent if the disk has none"`
 
 	BadBlocks uint64 `json:"bad-blocks,omitempty" doc:"wrong or unreadable blocks that pools have found on the disk and its partitions"`
+}
+
+// LocateDisk is the body of POST /v1/disks/NAME/locate.
+type LocateDisk struct {
+	On bool `json:"on" doc:"false switches the light off"`
 }
 
 // SANStatus holds the paths and LUNs of a SAN, as one node sees them.

@@ -2,10 +2,12 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -74,11 +76,22 @@ func (s *session) openPoolLUN(ctx context.Context, l *catalog.LUN, instance int)
 	if l.Node == "" {
 		return n.SAN.OpenRegistry(ctx, l.Name, user, instance)
 	}
-	d, err := n.Disks.OpenForClusterPool(l.Name, uint64(l.ID), user)
+	at, d, err := n.Disks.OpenLUN(l.Name, uint64(l.ID), user)
 	if err != nil {
 		return nil, nil, err
 	}
-	return &route.Local{Disk: d}, d.Close, nil
+	local := &route.Local{Disk: d}
+	n.Disks.OnRemoval(at, func() { readUntilGone(local) })
+	return local, d.Close, nil
+}
+
+// readUntilGone lets the route to a removed disk learn of that, which only a failed request does.
+func readUntilGone(d block.Disk) {
+	const pause = 100 * time.Millisecond
+	sector := make([]byte, d.Info().Sector)
+	for !errors.Is(block.ReadAt(d, sector, 0), block.ErrGone) {
+		time.Sleep(pause)
+	}
 }
 
 // NewLUN checks that nothing that this node or its cluster defines has a LUN, as SAN/NUMBER, or a disk

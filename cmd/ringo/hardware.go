@@ -27,14 +27,21 @@ import (
 
 // hardware holds the devices that Ringo drives.
 type hardware struct {
-	devices []*pci.Device
 	idle    []string     // storage controllers and NICs without a driver, by kind
-	disks   []disks.Disk // each is a block.Disk
+	disks   []disks.Disk // found at boot; each is a block.Disk
 	nics    []nics.Card  // each is an ether.Link
 	iommu   string       // what it is, or none
 	pci     *passthrough.Host
 	early   earlyLog // for messages from before the node exists
 	plugged plugged
+
+	drives   disks.List // the disks that there are now
+	slots    []*pci.Slot
+	confiner *iommu.System // nil unless the IOMMU is in use
+
+	mu      sync.Mutex // protects the two lists below, which are replaced, never changed
+	devices []*pci.Device
+	unbound []*pci.Device // that node.pci has taken from their drivers
 
 	usb        []*usbBus
 	usbDevices registry.Registry
@@ -51,7 +58,6 @@ type hardware struct {
 // and the error says why. An IOMMU is used unless it is disabled. step is called before each driver
 // starts.
 func findHardware(opt options, step func(what, with string)) (*hardware, error) {
-	var disks disks.List
 	var nics nics.List
 	h := &hardware{keyboards: newKeyboards()}
 	step("IOMMU", "if there is one")
@@ -59,13 +65,16 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 		h.iommuFault.CompareAndSwap(nil, &line)
 		h.early.errorf(line)
 	})
-	h.confined = found.System != nil
+	h.confined, h.confiner = found.System != nil, found.System
 	devices := found.Devices
 	h.devices, h.iommu, h.pci = devices, found.About, passthrough.NewHost(found, opt.iommu)
 	markScreen(devices, uint64(screen.Framebuffer()))
+	if !opt.noHotplug {
+		h.slots = pci.Slots(found.Buses, devices, h.isOwnDisk)
+	}
 	free := unreserved(devices, bootSettings())
 	usb := []pci.Driver{{Name: "xhci", Match: pci.ByClass(xhci.Class), Start: h.startUSB}}
-	table := slices.Concat(usb, disks.Table(), nics.Table())
+	table := slices.Concat(usb, h.drives.Table(), nics.Table())
 	table = slices.DeleteFunc(table, func(row pci.Driver) bool { return slices.Contains(opt.driverVM, row.Name) })
 	for i, row := range table {
 		table[i].Start = func(d *pci.Device) error {
@@ -77,9 +86,9 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 	err := errors.Join(pci.Start(free, table[:len(usb)]), pci.Start(free, table[len(usb):]))
 	for _, b := range h.usb {
 		step(b.controller.Address.String(), "USB devices")
-		disks.AddUSB(b.controller, b.storage.Disks())
+		h.drives.AddUSB(b.controller, b.storage.Disks())
 	}
-	h.disks, h.nics = disks.All(), nics.All()
+	h.disks, h.nics = h.drives.All(), nics.All()
 	h.idle = unsupportedDevices(free, table)
 	step("watchdog", "if there is one")
 	h.watchdog, h.noWatchdog = watchdog.Open(pci.Host(), devices)
@@ -90,7 +99,7 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 func (h *hardware) hostDisks() []hostdisk.Disk {
 	var all []hostdisk.Disk
 	for _, d := range h.disks {
-		all = append(all, hostdisk.Disk{Name: d.Name, Driver: d.Driver, PCI: d.Device.Address.String(), Disk: d.Disk})
+		all = append(all, hostDisk(d))
 	}
 	return all
 }
@@ -149,10 +158,8 @@ func (h *hardware) restart() {
 
 func (h *hardware) closeDisks() {
 	var closed sync.WaitGroup
-	for _, d := range h.disks {
-		closed.Go(func() { _ = d.Close() })
-	}
-	for _, d := range h.usbDisks() { // a second Close does nothing
+	closed.Go(h.drives.Close)
+	for _, d := range h.usbDisks() {
 		closed.Go(func() { _ = d.Close() })
 	}
 	all := make(chan struct{})

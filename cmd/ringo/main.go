@@ -77,13 +77,14 @@ func main() {
 		}
 		n.Log.Warnf("no bundle: there are no VMs. %s", advice)
 		under, _ := nucleus.Hypervisor()
-		for _, text := range missingDevices(len(n.Networks.NICs()), len(n.Disks.List()), machine.devices, under) {
+		for _, text := range missingDevices(len(n.Networks.NICs()), len(n.Disks.List()), machine.presentDevices(), under) {
 			n.Log.Warnf("%s", text)
 		}
 	} else {
 		settings, loaded = load(n)
 		r.refused = !loaded
 	}
+	machine.watchDisks(n)
 	background.Install(nucleus.SetBackground)
 	var m *meter
 	if opt.metrics {

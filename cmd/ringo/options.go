@@ -16,6 +16,7 @@ type options struct {
 	mitigations string
 	attach      bool
 	iommu       bool   // is used if there is one
+	noHotplug   bool   // PCI Express slots are left to the firmware
 	metrics     bool   // print lines for programs that measure
 	report      bool   // print what the machine has while it starts
 	selfTest    bool   // test the machine instead of loading the bundle
@@ -71,6 +72,11 @@ var optionNames = []string{
 	// With `on`, the machine's [IOMMU](../internals/drivers.md#iommu), if it has one, confines each device's DMA.
 	// Default: on.
 	"iommu",
+	// hotplug=on|off
+	// With `on`, Ringo runs the PCI Express [hot-plug slots](../operate/disks.md#plugging-and-pulling-disks) that are empty or hold disks.
+	// `off` leaves them to the firmware. SATA ports are not affected.
+	// Default: on.
+	"hotplug",
 	// driver-vm=DRIVER,...
 	// Gives the cards of these native drivers to [driver VMs](../operate/driver-vms.md) instead. The drivers are
 	// `e1000`, `igb` and `vmxnet3`.
@@ -216,6 +222,10 @@ func parseOptions(words []string) (options, []error) {
 					problems = append(problems, fmt.Errorf("option %s: driver-vm takes some of %s", w, strings.Join(replaceable, ", ")))
 				}
 			}
+		case "hotplug":
+			on := !opt.noHotplug
+			problems = appendSwitch(problems, w, &on)
+			opt.noHotplug = !on
 		case "nested":
 			problems = appendSwitch(problems, w, &opt.nested)
 		case "emulated":

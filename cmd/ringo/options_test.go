@@ -111,3 +111,9 @@ func TestOptionsNested(t *testing.T) {
 	require.Empty(t, problems)
 	require.False(t, opt.nested)
 }
+
+func TestHotplugOption(t *testing.T) {
+	opt, problems := parseOptions([]string{"hotplug=off"})
+	require.Empty(t, problems)
+	require.True(t, opt.noHotplug)
+}

@@ -42,7 +42,7 @@ func (r *report) text() string {
 	var s strings.Builder
 	t := inventory.NewText(&s)
 	r.begin(t)
-	inventory.Devices(t, r.machine.devices)
+	inventory.Devices(t, r.machine.presentDevices())
 	r.machine.plugged.write(t)
 	t.Section("ACPI contents")
 	inventory.ACPIContents(t, nucleus.ACPITables())

@@ -67,7 +67,7 @@ func (r *report) checkStart(f *selftest.Findings) {
 	if len(nucleus.ACPITables()) == 0 {
 		f.Addf(selftest.Warning, "the firmware has no ACPI tables")
 	}
-	if idle := slices.Concat(r.machine.idle, unknownToPack(r.machine.devices)); len(idle) > 0 {
+	if idle := slices.Concat(r.machine.idle, unknownToPack(r.machine.presentDevices())); len(idle) > 0 {
 		f.Addf(selftest.Warning, "no driver for: %s", strings.Join(idle, ", "))
 	}
 	if _, inVM := nucleus.Hypervisor(); inVM {
@@ -108,7 +108,7 @@ func (h *hardware) checkIOMMU(f *selftest.Findings) {
 		f.Addf(selftest.Warning, "%s. Driver VMs and passthrough need one: see VT-d or AMD-Vi in the firmware's setup", h.iommu)
 	case fault != nil:
 		f.Addf(selftest.Failed, "%s", *fault)
-	case !slices.ContainsFunc(h.devices, (*pci.Device).Remapped):
+	case !slices.ContainsFunc(h.presentDevices(), (*pci.Device).Remapped):
 		f.Addf(selftest.Warning, "%s; interrupts are not remapped, which passthrough needs", h.iommu)
 	default:
 		f.Addf(selftest.Passed, "%s; no fault during the test", h.iommu)

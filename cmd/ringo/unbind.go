@@ -8,6 +8,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/drivers/pci"
 	"ringo/node"
+	"ringo/node/hostusb"
 )
 
 var parsedBundle = sync.OnceValues(func() (*bundle.Bundle, error) { return bundle.Parse(bootBundle()) })
@@ -53,11 +54,18 @@ func markScreen(devices []*pci.Device, framebuffer uint64) {
 
 // unbind stops the driver of a device whose disks and NICs nobody uses.
 func (h *hardware) unbind(address string) error {
-	i := slices.IndexFunc(h.devices, func(d *pci.Device) bool { return d.Address.String() == address })
-	device := h.devices[i]
-	var errs []error
+	devices := h.presentDevices()
+	i := slices.IndexFunc(devices, func(d *pci.Device) bool { return d.Address.String() == address })
+	if i < 0 {
+		return errors.New("it has just been unplugged")
+	}
+	device := devices[i]
+	h.mu.Lock()
+	h.unbound = append(slices.Clip(h.unbound), device)
+	h.mu.Unlock()
+	errs := []error{h.drives.Stop(device, "")}
 	for _, d := range h.disks {
-		if d.Device == device {
+		if d.Device == device && d.Driver == hostusb.DiskDriver {
 			errs = append(errs, d.Close())
 		}
 	}

@@ -110,7 +110,7 @@ func (h *Host) SANs(ctx context.Context) (all []v1.SANStatus) {
 func describeDisks(devices []hostdisk.Device) (all []v1.Disk) {
 	for _, d := range devices {
 		all = append(all, v1.Disk{
-			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User,
+			Name: d.Name, Stable: d.Stable, Size: d.Info.Size, Driver: d.Driver, ReadOnly: d.Info.ReadOnly, User: d.User, Slot: d.Slot, Light: d.HasLight,
 			Model: log.Printable(d.Info.Model), Serial: log.Printable(d.Info.Serial), Label: log.Printable(d.Label), Paths: volume.DescribePaths(d.Paths),
 		})
 	}

@@ -184,6 +184,9 @@ func (h *Host) Links() (all []v1.Link) {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
+// LocateDisk switches the light at a disk's slot on or off.
+func (h *Host) LocateDisk(name string, on bool) error { return h.Node.LocateDisk(name, on) }
+
 // WipeDisk destroys the pool or the config store on a disk that is not in use.
 func (h *Host) WipeDisk(name string) error { return h.Node.WipeDisk(name) }
 

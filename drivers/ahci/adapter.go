@@ -1,7 +1,7 @@
 package ahci
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math/bits"
@@ -12,21 +12,30 @@ import (
 
 	"ringo/drivers/diskio"
 	"ringo/drivers/pci"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
 // Class is the PCI class of AHCI host adapters.
 const Class = 0x010601
 
-// adapter is a host adapter with its ports.
-type adapter struct {
+// Adapter is a host adapter with its ports.
+type Adapter struct {
 	isolated  atomic.Bool // it is no bus master any more
 	dev       *pci.Device
 	regs      pci.Registers
 	caps      uint32
-	ports     [32]*port
-	open      atomic.Int32 // disks in use
+	bays      [32]*bay // nil where it has no port
+	found     []*Disk  // by Open
 	attending sync.WaitGroup
+
+	life     context.Context // ends with Close
+	end      context.CancelFunc
+	lost     chan struct{}
+	markLost func() // closes lost, once
+
+	ledBuffer  uint32       // offset among the registers; 0: none
+	signalling oplock.Mutex // one LED message at a time
 }
 
 // Disk is a SATA disk.
@@ -34,6 +43,8 @@ type Disk struct {
 	*diskio.Disk
 	// Reset starts the disk's port anew. Requests notice nothing but time.
 	Reset func() error
+	// Port is the number of the adapter's port.
+	Port int
 
 	parkErr error
 
@@ -47,36 +58,74 @@ func (d *Disk) Close() error {
 	return errors.Join(d.Disk.Close(), d.parkErr)
 }
 
-// Open starts an adapter and gives its disks, by port. Disks that fail are left out,
-// and the error tells of them.
-func Open(d *pci.Device) ([]*Disk, error) {
+// Open starts an adapter and finds its disks. Disks that fail are left out. The adapter is then returned with an error
+// that tells of them.
+func Open(d *pci.Device) (*Adapter, error) {
+	bar, err := d.BAR(5)
+	if err != nil {
+		return nil, err
+	}
 	regs, err := d.Registers(5)
 	if err != nil {
 		return nil, err
 	}
-	a := &adapter{dev: d, regs: regs}
+	a := &Adapter{dev: d, regs: regs, lost: make(chan struct{})}
+	a.markLost = sync.OnceFunc(func() { close(a.lost) })
 	d.Enable()
 	a.takeOver()
+	if a.caps == ^uint32(0) {
+		return nil, fmt.Errorf("%v does not answer", d)
+	}
+	a.ledBuffer = a.findLEDBuffer(bar.Size)
 	irq, err := d.OneInterrupt()
 	if err != nil {
 		return nil, err
 	}
-	disks, err := a.findDisks()
-	if len(disks) == 0 {
-		a.release()
-		return nil, err
-	}
-	a.open.Store(int32(len(disks)))
+	a.life, a.end = context.WithCancel(context.Background())
+	err = a.findDisks(bar.Size)
 	a.attending.Go(func() { a.attend(irq) })
 	regs.Store32(regGHC, ghcAHCI|ghcIRQ)
 	if err != nil {
 		err = fmt.Errorf("%w; %w", err, pci.ErrPartly)
 	}
-	return disks, err
+	return a, err
 }
 
+// Disks returns the disks that Open has found, by port.
+func (a *Adapter) Disks() []*Disk { return a.found }
+
+// Watch tells w of all disks that have come and gone since Open, until Close. It is called at most once.
+func (a *Adapter) Watch(w Watcher) {
+	for _, b := range a.bays {
+		if b != nil {
+			b.watching = make(chan struct{})
+			go b.watch(a.life, w)
+		}
+	}
+}
+
+// Lost returns a channel that is closed when Watch finds that the whole adapter has gone.
+func (a *Adapter) Lost() <-chan struct{} { return a.lost }
+
+// Close closes the disks, all at once, and releases the adapter. It is called once.
+func (a *Adapter) Close() error {
+	a.end()
+	var errs [len(a.bays)]error
+	var all sync.WaitGroup
+	for i, b := range a.bays {
+		if b != nil {
+			all.Go(func() { errs[i] = b.close() })
+		}
+	}
+	all.Wait()
+	a.release()
+	return errors.Join(errs[:]...)
+}
+
+func (a *Adapter) closing() bool { return a.life.Err() != nil }
+
 // takeOver gets the adapter from the firmware, and silences it.
-func (a *adapter) takeOver() {
+func (a *Adapter) takeOver() {
 	if a.regs.Load32(regCAP2)&cap2Handoff != 0 {
 		a.regs.Store32(regBOHC, a.regs.Load32(regBOHC)|bohcOS)
 		for range 25 { // ms, after which the firmware has lost it
@@ -90,76 +139,41 @@ func (a *adapter) takeOver() {
 	a.caps = a.regs.Load32(regCAP)
 }
 
-// findDisks starts the ports that have a disk.
-func (a *adapter) findDisks() (disks []*Disk, problems error) {
+// findDisks starts the ports that have a disk. size is the size of the adapter's registers.
+func (a *Adapter) findDisks(size uint64) (problems error) {
 	for left := a.regs.Load32(regPorts); left != 0; left &= left - 1 {
 		i := bits.TrailingZeros32(left)
-		p := &port{regs: a.regs, at: portBase + portBytes*uint32(i), mem: a.dev.DMA(), gone: a.gone, isolate: a.isolate}
-		if !a.mayHaveDisk(p) {
-			continue
+		if portBase+portBytes*uint64(i+1) > size {
+			break
 		}
-		name := fmt.Sprintf("%v port %d", a.dev.Address, i)
-		a.ports[i] = p
-		disk, err := a.start(p, name)
-		if err != nil {
-			problems = errors.Join(problems, fmt.Errorf("%s: %w", name, err))
-		} else if disk != nil {
-			disks = append(disks, disk)
+		b := &bay{a: a, index: i, wake: make(chan struct{}, 1)}
+		a.bays[i] = b
+		if err := b.findAtBoot(); err != nil {
+			problems = errors.Join(problems, fmt.Errorf("%v: %w", b, err))
+		} else if b.disk != nil {
+			a.found = append(a.found, b.disk)
 		}
 	}
-	return disks, problems
+	return problems
 }
 
-func (a *adapter) gone() bool { return a.isolated.Load() || a.dev.Gone() }
+// gone also reports an adapter that has been reset, as after a loss of its link or its power.
+func (a *Adapter) gone() bool { return a.isolated.Load() || a.dev.Gone() || !a.dev.DecodesMemory() }
 
 // isolate ends the DMA of all ports, since they are one PCI function.
-func (a *adapter) isolate() {
-	a.dev.Disable()
+func (a *Adapter) isolate() {
+	a.dev.Isolate()
 	a.isolated.Store(true) // only now may the other ports end their requests
 }
 
 // mayHaveDisk rules out, without waiting, ports that are empty or have another kind of
 // device. With staggered spin-up a port shows nothing until PxCMD.SUD is set.
-func (a *adapter) mayHaveDisk(p *port) bool {
+func (a *Adapter) mayHaveDisk(p *port) bool {
 	if a.caps&capStagger != 0 && p.load(regCMD)&cmdSpinUp == 0 {
 		return true
 	}
 	sig := p.load(regSIG)
-	return p.load(regSSTS)&linkPresent != 0 && sig != sigATAPI && sig != sigEnclosure
-}
-
-// start makes a disk of a port, or gives nil if it has none.
-func (a *adapter) start(p *port, name string) (*Disk, error) {
-	limits := diskio.Limits{
-		Slots: int(a.caps>>8&31) + 1, Bytes: 1 << 20, Segments: segments, Align: 2, Cut: 1 << 22,
-		Reach: a.reach(),
-	}
-	var err error
-	if p.block, err = p.mem.Alloc(allBytes, limits.Reach); err != nil {
-		return nil, err
-	}
-	if disk, err := p.probe(); !disk {
-		stuck := errors.Join(p.halt(), p.stopReceiving())
-		p.parked = stuck == nil
-		return nil, cmp.Or(err, stuck)
-	}
-	if p.id, err = p.own(ataIdentify, nil); err != nil {
-		return nil, err
-	}
-	info, err := p.identify(p.id, &limits, a.queues(quirksOf(p.id)))
-	if err != nil {
-		return nil, err
-	}
-	if p.io, err = diskio.New(name, p, []diskio.Ring{p}, limits, p.mem); err != nil {
-		return nil, err
-	}
-	p.resume()
-	d := &Disk{Reset: p.io.Reset, id: p.id}
-	d.Disk = p.io.NewDisk(name, 0, info, func() {
-		d.parkErr = p.io.Shutdown(func() error { return p.park(info.Cache) })
-		a.closed()
-	})
-	return d, nil
+	return p.hasDevice() && sig != sigATAPI && sig != sigEnclosure
 }
 
 // identify reads what the disk says of itself.
@@ -215,10 +229,10 @@ func text(b []byte) string {
 }
 
 // attend serves the ports that have raised the interrupt.
-func (a *adapter) attend(irq pci.Interrupt) {
+func (a *Adapter) attend(irq pci.Interrupt) {
 	pci.Attend(irq, func() (more bool) {
 		who := a.regs.Load32(regIS)
-		if who == 0 || who == ^uint32(0) && a.dev.Gone() {
+		if who == 0 || who == ^uint32(0) && a.gone() {
 			return false
 		}
 		a.serve(who) // which clears the ports' own registers
@@ -229,42 +243,35 @@ func (a *adapter) attend(irq pci.Interrupt) {
 }
 
 // serve takes in what has completed at some ports.
-func (a *adapter) serve(ports uint32) {
+func (a *Adapter) serve(ports uint32) {
 	for ; ports != 0; ports &= ports - 1 {
-		if p := a.ports[bits.TrailingZeros32(ports)]; p != nil && p.io != nil {
-			p.io.Serve(0)
+		if b := a.bays[bits.TrailingZeros32(ports)]; b != nil {
+			b.interrupt()
 		}
 	}
 }
 
-// closed counts the disks. The last one takes the adapter with it.
-func (a *adapter) closed() {
-	if a.open.Add(-1) == 0 {
-		a.release()
-	}
-}
-
-// release ends what the adapter does and frees its memory.
-func (a *adapter) release() {
+// release ends what the adapter does and frees its memory. Its disks are closed.
+func (a *Adapter) release() {
 	a.regs.Store32(regGHC, ghcAHCI) // no interrupts
 	a.dev.CloseInterrupts()
 	a.attending.Wait()
-	lost := false
-	for _, p := range a.ports {
-		if p != nil && !p.parked && !a.dev.Gone() {
-			lost = p.Stop() != nil && !a.dev.Gone() || lost
+	stopped := true
+	for _, b := range a.bays {
+		if b != nil && b.last != nil && !b.last.parked && b.last.quiesce() != nil {
+			stopped = b.last.Stop() == nil && stopped
 		}
 	}
-	a.dev.Disable()
-	for _, p := range a.ports {
-		if p == nil || lost { // it may still write
-			continue
-		}
-		if p.io != nil {
-			p.io.Free()
-		}
-		if p.block.Bytes != nil {
-			p.mem.Free(p.block)
+	a.dev.Isolate()
+	if !stopped {
+		a.dev.CutOff()
+	}
+	if !stopped && !a.dev.Gone() && a.dev.DecodesMemory() {
+		return // it may still write, so the memory is lost
+	}
+	for _, b := range a.bays {
+		if b != nil && b.block.Bytes != nil {
+			a.dev.DMA().Free(b.block)
 		}
 	}
 }

@@ -38,6 +38,10 @@ type fake struct {
 	ready   time.Time // the disk is busy and has no signature until then
 	history []byte    // commands, and comreset
 
+	stalls  bool // the disk completes no command
+	adapter *Adapter
+	close   func() error // closes adapter, once
+
 	smart *smartModel // nil: the disk has no SMART
 }
 
@@ -70,9 +74,11 @@ func (f *fake) Load(off uint32, _ int) uint64 {
 	switch {
 	case off == at+regSSTS && spun:
 		return uint64(f.cable)
+	case off == at+regPxIS:
+		return uint64(f.get(off) | f.linkInterrupts())
 	case off == at+regSIG && silent:
 		return 0xffffffff
-	case off == at+regTFD && silent:
+	case off == at+regTFD && (silent || f.get(at+regSERR)&(1<<26) != 0): // DIAG.X holds the disk's first FIS back
 		return 0x80
 	}
 	return uint64(f.get(off))
@@ -97,7 +103,14 @@ func (f *fake) Store(off uint32, _ int, v64 uint64) {
 		if v&cmdStart == 0 && !f.keeps {
 			f.forget()
 		}
+	case at + regIE:
+		f.set(off, v)
+		f.linkEvent(0)
 	case at + regSCTL:
+		if f.get(off)&linkMask == linkReset && v&linkMask == 0 && f.cable&linkMask == linkDone {
+			f.linkEvent(1<<26 | 1<<16) // the disk answers COMRESET with COMINIT
+		}
+		f.set(off, v)
 		if v&linkMask == linkReset {
 			f.forget()
 			f.refuses = false
@@ -116,6 +129,20 @@ func (f *fake) Store(off uint32, _ int, v64 uint64) {
 	}
 }
 
+// linkInterrupts returns PxIS.PCS and PxIS.PRCS, which only show DIAG.X and DIAG.N of PxSERR.
+func (f *fake) linkInterrupts() uint32 {
+	bits := f.get(at + regSERR)
+	return bits>>26&1<<6 | bits>>16&1<<22
+}
+
+// linkEvent sets bits of PxSERR.
+func (f *fake) linkEvent(bits uint32) {
+	f.set(at+regSERR, f.get(at+regSERR)|bits)
+	if f.linkInterrupts()&f.get(at+regIE) != 0 {
+		f.set(regIS, 1<<1)
+	}
+}
+
 func (f *fake) forget() {
 	f.set(at+regCI, 0)
 	f.set(at+regSACT, 0)
@@ -123,7 +150,7 @@ func (f *fake) forget() {
 
 // work carries out commands until one fails, with which the port stops.
 func (f *fake) work() {
-	for left := f.get(at + regCI); left != 0 && f.cable&linkMask == linkDone; left &= left - 1 {
+	for left := f.get(at + regCI); left != 0 && f.cable&linkMask == linkDone && !f.stalls; left &= left - 1 {
 		slot := bits.TrailingZeros32(left)
 		queued := f.get(at+regSACT)&(1<<slot) != 0
 		if queued && f.garble > 0 {
@@ -247,8 +274,9 @@ func TestDisk(t *testing.T) {
 	for _, kind := range [][2]bool{{false, false}, {true, false}, {true, true}} {
 		f := newFake(kind[0], kind[1])
 		f.m.Plug(pci.Address{Device: 5}, f.f)
-		disks, err := Open(pci.Scan(f.m)[0])
+		a, err := Open(pci.Scan(f.m)[0])
 		require.NoError(t, err)
+		disks := a.Disks()
 		require.Len(t, disks, 1)
 		d := disks[0]
 		require.Equal(t, block.Info{
@@ -281,7 +309,7 @@ func TestDisk(t *testing.T) {
 		for i, q := range list {
 			require.Equal(t, i == 9, q.Err != nil, "sector %d: %v", i, q.Err)
 		}
-		require.NoError(t, d.Close())
+		require.NoError(t, a.Close())
 		require.Zero(t, f.m.Mem.Blocks())
 		f.m.Close()
 	}

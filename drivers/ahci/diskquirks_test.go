@@ -44,7 +44,7 @@ func TestLimitsOfQuirkyDisks(t *testing.T) {
 		id, p := newFake(true, false).identify(), &port{}
 		setModel(id, model, firmware)
 		limits.Bytes = 1 << 20
-		a := &adapter{dev: &pci.Device{Vendor: adapterVendor}, caps: capQueueing}
+		a := &Adapter{dev: &pci.Device{Vendor: adapterVendor}, caps: capQueueing}
 		_, err := p.identify(id, &limits, a.queues(quirksOf(id)))
 		require.NoError(t, err)
 		return limits, p.queueing

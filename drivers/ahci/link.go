@@ -16,12 +16,14 @@ const (
 	commandTime  = 30 * time.Second      // for IDENTIFY DEVICE and READ LOG EXT
 	flushTime    = time.Minute           // for FLUSH CACHE EXT and STANDBY IMMEDIATE
 
-	// Link resets before the driver gives up: at boot, and for a disk that was in use.
-	probeResets     = 3
-	reconnectResets = 10
+	// probeResets is how often the link of a new disk is reset before the driver gives up.
+	probeResets = 3
 )
 
-var errSilent = errors.New("the disk does not answer")
+var (
+	errSilent   = errors.New("the disk does not answer")
+	errLinkLost = errors.New("the SATA link was interrupted")
+)
 
 // wait waits until a register's bits have a value.
 func (p *port) wait(reg, mask, want uint32, patience time.Duration) error {
@@ -40,6 +42,22 @@ func (p *port) wait(reg, mask, want uint32, patience time.Duration) error {
 
 func (p *port) linked() bool { return p.load(regSSTS)&linkMask == linkDone }
 
+func (p *port) hasDevice() bool { return p.load(regSSTS)&linkPresent != 0 }
+
+// checkLink marks the disk as lost if its link is down, or if PxSERR has one of some events. A new disk has nothing to
+// lose.
+func (p *port) checkLink(events uint32) {
+	if p.id != nil && (!p.linked() || p.load(regSERR)&events != 0) {
+		p.lost.Store(true)
+	}
+}
+
+// forbidSleep keeps the link out of Partial and Slumber, which would look like its loss, and would hide a new disk.
+func (p *port) forbidSleep() {
+	p.store(regCMD, p.load(regCMD)&^cmdSleeps)
+	p.store(regSCTL, p.load(regSCTL)|linkNoSleep)
+}
+
 // halt ends the command list. Commands under way are lost.
 func (p *port) halt() error {
 	p.stopped = true
@@ -54,6 +72,13 @@ func (p *port) stopReceiving() error {
 	return p.wait(regCMD, cmdReceives, 0, time.Second)
 }
 
+// quiesce stops the port without a reset of its link, which could spin the disk up again.
+func (p *port) quiesce() error {
+	err := errors.Join(p.halt(), p.stopReceiving())
+	p.parked = err == nil
+	return err
+}
+
 // powerUp gives a stopped port its memory, lets it receive, and spins the disk up.
 func (p *port) powerUp() {
 	a := p.block.Addr
@@ -66,12 +91,17 @@ func (p *port) powerUp() {
 }
 
 // resetLink sends COMRESET, which makes the disk and the adapter forget all commands.
+// The disk keeps its cache. The reset causes the same events as a loss of power, so they are checked before.
 func (p *port) resetLink() error {
+	p.checkLink(errorExchanged | errorPhyChanged)
 	v := p.load(regSCTL)&^linkMask | linkNoSleep
 	p.store(regSCTL, v|linkReset)
 	time.Sleep(time.Millisecond)
 	p.store(regSCTL, v)
-	return p.wait(regSSTS, linkMask, linkDone, linkTime)
+	err := p.wait(regSSTS, linkMask, linkDone, linkTime)
+	p.store(regSERR, ^uint32(0))
+	p.checkLink(0)
+	return err
 }
 
 // connect resets the link until it is up, n times at most.
@@ -87,14 +117,33 @@ func (p *port) connect(n int) (err error) {
 // run starts the command list, with nothing left of errors. Until resume, the port takes
 // only the driver's own commands, which are polled.
 func (p *port) run(patience time.Duration) error {
-	p.store(regSERR, ^uint32(0))
-	if err := p.wait(regTFD, statusBusy, 0, patience); err != nil {
+	if err := p.awaitReady(patience); err != nil {
 		return err
 	}
-	p.store(regSERR, ^uint32(0))
+	p.store(regSERR, ^uint32(errorExchanged)) // only a reset of the link may clear that
 	p.store(regPxIS, ^uint32(0))
 	p.store(regCMD, p.load(regCMD)|cmdStart)
 	return nil
+}
+
+// awaitReady waits until the disk is not busy.
+func (p *port) awaitReady(patience time.Duration) error {
+	for end := time.Now().Add(patience); ; time.Sleep(max(100*time.Microsecond, patience/10_000)) {
+		late := time.Now().After(end)
+		if p.id == nil {
+			p.store(regSERR, ^uint32(0)) // a disk that spins up may send COMINIT again, which holds its status back
+		}
+		p.checkLink(errorExchanged)
+		status := p.load(regTFD)
+		switch {
+		case p.lost.Load() || !p.hasDevice():
+			return errLinkLost
+		case status&statusBusy == 0:
+			return nil
+		case late || status == ^uint32(0) && p.gone() || p.id == nil && p.closing():
+			return fmt.Errorf("%w: its status is %#x", errSilent, status)
+		}
+	}
 }
 
 // resume lets a running port take requests and raise interrupts.
@@ -110,6 +159,7 @@ func (p *port) probe() (disk bool, err error) {
 	if err := errors.Join(p.halt(), p.stopReceiving()); err != nil {
 		return false, err
 	}
+	p.forbidSleep()
 	p.powerUp()
 	if p.wait(regSSTS, linkPresent, linkPresent, presenceTime) != nil {
 		return false, nil
@@ -133,27 +183,31 @@ func (p *port) probe() (disk bool, err error) {
 // Stop implements diskio.Device.
 func (p *port) Stop() error {
 	err := p.halt()
-	_ = p.resetLink() // Start waits for a link that takes longer
+	_ = p.resetLink() // if the link stays down, the disk is lost, and Start fails
 	return errors.Join(err, p.stopReceiving())
 }
 
-// Isolate implements diskio.Device. The other ports are spared if the link reset has stopped the
-// command list after all: FISes go to the port's own memory.
+// Isolate implements diskio.Device. The other ports are spared if the command list stops, at the latest by a reset of
+// the link: FISes go to the port's own memory.
 func (p *port) Isolate() {
-	if p.load(regCMD)&cmdRuns != 0 {
+	if p.halt() == nil {
+		return
+	}
+	if p.lost.Load() { // otherwise Stop has just tried that
+		_ = p.resetLink()
+	}
+	if p.wait(regCMD, cmdRuns, 0, time.Second) != nil {
 		p.isolate()
 	}
 }
 
-// Start implements diskio.Device. It refuses a disk that was plugged in instead of the
-// first.
+// Start implements diskio.Device. It refuses a disk that may have lost power, and one that was plugged in instead of
+// the first.
 func (p *port) Start() error {
-	p.powerUp()
-	if !p.linked() {
-		if err := p.connect(reconnectResets); err != nil {
-			return err
-		}
+	if p.lost.Load() {
+		return errLinkLost
 	}
+	p.powerUp()
 	if err := p.run(spinUpTime); err != nil {
 		return err
 	}
@@ -187,7 +241,5 @@ func (p *port) park(cache bool) error {
 	if err := p.execute(ataStandby, nil, nil, flushTime); err != nil {
 		return err
 	}
-	err := errors.Join(p.halt(), p.stopReceiving()) // a link reset could spin it up again
-	p.parked = err == nil
-	return err
+	return p.quiesce()
 }

@@ -1,6 +1,7 @@
 package ahci
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,15 +15,15 @@ import (
 // open starts the driver. When the test ends, it must have freed all memory.
 func (f *fake) open(t *testing.T) ([]*Disk, error) {
 	f.m.Plug(pci.Address{Device: 5}, f.f)
-	disks, err := Open(pci.Scan(f.m)[0])
+	a, err := Open(pci.Scan(f.m)[0])
+	require.NotNil(t, a, err)
+	f.adapter, f.close = a, sync.OnceValue(a.Close)
 	t.Cleanup(func() {
-		for _, d := range disks {
-			_ = d.Close()
-		}
+		_ = f.close()
 		f.m.Close()
 		require.Zero(t, f.m.Mem.Blocks())
 	})
-	return disks, err
+	return a.Disks(), err
 }
 
 func (f *fake) change(do func()) {
@@ -72,36 +73,17 @@ func TestLinkError(t *testing.T) {
 
 func TestLinkLoss(t *testing.T) {
 	b := make([]byte, 512)
-	// unplug takes the link away for five seconds. The disk that then appears sends COMINIT.
-	unplug := func(f *fake, serial string) {
-		f.change(func() { f.cable = 0 })
-		time.AfterFunc(5*time.Second, func() {
-			f.change(func() {
-				f.cable, f.serial = 0x123, serial
-				f.raise(1 << 6)
-			})
-			f.f.Interrupt(0)
-		})
-	}
-	for name, idle := range map[string]time.Duration{"busy": 0, "idle": time.Minute} {
-		withDisk(t, name+", same disk", func(t *testing.T, f *fake, d *Disk) {
-			require.NoError(t, block.ReadAt(d, b, 0))
-			unplug(f, f.serial)
-			time.Sleep(idle)
-			require.NoError(t, block.WriteAt(d, b, 0))
-		})
-		withDisk(t, name+", other disk", func(t *testing.T, f *fake, d *Disk) {
-			unplug(f, "9999")
-			time.Sleep(idle)
-			require.ErrorIs(t, block.WriteAt(d, b, 0), block.ErrGone)
-			require.NotContains(t, f.history, byte(ataWriteQueued))
-		})
-	}
+	withDisk(t, "another disk, and no event", func(t *testing.T, f *fake, d *Disk) {
+		f.change(func() { f.serial = "9999" })
+		require.ErrorContains(t, d.Reset(), "the port has another disk now")
+		require.ErrorIs(t, block.WriteAt(d, b, 0), block.ErrGone)
+		require.NotContains(t, f.history, byte(ataWriteQueued))
+	})
 	withDisk(t, "for good", func(t *testing.T, f *fake, d *Disk) {
 		f.change(func() { f.cable = 0 })
 		begin := time.Now()
 		require.ErrorIs(t, block.WriteAt(d, b, 0), block.ErrGone)
-		require.Less(t, time.Since(begin), 15*time.Second)
+		require.Less(t, time.Since(begin), 3*time.Second)
 		require.NoError(t, d.Close())
 	})
 }

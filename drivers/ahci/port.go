@@ -3,6 +3,7 @@ package ahci
 import (
 	"encoding/binary"
 	"math/bits"
+	"sync/atomic"
 
 	"ringo/drivers/diskio"
 	"ringo/drivers/dma"
@@ -24,7 +25,7 @@ const (
 	rangesAt   = prdAt + segments*16 // 64 bytes are left
 )
 
-// port is a port with a disk. Its commands are queued ones or others, which do not mix:
+// port is a port during the stay of one disk. Its commands are queued ones or others, which do not mix:
 // one kind waits until the other is through.
 type port struct {
 	regs  pci.Registers
@@ -35,6 +36,10 @@ type port struct {
 	gone  func() bool
 	// isolate takes the whole adapter out of service.
 	isolate func()
+	// alarm reports that the port has stopped for an event of its link. closing says that the adapter is being closed.
+	alarm   func()
+	closing func() bool
+	lost    atomic.Bool // the disk may have lost power
 
 	id       []byte // IDENTIFY DEVICE data of the disk that was found at the start
 	queueing bool   // the disk queues reads and writes
@@ -212,6 +217,11 @@ func (p *port) look() {
 	if what == 0 || what == ^uint32(0) && p.gone() {
 		return
 	}
+	if what&irqLinkLost != 0 { // not even a command that seems complete counts: its data may have been in the cache
+		p.lost.Store(true)
+		p.awaitReset()
+		return
+	}
 	p.store(regPxIS, what)
 	p.ended = p.active &^ (p.load(regCI) | p.load(regSACT))
 	switch {
@@ -231,9 +241,8 @@ func (p *port) Clear() {
 	p.failed = 0
 }
 
-// Gone implements diskio.Device: the adapter was unplugged. A disk without a link may come
-// back, which Start waits for.
-func (p *port) Gone() bool { return p.gone() }
+// Gone implements diskio.Device.
+func (p *port) Gone() bool { return p.lost.Load() || p.gone() }
 
 // Failed implements diskio.Device.
 func (p *port) Failed() bool {

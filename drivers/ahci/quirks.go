@@ -10,7 +10,7 @@ var (
 )
 
 // reach is the end of the addresses that the adapter can use; 0: it can use all.
-func (a *adapter) reach() uint64 {
+func (a *Adapter) reach() uint64 {
 	switch {
 	case a.caps&capWide == 0 || jmicron32Bit(a.dev) || amd32Bit(a.dev):
 		return 1 << 32
@@ -21,7 +21,7 @@ func (a *adapter) reach() uint64 {
 }
 
 // queues reports whether the adapter can use NCQ with a disk.
-func (a *adapter) queues(q diskQuirks) bool {
+func (a *Adapter) queues(q diskQuirks) bool {
 	const vendorATI = 0x1002
 	return a.caps&capQueueing != 0 && q&noNCQ == 0 && (q&noNCQOnATI == 0 || a.dev.Vendor != vendorATI)
 }

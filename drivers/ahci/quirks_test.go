@@ -14,9 +14,9 @@ func TestFalseClaimOf64BitAddresses(t *testing.T) {
 		f := newFake(true, true)
 		binary.LittleEndian.PutUint32(f.f.Config[:], id)
 		f.m.Plug(pci.Address{Device: 5}, f.f)
-		disks, err := Open(pci.Scan(f.m)[0])
+		a, err := Open(pci.Scan(f.m)[0])
 		require.NoError(t, err)
-		require.NoError(t, disks[0].Close())
+		require.NoError(t, a.Close())
 		require.Equal(t, limit, f.m.Mem.Limit, "%#x", id)
 	}
 }

@@ -26,6 +26,7 @@ func (p *port) recover() {
 		err = p.resetLink()
 	}
 	if err != nil || p.run(readyTime) != nil {
+		p.alarm()
 		return // the watch sees that the port has stopped, and resets it
 	}
 	var log []byte
@@ -71,7 +72,10 @@ func (p *port) restart() error {
 
 // awaitReset follows an error of the link. It leaves the port stopped, so that the watch
 // resets it and sends the commands again: that can take too long for an interrupt handler.
-func (p *port) awaitReset() { _ = p.halt() }
+func (p *port) awaitReset() {
+	_ = p.halt()
+	p.alarm()
+}
 
 // ata is the command in a slot.
 func (p *port) ata(slot int) byte { return p.block.Bytes[tablesAt+slot*tableBytes+2] }

@@ -45,12 +45,17 @@ const (
 	cmdSlot     = 8       // of a command that is not queued, 5 bits; Linux: none
 	cmdReceives = 1 << 14 // Linux: PORT_CMD_FIS_ON
 	cmdRuns     = 1 << 15 // Linux: PORT_CMD_LIST_ON
+	cmdSleeps   = 3 << 26 // the adapter puts an idle link to sleep; Linux: PORT_CMD_ALPE | PORT_CMD_ASP
 
 	// Interrupts: the FIS that end commands, and errors.
-	irqEnds      = 1<<0 | 1<<1 | 1<<3           // Linux: PORT_IRQ_D2H_REG_FIS | PORT_IRQ_PIOS_FIS | PORT_IRQ_SDB_FIS
-	irqDiskError = 1 << 30                      // TFES; Linux: PORT_IRQ_TF_ERR
-	irqLinkError = 1<<29 | 1<<28 | 1<<27 | 1<<6 // HBFS, HBDS, IFS; PCS: the disk has sent COMINIT; Linux: PORT_IRQ_HBUS_ERR | PORT_IRQ_HBUS_DATA_ERR | PORT_IRQ_IF_ERR | PORT_IRQ_CONNECT
-	irqError     = irqDiskError | irqLinkError
+	irqEnds      = 1<<0 | 1<<1 | 1<<3    // Linux: PORT_IRQ_D2H_REG_FIS | PORT_IRQ_PIOS_FIS | PORT_IRQ_SDB_FIS
+	irqDiskError = 1 << 30               // TFES; Linux: PORT_IRQ_TF_ERR
+	irqLinkError = 1<<29 | 1<<28 | 1<<27 // HBFS, HBDS, IFS; Linux: PORT_IRQ_HBUS_ERR | PORT_IRQ_HBUS_DATA_ERR | PORT_IRQ_IF_ERR
+	irqLinkLost  = 1<<6 | 1<<22          // PCS and PRCS, which show the two bits below; Linux: PORT_IRQ_CONNECT | PORT_IRQ_PHYRDY
+	irqError     = irqDiskError | irqLinkError | irqLinkLost
+
+	errorPhyChanged = 1 << 16 // DIAG.N; Linux: SERR_PHYRDY_CHG
+	errorExchanged  = 1 << 26 // DIAG.X: the device has sent COMINIT; Linux: SERR_DEV_XCHG
 
 	statusError = 1 << 0      // Linux: ATA_ERR
 	statusBusy  = 1<<7 | 1<<3 // Linux: ATA_BUSY | ATA_DRQ

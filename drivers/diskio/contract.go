@@ -63,7 +63,8 @@ type Ring interface {
 
 // Device is what has the queues.
 type Device interface {
-	// Gone says that it was unplugged, Failed that it needs a reset.
+	// Gone says that it was unplugged, or may have lost power and with it its write cache. Failed says that it needs a
+	// reset.
 	Gone() bool
 	Failed() bool
 	// AbortCommand ends a command early if it can. An error asks for a reset.
@@ -72,7 +73,7 @@ type Device interface {
 	// its queues work again.
 	Stop() error
 	Start() error
-	// Isolate follows a Stop that has failed. It takes the device's access to memory away for good.
+	// Isolate follows a Stop that has failed, and a Gone that is true. It takes the device's access to memory away for good.
 	Isolate()
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"ringo/drivers/dma"
 	"ringo/drivers/pci"
+	"ringo/internal/oplock"
 	"ringo/storage/block"
 )
 
@@ -20,9 +21,10 @@ type Controller struct {
 	mem    dma.Memory
 
 	attending  sync.WaitGroup
-	abortCalls atomic.Int64 // that the aborter has not dealt with
-	dead       atomic.Bool  // it will not come back
-	resetting  sync.Mutex
+	abortCalls atomic.Int64  // that the aborter has not dealt with
+	dead       atomic.Bool   // it will not come back
+	lost       chan struct{} // closed by die
+	resetting  oplock.Mutex
 	watch      *time.Timer
 	watched    atomic.Bool // the watch will look
 	tick       atomic.Uint32
@@ -31,7 +33,7 @@ type Controller struct {
 
 // New makes a controller of a device that works and has at least one queue.
 func New(name string, dev Device, rings []Ring, limits Limits, mem dma.Memory) (*Controller, error) {
-	c := &Controller{dev: dev, name: name, mem: mem}
+	c := &Controller{dev: dev, name: name, mem: mem, lost: make(chan struct{})}
 	c.watch = time.AfterFunc(time.Hour, c.look)
 	c.watch.Stop()
 	for _, r := range rings {
@@ -62,7 +64,9 @@ func New(name string, dev Device, rings []Ring, limits Limits, mem dma.Memory) (
 // Free gives back the controller's memory. The device is stopped, its interrupts and
 // all disks are closed.
 func (c *Controller) Free() {
+	c.resetting.Lock() // a reset that is under way still uses the queues
 	c.dead.Store(true)
+	c.resetting.Unlock()
 	c.attending.Wait()
 	for _, q := range c.queues {
 		c.mem.Free(q.bounce)
@@ -169,6 +173,9 @@ func (c *Controller) reset(count bool) error {
 			q.clear()
 		}
 		err = c.dev.Start()
+		if err != nil && c.dev.Gone() {
+			c.dev.Isolate()
+		}
 	}
 	if err != nil {
 		c.die()
@@ -234,9 +241,11 @@ func (o *operation) unanswered() error {
 	return fmt.Errorf("%w: no answer to a command that was sent %d times", block.ErrMedium, maxTries)
 }
 
-// die ends everything: the device has gone, or does not come back.
+// die ends everything: the device has gone, or does not come back. The caller holds resetting, and has found the
+// controller alive.
 func (c *Controller) die() {
 	c.dead.Store(true)
+	close(c.lost)
 	for _, q := range c.queues {
 		for _, r := range q.fail() {
 			r.Done.Complete(r, false)

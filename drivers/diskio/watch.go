@@ -36,11 +36,7 @@ func (c *Controller) observe() {
 // has gone ends everything.
 func (c *Controller) look() {
 	c.tick.Add(1)
-	if c.dead.Load() {
-		return
-	}
-	if c.dev.Gone() {
-		c.die()
+	if c.endIfGone() {
 		return
 	}
 	c.resetting.Lock() // a device that is being reset looks like one that has failed

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"ringo/drivers/ahci"
+	"ringo/drivers/diskio"
 	"ringo/drivers/nvme"
 	"ringo/drivers/pci"
 	"ringo/drivers/pvscsi"
@@ -19,108 +20,173 @@ import (
 
 // Disk is a disk of the machine.
 type Disk struct {
-	Name   string // such as nvme0n1: by driver, in the order of their addresses
+	// Name is such as nvme0n1: by driver, in the order of their addresses. For a disk that comes after Watch, it only
+	// shows the kind of name.
+	Name   string
 	Driver string
 	Device *pci.Device // what it is behind
 	block.Disk
 	// Reset takes the controller back to its beginning; requests notice nothing but
 	// time. It is nil where that cannot be done.
 	Reset func() error
+	// Slot says where the disk is plugged in, if that is known. Locate switches the light there, and may be nil.
+	Slot   string
+	Locate func(on bool) error
 }
 
-// List is the machine's disks. It is filled by the drivers of Table.
+// List is the machine's disks. It is filled by the drivers of Table. Any goroutine may use it.
 type List struct {
-	mu    sync.Mutex
-	disks []Disk
-	nvmes int
-	blks  int
-	sds   int // SCSI, SATA and USB disks
+	// announcing is held from a change of disks until the observer knows of it, so the observer learns of the changes
+	// in their order.
+	announcing sync.Mutex
+
+	mu          sync.Mutex
+	disks       []Disk
+	controllers map[*pci.Device]*controller
+	observer    Observer // nil before Watch
+	closed      bool
+	nvmes       int
+	blks        int
+	sds         int // SCSI, SATA and USB disks
 }
 
 // Table returns the drivers, which add their disks to the list.
 func (l *List) Table() []pci.Driver {
 	return []pci.Driver{
-		{Name: "nvme", Match: pci.ByClass(nvme.Class), Start: l.startNVMe},
-		{Name: "virtio-blk", Match: blk.Match, Start: l.startBlk},
-		{Name: "virtio-scsi", Match: virtioscsi.Match, Start: l.startSCSI("virtio-scsi", virtioscsi.Open)},
-		{Name: "pvscsi", Match: pvscsi.Match, Start: l.startSCSI("pvscsi", pvscsi.Open)},
-		{Name: "ahci", Match: ahci.Match, Start: l.startAHCI},
+		{Name: "nvme", Match: pci.ByClass(nvme.Class), Start: l.starter(l.openNVMe)},
+		{Name: "virtio-blk", Match: blk.Match, Start: l.starter(l.openBlk)},
+		{Name: "virtio-scsi", Match: virtioscsi.Match, Start: l.starter(l.openSCSI("virtio-scsi", virtioscsi.Open))},
+		{Name: "pvscsi", Match: pvscsi.Match, Start: l.starter(l.openSCSI("pvscsi", pvscsi.Open))},
+		{Name: "ahci", Match: ahci.Match, Start: l.starter(l.openAHCI)},
 	}
 }
 
-// All are the disks found, by name.
+// Drives reports whether a driver of Table is for a device.
+func (l *List) Drives(d *pci.Device) bool {
+	return slices.ContainsFunc(l.Table(), func(row pci.Driver) bool { return row.Match(d) })
+}
+
+// All are the disks that the machine has now, by name.
 func (l *List) All() []Disk {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.SortedFunc(slices.Values(l.disks), func(a, b Disk) int { return strings.Compare(a.Name, b.Name) })
 }
 
-func (l *List) startNVMe(d *pci.Device) error {
+// next returns the next number of a kind of disks.
+func (l *List) next(counter *int) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := l.nvmes
-	l.nvmes++
+	*counter++
+	return *counter - 1
+}
+
+// nextSD returns the next of the names sda, sdb and so on.
+func (l *List) nextSD() string { return "sd" + letters(l.next(&l.sds)) }
+
+// newDisk describes a disk that is in the slot of its controller.
+func newDisk(name, driver string, d *pci.Device, disk block.Disk, reset func() error) Disk {
+	k := Disk{Name: name, Driver: driver, Device: d, Disk: disk, Reset: reset, Slot: d.Place()}
+	if s := d.Slot(); s != nil && s.HasLight() {
+		k.Locate = s.Locate
+	}
+	return k
+}
+
+func (l *List) openNVMe(d *pci.Device) (*driver, error) {
+	n := l.next(&l.nvmes)
 	c, err := nvme.Open(d)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	r := &driver{close: c.Close}
 	for _, disk := range c.Disks() {
-		name := fmt.Sprintf("nvme%dn%d", n, disk.Namespace())
-		l.disks = append(l.disks, Disk{Name: name, Driver: "nvme", Device: d, Disk: disk, Reset: c.Reset})
+		r.add(newDisk(fmt.Sprintf("nvme%dn%d", n, disk.Namespace()), "nvme", d, disk, c.Reset), disk.Disk)
 	}
-	return c.Skipped()
+	return r, c.Skipped()
 }
 
-func (l *List) startBlk(d *pci.Device) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	name := "vd" + letters(l.blks)
-	l.blks++
+func (l *List) openBlk(d *pci.Device) (*driver, error) {
+	name := "vd" + letters(l.next(&l.blks))
 	disk, err := blk.Open(d)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	l.disks = append(l.disks, Disk{Name: name, Driver: "virtio-blk", Device: d, Disk: disk, Reset: disk.Reset})
-	return nil
+	r := &driver{close: disk.Close}
+	r.add(newDisk(name, "virtio-blk", d, disk, disk.Reset), disk.Disk)
+	return r, nil
 }
 
-func (l *List) startSCSI(driver string, open func(*pci.Device) ([]*scsi.Disk, error)) func(*pci.Device) error {
-	return func(d *pci.Device) error {
-		l.mu.Lock()
-		defer l.mu.Unlock()
+func (l *List) openSCSI(name string, open func(*pci.Device) ([]*scsi.Disk, error)) opener {
+	return func(d *pci.Device) (*driver, error) {
 		disks, err := open(d)
-		for _, disk := range disks {
-			l.addSD(Disk{Driver: driver, Device: d, Disk: disk, Reset: disk.Reset})
+		if len(disks) == 0 {
+			return nil, err
 		}
-		return err
+		r := &driver{}
+		r.close = func() error { return closeAll(r.disks) }
+		for _, disk := range disks {
+			r.add(newDisk(l.nextSD(), name, d, disk, disk.Reset), disk.Disk)
+		}
+		return r, err
 	}
 }
 
-func (l *List) startAHCI(d *pci.Device) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	disks, err := ahci.Open(d)
-	for _, disk := range disks {
-		l.addSD(Disk{Driver: "ahci", Device: d, Disk: disk, Reset: disk.Reset})
+// add enters a disk of a controller whose disks share their queues, and so are lost together.
+func (r *driver) add(d Disk, io *diskio.Disk) {
+	r.disks = append(r.disks, d)
+	r.lost, r.checkPresence = io.Lost(), io.CheckPresence
+}
+
+func (l *List) openAHCI(d *pci.Device) (*driver, error) {
+	a, err := ahci.Open(d)
+	if a == nil {
+		return nil, err
 	}
-	return err
+	r := &driver{close: a.Close, lost: a.Lost()}
+	for _, disk := range a.Disks() {
+		r.disks = append(r.disks, l.sataDisk(d, a, disk))
+	}
+	r.watch = func(c *controller) { a.Watch(&sataWatcher{l, c, a}) }
+	return r, err
+}
+
+func (l *List) sataDisk(d *pci.Device, a *ahci.Adapter, disk *ahci.Disk) Disk {
+	k := Disk{Name: l.nextSD(), Driver: "ahci", Device: d, Disk: disk, Reset: disk.Reset, Slot: fmt.Sprintf("port %d of %v", disk.Port, d.Address)}
+	if a.HasLights() {
+		k.Locate = func(on bool) error { return a.Locate(disk.Port, on) }
+	}
+	return k
+}
+
+// sataWatcher is the ahci.Watcher of one adapter.
+type sataWatcher struct {
+	list       *List
+	controller *controller
+	adapter    *ahci.Adapter
+}
+
+func (w *sataWatcher) Arrived(disk *ahci.Disk) {
+	w.list.add(w.controller, w.list.sataDisk(w.controller.device, w.adapter, disk))
+}
+
+func (w *sataWatcher) Left(disk *ahci.Disk) {
+	w.list.remove(func(d Disk) bool { return d.Disk == disk }, sataLost)
+}
+
+func (w *sataWatcher) Problem(err error) {
+	w.list.observing().Warnf("a SATA disk cannot be used: %v", err)
 }
 
 // AddUSB adds the disks at a USB controller. It follows the drivers of Table, so a stick does not
 // change the names of other disks.
 func (l *List) AddUSB(controller *pci.Device, disks []*storage.Disk) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for _, disk := range disks {
-		l.addSD(Disk{Driver: "usb-storage", Device: controller, Disk: disk})
+		d := Disk{Name: l.nextSD(), Driver: "usb-storage", Device: controller, Disk: disk}
+		l.mu.Lock()
+		l.disks = append(l.disks, d)
+		l.mu.Unlock()
 	}
-}
-
-// addSD adds a disk that Linux would call sda, sdb and so on.
-func (l *List) addSD(d Disk) {
-	d.Name = "sd" + letters(l.sds)
-	l.sds++
-	l.disks = append(l.disks, d)
 }
 
 // letters counts a, b, ... z, aa, ab and so on.

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"ringo/drivers/dma"
+	"ringo/storage/block"
 )
 
 // admin is the queue for the controller itself. Its commands are few, so there is one
@@ -50,6 +53,8 @@ func (a *admin) do(cmd command) (uint32, error) {
 		case ok && id == a.last:
 			a.ring.Tell()
 			return result, st.err()
+		case !ok && i >= busyLooks && a.ring.c.Gone():
+			return 0, fmt.Errorf("%w: %w", errSilent, block.ErrGone)
 		case !ok && time.Now().After(end):
 			return 0, fmt.Errorf("%w: admin command %#x took more than %v", errSilent, cmd.op&0xff, limit)
 		}
@@ -65,7 +70,8 @@ func (c *Controller) identify(what, namespace uint32, use func(table []byte)) er
 	}
 	_, err = c.admin.do(command{op: adminIdentify, namespace: namespace, prp: [2]uint64{b.Addr}, dword: [6]uint32{what}})
 	if errors.Is(err, errSilent) {
-		return err // it may still write there, so the memory is lost
+		c.abandon(b)
+		return err
 	}
 	defer c.mem.Free(b)
 	if err != nil {
@@ -74,3 +80,6 @@ func (c *Controller) identify(what, namespace uint32, use func(table []byte)) er
 	use(b.Bytes)
 	return nil
 }
+
+// abandon keeps the memory of an unanswered command until the controller has stopped: it may still write there.
+func (c *Controller) abandon(b dma.Block) { c.abandoned = append(c.abandoned, b) }

@@ -36,6 +36,10 @@ type Controller struct {
 	disks   []*Disk
 	skipped []error      // why namespaces are no disks
 	open    atomic.Int32 // disks in use
+
+	abandoned []dma.Block // of admin commands without an answer; smart protects it once there are disks
+	enabled   bool        // the driver has set CC.EN
+	wasReset  atomic.Bool // by something other than the driver, such as a loss of power
 }
 
 // errSilent is a controller that does not do what it must.
@@ -69,6 +73,19 @@ func (c *Controller) Skipped() error {
 		return nil
 	}
 	return fmt.Errorf("%w; %w", errors.Join(c.skipped...), pci.ErrPartly)
+}
+
+// Close closes the disks, and releases a controller that has none. It is called once.
+func (c *Controller) Close() error {
+	if len(c.disks) == 0 {
+		c.open.Store(1)
+		c.closed()
+	}
+	var errs []error
+	for _, d := range c.disks {
+		errs = append(errs, d.Close())
+	}
+	return errors.Join(errs...)
 }
 
 // Reset takes the controller back to its beginning. Requests notice nothing but time.
@@ -164,6 +181,7 @@ func (c *Controller) startAdmin(n int) (int, error) {
 	c.regs.Store64(regASQ, at)
 	c.regs.Store64(regACQ, at+cqAt)
 	c.regs.Store32(regCC, ccEntries|ccEnable)
+	c.enabled = true
 	if err := c.await(cstsReady, cstsReady, c.patience); err != nil {
 		return 0, err
 	}
@@ -208,9 +226,12 @@ func (c *Controller) await(mask, want uint32, limit time.Duration) error {
 	}
 }
 
+// busyLooks is how often pause does not sleep.
+const busyLooks = 1000
+
 // pause is between two looks at something that mostly needs a moment only.
 func pause(i int) {
-	if i < 1000 {
+	if i < busyLooks {
 		runtime.Gosched()
 	} else {
 		time.Sleep(time.Millisecond)
@@ -225,17 +246,21 @@ func (c *Controller) closed() {
 	}
 	c.smart.Lock()
 	defer c.smart.Unlock()
-	if !c.dev.Gone() {
+	_ = c.io.Shutdown(func() error {
 		c.regs.Store32(regCC, c.regs.Load32(regCC)|ccShutdown)
-		_ = c.await(cstsMask, cstsStopped, shutdownTime)
-	}
+		return c.await(cstsMask, cstsStopped, shutdownTime)
+	})
 	c.giveUp()
 }
 
 // giveUp ends all that the controller does, and frees what it has used.
 func (c *Controller) giveUp() {
-	stopped := c.dev.Gone() || c.Stop() == nil || c.dev.Gone()
-	c.dev.Disable()
+	stopped := c.dev.Gone() || c.Stop() == nil
+	c.dev.Isolate()
+	if !stopped {
+		c.dev.CutOff()
+		stopped = c.dev.Gone() || !c.dev.DecodesMemory()
+	}
 	c.dev.CloseInterrupts()
 	if c.io != nil {
 		c.io.Free()
@@ -247,5 +272,8 @@ func (c *Controller) giveUp() {
 		if q != nil {
 			c.mem.Free(q.block)
 		}
+	}
+	for _, b := range c.abandoned {
+		c.mem.Free(b)
 	}
 }

@@ -11,7 +11,7 @@ import (
 var _ diskio.Device = (*Controller)(nil)
 
 // Gone implements diskio.Device.
-func (c *Controller) Gone() bool { return c.dev.Gone() }
+func (c *Controller) Gone() bool { return c.wasReset.Load() || c.dev.Gone() }
 
 // Failed implements diskio.Device.
 func (c *Controller) Failed() bool {
@@ -29,6 +29,12 @@ func (c *Controller) AbortCommand(queue, slot int) error {
 
 // Stop implements diskio.Device.
 func (c *Controller) Stop() error {
+	// Only the driver clears CC.EN. Anything else is a reset from outside, after which firmware may have restored the
+	// BARs, and the write cache may be lost.
+	if c.enabled && c.regs.Load32(regCC)&ccEnable == 0 {
+		c.wasReset.Store(true)
+	}
+	c.enabled = false
 	c.regs.Store32(regCC, 0)
 	if needsDisableDelay(c.dev) {
 		time.Sleep(disableDelay)
@@ -37,10 +43,13 @@ func (c *Controller) Stop() error {
 }
 
 // Isolate implements diskio.Device.
-func (c *Controller) Isolate() { c.dev.Disable() }
+func (c *Controller) Isolate() { c.dev.Isolate() }
 
 // Start implements diskio.Device.
 func (c *Controller) Start() error {
+	if c.wasReset.Load() {
+		return errors.New("the controller has reset itself, and may have lost power")
+	}
 	usable, err := c.startAdmin(len(c.rings))
 	if err != nil {
 		return err

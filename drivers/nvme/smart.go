@@ -53,7 +53,8 @@ func (d *Disk) Health() (h block.Health, err error) {
 	})
 	if errors.Is(err, errSilent) {
 		c.smart.silent = err
-		return h, err // it may still write there, so the memory is lost
+		c.abandon(b)
+		return h, err
 	}
 	defer c.mem.Free(b)
 	if err != nil {

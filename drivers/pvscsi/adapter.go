@@ -135,7 +135,7 @@ func (a *adapter) silence() {
 // Gone, Failed and Isolate implement diskio.Device.
 func (a *adapter) Gone() bool   { return a.device.Gone() }
 func (a *adapter) Failed() bool { return a.queue.corrupt.Load() }
-func (a *adapter) Isolate()     { a.device.Disable() }
+func (a *adapter) Isolate()     { a.device.Isolate() }
 
 // AbortCommand implements diskio.Device. The command then completes with hostAbortQueue.
 func (a *adapter) AbortCommand(_, slot int) error {

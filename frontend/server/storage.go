@@ -27,6 +27,13 @@ func storageRoutes(r *routes, c *control.Control) {
 		}) (*nothing, error) {
 			return nil, c.Host.WipeDisk(in.Name)
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/disks/{name}/locate", "locate-disk", "Switch the light at a disk's slot on or off"),
+		func(_ context.Context, in *struct {
+			Name string `path:"name" maxLength:"255" doc:"any name that the list of disks has, or had for a disk that was removed"`
+			Body v1.LocateDisk
+		}) (*nothing, error) {
+			return nil, c.Host.LocateDisk(in.Name, in.Body.On)
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"), listing(c.Volumes.Pools))
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Create a plain pool on its device"),
 		func(_ context.Context, in *struct {

@@ -68,6 +68,7 @@ const (
 	DiskErrors      Kind = "disk-errors"       // a disk or LUN of a pool has returned a bad block within a day
 	DiskWait        Kind = "disk-wait"         // a VM waits for a disk
 	DiskHealth      Kind = "disk-health"       // a disk's SMART data reports errors or wear
+	DiskRemoved     Kind = "disk-removed"      // a disk has gone while it was in use, or without warning in the last 10 minutes
 	DiskSlow        Kind = "disk-slow"         // a disk, or a LUN of a pool, needs 50 ms or more for each request
 	Evacuation      Kind = "evacuation"        // a disk or LUN of a pool is failed by hand, or its copies cannot be moved
 	PathLost        Kind = "path-lost"         // a path to a LUN is down
@@ -120,7 +121,7 @@ const (
 // Kinds lists all of them.
 func Kinds() []Kind {
 	return []Kind{
-		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, UnlockMethod, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
+		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, UnlockMethod, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskRemoved, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, FaultTolerance, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
 	}

@@ -39,7 +39,7 @@ func NewDisk() *cobra.Command {
 		warnOfScan(cmd, sans, err, "")
 		return nil
 	})
-	return cli.Complete(cli.Group("disk", "list, inspect and wipe the host's disks, and release LUNs", release, wipeCommand(), healthCommand(), list, table.Show("show NAME", "show one disk, partition or LUN")), cli.Names{"NAME": cli.Disks})
+	return cli.Complete(cli.Group("disk", "list, inspect, locate and wipe the host's disks, and release LUNs", release, wipeCommand(), locateCommand(), healthCommand(), list, table.Show("show NAME", "show one disk, partition or LUN")), cli.Names{"NAME": cli.Disks})
 }
 
 func wipeCommand() *cobra.Command {
@@ -54,6 +54,19 @@ func wipeCommand() *cobra.Command {
 			return c.Node().WipeDisk(cmd.Context(), args[0])
 		}),
 	})
+}
+
+func locateCommand() *cobra.Command {
+	var off bool
+	cmd := &cobra.Command{
+		Use: "locate NAME", Args: cli.Exactly(1), Short: "switch on the light at a disk's slot, so that you pull the right disk",
+		Long: "The light stays on until you switch it off with --off. You can also name a disk that has failed or was removed.",
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return c.Node().LocateDisk(cmd.Context(), args[0], !off)
+		}),
+	}
+	cmd.Flags().BoolVar(&off, "off", false, "switch the light off")
+	return cmd
 }
 
 // confirmWipe tells a person at a terminal which disk a name means, and asks.

@@ -60,6 +60,9 @@ func showHealth(cmd *cobra.Command, all []v1.Disk, name string) error {
 		row("name", d.Name)
 		row("model", d.Model)
 		row("serial", d.Serial)
+		if d.Slot != "" {
+			row("slot", d.Slot)
+		}
 		if d.IO != nil {
 			row("latency", facts.Latency(d.IO))
 			row("requests", d.IO.Requests)

@@ -158,5 +158,5 @@ func (d *Disk) Gone() bool                  { return d.v.PCI.Gone() }
 func (d *Disk) Failed() bool                { return d.v.Failed() }
 func (d *Disk) AbortCommand(int, int) error { return nil } // there is no such request
 func (d *Disk) Stop() error                 { return d.v.Reset() }
-func (d *Disk) Isolate()                    { d.v.PCI.Disable() }
+func (d *Disk) Isolate()                    { d.v.PCI.Isolate() }
 func (d *Disk) Start() error                { return d.v.Restart() }

@@ -81,5 +81,5 @@ func (a *adapter) Gone() bool                  { return a.v.PCI.Gone() }
 func (a *adapter) Failed() bool                { return a.v.Failed() }
 func (a *adapter) AbortCommand(int, int) error { return nil } // a reset does it later
 func (a *adapter) Stop() error                 { return a.v.Reset() }
-func (a *adapter) Isolate()                    { a.v.PCI.Disable() }
+func (a *adapter) Isolate()                    { a.v.PCI.Isolate() }
 func (a *adapter) Start() error                { return a.v.Restart() }

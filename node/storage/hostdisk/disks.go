@@ -19,21 +19,27 @@ type Disk struct {
 	Driver string
 	PCI    string // the address of its controller
 	block.Disk
+	// Slot says where it is plugged in, if that is known. Locate switches the light there, and may be nil.
+	Slot   string
+	Locate func(on bool) error
 }
 
 // Disks is the set of one host's disks. It is safe for concurrent use.
 type Disks struct {
 	inventory *inventory.Current
 
-	mu     sync.Mutex
-	host   []Disk
-	users  map[string]string   // by the enumerated name of a device
-	shares map[any]*qos.Device // a scheduler for each disk that a VM has used
+	mu        sync.Mutex
+	host      []Disk
+	users     map[string]string   // by the enumerated name of a device
+	shares    map[any]*qos.Device // a scheduler for each disk that a VM has used
+	opened    map[string]bool     // the names of the disks that anybody has claimed
+	onRemoval map[string]func()   // by the keys of users
+	departed  []*Departed         // the oldest first
 }
 
 // New takes the disks as the drivers name them.
 func New(all []Disk, inv *inventory.Current) *Disks {
-	return &Disks{inventory: inv, host: all, users: map[string]string{}, shares: map[any]*qos.Device{}}
+	return &Disks{inventory: inv, host: all, users: map[string]string{}, opened: map[string]bool{}, onRemoval: map[string]func(){}, shares: map[any]*qos.Device{}}
 }
 
 // List returns the disks, with the names that the inventory gives them.
@@ -71,16 +77,21 @@ func (s *Disks) claim(l Location, user string) (func(), error) {
 	name := l.String()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.wasRemoved(l.disk) {
+		return nil, fmt.Errorf("%w: %s was removed", errdefs.ErrNoDevice, name)
+	}
 	for taken, by := range s.users {
 		if slices.ContainsFunc(matchEnumerated(s.host, taken), l.overlaps) {
 			return nil, fmt.Errorf("%w: %s cannot have %s, because %s has %s", errdefs.ErrInUse, user, name, by, taken)
 		}
 	}
 	s.users[name] = user
+	s.opened[l.disk.Name] = true
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.users, name)
+		s.released(name)
 	}, nil
 }
 
@@ -105,13 +116,15 @@ func partition(d *Disk, number int) (block.Disk, error) {
 
 // Device is a disk, a partition or a LUN in a list.
 type Device struct {
-	Name   string
-	Stable []string // its names by serial number, WWN and partition GUID
-	Driver string   // empty for a partition
-	Info   block.Info
-	Label  string       // of a partition
-	User   string       // who has it, or empty
-	Paths  []block.Path // to a LUN
+	Name     string
+	Stable   []string // its names by serial number, WWN and partition GUID
+	Driver   string   // empty for a partition
+	Info     block.Info
+	Label    string       // of a partition
+	User     string       // who has it, or empty
+	Paths    []block.Path // to a LUN
+	Slot     string       // of a disk, if it is known
+	HasLight bool         // Locate works
 }
 
 // Devices lists the disks with their partitions. An error in reading a partition table is in Label.
@@ -120,7 +133,7 @@ func (s *Disks) Devices() []Device {
 	disks := s.List()
 	for i := range disks {
 		d := &disks[i]
-		all = append(all, Device{Name: d.Name, Stable: uniqueIDs(disks, d), Driver: d.Driver, Info: d.Info(), User: s.user(d.Name)})
+		all = append(all, Device{Name: d.Name, Stable: uniqueIDs(disks, d), Driver: d.Driver, Info: d.Info(), User: s.user(d.Name), Slot: d.Slot, HasLight: d.Locate != nil})
 		t, err := part.Read(d.Disk)
 		if errors.Is(err, part.ErrNone) {
 			continue

@@ -240,14 +240,8 @@ func (s *Disks) forgetGuests(v *inventory.Inventory, l Location) {
 	})
 }
 
-// OpenForClusterPool opens the disk or partition whose header has a LUN's random ID, whatever its name
-// is by now. Without an ID it opens the one of a name.
-func (s *Disks) OpenForClusterPool(name string, id uint64, user string) (*block.Handle, error) {
-	_, d, err := s.OpenLUN(name, id, user)
-	return d, err
-}
-
-// OpenLUN opens a disk like OpenForClusterPool, and also returns its location.
+// OpenLUN opens the disk or partition whose header has a LUN's random ID, whatever its name is by now. Without an ID it
+// opens the one of a name.
 func (s *Disks) OpenLUN(name string, id uint64, user string) (Location, *block.Handle, error) {
 	l, err := s.Find(name)
 	if id != 0 {

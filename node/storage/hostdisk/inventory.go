@@ -35,7 +35,9 @@ func recordOf(disks []Disk, d *Disk) inventory.Name {
 // RestoreNames takes over a stored inventory and gives the disks the names that they had. It
 // returns a location with its new name. No device may be open.
 func (s *Disks) RestoreNames(v inventory.Inventory, at Location) (_ Location, renamed []string) {
-	disks := slices.Clone(s.List())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	disks := slices.Clone(s.host)
 	index := slices.IndexFunc(disks, func(d Disk) bool { return d.Name == at.disk.Name })
 	var names []string
 	for i := range disks {
@@ -45,36 +47,12 @@ func (s *Disks) RestoreNames(v inventory.Inventory, at Location) (_ Location, re
 	for i := range disks {
 		disks[i].Name = names[i]
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.host = disks
 	s.inventory.Restore(v)
+	if index < 0 { // it was unplugged meanwhile
+		return at, renamed
+	}
 	return Location{&disks[index], at.partition}, renamed
-}
-
-// Add adds a SCSI disk that has appeared after the node was made, and returns its name: the one that the
-// inventory remembers for it, or else the first that is neither used nor remembered.
-func (s *Disks) Add(disk Disk) string {
-	records := s.inventory.Get().Disks
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := append(slices.Clip(s.host), disk)
-	last := len(all) - 1
-	used := func(name string) bool {
-		return slices.ContainsFunc(s.host, func(d Disk) bool { return d.Name == name })
-	}
-	for _, r := range records {
-		if !used(r.Name) && r.Count == 1 && slices.Equal(having(all, r.ID), []int{last}) {
-			all[last].Name = r.Name
-		}
-	}
-	for n := 0; all[last].Name == ""; n++ {
-		if name := nthName("sd", n); !used(name) && !slices.ContainsFunc(records, func(r inventory.Name) bool { return r.Name == name }) {
-			all[last].Name = name
-		}
-	}
-	s.host = all
-	return all[last].Name
 }
 
 // nthName counts through the names of a disk's kind: sda, sdb, or nvme0n1, nvme1n1.

@@ -216,6 +216,15 @@ export const releaseLUN = () =>
 		submit: body => api("POST /v1/disks/release", {body}),
 	})
 
+export const locate = ({name, slot}: Schema["Disk"]) =>
+	dialog({
+		title: `Locate ${name}`,
+		yes: "Apply",
+		values: {on: true},
+		body: f => f.check("on", `Light the indicator at ${slot}`),
+		submit: body => api("POST /v1/disks/{name}/locate", {name, body}),
+	})
+
 export const wipe = ({name}: Schema["Disk"]) =>
 	warn(
 		`Wipe ${name}?`,

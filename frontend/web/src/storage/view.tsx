@@ -21,6 +21,7 @@ import {
 	deletePool,
 	editSAN,
 	format,
+	locate,
 	releaseLUN,
 	wipe,
 } from "./pools"
@@ -235,7 +236,7 @@ function SANs() {
 }
 
 function Disks() {
-	const disks = useLoad(() => api("GET /v1/disks"), [useEvents("changed", "settings")], 30000)
+	const disks = useLoad(() => api("GET /v1/disks"), [useEvents("changed", "settings")], 10000)
 	return (
 		<Section title="Disks of the node">
 			<Await from={disks}>
@@ -246,18 +247,25 @@ function Disks() {
 						rows={all.map(d => [
 							d.name,
 							size(d.size),
-							d.model,
+							join(d.model, d.slot),
 							join(d.label, ...(d["stable-names"] ?? []), ...(d.paths?.map(p => `${p.portal} ${p.state}`) ?? [])),
 							d.user,
 							<SMART disk={d} />,
 							latency(d.io),
 							errors(d.io?.errors),
 							errors(d["bad-blocks"]),
-							!d.user && !d.paths && (
-								<Admin label={`Wipe ${d.name}`} run={() => wipe(d)}>
-									Wipe
-								</Admin>
-							),
+							<Buttons>
+								{d.light && (
+									<Admin label={`Locate ${d.name}`} run={() => locate(d)}>
+										Locate
+									</Admin>
+								)}
+								{!d.user && !d.paths && (
+									<Admin label={`Wipe ${d.name}`} run={() => wipe(d)}>
+										Wipe
+									</Admin>
+								)}
+							</Buttons>,
 						])}
 					/>
 				)}
