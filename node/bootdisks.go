@@ -188,7 +188,7 @@ func (n *Node) watchMirror() {
 // bootDiskProblems reports a node on two disks that would not survive the loss of either.
 func (n *Node) bootDiskProblems() []health.Problem {
 	m := n.Config.Store().Mirror()
-	if m == nil {
+	if m == nil || m.IsSingle() {
 		return nil
 	}
 	switch have, unequal := m.Partitions(), n.unequalBootDisks.Load(); {
@@ -202,4 +202,10 @@ func (n *Node) bootDiskProblems() []health.Problem {
 		return []health.Problem{health.Warningf(health.BootDisk, "", "the boot disks %s start different images; repeat the last update", *unequal)}
 	}
 	return nil
+}
+
+// HasSingleBootDisk reports whether the node was installed on one disk, and can get a second.
+func (n *Node) HasSingleBootDisk() bool {
+	m := n.Config.Store().Mirror()
+	return m != nil && m.IsSingle()
 }

@@ -91,13 +91,13 @@ func (n *Node) StartDriverVMs(b *bundle.Bundle) {
 // localPoolPrefix and an ID stand for the disks of a local pool.
 const localPoolPrefix = "pool "
 
-// hasDisk reports whether the node has a disk, both disks of a mirrored node.state, or a disk of a local pool.
+// hasDisk reports whether the node has a disk, all disks of a mirrored node.state, or a disk of a local pool.
 func (n *Node) hasDisk(name string) bool {
 	if id, ok := strings.CutPrefix(name, localPoolPrefix); ok {
 		return slices.ContainsFunc(n.Disks.SlabHeaders(), func(h slab.Header) bool { return localpool.IDOf(&h) == id })
 	}
 	if store.IsMirrorName(name) {
-		return len(slices.DeleteFunc(n.Disks.Headers(), func(h hostdisk.Header) bool { return !h.Settings })) >= store.MirrorCopies
+		return store.HasWholeMirror(n.Disks, name)
 	}
 	_, err := n.Disks.Find(name)
 	return err == nil

@@ -19,8 +19,8 @@ func (n Node) Install(ctx context.Context, i v1.Install, image io.Reader, size i
 	return n.c.Send(ctx, http.MethodPost, "/v1/node/install?"+i.Encode(), image, size, nil)
 }
 
-// ReplaceBootDisk starts a task that replaces a lost boot disk. The new disk
-// gets the boot medium, the settings, and the lost disk's place in the pool.
+// ReplaceBootDisk starts a task that gives a node a second boot disk: as a mirror of its only one, or in place of a
+// lost one. The new disk gets the boot medium, the settings and a copy of the pool.
 func (n Node) ReplaceBootDisk(ctx context.Context, d v1.NewBootDisk) (v1.Task, error) {
 	var t v1.Task
 	err := n.c.Do(ctx, http.MethodPost, "/v1/node/boot-disk", "", d, &t)

@@ -32,6 +32,8 @@ type Node struct {
 
 	Stateless bool `json:"stateless,omitempty" doc:"the node has no node.state: changes last until it restarts, and it can be installed"`
 	Adopted   bool `json:"adopted,omitempty" doc:"it has booted without a bundle, and is not installed yet"`
+
+	SingleBootDisk bool `json:"single-boot-disk,omitempty" doc:"it is installed on one disk, which POST /v1/node/boot-disk can mirror"`
 }
 
 // Machine describes the node's hardware.

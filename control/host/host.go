@@ -59,7 +59,7 @@ func (h *Host) Status() v1.Node {
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
-		NewVMMachine: h.NewVMMachine(), UPS: log.Printable(h.UPS.Status()),
+		NewVMMachine: h.NewVMMachine(), UPS: log.Printable(h.UPS.Status()), SingleBootDisk: n.HasSingleBootDisk(),
 	}
 }
 

@@ -10,13 +10,17 @@ import (
 	"ringo/node/install"
 )
 
-// StartBootDisk starts a task that replaces a lost boot disk on a node that boots from two disks.
+// StartBootDisk starts a task that gives the node a second boot disk: as a mirror, or in place of a lost one.
 func (p *Manager) StartBootDisk(u users.User, d v1.NewBootDisk) (*task.Task, error) {
 	r, err := install.Installer{Node: p.Node}.PlanReplacement(d)
 	if err != nil {
 		return nil, err
 	}
-	t, err := p.Tasks.Start(u.Name, "replace a boot disk by "+d.Disk, 0, func(ctx context.Context, t *task.Task) error {
+	title := "replace a boot disk by " + d.Disk
+	if p.Node.HasSingleBootDisk() {
+		title = "mirror the boot disk to " + d.Disk
+	}
+	t, err := p.Tasks.Start(u.Name, title, 0, func(ctx context.Context, t *task.Task) error {
 		report, err := r.Run(ctx)
 		t.SetResult(report...)
 		return err

@@ -26,7 +26,7 @@ func (s *Server) installRoutes(r *routes) {
 		func(ctx context.Context, q *v1.Install) (*body[v1.InstallPlan], error) {
 			return bodyOf(s.installer(ctx).Plan(*q))
 		})
-	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/boot-disk", "replace-boot-disk", "Give a node on two disks a replacement for the lost one")),
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/boot-disk", "replace-boot-disk", "Give an installed node a second boot disk: as a mirror of its only one, or in place of a lost one")),
 		func(ctx context.Context, in *body[v1.NewBootDisk]) (*body[v1.Task], error) {
 			return taskBody(s.control.Pools.StartBootDisk(userOf(ctx), in.Body))
 		})

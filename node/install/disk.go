@@ -46,12 +46,12 @@ func (i Installer) Plan(q v1.Install) (v1.InstallPlan, error) {
 		return plan, err
 	}
 	plan.Disk, plan.Erases = targets[0].description, targets[0].contents
-	state, pool := deviceName(part.NewGUID()), []string{"device: " + deviceName(part.NewGUID())}
 	if len(targets) > 1 {
 		plan.Mirror, plan.MirrorErases = targets[1].description, targets[1].contents
 	}
-	_, err = i.bundle(q, state, pool)
-	return plan, errors.Join(err, closeAll(targets))
+	pool := i.newPool(poolName(q), targets)
+	_, err = i.bundle(q, store.NewMirrorName(), poolKeys(pool))
+	return plan, errors.Join(err, pool.Close(), closeAll(targets))
 }
 
 // openAll opens the disk of an installation, and its mirror if it has one.
@@ -141,8 +141,6 @@ func contents(d block.Disk) ([]string, error) {
 	return all, nil
 }
 
-func deviceName(id part.GUID) string { return "partuuid-" + strings.ToLower(id.String()) }
-
 // Install writes the stock image, which it changes, and the partitions behind it. The node goes on as
 // it is, until it boots from the disk.
 func (i Installer) Install(q v1.Install, image []byte) (err error) {
@@ -161,25 +159,16 @@ func (i Installer) Install(q v1.Install, image []byte) (err error) {
 		}
 		described = append(described, t.description)
 	}
-	var own []byte
-	first := targets[0]
-	create := func() error { return first.layout.createPlainPool(first.disk) }
-	state, poolKeys := deviceName(first.layout.state.ID), []string{"device: " + deviceName(first.layout.pool.ID)}
-	if len(targets) > 1 {
-		pool := i.newMirroredPool(poolName(q), targets)
-		defer pool.Close()
-		state, poolKeys = store.NewMirrorName(), []string{fmt.Sprintf("id: %q", pool.ID())}
-		create = func() error { return createMirrors(pool, targets, own) }
-	} else if first.disk.Info().Sector != sector {
-		poolKeys = append(poolKeys, "sector: 512")
-	}
-	if own, err = i.bundle(q, state, poolKeys); err != nil {
+	pool := i.newPool(poolName(q), targets)
+	defer pool.Close()
+	own, err := i.bundle(q, store.NewMirrorName(), poolKeys(pool))
+	if err != nil {
 		return err
 	}
 	if err := medium.SetBundle(ram.NewBytes(image, false), own); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if err := write(targets, create); err != nil {
+	if err := write(targets, func() error { return createStorage(pool, targets, own) }); err != nil {
 		return fmt.Errorf("%s is erased, and holds no system: %w", strings.Join(described, " and "), err)
 	}
 	for _, t := range targets {
@@ -188,7 +177,7 @@ func (i Installer) Install(q v1.Install, image []byte) (err error) {
 	return nil
 }
 
-// write erases the disks, calls create to make the pool, and then makes them bootable.
+// write erases the disks, calls create to make the pool and the settings, and then makes them bootable.
 func write(targets []*target, create func() error) error {
 	for _, t := range targets {
 		if err := t.layout.erase(t.disk); err != nil {

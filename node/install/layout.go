@@ -11,7 +11,6 @@ import (
 	"ringo/storage/label"
 	"ringo/storage/medium"
 	"ringo/storage/part"
-	"ringo/storage/pool"
 	"ringo/storage/ram"
 )
 
@@ -94,14 +93,6 @@ func (l *layout) add(name string, kind part.GUID, start, size uint64) part.Parti
 // erase removes all labels. The new partitions may have some from an installation whose table is gone.
 func (l *layout) erase(d block.Disk) error {
 	return errors.Join(label.Erase(d), label.ErasePartition(d, l.state), label.ErasePartition(d, l.pool))
-}
-
-func (l *layout) createPlainPool(d block.Disk) error {
-	p, err := l.pool.Open(d)
-	if err != nil {
-		return err
-	}
-	return errors.Join(pool.Create512(p, 0), p.Close())
 }
 
 // writeBoot writes the boot medium. The partition table and the boot code come last, so that half an

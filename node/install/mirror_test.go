@@ -24,11 +24,12 @@ import (
 	"ringo/storage/label/labeltest"
 	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
+	"ringo/storage/pool"
 	"ringo/storage/ram"
 	"ringo/testkit/tier"
 )
 
-// server is a machine that was installed on the first two of its three disks.
+// server is a machine that was installed on the first, or the first two, of its three disks.
 type server struct {
 	*node.Node
 	t     *testing.T
@@ -36,7 +37,8 @@ type server struct {
 	disks [3]*faulty.Injector
 }
 
-func onTwoDisks(t *testing.T, test func(*server)) {
+// onBlankServer runs a test on an adopted machine, which has its first two disks.
+func onBlankServer(t *testing.T, sector uint32, test func(s *server, i Installer, image []byte)) {
 	tier.Long(t)
 	image := mediumtest.Stock(t)
 	f, err := keys.Create(filepath.Join(t.TempDir(), "keys"))
@@ -46,7 +48,7 @@ func onTwoDisks(t *testing.T, test func(*server)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &server{t: t, host: nodetest.NewMachine(t, 64*mib).Host}
 		for i := range s.disks {
-			s.disks[i] = &faulty.Injector{Disk: ram.NewBytes(make([]byte, minDisk), false)}
+			s.disks[i] = &faulty.Injector{Disk: faulty.WithSector(ram.NewBytes(make([]byte, minDisk), false), sector)}
 		}
 		b, err := Placeholder(nil)
 		require.NoError(t, err)
@@ -56,26 +58,35 @@ func onTwoDisks(t *testing.T, test func(*server)) {
 		}()
 		require.NoError(t, s.start(b, 0, 1))
 		require.NoError(t, Rename(s.Node, "node1"))
-		i := Installer{Node: s.Node, Keys: k}
+		test(s, Installer{Node: s.Node, Keys: k}, image)
+	})
+}
+
+func onTwoDisks(t *testing.T, test func(*server)) {
+	onBlankServer(t, sector, func(s *server, i Installer, image []byte) {
+		t := s.t
 		require.ErrorContains(t, i.Install(v1.Install{Disk: "sda", Mirror: "sda"}, image), "mirror: sda is on the disk sda too")
 		require.NoError(t, block.WriteAt(s.disks[1], bytes.Repeat([]byte{1}, sector), 0))
 		require.ErrorIs(t, i.Install(v1.Install{Disk: "sda", Mirror: "sdb"}, image), hostdisk.ErrNotEmpty)
 		require.Zero(t, s.disks[0].Count(block.Write))
-		single, err := layOut(image, s.disks[1]) // an installation on one disk, whose table is gone
+		single, err := layOut(image, s.disks[1]) // an installation of 0.4 on one disk, whose table is gone
 		require.NoError(t, err)
-		require.NoError(t, single.createPlainPool(s.disks[1]))
-		require.NoError(t, i.Install(v1.Install{Disk: "sda", Mirror: "sdb", Erase: true}, image))
 		partition, err := single.pool.Open(s.disks[1])
 		require.NoError(t, err)
+		require.NoError(t, pool.Create512(partition, 0))
+		require.NoError(t, i.Install(v1.Install{Disk: "sda", Mirror: "sdb", Erase: true}, image))
 		require.Equal(t, []string{labeltest.LUN, labeltest.Catalog}, labeltest.Found(partition))
-		s.boot(0, 1)
-		require.Empty(t, s.problems())
-		p, _, err := s.Pools.Volume("main/web")
-		require.NoError(t, err)
-		require.NoError(t, p.Create("web", mib))
-		s.change(1)
+		s.bootFirstTime()
 		test(s)
 	})
+}
+
+// bootFirstTime boots the installed node, and gives it a volume.
+func (s *server) bootFirstTime() {
+	s.boot(0, 1)
+	require.Empty(s.t, s.problems())
+	require.NoError(s.t, s.Pools.SlabPool("main").Create("web", mib))
+	s.change(1)
 }
 
 // start runs a bundle with some disks, which are named in their order.
@@ -160,27 +171,27 @@ func (s *server) replace(disk string, erase bool) error {
 	return err
 }
 
-func TestNodeSurvivesTheLossOfEitherDisk(t *testing.T) {
-	onTwoDisks(t, func(s *server) {
-		for left := range byte(2) {
-			s.boot(int(left))
-			s.requireHas(1 + left)
-			require.Contains(s.t, s.problems(), "only sda is left of the two boot disks")
-			s.change(2 + left)
-			s.boot(int(1-left), int(left)) // from the outdated disk
-			s.requireHas(2 + left)
-			s.awaitHealth()
-		}
+func TestNodeSurvivesTheLossOfEitherDisk(t *testing.T) { onTwoDisks(t, survivesEitherLoss) }
 
-		s.disks[0].Fail(block.ErrGone)
-		time.Sleep(time.Minute)
-		require.Contains(s.t, s.problems(), "is left of the two boot disks")
-		s.change(4)
-		s.disks[0].Fail(nil)
+func survivesEitherLoss(s *server) {
+	for left := range byte(2) {
+		s.boot(int(left))
+		s.requireHas(1 + left)
+		require.Contains(s.t, s.problems(), "only sda is left of the two boot disks")
+		s.change(2 + left)
+		s.boot(int(1-left), int(left)) // from the outdated disk
+		s.requireHas(2 + left)
 		s.awaitHealth()
-		s.boot(0)
-		s.requireHas(4)
-	})
+	}
+
+	s.disks[0].Fail(block.ErrGone)
+	time.Sleep(time.Minute)
+	require.Contains(s.t, s.problems(), "is left of the two boot disks")
+	s.change(4)
+	s.disks[0].Fail(nil)
+	s.awaitHealth()
+	s.boot(0)
+	s.requireHas(4)
 }
 
 func TestBootDiskIsReplaced(t *testing.T) {

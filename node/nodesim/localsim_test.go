@@ -49,14 +49,16 @@ type localAdmin struct {
 }
 
 // runWithLocalPools disturbs one disk of each machine at a time, with power cuts, and at last takes one for good.
-func runWithLocalPools(w *world) {
+// With an odd seed, the machines begin on one disk, and get the second while their guests run.
+func runWithLocalPools(w *world, seed uint64) {
 	defer w.end()
 	a := &localAdmin{halves: map[*machine][]*removableDisk{}, volumes: map[*machine][]string{}, vms: map[*machine][]string{}}
+	first := []string{"sda2", "sdb2"}[:2-seed%2]
 	for i := range pick(w, []int{1, 1, 3}) {
 		m := w.newMachine(i, twoDisks)
-		w.machines, a.halves[m] = append(w.machines, m), m.giveTwoDisks()
+		w.machines, a.halves[m] = append(w.machines, m), m.giveTwoDisks(len(first))
 		m.start()
-		w.must(m, http.MethodPost, "/v1/pools", v1.NewClusterPool{Name: "main", LUNs: []string{"sda2", "sdb2"}})
+		w.must(m, http.MethodPost, "/v1/pools", v1.NewClusterPool{Name: "main", LUNs: first})
 	}
 	if len(w.machines) > 1 {
 		w.makeCluster()
@@ -65,11 +67,32 @@ func runWithLocalPools(w *world) {
 	a.admin = w.newAdmin()
 	w.must(a.ownHome, http.MethodPost, "/v1/vms/own/start", nil)
 	w.runGuests()
+	if len(first) == 1 {
+		w.inTurn(a.addMirrors, a.heal)
+	}
 	w.inTurn(a.disturbDisks, a.heal, a.disturbDisks, a.heal, a.loseDisks)
 }
 
-// giveTwoDisks partitions the machine's disks as the installer does, and returns them.
-func (m *machine) giveTwoDisks() (halves []*removableDisk) {
+// addMirrors gives each machine's second disk the settings and a copy of the pool, as a new boot disk gets them.
+func (a *localAdmin) addMirrors() {
+	for _, m := range a.machines {
+		time.Sleep(a.between(0, 6*time.Second))
+		if lacks := m.lacks(); strings.Contains(lacks, "boot disks") {
+			a.failf("%s misses a disk that it never had: %s", m.name, lacks)
+		}
+		n := m.up.Load().node
+		at, err := n.Disks.Find("sdb1")
+		require.NoError(a.t, err)
+		require.NoError(a.t, n.Config.Store().Mirror().Join(at))
+		a.must(m, http.MethodPost, "/v1/pools/main/add", v1.AddLUN{LUN: "sdb2", Copies: 2})
+		if a.rand.IntN(2) == 0 { // while the copies are built
+			a.inject(a.powerLoss, m, a.faultTime())
+		}
+	}
+}
+
+// giveTwoDisks partitions the machine's disks as the installer does, and returns them. So many get the settings.
+func (m *machine) giveTwoDisks(installed int) (halves []*removableDisk) {
 	t := m.w.t
 	var states []block.Disk
 	for i := range m.disks {
@@ -84,7 +107,7 @@ func (m *machine) giveTwoDisks() (halves []*removableDisk) {
 		require.NoError(t, err)
 		m.hardware.Host.Disks[i].Disk, halves, states = d, append(halves, d), append(states, state)
 	}
-	require.NoError(t, store.CreateMirror(nodetest.Bundle(t, m.config), states...))
+	require.NoError(t, store.CreateMirror(nodetest.Bundle(t, m.config), states[:installed]...))
 	m.installed = true
 	return halves
 }

@@ -51,7 +51,7 @@ func TestSeeds(t *testing.T) {
 			case seed > nodeseeds.Standby:
 				runWithStandby(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.LocalPools:
-				runWithLocalPools(newRoom(t, seed, medium))
+				runWithLocalPools(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.NAS:
 				runWithPool(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.NVRAM:

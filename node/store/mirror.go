@@ -1,12 +1,14 @@
 package store
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"ringo/api/bundle"
 	"ringo/internal/oplock"
@@ -19,22 +21,36 @@ import (
 )
 
 // A node.state that begins with mirrorPrefix names no device: the settings are on each partition that has their
-// seal. So a disk can be replaced without a change of the bundle.
+// seal. So a disk can be added or replaced without a change of the bundle.
 const (
 	mirrorPrefix = "mirror-"
-	// MirrorCopies is how many disks have such settings.
+	// MirrorCopies is how many disks have such settings, once there has been a second.
 	MirrorCopies = 2
 )
 
-// NewMirrorName returns a new value of node.state for an installation on two disks.
+// NewMirrorName returns a new value of node.state for an installation.
 func NewMirrorName() string { return mirrorPrefix + strings.ToLower(rand.Text()[:12]) }
 
 // IsMirrorName reports whether a value of node.state names a mirror.
 func IsMirrorName(name string) bool { return strings.HasPrefix(name, mirrorPrefix) }
 
-// CreateMirror writes the first settings of a node with a bundle to empty partitions.
+// isSingleDisk reports whether stored settings have record.SingleDisk, without parsing them.
+func isSingleDisk(text []byte) bool { return bytes.Contains(text, []byte("\nsingle-disk: true\n")) }
+
+// HasWholeMirror reports whether the machine has all disks of the mirror with a name, so that a start need not wait for
+// another.
+func HasWholeMirror(disks *hostdisk.Disks, name string) bool {
+	found := partitionsWithSettings(disks)
+	return len(found) >= MirrorCopies || slices.ContainsFunc(found, func(at hostdisk.Location) bool {
+		text, _ := readStored(at)
+		return hasSeal(text, name+"/") && isSingleDisk(text)
+	})
+}
+
+// CreateMirror writes the first settings of a node with a bundle to one or two empty partitions.
 func CreateMirror(b *bundle.Bundle, partitions ...block.Disk) error {
-	text, err := record{Format: formatVersion, Seal: sealOf(b), Level: release.Newest}.encode(b.Config(), b.Config(), nil)
+	first := record{Format: formatVersion, Seal: sealOf(b), Level: release.Newest, SingleDisk: len(partitions) == 1}
+	text, err := first.encode(b.Config(), b.Config(), nil)
 	if err != nil {
 		return err
 	}
@@ -47,18 +63,19 @@ func CreateMirror(b *bundle.Bundle, partitions ...block.Disk) error {
 		}
 		c.Lost, copies = func(err error) { lost = err }, append(copies, c)
 	}
-	m := state.NewMirror(copies, MirrorCopies)
+	m := state.NewMirror(copies, len(copies))
 	err = errors.Join(m.Save(text), m.WriteSpare(make([]byte, m.SpareSize()), 0), m.WriteCache(nil), state.EraseLog(m))
 	return errors.Join(err, lost)
 }
 
-// Mirror is node.state on several disks. Any goroutine may use it.
+// Mirror is node.state on the boot disks of an installed node. Any goroutine may use it.
 type Mirror struct {
 	store  *Store
 	disks  *hostdisk.Disks
 	mirror *state.Mirror
 
 	joining oplock.Mutex // one disk at a time
+	single  atomic.Bool  // see IsSingle
 
 	mu     sync.Mutex // protects the fields below
 	halves []*half
@@ -76,14 +93,21 @@ type half struct {
 // Mirror returns the mirror of the settings; nil unless node.state is mirrored and could be read.
 func (s *Store) Mirror() *Mirror { return s.mirror }
 
+// partitionsWithSettings lists the partitions with the settings of any node.
+func partitionsWithSettings(disks *hostdisk.Disks) (all []hostdisk.Location) {
+	for _, h := range disks.Headers() {
+		if h.Settings && h.At != h.At.Whole() { // the middle of a disk may be where a partition begins
+			all = append(all, h.At)
+		}
+	}
+	return all
+}
+
 // sealed lists the partitions with this node's settings.
 func (m *Mirror) sealed() (all []hostdisk.Location) {
-	for _, h := range m.disks.Headers() {
-		if !h.Settings || h.At == h.At.Whole() { // the middle of a disk may be where a partition begins
-			continue
-		}
-		if text, _ := readStored(h.At); hasSeal(text, m.store.seal) {
-			all = append(all, h.At)
+	for _, at := range partitionsWithSettings(m.disks) {
+		if text, _ := readStored(at); hasSeal(text, m.store.seal) {
+			all = append(all, at)
 		}
 	}
 	return all
@@ -114,7 +138,9 @@ func (s *Store) openMirror(disks *hostdisk.Disks) error {
 		s.log.Errorf("node.state: %s and %s differ: %v. The node uses the first, and leaves the second as it is", newest.at, h.at, state.ErrDiverged)
 		m.drop(h)
 	}
-	m.mirror = state.NewMirror(copies, MirrorCopies)
+	s.singleDisk = isSingleDisk(newest.copy.Text())
+	m.single.Store(s.singleDisk)
+	m.mirror = state.NewMirror(copies, m.wanted())
 	if err := m.mirror.Repair(); err != nil {
 		s.log.Errorf("node.state: %v", err)
 	}
@@ -179,6 +205,17 @@ func (m *Mirror) Partitions() (all []hostdisk.Location) {
 	return all
 }
 
+// IsSingle reports whether the node was installed on one disk, and has not got a second.
+func (m *Mirror) IsSingle() bool { return m.single.Load() }
+
+// wanted returns how many partitions the mirror should have.
+func (m *Mirror) wanted() int {
+	if m.IsSingle() {
+		return 1
+	}
+	return MirrorCopies
+}
+
 // Diverged names the partition that was last found to have diverged; "" if there is none.
 func (m *Mirror) Diverged() string {
 	m.mu.Lock()
@@ -193,7 +230,7 @@ func (m *Mirror) Review() {
 			h.copy.Lost(err)
 		}
 	}
-	if len(m.list()) >= MirrorCopies {
+	if len(m.list()) >= m.wanted() {
 		return
 	}
 	rival := ""
@@ -207,10 +244,40 @@ func (m *Mirror) Review() {
 	m.rival = rival
 }
 
-// Join gives the settings to a partition that is empty, or has outdated ones.
+// Join gives the settings to a partition that is empty, or has outdated ones. From then on the mirror wants two disks.
 func (m *Mirror) Join(at hostdisk.Location) error {
 	m.joining.Lock()
 	defer m.joining.Unlock()
+	if !m.IsSingle() {
+		return m.join(at)
+	}
+	// The record changes first. So after a power cut, the node never has two disks without watching both.
+	err := m.storeSingle(false)
+	if err == nil {
+		m.mirror.SetCount(MirrorCopies)
+		err = m.join(at)
+	}
+	if err != nil {
+		m.mirror.SetCount(1)
+		return errors.Join(err, m.storeSingle(true))
+	}
+	m.single.Store(false)
+	return nil
+}
+
+func (m *Mirror) storeSingle(single bool) error {
+	s := m.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.err != nil {
+		return s.err
+	}
+	s.singleDisk = single
+	return s.write(s.text, s.migrations)
+}
+
+// join is Join for a caller that holds joining.
+func (m *Mirror) join(at hostdisk.Location) error {
 	if slices.ContainsFunc(m.list(), func(h *half) bool { return h.at.String() == at.String() }) {
 		return nil
 	}

@@ -47,6 +47,7 @@ type record struct {
 	Tables      string              `yaml:"tables,omitempty"` // see sealedTables
 	Level       release.Level       `yaml:"level,omitempty"`
 	PoolSecrets string              `yaml:"pool-secrets,omitempty"` // see poolsecrets.go
+	SingleDisk  bool                `yaml:"single-disk,omitempty"`  // the mirror has never had a second disk, so none is missing
 }
 
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
@@ -85,6 +86,7 @@ type Store struct {
 	inventory  inventory.Inventory
 	identities Identities // replaced only within a Tx
 	nvram      nvrams     // replaced, never changed
+	singleDisk bool
 }
 
 // Err says why the store cannot be written; nil if it can.
@@ -135,6 +137,7 @@ func (s *Store) write(text []byte, migrations []Migration) error {
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram, PoolSecrets: s.poolSecretsText(),
 		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: s.Level(),
+		SingleDisk: s.singleDisk,
 	}, s.bundle.Config(), text, s.tables.text())
 	if err != nil {
 		return err

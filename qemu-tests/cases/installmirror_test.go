@@ -23,6 +23,16 @@ import (
 // gets a replacement for the first, and boots from that alone. Its cluster and a VM's data stay.
 func TestInstallOnTwoDisks(t *testing.T) {
 	schedule(t)
+	testTwoBootDisks(t, false)
+}
+
+// TestMirrorAddedLater does the same with a machine that is installed on one disk, and gets the second while a VM runs.
+func TestMirrorAddedLater(t *testing.T) {
+	schedule(t)
+	testTwoBootDisks(t, true)
+}
+
+func testTwoBootDisks(t *testing.T, later bool) {
 	reserve(t, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
@@ -87,10 +97,19 @@ func TestInstallOnTwoDisks(t *testing.T) {
 	step("install", func(t *testing.T, lan blankLAN) {
 		_, code := m.bootWith(ctx, t, lan, a, b)
 		adoptFirst(ctx, t, folder, config.Address, code)
-		ringoctl(t, "node", "install", "nvme0n1", "--mirror", "nvme1n1", "--image", stock)
+		install := []string{"node", "install", "nvme0n1", "--image", stock}
+		if !later {
+			install = append(install, "--mirror", "nvme1n1")
+		}
+		ringoctl(t, install...)
 		ringoctl(t, "cluster", "create", "office")
 		ringoctl(t, "vm", "create", "counter", "--image", bootCounter(t), "--firmware", "bios", "--memory", "64M", "--network", "none", "--set", "autostart=false")
 		counts(t, "x")
+		if later {
+			ringoctl(t, "vm", "create", "idle", "--memory", "64M", "--disk", "16M", "--firmware", "bios", "--network", "none", "--set", "autostart=false", "--start")
+			ringoctl(t, "node", "mirror-boot-disk", "nvme1n1")
+			await(t, `(?m)^main +nvme0n1p\d,nvme1n1p\d .* 2 +0$`, "pool", "list")
+		}
 	})
 	step("second", func(t *testing.T, lan blankLAN) {
 		bootFrom(t, lan, b, c)

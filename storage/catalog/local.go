@@ -76,7 +76,7 @@ func (s *State) RaiseCopies(pool string, copies int) error {
 		return errcode.WithRemedy(fmt.Errorf("%w: copies: pool %s has %d, and cannot have fewer", ErrInvalid, pool, p.Copies), remedy.ChangeVolumeCopies)
 	}
 	s.Clock++
-	s.each(func(v *Volume) bool { return v.Pool == pool && v.Listed() && v.Copies == p.Copies }, func(v *Volume) {
+	s.each(func(v *Volume) bool { return v.Pool == pool && !v.Deleting && v.Copies == p.Copies }, func(v *Volume) {
 		v.Copies = copies
 		s.raiseBase(v)
 	})

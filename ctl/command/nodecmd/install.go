@@ -88,10 +88,19 @@ func installCommand() *cobra.Command {
 	return c
 }
 
+func mirrorBootDiskCommand() *cobra.Command {
+	return bootDiskCommand("mirror-boot-disk DISK", "give a second disk the boot medium, settings and pool of a node that is installed on one")
+}
+
 func replaceBootDiskCommand() *cobra.Command {
+	return bootDiskCommand("replace-boot-disk DISK", "give a disk the boot medium, settings and pool of a lost one of two boot disks")
+}
+
+// bootDiskCommand gives a node a second boot disk. The node knows whether that takes the place of a lost one.
+func bootDiskCommand(use, short string) *cobra.Command {
 	var d v1.NewBootDisk
 	c := &cobra.Command{
-		Use: "replace-boot-disk DISK", Short: "give a disk the boot medium, settings and pool of a lost one of two boot disks", Args: cli.Exactly(1),
+		Use: use, Short: short, Args: cli.Exactly(1),
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			d.Disk = args[0]
 			return cli.FollowStarted(cmd, c)(c.Node().ReplaceBootDisk(cmd.Context(), d))

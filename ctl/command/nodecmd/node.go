@@ -47,7 +47,7 @@ func New() *cobra.Command {
 			return cli.Say(cmd, "the new image is started by: ringoctl node restart")
 		}),
 	}))
-	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), replaceBootDiskCommand(), settingscmd.SetServices())
+	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), mirrorBootDiskCommand(), replaceBootDiskCommand(), settingscmd.SetServices())
 	all.AddCommand(memberCommands()...)
 	for _, a := range []struct {
 		word, about  string

@@ -34,6 +34,7 @@ func (i *Installation) AddBlank(change ...func(*server.Config)) *Blank {
 	t := i.t
 	m := nodetest.NewMachine(t, 256<<20) // an installation holds the stock image in memory
 	m.AddDisk(384 << 20)
+	m.AddDisk(384 << 20) // sdc, for a mirror
 	first, restart := context.WithCancel(t.Context())
 	m.Host.Restart = restart
 	b := &Blank{Disk: m.Host.Disks[1].Disk, Adopted: make(chan *keys.Node, 1)}

@@ -15,8 +15,8 @@ import (
 	"ringo/storage/localpool"
 )
 
-// newMirroredPool returns the pool that will lie on the pool partitions of some targets. It writes nothing yet.
-func (i Installer) newMirroredPool(name string, targets []*target) *localpool.Pool {
+// newPool returns the pool that will lie on the pool partitions of some targets. It writes nothing yet.
+func (i Installer) newPool(name string, targets []*target) *localpool.Pool {
 	env := localpool.Env{Manager: i.Node.Pools.LocalEnv}
 	env.Manager.CheckEmpty, env.Manager.Infof = hostdisk.CheckEmpty, i.Node.Log.Debugf
 	env.Open = func(name string, id catalog.ID) (localpool.Disk, error) {
@@ -35,8 +35,11 @@ func (i Installer) newMirroredPool(name string, targets []*target) *localpool.Po
 	return localpool.New(env, name)
 }
 
-// createMirrors makes the pool and the settings of an installation on two disks.
-func createMirrors(pool *localpool.Pool, targets []*target, archive []byte) (err error) {
+// poolKeys returns the keys of a pool's entry in ringo.yaml.
+func poolKeys(pool *localpool.Pool) []string { return []string{fmt.Sprintf("id: %q", pool.ID())} }
+
+// createStorage makes the pool and the settings of an installation. Each target gets a copy of both.
+func createStorage(pool *localpool.Pool, targets []*target, archive []byte) (err error) {
 	ctx := context.Background()
 	b, err := bundle.Parse(archive)
 	if err == nil {
