@@ -259,8 +259,7 @@ func random(n int) string { return strings.ToLower(rand.Text()[:n]) }
 // isShared reports whether name refers to a cluster pool. name is a pool or a full volume name.
 func (m *Manager) isShared(name string) bool { return m.env.Node.Pools.ClusterPool(name) != nil }
 
-// hasSlabs reports whether a pool stores snapshots within their volumes, which then cannot shrink. name is a pool
-// or a full volume name.
+// hasSlabs reports whether a pool stores snapshots within their volumes. name is a pool or a full volume name.
 func (m *Manager) hasSlabs(name string) bool { return m.env.Node.Pools.SlabPool(name) != nil }
 
 func (m *Manager) networks() (names []string) {

@@ -297,3 +297,21 @@ func TestQEMUFindsTheCopyEqual(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	require.NotContains(t, string(out), "size mismatch")
 }
+
+func TestShrunkDiskIsSyncedIncrementally(t *testing.T) {
+	twoSidesOf(t, newSideOnLocalPool, func(t *testing.T, source, standby *side) {
+		standby.add()
+		before := source.state("db")
+		source.act(v1.ActionStop)
+		require.NoError(t, source.c.Volumes().Resize(t.Context(), "tank/db-0", client.Any, 512<<10))
+		source.act(v1.ActionStart)
+		source.write(0, 0, page)
+		require.NotContains(t, standby.requireCurrent(), "in full")
+		require.True(t, before.equal(standby.replicatedAt(1)))
+
+		source.act(v1.ActionStop)
+		require.NoError(t, source.c.Volumes().Resize(t.Context(), "tank/db-0", client.Any, 1<<20))
+		source.act(v1.ActionStart)
+		standby.requireCurrent() // what was cut off does not return
+	})
+}

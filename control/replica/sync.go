@@ -268,8 +268,6 @@ func (s *syncing) place(x *instant, k *disk, from *v1.ExportDisk) error {
 	case old == nil:
 	case !s.isIntact(old):
 		s.noteFullCopy(k, "its volume or snapshot here was deleted")
-	case k.Size < old.Size && s.hasSlabs(old.Volume):
-		s.noteFullCopy(k, "it has shrunk, which a volume of a cluster pool cannot")
 	default:
 		k.Volume = old.Volume
 		if !k.Incremental {

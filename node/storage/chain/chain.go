@@ -68,7 +68,7 @@ func Plan(pools *storage.Pools, from, to string, snapshots []string) (*Chain, er
 const maxCandidates = 8
 
 // candidates returns the snapshots on which layer i may be built, the newest first. It avoids snapshots that are larger
-// than the layer, since a volume of a cluster pool cannot shrink.
+// than the layer, since a local or cluster pool of release 0.4 cannot shrink a volume.
 func (c *Chain) candidates(i int) (all []int) {
 	size := c.Layers()[i].Size
 	for b := i - 1; b >= 0 && len(all) < maxCandidates; b-- {
