@@ -37,7 +37,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.CreateClusterPool:          "make one with ringoctl pool create",
 	remedy.CreateFromTemplate:         "to change the network of a clone on this node, use ringoctl vm create --from",
 	remedy.CreateLocalPool:            "make one with ringoctl pool create NAME DISK, and move the volumes with ringoctl vm move-disk",
-	remedy.CreateLogPool:              "define a pool in ringo.yaml, and make it with ringoctl pool create",
+	remedy.CreateLogPool:              "make a pool with ringoctl pool create NAME DISK",
 	remedy.CreateOrAdoptPool:          "make it with ringoctl pool create, or take its disks over with ringoctl pool adopt",
 	remedy.CreateOrJoinCluster:        "make a cluster with ringoctl cluster create, or join one with ringoctl node join",
 	remedy.CreatePool:                 "make one with ringoctl pool create",

@@ -84,7 +84,7 @@ type Volume struct {
 	UsedBy   Names `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
 	Swap     bool  `json:"swap,omitempty" doc:"the volume is the node's swap"`
 
-	Copies        int    `json:"copies,omitempty" doc:"configured number of copies; only in a cluster pool"`
+	Copies        int    `json:"copies,omitempty" doc:"configured number of copies; absent in a plain pool"`
 	CurrentCopies int    `json:"current-copies,omitempty" doc:"number of current copies; for a mirrored volume, only the reachable ones"`
 	Template      bool   `json:"template,omitempty" doc:"a read-only template, which can have linked clones"`
 	Base          string `json:"base,omitempty" doc:"the template of a linked clone"`
@@ -93,7 +93,7 @@ type Volume struct {
 	Damaged       bool   `json:"damaged,omitempty" doc:"it or a snapshot of it has a block without a sound copy"`
 }
 
-// Trashed is a deleted volume, or a volume as it was before a shrink, that can be restored.
+// Trashed is a deleted volume, or a volume of a plain pool as it was before a shrink, that can be restored.
 type Trashed struct {
 	ID      string    `json:"id" doc:"POOL/ID, for the path of a restore"`
 	Name    string    `json:"name" doc:"its former POOL/NAME, with NAME cut to 52 characters"`
@@ -113,12 +113,12 @@ type Restore struct {
 type NewVolume struct {
 	Name   string `json:"name" maxLength:"127" doc:"POOL/NAME"`
 	Size   uint64 `json:"size" minimum:"1" doc:"bytes, a multiple of the disk's sector"`
-	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"number of copies in a cluster pool. Default: the pool's"`
+	Copies int    `json:"copies,omitempty" minimum:"0" maximum:"3" doc:"number of copies in a local or cluster pool. Default: the pool's"`
 }
 
 // VolumeChange is the body of PATCH /v1/volumes/POOL/NAME.
 type VolumeChange struct {
-	Size uint64 `json:"size" minimum:"1" doc:"bytes; before a shrink the volume is copied to the trash"`
+	Size uint64 `json:"size" minimum:"1" doc:"bytes. A shrink cannot be undone in a local or cluster pool; a plain pool first copies the volume to the trash, if it has room for that"`
 }
 
 // How the file of an upload or an import is read.

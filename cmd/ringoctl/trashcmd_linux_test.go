@@ -76,3 +76,16 @@ func TestRestore(t *testing.T) {
 	require.True(t, bytes.Equal(data, read(t, filepath.Join(dir, "whole"))))
 	require.Equal(t, exitAbsent, first(call("volume", "restore", "main/web", "main/again")))
 }
+
+func TestShrinkInALocalPoolPromisesNoCopy(t *testing.T) {
+	onRack(t, servertest.Install(t), "a")
+	require.Regexp(t, `a local pool of .*; copies of new volumes: 1\n`, ok(t, "pool", "create", "tank", "data"))
+	ok(t, "volume", "create", "tank/x", "2M")
+	code, shown := onTerminal(t, "y\n", "volume", "resize", "tank/x", "1M")
+	require.Equal(t, exitOK, code, shown)
+	require.Contains(t, shown, "This cannot be undone.")
+	require.NotContains(t, shown, "restore")
+	require.Regexp(t, `tank/x +1M`, ok(t, "volume", "list"))
+	require.NotContains(t, ok(t, "volume", "trash"), "tank/x")
+	refusedWith(t, exitConflict, "cannot get a second boot disk", "node", "mirror-boot-disk", "data")
+}

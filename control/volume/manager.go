@@ -67,7 +67,7 @@ func (m *Manager) Create(full string, size uint64, copies int) error {
 	return m.change(full, nil, func(p storage.Store, name string) error { return p.Create(name, size) })
 }
 
-// Resize changes a volume's size. A shrink leaves a copy in the trash.
+// Resize changes a volume's size. Only a plain pool keeps a copy in the trash before a shrink.
 func (m *Manager) Resize(full string, size uint64, pre version.Precondition) error {
 	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full)); err != nil {
 		return err

@@ -43,7 +43,7 @@ var hardwareCommands = []command{
 	{name: "volume import", args: []arg{{"POOL/NAME", argVolume}, {"FILE", argFile}}, required: 2,
 		help: "makes a volume of a disk image in the bundle", note: "this may take a while\n", run: importVolume},
 	{name: "volume resize", args: []arg{{"POOL/NAME", argVolume}, {"SIZE", argOther}}, required: 2,
-		help: "changes a volume's size; before a shrink it is copied to the trash", run: resizeVolume},
+		help: "changes a volume's size; a shrink is final, except in a plain pool", run: resizeVolume},
 	{name: "volume delete", args: []arg{{"POOL/NAME", argVolume}}, required: 1,
 		help: "moves a volume to the trash, which keeps it for a day at most", run: deleteVolume},
 	{name: "volume trash", help: "lists the deleted and shrunk volumes that can be restored", run: listTrash},

@@ -125,8 +125,13 @@ func TestInstallByOwnPage(t *testing.T) {
 			p.Wait(`!document.querySelector(".login")`)
 			p.Click("Close")
 			p.Click("Storage")
-			p.See("Pool main")
+			p.See("1 copy of new volumes")
 			p.Wait(`!document.querySelector(".lost")`)
+			p.Click("Node")
+			p.Click("Mirror the boot disk")
+			p.Choose("New disk", "sdc, 384 MiB, RAM disk")
+			p.Click("dialog .danger")
+			p.See("main: has sdc6 now, and keeps 2 copies")
 		},
 	} {
 		p.Fill("User", "ann")

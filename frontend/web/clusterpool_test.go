@@ -39,7 +39,7 @@ func TestClusterPoolDialogs(t *testing.T) {
 	t.Parallel()
 	_, c, p := rackWithPage(t, servertest.Install(t))
 	p.Click("Storage")
-	p.Click("New cluster pool")
+	p.Click("New pool")
 	p.Fill("dialog input", "tank")
 	p.Fill("dialog [placeholder]", "east/1 <b>")
 	p.Click("dialog .main")

@@ -16,7 +16,7 @@ func TestEncryptedPoolOnThePage(t *testing.T) {
 	const last = "dialog:last-of-type "
 	_, c, p := rackWithPage(t, servertest.Install(t))
 	p.Click("Storage")
-	p.Click("New cluster pool")
+	p.Click("New pool")
 	p.Fill("dialog input", "tank")
 	p.Fill("dialog [placeholder]", "east/1")
 	p.Click("Encrypt it")

@@ -10,9 +10,9 @@ import (
 	"ringo/node/storage"
 )
 
-// A template is a VM with the key template. A linked clone in a local pool shares extents with the template, and does
-// not depend on it. A linked clone in a cluster pool reads from the template's volume, so the first such clone seals
-// that volume.
+// A template is a VM with the key template. A linked clone in a plain pool shares extents with the template, and does
+// not depend on it. A linked clone in a local or cluster pool reads from the template's volume, so the first such
+// clone seals that volume.
 
 // seal seals the cluster volumes of a template that get linked clones.
 func (m *Manager) seal(template string, volumes []copied) error {

@@ -117,8 +117,9 @@ func createPoolCommand() *cobra.Command {
 	var n v1.NewClusterPool
 	var device, sector string
 	create := &cobra.Command{
-		Use: "create NAME [LUN...]", Short: "make a local pool of disks, a cluster pool of LUNs, or a plain pool", Args: cli.Between(1, 1+maxLUNs),
-		Long: "With disks, make a local pool; with LUNs a cluster pool, which all nodes use; else a plain pool on its device.\n" + lunHelp,
+		Use: "create NAME [LUN...]", Short: "make a pool: a local one of disks, or a cluster pool of LUNs", Args: cli.Between(1, 1+maxLUNs),
+		Long: "With disks, make a local pool; with LUNs a cluster pool, which all nodes use. One disk is enough.\n" +
+			"Without either, make a plain pool on its device: the older kind, which has no checksums and cannot be mirrored.\n" + lunHelp,
 	}
 	create.Flags().BoolVar(&n.Erase, "erase", false, "allow LUNs or disks that hold data, which is destroyed")
 	create.Flags().Var((*cli.SizeFlag)(&n.Size), "size", sizeHelp)

@@ -14,12 +14,23 @@ import (
 	"ringo/ctl/cli"
 )
 
-// shrinkCaveat says when a volume shrinks without a copy in the trash.
-const shrinkCaveat = "\nBut a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone."
+// What a confirmation says about undoing a loss.
+const (
+	final      = "This cannot be undone."
+	restorable = "ringoctl volume restore brings it back for a day, or until the pool needs the space."
+)
 
-// confirmLoss tells a person at a terminal what a volume is about to lose, and asks. caveat
-// follows the promise of a restore.
-func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, caveat string) error {
+// afterShrink says whether a shrink can be undone. Only a plain pool, whose volumes have no number of copies, puts
+// the volume into the trash first.
+func afterShrink(v *v1.Volume) string {
+	if v.Copies > 0 {
+		return final + " Take a snapshot first if you may need that part."
+	}
+	return restorable + "\nBut a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone."
+}
+
+// confirmLoss tells a person at a terminal what a volume is about to lose and how that is undone, and asks.
+func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, undo string) error {
 	if !cli.Asks(cmd) {
 		return nil
 	}
@@ -33,10 +44,9 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, cavea
 	}
 	// An older node has no trash.
 	if _, err := c.Volumes().Trash(cmd.Context()); err != nil || v.Snapshot {
-		fmt.Fprintln(out, "This cannot be undone.")
-	} else {
-		fmt.Fprintln(out, "ringoctl volume restore brings it back for a day, or until the pool needs the space."+caveat)
+		undo = final
 	}
+	fmt.Fprintln(out, undo)
 	return cli.Confirm(cmd)
 }
 
@@ -48,12 +58,12 @@ func trashCommand() *cobra.Command {
 				was = "shrunk"
 			}
 			return []any{x.Name, was, cli.Size(x.Size), cli.Size(x.Used), x.Expires.Local().Format(time.DateTime), x.ID}
-		}).List("trash", "list the deleted and shrunk volumes that can be restored")
+		}).List("trash", "list the volumes that can be restored: deleted ones, and shrunk ones of plain pools")
 }
 
 func restoreCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "restore POOL/NAME|ID [POOL/NEW]", Short: "restore a deleted volume, or under a new name the state before a shrink",
+		Use: "restore POOL/NAME|ID [POOL/NEW]", Short: "restore a deleted volume, or under a new name what a plain pool kept before a shrink",
 		Args: cli.Between(1, 2), RunE: cli.OnNode(restore),
 	}
 }

@@ -26,11 +26,11 @@ func New() *cobra.Command {
 		}).List("list", "list the volumes"),
 		createVolumeCommand(), cloneVolumeCommand(), setCommand(),
 		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, showVolume),
-		change("copies POOL/NAME N", "set how many copies a volume of a cluster pool has", 2, setCopies),
-		cli.AddYesFlag(change("template POOL/NAME", "make a volume of a cluster pool a template for linked clones, for good", 1, makeTemplate)),
+		change("copies POOL/NAME N", "set how many copies a volume of a local or cluster pool has", 2, setCopies),
+		cli.AddYesFlag(change("template POOL/NAME", "make a volume of a local or cluster pool a template for linked clones, for good", 1, makeTemplate)),
 		change("rename POOL/NAME NEW", "rename a volume with its snapshots; the stopped VMs that name it follow", 2, renameVolume),
 		salvageCommand(),
-		cli.AddYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; before a shrink it is copied to the trash", 2, resizeVolume)),
+		cli.AddYesFlag(change("resize POOL/NAME SIZE", "change a volume's size; a shrink is final, except in a plain pool", 2, resizeVolume)),
 		cli.AddYesFlag(change("delete POOL/NAME", "delete a volume, which goes to the trash", 1, deleteVolume)),
 		trashCommand(), restoreCommand(),
 		format.flag(change("import POOL/NAME FILE", "import a raw or qcow2 image from the node's bundle as a volume", 2, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -65,7 +65,7 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	v, err := c.Volumes().Get(cmd.Context(), args[0])
 	if err == nil && n < v.Size {
-		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", cli.Size(n)), shrinkCaveat)
+		err = confirmLoss(cmd, c, &v, fmt.Sprintf("All behind its first %s will be cut off.", cli.Size(n)), afterShrink(&v))
 	}
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	v, err := c.Volumes().Get(cmd.Context(), args[0])
 	if err == nil && !v.InUse { // the node refuses one that is
-		err = confirmLoss(cmd, c, &v, "It will be deleted.", "")
+		err = confirmLoss(cmd, c, &v, "It will be deleted.", restorable)
 	}
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-// The dialog that installs a node on one or two of its disks and restarts it from there, and the one that replaces a boot disk.
+// The dialog that installs a node on one or two of its disks and restarts it from there, and those that give it a second boot disk.
 import {api, finished, type Schema} from "../api"
 import {state} from "../state"
 import {diskChoices} from "../storage/resources"
@@ -137,25 +137,38 @@ export async function installShown(): Promise<void> {
 	)
 }
 
-export async function replaceBootDisk(): Promise<void> {
-	const disks = await unusedDisks()
-	await dialog({
+export const mirrorBootDisk = () =>
+	addBootDisk({
+		title: "Mirror the boot disk",
+		yes: "Mirror",
+		help: "It gets the boot loader, the settings and a second copy of the pool. Put it into the firmware's boot order.",
+		done: "The node has a second boot disk",
+	})
+
+export const replaceBootDisk = () =>
+	addBootDisk({
 		title: "Replace a boot disk",
 		yes: "Replace",
+		help: "It gets the boot loader, the settings and the lost disk's place in the pool.",
+		done: "The boot disk is replaced",
+	})
+
+async function addBootDisk({title, yes, help, done}: Record<"title" | "yes" | "help" | "done", string>): Promise<void> {
+	const disks = await unusedDisks()
+	await dialog({
+		title,
+		yes,
 		danger: true,
 		values: {disk: "", erase: false},
 		body: f => (
 			<>
-				{f.select("disk", "New disk", diskChoices(disks), {
-					required: true,
-					help: "It gets the boot loader, the settings and the lost disk's place in the pool.",
-				})}
+				{f.select("disk", "New disk", diskChoices(disks), {required: true, help})}
 				{f.check("erase", "Also if there is data on it, which is lost")}
 			</>
 		),
 		async submit(body) {
 			const task = await api("POST /v1/node/boot-disk", {body})
-			void finished(task.id).then(({result}) => inform("The boot disk is replaced", <pre>{result}</pre>), say)
+			void finished(task.id).then(({result}) => inform(done, <pre>{result}</pre>), say)
 		},
 	})
 }

@@ -129,6 +129,17 @@ export async function editEntry<V extends Record<string, string>>(
 	return saved
 }
 
+// attachPlainPool adds the plain pool that a disk holds to ringo.yaml. It leaves no entry if there is none to use.
+export async function attachPlainPool(name: string, device: string): Promise<void> {
+	await store("pools", name, {device}, false, now => {
+		if (now) throw new Error(`There is a pool ${name} already.`)
+	})
+	const problem = (await api("GET /v1/pools")).find(p => p.name === name)?.problem
+	if (!problem) return
+	await store("pools", name, null)
+	throw new Error(`${device} has no plain pool that can be used. The node says: ${problem}`)
+}
+
 export async function removeEntry(
 	list: List,
 	what: string,

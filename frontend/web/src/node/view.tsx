@@ -11,7 +11,7 @@ import {say} from "../ui/notes"
 import {Admin, Await, Buttons, Facts, Head, Section} from "../ui/parts"
 import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
-import {installShown, replaceBootDisk} from "./install"
+import {installShown, mirrorBootDisk, replaceBootDisk} from "./install"
 import {PCI} from "./pci"
 import {Services} from "./services"
 import {editSettings} from "./settings"
@@ -120,6 +120,7 @@ export function NodeView() {
 				<Head title={n.name}>
 					<Buttons>
 						{n.stateless && <Admin run={installShown}>Install on a disk</Admin>}
+						{n["single-boot-disk"] && <Admin run={mirrorBootDisk}>Mirror the boot disk</Admin>}
 						<Admin run={editSettings}>Edit ringo.yaml</Admin>
 						<Admin run={update}>Update</Admin>
 						<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin>

@@ -1,45 +1,16 @@
 // The dialogs of pools, SANs and the node's disks.
 import {api, finished, type Schema} from "../api"
 import {words} from "../format"
-import {type Entry, editEntry} from "../node/settings"
+import {attachPlainPool, type Entry, editEntry} from "../node/settings"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {FindTargets} from "./discovery"
-import {createPool, encryptionFields, encryptionValues} from "./encryption"
-import {resources} from "./resources"
-import {copiesField} from "./volumes"
 
 type Pool = Schema["Pool"]
 
-const lunHelp = "SAN/NUMBER, the name of an NFS share, or NODE:DISK for a node's own disk or partition."
+export const lunHelp = "SAN/NUMBER, the name of an NFS share, or NODE:DISK for a node's own disk or partition."
 export const eraseLabel = "Also if there is data on it, which is lost"
-
-// addPlainPool defines a pool, and then offers to format its disk, unless the
-// disk already holds a pool.
-export async function addPlainPool(): Promise<void> {
-	const {disks} = await resources()
-	const added = await editEntry("pools", "plain pool", undefined, {name: "", device: "", sector: "disk"}, f => (
-		<>
-			{f.select("device", "Disk", disks, {
-				required: true,
-				help: disks.length ? "A disk or partition of this node." : "All disks of this node are in use.",
-			})}
-			{f.select(
-				"sector",
-				"Sector size",
-				[
-					["disk", "That of the disk"],
-					["512", "512 bytes"],
-				],
-				{help: "On a 4Kn disk, cloud images and BIOS guests need 512 bytes. It cannot be changed later."},
-			)}
-		</>
-	))
-	if (!added) return
-	const pool = (await api("GET /v1/pools")).find(p => p.name === added)
-	if (pool?.problem) await format(pool)
-}
 
 export const format = ({name, device}: Pool) =>
 	dialog({
@@ -51,35 +22,9 @@ export const format = ({name, device}: Pool) =>
 		submit: body => api("POST /v1/pools/{name}/create", {name, body}),
 	})
 
-const shareSize = {
+export const shareSize = {
 	help: "Only for an NFS share; by default its free space. A LUN that the pool has grows to this size.",
 }
-
-export const createClusterPool = () =>
-	dialog({
-		title: "New cluster pool",
-		yes: "Create",
-		values: {name: "", luns: "", size: 0, copies: "", erase: false, ...encryptionValues},
-		body: f => (
-			<>
-				{f.text("name", "Name", asName)}
-				{f.text("luns", "LUNs", {
-					required: true,
-					placeholder: "array/1 node2:sdb",
-					help: `With spaces between them. Each is ${lunHelp}`,
-				})}
-				{f.size("size", "Size on a share", 1 << 20, shareSize)}
-				{copiesField(f, "1 with one SAN, else 2")}
-				{f.check("erase", eraseLabel)}
-				{encryptionFields(f, true)}
-			</>
-		),
-		submit: v =>
-			createPool(
-				{name: v.name, luns: words(v.luns), size: v.size || undefined, copies: +v.copies || undefined, erase: v.erase},
-				v,
-			),
-	})
 
 async function report(title: string, task: Schema["Task"]): Promise<void> {
 	await finished(task.id).then(({result}) => inform(title, <pre>{result}</pre>), say)
@@ -89,27 +34,38 @@ export const adoptPool = () =>
 	dialog({
 		title: "Adopt a pool",
 		yes: "Adopt",
-		values: {name: "", luns: "", force: false, key: ""},
+		values: {name: "", luns: "", plain: false, force: false, key: ""},
 		body: f => (
 			<>
 				<p>
-					This takes over the pool of a cluster that is gone, with its volumes and HA VMs, or the local pool of a
-					reinstalled node.
+					This takes over the pool of a cluster that is gone, with its volumes and HA VMs, the pool of a reinstalled
+					node, or one that was detached.
 				</p>
 				{f.text("name", "Name", asName)}
-				{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A local pool has DISK.`})}
-				{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
-				{f.text("key", "Recovery key", {type: "password", autocomplete: "off", help: "Only for an encrypted pool."})}
+				{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A pool of one node has DISK.`})}
+				{!f.values.plain && (
+					<>
+						{f.check("force", "Go on although a current copy is missing or a volume is damaged")}
+						{f.text("key", "Recovery key", {
+							type: "password",
+							autocomplete: "off",
+							help: "Only for an encrypted pool.",
+						})}
+					</>
+				)}
+				{f.check("plain", "It is a plain pool, the older kind on one disk")}
 			</>
 		),
-		submit: async ({name, luns, force, key}) =>
-			void report(
-				`Adoption of ${name}`,
-				await api("POST /v1/pools/{name}/adopt", {
-					name,
-					body: {luns: words(luns), force, "recovery-key": key || undefined},
-				}),
-			),
+		submit: async ({name, luns, plain, force, key}) =>
+			plain
+				? attachPlainPool(name, luns.trim())
+				: void report(
+						`Adoption of ${name}`,
+						await api("POST /v1/pools/{name}/adopt", {
+							name,
+							body: {luns: words(luns), force, "recovery-key": key || undefined},
+						}),
+					),
 	})
 
 export const checkPool = ({name}: Pool) =>

@@ -11,20 +11,8 @@ import {addUnlock, UnlockMethods, unlockPool} from "./encryption"
 import {fetchImage} from "./fetch"
 import {Volumes} from "./groups"
 import {editIntegrity, Integrity} from "./integrity"
-import {addDisk, createLocalPool} from "./local"
-import {
-	addLUN,
-	addPlainPool,
-	adoptPool,
-	checkPool,
-	createClusterPool,
-	deletePool,
-	editSAN,
-	format,
-	locate,
-	releaseLUN,
-	wipe,
-} from "./pools"
+import {addDisk, newPool} from "./newpool"
+import {addLUN, adoptPool, checkPool, deletePool, editSAN, format, locate, releaseLUN, wipe} from "./pools"
 import {DegradedVolumes, RouteMatrix} from "./routes"
 import {Shares} from "./shares"
 import {Trash} from "./trash"
@@ -286,9 +274,7 @@ export function StorageView({path: [tab = "", ...below]}: {path: string[]}) {
 						<>
 							<Search label="Find a volume or a VM" value={wanted} set={setWanted} />
 							<Buttons>
-								<Admin run={createLocalPool}>New local pool</Admin>
-								<Admin run={addPlainPool}>New plain pool</Admin>
-								{state.cluster && <Admin run={createClusterPool}>New cluster pool</Admin>}
+								<Admin run={newPool}>New pool</Admin>
 								<Admin run={adoptPool}>Adopt a pool</Admin>
 							</Buttons>
 						</>

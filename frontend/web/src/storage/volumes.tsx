@@ -83,12 +83,18 @@ export async function importImage(p: Pool): Promise<void> {
 	})
 }
 
-// aftermath says whom a deletion or a shrink affects, and how it is undone.
-const aftermath = (v: Volume): string =>
-	(v["used-by"] ? `VMs that use it: ${v["used-by"].join(", ")}. ` : "") +
-	(v.snapshot
-		? "All that is on it is lost."
-		: "It can be restored from the trash for a day, or until the pool needs the space.")
+const users = (v: Volume): string => (v["used-by"] ? `VMs that use it: ${v["used-by"].join(", ")}. ` : "")
+const restorable = "It can be restored from the trash for a day, or until the pool needs the space."
+
+// aftermath says whom a deletion affects, and how it is undone.
+const aftermath = (v: Volume): string => users(v) + (v.snapshot ? "All that is on it is lost." : restorable)
+
+// afterShrink says the same of a shrink. Only a plain pool, whose volumes have no number of copies, uses the trash.
+const afterShrink = (v: Volume): string =>
+	users(v) +
+	(v.copies || v.snapshot
+		? "This cannot be undone. Take a snapshot first if you may need that part."
+		: `${restorable} But a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone.`)
 
 export const resize = (v: Volume) =>
 	dialog({
@@ -97,23 +103,17 @@ export const resize = (v: Volume) =>
 		values: {size: v.size, shrink: false},
 		body: f => (
 			<>
-				{f.size("size", "Size", 4096, {
-					required: true,
-					help: v.copies ? "A volume of a cluster pool can only grow." : undefined,
-				})}
-				{f.values.size < v.size && !v.copies && (
+				{f.size("size", "Size", 4096, {required: true})}
+				{f.values.size < v.size && (
 					<>
 						{f.check("shrink", "Cut off the end of the volume")}
-						<Hint>
-							{aftermath(v)} But a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then
-							this cannot be undone.
-						</Hint>
+						<Hint>{afterShrink(v)}</Hint>
 					</>
 				)}
 			</>
 		),
 		submit({size: bytes, shrink}) {
-			if (bytes < v.size && !v.copies && !shrink)
+			if (bytes < v.size && !shrink)
 				throw new Error(`That is less than its ${size(v.size)}. Confirm that its end is cut off.`)
 			return (
 				bytes !== v.size &&
