@@ -383,3 +383,18 @@ func TestFlushOutlastsTheReplacementOfItsOnlyLeg(t *testing.T) {
 		require.Equal(t, 1, next.disk.Changes(), name)
 	}
 }
+
+func TestChecksumThatOnlyOneLegKeptThroughACrashOutlivesThatLeg(t *testing.T) {
+	x := newCrashBed(t, 2)
+	oldSums := make([]byte, checksum.SegmentSize)
+	require.NoError(t, block.ReadAt(x.current[1].Sums, oldSums, 0))
+	x.write(8, 1, false)
+	require.NoError(t, x.StoreChecksums())
+	require.NoError(t, errors.Join(block.WriteAt(x.current[1].Sums, oldSums, 0), block.Sync(x.current[1].disk)))
+	x.crash()
+	x.verify()
+	require.NoError(t, x.drop(&x.current[0].Leg, nil))
+	x.rest()
+	x.crash()
+	x.verify()
+}

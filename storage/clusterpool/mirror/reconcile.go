@@ -162,6 +162,10 @@ func (r *reconciliation) settleBlock(i int) {
 	at, to := r.at(i), r.buffer[i*checksum.Block:][:checksum.Block]
 	if best := r.proven(i); best != nil {
 		copy(to, best.block(i))
+		if r.isUnequal(at, 1) && r.tracking.Load() {
+			// Perhaps only one leg has this checksum, and it may drop out before the segment is stored again.
+			r.sums.Record(at/checksum.Block, r.want[i:i+1])
+		}
 		r.compareWith(best, i)
 		return
 	}
