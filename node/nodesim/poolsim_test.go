@@ -51,7 +51,7 @@ func runWithPool(w *world, seed uint64) {
 	case l.nas:
 		w.inTurn(a.restartNAS, a.recover, a.awaitWhole)
 	default:
-		w.inTurn(a.decay)
+		w.inTurn(a.decay, a.shrinkThroughFaults, a.recover, a.awaitWhole)
 	}
 	w.inTurn(a.check)
 }

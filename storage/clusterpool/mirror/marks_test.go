@@ -143,3 +143,46 @@ func TestWritersShareOneWriteOfTheBitmap(t *testing.T) {
 		require.Equal(x.t, 2, pages)
 	})
 }
+
+// failBitmap answers all requests to the bitmap with an error.
+func (x *bench) failBitmap(err error) {
+	x.setFault(func(_ *copyOf, bitmap bool, _ *block.Request) error {
+		if bitmap {
+			return err
+		}
+		return nil
+	})
+}
+
+func (x *bench) releaseAll() {
+	for _, d := range x.disks {
+		d.Release()
+	}
+	synctest.Wait()
+}
+
+func TestFlushOfTheBitmapIsNotDoneWithAnEarlierWrite(t *testing.T) {
+	onBench(t, true, func(x *bench) {
+		x.failBitmap(faulty.ErrHold)
+		written, rewritten := x.start(0, 1), make(chan error, 1)
+		synctest.Wait()
+		go func() { rewritten <- x.bitmap.rewrite(size) }()
+		synctest.Wait()
+		x.failBitmap(block.ErrMedium)
+		x.keepLegs = true
+		x.releaseAll()
+		require.NoError(x.t, <-written)
+		require.ErrorIs(x.t, <-rewritten, block.ErrMedium)
+	})
+}
+
+func TestMarksDoNotMakeTheirActivityStable(t *testing.T) {
+	x := newCrashBed(t, 2)
+	x.degrade()
+	x.rest()
+	require.False(t, x.bitmap.set(4, 5))
+	require.NoError(t, x.bitmap.write(0))
+	require.False(t, x.bitmap.set(4, 5))
+	require.NoError(t, x.bitmap.flush())
+	require.True(t, x.bitmap.set(4, 5))
+}
