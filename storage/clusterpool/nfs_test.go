@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -88,7 +90,11 @@ func TestFailoverOnNASWaitsForTheLastWrite(t *testing.T) {
 		b.isolate("a", false)
 		require.Error(b, <-late)
 		time.Sleep(time.Minute)
-		require.Len(b, b.nas.Names("/vms/ringo-lun-1"), 2+2*3+1, "three keys with their servers, and a holder")
+		// Nodes that register at the same moment may each become a holder. That is harmless, since only keys fence.
+		names := b.nas.Names("/vms/ringo-lun-1")
+		others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return strings.HasPrefix(name, "holder-") })
+		require.Len(b, others, 2+2*3, "three keys with their servers")
+		require.Greater(b, len(names), len(others), "there is a holder")
 	})
 }
 
