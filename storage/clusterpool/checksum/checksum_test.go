@@ -147,26 +147,31 @@ func TestAnOlderCopyServesForTheSectorsThatHaveNotChanged(t *testing.T) {
 	require.False(t, blank, "a segment that was valid is read again")
 }
 
+// liveHeap returns the bytes that are in use. It collects twice, since the pool of free pages outlives one collection.
+func liveHeap() uint64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return stats.HeapAlloc
+}
+
 // Random reads and writes fill the cache and the updates of a volume of 128 GiB.
 func TestMemory(t *testing.T) {
 	const size, most = 128 << 30, 64 << 20 / 8
-	var before, after runtime.MemStats
-	content, account := new(Segment), budget.Fixed(1<<40)
-	runtime.GC()
-	runtime.ReadMemStats(&before)
+	content, account, random := new(Segment), budget.Fixed(1<<40), rand.New(rand.NewPCG(1, 2))
+	before := liveHeap()
 	table, sums := NewTable(salt, account), []Sum{10}
 	table.Grow(size)
 	for range 4000 {
-		table.LookupIn(rand.Uint64N(size/Block), sums, content)
+		table.LookupIn(random.Uint64N(size/Block), sums, content)
 	}
 	for !table.Full() {
-		table.Record(rand.Uint64N(size/Block), sums)
+		table.Record(random.Uint64N(size/Block), sums)
 	}
-	runtime.GC()
-	runtime.GC() // it empties the pool of free pages
-	runtime.ReadMemStats(&after)
-	require.LessOrEqual(t, after.HeapAlloc-before.HeapAlloc, uint64(most))
-	require.InEpsilon(t, after.HeapAlloc-before.HeapAlloc, account.Used(), 0.05)
+	used := liveHeap() - before
+	require.LessOrEqual(t, used, uint64(most))
+	require.InEpsilon(t, account.Used(), used, 0.05)
 	table.Close()
 	require.Zero(t, account.Used())
 }
