@@ -1,4 +1,5 @@
-// Package inplace reads a stream from where it lies, if its source lends its buffer.
+// Package inplace reads a stream from where it lies, and writes one to where it will lie, if the other end lends its
+// buffer. That saves a copy of each byte.
 //
-// Imports allowed: none.
+// Imports allowed: internal/cork.
 package inplace

@@ -1,7 +1,9 @@
 package tcp
 
 import (
+	"bytes"
 	"io"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -80,6 +82,31 @@ func TestCork(t *testing.T) {
 		a.Cork(false)
 		require.NoError(t, <-arrived)
 		require.Equal(t, 1, frames)
+	})
+}
+
+// The sizes make the send buffer wrap and grow.
+func TestFillProducesTheStreamInTheSendBuffer(t *testing.T) {
+	onPair(t, lan, func(t *testing.T, p *pair) {
+		a, b := p.connect()
+		arrived := make(chan []byte)
+		go func() {
+			all, _ := io.ReadAll(b)
+			arrived <- all
+		}()
+		var want []byte
+		source, total := rand.NewChaCha8([32]byte{}), 0
+		for _, n := range []int{1, 50_000, 50_000, 3 << 20, 7} {
+			require.NoError(t, a.Fill(n, func(room []byte) {
+				_, _ = source.Read(room)
+				want = append(want, room...)
+			}))
+			total += n
+		}
+		require.NoError(t, a.CloseWrite())
+		require.Equal(t, total, len(want))
+		require.True(t, bytes.Equal(want, <-arrived))
+		require.Error(t, a.Fill(1, func([]byte) { t.Error("filled after the FIN") }))
 	})
 }
 

@@ -136,6 +136,18 @@ func (c *Conn) updateWindow() {
 
 // Write implements net.Conn. It does not wait for more data before it sends (no Nagle algorithm).
 func (c *Conn) Write(p []byte) (n int, err error) {
+	return c.write(len(p), func(room []byte) { p = p[copy(room, p):] })
+}
+
+// Fill writes without copying. It calls fill for each part of the send buffer that the next n bytes take, in order.
+// fill runs under the connection's lock, so it must neither wait nor use the connection.
+func (c *Conn) Fill(n int, fill func(room []byte)) error {
+	_, err := c.write(n, fill)
+	return err
+}
+
+// write lets fill produce total bytes, and returns how many it has produced.
+func (c *Conn) write(total int, fill func(room []byte)) (n int, err error) {
 	c.mu.Lock()
 	defer c.leave(&err)
 	for c.writing {
@@ -154,7 +166,7 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 		case c.writable.late:
 			return n, c.failure("write", os.ErrDeadlineExceeded)
 		}
-		rest := int64(len(p) - n)
+		rest := min(int64(total-n), fillBytes)
 		if c.room() < rest {
 			c.growSendBuffer()
 		}
@@ -168,16 +180,20 @@ func (c *Conn) Write(p []byte) (n int, err error) {
 			}
 			continue
 		}
-		s.buffer.put(s.end, p[n:n+int(part)])
+		s.buffer.fill(s.end, part, fill)
 		s.end, n = s.end+part, n+int(part)
 		if held = c.corked && s.end-s.nxt < corkedBytes; !held {
 			c.flush(c.host.now())
 		}
-		if n == len(p) {
+		if n == total {
 			return n, nil
 		}
 	}
 }
+
+// fillBytes are the most that a write adds before it sends. They are still in the CPU's cache when the link copies
+// them, and acknowledgements wait for the lock no longer than they take.
+const fillBytes = 384 << 10
 
 // corkedBytes are eleven TLS records, which nearly fill three frames. Those cost one call of the link,
 // and mostly one interrupt and one acknowledgement at the peer.

@@ -21,6 +21,17 @@ func (r *ring) put(at int64, p []byte) {
 	}
 }
 
+// fill lets a function produce the n bytes from an offset on.
+func (r *ring) fill(at, n int64, fill func(room []byte)) {
+	first := r.room(at)
+	if n <= int64(len(first)) {
+		fill(first[:n])
+		return
+	}
+	fill(first)
+	fill(r.bytes[:n-int64(len(first))])
+}
+
 // view returns the bytes between two offsets; the second part is empty unless they wrap.
 func (r *ring) view(from, to int64) (a, b []byte) {
 	if from == to {

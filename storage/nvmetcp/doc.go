@@ -15,5 +15,5 @@
 // Sources: NVM Express Base Specification 2.1, NVM Command Set Specification 1.1, NVMe over TCP
 // Transport Specification 1.1.
 //
-// Imports allowed: internal/inplace, internal/oplock, storage/block, storage/burst.
+// Imports allowed: internal/crc32c, internal/inplace, internal/oplock, storage/block, storage/burst.
 package nvmetcp

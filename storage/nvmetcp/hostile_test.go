@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"hash/crc32"
 	"io"
 	"net"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/crc32c"
 	"ringo/storage/block"
 	"ringo/storage/disktest"
 	"ringo/storage/nvmetcp/memtarget"
@@ -173,12 +173,12 @@ func echo(c net.Conn) {
 			n = 28 + 4096 + 4
 			copy(out[8:], in[10:12])
 			le.PutUint32(out[16:], 4096)
-			le.PutUint32(out[n-4:], crc32.Checksum(out[28:n-4], castagnoli))
+			le.PutUint32(out[n-4:], crc32c.Checksum(out[28:n-4]))
 		} else {
 			copy(out[20:], in[10:12])
 		}
 		le.PutUint32(out[4:], n)
-		le.PutUint32(out[24:], crc32.Checksum(out[:24], castagnoli))
+		le.PutUint32(out[24:], crc32c.Checksum(out[:24]))
 		_, _ = c.Write(out[:n])
 	}
 }

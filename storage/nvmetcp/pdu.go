@@ -2,7 +2,6 @@ package nvmetcp
 
 import (
 	"fmt"
-	"hash/crc32"
 	"io"
 	"net"
 )
@@ -35,8 +34,6 @@ const (
 	handshakePDU  = 128
 	digestBytes   = 4
 )
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // framing is what the handshake of a connection has settled.
 type framing struct {

@@ -3,13 +3,17 @@ package nvmetcp
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 
+	"ringo/internal/crc32c"
 	"ringo/internal/inplace"
 	"ringo/storage/burst"
 )
 
-const receiveBuffer = 64 << 10
+const (
+	receiveBuffer = 64 << 10
+	// maxHeader is the longest header with its digest and padding.
+	maxHeader = 256
+)
 
 // receiver reads the PDUs of a queue.
 type receiver struct {
@@ -48,7 +52,7 @@ func (r *receiver) pdu() error {
 	length := uint32(shortHeader)
 	if r.digests {
 		length += digestBytes
-		if err := r.verify(crc32.Checksum(h, castagnoli)); err != nil {
+		if err := r.verify(crc32c.Checksum(h)); err != nil {
 			return err
 		}
 	}
@@ -190,7 +194,7 @@ func (r *receiver) fill(to *cursor, n int) error {
 		}
 		n -= len(p)
 		if r.digests {
-			sum = crc32.Update(sum, castagnoli, p)
+			sum = crc32c.Update(sum, p)
 		}
 		for len(p) > 0 {
 			p = p[copy(to.take(len(p)), p):]

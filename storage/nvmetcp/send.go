@@ -1,33 +1,31 @@
 package nvmetcp
 
 import (
-	"hash/crc32"
-	"net"
+	"ringo/internal/crc32c"
+	"ringo/internal/inplace"
 )
 
-const (
-	sendBuffer = 64 << 10
-	// directBytes is the length from which a piece is worth a write of its own.
-	directBytes = 16 << 10
-	// maxHeader is the longest header with its digest and padding.
-	maxHeader = 256
-)
+const sendBuffer = 64 << 10
 
 // sender gathers PDUs into few writes.
 type sender struct {
-	conn net.Conn
+	out *inplace.Writer
 	framing
-	buffer []byte
 	header [commandHeader]byte
-	err    error // of the first write that failed
+
+	// data is what the current PDU still has to send, and sum the digest of what it has sent.
+	data *cursor
+	sum  uint32
+	fill func(room []byte) // copyData, which as a method value would be allocated for each PDU
 }
 
 // send transmits commands and their data until the queue is closed or a write fails.
 func (q *queue) send() error {
-	s := &sender{conn: q.conn, framing: q.framing, buffer: make([]byte, 0, sendBuffer)}
+	s := &sender{out: inplace.NewWriter(q.conn, sendBuffer), framing: q.framing}
+	s.fill = s.copyData
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for !q.closed && s.err == nil {
+	for !q.closed && s.out.Err() == nil {
 		c, header, n := q.nextPDU(&s.header)
 		switch {
 		case c != nil:
@@ -42,15 +40,15 @@ func (q *queue) send() error {
 				c.owner.ended(nil)
 				q.mu.Lock()
 			}
-		case len(s.buffer) > 0:
+		case s.out.Pending():
 			q.mu.Unlock()
-			s.flush()
+			s.out.Flush()
 			q.mu.Lock()
 		default:
 			q.work.Wait()
 		}
 	}
-	return s.err
+	return s.out.Err()
 }
 
 // nextPDU picks a command, which is then in use by the sender, and builds the header of its next
@@ -117,60 +115,29 @@ func (s *sender) put(header []byte, data *cursor, n int) {
 	header[2] = byte(len(header))
 	le.PutUint32(header[4:], uint32(offset+n+trailer))
 
-	s.reserve(maxHeader)
-	padding := offset - len(header)
-	s.buffer = append(s.buffer, header...)
+	room := s.out.Next(offset)
+	padding := room[copy(room, header):]
 	if s.digests {
-		s.buffer = le.AppendUint32(s.buffer, crc32.Checksum(header, castagnoli))
-		padding -= digestBytes
+		le.PutUint32(padding, crc32c.Checksum(header))
+		padding = padding[digestBytes:]
 	}
-	for range padding {
-		s.buffer = append(s.buffer, 0)
-	}
-	sum := s.putData(data, n)
+	clear(padding)
+
+	s.data, s.sum = data, 0
+	s.out.Fill(n, s.fill)
+	s.data = nil
 	if trailer > 0 {
-		s.reserve(digestBytes)
-		s.buffer = le.AppendUint32(s.buffer, sum)
+		le.PutUint32(s.out.Next(trailer), s.sum)
 	}
 }
 
-// putData sends data and returns its digest. The digest is computed over a copy, because a guest may change the pieces.
-func (s *sender) putData(data *cursor, n int) (sum uint32) {
-	for n > 0 && s.err == nil {
-		p := data.take(n)
-		n -= len(p)
-		if !s.digests && len(p) >= directBytes {
-			s.flush()
-			s.write(p)
-			continue
-		}
-		for len(p) > 0 {
-			s.reserve(1)
-			at := len(s.buffer)
-			copied := copy(s.buffer[at:cap(s.buffer)], p)
-			s.buffer, p = s.buffer[:at+copied], p[copied:]
-			if s.digests {
-				sum = crc32.Update(sum, castagnoli, s.buffer[at:])
-			}
-		}
+// copyData fills room with the PDU's next data. The digest is computed over that copy, because a guest may change the
+// pieces.
+func (s *sender) copyData(room []byte) {
+	for rest := room; len(rest) > 0; {
+		rest = rest[copy(rest, s.data.take(len(rest))):]
 	}
-	return sum
-}
-
-// reserve makes room for n bytes in the buffer.
-func (s *sender) reserve(n int) {
-	if cap(s.buffer)-len(s.buffer) < n {
-		s.flush()
-	}
-}
-
-func (s *sender) flush() {
-	s.write(s.buffer)
-	s.buffer = s.buffer[:0]
-}
-
-func (s *sender) write(p []byte) {
-	if s.err == nil && len(p) > 0 {
-		_, s.err = s.conn.Write(p)
+	if s.digests {
+		s.sum = crc32c.Update(s.sum, room)
 	}
 }

@@ -14,6 +14,7 @@ import (
 func liveHeap() int {
 	var m runtime.MemStats
 	runtime.GC()
+	runtime.GC() // and what pools have kept
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)
 }

@@ -5,5 +5,5 @@
 // 64 KiB. A segment is always written whole and with a higher generation, and may be read by the page. Each of its
 // sectors is valid by itself, so a torn write loses nothing. docs/internals/checksums.md has the layout and the rules.
 //
-// Imports allowed: memory/budget.
+// Imports allowed: internal/crc32c, memory/budget.
 package checksum

@@ -1,6 +1,10 @@
 package checksum
 
-import "hash/crc32"
+import (
+	"hash/crc32"
+
+	"ringo/internal/crc32c"
+)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -52,7 +56,7 @@ func (b *Blocks) update(crc uint32) uint32 {
 func (s Salt) Compute(first uint64, b *Blocks, sums []Sum) {
 	for len(sums) > 0 {
 		n := 1
-		if hasCRC && len(sums) >= 3 && s.computeThree(first, b, (*[3]Sum)(sums)) {
+		if len(sums) >= 3 && s.computeThree(first, b, (*[3]Sum)(sums)) {
 			n = 3
 		} else {
 			sums[0] = finish(b.update(s.seed(first)))
@@ -72,7 +76,7 @@ func (s Salt) computeThree(first uint64, b *Blocks, sums *[3]Sum) bool {
 		}
 	}
 	crcs := [3]uint32{s.seed(first), s.seed(first + 1), s.seed(first + 2)}
-	crc3(&crcs, blocks[0], blocks[1], blocks[2])
+	crc32c.Three(&crcs, blocks[0], blocks[1], blocks[2])
 	*b, *sums = ahead, [3]Sum{finish(crcs[0]), finish(crcs[1]), finish(crcs[2])}
 	return true
 }

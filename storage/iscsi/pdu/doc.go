@@ -3,5 +3,5 @@
 //
 // Sources: RFC 7143 (iSCSI), RFC 1994 (CHAP).
 //
-// Imports allowed: internal/inplace.
+// Imports allowed: internal/crc32c, internal/inplace.
 package pdu

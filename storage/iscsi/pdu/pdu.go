@@ -3,8 +3,9 @@ package pdu
 import (
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"slices"
+
+	"ringo/internal/crc32c"
 )
 
 // Op is the kind of a PDU: its opcode without the bit for immediate delivery.
@@ -78,8 +79,6 @@ const MaxLength = 1<<24 - 1
 // ErrDigest says that a PDU was changed on its way.
 var ErrDigest = errors.New("an iSCSI digest is wrong: something changes data on the way")
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // Digests says which parts of PDUs carry a CRC-32C.
 type Digests struct{ Header, Data bool }
 
@@ -91,7 +90,7 @@ func (d Digests) Begin(out []byte, h *Header, n int) (all []byte, data Segment) 
 	h[7] = byte(n)
 	out = append(out, h[:]...)
 	if d.Header {
-		out = binary.LittleEndian.AppendUint32(out, crc32.Checksum(h[:], castagnoli))
+		out = binary.LittleEndian.AppendUint32(out, crc32c.Checksum(h[:]))
 	}
 	if n == 0 {
 		return out, Segment{}
@@ -116,7 +115,7 @@ func (s Segment) In(out []byte) []byte { return out[s.At:][:s.Length] }
 func (d Digests) End(out []byte, data Segment) {
 	end := data.At + padded(data.Length)
 	if d.Data && data.Length > 0 {
-		binary.LittleEndian.PutUint32(out[end:], crc32.Checksum(out[data.At:end], castagnoli))
+		binary.LittleEndian.PutUint32(out[end:], crc32c.Checksum(out[data.At:end]))
 	}
 }
 

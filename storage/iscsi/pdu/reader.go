@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 
+	"ringo/internal/crc32c"
 	"ringo/internal/inplace"
 )
 
@@ -101,7 +101,7 @@ func (r *Reader) pass(n int, digest bool, sum uint32, to func([]byte)) (uint32, 
 
 func update(digest bool, sum uint32, p []byte) uint32 {
 	if digest {
-		return crc32.Update(sum, castagnoli, p)
+		return crc32c.Update(sum, p)
 	}
 	return 0
 }

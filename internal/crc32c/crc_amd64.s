@@ -4,8 +4,8 @@
 #define STEP32(at) STEP8(at); STEP8((at+8)); STEP8((at+16)); STEP8((at+24))
 #define STEP128(at) STEP32(at); STEP32((at+32)); STEP32((at+64)); STEP32((at+96))
 
-// func crc3(crcs *[3]uint32, a, b, c *[Block]byte)
-TEXT ·crc3(SB), NOSPLIT, $0-32
+// func three(crcs *[3]uint32, a, b, c *[Block]byte)
+TEXT ·three(SB), NOSPLIT, $0-32
 	MOVQ crcs+0(FP), DX
 	MOVQ a+8(FP), SI
 	MOVQ b+16(FP), DI
