@@ -75,6 +75,7 @@ type request struct {
 	buffer  *layer.Buffer // has the data of a write that is to be kept
 	piece   [1][]byte
 	replays bool // it repeats a kept write
+	repeats int  // how often it was sent again
 
 	clock, losses, recoveries uint64 // of the queue, when it was sent
 	replayed                  uint64 // the losses that were made up for while a flush waited
@@ -204,6 +205,7 @@ func (w *request) land(repeat bool, b *burst.Burst) {
 	}
 	if again {
 		w.Err = nil
+		w.repeats++
 		q.send(0, w)
 		return
 	}

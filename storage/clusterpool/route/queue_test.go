@@ -182,6 +182,74 @@ func TestLostCacheIsHiddenFromTheUser(t *testing.T) {
 	})
 }
 
+// starveFlush has the LUN answer each flush with a loss, until the queue sends a stable replay. It has one write cached.
+func (s *script) starveFlush(p *Port) result {
+	s.Helper()
+	flushed := flush(p)
+	for range mostRepeats - 1 {
+		s.answer(block.Flush, block.ErrCacheLost)
+		require.False(s, s.lun.commands[0].FUA)
+		s.answer(block.Write, nil)
+	}
+	s.answer(block.Flush, block.ErrCacheLost)
+	require.True(s, s.lun.commands[0].FUA)
+	return flushed
+}
+
+func TestFlushEndsAlthoughTheLUNKeepsLosingItsCache(t *testing.T) {
+	withQueue(t, func(s *script) {
+		s.cache(s.a)
+		flushed := s.starveFlush(s.a)
+		peer := s.open(catalog.Route{Node: "b"})
+		other, forwarded, later := flush(s.b), flush(peer), write(s.b, 1)
+		start(func() error { return block.ReadAt(s.a, make([]byte, testSector), 0) })
+		require.ErrorIs(s, flushed.now(), errPending)
+
+		s.answer(block.Write, nil)
+		require.NoError(s, flushed.now())
+		require.NoError(s, other.now())
+		require.Empty(s, s.queue.kept.writes)
+		require.ErrorIs(s, forwarded.now(), errPending, "the replay had none of its writes")
+		require.ErrorIs(s, later.now(), errPending)
+
+		s.answer(block.Read, nil)
+		s.answer(block.Flush, nil)
+		s.answer(block.Write, nil)
+		s.answer(block.Read, nil) // again: the LUN may have answered it before the replay
+	})
+}
+
+func TestStableReplayTakesWritesThatFollowedTheLoss(t *testing.T) {
+	withQueue(t, func(s *script) {
+		flushed := flush(s.a)
+		for range mostRepeats - 1 {
+			s.answer(block.Flush, block.ErrCacheLost)
+		}
+		s.queue.resume(&s.lun, 2)
+		write(s.a, 0)
+		slices.Reverse(s.lun.commands) // the write overtakes the flush
+		s.answer(block.Write, nil)
+		s.answer(block.Flush, nil)
+		require.True(s, s.lun.commands[0].FUA)
+		s.answer(block.Write, nil)
+		require.NoError(s, flushed.now())
+	})
+}
+
+func TestRefusedStableReplayKeepsItsWrite(t *testing.T) {
+	withQueue(t, func(s *script) {
+		s.cache(s.a)
+		flushed := s.starveFlush(s.a)
+		s.answer(block.Write, block.ErrNoSpace)
+		require.ErrorIs(s, flushed.now(), block.ErrNoSpace)
+
+		flushed = flush(s.a)
+		s.answer(block.Write, nil)
+		s.answer(block.Flush, nil)
+		require.NoError(s, flushed.now())
+	})
+}
+
 func TestLossDuringAReplayCausesAnother(t *testing.T) {
 	withQueue(t, func(s *script) {
 		s.cache(s.a)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/internal/wait"
@@ -17,6 +18,9 @@ const (
 	keepTime = 30 * time.Second
 	// flushPause is the time between two flushes of the queue's own while they fail.
 	flushPause = time.Second
+	// mostRepeats is how often a flush is repeated before a replay with FUA takes its place. A LUN may report losses
+	// faster than a replay and a flush can follow each other: a full NAS does that for each write that it refuses.
+	mostRepeats = 3
 )
 
 // errCacheLost ends a peer's route, so that the peer repeats the writes that it has kept.
@@ -124,9 +128,13 @@ func (q *queue) awaitsReplay(w *request) bool {
 	switch {
 	case w.replays || w.Op == block.Read:
 		return false
-	case !q.replaying && w.Op == block.Flush && q.kept.lost > 0 && w.replayed != q.losses:
+	case q.replaying || w.Op != block.Flush:
+	case w.repeats >= mostRepeats && !w.port.forwards():
 		q.replaying = true
-		go q.replay()
+		go q.replay(true)
+	case q.kept.lost > 0 && w.replayed != q.losses:
+		q.replaying = true
+		go q.replay(false)
 	}
 	return q.replaying
 }
@@ -135,9 +143,14 @@ func (q *queue) awaitsReplay(w *request) bool {
 // since a replay could overtake them.
 //
 // A write that the LUN refuses stays lost, and fails the flushes of its port. The next flush tries again.
-func (q *queue) replay() {
+//
+// A stable replay writes all kept writes with FUA, so that no flush has to follow.
+func (q *queue) replay(stable bool) {
 	q.awaitNoChanges()
 	q.mu.Lock()
+	if stable {
+		q.kept.loseAll()
+	}
 	losses := q.losses
 	parts := q.lostParts()
 	q.mu.Unlock()
@@ -145,6 +158,7 @@ func (q *queue) replay() {
 	done := make(replayResults, len(parts))
 	for _, p := range parts {
 		p.Done = done
+		p.FUA = stable
 		w := p.port.wrap(&p.Request)
 		w.replays = true
 		q.send(0, w)
@@ -164,7 +178,11 @@ func (q *queue) replay() {
 		}
 		return failures[w.port]
 	})
-	q.endReplay(losses, failures)
+	if stable {
+		q.endStableReplay(failures)
+	} else {
+		q.endReplay(losses, failures)
+	}
 }
 
 // awaitNoChanges returns when only reads are in flight.
@@ -219,6 +237,30 @@ func (q *queue) endReplay(losses uint64, failures map[*Port]error) {
 	}
 	q.replaying = false
 	q.mu.Unlock()
+	q.retry()
+}
+
+// endStableReplay releases the kept writes, and ends the waiting flushes. A peer's flush goes on to the LUN, since its
+// writes are not kept here.
+func (q *queue) endStableReplay(failures map[*Port]error) {
+	var flushes []*request
+	q.mu.Lock()
+	q.kept.forget(func(w *keptWrite) bool { return failures[w.port] == nil })
+	q.rewritten = false
+	q.recoveries++
+	q.held = slices.DeleteFunc(q.held, func(w *request) bool {
+		served := w.Op == block.Flush && !w.port.forwards() && w.port.err == nil && failures[w.port] == nil
+		if served {
+			flushes = append(flushes, w)
+		}
+		return served
+	})
+	q.replaying = false
+	q.mu.Unlock()
+	q.events.Notify()
+	for _, w := range flushes {
+		w.finish(nil, nil)
+	}
 	q.retry()
 }
 
