@@ -25,7 +25,7 @@ func (m *machine) countFlushes() error {
 		return err
 	}
 	take := func() (uint64, error) { return first.count.Swap(0), nil }
-	return pathspeed.CountFlushes(loadedVolume{d}, marksExpire, take)
+	return pathspeed.CountFlushes(writeloads.OnDisk(d), marksExpire, take)
 }
 
 // flushCounter counts the flushes and the requests with FUA that a disk gets.
@@ -43,13 +43,3 @@ func (c *flushCounter) Submit(queue int, batch []*block.Request) {
 	}
 	c.Disk.Submit(queue, batch)
 }
-
-// loadedVolume implements writeloads.Volume.
-type loadedVolume struct{ disk block.Disk }
-
-func (v loadedVolume) WriteAt(data []byte, offset uint64) error {
-	return block.WriteAt(v.disk, data, offset)
-}
-
-func (v loadedVolume) Flush() error               { return block.Sync(v.disk) }
-func (loadedVolume) NewBuffer(size uint64) []byte { return make([]byte, size) }

@@ -24,16 +24,6 @@ const (
 	leastShare = 0.7
 )
 
-// loadedVolume implements writeloads.Volume.
-type loadedVolume struct{ disk block.Disk }
-
-func (v loadedVolume) WriteAt(data []byte, offset uint64) error {
-	return block.WriteAt(v.disk, data, offset)
-}
-
-func (v loadedVolume) Flush() error               { return block.Sync(v.disk) }
-func (loadedVolume) NewBuffer(size uint64) []byte { return make([]byte, size) }
-
 // result is what a load has reached.
 type result struct {
 	rate        float64 // writes a second
@@ -70,7 +60,7 @@ func measure(t *testing.T, flushTime time.Duration, build func(*site) block.Disk
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // timeouts run out
 		s := &site{T: t, flushTime: flushTime}
-		v := loadedVolume{build(s)}
+		v := writeloads.OnDisk(build(s))
 		require.NoError(t, writeloads.Fill(v))
 		s.startTiming()
 		for _, l := range writeloads.All {
