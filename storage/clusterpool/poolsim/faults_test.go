@@ -112,7 +112,7 @@ func (w *world) injectFaults(d time.Duration) {
 		func(*machine, string) { f.aim = pick(w, aims...) },
 		func(*machine, string) { f.aim = pick(w, aims...) },
 		w.cutPath, w.cutPaths, w.cutPaths, w.cutLink, w.isolate, w.hang, w.loseQuorum, w.lag, w.turnOff, w.turnOff, w.blink, w.blink,
-		w.loseSite, w.spoil, w.spoilUnwritten,
+		w.dropCaches, w.loseSite, w.spoil, w.spoilUnwritten,
 	}
 	if w.oneIn(2) {
 		all = append(all, w.diskFaults()...)
@@ -257,6 +257,25 @@ func (w *world) blink(_ *machine, lun string) {
 	w.logf("%s loses its cache", lun)
 	w.luns[lun].SetPower(false)
 	w.luns[lun].SetPower(true)
+}
+
+// dropCaches has a LUN lose its cache again and again, as a full NAS may. That can be more often than a flush takes.
+func (w *world) dropCaches(_ *machine, lun string) {
+	if isDisk(lun) {
+		return
+	}
+	period := pick(w, 5*time.Millisecond, 50*time.Millisecond, time.Second)
+	var timer *time.Timer
+	w.during(func(on bool) {
+		if !on {
+			timer.Stop()
+			return
+		}
+		timer = time.AfterFunc(0, func() {
+			w.luns[lun].DropCache()
+			timer.Reset(w.upTo(period) + time.Millisecond)
+		})
+	}, "%s drops its cache every %v at most", lun, period)
 }
 
 func (w *world) spoil(_ *machine, lun string) {

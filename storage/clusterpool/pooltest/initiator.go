@@ -29,6 +29,8 @@ type initiator struct {
 	closed   bool
 	gone     bool // a disk that has lost its power has to be opened anew
 	changed  func()
+
+	cacheLost bool // its next flush reports that
 }
 
 // session is a connection. Either end may have given it up while the other has not.

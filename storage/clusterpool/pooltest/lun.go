@@ -170,6 +170,17 @@ func (l *LUN) losePower() {
 	}
 }
 
+// DropCache loses the cache and keeps the connections, as a NAS may after a failed write. Each node learns of that by
+// its next flush.
+func (l *LUN) DropCache() {
+	l.locked(func() {
+		l.medium.loseCache()
+		for _, i := range l.initiators {
+			i.cacheLost = true
+		}
+	})
+}
+
 // SetBroken has all writes fail with a medium error, and the flushes of a Disk too, or ends that.
 func (l *LUN) SetBroken(broken bool) { l.locked(func() { l.broken = broken }) }
 
@@ -315,6 +326,9 @@ func (l *LUN) apply(c *Command) error {
 	case c.Op == block.Flush && l.broken && l.kind == Disk:
 		l.medium.loseCache() // a disk drops what it cannot write, and reports that once
 		return block.ErrMedium
+	case c.Op == block.Flush && c.session.initiator.cacheLost:
+		c.session.initiator.cacheLost = false
+		return block.ErrCacheLost
 	case c.Op == block.Flush:
 		l.medium.flush()
 	case c.Changes():
