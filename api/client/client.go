@@ -105,6 +105,17 @@ func New(c Config) *Client {
 	}}}
 }
 
+// withAnswerTime returns a copy that waits another time for the beginning of an answer. The caller closes it.
+func (c *Client) withAnswerTime(d time.Duration) *Client {
+	other := *c
+	if t, ok := c.http.Transport.(*http.Transport); ok {
+		t = t.Clone()
+		t.ResponseHeaderTimeout = d
+		other.http = &http.Client{Transport: t}
+	}
+	return &other
+}
+
 // Over returns a client for requests from one node to another. The transport
 // must find the node by its name, and authenticate each request.
 //

@@ -4,9 +4,13 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 
 	"ringo/api/v1"
 )
+
+// installTime is how long a node may take to write the stock image. Two slow sticks take minutes.
+const installTime = 30 * time.Minute
 
 // PlanInstall checks an installation, and says what it would erase.
 func (n Node) PlanInstall(ctx context.Context, i v1.Install) (v1.InstallPlan, error) {
@@ -16,7 +20,9 @@ func (n Node) PlanInstall(ctx context.Context, i v1.Install) (v1.InstallPlan, er
 // Install partitions a disk, and puts the stock image, the node's bundle, its
 // state and a pool on it.
 func (n Node) Install(ctx context.Context, i v1.Install, image io.Reader, size int64) error {
-	return n.c.Send(ctx, http.MethodPost, "/v1/node/install?"+i.Encode(), image, size, nil)
+	c := n.c.withAnswerTime(installTime)
+	defer c.Close()
+	return c.Send(ctx, http.MethodPost, "/v1/node/install?"+i.Encode(), image, size, nil)
 }
 
 // ReplaceBootDisk starts a task that gives a node a second boot disk: as a mirror of its only one, or in place of a
