@@ -197,6 +197,10 @@ func (r *scrubber) run(ctx context.Context) error {
 			r.progress = v.Scrub
 		}
 		r.pacer.review(s, v)
+		// Unflushed writes would be read from the copy that the route keeps, or from a disk's cache.
+		if err := r.legs.mirror.Flush(); err != nil {
+			return err
+		}
 		// While checksums are incomplete, free blocks get one too: after a crash, a block that is free now may be in
 		// use again.
 		all := v.Checksums.Salt != 0 && !v.Checksums.Complete

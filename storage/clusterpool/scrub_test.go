@@ -49,6 +49,17 @@ func TestAScrubRepairsWhatNobodyReads(t *testing.T) {
 	}
 }
 
+func TestAScrubReadsTheDiskAndNotTheKeptWrites(t *testing.T) {
+	onOwnDisks(t, func(b *bed) {
+		d := b.create("a", "v")
+		b.put(d, 0, 6)
+		require.NoError(b, block.WriteAt(d, filled(7), 0))
+		b.flip(nearDisk, 7)
+		require.Equal(b, catalog.Scrub{Round: 1, Done: true, Repaired: 1}, withoutTime(b.scrub("a")))
+		b.hasOnAll(7)
+	})
+}
+
 func TestScrubsBeginByThemselves(t *testing.T) {
 	onOwnDisks(t, func(b *bed) {
 		d := b.create("a", "v")
