@@ -137,3 +137,63 @@ func TestCutLeavesAFrozenOrGrowingPoolAlone(t *testing.T) {
 		require.NoError(t, <-done)
 	})
 }
+
+// A write that has waited for a move would copy the extent once more, which a full pool refuses.
+func TestMovedExtentIsUnsharedWhenWritesGoOn(t *testing.T) {
+	const extents, watchers = 4, 2
+	p, c := elasticKind.mustOpen(t, ram.NewBytes(elasticKind.empty(t, 2*small), false)), content{}
+	c.apply(t, p, fresh("low", extents*wide), write("low", 1, 0, extents*wide), fresh("a", extents*wide), write("a", 2, 0, extents*wide), remove("low"))
+	p.trimmed()
+	d := use(t, p, "a")
+	var done atomic.Bool
+	// A mutex that is held so long serves its waiters in order. So a watcher comes between any two steps of a move.
+	watch := func() (err error) {
+		for err == nil && !done.Load() {
+			p.meta.locked(func() {
+				time.Sleep(2 * time.Millisecond)
+				lock := d.change.TryAcquire(0, extents-1)
+				if lock == nil {
+					return
+				}
+				defer d.change.Release(lock)
+				for n := range uint32(extents) {
+					if p.meta.state.all.shared(d.volume.slot(n) - 1) {
+						err = errors.New("an extent is open to writes, and still has the move's reference")
+					}
+				}
+			})
+		}
+		return err
+	}
+	var results []<-chan error
+	for range watchers {
+		results = append(results, background(watch))
+	}
+	time.Sleep(10 * time.Millisecond)
+	err := compacted(p, c)
+	done.Store(true)
+	for _, result := range results {
+		require.NoError(t, <-result)
+	}
+	require.NoError(t, err)
+}
+
+// The next backup must neither miss a change nor read whole extents, also if the volume's table has changed its length.
+func TestCompactionKeepsChangesExact(t *testing.T) {
+	const extents, longTable = 4, (leafSize + 1) * wide
+	for name, sizes := range map[string][2]uint64{"same": {extents * wide, extents * wide}, "grown": {extents * wide, longTable}, "shrunk": {longTable, extents * wide}} {
+		t.Run(name, func(t *testing.T) {
+			p, c := elasticKind.mustOpen(t, ram.NewBytes(elasticKind.empty(t, 4*small), false)), content{}
+			c.apply(t, p, fresh("low", 4*extents*wide), write("low", 1, 0, 4*extents*wide), fresh("a", int(sizes[0])), write("a", 2, 0, extents*wide),
+				lateSnapshot("a", "a@backup+0"), resize("a", int(sizes[1])), lateSnapshot("a", "a@backup+1"))
+			p.AllowPartialExtents(func() bool { return false }) // so only the tracking knows the granules
+			for n := range extents {
+				c.apply(t, p, write("a", 3, n*wide+minGranule, 512))
+			}
+			p.AllowPartialExtents(always)
+			c.apply(t, p, lateSnapshot("a", "a@backup+2"), remove("low"), compacted)
+			require.EqualValues(t, extents*minGranule, changedBytes(t, p, "a@backup+1", "a@backup+2", c["a@backup+1"], c["a@backup+2"]))
+			changedBytes(t, p, "a@backup+0", "a@backup+2", c["a@backup+0"], c["a@backup+2"])
+		})
+	}
+}

@@ -101,6 +101,8 @@ func TestCompareMissesNothing(t *testing.T) {
 						older := cmp.Or(some, name)
 						changedBytes(t, p, base, older, old, snapshots[older])
 					}
+				case op == 17 && p.elastic != nil:
+					require.NoError(t, p.Compact(unpaced))
 				default:
 					require.NoError(t, block.WriteAt(d, fill(byte(step+1), int(min(n, 512<<r.IntN(7)))), at))
 				}

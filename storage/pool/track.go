@@ -30,6 +30,7 @@ type epoch struct {
 	previous  *epoch    // under metadata.mu
 	snapshots []*volume // the tracked ones that precede it, and no earlier epoch; under metadata.mu
 	// pages has one for each leaf that was written. What the volume has grown by since is not tracked.
+	// An earlier epoch never has more, since a shrink forgets all epochs.
 	pages []atomic.Pointer[epochPage]
 }
 
@@ -133,10 +134,7 @@ func (s *state) beginEpoch(v *volume, snapshots ...*volume) {
 // overwrote the other slot, so an origin that named it is invalidated. e may be nil.
 func (e *epoch) replaceOrigin(n, slot, by uint32) {
 	const none = hasOrigin | (zeroMark - 1) // no slot is that high
-	for ; e != nil; e = e.previous {
-		if int(n/leafSize) >= len(e.pages) { // the volume has grown since, or shrunk before
-			continue
-		}
+	for ; e != nil && int(n/leafSize) < len(e.pages); e = e.previous {
 		if page := e.pages[n/leafSize].Load(); page != nil && page != untracked {
 			page.origin[n%leafSize].CompareAndSwap(by|hasOrigin, none)
 			page.origin[n%leafSize].CompareAndSwap(slot|hasOrigin, by|hasOrigin)
