@@ -16,15 +16,19 @@ import (
 	"ringo/storage/state"
 )
 
-// retryPause is the pause between two attempts to store a change while no disk accepts it.
-const retryPause = 250 * time.Millisecond
+const (
+	// retryPause is the pause between two attempts to store a change while no disk accepts it.
+	retryPause = 250 * time.Millisecond
+	// slowDiskTime is how long a change may outlast its deadline. A hard disk with a full cache takes seconds to flush.
+	slowDiskTime = 25 * time.Second
+)
 
 // log is the catalog.Log of a local pool.
 type log struct {
 	pool   *Pool
 	mirror *state.Mirror
 
-	writing oplock.Mutex // one change at a time; protects the fields below
+	writing oplock.Mutex // one save at a time; protects the fields below
 	encoder encoder
 	branch  uint64 // the branch that Env.Branched last reported
 
@@ -32,6 +36,8 @@ type log struct {
 	record record
 	size   int // of the encoded record
 	newer  chan struct{}
+	// waiting has the proposals for the next save. The goroutine of the first one makes that save.
+	waiting []proposal
 }
 
 // State implements catalog.Log.
@@ -87,11 +93,19 @@ func (l *log) apply(r *record, c *catalog.Change) error {
 
 // change applies edit to a copy of the record, stores the result, and publishes it. If no disk accepts it, change
 // retries until ctx ends, as a cluster without quorum does.
+//
+// An attempt that is under way at the deadline gets slowDiskTime more. It would be stored anyway, so a caller that
+// retried would only queue up behind it, and time out again.
 func (l *log) change(ctx context.Context, edit func(*record) error) error {
+	if ctx.Err() != nil {
+		return l.errNotStored(ctx)
+	}
+	awaited, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+	defer giveUp()
 	done := make(chan error, 1)
 	go func() {
 		for {
-			err := l.commit(ctx, edit)
+			err := l.commit(awaited, edit)
 			if !errors.Is(err, clusterpool.ErrUnavailable) || !wait.Sleep(ctx, retryPause) {
 				done <- err
 				return
@@ -102,26 +116,99 @@ func (l *log) change(ctx context.Context, edit func(*record) error) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("no disk of pool %s has stored the change: %w", l.pool.name, ctx.Err())
 	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(slowDiskTime):
+		case <-l.pool.life.Done():
+		}
+	}
+	return l.errNotStored(ctx)
+}
+
+func (l *log) errNotStored(ended context.Context) error {
+	return fmt.Errorf("no disk of pool %s has stored the change: %w", l.pool.name, ended.Err())
 }
 
 var errClosed = errors.New("the pool is closed")
 
+// proposal is one attempt to store an edit.
+type proposal struct {
+	ctx    context.Context
+	edit   func(*record) error
+	result chan error // has room for one
+}
+
+// commit makes one attempt. Edits that come while the disks are busy are stored together, since each save takes four
+// flushes.
 func (l *log) commit(ctx context.Context, edit func(*record) error) error {
+	p := proposal{ctx, edit, make(chan error, 1)}
+	l.mu.Lock()
+	l.waiting = append(l.waiting, p)
+	first := len(l.waiting) == 1
+	l.mu.Unlock()
+	if first {
+		l.commitWaiting()
+	}
+	return <-p.result
+}
+
+// commitWaiting answers all proposals that wait when it gets its turn.
+func (l *log) commitWaiting() {
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	if err := ctx.Err(); err != nil {
-		return err
+	l.mu.Lock()
+	batch := l.waiting
+	l.waiting = nil
+	l.mu.Unlock()
+	l.commitBatch(batch)
+}
+
+// commitBatch applies proposals in their order, stores the result, and answers them. The caller holds writing.
+func (l *log) commitBatch(batch []proposal) {
+	next := l.latest()
+	refusals := make([]error, len(batch))
+	for i, p := range batch {
+		next, refusals[i] = l.edited(next, p)
+	}
+	var err error
+	if slices.Contains(refusals, nil) {
+		err = l.store(next)
+	}
+	for i, p := range batch {
+		switch {
+		case err == nil:
+			p.result <- refusals[i]
+		case errors.Is(err, clusterpool.ErrUnavailable) || len(batch) == 1:
+			p.result <- err // a refusal too may rest on an edit that was not stored
+		default: // some may fit by themselves
+			l.commitBatch(batch[i : i+1])
+		}
+	}
+}
+
+// edited returns a record with a proposal's edit. After an error it returns the record as it was.
+func (l *log) edited(r record, p proposal) (record, error) {
+	if err := p.ctx.Err(); err != nil {
+		return r, err
 	}
 	if l.pool.life.Err() != nil {
-		return fmt.Errorf("%w: %w", clusterpool.ErrUnavailable, errClosed)
+		return r, fmt.Errorf("%w: %w", clusterpool.ErrUnavailable, errClosed)
 	}
-	next := l.latest()
-	next.Format, next.Saved, next.Catalog = recordFormat, time.Now().UTC().Truncate(time.Second), next.Catalog.Snapshot()
-	if err := edit(&next); err != nil {
-		return err
+	next := r
+	next.Format = recordFormat
+	next.Saved = time.Now().UTC().Truncate(time.Second)
+	next.Catalog = r.Catalog.Snapshot()
+	if err := p.edit(&next); err != nil {
+		return r, err
 	}
+	return next, nil
+}
+
+// store writes a record to the disks, and publishes it. The caller holds writing.
+func (l *log) store(next record) error {
 	text, err := l.encoder.encode(&next)
 	if err != nil {
 		return err

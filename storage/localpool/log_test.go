@@ -6,12 +6,14 @@ import (
 	"crypto/rand"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/faulty"
 )
 
 func TestAChangeCountsOnlyOnceItIsStored(t *testing.T) {
@@ -100,14 +102,99 @@ func TestTheLogAdaptsChangesToItsDisks(t *testing.T) {
 
 func TestACatalogThatDoesNotFitIsRefusedAtOnce(t *testing.T) {
 	onServer(t, 1, 1, 1, func(s *server) {
-		var noise strings.Builder
-		for noise.Len() < catalogSize {
-			noise.WriteString(rand.Text())
-		}
-		err := s.pool.log.commit(s.t.Context(), func(r *record) error {
-			r.Stable = map[catalog.ID]string{1: noise.String()}
-			return nil
-		})
-		require.ErrorIs(s.t, err, catalog.ErrInvalid)
+		require.ErrorIs(s.t, s.pool.log.commit(s.t.Context(), overfill), catalog.ErrInvalid)
 	})
+}
+
+// overfill is an edit that makes the record too large.
+func overfill(r *record) error {
+	var noise strings.Builder
+	for noise.Len() < catalogSize {
+		noise.WriteString(rand.Text())
+	}
+	r.Stable = map[catalog.ID]string{1: noise.String()}
+	return nil
+}
+
+func countUp(r *record) error {
+	r.Adoptions++
+	return nil
+}
+
+// startChange begins a change, and returns when that waits.
+func (s *server) startChange(limit time.Duration, edit func(*record) error) <-chan error {
+	done := make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(s.t.Context(), limit)
+		defer cancel()
+		done <- s.pool.log.change(ctx, edit)
+	}()
+	synctest.Wait()
+	return done
+}
+
+func TestOnlyASlowDiskMayOutlastTheDeadline(t *testing.T) {
+	onServer(t, 1, 1, 1, func(s *server) {
+		t, disk := s.t, s.disks[0]
+		disk.Hold(faulty.All)
+		stored, queued := s.startChange(time.Second, countUp), s.startChange(time.Second, countUp)
+		time.Sleep(8 * time.Second)
+		disk.Release()
+		require.NoError(t, <-stored)
+		require.NoError(t, <-queued)
+
+		disk.Fail(block.ErrMedium)
+		began := time.Now()
+		require.Error(t, <-s.startChange(time.Second, countUp))
+		require.Equal(t, time.Second, time.Since(began))
+		disk.Fail(nil)
+
+		disk.Hold(faulty.All)
+		stored, queued = s.startChange(time.Second, countUp), s.startChange(time.Second, countUp)
+		require.ErrorIs(t, <-stored, context.DeadlineExceeded)
+		require.ErrorIs(t, <-queued, context.DeadlineExceeded)
+		synctest.Wait()
+		disk.Release()
+		synctest.Wait()
+		require.EqualValues(t, 3, s.pool.log.latest().Adoptions, "the one that had not begun is dropped")
+	})
+}
+
+func TestWaitingChangesShareASave(t *testing.T) {
+	refused := func(r *record) error {
+		r.Adoptions += 1000
+		return catalog.ErrInvalid
+	}
+	for name, odd := range map[string]func(*record) error{"one is refused": refused, "one does not fit": overfill} {
+		t.Run(name, func(t *testing.T) {
+			onServer(t, 1, 1, 1, func(s *server) {
+				const changes = 20
+				disk := s.disks[0]
+				time.Sleep(time.Minute) // until the pool is idle
+				flushes := func() uint64 { return disk.Count(block.Flush).Requests }
+				idle := flushes()
+				require.NoError(t, <-s.startChange(time.Minute, func(*record) error { return nil }))
+				perSave := flushes() - idle
+				disk.Hold(faulty.All)
+				var results []<-chan error
+				for range changes / 2 {
+					results = append(results, s.startChange(time.Minute, countUp))
+				}
+				failed := s.startChange(time.Minute, odd)
+				for range changes / 2 {
+					results = append(results, s.startChange(time.Minute, countUp))
+				}
+				disk.Release()
+				for _, result := range results {
+					require.NoError(t, <-result)
+				}
+				require.ErrorIs(t, <-failed, catalog.ErrInvalid)
+				if name == "one is refused" {
+					require.Equal(t, 3*perSave, flushes()-idle)
+				}
+				s.boot(0)
+				require.EqualValues(t, changes, s.pool.log.latest().Adoptions)
+			})
+		})
+	}
 }
