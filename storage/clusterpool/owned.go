@@ -18,7 +18,8 @@ import (
 // mainName is the volume's name in its private pool. Its snapshots are mainName@SNAPSHOT.
 const mainName = "disk"
 
-// closeTimeout is how long a volume may take to write what it has, before it is given up undrained.
+// closeTimeout is how long one step of closing a volume may take, before the volume is given up undrained. Each step
+// waits for a few flushes.
 const closeTimeout = 10 * time.Second
 
 // owned is a volume that this node has open as its owner.
@@ -169,15 +170,17 @@ func (o *owned) sever() {
 // close writes what the volume has, and gives it up. If the cluster does not answer, the housekeeping
 // does that later.
 func (o *owned) close() {
-	ctx, cancel := context.WithTimeout(o.manager.life, closeTimeout)
+	ctx, cancel := context.WithCancel(o.manager.life)
 	defer cancel()
+	limit := time.AfterFunc(closeTimeout, cancel)
+	defer limit.Stop()
 	defer context.AfterFunc(ctx, o.sever)()
 	o.stop()
 	_, v, err := o.legs.owner()
 	if err != nil || o.legs.isFrozen() {
 		o.sever()
 	}
-	u := o.drain(ctx, v)
+	u := o.drain(ctx, v, func() { limit.Reset(closeTimeout) })
 	o.sever()
 	o.content.close()
 	if m := o.manager; m.State().Volumes[o.legs.id].OwnedBy(m.env.Node, o.legs.epoch.Load()) {
@@ -187,8 +190,8 @@ func (o *owned) close() {
 }
 
 // drain brings the volume to rest, and returns the update that releases it. v is nil if this node does
-// not own it any more.
-func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
+// not own it any more. progress is called after each step.
+func (o *owned) drain(ctx context.Context, v *catalog.Volume, progress func()) catalog.Update {
 	u := catalog.Update{Release: catalog.Drained}
 	var err error
 	if c := o.content; c != nil && c.pool != nil {
@@ -197,13 +200,17 @@ func (o *owned) drain(ctx context.Context, v *catalog.Volume) catalog.Update {
 		now.Was = o.reported.Size
 		o.reporting.Unlock()
 		err = c.closePool()
+		progress()
 		if v != nil && !v.Incomplete {
 			u.Content, u.Shorten = &now, o.legs.layout.Load().Slabs(c.pool.Needs())
 		}
 	}
 	o.work.Wait()
 	o.legs.mirror.Drain()
-	err = errors.Join(err, o.comeToRest(), o.legs.mirror.Sweep(), o.legs.mirror.Sweep())
+	for _, step := range []func() error{o.comeToRest, o.legs.mirror.Sweep, o.legs.mirror.Sweep} {
+		err = errors.Join(err, step())
+		progress()
+	}
 	o.legs.setFrozen(true)
 	if err != nil || o.legs.settleWrites(ctx) != nil || o.hidesUnequal() {
 		return catalog.Update{Release: catalog.Undrained}
