@@ -23,6 +23,8 @@ const (
 	growthWindow = 6 * time.Second
 	// fullWait is how long a write in a full pool waits for the trash and for other volumes' reserves.
 	fullWait = 3 * time.Second
+	// grantPause is the time between two requests for slabs meanwhile.
+	grantPause = fullWait / 10
 	// grantTimeout is how long it waits for the cluster.
 	grantTimeout = 2 * time.Minute
 )
@@ -42,6 +44,15 @@ type space struct {
 	labelled uint32     // slabs that are certain to be the volume's, and have their labels
 	recent   []time.Time
 	hidden   uint32 // slabs that the mirror had before hide, while it may still use them
+	refused  refusal
+}
+
+// refusal is a growth that has failed.
+type refusal struct {
+	size  uint64
+	at    time.Time
+	state *catalog.State
+	err   error
 }
 
 func (p *space) labels() uint32 {
@@ -106,7 +117,27 @@ func (p *space) endHiding() {
 func (p *space) visible() uint32 { return p.legs.layout.Load().Slabs(p.legs.mirror.Size()) }
 
 // grow implements pool.Elastic.Grow.
+//
+// Writes to one extent ask one after the other. They share a fresh refusal, or each would wait for fullWait in turn, and
+// a snapshot for all of them.
 func (p *space) grow(size uint64) error {
+	p.mu.Lock()
+	last := p.refused
+	p.mu.Unlock()
+	if size >= last.size && last.state == p.manager.State() && time.Since(last.at) < grantPause {
+		return last.err
+	}
+	err := p.awaitSlabs(size)
+	if errors.Is(err, block.ErrNoSpace) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.refused = refusal{size, time.Now(), p.manager.State(), err}
+	}
+	return err
+}
+
+// awaitSlabs takes the slabs for a size, and reveals them.
+func (p *space) awaitSlabs(size uint64) error {
 	for began := time.Now(); ; {
 		slabs, ok := p.reveal(size)
 		if ok {
@@ -125,7 +156,7 @@ func (p *space) grow(size uint64) error {
 		} else if !errors.Is(err, ErrUnavailable) {
 			return err
 		}
-		if time.Since(began) >= limit || !wait.Sleep(p.legs.life, fullWait/10) {
+		if time.Since(began) >= limit || !wait.Sleep(p.legs.life, grantPause) {
 			if p.importing.Load() && errors.Is(err, catalog.ErrNoSpace) {
 				return pool.ErrReserve
 			}

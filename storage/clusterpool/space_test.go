@@ -128,3 +128,23 @@ func TestVolumeAcrossZones(t *testing.T) {
 		}
 	})
 }
+
+// A snapshot or a resize waits for all of them.
+func TestQueuedWritesToAFullPoolFailTogether(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		require.NoError(b, b.pool("a").Create("v", 2*lunSize))
+		d := b.open("a", "v")
+		for at := uint64(0); write(d, at, 1) == nil; at += 16 * blockSize {
+		}
+		time.Sleep(time.Minute)
+		began := time.Now()
+		var results []<-chan error
+		for i := range uint64(16) {
+			results = append(results, start(func() error { return write(d, 2*lunSize-(i+1)*blockSize, 2) }))
+		}
+		for _, result := range results {
+			require.ErrorIs(b, <-result, block.ErrNoSpace)
+		}
+		require.Less(b, time.Since(began), 5*time.Second)
+	})
+}
