@@ -80,12 +80,9 @@ func (o *owned) compact(pace func(bytes uint64) error) error {
 // errEnough ends a compaction whose time is up.
 var errEnough = errors.New("the compaction has had its time")
 
-// changeAndCompact runs an operation that frees space in a volume. If no VM uses the volume, nothing else would return
-// that space. So it compacts the volume then, at most for a time.
-func (o *owned) changeAndCompact(limit time.Duration, f func(*pool.Pool) error) error {
-	if err := o.change(catalog.Update{}, f); err != nil {
-		return err
-	}
+// compactIfUnused follows an operation that has freed space in a volume. If no VM uses the volume, nothing else would
+// return that space. So it compacts the volume then, at most for a time.
+func (o *owned) compactIfUnused(limit time.Duration) {
 	began := time.Now()
 	unused := func(uint64) error {
 		_, v, err := o.legs.owner()
@@ -98,5 +95,4 @@ func (o *owned) changeAndCompact(limit time.Duration, f func(*pool.Pool) error) 
 	if err == nil && v.Holder == task && (o.content.pool.Merging() || o.worthCompacting(s, v)) {
 		_ = o.content.pool.Compact(unused) // the release returns the slabs, and the volume's next user does the rest
 	}
-	return nil
 }

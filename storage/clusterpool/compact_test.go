@@ -103,3 +103,20 @@ func TestVolumeShrinks(t *testing.T) {
 		b.expect(d, 2*megabyte, 0)
 	})
 }
+
+func TestShrinkCancelsAPendingGrowth(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		const smaller = megabyte
+		require.NoError(b, b.pool("a").Create("v", volumeSize))
+		d := b.open("a", "v")
+		b.put(d, 0, 1)
+		for range 20 { // the growth is applied in the background, at any moment of the shrink
+			require.NoError(b, b.pool("a").ResizeKeeping("v", 2*volumeSize))
+			require.NoError(b, b.pool("a").ResizeKeeping("v", smaller))
+			time.Sleep(2 * time.Minute)
+			require.EqualValues(b, smaller, b.volume("v").Size)
+			require.EqualValues(b, smaller, d.Info().Size)
+		}
+		b.expect(d, 0, 1)
+	})
+}

@@ -62,20 +62,38 @@ func (o *owned) followCatalog(ctx context.Context) {
 
 // growIfAsked applies a size that a user has given the volume since it was last reported.
 func (o *owned) growIfAsked() error {
-	o.reporting.Lock()
-	_, v, err := o.legs.owner()
-	asked := err == nil && v.Size != o.reported.Size
-	o.reporting.Unlock()
-	if !asked {
+	if v, err := o.askedToGrow(); v == nil {
+		return err
+	}
+	o.resizing.Lock()
+	defer o.resizing.Unlock()
+	v, err := o.askedToGrow() // a shrink may have come between
+	if v == nil {
 		return err
 	}
 	if err := o.followSize(v); err != nil {
 		return err
 	}
+	o.noteSize(v)
+	return nil
+}
+
+// askedToGrow returns the volume if the catalog has another size than was last reported, and otherwise nil.
+func (o *owned) askedToGrow() (*catalog.Volume, error) {
+	o.reporting.Lock()
+	defer o.reporting.Unlock()
+	_, v, err := o.legs.owner()
+	if err != nil || v.Size == o.reported.Size {
+		return nil, err
+	}
+	return v, nil
+}
+
+// noteSize records that the catalog's size was dealt with, so that the next report may replace it.
+func (o *owned) noteSize(v *catalog.Volume) {
 	o.reporting.Lock()
 	defer o.reporting.Unlock()
 	o.reported.Size = v.Size
-	return nil
 }
 
 // keepChecksums stores the checksums of new writes, and clears the bitmap.

@@ -36,6 +36,8 @@ type owned struct {
 	// updating is held during each update of the catalog and what has to go with it. A write that needs
 	// space waits for it, so its holder must not wait for the private pool.
 	updating oplock.Mutex
+	// resizing orders a shrink and a growth that the catalog asks for. It is taken before reporting.
+	resizing oplock.Mutex
 	// reporting protects reported, and keeps the reports in order. It is taken before updating.
 	reporting oplock.Mutex
 	reported  catalog.Content
@@ -112,6 +114,23 @@ func (o *owned) followSize(v *catalog.Volume) error {
 		return nil
 	}
 	return o.content.pool.Resize(mainName, v.Size)
+}
+
+// shrink gives the volume a size below the catalog's. That also cancels a growth which it has not followed yet.
+func (o *owned) shrink(size uint64) error {
+	o.resizing.Lock()
+	defer o.resizing.Unlock()
+	_, v, err := o.legs.owner()
+	if err != nil {
+		return err
+	}
+	return o.change(catalog.Update{}, func(inner *pool.Pool) error {
+		err := inner.Resize(mainName, size)
+		if err == nil {
+			o.noteSize(v)
+		}
+		return err
+	})
 }
 
 // update commits a change as the owner. The caller holds updating.

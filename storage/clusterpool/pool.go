@@ -228,14 +228,18 @@ func (p *Pool) withVolume(v *catalog.Volume, u catalog.Update, f func(*pool.Pool
 	return o.change(u, f)
 }
 
-// withFreeing is withVolume for an operation that frees space; see owned.changeAndCompact.
+// withFreeing is withVolume for an operation that frees space; see owned.compactIfUnused.
 func (p *Pool) withFreeing(v *catalog.Volume, limit time.Duration, f func(*pool.Pool) error) error {
 	o, err := p.manager.hold(v.ID, task, "")
 	if err != nil {
 		return err
 	}
 	defer o.release()
-	return o.changeAndCompact(limit, f)
+	if err := o.change(catalog.Update{}, f); err != nil {
+		return err
+	}
+	o.compactIfUnused(limit)
+	return nil
 }
 
 // edit commits a user's change. A repair that comes between does not make it fail.
@@ -276,7 +280,11 @@ func (p *Pool) shrink(v *catalog.Volume, size uint64) error {
 		return err
 	}
 	defer o.release()
-	return o.changeAndCompact(math.MaxInt64, func(inner *pool.Pool) error { return inner.Resize(mainName, size) })
+	if err := o.shrink(size); err != nil {
+		return err
+	}
+	o.compactIfUnused(math.MaxInt64)
+	return nil
 }
 
 // SetCopies sets how many copies a volume has. They are added or removed in the background.
