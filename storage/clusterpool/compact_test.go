@@ -120,3 +120,17 @@ func TestShrinkCancelsAPendingGrowth(t *testing.T) {
 		b.expect(d, 0, 1)
 	})
 }
+
+// The extents that a shrink has freed are not free for moves while they are being discarded.
+func TestShrinkWaitsForItsDiscards(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, []string{x, y}, func(b *bed) {
+		d := b.create("a", "v")
+		b.fillBackwards(d, 1)
+		require.NoError(b, d.Close())
+		b.setRules(y, func(c *pooltest.Command) (pooltest.Timing, bool) {
+			return pooltest.Timing{Run: 100 * time.Millisecond}, c.Op == block.Discard
+		})
+		require.NoError(b, b.pool("a").ResizeKeeping("v", 2*megabyte))
+		require.EqualValues(b, 3, b.volume("v").Length)
+	})
+}

@@ -2,6 +2,7 @@ package pool
 
 import (
 	"errors"
+	"math"
 	"sync"
 
 	"ringo/internal/oplock"
@@ -99,13 +100,19 @@ func (al *allocator) allocExtent() (uint32, error) {
 }
 
 // free returns the number of unreferenced extents. The caller holds metadata.mu.
-func (al *allocator) free() uint32 { return al.capacity() - al.meta.state.all.used + al.trimmer.busy }
+func (al *allocator) free() uint32 { return al.capacity() - al.used() }
+
+// used counts the extents that are neither free nor being discarded. The caller holds metadata.mu.
+func (al *allocator) used() uint32 { return al.meta.state.all.used - al.trimmer.busy }
 
 // takeLowest returns the lowest free extent, and allocates it if the disk has it.
-func (al *allocator) takeLowest() (extent uint32, ok bool) {
+func (al *allocator) takeLowest() (extent uint32, ok bool) { return al.takeLowestFor(math.MaxUint32) }
+
+// takeLowestFor is takeLowest for a caller that wants an extent below a limit. It waits for a discard that holds one.
+func (al *allocator) takeLowestFor(limit uint32) (extent uint32, ok bool) {
 	s, risen := al.meta.state, false
 	al.meta.locked(func() {
-		for s.lowestFree() >= al.capacity() && al.trimmer.busy > 0 {
+		for s.lowestFree() >= min(limit, al.capacity()) && al.trimmer.busy > 0 && al.trimmer.first < limit {
 			al.trimmer.done.Wait()
 		}
 		extent = s.lowestFree()

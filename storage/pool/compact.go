@@ -25,7 +25,7 @@ func (p *Pool) Slack() uint64 {
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
 	needs := p.grower.needs()
-	return needs - min(needs, max(p.at(p.meta.state.all.used), p.grower.worstCase(0, 0)))
+	return needs - min(needs, max(p.at(p.allocator.used()), p.grower.worstCase(0, 0)))
 }
 
 // Compact first waits for the merges, and then moves the extents of an elastic pool down. The volumes stay in use. It
@@ -49,7 +49,7 @@ func (p *Pool) Compact(pace func(bytes uint64) error) error {
 	c := compaction{merger: &p.merger, allocator: &p.allocator, pace: pace}
 	var volumes []*volume
 	p.meta.locked(func() {
-		c.limit = p.meta.state.all.used
+		c.limit = p.allocator.used()
 		volumes = append(p.meta.state.sorted(), p.meta.state.trash...)
 	})
 	var err error
@@ -115,7 +115,7 @@ func (c *compaction) move(from mappedExtent) error {
 	defer c.elastic.flow.leave()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	to, ok := c.allocator.takeLowest()
+	to, ok := c.allocator.takeLowestFor(c.limit)
 	if !ok {
 		return nil
 	}
