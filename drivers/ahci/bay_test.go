@@ -227,3 +227,37 @@ func TestLocateLED(t *testing.T) {
 		require.Equal(t, []byte{0, 4, 0, 0, 1, 0, 0, 0}, f.regs[buffer:buffer+8])
 	})
 }
+
+// The disk is pulled twice, at each moment of a flush, of a reset, and of the probe after its first return.
+func TestPulledAtAnyMoment(t *testing.T) {
+	const spinUp = 2 * time.Second
+	moments := []time.Duration{0, 5 * time.Millisecond, 20500 * time.Microsecond, 30 * time.Millisecond, 400 * time.Millisecond, 600 * time.Millisecond, 1500 * time.Millisecond, 3 * time.Second}
+	for _, resets := range []bool{false, true} {
+		for _, pulled := range moments {
+			for _, away := range []time.Duration{0, 100 * time.Millisecond, 2 * time.Second} {
+				watched(t, fmt.Sprint(resets, pulled, away), nil, func(t *testing.T, f *fake, w *diary) {
+					old, flushed := w.disk, make(chan error, 1)
+					f.change(func() { f.stalls, f.ready = true, time.Now().Add(spinUp) })
+					go func() { flushed <- block.Sync(old) }()
+					synctest.Wait()
+					if resets {
+						go func() { _ = old.Reset() }()
+					}
+					for range 2 {
+						time.Sleep(pulled)
+						f.pull()
+						time.Sleep(away)
+						f.change(func() { f.stalls = false })
+						f.insert(f.serial, spinUp)
+					}
+					events := w.after(30 * time.Second)
+					require.Len(t, flushed, 1)
+					require.ErrorIs(t, <-flushed, block.ErrGone)
+					require.Equal(t, "left 1234", events[0])
+					require.Equal(t, "arrived 1234", events[len(events)-1])
+					require.NoError(t, block.Sync(w.disk))
+				})
+			}
+		}
+	}
+}

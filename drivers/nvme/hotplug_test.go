@@ -3,6 +3,7 @@ package nvme
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -120,4 +121,76 @@ func TestPulledDuringAnAdminCommand(t *testing.T) {
 		require.Zero(t, f.m.Mem.Blocks())
 		f.stop()
 	})
+}
+
+// patientUser expects the warning about a card that is pulled while it starts.
+type patientUser struct{ slotUser }
+
+func (u *patientUser) Warnf(string, ...any) {}
+
+func (u *patientUser) Attach(s *pci.Slot, functions []*pci.Device) error {
+	u.controller = nil
+	return u.slotUser.Attach(s, functions)
+}
+
+func (u *patientUser) Detach(s *pci.Slot, functions []*pci.Device, why pci.Departure) bool {
+	return u.controller == nil || u.slotUser.Detach(s, functions, why)
+}
+
+// The disk is swapped twice, at each moment of a flush, of a reset, and of the start of its successor.
+func TestSwappedAtAnyMoment(t *testing.T) {
+	pcitest.Confine(t)
+	for _, resets := range []bool{false, true} {
+		for pulled := time.Duration(0); pulled < 4*time.Second; pulled += 450 * time.Millisecond {
+			for _, away := range []time.Duration{0, 700 * time.Millisecond} {
+				t.Run(fmt.Sprint(resets, pulled, away), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) { swapTwice(t, resets, pulled, away) })
+				})
+			}
+		}
+	}
+}
+
+func swapTwice(t *testing.T, resets bool, pulled, away time.Duration) {
+	m := pcitest.New()
+	slot := m.AddSlot(pci.Address{Device: 2}, 1, pcitest.SlotKind{Training: 600 * time.Millisecond}) // the slot notices a swap before the new link is up
+	u := &patientUser{slotUser{t: t, opened: make(chan *Disk, 3)}}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go pci.Slots(m, nil, nil)[0].Run(ctx, u)
+	insert := func() *fake {
+		f := newFake(t, m, 12)
+		f.slow = 400 * time.Millisecond
+		f.f.AddMSIX(f.vectors, 4)
+		go f.run()
+		t.Cleanup(func() { f.change(func() { f.stopped = true }) })
+		slot.Insert(f.f)
+		return f
+	}
+	f := insert()
+	old, flushed := <-u.opened, make(chan error, 1)
+	f.change(func() { f.swallow = 1 << 30 })
+	go func() { flushed <- block.Sync(old) }()
+	synctest.Wait()
+	if resets {
+		go func() { _ = old.controller.Reset() }()
+	}
+	for _, away := range []time.Duration{away, 3 * time.Second} {
+		time.Sleep(pulled + 100*time.Millisecond)
+		slot.Pull()
+		time.Sleep(away)
+		f = insert()
+	}
+	time.Sleep(15 * time.Second)
+	require.Len(t, flushed, 1)
+	require.ErrorIs(t, <-flushed, block.ErrGone)
+	require.NotEmpty(t, u.opened)
+	for len(u.opened) > 1 {
+		require.ErrorIs(t, block.Sync(<-u.opened), block.ErrGone)
+	}
+	require.NoError(t, block.Sync(<-u.opened))
+
+	slot.Pull()
+	time.Sleep(5 * time.Second)
+	require.Equal(t, [3]int{}, [3]int{m.Mem.Blocks(), m.Mem.Behind(), m.OpenMSIs()})
 }
