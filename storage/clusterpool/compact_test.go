@@ -103,3 +103,34 @@ func TestVolumeShrinks(t *testing.T) {
 		b.expect(d, 2*megabyte, 0)
 	})
 }
+
+func TestShrinkCancelsAPendingGrowth(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		const smaller = megabyte
+		require.NoError(b, b.pool("a").Create("v", volumeSize))
+		d := b.open("a", "v")
+		b.put(d, 0, 1)
+		for range 20 { // the growth is applied in the background, at any moment of the shrink
+			require.NoError(b, b.pool("a").ResizeKeeping("v", 2*volumeSize))
+			require.NoError(b, b.pool("a").ResizeKeeping("v", smaller))
+			time.Sleep(2 * time.Minute)
+			require.EqualValues(b, smaller, b.volume("v").Size)
+			require.EqualValues(b, smaller, d.Info().Size)
+		}
+		b.expect(d, 0, 1)
+	})
+}
+
+// The extents that a shrink has freed are not free for moves while they are being discarded.
+func TestShrinkWaitsForItsDiscards(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, []string{x, y}, func(b *bed) {
+		d := b.create("a", "v")
+		b.fillBackwards(d, 1)
+		require.NoError(b, d.Close())
+		b.setRules(y, func(c *pooltest.Command) (pooltest.Timing, bool) {
+			return pooltest.Timing{Run: 100 * time.Millisecond}, c.Op == block.Discard
+		})
+		require.NoError(b, b.pool("a").ResizeKeeping("v", 2*megabyte))
+		require.EqualValues(b, 3, b.volume("v").Length)
+	})
+}
