@@ -40,7 +40,7 @@ func (s *Store) WriteCache(data []byte) error {
 			return err
 		}
 	}
-	return block.Sync(s.disk)
+	return s.flush()
 }
 
 // ReadCache returns the cached data. It returns nil if there is no cache, or if it is damaged or unreadable.

@@ -28,7 +28,7 @@ func (s *Store) WriteLog(p []byte, offset uint64) error {
 	if err := s.writeArea(1, slotSize(s.disk)-s.SpareSize()-s.LogSize(), p, offset); err != nil {
 		return err
 	}
-	return block.Sync(s.disk)
+	return s.flush()
 }
 
 // LogSize returns the size of the log area on each disk.

@@ -19,7 +19,8 @@ var (
 	errSlow = fmt.Errorf("it has not answered a write for %v", stragglerTime)
 )
 
-// stragglerTime is how long a mirror waits for its other disks once one has a change.
+// stragglerTime is how long a mirror waits for its other disks once one has a change. It waits so long again whenever
+// one of them has ended a flush meanwhile.
 const stragglerTime = 4 * time.Second
 
 // Keeper is a Store or a Mirror.
@@ -216,15 +217,21 @@ func (m *Mirror) each(write func(*Copy) error) (err error) {
 		go func() { results <- result{c, write(c)} }()
 	}
 	var late <-chan time.Time
-	for waiting := len(m.copies); waiting > 0; waiting-- {
+	var flushes uint64 // when late was set
+	for waiting := len(m.copies); waiting > 0; {
 		select {
 		case r := <-results:
+			waiting--
 			failed[r.copy], err = r.err, errors.Join(err, r.err)
 			if r.err == nil && late == nil {
-				late = time.After(stragglerTime)
+				late, flushes = time.After(stragglerTime), m.countFlushes()
 			}
 		case <-late:
-			waiting = 0
+			if now := m.countFlushes(); now != flushes {
+				late, flushes = time.After(stragglerTime), now
+			} else {
+				waiting = 0
+			}
 		}
 	}
 	if late == nil {
@@ -241,6 +248,13 @@ func (m *Mirror) each(write func(*Copy) error) (err error) {
 	}
 	m.prune()
 	return nil
+}
+
+func (m *Mirror) countFlushes() (n uint64) {
+	for _, c := range m.copies {
+		n += c.store.flushes.Load()
+	}
+	return n
 }
 
 // writeAside writes to the spare area or the cache of all disks. If a disk misses the write, a save follows, which

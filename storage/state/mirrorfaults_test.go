@@ -133,6 +133,35 @@ func TestTheLastDiskIsNeverGivenUpForBeingSlow(t *testing.T) {
 	})
 }
 
+// slowFlushes is a disk whose flush takes a time.
+type slowFlushes struct {
+	block.Disk
+	takes time.Duration
+}
+
+func (d *slowFlushes) Submit(queue int, batch []*block.Request) {
+	if batch[0].Op == block.Flush {
+		time.Sleep(d.takes)
+	}
+	d.Disk.Submit(queue, batch)
+}
+
+func TestADiskIsGivenUpOnlyIfOneFlushTakesTooLong(t *testing.T) {
+	for takes, wantLost := range map[time.Duration]error{stragglerTime * 3 / 4: nil, stragglerTime * 5 / 4: errSlow} {
+		synctest.Test(t, func(t *testing.T) {
+			slow := &slowFlushes{Disk: blankDisk()}
+			copies := copiesOn(t, blankDisk(), slow)
+			var lost error
+			copies[1].Lost = func(err error) { lost = err }
+			m := NewMirror(copies, 2)
+			slow.takes = takes
+			require.NoError(t, m.Save([]byte("text")))
+			require.Equal(t, wantLost, lost)
+			time.Sleep(time.Minute)
+		})
+	}
+}
+
 // writeAreas fills the first unit of the spare area and the cache.
 func writeAreas(t *testing.T, m *Mirror, b byte) {
 	require.NoError(t, m.WriteSpare(bytes.Repeat([]byte{b}, unit), 0))

@@ -31,7 +31,7 @@ func (s *Store) WriteSpare(p []byte, offset uint64) error {
 	if err := s.writeBehindText(1, p, offset); err != nil {
 		return err
 	}
-	return block.Sync(s.disk)
+	return s.flush()
 }
 
 // writeBehindText writes to the last SpareSize bytes of a slot, unless its text reaches there.

@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"ringo/api/errcode"
 	"ringo/internal/oplock"
@@ -28,7 +29,8 @@ const MinSize = 64 << 10
 
 // Store is a text on a disk. Any goroutine may use it.
 type Store struct {
-	disk block.Disk
+	disk    block.Disk
+	flushes atomic.Uint64 // that have ended; a mirror tells a slow disk from a hung one by them
 
 	mu   oplock.Mutex // protects the fields below; held during disk I/O
 	text []byte
@@ -162,19 +164,24 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 			return err
 		}
 	}
-	if err := block.Sync(s.disk); err != nil {
+	if err := s.flush(); err != nil {
 		return err
 	}
 	if err := block.WriteAt(s.disk, next.encode(), start); err != nil {
 		return err
 	}
-	if err := block.Sync(s.disk); err != nil {
+	if err := s.flush(); err != nil {
 		return err
 	}
 	buffers.Put(new(s.text))
 	s.text, s.at, s.slot = whole[:len(text)], to, next
 	s.lengths[to] = next.length
 	return nil
+}
+
+func (s *Store) flush() error {
+	defer s.flushes.Add(1)
+	return block.Sync(s.disk)
 }
 
 // buffers recycles the buffers of replaced texts. A buffer whose write has failed is not used again.
