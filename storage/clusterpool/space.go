@@ -45,6 +45,15 @@ type space struct {
 	recent   []time.Time
 	hidden   uint32 // slabs that the mirror had before hide, while it may still use them
 	refused  refusal
+
+	denied deniedGrant // under updating
+}
+
+// deniedGrant is the last grant for which there was no space.
+type deniedGrant struct {
+	least uint32
+	state *catalog.State // as it was before the proposal
+	err   error
 }
 
 // refusal is a growth that has failed.
@@ -261,7 +270,7 @@ func (p *space) take(least, most uint32) (err error) {
 	if have := p.labels(); have >= least && (least != 0 || have >= most) {
 		return nil
 	}
-	if err := p.update(catalog.Update{Grant: &catalog.Grant{Least: least, Most: most}}); err != nil {
+	if err := p.askForGrant(least, most); err != nil {
 		return err
 	}
 	_, v, err := p.legs.owner()
@@ -269,6 +278,20 @@ func (p *space) take(least, most uint32) (err error) {
 		return err
 	}
 	return p.label(v.Length)
+}
+
+// askForGrant proposes a grant, unless the same catalog has had no space for it. Many volumes that wait in a full pool
+// would otherwise keep the cluster's leader busy. The caller holds updating.
+func (p *space) askForGrant(least, most uint32) error {
+	s := p.manager.State()
+	if d := p.denied; d.state == s && least >= d.least {
+		return d.err
+	}
+	err := p.update(catalog.Update{Grant: &catalog.Grant{Least: least, Most: most}})
+	if errors.Is(err, catalog.ErrNoSpace) {
+		p.denied = deniedGrant{least, s, err}
+	}
+	return err
 }
 
 // label labels the slabs up to a length, on all open legs that stay. The caller holds updating, or is opening

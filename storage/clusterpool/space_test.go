@@ -2,6 +2,7 @@ package clusterpool_test
 
 import (
 	"bytes"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/storage/block"
+	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/pool"
 	"ringo/testkit/tier"
@@ -146,5 +148,24 @@ func TestQueuedWritesToAFullPoolFailTogether(t *testing.T) {
 			require.ErrorIs(b, <-result, block.ErrNoSpace)
 		}
 		require.Less(b, time.Since(began), 5*time.Second)
+	})
+}
+
+func TestWritesToAFullPoolDoNotAskTheClusterAgainAndAgain(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		require.NoError(b, b.pool("a").Create("v", 2*lunSize))
+		d := b.open("a", "v")
+		for at := uint64(0); write(d, at, 1) == nil; at += 16 * blockSize {
+		}
+		time.Sleep(5 * time.Minute)
+		var proposals atomic.Int32
+		b.Cluster.Log.SetFate(func(c *catalog.Change) pooltest.Fate {
+			proposals.Add(1)
+			return prompt(c)
+		})
+		for range 20 {
+			require.ErrorIs(b, write(d, 2*lunSize-blockSize, 2), block.ErrNoSpace)
+		}
+		require.LessOrEqual(b, proposals.Load(), int32(3))
 	})
 }
