@@ -205,6 +205,24 @@ func TestNewOwnerFlushesWhatItHasNotKept(t *testing.T) {
 	}
 }
 
+// The last owner may run a release that hands a volume over without a flush.
+func TestNewOwnerFlushesAfterAHandoverUntilTheUpgradeIsFinal(t *testing.T) {
+	inOldBed(t, func(b *bed, _ func()) {
+		d := b.createWritten("a")
+		var flushes atomic.Int32
+		b.setRules(farDisk, func(c *pooltest.Command) (pooltest.Timing, bool) {
+			if c.Op == block.Flush && c.Step == "" && b.volume("v").Owner == "b" {
+				flushes.Add(1)
+			}
+			return pooltest.Timing{}, false
+		})
+		arrived := b.arrive("b")
+		b.handOver(d, arrived, "b")
+		b.expectCached(arrived, 1)
+		require.Positive(b, flushes.Load())
+	})
+}
+
 func TestHandoverAndReleaseFlush(t *testing.T) {
 	for name, end := range map[string]func(*bed, *clusterpool.Disk){
 		"handover": func(b *bed, d *clusterpool.Disk) { b.handOver(d, b.arrive("b"), "b") },

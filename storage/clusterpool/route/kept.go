@@ -17,9 +17,10 @@ const (
 	// chargeStep is the unit in which the account is charged, so that few writes have to ask it.
 	chargeStep = 1 << 20
 
-	// No extent crosses a multiple of span. Each is in the hash chain of its span.
+	// No extent crosses a multiple of span. Each is in the hash chain of its span. The number of chains is prime, or
+	// writes to the same place in each volume, such as its journal, would share one chain.
 	span       = 64 << 10
-	spanChains = 1024
+	spanChains = 1021
 )
 
 // keptWrites has the writes that a LUN has answered, and that may be only in its volatile cache. A later write or

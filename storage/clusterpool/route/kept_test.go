@@ -2,6 +2,7 @@ package route
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -89,4 +90,16 @@ func TestAWriteIsNotKeptBeyondTheLimitOrTheAccount(t *testing.T) {
 		require.True(t, k.reserve(min(limit, MaxKept)))
 		require.False(t, k.reserve(1))
 	}
+}
+
+func TestFlushLeavesALaterWriteInsideItsRange(t *testing.T) {
+	k := keptWrites{account: budget.Fixed(MaxKept)}
+	for _, length := range []uint64{2 * modelSector, modelSector} {
+		b := layer.NewBuffer(length)
+		require.True(t, k.reserve(b.Size()))
+		k.add(nil, b, b.Bytes, 0)
+	}
+	k.flushed(1)
+	require.Len(t, slices.Collect(k.overlapping(0, span)), 1)
+	require.Len(t, slices.Collect(k.extentsOf(k.writes[0])), 1)
 }

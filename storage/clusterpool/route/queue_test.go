@@ -1,6 +1,7 @@
 package route
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"sync"
@@ -300,6 +301,95 @@ func TestRefusedReplayFailsOnlyTheFlushesOfItsVolume(t *testing.T) {
 		s.answer(block.Write, nil)
 		s.answer(block.Flush, nil)
 		require.NoError(s, own.now())
+	})
+}
+
+// flushAfter is a flush whose completion submits another one.
+type flushAfter struct {
+	port   *Port
+	second result
+}
+
+func (f *flushAfter) Complete(r *block.Request, _ bool) {
+	if r.Priority {
+		f.port.Submit(0, []*block.Request{{Op: block.Flush, Done: f}})
+		return
+	}
+	f.second <- r.Err
+}
+
+func TestFlushThatComesAtTheEndOfARefusedReplayReplaysAgain(t *testing.T) {
+	for _, stable := range []bool{false, true} {
+		withQueue(t, func(s *script) {
+			s.cache(s.a)
+			if stable {
+				s.starveFlush(s.a)
+			} else {
+				s.failFlush(s.a)
+			}
+			f := &flushAfter{s.a, make(result, 1)}
+			s.a.Submit(0, []*block.Request{{Op: block.Flush, Priority: true, Done: f}})
+			s.answer(block.Write, block.ErrNoSpace)
+			s.answer(block.Write, block.ErrNoSpace)
+			require.ErrorIs(s, f.second.now(), block.ErrNoSpace)
+		})
+	}
+}
+
+func TestReplayCountsOnlyTheLostWrites(t *testing.T) {
+	withQueue(t, func(s *script) {
+		s.cache(s.a)
+		s.failFlush(s.a)
+		write(s.b, 1)
+		s.answer(block.Write, nil)
+		flush(s.a)
+		s.answer(block.Write, nil)
+		require.Zero(s, s.queue.kept.lost)
+		s.answer(block.Flush, nil)
+	})
+}
+
+func TestOnlyAnsweredWritesOfOpenPortsAreKept(t *testing.T) {
+	withQueue(t, func(s *script) {
+		write(s.a, 0)
+		s.answer(block.Write, block.ErrMedium)
+		start(func() error {
+			return block.Do(s.a, &block.Request{Op: block.Write, Length: testSector, Pieces: [][]byte{make([]byte, testSector)}, FUA: true})
+		})
+		s.answer(block.Write, nil)
+		start(func() error { return block.Do(s.a, &block.Request{Op: block.WriteZeroes, Length: testSector}) })
+		require.True(s, s.lun.commands[0].FUA, "nothing could repeat it")
+		s.answer(block.WriteZeroes, nil)
+		write(s.b, 0)
+		require.NoError(s, s.b.Close())
+		s.answer(block.Write, nil)
+		require.Empty(s, s.queue.kept.writes)
+		require.Zero(s, s.queue.kept.used)
+	})
+}
+
+func TestRepeatedWriteIsKeptOnce(t *testing.T) {
+	withQueue(t, func(s *script) {
+		write(s.a, 0)
+		s.answer(block.Write, block.ErrNotSent)
+		s.queue.resume(&s.lun, 2)
+		s.answer(block.Write, nil)
+		require.Equal(s, s.queue.kept.writes[0].buffer.Size(), s.queue.kept.used)
+	})
+}
+
+func TestReadsSeeKeptWritesThatTheLUNHasLost(t *testing.T) {
+	withQueue(t, func(s *script) {
+		want, got := bytes.Repeat([]byte{1}, testSector), make([]byte, testSector)
+		start(func() error { return block.WriteAt(s.a, want, 0) })
+		s.answer(block.Write, nil)
+		for range 2 { // a read replaces nothing
+			clear(got)
+			read := start(func() error { return block.ReadAt(s.a, got, 0) })
+			s.answer(block.Read, nil)
+			require.NoError(s, read.now())
+			require.Equal(s, want, got)
+		}
 	})
 }
 
