@@ -6,6 +6,7 @@ import (
 
 	"ringo/qemu-tests/pathspeed"
 	"ringo/storage/block"
+	"ringo/storage/writebench"
 	"ringo/testkit/writeloads"
 )
 
@@ -25,7 +26,7 @@ func (m *machine) countFlushes() error {
 		return err
 	}
 	take := func() (uint64, error) { return first.count.Swap(0), nil }
-	return pathspeed.CountFlushes(writeloads.OnDisk(d), marksExpire, take)
+	return pathspeed.CountFlushes(writebench.VolumeOn(d), marksExpire, take)
 }
 
 // flushCounter counts the flushes and the requests with FUA that a disk gets.

@@ -60,7 +60,7 @@ func measure(t *testing.T, flushTime time.Duration, build func(*site) block.Disk
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Hour) }) // timeouts run out
 		s := &site{T: t, flushTime: flushTime}
-		v := writeloads.OnDisk(build(s))
+		v := VolumeOn(build(s))
 		require.NoError(t, writeloads.Fill(v))
 		s.startTiming()
 		for _, l := range writeloads.All {

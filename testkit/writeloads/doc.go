@@ -1,5 +1,5 @@
 // Package writeloads has the loads by which the benchmarks judge the write path. The same loads run in simulated time,
 // in an emulated node, and on Linux.
 //
-// Imports allowed: storage/block.
+// Imports allowed: none.
 package writeloads

@@ -1,9 +1,12 @@
-package writeloads
+package writebench
 
-import "ringo/storage/block"
+import (
+	"ringo/storage/block"
+	"ringo/testkit/writeloads"
+)
 
-// OnDisk returns a disk as a Volume.
-func OnDisk(d block.Disk) Volume { return diskVolume{d} }
+// VolumeOn lets the loads write to a disk.
+func VolumeOn(d block.Disk) writeloads.Volume { return diskVolume{d} }
 
 type diskVolume struct{ disk block.Disk }
 
