@@ -121,6 +121,29 @@ func TestResyncLeavesOutBadSectorInUse(t *testing.T) {
 	})
 }
 
+func TestWriteFillsTheHoleOfASingleCopyWithoutChecksums(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, bothArrays, func(b *bed) {
+		b.setChecksums(false)
+		require.NoError(b, b.pool("a").CreateWith("v", volumeSize, 1))
+		d := b.open("a", "v")
+		b.fillRange(d, 0, 4*megabyte, 1)
+		b.spoilThirdSlab()
+		_, bad := census(d)
+		require.NoError(b, b.pool("a").SetCopies("v", 2))
+		time.Sleep(25 * time.Minute)
+		require.NoError(b, b.pool("a").SetCopies("v", 1))
+		time.Sleep(time.Minute)
+		require.NoError(b, d.Close())
+		require.Len(b, b.volume("v").Legs, 1)
+		require.NotEmpty(b, b.volume("v").Unreadable)
+
+		d = b.open("a", "v")
+		b.put(d, bad[0], 7)
+		require.Empty(b, b.volume("v").Unreadable)
+		b.expect(d, bad[0], 7)
+	})
+}
+
 func TestDiskThatFailsAllWritesIsReplaced(t *testing.T) {
 	inBed(t, pooltest.Standard, 2, []string{"a:d", "b:d", "c:d"}, func(b *bed) {
 		d := b.create("a", "v")
