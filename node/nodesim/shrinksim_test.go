@@ -44,8 +44,7 @@ func (a *poolAdmin) shrinkThroughFaults() {
 	if v.Size != firstSize {
 		a.failf("%s has %d bytes after its shrink to %d", g.disk.Volume, v.Size, firstSize)
 	}
-	// A discard that outlasts the closing of the volume makes its release undrained, and that returns no slabs.
-	if v.Handed && v.Length > before-fillerSlabs+1 {
+	if v.Length > before-fillerSlabs+1 {
 		a.failf("%s has %d of its %d slabs after its shrink", g.disk.Volume, v.Length, before)
 	}
 }

@@ -134,3 +134,19 @@ func TestShrinkWaitsForItsDiscards(t *testing.T) {
 		require.EqualValues(b, 3, b.volume("v").Length)
 	})
 }
+
+// An array may take seconds for a long discard, and the volume's release waits for the one in flight.
+func TestSlowDiscardsDoNotOutlastTheRelease(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		d := b.create("a", "v")
+		b.fillRange(d, 0, volumeSize, 1)
+		b.setRules(x, func(c *pooltest.Command) (pooltest.Timing, bool) {
+			return pooltest.Timing{Run: time.Duration(c.Length) * 15 * time.Second / megabyte}, c.Op == block.Discard
+		})
+		require.NoError(b, block.Do(d, &block.Request{Op: block.Discard, Length: volumeSize}))
+		require.NoError(b, block.Sync(d))
+		time.Sleep(time.Second)
+		require.NoError(b, d.Close())
+		require.True(b, b.volume("v").Handed)
+	})
+}

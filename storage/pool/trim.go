@@ -3,6 +3,7 @@ package pool
 import (
 	"math/bits"
 	"sync"
+	"time"
 
 	"ringo/storage/block"
 )
@@ -18,12 +19,17 @@ type trimmer struct {
 	paused  bool
 	busy    uint32    // extents of the request under way; they have a reference meanwhile
 	first   uint32    // the first of the busy extents
+	doubled uint      // a request has at most 1<<doubled extents
 	next    int       // word of state.stale to look at
 	done    sync.Cond // a request has ended
 }
 
-// maxTrim is the length of a discard, in bytes.
-const maxTrim = 1 << 30
+const (
+	// maxTrim is the greatest length of a discard, in bytes.
+	maxTrim = 1 << 30
+	// trimTime is how long a discard should take, since closing a pool and handing it over wait for it.
+	trimTime = 100 * time.Millisecond
+)
 
 // start has the stale extents discarded. The caller holds metadata.mu.
 func (tr *trimmer) start() {
@@ -44,16 +50,19 @@ func (tr *trimmer) run() {
 		if tr.group != 0 { // metadata lies between groups
 			end = min(end, (first/tr.group+1)*tr.group)
 		}
-		for e := first; e < end && uint64(tr.busy)*tr.extent < maxTrim && s.unstale(e) && !s.all.has(e); e++ {
+		for e := first; e < end && tr.busy < 1<<tr.doubled && s.unstale(e) && !s.all.has(e); e++ {
 			s.all.add(e)
 			tr.busy++
 		}
 		r := &block.Request{Op: block.Discard, Offset: tr.at(first), Length: uint64(tr.busy) * tr.extent}
 		tr.meta.mu.Unlock()
+		began := time.Now()
 		if r.Length > 0 {
 			_ = block.Do(tr.below, r) // it is only advice
 		}
+		took := time.Since(began)
 		tr.meta.mu.Lock()
+		tr.adapt(took)
 		for ; tr.busy > 0; tr.busy-- {
 			s.drop(first + tr.busy - 1)
 		}
@@ -61,6 +70,16 @@ func (tr *trimmer) run() {
 	}
 	tr.running = false
 	tr.done.Broadcast()
+}
+
+// adapt fits the length of the next request to the time that the busy extents have taken.
+func (tr *trimmer) adapt(took time.Duration) {
+	switch {
+	case took > 2*trimTime && tr.doubled > 0:
+		tr.doubled--
+	case took <= trimTime && tr.busy == 1<<tr.doubled && uint64(tr.busy)*tr.extent < maxTrim:
+		tr.doubled++
+	}
 }
 
 // nextStale finds a stale extent. There is one.
