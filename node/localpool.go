@@ -39,7 +39,9 @@ func (n *Node) NewPoolDisks(pool *localpool.Pool, names []string, erase bool) (a
 		if swap := b.Node.Swap; swap != nil && n.Disks.Overlaps(at, swap.Device) {
 			return nil, fmt.Errorf("%w: node.swap has %s in ringo.yaml", errdefs.ErrInUse, name)
 		}
-		if other := onDisk[at.Host().Name]; other != "" {
+		if other := onDisk[at.Host().Name]; other == name {
+			return nil, errcode.Invalid.Errorf("a pool can have %s only once", name)
+		} else if other != "" {
 			return nil, errcode.Invalid.Errorf("%s and %s lie on the same disk, which a pool can have only once", other, name)
 		}
 		if erase {

@@ -27,6 +27,15 @@ func TestClusterPoolCommands(t *testing.T) {
 	require.Equal(t, exitUsage, first(call("pool", "create", "tank", "--copies", "2")))
 	require.Equal(t, exitUsage, first(call("pool", "create", "tank", "east/1", "--copies", "0")))
 	require.Equal(t, exitUsage, first(call("pool", "add", "tank")))
+	for want, args := range map[string][]string{
+		"--copies: want 1 to 3, not 4":     {"pool", "create", "tank", "east/1", "--copies", "4"},
+		"name the disks or LUNs":           {"pool", "create", "tank"},
+		`"u" is no volume; give POOL/NAME`: {"volume", "resize", "u", "1M"},
+		"SIZE must be above 0":             {"volume", "resize", "main/u", "0"},
+	} {
+		_, _, complaint := call(args...)
+		require.Contains(t, complaint, want)
+	}
 	require.Equal(t, exitAbsent, first(call("pool", "show", "tank")))
 	require.Contains(t, ok(t, "pool", "create", "tank", "east/1", "b:data"), "copies of new volumes: 2")
 	require.Equal(t, "tank: has a:data now\n", ok(t, "pool", "add", "tank", "a:data"))

@@ -51,7 +51,7 @@ func TestLocalPoolOfANodeWithoutACluster(t *testing.T) {
 		c := s.As("ann")
 		for want, n := range map[string]v1.NewClusterPool{
 			"needs a disk of its own": {Name: "tank", LUNs: []string{"nvme0n1"}, Copies: 2},
-			"lie on the same disk":    {Name: "tank", LUNs: []string{"nvme0n1", "nvme0n1"}},
+			"have nvme0n1 only once":  {Name: "tank", LUNs: []string{"nvme0n1", "nvme0n1"}},
 			"pool main has sda":       {Name: "tank", LUNs: []string{"nvme0n1", "sda"}, Erase: true},
 			"has a pool main already": {Name: "main", LUNs: []string{"nvme0n1"}},
 		} {

@@ -137,7 +137,7 @@ func (p *Pool) Shortage() health.Problem {
 func Shortage(size, free uint64) health.Problem {
 	switch {
 	case free == 0:
-		return health.Criticalf(health.PoolFull, "", "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots")
+		return health.Criticalf(health.PoolFull, "", "full: writes to new parts of its volumes fail or wait; delete volumes or snapshots, or give it more space")
 	case (size-free)*100 > size*almostFull:
 		return health.Warningf(health.PoolAlmostFull, "", "more than %d %% full", almostFull)
 	}

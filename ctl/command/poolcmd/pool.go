@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/ctl/cli"
@@ -168,7 +169,12 @@ func createPoolCommand() *cobra.Command {
 func createPlainPool(cmd *cobra.Command, c *client.Client, name, device, sector string, erase bool) error {
 	ctx := cmd.Context()
 	if device == "" {
-		return c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
+		err := c.Volumes().CreatePool(ctx, name, v1.NewPool{Erase: erase})
+		if e, _ := errors.AsType[*v1.Error](err); e != nil && e.Code == errcode.NotFound {
+			// The node's advice would be this very command.
+			return &v1.Error{Status: e.Status, Code: e.Code, Found: fmt.Sprintf("name the disks or LUNs of the new pool %s", name)}
+		}
+		return err
 	}
 	s, err := settingscmd.OwnText(cmd, c)
 	if err != nil {

@@ -20,7 +20,7 @@ func New() *cobra.Command {
 		return &cobra.Command{Use: use, Short: about, Args: cli.Exactly(n), RunE: cli.OnNode(f)}
 	}
 	var format imageFormat
-	return cli.Complete(cli.Group("volume", "create, upload, download and delete volumes",
+	group := cli.Complete(cli.Group("volume", "create, upload, download and delete volumes",
 		cli.TableOf((*client.Client).Volumes, client.Volumes.List, []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
 			return []any{v.Name, cli.Size(v.Size), cli.Size(v.Used), cli.YesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v)}
 		}).List("list", "list the volumes"),
@@ -45,6 +45,24 @@ func New() *cobra.Command {
 		uploadCommand(), fetchCommand(),
 		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
 	), cli.Names{"import FILE": cli.Listed("/v1/files"), "FROM": cli.Volumes, "POOL/NAME|ID": cli.Listed("/v1/trash")})
+	for _, cmd := range group.Commands() {
+		requirePoolInName(cmd)
+	}
+	return group
+}
+
+// requirePoolInName has a command refuse a first argument POOL/NAME that lacks its pool. Such a name would make the
+// path of another route, or of none.
+func requirePoolInName(cmd *cobra.Command) {
+	if words := strings.Fields(cmd.Use); len(words) < 2 || words[1] != "POOL/NAME" {
+		return
+	}
+	cmd.Args = cobra.MatchAll(cmd.Args, func(_ *cobra.Command, args []string) error {
+		if !strings.Contains(args[0], "/") {
+			return fmt.Errorf("%w: %q is no volume; give POOL/NAME", cli.ErrUsage, args[0])
+		}
+		return nil
+	})
 }
 
 func renameVolume(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -62,6 +80,9 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	n, err := bundle.ParseSize(args[1])
 	if err != nil {
 		return fmt.Errorf("%w: %w", cli.ErrUsage, err)
+	}
+	if n == 0 {
+		return fmt.Errorf("%w: SIZE must be above 0; volume delete removes a volume", cli.ErrUsage)
 	}
 	v, err := c.Volumes().Get(cmd.Context(), args[0])
 	if err == nil && n < v.Size {
@@ -107,7 +128,7 @@ func download(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 func createVolumeCommand() *cobra.Command {
 	var n v1.NewVolume
 	create := &cobra.Command{Use: "create POOL/NAME SIZE", Short: "create an empty volume; it takes space as it is written", Args: cli.Exactly(2)}
-	create.Flags().IntVar(&n.Copies, "copies", 0, "copies in a cluster pool: 1 to 3 (default: the pool's)")
+	create.Flags().IntVar(&n.Copies, "copies", 0, "copies in a local or cluster pool: 1 to 3 (default: the pool's)")
 	create.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if n.Size, err = bundle.ParseSize(args[1]); err != nil {
 			return fmt.Errorf("%w: %w", cli.ErrUsage, err)
@@ -121,11 +142,14 @@ func createVolumeCommand() *cobra.Command {
 	return create
 }
 
-// CheckCopiesFlag refuses --copies below 1. In a request, 0 would mean that the
+// mostCopies is the most copies that a volume can have.
+const mostCopies = 3
+
+// CheckCopiesFlag refuses --copies outside its range. In a request, 0 would mean that the
 // flag was not given.
 func CheckCopiesFlag(cmd *cobra.Command, copies int) error {
-	if cmd.Flags().Changed("copies") && copies < 1 {
-		return fmt.Errorf("%w: --copies: want at least 1, not %d", cli.ErrUsage, copies)
+	if cmd.Flags().Changed("copies") && (copies < 1 || copies > mostCopies) {
+		return fmt.Errorf("%w: --copies: want 1 to %d, not %d", cli.ErrUsage, mostCopies, copies)
 	}
 	return nil
 }
@@ -144,7 +168,7 @@ func cloneVolumeCommand() *cobra.Command {
 
 func setCommand() *cobra.Command {
 	set := cli.AddYesFlag(&cobra.Command{Use: "set POOL/NAME", Short: "change a volume's size or its number of copies", Args: cli.Exactly(1)})
-	size, copies := set.Flags().String("size", "", "its size, as for volume resize"), set.Flags().String("copies", "", "its copies in a cluster pool: 1 to 3")
+	size, copies := set.Flags().String("size", "", "its size, as for volume resize"), set.Flags().String("copies", "", "its copies in a local or cluster pool: 1 to 3")
 	set.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
 		if *size == "" && *copies == "" {
 			return fmt.Errorf("%w: give --size or --copies", cli.ErrUsage)

@@ -22,9 +22,9 @@ export const format = ({name, device}: Pool) =>
 		submit: body => api("POST /v1/pools/{name}/create", {name, body}),
 	})
 
-export const shareSize = {
-	help: "Only for an NFS share; by default its free space. A LUN that the pool has grows to this size.",
-}
+export const shareSize = {help: "Only for an NFS share; by default its free space."}
+
+const addedShareSize = {help: `${shareSize.help} A LUN that the pool has grows to this size.`}
 
 async function report(title: string, task: Schema["Task"]): Promise<void> {
 	await finished(task.id).then(({result}) => inform(title, <pre>{result}</pre>), say)
@@ -90,7 +90,7 @@ export const addLUN = ({name}: Pool) =>
 		body: f => (
 			<>
 				{f.text("lun", "LUN", {required: true, placeholder: "array/2", help: lunHelp})}
-				{f.size("size", "Size on a share", 1 << 20, shareSize)}
+				{f.size("size", "Size on a share", 1 << 20, addedShareSize)}
 				{f.check("erase", eraseLabel)}
 			</>
 		),
