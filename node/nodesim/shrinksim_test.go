@@ -37,7 +37,8 @@ func (a *poolAdmin) shrinkThroughFaults() {
 	a.background(func() { _ = resize(firstSize + slotSize) })
 	time.Sleep(a.between(0, 100*time.Millisecond))
 	a.randomPoolFault(through)
-	a.inTurn(a.recover, a.awaitWhole, stop, through.awaitCompaction)
+	// Only a whole volume is compacted, and the stop of a VM may leave its copies unequal.
+	a.inTurn(a.recover, a.awaitWhole, stop, a.awaitWhole, through.awaitCompaction)
 
 	must(resize(firstSize))
 	v := through.volume(g.name)
@@ -45,7 +46,7 @@ func (a *poolAdmin) shrinkThroughFaults() {
 		a.failf("%s has %d bytes after its shrink to %d", g.disk.Volume, v.Size, firstSize)
 	}
 	if v.Length > before-fillerSlabs+1 {
-		a.failf("%s has %d of its %d slabs after its shrink", g.disk.Volume, v.Length, before)
+		a.failf("%s has %d of its %d slabs after its shrink; drained: %v, unequal: %v", g.disk.Volume, v.Length, before, v.Handed, v.Unequal)
 	}
 }
 
