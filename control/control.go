@@ -9,49 +9,49 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/cluster/member"
-	"ringo/control/acmecert"
+	"ringo/control/alert/receivers"
+	"ringo/control/alert/thresholds"
 	"ringo/control/auditlog"
+	"ringo/control/backup/catalog"
+	"ringo/control/backup/exports"
+	"ringo/control/backup/jobs"
+	"ringo/control/backup/restore"
+	"ringo/control/backup/schedule"
 	"ringo/control/backup/target"
-	"ringo/control/backupjob"
-	"ringo/control/backups"
-	"ringo/control/backuptarget"
-	"ringo/control/check"
+	"ringo/control/cluster/check"
+	"ringo/control/cluster/membership"
+	"ringo/control/cluster/overview"
+	"ringo/control/cluster/peers"
+	"ringo/control/cluster/placement"
+	"ringo/control/cluster/upgrade"
 	"ringo/control/configuration"
-	"ringo/control/define"
-	"ringo/control/directories"
-	"ringo/control/discovery"
-	"ringo/control/exports"
 	"ringo/control/firewall"
-	"ringo/control/guests"
-	"ringo/control/ha"
-	"ringo/control/host"
 	"ringo/control/imports"
-	"ringo/control/load"
-	"ringo/control/locate"
-	"ringo/control/maintenance"
-	"ringo/control/membership"
-	"ringo/control/migrations"
+	"ringo/control/keys/acmecert"
+	"ringo/control/keys/nodekeys"
 	"ringo/control/nas"
+	"ringo/control/nas/discovery"
 	"ringo/control/networks"
-	"ringo/control/nodekeys"
+	"ringo/control/node/host"
+	"ringo/control/node/load"
+	"ringo/control/node/maintenance"
+	"ringo/control/node/wake"
 	"ringo/control/outbound"
-	"ringo/control/overview"
-	"ringo/control/owners"
-	"ringo/control/peers"
-	"ringo/control/placement"
 	"ringo/control/pools"
-	"ringo/control/power"
-	"ringo/control/receivers"
 	"ringo/control/replica"
 	"ringo/control/replicated"
-	"ringo/control/restore"
 	"ringo/control/secrets"
-	"ringo/control/thresholds"
-	"ringo/control/upgrade"
-	"ringo/control/users"
-	"ringo/control/vms"
+	"ringo/control/user/directories"
+	"ringo/control/user/owners"
+	"ringo/control/user/users"
+	"ringo/control/vm/define"
+	"ringo/control/vm/guests"
+	"ringo/control/vm/ha"
+	"ringo/control/vm/locate"
+	"ringo/control/vm/migrations"
+	"ringo/control/vm/power"
+	"ringo/control/vm/vms"
 	"ringo/control/volume"
-	"ringo/control/wake"
 	"ringo/node/health"
 	"ringo/node/ups"
 )
@@ -117,12 +117,12 @@ type Control struct {
 	Waker       *wake.Waker
 
 	Discovery     *discovery.Finder
-	BackupTargets *backuptarget.Manager
-	BackupJobs    *backups.Jobs
+	BackupTargets *catalog.Manager
+	BackupJobs    *jobs.Jobs
 	BackupTests   *restore.Tester
-	BackupDisks   *backuptarget.Disks
+	BackupDisks   *catalog.Disks
 
-	backupHost *backups.Host
+	backupHost *jobs.Host
 	members    *networks.Members
 }
 
@@ -149,7 +149,7 @@ func New(c Config) *Control {
 	n.Pools.SetTangClient(outbound.Config{Dial: c.Dial}.Client)
 	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
 	x.Library, x.Fetches = &nas.Library{Shares: n.Shares}, volume.NewFetches(l.Uploads, c.Dial)
-	scheduler := backupjob.New(backupjob.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
+	scheduler := schedule.New(schedule.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
 
 	x.VMs = &vms.Manager{
 		Local: l.Local, Cluster: cluster, Users: c.Users, Tasks: l.Tasks, Boot: l.boot, Snapshots: l.Snapshots, Meter: x.Load,
@@ -201,11 +201,11 @@ func New(c Config) *Control {
 
 	x.Replicas = x.newReplicas(cluster, c.Dial)
 	x.Discovery = &discovery.Finder{Node: n, Heap: l.Heap}
-	x.BackupTargets = &backuptarget.Manager{
+	x.BackupTargets = &catalog.Manager{
 		Node: n, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
 		OpenStore: c.OpenTarget,
 	}
-	x.BackupDisks = &backuptarget.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}
+	x.BackupDisks = &catalog.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}
 	x.Restores = &restore.Manager{
 		Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, VMs: x.VMs, Overview: x.Overview, HA: x.HA,
 		Editor: x.Editor, Targets: x.BackupTargets,
@@ -218,7 +218,7 @@ func New(c Config) *Control {
 		Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, Scheduler: scheduler, Restores: x.Restores,
 		Copies: x.Tables.Table("backup-test"),
 	}
-	x.BackupJobs = &backups.Jobs{
+	x.BackupJobs = &jobs.Jobs{
 		Scheduler: scheduler, Node: n, Cluster: cluster, Overview: x.Overview, Definitions: definitions, Tester: x.BackupTests,
 	}
 	x.Imports = &imports.Manager{
@@ -226,7 +226,7 @@ func New(c Config) *Control {
 		Snapshots: &imports.Snapshots{Self: cluster.Self, Records: x.Tables.Table("import-snapshots"), Secrets: x.Secrets, Dial: c.Dial},
 	}
 	x.members = &networks.Members{Networks: n.Networks, Cluster: cluster}
-	x.backupHost = &backups.Host{
+	x.backupHost = &jobs.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Heap: l.Heap, Volumes: l.Volumes, Snapshots: l.Snapshots, VMs: x.VMs,
 		Exports: x.Exports, Shared: x.Shared, Settings: x.Settings, Membership: x.Cluster, Targets: x.BackupTargets,
 		Tester: x.BackupTests,

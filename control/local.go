@@ -8,7 +8,7 @@ import (
 	"ringo/control/snapshots"
 	"ringo/control/task"
 	"ringo/control/version"
-	"ringo/control/vms"
+	"ringo/control/vm/vms"
 	"ringo/control/volume"
 	"ringo/memory/budget"
 	"ringo/node"

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	v1 "ringo/api/v1"
+	"ringo/control/cluster/peers"
 	"ringo/control/outbound"
-	"ringo/control/peers"
 	"ringo/control/replica"
 	"ringo/control/replicated"
 	"ringo/node/log"

@@ -29,11 +29,11 @@ var areas = []area{
 		"frontend/server/auth/session.go",
 		"frontend/server/auth/throttle.go",
 		"frontend/server/proxy/forward.go destination",
-		"control/users/guard.go",
-		"control/users/manager.go edit Add Update Remove keepsAdministrator",
-		"control/users/tokens.go NewToken valid Revoke",
-		"control/users/registry.go merge",
-	}, []string{"frontend/server/auth", "control/users", "frontend/server"}},
+		"control/user/users/guard.go",
+		"control/user/users/manager.go edit Add Update Remove keepsAdministrator",
+		"control/user/users/tokens.go NewToken valid Revoke",
+		"control/user/users/registry.go merge",
+	}, []string{"frontend/server/auth", "control/user/users", "frontend/server"}},
 
 	{"localpool", []string{
 		"storage/state/history.go",

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/control/maintenance"
+	"ringo/control/node/maintenance"
 	"ringo/drivers/acpipm"
 	"ringo/drivers/cpupower"
 	"ringo/drivers/inventory"

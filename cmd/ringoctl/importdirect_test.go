@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/control/vsphere/vspheretest"
+	"ringo/control/imports/vsphere/vspheretest"
 	"ringo/frontend/server/servertest"
 	"ringo/node"
 	"ringo/storage/diskimage/imagetest"

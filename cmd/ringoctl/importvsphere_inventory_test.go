@@ -11,7 +11,7 @@ import (
 	"github.com/vmware/govmomi/simulator"
 	"github.com/vmware/govmomi/vim25/types"
 
-	"ringo/control/vsphere/vspheretest"
+	"ringo/control/imports/vsphere/vspheretest"
 	"ringo/ctl/command/importcmd"
 )
 

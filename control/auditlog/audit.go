@@ -11,11 +11,11 @@ import (
 
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/control/cluster/peers"
 	"ringo/control/fault"
-	"ringo/control/peers"
 	"ringo/control/task"
-	"ringo/control/users"
-	"ringo/control/vms"
+	"ringo/control/user/users"
+	"ringo/control/vm/vms"
 	"ringo/node"
 	"ringo/node/audit"
 )

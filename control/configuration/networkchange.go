@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	v1 "ringo/api/v1"
-	"ringo/control/peers"
+	"ringo/control/cluster/peers"
 )
 
 // confirmByPeers ends the wait for an administrator of a change that another node has taken from one.

@@ -4,7 +4,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/config/strict"
-	"ringo/control/peers"
+	"ringo/control/cluster/peers"
 )
 
 // This file applies the checks of package strict to input from users. Restores and migrations are not subject to

@@ -10,11 +10,11 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
+	"ringo/control/cluster/peers"
 	"ringo/control/fault"
-	"ringo/control/peers"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/control/version"
-	"ringo/control/vms"
+	"ringo/control/vm/vms"
 	"ringo/node"
 )
 

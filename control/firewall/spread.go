@@ -6,8 +6,8 @@ import (
 	"time"
 
 	v1 "ringo/api/v1"
-	"ringo/control/peers"
-	"ringo/control/users"
+	"ringo/control/cluster/peers"
+	"ringo/control/user/users"
 	"ringo/internal/wait"
 )
 

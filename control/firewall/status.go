@@ -11,8 +11,8 @@ import (
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/config/settings"
-	"ringo/control/peers"
-	"ringo/control/users"
+	"ringo/control/cluster/peers"
+	"ringo/control/user/users"
 	"ringo/control/version"
 	"ringo/node/health"
 )

@@ -14,7 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/cluster/agent"
-	"ringo/control/peers"
+	"ringo/control/cluster/peers"
 	"ringo/control/replicated"
 	"ringo/internal/wait"
 	"ringo/node"

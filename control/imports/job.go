@@ -10,9 +10,9 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/control/imports/vmsource"
 	"ringo/control/task"
-	"ringo/control/users"
-	"ringo/control/vmsource"
+	"ringo/control/user/users"
 )
 
 const defaultShutdownTimeout = 10 * time.Minute

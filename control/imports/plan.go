@@ -13,7 +13,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/config/vmimport"
 	"ringo/control/fault"
-	"ringo/control/vmsource"
+	"ringo/control/imports/vmsource"
 )
 
 // plan holds the source VM as it was read at one moment, and the VM and volumes that its import would create.

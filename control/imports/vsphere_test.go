@@ -17,7 +17,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/control/vsphere/vspheretest"
+	"ringo/control/imports/vsphere/vspheretest"
 	"ringo/storage/diskimage/imagetest"
 	"ringo/testkit/tier"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringo/config/vmimport"
-	"ringo/control/vmsource"
-	"ringo/control/vsphere"
+	"ringo/control/imports/vmsource"
+	"ringo/control/imports/vsphere"
 	"ringo/internal/limits"
 	"ringo/internal/wait"
 	"ringo/storage/diskimage"

@@ -8,8 +8,8 @@ import (
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
-	"ringo/control/peers"
-	"ringo/control/users"
+	"ringo/control/cluster/peers"
+	"ringo/control/user/users"
 	"ringo/internal/limits"
 	"ringo/node/log"
 	"ringo/node/storage/hostdisk"

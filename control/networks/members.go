@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringo/cluster/agent"
-	"ringo/control/peers"
+	"ringo/control/cluster/peers"
 	"ringo/internal/wait"
 	"ringo/node/network"
 )

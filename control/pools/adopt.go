@@ -15,7 +15,7 @@ import (
 	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/control/task"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/internal/plural"
 	"ringo/storage/clusterpool"
 )

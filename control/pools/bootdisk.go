@@ -6,7 +6,7 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/control/task"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/node/install"
 )
 

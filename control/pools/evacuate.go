@@ -11,7 +11,7 @@ import (
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/internal/wait"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"

@@ -13,7 +13,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/task"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/internal/plural"
 	"ringo/node/storage"
 	"ringo/storage/catalog"

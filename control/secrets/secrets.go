@@ -15,7 +15,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/event"
 	"ringo/control/replicated"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/internal/limits"
 )
 

@@ -14,7 +14,7 @@ import (
 	"ringo/control/event"
 	"ringo/control/replicated"
 	"ringo/control/task"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/log"

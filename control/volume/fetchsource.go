@@ -11,9 +11,9 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/control/download"
 	"ringo/control/fault"
 	"ringo/control/outbound"
+	"ringo/control/outbound/download"
 	"ringo/internal/certfile"
 	"ringo/node/storage/shares"
 	"ringo/storage/diskimage"

@@ -23,14 +23,14 @@ var notFileReaders = map[string]string{
 	"boot/firmware":              "unpacks files of the image",
 	"internal/pcinames":          "unpacks a file of the image",
 	"hv/migrate":                 "reads a stream from another node",
-	"control/restore":            "passes the entries of a tar stream on; package backup reads them",
+	"control/backup/restore":     "passes the entries of a tar stream on; package backup reads them",
 	"testkit/nucleusrules":       "checks the compiled nucleus",
 	"control/alert":              "reads what a node has compressed",
 	"control/backup/repository":  "unpacks only what the recovery key authenticates; its own tests damage that",
 	"ctl/try":                    "unpacks the template of the release",
 	"ctl/try/emulator":           "prepares an emulator's disks",
 	"config/vmimport":            "writes the OVF environment",
-	"control/vsphere":            "speaks SOAP; its own tests bound the answers",
+	"control/imports/vsphere":    "speaks SOAP; its own tests bound the answers",
 	"ctl/vmexport":               "writes images",
 	"memory/zpool":               "reads what it has compressed",
 	"storage/iscsi":              "speaks iSCSI",
@@ -98,7 +98,7 @@ func TestListHasEveryReader(t *testing.T) {
 }
 
 func TestRingoctlReadsNoFileWithoutALimit(t *testing.T) {
-	for _, folder := range []string{"ctl/cli", "ctl/command", "ctl/localfile", "api/keys", "config/ovf", "config/vmware", "control/vsphere", "control/backup", "ctl/workstation"} {
+	for _, folder := range []string{"ctl/cli", "ctl/command", "ctl/localfile", "api/keys", "config/ovf", "config/vmware", "control/imports/vsphere", "control/backup", "ctl/workstation"} {
 		eachSource(t, folder, func(name string, source []byte) {
 			for _, m := range unboundedRead.FindAllSubmatch(source, -1) {
 				if len(m[2]) == 0 && !strings.HasSuffix(name, "_test.go") {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"ringo/control/host"
 	"ringo/control/networks"
+	"ringo/control/node/host"
 	"ringo/frontend/facts"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"ringo/control/load"
+	"ringo/control/node/load"
 	"ringo/frontend/facts"
 	"ringo/node"
 	"ringo/node/vm"

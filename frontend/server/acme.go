@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"ringo/api/v1"
-	"ringo/control/acmecert"
+	"ringo/control/keys/acmecert"
 )
 
 func acmeRoutes(r *routes, m *acmecert.Manager) {

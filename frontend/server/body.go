@@ -5,7 +5,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/task"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
 )
 

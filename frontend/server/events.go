@@ -10,7 +10,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/event"
-	"ringo/control/host"
+	"ringo/control/node/host"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/quota"
 	"ringo/node/log"

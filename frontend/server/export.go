@@ -11,7 +11,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
-	"ringo/control/exports"
+	"ringo/control/backup/exports"
 	"ringo/node/log"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
-	"ringo/control/vsphere"
+	"ringo/control/imports/vsphere"
 	"ringo/internal/limits"
 )
 

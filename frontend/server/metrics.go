@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"ringo/api/v1"
-	"ringo/control/load"
+	"ringo/control/node/load"
 	"ringo/node/health"
 )
 

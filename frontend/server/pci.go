@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"ringo/api/v1"
-	"ringo/control/host"
+	"ringo/control/node/host"
 )
 
 // PCINamed is the input of the operations on one PCI device.

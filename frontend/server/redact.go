@@ -5,7 +5,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control/vms"
+	"ringo/control/vm/vms"
 	"ringo/frontend/server/auth"
 )
 

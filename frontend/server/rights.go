@@ -16,7 +16,7 @@ import (
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
 )
 

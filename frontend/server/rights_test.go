@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
 	"ringo/node/errdefs"
 )

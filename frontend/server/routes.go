@@ -16,7 +16,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/bind"
 	"ringo/frontend/server/quota"

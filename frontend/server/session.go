@@ -11,7 +11,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
-	"ringo/control/users"
+	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/control/vsphere/vspheretest"
+	"ringo/control/imports/vsphere/vspheretest"
 	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"

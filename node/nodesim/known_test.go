@@ -28,7 +28,7 @@ var knownFaults = []struct {
 		without("node/vm/sharedimage.go", `return d.SAN != "" && d.Format`, `return false && d.Format`),
 	}},
 	{"a protected VM returns from the bundle", 0, []deterministic.Edit{
-		without("control/ha/ha.go", `WouldReturn(name); why != ""`, `WouldReturn(name); why == "never"`),
+		without("control/vm/ha/ha.go", `WouldReturn(name); why != ""`, `WouldReturn(name); why == "never"`),
 		without("node/vm/ha.go", `!v.IsHA() && c != nil &&`, `false && c != nil &&`),
 	}},
 	{"the cluster adopts a VM that has arrived in part", 0, []deterministic.Edit{

@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
-	"ringo/control/vsphere/vspheretest"
+	"ringo/control/imports/vsphere/vspheretest"
 	"ringo/internal/wait"
 	qt "ringo/qemu-tests"
 	"ringo/storage/diskimage/imagetest"

@@ -59,7 +59,7 @@ var mayNameRingoctl = map[string]string{
 	"api/keys":                        "only ringoctl has the key folder, and only it rotates keys",
 	"control/backup/folder.go":        "only ringoctl reads a backup folder",
 	"control/backup/replace.go":       "only ringoctl shows TargetError.Flag",
-	"control/define/appliance.go":     "only ringoctl checks the chunks of an appliance",
+	"control/vm/define/appliance.go":  "only ringoctl checks the chunks of an appliance",
 	"control/alert/notify":            "mails and webhooks have only text",
 	"control/alert/refusal.go":        "mails and webhooks have only text",
 	"frontend/adopt":                  "the text is for a person who has no page yet",

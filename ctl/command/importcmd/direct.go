@@ -15,7 +15,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/config/vmimport"
-	"ringo/control/vsphere"
+	"ringo/control/imports/vsphere"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/vmcmd"
 )

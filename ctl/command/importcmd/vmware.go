@@ -12,7 +12,7 @@ import (
 	"ringo/api/advice"
 	"ringo/api/v1"
 	"ringo/config/vmimport"
-	"ringo/control/vmsource"
+	"ringo/control/imports/vmsource"
 	"ringo/ctl/cli"
 	"ringo/ctl/localfile"
 	"ringo/storage/diskimage"

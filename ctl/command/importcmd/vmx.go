@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"ringo/control/vmsource"
+	"ringo/control/imports/vmsource"
 	"ringo/ctl/localfile"
 	"ringo/internal/charset"
 	"ringo/storage/diskimage"

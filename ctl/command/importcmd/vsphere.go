@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"ringo/control/vmsource"
-	"ringo/control/vsphere"
+	"ringo/control/imports/vmsource"
+	"ringo/control/imports/vsphere"
 	"ringo/ctl/cli"
 )
 

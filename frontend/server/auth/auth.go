@@ -15,7 +15,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control/users"
+	"ringo/control/user/users"
 )
 
 // Authentication methods.

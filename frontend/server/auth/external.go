@@ -9,7 +9,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control/login"
+	"ringo/control/user/login"
 	"ringo/internal/wait"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"ringo/api/v1"
-	"ringo/control/login"
+	"ringo/control/user/login"
 )
 
 const (

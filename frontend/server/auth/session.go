@@ -10,7 +10,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
-	"ringo/control/login"
+	"ringo/control/user/login"
 	"ringo/internal/limits"
 )
 

@@ -14,7 +14,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
-	"ringo/control/peers"
+	"ringo/control/cluster/peers"
 	"ringo/frontend/server/auth"
 )
 

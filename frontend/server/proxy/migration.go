@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ringo/api/v1"
-	"ringo/control/peers"
-	"ringo/control/users"
+	"ringo/control/cluster/peers"
+	"ringo/control/user/users"
 	"ringo/internal/cork"
 	"ringo/node/migration"
 )

@@ -7,9 +7,9 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/control/peers"
+	"ringo/control/cluster/peers"
 	"ringo/control/replicated"
-	"ringo/control/users"
+	"ringo/control/user/users"
 )
 
 // maxPeerAnswer is the most bytes that this node reads of another node's

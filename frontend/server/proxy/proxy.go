@@ -13,8 +13,8 @@ import (
 
 	"ringo/api/keys"
 	"ringo/cluster/member"
-	"ringo/control/peers"
-	"ringo/control/users"
+	"ringo/control/cluster/peers"
+	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
 )
 

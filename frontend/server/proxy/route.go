@@ -10,7 +10,7 @@ import (
 
 	"ringo/api/client"
 	v1 "ringo/api/v1"
-	"ringo/control/users"
+	"ringo/control/user/users"
 )
 
 // routeTimeout is how long a member may take to list its migration addresses, and to answer at one.

@@ -1,0 +1,193 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backup/repository"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/user/users"
+	"ringo/internal/plural"
+	"ringo/internal/release"
+	"ringo/node/log"
+)
+
+// Catalog lists the VMs of which a target has backups.
+func (s *Manager) Catalog(ctx context.Context, name string) (all []v1.BackedUp, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
+		summaries, err := t.Catalog(ctx)
+		for _, x := range summaries {
+			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Damaged: x.Damaged, Newest: x.Newest, Made: x.Made})
+		}
+		return err
+	})
+	return all, err
+}
+
+// Backups lists a VM's backups on the named target, oldest first. Backups with unreadable manifests precede the
+// others.
+func (s *Manager) Backups(ctx context.Context, name, vm string) (all []v1.Backup, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
+		good, bad, err := t.List(ctx, vm)
+		for _, b := range bad {
+			all = append(all, v1.Backup{ID: log.Printable(b.ID), Disks: []v1.BackupDisk{}, Error: fault.Summary(b.Err), Kept: b.Kept})
+		}
+		for _, b := range good {
+			all = append(all, describeBackup(b))
+		}
+		return err
+	})
+	return all, err
+}
+
+// Select lists a VM's readable backups for which wanted returns true, and sets their Target.
+func (s *Manager) Select(ctx context.Context, name, vm string, wanted func(*backup.Backup) bool) (all []v1.Backup, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
+		good, _, err := t.List(ctx, vm)
+		for _, b := range good {
+			x := describeBackup(b)
+			if wanted(b) {
+				x.Target = name
+				all = append(all, x)
+			}
+		}
+		return err
+	})
+	return all, err
+}
+
+func describeBackup(b *backup.Backup) v1.Backup {
+	x := v1.Backup{ID: b.ID, Origin: b.Origin, Made: b.Made, Damage: log.Printable(b.Damage), Kept: b.Kept, Disks: []v1.BackupDisk{}}
+	if b.VM == nil {
+		x.Omitted = b.Settings.Omitted
+		return x
+	}
+	x.Omitted = b.VM.Omitted
+	for _, d := range b.VM.Disks {
+		x.Disks = append(x.Disks, v1.BackupDisk{Number: d.Number, Source: d.Source, Size: d.Size, Stored: d.Stored})
+	}
+	return x
+}
+
+// FindVM returns a backup by its ID, or the newest backup if id is only a VM's name. It fails if the backup holds
+// settings instead of a VM.
+func (s *Manager) FindVM(ctx context.Context, name, id string) (b *backup.Backup, err error) {
+	err = s.query(ctx, name, func(ctx context.Context, t *Connection) (err error) {
+		b, err = t.Find(ctx, id)
+		return err
+	})
+	if err == nil && b.VM == nil {
+		return nil, errcode.Invalid.Suggest(b.ID+" has settings, and no VM", remedy.RestoreSettings)
+	}
+	return b, err
+}
+
+// StartDelete deletes a backup in a task, and frees the space that only it needs.
+func (s *Manager) StartDelete(u users.User, name, vm, time string) (*task.Task, error) {
+	id := vm + "/" + time
+	return s.Tasks.OfVM(vm).StartReserving(u.Name, "delete backup "+id, repository.PruneHeap, func(ctx context.Context, work *task.Task) error {
+		t, err := s.Open(ctx, name, repository.Open)
+		if err != nil {
+			return Explain(name, err)
+		}
+		defer t.Close()
+		done, err := t.Prune(ctx, vm, repository.PruneOptions{Delete: []string{id}})
+		if slices.Contains(done.Removed, id) {
+			s.Scheduler.Deleted(name, id)
+		}
+		if done.Inspected {
+			s.Scheduler.Inspected(name, vm, done.Damaged, false)
+		}
+		if err == nil && slices.Contains(done.Locked, id) {
+			return errcode.Conflict.New("the backup "+id+" is locked", "wait for the end of its lock")
+		}
+		if len(done.Removed) > 0 {
+			work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
+		}
+		return Explain(name, err)
+	})
+}
+
+// Keep protects a backup from pruning and deletion. If kept is false, it removes the protection.
+func (s *Manager) Keep(ctx context.Context, name, id string, kept bool) (x v1.Backup, err error) {
+	if err := s.Node.Level().Require(release.Level04, "keeping a backup"); err != nil && kept {
+		return x, err
+	}
+	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
+		if err := t.Keep(ctx, id, kept); err != nil {
+			return err
+		}
+		x = v1.Backup{ID: id, Kept: kept, Disks: []v1.BackupDisk{}}
+		if b, err := t.Find(ctx, id); err == nil {
+			x = describeBackup(b)
+		} else {
+			x.Error = fault.Summary(err)
+		}
+		return nil
+	})
+	return x, err
+}
+
+// StartVerify starts a task that reads back all data of one backup, or of all backups of a VM. The task fails if
+// any of them is damaged.
+func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error) {
+	vm, _, exact := strings.Cut(id, "/")
+	if err := backup.CheckName(vm); err != nil {
+		return nil, fault.Field("backup", "%v", err)
+	}
+	return s.Tasks.OfVM(vm).StartReserving(u.Name, "verify backup "+log.Printable(id), repository.ReaderHeap, func(ctx context.Context, work *task.Task) error {
+		t, err := s.Open(ctx, name, repository.Open)
+		if err != nil {
+			return Explain(name, err)
+		}
+		defer t.Close()
+		count, failed, err := s.verify(ctx, t, vm, func(x string) bool { return !exact || x == id }, work.Progress)
+		if err == nil && count == 0 {
+			err = fmt.Errorf("%w: %q", backup.ErrNotFound, id)
+		}
+		var damage []repository.Damage
+		if err == nil {
+			damage, err = t.Inspect(ctx, vm)
+		}
+		if err != nil {
+			return Explain(name, err)
+		}
+		s.Scheduler.Inspected(name, vm, damage, !exact)
+		if len(failed) > 0 {
+			return errcode.Conflict.Suggest(fmt.Sprintf("%d of %s cannot be restored; %s", len(failed), plural.Of(count, "backup"), fault.Summary(failed[len(failed)-1])),
+				remedy.ListDamagedBackups)
+		}
+		work.SetResult(fmt.Sprintf("%s: %s read back without damage", id, plural.Of(count, "backup")))
+		return nil
+	})
+}
+
+// verify reads back the VM's backups that chosen selects. It returns their number, and an error for each damaged
+// one.
+func (s *Manager) verify(ctx context.Context, t *Connection, vm string, chosen func(id string) bool, progress func(done, total uint64)) (count int, failed []error, err error) {
+	all, bad, err := t.List(ctx, vm)
+	if err != nil {
+		return 0, nil, err
+	}
+	for _, u := range bad {
+		if chosen(u.ID) {
+			failed = append(failed, repository.Damage{ID: u.ID, Err: u.Err})
+		}
+	}
+	all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return !chosen(b.ID) })
+	count = len(all) + len(failed)
+	damage, err := t.VerifyWithProgress(ctx, all, progress)
+	for i := range damage {
+		if damage[i] != nil {
+			failed = append(failed, repository.Damage{ID: all[i].ID, Err: damage[i]})
+		}
+	}
+	return count, failed, err
+}

@@ -1,0 +1,119 @@
+package exports
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/user/users"
+	"ringo/node/errdefs"
+	"ringo/storage/sparse"
+)
+
+// Archive writes an export as a tar file of a backup folder, and ends it. A task shows the progress.
+// begin gets the name of the file.
+func (s *Manager) Archive(ctx context.Context, u users.User, vmName, id string, begin func(name string) io.Writer) error {
+	e := s.byID(vmName, id)
+	if e == nil {
+		return errExportEnded
+	}
+	defer func() { _ = s.end(e) }() // archive reports its error
+	if err := fault.Reserve(s.Heap, backup.ArchiveHeap, "a backup"); err != nil {
+		return err
+	}
+	defer s.Heap.Give(backup.ArchiveHeap)
+	done := make(chan error, 1)
+	t, err := s.Tasks.OfVM(vmName).Start(u.Name, "back up VM "+vmName, 0, func(ctx context.Context, t *task.Task) error {
+		err := errExportEnded // after a panic
+		defer func() { done <- err }()
+		err = s.archive(ctx, t, e, begin)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, t.Cancel)()
+	return <-done
+}
+
+func (s *Manager) archive(ctx context.Context, t *task.Task, e *export, begin func(name string) io.Writer) error {
+	b := backup.New(&e.Export.Export)
+	a, err := backup.NewArchive(begin(b.ArchiveName()+".tar"), b)
+	if err != nil {
+		return err
+	}
+	var before, total uint64
+	for _, d := range e.Disks {
+		total += d.Size
+	}
+	err = e.use(ctx, func() error {
+		for _, from := range e.Disks {
+			d, err := e.archiveDisk(a, from, func(at uint64) error {
+				t.Progress(before+at, total)
+				return ctx.Err()
+			})
+			if err != nil {
+				return fmt.Errorf("disk %d, %s: %w", from.Number, from.Source, err)
+			}
+			b.VM.Disks, before = append(b.VM.Disks, d), before+d.Size
+		}
+		return nil
+	})
+	if err = cmp.Or(err, s.end(e)); err != nil { // only its end shows that the disks are of one instant
+		return err
+	}
+	if len(b.VM.Omitted) > 0 {
+		t.SetResult("without " + strings.Join(b.VM.Omitted, "; "))
+	}
+	return a.Commit()
+}
+
+func (e *export) archiveDisk(a *backup.Archive, from v1.ExportDisk, progress func(at uint64) error) (backup.Disk, error) {
+	d, err := backup.NewDisk(from, nil)
+	if err != nil {
+		return d, err
+	}
+	write, err := e.Disk(from.Number, 0, false)
+	if err != nil {
+		return d, err
+	}
+	w := a.Writer(&d)
+	err = Piped(func(to io.Writer) error { return write(untilEnded{to, e.ended}) }, func(delta io.Reader) error {
+		return sparse.ReadDelta(delta, 0, d.Size, func(at, zeroes uint64, data []byte) error {
+			return cmp.Or(w.Write(at, zeroes, data), progress(at))
+		})
+	})
+	if err != nil {
+		_ = w.Sync() // waits for its workers
+		return d, err
+	}
+	err = w.Finish()
+	return d, err
+}
+
+// Piped runs write and read concurrently, connected by a pipe, and waits for both. read sees an error of write as
+// a read error.
+func Piped(write func(io.Writer) error, read func(io.Reader) error) error {
+	out, in := io.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer func() {
+			if p := recover(); p != nil {
+				_ = in.CloseWithError(fmt.Errorf("%w: %v", errdefs.ErrInternal, p))
+			}
+		}()
+		_ = in.CloseWithError(write(in))
+	}()
+	defer func() {
+		_ = out.Close()
+		<-done
+	}()
+	return read(out)
+}

@@ -1,0 +1,245 @@
+package exports
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/control/cluster/peers"
+	"ringo/control/event"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/version"
+	"ringo/control/vm/vms"
+	"ringo/internal/wait"
+	"ringo/memory/budget"
+	"ringo/node"
+	"ringo/node/network"
+	"ringo/node/snapshot"
+)
+
+const (
+	maxExports = 16
+	// exportIdle is how long an export waits for its client to come back.
+	exportIdle = 2 * time.Minute
+	// exportHeap is the host memory of an export and its download.
+	exportHeap = 2 << 20
+	// abortInterval is how often reads are aborted until a download has ended: the next may just be on its way.
+	abortInterval = 100 * time.Millisecond
+)
+
+var errExportEnded = errcode.NotFound.New("there is no such export, or not any more", "begin another")
+
+// Manager tracks the VMs that are open for a backup or an export.
+type Manager struct {
+	Node    *node.Node
+	Cluster *peers.Cluster
+	Locks   *version.Locks
+	Events  *event.Feed
+	Tasks   *task.Manager
+	Heap    *budget.Account
+	VMs     *vms.Manager
+
+	mu  sync.Mutex // guards all
+	all []*export
+}
+
+type export struct {
+	*snapshot.Export
+	owner string
+	keyed bool // it is a standby's
+	idle  *time.Timer
+	// turn holds a token while the disks are read, and for good once the export has ended.
+	turn  chan struct{}
+	ended chan struct{}
+}
+
+// Open takes a snapshot of a VM, or finds an earlier one, and opens the disks.
+func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.Export, error) {
+	defer s.Locks.Lock("export " + vmName)()
+	if n.Key != "" {
+		n.Owner = snapshot.OwnerOf(n.Key)
+	}
+	if old := s.find(func(e *export) bool { return n.Owner != "" && e.owner == n.Owner && e.VM.Name == vmName }); old != nil {
+		_ = s.end(old) // its client has given it up
+	}
+	if n.Key != "" {
+		if err := s.makeRoom(vmName, n); err != nil {
+			return v1.Export{}, err
+		}
+	}
+	s.mu.Lock()
+	full := len(s.all) >= maxExports
+	s.mu.Unlock()
+	if full {
+		return v1.Export{}, errcode.TooMany.New(fmt.Sprintf("%d exports are open already", maxExports), "wait for the end of one")
+	}
+	if err := fault.Reserve(s.Heap, exportHeap, "an export"); err != nil {
+		return v1.Export{}, err
+	}
+	defer s.Events.Changed("volumes")
+	x, err := s.Node.Snapshots.Export(ctx, vmName, n)
+	if err != nil {
+		s.Heap.Give(exportHeap)
+		return v1.Export{}, err
+	}
+	s.describe(x)
+	e := &export{Export: x, owner: n.Owner, keyed: n.Key != "", turn: make(chan struct{}, 1), ended: make(chan struct{})}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e.idle = time.AfterFunc(exportIdle, func() { _ = s.end(e) })
+	s.all = append(s.all, e)
+	return x.Export, nil
+}
+
+// describe adds what the node's snapshots do not know.
+func (s *Manager) describe(x *snapshot.Export) {
+	x.ID, x.Origin, x.Definition = version.NewID(), s.Cluster.Self, vms.Definition(x.VM)
+	if x.Disks == nil {
+		x.Disks = []v1.ExportDisk{}
+	}
+	x.Definition.UUID = vms.UUIDOf(&x.Definition)
+	for i := range x.Definition.NICs {
+		mac, _ := network.MACOf(x.VM, i) // the definition was checked
+		x.Definition.NICs[i].MAC = mac.String()
+	}
+	x.Firewall = s.Node.Config.Bundle().TagGroupsOf(x.VM)
+	own, err := s.Node.VMs.Find(x.VM.Name)
+	isHA := err != nil || own.IsHA()
+	s.Cluster.View(func(v agent.View) {
+		x.Origin = v.State.Name
+		if ha := v.VMs[x.VM.Name]; ha != nil && isHA {
+			x.Protection = new(vms.Protection(ha))
+		}
+	})
+}
+
+func (s *Manager) find(is func(*export) bool) *export {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.IndexFunc(s.all, is); i >= 0 {
+		return s.all[i]
+	}
+	return nil
+}
+
+func (s *Manager) byID(vmName, id string) *export {
+	return s.find(func(e *export) bool { return e.ID == id && e.VM.Name == vmName })
+}
+
+// Download writes a disk as a delta stream from an offset on: all of it, or its changes since the base.
+// It waits for the end of an earlier download of the export.
+func (s *Manager) Download(ctx context.Context, vmName, id string, disk int, from uint64, changes bool, to io.Writer) error {
+	e := s.byID(vmName, id)
+	if e == nil {
+		return errExportEnded
+	}
+	return e.use(ctx, func() error {
+		write, err := e.Disk(disk, from, changes)
+		if err != nil {
+			return err
+		}
+		defer e.abortAfter(ctx)()
+		return write(untilEnded{to, e.ended})
+	})
+}
+
+// abortAfter fails the reads of a download once its client has left or the export has ended, until stop is
+// called. They may wait for storage that never answers.
+func (e *export) abortAfter(ctx context.Context) (stop func()) {
+	running, cancel := context.WithCancel(context.Background())
+	var aborting sync.WaitGroup
+	aborting.Go(func() {
+		select {
+		case <-ctx.Done():
+		case <-e.ended:
+		case <-running.Done():
+			return
+		}
+		for e.AbortReads(); wait.Sleep(running, abortInterval); {
+			e.AbortReads()
+		}
+	})
+	return func() {
+		cancel()
+		aborting.Wait()
+	}
+}
+
+// use calls read when no other download reads the disks.
+func (e *export) use(ctx context.Context, read func() error) error {
+	select {
+	case e.turn <- struct{}{}:
+	case <-e.ended:
+		return errExportEnded
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	e.idle.Stop()
+	defer func() {
+		e.idle.Reset(exportIdle)
+		<-e.turn
+	}()
+	return read()
+}
+
+// untilEnded is a writer that fails once its export has ended.
+type untilEnded struct {
+	io.Writer
+	ended <-chan struct{}
+}
+
+func (w untilEnded) Write(p []byte) (int, error) {
+	select {
+	case <-w.ended:
+		return 0, errExportEnded
+	default:
+		return w.Writer.Write(p)
+	}
+}
+
+// Close ends an export. After an error, what was downloaded may not be of one instant.
+func (s *Manager) Close(vmName, id string) error {
+	if e := s.byID(vmName, id); e != nil {
+		return s.end(e)
+	}
+	return errExportEnded
+}
+
+func (s *Manager) end(e *export) error {
+	s.mu.Lock()
+	i := slices.Index(s.all, e)
+	if i >= 0 {
+		s.all = slices.Delete(s.all, i, i+1)
+	}
+	s.mu.Unlock()
+	if i < 0 {
+		return errExportEnded
+	}
+	close(e.ended)
+	e.turn <- struct{}{}
+	e.idle.Stop()
+	defer s.Events.Changed("volumes")
+	defer s.Heap.Give(exportHeap)
+	return e.Close()
+}
+
+// CloseAll ends all exports.
+func (s *Manager) CloseAll() {
+	for {
+		e := s.find(func(*export) bool { return true })
+		if e == nil {
+			return
+		}
+		if err := s.end(e); err != nil && !errors.Is(err, errExportEnded) {
+			s.Node.Log.Warnf("export of VM %s: %v", e.VM.Name, err)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package jobs defines backup jobs, and does the work that package schedule schedules.
+package jobs

@@ -1,0 +1,210 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backup/catalog"
+	"ringo/control/backup/exports"
+	"ringo/control/backup/repository"
+	"ringo/control/backup/schedule"
+	"ringo/control/cluster/peers"
+	"ringo/control/fault"
+	"ringo/hv"
+	"ringo/node/snapshot"
+	"ringo/storage/sparse"
+)
+
+// remoteVMsTTL is how long a session relies on what it has heard of the other nodes' VMs.
+const remoteVMsTTL = time.Minute
+
+// backupSession backs VMs up to an open target. It implements schedule.Session.
+type backupSession struct {
+	*Host
+	*catalog.Connection
+	remote []v1.VM
+	asked  time.Time
+}
+
+// Backup implements schedule.Session.
+func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error) {
+	if vm == backup.SettingsName {
+		return s.saveSettings(ctx, series)
+	}
+	defer func() {
+		isVM := func(v schedule.VM) bool { return v.Name == vm }
+		if errors.Is(err, hv.ErrMoving) || err != nil && !slices.ContainsFunc(s.Share().VMs, isVM) {
+			err = fmt.Errorf("%w: %w", schedule.ErrMigrating, err)
+		}
+	}()
+	if err := s.checkNoNamesake(ctx, vm); err != nil {
+		if v, absent := s.Node.VMs.Find(vm); absent == nil {
+			err = cmp.Or(v.Busy(), err) // not a real namesake: during a migration, both nodes list the VM
+		}
+		return "", "", err
+	}
+	if err := fault.Reserve(s.Heap, repository.BackupHeap, "a backup"); err != nil {
+		return "", "", err
+	}
+	defer s.Heap.Give(repository.BackupHeap)
+	from := &exportSource{host: s.Host, vm: vm}
+	var notes []string
+	e := backup.Engine{
+		From: from, To: s.Repository, VM: vm, Origin: s.Cluster.Origin(), Job: series, Rate: j.Rate, SkipNamed: skip,
+		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
+		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
+	}
+	b, err := e.Run(ctx)
+	if err != nil {
+		return "", "", err
+	}
+	var read, stored uint64
+	for _, d := range b.Disks() {
+		read, stored = read+d.Received, stored+d.Stored
+	}
+	summary = fmt.Sprintf("%s, %.1f MiB read, %.1f MiB stored", b.ID, float64(read)/(1<<20), float64(stored)/(1<<20))
+	return b.ID, strings.Join(append([]string{summary}, notes...), "; "), nil
+}
+
+// checkNoNamesake fails if another node has a local VM of the same name, since the backups of the two would be
+// mixed up.
+func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
+	isNamesake := func(v v1.VM) bool { return v.Name == vm }
+	if time.Since(s.asked) >= remoteVMsTTL || slices.ContainsFunc(s.remote, isNamesake) { // ask again before failing: the VM may have migrated here since
+		s.remote, _ = s.Cluster.RemoteVMs(ctx) // an unreachable node must not stop backups
+		s.asked = time.Now()
+	}
+	if i := slices.IndexFunc(s.remote, isNamesake); i >= 0 {
+		return errcode.Conflict.Errorf("the node %s has another VM of this name; rename one of the two", s.remote[i].Node)
+	}
+	return nil
+}
+
+// Verify implements schedule.Session.
+func (s *backupSession) Verify(ctx context.Context, vm string, share repository.Share) (repository.Verified, error) {
+	if err := fault.Reserve(s.Heap, repository.ReaderHeap, "a verification"); err != nil {
+		return repository.Verified{Next: share.From}, err
+	}
+	defer s.Heap.Give(repository.ReaderHeap)
+	share.Origin = s.Cluster.Origin()
+	return s.VerifyShare(ctx, vm, share)
+}
+
+// Prune implements schedule.Session.
+func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error) {
+	if err := fault.Reserve(s.Heap, repository.PruneHeap, "a prune"); err != nil {
+		return repository.Pruned{}, err
+	}
+	defer s.Heap.Give(repository.PruneHeap)
+	return s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.Cluster.Origin(), Job: series})
+}
+
+// exportSource is a VM of this node as a backup.Source.
+type exportSource struct {
+	host  *Host
+	vm    string
+	disks []v1.ExportDisk // of the last export
+}
+
+// position converts an offset in one disk to the progress over all disks.
+func (s *exportSource) position(disk int, offset uint64) (done, total uint64) {
+	for _, d := range s.disks {
+		if d.Number == disk {
+			done = total + offset
+		}
+		total += d.Size
+	}
+	return done, total
+}
+
+func (s *exportSource) Open(ctx context.Context, n v1.NewExport) (v1.Export, error) {
+	x, err := s.host.Exports.Open(ctx, s.vm, n)
+	s.disks = x.Disks
+	if n.Resume.Name != "" && errors.Is(err, snapshot.ErrNotFound) {
+		err = backup.ErrSnapshotGone
+	}
+	return x, err
+}
+
+func (s *exportSource) Close(_ context.Context, export string) error {
+	return s.host.Exports.Close(s.vm, export)
+}
+
+func (s *exportSource) Read(ctx context.Context, export string, d v1.ExportDisk, from uint64, changes bool, write backup.WriteFunc) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	return exports.Piped(func(to io.Writer) error {
+		return s.host.Exports.Download(ctx, s.vm, export, d.Number, from, changes, to)
+	},
+		func(delta io.Reader) error {
+			defer cancel() // the download may wait for its storage
+			return sparse.ReadDelta(delta, from, d.Size, write)
+		})
+}
+
+func (s *exportSource) Snapshots(context.Context) (names []string, err error) {
+	all, err := s.host.Node.Snapshots.List(s.vm)
+	for _, x := range all {
+		names = append(names, x.Name)
+	}
+	return names, err
+}
+
+func (s *exportSource) DeleteSnapshot(_ context.Context, name string) error {
+	return s.host.Snapshots.Delete(s.vm, name)
+}
+
+// saveSettings backs up the configuration of the node or of its cluster, without secrets. A node that does
+// not answer is noted in the backup.
+func (s *backupSession) saveSettings(ctx context.Context, series string) (id, summary string, err error) {
+	own, err := s.Settings.Export()
+	if err != nil {
+		return "", "", err
+	}
+	x := &backup.Settings{Nodes: map[string]string{s.Cluster.Self: own.Text}}
+	if x.Users, err = json.Marshal(s.Users.Keys().Directory.Save(false)); err == nil && s.Cluster.Joined() {
+		err = s.addCluster(ctx, x)
+	}
+	if err != nil {
+		return "", "", err
+	}
+	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Cluster.Origin(), Job: series, Made: time.Now().UTC(), Settings: x}
+	if err := backup.AddSettings(ctx, s.Repository, b); err != nil {
+		return "", "", err
+	}
+	return b.ID, strings.Join(append([]string{b.ID}, x.Omitted...), "; without "), nil
+}
+
+func (s *backupSession) addCluster(ctx context.Context, x *backup.Settings) error {
+	cluster, err := s.Membership.Configuration()
+	if err != nil {
+		return err
+	}
+	shared, err := s.Shared.Get()
+	if err != nil {
+		return err
+	}
+	x.Cluster, x.Shared, x.Pools = &cluster, shared.Text, backup.ClusterPools(s.Volumes.Pools())
+	for _, node := range s.Cluster.OtherNodes() {
+		limited, cancel := context.WithTimeout(ctx, 3*peers.Timeout)
+		own, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), node).Settings().Get(limited)
+		cancel()
+		if err != nil {
+			x.Omitted = append(x.Omitted, fmt.Sprintf("the settings of node %s: %s", node, fault.Summary(err)))
+		} else {
+			x.Nodes[node] = own.Text
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,169 @@
+package schedule
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/control/backup/repository"
+	"ringo/control/replicated"
+	"ringo/control/task"
+	"ringo/node/log"
+)
+
+const (
+	// tick is the interval at which the scheduler reconciles its records with the jobs.
+	tick = 10 * time.Second
+	// startPatience is how long a member waits after its start for the records of the others.
+	startPatience = 2 * time.Minute
+	// departureTime is how long the record of a VM that has left waits for its new node.
+	departureTime = 10 * time.Minute
+	// adoptionTime is how long it may take until all nodes have the record of a VM that is new in a job.
+	adoptionTime = 3 * tick
+)
+
+// VM is what a job selects by.
+type VM struct {
+	Name string
+	Tags []string
+}
+
+// Share is the work of this node.
+type Share struct {
+	// VMs are the VMs that this node backs up. On one node of a cluster they include backup.SettingsName.
+	VMs []VM
+	// Unsure says that the node has no lease, and does not know which HA VMs are its own.
+	Unsure bool
+	// Departed reports whether this node answers for the records of another that is no member any more.
+	Departed func(node string) bool
+	// Elsewhere reports whether the cluster has an HA VM with this name.
+	Elsewhere func(vm string) bool
+	// Disks returns the bundle.Disk.Name of each disk of a VM in VMs. known is false if its definition is not
+	// available.
+	Disks func(vm string) (names []string, known bool)
+}
+
+// Host is the node that a Scheduler works for.
+type Host interface {
+	Share() Share
+	// Connect opens a target. hasBackups says that it must not be empty.
+	Connect(ctx context.Context, target string, hasBackups bool) (Session, error)
+	// DropBase deletes the snapshots that a VM has for an owner's incremental backups.
+	DropBase(vm, owner string)
+	// Test restores a backup, boots the copy, and deletes it.
+	Test(ctx context.Context, j *bundle.BackupJob, id string) error
+}
+
+// Session is an open target.
+type Session interface {
+	// Owner is the target's ID in the names of snapshots.
+	Owner() string
+	// Backup backs up a VM, without the disks named in skip. It returns the backup's ID and a line for the task's
+	// result.
+	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error)
+	// Verify reads back one share of the backups of a series. The next Prune reports any damage.
+	Verify(ctx context.Context, vm string, s repository.Share) (repository.Verified, error)
+	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
+	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error)
+	Close()
+}
+
+// Config has the dependencies of a Scheduler.
+type Config struct {
+	Node   string
+	Jobs   func() []bundle.BackupJob // the present ones, which are not changed in place
+	Tables *replicated.Tables
+	Tasks  *task.Manager
+	Log    *log.Source
+}
+
+// Scheduler runs the jobs of one node. Any goroutine may use it.
+type Scheduler struct {
+	cfg      Config
+	host     Host // set by Run
+	records  records
+	requests replicated.Table // users' requests for a backup, by subject; each request has a distinct value
+	wake     chan struct{}
+	interval time.Duration // tick, except in tests that simulate months
+
+	mu       sync.Mutex
+	selected map[subject]*bundle.BackupJob // what this node backs up, as of the last reconcile
+	stranded map[subject]*bundle.BackupJob // HA VMs whose new node has not yet taken over their records
+	runs     map[string]*run               // by job
+	targets  map[string]*targetState       // by name
+	retries  map[subject]*backoff
+	unserved map[subject]time.Time // since when a VM that a job names has had no record
+	missing  map[subject]time.Time // since when a record of this node has had no VM
+	disks    map[string][]string   // the disks of the VMs with skipped disks, as of the last reconcile
+	testing  subject               // the subject whose backup is being tested; zero if none
+}
+
+// New makes a scheduler. It starts no goroutine.
+func New(c Config) *Scheduler {
+	return &Scheduler{
+		cfg: c, records: records{table: c.Tables.Table("backup"), overflow: map[subject]record{}}, requests: c.Tables.Table("backup-request"),
+		wake: make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
+		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
+	}
+}
+
+// Run runs the jobs on a host until ctx ends.
+func (s *Scheduler) Run(ctx context.Context, h Host) {
+	s.host = h
+	var running sync.WaitGroup
+	defer running.Wait()
+	ticker, began := time.NewTicker(s.interval), time.Now()
+	defer ticker.Stop()
+	for ready := false; ctx.Err() == nil; {
+		if ready = ready || s.cfg.Tables.Current() || time.Since(began) >= startPatience; ready {
+			s.reconcile(ctx, &running)
+		}
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		case <-s.wake:
+		}
+	}
+}
+
+// Wake has the scheduler look at the jobs now.
+func (s *Scheduler) Wake() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// reconcile brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
+func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
+	jobs, known := s.cfg.Jobs(), s.records.all()
+	var share Share
+	if len(jobs)+len(known) > 0 {
+		share = s.host.Share()
+	}
+	selected := selection(jobs, share.VMs)
+	disks := disksToSkip(selected, share)
+	s.mu.Lock()
+	s.selected, s.disks = selected, disks
+	s.forget(jobs)
+	s.noteUnserved(known, jobs, share)
+	unused := s.adopt(known)
+	unused = append(unused, s.retire(known, jobs, share)...)
+	s.bindSkipped(known)
+	for i := range jobs {
+		if r := s.runs[jobs[i].Name]; r == nil && s.targetOf(&jobs[i]).retry.over(s.anyRequested(&jobs[i])) && len(s.dueIn(&jobs[i])) > 0 {
+			r = &run{Scheduler: s, job: &jobs[i], target: s.targetOf(&jobs[i])}
+			s.runs[r.job.Name] = r
+			running.Go(func() { r.do(ctx) })
+		}
+	}
+	for _, r := range s.runs {
+		r.abandonIfDeselected()
+	}
+	s.startTest(ctx, running)
+	s.mu.Unlock()
+	for _, b := range unused {
+		running.Go(func() { s.host.DropBase(b.vm, b.owner) }) // its pool may hang
+	}
+}

@@ -1,0 +1,135 @@
+package owners
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/control/backup/catalog"
+	"ringo/control/backup/restore"
+	"ringo/control/cluster/peers"
+	"ringo/control/nas"
+	"ringo/control/task"
+	"ringo/control/user/users"
+	"ringo/control/vm/define"
+	"ringo/control/vm/locate"
+	"ringo/control/vm/vms"
+	"ringo/control/volume"
+	"ringo/node"
+)
+
+// Manager checks and performs the operations of owners. It is safe for concurrent use.
+type Manager struct {
+	Node     *node.Node
+	Cluster  *peers.Cluster
+	Users    *users.Registry
+	VMs      *vms.Manager
+	Volumes  *volume.Manager
+	Locator  *locate.Locator
+	Editor   *define.Editor
+	Targets  *catalog.Manager
+	Restores *restore.Manager
+	Library  *nas.Library
+
+	mu       sync.Mutex            // held while a quota is checked and used; guards creating
+	creating map[string]*task.Task // each owner's latest task on this node that creates a VM
+}
+
+func isOwner(u users.User) bool { return u.Role != v1.RoleAdminister }
+
+func forbid(found string) error { return errcode.Forbidden.New(found, "ask an administrator") }
+
+// CheckChange prevents an owner from changing a template. An owner's tag on a template only permits cloning it.
+func (m *Manager) CheckChange(u users.User, name string) error {
+	if !isOwner(u) {
+		return nil
+	}
+	if v, err := m.VMs.Find(name); err == nil && v.Latest().Template {
+		return forbid(name + " is a template, from which an owner only creates VMs")
+	}
+	return nil
+}
+
+// CheckDeleteSnapshot prevents an owner from deleting a snapshot left by an earlier VM of the same name.
+func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error {
+	if isOwner(u) && m.Node.Snapshots.IsOrphan(name, snapshot) {
+		return forbid("the snapshot " + snapshot + " belongs to an earlier VM " + name)
+	}
+	return nil
+}
+
+// Media lists the ISO images that an owner may insert, and the shares whose listing is incomplete.
+func (m *Manager) Media(ctx context.Context) (names, partial []string) {
+	names = m.isoVolumes()
+	shared, partial := m.Library.ISOs(ctx)
+	for _, full := range shared {
+		names = append(names, bundle.SharePrefix+full)
+	}
+	return names, partial
+}
+
+func (m *Manager) isoVolumes() (names []string) {
+	for _, v := range m.Volumes.ISOs(true) {
+		names = append(names, v.Name)
+	}
+	return names
+}
+
+// CheckMedium prevents an owner from inserting anything that Media does not list. Any other medium could be
+// another VM's disk.
+func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDROM) error {
+	if isOwner(u) && !slices.Contains(m.isoVolumes(), c.Volume) && !m.Library.HasISO(ctx, c.Share) {
+		return errcode.WithRemedy(forbid("an owner inserts only ISO images in pools and in the library"), remedy.ListMedia)
+	}
+	return nil
+}
+
+// isOf reports whether a backup belongs to v, rather than to another VM that had the same name.
+func isOf(b *backup.Backup, v *v1.VM) bool {
+	return b.VM != nil && b.Name == v.Name && b.VM.UUID == vms.UUIDOf(v.Latest())
+}
+
+// Backups lists a VM's backups on all targets, newest first. missing lists the targets that could not be read.
+func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, missing []string, err error) {
+	v, err := m.VMs.Find(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range m.Targets.List() {
+		some, err := m.Targets.Select(ctx, t.Name, name, func(b *backup.Backup) bool { return isOf(b, &v) })
+		if err != nil {
+			missing = append(missing, "backup target "+t.Name)
+		}
+		all = append(all, some...)
+	}
+	slices.SortStableFunc(all, func(a, b v1.Backup) int { return b.Made.Compare(a.Made) })
+	return all, missing, nil
+}
+
+// StartRestore starts a task that replaces a stopped VM with one of its backups. The VM keeps its tags.
+func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q v1.RestoreInPlace) (*task.Task, error) {
+	all, missing, err := m.Backups(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(b v1.Backup) bool {
+		return b.ID == cmp.Or(q.Backup, b.ID) && b.Target == cmp.Or(q.Target, b.Target)
+	})
+	switch {
+	case len(missing) > 0 && (i < 0 || q.Backup == ""): // the wanted backup may be on the unreadable target
+		return nil, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
+	case i < 0:
+		return nil, errcode.NotFound.Suggest("the VM "+name+" has no such backup", remedy.ListBackupsOfVM.For(name))
+	}
+	r := v1.TargetRestore{Backup: all[i].ID, Name: name, Replace: true, KeepTags: true}
+	if err := m.checkRestore(ctx, u, all[i].Target, r); err != nil {
+		return nil, err
+	}
+	return m.Restores.FromTarget(ctx, u, all[i].Target, r)
+}

@@ -1,0 +1,205 @@
+package owners
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+	"ringo/control/cluster/peers"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/user/users"
+)
+
+// Usage returns an owner's quota, and how much of it the owner's VMs use. VMs count whether they are on or off.
+func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error) {
+	var q v1.QuotaUsage
+	if account := m.Users.Keys().User(u.Name); account != nil {
+		q.Quota = account.Quota
+	}
+	if !isOwner(u) {
+		return q, nil
+	}
+	sizes := map[string]map[string]uint64{"": sizesOf(m.Volumes.List())} // by node, and "" for this one
+	for a := range peers.AskAll(ctx, m.Cluster, m.Cluster.SystemUser(), func(ctx context.Context, api peers.API) ([]v1.Volume, error) { return api.Volumes().List(ctx) }) {
+		if a.Err == nil {
+			sizes[a.Node] = sizesOf(a.Value)
+		}
+	}
+	sizes[m.Cluster.Self] = sizes[""]
+	for _, v := range m.Locator.List(ctx, u) {
+		d := v.Latest()
+		if d.Template {
+			continue
+		}
+		at := v.Node
+		if v.Protected { // its volumes are in cluster pools
+			at = ""
+		}
+		if sizes[at] == nil || v.State == v1.StateUnknown && !v.Protected {
+			return q, errcode.PeerFailed.New("the quota cannot be counted while the node "+v.Node+" does not answer", "try again later")
+		}
+		q.Used.VCPUs += d.VCPUs
+		q.Used.Memory += memoryOf(&v)
+		for _, k := range d.Disks {
+			q.Used.Space += sizes[at][k.Volume]
+		}
+	}
+	return q, nil
+}
+
+// memoryOf returns the memory that a VM counts for, including hot-added memory.
+func memoryOf(v *v1.VM) uint64 {
+	size := max(v.Definition.Memory, v.Latest().Memory, v.Load.Memory)
+	if v.Load.Dynamic != nil {
+		size = max(size, v.Load.Dynamic.Size)
+	}
+	return size
+}
+
+func sizesOf(volumes []v1.Volume) map[string]uint64 {
+	sizes := map[string]uint64{}
+	for _, v := range volumes {
+		sizes[v.Name] = v.Size
+	}
+	return sizes
+}
+
+// admit fails if the additional resources exceed what is left of a quota.
+func admit(q v1.QuotaUsage, more v1.Resources) error {
+	var short []string
+	check := func(what string, more, used, limit uint64, format func(uint64) string) {
+		if left := limit - min(used, limit); more > left {
+			short = append(short, fmt.Sprintf("%s: it needs %s, and %s of %s are left", what, format(more), format(left), format(limit)))
+		}
+	}
+	check("vCPUs", uint64(more.VCPUs), uint64(q.Used.VCPUs), uint64(q.Quota.VCPUs), func(n uint64) string { return fmt.Sprint(n) })
+	check("memory", more.Memory, q.Used.Memory, q.Quota.Memory, bundle.FormatSize)
+	check("space", more.Space, q.Used.Space, q.Quota.Space, bundle.FormatSize)
+	if len(short) > 0 {
+		return errcode.Forbidden.New("that exceeds the quota; "+strings.Join(short, "; "), "delete a VM, or ask an administrator")
+	}
+	return nil
+}
+
+// CheckResize fails if growing a VM's memory to size would exceed the owner's quota. An owner without a quota is
+// not limited.
+func (m *Manager) CheckResize(ctx context.Context, u users.User, name string, size uint64) error {
+	v, err := m.VMs.Find(name)
+	if account := m.Users.Keys().User(u.Name); err != nil || account == nil || account.Quota == (v1.Quota{}) || size <= memoryOf(&v) {
+		return nil
+	}
+	q, err := m.Usage(ctx, u)
+	if err != nil {
+		return err
+	}
+	return admit(q, v1.Resources{Memory: size - memoryOf(&v)})
+}
+
+// CheckProvision calls define.Editor.CheckProvision. For an owner, it also enforces the owner's limits.
+func (m *Manager) CheckProvision(ctx context.Context, u users.User, n v1.Provision) (v1.ProvisionPlan, error) {
+	if !isOwner(u) {
+		return m.Editor.CheckProvision(n)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.plan(ctx, u, &n)
+}
+
+// StartProvision calls define.Editor.StartProvision. For an owner, it first enforces the owner's limits.
+func (m *Manager) StartProvision(ctx context.Context, u users.User, n v1.Provision) (*task.Task, error) {
+	if !isOwner(u) {
+		return m.Editor.StartProvision(u, n)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, err := m.plan(ctx, u, &n); err != nil {
+		return nil, err
+	}
+	t, err := m.Editor.StartProvision(u, n)
+	if err == nil {
+		if m.creating == nil {
+			m.creating = map[string]*task.Task{}
+		}
+		m.creating[u.Name] = t
+	}
+	return t, err
+}
+
+// plan checks an owner's request against the owner's limits, and fills in its tags and firewall groups. The caller
+// holds m.mu.
+func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan v1.ProvisionPlan, err error) {
+	if t := m.creating[u.Name]; t != nil && t.Status().State == v1.TaskRunning { // the quota does not count that VM yet
+		return plan, errcode.Conflict.New("another VM of "+u.Name+" is being created", "wait for that task")
+	}
+	template, err := m.VMs.Find(n.From)
+	if err != nil {
+		return plan, err
+	}
+	if !template.Latest().Template {
+		return plan, forbid("an owner creates VMs only from templates, and " + n.From + " is none")
+	}
+	if err := restrict(u, n); err != nil {
+		return plan, err
+	}
+	if err := m.keepFirewall(u, n, m.Node.VMs.Stored(n.From)); err != nil {
+		return plan, err
+	}
+	q, err := m.Usage(ctx, u)
+	if err != nil {
+		return plan, err
+	}
+	if q.Quota == (v1.Quota{}) {
+		return plan, forbid(u.Name + " has no quota for new VMs")
+	}
+	if err := checkNetwork(q.Quota, n.Network); err != nil {
+		return plan, err
+	}
+	if plan, err = m.Editor.CheckProvision(*n); err != nil {
+		return plan, err
+	}
+	d, err := m.Node.VMs.Validate(n.Name, []byte(plan.Text))
+	if err != nil {
+		return plan, err
+	}
+	for _, nic := range d.NICs {
+		if err := checkNetwork(q.Quota, nic.Network); err != nil {
+			return v1.ProvisionPlan{}, err
+		}
+	}
+	more, sizes, first := v1.Resources{VCPUs: d.VCPUs, Memory: d.Memory}, sizesOf(m.Volumes.List()), n.Disk
+	for _, k := range template.Latest().Disks {
+		if k.Volume != "" {
+			more.Space, first = more.Space+max(sizes[k.Volume], first), 0
+		}
+	}
+	return plan, admit(q, more)
+}
+
+func checkNetwork(q v1.Quota, network string) error {
+	if network == "" || network == v1.NoNetwork || slices.Contains(q.Networks.List(), network) {
+		return nil
+	}
+	return errcode.Forbidden.New("the quota does not have the network "+network, "choose one of: "+strings.Join(append(q.Networks.List(), v1.NoNetwork), ", "))
+}
+
+// restrict rejects the tags and fields that an owner may not set. It uses a list of allowed fields, so a field
+// added later is forbidden by default.
+func restrict(u users.User, n *v1.Provision) error {
+	if i := slices.IndexFunc(n.Tags, func(tag string) bool { return !slices.Contains(u.Tags, tag) }); i >= 0 {
+		return fault.Field("tags", "found %s, expected some of the owner's: %s", n.Tags[i], strings.Join(u.Tags, ", "))
+	}
+	allowed := []string{"name", "from", "linked", "memory", "vcpus", "disk", "network", "address", "gateway", "dns", "user", "password", "ssh-keys", "tags", "notes", "protect", "start"}
+	for field, value := range reflect.ValueOf(*n).Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if given := !value.IsZero() && (value.Kind() != reflect.Slice || value.Len() > 0); given && !slices.Contains(allowed, name) {
+			return forbid("an owner cannot choose " + name)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,400 @@
+package define
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringo/api/advice"
+	"ringo/api/bundle"
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/config/settings"
+	"ringo/config/strict"
+	"ringo/control/configuration"
+	"ringo/control/fault"
+	"ringo/control/node/load"
+	"ringo/control/version"
+	"ringo/node/errdefs"
+	"ringo/node/vm"
+)
+
+// draft is a valid definition that is not stored yet.
+type draft struct {
+	*bundle.Definition
+	vm *bundle.VM
+}
+
+// parse checks a definition. Its error names the lines and keys of the text.
+func (s *Editor) parse(text []byte) (*draft, error) {
+	b := s.Node.Config.Bundle()
+	if b == nil {
+		return nil, errdefs.ErrNoSettings
+	}
+	x, err := bundle.ReadDefinition(text)
+	if err != nil {
+		return nil, fault.InText(err)
+	}
+	d := &draft{Definition: x}
+	if d.vm, err = b.ParseVM(text); err != nil {
+		return nil, fault.InText(err)
+	}
+	return d, nil
+}
+
+// parseAs parses the definition of the VM with the given name. It fails if the text names another VM.
+func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
+	if x, err := bundle.ReadDefinition(text); err == nil && x.Name != name && x.Name != "" {
+		message := advice.Compose(fmt.Sprintf("found %s, expected %s", x.Name, name), remedy.RenameVM)
+		return nil, fault.Fields(v1.Problem{Line: settings.LineOf(x.Source, x.Prefix+"name"), Field: "name", Message: message.Text, Advice: message.Advice})
+	}
+	return s.parse(text)
+}
+
+// CheckNameFree fails if a VM on this node, or an HA VM, already has the name.
+func (s *Editor) CheckNameFree(name string) error {
+	if _, err := s.Node.VMs.Identity(name); err == nil {
+		return fmt.Errorf("VM %s: %w", name, vm.ErrExists)
+	}
+	return nil
+}
+
+// obstacles lists what would keep a VM from ever starting. planned are volumes that are yet to be
+// made. What the VM has in last, which may be nil, is not looked at again.
+func (s *Editor) obstacles(d *draft, last *bundle.VM, planned []string) (all []v1.Problem) {
+	say := func(key, format string, args ...any) {
+		all = append(all, v1.Problem{Line: settings.LineOf(d.Source, d.Prefix+key), Field: key, Message: advice.Sprintf(format, args...)})
+	}
+	if last == nil {
+		last = &bundle.VM{}
+	}
+	if total, least := s.memoryForVMs(d.Name), d.vm.MinMemory(); least > total && least > last.MinMemory() {
+		say("memory", "%s is more than this node has for VMs (%dM)", bundle.FormatSize(least), total>>20)
+	}
+	for i, a := range d.vm.USB {
+		if slices.Contains(last.USB, a) {
+			continue
+		}
+		if why := s.Node.USB.Obstacle(a); why != "" {
+			say(fmt.Sprintf("usb[%d]", i), "%s", why)
+		}
+	}
+	for i, a := range d.vm.PCI {
+		if why := s.Node.VMs.PCIObstacle(a); why != "" && !slices.Contains(last.PCI, a) {
+			say(fmt.Sprintf("pci[%d]", i), "%s", why)
+		}
+	}
+	for i, k := range d.vm.DisksAndMedia() {
+		key := fmt.Sprintf("disks[%d]", i)
+		if medium := i - len(d.vm.Disks); medium >= 0 {
+			key, k.ReadOnly = "cdroms", true
+		}
+		had := slices.ContainsFunc(last.DisksAndMedia(), func(o bundle.Disk) bool { return o.Source() == k.Source() })
+		switch {
+		case had || slices.Contains(planned, k.Volume):
+		case k.Volume != "":
+			if why := s.whyNotVolume(d.Name, &k); why != "" {
+				say(key, "%s", why)
+			}
+		case k.Device != "":
+			b := s.Node.Config.Bundle()
+			var others []*bundle.VM
+			for j := range b.VMs {
+				if b.VMs[j].Name != d.Name && !k.ReadOnly {
+					others = append(others, &b.VMs[j])
+				}
+			}
+			if err := s.Node.Disks.CheckUnused(k.Device, b.Pools, others); err != nil {
+				say(key, "%v", err)
+			} else if k.Device == b.Node.State {
+				say(key, "%s holds the node's settings", k.Device)
+			}
+		}
+	}
+	return all
+}
+
+// memoryForVMs is the most RAM that a VM can get here or, if it is an HA VM, on any member.
+func (s *Editor) memoryForVMs(name string) uint64 {
+	memory, _ := load.NodeMemory(s.Node)
+	if s.VMs.HAVM(name) != nil {
+		s.Cluster.View(func(v agent.View) {
+			for _, m := range v.Members {
+				memory.Total = max(memory.Total, m.Memory)
+			}
+		})
+	}
+	return memory.Total
+}
+
+func (s *Editor) whyNotVolume(name string, k *bundle.Disk) string {
+	v, err := s.Volumes.Find(k.Volume)
+	var others []string
+	if err == nil && !k.ReadOnly {
+		users, _ := s.Node.VMs.OtherUsers(context.Background(), name, []string{k.Volume}) // as far as the nodes answer
+		others = users[k.Volume]
+	}
+	switch {
+	case err != nil:
+		return fault.Summary(err)
+	case s.Volumes.ReplicaOf(k.Volume) != "":
+		return k.Volume + " belongs to the replica " + s.Volumes.ReplicaOf(k.Volume)
+	case k.ReadOnly:
+	case v.Swap:
+		return k.Volume + " is the node's swap"
+	case v.Template:
+		return k.Volume + " is a template; take a clone of it"
+	case len(others) > 0:
+		return k.Volume + " belongs to the VM " + strings.Join(others, ", ")
+	}
+	return ""
+}
+
+// Define creates a VM from a user's text. With n.DryRun it only checks the text.
+func (s *Editor) Define(n v1.NewDefinition) (v1.Defined, error) {
+	d, err := s.parse([]byte(n.Text))
+	if err != nil {
+		return v1.Defined{}, err
+	}
+	defer s.Locks.VM(d.Name)()
+	if err := s.CheckNameFree(d.Name); err != nil {
+		return v1.Defined{}, err
+	}
+	if d.Text, err = withTPM(d.Text, d.vm, nil); err != nil {
+		return v1.Defined{}, err
+	}
+	result := v1.Defined{Name: d.Name, Text: string(d.Text), Warnings: s.obstacles(d, nil, nil)}
+	if err := s.admit(d, result.Warnings, n.Force); err != nil || n.DryRun {
+		return result, err
+	}
+	if err := s.Node.Editor.Define(d.Name, d.Text, ""); err != nil {
+		return result, err
+	}
+	return s.stored(result)
+}
+
+// admit refuses a definition with obstacles, or one that this machine cannot run.
+func (s *Editor) admit(d *draft, obstacles []v1.Problem, force bool) error {
+	if len(obstacles) > 0 && !force {
+		return fault.Fields(obstacles...)
+	}
+	if err := s.checkNewVM(d); err != nil {
+		return err
+	}
+	_, err := s.Node.VMs.Validate(d.Name, d.Text)
+	if _, explained := errors.AsType[bundle.Problems](err); err != nil && !explained {
+		return fault.Fields(v1.Problem{Message: advice.Text(err)})
+	}
+	return d.locate(err)
+}
+
+// locate translates problems that the node found in its own ringo.yaml to the lines of the draft's
+// text. Other errors, and problems that involve other entries, are returned unchanged.
+func (d *draft) locate(err error) error {
+	wrong, _ := errors.AsType[bundle.Problems](err)
+	if len(wrong) == 0 || slices.ContainsFunc(wrong, func(p *bundle.Problem) bool { return p.VM != d.Name }) {
+		return err
+	}
+	var located bundle.Problems
+	for _, p := range wrong {
+		key := p.KeyInVM()
+		located = append(located, &bundle.Problem{Line: settings.LineOf(d.Source, d.Prefix+key), Key: key, Err: p.Err, Msg: p.Msg})
+	}
+	return fault.InText(located)
+}
+
+// stored completes a result from the VM as it is now.
+func (s *Editor) stored(result v1.Defined) (v1.Defined, error) {
+	text, err := s.VMText(result.Name)
+	if v, absent := s.Node.VMs.Find(result.Name); absent == nil {
+		result.Pending = v.Next() != nil && s.VMs.Describe(v).Next != nil
+	}
+	result.Text = text.Text
+	return result, err
+}
+
+// edited applies edits to a definition.
+func edited(text []byte, edits []v1.Edit) ([]byte, error) {
+	all := make([]settings.Edit, len(edits))
+	for i, e := range edits {
+		all[i] = settings.Edit(e)
+	}
+	text, err := settings.ApplyEdits(text, all)
+	if failed, ok := errors.AsType[*settings.EditError](err); ok {
+		return nil, fault.Field(failed.Key, "%v", err)
+	} else if err != nil {
+		return nil, fault.Field("", "%v", err)
+	}
+	return text, nil
+}
+
+// Patch changes keys of a definition, and keeps the rest of its text. After an error no new volume
+// is left.
+func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre version.Precondition) (result v1.Defined, err error) {
+	if p.Text == "" || len(p.Edits)+len(p.NewDisks) > 0 {
+		defer func() {
+			err = fault.WithoutLines(err, nil)
+			for i := range result.Warnings {
+				result.Warnings[i].Line = 0
+			}
+		}()
+	}
+	defer s.Locks.VM(name)()
+	now, err := s.VMText(name)
+	if err == nil {
+		err = pre.Check(now.Version)
+	}
+	if err != nil {
+		return result, err
+	}
+	last, _ := s.Node.VMs.Validate(name, []byte(now.Text)) // nil if it is an HA VM that this node cannot run
+	volumes, err := s.nameDisks(name, last, p.NewDisks)
+	if err != nil {
+		return result, err
+	}
+	password, err := passwordEdits(p.Password)
+	if err != nil {
+		return result, err
+	}
+	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits), endHotAdd(last, s.memoryForVMs(name), p.Edits))
+	for _, volume := range volumes {
+		edits = append(edits, withVolume("disks", volume))
+	}
+	text, err := edited([]byte(cmp.Or(p.Text, now.Text)), edits)
+	if err != nil {
+		return result, err
+	}
+	d, err := s.parseAs(name, text)
+	if err != nil {
+		return result, err
+	}
+	result = v1.Defined{Name: name, Text: string(d.Text), Warnings: s.obstacles(d, last, volumes)}
+	if err := s.admit(d, result.Warnings, p.Force); err != nil || p.DryRun {
+		return result, err
+	}
+	for i, volume := range volumes {
+		if err := s.Volumes.Create(volume, p.NewDisks[i].Size, 0); err != nil {
+			return result, errors.Join(err, s.Discard(volumes[:i]))
+		}
+	}
+	if _, err := s.changeVM(ctx, name, d.Text, VersionIs(now.Version)); errors.Is(err, vm.ErrInDoubt) {
+		return result, err
+	} else if err != nil {
+		return result, errors.Join(err, s.Discard(volumes))
+	}
+	return s.stored(result)
+}
+
+// VersionIs returns a precondition that the VM still has the version seen. It detects a concurrent change through
+// another node.
+func VersionIs(seen string) version.Precondition {
+	return func(current string) error {
+		if current != seen {
+			return errcode.Stale.New("the VM was changed at the same time", "try again")
+		}
+		return nil
+	}
+}
+
+// withVolume appends a volume to disks or cdroms.
+func withVolume(list, volume string) v1.Edit {
+	return v1.Edit{Op: v1.EditAdd, Key: list, Value: fmt.Sprintf("{volume: %q}", volume), YAML: true}
+}
+
+// nameDisks chooses unused names for the volumes of new disks.
+func (s *Editor) nameDisks(name string, last *bundle.VM, disks []v1.NewDisk) (volumes []string, err error) {
+	home := ""
+	for i := 0; last != nil && i < len(last.Disks) && home == ""; i++ {
+		home, _, _ = strings.Cut(last.Disks[i].Volume, "/")
+	}
+	for _, k := range disks {
+		pool, err := s.choosePool(cmp.Or(k.Pool, home), s.VMs.HAVM(name) != nil)
+		if err != nil {
+			return nil, err
+		}
+		for n := 0; ; n++ {
+			volume := volumeName(pool, name, fmt.Sprint("-disk", n))
+			if _, absent := s.Volumes.Find(volume); absent != nil && !slices.Contains(volumes, volume) {
+				volumes = append(volumes, volume)
+				break
+			}
+		}
+	}
+	return volumes, nil
+}
+
+// volumeName names a volume after its VM, within the length that a pool allows.
+func volumeName(pool, vm, suffix string) string {
+	return pool + "/" + vm[:min(len(vm), 63-len(suffix))] + suffix
+}
+
+// choosePool checks the pool that was asked for, or takes the only one. An HA VM needs a cluster pool.
+func (s *Editor) choosePool(asked string, shared bool) (string, error) {
+	var fit []string
+	for _, p := range s.Node.Pools.Stores() {
+		if !shared || s.Node.Pools.ClusterPool(p.Name) != nil {
+			fit = append(fit, p.Name)
+		}
+	}
+	kind := "pool"
+	if shared {
+		kind = "cluster pool, which an HA VM needs"
+	}
+	switch {
+	case slices.Contains(fit, asked):
+		return asked, nil
+	case len(fit) == 0:
+		return "", fault.FieldWithRemedy("pool", remedy.CreatePool, "the node has no usable %s", kind)
+	case asked != "":
+		return "", fault.Field("pool", "%s is no usable %s; there are: %s", asked, kind, strings.Join(fit, ", "))
+	case len(fit) > 1:
+		return "", fault.Field("pool", "say where the disk goes; there are: %s", strings.Join(fit, ", "))
+	}
+	return fit[0], nil
+}
+
+// Discard deletes the volumes that a failed operation created.
+func (s *Editor) Discard(volumes []string) error {
+	defer s.Events.Changed("volumes")
+	return s.Node.Pools.DeleteVolumes(volumes)
+}
+
+// tidy rewrites a definition that a program has made: without keys that only state a default, and
+// with the spelling and the comments of the text that it replaces. Its error has no lines.
+func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
+	want, err := s.parse(text)
+	if err != nil {
+		return nil, fault.WithoutLines(err, nil)
+	}
+	var keep []string
+	last, absent := s.VMText(name)
+	if absent != nil {
+		keep = append(keep, "machine") // its default follows the VM's devices
+	}
+	b := s.Node.Config.Bundle()
+	return settings.Rewrite([]byte(last.Text), text, func(text []byte) bool {
+		d, err := b.ParseVM(text)
+		return err == nil && d.Same(want.vm)
+	}, keep...)
+}
+
+// checkNewVM refuses a definition that adds a damaged key or certificate, or enables fault tolerance where it
+// cannot start.
+func (s *Editor) checkNewVM(d *draft) error {
+	if err := s.checkFaultTolerance(d.vm); err != nil {
+		return err
+	}
+	wrong := configuration.Strictly(s.Node.Config.Bundle(), s.Cluster, func(c *strict.Checker) bundle.Problems { return c.CheckVM(d.vm) })
+	if wrong == nil {
+		return nil
+	}
+	for _, p := range wrong {
+		p.Line = settings.LineOf(d.Source, d.Prefix+p.Key)
+	}
+	return fault.InText(wrong)
+}

@@ -1,0 +1,160 @@
+package locate
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	v1 "ringo/api/v1"
+	"ringo/control/cluster/peers"
+	"ringo/control/replicated"
+	"ringo/control/user/users"
+	"ringo/control/vm/vms"
+	"ringo/node"
+)
+
+// Locator finds VMs and tasks. It is safe for concurrent use.
+type Locator struct {
+	Node    *node.Node
+	Cluster *peers.Cluster
+	VMs     *vms.Manager
+	Tables  *replicated.Tables
+}
+
+// NodeOf returns the other member that has a VM. It returns "" if this node should handle the request: because it
+// has a VM of that name, because the VM is an HA VM without a node, or because the VM was not found. In the last
+// case, silent lists the members that did not answer.
+func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node string, silent []string, err error) {
+	self, found := l.Cluster.Self, map[string][]v1.VM{}
+	if own, err := l.Node.VMs.Find(name); err == nil {
+		incoming, to := l.Node.Migrations.Role(name)
+		if own.IsHA() || !incoming && to == "" {
+			return "", nil, nil
+		}
+		found[self] = []v1.VM{{Name: name, Incoming: incoming, MigratingTo: to}}
+	} else if ha := l.Cluster.Member.VM(name); ha != nil {
+		return l.other(ha.Owner), nil, nil
+	}
+	awaited := l.recordedOn(u, name)
+	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VMs().Get(ctx, name) }) {
+		if a.Err == nil && !a.Value.Protected && u.Sees(a.Value.Latest().Tags) {
+			found[a.Node] = []v1.VM{a.Value}
+		}
+		if a.Err == nil || v1.CodeOf(a.Err).Status() == errcode.NoVM.Status() {
+			delete(awaited, a.Node)
+		} else {
+			silent = append(silent, a.Node)
+		}
+		if at := localVMs(found); len(awaited) == 0 && len(at) > 0 && at[0].MigratingTo == "" {
+			break // found: do not wait for an unreachable node that is not involved
+		}
+	}
+	var nodes []string
+	for _, v := range localVMs(found) {
+		nodes = append(nodes, v.Node)
+	}
+	if slices.Contains(nodes, self) || len(nodes) == 0 && found[self] != nil {
+		return "", nil, nil
+	}
+	lost := slices.Sorted(maps.Keys(awaited))
+	switch all := slices.Sorted(slices.Values(slices.Concat(nodes, lost))); {
+	case len(all) > 1:
+		return "", nil, errcode.Conflict.Suggest("the nodes "+strings.Join(all, " and ")+" each have a VM "+name, remedy.NameNode.For(all[0]))
+	case len(lost) == 1:
+		return "", nil, errcode.PeerFailed.New("the VM "+name+" is on node "+lost[0]+", which does not answer", "look at that node; without HA the VM does not fail over")
+	case len(nodes) == 1:
+		return nodes[0], nil, nil
+	}
+	slices.Sort(silent)
+	return "", silent, nil
+}
+
+func (l *Locator) other(node string) string {
+	if node == l.Cluster.Self {
+		return ""
+	}
+	return node
+}
+
+// List returns the VMs on all members that the user may see. Each member is asked in that user's name.
+func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
+	found := map[string][]v1.VM{l.Cluster.Self: l.VMs.List()}
+	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
+		if a.Err == nil {
+			found[a.Node] = a.Value
+		}
+	}
+	all := l.Merge(found)
+	for i, v := range all {
+		if v.Protected && v.Version == "" { // no node has described it
+			if full, err := l.VMs.Unassigned(v.Name); err == nil {
+				all[i].Definition, all[i].Version = full.Definition, full.Version
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(v v1.VM) bool { return !u.Sees(v.Latest().Tags) })
+}
+
+// Merge builds the list of the cluster's VMs from the lists of the members that answered. The result has each VM
+// once, and is sorted by name and node. A VM that no member described has only its size and tags.
+func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
+	all := localVMs(found)
+	ha, _ := l.Cluster.HAVMs() // read after the answers: a migration's destination lists the VM before it owns it
+	for node, list := range found {
+		for _, v := range list {
+			if v.Protected && ha[v.Name].Owner == node {
+				v.Node = node
+				all = append(all, v)
+				delete(ha, v.Name)
+			}
+		}
+	}
+	for name, p := range ha {
+		v := outline(name, p.Owner, p.CPUs, p.Memory, l.VMs.ClusterTags(name))
+		v.Protected = true
+		if _, answered := found[p.Owner]; answered || p.Owner == "" {
+			v.State, v.Reason = v1.StateStopped, ""
+			if p.On {
+				v.Reason = "about to start"
+			} else if v.Hibernated = l.Node.VMs.IsHibernated(name); v.Hibernated {
+				v.Reason = v1.ReasonHibernated
+			}
+			v.Definition.Template = l.VMs.IsHATemplate(name)
+		}
+		all = append(all, v)
+	}
+	for _, node := range l.Cluster.OtherNodes() {
+		if _, answered := found[node]; !answered {
+			all = append(all, l.Recorded(node)...)
+		}
+	}
+	slices.SortFunc(all, func(a, b v1.VM) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	return all
+}
+
+// localVMs returns the non-HA VMs in found, with Node set. During a migration both nodes list the VM. It counts
+// for the source until the destination has committed.
+func localVMs(found map[string][]v1.VM) (all []v1.VM) {
+	for node, list := range found {
+		for _, v := range list {
+			arrived := slices.ContainsFunc(found[v.MigratingTo], func(o v1.VM) bool { return o.Name == v.Name && !o.Incoming })
+			if !v.Protected && !v.Incoming && !arrived {
+				v.Node = node
+				all = append(all, v)
+			}
+		}
+	}
+	return all
+}
+
+// outline describes a VM whose node does not answer.
+func outline(name, node string, vcpus int, memory uint64, tags []string) v1.VM {
+	return v1.VM{
+		Name: name, Node: node, State: v1.StateUnknown, Reason: "its node does not answer",
+		Definition: v1.Definition{Name: name, VCPUs: vcpus, Memory: memory, Tags: tags, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}},
+	}
+}

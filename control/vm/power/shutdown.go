@@ -1,0 +1,112 @@
+package power
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"ringo/api/errcode"
+	v1 "ringo/api/v1"
+	"ringo/control/cluster/peers"
+	"ringo/control/task"
+	"ringo/control/user/users"
+	"ringo/control/version"
+	"ringo/hv"
+	"ringo/internal/wait"
+	"ringo/node/vm"
+)
+
+const wasOff = "it was off already"
+
+// StartShutdown starts a task that shuts a guest down. The task ends when the
+// VM is off.
+func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, pre version.Precondition) (*task.Task, error) {
+	x, err := s.VMs.FindChecked(name, pre)
+	if err != nil {
+		return nil, err
+	}
+	return s.Tasks.OfVM(name).ForceStart(u.Name, "shut down VM "+name, 0, func(ctx context.Context, t *task.Task) error {
+		v, err := s.Node.VMs.Find(name)
+		if err != nil && x.Protected {
+			if ha := s.VMs.HAVM(name); ha != nil && ha.On {
+				return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the cluster is starting the VM "+name, "try again when it runs, or stop it"))
+			}
+			t.SetResult(wasOff)
+			return nil
+		} else if err != nil {
+			return err
+		}
+		return s.turnOff(ctx, v, func() error { return shutDown(ctx, t, v, optionsOf(o, false)) })
+	})
+}
+
+// StartReboot starts a task that shuts a guest down and starts it again, which applies its pending changes. The
+// task ends when the VM is on again.
+func (s *Manager) StartReboot(u users.User, name string, o v1.GuestShutdown, pre version.Precondition) (*task.Task, error) {
+	v, err := s.poweredOn(name, pre)
+	if err != nil {
+		return nil, err
+	}
+	return s.Tasks.OfVM(name).Start(u.Name, "reboot VM "+name, 0, func(ctx context.Context, t *task.Task) error {
+		return shutDown(ctx, t, v, optionsOf(o, true))
+	})
+}
+
+func optionsOf(o v1.GuestShutdown, reboot bool) vm.ShutdownOptions {
+	return vm.ShutdownOptions{Timeout: time.Duration(o.Timeout) * time.Second, Force: o.Force, Reboot: reboot}
+}
+
+// poweredOn returns the named VM, provided that it is running on this node and meets the precondition.
+func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, error) {
+	if _, err := s.VMs.FindChecked(name, pre); err != nil {
+		return nil, err
+	}
+	v, err := s.Node.VMs.Find(name)
+	if err != nil || !vm.IsOn(v.Status().State) {
+		return nil, s.errNotOn(name)
+	}
+	return v, nil
+}
+
+// errNotOn returns the error for a VM that is off, or is on another node.
+func (s *Manager) errNotOn(name string) error {
+	return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the VM "+name+" is off", "start it first"))
+}
+
+func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions) error {
+	wasOn := vm.IsOn(v.Status().State)
+	request, err := v.BeginShutdown(o)
+	if err != nil {
+		return err
+	}
+	switch end, err := request.Wait(ctx); {
+	case err != nil:
+		return err
+	case !wasOn:
+		t.SetResult(wasOff)
+	case end.Cause == hv.CauseStop:
+		t.SetResult("the guest has not shut down, and was powered off")
+	}
+	return nil
+}
+
+// turnOff calls off, which turns a VM off. For an HA VM it then waits until the cluster has recorded that, because
+// an earlier start would have no effect.
+func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error {
+	err := off()
+	if err != nil || !v.IsHA() || v.Status().State == hv.StateCrashed {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
+	defer cancel()
+	for name := v.Name(); ; {
+		now, absent := s.Node.VMs.Find(name)
+		if ha := s.Cluster.Member.VM(name); ha == nil || !ha.On && ha.Owner == "" && absent != nil || absent == nil && vm.IsOn(now.Status().State) {
+			return nil // the VM is recorded as off, or has been started again
+		}
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
+			return errcode.Timeout.New(fmt.Sprintf("the VM %s is off on this node, but the cluster has not recorded that, or has started it again", name), "look at its state")
+		}
+	}
+}

@@ -1,0 +1,184 @@
+package vms
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+
+	"ringo/api/advice"
+	v1 "ringo/api/v1"
+	"ringo/control/fault"
+	"ringo/control/networks"
+	"ringo/control/node/load"
+	"ringo/control/version"
+	"ringo/hv"
+	"ringo/hv/cpuid"
+	"ringo/node/log"
+	"ringo/node/vm"
+	"ringo/storage/block"
+	"ringo/vcpu"
+)
+
+// Describe converts a VM for the API.
+func (s *Manager) Describe(v *vm.VM) v1.VM {
+	x := s.withoutLoad(v)
+	x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), s.incompatibleNodes(v, s.Cluster.Processors().Offers)
+	return x
+}
+
+// withoutLoad converts a VM for the API, leaving out its load and the list of incompatible nodes.
+func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
+	st := v.Status()
+	x := statusOf(v, st)
+	x.Incoming, x.MigratingTo = s.Node.Migrations.Role(x.Name)
+	s.Scheduler.Describe(&x)
+	x.FaultTolerance, _ = s.faultTolerance(v)
+	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
+	return x
+}
+
+// statusOf converts a VM's state and definition.
+func statusOf(v *vm.VM, st vm.Status) v1.VM {
+	x := v1.VM{
+		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
+		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(), Reverting: v.IsReverting(),
+		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()), AgentAnswers: v.Agent().HasAnswered(),
+	}
+	if st.State != hv.StateRunning && !x.Reverting {
+		x.Reason = log.Printable(st.Reason.String())
+	}
+	if x.Hibernated = v.IsHibernated(); x.Hibernated {
+		x.Reason = v1.ReasonHibernated
+	}
+	if why := v.AutostartFailure(); why != nil {
+		x.Reason = log.Printable(advice.Text(why))
+	}
+	x.Failure = fault.Summary(v.StartFailure())
+	if !st.RestartAt.IsZero() {
+		x.RestartAt = &st.RestartAt
+	}
+	if next := v.Next(); next != nil && isStopped(st.State) {
+		x.Definition = Definition(next)
+	} else if next != nil {
+		describePending(&x, v, Definition(next))
+	}
+	return x
+}
+
+// describePending sets the next definition and the pending changes of a running VM. It sets neither if the only
+// difference is memory that has already been hot-added.
+func describePending(x *v1.VM, v *vm.VM, next v1.Definition) {
+	added, why := v.Memory().Added()
+	if added {
+		x.Definition.Memory = next.Memory
+		if reflect.DeepEqual(x.Definition, next) {
+			return
+		}
+	}
+	x.Next, x.Pending = &next, pendingChanges(x.Definition, next, v.Hotplug().Problem)
+	if i := slices.IndexFunc(x.Pending, func(c v1.PendingChange) bool { return c.Key == "memory" }); i >= 0 && why != nil {
+		x.Pending[i].Reason = advice.Text(why)
+	}
+}
+
+// isStopped reports whether a VM is off, and not kept after a crash. Such a VM gets its latest definition
+// before anything runs, so no change is pending.
+func isStopped(s hv.State) bool { return !vm.IsOn(s) && s != hv.StateCrashed }
+
+// VMs returns the VMs on this node, without version and load.
+func (l *Local) VMs() (all []v1.VM) {
+	for _, v := range l.Node.VMs.List() {
+		all = append(all, statusOf(v, v.Status()))
+	}
+	return all
+}
+
+// VMDetails returns a VM on this node with its counters. It has no version, and of the load only
+// the dynamic memory.
+func (l *Local) VMDetails(name string) (v1.VMDetails, error) {
+	v, err := l.Node.VMs.Find(name)
+	if err != nil {
+		return v1.VMDetails{}, err
+	}
+	x := statusOf(v, v.Status())
+	x.Load.Dynamic = load.DynamicMemory(v)
+	return l.withCounters(v, x), nil
+}
+
+// withCounters adds the counters and the crash report to x, which describes v.
+func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
+	d := v1.VMDetails{VM: x, Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: l.cpuTime(v), Guest: v.Agent().Guest()}
+	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
+		d.Report = log.Printable(st.Reason.Report.String())
+	}
+	d.MissingCertificates, _ = l.missingCertificates(&x) // unknown is none
+	reads, writes := v.Backends().DiskCounts(block.Read), v.Backends().DiskCounts(block.Write)
+	failures := v.Backends().DiskErrors()
+	for i := range d.Definition.Disks {
+		var t v1.DiskTraffic
+		if i < len(reads) && i < len(writes) {
+			t = v1.DiskTraffic{
+				Reads: reads[i].Requests, BytesRead: reads[i].Bytes,
+				Writes: writes[i].Requests, BytesWritten: writes[i].Bytes,
+			}
+		}
+		if i < len(failures) && failures[i].Last != nil {
+			t.Failed, t.Retried = failures[i].Failed, failures[i].Retried
+			t.LastError = log.Printable(failures[i].Last.Error())
+		}
+		d.Disks = append(d.Disks, t)
+	}
+	shown := v.Definition()
+	if isStopped(v.Machine().State()) {
+		shown = v.Latest()
+	}
+	for i := range d.Definition.NICs {
+		mac, st, _ := l.Node.Networks.NICStats(shown, i)
+		t := networks.Traffic(st)
+		d.NICs = append(d.NICs, v1.NICTraffic{
+			MAC: mac.String(), Sent: t.Sent, Received: t.Received, Dropped: t.Dropped, Drops: t.Drops,
+			BytesSent: t.BytesSent, BytesReceived: t.BytesReceived, Firewall: networks.Firewall(l.Node.Networks, shown, i),
+		})
+	}
+	return d
+}
+
+// emptyDetails are the details of a VM that no node has.
+func emptyDetails(v v1.VM) v1.VMDetails {
+	return v1.VMDetails{
+		VM: v, Disks: make([]v1.DiskTraffic, len(v.Definition.Disks)), NICs: make([]v1.NICTraffic, len(v.Definition.NICs)),
+		CPU: v1.CPUTime{Exits: map[string]uint64{}},
+	}
+}
+
+func (l *Local) cpuTime(v *vm.VM) v1.CPUTime {
+	st, hz := v.Machine().Stats(), float64(max(l.Node.TSCHz(), 1))
+	t := v1.CPUTime{Guest: float64(st.GuestTicks) / hz, Host: float64(st.HostTicks) / hz, Exits: map[string]uint64{}}
+	t.ReflectedExits, t.ShadowFaults = st.ReflectedExits, st.ShadowFaults
+	for kind, n := range st.Exits {
+		if n > 0 {
+			t.Exits[vcpu.Kind(kind).String()] = n
+		}
+	}
+	return t
+}
+
+// incompatibleNodes are the nodes that lack a CPU feature which a running HA VM has seen.
+func (s *Manager) incompatibleNodes(v *vm.VM, offers map[string]cpuid.Baseline) (names []string) {
+	if st := v.Status().State; !v.IsHA() || st != hv.StateRunning && st != hv.StatePaused {
+		return nil
+	}
+	self := s.Cluster.Self
+	here, known := offers[self]
+	seen, nested := v.CPU(), v.Machine().Nested()
+	for _, name := range slices.Sorted(maps.Keys(offers)) {
+		switch offer := offers[name]; {
+		case name == self:
+		case cpuid.NestingLacks(offer.Nested, nested) != "",
+			seen != nil && offer.Takes(*seen) != "",
+			seen == nil && known && !offer.SameProcessor(here): // it sees the host's processor
+			names = append(names, name)
+		}
+	}
+	return names
+}
