@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/internal/lazyregexp"
+	"ringo/internal/release"
 )
 
 // CloudInit is the configuration of a guest's cloud-init, passed by the NoCloud data source.
@@ -46,62 +47,94 @@ const (
 	cloudInitFile = "-file" // suffix of a key that names a file instead of a text
 )
 
-var cloudInitKeys = []key[CloudInit]{
+var cloudInitKeys = table[CloudInit]{
 	// A cloud-config, which begins with `#cloud-config`, or a script. Default: made of `user` and `password`.
-	{"user-data", func(f field, c *CloudInit) {
+	// API: a cloud-config or a script
+	{name: "user-data", read: func(f field, c *CloudInit) {
 		c.UserData.Text = f.document()
 		f.noteIgnored(ignoredUserData([]byte(c.UserData.Text)))
 	}},
 	// `user-data` from a file.
-	{"user-data-file", func(f field, c *CloudInit) { c.UserData.File = f.documentFile(ignoredUserData) }},
+	// API: the same, from a file of the bundle
+	{name: "user-data-file", read: func(f field, c *CloudInit) { c.UserData.File = f.documentFile(ignoredUserData) }},
 	// The guest's identity. Default: made of `hostname` and `ssh-keys`, with an `instance-id`.
-	{"meta-data", func(f field, c *CloudInit) { c.MetaData.Text = f.document() }},
+	{name: "meta-data", read: func(f field, c *CloudInit) { c.MetaData.Text = f.document() }},
 	// `meta-data` from a file.
-	{"meta-data-file", func(f field, c *CloudInit) { c.MetaData.File = f.documentFile(wrongEncoding) }},
+	// API: the same, from a file of the bundle
+	{name: "meta-data-file", read: func(f field, c *CloudInit) { c.MetaData.File = f.documentFile(wrongEncoding) }},
 	// The guest's network, in version 1 or 2 of cloud-init's format. Default: made of `address`, `gateway` and `dns`, if there are any.
-	{"network-config", func(f field, c *CloudInit) { c.NetworkConfig.Text = f.document() }},
+	{name: "network-config", read: func(f field, c *CloudInit) { c.NetworkConfig.Text = f.document() }},
 	// `network-config` from a file.
-	{"network-config-file", func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
+	// API: the same, from a file of the bundle
+	{name: "network-config-file", read: func(f field, c *CloudInit) { c.NetworkConfig.File = f.documentFile(wrongEncoding) }},
 	// Replaces the VM's name in the instance ID and the default host name; `vm
 	// rename` sets it. Default: the VM's name.
-	{"instance-name", func(f field, c *CloudInit) { c.InstanceName = f.word(63) }},
+	// API: replaces the VM's name in the instance ID and the default host name; set by a rename
+	{
+		name: "instance-name", since: release.Level02, clone: CloneDrops,
+		read: func(f field, c *CloudInit) { c.InstanceName = f.word(63) },
+	},
 	// Name of the guest. Default: the VM's name.
-	{"hostname", func(f field, c *CloudInit) { c.Hostname = f.hostname() }},
+	{
+		name: "hostname", clone: CloneDropsFromTemplate,
+		read: func(f field, c *CloudInit) { c.Hostname = f.hostname() },
+	},
 	// Renames the image's default user, who keeps its groups and its right to `sudo`. `root` allows root's login by SSH key. Default: the image's, such as `debian` or `ubuntu`.
-	{"user", func(f field, c *CloudInit) { c.User = f.userName() }},
+	// API: the account that gets the keys and the password. Default: the image's user
+	{
+		name: "user", since: release.Level03,
+		read: func(f field, c *CloudInit) { c.User = f.userName() },
+	},
 	// Up to 64 SSH public keys of `user`. A node refuses a new key that is
 	// damaged.
-	{"ssh-keys", func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
+	// API: public keys that may log in as that user
+	{name: "ssh-keys", read: func(f field, c *CloudInit) { c.SSHKeys = f.sshKeys() }},
 	// The password of `user`, as a hash. The page and `ringoctl` take a plain
 	// password, and store its hash.
-	{"password", func(f field, c *CloudInit) { c.Password = f.hash() }},
+	// API: password hash, as openssl passwd -6 prints it
+	{name: "password", read: func(f field, c *CloudInit) { c.Password = f.hash() }},
 	// Addresses of the first NIC. Default: by DHCP.
-	{"address", func(f field, c *CloudInit) {
-		for _, e := range f.words(maxAddresses) {
-			if p := e.interfaceAddress(); p.IsValid() {
-				c.Addresses = append(c.Addresses, p)
+	// API: addresses of the first NIC, such as 192.168.1.7/24. Default: DHCP
+	{
+		name: "address", clone: CloneDropsFromTemplate,
+		read: func(f field, c *CloudInit) {
+			for _, e := range f.words(maxAddresses) {
+				if p := e.interfaceAddress(); p.IsValid() {
+					c.Addresses = append(c.Addresses, p)
+				}
 			}
-		}
-	}},
+		},
+	},
 	// One default gateway for each IP version. It must be in the subnet of an
 	// `address`, unless that address is a /32 or /128. In that case the guest
 	// gets a link route (not tried with a guest).
-	{"gateway", func(f field, c *CloudInit) {
-		c.Gateways = f.addresses(2)
-		if len(c.Gateways) == 2 && c.Gateways[0].Is4() == c.Gateways[1].Is4() {
-			f.problem(ErrValue, "found %v and %v, expected one gateway, or one for IPv4 and one for IPv6", c.Gateways[0], c.Gateways[1])
-		}
-	}},
+	// API: at most one for IPv4 and one for IPv6
+	{
+		name: "gateway", clone: CloneDropsFromTemplate,
+		read: func(f field, c *CloudInit) {
+			c.Gateways = f.addresses(2)
+			if len(c.Gateways) == 2 && c.Gateways[0].Is4() == c.Gateways[1].Is4() {
+				f.problem(ErrValue, "found %v and %v, expected one gateway, or one for IPv4 and one for IPv6", c.Gateways[0], c.Gateways[1])
+			}
+		},
+	},
 	// Name servers. Default: none, or by DHCP.
-	{"dns", func(f field, c *CloudInit) { c.DNS = f.addresses(maxAddresses) }},
+	// API: addresses of name servers
+	{name: "dns", read: func(f field, c *CloudInit) { c.DNS = f.addresses(maxAddresses) }},
 	// Up to 6 DNS search domains. Default: none, or by DHCP.
-	{"search", func(f field, c *CloudInit) {
-		for _, e := range f.words(maxSearch) {
-			c.Search = append(c.Search, e.hostname())
-		}
-	}},
+	{
+		name: "search", since: release.Level04,
+		read: func(f field, c *CloudInit) {
+			for _, e := range f.words(maxSearch) {
+				c.Search = append(c.Search, e.hostname())
+			}
+		},
+	},
 	// Addresses of the other NICs by their numbers, such as `1=10.0.0.7/24` or `2=dhcp`. Default: they are not configured.
-	{"nic-addresses", func(f field, c *CloudInit) { c.NICAddresses = f.nicAddresses() }},
+	{
+		name: "nic-addresses", since: release.Level04, clone: CloneDropsFromTemplate,
+		read: func(f field, c *CloudInit) { c.NICAddresses = f.nicAddresses() },
+	},
 }
 
 // documentKeys has the keys from which each document is generated if it is not given.

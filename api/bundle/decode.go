@@ -18,6 +18,7 @@ type decoder struct {
 	notes    Problems // warnings
 	swapAt   Problem  // the line and key that name the backend of node.swap
 	later    []func() // checks that need the whole text
+	expected *Value   // set only while a row is asked what it accepts
 }
 
 // field is a YAML node and the key that leads to it.
@@ -31,6 +32,18 @@ type field struct {
 type key[T any] struct {
 	name string
 	read func(f field, to *T)
+}
+
+func (k key[T]) keyName() string      { return k.name }
+func (k key[T]) parse(f field, to *T) { k.read(f, to) }
+
+// row is a key or a setting.
+type row interface{ keyName() string }
+
+// rowOf is a row that reads its value into a T.
+type rowOf[T any] interface {
+	row
+	parse(f field, to *T)
 }
 
 // keptProblems is how many problems are collected. They are not found in the order of their lines, so
@@ -87,7 +100,7 @@ func (d *decoder) parse(text []byte, values int) *yaml.Node {
 var inner = []string{"node", "console", "cpuid", "cloud-init", "swap"}
 
 // unfold turns dotted keys into nested mappings.
-func unfold[T any](content []*yaml.Node, keys []key[T]) []*yaml.Node {
+func unfold[R row](content []*yaml.Node, keys []R) []*yaml.Node {
 	for _, name := range inner {
 		if find(keys, name) == nil {
 			continue
@@ -125,7 +138,7 @@ func unfold[T any](content []*yaml.Node, keys []key[T]) []*yaml.Node {
 
 // mapping reads a mapping by the table of its keys and gives the line of
 // each key that it has.
-func mapping[T any](f field, keys []key[T], to *T) map[string]int {
+func mapping[T any, R rowOf[T]](f field, keys []R, to *T) map[string]int {
 	if f.node.Kind != yaml.MappingNode {
 		f.problem(ErrType, "found %s, expected a mapping of keys to values", describe(f.node))
 		return nil
@@ -148,15 +161,15 @@ func mapping[T any](f field, keys []key[T], to *T) map[string]int {
 			at.problem(ErrDuplicate, "the first time is in line %d", lines[name])
 		default:
 			lines[name] = k.Line
-			entry.read(sub, to)
+			(*entry).parse(sub, to)
 		}
 	}
 	return lines
 }
 
-func find[T any](keys []key[T], name string) *key[T] {
+func find[R row](keys []R, name string) *R {
 	for i := range keys {
-		if keys[i].name == name {
+		if keys[i].keyName() == name {
 			return &keys[i]
 		}
 	}
@@ -166,29 +179,29 @@ func find[T any](keys []key[T], name string) *key[T] {
 var separators = strings.NewReplacer("_", "", "-", "", " ", "")
 
 // meant suggests the key that a misspelt one stands for.
-func meant[T any](name string, keys []key[T]) string {
+func meant[R row](name string, keys []R) string {
 	plain := separators.Replace(strings.ToLower(straight(name)))
 	for _, k := range keys {
-		if strings.ReplaceAll(k.name, "-", "") == plain {
+		if strings.ReplaceAll(k.keyName(), "-", "") == plain {
 			if what := odd(name); what != "" {
-				return what + "; write " + k.name + "; "
+				return what + "; write " + k.keyName() + "; "
 			}
-			return "write " + k.name + "; "
+			return "write " + k.keyName() + "; "
 		}
 	}
 	return ""
 }
 
-func names[T any](keys []key[T]) string {
+func names[R row](keys []R) string {
 	list := make([]string, len(keys))
 	for i, k := range keys {
-		list[i] = k.name
+		list[i] = k.keyName()
 	}
 	return strings.Join(list, ", ")
 }
 
 // nested is mapping for one that may be empty.
-func nested[T any](f field, keys []key[T], to *T) {
+func nested[T any, R rowOf[T]](f field, keys []R, to *T) {
 	if !f.absent() {
 		mapping(f, keys, to)
 	}

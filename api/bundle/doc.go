@@ -10,7 +10,7 @@
 //
 // docs/reference/bundle.md describes every key.
 //
-// Imports allowed: internal/lazyregexp, internal/certfile, internal/limits, internal/yamltext, storage/share.
+// Imports allowed: internal/lazyregexp, internal/certfile, internal/limits, internal/release, internal/yamltext, storage/share.
 //
 // Sources: cpio(5) section "New ASCII Format"; Linux
 // Documentation/driver-api/early-userspace/buffer-format.rst; YAML 1.2.2.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/internal/lazyregexp"
+	"ringo/internal/release"
 )
 
 // Firmware is what a VM runs first. Without any, the node loads its kernel.
@@ -147,17 +148,24 @@ func (v *VM) DisksAndMedia() []Disk {
 	return all
 }
 
-var cdromKeys = []key[CDROM]{
+var cdromKeys = table[CDROM]{
 	// An ISO in the bundle.
-	{"image", func(f field, c *CDROM) { c.Image = f.file() }},
+	// API: a file of the bundle
+	{name: "image", read: func(f field, c *CDROM) { c.Image = f.file() }},
 	// A disk or partition of the host.
-	{"device", func(f field, c *CDROM) { c.Device = f.device() }},
+	{name: "device", read: func(f field, c *CDROM) { c.Device = f.device() }},
 	// A volume.
-	{"volume", func(f field, c *CDROM) { c.Volume = f.volume() }},
+	// API: POOL/NAME
+	{name: "volume", read: func(f field, c *CDROM) { c.Volume = f.volume() }},
 	// A LUN.
-	{"san", func(f field, c *CDROM) { c.SAN = f.lun() }},
+	// API: a LUN, as SAN/NUMBER
+	{name: "san", read: func(f field, c *CDROM) { c.SAN = f.lun() }},
 	// An `.iso` file on one of `shares`, which is read in place.
-	{"share", func(f field, c *CDROM) { c.Share = f.sharedISO() }},
+	// API: an ISO on a share, as SHARE/PATH
+	{
+		name: "share", since: release.Level04,
+		read: func(f field, c *CDROM) { c.Share = f.sharedISO() },
+	},
 }
 
 func (f field) cdroms() (all []CDROM) {

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringo/internal/release"
 )
 
 // Disk is a disk of a VM. Exactly one of Image, Device, Volume, SAN and RAM names its backend.
@@ -117,47 +119,91 @@ const (
 	MaxBurst     = time.Hour
 )
 
-var diskKeys = []key[Disk]{
+var diskKeys = table[Disk]{
 	// A raw or qcow2 image in the bundle, with its backing files. Writes are kept in RAM until the node restarts.
-	{"image", func(f field, d *Disk) { d.Image = f.file() }},
+	// API: a file of the bundle; what the guest writes is kept in RAM
+	{name: "image", read: func(f field, d *Disk) { d.Image = f.file() }},
 	// A disk or partition of the host.
-	{"device", func(f field, d *Disk) { d.Device = f.device() }},
+	{name: "device", read: func(f field, d *Disk) { d.Device = f.device() }},
 	// A volume of a pool.
-	{"volume", func(f field, d *Disk) { d.Volume = f.volume() }},
+	// API: POOL/NAME
+	{name: "volume", read: func(f field, d *Disk) { d.Volume = f.volume() }},
 	// A LUN, such as `array/1`.
-	{"san", func(f field, d *Disk) { d.SAN = f.lun() }},
+	// API: a LUN, as SAN/NUMBER
+	{name: "san", read: func(f field, d *Disk) { d.SAN = f.lun() }},
 	// An empty RAM disk.
-	{"ram", func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
+	// API: bytes of an empty RAM disk
+	{name: "ram", read: func(f field, d *Disk) { d.RAM = f.size(4<<10, MaxMemory, 4<<10) }},
 	// A read-only disk of a backup, as `ringoctl backup attach` writes it.
-	{"backup", func(f field, d *Disk) { d.Backup = f.backupDisk() }},
+	// API: a read-only disk of a backup, as TARGET/VM/TIME/NUMBER
+	{
+		name: "backup", since: release.Level03,
+		read: func(f field, d *Disk) { d.Backup = f.backupDisk() },
+	},
 	// The size of the backup's disk. Required with `backup`.
-	{"size", func(f field, d *Disk) { d.Size = f.size(512, 1<<56, 512) }},
+	// API: with backup: bytes of the disk
+	{
+		name: "size", since: release.Level03,
+		read: func(f field, d *Disk) { d.Size = f.size(512, 1<<56, 512) },
+	},
 	// The sector size of the backup's disk. Default: `512`.
-	{"sector", func(f field, d *Disk) { d.Sector, _ = strconv.Atoi(choice(f, "512", "4096")) }},
+	// API: with backup: bytes of a sector
+	{
+		name: "sector", since: release.Level03,
+		read: func(f field, d *Disk) { d.Sector, _ = strconv.Atoi(choice(f, "512", "4096")) },
+	},
 	// Its PCI slot; needs `ringo-3`. Default: its position from 1 on, or the lowest free one.
-	{"slot", func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) }},
+	// API: PCI slot, 1 to 16. Default: by its position in the list
+	{
+		name: "slot", since: release.Level02,
+		read: func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) },
+	},
 	// The controller that the guest sees; virtio is the fastest. Default: `virtio`.
-	{"bus", func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) }},
+	{
+		name: "bus", since: release.Level02,
+		read: func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) },
+	},
 	// `auto` detects the format of the bundle's images, and takes all else as raw, because a guest can write any header. Default: `auto`.
-	{"format", func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
+	{name: "format", read: func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
 	// The guest cannot write. Default: `false`.
-	{"read-only", func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
+	{name: "read-only", read: func(f field, d *Disk) { d.ReadOnly = f.boolean() }},
 	// A raw LUN is not reserved, so that VMs on several nodes share it with a cluster file system; not for protected VMs. Default: `false`.
-	{"multi-writer", func(f field, d *Disk) { d.MultiWriter = f.boolean() }},
+	// API: do not reserve the LUN, so that several VMs can write to it
+	{
+		name: "multi-writer", since: release.Level02,
+		read: func(f field, d *Disk) { d.MultiWriter = f.boolean() },
+	},
 	// `false` leaves the disk out of snapshots, so a revert does not change it.
 	// The VM's snapshots then cannot include memory. Backups still include the
 	// disk. Default: `true`.
-	{"snapshot", func(f field, d *Disk) { d.NoSnapshot = !f.boolean() }},
+	// API: false leaves the disk out of snapshots. Default: true
+	{
+		name: "snapshot", since: release.Level04,
+		read: func(f field, d *Disk) { d.NoSnapshot = !f.boolean() },
+	},
 	// The serial number that the guest sees, as in `/dev/disk/by-id`.
-	{"serial", func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
+	{name: "serial", read: func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
 	// `report` passes all errors to the guest; `hold` waits until the disk is back. Default: a lack of space is held, and other errors are reported.
-	{"on-error", func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
+	// API: Default: a request that lacks space is held, and other errors are reported
+	{name: "on-error", read: func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
 	// Requests a second; flushes and discards count too. Default: no limit.
-	{"iops", func(f field, d *Disk) { d.IOPS = f.integer(1, MaxIOPS) }},
+	// API: requests a second; 0: no limit
+	{
+		name: "iops", since: release.Level02,
+		read: func(f field, d *Disk) { d.IOPS = f.integer(1, MaxIOPS) },
+	},
 	// Bytes a second, read and written together. Default: no limit.
-	{"rate", func(f field, d *Disk) { d.Rate = f.size(MinRate, MaxMemory, 1) }},
+	// API: bytes a second, read and written together; 0: no limit
+	{
+		name: "rate", since: release.Level02,
+		read: func(f field, d *Disk) { d.Rate = f.size(MinRate, MaxMemory, 1) },
+	},
 	// How far a disk that was idle may run ahead of `iops` and `rate`. Default: `100ms`.
-	{"burst", func(f field, d *Disk) { d.Burst = f.durationFrom(DefaultBurst, MaxBurst) }},
+	// API: how much unused iops and rate an idle disk may save up, as a time such as 30s. Default: 100ms
+	{
+		name: "burst", since: release.Level02,
+		read: func(f field, d *Disk) { d.Burst = f.durationFrom(DefaultBurst, MaxBurst) },
+	},
 }
 
 // diskSources are the keys that name a disk's backend.
@@ -256,7 +302,7 @@ func (f field) prefix() netip.Prefix {
 
 // unique reads a list of mappings that need the keys of required, the first of which is a unique
 // name. check, if not nil, validates each one, and gets the lines of its keys.
-func unique[T any](f field, limit int, keys []key[T], blank T, required []string, name func(*T) string, check func(field, *T, map[string]int)) []T {
+func unique[T any, R rowOf[T]](f field, limit int, keys []R, blank T, required []string, name func(*T) string, check func(field, *T, map[string]int)) []T {
 	var all []T
 	first := map[string]int{}
 	for _, e := range f.entries(limit) {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"ringo/internal/release"
 )
 
 // NIC is a network interface of a VM.
@@ -58,46 +60,82 @@ func (t Trunk) Has(vlan int) bool {
 	return slices.ContainsFunc(t, func(r VLANRange) bool { return r.First <= vlan && vlan <= r.Last })
 }
 
-var nicKeys = []key[NIC]{
+var nicKeys = table[NIC]{
 	// One of `networks`. Required.
-	{"network", func(f field, n *NIC) { n.Network = f.word(63) }},
+	{name: "network", read: func(f field, n *NIC) { n.Network = f.word(63) }},
 	// Its PCI slot; needs `ringo-3`. Default: its position from 17 on, or the lowest free one.
-	{"slot", func(f field, n *NIC) { n.Slot = f.integer(FirstNICSlot, FirstNICSlot+MaxNICs-1) }},
+	// API: PCI slot, 17 to 24. Default: by its position in the list
+	{
+		name: "slot", since: release.Level02,
+		read: func(f field, n *NIC) { n.Slot = f.integer(FirstNICSlot, FirstNICSlot+MaxNICs-1) },
+	},
 	// The device that the guest sees; virtio is the fastest. Default: `virtio`.
-	{"model", func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e) }},
+	{
+		name: "model", since: release.Level02,
+		read: func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e) },
+	},
 	// The MAC address, unique in the bundle. Default: see below.
-	{"mac", func(f field, n *NIC) { n.MAC = f.mac() }},
+	// API: Default: derived from the VM's name
+	{
+		name: "mac", clone: CloneDrops,
+		read: func(f field, n *NIC) { n.MAC = f.mac() },
+	},
 	// VLAN that the NIC is in; the guest sees no tags.
-	{"vlan", func(f field, n *NIC) { n.VLAN = f.nativeVLAN() }},
+	{name: "vlan", read: func(f field, n *NIC) { n.VLAN = f.nativeVLAN() }},
 	// VLANs that the guest uses with tags. `vlan` is the native VLAN, which
 	// stays untagged even if it is listed here.
-	{"trunk", func(f field, n *NIC) {
-		for _, e := range f.words(MaxTrunk) {
-			n.Trunk = append(n.Trunk, e.vlanRange())
-		}
-	}},
+	// API: the VLANs that the guest uses with tags, such as 10,20-29; vlan is the native one
+	{
+		name: "trunk", since: release.Level03,
+		read: func(f field, n *NIC) {
+			for _, e := range f.words(MaxTrunk) {
+				n.Trunk = append(n.Trunk, e.vlanRange())
+			}
+		},
+	},
 	// MAC addresses that the guest may use besides `mac`, or `any`; NICs may share them.
-	{"extra-macs", func(f field, n *NIC) { n.ExtraMACs = f.extraMACs() }},
+	// API: MAC addresses that the guest may use besides mac, or the one entry any
+	{
+		name: "extra-macs", since: release.Level03,
+		read: func(f field, n *NIC) { n.ExtraMACs = f.extraMACs() },
+	},
 	// The guest gets copies of other NICs' frames in its VLANs. Default: `false`.
-	{"promiscuous", func(f field, n *NIC) { n.Promiscuous = f.boolean() }},
+	// API: it gets copies of other NICs' frames in its VLANs
+	{
+		name: "promiscuous", since: release.Level03,
+		read: func(f field, n *NIC) { n.Promiscuous = f.boolean() },
+	},
 	// Its link is down. Default: `false`.
-	{"disconnected", func(f field, n *NIC) { n.Disconnected = f.boolean() }},
+	{
+		name: "disconnected", since: release.Level03,
+		read: func(f field, n *NIC) { n.Disconnected = f.boolean() },
+	},
 	// The only addresses that the guest may use. With this key, the guest
 	// cannot be a router or a DHCP server. Default: any.
-	{"addresses", func(f field, n *NIC) {
+	// API: the only IP addresses or ranges that the guest may use
+	{name: "addresses", read: func(f field, n *NIC) {
 		for _, e := range f.words(MaxAddresses) {
 			n.Addresses = append(n.Addresses, e.prefix())
 		}
 	}},
 	// The guest reaches uplinks and NICs that are not isolated, but no other isolated one. Default: `false`.
-	{"isolated", func(f field, n *NIC) { n.Isolated = f.boolean() }},
+	{name: "isolated", read: func(f field, n *NIC) { n.Isolated = f.boolean() }},
 	// Bytes a second, each way. Default: no limit.
-	{"rate", func(f field, n *NIC) { n.Rate = f.size(MinRate, MaxMemory, 1) }},
+	// API: bytes a second each way; 0: no limit
+	{name: "rate", read: func(f field, n *NIC) { n.Rate = f.size(MinRate, MaxMemory, 1) }},
 	// Firewall groups of this NIC. Their rules come first, before the groups
 	// that apply through the VM's tags.
-	{"firewall", func(f field, n *NIC) { n.Firewall = f.names(maxNICGroups) }},
+	// API: its firewall groups, besides those that have a tag of the VM
+	{
+		name: "firewall", since: release.Level04,
+		read: func(f field, n *NIC) { n.Firewall = f.names(maxNICGroups) },
+	},
 	// Connections that its firewall tracks; each takes 84 bytes of the node's memory. Default: 16384.
-	{"connections", func(f field, n *NIC) { n.Connections = f.integer(256, MaxConnections) }},
+	// API: how many its firewall tracks. Default: 16384
+	{
+		name: "connections", since: release.Level04,
+		read: func(f field, n *NIC) { n.Connections = f.integer(256, MaxConnections) },
+	},
 }
 
 // nics reads the NICs of a VM.

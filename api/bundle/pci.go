@@ -92,14 +92,16 @@ var pciDeviceKeys = []key[PCIDevice]{
 	{"vcpus", func(f field, d *PCIDevice) { d.VCPUs = f.integer(1, MaxVCPUs) }},
 }
 
-var assignedPCIKeys = []key[AssignedPCI]{
+var assignedPCIKeys = table[AssignedPCI]{
 	// One of `node.pci` with `use: vm`. Required.
-	{"device", func(f field, a *AssignedPCI) { a.Device = f.word(63) }},
+	// API: a name of node.pci
+	{name: "device", read: func(f field, a *AssignedPCI) { a.Device = f.word(63) }},
 	// With `none` the device is not reset, and keeps the state that its last
 	// owner left. Default: `auto`.
-	{"reset", func(f field, a *AssignedPCI) { a.NoReset = choice(f, "auto", "none") == "none" }},
+	// API: none: it keeps what its last owner has left in it
+	{name: "reset", read: func(f field, a *AssignedPCI) { a.NoReset = choice(f, "auto", "none") == "none" }},
 	// The guest may write the vendor's registers in configuration space, which can hang the node. Default: `false`.
-	{"trusted", func(f field, a *AssignedPCI) { a.Trusted = f.boolean() }},
+	{name: "trusted", read: func(f field, a *AssignedPCI) { a.Trusted = f.boolean() }},
 }
 
 var (

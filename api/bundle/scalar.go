@@ -39,6 +39,7 @@ func Trim(s string) string { return unwrap(s) }
 
 // boolean reads a YAML 1.1 boolean.
 func (f field) boolean() bool {
+	f.expect(Value{Kind: KindBool})
 	s, ok := f.scalar("true or false")
 	switch strings.ToLower(s) {
 	case "true", "yes", "on", "y":
@@ -61,6 +62,7 @@ func (f field) percent(lo, hi int) int {
 
 // integer reads a decimal number from lo to hi.
 func (f field) integer(lo, hi int) int {
+	f.expect(Value{Kind: KindNumber, Min: int64(lo), Max: int64(hi)})
 	what := fmt.Sprintf("a number from %d to %d", lo, hi)
 	s, ok := f.scalar(what)
 	if !ok {
@@ -80,6 +82,7 @@ func (f field) integer(lo, hi int) int {
 
 // size reads a number of bytes from lo to hi in steps of step.
 func (f field) size(lo, hi, step uint64) uint64 {
+	f.expect(Value{Kind: KindSize, Min: int64(lo), Max: int64(hi), Step: int64(step)})
 	s, ok := f.scalar("a size such as 256M")
 	if !ok {
 		return 0
@@ -112,6 +115,7 @@ var timeUnits = strings.NewReplacer(" ", "", "seconds", "s", "second", "s", "sec
 func (f field) duration(hi time.Duration) time.Duration { return f.durationFrom(0, hi) }
 
 func (f field) durationFrom(lo, hi time.Duration) time.Duration {
+	f.expect(Value{Kind: KindDuration, Min: int64(lo), Max: int64(hi)})
 	s, ok := f.scalar("a time such as 2s")
 	if !ok {
 		return 0
@@ -130,6 +134,7 @@ func choice[T ~string](f field, allowed ...T) T {
 	for i, a := range allowed {
 		words[i] = string(a)
 	}
+	f.expect(Value{Kind: KindChoice, Choices: words})
 	what := "one of " + strings.Join(words, ", ")
 	s, ok := f.scalar(what)
 	if !ok {
@@ -146,6 +151,7 @@ func choice[T ~string](f field, allowed ...T) T {
 
 // word reads a name: a letter or digit, then letters, digits, '.', '_', '-'.
 func (f field) word(limit int) string {
+	f.expect(Value{Kind: KindName})
 	what := fmt.Sprintf("a name of 1 to %d letters, digits, '.', '_' and '-' that begins with a letter or digit", limit)
 	s, ok := f.scalar(what)
 	if !ok {

@@ -3,7 +3,6 @@ package bundle
 import (
 	"cmp"
 	"reflect"
-	"time"
 
 	"ringo/internal/limits"
 )
@@ -40,75 +39,6 @@ func (n Node) ResyncBytes() uint64 { return cmp.Or(n.ResyncRate, DefaultResyncRa
 type NodeConsole struct {
 	Escape byte // the control character that leads from a guest to Ringo
 	Login  bool // it asks for a login first
-}
-
-// VM is one virtual machine as ringo.yaml defines it, with the defaults
-// filled in.
-type VM struct {
-	Name          string
-	Tags          []string // for searches, and for roles that are limited to some VMs
-	Notes         string   // free text for people
-	Template      bool     // it does not start; other VMs are cloned from it
-	Machine       string   // machine version, one of Machines()
-	UUID          string   // in lower case; "": one made of the name
-	OS            OS       // "": OSLinux
-	Firmware      Firmware // "": the node loads the kernel
-	SecureBoot    bool
-	TPM           bool
-	BootOrder     []string // such as cdrom0 or disk; none: the disks, then the CD drives
-	HyperV        bool     // the guest sees Hyper-V's interface
-	IgnoreMSRs    bool     // an MSR that does not exist reads as 0, and drops writes
-	Nested        bool     // the guest can run a hypervisor
-	Disks         []Disk
-	CDROMs        []CDROM
-	Unattend      string // an answer file for Windows, in an extra CD drive after CDROMs
-	NICs          []NIC
-	PCI           []AssignedPCI
-	USB           []AssignedUSB
-	Memory        uint64 // RAM in bytes, a multiple of 2 MiB
-	MemoryMin     uint64 // 0: not given; see MinMemory
-	MemoryMax     uint64 // 0: not given; see MaxMemory
-	MemoryBuffer  int    // headroom above the guest's demand, in percent
-	MemoryWeight  int    // share of the node's RAM against other VMs
-	MemoryGroup   string // VMs among which pages are deduplicated; "": none
-	VCPUs         int    // 1 to MaxVCPUs
-	VCPUsMax      int    // the limit of hot-add; 0: not given
-	CPUWeight     int    // share of the CPUs against other VMs
-	CPUCap        int    // upper limit in percent of one CPU; 0: none
-	Kernel        string // file of the bundle, or a volume; see VolumeOf
-	Initrd        string // the same; "": none
-	Cmdline       string
-	Modules       []Module // of a PVH or Multiboot kernel, behind the initrd
-	BootProtocol  BootProtocol
-	Autostart     bool
-	StartOrder    int           // lower starts first
-	StartDelay    time.Duration // to wait before this VM starts
-	OnCrash       CrashPolicy
-	OnPoweroff    PoweroffPolicy
-	Console       VMConsole
-	Clock         ClockBase
-	ClockOffset   time.Duration // of a local clock from UTC, until the guest sets it
-	ClockPause    ClockPause
-	CloudInit     *CloudInit // nil: the guest has no such disk
-	CloudInitSlot int        // the PCI slot of that disk; 0: see SlotOfCloudInit
-	Agent         bool       // the guest has a port for qemu-guest-agent
-	Vsock         bool       // the guest has sockets to the node
-	CPUID         CPUID
-	DebugExit     bool // a debug-exit port for tests
-
-	MemoryHotAdd     HotAddPolicy   // "": HotAddAuto
-	Watchdog         WatchdogAction // "": the VM has none
-	Keyboard         string         // the guest's layout; "": en-us
-	ShutdownTimeout  time.Duration  // how long the guest may take to shut down; 0: the default
-	DeleteProtection bool           // neither the VM nor its disks can be deleted or replaced
-
-	FaultTolerant bool   // a secondary on another node takes over when the VM's node is lost
-	SecondarySite string // where the secondary is; "": in the primary's site
-
-	SnapshotEvery time.Duration // between scheduled snapshots; 0: none are taken
-	SnapshotKeep  int           // how many of them stay
-
-	at position
 }
 
 // StartsWithNode reports whether the node starts the VM when it has booted.
@@ -259,23 +189,5 @@ func defaultNode() Node {
 		OnPanic:  PanicHalt,
 		Console:  NodeConsole{Escape: 0x1d}, // ^]
 		LLDP:     true,
-	}
-}
-
-// defaultVM is a VM before its keys are read.
-func defaultVM() VM {
-	return VM{
-		MemoryBuffer: DefaultMemoryBuffer,
-		MemoryWeight: DefaultMemoryWeight,
-		VCPUs:        1,
-		CPUWeight:    100,
-		BootProtocol: BootAuto,
-		Autostart:    true,
-		StartOrder:   100,
-		OnCrash:      CrashStop,
-		OnPoweroff:   PoweroffStop,
-		Console:      VMConsole{Scrollback: 256 << 10, Device: ConsoleSerial},
-		Clock:        ClockUTC,
-		ClockPause:   ClockCatchUp,
 	}
 }

@@ -37,11 +37,13 @@ func (a AssignedUSB) String() string {
 	return strings.TrimSpace(a.ID + " at " + a.Port)
 }
 
-var assignedUSBKeys = []key[AssignedUSB]{
+var assignedUSBKeys = table[AssignedUSB]{
 	// Its vendor and product. Default: any device at `port`.
-	{"id", func(f field, a *AssignedUSB) { a.ID = f.pciID() }},
+	// API: vendor and product, such as 0403:6001. Default: any device at the port
+	{name: "id", read: func(f field, a *AssignedUSB) { a.ID = f.pciID() }},
 	// Where it is plugged in, as `ringoctl usb list` shows it. Default: any port.
-	{"port", func(f field, a *AssignedUSB) { a.Port = f.usbPort() }},
+	// API: such as 0000:00:14.0/3.1. Default: any port
+	{name: "port", read: func(f field, a *AssignedUSB) { a.Port = f.usbPort() }},
 }
 
 // usbPathForm matches a root port, followed by the ports of up to five hubs.

@@ -1,11 +1,5 @@
 package v1
 
-// DefinedUSB selects a USB device of the node for a VM.
-type DefinedUSB struct {
-	ID   string `json:"id,omitempty" doc:"vendor and product, such as 0403:6001. Default: any device at the port"`
-	Port string `json:"port,omitempty" doc:"such as 0000:00:14.0/3.1. Default: any port"`
-}
-
 // USBDevice is a USB device of the machine. If Missing is set, it is instead an
 // entry in a VM's list usb that matches no device.
 type USBDevice struct {

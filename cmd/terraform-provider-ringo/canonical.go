@@ -84,3 +84,17 @@ func canonicalFile(s string) string {
 	}
 	return path.Clean(s)
 }
+
+// canonicalExtraMAC also takes the word any.
+func canonicalExtraMAC(s string) string { return strings.ToLower(canonicalMAC(s)) }
+
+// canonicalNICAddress normalises NUMBER=ADDRESS and NUMBER=dhcp.
+func canonicalNICAddress(s string) string {
+	number, address, ok := strings.Cut(s, "=")
+	if !ok {
+		return s
+	}
+	return bundle.Trim(number) + "=" + strings.ToLower(canonicalAddress(address))
+}
+
+func withoutSpaces(s string) string { return strings.ReplaceAll(s, " ", "") }

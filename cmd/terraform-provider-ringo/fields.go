@@ -2,8 +2,10 @@ package main
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/types"
@@ -15,8 +17,9 @@ import (
 type kind int
 
 const (
-	kindText kind = iota
-	kindSize      // a text such as 2G; "" is 0
+	kindText     kind = iota
+	kindSize          // a text such as 2G; "" is 0
+	kindDuration      // a text such as 90s
 	kindNumber
 	kindBool
 	kindList    // of texts
@@ -48,6 +51,8 @@ type field struct {
 	key         string              // in ringo.yaml and the API, if it is not the name with hyphens
 	indirect    bool                // it has no key: the backend reads and writes it itself
 	initial     any                 // the default, if it is not the zero value
+	implied     any                 // the node's value for an omitted key, if it is not the zero value; the attribute is then always written
+	least, most int64               // the range of a number, unless most is 0
 	canonical   func(string) string // maps equivalent spellings to one; nil: bundle.Trim
 	sensitive   bool
 	replaces    bool    // a change replaces the resource
@@ -59,7 +64,7 @@ func (f *field) apiKey() string { return cmp.Or(f.key, strings.ReplaceAll(f.name
 // zero is the value of a key that the node leaves out.
 func (f *field) zero() any {
 	switch f.kind {
-	case kindText, kindSize:
+	case kindText, kindSize, kindDuration:
 		return ""
 	case kindNumber:
 		return int64(0)
@@ -79,6 +84,9 @@ func (f *field) normalized(v any) any {
 	case string:
 		if n, err := bundle.ParseSize(bundle.Trim(v)); f.kind == kindSize && err == nil {
 			return formatSize(n)
+		}
+		if d, err := time.ParseDuration(bundle.Trim(v)); f.kind == kindDuration && err == nil {
+			return d.String()
 		}
 		if f.canonical != nil {
 			return f.canonical(v)
@@ -116,19 +124,40 @@ func fromAPI(fields []field, v any) object {
 		if f.indirect {
 			continue
 		}
-		switch v := keys[f.apiKey()].(type) {
+		switch v := valueAt(keys, f.apiKey()).(type) {
 		case nil:
-			o[f.name] = f.zero()
-		case float64:
-			o[f.name] = int64(v)
-			if f.kind == kindSize {
-				o[f.name] = formatSize(uint64(v))
+			o[f.name] = f.implied
+			if f.implied == nil {
+				o[f.name] = f.zero()
 			}
+		case float64:
+			o[f.name] = f.fromNumber(v)
 		default:
 			o[f.name] = v
 		}
 	}
 	return o
+}
+
+// valueAt returns the value of a key, which may be nested as in console.device.
+func valueAt(keys map[string]any, path string) any {
+	outer, inner, nested := strings.Cut(path, ".")
+	if !nested {
+		return keys[path]
+	}
+	section, _ := keys[outer].(map[string]any)
+	return valueAt(section, inner)
+}
+
+// fromNumber converts a number of the API, which has sizes in bytes and durations in seconds.
+func (f *field) fromNumber(n float64) any {
+	switch f.kind {
+	case kindSize:
+		return formatSize(uint64(n))
+	case kindDuration:
+		return time.Duration(math.Round(n * float64(time.Second))).String()
+	}
+	return int64(n)
 }
 
 func attributes(fields []field) map[string]schema.Attribute {

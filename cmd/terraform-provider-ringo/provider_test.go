@@ -78,3 +78,37 @@ func TestLifeOfAVM(t *testing.T) {
 	require.NoError(t, err)
 	require.NotContains(t, settings.Text, "dmz")
 }
+
+// apply fails unless a second plan is empty, so each value has reached the node, and is read back as the same.
+func TestAttributesFromTheSchema(t *testing.T) {
+	tofu, c := onTestNode(t)
+	network := tofu.resource("ringo_network")
+	vm := tofu.resource("ringo_vm")
+	with := func(attributes string) string {
+		return `{"name": "tuned", "memory": "8M", "kernel": "talk", ` + attributes + `}`
+	}
+	onNode := func() *v1.VM {
+		v, err := c.VMs().Get(t.Context(), "tuned")
+		require.NoError(t, err)
+		return &v
+	}
+
+	network.apply(`{"name": "lab"}`)
+	vm.apply(with(`"delete_protection": true, "start_order": 0, "start_delay": "1100ms", "shutdown_timeout": "300s",
+		"keyboard": "DE", "cpu_weight": 100, "console_scrollback": "65536", "cpuid_hide": ["kvm"], "watchdog": "log",
+		"cloud_init": {"search": ["Example.org"], "nic_addresses": ["1=DHCP"]},
+		"nics": {"1": {"network": "lab", "trunk": "10, 20-29", "extra_macs": ["ANY"], "promiscuous": true}, "2": {"network": "lab"}}`))
+	d := onNode().Latest()
+	require.True(t, d.DeleteProtection)
+	require.Equal(t, []any{0, 1.1, "5m0s", "de"}, []any{d.StartOrder, d.StartDelay, d.ShutdownTimeout, d.Keyboard})
+	require.EqualValues(t, 64<<10, d.Console.Scrollback)
+
+	vm.apply(with(`"keyboard": "en-us", "shutdown_timeout": "1m", "watchdog": "", "start_delay": "0s"`))
+	require.True(t, onNode().Latest().DeleteProtection, "an omitted attribute keeps its value")
+
+	require.ErrorContains(t, vm.tryToDestroy(), "apply delete_protection = false first")
+	require.Equal(t, v1.StateRunning, onNode().State, "the refusal comes before the stop")
+	vm.apply(with(`"delete_protection": false`))
+	vm.destroy()
+	network.destroy()
+}

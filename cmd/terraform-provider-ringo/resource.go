@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/diag"
 	"github.com/hashicorp/terraform-plugin-framework/path"
@@ -102,12 +103,29 @@ func (m *managed) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest
 	resp.Plan.Raw = encode(req.Plan.Raw.Type(), planned)
 }
 
+// checkRange refuses a number that the node would refuse. 0 removes a key, unless the attribute is always written.
+func (f *field) checkRange(value any) error {
+	n, known := value.(int64)
+	if !known || n >= f.least && n <= f.most || n == 0 && f.implied == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: found %d, expected a number from %d to %d", f.name, n, f.least, f.most)
+}
+
 // checkValues refuses values that would reach the node as something else. A user whose only tag is empty
 // would have all VMs.
 func checkValues(fields []field, config object) error {
 	var all []error
 	for _, f := range fields {
 		switch s := config.text(f.name); {
+		case f.implied != nil && config[f.name] == "":
+			all = append(all, fmt.Errorf("%s is empty; its default is %q", f.name, f.implied))
+		case f.most != 0:
+			all = append(all, f.checkRange(config[f.name]))
+		case f.kind == kindDuration && s != "":
+			if _, err := time.ParseDuration(bundle.Trim(s)); err != nil {
+				all = append(all, fmt.Errorf("%s: found %q, expected a duration such as 90s or 1h30m", f.name, s))
+			}
 		case f.kind == kindSize && s != "":
 			if _, err := bundle.ParseSize(s); err != nil {
 				all = append(all, fmt.Errorf("%s: found %q, expected a size such as 512M or 20G", f.name, s))

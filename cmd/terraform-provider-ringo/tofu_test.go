@@ -126,6 +126,15 @@ func (i *instance) destroy() {
 	i.apply("null")
 }
 
+// tryToDestroy returns the error of a destruction that is expected to fail, and leaves the state as it is.
+func (i *instance) tryToDestroy() error {
+	applied, err := i.server.ApplyResourceChange(i.t.Context(), &tfprotov6.ApplyResourceChangeRequest{
+		TypeName: i.kind, PriorState: i.state, Config: absent, PlannedState: absent,
+	})
+	require.NoError(i.t, err)
+	return errorOf(applied.Diagnostics)
+}
+
 // imported returns the resource as "tofu import" finds it.
 func (f *fakeTofu) imported(kind, id string) *instance {
 	found, err := f.server.ImportResourceState(f.t.Context(), &tfprotov6.ImportResourceStateRequest{TypeName: kind, ID: id})

@@ -215,6 +215,10 @@ func (vms) delete(o *operation, state object) error {
 	if v == nil || err != nil {
 		return err
 	}
+	// The node would refuse too, but only after the VM has been stopped.
+	if v.Latest().DeleteProtection {
+		return errors.New("it has delete protection; apply delete_protection = false first")
+	}
 	if tpm := v.Latest().TPM; tpm != nil && *tpm && !state.flag("discard_tpm") {
 		return errors.New("its TPM would be discarded for good, with the keys of disks that are bound to it; apply discard_tpm = true first. If its creation has failed, tofu untaint keeps it")
 	}

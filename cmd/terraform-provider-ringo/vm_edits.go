@@ -42,7 +42,7 @@ func (e *editor) change(prefix string, fields []field, wanted, actual object) {
 		}
 		switch {
 		case f.indirect || v == unknown{} || f.same(v, was):
-		case f.kind == kindBool && f.mode == unmanaged, !f.same(v, f.zero()): // the node's default of such a bool may be true
+		case f.implied != nil, f.kind == kindBool && f.mode == unmanaged, !f.same(v, f.zero()): // the node's default of such a bool may be true
 			e.set(prefix+f.apiKey(), f.normalized(v))
 		default:
 			e.unset(prefix + f.apiKey())

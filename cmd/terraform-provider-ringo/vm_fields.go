@@ -11,10 +11,10 @@ import (
 	v1 "ringo/api/v1"
 )
 
-var vmFields = []field{
+var vmFields = withPlainKeys("", []field{
 	{name: "name", mode: required, indirect: true, about: "Only a stopped VM can be renamed."},
 	{name: "memory", kind: kindSize, mode: required},
-	{name: "vcpus", kind: kindNumber, initial: int64(1)},
+	{name: "vcpus", kind: kindNumber, initial: plainKey("vcpus").implied},
 	{name: "tags", kind: kindSet},
 	{name: "notes", canonical: strings.TrimSpace},
 	{name: "running", kind: kindBool, initial: true, indirect: true, about: "Default: true."},
@@ -42,15 +42,16 @@ var vmFields = []field{
 	{name: "memory_min", kind: kindSize, mode: unmanaged},
 	{name: "memory_max", kind: kindSize, mode: unmanaged},
 
+	{name: "cpuid_hide", key: "cpuid.hide", kind: kindList, mode: unmanaged, about: "Processor features that the guest does not see."},
 	{name: "node", mode: createOnly, indirect: true, about: "Where it is created, and afterwards where it is. Default: the provider's node."},
 	{name: "wait_for_address", kind: kindNumber, mode: local, indirect: true, about: "Seconds to wait for the guest agent to report an address. Default: 0."},
 	{name: "discard_tpm", kind: kindBool, mode: local, indirect: true, about: "Allows the destruction of a VM with a TPM."},
 	{name: "uuid", mode: output},
 	{name: "addresses", kind: kindList, mode: volatile, indirect: true, about: "As the guest agent reports them."},
 	{name: "pending", kind: kindList, mode: volatile, indirect: true, about: "The keys whose change waits for the next start."},
-}
+})
 
-var diskFields = []field{
+var diskFields = withPlainKeys("disks", []field{
 	{name: "volume", about: "POOL/NAME."},
 	{name: "device", about: "A disk or partition of the node."},
 	{name: "san", canonical: canonicalLUN, about: "A LUN, as SAN/NUMBER."},
@@ -60,9 +61,9 @@ var diskFields = []field{
 	{name: "on_error", mode: unmanaged, canonical: canonicalChoice, about: "report, hold, or \"\" to hold only while space is lacking."},
 	{name: "iops", kind: kindNumber},
 	{name: "rate", kind: kindSize},
-}
+})
 
-var nicFields = []field{
+var nicFields = withPlainKeys("nics", []field{
 	{name: "network", mode: required},
 	{name: "vlan", kind: kindNumber},
 	{name: "mac", mode: unmanaged, canonical: canonicalMAC},
@@ -70,12 +71,14 @@ var nicFields = []field{
 	{name: "isolated", kind: kindBool},
 	{name: "disconnected", kind: kindBool},
 	{name: "addresses", kind: kindList, mode: unmanaged, canonical: canonicalSubnet, about: "The only addresses that the guest may use; tag: in a firewall rule stands for them."},
+	{name: "trunk", mode: unmanaged, canonical: withoutSpaces, about: "The VLANs that the guest uses with tags, such as 10,20-29."},
+	{name: "extra_macs", kind: kindList, mode: unmanaged, canonical: canonicalExtraMAC, about: "MAC addresses that the guest may use besides mac, or any."},
 	{name: "firewall", kind: kindList, about: "Its firewall groups, besides those that have a tag of the VM."},
-	{name: "connections", kind: kindNumber, about: "How many its firewall tracks. Default: 16384."},
+	{name: "connections", kind: kindNumber},
 	{name: "rate", kind: kindSize},
-}
+})
 
-var cloudInitFields = []field{
+var cloudInitFields = withPlainKeys("cloud-init", []field{
 	{name: "hostname", mode: unmanaged},
 	{name: "user"},
 	{name: "ssh_keys", kind: kindList},
@@ -84,9 +87,11 @@ var cloudInitFields = []field{
 	{name: "address", kind: kindList, canonical: canonicalAddress},
 	{name: "gateway", kind: kindList, canonical: canonicalAddress},
 	{name: "dns", kind: kindList, canonical: canonicalAddress},
+	{name: "search", kind: kindList, mode: unmanaged, about: "DNS search domains."},
+	{name: "nic_addresses", kind: kindList, mode: unmanaged, canonical: canonicalNICAddress, about: "Of the other NICs, such as 1=10.0.0.7/24 or 2=dhcp."},
 	{name: "user_data", sensitive: true, canonical: verbatim},
 	{name: "network_config", sensitive: true, canonical: verbatim},
-}
+})
 
 var haFields = []field{
 	{name: "priority", kind: kindNumber},

@@ -6,30 +6,21 @@ import (
 )
 
 // keys lists the keys added after release 0.1, by the release that added them. Paths omit list indices. A key also
-// covers the keys nested in it.
+// covers the keys nested in it. The keys of a VM are not here: their rows in api/bundle state their levels.
 var keys = map[release.Level][]string{
 	release.Level02: {
 		"node.site", "node.resync-rate", "node.swap", "node.memory-unbacked",
-		"vms.tags", "vms.notes", "vms.uuid", "vms.os", "vms.memory-min", "vms.memory-max", "vms.memory-buffer", "vms.memory-weight",
-		"vms.memory-group", "vms.vcpus-max", "vms.firmware", "vms.secure-boot", "vms.boot-order", "vms.clock-offset", "vms.cloud-init-slot",
-		"vms.agent", "vms.snapshot-every", "vms.snapshot-keep", "vms.hyper-v", "vms.cdroms", "vms.cloud-init.instance-name",
-		"vms.disks.slot", "vms.disks.bus", "vms.disks.multi-writer", "vms.disks.iops", "vms.disks.rate", "vms.disks.burst",
-		"vms.nics.slot", "vms.nics.model", "networks.bond", "networks.lacp-rate", "networks.bond-hash", "san.site",
+		"networks.bond", "networks.lacp-rate", "networks.bond-hash", "san.site",
 	},
 	release.Level03: {
-		"node.ups", "node.drivers", "node.pci", "vms.tpm", "vms.ignore-msrs", "vms.pci", "vms.cloud-init.user",
-		"vms.disks.backup", "vms.disks.size", "vms.disks.sector",
-		"vms.nics.trunk", "vms.nics.extra-macs", "vms.nics.promiscuous", "vms.nics.disconnected",
+		"node.ups", "node.drivers", "node.pci",
 		"pools.sector", "san.wwpns", "san.sessions", "backup-targets", "backup-jobs", "alerts", "logins",
 	},
 	release.Level04: {
 		"node.ups.below-charge", "node.ups.after", "logins.parameters",
 		"backup-jobs.verify-within", "backup-jobs.test-every", "backup-jobs.test-pool",
-		"vms.shutdown-timeout", "vms.delete-protection", "vms.watchdog", "vms.memory-hot-add", "vms.nested",
-		"vms.fault-tolerant", "vms.secondary-site",
-		"vms.keyboard", "vms.usb", "vms.unattend", "vms.cloud-init.search", "vms.cloud-init.nic-addresses",
-		"shares", "vms.cdroms.share", "pools.id", "vms.template", "vms.disks.snapshot", "networks.nat", "networks.nat-via", "networks.forwards",
-		"networks.on", "networks.routes", "networks.allowed-sources", "firewall-groups", "address-sets", "vms.nics.firewall", "vms.nics.connections",
+		"shares", "pools.id", "networks.nat", "networks.nat-via", "networks.forwards",
+		"networks.on", "networks.routes", "networks.allowed-sources", "firewall-groups", "address-sets",
 	},
 }
 

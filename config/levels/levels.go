@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v4"
 
+	"ringo/api/bundle"
 	"ringo/internal/release"
 	"ringo/internal/yamltext"
 )
@@ -21,15 +23,20 @@ type Need struct {
 // Check returns an error if level l is too low for n.
 func (n Need) Check(l release.Level) error { return l.Require(n.Level, n.What) }
 
-var levelOfKey = func() map[string]release.Level {
+var levelOfKey = sync.OnceValue(func() map[string]release.Level {
 	all := map[string]release.Level{}
 	for level, some := range keys {
 		for _, key := range some {
 			all[key] = level
 		}
 	}
+	for _, s := range bundle.Settings() {
+		if s.Since != 0 {
+			all["vms."+s.Path] = s.Since
+		}
+	}
 	return all
-}()
+})
 
 // Added compares two versions of a ringo.yaml, or of the cluster's settings. Of the needs that occur more often in
 // next than in last, it returns the one with the highest level. Keys that last already uses thus remain allowed at
@@ -78,7 +85,7 @@ func (all needs) walk(path string, n *yaml.Node) {
 			key := path
 			for part := range strings.SplitSeq(n.Content[i].Value, ".") { // a dot nests keys
 				key = strings.TrimPrefix(key+"."+part, ".")
-				if level, ok := levelOfKey[key]; ok {
+				if level, ok := levelOfKey()[key]; ok {
 					all[Need{level, "the key " + strings.TrimPrefix(key, "vms.")}]++
 				}
 			}

@@ -63,7 +63,7 @@ func TestEachNewKeyHasItsLevel(t *testing.T) {
 			if Added(nil, []byte(key+": x")).Level > level {
 				require.NotContains(t, old, key, "release %v has it", level)
 			} else {
-				require.Contains(t, old, key, "keys.go lacks it")
+				require.Contains(t, old, key, "state its level: in its row for a key of a VM, otherwise in keys.go")
 			}
 		}
 	}

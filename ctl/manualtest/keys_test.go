@@ -23,20 +23,27 @@ type schema map[string][]key
 
 type key struct{ name, comment string }
 
+var tableType = regexp.MustCompile(`^(\[\]key|table)\[`)
+
 func readSchema(t *testing.T) schema {
 	s := schema{}
 	positions, files := source(t, "api/bundle/*.go")
 	for _, file := range files {
 		above := map[int]string{} // comments, by the line that follows them
 		for _, c := range file.Comments {
-			above[positions.Position(c.End()).Line+1] = strings.Join(strings.Fields(c.Text()), " ")
+			text, _, _ := strings.Cut("\n"+c.Text(), "\nAPI: ")
+			above[positions.Position(c.End()).Line+1] = strings.Join(strings.Fields(text), " ")
 		}
 		for _, block := range declarations(file, token.VAR) {
 			table := block.Specs[0].(*ast.ValueSpec).Names[0].Name
 			ast.Inspect(block, func(n ast.Node) bool {
-				if list, ok := n.(*ast.CompositeLit); ok && list.Type != nil && strings.HasPrefix(types.ExprString(list.Type), "[]key[") {
+				if list, ok := n.(*ast.CompositeLit); ok && list.Type != nil && tableType.MatchString(types.ExprString(list.Type)) {
 					for _, e := range list.Elts {
-						name := strings.Trim(types.ExprString(e.(*ast.CompositeLit).Elts[0]), `"`)
+						first := e.(*ast.CompositeLit).Elts[0]
+						if named, ok := first.(*ast.KeyValueExpr); ok {
+							first = named.Value
+						}
+						name := strings.Trim(types.ExprString(first), `"`)
 						s[table] = append(s[table], key{name, above[positions.Position(e.Pos()).Line]})
 					}
 				}

@@ -284,7 +284,10 @@ func TestOtherEditors(t *testing.T) {
 		p.Fill("Size", "0.001")
 		p.Choose("Bus", "SATA")
 	})
-	edit("Hardware", "Edit disk 0", func() { p.Fill("IOPS limit", "500") })
+	edit("Hardware", "Edit disk 0", func() {
+		p.Fill("IOPS limit", "500")
+		p.Fill("Burst", "2s")
+	})
 	edit("Hardware", "Add a CD drive", func() {})
 	edit("Cloud-init", "Edit cloud-init", func() { p.Fill("Password", "open sesame") })
 	edit("Cloud-init", "Edit cloud-init", func() {
@@ -299,12 +302,20 @@ func TestOtherEditors(t *testing.T) {
 		p.Click("Start with the node")
 		p.Click("dialog [type=checkbox]")
 	})
+	edit("Options", "Edit advanced options", func() {
+		p.Choose("Hardware clock", "Local time, as Windows expects")
+		p.Fill("Offset from UTC", "-5h")
+		p.Fill("Console output to keep", "64K")
+		p.Fill("Hidden CPU features", "avx2, kvm")
+		p.Click("Hyper-V's paravirtual interface")
+	})
 	edit("Snapshots", "Schedule", func() { p.Fill("Interval", "24h") })
 	text, err := s.As("ann").VMs().Text(t.Context(), "box")
 	require.NoError(t, err)
 	require.YAMLEq(t, `{name: box, memory: 8M, kernel: talk, machine: ringo-3, tags: [a, "7"], notes: "one\ntwo: 2", autostart: false, agent: true,
 		nics: [{network: lan, mac: "02:00:00:00:07:01", vlan: 4, isolated: true, trunk: "10, 20-29", extra-macs: ["00:00:5e:00:01:07"], disconnected: true}],
-		disks: [{volume: main/box-disk0, bus: sata, iops: 500}], cdroms: [{}],
+		disks: [{volume: main/box-disk0, bus: sata, iops: 500, burst: 2s}], cdroms: [{}],
+		clock: local, clock-offset: -5h, console: {scrollback: 64K}, cpuid: {hide: [avx2, kvm]}, hyper-v: true,
 		cloud-init: {hostname: inner, user: bea}, snapshot-every: 24h, snapshot-keep: 7}`, regexp.MustCompile(`(?m)^uuid: .*`).ReplaceAllString(text.Text, ""))
 	require.Empty(t, p.Errors())
 }

@@ -126,8 +126,8 @@ func (c *Clone) copyName(in, name string) (string, error) {
 	}
 }
 
-// rename makes the clone's definition from the original's. The clone loses the UUID and the MAC addresses, so that it
-// gets new ones.
+// rename makes the clone's definition from the original's. The rows of api/bundle say which keys the clone loses,
+// such as the UUID and the MAC addresses, so that it gets new ones.
 //
 // The clone of a VM does not start with the node, since its guest still has the original's IP addresses and jobs. The
 // clone of a template loses the host name and the IP addresses instead.
@@ -136,60 +136,49 @@ func (c *Clone) rename(text []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	each := func(m *yaml.Node, f func(key string, value *yaml.Node) (keep bool)) {
-		var kept []*yaml.Node
-		for i := 0; i+1 < len(m.Content); i += 2 {
-			if f(m.Content[i].Value, m.Content[i+1]) {
-				kept = append(kept, m.Content[i], m.Content[i+1])
-			}
-		}
-		m.Content = kept
-	}
-	template := c.source.Template
-	keepsCloudInit := func(key string, value *yaml.Node) bool {
-		switch key {
-		case "hostname":
-			return !template && value.Value != bundle.HostName(c.of.Name())
-		case "address", "gateway", "nic-addresses":
-			return !template
-		}
-		return key != "instance-name"
-	}
-	each(top, func(key string, value *yaml.Node) bool {
-		if inner, ok := strings.CutPrefix(key, "cloud-init."); ok {
-			return keepsCloudInit(inner, value)
-		}
-		switch key {
-		case "name":
-			value.Value = c.name
-		case "uuid", "template", "delete-protection", "fault-tolerant", "secondary-site":
-			return false
-		case "autostart":
-			return template
-		case "nics":
-			for _, nic := range value.Content {
-				each(nic, func(key string, _ *yaml.Node) bool { return key != "mac" })
-			}
-		case "cloud-init":
-			each(value, keepsCloudInit)
-		case "disks":
-			for _, i := range slices.Backward(c.leftOut) {
-				value.Content = slices.Delete(value.Content, i, i+1)
-			}
-			for _, disk := range value.Content {
-				each(disk, func(key string, name *yaml.Node) bool {
-					i := slices.IndexFunc(c.volumes, func(x copied) bool { return x.from == strings.TrimSpace(name.Value) })
-					if key == "volume" && i >= 0 {
-						name.Value = c.volumes[i].to
-					}
-					return true
-				})
-			}
-		}
-		return true
-	})
-	if !template {
+	c.adapt("", top)
+	if !c.source.Template {
 		top.Content = append(top.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: "autostart"}, &yaml.Node{Kind: yaml.ScalarNode, Value: "false"})
 	}
 	return yaml.Dump(top, yaml.WithLineWidth(-1))
+}
+
+// adapt turns the original's value of the key at path into the clone's.
+func (c *Clone) adapt(path string, value *yaml.Node) {
+	switch {
+	case path == "name":
+		value.Value = c.name
+	case path == "disks.volume":
+		i := slices.IndexFunc(c.volumes, func(x copied) bool { return x.from == strings.TrimSpace(value.Value) })
+		if i >= 0 {
+			value.Value = c.volumes[i].to
+		}
+	case value.Kind == yaml.SequenceNode:
+		if path == "disks" {
+			for _, i := range slices.Backward(c.leftOut) {
+				value.Content = slices.Delete(value.Content, i, i+1)
+			}
+		}
+		for _, entry := range value.Content {
+			c.adapt(path, entry)
+		}
+	case value.Kind == yaml.MappingNode:
+		var kept []*yaml.Node
+		for pair := range slices.Chunk(value.Content, 2) {
+			inner := strings.TrimPrefix(path+"."+pair[0].Value, ".")
+			if c.copies(inner, pair[1]) {
+				c.adapt(inner, pair[1])
+				kept = append(kept, pair...)
+			}
+		}
+		value.Content = kept
+	}
+}
+
+// copies reports whether the clone gets a key of the original.
+func (c *Clone) copies(path string, value *yaml.Node) bool {
+	if path == "cloud-init.hostname" && value.Value == bundle.HostName(c.of.Name()) {
+		return false // the default then names the clone's guest after the clone
+	}
+	return bundle.SettingAt(path).Clone.Copies(c.source.Template)
 }

@@ -48,11 +48,12 @@ func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
 }
 
-// Revert gives an existing VM, local or HA, an earlier definition. The VM keeps its delete-protection and its fault
-// tolerance. It also keeps its tags, since they control access to it.
+// Revert gives an existing VM, local or HA, an earlier definition. The VM keeps the settings that survive a revert,
+// such as its tags, which control access to it.
 func (e *Editor) Revert(v *VM, definition []byte) error {
 	return e.amend(v, true, func(now []byte) ([]byte, error) {
-		return settings.CopyKeys(definition, now, "tags", "delete-protection", "fault-tolerant", "secondary-site")
+		kept := bundle.SettingPaths(func(s bundle.Setting) bool { return s.SurvivesRevert })
+		return settings.CopyKeys(definition, now, kept...)
 	})
 }
 

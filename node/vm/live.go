@@ -3,6 +3,7 @@ package vm
 import (
 	"reflect"
 	"strings"
+	"sync"
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
@@ -11,10 +12,9 @@ import (
 
 // nodeKeys are the keys of a definition that concern only the node, so they apply to a powered-on VM
 // immediately. Each names the field of bundle.VM with the same letters.
-var nodeKeys = []string{
-	"tags", "notes", "autostart", "start-order", "start-delay", "on-crash", "on-poweroff", "snapshot-every", "snapshot-keep",
-	"shutdown-timeout", "delete-protection", "keyboard", "fault-tolerant", "secondary-site",
-}
+var nodeKeys = sync.OnceValue(func() []string {
+	return bundle.SettingPaths(func(s bundle.Setting) bool { return s.Live })
+})
 
 // applyNodeKeys applies the nodeKeys of the next definition to a powered-on VM. If nothing else
 // differs, no change stays pending. The caller holds op and the config store's lock.
@@ -26,12 +26,12 @@ func (v *VM) applyNodeKeys() {
 	v.manager.env.Networks.SetGroups(next.def)
 	now := *last
 	now.def = new(*last.def) // with the same Disks, by whose addresses RAM disks are found
-	for _, key := range nodeKeys {
+	for _, key := range nodeKeys() {
 		fieldOf(now.def, key).Set(fieldOf(next.def, key))
 	}
 	if !now.def.Same(last.def) {
 		var err error
-		if now.text, err = settings.CopyKeys(last.text, next.text, nodeKeys...); err != nil {
+		if now.text, err = settings.CopyKeys(last.text, next.text, nodeKeys()...); err != nil {
 			v.log.Logf(log.LevelWarn, "VM %s: gets its new definition at the next start: %v", v.Name(), err)
 			return
 		}

@@ -1,8 +1,8 @@
 package define
 
 import (
-	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -13,7 +13,6 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/config/cloudinit"
 	"ringo/control/fault"
-	"ringo/control/vm/vms"
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 )
@@ -34,7 +33,7 @@ func toYAML(d *v1.Definition, raw []byte) ([]byte, error) {
 	if err != nil {
 		return nil, errcode.Invalid.New("the definition is refused: "+advice.Text(err), "")
 	}
-	plain(top)
+	plain("", top)
 	for i := 0; i+1 < len(top.Content); i += 2 {
 		if top.Content[i].Value == "start-delay" {
 			delay := time.Duration(d.StartDelay * float64(time.Second))
@@ -44,8 +43,8 @@ func toYAML(d *v1.Definition, raw []byte) ([]byte, error) {
 	return yaml.Dump(top, yaml.WithLineWidth(-1))
 }
 
-// plain removes quotes, braces and empty values, and gives sizes their units.
-func plain(n *yaml.Node) {
+// plain removes quotes, braces and empty values, and gives sizes their units. n is the value of the key at path.
+func plain(path string, n *yaml.Node) {
 	n.Style = 0
 	var kept []*yaml.Node
 	for i, c := range n.Content {
@@ -54,9 +53,10 @@ func plain(n *yaml.Node) {
 				continue
 			}
 			value := n.Content[i+1]
-			plain(value)
+			inner := strings.TrimPrefix(path+"."+c.Value, ".")
+			plain(inner, value)
 			c.Style = 0
-			if bytes, err := strconv.ParseUint(value.Value, 10, 64); err == nil && (c.Value == "scrollback" || slices.Contains(vms.SizeKeys, c.Value)) {
+			if bytes, err := strconv.ParseUint(value.Value, 10, 64); err == nil && bundle.SettingAt(inner).Kind == bundle.KindSize {
 				value.Tag, value.Value = "", bundle.FormatSize(bytes)
 			}
 			if value.Value != "" || len(value.Content) > 0 {
@@ -64,7 +64,7 @@ func plain(n *yaml.Node) {
 			}
 			continue
 		}
-		plain(c)
+		plain(path, c)
 		kept = append(kept, c)
 	}
 	n.Content = kept

@@ -3,11 +3,14 @@ package define
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"net/netip"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -100,7 +103,7 @@ func TestEachSettingIsInTheAPI(t *testing.T) {
 	}
 }
 
-// everySetting has valid definitions that together use each field of v1.Definition.
+// everySetting has valid definitions that use each field of v1.Definition, unless plainExamples does.
 const everySetting = `
 node: {pci: [{name: gpu, address: "03:00.0"}]}
 networks: [{name: lan}]
@@ -205,7 +208,7 @@ func TestDefinitionRoundTrip(t *testing.T) {
 	b, err := bundle.Parse(archive.Bytes())
 	require.NoError(t, err)
 	unused := leaves(reflect.ValueOf(&v1.Definition{}).Elem(), "", map[string]reflect.Value{})
-	for _, want := range b.VMs {
+	for _, want := range slices.Concat(b.VMs, plainExamples(b)) {
 		d := vms.Definition(&want)
 		raw, err := json.Marshal(d)
 		require.NoError(t, err)
@@ -218,6 +221,37 @@ func TestDefinitionRoundTrip(t *testing.T) {
 		deleteUsed(unused, reflect.ValueOf(d), "")
 	}
 	require.Empty(t, slices.Sorted(maps.Keys(unused)), "add these to everySetting")
+}
+
+// plainExamples returns a VM for each key that takes a single value, and needs no other key.
+func plainExamples(b *bundle.Bundle) (all []bundle.VM) {
+	for _, s := range bundle.Settings() {
+		var value any
+		switch s.Kind {
+		case bundle.KindBool:
+			value = true
+		case bundle.KindNumber, bundle.KindSize:
+			value = s.Max
+		case bundle.KindDuration:
+			value = time.Duration(s.Max)
+		case bundle.KindChoice:
+			value = s.Choices[len(s.Choices)-1]
+		case bundle.KindName:
+			value = "a"
+		default:
+			continue
+		}
+		entry := fmt.Sprintf("%s: %v", s.Path, value)
+		if inner, ok := strings.CutPrefix(entry, "disks."); ok {
+			entry = "disks: [{ram: 1M, " + inner + "}]"
+		} else if inner, ok := strings.CutPrefix(entry, "nics."); ok {
+			entry = "nics: [{network: lan, " + inner + "}]"
+		}
+		if v, err := b.ParseVM([]byte("name: plain\nmemory: 64M\nkernel: file\n" + entry)); err == nil {
+			all = append(all, *v)
+		}
+	}
+	return all
 }
 
 // deleteUsed removes the paths of the fields below v that are not zero.

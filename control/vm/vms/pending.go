@@ -126,9 +126,6 @@ func bySlot(list any, first int) map[int]*listEntry {
 	return all
 }
 
-// SizeKeys are the keys whose values are numbers of bytes.
-var SizeKeys = []string{"memory", "memory-min", "memory-max", "console.scrollback", "ram", "rate"}
-
 // valueText writes the value of a key as ringo.yaml has it.
 func valueText(key string, value any) string {
 	var parts []string
@@ -136,14 +133,13 @@ func valueText(key string, value any) string {
 	case nil:
 		return ""
 	case json.Number:
-		n, _ := x.Int64()
-		if slices.Contains(SizeKeys, key) {
+		switch bundle.SettingAt(key).Kind {
+		case bundle.KindSize:
+			n, _ := x.Int64()
 			return bundle.FormatSize(uint64(n))
-		} else {
+		case bundle.KindDuration:
 			seconds, _ := x.Float64()
-			if key == "start-delay" {
-				return time.Duration(seconds * float64(time.Second)).String()
-			}
+			return time.Duration(seconds * float64(time.Second)).String()
 		}
 	case []any:
 		for _, e := range x {
@@ -152,7 +148,7 @@ func valueText(key string, value any) string {
 		return "[" + strings.Join(parts, ", ") + "]"
 	case map[string]any:
 		for _, name := range keysOf(x, nil) {
-			parts = append(parts, name+": "+valueText(name, x[name]))
+			parts = append(parts, name+": "+valueText(key+"."+name, x[name]))
 		}
 		return "{" + strings.Join(parts, ", ") + "}"
 	}

@@ -1,4 +1,5 @@
 // The dialog that creates a VM with its disk.
+
 import {any, api, finished, hasStatus, inPool, Refused, type Schema} from "../api"
 import {GiB, isTemplate, lines, MiB, size, to, words} from "../format"
 import {poll, state, visit} from "../state"
@@ -15,6 +16,7 @@ import {cloneModes} from "./actions"
 import {set, unset} from "./edit"
 import {allVMs} from "./inventory"
 import {act} from "./power"
+import {ranges} from "./schema"
 import {firmwares, memoryStep, systems} from "./settings"
 import {unattendFields} from "./unattend"
 
@@ -177,7 +179,9 @@ function cloneFields(f: Form<Values>, r: Resources) {
 					field: "network",
 				})}
 				{v.cloneNetwork !== "none" &&
-					f.number("vlan", "VLAN", 1, 4094, {placeholder: v.cloneNetwork ? "untagged" : "same as source"})}
+					f.number("vlan", "VLAN", ...ranges["nics.vlan"], {
+						placeholder: v.cloneNetwork ? "untagged" : "same as source",
+					})}
 			</fieldset>
 			{template && (
 				<fieldset>
@@ -335,14 +339,14 @@ function fields(f: Form<Values>) {
 									}),
 							})}
 							{f.select("firmware", "Firmware", firmwares)}
-							{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
+							{f.number("vcpus", "vCPUs", ...ranges.vcpus, {required: true})}
 							{f.size("memory", "Memory", memoryStep, {required: true})}
 							{f.select("pool", "Pool", r.pools, {required: true})}
 							{f.size("disk", "Disk size", 4096, {
 								placeholder: isImage(v) ? "as image" : String(fittingDisk(r, v.pool) / GiB),
 							})}
 						</div>
-						{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {placeholder: "automatic"})}
+						{f.number("vcpus-max", "Maximum vCPUs", ...ranges["vcpus-max"], {placeholder: "automatic"})}
 						{f.check("agent", "Guest agent")}
 						{f.check("nested", "Nested virtualization")}
 						{v.firmware === "uefi" && f.check("secure-boot", "Secure Boot")}
@@ -353,7 +357,7 @@ function fields(f: Form<Values>) {
 						{f.select("network", "Network", [...r.networks, ["none", "No NIC"]])}
 						{v.network !== "none" && (
 							<div class="pair">
-								{f.number("vlan", "VLAN", 1, 4094, {placeholder: "untagged"})}
+								{f.number("vlan", "VLAN", ...ranges["nics.vlan"], {placeholder: "untagged"})}
 								{f.text("mac", "MAC address", {placeholder: "generated"})}
 							</div>
 						)}

@@ -1,4 +1,5 @@
 // The dialogs of a VM's disks, CD drives and NICs.
+
 import {any, api, hasStatus, inPool, type Schema} from "../api"
 import {GiB, join, MiB, size} from "../format"
 import {changed, isOn, latest} from "../state"
@@ -12,6 +13,7 @@ import {ask, dialog, warn} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
 import {say} from "../ui/notes"
 import {append, editKeys, patcher, upgrade} from "./edit"
+import {defaults, ranges, steps} from "./schema"
 
 type VM = Schema["VM"]
 type Disk = Schema["DefinedDisk"]
@@ -96,7 +98,7 @@ export async function addDisk(vm: VM): Promise<void> {
 						{onChange: () => f.set({source: ""})},
 					)}
 					{kind === "new" && f.select("pool", "Pool", r.pools)}
-					{(kind === "new" || kind === "ram") && f.size("size", "Size", 4096, {required: true})}
+					{(kind === "new" || kind === "ram") && f.size("size", "Size", steps["disks.ram"], {required: true})}
 					{kind === "upload" && uploadFields(f, r, "Disk image")}
 					{kind === "san" && f.text("source", "LUN", {required: true, placeholder: "array/1", field: "san"})}
 					{choices && f.select("source", "Source", choices, {required: true, field: kind})}
@@ -135,16 +137,22 @@ export const editDisk = (vm: VM, d: Disk, i: number) =>
 			serial: d.serial ?? "",
 			iops: String(d.iops ?? ""),
 			rate: d.rate ?? 0,
+			burst: d.burst ?? "",
 			"on-error": d["on-error"] ?? "",
 			snapshot: d.snapshot ?? true,
 		},
-		stored: v => ({...v, snapshot: v.snapshot ? "" : "false"}),
+		stored: v => ({...v, burst: v.iops || v.rate ? v.burst : "", snapshot: v.snapshot ? "" : "false"}),
 		body: f => (
 			<>
 				{f.select("bus", "Bus", buses)}
 				{f.text("serial", "Serial number", {maxLength: 20})}
-				{f.number("iops", "IOPS limit", 1, 1e7, {placeholder: "none"})}
+				{f.number("iops", "IOPS limit", ...ranges["disks.iops"], {placeholder: "none"})}
 				{f.size("rate", "Bandwidth limit per second", 1024, {placeholder: "none", unit: MiB})}
+				{!!(f.values.iops || f.values.rate) &&
+					f.text("burst", "Burst", {
+						placeholder: defaults["disks.burst"],
+						help: "How far a disk that was idle may run ahead of its limits.",
+					})}
 				{f.select("on-error", "On an I/O error", [
 					["", "Wait for space; report other errors"],
 					["report", "Report it to the guest"],
@@ -342,7 +350,7 @@ const nicFields =
 					},
 				},
 			)}
-			{f.number("vlan", "VLAN", 1, 4094, {
+			{f.number("vlan", "VLAN", ...ranges["nics.vlan"], {
 				placeholder: String(networks.find(n => n.name === f.values.network)?.["guest-vlan"] ?? "untagged"),
 			})}
 			{f.text("mac", "MAC address", {placeholder: "generated"})}
@@ -363,7 +371,9 @@ const nicFields =
 						]),
 						{help: "Their rules apply in the order of ticking."},
 					)}
-					{f.number("connections", "Tracked connections", 256, 1048576, {placeholder: "16384"})}
+					{f.number("connections", "Tracked connections", ...ranges["nics.connections"], {
+						placeholder: defaults["nics.connections"],
+					})}
 				</>
 			)}
 			{f.text("trunk", "Trunk", {

@@ -1,5 +1,6 @@
 // Dialogs that change keys of a VM's definition. Only what the user has changed is sent, so the rest
 // of the text stays, and two users conflict only if they change the same key.
+
 import {any, api, hasStatus, type Schema} from "../api"
 import {exactSize, lines, words} from "../format"
 import {changed, latest} from "../state"
@@ -7,6 +8,7 @@ import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {say} from "../ui/notes"
 import type {Content} from "../ui/parts"
+import {defaults, steps} from "./schema"
 import {hasScreen} from "./screen"
 
 type Edit = Schema["Edit"]
@@ -18,6 +20,7 @@ export type Values = Record<string, string | number | boolean>
 const lists: Record<string, (text: string) => string[]> = {
 	tags: words,
 	"boot-order": words,
+	"cpuid.hide": words,
 	addresses: words,
 	firewall: words,
 	"extra-macs": words,
@@ -28,7 +31,7 @@ const lists: Record<string, (text: string) => string[]> = {
 	"nic-addresses": words,
 	"ssh-keys": lines,
 }
-const trueByDefault = ["autostart"]
+const trueByDefault = Object.entries(defaults).flatMap(([key, value]) => (value === "true" ? [key] : []))
 
 export const set = (key: string, value: string): Edit => ({op: "set", key, value})
 
@@ -86,7 +89,7 @@ export function patcher(vm: Schema["VM"]): (body: Schema["VMPatch"], keys: strin
 				.map(k => [k, valueAt(seen, k)] as const)
 				.map(
 					([k, v]) =>
-						`${k} to ${typeof v === "number" && /^memory(-min|-max)?$/.test(k) ? exactSize(v) : (JSON.stringify(v) ?? "its default")}`,
+						`${k} to ${typeof v === "number" && k in steps ? exactSize(v) : (JSON.stringify(v) ?? "its default")}`,
 				)
 			throw new Error(
 				`Somebody else has changed ${told.join(" and ")} meanwhile. Save again to replace that with your input.`,

@@ -1,4 +1,5 @@
 // The tabs that show a VM's definition, with a button for each part that can be changed.
+
 import {api, type Schema} from "../api"
 import {join, rate, size, span} from "../format"
 import {isOn, latest, may, seesNode} from "../state"
@@ -25,7 +26,9 @@ import {
 } from "./devices"
 import {insertOwn} from "./owner"
 import {addPCI, editPCI} from "./pci"
+import {defaults} from "./schema"
 import {
+	editAdvanced,
 	editBoot,
 	editCloudInit,
 	editMemory,
@@ -295,11 +298,21 @@ export function CloudInit({vm}: Props) {
 export function Options({vm}: Props) {
 	const d = latest(vm)
 	return (
-		<Section title="Options" actions={<Edit what="options" run={() => editOptions(vm)} />}>
+		<Section
+			title="Options"
+			actions={
+				<Buttons>
+					<Edit what="options" run={() => editOptions(vm)} />
+					<Admin label="Edit advanced options" run={() => editAdvanced(vm)}>
+						Advanced
+					</Admin>
+				</Buttons>
+			}
+		>
 			<Facts
 				list={[
 					["Guest agent", d.agent ? "yes" : "no"],
-					["Keyboard layout", d.keyboard ?? "en-us"],
+					["Keyboard layout", d.keyboard ?? defaults.keyboard],
 					["Start with the node", d.autostart ? "yes" : "no"],
 					["Start order", d["start-order"]],
 					["Start delay", span(d["start-delay"] ?? 0)],
@@ -314,7 +327,7 @@ export function Options({vm}: Props) {
 						),
 					],
 					["Watchdog", d.watchdog ?? "none"],
-					["Shutdown timeout", d["shutdown-timeout"] ?? "1m"],
+					["Shutdown timeout", d["shutdown-timeout"] ?? defaults["shutdown-timeout"]],
 					["Delete protection", d["delete-protection"] ? "yes" : "no"],
 				]}
 			/>

@@ -1,4 +1,5 @@
 // The import of an OVA. The node reads the descriptor; the browser uploads the archive's disks.
+
 import {any, api, inPool, type Schema, target} from "../api"
 import {join, sentence, size, to} from "../format"
 import {rewordAll} from "../remedies"
@@ -12,6 +13,7 @@ import {say} from "../ui/notes"
 import {type Content, Facts, Hint, Wrong} from "../ui/parts"
 import {type Folder, members} from "./folder"
 import {allVMs} from "./inventory"
+import {ranges} from "./schema"
 
 type Plan = Schema["AppliancePlan"]
 type Texts = Record<string, string>
@@ -193,7 +195,7 @@ export function newVMFields<V extends Placement>(form: Form<V>, about: Plan, r: 
 							help: about["isolated-networks"]?.includes(n) ? "It was isolated from the LAN." : undefined,
 						})}
 						{networks.values[n] !== "none" &&
-							vlans.number(n, n ? `VLAN for ${n}` : "VLAN", more ? 0 : 1, 4094, {
+							vlans.number(n, n ? `VLAN for ${n}` : "VLAN", more ? 0 : 1, ranges["nics.vlan"][1], {
 								placeholder: more ? "as it was" : "untagged",
 							})}
 					</div>

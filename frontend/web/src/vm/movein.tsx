@@ -1,4 +1,5 @@
 // The import of VMs from vSphere or from a share. The node reads them, in a task.
+
 import {api, type Schema, target} from "../api"
 import {join, sentence, size} from "../format"
 import {rewordAll} from "../remedies"
@@ -10,6 +11,7 @@ import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Await, Button, Facts, Hint, Wrong} from "../ui/parts"
 import {chosenTables, newVMFields, type Placement, proposals, Remarks, systemOf} from "./import"
+import {ranges, steps} from "./schema"
 
 type Request = Schema["NewImport"]
 type Source = Pick<Request, "vsphere" | "share">
@@ -207,8 +209,8 @@ function fields(f: Form<Values>, about: Schema["ImportPlan"], r: Resources, rere
 				r,
 				<>
 					<div class="pair">
-						{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
-						{f.size("memory", "Memory", 2 ** 21, {required: true})}
+						{f.number("vcpus", "vCPUs", ...ranges.vcpus, {required: true})}
+						{f.size("memory", "Memory", steps.memory, {required: true})}
 					</div>
 					<div class="pair">
 						{f.select("os", "System", [

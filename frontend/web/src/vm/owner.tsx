@@ -1,4 +1,5 @@
 // What the owner of some VMs does without seeing pools, networks and backup targets.
+
 import {any, api, finished, type Schema} from "../api"
 import {isTemplate, lines, moment, size, to, words} from "../format"
 import {changed, poll, state} from "../state"
@@ -8,6 +9,7 @@ import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {Facts, Hint} from "../ui/parts"
 import {allVMs} from "./inventory"
+import {ranges} from "./schema"
 import {memoryStep} from "./settings"
 
 type VM = Schema["VM"]
@@ -62,7 +64,7 @@ export async function createOwn(from?: string): Promise<void> {
 					{onChange: name => f.set(sizeOf(name))},
 				)}
 				<div class="pair">
-					{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
+					{f.number("vcpus", "vCPUs", ...ranges.vcpus, {required: true})}
 					{f.size("memory", "Memory", memoryStep, {required: true})}
 					{f.size("disk", "Disk size", 4096, {placeholder: "as template"})}
 					{f.select("network", "Network", [...networks, ["none", "No NIC"]])}

@@ -1,6 +1,7 @@
 // The dialogs of a VM's memory, processors, boot, cloud-init and options.
+
 import {any, api, type Schema} from "../api"
-import {MiB} from "../format"
+import {exactSize} from "../format"
 import {latest} from "../state"
 import {resources} from "../storage/resources"
 import {dialog} from "../ui/dialog"
@@ -8,18 +9,21 @@ import {Hint} from "../ui/parts"
 import {BootOrder} from "./bootorder"
 import {editKeys} from "./edit"
 import {keyboards} from "./keyboards"
+import {choices, defaults, ranges, steps} from "./schema"
 import {hasScreen} from "./screen"
 
 type VM = Schema["VM"]
 type Definition = Schema["Definition"]
 
-export const memoryStep = 2 * MiB
+export const memoryStep = steps.memory
 export const memoryRange = (d: Definition): [number, number] => [
 	d["memory-min"] ?? d.memory,
 	d["memory-max"] ?? d.memory,
 ]
 export const isDynamic = (d: Definition): boolean =>
 	memoryRange(d)[0] < (d["memory-hot-add"] === "manual" ? d.memory : memoryRange(d)[1])
+
+const isBeforeRingo4 = (d: Definition): boolean => /^ringo-[123]$/.test(d.machine ?? "")
 
 export const systems = [
 	["linux", "Linux or other"],
@@ -64,12 +68,12 @@ export function editMemory(vm: VM) {
 							placeholder: "as memory",
 							help: "Memory is hot-added up to this.",
 						})}
-						{f.number("memory-buffer", "Buffer", 0, 1000, {
-							placeholder: "20",
+						{f.number("memory-buffer", "Buffer", ...ranges["memory-buffer"], {
+							placeholder: defaults["memory-buffer"],
 							help: "Headroom above the guest's demand, in percent.",
 						})}
-						{f.number("memory-weight", "Weight", 1, 10000, {
-							placeholder: "100",
+						{f.number("memory-weight", "Weight", ...ranges["memory-weight"], {
+							placeholder: defaults["memory-weight"],
 							help: "Its share against other VMs when RAM is short.",
 						})}
 						{f.text("memory-group", "Group", {
@@ -106,11 +110,11 @@ export const resizeMemory = ({name, definition, load}: VM) =>
 
 export function editProcessors(vm: VM) {
 	const d = latest(vm),
-		old = /^ringo-[123]$/.test(d.machine ?? "")
+		old = isBeforeRingo4(d)
 	return editKeys(vm, {
 		title: `Processors of ${vm.name}`,
 		values: {
-			vcpus: String(d.vcpus ?? 1),
+			vcpus: String(d.vcpus ?? defaults.vcpus),
 			"vcpus-max": String(d["vcpus-max"] ?? ""),
 			"cpu-weight": String(d["cpu-weight"] ?? ""),
 			"cpu-cap": String(d["cpu-cap"] ?? ""),
@@ -119,19 +123,19 @@ export function editProcessors(vm: VM) {
 		},
 		body: f => (
 			<>
-				{f.number("vcpus", "vCPUs", 1, 64, {required: true})}
-				{f.number("vcpus-max", "Maximum vCPUs", 1, 64, {
+				{f.number("vcpus", "vCPUs", ...ranges.vcpus, {required: true})}
+				{f.number("vcpus-max", "Maximum vCPUs", ...ranges["vcpus-max"], {
 					placeholder: "none",
 					help: "The limit for adding vCPUs while the VM runs.",
 				})}
-				{f.select("cpuid.baseline", "CPU type", [["", "Default"], "host", "x86-64-v2", "x86-64-v3"], {
+				{f.select("cpuid.baseline", "CPU type", [["", "Default"], ...choices["cpuid.baseline"]], {
 					help: "With a named level the VM migrates between different processors.",
 				})}
-				{f.number("cpu-weight", "CPU weight", 1, 10000, {
-					placeholder: "100",
+				{f.number("cpu-weight", "CPU weight", ...ranges["cpu-weight"], {
+					placeholder: defaults["cpu-weight"],
 					help: "Its share against other VMs when CPUs are short.",
 				})}
-				{f.number("cpu-cap", "CPU limit", 1, 6400, {placeholder: "none", help: "In percent of one CPU."})}
+				{f.number("cpu-cap", "CPU limit", ...ranges["cpu-cap"], {placeholder: "none", help: "In percent of one CPU."})}
 				{f.check("nested", "Nested virtualization")}
 				{f.values.nested && (
 					<Hint>
@@ -152,7 +156,7 @@ export async function editBoot(vm: VM) {
 	return editKeys(vm, {
 		title: `Boot of ${vm.name}`,
 		values: {
-			os: (d.os as string) ?? "linux",
+			os: (d.os as string) ?? defaults.os,
 			firmware: (d.firmware as string) ?? "",
 			"secure-boot": !!d["secure-boot"],
 			tpm: !!d.tpm,
@@ -181,7 +185,7 @@ export async function editBoot(vm: VM) {
 						{f.text("cmdline", "Command line", {maxLength: 2047})}
 					</>
 				)}
-				{f.select("machine", "Machine version", ["ringo-1", "ringo-2", "ringo-3", "ringo-4"])}
+				{f.select("machine", "Machine version", choices.machine)}
 			</>
 		),
 		// Keys that contradict the choices go.
@@ -251,8 +255,8 @@ export function editOptions(vm: VM) {
 			autostart: !!d.autostart,
 			"start-order": String(d["start-order"] ?? ""),
 			"start-delay": d["start-delay"] ? `${d["start-delay"]}s` : "",
-			"on-crash": d["on-crash"] ?? "stop",
-			"on-poweroff": d["on-poweroff"] ?? "stop",
+			"on-crash": d["on-crash"] ?? defaults["on-crash"],
+			"on-poweroff": d["on-poweroff"] ?? defaults["on-poweroff"],
 			watchdog: (d.watchdog as string) ?? "",
 			"shutdown-timeout": d["shutdown-timeout"] ?? "",
 			"delete-protection": !!d["delete-protection"],
@@ -265,13 +269,13 @@ export function editOptions(vm: VM) {
 					help: "The guest's layout, by which Paste types.",
 				})}
 				{f.check("autostart", "Start with the node")}
-				{f.number("start-order", "Start order", 0, 2 ** 20, {
-					placeholder: "100",
+				{f.number("start-order", "Start order", ...ranges["start-order"], {
+					placeholder: defaults["start-order"],
 					help: "Lower starts first, and shuts down last.",
 				})}
 				{f.text("start-delay", "Start delay", {placeholder: "such as 30s"})}
 				{f.text("shutdown-timeout", "Shutdown timeout", {
-					placeholder: "1m",
+					placeholder: defaults["shutdown-timeout"],
 					help: "How long the guest has to shut down, also when its node restarts.",
 				})}
 				{f.select("on-crash", "After a crash", [
@@ -302,6 +306,60 @@ export function editOptions(vm: VM) {
 	})
 }
 
+export function editAdvanced(vm: VM) {
+	const d = latest(vm)
+	return editKeys(vm, {
+		title: `Advanced options of ${vm.name}`,
+		values: {
+			uuid: d.uuid ?? "",
+			clock: d.clock ?? defaults.clock,
+			"clock-offset": d["clock-offset"] ?? "",
+			"clock-pause": d["clock-pause"] ?? defaults["clock-pause"],
+			"console.device": d.console?.device ?? defaults["console.device"],
+			"console.scrollback": d.console?.scrollback ? exactSize(d.console.scrollback) : "",
+			"cpuid.hide": d.cpuid?.hide?.join(", ") ?? "",
+			"hyper-v": !!d["hyper-v"],
+			"ignore-msrs": !!d["ignore-msrs"],
+			vsock: !!d.vsock,
+		},
+		body: f => (
+			<>
+				{f.text("uuid", "UUID", {placeholder: "derived from the name", help: "Licences are often bound to it."})}
+				{f.select("clock", "Hardware clock", [
+					["utc", "UTC"],
+					["local", "Local time, as Windows expects"],
+				])}
+				{f.values.clock === "local" &&
+					f.text("clock-offset", "Offset from UTC", {
+						placeholder: "such as 2h or -5h",
+						help: "It applies until the guest sets its clock.",
+					})}
+				{f.select("clock-pause", "After a pause", [
+					["catch-up", "The clocks catch up"],
+					["stand-still", "The clocks resume where they stopped"],
+				])}
+				{f.select("console.device", "Console device", [
+					["serial", "Serial port"],
+					["virtio", "Serial port and VirtIO console"],
+				])}
+				{f.text("console.scrollback", "Console output to keep", {placeholder: defaults["console.scrollback"]})}
+				{f.text("cpuid.hide", "Hidden CPU features", {placeholder: "none, or such as avx512f, kvm"})}
+				{f.check("hyper-v", "Hyper-V's paravirtual interface")}
+				{!isBeforeRingo4(d) && f.check("ignore-msrs", "Ignore accesses to MSRs that do not exist")}
+				{f.check("vsock", "Sockets to the node (AF_VSOCK)")}
+			</>
+		),
+		stored: v => ({
+			...v,
+			"clock-offset": v.clock === "local" ? v["clock-offset"] : "",
+			// Windows has these two by default, so "false" must be written out.
+			"hyper-v": String(v["hyper-v"]),
+			"ignore-msrs": String(v["ignore-msrs"]),
+			machine: (v.clock === "local" || v["hyper-v"]) && !hasScreen(d.machine) ? "ringo-3" : (d.machine ?? ""),
+		}),
+	})
+}
+
 export const editNotes = (vm: VM) =>
 	editKeys(vm, {
 		title: `Notes and tags of ${vm.name}`,
@@ -327,7 +385,7 @@ export const editSchedule = (vm: VM) =>
 					placeholder: "none, or such as 24h",
 					help: "The interval of automatic disk snapshots while the VM runs.",
 				})}
-				{f.number("snapshot-keep", "Snapshots to keep", 1, 100, {required: true})}
+				{f.number("snapshot-keep", "Snapshots to keep", ...ranges["snapshot-keep"], {required: true})}
 			</>
 		),
 		stored: v => ({...v, "snapshot-keep": v["snapshot-every"] && v["snapshot-keep"]}),
