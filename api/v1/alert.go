@@ -23,7 +23,10 @@ type Alert struct {
 	Text     string    `json:"text"`
 	Since    time.Time `json:"since"`
 	Silenced bool      `json:"silenced,omitempty" doc:"a silence keeps it from the receivers"`
-	Advice             // only while the alert is open; events have none
+
+	// Only an open alert has these; events do not.
+	Unconfirmed bool `json:"unconfirmed,omitempty" doc:"no node reports the problem now, but one has restarted or does not answer, and may not know of it yet"`
+	Advice
 }
 
 // The values of AlertEvent.Event.

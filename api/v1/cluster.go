@@ -93,6 +93,7 @@ type ClusterVM struct {
 	Site      string   `json:"site,omitempty" doc:"preferred site"`
 	Tags      []string `json:"tags,omitempty"`
 	State     string   `json:"state" doc:"the VM's state, or unknown"`
+	Status    VMStatus `json:"status,omitzero" required:"false" doc:"one state and one reason, to show to people; absent from nodes of release 0.4 or earlier"`
 	Template  bool     `json:"template,omitempty"`
 	Reverting bool     `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
 	Reason    string   `json:"reason,omitempty" doc:"why it is off or paused"`

@@ -27,11 +27,12 @@ type VM struct {
 	Name       string          `json:"name"`
 	Version    string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
 	State      string          `json:"state" enum:"created,running,paused,stopped,crashed,unknown" doc:"unknown only in the list of a cluster, if the node does not answer"`
+	Status     VMStatus        `json:"status,omitzero" required:"false" doc:"one state and one reason, to show to people; absent from nodes of release 0.4 or earlier"`
 	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
 	Failure    string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
 	Waiting    string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
 	Reverting  bool            `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
-	Uptime     float64         `json:"uptime" doc:"seconds since it was started; 0 while it is off"`
+	Uptime     float64         `json:"uptime" doc:"seconds since it was started, also if that was on another node; 0 while it is off"`
 	Starts     uint64          `json:"starts" doc:"number of starts"`
 	RestartAt  *time.Time      `json:"restart-at,omitempty" doc:"time of the next automatic restart"`
 	Held       uint64          `json:"held,omitempty" doc:"bytes of memory still held by earlier runs that did not stop in time"`
@@ -54,7 +55,7 @@ type VM struct {
 
 	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
 
-	Node        string `json:"node,omitempty" doc:"in the list of a cluster: its node; absent for an HA VM that is off"`
+	Node        string `json:"node,omitempty" doc:"in the list of a cluster, and in the details: its node; absent for an HA VM that is off"`
 	Incoming    bool   `json:"incoming,omitempty" doc:"this is the copy on the destination of a migration that is not committed"`
 	MigratingTo string `json:"migrating-to,omitempty" doc:"the destination of its migration, from the switchover on"`
 }

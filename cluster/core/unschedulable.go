@@ -36,7 +36,7 @@ func (l *leaderState) inBackoff(c *Core, vm string) bool {
 
 // WhyUnschedulable explains why no node can run a VM, or returns "" if a node that is up could.
 func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) string {
-	var all, gone, away, far, flat []string
+	var refusing, gone, away, far, flat []string
 	var candidates []*place.Node
 	_, nodes := placementNodes(s, up)
 	addOwned(nodes, others(s, v.Name))
@@ -53,11 +53,12 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 		case v.Nested && !m.Nests():
 			flat = append(flat, name)
 		case v.Refused[name] != "":
-			all = append(all, fmt.Sprintf("%s cannot have it: %s", name, v.Refused[name]))
+			refusing = append(refusing, name)
 		default:
 			candidates = append(candidates, nodes[name])
 		}
 	}
+	all := describeRefusals(v, refusing)
 	p := placementOf(v)
 	if len(candidates) > 0 {
 		best := place.Closest(candidates, p)
@@ -80,4 +81,21 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 		}
 	}
 	return strings.Join(all, "; ")
+}
+
+// describeRefusals gives each reason once, with the nodes that have refused the VM for it.
+func describeRefusals(v *state.VM, nodes []string) (texts []string) {
+	var reasons []string
+	byReason := map[string][]string{}
+	for _, node := range nodes {
+		reason := v.Refused[node]
+		if byReason[reason] == nil {
+			reasons = append(reasons, reason)
+		}
+		byReason[reason] = append(byReason[reason], node)
+	}
+	for _, reason := range reasons {
+		texts = append(texts, strings.Join(byReason[reason], ", ")+" cannot have it: "+reason)
+	}
+	return texts
 }

@@ -317,8 +317,10 @@ func (m *Member) Delete(ctx context.Context, name string, version uint64) error 
 const stopTimeout = 10 * time.Second
 
 // SetPower sets whether a VM should run. For a stop, it waits until the VM is off.
+//
+// A VM that nodes have refused is turned on again, although it is on. That clears the refusals and ends their backoff.
 func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
-	for {
+	for proposed := false; ; {
 		v, err := m.find(name)
 		if err != nil {
 			return err
@@ -329,7 +331,8 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 		if on && m.IsTemplate(v) {
 			return fmt.Errorf("VM %s: %w", name, vm.ErrTemplate)
 		}
-		if v.On == on {
+		retry := on && !proposed && v.IsRefused()
+		if v.On == on && !retry {
 			return m.waitStopped(ctx, name, on)
 		}
 		change := state.Change{SetPower: &state.SetPower{VM: name, On: on, Version: v.Version}}
@@ -341,6 +344,7 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 		if err != nil && !errors.Is(err, state.ErrStale) {
 			return err
 		}
+		proposed = err == nil
 	}
 }
 

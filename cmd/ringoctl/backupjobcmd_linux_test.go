@@ -136,7 +136,7 @@ func TestNewClusterRestoresFromTargetAndKey(t *testing.T) {
 	ok(t, "vm", "start", "db")
 	ok(t, "--on", "b", "volume", "upload", write(t, someDisk[:8192]), "main/notes")
 	ok(t, "--on", "b", "vm", "create", "-f", write(t, "{name: notes, memory: 8M, kernel: talk, tags: [prod], disks: [{volume: main/notes}]}"))
-	ok(t, "backup", "job", "add", "nightly", "--target", "offsite", "--tag", "prod", "--at", "02:00")
+	require.Contains(t, succeeds(t, "backup", "job", "add", "nightly", "--target", "offsite", "--tag", "prod", "--at", "02:00"), "keeps all its backups")
 	require.Len(t, strings.Fields(ok(t, "backup", "run", "nightly")), 3)
 	mac := regexp.MustCompile(`\b([0-9a-f]{2}:){5}[0-9a-f]{2}\b`).FindString(ok(t, "vm", "show", "db"))
 	require.NotEmpty(t, mac)

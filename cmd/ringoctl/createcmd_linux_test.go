@@ -77,7 +77,7 @@ func TestCreateInOneLine(t *testing.T) {
 	require.Regexp(t, `^name: web\nmemory: 32M\nfirmware: uefi\ndisks:\n *- {volume: main/web-disk0}\ncloud-init:`, textOf(t, s, "web"))
 	require.Contains(t, textOf(t, s, "web"), "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f ann@pc")
 	require.Regexp(t, `main/web-disk0 +4M`, ok(t, "volume", "list"))
-	require.Regexp(t, `NODE\nweb +created .* web\n$`, ok(t, "vm", "list", "--tag", "shop"))
+	require.Regexp(t, `NODE\nweb +stopped .* web\n$`, ok(t, "vm", "list", "--tag", "shop"))
 
 	ok(t, create("copy", "--from", "web", "--disk", "6M", "--address", "10.0.0.8/24")...)
 	require.NotContains(t, textOf(t, s, "copy"), "10.0.0.7")
@@ -227,7 +227,7 @@ func TestOneLineCommandsInACluster(t *testing.T) {
 func TestFailedAutostartIsAProblem(t *testing.T) {
 	s := at(t, servertest.New(t), "ann") // the volume of demo is missing
 	s.Node.VMs.Autostart()
-	require.Regexp(t, `demo +created .*did not start with the node: .*data`, ok(t, "vm", "list"))
+	require.Regexp(t, `demo +start-failed .*data`, ok(t, "vm", "list"))
 	require.Equal(t, health.Autostart, s.Node.Problems()[0].Kind)
 	ok(t, "volume", "create", "main/data", "1M")
 	ok(t, "vm", "start", "demo")

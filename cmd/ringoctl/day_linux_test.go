@@ -48,7 +48,7 @@ func TestOrdinaryDay(t *testing.T) {
 	run("vm create web --from debian --linked --address 10.0.0.11/24 --start")
 	run("snapshot create web monday --keep 7d")
 	run("vm clone web@monday test --to c")
-	listed("test", "(created|stopped)", "c")
+	listed("test", "stopped", "c")
 	require.Regexp(t, `monday`, run("snapshot list"))
 
 	// A VM is a VM.

@@ -71,7 +71,7 @@ func TestImport(t *testing.T) {
 	require.NotContains(t, ok(t, "volume", "list"), "main/")
 
 	require.Contains(t, ok(t, "vm", "import", in("m.ova"), "mail"), "mail: imported")
-	require.Regexp(t, `(?m)^mail +created +2 +16M`, ok(t, "vm", "list"))
+	require.Regexp(t, `(?m)^mail +stopped +2 +16M`, ok(t, "vm", "list"))
 	for name, want := range map[string][]byte{"disk0": disk, "disk1": make([]byte, 3<<20), "disk2": disk, "cdrom0": iso} {
 		requireVolume(t, s, "main/mail-"+name, want)
 	}

@@ -37,7 +37,7 @@ func useKeyFolder(t *testing.T, f *keys.Folder) {
 
 func TestVMCommands(t *testing.T) {
 	s := at(t, servertest.New(t), "oli")
-	require.Regexp(t, `(?m)^NAME +STATE +VCPUS +MEMORY +CPU +UPTIME +REMARK +NODE\n(.*\n)*other +created +1 +8M`, ok(t, "vm", "list"))
+	require.Regexp(t, `(?m)^NAME +STATE +VCPUS +MEMORY +CPU +UPTIME +REMARK +NODE\n(.*\n)*other +stopped +1 +8M`, ok(t, "vm", "list"))
 	require.Equal(t, "other: started\n", ok(t, "vm", "start", "other"))
 	guest := s.FindVM("other")
 	require.Eventually(t, func() bool {

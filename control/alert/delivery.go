@@ -98,7 +98,7 @@ func (e *Engine) plan(ctx context.Context, o *outlet, queues []queue) func() {
 	for _, q := range queues {
 		at, known := e.store.cursor(q.name, r.Name)
 		if !known {
-			return func() { e.store.setCursor(ctx, q.name, r.Name, cursor{Seq: q.Last, New: true}) }
+			return func() { e.store.setCursor(ctx, q.name, r.Name, q.newCursor()) }
 		}
 		switch b := q.batch(at, r); {
 		case len(b.events) == 0 && b.end.Seq != at.Seq:

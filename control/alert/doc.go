@@ -9,14 +9,15 @@
 // its ledger until it is cleared.
 //
 // A tracker debounces each ledger: a problem must persist for a while before it is raised, and stay away for a
-// while before it is cleared.
+// while before it is cleared. After a restart, nodes need minutes to find all their problems again. Meanwhile an
+// open alert that none of them reports is marked as unconfirmed.
 //
 // # Delivery
 //
 // A ledger's events are also the queue of its receivers. For each receiver and ledger, a cursor in the same table
 // marks what was delivered. The cursor advances only after the receiver has accepted a message, so a failure may
 // repeat an event but does not skip it. A receiver that is new, or whose events were dropped from a full ledger,
-// first gets the open alerts.
+// first gets the open alerts. A new receiver gets an unconfirmed alert only once that is confirmed.
 //
 // A message that the receiver rejects is halved, and a single rejected event is replaced by shorter substitutes.
 // One bad event therefore cannot block the queue.

@@ -26,8 +26,8 @@ type ledger struct {
 	Receivers []string `json:"receivers,omitempty"`
 }
 
-// openAlert is an alert that is raised, and not cleared. A node of release 0.4 or earlier ignores its Advice, and
-// drops it when it writes the ledger.
+// openAlert is an alert that is raised, and not cleared. A node of release 0.4 or earlier ignores its Advice and
+// Unconfirmed, and drops them when it writes the ledger.
 type openAlert struct {
 	v1.Alert
 	// Told is the highest severity that was queued for the receivers, and Seq identifies that event. Told stays
@@ -63,7 +63,7 @@ func (l *ledger) has(k key) bool {
 
 // record appends an event, and returns it. An event has no Advice, since receivers show only its text.
 func (l *ledger) record(what string, a v1.Alert, now time.Time) *event {
-	a.Advice = v1.Advice{}
+	a.Advice, a.Unconfirmed = v1.Advice{}, false
 	l.Last = max(l.Last+1, now.UnixMilli())
 	if a.ID == "" {
 		sum := sha256.Sum256(fmt.Append(nil, keyOf(a), l.Last))

@@ -30,35 +30,70 @@ type batch struct {
 	end    cursor   // the cursor after the whole batch, including events that the receiver does not want
 }
 
+// newCursor returns the cursor of a new receiver.
+func (l *ledger) newCursor() cursor {
+	c := cursor{Seq: l.Last, New: true}
+	for _, a := range l.Open {
+		if a.Unconfirmed {
+			c.Withheld = append(c.Withheld, a.ID)
+		}
+	}
+	return c
+}
+
+// release removes an alert from Withheld, and reports whether it was there. Copies of the cursor keep it.
+func (c *cursor) release(id string) bool {
+	i := slices.Index(c.Withheld, id)
+	if i >= 0 {
+		c.Withheld = slices.Concat(c.Withheld[:i], c.Withheld[i+1:])
+	}
+	return i >= 0
+}
+
 // batch returns the events that receiver r needs after the cursor at. They start with the open alerts that r has
-// missed, because r is new or because their events were dropped.
+// missed: because r is new, because their events were dropped, or because they were withheld.
 func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 	wants := func(severity string) bool { return severity == critical || severity != "" && r.Severity != critical }
 	add := func(e v1.AlertEvent, after cursor) { b.events, b.after = append(b.events, e), append(b.after, after) }
-	for _, a := range slices.SortedFunc(slices.Values(l.Open), func(a, b openAlert) int { return cmp.Compare(a.Seq, b.Seq) }) {
-		raised := (v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since})
+	open := slices.SortedFunc(slices.Values(l.Open), func(a, b openAlert) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, a := range open {
 		switch {
-		case !wants(a.Told):
+		case !wants(a.Told), slices.Contains(at.Withheld, a.ID):
 		case at.New && a.Seq > at.Open && a.Seq <= at.Seq:
-			add(raised, cursor{Seq: at.Seq, New: true, Open: a.Seq})
+			add(a.raised(), cursor{Seq: at.Seq, New: true, Open: a.Seq, Withheld: at.Withheld})
 		case a.Seq > at.Seq && a.Seq <= l.Dropped:
-			add(raised, cursor{Seq: a.Seq})
+			add(a.raised(), cursor{Seq: a.Seq, Withheld: at.Withheld})
 		}
 	}
-	b.end.Seq = max(at.Seq, l.Dropped)
+	b.end = cursor{Seq: max(at.Seq, l.Dropped), Withheld: at.Withheld}
+	for _, a := range open {
+		// An alert with a later Seq has an event of its own below.
+		if !a.Unconfirmed && a.Seq <= b.end.Seq && wants(a.Told) && b.end.release(a.ID) {
+			add(a.raised(), b.end)
+		}
+	}
 	for _, e := range l.Events {
 		if e.Seq <= at.Seq || len(b.events) >= maxBatch {
 			continue
 		}
 		b.end.Seq = e.Seq
-		if !e.Silenced && wants(e.Severity) {
-			if e.Event == v1.AlertEscalated && r.Severity == critical { // this receiver never got the warning
-				e.Event = v1.AlertRaised
-			}
-			add(e.AlertEvent, b.end)
+		withheld := b.end.release(e.ID)
+		if e.Silenced || !wants(e.Severity) || withheld && e.Event == v1.AlertCleared {
+			continue
 		}
+		if e.Event == v1.AlertEscalated && (withheld || r.Severity == critical) { // this receiver never got the warning
+			e.Event = v1.AlertRaised
+		}
+		add(e.AlertEvent, b.end)
 	}
 	return b
+}
+
+// raised returns the event that tells a receiver of an alert which it has missed.
+func (a *openAlert) raised() v1.AlertEvent {
+	e := v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since}
+	e.Unconfirmed = false
+	return e
 }
 
 // cursorAfter returns the receiver's cursor after the first n events.

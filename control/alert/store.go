@@ -36,6 +36,9 @@ type cursor struct {
 	// Seq is at most Open.
 	New  bool  `json:"new,omitempty"`
 	Open int64 `json:"open,omitempty"`
+	// Withheld has the IDs of the alerts that were unconfirmed when the receiver was new. It gets such an alert once
+	// that is confirmed, and otherwise never hears of it.
+	Withheld []string `json:"withheld,omitempty"`
 }
 
 // store keeps ledgers and cursors in a table. What the table has no room for stays in memory, so that alerts

@@ -23,6 +23,8 @@ const (
 	maxClearDelay = time.Hour
 	// textInterval is how often a changed text of an open alert is stored.
 	textInterval = time.Hour
+	// adviceInterval replaces it if the advice has changed, because outdated advice can do harm.
+	adviceInterval = 15 * time.Second
 
 	// maxPerKind is how many alerts of a kind may be open. One with the object others stands for the rest.
 	maxPerKind = 50
@@ -104,9 +106,12 @@ type round struct {
 
 // outdates reports whether a changed text of an open alert is stored in this round. A failover does not wait for
 // textInterval, because the alert of a lost node counts the VMs that have not failed over.
-func (r round) outdates(a *openAlert) bool {
+func (r round) outdates(a *openAlert, f *finding) bool {
 	if a.Kind == string(health.NodeLost) && slices.Contains(r.failedOver, a.Node) {
 		return true
+	}
+	if a.Remedy != f.Remedy {
+		return r.now.Sub(a.Written) >= adviceInterval
 	}
 	return r.now.Sub(a.Written) >= textInterval
 }
@@ -119,6 +124,7 @@ type tracker struct {
 	gone    map[key]time.Time  // open, and not seen since then
 	grown   map[key]time.Time  // since when an open alert has had more problems than were sent
 	changed bool
+	stepped bool // false until the first round has ended
 }
 
 type candidate struct{ first, due, last time.Time }
@@ -133,11 +139,24 @@ func (t *tracker) step(l *ledger, r round) bool {
 	t.raise(l, r, t.due(l, r))
 	l.Open = slices.DeleteFunc(l.Open, func(a openAlert) bool { return t.clear(l, r, a) })
 	for i := range l.Open {
-		if f := r.found[keyOf(l.Open[i].Alert)]; f != nil {
-			t.update(l, r, &l.Open[i], f)
+		a := &l.Open[i]
+		t.confirm(r, a)
+		if f := r.found[keyOf(a.Alert)]; f != nil {
+			t.update(l, r, a, f)
 		}
 	}
+	t.stepped = true
 	return t.changed
+}
+
+// confirm marks an open alert as unconfirmed if its problem is not reported, and either the alert is older than this
+// tracker or a node may not know of the problem. Only a report removes the mark. A problem that has simply ended
+// gets none, so one that comes and goes causes no writes.
+func (t *tracker) confirm(r round, a *openAlert) {
+	unconfirmed := r.found[keyOf(a.Alert)] == nil && (a.Unconfirmed || !t.stepped || r.doubt(a.Alert) > 0)
+	if a.Unconfirmed != unconfirmed {
+		a.Unconfirmed, t.changed = unconfirmed, true
+	}
 }
 
 // due returns the findings that have lasted, the critical ones first.
@@ -218,7 +237,7 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 		text = newFirst(f.problems(), a.Text)
 	}
 	tell := (grows || a.Told != a.Severity) && !r.silenced(a.Alert)
-	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a) {
+	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a, f) {
 		a.Text, a.Written, t.changed = text, stamp(r.now), true
 		a.Advice = v1.Advice{}
 		if text == f.Text {

@@ -23,8 +23,8 @@ func listVMs(_ context.Context, k *Console, _ []string) (result, error) {
 	text := table(func(w *tabwriter.Writer) {
 		fmt.Fprintln(w, "NAME\tSTATE\tVCPUS\tMEMORY\tUPTIME\tREMARK")
 		for _, v := range vms {
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", v.Name, facts.State(&v), v.Definition.VCPUs, size(v.Definition.Memory),
-				orNone(facts.Uptime(&v)), cmp.Or(facts.LastEnd(&v, facts.Console, size), v.Waiting))
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", v.Name, v.CurrentStatus().State, v.Definition.VCPUs, size(v.Definition.Memory),
+				orNone(facts.Uptime(&v)), facts.Remark(&v, facts.Console, size))
 		}
 	})
 	return result{text: text}, nil

@@ -51,19 +51,6 @@ func (w Writer) VM(v *v1.VMDetails, style Style) {
 	x.devices(v)
 }
 
-// State returns the state of a VM as lists show it.
-func State(v *v1.VM) string {
-	switch {
-	case v.Reverting:
-		return "reverting"
-	case v.Definition.Template && v.State != v1.StateUnknown:
-		return "template"
-	case v.State == v1.StateRunning && v.WaitsForDisk():
-		return "waiting"
-	}
-	return v.State
-}
-
 // CPUTime describes a VM's CPU time and its exits by reason.
 func (w Writer) CPUTime(t *v1.CPUTime) {
 	w.row("cpu time", fmt.Sprintf("%.3gs in the guest, %.3gs for it", t.Guest, t.Host))
@@ -87,18 +74,16 @@ func (w vmWriter) state(v *v1.VM) {
 	for line := range strings.Lines(v.Latest().Notes) {
 		w.value("notes", strings.TrimSpace(line))
 	}
-	state, end := State(v), LastEnd(v, w.style, w.size)
-	switch {
-	case v.State == v1.StateRunning && v.WaitsForDisk():
-		state = join(", ", v.State, v.Waiting)
-	case w.style == Console || v.Waiting == v1.WaitingForMemory:
-		state = join(", ", state, v.Waiting)
-	default:
-		end = join("; ", v.Waiting, end)
+	status := v.CurrentStatus()
+	state, end := join(", ", status.State, status.Reason), ""
+	if status.State == v1.StatusStopped || status.State == v1.StatusCrashed { // the reason has a row of its own
+		state, end = status.State, v.Reason
 	}
 	w.value("state", state)
+	w.row("node", v.Node)
+	w.value("ha", yesOrNo(v.Protected))
 	w.value("uptime", Uptime(v))
-	w.value("last end", end)
+	w.value("last end", join("; ", end, afterEnd(v, w.style, w.size)))
 	w.value("starts", v.Starts)
 	if !v.LastBackup.IsZero() {
 		const format = "2006-01-02 15:04:05 MST"
@@ -298,8 +283,13 @@ func Uptime(v *v1.VM) string {
 	return duration(v.Uptime).Round(time.Second).String()
 }
 
-// LastEnd returns why a VM is stopped, when it restarts, and how much memory it still holds.
-func LastEnd(v *v1.VM, style Style, size func(uint64) string) string {
+// Remark returns the reason of a VM's status, when it restarts, and how much memory it still holds.
+func Remark(v *v1.VM, style Style, size func(uint64) string) string {
+	return join("; ", v.CurrentStatus().Reason, afterEnd(v, style, size))
+}
+
+// afterEnd returns when a VM restarts, and how much memory it still holds.
+func afterEnd(v *v1.VM, style Style, size func(uint64) string) string {
 	var restart, held string
 	if at := v.RestartAt; at != nil {
 		restart = "starts again " + style.pick("at "+at.Local().Format(time.TimeOnly), "in "+time.Until(*at).Round(time.Second).String())
@@ -307,7 +297,7 @@ func LastEnd(v *v1.VM, style Style, size func(uint64) string) string {
 	if v.Held > 0 {
 		held = size(v.Held) + " still held by a run that did not stop in time"
 	}
-	return join("; ", v.Reason, restart, held)
+	return join("; ", restart, held)
 }
 
 // Pending describes a change that is not in effect yet.

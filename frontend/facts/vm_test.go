@@ -15,7 +15,7 @@ import (
 func TestVMInBothStyles(t *testing.T) {
 	v := v1.VMDetails{
 		VM: v1.VM{
-			Name: "web", State: v1.StatePaused, Waiting: "waits for disk 0", Uptime: 90.2, Starts: 2, Load: v1.Load{Memory: 3 << 20},
+			Name: "web", Node: "a", Protected: true, State: v1.StatePaused, Waiting: "waits for disk 0", Uptime: 90.2, Starts: 2, Load: v1.Load{Memory: 3 << 20},
 			Definition: v1.Definition{
 				Tags: []string{"a", "b"}, Machine: "ringo-3", Memory: 8 << 20, MemoryMax: 16 << 20, VCPUs: 1, VCPUsMax: 4, CPUWeight: 100, CPUCap: 50,
 				Kernel: "linux", BootProtocol: "auto", Autostart: true, StartOrder: 7, StartDelay: 1.5, OnCrash: "stop", OnPoweroff: "stop",
@@ -32,7 +32,7 @@ func TestVMInBothStyles(t *testing.T) {
 		return all
 	}
 	want := map[string]string{
-		"name": "web", "tags": "a, b", "state": "paused", "uptime": "1m30s", "last end": "waits for disk 0", "starts": "2",
+		"name": "web", "tags": "a, b", "state": "paused, waits for disk 0", "node": "a", "ha": "yes", "uptime": "1m30s", "last end": "-", "starts": "2",
 		"machine": "ringo-3", "memory": "8M, 3M in use", "memory-min": "8M", "memory-max": "16M", "memory-buffer": "20%",
 		"memory-weight": "100", "memory-group": "-", "vcpus": "1", "vcpus-max": "4", "cpu-weight": "100", "cpu-cap": "50 % of one CPU",
 		"kernel": "linux", "initrd": "-", "cmdline": "-", "autostart": "yes", "on-crash": "stop", "on-poweroff": "stop",
@@ -43,7 +43,7 @@ func TestVMInBothStyles(t *testing.T) {
 	}
 	require.Equal(t, want, rows(facts.Ringoctl))
 	maps.Copy(want, map[string]string{
-		"state": "paused, waits for disk 0", "last end": "-", "memory": "8M",
+		"memory": "8M",
 		"kernel": "linux (boot-protocol auto)", "autostart": "yes, order 7, delay 1.5s",
 	})
 	require.Equal(t, want, rows(facts.Console))
@@ -56,9 +56,8 @@ func TestVMThatWaitsForItsDisk(t *testing.T) {
 	}
 	rows := map[string]string{}
 	facts.Writer{Row: func(label, text string) { rows[label] = text }, Size: func(n uint64) string { return fmt.Sprint(n) }}.VM(&v, facts.Ringoctl)
-	require.Equal(t, "running, waits for its disk", rows["state"])
+	require.Equal(t, "waiting, for its disk", rows["state"])
 	require.Equal(t, "2 failed requests, 30 retries of held ones; last: no space", rows["  errors"])
-	require.Equal(t, "waiting", facts.State(&v.VM))
 }
 
 func TestCheckpointRateBelowOne(t *testing.T) {

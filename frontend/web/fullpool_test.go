@@ -30,9 +30,9 @@ func TestErrorPolicyAndWaitingVM(t *testing.T) {
 	p.Eval(`import("./app/state.js").then(s => {
 		s.disconnect()
 		s.state.connected = true
-		Object.assign(s.state.vms.get("demo"), {state: "running", waiting: "waits for its disk volume main/data: no space"})
+		Object.assign(s.state.vms.get("demo"), {state: "running", status: {state: "waiting", reason: "for its disk volume main/data: no space"}})
 		location.hash = "#/vms/demo"
 	})`)
-	p.Wait(`document.querySelector("main .state.waiting")?.textContent === "waiting for a disk"`)
-	p.See("waits for its disk volume main/data: no space")
+	p.Wait(`document.querySelector("main .state.waiting")?.textContent === "waiting"`)
+	p.See("for its disk volume main/data: no space")
 }

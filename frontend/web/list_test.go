@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
@@ -63,5 +64,36 @@ func TestThousandVMs(t *testing.T) {
 	p.Picture("thousand")
 	p.Click("Select all")
 	p.See("1002 selected")
+	require.Empty(t, p.Errors())
+}
+
+// TestHAVMThatMayNotStartYetIsListed, although the node to which it is assigned has no events of it.
+func TestHAVMThatMayNotStartYetIsListed(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	p := logIn(t, s)
+	c := crowd(2, 0, func(i int) string { return []string{s.Name, "far"}[i] })
+	status := v1.VMStatus{State: v1.StatusWaiting, Reason: v1.ReasonNoQuorum}
+	c.VMs = append(c.VMs, v1.ClusterVM{Name: "shop", Node: s.Name, Protected: true, State: v1.StateStopped, Status: status})
+	shows(p, c)
+	p.Click("VMs")
+	p.See("0 of 3 running")
+	p.Wait(`document.querySelector(".vms .state.waiting")?.title === "the node has no quorum"`)
+	require.Empty(t, p.Errors())
+}
+
+// TestCloneOfATemplateKeepsItsAutostart, as with ringoctl.
+func TestCloneOfATemplateKeepsItsAutostart(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	_, err := s.As("ann").VMs().Define(t.Context(), v1.NewDefinition{Text: "{name: gold, memory: 8M, kernel: talk, template: true, autostart: false}"})
+	require.NoError(t, err)
+	p := logIn(t, s)
+	p.Click("gold")
+	p.Click("New VM from template")
+	p.Fill("dialog input", "copy")
+	submit(p)
+	p.Wait(`location.hash === "#/vms/copy"`)
+	require.False(t, s.FindVM("copy").Latest().Autostart)
 	require.Empty(t, p.Errors())
 }

@@ -65,12 +65,12 @@ func TestDynamicMemory(t *testing.T) {
 	p.Eval(`import("./app/state.js").then(s => {
 		s.disconnect()
 		s.state.connected = true
-		s.state.vms.get("web3").waiting = "` + v1.WaitingForMemory + `"
+		s.state.vms.get("web3").status = {state: "waiting", reason: "for memory"}
 		s.state.loads.warnings = ["dynamic VMs need over 90 % of the memory that they share"]
 		s.changed("load", s.state.loads)
 	})`)
 	p.See("Warning: dynamic VMs need over 90 %")
-	p.Wait(`document.querySelector(".state.waiting").textContent === "waiting for memory"`)
+	p.Wait(`document.querySelector(".state.waiting")?.title === "for memory"`)
 	bothSchemes(p, "memory-vms")
 
 	history, err := json.Marshal(v1.History{Step: 10, Until: time.Now(), Node: squeezed(12*256*mib, 64*mib), VMs: map[string]v1.Series{"web3": squeezed(256*mib, 0)}})

@@ -33,6 +33,8 @@ type Hello struct {
 	Definition string `json:"definition"` // as in ringo.yaml
 	// Machine describes the guest's CPU and clock (hv.MigrationSource.Machine).
 	Machine []byte `json:"machine"`
+	// Uptime is how long the VM has been on. Release 0.4 and earlier neither send nor read it.
+	Uptime time.Duration `json:"uptime,omitempty"`
 	// Disks says which disks come with the VM, by number, and their sizes.
 	Disks map[int]uint64 `json:"disks,omitempty"`
 	// Files are checksums of the files that the definition names.

@@ -3,6 +3,7 @@ package migration
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"ringo/hv"
 	"ringo/hv/migrate"
@@ -40,6 +41,7 @@ func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrat
 	}
 	in := &incoming{records: d.records, id: h.ID}
 	what := "live migration"
+	bootedAt := time.Now().Add(-h.Uptime) // before the volumes are received, which takes long
 	switch {
 	case h.Secondary:
 		in.vm, in.live, err = d.VMs.HA().ReceiveStandby(h.VM, []byte(h.Definition), &t)
@@ -52,6 +54,9 @@ func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrat
 	}
 	if err != nil {
 		return nil, err
+	}
+	if in.live != nil && h.Uptime > 0 {
+		in.live.ContinueUptime(bootedAt)
 	}
 	d.Log.Infof("VM %s: %s from %s has begun", h.VM, what, h.From)
 	d.mu.Lock()

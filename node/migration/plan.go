@@ -93,6 +93,7 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 // describeMachine describes the definitions, and the CPU of a VM that is on.
 func (p *plan) describeMachine() error {
 	if !p.hello.Stopped {
+		p.hello.Uptime = p.vm.Status().Uptime
 		traits, err := p.vm.Machine().Traits()
 		if err == nil {
 			p.hello.Machine, err = json.Marshal(traits)

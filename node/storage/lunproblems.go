@@ -10,6 +10,8 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	"ringo/node/health"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/route"
@@ -50,10 +52,19 @@ func lunProblems(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN) (all 
 	case r.Ready && r.Via != "" && l.Node == "":
 		add(health.Warningf(health.Redirected, object, "I/O to %s is redirected through node %s: %v", what, r.Via, r.Why), nextStep{}, false)
 	case r.Ready && r.Via == "" && r.Latency.Slow && l.State != catalog.Failed: // through a peer, the network or others' load may be the cause
-		add(health.Warningf(health.DiskSlow, object, "%s is slow, with a latency of %v, and delays all writes to it",
-			what, r.Latency.Mean.Round(time.Millisecond)), stepForSlow(s, l, func(id catalog.ID) bool { return isQuick(m.Route(id)) }), true)
+		p, next := slowProblem(object, what, r.Latency, stepForSlow(s, l, func(id catalog.ID) bool { return isQuick(m.Route(id)) }))
+		add(p, next, true)
 	}
 	return all
+}
+
+// slowProblem returns the problem of a LUN that counts as slow. The step whileSlow does not apply once it is recovering.
+func slowProblem(object, what string, l block.LatencyMonitor, whileSlow nextStep) (health.Problem, nextStep) {
+	if hostdisk.IsRecovering(l) {
+		return hostdisk.Recovering(object, what, l), nextStep{}
+	}
+	const format = "%s is slow, with a latency of %v, and delays all writes to it"
+	return health.Warningf(health.DiskSlow, object, format, what, l.Mean.Round(time.Millisecond)), whileSlow
 }
 
 // nextStep says what to do about a LUN. Either part may be empty.
@@ -96,11 +107,11 @@ func stepForLost(l *catalog.LUN) nextStep {
 	return nextStep{"if node " + l.Node + " is down, bring it back", remedy.OtherwiseReplaceOrRebuild}
 }
 
-// quickLatency is the mean latency below which a LUN can stand in for a slow one. It matters for a LUN in another
-// site, which never counts as slow, and for one that has only just become slow.
-const quickLatency = 50 * time.Millisecond
-
-func isQuick(r route.Status) bool { return r.Ready && !r.Latency.Slow && r.Latency.Mean < quickLatency }
+// isQuick reports whether a LUN can stand in for a slow one. The latency matters for a LUN in another site, which
+// never counts as slow, and for one that has only just become slow.
+func isQuick(r route.Status) bool {
+	return r.Ready && !r.Latency.Slow && r.Latency.Mean < hostdisk.QuickLatency
+}
 
 // stepForSlow returns the advice for a slow LUN. It suggests failing the LUN only if the pool can do without it.
 func stepForSlow(s *catalog.State, l *catalog.LUN, quick func(catalog.ID) bool) nextStep {

@@ -81,3 +81,13 @@ func TestAnOutageIsNoReasonToReplaceADisk(t *testing.T) {
 		require.Regexp(t, want+".* pool rebuild shared$", next.remark+"; "+advice.For(next.remedy.For("shared")))
 	}
 }
+
+func TestRecoveringLUNIsNotToBeFailed(t *testing.T) {
+	fail := nextStep{remedy: remedy.FailAndReplaceDisk}
+	p, next := slowProblem("lun a/1", "the LUN", block.LatencyMonitor{Slow: true, Mean: 2 * time.Millisecond}, fail)
+	require.Equal(t, "the LUN is recovering: it was slow, and its latency is now 2ms", p.Text)
+	require.Zero(t, next)
+	p, next = slowProblem("lun a/1", "the LUN", block.LatencyMonitor{Slow: true, Mean: time.Second}, fail)
+	require.Contains(t, p.Text, "is slow, with a latency of 1s")
+	require.Equal(t, fail, next)
+}

@@ -165,8 +165,9 @@ func (o *Outgoing) Commit(address string) error {
 type Incoming struct {
 	*hv.MigrationDestination
 	vm       *VM
-	run      bool // see AwaitCluster
-	promoted bool // it was a standby
+	run      bool      // see AwaitCluster
+	promoted bool      // it was a standby
+	bootedAt time.Time // see ContinueUptime; VM.mu guards it
 }
 
 // ReceiveMigration admits a stopped VM and makes it ready for its content. nested lists the virtualization features
@@ -284,6 +285,7 @@ func (in *Incoming) activate(run bool) error {
 		return err
 	}
 	v.fire(started)
+	v.update(func(l *lifecycle) { l.bootedAt = in.bootedAt })
 	v.agent.start()
 	if in.promoted {
 		v.nvram.StartFlush() // the primary may not have stored the NVRAM of its last checkpoint

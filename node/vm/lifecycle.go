@@ -61,6 +61,9 @@ type lifecycle struct {
 	resuming  *resumption // nil unless it starts from a saved state
 	primaries []*Primary  // one for each secondary; replaced, never changed in place
 
+	migratingTo string    // see VM.MarkMigrating
+	bootedAt    time.Time // when the present run began on another node; zero if it began here
+
 	starts, ends uint64
 	startedAt    time.Time
 	restart      *restart // set exactly while the phase is restarting
@@ -86,6 +89,7 @@ func (l *lifecycle) fire(e event) bool {
 	if e == started {
 		l.starts++
 		l.startedAt = time.Now()
+		l.bootedAt = time.Time{}
 	}
 	return true
 }

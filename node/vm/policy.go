@@ -26,7 +26,7 @@ func (pol *policy) onStop(r hv.Reason) {
 	v := pol.vm
 	_ = v.operate(func() error {
 		if r.Cause == hv.CauseDeadline {
-			v.log.Logf(log.LevelWarn, "VM %s: paused: %s", v.Name(), r)
+			v.log.Logf(log.LevelWarn, "VM %s: paused: the node has no quorum (%s)", v.Name(), r)
 		}
 		return nil
 	})

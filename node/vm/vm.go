@@ -79,13 +79,15 @@ func (v *VM) linkParts() {
 // Status is a VM's state.
 type Status struct {
 	State  hv.State
-	Reason hv.Reason // of the last stop
-	Uptime time.Duration
+	Reason hv.Reason     // of the last stop
+	Uptime time.Duration // goes on through a migration
 	// Starts counts the VM's runs, and Ends those whose on-poweroff or on-crash policy has
 	// been applied.
 	Starts, Ends uint64
 	RestartAt    time.Time // zero unless a restart is scheduled
 	Held         uint64    // memory of earlier runs that did not stop in time
+	MigratingTo  string    // the destination, while it is being migrated
+	Arriving     bool      // it is the destination of a live migration
 }
 
 // IsOn reports whether a VM in that state is running or paused.
@@ -149,6 +151,10 @@ func (v *VM) Status() Status {
 	if r := v.life.restart; r != nil {
 		s.RestartAt = r.at
 	}
+	if IsOn(s.State) && !v.life.bootedAt.IsZero() {
+		s.Uptime = time.Since(v.life.bootedAt)
+	}
+	s.MigratingTo, s.Arriving = v.life.migratingTo, v.life.fromPeer
 	return s
 }
 

@@ -196,7 +196,7 @@ func TestDeadlineIsNoEnd(t *testing.T) {
 	m.state = hv.StatePaused
 	v.policy.onStop(hv.Reason{Cause: hv.CauseDeadline})
 	require.Zero(t, v.Status().Ends)
-	require.Equal(t, "VM a: paused: run-until deadline passed", v.manager.env.Log.Since(0)[0].Text)
+	require.Equal(t, "VM a: paused: the node has no quorum (run-until deadline passed)", v.manager.env.Log.Since(0)[0].Text)
 }
 
 func freeAndHeld(v *VM) [2]uint64 {

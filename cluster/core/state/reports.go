@@ -38,6 +38,9 @@ func (s *State) setAllocatable(l *SetAllocatable) error {
 	return nil
 }
 
+// IsRefused reports whether the VM should run, and has no node because a node has refused it.
+func (v *VM) IsRefused() bool { return v.On && v.Owner == "" && len(v.Refused) > 0 }
+
 // setRefusal records why a node refuses the VM. An empty reason clears the record.
 func (v *VM) setRefusal(node, why string) {
 	if v.Refused[node] == why {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -75,9 +76,7 @@ func (m *Drainer) Begin() {
 // Failback migrates back the VMs that the last drain or restart moved away. A VM whose migration fails stays in
 // the record, so Failback can be repeated.
 func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done, total uint64)) (report string, err error) {
-	m.Overview.Invalidate()
-	c, err := m.Overview.Get(ctx, u)
-	if err != nil {
+	if _, err := m.Cluster.Membership(); err != nil {
 		return "", err
 	}
 	left, all := m.drained(), m.Locator.List(ctx, u)
@@ -85,19 +84,11 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	var lines []string
 	var failed []error
 	for i, name := range names {
-		at, err := locationOf(all, name, left[name]), error(nil)
-		if at != "" && at != c.Self {
-			err = m.Migrations.Between(ctx, u, name, at, c.Self, false, nil)
-		}
-		switch {
-		case err != nil:
-			failed = append(failed, fmt.Errorf("%s stays on %s: %w", name, at, err))
-		case at == "":
-			lines = append(lines, name+": is on no node any more")
-		default:
-			lines = append(lines, name+": is back")
-		}
-		if err == nil {
+		outcome, err := m.bringBack(ctx, u, findDrained(all, name, left[name]), left[name])
+		if err != nil {
+			failed = append(failed, err)
+		} else {
+			lines = append(lines, name+": "+outcome)
 			delete(left, name)
 			m.setDrained(left)
 		}
@@ -112,17 +103,61 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	return strings.Join(lines, "\n"), err
 }
 
-// locationOf returns the node that now has a drained VM, or "". It identifies the VM by its UUID, except on an
-// unreachable node, whose UUIDs are unknown.
-func locationOf(all []v1.VM, name string, d drainedVM) (node string) {
+// bringBack migrates a drained VM to this node, and says what has become of it.
+func (m *Drainer) bringBack(ctx context.Context, u users.User, v v1.VM, d drainedVM) (outcome string, err error) {
+	self, began := m.Cluster.Self, time.Now()
+	if v.Node == "" {
+		return "is on no node any more", nil
+	}
+	if v.Node != self {
+		err = m.Migrations.Between(ctx, u, v.Name, v.Node, self, false, nil)
+	}
+	if err == nil {
+		return "is back", nil
+	}
+	if ctx.Err() != nil {
+		return "", fmt.Errorf("%s is not back: %w", v.Name, err)
+	}
+	// A migration also fails if its source is lost, and the cluster then moves the VM. So look where it is now.
+	m.Node.Log.Warnf("VM %s: its failback from %s has failed: %v", v.Name, v.Node, err)
+	now := findDrained(m.Locator.List(ctx, u), v.Name, d)
+	return afterFailure(&v, &now, self, time.Since(began), err)
+}
+
+// afterFailure says what has become of a VM whose migration to the node self has failed with cause, after the time
+// took. cause is given only if the VM is as it was before. Otherwise it is just a symptom of the source's loss.
+func afterFailure(before, now *v1.VM, self string, took time.Duration, cause error) (outcome string, err error) {
+	name, status := before.Name, now.CurrentStatus()
+	restarted := isOn(before) && isOn(now) && now.Uptime < took.Seconds()
+	switch {
+	case now.Node == "":
+		return "", fmt.Errorf("%s is on no node, after its migration from %s was interrupted", name, before.Node)
+	case now.Node == self && restarted:
+		return "is back, but was restarted, because its migration from " + before.Node + " was interrupted", nil
+	case now.Node == self && isOn(now):
+		return "is back", nil
+	case restarted:
+		return "", fmt.Errorf("%s was restarted and runs on %s, because its migration from %s was interrupted", name, now.Node, before.Node)
+	case now.Node == before.Node && now.State == before.State && status.State != v1.StatusUnknown:
+		return "", fmt.Errorf("%s stays on %s: %w", name, now.Node, cause)
+	}
+	state := strings.TrimSuffix(status.State+": "+status.Reason, ": ")
+	return "", fmt.Errorf("the migration of %s from %s was interrupted; its state on %s is %s", name, before.Node, now.Node, state)
+}
+
+func isOn(v *v1.VM) bool { return v.State == v1.StateRunning || v.State == v1.StatePaused }
+
+// findDrained returns a drained VM as it is now; its Node is "" if no node has it. It identifies the VM by its UUID,
+// except on an unreachable node, whose UUIDs are unknown.
+func findDrained(all []v1.VM, name string, d drainedVM) (found v1.VM) {
 	for _, v := range all {
 		switch same := v.Latest().UUID == d.UUID; {
 		case v.Name != name || slices.Contains(d.Namesakes, v.Node):
 		case v.Node == d.To && (same || v.State == v1.StateUnknown):
-			return v.Node
+			return v
 		case same || v.Protected && v.State == v1.StateUnknown:
-			node = v.Node
+			found = v
 		}
 	}
-	return node
+	return found
 }

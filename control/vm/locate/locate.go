@@ -132,6 +132,7 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 			all = append(all, l.Recorded(node)...)
 		}
 	}
+	l.VMs.CompleteStatus(all, found)
 	slices.SortFunc(all, func(a, b v1.VM) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
 	return all
 }

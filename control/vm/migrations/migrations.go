@@ -114,6 +114,7 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 	to, _ := peers.FindMember(m.Cluster.Member, o.To)
 	defer m.outgoing.begin(v1.Moving{VM: v.Name(), From: m.Cluster.Self, To: cmp.Or(to, o.To), Task: taskID}, &o)()
 	if !o.Check {
+		defer v.MarkMigrating(cmp.Or(to, o.To))()
 		if err := v.AwaitReboot(ctx); err != nil {
 			return err
 		}

@@ -2,10 +2,7 @@ package power
 
 import (
 	"context"
-	"strings"
-	"time"
 
-	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/backup/exports"
 	"ringo/control/cluster/overview"
@@ -28,9 +25,6 @@ type Manager struct {
 	Exports  *exports.Manager
 	Overview *overview.Collector
 }
-
-// placementTimeout is how long the cluster may take to find a node for a VM.
-const placementTimeout = 5 * time.Second
 
 // Act applies one of v1's actions. The cluster starts and stops HA VMs.
 func (s *Manager) Act(ctx context.Context, u users.User, name, action string, pre version.Precondition) (v1.VM, error) {
@@ -95,22 +89,4 @@ func (s *Manager) actUnassigned(ctx context.Context, u users.User, name, action 
 		return v1.VM{}, err
 	}
 	return s.VMs.Find(name)
-}
-
-// setRunning has the cluster start or stop an HA VM, wherever it is.
-func (s *Manager) setRunning(ctx context.Context, u users.User, name string, on bool) error {
-	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
-	defer cancel()
-	if err := s.Cluster.Member.SetPower(ctx, name, on); err != nil || !on {
-		return err
-	}
-	for end := time.Now().Add(placementTimeout); ; time.Sleep(20 * time.Millisecond) {
-		if v := s.Cluster.Member.VM(name); v == nil || v.Owner != "" {
-			return nil
-		}
-		if time.Now().After(end) {
-			c, _ := s.Overview.Get(ctx, u)
-			return errcode.Conflict.New(strings.TrimSuffix("no node that is up has room for the VM "+name+"; it "+s.Cluster.WhyUnplaced(name, c.Members), "; it "), "it starts as soon as one has; to give that up, stop it")
-		}
-	}
 }

@@ -169,6 +169,7 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 	} else if v.On {
 		x.Reason = cmp.Or(s.Cluster.WhyUnplaced(name, nil), "about to start")
 	}
+	x.Status = s.statusInCluster(&x, v)
 	x.Version = s.Users.Keyed(version.Of("cluster", x.Definition, v.On, v.Version))
 	s.Scheduler.Describe(&x)
 	return x, nil
@@ -195,7 +196,7 @@ func (s *Manager) publishChanges(published map[string]string) {
 	for _, v := range s.List() {
 		exists[v.Name] = true
 		f := cmp.Or(v.FaultTolerance, &v1.FaultTolerance{})
-		if now := v.Version + v.Waiting + f.State + f.Secondary; published[v.Name] != now {
+		if now := v.Version + v.Waiting + v.Status.State + v.Status.Reason + f.State + f.Secondary; published[v.Name] != now {
 			published[v.Name] = now
 			s.publish(v)
 		}

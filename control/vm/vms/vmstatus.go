@@ -29,16 +29,15 @@ func (s *Manager) Describe(v *vm.VM) v1.VM {
 // withoutLoad converts a VM for the API, leaving out its load and the list of incompatible nodes.
 func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	st := v.Status()
-	x := statusOf(v, st)
-	x.Incoming, x.MigratingTo = s.Node.Migrations.Role(x.Name)
+	x := s.convert(v, st)
 	s.Scheduler.Describe(&x)
 	x.FaultTolerance, _ = s.faultTolerance(v)
 	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
 	return x
 }
 
-// statusOf converts a VM's state and definition.
-func statusOf(v *vm.VM, st vm.Status) v1.VM {
+// convert converts a VM's state and definition.
+func (l *Local) convert(v *vm.VM, st vm.Status) v1.VM {
 	x := v1.VM{
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(), Reverting: v.IsReverting(),
@@ -62,6 +61,8 @@ func statusOf(v *vm.VM, st vm.Status) v1.VM {
 	} else if next != nil {
 		describePending(&x, v, Definition(next))
 	}
+	x.Incoming, x.MigratingTo = l.Node.Migrations.Role(x.Name)
+	x.Status = statusOf(&x, situation{here: &st})
 	return x
 }
 
@@ -88,7 +89,7 @@ func isStopped(s hv.State) bool { return !vm.IsOn(s) && s != hv.StateCrashed }
 // VMs returns the VMs on this node, without version and load.
 func (l *Local) VMs() (all []v1.VM) {
 	for _, v := range l.Node.VMs.List() {
-		all = append(all, statusOf(v, v.Status()))
+		all = append(all, l.convert(v, v.Status()))
 	}
 	return all
 }
@@ -100,7 +101,7 @@ func (l *Local) VMDetails(name string) (v1.VMDetails, error) {
 	if err != nil {
 		return v1.VMDetails{}, err
 	}
-	x := statusOf(v, v.Status())
+	x := l.convert(v, v.Status())
 	x.Load.Dynamic = load.DynamicMemory(v)
 	return l.withCounters(v, x), nil
 }
@@ -108,6 +109,7 @@ func (l *Local) VMDetails(name string) (v1.VMDetails, error) {
 // withCounters adds the counters and the crash report to x, which describes v.
 func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
 	d := v1.VMDetails{VM: x, Disks: []v1.DiskTraffic{}, NICs: []v1.NICTraffic{}, CPU: l.cpuTime(v), Guest: v.Agent().Guest()}
+	d.Node = l.Node.Config.Node().Name
 	if st := v.Status(); st.State == hv.StateCrashed && st.Reason.Report != nil {
 		d.Report = log.Printable(st.Reason.Report.String())
 	}

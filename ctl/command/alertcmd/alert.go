@@ -42,10 +42,14 @@ func New() *cobra.Command {
 }
 
 func severityOf(a v1.Alert) string {
+	text := a.Severity
 	if a.Silenced {
-		return a.Severity + " (silenced)"
+		text += " (silenced)"
 	}
-	return a.Severity
+	if a.Unconfirmed {
+		text += " (awaiting confirmation)"
+	}
+	return text
 }
 
 func listAlerts(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -45,7 +45,12 @@ func putJobCommands() []*cobra.Command {
 			if noSettings {
 				j.Settings = new(false)
 			}
-			return cli.Applied(cmd)(c.Backups().PutJob(cmd.Context(), j.Name, j))
+			err := cli.Applied(cmd)(c.Backups().PutJob(cmd.Context(), j.Name, j))
+			if err == nil && cmd.Name() == "create" && jobRetention(&j) == keepsAll {
+				cli.Note(cmd, j.Name)("keeps all its backups; to keep 7 daily and 4 weekly ones, as the page proposes: "+
+					"ringoctl backup job set %s --keep-daily 7 --keep-weekly 4", j.Name)
+			}
+			return err
 		}),
 	}
 	f := c.Flags()
@@ -100,6 +105,9 @@ func jobSchedule(j *v1.BackupJob) string {
 	return fmt.Sprintf("%s %s %s", cmp.Or(strings.Join(j.Days, ","), "daily"), strings.Join(j.At, ","), j.Zone)
 }
 
+// keepsAll is the retention of a job that deletes no backup.
+const keepsAll = "all"
+
 func jobRetention(j *v1.BackupJob) string {
 	var parts []string
 	for i, n := range []int{j.KeepLast, j.KeepDaily, j.KeepWeekly, j.KeepMonthly, j.KeepYearly} {
@@ -107,7 +115,7 @@ func jobRetention(j *v1.BackupJob) string {
 			parts = append(parts, fmt.Sprint(n, " ", []string{"last", "daily", "weekly", "monthly", "yearly"}[i]))
 		}
 	}
-	return cmp.Or(strings.Join(parts, ", "), "all")
+	return cmp.Or(strings.Join(parts, ", "), keepsAll)
 }
 
 func jobChecks(j *v1.BackupJob) string {

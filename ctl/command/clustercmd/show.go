@@ -66,17 +66,15 @@ func WriteCluster(out io.Writer, x *v1.Cluster) error {
 		err = cli.WriteTable(out, func(row func(...any)) {
 			row("VM", "STATE", "NODE", "PROTECTED", "VCPUS", "MEMORY", "UPTIME", "REMARK")
 			for _, v := range x.VMs {
-				remark := cmp.Or(v.Reason, v.Waiting)
+				status := v.CurrentStatus()
+				remark := status.Reason
 				if len(v.Barred) > 0 {
 					remark = strings.TrimPrefix(remark+", until its next start not to "+strings.Join(v.Barred, ", "), ", ")
 				}
 				if remark == "" && v.FaultTolerance != nil {
 					remark = "fault-tolerant: " + facts.FaultTolerance(v.FaultTolerance)
 				}
-				if v.Template && v.State != v1.StateUnknown {
-					v.State = "template"
-				}
-				row(v.Name, v.State, v.Node, cli.YesNo(v.Protected), v.VCPUs, cli.Size(v.Memory), cli.Span(v.Uptime), remark)
+				row(v.Name, status.State, v.Node, cli.YesNo(v.Protected), v.VCPUs, cli.Size(v.Memory), cli.Span(v.Uptime), remark)
 			}
 		})
 	}

@@ -52,7 +52,7 @@ func printEvent(out io.Writer, e client.Event) error {
 		if err := json.Unmarshal(e.Data, &v); err != nil {
 			return err
 		}
-		say("vm", "%s is %s", v.Name, strings.TrimSuffix(v.State+": "+vmcmd.Remark(&v), ": "))
+		say("vm", "%s is %s", v.Name, strings.TrimSuffix(v.CurrentStatus().State+": "+vmcmd.Remark(&v), ": "))
 	case v1.EventGone:
 		var g v1.Gone
 		if err := json.Unmarshal(e.Data, &g); err != nil {
@@ -137,12 +137,16 @@ func NewTask() *cobra.Command {
 	tasks := func(t client.Tasks, ctx context.Context) ([]v1.Task, error) { return t.ListCluster(ctx, all) }
 	history := func(t client.Tasks, ctx context.Context) ([]v1.Task, error) { return t.ListCluster(ctx, true) }
 	table := cli.TableOf((*client.Client).Tasks, tasks,
-		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED", "NODE"}, func(t *v1.Task) []any {
+		[]any{"ID", "WHAT", "USER", "STATE", "DONE", "STARTED", "NODE", "REASON"}, func(t *v1.Task) []any {
 			done := ""
 			if t.Total > 0 {
 				done = fmt.Sprintf("%.0f%%", 100*float64(t.Done)/float64(t.Total))
 			}
-			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime), t.Node}
+			reason := ""
+			if t.Error != nil {
+				reason = t.Error.Found
+			}
+			return []any{t.ID, t.What, t.User, t.State, done, t.Started.Local().Format(time.DateTime), t.Node, reason}
 		})
 	list := table.List("list", "list the tasks of the whole cluster, the newest first")
 	list.Flags().BoolVar(&all, "all", false, "include tasks that ended long ago, or before a restart")

@@ -148,9 +148,10 @@ func (a *attached) note(m v1.ConsoleMessage) {
 		a.say(fmt.Sprintf("%d bytes of output are lost", m.Lost))
 	}
 	if !a.known || m.State != was.State {
-		text := a.name + " is " + m.State
-		if m.Reason != "" {
-			text += ": " + m.Reason
+		status := (&v1.VM{State: m.State, Reason: m.Reason}).CurrentStatus()
+		text := a.name + " is " + status.State
+		if status.Reason != "" {
+			text += ": " + status.Reason
 		}
 		a.say(text + "; Ctrl-] leaves it")
 	}

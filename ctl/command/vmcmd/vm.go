@@ -39,14 +39,11 @@ func percent(v *v1.VM) string {
 	return fmt.Sprintf("%.0f%%", v.Load.CPU)
 }
 
-// Remark returns why a VM is stopped and whether it will restart, or what is pending and its first addresses.
+// Remark returns the reason of a VM's status, whether it will restart, what is pending, and its first addresses.
 func Remark(v *v1.VM) string {
 	var all []string
-	if v.Waiting != "" {
-		all = append(all, v.Waiting)
-	}
-	if end := facts.LastEnd(v, facts.Ringoctl, cli.Size[uint64]); end != "" {
-		all = append(all, end)
+	if remark := facts.Remark(v, facts.Ringoctl, cli.Size[uint64]); remark != "" {
+		all = append(all, remark)
 	}
 	if len(v.Pending) > 0 {
 		all = append(all, pendingHint(len(v.Pending)))
@@ -93,7 +90,7 @@ func listVMsCommand() *cobra.Command {
 		return cli.Show(cmd, all, func(row func(...any)) {
 			row("NAME", "STATE", "VCPUS", "MEMORY", "CPU", "UPTIME", "REMARK", "NODE")
 			for _, v := range all {
-				row(v.Name, facts.State(&v), v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), v.Node)
+				row(v.Name, v.CurrentStatus().State, v.Definition.VCPUs, cli.Size(v.Definition.Memory), percent(&v), cli.Span(v.Uptime), Remark(&v), v.Node)
 			}
 		})
 	})
@@ -128,7 +125,7 @@ func listVMs(cmd *cobra.Command, c *client.Client) ([]v1.VM, error) {
 	for _, v := range cluster.VMs {
 		if !slices.ContainsFunc(all, func(o v1.VM) bool { return o.Name == v.Name && (v.Protected || v.Node == o.Node) }) {
 			all = append(all, v1.VM{
-				Name: v.Name, Node: v.Node, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime, Load: v.Load,
+				Name: v.Name, Node: v.Node, State: v.State, Status: v.CurrentStatus(), Uptime: v.Uptime, Load: v.Load,
 				Definition: v1.Definition{VCPUs: v.VCPUs, Memory: v.Memory, Tags: v.Tags},
 				Addresses:  v.Addresses, Pending: make([]v1.PendingChange, min(max(v.Pending, 0), maxPending)), // Remark only counts them
 			})

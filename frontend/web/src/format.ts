@@ -1,4 +1,5 @@
 // How numbers, times and states are written.
+import type {Schema} from "./api"
 
 const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"]
 
@@ -55,8 +56,6 @@ export const byTime = (a: string, b: string): number => Date.parse(a) - Date.par
 // clock leaves today's date out.
 export const clock = (time: string | number): string => moment(time).replace(moment(Date.now()).slice(0, 11), "")
 
-export const stateName = (state: string): string => (state === "created" ? "stopped" : state)
-
 // join makes an enumeration of the parts that are there.
 export const join = (...parts: (string | number | false | null | undefined)[]): string =>
 	parts.filter(Boolean).join(", ")
@@ -90,35 +89,58 @@ const roleNames: Record<string, string> = {
 }
 export const roleName = (role = ""): string => roleNames[role] ?? role
 
-// stateOf is the state of a VM as lists show it.
-export const stateOf = (vm: Marked & {failure?: string; reason?: string}): string =>
-	isTemplate(vm)
-		? "template"
-		: vm.reverting
-			? "reverting"
-			: vm.failure
-				? "start failed"
-				: isHibernated(vm)
-					? "hibernated"
-					: waitsForDisk(vm)
-						? "waiting for a disk"
-						: stateName(vm.state)
-
-// Marked has the fields that a node's VM and a VM in the cluster's overview
-// share.
+// Marked has the fields that a node's VM and a VM in the cluster's overview share.
 export interface Marked {
 	state: string
+	status?: Status
+	reason?: string
+	failure?: string
+	hibernated?: boolean
 	template?: boolean
 	reverting?: boolean
 	waiting?: string
+	"restart-at"?: string
 	definition?: {template?: boolean}
 }
 
 export const isTemplate = (vm: Marked): boolean => !!(vm.template ?? vm.definition?.template)
 
-export const waitsForMemory = (vm: {waiting?: string}): boolean => vm.waiting === "waiting for memory"
+type Status = Schema["VMStatus"]
 
-export const waitsForDisk = (vm: Marked): boolean => vm.state === "running" && !!vm.waiting && !waitsForMemory(vm)
+// statusOf is the state and the reason that the node has computed for a VM. Nodes of release 0.4 or earlier send none.
+// The rules for them are those of CurrentStatus in api/v1/status.go.
+export function statusOf(vm: Marked): Status {
+	const {state, reason, waiting} = vm
+	if (vm.status) return vm.status
+	if (state === "unknown") return {state, reason}
+	if (vm.reverting) return {state: "reverting"}
+	if (state === "paused" && reason === "run-until deadline passed") return {state, reason: "the node has no quorum"}
+	if (state === "running" && waiting) return {state: "waiting", reason: waiting.replace(/^wait(s|ing) /, "")}
+	if (state === "running" || state === "paused") return {state, reason: waiting}
+	if (isTemplate(vm)) return {state: "template"}
+	if (vm.failure) return {state: "start-failed", reason: vm.failure}
+	if (vm.hibernated || reason === "hibernated") return {state: "hibernated"}
+	if (state === "crashed") return {state, reason}
+	if (vm["restart-at"]) return {state: "starting", reason: reason && `last end: ${reason}`}
+	return {state: "stopped", reason: reason === "stopped" ? undefined : reason}
+}
 
-export const isHibernated = (vm: {state: string; reason?: string; hibernated?: boolean}): boolean =>
-	!!vm.hibernated || vm.reason === "hibernated"
+// stateOf is the state of a VM as lists show it.
+export const stateOf = (vm: Marked): string => statusOf(vm).state.replace("-", " ")
+
+const looks: Partial<Record<Status["state"], string>> = {
+	"start-failed": "crashed",
+	starting: "waiting",
+	reverting: "waiting",
+	hibernated: "stopped",
+}
+
+// lookOf is the CSS class that colors the dot of a VM.
+export function lookOf(vm: Marked): string {
+	const {state} = statusOf(vm)
+	if (state === "migrating") return vm.state === "running" ? "running" : "waiting"
+	return looks[state] ?? state
+}
+
+// hasFailed is true for a VM that is off against its administrator's will.
+export const hasFailed = (vm: Marked): boolean => lookOf(vm) === "crashed"

@@ -165,7 +165,11 @@ func (m *Monitor) Readings() (all []Reading) {
 // Problems reports each disk that has SMART findings, and each that is slow.
 func (m *Monitor) Problems() (all []health.Problem) {
 	for _, r := range m.Readings() {
-		if m.isSlow(&r) {
+		switch {
+		case !m.isSlow(&r):
+		case IsRecovering(*r.Latency):
+			all = append(all, Recovering("disk "+r.Name, "the disk "+r.Name, *r.Latency))
+		default:
 			all = append(all, health.Warningf(health.DiskSlow, "disk "+r.Name, "the disk %s is slow, with a latency of %v; check its SMART data and its cable, and replace it",
 				r.Name, r.Latency.Mean.Round(time.Millisecond)))
 		}

@@ -11,10 +11,15 @@ import {Silences, silence} from "./silences"
 
 const every = 5000 // ms
 
-const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced">}) => (
+const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "unconfirmed">}) => (
 	<>
 		<span class={`state ${of.severity === "critical" ? "crashed" : "waiting"}`}>{of.severity}</span>
 		{of.silenced && <span class="tag">silenced</span>}
+		{of.unconfirmed && (
+			<span class="tag" title="No node reports this problem now, but one has restarted or does not answer.">
+				awaiting confirmation
+			</span>
+		)}
 	</>
 )
 
@@ -27,7 +32,7 @@ export function AlertsLink({current}: {current: boolean}) {
 			href={to("alerts")}
 			aria-current={current ? "page" : undefined}
 			data-count={open.length || undefined}
-			class={open.some(a => a.severity === "critical") ? "critical" : undefined}
+			class={open.some(a => a.severity === "critical" && !a.unconfirmed) ? "critical" : undefined}
 		>
 			Alerts
 		</a>

@@ -2,7 +2,7 @@
 // dragging it to another node.
 import {api, hasStatus, type Schema} from "../api"
 import {button, fill, h, refill, text} from "../dom"
-import {percent, size, stateOf, to, waitsForDisk} from "../format"
+import {hasFailed, lookOf, percent, size, stateOf, to} from "../format"
 import {problemsOf} from "../remedies"
 import {may, visit} from "../state"
 import {say} from "../ui/notes"
@@ -200,7 +200,7 @@ function card(c: Cluster, m: Member, map: Owner): HTMLElement {
 	const coming = [...moves.values()].filter(x => x.to === m.name)
 	const vms = c.vms
 		.filter(vm => vm.node === m.name && !coming.some(x => x.vm === vm.name))
-		.sort((a, b) => +!!b.failure - +!!a.failure)
+		.sort((a, b) => +hasFailed(b) - +hasFailed(a))
 	const kind = kindOf(c)
 	const on = vms.filter(vm => vm.state === "running").length
 	const state = m.problem
@@ -283,7 +283,7 @@ function chip(c: Cluster, vm: VM, map: Owner, spot: boolean): HTMLElement {
 	const leaves = moves.has(key(vm.name, vm.node ?? ""))
 	const movable = vm.state === "running" && may("administer") && !leaves
 	const e = button(vm.name, () => visit(vm.node ?? c.self, to("vms", vm.name)), {
-		class: `chip state ${vm.failure ? "crashed" : waitsForDisk(vm) ? "waiting" : vm.state}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`,
+		class: `chip state ${lookOf(vm)}${movable ? " movable" : ""}${leaves ? " leaving" : ""}${spot ? " spot" : ""}`,
 		disabled: vm.state === "unknown",
 		title: `${vm.name}: ${stateOf(vm)}, ${size(vm.memory)}${movable ? "; drag it to another node to migrate it" : ""}`,
 	})

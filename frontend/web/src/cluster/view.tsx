@@ -1,7 +1,7 @@
 // The cluster: its map, its nodes, and the VMs of all of them.
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, type Schema, url} from "../api"
-import {isHibernated, join, moment, percent, size, span, to} from "../format"
+import {hasFailed, join, moment, percent, size, span, statusOf, to} from "../format"
 import {check} from "../node/check"
 import {editSharedServices} from "../node/services"
 import {editSharedSettings} from "../node/settings"
@@ -189,11 +189,15 @@ function Links({c}: Props) {
 
 const mostVMs = 100
 
+// awaitsNode is true for an HA VM that should run, and has no node.
+const awaitsNode = (vm: Schema["ClusterVM"]): boolean =>
+	vm.protected && !vm.node && !!vm.reason && statusOf(vm).state !== "hibernated"
+
 function VMs({c}: Props) {
 	const protectionOf = ({protected: ha, "fault-tolerance": f}: Schema["ClusterVM"]) =>
 		ha && (!f ? "protected" : `fault-tolerant, ${f.state === "protected" ? `secondary on ${f.secondary}` : f.state}`)
-	const waits = (vm: Schema["ClusterVM"]) => vm.protected && !vm.node && !!vm.reason && !isHibernated(vm) // it shall run, and has no node
-	const shown = [...c.vms].sort((a, b) => +(waits(b) || !!b.failure) - +(waits(a) || !!a.failure)).slice(0, mostVMs)
+	const needsCare = (vm: Schema["ClusterVM"]) => awaitsNode(vm) || hasFailed(vm)
+	const shown = [...c.vms].sort((a, b) => +needsCare(b) - +needsCare(a)).slice(0, mostVMs)
 	return (
 		<Section title="VMs">
 			<Table
@@ -203,14 +207,14 @@ function VMs({c}: Props) {
 					<VMLink vm={vm} />,
 					<>
 						<Status vm={vm} />
-						{waits(vm) && <div class="hint">{vm.reason}</div>}
+						{statusOf(vm).reason && <div class="hint">{statusOf(vm).reason}</div>}
 					</>,
 					vm.node,
 					protectionOf(vm),
 					size(vm.memory),
 					<Buttons>
 						{canMigrate(vm) && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
-						{waits(vm)
+						{awaitsNode(vm)
 							? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button>
 							: vm.state !== "unknown" &&
 								(vm.protected ? (

@@ -1,6 +1,6 @@
 // The nodes of the cluster with their VMs, beside every view.
 import {useState} from "preact/hooks"
-import {isTemplate, stateOf, to, waitsForDisk} from "../format"
+import {hasFailed, isTemplate, lookOf, stateOf, to} from "../format"
 import {state, visit} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
 import {Button, Search, Tags} from "../ui/parts"
@@ -15,8 +15,6 @@ interface Branch {
 	look: string
 	vms: Listed[]
 }
-
-const isDown = (vm: Listed): boolean => !!vm.failure || vm.state === "crashed"
 
 function branches(wanted: string): Branch[] {
 	const members =
@@ -84,18 +82,13 @@ export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 									<span>{r.node || "On no node"}</span>
 								)}
 								<small>
-									{r.vms.some(isDown) && <span class="wrong">{r.vms.filter(isDown).length} failed, </span>}
+									{r.vms.some(hasFailed) && <span class="wrong">{r.vms.filter(hasFailed).length} failed, </span>}
 									{r.vms.length}
 								</small>
 							</li>
 						) : (
 							<li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
-								<span
-									class={`dot ${isTemplate(r) ? "template" : r.failure ? "crashed" : waitsForDisk(r) ? "waiting" : r.state}`}
-									role="img"
-									aria-label={stateOf(r)}
-									title={stateOf(r)}
-								/>
+								<span class={`dot ${lookOf(r)}`} role="img" aria-label={stateOf(r)} title={stateOf(r)} />
 								<VMLink vm={r} />
 								{isTemplate(r) && <span class="tag ha">template</span>}
 								<Tags tags={r.tags} />

@@ -1,7 +1,7 @@
 // The parts of views. Preact makes text nodes of all strings, so what users or guests wrote stays text.
 import type {ComponentChildren as Content} from "preact"
 import {useLayoutEffect, useRef} from "preact/hooks"
-import {isTemplate, type Marked, stateName, stateOf, waitsForDisk, waitsForMemory} from "../format"
+import {lookOf, type Marked, stateOf, statusOf} from "../format"
 import {may} from "../state"
 import type {Loaded} from "./hooks"
 import {say} from "./notes"
@@ -154,17 +154,9 @@ export const Await = <T,>({from, children}: {from: Loaded<T>; children(data: T):
 	</>
 )
 
-export const Status = ({
-	vm,
-}: {
-	vm: Marked & {reason?: string; failure?: string; waiting?: string; "restart-at"?: string}
-}) => (
-	<span
-		class={`state ${isTemplate(vm) ? "template" : vm.failure ? "crashed" : waitsForMemory(vm) || waitsForDisk(vm) ? "waiting" : stateName(vm.state)}`}
-		title={vm.failure ?? vm.reason ?? vm.waiting}
-	>
-		{waitsForMemory(vm) ? vm.waiting : stateOf(vm)}
-		{vm["restart-at"] && ", restarts"}
+export const Status = ({vm}: {vm: Marked}) => (
+	<span class={`state ${lookOf(vm)}`} title={statusOf(vm).reason}>
+		{stateOf(vm)}
 	</span>
 )
 

@@ -3,7 +3,7 @@ import {FitAddon} from "/xterm/addon-fit.mjs"
 import {Terminal} from "/xterm/xterm.mjs"
 import {type Schema, url} from "../api"
 import {button, fill, h, releasesKeyboard, text} from "../dom"
-import {stateName} from "../format"
+import {statusOf} from "../format"
 import {may} from "../state"
 import {say} from "../ui/notes"
 import type {Widget} from "../ui/parts"
@@ -53,7 +53,8 @@ export function terminal(name: string): Widget {
 		position = m.at
 		live = m.live
 		keyboard = m.keyboard
-		const state = m.state === "running" ? "" : `The VM is ${stateName(m.state)}${m.reason ? ` (${m.reason})` : ""}. `
+		const {state: word, reason} = statusOf(m)
+		const state = word === "running" ? "" : `The VM is ${word}${reason ? ` (${reason})` : ""}. `
 		fill(
 			line,
 			state,

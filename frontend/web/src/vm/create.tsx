@@ -156,6 +156,7 @@ async function valuesFromTemplate(v: Values): Promise<Partial<Values>> {
 	const init = definition["cloud-init"]
 	return {
 		windowsTemplate: definition.os === "windows",
+		autostart: !!definition.autostart,
 		cloudInit: !!init && !init["user-data"] && !init["user-data-file"],
 		...(init?.["ssh-keys"] && {"ssh-keys": init["ssh-keys"].join("\n")}),
 	}

@@ -1,8 +1,8 @@
 // The VMs of the whole cluster. Events keep the shown node's VMs current; the
 // other VMs are as last polled.
 import type {Schema} from "../api"
-import {stateName, stateOf, to} from "../format"
-import {latest, state, visit} from "../state"
+import {stateOf, to} from "../format"
+import {isOn, latest, state, visit} from "../state"
 
 export type Listed = Schema["ClusterVM"] & {
 	id: string // a local VM's name is unique only on its node
@@ -30,9 +30,12 @@ export function allVMs(): Listed[] {
 			pending: vm.pending?.length,
 		}),
 	)
-	const others = (state.cluster?.vms ?? []).filter(
-		vm => !live || (vm.node !== node && !(vm.protected && state.vms.get(vm.name)?.protected)),
-	)
+	const isMissing = (vm: Schema["ClusterVM"]): boolean => {
+		if (vm.node !== node) return !(vm.protected && state.vms.get(vm.name)?.protected)
+		// An HA VM that the cluster has assigned to this node has no events until the node may start it.
+		return vm.protected && !isOn(vm) && !state.vms.has(vm.name)
+	}
+	const others = (state.cluster?.vms ?? []).filter(vm => !live || isMissing(vm))
 	return [...own, ...others.map(vm => ({...vm, id: `${vm.node}/${vm.name}`, node: vm.node ?? ""}))].sort((a, b) =>
 		byName(a.name, b.name),
 	)
@@ -43,9 +46,14 @@ export function matches(search: string): (vm: Listed) => boolean {
 	const wanted = search.toLowerCase().split(/\s+/).filter(Boolean)
 	return vm =>
 		wanted.every(w =>
-			[vm.name, vm.node, stateName(vm.state), stateOf(vm), ...(vm.tags ?? []), ...(vm.addresses ?? [])].some(text =>
-				text.toLowerCase().includes(w),
-			),
+			[
+				vm.name,
+				vm.node,
+				vm.state === "created" ? "stopped" : vm.state,
+				stateOf(vm),
+				...(vm.tags ?? []),
+				...(vm.addresses ?? []),
+			].some(text => text.toLowerCase().includes(w)),
 		)
 }
 

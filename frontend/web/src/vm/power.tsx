@@ -1,6 +1,6 @@
 // Starting and stopping VMs.
 import {any, api, finished} from "../api"
-import {isHibernated, isTemplate, type Marked, sentence, to} from "../format"
+import {isTemplate, type Marked, sentence, to} from "../format"
 import {isOn, may, poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -34,7 +34,7 @@ const table = {
 	discard: {
 		label: "Discard saved state",
 		route: "DELETE /v1/vms/{name}/saved-state",
-		can: isHibernated,
+		can: (vm: Target) => vm.reason === "hibernated" || !!vm.hibernated, // also if it has failed to resume
 		risk: "Its next start is a boot as after a power cut: the guest may lose data.",
 	},
 	pause: {label: "Pause", route: "POST /v1/vms/{name}/pause", can: (vm: Target) => vm.state === "running"},

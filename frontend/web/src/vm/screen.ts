@@ -2,7 +2,7 @@
 import type RFB from "/novnc/core/rfb.js"
 import {api, serving, url} from "../api"
 import {button, fill, h, releasesKeyboard} from "../dom"
-import {stateName, to} from "../format"
+import {stateOf, to} from "../format"
 import {listen, may, state, visit} from "../state"
 import {dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -119,11 +119,11 @@ export class Screen {
 
 	// changed renews the line of status.
 	private changed(): void {
-		const now = state.vms.get(this.name)?.state ?? "running"
+		const vm = state.vms.get(this.name)
 		fill(
 			this.line,
-			now !== "running"
-				? `The VM is ${stateName(now)}.`
+			vm && vm.state !== "running"
+				? `The VM is ${stateOf(vm)}.`
 				: !this.connected
 					? "Connecting to the screen..."
 					: may("operate")

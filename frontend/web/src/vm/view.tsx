@@ -2,7 +2,7 @@
 import {useEffect} from "preact/hooks"
 import {api, hasStatus, type Schema, url} from "../api"
 import {VMBackups} from "../backup/view"
-import {isTemplate, sentence, span, stateOf, to, waitsForMemory} from "../format"
+import {isTemplate, sentence, span, statusOf, to} from "../format"
 import {VMLog} from "../node/log"
 import {VMTasks} from "../shell/tasks"
 import {isOn, latest, may, seesNode, state, visit} from "../state"
@@ -150,12 +150,8 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 		location.hash = to("vms")
 	}
 	const uptime = live ? (Date.now() - live.since) / 1000 : vm.uptime
-	const reason =
-		vm.reverting || isTemplate(vm)
-			? ""
-			: isOn(vm)
-				? `up ${span(uptime)}`
-				: !vm.failure && vm.reason !== stateOf(vm) && vm.reason
+	const status = statusOf(vm)
+	const failed = status.state === "start-failed" // the reason then has a paragraph of its own
 	const offered = (id: string) => (id === "screen" ? hasScreen(vm.definition.machine) : id !== "log" || seesNode())
 	return (
 		<>
@@ -163,7 +159,9 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 				<Head title={name}>
 					<Status vm={vm} />
 					<span class="hint">
-						{[reason, !waitsForMemory(vm) && vm.waiting, vm.protected && "HA VM"].filter(Boolean).join(" · ")}
+						{[!failed && status.reason, isOn(vm) && `up ${span(uptime)}`, vm.protected && "HA VM"]
+							.filter(Boolean)
+							.join(" · ")}
 					</span>
 					<span>
 						<Tags tags={latest(vm).tags} />
@@ -183,9 +181,10 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 						))}
 				</div>
 			</div>
-			{vm.failure && (
+			{failed && (
 				<p class="failure" role="alert">
-					<b>The last start failed.</b> {sentence(vm.failure)}.
+					<b>The last start failed.</b> {sentence(status.reason ?? "")}.
+					{vm["restart-at"] && " The node will try again."}
 				</p>
 			)}
 			{tab === "screen" ? (
