@@ -152,7 +152,7 @@ func (b *board) close() error {
 		p.preCopy.close()
 	}
 	if b.poisoned.Load() {
-		b.vm.host.Log("VM %s: what it held besides its RAM stays in use", b.vm.cfg.Name)
+		b.vm.host.Log("VM %s: what it held besides its RAM stays in use", b.vm.Name())
 		return errors.Join(b.closeBackends(), b.closeFiles(), b.closeMemory())
 	}
 	var errs []error
@@ -220,10 +220,10 @@ func (b *board) closeMemory() error {
 // movable fails if some of the board's state is in the host's PCI or USB devices.
 func (b *board) movable(what string) error {
 	if b.backends != nil && b.backends.PCI != nil {
-		return fmt.Errorf("VM %s: %s: %w", b.vm.cfg.Name, what, machine.ErrAssigned)
+		return fmt.Errorf("VM %s: %s: %w", b.vm.Name(), what, machine.ErrAssigned)
 	}
 	if b.backends != nil && b.backends.USB != nil {
-		return fmt.Errorf("VM %s: %s: %w", b.vm.cfg.Name, what, machine.ErrAssignedUSB)
+		return fmt.Errorf("VM %s: %s: %w", b.vm.Name(), what, machine.ErrAssignedUSB)
 	}
 	return nil
 }

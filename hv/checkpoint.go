@@ -76,7 +76,7 @@ func (p *Primary) checkpoint(ctx context.Context, c *Checkpoint) error {
 	vm, b := p.preCopy.vm, p.preCopy.board
 	switch {
 	case vm.board != b || vm.state == StateCrashed || !p.isActive():
-		return fmt.Errorf("VM %s: checkpoint: %w: it was powered off, or has lost its secondary", vm.cfg.Name, ErrState)
+		return fmt.Errorf("VM %s: checkpoint: %w: it was powered off, or has lost its secondary", vm.Name(), ErrState)
 	case b.poweredOff.Load() && b.ending.Load() == endStop:
 		c.PoweredOff = true
 		return nil
@@ -117,7 +117,7 @@ func (p *Primary) capture(c *Checkpoint) (err error) {
 		err = p.copyPages()
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s: checkpoint: %w", p.preCopy.vm.cfg.Name, err)
+		return fmt.Errorf("VM %s: checkpoint: %w", p.preCopy.vm.Name(), err)
 	}
 	p.holdNVRAM()
 	p.endStall()

@@ -25,7 +25,7 @@ func (vm *VM) turnOff(name string, f func() error) error {
 		endAbort()
 	}
 	if !ok {
-		return fmt.Errorf("VM %s: cannot %s: %w: %s goes on", vm.cfg.Name, name, ErrTimeout, holder)
+		return fmt.Errorf("VM %s: cannot %s: %w: %s goes on", vm.Name(), name, ErrTimeout, holder)
 	}
 	defer vm.ctl.unlock()
 	return vm.guard(name, f)
@@ -44,24 +44,24 @@ func (vm *VM) guard(name string, f func() error) (err error) {
 // fail crashes the VM after an operation has panicked.
 func (vm *VM) fail(name string, p any) error {
 	r := Reason{Cause: CauseHost, Detail: fmt.Sprintf("%s failed: %v", name, p)}
-	vm.host.Log("VM %s: %s\n%s", vm.cfg.Name, r, debug.Stack())
+	vm.host.Log("VM %s: %s\n%s", vm.Name(), r, debug.Stack())
 	if b := vm.board; b != nil {
 		b.poison()
 		vm.halt(b)
 	}
 	vm.become(StateCrashed, r, vm.board)
-	return fmt.Errorf("VM %s: %w: %s", vm.cfg.Name, ErrPoisoned, r.Detail)
+	return fmt.Errorf("VM %s: %w: %s", vm.Name(), ErrPoisoned, r.Detail)
 }
 
 // halt quiesces a board without freeing it, as after a crash.
 func (vm *VM) halt(b *board) {
 	defer func() {
 		if p := recover(); p != nil {
-			vm.host.Log("VM %s: it does not stop: %v", vm.cfg.Name, p)
+			vm.host.Log("VM %s: it does not stop: %v", vm.Name(), p)
 		}
 	}()
 	if err := b.quit(); err != nil {
-		vm.host.Log("VM %s: %v", vm.cfg.Name, err)
+		vm.host.Log("VM %s: %v", vm.Name(), err)
 	}
 }
 
@@ -71,7 +71,7 @@ func (vm *VM) in(op string, want ...State) error {
 	if slices.Contains(want, s) {
 		return vm.going(op)
 	}
-	return fmt.Errorf("VM %s: cannot %s: %w: it is %s, and must be one of %v", vm.cfg.Name, op, ErrState, s, want)
+	return fmt.Errorf("VM %s: cannot %s: %w: it is %s, and must be one of %v", vm.Name(), op, ErrState, s, want)
 }
 
 // going refuses op while the VM is frozen for a live migration, is stopping by itself, or waits
@@ -82,15 +82,15 @@ func (vm *VM) going(op string) error {
 		return nil
 	}
 	if vm.moving && op != "move" && op != "limit" {
-		return fmt.Errorf("VM %s: cannot %s: %w; cancel that first", vm.cfg.Name, op, ErrMoving)
+		return fmt.Errorf("VM %s: cannot %s: %w; cancel that first", vm.Name(), op, ErrMoving)
 	}
 	switch b.ending.Load() {
 	case endStop:
-		return fmt.Errorf("VM %s: cannot %s: %w: it is stopping by itself", vm.cfg.Name, op, ErrState)
+		return fmt.Errorf("VM %s: cannot %s: %w: it is stopping by itself", vm.Name(), op, ErrState)
 	case endReset:
 		if op == "nmi" || op == "shutdown" {
 			return fmt.Errorf("VM %s: cannot %s: %w: its guest has reset itself and is not loaded yet; a reset loads it at once",
-				vm.cfg.Name, op, ErrState)
+				vm.Name(), op, ErrState)
 		}
 	}
 	return nil
@@ -134,7 +134,7 @@ func (vm *VM) build(nested []string) (*board, error) {
 	_ = vm.release() // release logs its error, and the new board does not depend on the old
 	b, err := newBoard(vm, nested)
 	if err != nil {
-		return nil, fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
+		return nil, fmt.Errorf("VM %s: %w", vm.Name(), err)
 	}
 	vm.become(vm.State(), vm.Reason(), b)
 	return b, nil
@@ -158,7 +158,7 @@ func (vm *VM) tell(r Reason) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			vm.host.Log("VM %s: what follows its end (%s) failed: %v\n%s", vm.cfg.Name, r, p, debug.Stack())
+			vm.host.Log("VM %s: what follows its end (%s) failed: %v\n%s", vm.Name(), r, p, debug.Stack())
 		}
 	}()
 	vm.cfg.OnStop(vm, r)
@@ -172,7 +172,7 @@ func (vm *VM) settle(b *board, run uint32, r Reason) (mine bool) {
 			return nil
 		}
 		mine = true
-		vm.host.Log("VM %s: %s", vm.cfg.Name, r)
+		vm.host.Log("VM %s: %s", vm.Name(), r)
 		if r.Cause.Crash() {
 			vm.halt(b)
 			vm.become(StateCrashed, r, b)
@@ -199,7 +199,7 @@ func (vm *VM) expire(b *board) {
 		ctx, cancel := context.WithTimeout(context.Background(), vm.patience)
 		defer cancel()
 		if err := b.pause(ctx); err != nil {
-			vm.host.Log("VM %s: its deadline has passed, but it does not pause yet: %v", vm.cfg.Name, err)
+			vm.host.Log("VM %s: its deadline has passed, but it does not pause yet: %v", vm.Name(), err)
 			b.expired.Store(false) // so that the vCPUs report the deadline again
 			return err
 		}

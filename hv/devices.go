@@ -66,7 +66,7 @@ func (b builder) addDevices() (err error) {
 
 // logf logs a line about the VM.
 func (b *board) logf(format string, args ...any) {
-	b.vm.host.Log("VM %s: %s", b.vm.cfg.Name, fmt.Sprintf(format, args...))
+	b.vm.host.Log("VM %s: %s", b.vm.Name(), fmt.Sprintf(format, args...))
 }
 
 // areas returns the vCPUs' shared memory, indexed by vCPU.

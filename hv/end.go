@@ -36,7 +36,7 @@ func (vm *VM) release() error {
 	}
 	d.hold()
 	if err != nil {
-		err = fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
+		err = fmt.Errorf("VM %s: %w", vm.Name(), err)
 		vm.host.Log("%v", err)
 	}
 	return err
@@ -68,7 +68,7 @@ func (d teardown) bury(unplugged, freed chan<- error) {
 	var err error
 	defer func() {
 		if p := recover(); p != nil {
-			vm.host.Log("VM %s: its end failed: %v\n%s", vm.cfg.Name, p, debug.Stack())
+			vm.host.Log("VM %s: its end failed: %v\n%s", vm.Name(), p, debug.Stack())
 			err = fmt.Errorf("%w: its end failed: %v", ErrPoisoned, p)
 		}
 		freed <- err
@@ -82,9 +82,9 @@ func (d teardown) bury(unplugged, freed chan<- error) {
 		return
 	}
 	if d.unhold() {
-		vm.host.Log("VM %s: what did not stop in time has ended; its %d MiB of memory are free again", vm.cfg.Name, vm.cfg.Memory>>20)
+		vm.host.Log("VM %s: what did not stop in time has ended; its %d MiB of memory are free again", vm.Name(), vm.cfg.Memory>>20)
 		if err != nil {
-			vm.host.Log("VM %s: not all else of it is: %v", vm.cfg.Name, err)
+			vm.host.Log("VM %s: not all else of it is: %v", vm.Name(), err)
 		}
 	}
 }

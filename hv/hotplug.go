@@ -36,7 +36,7 @@ func (vm *VM) hotplug(change func(b *board) error) error {
 			return err
 		}
 		if b.migration.Load().isActive() {
-			return fmt.Errorf("VM %s: %w", vm.cfg.Name, ErrMoving)
+			return fmt.Errorf("VM %s: %w", vm.Name(), ErrMoving)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), vm.patience)
 		defer cancel()
@@ -66,7 +66,7 @@ func (vm *VM) SetCPUs(c CPUs) error {
 	return vm.hotplug(func(b *board) error {
 		had := vm.cpus().Count
 		if c.Count < had || int(c.Count) > len(b.cpus) {
-			return fmt.Errorf("%w: VM %s asks for %d vCPUs; %d to %d are possible while it runs", ErrConfig, vm.cfg.Name, c.Count, had, len(b.cpus))
+			return fmt.Errorf("%w: VM %s asks for %d vCPUs; %d to %d are possible while it runs", ErrConfig, vm.Name(), c.Count, had, len(b.cpus))
 		}
 		added := b.cpus[had:c.Count]
 		for _, x := range added {
@@ -152,7 +152,7 @@ func (vm *VM) Unplug(slot int) error {
 		return err
 	}
 	if err = errors.Join(err, release()); err != nil { // the guest runs meanwhile
-		vm.host.Log("VM %s: closing what was in slot %d: %v", vm.cfg.Name, slot, err)
+		vm.host.Log("VM %s: closing what was in slot %d: %v", vm.Name(), slot, err)
 	}
 	return nil
 }

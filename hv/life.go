@@ -206,7 +206,7 @@ func (b *board) poison() { b.poisoned.Store(true) }
 func (b *board) panicked(who string, p any, stack []byte, c *cpu) {
 	b.poison()
 	r := Reason{Cause: CauseHost, Detail: fmt.Sprintf("%s failed: %v", who, p)}
-	b.vm.host.Log("VM %s: %s\n%s", b.vm.cfg.Name, r, stack)
+	b.vm.host.Log("VM %s: %s\n%s", b.vm.Name(), r, stack)
 	if c != nil {
 		r.Report = c.tryReport()
 	}

@@ -93,7 +93,7 @@ func (b builder) actForeign() error {
 	f, ok := b.backVM.(vcpu.Foreign)
 	if !ok {
 		return fmt.Errorf("%w: VM %s shows another vendor's processor, which the backend %s cannot carry",
-			ErrConfig, b.vm.cfg.Name, b.vm.host.Backend.Name())
+			ErrConfig, b.vm.Name(), b.vm.host.Backend.Name())
 	}
 	f.ActForeign()
 	return nil

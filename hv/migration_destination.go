@@ -35,7 +35,7 @@ func (vm *VM) ReceiveMigration(nested ...string) (*MigrationDestination, error) 
 			return err
 		}
 		if err := (boardState{b}).prepare(); err != nil {
-			return errors.Join(fmt.Errorf("VM %s: arrive: %w", vm.cfg.Name, err), vm.release())
+			return errors.Join(fmt.Errorf("VM %s: arrive: %w", vm.Name(), err), vm.release())
 		}
 		a.board, vm.moving = b, true
 		vm.become(StatePaused, Reason{}, b)
@@ -98,7 +98,7 @@ func (a *MigrationDestination) State(p []byte) error {
 			err = a.restoreRest(s)
 		}
 		if err != nil {
-			return fmt.Errorf("VM %s: arrive: %w", a.vm.cfg.Name, err)
+			return fmt.Errorf("VM %s: arrive: %w", a.vm.Name(), err)
 		}
 		a.board.attachNVRAM()
 		a.board.spawn(modePause)
@@ -145,7 +145,7 @@ func (a *MigrationDestination) Activate(run bool) error {
 		}
 		if run {
 			if err := a.vm.resume(); err != nil {
-				return fmt.Errorf("VM %s: arrive: %w", a.vm.cfg.Name, err)
+				return fmt.Errorf("VM %s: arrive: %w", a.vm.Name(), err)
 			}
 		}
 		a.vm.moving = false
@@ -168,10 +168,10 @@ func (a *MigrationDestination) Cancel() error {
 
 func (a *MigrationDestination) checkState() error {
 	if a.vm.board != a.board {
-		return fmt.Errorf("VM %s: arrive: %w: it was turned off meanwhile", a.vm.cfg.Name, ErrState)
+		return fmt.Errorf("VM %s: arrive: %w: it was turned off meanwhile", a.vm.Name(), ErrState)
 	}
 	if m := a.board.missing; m != nil && m.lost.Load() {
-		return fmt.Errorf("VM %s: arrive: %w: %s", a.vm.cfg.Name, ErrState, CauseSourceLost)
+		return fmt.Errorf("VM %s: arrive: %w: %s", a.vm.Name(), ErrState, CauseSourceLost)
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (vm *VM) StartMigration(disks []int) (*MigrationSource, error) {
 	s := &MigrationSource{preCopy: preCopy{vm: vm}}
 	err := vm.operate("move", func() error { return s.start(disks) })
 	if err != nil {
-		return nil, fmt.Errorf("VM %s: migrate: %w", vm.cfg.Name, err)
+		return nil, fmt.Errorf("VM %s: migrate: %w", vm.Name(), err)
 	}
 	return s, nil
 }

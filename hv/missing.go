@@ -142,7 +142,7 @@ func (m *Missing) Done() <-chan struct{} { return m.done }
 // whole returns an error while pages are missing, for operations that read all memory of a board.
 func (b *board) whole() error {
 	if n := b.space.Usage().Remote; n != 0 {
-		return fmt.Errorf("VM %s: %w: %d KiB of its memory are still on their way here; try again when they have arrived", b.vm.cfg.Name, ErrMoving, n>>10)
+		return fmt.Errorf("VM %s: %w: %d KiB of its memory are still on their way here; try again when they have arrived", b.vm.Name(), ErrMoving, n>>10)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (c *cpu) excuse(e *vcpu.Exit, r msr.Result) (v uint64, ok bool) {
 		if write {
 			access = fmt.Sprintf("WRMSR %#x = %#x", e.MSR, e.Data)
 		}
-		b.vm.host.Log("VM %s: vCPU %d: %s: %s (%d times), at RIP %#x", b.vm.cfg.Name, c.id, access, outcome, count, c.area.RIP)
+		b.vm.host.Log("VM %s: vCPU %d: %s: %s (%d times), at RIP %#x", b.vm.Name(), c.id, access, outcome, count, c.area.RIP)
 	}
 	return 0, ok
 }
@@ -197,7 +197,7 @@ func (c *cpu) writeAPICBase(v uint64) msr.Result {
 	ok := c.lapic.WriteMSR(x86.MSRAPICBase, v)
 	if b := c.board; !ok && v&page != x86.APICBaseDefault && v>>b.policy.PhysAddrBits() == 0 && !b.apicMoved.Swap(true) {
 		b.vm.host.Log("VM %s: vCPU %d: WRMSR APIC_BASE = %#x: the local APIC stays at %#x, #GP",
-			b.vm.cfg.Name, c.id, v, uint64(x86.APICBaseDefault))
+			b.vm.Name(), c.id, v, uint64(x86.APICBaseDefault))
 	}
 	return okOrFault(ok)
 }

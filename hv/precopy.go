@@ -176,7 +176,7 @@ func (p *preCopy) freeze(ctx context.Context) error {
 		switch {
 		case vm.State() == StateRunning:
 			if err := vm.pause(ctx); err != nil {
-				return fmt.Errorf("VM %s: migrate: %w", vm.cfg.Name, err)
+				return fmt.Errorf("VM %s: migrate: %w", vm.Name(), err)
 			}
 			vm.become(StatePaused, vm.reason, vm.board)
 			p.frozen = frozenWhileRunning
@@ -200,7 +200,7 @@ func (p *preCopy) abort() error {
 			return nil
 		}
 		if p.remainder.Load().Committed() {
-			return fmt.Errorf("VM %s: cannot resume: %w: it belongs to another node", vm.cfg.Name, ErrState)
+			return fmt.Errorf("VM %s: cannot resume: %w: it belongs to another node", vm.Name(), ErrState)
 		}
 		protection, err := p.endLogging()
 		if protection != nil {
@@ -218,7 +218,7 @@ func (p *preCopy) abort() error {
 		vm.moving = false
 		if was == frozenWhileRunning {
 			if err := vm.resume(); err != nil {
-				return fmt.Errorf("VM %s: migrate: %w", vm.cfg.Name, err)
+				return fmt.Errorf("VM %s: migrate: %w", vm.Name(), err)
 			}
 		}
 		return err
@@ -229,7 +229,7 @@ func (p *preCopy) abort() error {
 // caller holds the operation lock.
 func (p *preCopy) checkState(want ...State) error {
 	if p.vm.board != p.board {
-		return fmt.Errorf("VM %s: migrate: %w: it was turned off meanwhile", p.vm.cfg.Name, ErrState)
+		return fmt.Errorf("VM %s: migrate: %w: it was turned off meanwhile", p.vm.Name(), ErrState)
 	}
 	return p.vm.in("move", want...)
 }

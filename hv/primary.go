@@ -61,7 +61,7 @@ func (vm *VM) Protect() (*Primary, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("VM %s: fault tolerance: %w", vm.cfg.Name, err)
+		return nil, fmt.Errorf("VM %s: fault tolerance: %w", vm.Name(), err)
 	}
 	return p, nil
 }
@@ -116,7 +116,7 @@ func (b *board) demandCheckpoint() {
 // checkUnprotected refuses op while the VM has a secondary.
 func (b *board) checkUnprotected(op string) error {
 	if slices.ContainsFunc(b.allPrimaries(), (*Primary).isActive) {
-		return fmt.Errorf("VM %s: cannot %s: %w: %w", b.vm.cfg.Name, op, ErrState, ErrFaultTolerant)
+		return fmt.Errorf("VM %s: cannot %s: %w: %w", b.vm.Name(), op, ErrState, ErrFaultTolerant)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (r *Remainder) ReadAt(p []byte, g memory.GPA) error {
 		return err
 	}
 	if source.ended.Load() {
-		return fmt.Errorf("VM %s: %w: it is no longer frozen", source.vm.cfg.Name, ErrState)
+		return fmt.Errorf("VM %s: %w: it is no longer frozen", source.vm.Name(), ErrState)
 	}
 	return nil
 }
@@ -92,6 +92,6 @@ func (b *board) needed() error {
 	case <-r.done:
 		return nil
 	default:
-		return fmt.Errorf("VM %s: cannot stop: %w: it runs on another node, which still fetches its memory", b.vm.cfg.Name, ErrMoving)
+		return fmt.Errorf("VM %s: cannot stop: %w: it runs on another node, which still fetches its memory", b.vm.Name(), ErrMoving)
 	}
 }

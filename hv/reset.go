@@ -35,11 +35,11 @@ func (vm *VM) guestReset(b *board, run uint32) {
 	vm.resetBy(b, run, func() error {
 		delay := b.resets.next(time.Since(b.began))
 		if delay == 0 {
-			vm.host.Log("VM %s: the guest asked for a reset", vm.cfg.Name)
+			vm.host.Log("VM %s: the guest asked for a reset", vm.Name())
 			return vm.reload(b)
 		}
 		vm.host.Log("VM %s: the guest asked for a reset, as %d times before without a calm minute; it is loaded in %s",
-			vm.cfg.Name, b.resets-1, delay)
+			vm.Name(), b.resets-1, delay)
 		vm.halt(b)
 		b.reload = time.AfterFunc(delay, func() {
 			vm.resetBy(b, run, func() error { return vm.reload(b) })
@@ -86,7 +86,7 @@ func (vm *VM) reboot(b *board, m mode, reset func() error) error {
 	if err != nil {
 		r := Reason{Cause: CauseHost, Detail: "reset: " + err.Error()}
 		vm.become(StateCrashed, r, b)
-		return fmt.Errorf("VM %s: reset: %w", vm.cfg.Name, err)
+		return fmt.Errorf("VM %s: reset: %w", vm.Name(), err)
 	}
 	b.spawn(m)
 	return nil

@@ -23,13 +23,13 @@ type Screen struct {
 // VM is off.
 func (vm *VM) Screen() (Screen, error) {
 	if !vm.version.Has(machine.Q35) {
-		return Screen{}, fmt.Errorf("VM %s is a %s: %w", vm.cfg.Name, vm.version.Name, ErrNoScreen)
+		return Screen{}, fmt.Errorf("VM %s is a %s: %w", vm.Name(), vm.version.Name, ErrNoScreen)
 	}
 	vm.mu.Lock()
 	defer vm.mu.Unlock()
 	b := vm.board
 	if b == nil || b.poisoned.Load() || vm.state == StateCreated || vm.state == StateStopped {
-		return Screen{}, fmt.Errorf("VM %s: cannot show its screen: %w: it is %s", vm.cfg.Name, ErrState, vm.state)
+		return Screen{}, fmt.Errorf("VM %s: cannot show its screen: %w: it is %s", vm.Name(), ErrState, vm.state)
 	}
 	return Screen{b.machine.Display(), b.machine.Input(), vm.state == StateRunning}, nil
 }

@@ -48,7 +48,7 @@ func (vm *VM) Restore(r io.Reader) error {
 		ctx, done := vm.ctl.cancellable(context.Background())
 		defer done()
 		if err := (boardState{b}).restore(stream{ctx: ctx, r: r}); err != nil {
-			return errors.Join(fmt.Errorf("VM %s: restore: %w", vm.cfg.Name, err), vm.release())
+			return errors.Join(fmt.Errorf("VM %s: restore: %w", vm.Name(), err), vm.release())
 		}
 		b.attachNVRAM()
 		vm.become(StatePaused, Reason{}, b)

@@ -24,7 +24,7 @@ func (b boardState) write(w io.Writer, o SaveOptions) error {
 		err = s.Close()
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s: save: %w", b.vm.cfg.Name, err)
+		return fmt.Errorf("VM %s: save: %w", b.vm.Name(), err)
 	}
 	return nil
 }

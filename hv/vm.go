@@ -35,6 +35,7 @@ type VM struct {
 	nvram       NVRAM
 	channels    atomic.Pointer[guestChannels] // of the last start; nil before the first
 	changedCPUs atomic.Pointer[CPUs]          // nil while the values in cfg hold
+	newName     atomic.Pointer[string]        // nil until Rename
 	// patience is restTimeout, except in tests.
 	patience time.Duration
 
@@ -97,7 +98,15 @@ func New(h *Host, c Config) (*VM, error) {
 }
 
 // Name returns the VM's name.
-func (vm *VM) Name() string { return vm.cfg.Name }
+func (vm *VM) Name() string {
+	if name := vm.newName.Load(); name != nil {
+		return *name
+	}
+	return vm.cfg.Name
+}
+
+// Rename changes the name in the VM's errors and log lines. The guest keeps seeing the name in its Config.
+func (vm *VM) Rename(name string) { vm.newName.Store(&name) }
 
 // Config returns the VM's definition, with its current CPUs.
 func (vm *VM) Config() Config {
@@ -178,7 +187,7 @@ func (vm *VM) StartFrom(first machine.BootOnce) error {
 			err = b.startTime()
 		}
 		if err != nil {
-			return errors.Join(fmt.Errorf("VM %s: %w", vm.cfg.Name, err), vm.release())
+			return errors.Join(fmt.Errorf("VM %s: %w", vm.Name(), err), vm.release())
 		}
 		vm.become(StateRunning, Reason{}, b)
 		b.spawn(modeRun)
@@ -214,7 +223,7 @@ func (vm *VM) Pause(ctx context.Context) error {
 			return err
 		}
 		if err := vm.pause(ctx); err != nil {
-			return fmt.Errorf("VM %s: pause: %w", vm.cfg.Name, err)
+			return fmt.Errorf("VM %s: pause: %w", vm.Name(), err)
 		}
 		vm.become(StatePaused, vm.reason, vm.board)
 		vm.board.demandCheckpoint()
@@ -249,7 +258,7 @@ func (vm *VM) Resume() error {
 			return err
 		}
 		if err := vm.resume(); err != nil {
-			return fmt.Errorf("VM %s: resume: %w", vm.cfg.Name, err)
+			return fmt.Errorf("VM %s: resume: %w", vm.Name(), err)
 		}
 		vm.board.demandCheckpoint()
 		return nil

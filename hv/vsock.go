@@ -32,13 +32,13 @@ func (vm *VM) Dial(ctx context.Context, port uint32) (Stream, error) {
 	channels := vm.channels.Load()
 	switch state := vm.State(); {
 	case !vm.cfg.Vsock:
-		return nil, fmt.Errorf("VM %s: cannot connect to port %d: %w", vm.cfg.Name, port, ErrNoVsock)
+		return nil, fmt.Errorf("VM %s: cannot connect to port %d: %w", vm.Name(), port, ErrNoVsock)
 	case state != StateRunning || channels == nil || channels.vsock == nil:
-		return nil, fmt.Errorf("VM %s: cannot connect to port %d: %w: it is %s, and must be running", vm.cfg.Name, port, ErrState, state)
+		return nil, fmt.Errorf("VM %s: cannot connect to port %d: %w: it is %s, and must be running", vm.Name(), port, ErrState, state)
 	}
 	c, err := channels.vsock.Dial(ctx, port)
 	if err != nil {
-		return nil, fmt.Errorf("VM %s: %w", vm.cfg.Name, err)
+		return nil, fmt.Errorf("VM %s: %w", vm.Name(), err)
 	}
 	return newCommittedStream(c, channels.output), nil
 }

@@ -96,7 +96,7 @@ func TestMACsOfANameStay(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, want, macs(t, to, "web"))
 
-		require.NoError(t, from.Editor.TakeOver("web", []byte(withNICs("web", "{network: lan}")), nil))
+		require.NoError(t, from.Editor.TakeOver("web", []byte(withNICs("web", "{network: lan}")), nil, ""))
 		require.Equal(t, want, macs(t, from, "web"))
 	})
 }

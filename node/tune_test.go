@@ -56,12 +56,12 @@ func runTunable(t *testing.T, n *node.Node, ha bool) (v *vm.VM, redefine func(ol
 	define := func(text []byte) error { return n.Editor.Define("dyn", text, store.Any) }
 	if ha {
 		var err error
-		v, err = n.HA.Add("dyn", []byte(tunable), 0, nil, func(error) {}, func(*vm.VM) error { return nil })
+		v, err = n.HA.Add("dyn", "dyn", []byte(tunable), 0, nil, func(error) {}, func(*vm.VM) error { return nil })
 		require.NoError(t, err)
 		n.HA.Lease(v, time.Now().Add(time.Hour))
 		n.HA.Run(v)
 		synctest.Wait()
-		define = func(text []byte) error { return n.HA.Redefine(v, text) }
+		define = func(text []byte) error { return n.HA.Redefine(v, v.Name(), text) }
 	} else {
 		require.NoError(t, n.Editor.Define("dyn", []byte(tunable), ""))
 		v = n.VMs.List()[1]

@@ -123,7 +123,7 @@ type ProvisionPlan struct {
 // Rename is the body of POST /v1/vms/NAME/rename.
 type Rename struct {
 	Name      string `json:"name" maxLength:"63"`
-	Hibernate bool   `json:"hibernate,omitempty" doc:"a VM that is on hibernates, and resumes under its new name; without this it is refused"`
+	Hibernate bool   `json:"hibernate,omitempty" doc:"until the upgrade to 0.5 is final: a VM that is on hibernates, and resumes under its new name. Afterwards it is renamed at once in any case"`
 }
 
 // DeleteWithDisks is the body of POST /v1/vms/NAME/delete-with-disks.

@@ -24,26 +24,28 @@ const (
 
 // VM is a virtual machine.
 type VM struct {
-	Name       string          `json:"name"`
-	Version    string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
-	State      string          `json:"state" enum:"created,running,paused,stopped,crashed,unknown" doc:"unknown only in the list of a cluster, if the node does not answer"`
-	Status     VMStatus        `json:"status,omitzero" required:"false" doc:"one state and one reason, to show to people; absent from nodes of release 0.4 or earlier"`
-	Reason     string          `json:"reason,omitempty" doc:"why it is off or paused"`
-	Failure    string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
-	Waiting    string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
-	Reverting  bool            `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
-	Uptime     float64         `json:"uptime" doc:"seconds since it was started, also if that was on another node; 0 while it is off"`
-	Starts     uint64          `json:"starts" doc:"number of starts"`
-	RestartAt  *time.Time      `json:"restart-at,omitempty" doc:"time of the next automatic restart"`
-	Held       uint64          `json:"held,omitempty" doc:"bytes of memory still held by earlier runs that did not stop in time"`
-	Definition Definition      `json:"definition"`
-	Next       *Definition     `json:"next,omitempty" doc:"a changed definition that is not fully in effect; it applies at the next start"`
-	Pending    []PendingChange `json:"pending,omitempty" doc:"the differences between next and definition"`
-	Addresses  []string        `json:"addresses,omitempty" doc:"the guest's IP addresses, as its agent reports them"`
-	Load       Load            `json:"load"`
-	Protected  bool            `json:"protected,omitempty" doc:"an HA VM, which the cluster places"`
-	Usual      float64         `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
-	LastBackup time.Time       `json:"last-backup,omitzero" doc:"when its last good backup by a job began"`
+	Name        string          `json:"name"`
+	ID          string          `json:"id,omitempty" doc:"stays through renames and migrations; a path takes id:ID in place of the name. Absent until the upgrade to 0.5 is final"`
+	FormerNames []string        `json:"former-names,omitempty" doc:"the names that it has had, the oldest first"`
+	Version     string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
+	State       string          `json:"state" enum:"created,running,paused,stopped,crashed,unknown" doc:"unknown only in the list of a cluster, if the node does not answer"`
+	Status      VMStatus        `json:"status,omitzero" required:"false" doc:"one state and one reason, to show to people; absent from nodes of release 0.4 or earlier"`
+	Reason      string          `json:"reason,omitempty" doc:"why it is off or paused"`
+	Failure     string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
+	Waiting     string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
+	Reverting   bool            `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
+	Uptime      float64         `json:"uptime" doc:"seconds since it was started, also if that was on another node; 0 while it is off"`
+	Starts      uint64          `json:"starts" doc:"number of starts"`
+	RestartAt   *time.Time      `json:"restart-at,omitempty" doc:"time of the next automatic restart"`
+	Held        uint64          `json:"held,omitempty" doc:"bytes of memory still held by earlier runs that did not stop in time"`
+	Definition  Definition      `json:"definition"`
+	Next        *Definition     `json:"next,omitempty" doc:"a changed definition that is not fully in effect; it applies at the next start"`
+	Pending     []PendingChange `json:"pending,omitempty" doc:"the differences between next and definition"`
+	Addresses   []string        `json:"addresses,omitempty" doc:"the guest's IP addresses, as its agent reports them"`
+	Load        Load            `json:"load"`
+	Protected   bool            `json:"protected,omitempty" doc:"an HA VM, which the cluster places"`
+	Usual       float64         `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
+	LastBackup  time.Time       `json:"last-backup,omitzero" doc:"when its last good backup by a job began"`
 	// The next three fields refer to the same job as LastBackup.
 	BackupDamaged   bool      `json:"backup-damaged,omitempty" doc:"that backup has since been found damaged"`
 	LastVerified    time.Time `json:"last-verified,omitzero" doc:"when that job has last read back data of its backups"`

@@ -55,7 +55,7 @@ func (a *Agent) command(c core.Command) {
 
 // definition returns a copy of a command's VM from the cluster state, with the command's epoch.
 func (a *Agent) definition(c core.Command) *state.VM {
-	v := state.VM{Name: c.VM}
+	v := state.VM{Name: c.VM, FixedKey: c.VM}
 	if s := a.core.State(); s != nil && s.VMs[c.VM] != nil {
 		v = *s.VMs[c.VM]
 	}

@@ -87,7 +87,7 @@ type Output struct {
 func New(now Time, o Options, stored *Stored) *Core {
 	c := &Core{
 		o: o.Defaults(), now: now, names: map[uint64]string{}, requests: requests{},
-		vms: localVMs{byName: map[string]*localVM{}, due: map[string]bool{}, endedEpoch: map[string]uint64{}},
+		vms: localVMs{byKey: map[string]*localVM{}, due: map[string]bool{}, endedEpoch: map[string]uint64{}},
 	}
 	if stored != nil && stored.ID != 0 {
 		c.open(stored)

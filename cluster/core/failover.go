@@ -23,12 +23,12 @@ func (l *leaderState) assignVMs(c *Core) {
 		case v.On && c.state.Policy.Shutdown != nil:
 		case lost && l.survivor(v) != "":
 			if to := l.survivor(v); l.schedulable(to) {
-				moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch, To: to})
+				moves = append(moves, state.Move{VM: v.Key(), Epoch: v.Epoch, To: to})
 			}
 		case v.On && (v.Owner == "" || lost):
 			unplaced = append(unplaced, v)
 		case lost:
-			moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch})
+			moves = append(moves, state.Move{VM: v.Key(), Epoch: v.Epoch})
 		}
 	}
 	slices.SortFunc(unplaced, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) })
@@ -78,10 +78,10 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 	for _, v := range vms {
 		n := placementOf(v)
 		n.Near = v.Near(hosts)
-		if r := l.refusals[v.Name]; r != nil {
+		if r := l.refusals[v.Key()]; r != nil {
 			n.RefusalOrder = r.order
 		}
-		if l.inBackoff(c, v.Name) {
+		if l.inBackoff(c, v.Key()) {
 			// During the backoff, the capacity of a node that refused the VM is left to other VMs.
 			n.Nodes = slices.DeleteFunc(slices.Sorted(maps.Keys(byName)), func(name string) bool {
 				return v.Refused[name] != "" || !v.MayRunOn(name)
@@ -97,10 +97,10 @@ func (l *leaderState) placeVMs(c *Core, vms []*state.VM) []state.Move {
 	for _, v := range vms {
 		to, ok := chosen[v.Name]
 		if ok {
-			moves = append(moves, state.Move{VM: v.Name, Epoch: v.Epoch, To: to})
+			moves = append(moves, state.Move{VM: v.Key(), Epoch: v.Epoch, To: to})
 		}
-		if ok == l.unschedulable[v.Name] {
-			l.unschedulable[v.Name] = !ok
+		if ok == l.unschedulable[v.Key()] {
+			l.unschedulable[v.Key()] = !ok
 			if !ok {
 				why := WhyUnschedulable(c.state, v, func(name string) bool { return byName[name] != nil })
 				c.notice(Notice{Kind: Unschedulable, VM: v.Name, Text: "has no node: " + cmp.Or(why, "others come first")})
@@ -127,6 +127,7 @@ func (c *Core) Lost() []string {
 // Failover is the move of a VM away from a lost node, in an epoch.
 type Failover struct {
 	VM, From, To string
+	Key          string // of the VM, whose name may have changed since
 	Epoch        uint64
 	Takeover     bool // by a secondary, without a restart
 }
@@ -158,9 +159,9 @@ func (c *Core) ownersBefore(change *state.Change) map[string]string {
 
 // noteFailovers records the VMs that an assignment has moved from one node to another: only a lost owner causes that.
 func (c *Core) noteFailovers(before map[string]string, moved []string) {
-	for _, name := range moved {
-		if v, from := c.state.VMs[name], before[name]; from != "" && v.Owner != "" && v.Owner != from {
-			c.failovers = append(c.failovers, Failover{VM: name, From: from, To: v.Owner, Epoch: v.Epoch, Takeover: v.Promoted != 0})
+	for _, key := range moved {
+		if v, from := c.state.VMs[key], before[key]; from != "" && v.Owner != "" && v.Owner != from {
+			c.failovers = append(c.failovers, Failover{VM: v.Name, Key: key, From: from, To: v.Owner, Epoch: v.Epoch, Takeover: v.Promoted != 0})
 		}
 	}
 	c.failovers = c.failovers[max(len(c.failovers)-keptFailovers, 0):]

@@ -188,7 +188,7 @@ func (l *leaderState) applied(c *Core, change *state.Change) {
 	case change.Handover != nil && change.Handover.Why != "":
 		l.recordRefusal(c, change.Handover.VM, change.Handover.From)
 	case change.Define != nil:
-		delete(l.refusals, change.Define.Name)
+		delete(l.refusals, change.Define.Key())
 	case change.SetPower != nil:
 		delete(l.refusals, change.SetPower.VM)
 	case change.Delete != nil:

@@ -133,7 +133,7 @@ type owner struct {
 func newOwner(p phase) owner {
 	o := owner{withoutRaft("b"), &state.VM{Name: "web", On: true, Owner: "b", Epoch: 5}}
 	o.state.VMs["web"], o.lease.end = o.web, o.now+time.Second
-	o.vms.byName["web"] = &localVM{epoch: 5, phase: p}
+	o.vms.byKey["web"] = &localVM{epoch: 5, phase: p}
 	return o
 }
 

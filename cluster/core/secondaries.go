@@ -56,7 +56,7 @@ func (q *secondaryScheduler) applied(change *state.Change) {
 	case change.Secondary != nil:
 		q.pending = slices.DeleteFunc(q.pending, func(x state.SecondaryChange) bool { return x == *change.Secondary })
 	case change.Define != nil:
-		delete(q.failures, change.Define.Name)
+		delete(q.failures, change.Define.Key())
 	case change.Delete != nil:
 		delete(q.failures, change.Delete.VM)
 	case change.Register != nil:
@@ -93,13 +93,13 @@ func (q *secondaryScheduler) plan(s *state.State, up func(node string) bool, now
 
 // failuresOf brings the backoff of a VM up to date.
 func (q *secondaryScheduler) failuresOf(v *state.VM, now Time) refusals {
-	f := q.failures[v.Name]
+	f := q.failures[v.Key()]
 	if f == nil {
 		f = new(secondaryFailures)
 		if q.failures == nil {
 			q.failures = map[string]*secondaryFailures{}
 		}
-		q.failures[v.Name] = f
+		q.failures[v.Key()] = f
 	}
 	if now > f.next+failureMemory {
 		f.refusals = refusals{}

@@ -85,7 +85,7 @@ func PlanSecondary(s *state.State, v *state.VM, up func(node string) bool, leavi
 // next returns the same results as PlanSecondary. excluded selects the nodes that get no new secondary, and failed is
 // passed to placeSecondary.
 func (p *secondaryPlanner) next(v *state.VM, excluded func(node string) bool, failed map[string]int) (change state.SecondaryChange, why string) {
-	change = state.SecondaryChange{VM: v.Name, Epoch: v.Epoch}
+	change = state.SecondaryChange{VM: v.Key(), Epoch: v.Epoch}
 	switch {
 	case v.Successor().ID != 0: // the switchover changes the list itself
 	case len(v.Secondaries) > 1:

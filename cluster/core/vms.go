@@ -26,7 +26,7 @@ const (
 // Command is an instruction for this node's VMs.
 type Command struct {
 	Kind  Kind
-	VM    string
+	VM    string // its key
 	Epoch uint64
 	Until Time // by this node's clock
 }
@@ -51,7 +51,7 @@ type localVM struct {
 
 // localVMs starts and stops the VMs of this node as the cluster state and the lease demand.
 type localVMs struct {
-	byName     map[string]*localVM
+	byKey      map[string]*localVM
 	due        map[string]bool   // VMs that have yet to be reconciled
 	endedEpoch map[string]uint64 // the last epoch in which each VM was halted or released here
 }
@@ -68,46 +68,46 @@ func (c *Core) awaitsReturn() bool {
 }
 
 // reconcile brings a VM on this node in line with the cluster state.
-func (l *localVMs) reconcile(c *Core, name string) {
+func (l *localVMs) reconcile(c *Core, key string) {
 	if c.state == nil {
 		return
 	}
-	v, g := c.state.VMs[name], l.byName[name]
+	v, g := c.state.VMs[key], l.byKey[key]
 	switch {
 	case g == nil && c.shouldRun(v):
-		if !c.Leased() || l.endedEpoch[name] == v.Epoch || c.awaitsReturn() {
-			l.due[name] = true
+		if !c.Leased() || l.endedEpoch[key] == v.Epoch || c.awaitsReturn() {
+			l.due[key] = true
 			return
 		}
-		l.byName[name] = &localVM{epoch: v.Epoch, phase: fencing}
-		c.command(Command{Kind: Fence, VM: name, Epoch: v.Epoch})
+		l.byKey[key] = &localVM{epoch: v.Epoch, phase: fencing}
+		c.command(Command{Kind: Fence, VM: key, Epoch: v.Epoch})
 	case g == nil && v != nil && v.Owner == c.o.Name:
-		l.due[name] = true // turned off; its ownership has to be released
+		l.due[key] = true // turned off; its ownership has to be released
 	case g == nil || g.phase == halting:
 	case !c.shouldRun(v) || v.Epoch != g.epoch:
 		// In another epoch another node may have run it, so the memory here is stale.
 		g.phase = halting
-		c.command(Command{Kind: Halt, VM: name, Epoch: g.epoch})
+		c.command(Command{Kind: Halt, VM: key, Epoch: g.epoch})
 	case g.phase != fenced && g.phase != unfenced:
 	case !c.Leased():
-		l.due[name] = true
+		l.due[key] = true
 	case g.phase == unfenced:
 		g.phase = fencing
-		c.command(Command{Kind: Fence, VM: name, Epoch: g.epoch})
+		c.command(Command{Kind: Fence, VM: key, Epoch: g.epoch})
 	default:
 		g.phase = running
-		c.command(Command{Kind: Run, VM: name, Epoch: g.epoch, Until: c.runUntil()})
+		c.command(Command{Kind: Run, VM: key, Epoch: g.epoch, Until: c.runUntil()})
 	}
 }
 
 // reconcileAll reconciles every VM, after a snapshot was restored.
 func (l *localVMs) reconcileAll(c *Core) {
-	for _, name := range slices.Sorted(maps.Keys(l.byName)) {
-		l.reconcile(c, name)
+	for _, key := range slices.Sorted(maps.Keys(l.byKey)) {
+		l.reconcile(c, key)
 	}
-	for name, v := range c.state.VMs {
+	for key, v := range c.state.VMs {
 		if v.Owner == c.o.Name {
-			l.due[name] = true
+			l.due[key] = true
 		}
 	}
 }
@@ -119,28 +119,28 @@ func (l *localVMs) reconcileDue(c *Core) {
 	}
 	due := slices.Sorted(maps.Keys(l.due))
 	clear(l.due)
-	for _, name := range due {
-		v := c.state.VMs[name]
-		if l.byName[name] != nil || v == nil || v.Owner != c.o.Name || v.On && l.endedEpoch[name] != v.Epoch {
-			l.reconcile(c, name)
+	for _, key := range due {
+		v := c.state.VMs[key]
+		if l.byKey[key] != nil || v == nil || v.Owner != c.o.Name || v.On && l.endedEpoch[key] != v.Epoch {
+			l.reconcile(c, key)
 			continue
 		}
 		// Release the VM if it is off. A VM that was halted or released here starts only in a new epoch:
 		// a handover of the old one may still be in flight, after which another node may start it at once.
-		l.endedEpoch[name] = v.Epoch
+		l.endedEpoch[key] = v.Epoch
 		to := ""
 		if v.On {
 			to = c.o.Name
 		}
-		l.due[name] = true // until the log has it
-		c.propose(&state.Change{Handover: &state.Handover{Move: state.Move{VM: name, Epoch: v.Epoch, To: to}, From: c.o.Name}})
+		l.due[key] = true // until the log has it
+		c.propose(&state.Change{Handover: &state.Handover{Move: state.Move{VM: key, Epoch: v.Epoch, To: to}, From: c.o.Name}})
 	}
 }
 
 // resumeAfterAbort handles an aborted live migration: the frozen VM resumes here with its memory,
 // in a new epoch.
 func (l *localVMs) resumeAfterAbort(c *Core, h *state.Handover) {
-	if g := l.byName[h.VM]; h.To == c.o.Name && g != nil && g.epoch == h.Epoch && g.phase == running {
+	if g := l.byKey[h.VM]; h.To == c.o.Name && g != nil && g.epoch == h.Epoch && g.phase == running {
 		*g = localVM{epoch: c.state.VMs[h.VM].Epoch, phase: fencing}
 		c.command(Command{Kind: Fence, VM: h.VM, Epoch: g.epoch})
 	}
@@ -150,7 +150,7 @@ func (l *localVMs) resumeAfterAbort(c *Core, h *state.Handover) {
 // failure Fence is repeated a little later.
 func (c *Core) Fenced(now Time, vm string, epoch uint64, ok bool) {
 	c.now = now
-	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == fencing {
+	if g := c.vms.byKey[vm]; g != nil && g.epoch == epoch && g.phase == fencing {
 		if ok {
 			g.phase = fenced
 			c.vms.reconcile(c, vm)
@@ -165,8 +165,8 @@ func (c *Core) Fenced(now Time, vm string, epoch uint64, ok bool) {
 // Halted answers Halt.
 func (c *Core) Halted(now Time, vm string) {
 	c.now = now
-	if g := c.vms.byName[vm]; g != nil && g.phase == halting {
-		delete(c.vms.byName, vm)
+	if g := c.vms.byKey[vm]; g != nil && g.phase == halting {
+		delete(c.vms.byKey, vm)
 		c.vms.endedEpoch[vm] = g.epoch
 		c.vms.reconcile(c, vm)
 		if c.state != nil {
@@ -179,7 +179,7 @@ func (c *Core) Halted(now Time, vm string) {
 // Ended reports that a guest has powered off. The VM then stays off, unless the cluster is shutting down.
 func (c *Core) Ended(now Time, vm string, epoch uint64) {
 	c.now = now
-	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == running {
+	if g := c.vms.byKey[vm]; g != nil && g.epoch == epoch && g.phase == running {
 		off := c.state == nil || c.state.Policy.Shutdown == nil
 		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: off}})
 	}
@@ -190,7 +190,7 @@ func (c *Core) Ended(now Time, vm string, epoch uint64) {
 // node, or to this one again after a backoff if there is none.
 func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
 	c.now = now
-	if g := c.vms.byName[vm]; g != nil && g.epoch == epoch && g.phase == running && !g.refused {
+	if g := c.vms.byKey[vm]; g != nil && g.epoch == epoch && g.phase == running && !g.refused {
 		g.refused = true
 		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Why: why}})
 	}

@@ -105,10 +105,10 @@ func (s *session) upByHeartbeats() func(node string) bool {
 // admit calls propose unless a change of a VM would leave no room for the loss of a node. after gives
 // a copy of the VM as it would be, or false if it would need no more room than now. propose gets the
 // value for Change.Among, and is repeated if another member's change came between.
-func (s *session) admit(name string, after func(state.VM) (state.VM, bool), propose func(among uint64) error) error {
+func (s *session) admit(key, name string, after func(state.VM) (state.VM, bool), propose func(among uint64) error) error {
 	var among uint64
 	change := func(st *state.State) *state.VM {
-		v, grows := after(*cmp.Or(st.VMs[name], &state.VM{Name: name}))
+		v, grows := after(*cmp.Or(st.VMs[key], &state.VM{Name: name}))
 		if !grows {
 			return nil
 		}
@@ -134,8 +134,8 @@ func (s *session) admit(name string, after func(state.VM) (state.VM, bool), prop
 }
 
 // proposeStart proposes a change that turns a VM on, on a node unless that is "".
-func (s *session) proposeStart(ctx context.Context, name, node string, c state.Change) error {
-	return s.admit(name, func(v state.VM) (state.VM, bool) {
+func (s *session) proposeStart(ctx context.Context, x *state.VM, node string, c state.Change) error {
+	return s.admit(x.Key(), x.Name, func(v state.VM) (state.VM, bool) {
 		was := v.On
 		v.On = true
 		if node != "" {

@@ -28,9 +28,9 @@ func (s *session) unlockSources() unlock.Sources {
 func (m *Member) SealedWith(keyID string) (names []string) {
 	if s := m.session(); s != nil {
 		s.host.view(func(st *state.State) {
-			for name, v := range st.VMs {
+			for _, v := range st.VMs {
 				if nvram.SealedWith(v.NVRAM.Content) == keyID {
-					names = append(names, name)
+					names = append(names, v.Name)
 				}
 			}
 		})

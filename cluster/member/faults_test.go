@@ -165,17 +165,30 @@ func TestLogDiskFailsForAWhile(t *testing.T) {
 	})
 }
 
-// TestOwnVMOfAProtectedName does not start, from the first moment after a restart on.
-func TestOwnVMOfAProtectedName(t *testing.T) {
+// TestOwnCopyOfAProtectedVM does not start, from the first moment after a restart on, whatever the cluster calls it.
+func TestOwnCopyOfAProtectedVM(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRack(t)
 		a, b, c := r.add("a"), r.add("b"), r.add("c")
 		gather(t, a, b, c)
-		a.protect("own-c", "memory: 8M\nkernel: talk\n")
+		restored := state.VM{Name: "other", Definition: "name: other\nmemory: 8M\nkernel: talk\n", Identity: c.vm("own-c").Identity()}
+		require.NoError(t, a.Define(t.Context(), restored))
+		time.Sleep(time.Second)
 		cutAll(a, b, c)
 		c.boot()
 		defer c.cut()
-		require.ErrorContains(t, c.vm("own-c").Start(), "the cluster has a protected VM of this name")
+		require.ErrorContains(t, c.vm("own-c").Start(), "the cluster has it as the protected VM other")
+	})
+}
+
+func TestANamesakeOfAProtectedVMStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRack(t)
+		a, b, c := r.add("a"), r.add("b"), r.add("c")
+		defer cutAll(a, b, c)
+		gather(t, a, b, c)
+		a.protect("own-c", "memory: 8M\nkernel: talk\n")
+		require.NoError(t, c.vm("own-c").Start())
 	})
 }
 

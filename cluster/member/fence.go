@@ -42,8 +42,8 @@ func (h *host) Fence(v *state.VM) error {
 func (h *host) fence(g *haVM, v *state.VM) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), fenceTimeout)
 	defer cancel()
-	for _, d := range h.node.SAN.Writable(v.Name) {
-		if err = h.fenceLUN(ctx, v.Name, d, v.Epoch); err != nil {
+	for _, d := range h.node.SAN.Writable(v.Key()) {
+		if err = h.fenceLUN(ctx, v.Key(), d, v.Epoch); err != nil {
 			break
 		}
 	}
@@ -62,7 +62,7 @@ func (h *host) fence(g *haVM, v *state.VM) (err error) {
 			h.node.HA.Destroy(g.vm)
 			h.forget(g)
 		}
-		h.node.HA.CancelIncoming(v.Name, v.Epoch)
+		h.node.HA.CancelIncoming(v.Key(), v.Epoch)
 	}
 	g.unfencedSince = time.Time{}
 	return nil
@@ -87,11 +87,11 @@ func (h *host) fenceLUN(ctx context.Context, vm string, d block.Shared, epoch ui
 	return err
 }
 
-// keyHolder returns a VM, other than except, whose current epoch is one of the reservation keys.
+// keyHolder names a VM, other than the one with the key except, whose current epoch is one of the reservation keys.
 func (h *host) keyHolder(keys []uint64, except string) (name string) {
 	h.view(func(s *state.State) {
 		for _, v := range s.VMs {
-			if v.Name != except && v.Owner != "" && slices.Contains(keys, v.Epoch) {
+			if v.Key() != except && v.Owner != "" && slices.Contains(keys, v.Epoch) {
 				name = v.Name
 			}
 		}

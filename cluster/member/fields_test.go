@@ -22,6 +22,7 @@ import (
 // upgrade is final. A field stands for all below it.
 var laterFields = map[string]string{
 	"nothing: no change depends on it":     "state.Policy.level",
+	"VMs get no IDs":                       "state.Change.assign-ids state.VM.key catalog.Holder.label",
 	"state.Processor.At":                   "state.Processor.nested",
 	"their keys in config/levels":          "state.VM.nested state.VM.faultTolerant state.VM.secondarySite",
 	"only fault-tolerant VMs have them":    "state.Change.secondary state.VM.secondaries state.VM.dropped state.VM.promoted",

@@ -56,8 +56,9 @@ func (s *session) finishChanges(sessionCtx context.Context) {
 	}
 }
 
-// leaderChanges returns what the leader proposes on behalf of other nodes: it finishes their renames, and ends the
-// reads of lost nodes. A leader of an earlier release finishes no renames, so then every member does.
+// leaderChanges returns what the leader proposes on behalf of other nodes: it finishes their renames, ends the
+// reads of lost nodes, and gives IDs to VMs that were proposed while the upgrade became final.
+// A leader of an earlier release finishes no renames, so then every member does.
 func (s *session) leaderChanges() (changes []state.Change) {
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil || v.Leader != s.m.Self() && !slices.Contains(v.Lacking(state.FeatureReaderTokens), v.Leader) {
@@ -70,14 +71,18 @@ func (s *session) leaderChanges() (changes []state.Change) {
 				}
 			}
 		}
-		renames := map[string]*state.Delete{}
+		renames, awaitsID := map[string]*state.Delete{}, false
 		for name, x := range v.VMs {
+			awaitsID = awaitsID || x.AwaitsID()
 			if d := endOfRename(x, v.VMs[x.Replaces.VM]); d != nil {
 				renames[name] = d
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(renames)) {
 			changes = append(changes, state.Change{Delete: renames[name]})
+		}
+		if awaitsID && v.HasIDs() {
+			changes = append(changes, state.Change{AssignIDs: assignIDs(v.State)})
 		}
 	})
 	return changes

@@ -203,9 +203,9 @@ func TestVMGetsTheClustersNewDefinition(t *testing.T) {
 	onLoneHost(t, func(t *testing.T, h *loneHost) {
 		v := h.assign(7, time.Hour)
 		changed := strings.Replace(v.Definition, "8M", "16M", 1)
-		h.redefine("web", changed) // before the node has the VM
+		h.redefine(&state.VM{Name: "web", Definition: changed}) // before the node has the VM
 		h.Run(v)
-		h.redefine("web", changed)
+		h.redefine(&state.VM{Name: "web", Definition: changed})
 		require.EqualValues(t, 16<<20, h.vms["web"].vm.Latest().Memory)
 	})
 }

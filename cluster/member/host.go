@@ -23,16 +23,16 @@ const (
 // host adapts the node to agent.Host and san.Guard.
 type host struct {
 	node    *node.Node
-	release func(vm string, epoch uint64, why error) // the guest has powered off, or cannot be started
-	view    func(func(*state.State))                 // skips the function if the node has no cluster state
+	release func(key string, epoch uint64, why error) // the guest has powered off, or cannot be started
+	view    func(func(*state.State))                  // skips the function if the node has no cluster state
 	self    string
 	cpu     func(nested bool) *cpuid.Baseline
 
 	proposeNVRAM func(context.Context, *state.SetNVRAM) error
 	takeOver     func(*state.VM) // ftvm.Manager.TakeOver
 
-	mu          sync.Mutex // protects the maps, and the fields of haVM that say so
-	vms         map[string]*haVM
+	mu          sync.Mutex       // protects the maps, and the fields of haVM that say so
+	vms         map[string]*haVM // by key
 	refused     map[string]*refusal
 	nvramSerial uint64
 }
@@ -67,26 +67,26 @@ func newHost(n *node.Node, self string, off func(string, uint64, error), view fu
 }
 
 // lookup finds or adds a VM. The caller holds mu.
-func (h *host) lookup(name string) *haVM {
-	g := h.vms[name]
+func (h *host) lookup(key string) *haVM {
+	g := h.vms[key]
 	if g == nil {
 		g = &haVM{}
-		h.vms[name] = g
+		h.vms[key] = g
 	}
 	return g
 }
 
 // find returns a VM that the cluster has assigned to this node, or nil.
-func (h *host) find(name string) *haVM {
+func (h *host) find(key string) *haVM {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.vms[name]
+	return h.vms[key]
 }
 
 // lockVM returns a VM with op locked, and gives it the epoch of v.
 func (h *host) lockVM(v *state.VM) *haVM {
 	h.mu.Lock()
-	g := h.lookup(v.Name)
+	g := h.lookup(v.Key())
 	h.mu.Unlock()
 	g.op.Lock()
 	h.mu.Lock()
@@ -109,20 +109,20 @@ func (h *host) run(g *haVM, v *state.VM) {
 	}
 	g.ranEpoch = v.Epoch
 	if g.evicted != nil {
-		h.destroyAndRelease(v.Name, g, g.evicted)
+		h.destroyAndRelease(v.Key(), g, g.evicted)
 		return
 	}
 	if g.vm == nil {
 		if v.Promoted != 0 {
 			h.takeOver(v)
 		}
-		vm, err := h.node.HA.Add(v.Name, []byte(v.Definition), v.Previous, h.cpu(v.Nested), func(why error) { h.ended(v.Name, g, why) },
+		vm, err := h.node.HA.Add(v.Key(), v.Name, []byte(v.Definition), v.Previous, h.cpu(v.Nested), func(why error) { h.ended(v.Key(), g, why) },
 			func(added *vm.VM) error { return h.attachNVRAM(g, v, added) })
 		if err != nil {
 			g.closeNVRAM()
 			h.node.Log.Errorf("VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
 			time.AfterFunc(runRetryInterval, func() { h.retryRun(g, v) })
-			h.refuse(v.Name, g, err)
+			h.refuse(v.Key(), g, err)
 			return
 		}
 		h.mu.Lock()
@@ -143,32 +143,32 @@ func (h *host) retryRun(g *haVM, v *state.VM) {
 }
 
 // ended is called when a guest has powered off, or with the reason why it cannot be started.
-func (h *host) ended(name string, g *haVM, why error) {
+func (h *host) ended(key string, g *haVM, why error) {
 	if why != nil {
-		h.refuse(name, g, why)
+		h.refuse(key, g, why)
 		return
 	}
 	h.flushNVRAM(g)
-	h.releaseIfStopped(name, g, nil)
+	h.releaseIfStopped(key, g, nil)
 }
 
 // releaseIfStopped releases a VM to the cluster: for failover if why is set, otherwise as powered
 // off. The cluster then waits for no lease, so the VM must not run here again in this epoch. A VM
 // that was started meanwhile stays.
-func (h *host) releaseIfStopped(name string, g *haVM, why error) {
+func (h *host) releaseIfStopped(key string, g *haVM, why error) {
 	g.op.Lock()
 	defer g.op.Unlock()
 	if g.halted || g.releasedEpoch == g.epoch || g.vm != nil && !h.node.HA.GiveUp(g.vm) {
 		return
 	}
-	h.releaseLocked(name, g, why)
+	h.releaseLocked(key, g, why)
 }
 
 // releaseLocked returns a VM that the node no longer has to the cluster. The caller holds op.
-func (h *host) releaseLocked(name string, g *haVM, why error) {
+func (h *host) releaseLocked(key string, g *haVM, why error) {
 	h.forget(g)
 	g.releasedEpoch = g.epoch
-	h.release(name, g.epoch, why)
+	h.release(key, g.epoch, why)
 }
 
 // forget notes that the node no longer has a VM. The caller holds op.
@@ -181,8 +181,8 @@ func (h *host) forget(g *haVM) {
 
 // evict turns off a VM that cannot use its storage here, so that it fails over. A VM between two
 // epochs is turned off by Run, since the cluster would ignore the release now.
-func (h *host) evict(name string, why error) {
-	g := h.find(name)
+func (h *host) evict(key string, why error) {
+	g := h.find(key)
 	if g == nil {
 		return
 	}
@@ -193,20 +193,20 @@ func (h *host) evict(name string, why error) {
 	case g.ranEpoch != g.epoch:
 		g.evicted = why
 	default:
-		h.destroyAndRelease(name, g, why)
+		h.destroyAndRelease(key, g, why)
 	}
 }
 
 // destroyAndRelease destroys a VM and releases it to the cluster. The caller holds op.
-func (h *host) destroyAndRelease(name string, g *haVM, why error) {
-	h.node.Log.Errorf("VM %s: is turned off here, to start on another node: %v", name, why)
+func (h *host) destroyAndRelease(key string, g *haVM, why error) {
+	h.node.Log.Errorf("VM %s: is turned off here, to start on another node: %v", g.vm.Name(), why)
 	h.node.HA.Destroy(g.vm)
-	h.releaseLocked(name, g, why)
+	h.releaseLocked(key, g, why)
 }
 
 // Halt implements agent.Host.
-func (h *host) Halt(name string) {
-	g := h.find(name)
+func (h *host) Halt(key string) {
+	g := h.find(key)
 	if g == nil {
 		return
 	}
@@ -214,42 +214,53 @@ func (h *host) Halt(name string) {
 	defer g.op.Unlock()
 	g.halted = true
 	if g.vm != nil {
-		if g.vm.Definition().HasChipset() && h.turnedOff(name, g) {
+		if g.vm.Definition().HasChipset() && h.turnedOff(key, g) {
 			h.flushNVRAM(g)
 		}
 		h.node.HA.Destroy(g.vm)
 		g.closeNVRAM()
 	}
-	h.node.HA.CancelIncoming(name, g.epoch) // a migration that was committed, and halted before the VM ran
+	h.node.HA.CancelIncoming(key, g.epoch) // a migration that was committed, and halted before the VM ran
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	delete(h.vms, name)
+	delete(h.vms, key)
 }
 
-// redefine gives a VM on this node the cluster's current definition.
-func (h *host) redefine(name, definition string) {
+// redefine gives a VM on this node the cluster's current name and definition.
+func (h *host) redefine(v *state.VM) {
 	h.mu.Lock()
 	var vm *vm.VM
-	if g := h.vms[name]; g != nil && g.definition != definition {
+	if g := h.vms[v.Key()]; g != nil && g.definition != v.Definition {
 		vm = g.vm
 		if vm != nil {
-			g.definition = definition
+			g.definition = v.Definition
 		}
 	}
 	h.mu.Unlock()
 	if vm == nil {
 		return
 	}
-	if err := h.node.HA.Redefine(vm, []byte(definition)); err != nil {
-		h.node.Log.Errorf("VM %s: this node cannot have it as it was changed: %v", name, err)
+	if err := h.node.HA.Redefine(vm, v.Name, []byte(v.Definition)); err != nil {
+		h.node.Log.Errorf("VM %s: this node cannot have it as it was changed: %v", v.Name, err)
 	}
 }
 
+// nameOf returns the name of the VM with a key, for a message. It returns the key of a VM that is gone.
+func (h *host) nameOf(key string) string {
+	name := key
+	h.view(func(st *state.State) {
+		if v := st.VMs[key]; v != nil {
+			name = v.Name
+		}
+	})
+	return name
+}
+
 // RunUntil implements agent.Host.
-func (h *host) RunUntil(name string, t time.Time) {
+func (h *host) RunUntil(key string, t time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	g := h.lookup(name)
+	g := h.lookup(key)
 	g.until = t
 	if g.vm != nil {
 		h.node.HA.Lease(g.vm, t)
@@ -259,13 +270,13 @@ func (h *host) RunUntil(name string, t time.Time) {
 // close halts all HA VMs on this node.
 func (h *host) close() {
 	h.mu.Lock()
-	var names []string
-	for name := range h.vms {
-		names = append(names, name)
+	var keys []string
+	for key := range h.vms {
+		keys = append(keys, key)
 	}
 	h.mu.Unlock()
-	for _, name := range names {
-		h.Halt(name)
+	for _, key := range keys {
+		h.Halt(key)
 	}
 	h.node.SAN.SetGuard(nil)
 }

@@ -79,10 +79,11 @@ func (m *Member) Finalize(ctx context.Context) error {
 		return err
 	}
 	var p state.Policy
-	s.host.view(func(st *state.State) { p = st.Policy })
+	var ids *state.AssignIDs
+	s.host.view(func(st *state.State) { p, ids = st.Policy, assignIDs(st) })
 	if p.Level != release.Newest {
 		p.Level = release.Newest
-		if err := m.propose(ctx, state.Change{Policy: &p}); err != nil {
+		if err := m.propose(ctx, state.Change{Policy: &p, AssignIDs: ids}); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/api/errcode"
@@ -11,6 +12,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/hv/migrate"
 	"ringo/node/migration"
+	"ringo/node/vm"
 )
 
 const (
@@ -51,7 +53,7 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 		return s.switchOver(ctx, v, open, o)
 	}
 	o.Abandoned = func() bool {
-		now := m.VM(name)
+		now := m.record(v.Key())
 		return now != nil && now.Epoch > v.Epoch && (now.Owner != to || !now.On)
 	}
 	return m.c.Node.Migrations.MigrateHA(ctx, name, v.Epoch, open, o, func(ctx context.Context, why error) error { return s.commitMigration(ctx, v, to, why) })
@@ -63,7 +65,7 @@ func (s *session) commitMigration(ctx context.Context, v *state.VM, to string, e
 	if err == nil {
 		short, cancel := context.WithTimeout(ctx, commitTimeout)
 		defer cancel()
-		if err = s.agent.CommitMigration(short, v.Name, v.Epoch, to); err == nil {
+		if err = s.agent.CommitMigration(short, v.Key(), v.Epoch, to); err == nil {
 			return nil
 		}
 	}
@@ -72,7 +74,7 @@ func (s *session) commitMigration(ctx context.Context, v *state.VM, to string, e
 	s.work.Go(func() { kept <- s.abortMigration(v) })
 	select {
 	case no := <-kept:
-		if now := s.m.VM(v.Name); errors.Is(no, state.ErrStale) && now != nil && now.Owner == to {
+		if now := s.m.record(v.Key()); errors.Is(no, state.ErrStale) && now != nil && now.Owner == to {
 			return nil
 		}
 		return err
@@ -86,7 +88,7 @@ func (s *session) commitMigration(ctx context.Context, v *state.VM, to string, e
 func (s *session) abortMigration(v *state.VM) error {
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
-		err := s.agent.CommitMigration(ctx, v.Name, v.Epoch, s.m.Self())
+		err := s.agent.CommitMigration(ctx, v.Key(), v.Epoch, s.m.Self())
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return err
@@ -98,38 +100,31 @@ func (s *session) abortMigration(v *state.VM) error {
 // core halts only VMs that it has begun to start, which it does not without a lease.
 func (s *session) cancelStaleIncoming() {
 	n, before := s.m.c.Node, map[string]uint64{}
-	vms := n.VMs.List()
+	vms := slices.DeleteFunc(n.VMs.List(), func(v *vm.VM) bool { return !v.IsHA() })
 	s.host.view(func(st *state.State) {
 		for _, v := range vms {
-			switch x := st.VMs[v.Name()]; {
-			case !v.IsHA():
+			switch x := st.VMs[v.Key()]; {
 			case x == nil: // deleted, or this node does not know it yet
-				before[v.Name()] = st.LastEpoch
+				before[v.Key()] = st.LastEpoch
 			case !x.On || x.Owner != s.m.Self():
-				before[v.Name()] = x.Epoch
+				before[v.Key()] = x.Epoch
 			}
 		}
 	})
-	for name, epoch := range before {
-		n.HA.CancelIncoming(name, epoch)
+	for key, epoch := range before {
+		n.HA.CancelIncoming(key, epoch)
 	}
 }
 
-// Has reports whether the cluster has a VM of that name.
-func (s *session) Has(vm string) (has bool) {
-	s.host.view(func(st *state.State) { has = st.VMs[vm] != nil })
-	return has
-}
-
 // Decided waits until a VM has left an epoch, and reports whether it went from there to this node.
-func (s *session) Decided(vm string, epoch uint64) bool {
+func (s *session) Decided(key string, epoch uint64) bool {
 	for {
 		known, here := false, false
 		err := s.agent.View(func(v agent.View) {
 			if v.State == nil {
 				return
 			}
-			x := v.VMs[vm]
+			x := v.VMs[key]
 			known = x == nil || x.Epoch > epoch
 			here = x != nil && x.On && x.Owner == s.m.Self() && x.Previous == epoch
 		})

@@ -58,7 +58,7 @@ func (s *session) checkPaths() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, lun := range luns {
-		if epoch, _ := s.host.lease(lun.VM); epoch == 0 || lun.Usable > 0 {
+		if epoch, _ := s.host.lease(lun.Key); epoch == 0 || lun.Usable > 0 {
 			continue
 		}
 		o := w.down[lun.Name]
@@ -72,14 +72,14 @@ func (s *session) checkPaths() {
 			o.evicting = true
 			why := fmt.Errorf("it has no path to LUN %s, and node %s has one", lun.Name, o.peer)
 			s.work.Go(func() {
-				s.host.evict(lun.VM, why)
+				s.host.evict(lun.Key, why)
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				*o = outage{}
 			})
 		case time.Since(o.asked) >= probeEvery:
 			o.asked = time.Now()
-			s.work.Go(func() { s.probe(lun.Name, lun.VM) })
+			s.work.Go(func() { s.probe(lun.Name, lun.Key) })
 		}
 	}
 	w.down = down
@@ -87,10 +87,10 @@ func (s *session) checkPaths() {
 
 // probe asks some of the members that could run a VM whether they reach its LUN. While HA is suspended
 // it asks none, so the VM stays.
-func (s *session) probe(lun, vm string) {
+func (s *session) probe(lun, key string) {
 	var peers []string
 	s.host.view(func(st *state.State) {
-		v := st.VMs[vm]
+		v := st.VMs[key]
 		if v == nil || st.Suspension.Left > 0 {
 			return
 		}

@@ -36,7 +36,7 @@ func TestNestedVMInAMixedCluster(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		var why string
 		require.NoError(t, flat.View(func(v agent.View) {
-			why = core.WhyUnschedulable(v.State, v.VMs["lab"], func(string) bool { return true })
+			why = core.WhyUnschedulable(v.State, v.Named("lab"), func(string) bool { return true })
 		}))
 		require.Equal(t, "without nested virtualization: a", why)
 		require.Zero(t, flat.VM("lab").Epoch, "it was never assigned")

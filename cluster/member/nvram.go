@@ -38,7 +38,7 @@ func (s *session) checkUpgraded() error {
 
 // proposeNVRAM proposes a change that gives a VM this NVRAM, if the members can keep it. The check
 // is no part of the change, since their logs differ in size.
-func (s *session) proposeNVRAM(ctx context.Context, name string, content []byte, c state.Change) error {
+func (s *session) proposeNVRAM(ctx context.Context, key string, content []byte, c state.Change) error {
 	select {
 	case s.nvramTurn <- struct{}{}:
 		defer func() { <-s.nvramTurn }()
@@ -47,7 +47,7 @@ func (s *session) proposeNVRAM(ctx context.Context, name string, content []byte,
 	}
 	err := cmp.Or(vm.CheckNVRAM(content), s.checkUpgraded())
 	s.host.view(func(st *state.State) {
-		err = cmp.Or(err, st.CheckNVRAMRoom(name, len(content), int(s.volume.log.Info().Size/nvramShare)))
+		err = cmp.Or(err, st.CheckNVRAMRoom(key, len(content), int(s.volume.log.Info().Size/nvramShare)))
 	})
 	if err != nil {
 		return err
@@ -56,21 +56,21 @@ func (s *session) proposeNVRAM(ctx context.Context, name string, content []byte,
 }
 
 // storeNVRAM has the cluster store the NVRAM of a VM that this node owns.
-func (h *host) storeNVRAM(name string, g *haVM, content []byte) error {
+func (h *host) storeNVRAM(key string, g *haVM, content []byte) error {
 	h.mu.Lock()
 	h.nvramSerial++
 	n := state.NVRAM{Content: content, Epoch: g.epoch, Serial: h.nvramSerial}
 	h.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), nvramTimeout)
 	defer cancel()
-	return h.proposeNVRAM(ctx, &state.SetNVRAM{VM: name, NVRAM: n})
+	return h.proposeNVRAM(ctx, &state.SetNVRAM{VM: key, NVRAM: n})
 }
 
 // turnedOff reports whether a VM is to be halted because a user has turned it off. This node then
 // owns it until it is halted. The caller holds op.
-func (h *host) turnedOff(name string, g *haVM) (off bool) {
+func (h *host) turnedOff(key string, g *haVM) (off bool) {
 	h.view(func(st *state.State) {
-		v := st.VMs[name]
+		v := st.VMs[key]
 		off = v != nil && !v.On && v.Epoch == g.epoch
 	})
 	return off

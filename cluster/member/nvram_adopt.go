@@ -1,8 +1,6 @@
 package member
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"ringo/cluster/core/state"
@@ -53,15 +51,16 @@ func (m *Member) claimNVRAM(v *state.VM) {
 // renameUnclaimedNVRAM renames unclaimed NVRAM volumes whose name belongs to an HA VM that already has its own NVRAM.
 // It searches the pools of that VM's disks. Otherwise the VM could not create its volume, and the next adoption would
 // give it the stale one.
-func (s *session) renameUnclaimedNVRAM(vms map[string]state.NVRAM, disks map[string][]*catalog.Volume) {
+func (s *session) renameUnclaimedNVRAM(vms []*state.VM, disks map[string][]*catalog.Volume) {
 	unclaimed := map[string]map[string]catalog.ID{}
-	for _, name := range slices.Sorted(maps.Keys(vms)) {
-		for _, disk := range disks[name] {
+	for _, v := range vms {
+		name := v.Name
+		for _, disk := range disks[v.Key()] {
 			if unclaimed[disk.Pool] == nil {
 				unclaimed[disk.Pool] = s.m.UnclaimedNVRAM(disk.Pool)
 			}
 			id := unclaimed[disk.Pool][name]
-			if n := vms[name]; id == 0 || n.Volume == 0 && !nvram.HasFirmwareState(n.Content) {
+			if n := v.NVRAM; id == 0 || n.Volume == 0 && !nvram.HasFirmwareState(n.Content) {
 				continue
 			}
 			delete(unclaimed[disk.Pool], name)

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,19 +35,20 @@ const (
 func (s *session) placeNVRAMs(ctx context.Context) {
 	feature, failed := settling{feature: state.FeatureNVRAMVolumes}, map[string]time.Time{}
 	for wait.Sleep(ctx, nvramReview) {
-		vms, owners := map[string]state.NVRAM{}, map[string]string{}
+		var vms []*state.VM
 		var begun, known, settled bool
 		s.host.view(func(st *state.State) {
 			known, settled = feature.observe(st)
-			for name, v := range st.VMs {
+			for _, v := range st.VMs {
 				if onVolume := v.NVRAM.Volume != 0; v.Replaces.VM == "" && (onVolume || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
-					vms[name], owners[name], begun = v.NVRAM, v.Owner, begun || onVolume
+					vms, begun = append(vms, new(*v)), begun || onVolume
 				}
 			}
 		})
 		if !known || len(vms) == 0 {
 			continue
 		}
+		slices.SortFunc(vms, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) })
 		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })
 		volumes, leads := s.pools.State().Volumes, s.Leads()
 		disks := s.disksOfVMs(volumes)
@@ -56,29 +58,29 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 		if !begun && (!settled || s.m.level() < release.Level03) {
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(vms)) {
+		for _, v := range vms {
 			var err error
-			owns := owners[name] == s.m.Self()
-			switch n, volume := vms[name], volumes[vms[name].Volume]; {
-			case !owns && (owners[name] != "" || !leads):
-			case !failed[name].IsZero() || ctx.Err() != nil:
-			case n.Volume == 0:
-				if len(disks[name]) > 0 && nvram.HasFirmwareState(n.Content) {
-					err = s.moveToVolume(ctx, name, disks[name][0])
+			key, owns := v.Key(), v.Owner == s.m.Self()
+			switch volume := volumes[v.NVRAM.Volume]; {
+			case !owns && (v.Owner != "" || !leads):
+			case !failed[key].IsZero() || ctx.Err() != nil:
+			case v.NVRAM.Volume == 0:
+				if len(disks[key]) > 0 && nvram.HasFirmwareState(v.NVRAM.Content) {
+					err = s.moveToVolume(ctx, key, v.Name, disks[key][0])
 				}
-			case volume != nil && !isPlaced(name, volume, disks[name]):
-				err = s.moveToState(ctx, name, volume.ID)
+			case volume != nil && !isPlaced(v.Name, volume, disks[key]):
+				err = s.moveToState(ctx, key, volume.ID)
 			}
 			// An owner waits after any failure, because each attempt delays the guest and ends a resync of the volume.
 			if err != nil && (owns || !errors.Is(err, state.ErrStale)) {
-				failed[name] = time.Now()
-				s.m.c.Node.Log.Warnf("VM %s: its NVRAM stays where it is for now: %v", name, err)
+				failed[key] = time.Now()
+				s.m.c.Node.Log.Warnf("VM %s: its NVRAM stays where it is for now: %v", v.Name, err)
 			}
 		}
 	}
 }
 
-// disksOfVMs returns the cluster volumes that each HA VM writes to, those with the most copies first.
+// disksOfVMs returns the cluster volumes that each HA VM writes to, by its key, those with the most copies first.
 func (s *session) disksOfVMs(volumes map[catalog.ID]*catalog.Volume) map[string][]*catalog.Volume {
 	s.redefining.Lock()
 	s.stampDefinitions()
@@ -110,7 +112,7 @@ func isPlaced(vm string, v *catalog.Volume, disks []*catalog.Volume) bool {
 	})
 }
 
-func (s *session) moveToVolume(ctx context.Context, name string, disk *catalog.Volume) error {
+func (s *session) moveToVolume(ctx context.Context, key, name string, disk *catalog.Volume) error {
 	var sum uint64
 	resume := func() {}
 	defer func() { resume() }()
@@ -119,8 +121,8 @@ func (s *session) moveToVolume(ctx context.Context, name string, disk *catalog.V
 		if err != nil {
 			return err
 		}
-		resume = s.host.pauseNVRAM(name)
-		v := s.m.VM(name)
+		resume = s.host.pauseNVRAM(key)
+		v := s.m.record(key)
 		if v == nil || v.NVRAM.Volume != 0 {
 			return fmt.Errorf("%w: the NVRAM of VM %q", state.ErrStale, name)
 		}
@@ -133,7 +135,7 @@ func (s *session) moveToVolume(ctx context.Context, name string, disk *catalog.V
 	}, func(id catalog.ID) error {
 		ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 		defer cancel()
-		err := s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, To: id, Sum: sum}})
+		err := s.agent.Propose(ctx, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: key, To: id, Sum: sum}})
 		if err == nil {
 			s.m.c.Node.Log.Infof("VM %s: its UEFI variables and TPM are on a cluster volume now; releases before 0.3 cannot be members any more", name)
 		}
@@ -141,8 +143,8 @@ func (s *session) moveToVolume(ctx context.Context, name string, disk *catalog.V
 	})
 }
 
-func (s *session) moveToState(ctx context.Context, name string, id catalog.ID) error {
-	defer s.host.pauseNVRAM(name)()
+func (s *session) moveToState(ctx context.Context, key string, id catalog.ID) error {
+	defer s.host.pauseNVRAM(key)()
 	v := s.pools.State().Volumes[id]
 	if v == nil || v.User() != "" { // the next review tries again
 		return nil
@@ -151,7 +153,7 @@ func (s *session) moveToState(ctx context.Context, name string, id catalog.ID) e
 	if err != nil {
 		return err
 	}
-	return s.replaceVolume(ctx, name, v, content)
+	return s.replaceVolume(ctx, key, v, content)
 }
 
 // SalvageNVRAM gives a stopped HA VM the NVRAM of a stale copy, when the current ones are lost for good.
@@ -179,17 +181,17 @@ func (m *Member) SalvageNVRAM(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return s.replaceVolume(ctx, name, v, content)
+	return s.replaceVolume(ctx, x.Key(), v, content)
 }
 
 // replaceVolume deletes a VM's NVRAM volume, and gives the state its content.
-func (s *session) replaceVolume(ctx context.Context, name string, v *catalog.Volume, content []byte) (err error) {
-	if x := s.m.VM(name); x != nil {
+func (s *session) replaceVolume(ctx context.Context, key string, v *catalog.Volume, content []byte) (err error) {
+	if x := s.m.record(key); x != nil {
 		if content, err = s.m.c.Node.Pools.SealNVRAM(content, WrittenVolumes(x.Definition)); err != nil {
 			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 	defer cancel()
-	return s.proposeNVRAM(ctx, name, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: name, From: v.ID, Starts: v.Starts, Content: content}})
+	return s.proposeNVRAM(ctx, key, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: key, From: v.ID, Starts: v.Starts, Content: content}})
 }

@@ -219,7 +219,7 @@ func TestPlacementCountsDeviceMemory(t *testing.T) {
 		require.Zero(t, a.VM("late").Epoch, "no node was asked in vain")
 		var why string
 		require.NoError(t, a.View(func(v agent.View) {
-			why = core.WhyUnschedulable(v.State, v.VMs["late"], func(string) bool { return true })
+			why = core.WhyUnschedulable(v.State, v.Named("late"), func(string) bool { return true })
 		}))
 		require.Contains(t, why, "it needs 28 MiB of memory, and the most that a node has left is 26 MiB")
 	})

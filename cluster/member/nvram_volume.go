@@ -60,7 +60,7 @@ func (s *session) readNVRAM(n state.NVRAM) ([]byte, error) {
 // nvramStore reads and writes the NVRAM of a VM that this node owns, wherever the state says it is.
 type nvramStore struct {
 	host  *host
-	name  string
+	key   string
 	owner *haVM
 	vm    *vm.VM
 
@@ -75,7 +75,7 @@ type nvramStore struct {
 // attachNVRAM gives a VM that this node has added its NVRAM. A VM that has migrated here has the content
 // already, and does not wait for its volume.
 func (h *host) attachNVRAM(g *haVM, record *state.VM, v *vm.VM) (err error) {
-	n := &nvramStore{host: h, name: record.Name, owner: g, vm: v}
+	n := &nvramStore{host: h, key: record.Key(), owner: g, vm: v}
 	g.nvram.Store(n)
 	content := record.NVRAM.Content
 	if record.NVRAM.Volume != 0 {
@@ -106,16 +106,16 @@ func (n *nvramStore) locate() (content []byte, onVolume bool, err error) {
 	err = whileMoving(func() error {
 		var now state.NVRAM
 		mine := false
-		epoch, _ := n.host.lease(n.name)
+		epoch, _ := n.host.lease(n.key)
 		n.host.view(func(st *state.State) {
-			if v := st.VMs[n.name]; v != nil {
+			if v := st.VMs[n.key]; v != nil {
 				now, mine = v.NVRAM, v.Epoch == epoch
 			}
 		})
 		content, onVolume = now.Content, now.Volume != 0
 		switch {
 		case !mine || n.closed.Load():
-			return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, n.name)
+			return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, n.vm.Name())
 		case now.Volume == n.volume && n.handle.Load() != nil:
 			return nil
 		}
@@ -133,7 +133,7 @@ func (n *nvramStore) open(id catalog.ID) error {
 	if pools == nil {
 		return ErrNoCluster
 	}
-	h, err := n.vm.OpenNVRAMVolume(func() (*clusterpool.Disk, error) { return pools.OpenNVRAM(id, n.name) })
+	h, err := n.vm.OpenNVRAMVolume(func() (*clusterpool.Disk, error) { return pools.OpenNVRAM(id, n.key, n.vm.Name()) })
 	if err != nil {
 		return fmt.Errorf("NVRAM: %w", err)
 	}
@@ -144,7 +144,7 @@ func (n *nvramStore) open(id catalog.ID) error {
 		return fmt.Errorf("NVRAM: its volume cannot be read: %w", errors.Join(err, clusterpool.ErrUnavailable))
 	}
 	if err != nil {
-		n.host.node.Log.Errorf("VM %s: the last change of its NVRAM is lost: %v", n.name, err)
+		n.host.node.Log.Errorf("VM %s: the last change of its NVRAM is lost: %v", n.vm.Name(), err)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (n *nvramStore) store(content []byte) error {
 	defer n.mu.Unlock()
 	_, onVolume, err := n.locate()
 	if err == nil && !onVolume {
-		refused := n.host.storeNVRAM(n.name, n.owner, n.vm.NVRAM().Sealed(content))
+		refused := n.host.storeNVRAM(n.key, n.owner, n.vm.NVRAM().Sealed(content))
 		if !errors.Is(refused, state.ErrStale) {
 			return refused
 		}
@@ -190,9 +190,9 @@ func (g *haVM) closeNVRAM() {
 // pauseNVRAM closes a VM's NVRAM volume, if this node has the VM, and delays its writes until resume is called or
 // nvramPause has passed. This only helps a move to succeed. Safety does not depend on it, since the state refuses
 // outdated content.
-func (h *host) pauseNVRAM(name string) (resume func()) {
+func (h *host) pauseNVRAM(key string) (resume func()) {
 	var n *nvramStore
-	if g := h.find(name); g != nil {
+	if g := h.find(key); g != nil {
 		n = g.nvram.Load()
 	}
 	if n == nil {

@@ -10,19 +10,19 @@ func (s *session) syncDefinitions() {
 	s.redefining.Lock()
 	defer s.redefining.Unlock()
 	s.stampDefinitions()
-	mine := map[string]string{}
+	var mine []state.VM
 	_ = s.agent.View(func(v agent.View) {
 		if v.State == nil {
 			return
 		}
-		for name, x := range v.VMs {
+		for _, x := range v.VMs {
 			if x.Owner == s.m.Self() {
-				mine[name] = x.Definition
+				mine = append(mine, *x)
 			}
 		}
 	})
-	for name, definition := range mine {
-		s.host.redefine(name, definition)
+	for i := range mine {
+		s.host.redefine(&mine[i])
 	}
 }
 
@@ -33,12 +33,17 @@ func (m *Member) Latest(name string) *state.VM {
 	if s == nil {
 		return nil
 	}
+	return s.latest(func() *state.VM { return m.VM(name) })
+}
+
+// latest is Latest for the record that find returns.
+func (s *session) latest(find func() *state.VM) *state.VM {
 	s.redefining.Lock()
 	defer s.redefining.Unlock()
-	v := m.VM(name)
+	v := find()
 	s.stampDefinitions()
-	if v != nil && v.Owner == m.Self() {
-		s.host.redefine(name, v.Definition)
+	if v != nil && v.Owner == s.m.Self() {
+		s.host.redefine(v)
 	}
 	return v
 }

@@ -20,16 +20,16 @@ type refusal struct {
 
 // refuse releases a VM that this node cannot add or start, after a delay. Until then the start is
 // retried, and the VM stays if it succeeds.
-func (h *host) refuse(name string, g *haVM, why error) {
+func (h *host) refuse(key string, g *haVM, why error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r := h.refused[name]
+	r := h.refused[key]
 	switch {
 	case r != nil && r.of == g:
 		return
 	case r == nil || time.Since(r.at) > refusalReset:
 		r = &refusal{}
-		h.refused[name] = r
+		h.refused[key] = r
 	}
 	wait := r.wait
 	r.of, r.at, r.wait = g, time.Now().Add(wait), min(max(2*wait, minRefusalDelay), maxRefusalDelay)
@@ -39,6 +39,6 @@ func (h *host) refuse(name string, g *haVM, why error) {
 			r.of = nil
 		}
 		h.mu.Unlock()
-		h.releaseIfStopped(name, g, why)
+		h.releaseIfStopped(key, g, why)
 	})
 }

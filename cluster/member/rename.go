@@ -8,9 +8,22 @@ import (
 	"ringo/node/vm"
 )
 
-// Rename replaces a stopped HA VM by one with another name and definition. The new one is defined
-// first, so that a failure in between loses nothing; the leader deletes one of the two then.
+// Rename gives an HA VM another name, and a definition with that name. A VM with an ID is renamed by one entry, and may
+// be on. That entry fails if the VM has changed, or has got another owner.
 func (m *Member) Rename(ctx context.Context, old state.VM, to string, definition []byte) error {
+	if old.FixedKey == "" {
+		return m.replace(ctx, old, to, definition)
+	}
+	v := old
+	v.Name = to
+	v.Definition = string(definition)
+	v.Identity = old.Identity.Renamed(old.Name, to)
+	return m.define(ctx, v, state.Change{InEpoch: old.Epoch}, old.Name)
+}
+
+// replace renames a stopped VM without an ID, as release 0.4 does. The new VM is defined first, so that a failure in
+// between loses nothing; the leader deletes one of the two then.
+func (m *Member) replace(ctx context.Context, old state.VM, to string, definition []byte) error {
 	v := old
 	v.Name = to
 	v.Definition = string(definition)

@@ -33,15 +33,15 @@ func (m *Member) dialer(node string) migration.Dialer {
 }
 
 // DropSecondaries implements vm.Cluster.
-func (s *session) DropSecondaries(ctx context.Context, name string) error {
-	return s.ft.DropSecondaries(ctx, name)
+func (s *session) DropSecondaries(ctx context.Context, key string) error {
+	return s.ft.DropSecondaries(ctx, key)
 }
 
 // owned implements ftvm.Env.Owned.
-func (h *host) owned(name string) (*vm.VM, uint64) {
+func (h *host) owned(key string) (*vm.VM, uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if g := h.vms[name]; g != nil {
+	if g := h.vms[key]; g != nil {
 		return g.vm, g.epoch
 	}
 	return nil, 0

@@ -255,7 +255,7 @@ func TestFailedSwitchoverResumesTheVM(t *testing.T) {
 	onPair(t, func(t *testing.T, p *pair) {
 		// A volume that the VM holds and has not open keeps the others from being handed over.
 		require.NoError(t, p.a.pool().Create("left", mib))
-		left, err := p.a.pool().OpenForVM("left", catalog.Holder{Kind: catalog.HAVM, Name: "web"}, "")
+		left, err := p.a.pool().OpenForVM("left", catalog.Holder{Kind: catalog.HAVM, Name: p.record().Key()}, "")
 		require.NoError(t, err)
 		defer left.Close()
 		third := beside[p.secondary().Node]

@@ -8,12 +8,13 @@ import (
 	"ringo/cluster/agent"
 	"ringo/internal/yamltext"
 	"ringo/storage/clusterpool"
+	"ringo/storage/clusterpool/slab"
 )
 
 // writerIndex finds the HA VM that writes to each cluster volume. It parses a definition only once.
 type writerIndex struct {
 	vms      map[string]clusterpool.Definition
-	written  map[string][]string // by VM
+	written  map[string][]string // by the VM's key
 	byVolume map[string]clusterpool.Definition
 }
 
@@ -27,9 +28,9 @@ func (s *session) stampDefinitions() {
 			return
 		}
 		vms, index = map[string]clusterpool.Definition{}, v.Index
-		for name, x := range v.VMs {
+		for key, x := range v.VMs {
 			if len(x.Volumes) > 0 && x.Replaces.VM == "" {
-				vms[name] = clusterpool.Definition{Text: x.Definition, Identity: x.Identity}
+				vms[key] = clusterpool.Definition{Text: x.Definition, Identity: string(x.Identity.Shortened(slab.MaxIdentity))}
 			}
 		}
 	})

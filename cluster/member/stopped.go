@@ -5,29 +5,33 @@ import (
 	"fmt"
 
 	"ringo/cluster/core/state"
+	"ringo/internal/vmid"
 	"ringo/node/vm"
 )
 
 // Lookup implements vm.Cluster.
-func (s *session) Lookup(name string) (x vm.ClusterVM, ok bool) {
-	s.host.view(func(st *state.State) {
-		if v := st.VMs[name]; v != nil {
-			x, ok = vm.ClusterVM{
-				Definition: []byte(v.Definition), Identity: v.Identity,
-				Owner: v.Owner, Volumes: v.Volumes, On: v.On, Epoch: v.Epoch, Previous: v.Previous,
-			}, true
-		}
-	})
-	return x, ok
+func (s *session) Lookup(name string) (vm.ClusterVM, bool) { return clusterVM(s.m.VM(name)) }
+
+// LookupKey implements vm.Cluster.
+func (s *session) LookupKey(key string) (vm.ClusterVM, bool) { return clusterVM(s.m.record(key)) }
+
+func clusterVM(v *state.VM) (x vm.ClusterVM, ok bool) {
+	if v == nil {
+		return x, false
+	}
+	return vm.ClusterVM{
+		Name: v.Name, Key: v.Key(), Definition: []byte(v.Definition), Identity: v.Identity,
+		Owner: v.Owner, Volumes: v.Volumes, On: v.On, Epoch: v.Epoch, Previous: v.Previous,
+	}, true
 }
 
 // VolumeUsers implements vm.Cluster.
 func (s *session) VolumeUsers() map[string][]string {
 	users := map[string][]string{}
 	s.host.view(func(st *state.State) {
-		for name, v := range st.VMs {
+		for _, v := range st.VMs {
 			for _, volume := range v.Volumes {
-				users[volume] = append(users[volume], name)
+				users[volume] = append(users[volume], v.Name)
 			}
 		}
 	})
@@ -35,19 +39,26 @@ func (s *session) VolumeUsers() map[string][]string {
 }
 
 // SetIdentity implements vm.Cluster.
-func (s *session) SetIdentity(name, id string) error {
+func (s *session) SetIdentity(name string, x vmid.Identity) error {
 	v := s.m.Latest(name)
 	if v == nil {
 		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
 	}
+	if v.Identity.ID() != x.ID() {
+		return fmt.Errorf("%w: VM %q", state.ErrStale, name)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
-	v.Identity = id
+	v.Identity = x
 	return s.m.Define(ctx, *v)
 }
 
 // Claim implements vm.Cluster.
-func (s *session) Claim(name string, epoch uint64) error {
+func (s *session) Claim(key string, epoch uint64) error {
+	v := s.m.record(key)
+	if v == nil {
+		return fmt.Errorf("%w: VM %q", state.ErrNotFound, key)
+	}
 	if s.AwaitsNodes() {
 		return ErrShuttingDown
 	}
@@ -56,12 +67,16 @@ func (s *session) Claim(name string, epoch uint64) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
-	return s.proposeStart(ctx, name, s.m.Self(), state.Change{Claim: &state.Move{VM: name, Epoch: epoch, To: s.m.Self()}})
+	return s.proposeStart(ctx, v, s.m.Self(), state.Change{Claim: &state.Move{VM: key, Epoch: epoch, To: s.m.Self()}})
 }
 
 // Unclaim implements vm.Cluster.
-func (s *session) Unclaim(name string) error {
+func (s *session) Unclaim(key string) error {
+	v := s.m.record(key)
+	if v == nil {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
-	return s.m.SetPower(ctx, name, false)
+	return s.m.SetPower(ctx, v.Ref().Selector(), false)
 }

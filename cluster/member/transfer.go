@@ -55,7 +55,7 @@ func (m *Member) checkSwitch() error {
 // Unprotect turns an HA VM into a local VM of this node, if its record still has x's version. The VM must be off, or
 // run on this node.
 func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
-	n, t := m.c.Node, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version}
+	n, t := m.c.Node, store.Transfer{VM: x.Name, Stage: store.Copying, Version: x.Version, Key: x.FixedKey}
 	if x.Owner == m.Self() {
 		if err := m.checkSwitch(); err != nil {
 			return err
@@ -69,10 +69,7 @@ func (m *Member) Unprotect(ctx context.Context, x state.VM) error {
 				return err
 			}
 		}
-		if err := n.Editor.TakeOver(x.Name, []byte(x.Definition), content); err != nil {
-			return err
-		}
-		if err := n.VMs.SetIdentity(x.Name, x.Identity); err != nil {
+		if err := n.Editor.TakeOver(x.Name, []byte(x.Definition), content, x.Identity); err != nil {
 			return err
 		}
 		next := *t
@@ -100,7 +97,7 @@ func (m *Member) transfer(ctx context.Context, t store.Transfer, previous uint64
 		return noAnswer(ctx)
 	}
 	begin := func() error { return m.c.Node.HA.BeginTransfer(t, previous) }
-	if err := s.host.detach(t.VM, t.Epoch, begin); err != nil {
+	if err := s.host.detach(t.VMKey(), t.Epoch, begin); err != nil {
 		s.host.readopt(t.VM)
 		return err
 	}
@@ -119,7 +116,7 @@ func (s *session) commitTransfer(ctx context.Context, t store.Transfer, first bo
 	if t.Stage == store.Protecting {
 		err = s.defineLocal(ctx, t, change)
 	} else {
-		change.Delete = &state.Delete{VM: t.VM, Version: t.Version}
+		change.Delete = &state.Delete{VM: t.VMKey(), Version: t.Version}
 		if t.Epoch != 0 {
 			change.RunsOn, change.InEpoch = s.m.Self(), t.Epoch
 		}
@@ -148,13 +145,14 @@ func (s *session) defineLocal(ctx context.Context, t store.Transfer, change stat
 	if err != nil {
 		return err
 	}
-	x := state.VM{Name: t.VM, Definition: string(text), Priority: t.Priority, AntiAffinity: t.Apart, Site: t.Site, Identity: n.Config.Store().Identity(t.VM)}
+	x := state.VM{Name: t.VM, Definition: string(text), Priority: t.Priority, AntiAffinity: t.Apart, Site: t.Site, Identity: v.Identity()}
 	x.Affinity, x.Nodes, x.Preferred = t.Together, strings.Fields(t.Nodes), strings.Fields(t.Preferred)
 	if x.NVRAM.Content, err = v.NVRAM().Get(); err != nil {
 		return err
 	}
 	if v.IsSwitching() {
 		x.On, x.Owner, change.RunsOn = true, s.m.Self(), s.m.Self()
+		x.FixedKey = v.Key() // its volumes are open under that
 	}
 	return s.m.define(ctx, x, change, x.Name)
 }
@@ -164,7 +162,7 @@ func (s *session) defineLocal(ctx context.Context, t store.Transfer, change stat
 func (s *session) wasCommitted(t store.Transfer) (done bool) {
 	text, _, _ := s.m.c.Node.VMs.Text(t.VM)
 	s.host.view(func(st *state.State) {
-		x := st.VMs[t.VM]
+		x := st.Named(t.VM)
 		switch {
 		case slices.Contains(st.Receipts, t.Receipt+1):
 			done = true
@@ -195,19 +193,19 @@ func (s *session) endTransfer(t store.Transfer, done bool) error {
 }
 
 // detach calls begin. If epoch is not 0, the VM runs here in that epoch, and the host stops managing it.
-func (h *host) detach(name string, epoch uint64, begin func() error) error {
+func (h *host) detach(key string, epoch uint64, begin func() error) error {
 	if epoch == 0 {
 		return begin()
 	}
-	g := h.find(name)
+	g := h.find(key)
 	if g == nil {
-		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, name)
+		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, h.nameOf(key))
 	}
 	g.op.Lock()
 	defer g.op.Unlock()
 	v := g.vm
 	if g.halted || v == nil || g.epoch != epoch || g.ranEpoch != epoch {
-		return fmt.Errorf("%w: VM %q is being started or stopped", state.ErrStale, name)
+		return fmt.Errorf("%w: VM %q is being started or stopped", state.ErrStale, h.nameOf(key))
 	}
 	err := begin()
 	if v.IsSwitching() {
@@ -218,14 +216,19 @@ func (h *host) detach(name string, epoch uint64, begin func() error) error {
 
 // readopt manages a detached VM again, if the cluster still assigns it to this node in the same epoch.
 func (h *host) readopt(name string) {
+	v, err := h.node.VMs.Find(name)
+	if err != nil || !v.IsHA() || !v.IsSwitching() {
+		return
+	}
+	key := v.Key()
 	var record *state.VM
 	h.view(func(st *state.State) {
-		if v := st.VMs[name]; v != nil {
-			record = new(*v)
+		if x := st.VMs[key]; x != nil {
+			record = new(*x)
 		}
 	})
-	g := h.find(name)
-	if v, err := h.node.VMs.Find(name); err != nil || !v.IsHA() || !v.IsSwitching() || g == nil || record == nil {
+	g := h.find(key)
+	if g == nil || record == nil {
 		return
 	}
 	g.op.Lock()

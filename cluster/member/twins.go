@@ -7,7 +7,7 @@ import (
 	"ringo/node/vm"
 )
 
-// twinWatch pauses the local VMs whose names the cluster has got while this node had no lease. Most likely
+// twinWatch pauses the local VMs of which the cluster has got a copy while this node had no lease. Most likely
 // somebody has restored such a VM, since its node seemed lost.
 type twinWatch struct {
 	behind bool            // the node has lacked a lease since the last review
@@ -18,16 +18,14 @@ func (w *twinWatch) review(ctx context.Context, s *session) {
 	local, leased := s.m.c.Node.VMs.Local(), false
 	now := map[*vm.VM]bool{}
 	_ = s.agent.View(func(v agent.View) {
-		for _, own := range local {
-			if v.State != nil && v.VMs[own.Name()] != nil {
-				now[own] = true
-			}
-		}
 		leased = v.Leased // a lease is granted only to a node that has caught up
 	})
 	if !leased {
 		w.behind = true
 		return
+	}
+	for _, own := range local {
+		now[own] = own.IsTwin()
 	}
 	if s.joining.Swap(false) { // it was no member before, so its twins are mere namesakes
 		w.known = now

@@ -19,6 +19,7 @@ import (
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
+	"ringo/internal/vmid"
 	"ringo/node/vm"
 )
 
@@ -38,12 +39,23 @@ func (m *Member) Endpoints() state.Endpoints { return m.c.Endpoints() }
 // Self is the node's name in the cluster.
 func (m *Member) Self() string { return m.c.Keys.Name }
 
-// VM returns a copy of an HA VM; nil if there is none of that name.
-func (m *Member) VM(name string) (vm *state.VM) {
+// VM returns a copy of the HA VM with a name or a selector, or nil.
+func (m *Member) VM(name string) *state.VM {
+	return m.copyOf(func(st *state.State) *state.VM { return st.Named(name) })
+}
+
+// record returns a copy of the HA VM with a key, or nil.
+func (m *Member) record(key string) *state.VM {
+	return m.copyOf(func(st *state.State) *state.VM { return st.VMs[key] })
+}
+
+func (m *Member) copyOf(find func(*state.State) *state.VM) (vm *state.VM) {
 	_ = m.View(func(v agent.View) {
-		if v.State != nil && v.VMs[name] != nil {
-			x := *v.VMs[name]
-			vm = &x
+		if v.State == nil {
+			return
+		}
+		if found := find(v.State); found != nil {
+			vm = new(*found)
 		}
 	})
 	return vm
@@ -84,8 +96,16 @@ func (m *Member) find(name string) (*state.VM, error) {
 	return nil, fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
 }
 
-// Define adds an HA VM or changes its definition.
+// Define adds an HA VM or changes its definition. A new VM without an identity gets a new one.
 func (m *Member) Define(ctx context.Context, v state.VM) error {
+	if v.Version == 0 && v.Identity == "" && m.HasIDs() {
+		v.Identity = vmid.New().Identity()
+	}
+	return m.define(ctx, v, state.Change{}, v.Name)
+}
+
+// Adopt adds an HA VM that has existed in another cluster. If it has no ID yet, it claims the snapshots of its name.
+func (m *Member) Adopt(ctx context.Context, v state.VM) error {
 	return m.define(ctx, v, state.Change{}, v.Name)
 }
 
@@ -96,7 +116,10 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if err != nil {
 		return err
 	}
-	if last := m.VM(v.Name); last == nil || last.Site != v.Site {
+	if err := m.identify(&v, d); err != nil {
+		return err
+	}
+	if last := m.record(v.Key()); last == nil || last.Site != v.Site {
 		if err := m.checkSite(v.Site); err != nil {
 			return err
 		}
@@ -106,7 +129,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	} else {
 		m.claimNVRAM(&v)
 	}
-	s, last := m.session(), m.VM(v.Name)
+	s, last := m.session(), m.record(v.Key())
 	if s == nil {
 		return ErrNoCluster
 	}
@@ -124,21 +147,21 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if err := cmp.Or(s.requireTPM(v.Name, v.NVRAM.Content), s.requireKeys(v.Name, cmp.Or(last, m.VM(replaces)), []byte(v.Definition))); err != nil {
 		return err
 	}
-	err = s.admit(v.Name, redefined(&v), func(among uint64) error {
+	err = s.admit(v.Key(), v.Name, redefined(&v), func(among uint64) error {
 		change := change
 		change.Define, change.Among = &v, among
 		if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); !gains && len(v.NVRAM.Content) == 0 {
 			return s.agent.Propose(ctx, change)
 		}
-		if err := s.proposeNVRAM(ctx, v.Name, v.NVRAM.Content, change); err != nil {
+		if err := s.proposeNVRAM(ctx, v.Key(), v.NVRAM.Content, change); err != nil {
 			return fmt.Errorf("VM %s, which has UEFI variables or other NVRAM: %w", v.Name, err)
 		}
 		return nil
 	})
 	switch {
 	case err == nil:
-		m.Latest(v.Name)
-	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrInUse) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion) && !errors.Is(err, ErrFailoverCapacity):
+		s.latest(func() *state.VM { return m.record(v.Key()) })
+	case !errors.Is(err, state.ErrStale) && !errors.Is(err, state.ErrExists) && !errors.Is(err, state.ErrInUse) && !errors.Is(err, state.ErrFull) && !errors.Is(err, ErrEarlierVersion) && !errors.Is(err, ErrFailoverCapacity):
 		err = vm.InDoubt(err)
 	}
 	return err
@@ -148,17 +171,17 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 const amendTimeout = 10 * time.Second
 
 // Amend implements vm.Cluster.
-func (s *session) Amend(name string, change func([]byte) ([]byte, error)) error {
-	return s.amend(name, 0, change)
+func (s *session) Amend(key string, change func([]byte) ([]byte, error)) error {
+	return s.amend(key, 0, change)
 }
 
 // AmendOwned implements vm.Cluster.
-func (s *session) AmendOwned(name string, change func([]byte) ([]byte, error)) error {
-	epoch, _ := s.host.lease(name)
+func (s *session) AmendOwned(key string, change func([]byte) ([]byte, error)) error {
+	epoch, _ := s.host.lease(key)
 	if epoch == 0 {
-		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, name)
+		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, s.host.nameOf(key))
 	}
-	return s.amend(name, epoch, change)
+	return s.amend(key, epoch, change)
 }
 
 // Check implements vm.Cluster.
@@ -175,10 +198,10 @@ func (s *session) CheckDiskMove() error {
 // WriterOf implements vm.Cluster.
 func (s *session) WriterOf(lun string) string { return s.m.writerOf(lun, "") }
 
-func (s *session) amend(name string, epoch uint64, change func([]byte) ([]byte, error)) error {
-	v := s.m.Latest(name)
+func (s *session) amend(key string, epoch uint64, change func([]byte) ([]byte, error)) error {
+	v := s.latest(func() *state.VM { return s.m.record(key) })
 	if v == nil {
-		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
+		return fmt.Errorf("%w: VM %q", state.ErrNotFound, s.host.nameOf(key))
 	}
 	text, err := change([]byte(v.Definition))
 	if err != nil || string(text) == v.Definition {
@@ -187,7 +210,7 @@ func (s *session) amend(name string, epoch uint64, change func([]byte) ([]byte, 
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)
 	defer cancel()
 	v.Definition = string(text)
-	return s.m.define(ctx, *v, state.Change{InEpoch: epoch}, name)
+	return s.m.define(ctx, *v, state.Change{InEpoch: epoch}, v.Name)
 }
 
 // validate checks that a VM can be an HA VM, and fills in the fields that follow from its
@@ -287,9 +310,9 @@ func (m *Member) firstWriter(among func(*state.VM) bool, mentions *regexp.Regexp
 		if v.State == nil {
 			return
 		}
-		for name, x := range v.VMs {
+		for _, x := range v.VMs {
 			if among(x) {
-				candidates[name] = x.Definition
+				candidates[x.Name] = x.Definition
 			}
 		}
 	})
@@ -310,7 +333,13 @@ var ErrLocal = errcode.Conflict.New("it is bound to this node", "")
 
 // Delete removes a stopped HA VM, if it still has the version.
 func (m *Member) Delete(ctx context.Context, name string, version uint64) error {
-	return m.propose(ctx, state.Change{Delete: &state.Delete{VM: name, Version: version}})
+	key := name
+	if v := m.VM(name); v != nil {
+		key = v.Key()
+	} else if m.record(name) != nil { // the key of a VM that has had this name
+		return fmt.Errorf("%w: VM %q", state.ErrNotFound, name)
+	}
+	return m.propose(ctx, state.Change{Delete: &state.Delete{VM: key, Version: version}})
 }
 
 // stopTimeout is how long a VM may take to stop.
@@ -325,19 +354,20 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 		if err != nil {
 			return err
 		}
+		name = v.Ref().Selector() // a repetition means the same VM
 		if plan, _ := m.Shutdown(); plan != nil && on {
 			return ErrShuttingDown
 		}
 		if on && m.IsTemplate(v) {
-			return fmt.Errorf("VM %s: %w", name, vm.ErrTemplate)
+			return fmt.Errorf("VM %s: %w", v.Name, vm.ErrTemplate)
 		}
 		retry := on && !proposed && v.IsRefused()
 		if v.On == on && !retry {
 			return m.waitStopped(ctx, name, on)
 		}
-		change := state.Change{SetPower: &state.SetPower{VM: name, On: on, Version: v.Version}}
+		change := state.Change{SetPower: &state.SetPower{VM: v.Key(), On: on, Version: v.Version}}
 		if s := m.session(); s != nil && on {
-			err = s.proposeStart(ctx, name, "", change)
+			err = s.proposeStart(ctx, v, "", change)
 		} else {
 			err = m.propose(ctx, change)
 		}
@@ -360,7 +390,7 @@ func (m *Member) waitStopped(ctx context.Context, name string, on bool) error {
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			return errcode.Timeout.Errorf("VM %s: shall be off, and node %s has not said yet that it is", name, v.Owner)
+			return errcode.Timeout.Errorf("VM %s: shall be off, and node %s has not said yet that it is", v.Name, v.Owner)
 		}
 	}
 	return nil

@@ -135,8 +135,9 @@ func TestErrorsNameTheUsersLines(t *testing.T) {
 func TestSetKeepsTheText(t *testing.T) {
 	s := at(t, servertest.New(t), "ann")
 	ok(t, "vm", "create", "-f", write(t, "name: web\n# enough\nmemory: 8M # so far\nkernel: talk\ntags: a, b\n"))
+	uuid := s.FindVM("web").Definition().UUID
 	ok(t, "vm", "set", "web", "--memory", "16M", "on-crash=restart", "--remove-tag", "a", "--add-tag", "c", "--notes", "[1] a: #b", "--add-disk", "1M", "--add-cdrom", "none")
-	text := "name: web\n# enough\nmemory: 16M # so far\nkernel: talk\ntags: [b, c]\non-crash: restart\nnotes: '[1] a: #b'\n"
+	text := "name: web\n# enough\nmemory: 16M # so far\nkernel: talk\ntags: [b, c]\nuuid: " + uuid + "\non-crash: restart\nnotes: '[1] a: #b'\n"
 	require.Regexp(t, `cdroms:\n *- {}\ndisks:\n *- {volume: main/web-disk0}\n$`, textOf(t, s, "web"))
 	refused(t, "belongs to the VM web", "vm", "set", "other", "--add-disk", "main/web-disk0")
 	refused(t, "vcpus: bad value", "vm", "set", "web", "--vcpus", "0", "--add-disk", "1M")
@@ -173,13 +174,13 @@ func TestRename(t *testing.T) {
 	}
 	before := seed("demo")
 	ok(t, "snapshot", "create", "demo", "live")
-	refused(t, "is on", "vm", "rename", "demo", "shop")
 	ok(t, "vm", "stop", "demo")
 	ok(t, "snapshot", "create", "demo", "cold")
+	ok(t, "vm", "start", "demo")
 	refused(t, "exists already", "vm", "rename", "demo", "other")
 	refused(t, "NEW: found", "vm", "rename", "demo", "a b")
 	ok(t, "vm", "rename", "demo", "shop")
-	require.NotContains(t, ok(t, "vm", "list")+ok(t, "volume", "list"), "demo")
+	require.NotContains(t, ok(t, "vm", "list"), "demo")
 	require.Equal(t, before, seed("shop"))
 	require.Contains(t, ok(t, "__complete", "snapshot", "revert", "shop", ""), "cold\nlive\n")
 	ok(t, "snapshot", "revert", "shop", "live")

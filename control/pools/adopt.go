@@ -17,6 +17,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/internal/plural"
+	"ringo/internal/vmid"
 	"ringo/storage/clusterpool"
 )
 
@@ -73,12 +74,20 @@ func (p *Manager) StartAdopt(ctx context.Context, u users.User, name string, a v
 // the result.
 func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption) (lines []string) {
 	seen, defined := map[string]bool{}, false
+	names := map[string]string{} // by ID
 	for _, text := range found.Definitions {
 		d, err := bundle.ReadDefinition([]byte(text))
 		if err != nil {
 			d = &bundle.Definition{}
 		}
 		renamed := checkPoolName(member.WrittenVolumes(text), found.Carriers[text])
+		identity := vmid.Identity(found.Identities[text])
+		if id := string(identity.ID()); id != "" {
+			if names[id] != "" && names[id] != d.Name { // an older header, from before a rename
+				continue
+			}
+			names[id] = d.Name
+		}
 		switch _, absent := p.Node.VMs.Identity(d.Name); {
 		case seen[d.Name]:
 		case err == nil && absent == nil:
@@ -87,7 +96,7 @@ func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption
 			err = renamed
 		case err == nil:
 			err = p.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error {
-				return m.Define(ctx, state.VM{Name: d.Name, Definition: text, Identity: found.Identities[text]})
+				return m.Adopt(ctx, state.VM{Name: d.Name, Definition: text, Identity: identity})
 			})
 			if err == nil {
 				lines, defined = append(lines, "VM "+d.Name+": defined, protected and stopped"), true

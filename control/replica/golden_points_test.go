@@ -42,6 +42,7 @@ func TestRecoveryPointsOfRelease6a4c0055GoOn(t *testing.T) {
 		}
 		time.Sleep(3 * time.Minute) // the files were written by then
 		source.restart(unpack(goldenSource04), nil)
+		source.predateIDs()
 		standby.restart(unpack(goldenStandby04), goldenTables04)
 		first := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 		require.Equal(t, []v1.RecoveryPoint{

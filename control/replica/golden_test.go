@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/internal/vmid"
 )
 
 // Release 0.3 wrote the golden files, which never change: the pools of both sides and the standby's tables,
@@ -35,6 +36,15 @@ func goldenPool(t *testing.T, name, sum string) []byte {
 	return content
 }
 
+// predateIDs gives the VM the claim that it would have if it had existed when the golden files were written.
+func (s *side) predateIDs() {
+	vms := s.nodes[0].Node.VMs
+	identity, err := vms.Identity("db")
+	require.NoError(s.t, err)
+	claim := vmid.Claim{Name: "db", UUID: vms.Stored("db").UUID, Time: time.Now()}
+	require.NoError(s.t, vms.SetIdentity("db", identity.ID().WithClaim(claim)))
+}
+
 func (a state) sum() string {
 	return fmt.Sprintf("%x", sha256.Sum256(bytes.Join(append(a.disks, a.variables, a.tpm), nil)))
 }
@@ -45,6 +55,7 @@ func TestReplicaOfRelease51955e2cGoesOn(t *testing.T) {
 		require.NoError(t, err)
 		time.Sleep(7 * time.Minute) // the files were written by then
 		source.restart(goldenPool(t, "source", goldenSource), nil)
+		source.predateIDs()
 		standby.restart(goldenPool(t, "standby", goldenStandby), tables)
 		r := standby.list()[0]
 		require.Equal(t, "2000-01-01T00:00:00.3Z", r.Taken.UTC().Format(time.RFC3339Nano))

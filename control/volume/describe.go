@@ -50,11 +50,16 @@ type index struct {
 	catalogs map[string]*catalog.State // by pool
 	records  map[string]*catalog.Volume
 	users    map[string][]string // VMs, in any order and with repeats
+	names    map[string]string   // of the local VMs, by key
 	starts   map[string][]any    // the name and start count of each VM on this node that uses the volume
 }
 
 func (m *Manager) newIndex() *index {
 	x := &index{manager: m, catalogs: map[string]*catalog.State{}, records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
+	x.names = map[string]string{}
+	for _, vm := range m.node.VMs.Local() {
+		x.names[vm.Key()] = vm.Name()
+	}
 	for _, vm := range m.node.VMs.List() {
 		for _, d := range vm.Definition().Disks {
 			if d.Volume != "" {
@@ -74,7 +79,7 @@ func (x *index) addRecords(pool string) {
 		if v.Pool == pool && v.Listed() && !v.Incomplete {
 			x.records[v.FullName()] = v
 			if v.Holder.Name != "" {
-				x.users[v.FullName()] = append(x.users[v.FullName()], v.Holder.Name)
+				x.users[v.FullName()] = append(x.users[v.FullName()], x.holderName(v.Holder))
 			}
 		}
 	}
@@ -145,4 +150,12 @@ func describeCopy(s *catalog.State, g *catalog.Leg) v1.Copy {
 		c.State, c.Total, c.Left = v1.CopyResyncing, r.Total, r.Left
 	}
 	return c
+}
+
+// holderName returns the present name of a volume's holder. The catalog does not learn of a local VM's rename.
+func (x *index) holderName(h catalog.Holder) string {
+	if name := x.names[h.Name]; name != "" && h.Kind == catalog.LocalVM {
+		return name
+	}
+	return h.VM()
 }

@@ -11,6 +11,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
+	"ringo/internal/release"
 	"ringo/node/nodetest"
 )
 
@@ -23,11 +24,17 @@ type powered struct {
 
 // withAndWithoutHA runs a test with a running VM that has the volume tank/db and some more keys.
 func withAndWithoutHA(t *testing.T, keys string, test func(*testing.T, *powered)) {
+	withAndWithoutHAAt(t, release.Newest, keys, test)
+}
+
+// withAndWithoutHAAt does so in a cluster with a level.
+func withAndWithoutHAAt(t *testing.T, level release.Level, keys string, test func(*testing.T, *powered)) {
 	t.Parallel()
 	for _, kind := range []string{"local", "ha"} {
 		t.Run(kind, func(t *testing.T) {
 			onFakeClock(t, func(t *testing.T) {
 				i, ctx := install(t), t.Context()
+				i.Level = level
 				rack := i.NewRack()
 				i.More = "  - {name: deaf, memory: 8M, kernel: deaf}\n" + i.More // for its kernel
 				nodes := rack.AddCluster(i, "a", "b", "c")
@@ -250,8 +257,8 @@ func TestHibernation(t *testing.T) {
 	})
 }
 
-func TestARunningVMIsRenamed(t *testing.T) {
-	withAndWithoutHA(t, "kernel: talk", func(t *testing.T, p *powered) {
+func TestARunningVMWithoutAnIDHibernatesForARename(t *testing.T) {
+	withAndWithoutHAAt(t, release.Level04, "kernel: talk", func(t *testing.T, p *powered) {
 		ctx := t.Context()
 		_, err := p.VMs().Rename(ctx, "db", client.Any, "orders")
 		require.ErrorContains(t, err, "--hibernate")
@@ -264,7 +271,8 @@ func TestARunningVMIsRenamed(t *testing.T) {
 			guest := p.nodes[v.Node[0]-'a'].FindVM(name)
 			guest.Terminal().Type([]byte("W"))
 			time.Sleep(time.Second)
-			require.Equal(t, "w", nodetest.Output(guest), "it has not booted")
+			// A local VM keeps its scrollback.
+			require.Equal(t, "w", strings.TrimPrefix(nodetest.Output(guest), "ready\r\n"), "it has not booted")
 		}
 		p.done(p.VMs().RenameWith(ctx, "db", client.Any, v1.Rename{Name: "orders", Hibernate: true}))
 		resumed("orders")

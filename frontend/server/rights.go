@@ -60,6 +60,7 @@ func vmOf(op *huma.Operation, q *http.Request) string {
 
 // allowed refuses a user who lacks the role, or has it only for other VMs.
 func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operation) bool {
+	r.server.resolve(op, q)
 	who, role := auth.From(q.Context()), op.Extensions[roleKey].(string)
 	var why string
 	switch vm := vmOf(op, q); {
@@ -68,7 +69,7 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 		if role == v1.RoleExport {
 			why += " or " + v1.RoleAdminister
 		}
-	case len(who.Tags) == 0 || op.Extensions[scopeKey] != nil || vm != "" && who.Sees(r.server.control.VMs.Tags(vm)):
+	case len(who.Tags) == 0 || op.Extensions[scopeKey] != nil || vm != "" && r.server.seesVM(who):
 		if role != v1.RoleOwn || op.Extensions[onTemplateKey] != nil {
 			return true
 		}
@@ -90,10 +91,15 @@ var errAccessEnded = errcode.Forbidden.New("the user's credentials or rights hav
 // checkAccess fails if a request that was allowed has lost its access since. vm is the one that it is
 // about, or empty.
 func (s *Server) checkAccess(who *auth.Identity, vm string) error {
-	if !s.auth.Valid(who, time.Now()) || vm != "" && len(who.Tags) > 0 && !who.Sees(s.control.VMs.Tags(vm)) {
+	if !s.auth.Valid(who, time.Now()) || vm != "" && len(who.Tags) > 0 && !s.seesVM(who) {
 		return errAccessEnded
 	}
-	return nil
+	return s.checkSameVM(who)
+}
+
+// seesVM reports whether the user may see the VM of the request, whatever its name is by now.
+func (s *Server) seesVM(who *auth.Identity) bool {
+	return who.Sees(s.control.VMs.Tags(who.VM.Selector()))
 }
 
 // endWithAccess closes the connection of a long request as soon as its user is removed or gets other
@@ -119,7 +125,7 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 		if who.CanExpire() { // nothing announces the end of that access
 			beat = time.Tick(beatTime)
 		}
-		for !s.auth.Revoked(who) && (!limited || who.Sees(s.control.VMs.Tags(vm))) {
+		for !s.auth.Revoked(who) && (!limited || s.seesVM(who)) {
 			select {
 			case <-users.C:
 			case <-vms:

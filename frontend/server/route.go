@@ -24,7 +24,7 @@ func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, er
 		r.URL.Path, r.URL.RawPath = path, proxy.LocalPath(r.URL.RawPath)
 	case resource == "nodes":
 		to = name
-	case resource == "vms" && bundle.IsName(name):
+	case resource == "vms" && (bundle.IsName(name) || isSelector(name)):
 		to, who.Unheard, err = s.control.Locator.NodeOf(r.Context(), who.User, name)
 	case resource == "tasks" && name != "":
 		if _, absent := s.control.Tasks.Find(name); absent != nil {

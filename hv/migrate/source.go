@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -31,6 +32,8 @@ type Hello struct {
 	From       string `json:"from"`
 	VM         string `json:"vm"`
 	Definition string `json:"definition"` // as in ringo.yaml
+	// Key is the VM's key in the cluster's log, if that is not its name.
+	Key string `json:"key,omitempty"`
 	// Machine describes the guest's CPU and clock (hv.MigrationSource.Machine).
 	Machine []byte `json:"machine"`
 	// Uptime is how long the VM has been on. Release 0.4 and earlier neither send nor read it.
@@ -69,6 +72,9 @@ type Hello struct {
 	// Check asks for the precheck only.
 	Check bool `json:"check,omitempty"`
 }
+
+// VMKey returns the VM's key in the cluster's log.
+func (h *Hello) VMKey() string { return cmp.Or(h.Key, h.VM) }
 
 // answer is the destination's reply to hello, state, go, ask and forget.
 type answer struct {

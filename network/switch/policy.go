@@ -57,7 +57,7 @@ func (p *Port) Reconfigure(c PortConfig) error { return p.MoveTo(p.policy.Load()
 // MoveTo reconfigures a port like Reconfigure, and moves it to the switch s. Its owner stays connected. If the Group
 // changes, the owner sees the link go down and up, so that a guest asks DHCP again.
 func (p *Port) MoveTo(s *Switch, c PortConfig) error {
-	c.Name, c.MAC = p.name, p.policy.Load().guard.mac
+	c.Name, c.MAC = p.Name(), p.policy.Load().guard.mac
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (s *Switch) checkMACFree(p *Port, r *policy) error {
 	m := r.guard.mac
 	for _, other := range *s.ports.Load() {
 		if o := other.policy.Load(); other != p && other.up.Load() && m != (ether.MAC{}) && o.guard.mac == m && o.vlans.overlap(&r.vlans) {
-			return fmt.Errorf("port %q: port %q has the MAC %v too; take that one down first", p.name, other.name, m)
+			return fmt.Errorf("port %q: port %q has the MAC %v too; take that one down first", p.Name(), other.Name(), m)
 		}
 	}
 	return nil

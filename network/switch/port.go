@@ -8,7 +8,7 @@ import (
 
 // Port is a place at the switch. For who is plugged in it is an ether.Link.
 type Port struct {
-	name              string
+	name              atomic.Pointer[string]
 	priority, private bool
 	failed            func(reason any, stack []byte)
 	onClose           func()
@@ -31,7 +31,10 @@ type Port struct {
 var _ ether.Link = (*Port)(nil)
 
 // Name is the port's name.
-func (p *Port) Name() string { return p.name }
+func (p *Port) Name() string { return *p.name.Load() }
+
+// Rename changes the port's name, and nothing else.
+func (p *Port) Rename(name string) { p.name.Store(&name) }
 
 // Group returns the port's PortConfig.Group.
 func (p *Port) Group() string { return p.policy.Load().group }

@@ -41,7 +41,8 @@ func New(c Config) (*Switch, error) {
 	s.hash.Store(uint32(c.Hash))
 	s.table.init(c.Age)
 	s.contexts.New = func() any { return new(sendContext) }
-	s.outside = &Port{name: "uplink"}
+	s.outside = new(Port)
+	s.outside.Rename("uplink")
 	s.outside.policy.Store(&policy{sw: s, mtu: &s.mtu, vlans: allVLANs(c.UplinkVLAN), guard: newGuard(PortConfig{}), mayLearn: uplinkLearn})
 	s.outside.up.Store(true)
 	s.ports.Store(&[]*Port{s.outside})
@@ -69,7 +70,8 @@ func (s *Switch) Add(c PortConfig) (*Port, error) {
 	if err := c.check(); err != nil {
 		return nil, err
 	}
-	p := &Port{name: c.Name, priority: c.Priority, private: c.Private, failed: c.Failed, onClose: c.Closed}
+	p := &Port{priority: c.Priority, private: c.Private, failed: c.Failed, onClose: c.Closed}
+	p.Rename(c.Name)
 	p.policy.Store(newPolicy(s, c))
 	s.mu.Lock()
 	s.addPort(p)

@@ -121,6 +121,7 @@ func (m *Move) copySnapshots(ctx context.Context, progress func(done uint64)) er
 func (m *Move) copyOf(c snapshot.Checkpoint) (*snapshot.Copy, error) {
 	from, to := m.From.Volume, m.To.Volume
 	moved := &snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(c.Volume), Size: c.Size, Volumes: maps.Clone(c.About.Volumes)}
+	moved.VM, moved.ID = c.About.VM, m.vm.ID()
 	if moved.Pool == snapshot.PoolOf(from) {
 		moved.Pool = snapshot.PoolOf(to)
 	}

@@ -35,6 +35,13 @@ func (m *Manager) Open(vm string, selectors []bundle.AssignedUSB) *Assignment {
 	return a
 }
 
+// Rename follows the rename of the VM.
+func (a *Assignment) Rename(vm string) {
+	a.manager.mu.Lock()
+	defer a.manager.mu.Unlock()
+	a.vm = vm
+}
+
 // Select replaces the entries. The devices of removed entries are detached before it returns. After Close it has no
 // effect.
 func (a *Assignment) Select(selectors []bundle.AssignedUSB) {

@@ -44,12 +44,12 @@ func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrat
 	bootedAt := time.Now().Add(-h.Uptime) // before the volumes are received, which takes long
 	switch {
 	case h.Secondary:
-		in.vm, in.live, err = d.VMs.HA().ReceiveStandby(h.VM, []byte(h.Definition), &t)
+		in.vm, in.live, err = d.VMs.HA().ReceiveStandby(h.VMKey(), h.VM, []byte(h.Definition), &t)
 		in.Incoming, what = in.live, "the pre-copy of its secondary"
 	case h.Epoch == 0:
 		err = d.prepareLocal(h, &t, in, next)
 	default:
-		in.vm, in.live, err = d.VMs.HA().Receive(h.VM, []byte(h.Definition), h.Epoch, &t)
+		in.vm, in.live, err = d.VMs.HA().Receive(h.VMKey(), h.VM, []byte(h.Definition), h.Epoch, &t)
 		in.Incoming = in.live
 	}
 	if err != nil {

@@ -163,16 +163,25 @@ func (d *destination) receiveParts(m *manifest, checkpoints []string, in *incomi
 
 // define creates the VM as the owner of its snapshots.
 func (d *destination) define(h *migrate.Hello, m *manifest, in *incoming) (err error) {
-	if err := d.Editor.Restore(h.VM, []byte(h.Definition), ""); err != nil {
+	text := []byte(h.Definition)
+	switch {
+	case m.Identity != "":
+		err = d.Editor.Receive(h.VM, text, m.Identity)
+	case m.Mark == nil:
+		err = d.Editor.Restore(h.VM, text, "")
+	case *m.Mark == "" && len(m.Snapshots) == 0 && len(d.Snapshots.Strangers(h.VM, nil)) > 0:
+		err = d.Editor.Restore(h.VM, text, "") // it loses the bases of its backups
+	default:
+		err = d.Editor.Receive(h.VM, text, *m.Mark)
+	}
+	if err != nil {
 		return err
 	}
-	if in.vm, err = d.VMs.Find(h.VM); err != nil || m.Identity == nil {
+	if in.vm, err = d.VMs.Find(h.VM); err != nil {
 		return err
 	}
-	if *m.Identity == "" && len(m.Snapshots) == 0 && len(d.Snapshots.Strangers(h.VM, nil)) > 0 {
-		return nil // it loses the bases of its backups
-	}
-	return d.VMs.SetIdentity(h.VM, *m.Identity)
+	in.vm.SetKey(h.VMKey())
+	return nil
 }
 
 // arrive prepares a VM to receive its memory, and stores its pending definition.

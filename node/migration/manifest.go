@@ -6,6 +6,7 @@ import (
 	"ringo/hv/migrate"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/node/snapshot"
 	"ringo/node/storage"
 	"ringo/node/storage/chain"
@@ -17,8 +18,10 @@ import (
 type manifest struct {
 	// Pending is the definition for the VM's next start, if that is not the one in effect.
 	Pending string `json:"pending,omitempty"`
-	// Identity is the VM's identity, if it has snapshots or bases of backups.
-	Identity  *string          `json:"identity,omitempty"`
+	// Identity is the VM's identity, if it has an ID.
+	Identity vmid.Identity `json:"id,omitempty"`
+	// Mark is the identity that release 0.4 reads, if the VM has snapshots or bases of backups.
+	Mark      *vmid.Identity   `json:"identity,omitempty"`
 	Snapshots []movingSnapshot `json:"snapshots,omitempty"`
 	Volumes   []movingVolume   `json:"volumes,omitempty"`
 	// Encrypted are the destination's pools that get data of encrypted ones, and must be encrypted too.

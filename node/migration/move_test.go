@@ -103,7 +103,7 @@ func TestMoveBackToEarlierOwner(t *testing.T) {
 		v, _ := first.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		old, err := second.HA.Add("web", []byte("name: web\nmemory: 8M\nkernel: talk\n"), 0, nil, func(error) {}, func(*vm.VM) error { return nil })
+		old, err := second.HA.Add("web", "web", []byte("name: web\nmemory: 8M\nkernel: talk\n"), 0, nil, func(error) {}, func(*vm.VM) error { return nil })
 		require.NoError(t, err)
 		err = first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), migration.Options{})
 		require.ErrorContains(t, err, "has a VM web already")

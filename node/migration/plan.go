@@ -66,6 +66,9 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 	p.hello = migrate.Hello{
 		ID: rand.Text(), From: m.env.Config.Node().Name, VM: p.now.Name, Disks: map[int]uint64{}, Files: map[string]string{}, Stopped: !vm.IsOn(state) && !v.IsHA(),
 	}
+	if key := v.Key(); key != p.now.Name {
+		p.hello.Key = key
+	}
 	p.hello.Firewall = m.env.Config.Bundle().TagGroupsOf(p.now)
 	p.hello.PostCopy = o.AllowPostCopy && !p.hello.Stopped
 	if err := p.describeMachine(); err != nil {
@@ -125,9 +128,12 @@ func (p *plan) describeSnapshots() error {
 	if err != nil {
 		return err
 	}
-	identity, err := p.VMs.Identity(name)
+	identity := p.vm.Identity()
+	if p.vm.ID() != "" {
+		p.manifest.Identity = identity
+	}
 	if withBases, _ := p.Snapshots.List(name); len(withBases) > 0 {
-		p.manifest.Identity = &identity
+		p.manifest.Mark = new(identity.Mark())
 	}
 	for _, c := range all {
 		if err := c.Check(name); err != nil {
@@ -136,7 +142,7 @@ func (p *plan) describeSnapshots() error {
 		}
 		a := c.About
 		s := movingSnapshot{
-			Copy: snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{}},
+			Copy: snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{}, VM: name, ID: p.vm.ID()},
 			From: c.Volume, Bytes: c.Used,
 		}
 		var invalid error
@@ -165,7 +171,7 @@ func (p *plan) describeSnapshots() error {
 		}
 		p.checkpoints, p.manifest.Snapshots = append(p.checkpoints, c), append(p.manifest.Snapshots, s)
 	}
-	return err
+	return nil
 }
 
 // describeDisks lists the disks of both definitions, and the volumes that only snapshots have.

@@ -34,7 +34,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 			return []string{advice.Text(err)}
 		}
 	}
-	if !d.awaitName(h.VM) {
+	if !d.awaitName(h.VM, h.VMKey()) {
 		found.add("this node has a VM %s already", h.VM)
 		return found
 	}
@@ -56,6 +56,11 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	m, err := manifestOf(h)
 	if err != nil {
 		return []string{advice.Text(err)}
+	}
+	if id := m.Identity.ID(); id != "" {
+		if _, absent := d.VMs.Identity(id.Selector()); absent == nil {
+			return []string{"this node or its cluster has a copy of the VM already, under another name; delete that first"}
+		}
 	}
 	d.addDisks(m, h, def)
 	if !h.Stopped {
@@ -81,16 +86,19 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 // was partitioned learns only later that the VM has failed over.
 const staleTime = 10 * time.Second
 
-// awaitName reports whether the node has no VM of that name.
-func (d *destination) awaitName(name string) bool {
+// awaitName reports whether the node has no VM of that name, and runs none under that key.
+func (d *destination) awaitName(name, key string) bool {
 	w := d.VMs.Watch()
 	defer w.Close()
 	for timeout := time.After(staleTime); ; {
-		v, err := d.VMs.Find(name)
-		if err != nil {
+		all := d.VMs.List()
+		i := slices.IndexFunc(all, func(v *vm.VM) bool {
+			return v.Name() == name || v.Key() == key && (v.IsHA() || vm.IsOn(v.Machine().State()))
+		})
+		if i < 0 {
 			return true
 		}
-		if !v.IsHA() {
+		if !all[i].IsHA() {
 			return false
 		}
 		select {
@@ -206,7 +214,8 @@ func (d *destination) checkLater(h *migrate.Hello, m *manifest) (found findings)
 	}
 	for _, volume := range d.Snapshots.Strangers(h.VM, m.checkpointsIn(d.Pools)) {
 		if slices.ContainsFunc(m.Snapshots, func(s movingSnapshot) bool {
-			return m.Identity == nil || *m.Identity == "" || strings.Contains(volume, "@"+s.Snapshot+"+")
+			ownsAll := m.Identity == "" && (m.Mark == nil || *m.Mark == "")
+			return ownsAll || strings.Contains(volume, "@"+s.Snapshot+"+")
 		}) {
 			found.add("this node has the volume %s, of a snapshot of an earlier VM %s; delete it first", volume, h.VM)
 		}

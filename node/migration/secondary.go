@@ -54,7 +54,7 @@ func (d *destination) admitSecondary(h *migrate.Hello) error {
 	if err := s.Admit(h); err != nil {
 		return err
 	}
-	d.VMs.HA().DiscardStandby(h.VM)
+	d.VMs.HA().DiscardStandby(h.VMKey())
 	return nil
 }
 

@@ -30,6 +30,27 @@ func (m *Manager) Plug(v *bundle.VM, i int, down bool, heap *budget.Account, fai
 	return hw.NIC{Link: n.port, MAC: c.MAC}, nil
 }
 
+// RenameVM gives the ports of a VM its new name. They keep their links, their firewalls and their connections. last
+// and next are its definitions before and after, which have the same NICs.
+func (m *Manager) RenameVM(last, next *bundle.VM) {
+	defer m.refreshNAT()
+	g := &m.guests
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i := range last.NICs {
+		n := g.nics[portName(last, i)]
+		if n == nil {
+			continue
+		}
+		delete(g.nics, n.config.Name)
+		n.vm = next.Name
+		n.def.MAC = next.NICs[i].MAC
+		n.config.Name = portName(next, i)
+		n.port.Rename(n.config.Name)
+		g.nics[n.config.Name] = n
+	}
+}
+
 // SameHardware reports whether two NICs differ at most in what Reconfigure changes.
 func SameHardware(a, b *bundle.NIC) bool {
 	return a.Slot == b.Slot && a.Model == b.Model && a.MAC == b.MAC

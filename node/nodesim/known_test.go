@@ -29,7 +29,7 @@ var knownFaults = []struct {
 	}},
 	{"a protected VM returns from the bundle", 0, []deterministic.Edit{
 		without("control/vm/ha/ha.go", `WouldReturn(name); why != ""`, `WouldReturn(name); why == "never"`),
-		without("node/vm/ha.go", `!v.IsHA() && c != nil &&`, `false && c != nil &&`),
+		without("node/vm/twins.go", "func (h *HA) checkName(v *VM) error {\n", "func (h *HA) checkName(v *VM) error {\n\tif h != nil { return nil }\n"),
 	}},
 	{"the cluster adopts a VM that has arrived in part", 0, []deterministic.Edit{
 		without("node/vm/hastate.go", ` || s.incoming == nil && s.vm.life.job != switching ||`, ` ||`),

@@ -246,7 +246,7 @@ func (w *world) askWithin(taskTime time.Duration, m *machine, method, path strin
 	w.logf("%s is asked: %s %s %.40s", m.name, method, path, fmt.Sprintf("%+v", body))
 	var task v1.Task
 	err := m.api.Do(ctx, method, path, client.Any, body, &task)
-	if err == nil && task.ID != "" {
+	if err == nil && !task.Started.IsZero() { // a VM has an ID too
 		err = m.api.Wait(whole, task.ID, nil)
 	}
 	if err != nil {

@@ -72,8 +72,8 @@ func (t *taking) commit() (left bool, err error) {
 	return left, err
 }
 
-// keep makes the volume of a checkpoint in a pool, and returns its name: the usual one, unless a namesake
-// has that in a cluster pool.
+// keep makes the volume of a checkpoint in a pool, and returns its name: the usual one, unless a checkpoint of
+// another VM has that.
 func (m *Manager) keep(in string, p storage.Store, usual string, size uint64, fill func(block.Disk) error) (name string, err error) {
 	for _, letter := range lastLetters {
 		begun := false
@@ -83,7 +83,7 @@ func (m *Manager) keep(in string, p storage.Store, usual string, size uint64, fi
 			m.forgetHeader(in + "/" + name) // of one that was deleted as a volume
 			return fill(d)
 		})
-		if begun || !errors.Is(err, pool.ErrExists) || m.env.Pools.ClusterPool(in) == nil {
+		if begun || !errors.Is(err, pool.ErrExists) || m.env.Pools.ClusterPool(in) == nil && !m.env.VMs.HasIDs() {
 			break
 		}
 	}

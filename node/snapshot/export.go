@@ -235,7 +235,7 @@ func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExpo
 		m.exporting.Store(name, nil)
 		e.closers = append(e.closers, func() error {
 			m.exporting.Delete(name)
-			_ = m.Delete(vmName, name) // else Tidy does
+			_ = m.Delete(v.Name(), name) // else Tidy does
 			return nil
 		})
 	}
@@ -265,7 +265,8 @@ func (m *Manager) about(vmName, name string) (*checkpoint.About, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m.header(p, s.volume, volume)
+	a, err := m.header(p, s.volume, volume)
+	return m.as(vmName, a), err
 }
 
 // referred is about for the snapshot of an earlier export.

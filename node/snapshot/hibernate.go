@@ -17,6 +17,7 @@ import (
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/vm"
+	"ringo/storage/catalog"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
@@ -72,7 +73,7 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 		return errcode.Conflict.Suggest("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", remedy.ConvertDisk)
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a LUN or a disk of the machine, whose changes would go unnoticed", "move that disk to a volume")
-	case len(m.savedStatesIn(d.Name)) > 0:
+	case len(m.savedStatesUnder(d.Name)) > 0:
 		return errcode.Conflict.New("a pool has a saved state of a VM "+d.Name+" already", "look at the list of snapshots, or of volumes")
 	}
 	return cmp.Or(v.Busy(), checkDisks(d), checkName(v1.SavedState, maxNameOf(d), true))
@@ -94,40 +95,60 @@ func (t *taking) checkHibernation() error {
 }
 
 // IsHibernated implements vm.SavedStates.
-func (m *Manager) IsHibernated(vm string) bool {
-	return slices.ContainsFunc(m.savedStatesIn(vm), func(p storage.NamedStore) bool { return !m.isSavedByNamesake(p.Name, vm) })
-}
+func (m *Manager) IsHibernated(vm string) bool { return len(m.savedStatesOf(vm)) > 0 }
 
-// savedStatesIn returns the pools that have a saved state under a VM's name.
-func (m *Manager) savedStatesIn(vm string) (all []storage.NamedStore) {
+// savedStatesUnder returns the pools that have a saved state under a name.
+func (m *Manager) savedStatesUnder(name string) (all []storage.NamedStore) {
 	for _, p := range m.env.Pools.Stores() {
-		if p.Has(checkpointName(vm, v1.SavedState)) {
+		if p.Has(checkpointName(name, v1.SavedState)) {
 			all = append(all, p)
 		}
 	}
 	return all
 }
 
-// isSavedByNamesake reports whether the saved state in a pool is known to belong to another VM of the same name. It
-// waits for no disk, so it knows that only after a list of the VM's snapshots, or Tidy, has read the header.
-func (m *Manager) isSavedByNamesake(in, vm string) bool {
-	p, name := m.env.Pools.ClusterPool(in), checkpointName(vm, v1.SavedState)
-	if v, err := m.env.VMs.Find(vm); p == nil || err != nil || v.IsHA() {
-		return false
+// savedStatesOf returns the pools that have a saved state which may be a VM's.
+func (m *Manager) savedStatesOf(vm string) (all []storage.NamedStore) {
+	identity, _ := m.env.VMs.Identity(vm) // a VM that is arriving has none yet
+	for _, name := range identity.Names(vm) {
+		for _, p := range m.savedStatesUnder(name) {
+			if !m.isSavedByOther(p.Name, name, vm) {
+				all = append(all, p)
+			}
+		}
 	}
-	v, _, err := p.Find(name)
+	return all
+}
+
+// isSavedByOther reports whether the saved state under a name in a pool is known not to be a VM's. It waits for no
+// disk. So it is certain only after a list of the VM's snapshots, or Tidy, has read the header.
+func (m *Manager) isSavedByOther(in, filedAs, vm string) bool {
+	o, err := m.owner(vm)
 	if err != nil {
 		return false
 	}
-	a := m.cachedHeader(in+"/"+name, v.ID)
-	o, err := m.owner(vm)
-	return a != nil && err == nil && o.leavesToNamesake(a)
+	volume, id := checkpointName(filedAs, v1.SavedState), catalog.ID(0)
+	if p := m.env.Pools.SlabPool(in); p != nil {
+		v, _, err := p.Find(volume)
+		if err != nil {
+			return false
+		}
+		id = v.ID
+	}
+	a := m.cachedHeader(in+"/"+volume, id)
+	switch {
+	case a == nil:
+		return o.identity.ID() != "" && !o.mayOwn(v1.SavedState, m.hasVolume)
+	case m.env.Pools.ClusterPool(in) != nil && o.leavesToNamesake(a):
+		return true
+	}
+	return o.identity.ID() != "" && !o.owns(a)
 }
 
 // CheckProtect refuses HA for a VM whose saved state only this node can read. The VM would boot on another node, and
 // then resume the stale state when it returns here.
 func (m *Manager) CheckProtect(name string) error {
-	if slices.ContainsFunc(m.savedStatesIn(name), func(p storage.NamedStore) bool { return m.env.Pools.ClusterPool(p.Name) == nil }) {
+	if slices.ContainsFunc(m.savedStatesOf(name), func(p storage.NamedStore) bool { return m.env.Pools.ClusterPool(p.Name) == nil }) {
 		return vm.ErrHibernated(name, "turn HA on while its memory is in a local pool")
 	}
 	return nil
@@ -158,6 +179,7 @@ func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
 	case s.Problem != "":
 		err = errcode.Conflict.Suggest(s.Problem, remedy.DiscardSavedState.For(v.Name()))
 	default:
+		s.about = m.as(v.Name(), s.about)
 		err = m.resume(v, s)
 	}
 	if err != nil {
@@ -285,7 +307,7 @@ func (m *Manager) CheckNotSaved(full, operation string) error {
 			continue
 		}
 		if a, err := m.header(c.pool, c.full(), c.Name); err == nil && a.Volumes[full] != "" {
-			return vm.ErrHibernated(a.VM, operation)
+			return vm.ErrHibernated(c.vm, operation)
 		}
 	}
 	return nil

@@ -63,3 +63,10 @@ func (j *jobs) ifIdle(vm string, f func()) {
 	}()
 	f()
 }
+
+// isBusy reports whether a VM has an operation.
+func (j *jobs) isBusy(vm string) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.open[vm] > 0
+}

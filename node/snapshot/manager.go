@@ -123,7 +123,23 @@ func (m *Manager) hasUnusablePool() bool { return len(m.env.Pools.Unusable()) > 
 
 // Adopt gives a VM the snapshots of earlier VMs of its name.
 func (m *Manager) Adopt(vm string) error {
-	return m.env.VMs.SetIdentity(vm, "")
+	all, err := m.listByName(vm)
+	if err != nil {
+		return err
+	}
+	identity, err := m.env.VMs.Identity(vm)
+	if err != nil {
+		return err
+	}
+	if identity.ID() == "" {
+		return m.env.VMs.SetIdentity(vm, "")
+	}
+	for _, s := range all {
+		if s.foreign && s.about != nil {
+			identity = identity.Adopting(labelOf(s.about))
+		}
+	}
+	return m.env.VMs.SetIdentity(vm, identity)
 }
 
 func errForeign(vm, name string) error {
@@ -131,8 +147,7 @@ func errForeign(vm, name string) error {
 	return errcode.WithRemedy(err, remedy.DeleteOrAdoptSnapshot.ForItem(vm, name))
 }
 
-// listByName lists the snapshots of all VMs that have had a name. It omits the snapshots of another node's VM with that
-// name.
+// listByName lists the snapshots of a VM, and the orphans that deleted VMs of its name have left.
 func (m *Manager) listByName(vm string) ([]Snapshot, error) {
 	all, _, err := m.listCheckpoints(vm)
 	return all, err
@@ -146,30 +161,35 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 	}
 	var all []Snapshot
 	used := map[string]uint64{}
+	former := sync.OnceValue(func() formerNames { return m.env.VMs.FormerNames() })
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
 			used[p.Name+"/"+v.Name] = v.Used
-			name, ok := nameIn(vm, v)
+			name, present, ok := o.nameIn(v)
 			if !ok {
 				continue
 			}
 			s := Snapshot{Name: name, Takes: v.Used, Backup: isBackup(name), volume: p.Name + "/" + v.Name}
 			switch a, err := m.header(p, s.volume, v.Name); {
 			case err != nil:
-				s.foreign, s.Problem = o.identity != "", "it cannot be read: "+err.Error()
+				s.foreign, s.Problem = !o.mayOwn(name, m.hasVolume), "it cannot be read: "+err.Error()
 			case m.env.Pools.ClusterPool(p.Name) != nil && o.leavesToNamesake(a):
+				continue
+			case !o.owns(a) && former().bearer(a) != "":
 				continue
 			default:
 				s.about = a
 				s.Made = a.Made
 				s.Memory = a.Memory > 0
-				s.foreign = o.identity != "" && a.Identity != o.identity
+				s.foreign = !o.owns(a)
 				s.Notes = a.Notes
 				s.WasOn = a.On || a.Ran || a.Memory > 0
 				s.LeftOut = a.LeftOut
 				s.Expires = a.Expires
 			}
-			all = append(all, s)
+			if present || !s.foreign {
+				all = append(all, s)
+			}
 		}
 	}
 	for i := range all {
@@ -178,6 +198,11 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return a.Made.Compare(b.Made) })
 	all, others := o.split(all)
 	return all, others, nil
+}
+
+func (m *Manager) hasVolume(full string) bool {
+	p, volume, err := m.env.Pools.Volume(full)
+	return err == nil && p.Has(volume)
 }
 
 // findParts adds up the sizes of the disks' snapshots, and records one that is missing.
@@ -248,13 +273,19 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 		return nil, err
 	}
 	var names []string
+	var orphan *Snapshot
 	for i := range all {
-		if all[i].Name == name {
-			return &all[i], nil
+		switch s := &all[i]; {
+		case s.Name == name && !s.foreign:
+			return s, nil
+		case s.Name == name:
+			orphan = s
+		case !s.foreign:
+			names = append(names, s.Name)
 		}
-		if !all[i].foreign {
-			names = append(names, all[i].Name)
-		}
+	}
+	if orphan != nil {
+		return orphan, nil
 	}
 	if len(names) == 0 {
 		return nil, fmt.Errorf("VM %s: %w: it has none", vm, ErrNotFound)
@@ -275,7 +306,7 @@ func (m *Manager) usable(vm, name string) (*checkpoint.About, error) {
 	case s.Problem != "":
 		return nil, errcode.Conflict.Errorf("VM %s: snapshot %s: %s", vm, name, s.Problem)
 	default:
-		return s.about, nil
+		return m.as(vm, s.about), nil
 	}
 }
 

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
+	"ringo/internal/vmid"
 	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/checkpoint"
@@ -40,7 +42,7 @@ func (m *Manager) Checkpoints(vm string) (all []Checkpoint, err error) {
 		if isBackup(s.Name) {
 			continue
 		}
-		c := Checkpoint{Snapshot: s.Name, Volume: s.volume, Used: s.Takes, About: s.about, Problem: s.Problem}
+		c := Checkpoint{Snapshot: s.Name, Volume: s.volume, Used: s.Takes, About: m.as(vm, s.about), Problem: s.Problem}
 		if s.about != nil {
 			c.Size = s.about.Size()
 		}
@@ -106,6 +108,9 @@ type Copy struct {
 	Size       uint64            `json:"size"`
 	Definition string            `json:"definition"`
 	Volumes    map[string]string `json:"volumes,omitempty"`
+	// VM is the name in Definition, and ID the VM's ID. A source of an earlier release sets neither.
+	VM string  `json:"vm,omitempty"`
+	ID vmid.ID `json:"id,omitempty"`
 }
 
 // NameOf returns an unused POOL/NAME for the copy.
@@ -151,6 +156,10 @@ func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(rel
 		if err != nil {
 			return err
 		}
+		f.VM = cmp.Or(c.VM, f.VM)
+		if c.ID != "" {
+			f.Identity, f.IsID = string(c.ID), true
+		}
 		f.Definition = c.Definition
 		f.Volumes = c.Volumes
 		f.Node = ""
@@ -171,7 +180,7 @@ func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(rel
 // the ones in except.
 func (m *Manager) Strangers(vm string, except []string) (all []string) {
 	for _, c := range m.checkpoints() {
-		if _, ok := nameIn(vm, c.Info); !ok || isBackup(c.name) || slices.Contains(except, c.full()) {
+		if c.vm != vm || isBackup(c.name) || slices.Contains(except, c.full()) {
 			continue
 		}
 		if m.env.Pools.ClusterPool(c.pool.Name) != nil {

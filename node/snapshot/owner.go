@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,16 +11,25 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
+	"ringo/config/settings"
+	"ringo/internal/vmid"
 	"ringo/node/errdefs"
 	"ringo/node/storage"
+	"ringo/node/vm"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
 
-// owner is a VM whose snapshots are looked for. Its name is unique only on its node: a namesake is a VM of
-// that name on another node, whose checkpoints may lie in the same cluster pool.
+// owner is a VM whose snapshots are looked for.
+//
+// A checkpoint is filed under the name that its VM had at the time, and its header says whose it is. So a rename copies
+// nothing, and a VM looks under all names that it has had.
+//
+// Checkpoints from below level 0.5 have no ID. There a name is unique only on its node: a namesake is a VM of that name
+// on another node, whose checkpoints may lie in the same cluster pool.
 type owner struct {
-	identity string
+	names    []string // the present one first
+	identity vmid.Identity
 	volumes  []string
 	node     string // that has it, if it is a local VM of a member
 	twin     bool   // it is local, and the cluster has an HA VM of its name
@@ -30,6 +40,7 @@ func (m *Manager) owner(name string) (o owner, err error) {
 	if o.identity, err = vms.Identity(name); err != nil {
 		return o, err
 	}
+	o.names = o.identity.Names(name)
 	x, protected := vms.HA().Lookup(name)
 	if v, err := vms.Find(name); err == nil && !v.IsHA() {
 		o.node, o.twin, o.volumes = vms.HA().Self(), protected, slices.Concat(v.Definition().Volumes(), v.Latest().Volumes())
@@ -39,6 +50,63 @@ func (m *Manager) owner(name string) (o owner, err error) {
 	return o, nil
 }
 
+// labelOf returns what a checkpoint records about its VM.
+func labelOf(a *checkpoint.About) vmid.Label {
+	return vmid.Label{Name: a.VM, Identity: a.Identity, IsID: a.IsID}
+}
+
+// owns reports whether a checkpoint under one of the VM's names is its own.
+func (o *owner) owns(a *checkpoint.About) bool { return o.identity.Owns(labelOf(a)) }
+
+// nameIn returns the name of the snapshot whose checkpoint a volume is, if it is filed under one of the VM's names.
+// present says that this is the VM's present name.
+func (o *owner) nameIn(v pool.Info) (name string, present, ok bool) {
+	for i, vm := range o.names {
+		if name, ok := nameIn(vm, v); ok {
+			return name, i == 0, true
+		}
+	}
+	return "", false, false
+}
+
+// mayOwn guesses whether a checkpoint that cannot be read is the VM's. has reports whether a volume exists.
+func (o *owner) mayOwn(snapshot string, has func(volume string) bool) bool {
+	if o.identity.Mark() == "" {
+		return true
+	}
+	if o.identity.ID() == "" {
+		return false
+	}
+	return len(o.volumes) == 0 || slices.ContainsFunc(o.volumes, func(volume string) bool { return has(volume + "@" + snapshot) })
+}
+
+// formerNames has the renamed VMs, by each of their former names.
+type formerNames map[string][]vm.Renamed
+
+// bearer returns the present name of the renamed VM that owns a checkpoint, or "".
+func (f formerNames) bearer(a *checkpoint.About) string {
+	for _, r := range f[a.VM] {
+		if r.Identity.Owns(labelOf(a)) {
+			return r.Name
+		}
+	}
+	return ""
+}
+
+// as returns the description of a checkpoint with the present name of its VM, also in its definition.
+func (m *Manager) as(name string, a *checkpoint.About) *checkpoint.About {
+	if a == nil || a.VM == name {
+		return a
+	}
+	text, err := m.env.VMs.Renamed([]byte(a.Definition), name)
+	if err != nil { // whoever uses the definition reports what is wrong with it
+		text, _ = settings.Edit{Op: settings.OpSet, Key: "name", Value: name}.Apply([]byte(a.Definition))
+	}
+	now := *a
+	now.VM, now.Definition = name, string(text)
+	return &now
+}
+
 // hasVolumeOf reports whether the VM has one of the volumes of a snapshot.
 func (o *owner) hasVolumeOf(a *checkpoint.About) bool {
 	return slices.ContainsFunc(o.volumes, func(volume string) bool { return a.Volumes[volume] != "" })
@@ -46,7 +114,10 @@ func (o *owner) hasVolumeOf(a *checkpoint.About) bool {
 
 // leavesToNamesake reports whether a checkpoint in a cluster pool is certainly not the VM's.
 func (o *owner) leavesToNamesake(a *checkpoint.About) bool {
-	if o.node == "" || o.node == a.Node || o.hasVolumeOf(a) || o.identity != "" && o.identity == a.Identity {
+	if o.node == "" || o.node == a.Node || o.hasVolumeOf(a) {
+		return false
+	}
+	if a.Identity != "" && (a.Identity == string(o.identity) || a.Identity == string(o.identity.ID())) {
 		return false
 	}
 	return a.Node != "" || o.twin
@@ -90,14 +161,14 @@ func (m *Manager) CheckDeleteVolume(full string) error {
 			continue
 		}
 		user := ""
-		if s, err := m.find(a.VM, part); err == nil && s.volume == c.full() && !s.foreign {
-			user = a.VM
+		if s, err := m.find(c.vm, part); err == nil && s.volume == c.full() && !s.foreign {
+			user = c.vm
 		} else {
-			user, _ = m.namesakeUsing(a.VM, a) // as far as the nodes answer
+			user, _ = m.namesakeUsing(c.vm, a) // as far as the nodes answer
 		}
 		if user != "" {
 			err := fmt.Errorf("it is %w as a part of the snapshot %s of VM %s", errdefs.ErrInUse, part, user)
-			return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(a.VM, part))
+			return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(c.vm, part))
 		}
 	}
 	return nil
@@ -106,22 +177,44 @@ func (m *Manager) CheckDeleteVolume(full string) error {
 // listed is a volume that is the checkpoint of a snapshot.
 type listed struct {
 	pool.Info
-	pool     storage.NamedStore
-	vm, name string // as its name has them
+	pool storage.NamedStore
+	vm   string // the present name of its VM; if that is gone, the name under which it is filed
+	name string // of the snapshot
 }
 
 func (c *listed) full() string { return c.pool.Name + "/" + c.Name }
 
 // checkpoints lists the checkpoints of all VMs.
 func (m *Manager) checkpoints() (all []listed) {
+	former := formerNames(m.env.VMs.FormerNames())
 	for _, p := range m.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
 			if vm, name, ok := cutCheckpoint(v.Name); ok && v.Snapshot {
-				all = append(all, listed{v, p, vm, name})
+				c := listed{v, p, vm, name}
+				c.vm = m.presentName(c, former)
+				all = append(all, c)
 			}
 		}
 	}
 	return all
+}
+
+// presentName returns the present name of a checkpoint's VM. It reads the header only if the name under which the
+// checkpoint is filed may be a former name, or an abbreviation.
+func (m *Manager) presentName(c listed, former formerNames) string {
+	bearers := former[c.vm]
+	if len(bearers) == 0 && len(c.vm) != abbreviated {
+		return c.vm
+	}
+	if !m.unreachable(c) {
+		if a, err := m.header(c.pool, c.full(), c.Name); err == nil {
+			return cmp.Or(former.bearer(a), a.VM)
+		}
+	}
+	if len(bearers) > 0 { // the clean-up must not take it for a deleted VM's
+		return bearers[0].Name
+	}
+	return c.vm
 }
 
 // ReleaseVolume prepares the rename of a volume. It fails if a VM's snapshot refers to the volume. Otherwise it deletes
@@ -135,17 +228,17 @@ func (m *Manager) ReleaseVolume(full string) (vms []string, err error) {
 		}
 		named := a.Volumes[full] != ""
 		if !named && !isBackup(c.name) && strings.Contains(a.Definition, full) {
-			d, err := m.env.VMs.Validate(a.VM, []byte(a.Definition))
+			d, err := m.env.VMs.Validate(c.vm, []byte(m.as(c.vm, a).Definition))
 			named = err != nil || slices.Contains(d.Volumes(), full)
 		}
 		switch {
 		case !named:
 		case strings.HasPrefix(c.name, v1.BackupSnapshot+keyed):
-			return nil, fmt.Errorf("volume %s is %w by a replica of VM %s, whose base is the snapshot %s", full, errdefs.ErrInUse, a.VM, c.name)
+			return nil, fmt.Errorf("volume %s is %w by a replica of VM %s, whose base is the snapshot %s", full, errdefs.ErrInUse, c.vm, c.name)
 		case !isBackup(c.name):
-			return nil, fmt.Errorf("volume %s is %w by the snapshot %s of VM %s; delete that first", full, errdefs.ErrInUse, c.name, a.VM)
+			return nil, fmt.Errorf("volume %s is %w by the snapshot %s of VM %s; delete that first", full, errdefs.ErrInUse, c.name, c.vm)
 		default:
-			bases, vms = append(bases, c.full()), append(vms, a.VM)
+			bases, vms = append(bases, c.full()), append(vms, c.vm)
 		}
 	}
 	for _, base := range bases {

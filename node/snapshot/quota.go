@@ -38,7 +38,7 @@ func (q *Quota) limit(t *taking, home *storage.NamedStore) (storage.Store, error
 	}
 	check := func() error { return checkMark(home) }
 	if q.Own != nil {
-		counts, taken := checkpointsOf(t.manager.env.Pools.Stores(), home.Name, q.Own)
+		counts, taken := t.manager.countCheckpoints(home.Name, q.Own)
 		if n := counts[t.about.VM]; n >= maxPerVM {
 			return nil, fmt.Errorf("%w: the VM has %d already", ErrQuota, n)
 		}
@@ -89,17 +89,14 @@ func (d limitedDisk) Submit(queue int, batch []*block.Request) {
 	}
 }
 
-// checkpointsOf counts the snapshots that users have taken of some VMs, and their checkpoints' bytes in one pool.
-func checkpointsOf(pools []storage.NamedStore, in string, own func(vm string) bool) (counts map[string]int, taken uint64) {
+// countCheckpoints counts the snapshots that users have taken of some VMs, and their checkpoints' bytes in one pool.
+func (m *Manager) countCheckpoints(in string, own func(vm string) bool) (counts map[string]int, taken uint64) {
 	counts = map[string]int{}
-	for _, p := range pools {
-		for _, v := range p.Volumes() {
-			vmName, _, _ := strings.Cut(v.Name, "@")
-			if name, ok := nameIn(vmName, v); ok && !strings.Contains(name, "+") && (counts[vmName] > 0 || own(vmName)) {
-				counts[vmName]++
-				if p.Name == in {
-					taken += v.Used
-				}
+	for _, c := range m.checkpoints() {
+		if !strings.Contains(c.name, "+") && (counts[c.vm] > 0 || own(c.vm)) {
+			counts[c.vm]++
+			if c.pool.Name == in {
+				taken += c.Used
 			}
 		}
 	}

@@ -17,11 +17,36 @@ import (
 	"ringo/storage/pool"
 )
 
+// A VM with an ID is renamed without a change of its snapshots (owner.go). Below level 0.5 its checkpoints are copied to
+// the new name, since release 0.4 looks only there. This file has that copy, and the clean-up after one that has failed.
+
 // maxNames is how long the names of a VM and of its snapshot may be together.
 const maxNames = 58
 
 // CheckRename says why the snapshots of a VM cannot follow it to another name.
 func (m *Manager) CheckRename(vm, to string) error {
+	identity, err := m.env.VMs.Identity(vm)
+	if err != nil {
+		return err
+	}
+	if identity.ID() == "" || !m.env.VMs.HasIDs() {
+		if err := m.checkCopyTo(vm, to); err != nil {
+			return err
+		}
+	} else if m.jobs.isBusy(vm) {
+		return fmt.Errorf("VM %s: %w by an operation on its snapshots; try again when that has ended", vm, errdefs.ErrInUse)
+	}
+	all, err := m.List(vm)
+	for _, s := range all {
+		if len(to)+len(s.Name) > maxNames && !isBackup(s.Name) {
+			return fmt.Errorf("%w: with its snapshot %s, the name of VM %s may have at most %d characters", errdefs.ErrInUse, s.Name, vm, maxNames-len(s.Name))
+		}
+	}
+	return err
+}
+
+// checkCopyTo says why the checkpoints of a VM cannot be copied to another name.
+func (m *Manager) checkCopyTo(vm, to string) error {
 	for _, err := range m.env.Pools.Unusable() {
 		return fmt.Errorf("VM %s may have snapshots in a pool that cannot be read: %w", vm, err)
 	}
@@ -34,13 +59,7 @@ func (m *Manager) CheckRename(vm, to string) error {
 	if m.MayExist(to) {
 		return fmt.Errorf("%w: an earlier VM %[2]s has left snapshots; delete the volumes %[2]s@..., or choose another name", errdefs.ErrInUse, to)
 	}
-	all, err := m.List(vm)
-	for _, s := range all {
-		if len(to)+len(s.Name) > maxNames && !isBackup(s.Name) {
-			return fmt.Errorf("%w: with its snapshot %s, the name of VM %s may have at most %d characters", errdefs.ErrInUse, s.Name, vm, maxNames-len(s.Name))
-		}
-	}
-	return err
+	return nil
 }
 
 // Rename copies the checkpoints of a VM to another name, calls rename, and deletes the originals. So the VM has all its
@@ -128,7 +147,7 @@ func (m *Manager) hasCounterpart(c listed, about *checkpoint.About) bool {
 			return false
 		}
 		s, err := m.find(vm, c.name)
-		return err == nil && !s.foreign && s.about != nil && s.Made.Equal(about.Made)
+		return err == nil && !s.foreign && s.about != nil && s.volume != c.full() && s.Made.Equal(about.Made)
 	})
 }
 
@@ -178,7 +197,7 @@ func (m *Manager) deleteCopies(full string, about *checkpoint.About) error {
 // isLeftover reports whether an interrupted Rename has left a checkpoint behind: no VM of its name has
 // its volumes, and one under another VM's name has the same snapshots of disks, which therefore must stay.
 func (m *Manager) isLeftover(p storage.Store, full string, about *checkpoint.About) bool {
-	if o, err := m.owner(about.VM); err == nil && o.identity == about.Identity && o.hasVolumeOf(about) {
+	if o, err := m.owner(about.VM); err == nil && (string(o.identity.Mark()) == about.Identity || string(o.identity.ID()) == about.Identity) && o.hasVolumeOf(about) {
 		return false
 	}
 	poolName, volume, _ := strings.Cut(full, "/")
@@ -208,7 +227,7 @@ func (m *Manager) copyCheckpoint(ctx context.Context, s *Snapshot, to string) (s
 		return "", err
 	}
 	about := from.About
-	text, err := m.env.VMs.Renamed(about.VM, []byte(about.Definition), to)
+	text, err := m.env.VMs.Renamed([]byte(about.Definition), to)
 	if err != nil {
 		return "", err
 	}

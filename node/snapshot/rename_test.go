@@ -7,13 +7,26 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/internal/release"
+	"ringo/node"
 	"ringo/node/snapshot"
 	"ringo/node/store"
 )
 
+// newNodeWithoutIDs returns a node at the level of release 0.4, where a rename copies checkpoints.
+func newNodeWithoutIDs(t *testing.T) *node.Node {
+	n := newNode(t, "")
+	text, _, err := n.VMs.Text("web")
+	require.NoError(t, err)
+	require.NoError(t, n.Config.Store().SetLevel(release.Level04))
+	require.NoError(t, n.Editor.Delete("web", store.Any))
+	require.NoError(t, n.Editor.Define("web", text, ""))
+	return n
+}
+
 func TestLeftoversOfAnInterruptedRenameSpareTheDiskSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "")
+		n := newNodeWithoutIDs(t)
 		volumes := func() (all []string) {
 			for _, v := range n.Pools.Stores()[0].Volumes() {
 				all = append(all, v.Name)
@@ -44,7 +57,7 @@ func TestLeftoversOfAnInterruptedRenameSpareTheDiskSnapshots(t *testing.T) {
 // In a cluster, a namesake from another node can become an HA VM before the leftover is deleted.
 func TestVMThatListsALeftoverSparesItsDiskSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "")
+		n := newNodeWithoutIDs(t)
 		require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
 		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
 		require.Panics(t, func() {
@@ -60,7 +73,7 @@ func TestVMThatListsALeftoverSparesItsDiskSnapshots(t *testing.T) {
 
 func TestLeftoverOfARenameGoesAfterTheVMHasOtherDisks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "")
+		n := newNodeWithoutIDs(t)
 		require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
 		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
 		require.Panics(t, func() {
@@ -82,7 +95,7 @@ func TestLeftoverOfARenameGoesAfterTheVMHasOtherDisks(t *testing.T) {
 
 func TestCopyOfARenameGoesAfterItsSnapshotWasDeletedWithoutIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "")
+		n := newNodeWithoutIDs(t)
 		p := n.Pools.Stores()[0]
 		tidied := func() []string {
 			n.Snapshots.Tidy()

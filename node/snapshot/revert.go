@@ -60,6 +60,7 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	defer d.Close()
 	f, err := checkpoint.Open(d)
 	if err == nil {
+		f.About = *m.as(vmName, &f.About)
 		err = m.checkRevert(ctx, s, &f.About)
 	}
 	release := func() {}
@@ -177,6 +178,12 @@ func (m *Manager) checkVolumes(ctx context.Context, a *checkpoint.About) error {
 	if err != nil {
 		return err
 	}
+	key := ""
+	if v, absent := m.env.VMs.Find(a.VM); absent == nil {
+		key = v.Key()
+	} else if x, ok := m.env.VMs.HA().Lookup(a.VM); ok {
+		key = x.Key
+	}
 	volumes := slices.Sorted(maps.Keys(a.Volumes))
 	users, unanswered := m.env.VMs.OtherUsers(ctx, a.VM, volumes)
 	for _, volume := range volumes {
@@ -191,7 +198,7 @@ func (m *Manager) checkVolumes(ctx context.Context, a *checkpoint.About) error {
 			return fmt.Errorf("it would overwrite the volume %s, which this VM has given up and may be %w: %v", volume, errdefs.ErrInUse, unanswered)
 		}
 		_, name, _ := strings.Cut(volume, "/")
-		if err := p.CheckRevert(name, a.VM); err != nil {
+		if err := p.CheckRevert(name, key); err != nil {
 			return err
 		}
 	}

@@ -111,13 +111,16 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := env.VMs.Identity(d.Name)
+	identity, err := env.VMs.Identity(d.Name)
 	if err != nil {
 		return nil, err
 	}
 	t.about = checkpoint.About{
-		VM: d.Name, Identity: id, Made: time.Now(), Definition: string(text), Notes: t.options.Notes,
+		VM: d.Name, Identity: string(identity.Mark()), Made: time.Now(), Definition: string(text), Notes: t.options.Notes,
 		Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
+	}
+	if id := identity.ID(); id != "" && env.VMs.HasIDs() {
+		t.about.Identity, t.about.IsID = string(id), true
 	}
 	if t.options.Keep > 0 {
 		t.about.Expires = t.about.Made.Add(t.options.Keep)

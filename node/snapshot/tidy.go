@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	v1 "ringo/api/v1"
+	"ringo/internal/vmid"
 	"ringo/node/storage"
 )
 
@@ -17,11 +18,9 @@ func (m *Manager) Tidy() {
 	defer m.suspects.Store(&suspects)
 	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
 		if len(c.vm) == abbreviated || c.name == v1.SavedState { // it may stand for a longer name, or be a namesake's
-			about, err := m.header(c.pool, c.full(), c.Name)
-			if err != nil {
+			if _, err := m.header(c.pool, c.full(), c.Name); err != nil {
 				continue
 			}
-			c.vm = about.VM
 		}
 		m.jobs.ifIdle(c.vm, func() {
 			switch {
@@ -158,13 +157,20 @@ func (m *Manager) seesAllPools() bool {
 }
 
 // DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted, and its saved state.
-func (m *Manager) DeleteBackups(vm string) {
-	kept, _ := m.List(vm) // the snapshots of a twin
+func (m *Manager) DeleteBackups(vm string, identity vmid.Identity) {
+	deleted := owner{names: identity.Names(vm), identity: identity}
 	for _, c := range m.checkpoints() {
-		if _, ok := nameIn(vm, c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState || slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
+		if _, _, ok := deleted.nameIn(c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState {
+			continue
+		}
+		kept, _ := m.List(c.vm) // the snapshots of a twin or a namesake
+		if slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
 			continue
 		}
 		about, _ := m.header(c.pool, c.full(), c.Name) // remove reports an error
+		if identity.ID() != "" && about != nil && !deleted.owns(about) {
+			continue
+		}
 		user, err := m.namesakeUsing(vm, about)
 		if user != "" {
 			continue

@@ -29,18 +29,14 @@ func backUpOnce(t *testing.T, n *node.Node) (base string) {
 
 func TestTidyLeavesAVMAloneWhileItIsRenamed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "")
+		n := newNodeWithoutIDs(t)
 		base := backUpOnce(t, n)
 		v, err := n.VMs.Find("web")
-		require.NoError(t, err)
-		text, _, err := n.VMs.Text("web")
-		require.NoError(t, err)
-		text, err = n.VMs.Renamed("web", text, "shop")
 		require.NoError(t, err)
 		require.NoError(t, n.Snapshots.Rename(t.Context(), "web", "shop", func() error {
 			n.Snapshots.Tidy()
 			defer n.Snapshots.Tidy()
-			return n.Editor.Rename(v, "shop", text)
+			return n.Editor.Rename(v, "shop")
 		}))
 		require.ElementsMatch(t, []string{"web", "web@" + base, "shop@" + base + "+vm"}, volumeNames(n))
 	})

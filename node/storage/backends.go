@@ -212,3 +212,8 @@ func (s *Backends) FreeRAMDisks(d *bundle.VM) { s.MoveRAMDisks(d, &bundle.VM{}) 
 func (s *Backends) Throttled(vm string) time.Duration {
 	return s.pools.disks.Throttled(hostdisk.VMUser(vm))
 }
+
+// RenameVM follows the rename of a VM that has disks open.
+func (s *Backends) RenameVM(from, to string) {
+	s.pools.disks.RenameUser(hostdisk.VMUser(from), hostdisk.VMUser(to))
+}

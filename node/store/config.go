@@ -48,7 +48,11 @@ type Config struct {
 }
 
 // New makes the configuration of a node that has no bundle yet.
-func New(l *log.Log) *Config { return &Config{store: Store{log: l}} }
+func New(l *log.Log) *Config {
+	c := &Config{store: Store{log: l}}
+	c.store.config = c
+	return c
+}
 
 // knowsPool reports whether VMs may name a pool that ringo.yaml does not define. Those that were stored
 // or are in effect keep theirs, since the node does not know its cluster at once, and may leave it.

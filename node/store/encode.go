@@ -42,6 +42,15 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 		out = append(append(append(out, `: "`...), r.NVRAM[vm]...), "\"\n"...)
 	}
 	r.NVRAM = nil
+	if len(r.IDs) > 0 {
+		out = append(out, "ids:\n"...)
+	}
+	for _, vm := range slices.Sorted(maps.Keys(r.IDs)) {
+		out = strconv.AppendQuote(append(out, "  "...), vm)
+		out = strconv.AppendQuote(append(out, ": "...), string(r.IDs[vm]))
+		out = append(out, '\n')
+	}
+	r.IDs = nil
 	out, r.Bundle = e.bundle.appendTo(out, "bundle", bundle)
 	out, r.Node = e.node.appendTo(out, "node", node)
 	out, r.Tables = e.tables.appendTo(out, "tables", tables)

@@ -31,7 +31,7 @@ func TestGoldenState(t *testing.T) {
 		NICs:   []inventory.Name{{Name: "eth0", ID: "52:54:00:00:00:01", Count: 1}},
 	}, r.Inventory)
 	require.Equal(t, []Migration{{ID: "m1", VM: "web", Stage: InDoubt, Node: "b", Address: "192.0.2.2:7443", Volumes: []string{"main/web"}}}, s.Migrations(InDoubt))
-	require.Equal(t, "ID", s.Identity("web"))
+	require.EqualValues(t, "ID", s.Identity("web"))
 	require.Equal(t, "variables", string(s.NVRAM("web")))
 	require.Equal(t, &Trial{"networks: [{name: lan}]\n", true, []string{"b"}}, s.Trial())
 

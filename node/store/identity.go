@@ -1,25 +1,153 @@
 package store
 
-import "crypto/rand"
+import (
+	"crypto/rand"
+	"maps"
+	"sync"
+	"time"
 
-// Identities tell VMs apart that have had the same name, for the sake of their snapshots. A
-// name gets a new random ID whenever a VM is created or deleted while snapshots of that name
-// may exist. A snapshot records the ID. A VM whose name has none owns all its snapshots.
-type Identities map[string]string
+	"ringo/api/bundle"
+	"ringo/api/keys"
+	"ringo/config/settings"
+	"ringo/internal/release"
+	"ringo/internal/vmid"
+)
 
-// Renew is for VMs that are created or deleted.
+// Identities are the identities of the VMs of ringo.yaml, by name.
+//
+// From level 0.5 on, each VM has one with an ID. Below that level, a name gets a random mark whenever a VM is created
+// or deleted while snapshots of that name may exist.
+type Identities map[string]vmid.Identity
+
+// Renew is for VMs that are created or deleted below level 0.5.
 func (ids Identities) Renew(vms []string, hasSnapshots func(vm string) bool) {
 	for _, vm := range vms {
 		delete(ids, vm)
 		if hasSnapshots(vm) {
-			ids[vm] = rand.Text()
+			ids[vm] = vmid.Identity(rand.Text())
 		}
 	}
 }
 
-// Identity is the ID of a VM, which may be empty.
-func (s *Store) Identity(vm string) string {
+// withIDs returns the identities that have an ID.
+func (ids Identities) withIDs() Identities {
+	some := maps.Clone(ids)
+	maps.DeleteFunc(some, func(_ string, x vmid.Identity) bool { return x.ID() == "" })
+	return some
+}
+
+// marks returns what a release up to 0.4 reads of the identities.
+func (ids Identities) marks() Identities {
+	marks := Identities{}
+	for name, x := range ids {
+		if mark := x.Mark(); mark != "" {
+			marks[name] = mark
+		}
+	}
+	return marks
+}
+
+// identityTable is a set of identities that is never changed, so that a reader waits for no disk.
+type identityTable struct {
+	byName Identities
+	byID   func() map[vmid.ID]vmid.Identity
+}
+
+func newIdentityTable(ids Identities) *identityTable {
+	return &identityTable{ids, sync.OnceValue(func() map[vmid.ID]vmid.Identity {
+		byID := make(map[vmid.ID]vmid.Identity, len(ids))
+		for _, x := range ids {
+			byID[x.ID()] = x
+		}
+		return byID
+	})}
+}
+
+// Identities returns the identities of all VMs. The result must not be changed.
+func (s *Store) Identities() Identities {
+	if t := s.identities.Load(); t != nil {
+		return t.byName
+	}
+	return nil
+}
+
+// Identity returns the identity of a VM, which may be empty.
+func (s *Store) Identity(vm string) vmid.Identity { return s.Identities()[vm] }
+
+// IdentityByID returns the identity with an ID; "" if no VM of ringo.yaml has it.
+func (s *Store) IdentityByID(id vmid.ID) vmid.Identity {
+	if t := s.identities.Load(); t != nil && id != "" {
+		return t.byID()[id]
+	}
+	return ""
+}
+
+// HasIDs reports whether the node's level gives VMs IDs.
+func (s *Store) HasIDs() bool { return s.Level() >= release.Level05 }
+
+// assignIDs returns identities with an ID for each VM of ringo.yaml, and for no other name. assign is called for each
+// VM that has none yet.
+func (tx Tx) assignIDs(assign func(v *bundle.VM, mark vmid.Identity) vmid.Identity) Identities {
+	next := Identities{}
+	for _, v := range tx.DiskUsers() {
+		x := tx.c.store.Identity(v.Name)
+		if x.ID() == "" {
+			x = assign(v, x)
+		}
+		next[v.Name] = x
+	}
+	return next
+}
+
+// claimingID gives an ID to a VM that has existed without one.
+func claimingID(v *bundle.VM, mark vmid.Identity) vmid.Identity {
+	return mark.Assign(vmid.New(), v.Name, v.UUID, time.Now())
+}
+
+// identifyAtStart gives an ID to each VM that the node starts with. stored is its last record, or nil. The caller
+// holds the lock.
+func (c *Config) identifyAtStart(stored *record) {
+	s := &c.store
+	if !s.HasIDs() || c.tree == nil || s.Err() != nil {
+		return
+	}
+	derivedID := s.deriver()
+	assign := derivedID
+	if stored != nil {
+		last := sync.OnceValues(func() (*settings.Tree, error) { return settings.Read([]byte(stored.Node)) })
+		assign = func(v *bundle.VM, mark vmid.Identity) vmid.Identity {
+			if t, err := last(); err == nil && !t.Has("vms", v.Name) { // a new bundle has added it
+				return vmid.New().Identity()
+			}
+			if stored.Level == release.Newest && stored.Node == stored.Bundle { // as an installation has written it
+				return derivedID(v, mark)
+			}
+			return claimingID(v, mark)
+		}
+	}
+	next := Tx{c}.assignIDs(assign)
+	if maps.Equal(next, s.Identities()) {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.identities[vm]
+	s.identities.Store(newIdentityTable(next))
+	if err := s.write(s.text, s.migrations); err != nil {
+		s.log.Errorf("node.state: the IDs of the VMs are stored only with the next change: %v", err)
+	}
+}
+
+// deriver returns a function that identifies a bundle's VM on a node that remembers nothing. The ID is the same at each
+// start, so the VM keeps its snapshots and backups, and is recognized if the cluster has taken it over.
+func (s *Store) deriver() func(*bundle.VM, vmid.Identity) vmid.Identity {
+	installation := sync.OnceValue(func() string {
+		k, err := keys.Parse(s.bundle.Keys())
+		if err != nil {
+			return ""
+		}
+		return k.Installation()
+	})
+	return func(v *bundle.VM, mark vmid.Identity) vmid.Identity {
+		return mark.Assign(vmid.Derive(installation(), s.bundle.Node.Name, v.Name), v.Name, v.UUID, time.Now())
+	}
 }

@@ -21,27 +21,35 @@ func (s *Store) Level() release.Level {
 // KnowsLevel is false if the node cannot read its node.state, and no cluster has told it the level.
 func (s *Store) KnowsLevel() bool { return s.level.Load() != unknownLevel }
 
-// SetLevel stores another level.
-func (s *Store) SetLevel(l release.Level) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.err != nil {
-		return s.err
-	}
-	last := s.level.Swap(int32(l))
-	if err := s.write(s.text, s.migrations); err != nil {
-		s.level.Store(last)
-		return err
-	}
-	return nil
-}
+// SetLevel stores another level. The write that raises it to 0.5 also gives each VM of ringo.yaml its ID.
+func (s *Store) SetLevel(l release.Level) error { return s.setLevel(l, false) }
 
 // FollowLevel sets the level of the node's cluster. It takes effect even if it cannot be stored, since the cluster
 // keeps it too.
-func (s *Store) FollowLevel(l release.Level) {
-	if s.SetLevel(l) != nil {
-		s.level.Store(int32(l))
+func (s *Store) FollowLevel(l release.Level) { _ = s.setLevel(l, true) }
+
+func (s *Store) setLevel(l release.Level, evenUnstored bool) error {
+	tx := s.config.Lock()
+	defer tx.Unlock()
+	ids := s.Identities()
+	if l >= release.Level05 {
+		ids = tx.assignIDs(claimingID)
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.err
+	if err == nil {
+		err = s.writeWith(s.text, s.migrations, l, ids)
+	}
+	if err != nil && !evenUnstored {
+		return err
+	}
+	// A node that cannot read its settings has fallen back to its bundle, and does not know which VMs those are.
+	if s.err == nil {
+		s.identities.Store(newIdentityTable(ids))
+	}
+	s.level.Store(int32(l))
+	return err
 }
 
 // levelOf returns the level in a record, which may be nil. Releases up to 0.3 store none, and are told apart by what

@@ -22,14 +22,18 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	defer c.mu.Unlock()
 	b = b.AllowPools(c.knowsPool)
 	s, merged := &c.store, b
-	defer func() { c.current.Store(merged) }()
+	var old *record
+	defer func() {
+		c.current.Store(merged)
+		c.identifyAtStart(old)
+	}()
 	created := s.open(b, disks)
 	s.text, s.inventory, inv.Save = b.Config(), inv.Get(), s.saveInventory
 	var err error
 	if c.tree, err = settings.Read(b.Config()); err != nil {
 		return err
 	}
-	old, err := s.read()
+	old, err = s.read()
 	inv.Lost = b.Node.State != "" && (s.disk == nil || err != nil)
 	if created {
 		s.saveInventory(inv.Get()) // it stores the newest level; an empty store would count as an earlier release's

@@ -229,7 +229,7 @@ func TestNoTakeOverWithoutItsNVRAM(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, n, disk := withSlowStore(t)
 		disk.failAt.Store(disk.flushes.Load() + 3) // after the definition
-		require.ErrorContains(t, n.Editor.TakeOver("desk", []byte(uefi), []byte("of the cluster")), "UEFI variables")
+		require.ErrorContains(t, n.Editor.TakeOver("desk", []byte(uefi), []byte("of the cluster"), ""), "UEFI variables")
 		_, err := n.VMs.Find("desk")
 		require.Error(t, err)
 	})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -36,7 +37,8 @@ type record struct {
 	// Versions that do not know the following keys skip them, and drop them when they write.
 	Seal        string              `yaml:"seal,omitempty"` // see sealOf
 	Inventory   inventory.Inventory `yaml:"inventory,omitempty"`
-	Identities  Identities          `yaml:"identities,omitempty"`
+	Identities  Identities          `yaml:"identities,omitempty"` // the marks, below level 0.5
+	IDs         Identities          `yaml:"ids,omitempty"`
 	NVRAM       nvrams              `yaml:"nvram,omitempty"`
 	Access      string              `yaml:"access,omitempty"`       // an accessRecord in JSON
 	Keys        string              `yaml:"keys,omitempty"`         // ringo.keys without users, since the last key rotation
@@ -58,6 +60,7 @@ func (r *record) decode(text []byte) error {
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
 type Store struct {
 	log    *log.Log
+	config *Config
 	bundle *bundle.Bundle // that the node was started with
 	seal   string
 	disk   state.Keeper // nil without node.state
@@ -74,7 +77,8 @@ type Store struct {
 	transfers atomic.Pointer[[]Transfer]   // replaced under mu
 	usable    atomic.Pointer[state.Keeper] // disk, unless err is set
 
-	poolSecrets atomic.Pointer[string] // likewise; replaced under mu
+	poolSecrets atomic.Pointer[string]        // likewise; replaced under mu
+	identities  atomic.Pointer[identityTable] // likewise; replaced under mu, within a Tx
 
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
@@ -84,8 +88,7 @@ type Store struct {
 	trial      *Trial
 	running    []string
 	inventory  inventory.Inventory
-	identities Identities // replaced only within a Tx
-	nvram      nvrams     // replaced, never changed
+	nvram      nvrams // replaced, never changed
 	singleDisk bool
 }
 
@@ -101,7 +104,7 @@ func (s *Store) Device() string { return s.bundle.Node.State }
 
 // save stores a new ringo.yaml. deleted names the VMs that it no longer has, and stays reports whether a VM was there
 // before and still is.
-func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, ids Identities) error {
+func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, ids Identities, r Rename) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
@@ -115,28 +118,54 @@ func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, 
 	migrations := slices.DeleteFunc(slices.Clone(s.migrations), func(m Migration) bool {
 		return m.Stage == InDoubt && slices.Contains(deleted, m.VM)
 	})
-	last, lastNVRAM := s.identities, s.nvram
-	s.identities, s.nvram = ids, s.nvram.only(stays)
-	if err := s.write(text, migrations); err != nil {
-		s.identities, s.nvram = last, lastNVRAM
+	lastNVRAM, lastRunning := s.nvram, s.running
+	s.nvram = s.nvram.only(stays)
+	if r.From != "" {
+		s.follow(r)
+	}
+	if err := s.writeWith(text, migrations, s.Level(), ids); err != nil {
+		s.nvram, s.running = lastNVRAM, lastRunning
 		return err
 	}
 	s.text, s.migrations = text, migrations
+	s.identities.Store(newIdentityTable(ids))
 	return nil
+}
+
+// follow files what the store has about a renamed VM under its new name. The caller holds mu, and has cloned s.nvram.
+func (s *Store) follow(r Rename) {
+	if text, ok := s.nvram[r.From]; ok {
+		delete(s.nvram, r.From)
+		s.nvram[r.To] = text
+	}
+	if i := slices.Index(s.running, r.From); i >= 0 {
+		s.running = slices.Clone(s.running)
+		s.running[i] = r.To
+	}
 }
 
 // write puts the record on the disk, if there is one. The caller holds mu.
 func (s *Store) write(text []byte, migrations []Migration) error {
+	return s.writeWith(text, migrations, s.Level(), s.Identities())
+}
+
+// writeWith writes a level and identities that are not in effect yet. Their readers take no lock, so they must not see
+// a change that may still fail.
+func (s *Store) writeWith(text []byte, migrations []Migration, level release.Level, ids Identities) error {
 	if s.disk == nil {
 		return nil
+	}
+	var marks Identities
+	if level < release.Level05 {
+		marks, ids = ids.marks(), ids.withIDs()
 	}
 	rotated := s.storedKeys()
 	e := encoders.Get().(*encoder)
 	defer encoders.Put(e)
 	data, err := e.encode(record{
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram, PoolSecrets: s.poolSecretsText(),
-		Seal: s.seal, Inventory: s.inventory, Identities: s.identities, Access: s.accessText(),
-		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: s.Level(),
+		Seal: s.seal, Inventory: s.inventory, Identities: marks, IDs: ids, Access: s.accessText(),
+		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: level,
 		SingleDisk: s.singleDisk,
 	}, s.bundle.Config(), text, s.tables.text())
 	if err != nil {
@@ -194,7 +223,10 @@ func (s *Store) read() (*record, error) {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
 	s.migrations = r.Migrations
-	s.identities = r.Identities
+	ids := Identities{}
+	maps.Copy(ids, r.Identities)
+	maps.Copy(ids, r.IDs)
+	s.identities.Store(newIdentityTable(ids))
 	s.nvram = r.NVRAM
 	s.trial = r.Trial
 	s.running, s.tables.sealed = r.Running, []byte(r.Tables)

@@ -1,12 +1,17 @@
 package store
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Transfer is the record of a VM on its way between this node's ringo.yaml and the cluster. While it exists
 // the cluster may have the VM too, so the node's copy must not run.
 type Transfer struct {
 	VM    string        `yaml:"vm"`
 	Stage TransferStage `yaml:"stage"`
+	// Key is the key of the HA VM that is unprotected, if that has an ID.
+	Key string `yaml:"key,omitempty"`
 	// Receipt is the receipt of a change that was committed just before the transfer. The transfer's own change has the
 	// next number.
 	Receipt uint64 `yaml:"receipt"`
@@ -23,6 +28,9 @@ type Transfer struct {
 	Nodes     string `yaml:"nodes,omitempty"`
 	Preferred string `yaml:"preferred,omitempty"`
 }
+
+// VMKey returns the key of the HA VM that is unprotected.
+func (t Transfer) VMKey() string { return cmp.Or(t.Key, t.VM) }
 
 // TransferStage is how far a transfer has come. The values are stored, so they never change.
 type TransferStage string

@@ -9,6 +9,8 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
+	"ringo/internal/release"
+	"ringo/internal/vmid"
 	"ringo/internal/yamltext"
 	"ringo/node/errdefs"
 )
@@ -106,14 +108,19 @@ func (tx Tx) Replacement(text []byte, seen string) (Change, *bundle.Bundle, erro
 type Draft struct {
 	Tree   *settings.Tree
 	Bundle *bundle.Bundle
-	// KeepNVRAM says that a record under the name of a new VM is its own.
-	KeepNVRAM bool
+	// Rename is set if the draft renames a VM.
+	Rename Rename
+	// Identity is for the one VM that the draft adds. If it is nil, the VM gets a new one.
+	Identity *vmid.Identity
 	// OnlyVM names the VM of DraftVM. The draft changes nothing else, and its Tree must not be changed.
 	OnlyVM string
 
 	text  []byte
 	index *settings.Index // only from DraftVM
 }
+
+// Rename has the names of a VM before and after a change.
+type Rename struct{ From, To string }
 
 // Current is the ringo.yaml that is in effect. It must not be changed, and Commit leaves it as it is.
 func (tx Tx) Current() *Draft { return &Draft{Tree: tx.c.tree, Bundle: tx.Bundle()} }
@@ -213,7 +220,7 @@ func (tx Tx) Diff(d *Draft) []settings.Change { return settings.Diff(tx.c.tree, 
 // Identities is a copy for Commit.
 func (tx Tx) Identities() Identities {
 	ids := Identities{}
-	maps.Copy(ids, tx.c.store.identities)
+	maps.Copy(ids, tx.c.store.Identities())
 	return ids
 }
 
@@ -227,8 +234,8 @@ func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
 		}
 		return names
 	})
-	stays := func(vm string) bool { return (had()[vm] || d.KeepNVRAM) && !slices.Contains(deleted, vm) }
-	if err := tx.c.store.save(d.text, deleted, stays, ids); err != nil {
+	stays := func(vm string) bool { return had()[vm] && !slices.Contains(deleted, vm) }
+	if err := tx.c.store.save(d.text, deleted, stays, ids, d.Rename); err != nil {
 		return err
 	}
 	tx.c.tree, tx.c.index = d.Tree, d.index
@@ -240,11 +247,14 @@ func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
 func (tx Tx) SetIdentities(ids Identities) error {
 	all := func(string) bool { return true }
 	if x := tx.c.index; x != nil && x.Text() != nil {
-		return tx.c.store.save(x.Text(), nil, all, ids)
+		return tx.c.store.save(x.Text(), nil, all, ids, Rename{})
 	}
 	text, err := tx.c.tree.Text()
 	if err != nil {
 		return err
 	}
-	return tx.c.store.save(text, nil, all, ids)
+	return tx.c.store.save(text, nil, all, ids, Rename{})
 }
+
+// Level returns the node's level, which does not change during the transaction.
+func (tx Tx) Level() release.Level { return tx.c.store.Level() }

@@ -56,6 +56,9 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}()
 	l := s.vm.state()
 	arriving := l.job == incoming
+	if !s.vm.IsHA() && !(arriving && l.fromPeer) {
+		s.vm.SetKey(s.vm.Ref().Key())
+	}
 	if err := CheckSavable(v); arriving && err != nil {
 		return c, fmt.Errorf("live migration, or a snapshot with memory: %w", err)
 	}
@@ -134,9 +137,8 @@ func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk
 
 // nicBackend connects NIC i of a definition to its network.
 func (s *Backends) nicBackend(v *bundle.VM, i int, down bool) (hw.NIC, error) {
-	name := v.Name
 	nic, err := s.env.Networks.Plug(v, i, down, s.vm.heap, func(p any, stack []byte) {
-		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", name, p, stack)
+		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", s.vm.Name(), p, stack)
 	})
 	nic.Model, nic.Slot = hw.Model(v.NICs[i].Model), v.NICSlot(i)
 	return nic, err
@@ -155,11 +157,16 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 	if d.SAN == "" {
 		return s.env.Storage.Open(b, v, d, s.vm.heap)
 	}
-	lun, err := s.env.SAN.OpenForVM(&s.owner, d, arriving)
+	lun, err := s.openLUN(d, arriving)
 	if err != nil || d.Format != bundle.FormatQcow2 {
 		return lun, err
 	}
 	return storage.OpenQcow2(b, d, lun, s.vm.heap)
+}
+
+func (s *Backends) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	s.env.SAN.Identify(&s.owner, s.vm.Name(), s.vm.Key())
+	return s.env.SAN.OpenForVM(&s.owner, d, arriving)
 }
 
 func (s *Backends) openCloudInit(b *bundle.Bundle, v *bundle.VM) (*block.Handle, error) {

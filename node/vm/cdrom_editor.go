@@ -17,8 +17,9 @@ var ErrNoDrive = errcode.NotFound.New("no such CD drive", "add a drive to cdroms
 // gets it immediately, even if its guest has locked the tray. The zero value empties the drive.
 func (e *Editor) ChangeMedium(name string, drive int, c bundle.CDROM) error {
 	v, err := e.VMs.Find(name)
-	if cluster := e.VMs.ha.member(); err != nil && cluster != nil && cluster.Has(name) {
-		return cluster.Amend(name, func(text []byte) ([]byte, error) { return withMedium(text, drive, c) })
+	cluster := e.VMs.ha.member()
+	if x, ok := e.VMs.ha.Lookup(name); err != nil && ok && cluster != nil {
+		return cluster.Amend(x.Key, func(text []byte) ([]byte, error) { return withMedium(text, drive, c) })
 	}
 	if err != nil {
 		return err

@@ -126,6 +126,11 @@ func (m *Manager) InClusterPool(d bundle.Disk) bool {
 // IsShared reports whether a disk is one that other nodes reach: a LUN, or a volume of a cluster pool.
 func (m *Manager) IsShared(d bundle.Disk) bool { return d.SAN != "" || m.InClusterPool(d) }
 
+// localHolder returns the holder for the volumes of a VM without HA.
+func (s *Backends) localHolder() catalog.Holder {
+	return catalog.VMHolder(catalog.LocalVM, s.vm.Key(), s.vm.Name())
+}
+
 // openClusterVolume opens a volume of a cluster pool for the VM.
 func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	_, name, _ := strings.Cut(d.Volume, "/")
@@ -145,7 +150,7 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 	}
 	var disk *clusterpool.Disk
 	var err error
-	holder, definition := catalog.Holder{Kind: catalog.LocalVM, Name: s.owner.VM}, ""
+	holder, definition := s.localHolder(), ""
 	if s.vm.IsHA() {
 		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.latest().text)
 	}
@@ -171,13 +176,13 @@ func (s *Backends) openLocalVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bun
 		}
 		h = block.NewHandle(disk, true, disk.Close)
 	} else {
-		disk, err := p.OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: s.owner.VM}, "")
+		disk, err := p.OpenForVM(name, s.localHolder(), "")
 		if err != nil {
 			return nil, storage.ExplainAbsent(p, d.Volume, err)
 		}
 		h = s.volumes.add(clusterVolume{name: d.Volume, Disk: disk, local: true})
 	}
-	s.env.Storage.Share(h, d.Volume, hostdisk.VMUser(s.owner.VM))
+	s.env.Storage.Share(h, d.Volume, hostdisk.VMUser(s.vm.Name()))
 	if d.Format == bundle.FormatQcow2 {
 		return storage.OpenQcow2(b, d, h, s.vm.heap)
 	}

@@ -22,7 +22,7 @@
 //
 // The files by topic:
 //   - lifecycle: vm, lifecycle, jobs, power, powerbutton, policy, autostart, shutdown, hibernation;
-//   - definitions: manager, config, plan, editor, instance, live, rename, uuid, deleteprotection;
+//   - definitions: manager, config, plan, editor, instance, live, identity, rename, uuid, deleteprotection;
 //   - memory: memory, dynamic, tune, capacity;
 //   - disks and devices: backends*, hotplug*, slots, cdrom*, pci, usb, diskusers, readdisk, sharedimage,
 //     clustervolumes;

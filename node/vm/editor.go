@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
+	"ringo/internal/vmid"
 	"ringo/node/errdefs"
 	"ringo/node/network"
 	"ringo/node/store"
@@ -30,8 +31,6 @@ type editMode int
 
 const (
 	keepMACs     editMode = 1 << iota // a VM has run with the definition
-	keepIdentity                      // the VM goes to the cluster or comes back from it
-	keepNVRAM                         // the config store already has the new VM's NVRAM
 	transferring                      // it is a step of a store.Transfer
 )
 
@@ -46,6 +45,26 @@ func (e *Editor) Define(name string, definition []byte, seen string) error {
 // Restore stores a definition with which a VM has run before. Unlike Define it keeps the MAC addresses.
 func (e *Editor) Restore(name string, definition []byte, seen string) error {
 	return e.define(name, definition, seen, keepMACs)
+}
+
+// Receive adds a VM that has existed elsewhere or earlier. It keeps its MAC addresses and its identity. From level 0.5
+// on, an identity without an ID gets one, with a claim.
+func (e *Editor) Receive(name string, definition []byte, x vmid.Identity) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	if _, err := e.editable(tx, name, ""); err != nil {
+		return err
+	}
+	return e.commitReceived(tx, name, definition, x, keepMACs)
+}
+
+func (e *Editor) commitReceived(tx store.Tx, name string, definition []byte, x vmid.Identity, mode editMode) error {
+	d, err := draftOneVM(tx, name, mode, putVM(name, definition))
+	if err != nil {
+		return err
+	}
+	d.Identity = &x
+	return e.commitDraft(tx, mode, d)
 }
 
 // Revert gives an existing VM, local or HA, an earlier definition. The VM keeps the settings that survive a revert,
@@ -125,9 +144,9 @@ func (e *Editor) amend(v *VM, owned bool, change func([]byte) ([]byte, error)) e
 	case v.IsHA() && cluster == nil:
 		return fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
 	case v.IsHA() && owned:
-		return cluster.AmendOwned(name, change)
+		return cluster.AmendOwned(v.Key(), change)
 	case v.IsHA():
-		return cluster.Amend(name, change)
+		return cluster.Amend(v.Key(), change)
 	}
 	return e.edit(name, store.Any, keepMACs, change)
 }
@@ -188,15 +207,15 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 // draft returns the validated result of a change, with MAC addresses for new NICs and UUIDs for new VMs.
 func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error) {
 	d, err := tx.Draft(change)
-	if err == nil && mode&keepMACs == 0 && assignIDs(d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
+	if err == nil && mode&keepMACs == 0 && assignIDs(tx, d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
 		err = tx.Reparse(d)
 	}
 	return d, err
 }
 
 // assignIDs completes the definitions of a changed ringo.yaml, and reports whether that changed it.
-func assignIDs(t *settings.Tree, last, next []bundle.VM) bool {
-	macs, uuids := network.AssignMACs(t, last, next), assignUUIDs(t, last, next)
+func assignIDs(tx store.Tx, t *settings.Tree, last, next []bundle.VM) bool {
+	macs, uuids := network.AssignMACs(t, last, next), assignUUIDs(t, last, next, tx.Level())
 	return keepSlots(t, last, next) || macs || uuids
 }
 
@@ -210,10 +229,19 @@ func (e *Editor) commit(tx store.Tx, mode editMode, change store.Change) error {
 
 // commitVM commits a change that puts or deletes one VM, and has no other effect.
 func (e *Editor) commitVM(tx store.Tx, name string, mode editMode, change store.Change) error {
-	if d := draftVM(tx, name, mode, change); d != nil {
-		return e.commitDraft(tx, mode, d)
+	d, err := draftOneVM(tx, name, mode, change)
+	if err != nil {
+		return err
 	}
-	return e.commit(tx, mode, change)
+	return e.commitDraft(tx, mode, d)
+}
+
+// draftOneVM drafts a change that puts or deletes one VM.
+func draftOneVM(tx store.Tx, name string, mode editMode, change store.Change) (*store.Draft, error) {
+	if d := draftVM(tx, name, mode, change); d != nil {
+		return d, nil
+	}
+	return draft(tx, mode, change)
 }
 
 // draftVM drafts a change without parsing the other VMs. It returns nil if the change has a problem or concerns them.
@@ -234,7 +262,7 @@ func draftVM(tx store.Tx, name string, mode editMode, change store.Change) *stor
 		if network.SharesMAC(b.VMs, append([]bundle.VM{*is}, was...)) {
 			return nil
 		}
-		assignIDs(only, was, []bundle.VM{*is})
+		assignIDs(tx, only, was, []bundle.VM{*is})
 	}
 	return tx.DraftVM(name, only)
 }
@@ -260,18 +288,18 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 	if v := p.switched; v != nil && !v.IsHA() {
 		v.instances.latest().text, _, _ = tx.VMText(v.Name())
 	}
-	d.KeepNVRAM = mode&keepNVRAM != 0
 	last := tx.Current()
-	ids := tx.Identities()
-	if mode&keepIdentity == 0 {
-		ids.Renew(append(p.deleted(), created(last.Bundle, d)...), e.HasSnapshots)
+	ids, err := e.identitiesAfter(tx, d, p.deleted(), mode)
+	if err != nil {
+		p.abort()
+		return err
 	}
-	if err := tx.Commit(d, p.deleted(), ids); err != nil {
+	if err := p.commit(tx, d, ids); err != nil {
 		p.abort()
 		return InDoubt(fmt.Errorf("the change is not made, since it cannot be kept: %w", err))
 	}
-	for v, next := range p.changed {
-		next.text, _, _ = tx.VMText(v.Name())
+	for _, next := range p.changed {
+		next.text, _, _ = tx.VMText(next.def.Name)
 	}
 	e.Extend(last, d)
 	p.apply()
@@ -332,7 +360,7 @@ func (e *Editor) WithMACs(name string, last, next []byte) ([]byte, error) {
 		return next, nil
 	}
 	t := settings.Empty()
-	if err := t.Put("vms", name, next); err != nil || !assignIDs(t, []bundle.VM{*was}, []bundle.VM{*is}) {
+	if err := t.Put("vms", name, next); err != nil || !assignIDs(tx, t, []bundle.VM{*was}, []bundle.VM{*is}) {
 		return next, err
 	}
 	return t.Get("vms", name)

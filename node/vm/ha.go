@@ -12,15 +12,15 @@ import (
 	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/internal/vmid"
 	"ringo/memory/backing"
 	"ringo/node/log"
 	"ringo/node/store"
 )
 
-// Cluster is the interface through which a node reaches its cluster.
+// Cluster is the interface through which a node reaches its cluster. A parameter vm is a name or a selector, and key
+// is a VM.Key.
 type Cluster interface {
-	// Has reports whether the cluster has a VM of that name.
-	Has(vm string) bool
 	// Confirm returns when this node has applied every entry that was committed before the call.
 	Confirm(ctx context.Context) error
 	// Self is this node's name, and Leads reports whether it is the leader.
@@ -28,12 +28,12 @@ type Cluster interface {
 	Leads() bool
 	// Decided waits until a VM has left an epoch, and reports whether it passed from there
 	// directly to this node, to run.
-	Decided(vm string, epoch uint64) bool
+	Decided(key string, epoch uint64) bool
 	// Amend changes the definition of a VM of the cluster.
-	Amend(vm string, change func(definition []byte) ([]byte, error)) error
+	Amend(key string, change func(definition []byte) ([]byte, error)) error
 	// AmendOwned changes the definition of a VM on this node. It has no effect once the VM has left its present epoch.
 	// Its error is ErrInDoubt if the change may still be committed.
-	AmendOwned(vm string, change func(definition []byte) ([]byte, error)) error
+	AmendOwned(key string, change func(definition []byte) ([]byte, error)) error
 	// Check returns why AmendOwned would refuse a definition.
 	Check(vm string, definition []byte) error
 	// CheckDiskMove returns an error if HA VMs cannot move disks.
@@ -44,18 +44,22 @@ type Cluster interface {
 	WriterOf(lun string) string
 	// VolumeUsers returns the VMs whose definitions name each volume of a cluster pool.
 	VolumeUsers() map[string][]string
-	// Lookup returns a VM of the cluster, and SetIdentity changes its Identity.
+	// Lookup and LookupKey return a VM of the cluster.
 	Lookup(vm string) (ClusterVM, bool)
-	SetIdentity(vm, id string) error
+	LookupKey(key string) (ClusterVM, bool)
+	// SetIdentity changes a VM's identity, apart from its ID.
+	SetIdentity(vm string, x vmid.Identity) error
+	// Renamed returns the VMs of the cluster that have former names.
+	Renamed() []Renamed
 	// ReadNVRAM returns the NVRAM of a VM that no node owns.
 	ReadNVRAM(vm string) ([]byte, error)
 	// PeekNVRAM reads a VM's NVRAM for a status. It is cheap to repeat and waits only briefly, but may be out of date.
 	PeekNVRAM(vm string) ([]byte, error)
 	// Claim marks a VM that is still off in an epoch as on, assigned to this node. Unclaim marks it off.
-	Claim(vm string, epoch uint64) error
-	Unclaim(vm string) error
+	Claim(key string, epoch uint64) error
+	Unclaim(key string) error
 	// DropSecondaries waits until none of the present secondaries of a VM on this node can take over.
-	DropSecondaries(ctx context.Context, vm string) error
+	DropSecondaries(ctx context.Context, key string) error
 	// AdmitLocal fails if a local VM would use capacity that is reserved for failover. with and without
 	// are the node's Capacity with and without that VM.
 	AdmitLocal(vm string, with, without backing.Amounts) error
@@ -68,7 +72,7 @@ type HA struct {
 
 	mu      sync.Mutex
 	cluster Cluster  // nil unless the node is a member of one
-	pinned  []string // see Manager.Pin
+	pinned  []string // keys; see Manager.Pin
 }
 
 // SetCluster makes the node a member of a cluster; nil removes it.
@@ -84,12 +88,6 @@ func (h *HA) member() Cluster {
 	return h.cluster
 }
 
-// IsTwin reports whether the cluster has a VM with the name of a local one, outside a transfer.
-func (v *VM) IsTwin() bool {
-	c := v.manager.ha.member()
-	return !v.IsHA() && c != nil && v.manager.checkTransfer(v.Name()) == nil && c.Has(v.Name())
-}
-
 // Add creates a stopped HA VM. onStop is called on another goroutine when the VM has stopped by
 // itself and will not restart, or with the reason when it cannot be started; see GiveUp. cpu is the
 // baseline for a definition that has none.
@@ -99,11 +97,11 @@ func (v *VM) IsTwin() bool {
 // run since.
 //
 // attach gives the VM its NVRAM. A stopped VM cannot be found before it has returned.
-func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error), attach func(*VM) error) (*VM, error) {
+func (h *HA) Add(key, name string, definition []byte, previous uint64, cpu *cpuid.Baseline, onStop func(error), attach func(*VM) error) (*VM, error) {
 	m := h.manager
-	if v := m.lookup(name); v.haState().adopt(previous, onStop) {
+	if v := m.lookupKey(key); v.haState().adopt(previous, onStop) {
 		// The VM arrived with the definition in effect, and a change may be pending.
-		if err := h.Redefine(v, definition); err != nil {
+		if err := h.Redefine(v, name, definition); err != nil {
 			v.log.Logf(log.LevelError, "VM %s: this node cannot have it as it was changed: %v", name, err)
 		}
 		if err := attach(v); err != nil {
@@ -112,18 +110,18 @@ func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Bas
 		}
 		return v, nil
 	}
-	h.CancelIncoming(name, math.MaxUint64)
-	h.DiscardStandby(name)
+	h.CancelIncoming(key, math.MaxUint64)
+	h.DiscardStandby(key)
 	var v *VM
-	err := h.ifFree(name, func(tx store.Tx) (err error) {
-		v, err = h.create(tx, name, definition, &haState{cpu: cpu, onStop: onStop})
+	err := h.ifFree(key, name, func(tx store.Tx) (err error) {
+		v, err = h.create(tx, key, name, definition, &haState{cpu: cpu, onStop: onStop})
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	if err = attach(v); err == nil { // without the lock, since it may wait for a volume
-		err = h.ifFree(name, func(store.Tx) error {
+		err = h.ifFree(key, name, func(store.Tx) error {
 			h.publish(v)
 			return nil
 		})
@@ -135,12 +133,18 @@ func (h *HA) Add(name string, definition []byte, previous uint64, cpu *cpuid.Bas
 	return v, nil
 }
 
-// ifFree calls f under the lock of the settings, unless the node has a VM of that name.
-func (h *HA) ifFree(name string, f func(store.Tx) error) error {
-	tx := h.manager.env.Config.Lock()
+// ifFree calls f under the lock of the settings, unless another VM on this node has the key or the name.
+func (h *HA) ifFree(key, name string, f func(store.Tx) error) error {
+	m := h.manager
+	tx := m.env.Config.Lock()
 	defer tx.Unlock()
-	if h.manager.lookup(name) != nil {
+	if m.lookup(name) != nil || m.lookupKey(key) != nil {
 		return fmt.Errorf("VM %s: %w: this node has one of its own", name, ErrExists)
+	}
+	for _, v := range m.Local() {
+		if IsOn(v.machine().State()) && v.Key() == key {
+			return fmt.Errorf("VM %s: %w: this node's VM %s has been running since it had that name, or is a copy of it", name, ErrExists, v.Name())
+		}
 	}
 	return f(tx)
 }
@@ -155,7 +159,7 @@ func (h *HA) publish(v *VM) {
 }
 
 // create returns a VM that cannot be found before publish.
-func (h *HA) create(tx store.Tx, name string, definition []byte, ha *haState) (*VM, error) {
+func (h *HA) create(tx store.Tx, key, name string, definition []byte, ha *haState) (*VM, error) {
 	m := h.manager
 	b, d, err := tx.ParseVM(name, definition)
 	if err != nil {
@@ -165,18 +169,19 @@ func (h *HA) create(tx store.Tx, name string, definition []byte, ha *haState) (*
 	if err != nil {
 		return nil, err
 	}
+	v.SetKey(key)
 	v.instances.current.Load().text = definition
 	return v, nil
 }
 
 // Receive creates the destination of a live migration of an HA VM, which the source owns in an epoch.
-func (h *HA) Receive(name string, definition []byte, epoch uint64, t *hv.Traits) (*VM, *Incoming, error) {
+func (h *HA) Receive(key, name string, definition []byte, epoch uint64, t *hv.Traits) (*VM, *Incoming, error) {
 	if h.member() == nil {
 		return nil, nil, errcode.NoCluster.Errorf("this node is in no cluster")
 	}
-	h.DiscardStandby(name)
+	h.DiscardStandby(key)
 	tx := h.manager.env.Config.Lock()
-	v, err := h.create(tx, name, definition, &haState{cpu: t.CPU, from: epoch})
+	v, err := h.create(tx, key, name, definition, &haState{cpu: t.CPU, from: epoch})
 	if err == nil {
 		h.publish(v)
 	}
@@ -201,7 +206,7 @@ func (h *HA) arrive(v *VM, t *hv.Traits) (*VM, *Incoming, error) {
 // that Add has adopted stays regardless of later decisions: only the cluster removes it then.
 func (h *HA) Decided(v *VM) bool {
 	ha := v.ha.Load()
-	if c := h.member(); ha == nil || c != nil && c.Decided(v.Name(), ha.from) {
+	if c := h.member(); ha == nil || c != nil && c.Decided(v.Key(), ha.from) {
 		return !v.state().deleted
 	}
 	return !ha.abandon()
@@ -209,20 +214,20 @@ func (h *HA) Decided(v *VM) bool {
 
 // CancelIncoming ends a live migration to this node that began before an epoch, unless Add has
 // adopted the VM.
-func (h *HA) CancelIncoming(name string, before uint64) {
-	if ha := h.manager.lookup(name).haState(); ha != nil && ha.from < before && ha.abandon() {
+func (h *HA) CancelIncoming(key string, before uint64) {
+	if ha := h.manager.lookupKey(key).haState(); ha != nil && ha.from < before && ha.abandon() {
 		h.Destroy(ha.vm)
 	}
 }
 
-// Redefine replaces the definition of an HA VM.
-func (h *HA) Redefine(v *VM, definition []byte) error {
+// Redefine replaces the name and the definition of an HA VM.
+func (h *HA) Redefine(v *VM, name string, definition []byte) error {
 	tx := h.manager.env.Config.Lock()
 	defer tx.Unlock()
 	if bytes.Equal(v.instances.latest().text, definition) {
 		return nil
 	}
-	b, d, err := tx.ParseVM(v.Name(), definition)
+	b, d, err := tx.ParseVM(name, definition)
 	if err != nil {
 		return err
 	}

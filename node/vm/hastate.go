@@ -92,7 +92,7 @@ func (s *haState) ensureRunning() {
 			if err := v.machine().Resume(); err != nil && !errors.Is(err, hv.ErrMoving) {
 				v.log.Logf(log.LevelError, "%v", err)
 			}
-		case v.manager.ha.isPinned(v.Name()), s.isLeftOff():
+		case v.manager.ha.isPinned(v.Key()), s.isLeftOff():
 		case l.phase != restarting && !IsOn(state) && state != hv.StateCrashed:
 			v.policy.startOrRetry("the cluster wants it to run here")
 		}
@@ -151,7 +151,7 @@ func (s *haState) reportOff() { s.report(true) }
 
 func (s *haState) report(always bool) {
 	v := s.vm
-	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.hidesStops() || v.manager.ha.isPinned(v.Name()) {
+	if state := v.machine().State(); IsOn(state) || state == hv.StateCrashed || v.manager.hidesStops() || v.manager.ha.isPinned(v.Key()) {
 		return
 	}
 	v.mu.Lock()

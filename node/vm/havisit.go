@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/hv"
+	"ringo/internal/vmid"
 	"ringo/node/errdefs"
 )
 
@@ -16,8 +17,9 @@ import (
 
 // ClusterVM is an HA VM as recorded in the cluster's state.
 type ClusterVM struct {
+	Name, Key       string
 	Definition      []byte
-	Identity        string // see store.Identities
+	Identity        vmid.Identity
 	Owner           string // empty while no node has it
 	On              bool
 	Volumes         []string // of cluster pools, as POOL/NAME
@@ -32,44 +34,19 @@ func (h *HA) Lookup(name string) (ClusterVM, bool) {
 	return ClusterVM{}, false
 }
 
+func (h *HA) lookupKey(key string) (ClusterVM, bool) {
+	if c := h.member(); c != nil {
+		return c.LookupKey(key)
+	}
+	return ClusterVM{}, false
+}
+
 // ReadNVRAM returns the NVRAM of an HA VM that no node owns.
 func (h *HA) ReadNVRAM(name string) ([]byte, error) {
 	if c := h.member(); c != nil {
 		return c.ReadNVRAM(name)
 	}
 	return nil, fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
-}
-
-// Identity distinguishes a VM from earlier ones with the same name; see store.Identities. It fails
-// if neither this node nor its cluster has such a VM.
-func (m *Manager) Identity(name string) (string, error) {
-	v, err := m.Find(name)
-	if err == nil && !v.IsHA() {
-		return m.env.Config.Store().Identity(name), nil
-	}
-	if x, ok := m.ha.Lookup(name); ok {
-		return x.Identity, nil
-	}
-	return "", err
-}
-
-// SetIdentity changes a VM's Identity.
-func (m *Manager) SetIdentity(name, id string) error {
-	v, err := m.Find(name)
-	if _, ok := m.ha.Lookup(name); ok && (err != nil || v.IsHA()) {
-		return m.ha.member().SetIdentity(name, id)
-	}
-	if err != nil || m.env.Config.Store().Identity(name) == id {
-		return err
-	}
-	tx := m.env.Config.Lock()
-	defer tx.Unlock()
-	ids := tx.Identities()
-	ids[name] = id
-	if id == "" {
-		delete(ids, name)
-	}
-	return tx.SetIdentities(ids)
 }
 
 // errElsewhere is the error for an HA VM that is, or is about to be, on another node.
@@ -109,7 +86,7 @@ func (m *Manager) Visit(name string) (v *VM, end func() error, err error) {
 		if err := m.ha.Confirm(m.env.Life); err != nil {
 			return fmt.Errorf("VM %s: %w: it may have been started meanwhile: %w", name, hv.ErrState, err)
 		}
-		now, ok := m.ha.Lookup(name)
+		now, ok := m.ha.lookupKey(x.Key)
 		if released := now.Owner == "" && now.Previous == x.Epoch && x.Owner != ""; !ok || now.Epoch != x.Epoch && !released {
 			return fmt.Errorf("VM %s: %w: it was started meanwhile", name, hv.ErrState)
 		}
@@ -134,13 +111,14 @@ func (m *Manager) Inspect(name string) (v *VM, end func(), err error) {
 	}
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
-	b, d, err := tx.ParseVM(name, x.Definition)
+	b, d, err := tx.ParseVM(x.Name, x.Definition)
 	if err == nil {
 		v, err = newVM(m, b, d, &haState{})
 	}
 	if err != nil {
 		return nil, nil, err
 	}
+	v.SetKey(x.Key)
 	v.instances.current.Load().text = x.Definition
 	return v, func() { _ = v.machine().Close() }, nil // it has never run
 }
@@ -158,20 +136,20 @@ func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
 	if !ok || err == nil && !v.IsHA() {
 		return v, func() {}, err
 	}
-	if !h.setPinned(name, true) {
+	if !h.setPinned(x.Key, true) {
 		return nil, nil, fmt.Errorf("VM %s: %w", name, ErrCopying)
 	}
 	if err != nil {
 		v, err = h.claim(name, x)
 	}
 	unpin = func() {
-		v := m.lookup(name)
-		if v == nil || !v.IsHA() {
-			h.setPinned(name, false)
+		v := m.lookupKey(x.Key)
+		if v == nil {
+			h.setPinned(x.Key, false)
 			return
 		}
 		_ = v.operate(func() error { // in one step, or the cluster's Run could start it in between
-			h.setPinned(name, false)
+			h.setPinned(x.Key, false)
 			if ha := v.ha.Load(); ha != nil {
 				ha.reportOff()
 			}
@@ -191,35 +169,35 @@ func (h *HA) claim(name string, x ClusterVM) (*VM, error) {
 	}
 	w := h.manager.Watch()
 	defer w.Close()
-	if err := h.member().Claim(name, x.Epoch); err != nil {
+	if err := h.member().Claim(x.Key, x.Epoch); err != nil {
 		return nil, err
 	}
 	for timeout := time.After(claimTimeout); ; {
-		if v := h.manager.lookup(name); v.haState().adopted() {
+		if v := h.manager.lookupKey(x.Key); v.haState().adopted() {
 			return v, nil
 		}
 		select {
 		case <-w.C:
 		case <-timeout:
-			return nil, errors.Join(fmt.Errorf("%w: %q has not come to this node", errdefs.ErrNoVM, name), h.member().Unclaim(name))
+			return nil, errors.Join(fmt.Errorf("%w: %q has not come to this node", errdefs.ErrNoVM, name), h.member().Unclaim(x.Key))
 		}
 	}
 }
 
 // setPinned sets the flag, and reports whether it changed.
-func (h *HA) setPinned(name string, pinned bool) bool {
+func (h *HA) setPinned(key string, pinned bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	was := slices.Contains(h.pinned, name)
-	h.pinned = slices.DeleteFunc(h.pinned, func(o string) bool { return o == name })
+	was := slices.Contains(h.pinned, key)
+	h.pinned = slices.DeleteFunc(h.pinned, func(o string) bool { return o == key })
 	if pinned {
-		h.pinned = append(h.pinned, name)
+		h.pinned = append(h.pinned, key)
 	}
 	return was != pinned
 }
 
-func (h *HA) isPinned(name string) bool {
+func (h *HA) isPinned(key string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Contains(h.pinned, name)
+	return slices.Contains(h.pinned, key)
 }

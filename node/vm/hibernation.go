@@ -82,7 +82,7 @@ func (v *VM) endResuming(resumed bool, err error) error {
 	v.noteStart(err)
 	switch {
 	case err == nil || v.state().deleted:
-	case v.IsHA() && !v.manager.ha.isPinned(v.Name()):
+	case v.IsHA() && !v.manager.ha.isPinned(v.Key()):
 		v.policy.retry("the cluster wants it to run here", err)
 	case errors.Is(err, clusterpool.ErrUnavailable):
 		v.policy.retry("until its SAN is there", err)

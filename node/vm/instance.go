@@ -38,6 +38,7 @@ type Machine interface {
 type machine interface {
 	Machine
 	Reason() hv.Reason
+	Rename(name string)
 	Uptime() time.Duration
 	Start() error
 	StartFrom(hw.BootOnce) error
@@ -192,9 +193,10 @@ func (s *instances) held() uint64 {
 // config store's lock.
 func (v *VM) redefine(next *instance) {
 	_ = v.operate(func() error {
-		last := v.Latest()
+		last, name := v.Latest(), v.Name()
 		v.instances.next.Store(next)
 		v.applyNext()
+		v.applyName(name)
 		v.nvram.followDisks(last)
 		v.drives.applyMedia()
 		v.backends.selectUSB()

@@ -45,6 +45,7 @@ const (
 	inDoubt        // its migration has ended with a restart of either node, and the outcome is not known
 	movingDisk     // one of its disks moves to another backend
 	switching      // HA is turned on or off while it is on
+	renaming       // it gets another name
 )
 
 // lifecycle is the state machine of a VM. VM.mu guards it.

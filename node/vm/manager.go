@@ -12,6 +12,7 @@ import (
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/internal/passthrough"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/node/admission"
 	"ringo/node/errdefs"
@@ -127,7 +128,7 @@ func (m *Manager) haVMs() []*VM {
 	return m.clustered
 }
 
-// Find returns the VM with the given name.
+// Find returns the VM with a name or a selector.
 func (m *Manager) Find(name string) (*VM, error) {
 	if v := m.lookup(name); v != nil {
 		return v, nil
@@ -142,8 +143,11 @@ func (m *Manager) Find(name string) (*VM, error) {
 	return nil, errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, name), names)
 }
 
-// lookup returns a VM by its name; nil if there is none.
+// lookup returns the VM with a name or a selector, or nil.
 func (m *Manager) lookup(name string) *VM {
+	if id, ok := vmid.Selected(name); ok {
+		return m.lookupID(id)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if v := m.named[name]; v != nil {

@@ -47,6 +47,9 @@ type NVRAM struct {
 	key     atomic.Pointer[poolkey.Key] // nil unless it is sealed (nvramseal.go); replaced under mu
 	opener  atomic.Pointer[poolkey.Key] // of the sealed record that was read last
 
+	filing  oplock.Mutex // guards filedAs; taken after mu
+	filedAs string       // the name of a local VM's record in the config store
+
 	mu      oplock.Mutex // one write at a time; guards the fields below
 	stored  []byte
 	inDoubt bool                   // the last write has failed, or had another key
@@ -237,6 +240,24 @@ func (n *NVRAM) Problem() error {
 
 // attachLocal stores the content of a local VM in the config store.
 func (n *NVRAM) attachLocal(stored []byte) {
-	s, name := n.vm.manager.env.Config.Store(), n.vm.Name()
-	n.Attach(stored, func(content []byte) error { return s.SetNVRAM(name, n.Sealed(content)) })
+	n.filing.Lock()
+	n.filedAs = n.vm.Name()
+	n.filing.Unlock()
+	n.Attach(stored, func(content []byte) error {
+		n.filing.Lock()
+		defer n.filing.Unlock()
+		return n.vm.manager.env.Config.Store().SetNVRAM(n.filedAs, n.Sealed(content))
+	})
+}
+
+// renameRecord calls commit, which moves the record of a local VM to a new name. No write of the guest goes to the
+// old name afterwards.
+func (n *NVRAM) renameRecord(to string, commit func() error) error {
+	n.filing.Lock()
+	defer n.filing.Unlock()
+	if err := commit(); err != nil {
+		return err
+	}
+	n.filedAs = to
+	return nil
 }

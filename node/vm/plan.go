@@ -19,6 +19,7 @@ type plan struct {
 	gone    []*VM
 	// switched is the VM whose transfer adds it to ringo.yaml or removes it, while it stays on this node.
 	switched *VM
+	renamed  *VM
 	mode     editMode
 }
 
@@ -40,6 +41,11 @@ func prepare(m *Manager, d *store.Draft, mode editMode, remove func(*VM) error) 
 	named := map[string]*VM{}
 	for _, v := range slices.Concat(m.haVMs(), local) {
 		named[v.Name()] = v
+	}
+	if r := d.Rename; r.From != "" {
+		p.renamed = named[r.From]
+		named[r.To] = p.renamed
+		delete(named, r.From)
 	}
 	for i := range defined {
 		if err := p.add(b, &defined[i], named[defined[i].Name]); err != nil {
@@ -121,6 +127,15 @@ func (p *plan) deleted() (names []string) {
 	return names
 }
 
+// commit stores the change.
+func (p *plan) commit(tx store.Tx, d *store.Draft, ids store.Identities) error {
+	commit := func() error { return tx.Commit(d, p.deleted(), ids) }
+	if p.renamed != nil {
+		return p.renamed.nvram.renameRecord(d.Rename.To, commit)
+	}
+	return commit()
+}
+
 // apply makes the change.
 func (p *plan) apply() {
 	m := p.manager
@@ -132,7 +147,7 @@ func (p *plan) apply() {
 		}
 		v.log.Logf(log.LevelInfo, "VM %s: %s", v.Name(), what)
 	}
-	for _, v := range p.added { // one that was renamed, or could not be loaded, has a record
+	for _, v := range p.added { // one that could not be loaded has a record
 		v.nvram.attachLocal(m.env.Config.Store().NVRAM(v.Name()))
 	}
 	if p.switched != nil {

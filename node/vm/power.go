@@ -119,7 +119,7 @@ func (v *VM) bootBy(start func(machine) error) error {
 func errDeleted(v *VM) error { return fmt.Errorf("%w: %q; it was deleted", errdefs.ErrNoVM, v.Name()) }
 
 func errCannotStart(v *VM, j job) error {
-	if j == noJob || j == copying || j == movingDisk || j == switching {
+	if j == noJob || j == copying || j == movingDisk || j == switching || j == renaming {
 		return errBusy(v, j)
 	}
 	return fmt.Errorf("VM %s: cannot start: %w; it is not certain where it runs", v.Name(), hv.ErrMoving)
@@ -134,6 +134,8 @@ func errBusy(v *VM, j job) error {
 		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrCopying)
 	case switching:
 		return errSwitching(v.Name())
+	case renaming:
+		return fmt.Errorf("VM %s: %w: it is being renamed; try again", v.Name(), hv.ErrState)
 	case movingDisk:
 		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrMovingDisk)
 	}

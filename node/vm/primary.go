@@ -106,7 +106,7 @@ func (v *VM) dropSecondaries() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), dropTimeout)
 	defer cancel()
-	err := c.DropSecondaries(ctx, v.Name())
+	err := c.DropSecondaries(ctx, v.Key())
 	for _, p := range v.state().primaries {
 		if err == nil {
 			err = await(ctx, p.ended)

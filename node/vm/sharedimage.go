@@ -43,7 +43,7 @@ type pendingImage struct {
 
 // openPending opens the LUN of a shared image, and reads only the image's geometry.
 func (s *Backends) openPending(b *bundle.Bundle, d *bundle.Disk) (*pendingImage, error) {
-	lun, err := s.env.SAN.OpenForVM(&s.owner, d, true)
+	lun, err := s.openLUN(d, true)
 	if err != nil {
 		return nil, err
 	}

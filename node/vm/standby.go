@@ -10,11 +10,11 @@ import (
 
 // ReceiveStandby creates the secondary of a fault-tolerant VM. It has its memory, but is not among the
 // node's VMs before Promote. Like any incoming VM it has no link, and writes neither disks nor NVRAM.
-func (h *HA) ReceiveStandby(name string, definition []byte, t *hv.Traits) (*VM, *Incoming, error) {
+func (h *HA) ReceiveStandby(key, name string, definition []byte, t *hv.Traits) (*VM, *Incoming, error) {
 	m := h.manager
 	var v *VM
-	err := h.ifFree(name, func(tx store.Tx) (err error) {
-		if v, err = h.create(tx, name, definition, &haState{cpu: t.CPU}); err == nil {
+	err := h.ifFree(key, name, func(tx store.Tx) (err error) {
+		if v, err = h.create(tx, key, name, definition, &haState{cpu: t.CPU}); err == nil {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			m.standbys = append(slices.Clip(m.standbys), v)
@@ -29,9 +29,9 @@ func (h *HA) ReceiveStandby(name string, definition []byte, t *hv.Traits) (*VM, 
 }
 
 // DiscardStandby destroys the secondary of a VM, if this node has one.
-func (h *HA) DiscardStandby(name string) {
+func (h *HA) DiscardStandby(key string) {
 	for _, v := range h.Standbys() {
-		if v.Name() == name {
+		if v.Key() == key {
 			h.Destroy(v)
 		}
 	}
@@ -58,7 +58,11 @@ func (in *Incoming) VM() *VM { return in.vm }
 // the given epoch, so HA.Add adopts it.
 func (in *Incoming) Promote(from uint64, run bool) error {
 	v, m := in.vm, in.vm.manager
-	return m.ha.ifFree(v.Name(), func(store.Tx) error {
+	name := v.Name()
+	if x, ok := m.ha.lookupKey(v.Key()); ok { // a standby learns of a rename only when it is adopted
+		name = x.Name
+	}
+	return m.ha.ifFree(v.Key(), name, func(store.Tx) error {
 		v.ha.Load().from, in.promoted = from, true
 		in.AwaitCluster(run)
 		m.mu.Lock()

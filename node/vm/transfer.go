@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/hv"
+	"ringo/internal/vmid"
 	"ringo/node/log"
 	"ringo/node/store"
 )
@@ -139,19 +140,19 @@ func (e *Editor) HandOver(name string) error {
 	if v := e.VMs.lookup(name); v != nil && v.IsSwitching() {
 		v.reserveLUNsAs(true)
 	}
-	return e.remove(name, store.Any, keepIdentity|transferring)
+	return e.remove(name, store.Any, transferring)
 }
 
-// TakeOver adds a former HA VM to ringo.yaml. It keeps its MAC addresses, its NVRAM and its snapshots. nvram is used
+// TakeOver adds a former HA VM to ringo.yaml. It keeps its MAC addresses, its NVRAM and its identity. nvram is used
 // only if the VM is not switching.
-func (e *Editor) TakeOver(name string, definition, nvram []byte) error {
+func (e *Editor) TakeOver(name string, definition, nvram []byte, x vmid.Identity) error {
 	tx := e.VMs.env.Config.Lock()
 	_, exists, err := tx.VMText(name)
 	if exists != "" { // this node could not load it
 		err = fmt.Errorf("VM %s: %w", name, ErrExists)
 	}
 	if err == nil {
-		err = e.commitVM(tx, name, keepMACs|keepIdentity|transferring, putVM(name, definition))
+		err = e.commitReceived(tx, name, definition, x, keepMACs|transferring)
 	}
 	tx.Unlock()
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"ringo/hv"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/node/log"
 )
 
-// A twin is a local VM with the same name as a VM of the cluster. It may be the same VM: one whose
-// protection was being changed, that was restored while its node was down, or that the bundle has
-// defined again.
+// A twin is a local VM that is, or may be, a copy of a VM of the cluster: its protection was being changed, it was
+// restored while its node was down, or the bundle has defined it again. vmid.MayBeTwins decides. A twin never starts.
 
 // confirmTimeout is how long a node waits for the quorum to confirm its view of the cluster.
 const confirmTimeout = 10 * time.Second
@@ -44,6 +44,20 @@ func (h *HA) Leads() bool {
 	return c != nil && c.Leads()
 }
 
+// IsTwin reports whether a local VM is a twin, outside a transfer.
+func (v *VM) IsTwin() bool {
+	if v.IsHA() || v.manager.ha.member() == nil || v.manager.checkTransfer(v.Name()) != nil {
+		return false
+	}
+	name, identity := v.Name(), v.Identity()
+	for _, selector := range []string{name, identity.ID().Selector()} {
+		if x, ok := v.manager.ha.Lookup(selector); ok && vmid.MayBeTwins(name, identity, x.Name, x.Identity) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkName refuses to start a local VM that is a twin, or may be one.
 func (h *HA) checkName(v *VM) error {
 	if v.IsHA() {
@@ -51,6 +65,11 @@ func (h *HA) checkName(v *VM) error {
 	}
 	if err := h.manager.checkTransfer(v.Name()); err != nil {
 		return err
+	}
+	if v.ID() != "" {
+		if x, ok := h.Lookup(v.ID().Selector()); ok {
+			return fmt.Errorf("VM %s: cannot start: %w: the cluster has it as the protected VM %s, which would run twice; delete this node's own", v.Name(), ErrExists, x.Name)
+		}
 	}
 	if v.IsTwin() {
 		return fmt.Errorf("VM %s: cannot start: %w: the cluster has a protected VM of this name, which would run twice; delete or rename this node's own", v.Name(), ErrExists)

@@ -13,6 +13,7 @@ import (
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
+	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/admission"
 	"ringo/node/errdefs"
@@ -29,6 +30,8 @@ type VM struct {
 	heap     *budget.Account
 	log      *log.Source
 	ha       atomic.Pointer[haState] // nil for a VM of ringo.yaml; a transfer changes it
+	id       atomic.Pointer[vmid.ID] // nil until Identity has seen one
+	key      atomic.Pointer[string]  // nil until a local VM starts
 	cpu      *cpuid.Baseline         // for a definition without one; nil: the host's. The config store's lock guards it
 
 	instances instances

@@ -60,7 +60,7 @@ func history(t *testing.T, f func(*State, *Change)) *State {
 	edit(Edit{Copies: 3})
 	edit(Edit{Trash: 1000})
 	edit(Edit{Restore: "w"})
-	acquire(Holder{HAVM, "vm"})
+	acquire(Holder{Kind: HAVM, Name: "vm"})
 	owner(Update{Grant: &Grant{Least: 2, Most: 5}})
 	owner(Update{Shorten: 3})
 	owner(Update{AddLeg: &[]string{}})

@@ -15,7 +15,7 @@ const LocalNode = "."
 func (v *Volume) localUser() string {
 	switch {
 	case v.Holder.Kind == LocalVM:
-		return "VM " + v.Holder.Name
+		return "VM " + v.Holder.VM()
 	case v.Holder.Kind == Task:
 		return "a task"
 	case len(v.Readers) > 0:

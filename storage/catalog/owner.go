@@ -24,7 +24,7 @@ func (s *State) acquire(from string, a *Acquire) error {
 		return fmt.Errorf("the volume: %w", ErrNotFound)
 	case v.Epoch != a.Epoch || repair && v.Owner != "":
 		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
-	case a.Frozen && a.Holder.Kind == LocalVM && v.Holder == a.Holder:
+	case a.Frozen && a.Holder.Kind == LocalVM && v.Holder.Is(a.Holder):
 		s.handOver(s.editVolume(v.ID), from, a.Holder, true)
 		return nil
 	case !repair && v.User() != "":
@@ -268,7 +268,16 @@ func (s *State) SetHolderKind(node string, was Holder, kind HolderKind) {
 		return
 	}
 	s.Clock++
-	s.each(func(v *Volume) bool { return v.Owner == node && v.Holder == was }, func(v *Volume) { v.Holder.Kind = kind })
+	s.each(func(v *Volume) bool { return v.Owner == node && v.Holder.Is(was) }, func(v *Volume) { v.Holder.Kind = kind })
+}
+
+// Relabel gives the volumes of a renamed VM its new name. They stay open and keep their epochs.
+func (s *State) Relabel(h Holder) {
+	if s == nil {
+		return
+	}
+	s.Clock++
+	s.each(func(v *Volume) bool { return v.Holder.Is(h) }, func(v *Volume) { v.Holder = h })
 }
 
 // hasTask reports whether a node holds a volume for itself, and not for a VM.

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -85,8 +86,25 @@ type Snapshot struct {
 // Holder says for what the owner has a volume.
 type Holder struct {
 	Kind HolderKind `json:"kind"`
-	Name string     `json:"name,omitempty"` // of the VM
+	// Name is the key of the VM, which no rename changes.
+	Name string `json:"name,omitempty"`
+	// Label is the name to show for the VM, if that is not Name. It only informs.
+	Label string `json:"label,omitempty"`
 }
+
+// VMHolder returns the holder for a VM with a key and a name.
+func VMHolder(kind HolderKind, key, name string) Holder {
+	if name == key {
+		return Holder{Kind: kind, Name: key}
+	}
+	return Holder{Kind: kind, Name: key, Label: name}
+}
+
+// Is reports whether two holders are the same, whatever their labels are.
+func (h Holder) Is(other Holder) bool { return h.Kind == other.Kind && h.Name == other.Name }
+
+// VM returns the name of the holder's VM, or "".
+func (h Holder) VM() string { return cmp.Or(h.Label, h.Name) }
 
 // HolderKind decides what happens to a volume when its owner is lost.
 type HolderKind string
@@ -118,7 +136,7 @@ func (v *Volume) User() string {
 	case v.Owner == LocalNode || v.Readers[LocalNode] != 0:
 		return v.localUser()
 	case v.Holder.Kind == HAVM || v.Holder.Kind == LocalVM:
-		return fmt.Sprintf("VM %s on node %s", v.Holder.Name, v.Owner)
+		return fmt.Sprintf("VM %s on node %s", v.Holder.VM(), v.Owner)
 	case v.Holder.Kind == Task:
 		return "a task of node " + v.Owner
 	case len(v.Readers) > 0:

@@ -51,7 +51,7 @@ func (w world) edit(e Edit) Change {
 }
 
 func (w world) acquire(kind HolderKind) Change {
-	return Change{Acquire: &Acquire{Volume: theVolume, Epoch: w.v().Epoch, Holder: Holder{kind, "web"}}}
+	return Change{Acquire: &Acquire{Volume: theVolume, Epoch: w.v().Epoch, Holder: Holder{Kind: kind, Name: "web"}}}
 }
 
 func (w world) leg(n uint32) *LegRef { return &LegRef{theVolume, w.v().Epoch, n, w.v().Leg(n).Fence} }

@@ -64,6 +64,8 @@ type About struct {
 	// On says that the VM was running or paused. Releases up to 0.3 did not set it.
 	On      bool      `json:"on,omitempty"`
 	Expires time.Time `json:"expires,omitzero"`
+	// IsID says that Identity is the VM's ID. VM and Definition then have the name that it had at the time.
+	IsID bool `json:"is-id,omitempty"`
 	// LeftOut describes the disks that the VM's definition excludes from snapshots.
 	LeftOut []string `json:"left-out,omitempty"`
 }

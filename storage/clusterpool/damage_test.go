@@ -238,9 +238,9 @@ func TestDamagedNVRAMOnOneLeg(t *testing.T) {
 			b.luns[nearDisk].Corrupt(start+at, func(data []byte) { data[2] ^= 4 })
 
 			requireNewer(b.nodes["a"].ReadNVRAM(id))
-			requireNewer(b.nodes["a"].OpenNVRAM(id, "v"))
+			requireNewer(b.nodes["a"].OpenNVRAM(id, "v", "v"))
 			b.luns[farDisk].SetPower(false)
-			requireNewer(b.nodes["a"].OpenNVRAM(id, "v"))
+			requireNewer(b.nodes["a"].OpenNVRAM(id, "v", "v"))
 		})
 	}
 }

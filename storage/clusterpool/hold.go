@@ -18,7 +18,7 @@ func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) 
 	defer m.lock(id)()
 	if o := m.lookup(id); o != nil {
 		s := m.State()
-		if v := s.Volumes[id]; holder.Kind != catalog.Task && (v == nil || holder != v.Holder && !(s.IsLocal() && v.Holder == task)) {
+		if v := s.Volumes[id]; holder.Kind != catalog.Task && (v == nil || !holder.Is(v.Holder) && !(s.IsLocal() && v.Holder == task)) {
 			return nil, inUse(v)
 		}
 		o.users++
@@ -75,7 +75,7 @@ func (m *Manager) acquire(ctx context.Context, id catalog.ID, holder catalog.Hol
 		switch {
 		case v == nil:
 			return nil, nil, pool.ErrAbsent
-		case mine && v.Holder == holder && !m.isSpent(v):
+		case mine && v.Holder.Is(holder) && !m.isSpent(v):
 			return s, v, nil
 		case mine && v.Holder.Kind == catalog.HAVM && !m.isSpent(v):
 			return nil, nil, inUse(v)

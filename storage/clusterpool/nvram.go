@@ -67,12 +67,12 @@ func (m *Manager) findNVRAM(id catalog.ID) (*Pool, *catalog.Volume, error) {
 }
 
 // OpenNVRAM opens an NVRAM volume for the HA VM that this node owns, and repairs a copy that is damaged.
-func (m *Manager) OpenNVRAM(id catalog.ID, vm string) (*Disk, error) {
+func (m *Manager) OpenNVRAM(id catalog.ID, key, name string) (*Disk, error) {
 	p, v, err := m.findNVRAM(id)
 	if err != nil {
 		return nil, err
 	}
-	d, err := p.openForVM(v, catalog.Holder{Kind: catalog.HAVM, Name: vm}, "")
+	d, err := p.openForVM(v, catalog.VMHolder(catalog.HAVM, key, name), "")
 	if err != nil {
 		return nil, err
 	}

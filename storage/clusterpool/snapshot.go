@@ -115,13 +115,13 @@ func (p *Pool) Revert(list ...pool.Pair) error {
 	return nil
 }
 
-// CheckRevert says why Revert would refuse a volume once a VM has released it.
-func (p *Pool) CheckRevert(volume, vm string) error {
+// CheckRevert says why Revert would refuse a volume once the VM with a key has released it.
+func (p *Pool) CheckRevert(volume, key string) error {
 	v, err := p.findWritable(volume)
 	switch m := p.manager; {
 	case err != nil:
 		return err
-	case v.User() != "" && (v.Holder.Name != vm && !m.hasEndedTask(v) || v.Owner != m.env.Node):
+	case v.User() != "" && (v.Holder.Name != key && !m.hasEndedTask(v) || v.Owner != m.env.Node):
 		return inUse(v)
 	case m.AvailableCopies(v) == 0:
 		return fmt.Errorf("volume %s: %w: no current copy is reachable", v.FullName(), ErrUnavailable)

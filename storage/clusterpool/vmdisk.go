@@ -227,7 +227,7 @@ func (d *Disk) activate(h *block.Handle, err error) {
 func (d *Disk) assigned() *catalog.Volume {
 	m := d.manager
 	v := m.State().Volumes[d.owned.legs.id]
-	if v == nil || v.Owner != m.env.Node || v.Holder != d.owned.holder || m.isSpent(v) {
+	if v == nil || v.Owner != m.env.Node || !v.Holder.Is(d.owned.holder) || m.isSpent(v) {
 		return nil
 	}
 	return v

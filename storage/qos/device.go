@@ -82,6 +82,17 @@ func (d *Device) Join(name string, disk block.Disk) *Share {
 	return &Share{Forward: block.Forward{Below: disk}, party: p, first: first}
 }
 
+// Rename gives a party another name, unless that is taken. It keeps its disks and its account.
+func (d *Device) Rename(from, to string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p := d.parties[from]; p != nil && d.parties[to] == nil {
+		delete(d.parties, from)
+		p.name = to
+		d.parties[to] = p
+	}
+}
+
 // leave follows the close of one of a party's disks.
 func (d *Device) leave(s *Share) {
 	d.mu.Lock()

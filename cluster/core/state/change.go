@@ -13,7 +13,7 @@ import (
 )
 
 // Change is one log entry: exactly one of its operations is set. A user's change carries the
-// version on which it is based.
+// version on which it is based. Each field that is called VM has a VM.Key.
 type Change struct {
 	// Request lets the proposer recognize the entry; 0 if no caller waits for it.
 	Request uint64 `json:"request,omitempty"`
@@ -35,9 +35,11 @@ type Change struct {
 	Policy         *Policy         `json:"policy,omitempty"`
 	Suspend        *Suspend        `json:"suspend,omitempty"`
 
-	Define  *VM     `json:"define,omitempty"`   // a VM, or its new definition
+	Define  *VM     `json:"define,omitempty"`   // a VM, or its new definition and name
 	InEpoch uint64  `json:"in-epoch,omitempty"` // if not 0, Define fails unless the VM has this epoch
 	Delete  *Delete `json:"delete,omitempty"`
+	// AssignIDs stands alone, or with the Policy that raises the level.
+	AssignIDs *AssignIDs `json:"assign-ids,omitempty"`
 	// RunsOn is the node on which a VM runs while its HA is turned on by Define, or off by Delete in InEpoch. It
 	// needs level 0.4.
 	RunsOn   string    `json:"runs-on,omitempty"`
@@ -176,6 +178,8 @@ func (c *Change) Encode() []byte {
 	var level release.Level
 	if c.Policy != nil {
 		level = c.Policy.Level
+	} else if c.AssignIDs != nil || c.Define != nil && c.Define.FixedKey != "" {
+		level = release.Level05
 	} else if c.Suspend != nil || c.Secondary != nil {
 		level = release.Level04
 	}
@@ -199,14 +203,17 @@ var table = crc64.MakeTable(crc64.ECMA)
 // AddToSum adds a log entry to Sum.
 func (s *State) AddToSum(data []byte) { s.Sum = crc64.Update(s.Sum, table, data) }
 
-// Apply applies a change that was committed in the given term, and returns the names of the VMs
+// Apply applies a change that was committed in the given term, and returns the keys of the VMs
 // that it affects. After an error the state is unchanged.
 func (s *State) Apply(c *Change, term uint64) ([]string, error) {
-	names, err := s.apply(c, term)
+	keys, err := s.apply(c, term)
+	if err == nil && c.AssignIDs != nil && s.HasIDs() {
+		s.assignIDs(c.AssignIDs)
+	}
 	if err == nil && c.Receipt != 0 && !slices.Contains(s.Receipts, c.Receipt) {
 		s.Receipts = append(slices.Clone(s.Receipts[max(len(s.Receipts)+1-maxReceipts, 0):]), c.Receipt)
 	}
-	return names, err
+	return keys, err
 }
 
 // maxReceipts is how many receipts the state keeps.
@@ -239,11 +246,11 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 	case c.Suspend != nil:
 		return nil, s.suspend(c.Suspend)
 	case c.Define != nil && c.RunsOn != "":
-		return []string{c.Define.Name}, s.defineRunning(*c.Define, c.RunsOn)
+		return []string{c.Define.Key()}, s.defineRunning(*c.Define, c.RunsOn)
 	case c.Delete != nil && c.RunsOn != "":
 		return []string{c.Delete.VM}, s.deleteRunning(c.Delete, c.RunsOn, c.InEpoch)
 	case c.Define != nil:
-		return []string{c.Define.Name}, s.define(*c.Define, c.InEpoch)
+		return []string{c.Define.Key()}, s.define(*c.Define, c.InEpoch)
 	case c.Delete != nil:
 		return []string{c.Delete.VM}, s.delete(c.Delete)
 	case c.SetPower != nil:
@@ -260,7 +267,7 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 		return []string{c.Handover.VM}, s.handover(c.Handover)
 	case c.Secondary != nil:
 		return []string{c.Secondary.VM}, s.changeSecondary(c.Secondary)
-	case c.Receipt != 0:
+	case c.Receipt != 0 || c.AssignIDs != nil:
 		return nil, nil
 	}
 	return nil, ErrInvalid
@@ -276,12 +283,12 @@ func (s *State) member(name string, version uint64) (*Member, error) {
 }
 
 // vm finds a VM and checks its version.
-func (s *State) vm(name string, version uint64) (*VM, error) {
-	v := s.VMs[name]
+func (s *State) vm(key string, version uint64) (*VM, error) {
+	v := s.VMs[key]
 	if v == nil {
-		return nil, fmt.Errorf("%w: VM %q", ErrNotFound, name)
+		return nil, fmt.Errorf("%w: VM %q", ErrNotFound, key)
 	}
-	return v, checkVersion(fmt.Sprintf("VM %q", name), version, v.Version)
+	return v, checkVersion(fmt.Sprintf("VM %q", v.Name), version, v.Version)
 }
 
 func checkVersion(what string, on, now uint64) error {

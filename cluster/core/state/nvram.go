@@ -37,9 +37,9 @@ func (s *State) setNVRAM(n *SetNVRAM) error {
 	case v == nil:
 		return fmt.Errorf("%w: VM %q", ErrNotFound, n.VM)
 	case v.NVRAM.Volume != 0:
-		return fmt.Errorf("%w: the NVRAM of VM %q is on a volume", ErrStale, n.VM)
+		return fmt.Errorf("%w: the NVRAM of VM %q is on a volume", ErrStale, v.Name)
 	case n.Epoch != v.Epoch || n.Epoch == v.NVRAM.Epoch && n.Serial <= v.NVRAM.Serial:
-		return fmt.Errorf("%w: VM %q is in epoch %d", ErrStale, n.VM, v.Epoch)
+		return fmt.Errorf("%w: VM %q is in epoch %d", ErrStale, v.Name, v.Epoch)
 	}
 	if err := s.CheckNVRAMRoom(n.VM, len(n.Content), maxNVRAMs); err != nil {
 		return err
@@ -57,8 +57,8 @@ func (s *State) NVRAMBytes() (n int) {
 }
 
 // CheckNVRAMRoom refuses a size for a VM's NVRAM by which NVRAMBytes would grow beyond limit.
-func (s *State) CheckNVRAMRoom(vm string, size, limit int) error {
-	if v := s.VMs[vm]; v != nil {
+func (s *State) CheckNVRAMRoom(key string, size, limit int) error {
+	if v := s.VMs[key]; v != nil {
 		size -= len(v.NVRAM.Content)
 	}
 	if size > 0 && s.NVRAMBytes()+size > limit {

@@ -28,7 +28,7 @@ func (s *State) moveNVRAM(m *MoveNVRAM) error {
 	if v == nil {
 		return fmt.Errorf("%w: VM %q", ErrNotFound, m.VM)
 	}
-	stale := fmt.Errorf("%w: the NVRAM of VM %q", ErrStale, m.VM)
+	stale := fmt.Errorf("%w: the NVRAM of VM %q", ErrStale, v.Name)
 	if m.To != 0 {
 		if v.NVRAM.Volume != 0 || v.NVRAM.Sum() != m.Sum || !s.Storage.Complete(m.To) {
 			return stale

@@ -35,7 +35,7 @@ func (s *State) handover(h *Handover) error {
 		return fmt.Errorf("%w: VM %q", ErrNotFound, h.VM)
 	}
 	if v.Epoch != h.Epoch || v.Owner != h.From {
-		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, h.VM, v.Owner, v.Epoch)
+		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, v.Name, v.Owner, v.Epoch)
 	}
 	if h.To != "" && s.Members[h.To] == nil {
 		return fmt.Errorf("%w: node %q", ErrNotFound, h.To)
@@ -61,9 +61,9 @@ func (s *State) claim(m *Move) error {
 	v, to := s.VMs[m.VM], s.Members[m.To]
 	switch {
 	case v == nil || to == nil:
-		return fmt.Errorf("%w: VM %q or node %q", ErrNotFound, m.VM, m.To)
+		return fmt.Errorf("%w: VM %q or node %q", ErrNotFound, s.nameOf(m.VM), m.To)
 	case v.On || v.Owner != "" || v.Epoch != m.Epoch:
-		return fmt.Errorf("%w: VM %q was started", ErrStale, m.VM)
+		return fmt.Errorf("%w: VM %q was started", ErrStale, v.Name)
 	case !v.MayRunOn(m.To):
 		return v.CheckNode(m.To)
 	case to.Maintenance:

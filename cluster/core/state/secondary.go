@@ -117,7 +117,7 @@ func (s *State) changeSecondary(c *SecondaryChange) error {
 	case v == nil:
 		return fmt.Errorf("%w: VM %q", ErrNotFound, c.VM)
 	case v.Epoch != c.Epoch:
-		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, c.VM, v.Owner, v.Epoch)
+		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, v.Name, v.Owner, v.Epoch)
 	case c.Op == AddSecondary:
 		return s.addSecondary(v, c.Node)
 	case c.Op == RequestSwitchover:
@@ -125,7 +125,7 @@ func (s *State) changeSecondary(c *SecondaryChange) error {
 	}
 	x := v.Secondary(c.ID)
 	if x.ID == 0 {
-		return fmt.Errorf("%w: secondary %d of VM %q was dropped", ErrStale, c.ID, c.VM)
+		return fmt.Errorf("%w: secondary %d of VM %q was dropped", ErrStale, c.ID, v.Name)
 	}
 	switch c.Op {
 	case CancelSwitchover:
@@ -138,14 +138,14 @@ func (s *State) changeSecondary(c *SecondaryChange) error {
 		v.dropSecondaries(c.Why, func(o Secondary) bool { return o == x })
 	case Promote, CommitSwitchover:
 		if !x.Protected {
-			return fmt.Errorf("%w: the secondary of VM %q on %s has no checkpoint yet", ErrStale, c.VM, x.Node)
+			return fmt.Errorf("%w: the secondary of VM %q on %s has no checkpoint yet", ErrStale, v.Name, x.Node)
 		}
 		planned, kept := c.Op == CommitSwitchover, v.Secondary(c.Keep)
 		s.failOver(v, x.Node)
 		if planned && kept.Protected && kept != x {
 			v.Secondaries = []Secondary{kept}
 		}
-		s.Storage.MoveVMs(map[string]string{v.Name: x.Node}, planned)
+		s.Storage.MoveVMs(map[string]string{v.Key(): x.Node}, planned)
 	default:
 		return ErrInvalid
 	}

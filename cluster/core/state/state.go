@@ -10,6 +10,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	"ringo/internal/release"
+	"ringo/internal/vmid"
 	"ringo/storage/catalog"
 )
 
@@ -20,7 +21,7 @@ type State struct {
 	Name string `json:"name,omitempty"`
 
 	Members map[string]*Member `json:"members"`
-	VMs     map[string]*VM     `json:"vms"`
+	VMs     map[string]*VM     `json:"vms"` // by VM.Key
 	Policy  Policy             `json:"policy"`
 	Storage *catalog.State     `json:"storage,omitempty"` // nil until the first cluster pool
 
@@ -35,6 +36,8 @@ type State struct {
 	// Sum is a checksum of all changes so far. Two nodes with different sums at the same log index
 	// have diverged.
 	Sum uint64 `json:"sum"`
+
+	keys map[string]string // the keys of the VMs with IDs, by name and by selector
 }
 
 // Policy holds the cluster-wide settings.
@@ -147,9 +150,12 @@ type VM struct {
 	FaultTolerant bool `json:"faultTolerant,omitempty"`
 	// SecondarySite is where its secondary should stand. It needs level 0.4.
 	SecondarySite string `json:"secondarySite,omitempty"`
-	// Identity tells it from earlier VMs of its name, for the sake of their snapshots.
-	Identity string `json:"identity,omitempty"`
-	// Replaces is the VM that is being renamed to this one, until that is deleted. Earlier versions drop it.
+	// Identity has its ID from level 0.5 on.
+	Identity vmid.Identity `json:"identity,omitempty"`
+	// FixedKey is set together with the ID; see Key.
+	FixedKey string `json:"key,omitempty"`
+	// Replaces is the VM that is being renamed to this one, until that is deleted. Earlier versions drop it. A VM with
+	// an ID is renamed in one entry instead.
 	Replaces Delete `json:"replaces,omitzero"`
 	// Volumes are the cluster volumes that its definition names, as POOL/NAME.
 	Volumes []string `json:"volumes,omitempty"`
@@ -210,6 +216,9 @@ func Decode(data []byte) (*State, error) {
 	}
 	if s.VMs == nil {
 		s.VMs = map[string]*VM{}
+	}
+	for _, v := range s.VMs {
+		s.addToIndex(v)
 	}
 	return s, nil
 }

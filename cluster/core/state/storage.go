@@ -14,7 +14,7 @@ func (s *State) applyStorage(c *catalog.Change) error {
 	}
 	if a := c.Acquire; a != nil && a.Holder.Kind == catalog.HAVM {
 		if v := s.VMs[a.Holder.Name]; v == nil || v.Owner != c.From {
-			return fmt.Errorf("%w: node %q does not have VM %q", ErrStale, c.From, a.Holder.Name)
+			return fmt.Errorf("%w: node %q does not have VM %q", ErrStale, c.From, a.Holder.VM())
 		}
 	}
 	if s.Storage == nil {

@@ -10,9 +10,12 @@ func (s *State) define(v VM, epoch uint64) error {
 	if v.Name == "" {
 		return fmt.Errorf("%w: a VM without a name", ErrInvalid)
 	}
-	old := s.VMs[v.Name]
+	old := s.VMs[v.Key()]
 	if old == nil {
 		old = &VM{}
+	}
+	if err := s.checkUnique(&v, old); err != nil {
+		return err
 	}
 	if err := checkVersion(fmt.Sprintf("VM %q", v.Name), v.Version, old.Version); err != nil {
 		return err
@@ -36,7 +39,32 @@ func (s *State) define(v VM, epoch uint64) error {
 	v.Refused = nil
 	v.Secondaries, v.Dropped, v.Promoted = old.Secondaries, old.Dropped, old.Promoted
 	v.dropSecondaries("", func(x Secondary) bool { return !v.FaultTolerant || !v.MayRunOn(x.Node) })
-	s.VMs[v.Name] = &v
+	if old.FixedKey != "" && v.FixedKey == "" { // it was proposed before the VM got its ID
+		v.FixedKey, v.Identity = old.FixedKey, old.Identity
+	}
+	s.removeFromIndex(old)
+	s.VMs[v.Key()] = &v
+	s.addToIndex(&v)
+	if old.Version > 0 && old.Name != v.Name {
+		s.Storage.Relabel(catalog.VMHolder(catalog.HAVM, v.Key(), v.Name))
+	}
+	return nil
+}
+
+// checkUnique refuses a VM whose name or ID another VM has. old is the record that it replaces.
+func (s *State) checkUnique(v, old *VM) error {
+	switch other := s.Named(v.Name); {
+	case other == nil || other == old:
+	case v.Version == 0: // as for a VM without an ID, whose name is its key
+		return checkVersion(fmt.Sprintf("VM %q", v.Name), 0, other.Version)
+	default:
+		return fmt.Errorf("%w: VM %q", ErrExists, v.Name)
+	}
+	if id := v.Identity.ID(); id != "" {
+		if other := s.Named(id.Selector()); other != nil && other != old {
+			return fmt.Errorf("%w: VM %q has the ID of VM %q", ErrExists, v.Name, other.Name)
+		}
+	}
 	return nil
 }
 
@@ -46,7 +74,7 @@ func (s *State) delete(d *Delete) error {
 	case err != nil:
 		return err
 	case v.On || v.Owner != "":
-		return fmt.Errorf("%w: VM %q is on; stop it first", ErrInUse, d.VM)
+		return fmt.Errorf("%w: VM %q is on; stop it first", ErrInUse, v.Name)
 	}
 	return s.remove(v)
 }
@@ -63,8 +91,8 @@ func (s *State) defineRunning(v VM, node string) error {
 	if err := s.define(v, 0); err != nil {
 		return err
 	}
-	s.setOwner(s.VMs[v.Name], node)
-	s.Storage.SetHolderKind(node, catalog.Holder{Kind: catalog.LocalVM, Name: v.Name}, catalog.HAVM)
+	s.setOwner(s.VMs[v.Key()], node)
+	s.Storage.SetHolderKind(node, catalog.Holder{Kind: catalog.LocalVM, Name: v.Key()}, catalog.HAVM)
 	return nil
 }
 
@@ -75,12 +103,12 @@ func (s *State) deleteRunning(d *Delete, node string, epoch uint64) error {
 		return err
 	}
 	if v.Owner != node || v.Epoch != epoch {
-		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, d.VM, v.Owner, v.Epoch)
+		return fmt.Errorf("%w: VM %q belongs to %q in epoch %d", ErrStale, v.Name, v.Owner, v.Epoch)
 	}
 	if err := s.remove(v); err != nil {
 		return err
 	}
-	s.Storage.SetHolderKind(node, catalog.Holder{Kind: catalog.HAVM, Name: v.Name}, catalog.LocalVM)
+	s.Storage.SetHolderKind(node, catalog.Holder{Kind: catalog.HAVM, Name: v.Key()}, catalog.LocalVM)
 	return nil
 }
 
@@ -88,9 +116,10 @@ func (s *State) remove(v *VM) error {
 	if err := s.deleteNVRAMVolume(v); err != nil {
 		return err
 	}
-	delete(s.VMs, v.Name)
+	delete(s.VMs, v.Key())
+	s.removeFromIndex(v)
 	for _, other := range s.VMs {
-		if other.Replaces.VM == v.Name {
+		if other.Replaces.VM == v.Key() {
 			other.Replaces = Delete{}
 		}
 	}

@@ -32,7 +32,7 @@ type Env struct {
 	Agent *agent.Agent
 	Dial  func(node string) migration.Dialer
 	// Owned returns the node's instance of an HA VM, or nil, and the epoch in which the node owns it.
-	Owned func(name string) (*vm.VM, uint64)
+	Owned func(key string) (*vm.VM, uint64)
 	// Timeout is the silence after which a peer is suspected; 0 is ft.DefaultTimeout.
 	Timeout time.Duration
 }
@@ -112,8 +112,8 @@ func (m *Manager) awaitStreams() {
 }
 
 // DropSecondaries drops all secondaries of a VM that runs on this node. It fails if one of them has taken over.
-func (m *Manager) DropSecondaries(ctx context.Context, name string) error {
-	v := m.record(name)
+func (m *Manager) DropSecondaries(ctx context.Context, key string) error {
+	v := m.record(key)
 	if !v.FaultTolerant {
 		return nil
 	}
@@ -121,13 +121,13 @@ func (m *Manager) DropSecondaries(ctx context.Context, name string) error {
 		if v.Owner != m.env.Self {
 			break
 		}
-		err := m.propose(ctx, state.SecondaryChange{Op: state.DropSecondary, VM: name, Epoch: v.Epoch, ID: x.ID})
+		err := m.propose(ctx, state.SecondaryChange{Op: state.DropSecondary, VM: key, Epoch: v.Epoch, ID: x.ID})
 		if err != nil && !errors.Is(err, state.ErrStale) {
 			return err
 		}
 	}
-	if now := m.record(name); now.Owner != m.env.Self || now.Epoch != v.Epoch {
-		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, name)
+	if now := m.record(key); now.Owner != m.env.Self || now.Epoch != v.Epoch {
+		return fmt.Errorf("%w: VM %q is not on this node any more", state.ErrStale, v.Name)
 	}
 	return nil
 }
@@ -156,11 +156,11 @@ func (m *Manager) mayRun() bool {
 }
 
 // record returns a copy of a VM's record, which is empty if this node knows none.
-func (m *Manager) record(name string) *state.VM {
+func (m *Manager) record(key string) *state.VM {
 	found := make(chan state.VM, 1) // View may return early when the agent stops
 	_ = m.env.Agent.View(func(v agent.View) {
-		if v.State != nil && v.VMs[name] != nil {
-			found <- *v.VMs[name]
+		if v.State != nil && v.VMs[key] != nil {
+			found <- *v.VMs[key]
 		}
 	})
 	select {
@@ -172,13 +172,13 @@ func (m *Manager) record(name string) *state.VM {
 }
 
 // while returns a context that ends as soon as holds is false for the VM's record.
-func (m *Manager) while(ctx context.Context, name string, holds func(*state.VM) bool) (context.Context, context.CancelFunc) {
+func (m *Manager) while(ctx context.Context, key string, holds func(*state.VM) bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
 		w := m.env.Agent.Watch()
 		defer w.Close()
-		for ctx.Err() == nil && holds(m.record(name)) {
+		for ctx.Err() == nil && holds(m.record(key)) {
 			select {
 			case <-w.C:
 			case <-ctx.Done():

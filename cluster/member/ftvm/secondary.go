@@ -24,7 +24,7 @@ var (
 // secondary is a standby VM after its pre-copy.
 type secondary struct {
 	m        *Manager
-	name     string
+	key      string // of the VM
 	id       uint64
 	in       *vm.Incoming
 	receiver *ft.Receiver
@@ -56,7 +56,7 @@ func (m *Manager) Admit(h *migrate.Hello) error {
 }
 
 func (m *Manager) listedID(h *migrate.Hello) (uint64, error) {
-	v := m.record(h.VM)
+	v := m.record(h.VMKey())
 	x := v.SecondaryOn(m.env.Self)
 	if x.ID == 0 || x.Protected || helloID(x.ID) != h.ID || v.Epoch != h.Epoch {
 		return 0, errUnlisted
@@ -71,7 +71,7 @@ func (m *Manager) Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteClo
 		return false
 	}
 	s := &secondary{
-		m: m, name: h.VM, id: id, in: in, receiver: ft.NewReceiver(in, ft.Options{Timeout: m.env.Timeout, Heap: in.VM().HostMemory()}),
+		m: m, key: h.VMKey(), id: id, in: in, receiver: ft.NewReceiver(in, ft.Options{Timeout: m.env.Timeout, Heap: in.VM().HostMemory()}),
 		rejoins: make(chan rejoin), deaf: make(chan struct{}), promoted: make(chan *state.VM), done: make(chan struct{}),
 	}
 	m.mu.Lock()
@@ -83,7 +83,7 @@ func (m *Manager) Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteClo
 		delete(m.secondaries, h.ID)
 		close(s.done)
 	}()
-	listed, cancel := m.while(m.life, s.name, func(v *state.VM) bool { return v.Secondary(id).ID != 0 })
+	listed, cancel := m.while(m.life, s.key, func(v *state.VM) bool { return v.Secondary(id).ID != 0 })
 	defer cancel()
 	s.suspect(listed, s.receive(listed, conn))
 	return s.awaitTakeover()
@@ -140,18 +140,18 @@ func (s *secondary) suspect(listed context.Context, why error) {
 	n := s.m.env.Node
 	able := s.receiver.Ready() && vm.IsOn(s.in.VM().Machine().State()) && n.VMs.Open() == nil
 	for listed.Err() == nil && s.m.awaitLeader(listed) {
-		v := s.m.record(s.name)
-		c := state.SecondaryChange{Op: state.DropSecondary, VM: s.name, Epoch: v.Epoch, ID: s.id}
+		v := s.m.record(s.key)
+		c := state.SecondaryChange{Op: state.DropSecondary, VM: s.key, Epoch: v.Epoch, ID: s.id}
 		switch {
 		case v.Secondary(s.id).ID == 0:
 			return
 		case able: // the log refuses it unless it is protected by then
-			n.Log.Warnf("VM %s: its secondary asks to take over from %s: %s", s.name, v.Owner, reason(why))
+			n.Log.Warnf("VM %s: its secondary asks to take over from %s: %s", s.m.record(s.key).Name, v.Owner, reason(why))
 			c.Op = state.Promote
 		case !errors.Is(why, ft.ErrPoweredOff):
 			c.Why = reason(why)
 		}
-		if s.m.propose(listed, c) != nil && !s.m.record(s.name).Secondary(s.id).Protected {
+		if s.m.propose(listed, c) != nil && !s.m.record(s.key).Secondary(s.id).Protected {
 			able = false
 		}
 	}
@@ -160,7 +160,7 @@ func (s *secondary) suspect(listed context.Context, why error) {
 // awaitTakeover waits for the log's decision. It reports whether the secondary was promoted, and is now one of the
 // node's VMs.
 func (s *secondary) awaitTakeover() bool {
-	ctx, cancel := s.m.while(s.m.life, s.name, func(v *state.VM) bool { return v.On && v.Promoted == s.id })
+	ctx, cancel := s.m.while(s.m.life, s.key, func(v *state.VM) bool { return v.On && v.Promoted == s.id })
 	defer cancel()
 	select {
 	case <-ctx.Done():
@@ -168,7 +168,7 @@ func (s *secondary) awaitTakeover() bool {
 	case v := <-s.promoted:
 		err := s.takeOver(v)
 		if err != nil {
-			s.m.env.Node.Log.Errorf("VM %s: its secondary cannot take over, so it is restarted: %v", s.name, err)
+			s.m.env.Node.Log.Errorf("VM %s: its secondary cannot take over, so it is restarted: %v", s.m.record(s.key).Name, err)
 		}
 		return err == nil
 	}
@@ -211,7 +211,7 @@ func (s *secondary) inherit(v *state.VM, x state.Secondary) (err error) {
 	next := s.m.newStream(v, x)
 	next.vm = s.in.VM()
 	if next.primary, err = next.vm.Protect(next.vm.Definition(), next.to, next.stats); err != nil {
-		return s.m.DropSecondaries(s.m.life, s.name)
+		return s.m.DropSecondaries(s.m.life, s.key)
 	}
 	next.primary.SkipPreCopy()
 	s.m.start(next)

@@ -25,8 +25,9 @@ type streamKey struct{ epoch, id uint64 }
 // stream is the primary's side of one secondary.
 type stream struct {
 	streamKey
-	m        *Manager
-	name, to string
+	m   *Manager
+	key string // of the VM
+	to  string
 	// switching is shared by the streams of a VM, and held until a switchover is decided.
 	switching *oplock.Mutex
 
@@ -39,19 +40,19 @@ type stream struct {
 }
 
 func (m *Manager) newStream(v *state.VM, x state.Secondary) *stream {
-	return &stream{streamKey: streamKey{v.Epoch, x.ID}, m: m, name: v.Name, to: x.Node, eligible: x.Protected, switching: new(oplock.Mutex)}
+	return &stream{streamKey: streamKey{v.Epoch, x.ID}, m: m, key: v.Key(), to: x.Node, eligible: x.Protected, switching: new(oplock.Mutex)}
 }
 
 func (s *stream) listed(v *state.VM) bool { return v.Epoch == s.epoch && v.Secondary(s.id).ID != 0 }
 
 func (s *stream) propose(ctx context.Context, c state.SecondaryChange) error {
-	c.VM, c.Epoch, c.ID = s.name, s.epoch, s.id
+	c.VM, c.Epoch, c.ID = s.key, s.epoch, s.id
 	return s.m.propose(ctx, c)
 }
 
 // run protects the VM until that fails or is no longer wanted, and then has the log drop the secondary.
 func (s *stream) run() {
-	ctx, cancel := s.m.while(s.m.life, s.name, s.listed)
+	ctx, cancel := s.m.while(s.m.life, s.key, s.listed)
 	defer cancel()
 	err := s.protect(ctx)
 	if ctx.Err() != nil || errors.Is(err, ft.ErrPoweredOff) || errors.Is(err, ft.ErrSwitchover) || s.vm != nil && !s.isOn() {
@@ -75,13 +76,13 @@ func (s *stream) isOn() bool { return vm.IsOn(s.vm.Machine().State()) }
 // drop proposes to drop the secondary. It returns when the log no longer lists it in this epoch, or when the manager
 // stops. why is the failure, or nil.
 func (s *stream) drop(why error) {
-	listed, cancel := s.m.while(s.m.life, s.name, s.listed)
+	listed, cancel := s.m.while(s.m.life, s.key, s.listed)
 	defer cancel()
-	if !s.listed(s.m.record(s.name)) || !s.m.awaitLeader(listed) {
+	if !s.listed(s.m.record(s.key)) || !s.m.awaitLeader(listed) {
 		return
 	}
 	if s.propose(s.m.life, state.SecondaryChange{Op: state.DropSecondary, Why: reason(why)}) == nil && why != nil {
-		s.m.env.Node.Log.Warnf("VM %s: its secondary on %s is dropped: %s", s.name, s.to, reason(why))
+		s.m.env.Node.Log.Warnf("VM %s: its secondary on %s is dropped: %s", s.m.record(s.key).Name, s.to, reason(why))
 	}
 }
 
@@ -91,12 +92,12 @@ func (s *stream) drop(why error) {
 func (s *stream) continuesHere() bool {
 	for {
 		if !s.isOn() {
-			v := s.m.record(s.name)
+			v := s.m.record(s.key)
 			return v.Epoch == s.epoch && !s.listed(v)
 		}
 		if s.m.mayRun() {
-			v := s.m.record(s.name)
-			if here, epoch := s.m.env.Owned(s.name); here == s.vm && epoch == v.Epoch {
+			v := s.m.record(s.key)
+			if here, epoch := s.m.env.Owned(s.key); here == s.vm && epoch == v.Epoch {
 				return !s.listed(v)
 			}
 		}
@@ -114,7 +115,7 @@ func (s *stream) release() {
 	s.switching.Lock() // Abort would resume a VM that is frozen for the other secondary
 	defer s.switching.Unlock()
 	if err := s.primary.Abort(); err != nil && s.isOn() {
-		s.m.env.Node.Log.Errorf("VM %s: %v", s.name, err)
+		s.m.env.Node.Log.Errorf("VM %s: %v", s.m.record(s.key).Name, err)
 	}
 	s.primary.End()
 	s.primary = nil
@@ -155,7 +156,7 @@ func (s *stream) awaitVM(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if v, epoch := s.m.env.Owned(s.name); v != nil && epoch == s.epoch && vm.IsOn(v.Machine().State()) && !v.IsIncoming() {
+		if v, epoch := s.m.env.Owned(s.key); v != nil && epoch == s.epoch && vm.IsOn(v.Machine().State()) && !v.IsIncoming() {
 			s.vm = v
 			return nil
 		}
@@ -201,7 +202,7 @@ func (s *stream) send(ctx context.Context, conn io.ReadWriteCloser) error {
 	case <-sender.Protected():
 		s.eligible = true
 		if s.propose(ctx, state.SecondaryChange{Op: state.MarkProtected}) == nil {
-			s.m.env.Node.Log.Infof("VM %s: is protected by its secondary on %s", s.name, s.to)
+			s.m.env.Node.Log.Infof("VM %s: is protected by its secondary on %s", s.m.record(s.key).Name, s.to)
 			s.awaitSwitchover(ctx)
 		}
 	}

@@ -22,9 +22,9 @@ const (
 func (m *Manager) Switchover(ctx context.Context, v *state.VM, to string, progress func(sent, total uint64)) error {
 	short, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	err := m.propose(short, state.SecondaryChange{Op: state.RequestSwitchover, VM: v.Name, Epoch: v.Epoch, Node: to})
+	err := m.propose(short, state.SecondaryChange{Op: state.RequestSwitchover, VM: v.Key(), Epoch: v.Epoch, Node: to})
 	if err == nil {
-		pending, cancel := m.while(ctx, v.Name, func(now *state.VM) bool { return now.Epoch == v.Epoch && now.Successor().Node == to })
+		pending, cancel := m.while(ctx, v.Key(), func(now *state.VM) bool { return now.Epoch == v.Epoch && now.Successor().Node == to })
 		defer cancel()
 		for wait.Sleep(pending, busyRetry) && m.life.Err() == nil {
 			if s := m.stream(v.Epoch, func(s *stream) bool { return s.to == to }); s != nil && progress != nil {
@@ -36,7 +36,7 @@ func (m *Manager) Switchover(ctx context.Context, v *state.VM, to string, progre
 	if ctx.Err() != nil {
 		m.withdraw(v, to)
 	}
-	switch now := m.record(v.Name); {
+	switch now := m.record(v.Key()); {
 	case now.Owner == to && now.Promoted != 0:
 		return nil
 	case err != nil:
@@ -52,7 +52,7 @@ func (m *Manager) Switchover(ctx context.Context, v *state.VM, to string, progre
 func (m *Manager) withdraw(was *state.VM, to string) {
 	ctx, cancel := context.WithTimeout(m.life, answerTimeout)
 	defer cancel()
-	c := state.SecondaryChange{Op: state.CancelSwitchover, VM: was.Name, Epoch: was.Epoch, ID: m.record(was.Name).SecondaryOn(to).ID}
+	c := state.SecondaryChange{Op: state.CancelSwitchover, VM: was.Key(), Epoch: was.Epoch, ID: m.record(was.Key()).SecondaryOn(to).ID}
 	if c.ID != was.SecondaryOn(to).ID {
 		c.Op = state.DropSecondary
 	}
@@ -74,7 +74,7 @@ func (m *Manager) stream(epoch uint64, is func(*stream) bool) *stream {
 // awaitSwitchover carries out a switchover to this secondary, if one is requested before ctx ends.
 func (s *stream) awaitSwitchover(ctx context.Context) {
 	for {
-		unasked, cancel := s.m.while(ctx, s.name, func(v *state.VM) bool { return !v.Secondary(s.id).Successor })
+		unasked, cancel := s.m.while(ctx, s.key, func(v *state.VM) bool { return !v.Secondary(s.id).Successor })
 		<-unasked.Done()
 		cancel()
 		if ctx.Err() != nil || s.switchOver() {
@@ -95,7 +95,7 @@ func (s *stream) switchOver() bool {
 	}
 	began := time.Now()
 	if err = s.commit(); err == nil {
-		s.m.env.Node.Log.Infof("VM %s: was paused for some %v until the cluster had committed its switchover to %s", s.name, time.Since(began).Round(100*time.Microsecond), s.to)
+		s.m.env.Node.Log.Infof("VM %s: was paused for some %v until the cluster had committed its switchover to %s", s.m.record(s.key).Name, time.Since(began).Round(100*time.Microsecond), s.to)
 		return true
 	}
 	// The commit may still be applied. Only the drop voids it.
@@ -110,7 +110,7 @@ func (s *stream) switchOver() bool {
 func (s *stream) commit() error {
 	ctx, cancel := context.WithTimeout(s.m.life, s.m.switchoverTime())
 	defer cancel()
-	v, c := s.m.record(s.name), state.SecondaryChange{Op: state.CommitSwitchover}
+	v, c := s.m.record(s.key), state.SecondaryChange{Op: state.CommitSwitchover}
 	if err := s.sender.Load().Switchover(ctx); err != nil {
 		return err
 	}

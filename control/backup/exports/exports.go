@@ -115,7 +115,7 @@ func (s *Manager) describe(x *snapshot.Export) {
 	isHA := err != nil || own.IsHA()
 	s.Cluster.View(func(v agent.View) {
 		x.Origin = v.State.Name
-		if ha := v.VMs[x.VM.Name]; ha != nil && isHA {
+		if ha := v.Named(x.VM.Name); ha != nil && isHA {
 			x.Protection = new(vms.Protection(ha))
 		}
 	})

@@ -57,8 +57,8 @@ func (h *Host) Share() schedule.Share {
 				return
 			}
 			leads, members = v.Leader == h.Cluster.Self, v.Names()
-			for name, x := range v.VMs {
-				owners[name] = x.Owner
+			for _, x := range v.VMs {
+				owners[x.Name] = x.Owner
 			}
 		})
 	}

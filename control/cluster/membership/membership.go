@@ -1,10 +1,10 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -210,9 +210,10 @@ func (c *Manager) Configuration() (x v1.ClusterConfiguration, err error) {
 			return
 		}
 		x = v1.ClusterConfiguration{Name: v.State.Name, QuorumDisk: v.Policy.QuorumDisk, PreferredSite: v.Policy.PreferredSite, Failover: v.Policy.Failover, AutoBalance: v.Policy.Balance, VMs: []v1.ProtectedVM{}}
-		for _, name := range slices.Sorted(maps.Keys(v.VMs)) {
-			x.VMs = append(x.VMs, v1.ProtectedVM{Name: name, Text: v.VMs[name].Definition, Protection: vms.Protection(v.VMs[name])})
+		for _, vm := range v.VMs {
+			x.VMs = append(x.VMs, v1.ProtectedVM{Name: vm.Name, Text: vm.Definition, Protection: vms.Protection(vm)})
 		}
+		slices.SortFunc(x.VMs, func(a, b v1.ProtectedVM) int { return cmp.Compare(a.Name, b.Name) })
 	})
 	if err == nil && x.VMs == nil {
 		err = errcode.Unavailable.New("this node does not know the state of its cluster yet", "try again, or ask another node")

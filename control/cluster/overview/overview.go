@@ -56,8 +56,8 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	defer o.mu.Unlock()
 	versions := map[string]uint64{}
 	o.Cluster.View(func(v agent.View) {
-		for name, x := range v.VMs {
-			versions[name] = x.Version
+		for key, x := range v.VMs {
+			versions[key] = x.Version
 		}
 	})
 	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL && maps.Equal(versions, o.versions) {

@@ -21,8 +21,8 @@ func (c *Cluster) HAVMs() (map[string]state.VM, error) {
 	}
 	err := c.Member.View(func(v agent.View) {
 		if v.State != nil {
-			for name, x := range v.VMs {
-				known[name] = *x
+			for _, x := range v.VMs {
+				known[x.Name] = *x
 			}
 		}
 	})
@@ -44,7 +44,7 @@ func whyUnplaced(s *state.State, name string, members []v1.Member) string {
 		return !slices.ContainsFunc(members, func(m v1.Member) bool { return m.Name == node && m.Problem != "" })
 	}
 	// A lost node remains the VM's owner until another node has room for it.
-	if v := s.VMs[name]; v != nil && v.On && (v.Owner == "" || !up(v.Owner)) {
+	if v := s.Named(name); v != nil && v.On && (v.Owner == "" || !up(v.Owner)) {
 		return core.WhyUnschedulable(s, v, up)
 	}
 	return ""

@@ -7,18 +7,19 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
+	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
+	"ringo/internal/vmid"
 	"ringo/node/vm"
 )
 
-// StartRename starts a task that renames a VM. It takes a task because the VM's snapshots must be rewritten.
+// StartRename starts a task that renames a VM. A VM with an ID is renamed at once, also while it runs.
 func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version.Precondition) (*task.Task, error) {
 	to := r.Name
-	work := func(ctx context.Context, _ *task.Task) error { return s.rename(ctx, name, to) }
 	now, err := s.VMText(name)
 	if err == nil {
 		err = pre.Check(now.Version)
@@ -26,19 +27,19 @@ func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version
 	if err == nil {
 		_, err = s.planRename(name, []byte(now.Text), to)
 	}
-	switch {
-	case err != nil:
-	case !s.isOn(name):
-		_, err = s.stoppedText(name, nil)
-	case !r.Hibernate:
-		err = errcode.Conflict.Suggest("the VM "+name+" is on", remedy.ShutDownToRename)
-	default:
-		work, err = s.Power.WhileHibernated(u, name, func(ctx context.Context) (string, error) {
-			if err := s.rename(ctx, name, to); err != nil {
-				return name, err
-			}
-			return to, nil
-		})
+	if err != nil {
+		return nil, err
+	}
+	ref, err := s.VMs.Resolve(name)
+	if err != nil {
+		return nil, err
+	}
+	var work task.Func
+	if ref.ID == "" {
+		work, err = s.planCopyingRename(u, name, r)
+	} else {
+		work = func(ctx context.Context, _ *task.Task) error { return s.rename(ctx, ref, to) }
+		err = s.checkIdle(name)
 	}
 	if err != nil {
 		return nil, err
@@ -46,8 +47,79 @@ func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version
 	return s.Tasks.OfVM(to).Start(u.Name, "rename VM "+name+" to "+to, 0, work)
 }
 
-// rename renames a VM that is off.
-func (s *Editor) rename(ctx context.Context, name, to string) error {
+// checkIdle refuses the rename of a VM that another operation works on, or that only another node can check.
+func (s *Editor) checkIdle(name string) error {
+	if v, absent := s.Node.VMs.Find(name); absent == nil {
+		return v.Busy()
+	}
+	return s.VMs.CheckNotElsewhere(name)
+}
+
+// rename renames a VM that has an ID. Whatever refers to the VM goes by that, so only its definition changes.
+func (s *Editor) rename(ctx context.Context, ref vmid.Ref, to string) error {
+	defer s.Events.Changed("volumes")
+	defer s.Locks.VM(min(ref.Name, to))()
+	defer s.Locks.VM(max(ref.Name, to))()
+	if now, err := s.VMs.Resolve(ref.Selector()); err != nil {
+		return err
+	} else if now != ref {
+		return errcode.Stale.New("the VM "+ref.Name+" was renamed to "+now.Name+" meanwhile", "look at it again")
+	}
+	if v, absent := s.Node.VMs.Find(ref.Name); absent == nil {
+		end, err := v.BeginRename()
+		if err != nil {
+			return err
+		}
+		defer end()
+	}
+	known := s.VMs.HAVM(ref.Name)
+	now, err := s.VMText(ref.Name)
+	if err != nil {
+		return err
+	}
+	text, err := s.planRename(ref.Name, []byte(now.Text), to)
+	if err != nil {
+		return err
+	}
+	if err := s.storeName(ctx, ref.Name, known, to, text); err != nil {
+		return err
+	}
+	s.Snapshots.Renamed(ref.Name, to)
+	return nil
+}
+
+// storeName stores a VM's new name. known is the record of an HA VM, and text its definition with that name.
+func (s *Editor) storeName(ctx context.Context, name string, known *state.VM, to string, text []byte) error {
+	if known != nil {
+		return s.Cluster.Commit(context.WithoutCancel(ctx), func(ctx context.Context, m *member.Member) error { return m.Rename(ctx, *known, to, text) })
+	}
+	v, err := s.Node.VMs.Find(name)
+	if err != nil {
+		return err
+	}
+	return s.Node.Editor.Rename(v, to)
+}
+
+// planCopyingRename returns the work that renames a VM without an ID, as release 0.4 does. That copies its snapshots,
+// so the VM must be off, or hibernate meanwhile.
+func (s *Editor) planCopyingRename(u users.User, name string, r v1.Rename) (task.Func, error) {
+	switch {
+	case !s.isOn(name):
+		_, err := s.stoppedText(name, nil)
+		return func(ctx context.Context, _ *task.Task) error { return s.renameByCopy(ctx, name, r.Name) }, err
+	case !r.Hibernate:
+		return nil, errcode.Conflict.Suggest("the VM "+name+" is on", remedy.ShutDownToRename)
+	}
+	return s.Power.WhileHibernated(u, name, func(ctx context.Context) (string, error) {
+		if err := s.renameByCopy(ctx, name, r.Name); err != nil {
+			return name, err
+		}
+		return r.Name, nil
+	})
+}
+
+// renameByCopy renames a VM that is off and has no ID.
+func (s *Editor) renameByCopy(ctx context.Context, name, to string) error {
 	defer s.Events.Changed("volumes")
 	defer s.Locks.VM(min(name, to))()
 	defer s.Locks.VM(max(name, to))()
@@ -64,16 +136,7 @@ func (s *Editor) rename(ctx context.Context, name, to string) error {
 	if err != nil {
 		return err
 	}
-	err = s.Node.Snapshots.Rename(ctx, name, to, func() error {
-		if known != nil {
-			return s.Cluster.Commit(context.WithoutCancel(ctx), func(ctx context.Context, m *member.Member) error { return m.Rename(ctx, *known, to, text) })
-		}
-		v, err := s.Node.VMs.Find(name)
-		if err != nil {
-			return err
-		}
-		return s.Node.Editor.Rename(v, to, text)
-	})
+	err = s.Node.Snapshots.Rename(ctx, name, to, func() error { return s.storeName(ctx, name, known, to, text) })
 	if err == nil {
 		s.Scheduler.Forget(name)
 		s.Snapshots.Renamed(name, to)
@@ -92,7 +155,14 @@ func (s *Editor) planRename(name string, text []byte, to string) ([]byte, error)
 	if err := s.Node.Snapshots.CheckRename(name, to); err != nil {
 		return nil, err
 	}
-	return s.Node.VMs.Renamed(name, text, to)
+	identity, err := s.Node.VMs.Identity(name)
+	if err != nil {
+		return nil, err
+	}
+	if len(identity.Renamed(name, to).Former()) > vmid.MaxFormerNames {
+		return nil, fault.Field("name", "the VM has had %d other names, and cannot remember more; take one of those", vmid.MaxFormerNames)
+	}
+	return s.Node.VMs.Renamed(text, to)
 }
 
 // isOn reports whether a VM is on at this node, or is on or assigned to a node according to the cluster.

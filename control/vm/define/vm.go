@@ -144,9 +144,10 @@ func (s *Editor) Remove(ctx context.Context, name string) error {
 }
 
 func (s *Editor) deleteVM(ctx context.Context, name string, pre version.Precondition) (err error) {
+	identity, _ := s.Node.VMs.Identity(name) // the deletion reports a missing VM
 	defer func() {
 		if err == nil {
-			s.Node.Snapshots.DeleteBackups(name)
+			s.Node.Snapshots.DeleteBackups(name, identity)
 			s.Scheduler.Forget(name)
 		}
 	}()

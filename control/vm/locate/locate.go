@@ -31,11 +31,11 @@ type Locator struct {
 func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node string, silent []string, err error) {
 	self, found := l.Cluster.Self, map[string][]v1.VM{}
 	if own, err := l.Node.VMs.Find(name); err == nil {
-		incoming, to := l.Node.Migrations.Role(name)
+		incoming, to := l.Node.Migrations.Role(own.Name())
 		if own.IsHA() || !incoming && to == "" {
 			return "", nil, nil
 		}
-		found[self] = []v1.VM{{Name: name, Incoming: incoming, MigratingTo: to}}
+		found[self] = []v1.VM{{Name: own.Name(), Incoming: incoming, MigratingTo: to}}
 	} else if ha := l.Cluster.Member.VM(name); ha != nil {
 		return l.other(ha.Owner), nil, nil
 	}
@@ -103,19 +103,27 @@ func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 // once, and is sorted by name and node. A VM that no member described has only its size and tags.
 func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 	all := localVMs(found)
-	ha, _ := l.Cluster.HAVMs() // read after the answers: a migration's destination lists the VM before it owns it
+	ha, _ := l.Cluster.HAVMs()   // read after the answers: a migration's destination lists the VM before it owns it
+	names := map[string]string{} // by ID
+	for name, v := range ha {
+		if id := v.Identity.ID(); id != "" {
+			names[string(id)] = name
+		}
+	}
 	for node, list := range found {
 		for _, v := range list {
-			if v.Protected && ha[v.Name].Owner == node {
+			name := cmp.Or(names[v.ID], v.Name) // its node may not have applied a rename yet
+			if v.Protected && ha[name].Owner == node {
 				v.Node = node
 				all = append(all, v)
-				delete(ha, v.Name)
+				delete(ha, name)
 			}
 		}
 	}
 	for name, p := range ha {
 		v := outline(name, p.Owner, p.CPUs, p.Memory, l.VMs.ClusterTags(name))
 		v.Protected = true
+		vms.Identify(&v, p.Identity)
 		if _, answered := found[p.Owner]; answered || p.Owner == "" {
 			v.State, v.Reason = v1.StateStopped, ""
 			if p.On {

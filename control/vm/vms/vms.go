@@ -73,7 +73,7 @@ func (s *Manager) ClusterTags(name string) []string {
 		return nil
 	}
 	if v := s.Cluster.Member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // avoids parsing most definitions
-		if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
+		if d, err := s.Node.VMs.Validate(v.Name, []byte(v.Definition)); err == nil {
 			return d.Tags
 		}
 	}
@@ -157,6 +157,7 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 	if v == nil {
 		return v1.VM{}, notFound
 	}
+	name = v.Name
 	x := v1.VM{Name: name, State: v1.StateStopped, Protected: true, Definition: v1.Definition{Name: name, Memory: v.Memory, VCPUs: v.CPUs, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}}}
 	if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
 		x.Definition = Definition(d)
@@ -170,7 +171,8 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 		x.Reason = cmp.Or(s.Cluster.WhyUnplaced(name, nil), "about to start")
 	}
 	x.Status = s.statusInCluster(&x, v)
-	x.Version = s.Users.Keyed(version.Of("cluster", x.Definition, v.On, v.Version))
+	Identify(&x, v.Identity)
+	x.Version = s.Users.Keyed(version.Of("cluster", x.ID, x.Definition, v.On, v.Version))
 	s.Scheduler.Describe(&x)
 	return x, nil
 }

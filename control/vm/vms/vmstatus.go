@@ -32,7 +32,7 @@ func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	x := s.convert(v, st)
 	s.Scheduler.Describe(&x)
 	x.FaultTolerance, _ = s.faultTolerance(v)
-	x.Version = s.Users.Keyed(version.Of(s.Boot, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
+	x.Version = s.Users.Keyed(version.Of(s.Boot, x.ID, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
 	return x
 }
 
@@ -42,6 +42,9 @@ func (l *Local) convert(v *vm.VM, st vm.Status) v1.VM {
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(), Reverting: v.IsReverting(),
 		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()), AgentAnswers: v.Agent().HasAnswered(),
+	}
+	if v.ID() != "" {
+		Identify(&x, v.Identity())
 	}
 	if st.State != hv.StateRunning && !x.Reverting {
 		x.Reason = log.Printable(st.Reason.String())

@@ -126,6 +126,6 @@ func renameCommand() *cobra.Command {
 			return cli.Say(cmd, "%s: is %s now", args[0], args[1])
 		}),
 	}
-	cmd.Flags().BoolVar(&hibernate, "hibernate", false, "rename a running VM: it stands still while its memory is saved and read again")
+	cmd.Flags().BoolVar(&hibernate, "hibernate", false, "until the upgrade to 0.5 is final: let a running VM stand still while its memory is saved and read again")
 	return cmd
 }

@@ -16,6 +16,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control/user/users"
+	"ringo/internal/vmid"
 )
 
 // Authentication methods.
@@ -32,8 +33,10 @@ type Identity struct {
 	Request string   // method and path, for errors
 	Stale   bool     // the node could not confirm that its copy of the cluster state is current
 	Unheard []string // the members that were asked for the request's VM, but did not answer
-	Token   string   // the name of the token, or its ID
-	TOTP    bool     // a login needs a one-time code
+	// VM is the VM in the path of the request, as it was resolved when the request arrived.
+	VM    vmid.Ref
+	Token string // the name of the token, or its ID
+	TOTP  bool   // a login needs a one-time code
 
 	account   *keys.User // as it was when the request came
 	session   string

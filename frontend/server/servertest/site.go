@@ -20,6 +20,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control"
 	"ringo/frontend/server"
+	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/nodetest"
 	"ringo/node/vm"
@@ -55,6 +56,7 @@ type Installation struct {
 	Settings  string            // more keys of node in their ringo.yaml, with commas between them
 	More      string            // is appended to the ringo.yaml of the nodes that are added
 	Stateless bool              // members of clusters get no disk for their settings
+	Level     release.Level     // of the nodes that are added; 0: the newest
 	// Network, if set before nodes are added, connects them and their clients in memory
 	// instead of by loopback TCP. Tests under testing/synctest need it.
 	Network *memnet.Network
@@ -168,6 +170,9 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 	text := strings.NewReplacer("name: web", settings, "vms:", i.networks+"vms:").Replace(config) + i.More
 	s.Node, err = m.NewNode(t, text)
 	require.ErrorContains(t, err, "pool create main")
+	if i.Level != 0 {
+		require.NoError(t, s.Node.Config.Store().SetLevel(i.Level))
+	}
 	p, err := s.Node.Pools.Find("main")
 	require.NoError(t, err)
 	require.NoError(t, p.Create(false))

@@ -29,3 +29,17 @@ func (s *Disks) Throttled(user string) (sum time.Duration) {
 	}
 	return sum
 }
+
+// RenameUser gives the devices and the shares of a user to its new name.
+func (s *Disks) RenameUser(from, to string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for device, user := range s.users {
+		if user == from {
+			s.users[device] = to
+		}
+	}
+	for _, d := range s.shares {
+		d.Rename(from, to)
+	}
+}

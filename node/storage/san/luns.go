@@ -1,6 +1,7 @@
 package san
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -58,10 +59,25 @@ func NewManager(env Env) *Manager {
 	return &Manager{HBAs: hba.New(), env: env, aborts: map[unit]*aborts{}, scans: map[string]*scan{}}
 }
 
-// Owner is a VM as the user of LUNs. Its address tells it from another VM of the same name.
+// Owner is a VM that opens LUNs. Manager.mu guards its fields.
 type Owner struct {
-	VM string
-	HA bool // Manager.mu guards it
+	VM  string
+	Key string // by which the guard knows the VM, if that is not its name
+	HA  bool
+}
+
+func (o *Owner) key() string { return cmp.Or(o.Key, o.VM) }
+
+// Identify sets the name and the key of a VM. Its open LUNs get the name, and keep their key.
+func (m *Manager) Identify(o *Owner, name, key string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, u := range m.all {
+		if u.user == hostdisk.VMUser(o.VM) {
+			u.user = hostdisk.VMUser(name)
+		}
+	}
+	o.VM, o.Key = name, key
 }
 
 // lun is one that is open, or being opened.
@@ -189,6 +205,7 @@ type Status struct {
 	Name   string // as SAN/NUMBER
 	User   string // such as VM web
 	VM     string // empty if no VM has it as a disk
+	Key    string // of the VM that writes to it under a reservation; empty if none does
 	Paths  []block.Path
 	Usable int   // how many of the paths take reads and writes
 	Lost   error // why its reservation is gone; nil if it is not
@@ -203,6 +220,9 @@ func (m *Manager) List() (all []Status) {
 			s := Status{Name: u.name, User: u.user, Paths: u.device.Paths(), Lost: u.lost}
 			if vm, ok := strings.CutPrefix(u.user, hostdisk.VMUser("")); ok {
 				s.VM = vm
+			}
+			if u.writer != nil {
+				s.Key = u.writer.key()
 			}
 			s.Usable = usablePaths(s.Paths)
 			all = append(all, s)

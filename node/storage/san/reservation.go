@@ -30,7 +30,7 @@ const (
 	OwnKey = 1 << 63
 )
 
-// Guard keeps the persistent reservation on each LUN that a VM writes to.
+// Guard keeps the persistent reservation on each LUN that a VM writes to. It knows a VM by its key.
 type Guard interface {
 	// Reserve takes the reservation before the VM reads its first byte. An error keeps the
 	// VM from starting.
@@ -65,7 +65,9 @@ func (m *Manager) guardOf(v *Owner, u *lun) Guard {
 // arriving by live migration, the source keeps the reservation. It is taken later, by TakeOver or, for an HA VM, by the
 // cluster through Writable.
 func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Handle, error) {
-	name := v.VM
+	m.mu.Lock()
+	name, key := v.VM, v.key()
+	m.mu.Unlock()
 	u, err := m.open(m.env.Life, d.SAN, hostdisk.VMUser(name))
 	if err != nil {
 		return nil, err
@@ -73,7 +75,7 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 	if d.ReadOnly || d.MultiWriter {
 		return block.NewHandle(u.disk, d.ReadOnly, func() error { return m.close(u) }), nil
 	}
-	r := m.newReservation(u, name, m.guardOf(v, u))
+	r := m.newReservation(u, key, m.guardOf(v, u))
 	if !arriving {
 		if err := r.take(m.env.Life); err != nil {
 			return nil, err
@@ -154,11 +156,11 @@ func (r *reservation) reserve(ctx context.Context) error {
 }
 
 // Writable are the LUNs that a VM of the cluster has open for writing.
-func (m *Manager) Writable(vm string) (all []block.Shared) {
+func (m *Manager) Writable(key string) (all []block.Shared) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, u := range m.all {
-		if u.writer != nil && u.writer.HA && u.user == hostdisk.VMUser(vm) {
+		if u.writer != nil && u.writer.HA && u.reservation.vm == key {
 			all = append(all, u.disk)
 		}
 	}

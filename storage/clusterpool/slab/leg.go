@@ -200,3 +200,6 @@ func (h *LegHeader) version() uint32 {
 	}
 	return 1
 }
+
+// MaxIdentity is the longest Identity for which a header has room beside any Definition that fits.
+const MaxIdentity = 1024

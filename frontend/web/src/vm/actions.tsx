@@ -104,24 +104,27 @@ export function convert({name, definition}: VM) {
 	)
 }
 
+// Until the upgrade to 0.5 is final, a VM has no ID, and cannot be renamed while it runs.
+const mustHibernate = (vm: VM) => isOn(vm) && !vm.id
+
 export const rename = (vm: VM) =>
 	dialog({
 		title: `Rename ${vm.name}`,
-		yes: isOn(vm) ? "Hibernate and rename" : "Rename",
+		yes: mustHibernate(vm) ? "Hibernate and rename" : "Rename",
 		values: {name: vm.name},
 		body: f =>
 			f.text("name", "Name", {
 				...asName,
 				help:
-					"Its volumes, its snapshots and all that the guest sees stay as they are." +
-					(isOn(vm) ? " The guest stands still while its memory is saved and read again." : ""),
+					"Its volumes, snapshots and backups, and all that the guest sees, stay as they are." +
+					(mustHibernate(vm) ? " The guest stands still while its memory is saved and read again." : ""),
 			}),
 		async submit(body) {
 			await finished(
 				(
 					await api("POST /v1/vms/{name}/rename", {
 						name: vm.name,
-						body: isOn(vm) ? {...body, hibernate: true} : body,
+						body: mustHibernate(vm) ? {...body, hibernate: true} : body,
 						version: any,
 					})
 				).id,

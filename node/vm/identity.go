@@ -1,0 +1,184 @@
+package vm
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/internal/vmid"
+	"ringo/node/store"
+)
+
+// ID returns the VM's ID; "" below level 0.5.
+func (v *VM) ID() vmid.ID {
+	if !v.manager.HasIDs() {
+		return ""
+	}
+	if id := v.id.Load(); id != nil {
+		return *id
+	}
+	return v.Identity().ID()
+}
+
+// Ref returns the VM's ID and its present name.
+func (v *VM) Ref() vmid.Ref { return vmid.Ref{ID: v.ID(), Name: v.Name()} }
+
+// Identity returns the VM's identity from its store.
+func (v *VM) Identity() vmid.Identity {
+	var x vmid.Identity
+	switch id := v.id.Load(); {
+	case v.IsHA():
+		known, _ := v.manager.ha.lookupKey(v.Key())
+		x = known.Identity
+	case id != nil: // the store has a new name a moment before the VM
+		x = v.manager.env.Config.Store().IdentityByID(*id)
+	default:
+		x = v.manager.env.Config.Store().Identity(v.Name())
+	}
+	if id := x.ID(); id != "" {
+		v.id.CompareAndSwap(nil, &id)
+	}
+	return x
+}
+
+// Key returns the text by which the cluster's log, the VM's volumes and its LUNs know it; see state.VM.Key. The key of
+// an HA VM never changes. A local VM chooses its key at each start, and keeps it through renames and live migrations.
+func (v *VM) Key() string {
+	if key := v.key.Load(); key != nil {
+		return *key
+	}
+	return v.Ref().Key()
+}
+
+// SetKey gives a local VM that is about to arrive by live migration the key that it has on the source.
+func (v *VM) SetKey(key string) { v.key.Store(&key) }
+
+// HasIDs reports whether the node's level gives VMs IDs.
+func (m *Manager) HasIDs() bool { return m.env.Config != nil && m.env.Config.Store().HasIDs() }
+
+// lookupID returns the VM with an ID, or nil. Of two twins it returns the local one.
+func (m *Manager) lookupID(id vmid.ID) *VM {
+	if x, ok := m.ha.Lookup(id.Selector()); ok && m.env.Config.Store().IdentityByID(id) == "" {
+		return m.lookupKey(x.Key)
+	}
+	for _, v := range m.Local() {
+		if id != "" && v.ID() == id {
+			return v
+		}
+	}
+	return nil
+}
+
+// lookupKey returns the HA VM on this node that has a key, or nil.
+func (m *Manager) lookupKey(key string) *VM {
+	all := m.haVMs()
+	if i := slices.IndexFunc(all, func(v *VM) bool { return v.Key() == key }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// Identity returns the identity of a VM of this node or of an HA VM. It fails if there is no such VM.
+func (m *Manager) Identity(name string) (vmid.Identity, error) {
+	v, err := m.Find(name)
+	if err == nil && !v.IsHA() {
+		return v.Identity(), nil
+	}
+	if x, ok := m.ha.Lookup(name); ok {
+		return x.Identity, nil
+	}
+	if err == nil { // it is being renamed, or has just been deleted
+		return v.Identity(), nil
+	}
+	return "", err
+}
+
+// SetIdentity changes a VM's identity, apart from its ID.
+func (m *Manager) SetIdentity(name string, x vmid.Identity) error {
+	v, err := m.Find(name)
+	if _, ok := m.ha.Lookup(name); ok && (err != nil || v.IsHA()) {
+		return m.ha.member().SetIdentity(name, x)
+	}
+	if err != nil {
+		return err
+	}
+	tx := m.env.Config.Lock()
+	defer tx.Unlock()
+	ids := tx.Identities()
+	switch last := ids[name]; {
+	case last == x:
+		return nil
+	case last.ID() != x.ID():
+		return fmt.Errorf("VM %s: %w", name, store.ErrChanged)
+	case x == "":
+		delete(ids, name)
+	default:
+		ids[name] = x
+	}
+	return tx.SetIdentities(ids)
+}
+
+// Renamed describes a VM that has had another name.
+type Renamed struct {
+	Name     string // the present one
+	Identity vmid.Identity
+}
+
+// FormerNames returns, for each former name, the VMs of this node and of its cluster that have had it.
+func (m *Manager) FormerNames() map[string][]Renamed {
+	var all []Renamed
+	for name, x := range m.env.Config.Store().Identities() {
+		all = append(all, Renamed{name, x})
+	}
+	if c := m.ha.member(); c != nil {
+		all = append(all, c.Renamed()...)
+	}
+	byFormer := map[string][]Renamed{}
+	for _, r := range all {
+		for _, name := range r.Identity.Former() {
+			byFormer[name] = append(byFormer[name], r)
+		}
+	}
+	return byFormer
+}
+
+// identitiesAfter returns the identities that the store gets with a draft. deleted are the VMs that the draft removes.
+func (e *Editor) identitiesAfter(tx store.Tx, d *store.Draft, deleted []string, mode editMode) (store.Identities, error) {
+	ids := tx.Identities()
+	if r := d.Rename; r.From != "" {
+		x := ids[r.From].Renamed(r.From, r.To)
+		delete(ids, r.From)
+		delete(ids, r.To)
+		if x != "" {
+			ids[r.To] = x
+		}
+		return ids, nil
+	}
+	added := created(tx.Bundle(), d)
+	switch {
+	case e.VMs.HasIDs():
+		for _, name := range deleted {
+			delete(ids, name)
+		}
+		for _, name := range added {
+			ids[name] = vmid.New().Identity()
+		}
+	case mode&transferring == 0:
+		ids.Renew(slices.Concat(deleted, added), e.HasSnapshots)
+	}
+	if d.Identity == nil || len(added) != 1 {
+		return ids, nil
+	}
+	name, x := added[0], *d.Identity
+	if e.VMs.HasIDs() {
+		x = x.Assign(ids[name].ID(), name, d.Bundle.VMs[d.Bundle.VMIndex(name)].UUID, time.Now())
+	}
+	if e.VMs.env.Config.Store().IdentityByID(x.ID()) != "" {
+		return nil, fmt.Errorf("VM %s: %w: another VM of this node has its ID", name, ErrExists)
+	}
+	ids[name] = x
+	if x == "" {
+		delete(ids, name)
+	}
+	return ids, nil
+}
