@@ -202,13 +202,13 @@ func New(c Config) *Control {
 	x.Replicas = x.newReplicas(cluster, c.Dial)
 	x.Discovery = &discovery.Finder{Node: n, Heap: l.Heap}
 	x.BackupTargets = &catalog.Manager{
-		Node: n, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
+		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
 		OpenStore: c.OpenTarget,
 	}
 	x.BackupDisks = &catalog.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}
 	x.Restores = &restore.Manager{
 		Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, VMs: x.VMs, Overview: x.Overview, HA: x.HA,
-		Editor: x.Editor, Targets: x.BackupTargets,
+		Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,
 	}
 	x.Owners = &owners.Manager{
 		Node: n, Cluster: cluster, Users: c.Users, VMs: x.VMs, Volumes: l.Volumes, Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,

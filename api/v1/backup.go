@@ -7,7 +7,7 @@ type RestoreBackup struct {
 	Name        string            `json:"name" maxLength:"63" doc:"name of the new VM"`
 	Pool        string            `json:"pool,omitempty" maxLength:"63" doc:"pool for all disks. Default: each disk's original pool, or the node's only one"`
 	Networks    map[string]string `json:"networks,omitempty" doc:"maps network names in the backup to networks of the node; the empty name matches all others"`
-	NewIdentity bool              `json:"new-identity,omitempty" doc:"give the VM a new UUID and new MAC addresses"`
+	NewIdentity bool              `json:"new-identity,omitempty" doc:"give the VM a new ID, a new UUID and new MAC addresses. It also gets these if another VM has the old ones"`
 	Protect     bool              `json:"protect,omitempty" doc:"make it an HA VM, with the backup's protection if it has one"`
 }
 

@@ -17,27 +17,28 @@ type BackupTarget struct {
 
 // BackupJob is an entry of backup-jobs in ringo.yaml.
 type BackupJob struct {
-	Name         string   `json:"name,omitempty" doc:"in a request the path has it"`
-	Target       string   `json:"target"`
-	VMs          []string `json:"vms,omitempty" doc:"without vms and tags the job takes all VMs"`
-	Tags         []string `json:"tags,omitempty"`
-	ExceptTags   []string `json:"except-tags,omitempty"`
-	SkipDisks    []string `json:"skip-disks,omitempty" doc:"each as VM:VOLUME, with a LUN or a device in the place of the volume, or as VM:NUMBER, which stays bound to the disk that it first names"`
-	Settings     *bool    `json:"settings,omitempty" doc:"back up the settings too. Default: true"`
-	At           []string `json:"at,omitempty" doc:"times of day, as HH:MM"`
-	Days         []string `json:"days,omitempty" doc:"mon to sun. Default: all"`
-	Every        string   `json:"every,omitempty" doc:"in the place of at: an interval such as 4h"`
-	Zone         string   `json:"zone,omitempty" doc:"such as Europe/Berlin. Default: UTC"`
-	KeepLast     int      `json:"keep-last,omitempty"`
-	KeepDaily    int      `json:"keep-daily,omitempty"`
-	KeepWeekly   int      `json:"keep-weekly,omitempty"`
-	KeepMonthly  int      `json:"keep-monthly,omitempty"`
-	KeepYearly   int      `json:"keep-yearly,omitempty"`
-	Rate         uint64   `json:"rate,omitempty" doc:"bytes a second that each node sends; 0: no limit"`
-	WarnAfter    string   `json:"warn-after,omitempty" doc:"how long a backup may be overdue. Default: 12h"`
-	VerifyWithin string   `json:"verify-within,omitempty" doc:"the time in which all data is read back, a share at each run; or never. Default: 28d"`
-	TestEvery    string   `json:"test-every,omitempty" doc:"how often a restored copy of each VM is booted, such as 7d. Default: never"`
-	TestPool     string   `json:"test-pool,omitempty" doc:"the pool for those copies. Default: as in the backup"`
+	Name         string            `json:"name,omitempty" doc:"in a request the path has it"`
+	Target       string            `json:"target"`
+	VMs          []string          `json:"vms,omitempty" doc:"without vms and tags the job takes all VMs"`
+	Tags         []string          `json:"tags,omitempty"`
+	ExceptTags   []string          `json:"except-tags,omitempty"`
+	SkipDisks    []string          `json:"skip-disks,omitempty" doc:"each as VM:VOLUME, with a LUN or a device in the place of the volume, or as VM:NUMBER, which stays bound to the disk that it first names"`
+	VMIDs        map[string]string `json:"vm-ids,omitempty" doc:"the IDs of the VMs that vms and skip-disks name. In a request, a name without an ID stands for the VM that has the name now"`
+	Settings     *bool             `json:"settings,omitempty" doc:"back up the settings too. Default: true"`
+	At           []string          `json:"at,omitempty" doc:"times of day, as HH:MM"`
+	Days         []string          `json:"days,omitempty" doc:"mon to sun. Default: all"`
+	Every        string            `json:"every,omitempty" doc:"in the place of at: an interval such as 4h"`
+	Zone         string            `json:"zone,omitempty" doc:"such as Europe/Berlin. Default: UTC"`
+	KeepLast     int               `json:"keep-last,omitempty"`
+	KeepDaily    int               `json:"keep-daily,omitempty"`
+	KeepWeekly   int               `json:"keep-weekly,omitempty"`
+	KeepMonthly  int               `json:"keep-monthly,omitempty"`
+	KeepYearly   int               `json:"keep-yearly,omitempty"`
+	Rate         uint64            `json:"rate,omitempty" doc:"bytes a second that each node sends; 0: no limit"`
+	WarnAfter    string            `json:"warn-after,omitempty" doc:"how long a backup may be overdue. Default: 12h"`
+	VerifyWithin string            `json:"verify-within,omitempty" doc:"the time in which all data is read back, a share at each run; or never. Default: 28d"`
+	TestEvery    string            `json:"test-every,omitempty" doc:"how often a restored copy of each VM is booted, such as 7d. Default: never"`
+	TestPool     string            `json:"test-pool,omitempty" doc:"the pool for those copies. Default: as in the backup"`
 }
 
 // States of a VM in a backup job.
@@ -58,6 +59,7 @@ type BackupStatus struct {
 	Job       string    `json:"job"`
 	Target    string    `json:"target"`
 	VM        string    `json:"vm" doc:"_settings for the settings"`
+	VMID      string    `json:"vm-id,omitempty"`
 	Node      string    `json:"node" doc:"the node that backs it up"`
 	State     string    `json:"state" enum:"ok,none,due,running,failed,overdue,damaged,warning,uncovered"`
 	Requested bool      `json:"requested,omitempty" doc:"a user has asked for a backup, which has not ended yet"`
@@ -82,7 +84,9 @@ type BackupRun struct {
 
 // BackupsRequested is the answer to a BackupRun.
 type BackupsRequested struct {
-	VMs []string `json:"vms" doc:"those that will be backed up, with _settings"`
+	VMs     []string          `json:"vms" doc:"those that will be backed up, with _settings"`
+	VMIDs   map[string]string `json:"vm-ids,omitempty" doc:"their IDs"`
+	Missing []string          `json:"missing,omitempty" doc:"VMs that the job names, and that do not exist"`
 }
 
 // RecoveryKey opens the backups on a target.
@@ -97,11 +101,14 @@ type BackedUp struct {
 	Damaged int       `json:"damaged,omitempty" doc:"how many of them are marked as damaged"`
 	Newest  string    `json:"newest,omitempty" doc:"the ID of the newest"`
 	Made    time.Time `json:"made,omitzero" doc:"when that was made"`
+	Renamed []string  `json:"renamed,omitempty" doc:"later names of VMs whose backups are filed under this name"`
 }
 
 // Backup describes a backup on a target.
 type Backup struct {
 	ID      string       `json:"id" doc:"NAME/TIME"`
+	VM      string       `json:"vm,omitempty" doc:"the VM's name at the time. A renamed VM's backups stay filed under the name in id"`
+	VMID    string       `json:"vm-id,omitempty" doc:"the VM's ID; absent if the backup is older than IDs, and no VM is known to claim it"`
 	Target  string       `json:"target,omitempty" doc:"in the list of a VM: where it is"`
 	Origin  string       `json:"origin" doc:"the cluster or node that has made it"`
 	Made    time.Time    `json:"made"`
@@ -123,10 +130,10 @@ type BackupDisk struct {
 // TargetRestore is the body of POST /v1/backup-targets/NAME/restores.
 type TargetRestore struct {
 	Backup      string            `json:"backup" maxLength:"127" doc:"an ID, or the name of a VM for its newest backup"`
-	Name        string            `json:"name,omitempty" maxLength:"63" doc:"of the new VM. Default: that in the backup"`
+	Name        string            `json:"name,omitempty" maxLength:"63" doc:"of the new VM. Default: the name in the backup; with replace, the present name of the backup's VM"`
 	Pool        string            `json:"pool,omitempty" maxLength:"63" doc:"pool for all disks. Default: each disk's original pool, or the node's only one"`
 	Networks    map[string]string `json:"networks,omitempty" doc:"maps network names in the backup to networks of the node; the empty name matches all others"`
-	NewIdentity *bool             `json:"new-identity,omitempty" doc:"give the VM a new UUID and new MAC addresses. Default: if it has another name"`
+	NewIdentity *bool             `json:"new-identity,omitempty" doc:"give the VM a new ID, a new UUID and new MAC addresses. Default: if it gets another name, or another VM has the old ones; never if a VM is replaced by its own backup"`
 	Local       bool              `json:"local,omitempty" doc:"make an HA VM a local one"`
 	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash"`
 	Disks       []int             `json:"disks,omitempty" maxItems:"64" doc:"restore only these disks, by their numbers in the backup, as new volumes. With replace they take the place of that VM's disks, which otherwise stays as it is"`

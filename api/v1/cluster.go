@@ -88,6 +88,7 @@ type Member struct {
 // ClusterVM is a VM somewhere in a cluster.
 type ClusterVM struct {
 	Name      string   `json:"name"`
+	ID        string   `json:"id,omitempty" doc:"as in the VM's own description"`
 	Node      string   `json:"node,omitempty" doc:"the VM's node; absent if it is off and not placed"`
 	Protected bool     `json:"protected" doc:"an HA VM: the cluster places it, and restarts it if its node is lost"`
 	Site      string   `json:"site,omitempty" doc:"preferred site"`

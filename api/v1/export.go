@@ -31,6 +31,7 @@ type ExportBases struct {
 type ExportSource struct {
 	Snapshots []SnapshotRef `json:"snapshots" doc:"those of the key, the oldest first"`
 	Running   bool          `json:"running" doc:"the VM is on, or its cluster is about to start it"`
+	Identity  VMIdentity    `json:"identity,omitzero"`
 }
 
 // SnapshotRef names a snapshot of an Export.
@@ -44,6 +45,7 @@ type Export struct {
 	ID         string       `json:"id"`
 	Made       time.Time    `json:"made"`
 	Origin     string       `json:"origin" doc:"the node's cluster, or the node"`
+	Identity   VMIdentity   `json:"identity,omitzero"`
 	Snapshot   SnapshotRef  `json:"snapshot,omitzero" doc:"absent if the VM writes to no volume"`
 	Resumable  bool         `json:"resumable" doc:"all disks are in the snapshot"`
 	Text       string       `json:"text" doc:"the definition in effect, as in ringo.yaml"`
@@ -71,6 +73,7 @@ type RestoreVM struct {
 	Name      string          `json:"name" maxLength:"63"`
 	Text      string          `json:"text" doc:"the definition, as in ringo.yaml"`
 	NVRAM     []byte          `json:"nvram,omitempty" doc:"the NVRAM of an export"`
+	Identity  VMIdentity      `json:"identity,omitzero" doc:"the identity of an export. A new VM gets it, unless the cluster has a VM with that ID. Default: a new ID"`
 	Check     bool            `json:"check,omitempty" doc:"only check the request, before the volumes are uploaded"`
 	Replace   bool            `json:"replace,omitempty" doc:"replace the stopped VM of that name, whose volumes go to the trash"`
 	Volumes   []RestoreVolume `json:"volumes,omitempty" maxItems:"64" doc:"with check: the volumes that will be uploaded"`

@@ -5,7 +5,7 @@ import "time"
 // ReplicaSettings is the body of PUT /v1/replicas/NAME, and of its reversal.
 type ReplicaSettings struct {
 	From       []string          `json:"from" minItems:"1" maxItems:"16" doc:"nodes of the source, each as HOST, HOST:PORT or https://HOST:PORT"`
-	VM         string            `json:"vm,omitempty" maxLength:"63" doc:"the VM's name at the source. Default: the replica's name"`
+	VM         string            `json:"vm,omitempty" maxLength:"63" doc:"the VM's name at the source; it follows a rename. Default: the replica's name"`
 	CA         string            `json:"ca" maxLength:"8192" doc:"the certificate of the source installation's CA, in PEM format"`
 	Secret     string            `json:"secret" maxLength:"63" doc:"name of the secret that holds a token of the source with the role export"`
 	Proxy      string            `json:"proxy,omitempty" maxLength:"255" doc:"http://HOST:PORT of a proxy that takes CONNECT"`
@@ -63,6 +63,7 @@ type ReplicaStatus struct {
 	Error      string    `json:"error,omitempty" doc:"why the last sync has failed"`
 	Obstacle   string    `json:"obstacle,omitempty" doc:"why it could not be promoted"`
 	TestNode   string    `json:"test-node,omitempty" doc:"the node that has its failover test, the VM NAME-test"`
+	VMID       string    `json:"vm-id,omitempty" doc:"the VM's ID at the source; absent until a sync has learned it"`
 
 	NeedsResync bool `json:"needs-resync,omitempty" doc:"the source has no snapshot in common with it, so the syncs have stopped until a resync"`
 	PoolCrowded bool `json:"pool-crowded,omitempty" doc:"its pool is near the limit of volumes, so it gets no more recovery points"`

@@ -27,6 +27,7 @@ type VM struct {
 	Name        string          `json:"name"`
 	ID          string          `json:"id,omitempty" doc:"stays through renames and migrations; a path takes id:ID in place of the name. Absent until the upgrade to 0.5 is final"`
 	FormerNames []string        `json:"former-names,omitempty" doc:"the names that it has had, the oldest first"`
+	Claim       VMClaim         `json:"claim,omitzero" doc:"which backups and replicas without an ID are its own; absent if it has always had an ID"`
 	Version     string          `json:"version" doc:"for If-Match; changes with the definition and the state"`
 	State       string          `json:"state" enum:"created,running,paused,stopped,crashed,unknown" doc:"unknown only in the list of a cluster, if the node does not answer"`
 	Status      VMStatus        `json:"status,omitzero" required:"false" doc:"one state and one reason, to show to people; absent from nodes of release 0.4 or earlier"`

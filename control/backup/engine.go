@@ -16,11 +16,12 @@ import (
 
 // Engine makes the backup of one VM.
 type Engine struct {
-	From   Source
-	To     Destination
-	VM     string
-	Origin string // the node's cluster, or the node
-	Job    string // "" for a PC's backup
+	From     Source
+	To       Destination
+	VM       string
+	Identity v1.VMIdentity // of that VM
+	Origin   string        // the node's cluster, or the node
+	Job      string        // "" for a PC's backup
 	// Skip lists the disks to leave out by number. SkipNamed lists more by their volume, LUN or device.
 	Skip      []int
 	SkipNamed []string
@@ -57,7 +58,7 @@ func (e Engine) Run(ctx context.Context) (_ *Backup, err error) {
 	if a.Progress == nil {
 		a.Progress = func(int, uint64, uint64) {}
 	}
-	if a.session, err = a.To.Begin(ctx, a.VM, a.Note); err != nil {
+	if a.session, err = a.To.Begin(ctx, Subject{a.VM, a.Identity}, a.Note); err != nil {
 		return nil, err
 	}
 	defer a.session.Close()
@@ -168,6 +169,7 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 		return nil, errors.Join(err, x.close(ctx))
 	}
 	b := New(&x.Export)
+	b.fileUnder(a.session.Name())
 	b.Origin = a.Origin
 	b.Job = a.Job
 	b.VM.Snapshot = x.Snapshot

@@ -60,12 +60,18 @@ func Sort(all []*Backup) {
 	})
 }
 
-// Find returns a backup by its ID, or the newest backup if id is only a name.
+// Find returns a backup by its ID, or the newest backup of a VM if id is only a name.
 func (f *Folder) Find(id string) (*Backup, error) {
-	name, _, _ := strings.Cut(id, "/")
+	name, _, exact := strings.Cut(id, "/")
 	all, bad, err := f.List(name)
 	if err != nil {
 		return nil, err
+	}
+	if !exact {
+		// The VM may have been renamed since. A directory that cannot be listed must not prevent a restore from another.
+		if everything, _, err := f.List(); err == nil {
+			all = everything
+		}
 	}
 	return Pick(id, all, bad, f.path)
 }
@@ -83,14 +89,28 @@ func Pick(id string, all []*Backup, bad []Unreadable, place string) (*Backup, er
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.ID == id }); i >= 0 {
 		return all[i], nil
 	}
-	all = slices.DeleteFunc(all, func(b *Backup) bool { return !b.IsOf(name) })
+	if !exact {
+		return Newest(name, Named(all, name), bad, place)
+	}
+	if i := slices.IndexFunc(bad, func(u Unreadable) bool { return u.ID == id }); i >= 0 {
+		return nil, bad[i].refusal()
+	}
+	return nil, NotFoundError(id, place)
+}
+
+func (u Unreadable) refusal() error {
+	return fmt.Errorf("backup %s: %w; name another one", u.ID, u.Err)
+}
+
+// Newest returns the last of a VM's backups, which are in the order of time. It fails if another one may be newer.
+func Newest(name string, all []*Backup, bad []Unreadable, place string) (*Backup, error) {
 	for _, u := range bad {
-		if u.ID == id || !exact && (len(all) == 0 || u.ID > all[len(all)-1].ID) {
-			return nil, fmt.Errorf("backup %s: %w; name another one", u.ID, u.Err)
+		if len(all) == 0 || path.Base(u.ID) > path.Base(all[len(all)-1].ID) {
+			return nil, u.refusal()
 		}
 	}
-	if exact || len(all) == 0 {
-		return nil, NotFoundError(id, place)
+	if len(all) == 0 {
+		return nil, NotFoundError(name, place)
 	}
 	last := all[len(all)-1]
 	if i := slices.IndexFunc(all, func(b *Backup) bool { return b.Origin != last.Origin }); i >= 0 {

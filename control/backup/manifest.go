@@ -30,11 +30,11 @@ const (
 
 // Backup is a manifest.
 type Backup struct {
-	ID     string    `json:"-"` // NAME/TIME, as its file is called
-	Name   string    `json:"name"`
+	ID     string    `json:"-"`      // NAME/TIME, as its file is called
+	Name   string    `json:"name"`   // under which it is filed; see VMName
 	Origin string    `json:"origin"` // the cluster, or the node
 	Made   time.Time `json:"made"`
-	// Job is JOB/SERIES if a node's job has made it. That job prunes each series by itself.
+	// Job is the label of a Series if a node's job has made the backup.
 	Job string `json:"job,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
@@ -49,6 +49,10 @@ type Backup struct {
 
 // VM is the description of a VM in a backup.
 type VM struct {
+	v1.VMIdentity
+	// Name is the VM's name, if the backup is filed under a former one.
+	Name string `json:"name,omitempty"`
+
 	Definition string         `json:"definition"`
 	UUID       string         `json:"uuid"`
 	MACs       []string       `json:"macs,omitempty"`
@@ -139,6 +143,7 @@ func New(x *v1.Export) *Backup {
 	b := &Backup{Name: x.Definition.Name, Origin: x.Origin, Made: x.Made.UTC(), VM: &VM{
 		Definition: x.Text, UUID: x.Definition.UUID, NVRAM: x.NVRAM, Protection: x.Protection, Omitted: x.Omitted, Firewall: x.Firewall,
 	}}
+	b.VM.VMIdentity = x.Identity
 	for _, nic := range x.Definition.NICs {
 		b.VM.MACs = append(b.VM.MACs, nic.MAC)
 	}
@@ -252,10 +257,10 @@ func fileOf(id string) string {
 // IsPartial reports whether a backup was interrupted, or is being made.
 func (b *Backup) IsPartial() bool { return path.Base(b.ID) == partialFile }
 
-// IsOf reports whether a backup belongs to a name. The directory alone does not tell: on a file system that
+// IsOf reports whether a backup was made under a name. The directory alone does not tell: on a file system that
 // ignores case, web and Web share one. A backup whose directory the user has renamed also belongs to the new name.
 func (b *Backup) IsOf(name string) bool {
-	return b.Name == name || path.Dir(b.ID) == name && !strings.EqualFold(b.Name, name)
+	return b.VMName() == name || path.Dir(b.ID) == name && !strings.EqualFold(b.Name, name)
 }
 
 // write stores a manifest, after all that it names.

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"cmp"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -24,13 +23,13 @@ const maxVolumeName = 63
 
 // Target describes the VM that a restore creates, and the node's pools and networks.
 type Target struct {
-	Name        string
-	Pool        string            // "": each volume's original pool
-	Networks    map[string]string // by the backup's names; "" is the key for all others
-	NewIdentity bool              // a new UUID and new MAC addresses
-	Replace     bool              // replace the VM of this name, keeping the disks that the backup skipped
-	DiscardTPM  bool              // with Replace: that VM's TPM may be lost
-	Isolated    bool              // restore a copy for a test; see isolate
+	Name       string
+	Pool       string            // "": each volume's original pool
+	Networks   map[string]string // by the backup's names; "" is the key for all others
+	Identity   IdentityChoice
+	Replace    bool // replace the VM of this name, keeping the disks that the backup skipped
+	DiscardTPM bool // with Replace: that VM's TPM may be lost
+	Isolated   bool // restore a copy for a test; see isolate
 	// Disks restricts the restore to the disks with these numbers. No VM is created then, but with Replace they
 	// replace disks of the existing VM.
 	Disks []int
@@ -40,6 +39,8 @@ type Target struct {
 	Volumes  []string // POOL/NAME
 	Switches []string // its networks
 	Shares   []string
+	// VMs are the VMs of the whole cluster.
+	VMs []v1.VM
 	// VLANs maps each of the node's networks that is a VLAN on another network to its VLAN ID.
 	VLANs map[string]int
 	// Groups maps each of the node's firewall groups to its tags.
@@ -62,6 +63,10 @@ type Plan struct {
 	// IsCopy says that the original may still run, so the VM does not start with the node.
 	IsCopy bool
 
+	newIdentity bool // a new ID, a new UUID and new MAC addresses
+	// original is the name that the VM is taken to have had. Names of volumes and hosts follow if it gets another.
+	original string
+
 	stems  []string // the names of Volumes, without pool and numeric suffix
 	former []string // the sources of the disks in the backup's definition
 }
@@ -77,6 +82,14 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	if b.Damage != "" {
 		p.Notes = append(p.Notes, "the backup is marked as damaged ("+b.Damage+")")
 	}
+	own := t.replacedOriginal(b)
+	p.original = b.VMName()
+	if own != nil {
+		p.original = t.Name
+	}
+	if err := t.checkNotNamesake(b); err != nil {
+		return nil, err
+	}
 	if len(t.Disks) > 0 {
 		return p, p.placeChosenDisks(b, &t, top)
 	}
@@ -84,16 +97,9 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 		isolate(top)
 	}
 	set(top, "name", t.Name)
-	set(top, "uuid", b.VM.UUID)
-	if t.NewIdentity {
-		set(top, "uuid", randomUUID())
-	}
-	if p.IsCopy = t.Name != b.Name || t.NewIdentity || t.Site != b.Origin; p.IsCopy {
-		set(top, "autostart", "false")
-		get(top, "autostart").Tag = "!!bool"
-	}
+	p.identify(b, &t, own, top)
 	for key, in := range map[string]*yaml.Node{"hostname": get(top, "cloud-init"), "cloud-init.hostname": top} {
-		if t.Name != b.Name && word(in, key) == b.Name {
+		if t.Name != p.original && word(in, key) == p.original {
 			set(in, key, "")
 		}
 	}
@@ -155,7 +161,7 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 	disks, renamed := get(top, "disks"), map[string]string{}
 	for n, disk := range disks.Content {
 		i := slices.IndexFunc(b.VM.Disks, func(d Disk) bool { return d.Number == n })
-		stays := t.Replace && t.Name == b.Name && (word(disk, "volume") == "" || slices.Contains(t.Volumes, word(disk, "volume")))
+		stays := t.Replace && t.Name == p.original && (word(disk, "volume") == "" || slices.Contains(t.Volumes, word(disk, "volume")))
 		if source := sourceOf(disk); i < 0 && source != "" && stays {
 			p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is not in the backup, and stays as it is", n, source))
 		} else if source = cmp.Or(source, word(disk, "backup")); i < 0 && source != "" {
@@ -168,7 +174,7 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 		if i < 0 {
 			continue
 		}
-		if err := p.addVolume(b, t, b.VM.Disks[i], word(disk, "volume")); err != nil {
+		if err := p.addVolume(t, b.VM.Disks[i], word(disk, "volume")); err != nil {
 			return err
 		}
 		setVolume(disk, p.Volumes[len(p.Volumes)-1].Name)
@@ -198,7 +204,7 @@ func (p *Plan) placeChosenDisks(b *Backup, t *Target, top *yaml.Node) error {
 		if disks := get(top, "disks").Content; d.Number >= 0 && d.Number < len(disks) {
 			was = word(disks[d.Number], "volume")
 		}
-		if err := p.addVolume(b, t, d, was); err != nil {
+		if err := p.addVolume(t, d, was); err != nil {
 			return err
 		}
 		p.Notes = append(p.Notes, fmt.Sprintf("disk %d, %s, is restored as the volume %s", d.Number, d.Source, p.Volumes[len(p.Volumes)-1].Name))
@@ -250,7 +256,7 @@ func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 
 // addVolume chooses a pool and an unused volume name for disk d. was is the disk's former volume, or "" if it was
 // not a volume.
-func (p *Plan) addVolume(b *Backup, t *Target, d Disk, was string) error {
+func (p *Plan) addVolume(t *Target, d Disk, was string) error {
 	n := d.Number
 	pool, name, _ := strings.Cut(was, "/")
 	switch {
@@ -263,9 +269,9 @@ func (p *Plan) addVolume(b *Backup, t *Target, d Disk, was string) error {
 		return &TargetError{"pool", fmt.Sprintf("the node has the pools %q; say where disk %d goes", t.Pools, n), "--pool"}
 	}
 	name, _, _ = strings.Cut(name, "@")
-	if rest, ok := strings.CutPrefix(name, b.Name); ok {
+	if rest, ok := strings.CutPrefix(name, p.original); ok {
 		name = t.Name + rest
-	} else if name != "" && t.Name != b.Name {
+	} else if name != "" && t.Name != p.original {
 		name = t.Name + "-" + name
 	}
 	if name == "" || len(name) > maxVolumeName || len(name+"-99") > maxVolumeName && slices.Contains(t.Volumes, pool+"/"+name) {
@@ -293,7 +299,7 @@ func (p *Plan) connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		if err := p.fitVLAN(t, nic, i, network); err != nil {
 			return err
 		}
-		if t.NewIdentity {
+		if p.newIdentity {
 			set(nic, "mac", "") // the node chooses one
 		} else if i < len(b.VM.MACs) {
 			set(nic, "mac", b.VM.MACs[i])
@@ -305,12 +311,4 @@ func (p *Plan) connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		}
 	}
 	return nil
-}
-
-// randomUUID returns a version 4 UUID (RFC 9562).
-func randomUUID() string {
-	var u [16]byte
-	rand.Read(u[:])
-	u[6], u[8] = u[6]&0x0F|0x40, u[8]&0x3F|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }

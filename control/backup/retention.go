@@ -17,10 +17,15 @@ import (
 // the last days, weeks, months and years that have any. A backup may count for several of these.
 type Retention struct{ Last, Daily, Weekly, Monthly, Yearly int }
 
-// Expired returns the backups that the retention rules do not keep. all must be in the order of List. VMs of the
-// same name count separately if their origin or UUID differs. A backup that is marked as kept or dated in the
-// future never expires, and does not count toward any rule.
-func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backup) {
+// Expired returns the backups that the retention rules do not keep. The rules count for each VM and origin, whatever
+// names the VM has had. A backup that is marked as kept or dated in the future never expires, and does not count
+// toward any rule.
+func (r Retention) Expired(all []*Backup, zone *time.Location) []*Backup {
+	return r.expired(ByTime(all), historiesOf(all), zone)
+}
+
+// expired does the work of Expired. all is in the order of time.
+func (r Retention) expired(all []*Backup, histories map[*Backup]history, zone *time.Location) (expired []*Backup) {
 	rules := []struct {
 		count  int
 		period func(*Backup, time.Time) string
@@ -32,7 +37,7 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 		{r.Yearly, func(_ *Backup, t time.Time) string { return t.Format("2006") }},
 	}
 	type counter struct {
-		series
+		history
 		rule int
 	}
 	periods := map[counter][]string{}
@@ -40,7 +45,7 @@ func (r Retention) Expired(all []*Backup, zone *time.Location) (expired []*Backu
 		if b.Kept || IsAhead(b.Made) {
 			continue
 		}
-		stays, s := false, counter{series: b.series()}
+		stays, s := false, counter{history: histories[b]}
 		for i, rule := range rules {
 			s.rule = i
 			if p := rule.period(b, b.Made.In(zone)); len(periods[s]) < rule.count && !slices.Contains(periods[s], p) {
@@ -71,7 +76,7 @@ func (f *Folder) Expired(ctx context.Context, r Retention, all []*Backup, zone *
 // damaged has the errors of the remaining backups that are not good.
 func (r Retention) Choose(ctx context.Context, all []*Backup, zone *time.Location,
 	check func(*Backup) error, verify func(ctx context.Context, old, b *Backup) error) (expired []*Backup, damaged []error, err error) {
-	p := &pruning{all: all, lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verify: verify}
+	p := &pruning{all: ByTime(all), histories: historiesOf(all), lacks: map[*Backup][]string{}, failed: map[*Backup]error{}, verify: verify}
 	for _, b := range all {
 		switch err := check(b); {
 		case errors.Is(err, ErrDamaged):
@@ -102,11 +107,12 @@ func (r Retention) Choose(ctx context.Context, all []*Backup, zone *time.Locatio
 
 // pruning chooses the backups that stay.
 type pruning struct {
-	all    []*Backup // in the order of List
-	lacks  map[*Backup][]string
-	failed map[*Backup]error
-	stays  map[*Backup]bool
-	verify func(ctx context.Context, old, b *Backup) error
+	all       []*Backup // in the order of time
+	histories map[*Backup]history
+	lacks     map[*Backup][]string
+	failed    map[*Backup]error
+	stays     map[*Backup]bool
+	verify    func(ctx context.Context, old, b *Backup) error
 }
 
 // choose applies the rules, by what is known of the backups so far.
@@ -114,7 +120,7 @@ func (p *pruning) choose(r Retention, zone *time.Location) {
 	p.stays = map[*Backup]bool{}
 	keep := func(leftOut func(*Backup) bool) {
 		of, gone := slices.DeleteFunc(slices.Clone(p.all), leftOut), map[*Backup]bool{}
-		for _, b := range r.Expired(of, zone) {
+		for _, b := range r.expired(of, p.histories, zone) {
 			gone[b] = true
 		}
 		for _, b := range of {
@@ -138,7 +144,7 @@ func (p *pruning) verifySuccessors(ctx context.Context) {
 			continue
 		}
 		for _, b := range p.all[i+1:] {
-			if !p.stays[b] || p.failed[b] != nil || b.series() != old.series() {
+			if !p.stays[b] || p.failed[b] != nil || p.histories[b] != p.histories[old] {
 				continue
 			}
 			if err := p.verify(ctx, old, b); err != nil {
@@ -148,17 +154,6 @@ func (p *pruning) verifySuccessors(ctx context.Context) {
 			}
 		}
 	}
-}
-
-// series identifies the VM of a backup.
-type series struct{ name, origin, uuid string }
-
-func (b *Backup) series() series {
-	s := series{name: b.Name, origin: b.Origin}
-	if b.VM != nil {
-		s.uuid = b.VM.UUID
-	}
-	return s
 }
 
 // lacks names the disks that were skipped, or the nodes whose settings are missing.

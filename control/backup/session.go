@@ -9,32 +9,46 @@ import (
 // saveTime is between two saves of a partial backup.
 const saveTime = 30 * time.Second
 
-// folderSession is the Session of a Folder. It holds the lock of its name.
+// folderSession is the Session of a Folder. It holds the lock of the VM's present name, and files backups under that.
+// All names share their chunks, so a base may lie under a former name.
 type folderSession struct {
 	ctx     context.Context
 	folder  *Folder
-	name    string
+	vm      Subject
 	unlock  func()
 	partial *Backup // nil if the current backup cannot be resumed
 }
 
 // Begin implements Destination.
-func (f *Folder) Begin(ctx context.Context, name string, _ func(string, ...any)) (Session, error) {
-	unlock, err := f.Lock(ctx, name)
+func (f *Folder) Begin(ctx context.Context, vm Subject, _ func(string, ...any)) (Session, error) {
+	unlock, err := f.Lock(ctx, vm.Name)
 	if err != nil {
 		return nil, err
 	}
-	return &folderSession{ctx: ctx, folder: f, name: name, unlock: unlock}, nil
+	return &folderSession{ctx: ctx, folder: f, vm: vm, unlock: unlock}, nil
 }
 
-func (s *folderSession) Close()                 { s.unlock() }
-func (s *folderSession) DropPartial() error     { return s.folder.DropPartial(s.name) }
-func (s *folderSession) Check(b *Backup) error  { return s.folder.Check(s.ctx, b) }
-func (s *folderSession) Commit(b *Backup) error { return s.folder.Commit(b) }
+func (s *folderSession) Name() string          { return s.vm.Name }
+func (s *folderSession) Close()                { s.unlock() }
+func (s *folderSession) DropPartial() error    { return s.folder.DropPartial(s.vm.Name) }
+func (s *folderSession) Check(b *Backup) error { return s.folder.Check(s.ctx, b) }
+
+// Commit also drops what an interrupted backup of the VM has left under a former name, since nothing would complete it.
+func (s *folderSession) Commit(b *Backup) error {
+	if err := s.folder.Commit(b); err != nil {
+		return err
+	}
+	for _, name := range s.vm.FormerNames {
+		if old, _ := s.folder.Partial(name); old != nil && old.Origin == b.Origin && s.vm.Owns(old) {
+			_ = s.folder.DropPartial(name) // else the next backup does
+		}
+	}
+	return nil
+}
 
 func (s *folderSession) Newest(origin string) (*Backup, error) {
-	all, _, err := s.folder.List(s.name)
-	all = slices.DeleteFunc(all, func(b *Backup) bool { return b.VM == nil || b.Name != s.name || b.Origin != origin })
+	all, _, err := s.folder.List(s.vm.Names()...)
+	all = slices.DeleteFunc(ByTime(all), func(b *Backup) bool { return !s.vm.Owns(b) || b.Origin != origin })
 	if len(all) == 0 {
 		return nil, err
 	}
@@ -42,8 +56,8 @@ func (s *folderSession) Newest(origin string) (*Backup, error) {
 }
 
 func (s *folderSession) Partial(origin string) (*Backup, error) {
-	b, err := s.folder.Partial(s.name)
-	if b == nil || b.Origin != origin {
+	b, err := s.folder.Partial(s.vm.Name)
+	if b == nil || !s.vm.Owns(b) || b.Origin != origin {
 		return nil, err
 	}
 	return b, nil

@@ -33,13 +33,15 @@ type Source interface {
 type Destination interface {
 	// Owner is the destination's ID on the nodes. It is part of the names of its snapshots.
 	Owner() string
-	// Begin opens a session for the backups of a name. It ends with ctx. note takes remarks for the user.
-	Begin(ctx context.Context, name string, note func(format string, args ...any)) (Session, error)
+	// Begin opens a session for the backups of a VM. It ends with ctx. note takes remarks for the user.
+	Begin(ctx context.Context, vm Subject, note func(format string, args ...any)) (Session, error)
 }
 
-// Session adds backups of one name, one after the other.
+// Session adds backups of one VM, one after the other.
 type Session interface {
-	// Newest returns the last complete backup of a VM from an origin, and Partial its interrupted one; or nil.
+	// Name is the name under which the backups are filed.
+	Name() string
+	// Newest returns the last complete backup of the VM from an origin, and Partial its interrupted one; or nil.
 	Newest(origin string) (*Backup, error)
 	Partial(origin string) (*Backup, error)
 	DropPartial() error
@@ -66,7 +68,7 @@ type StartOptions struct {
 
 // AddSettings adds a backup of settings to a destination, and sets its ID.
 func AddSettings(ctx context.Context, to Destination, b *Backup) error {
-	s, err := to.Begin(ctx, b.Name, func(string, ...any) {})
+	s, err := to.Begin(ctx, b.Subject(), func(string, ...any) {})
 	if err != nil {
 		return err
 	}

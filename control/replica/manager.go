@@ -92,6 +92,7 @@ func (d *definition) maxAge() time.Duration {
 type storedStatus struct {
 	v1.ReplicaStatus
 	ID     string        `json:"id"`
+	VMName string        `json:"vm-name,omitempty"`         // the last known name of the VM with VMID
 	Points []storedPoint `json:"recovery-points,omitempty"` // the oldest first
 }
 
@@ -144,6 +145,7 @@ func (m *Manager) List() (list []v1.Replica) {
 	for _, d := range m.all() {
 		status := m.storedStatus(d)
 		r := v1.Replica{Name: d.Name, Settings: d.ReplicaSettings, Node: m.runner(d), ReplicaStatus: status.ReplicaStatus, Points: status.listPoints()}
+		r.Settings.VM = cmp.Or(status.VMName, d.VM)
 		if tried, err := m.lockFailure(d.Name); tried.After(r.Tried) {
 			r.Tried, r.Error = tried, err
 		}
@@ -175,7 +177,10 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	defer end()
 	old, _ := m.find(name)
 	if old != nil {
-		s.Pool, s.VM = cmp.Or(s.Pool, old.Pool), cmp.Or(s.VM, old.VM)
+		s.Pool = cmp.Or(s.Pool, old.Pool)
+		if s.VM == "" || s.VM == m.sourceVM(old).Name {
+			s.VM = old.VM
+		}
 		// Clients of release 0.3 omit these fields, so keep the stored values.
 		s.KeepLast, s.KeepHourly, s.KeepDaily = cmp.Or(s.KeepLast, old.KeepLast), cmp.Or(s.KeepHourly, old.KeepHourly), cmp.Or(s.KeepDaily, old.KeepDaily)
 		s.HoldAbove = cmp.Or(s.HoldAbove, old.HoldAbove)
@@ -184,9 +189,14 @@ func (m *Manager) Put(ctx context.Context, name string, s v1.ReplicaSettings) (v
 	switch {
 	case err != nil:
 		return v1.Applied{}, err
-	case old != nil && (d.Pool != old.Pool || d.VM != old.VM):
-		return v1.Applied{}, errcode.Conflict.New(fmt.Sprintf("the replica %s is of the VM %s, and lies in the pool %s", name, old.VM, old.Pool), "remove it to change these")
+	case old != nil && d.Pool != old.Pool:
+		return v1.Applied{}, errUnchangeable(old, m.sourceVM(old).Name)
 	case old != nil:
+		if d.VM != old.VM {
+			if err := m.checkRenamed(ctx, old, d); err != nil {
+				return v1.Applied{}, err
+			}
+		}
 		old.ReplicaSettings, d = d.ReplicaSettings, old
 	case m.hasVM(name):
 		return v1.Applied{}, errcode.Conflict.Suggest("there is a VM "+name+", and a promotion would need that name", remedy.RenameOrReverseReplica)

@@ -17,9 +17,11 @@ import (
 // instant is the source's VM at one time. Its manifest is a read-only volume, which is made after the
 // snapshots that it names and appears at once; so each manifest is whole.
 type instant struct {
-	Taken    time.Time      `json:"taken"`    // by this installation's clock, before the source's snapshot
-	Snapshot v1.SnapshotRef `json:"snapshot"` // at the source
-	Text     string         `json:"text"`     // the source's definition
+	Taken    time.Time      `json:"taken"`          // by this installation's clock, before the source's snapshot
+	Snapshot v1.SnapshotRef `json:"snapshot"`       // at the source
+	Text     string         `json:"text"`           // the source's definition
+	Name     string         `json:"name,omitempty"` // the VM's at the source; absent if it has no ID
+	Identity v1.VMIdentity  `json:"identity,omitzero"`
 	UUID     string         `json:"uuid,omitempty"`
 	MACs     []string       `json:"macs,omitempty"`
 	Firewall []string       `json:"firewall,omitempty"` // the firewall groups that apply through its tags at the source

@@ -12,6 +12,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/internal/limits"
 	"ringo/internal/yamltext"
 	"ringo/machine/nvram"
@@ -37,6 +38,7 @@ func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks
 	if err != nil || top.Kind != yaml.MappingNode {
 		return p, errors.New("the source's definition cannot be read")
 	}
+	was := cmp.Or(get(top, "name").Value, h.VM)
 	set(top, "name", name)
 	set(top, "uuid", x.UUID)
 	set(top, "autostart", "false")
@@ -44,9 +46,11 @@ func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks
 	if name != h.Name {
 		set(top, "notes", h.testNotes())
 		remove(top, "snapshot-every", "snapshot-keep", "tags", "template")
+	} else if x.Identity.ID != "" {
+		p.Identity = backup.Subject{Name: x.Name, VMIdentity: x.Identity}.As(name)
 	}
-	if init := get(top, "cloud-init"); name != h.VM && init.Kind == yaml.MappingNode && get(init, "instance-name").Value == "" {
-		set(init, "instance-name", h.VM) // else the guest would take itself for a new machine
+	if init := get(top, "cloud-init"); name != was && init.Kind == yaml.MappingNode && get(init, "instance-name").Value == "" {
+		set(init, "instance-name", was) // else the guest would take itself for a new machine
 	}
 	p.dropResources(top)
 	disks := get(top, "disks").Content

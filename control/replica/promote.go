@@ -76,6 +76,9 @@ func (h *lockedReplica) promote(ctx context.Context, o v1.PromoteReplica, progre
 		return nil, err
 	}
 	notes = append(append(notes, fmt.Sprintf("the VM %s is the source's as of %s UTC; it is stopped, and has autostart off", h.Name, x.Taken.UTC().Format(time.DateTime))), p.notes...)
+	if now, err := h.env.Node.VMs.Identity(h.Name); err == nil && now.ID() != "" && p.Identity.ID != "" && string(now.ID()) != p.Identity.ID {
+		notes = append(notes, "it has a new ID, since a VM of this cluster has the source's; both have the same UUID and MAC addresses")
+	}
 	kept, err := h.keepPoints(x, o.Unplanned || x.Number != x.newestNumber())
 	notes = append(notes, kept...)
 	if err != nil {

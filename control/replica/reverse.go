@@ -210,7 +210,7 @@ func (h *lockedReplica) noteSnapshots() []string {
 	if names == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("the snapshots of the VM (%s) stay in the pool; after a promotion here, ringoctl snapshot adopt gives them back", strings.Join(names, ", "))}
+	return []string{fmt.Sprintf("the snapshots of the VM (%s) stay in the pool; after a promotion here, ringoctl snapshot adopt gives back those that the VM lacks", strings.Join(names, ", "))}
 }
 
 // keepDiverged makes a snapshot of each volume that was written after the promoted instant.

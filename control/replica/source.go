@@ -20,6 +20,7 @@ import (
 	"ringo/control/outbound"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/node/log"
 	"ringo/storage/sparse"
 )
@@ -66,33 +67,52 @@ func addressOf(from string) string {
 
 // reach finds a node that answers for the VM. The nodes of a cluster forward the requests for an HA VM;
 // a local VM is only on its own node. One that has snapshots of the replica is preferred.
-func (m *Manager) reach(ctx context.Context, d *definition) (found *source, state v1.ExportSource, err error) {
+//
+// It asks by the VM's ID if that is known. If the source knows no such VM, the answer is of the VM that has its name.
+// That may have been restored from the replica's source, and checkSameVM decides.
+func (m *Manager) reach(ctx context.Context, d *definition) (*source, v1.ExportSource, error) {
+	vm := m.sourceVM(d)
+	found, state, refusing, err := m.ask(ctx, d, d.From, vm)
+	if found == nil && vm.ID != "" && len(refusing) > 0 {
+		found, state, _, err = m.ask(ctx, d, refusing, vmid.Ref{Name: vm.Name})
+	}
+	return found, state, err
+}
+
+// ask asks some nodes of the source for a VM. refusing are the nodes that work, but do not answer for it.
+func (m *Manager) ask(ctx context.Context, d *definition, addresses []string, vm vmid.Ref) (found *source, state v1.ExportSource, refusing []string, err error) {
 	token, err := m.env.Secret(d.Secret)
 	if err != nil {
-		return nil, state, err
+		return nil, state, nil, err
 	}
 	var failures []string
-	for _, address := range d.From {
-		s := m.newSource(d, address, strings.TrimSpace(token))
+	for _, address := range addresses {
+		s := m.newSource(d, address, vm.Selector(), strings.TrimSpace(token))
 		asking, cancel := context.WithTimeout(ctx, reachTimeout)
 		x, err := s.bases(asking, v1.ExportBases{Key: d.Key})
 		cancel()
+		if id := vmid.ID(x.Identity.ID); id.Valid() {
+			s.vm = id.Selector() // the name may pass to another VM during the sync
+		}
 		switch {
 		case err != nil:
 			failures = append(failures, address+": "+s.quote(err.Error()))
+			if r, ok := errors.AsType[*refusal](err); ok && r.status < http.StatusInternalServerError {
+				refusing = append(refusing, address)
+			}
 		case len(x.Snapshots) > 0:
-			return s, x, nil
+			return s, x, nil, nil
 		case found == nil:
 			found, state = s, x
 		}
 	}
 	if found == nil {
-		err = cmp.Or(ctx.Err(), errcode.PeerFailed.New(fmt.Sprintf("no node of the source answers for the VM %s: %s", d.VM, strings.Join(failures, "; ")), ""))
+		err = cmp.Or(ctx.Err(), errcode.PeerFailed.New(fmt.Sprintf("no node of the source answers for the VM %s: %s", vm.Name, strings.Join(failures, "; ")), ""))
 	}
-	return found, state, err
+	return found, state, refusing, err
 }
 
-func (m *Manager) newSource(d *definition, address, token string) *source {
+func (m *Manager) newSource(d *definition, address, vm, token string) *source {
 	out := outbound.Config{Dial: m.env.Dial, Proxy: d.Proxy, Idle: callTimeout}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(d.CA))
@@ -105,7 +125,7 @@ func (m *Manager) newSource(d *definition, address, token string) *source {
 		_, err := c.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
 		return err
 	}}
-	return &source{address, d.VM, token, &http.Transport{
+	return &source{address, vm, token, &http.Transport{
 		DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: maxHeader,
 		DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			conn, err := out.Connect(ctx, address)

@@ -14,6 +14,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/machine/nvram"
@@ -63,6 +64,9 @@ type syncing struct {
 	// confirmed means that an administrator allows full copies of disks that have no common snapshot.
 	confirmed bool
 
+	// exported is the instant that the source has last described; nil before that.
+	exported *instant
+
 	received   uint64
 	fullCopies int
 	notes      []string
@@ -78,6 +82,9 @@ func (h *lockedReplica) sync(ctx context.Context, confirmed bool, progress func(
 	status.Tried = time.Now()
 	if err = s.run(ctx); errors.Is(err, pool.ErrReserve) && len(h.complete.points()) > 1 {
 		err = errcode.Conflict.Suggest(fault.Summary(err), remedy.KeepFewerPoints.For(h.Name))
+	}
+	if x := s.exported; x != nil {
+		status.VMID, status.VMName = x.Identity.ID, x.Name
 	}
 	status.NeedsResync = isNoBase(err) || status.NeedsResync && err != nil
 	status.PoolCrowded = h.isCrowded()
@@ -135,7 +142,7 @@ func (s *syncing) run(ctx context.Context) error {
 		s.partial = nil
 	}
 	s.confirmed = s.confirmed || s.partial != nil && s.partial.Confirmed
-	if err := s.checkBase(at); err != nil {
+	if err := cmp.Or(s.checkBase(at), s.checkSameVM(at)); err != nil {
 		return err
 	}
 	if s.partial != nil {
@@ -176,6 +183,7 @@ func (s *syncing) pull(ctx context.Context, resume *instant) error {
 	x, err := s.describe(export, taken)
 	var open []block.Disk
 	if err == nil {
+		s.exported = x
 		open, err = s.prepare(ctx, export, x, resume)
 	}
 	if err != nil {
@@ -208,6 +216,12 @@ func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
 	}
 	if len(x.MACs) > maxNICs || len(x.Firewall) > bundle.MaxFirewallGroups || slices.ContainsFunc(append(texts, x.MACs...), func(t string) bool { return len(t) > maxText }) {
 		return nil, errors.New("the source has sent an impossible export")
+	}
+	if e.Identity.ID != "" {
+		if backup.CheckIdentity(e.Identity) != nil || !bundle.IsName(e.Definition.Name) {
+			return nil, errors.New("the source has sent an impossible identity")
+		}
+		x.Name, x.Identity = e.Definition.Name, e.Identity
 	}
 	if _, err := nvram.NewGeneration(x.NVRAM); err != nil {
 		return nil, fmt.Errorf("the source's NVRAM: %w", err)

@@ -14,7 +14,12 @@ import (
 
 // Run has an engine back up its VM through a client of the node that has it.
 func Run(ctx context.Context, c *client.Client, e backup.Engine) (*backup.Backup, error) {
-	e.From = source{c, e.VM}
+	v, err := c.VMs().Get(ctx, e.VM)
+	if err != nil {
+		return nil, err
+	}
+	e.Identity = v.Identity()
+	e.From = source{c, backup.SubjectOf(&v).Ref().Selector()}
 	b, err := e.Run(ctx)
 	if _, resumable := errors.AsType[*backup.ResumableError](err); resumable {
 		err = fmt.Errorf("%w\nthe same command goes on from here", err)
@@ -25,7 +30,7 @@ func Run(ctx context.Context, c *client.Client, e backup.Engine) (*backup.Backup
 // source is a backup.Source over the API.
 type source struct {
 	client *client.Client
-	vm     string
+	vm     string // a selector, so that the backup outlasts a rename
 }
 
 func (s source) Open(ctx context.Context, n v1.NewExport) (v1.Export, error) {

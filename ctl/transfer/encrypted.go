@@ -35,11 +35,15 @@ func openRepository(ctx context.Context, store target.Store, recoveryKey string,
 func (e encrypted) Close() { e.store.Close() }
 
 func (e encrypted) List(ctx context.Context, names []string, withPartial bool) ([]*backup.Backup, []backup.Unreadable, error) {
-	all, bad, err := e.Repository.List(ctx, names...)
+	all, bad, err := e.ListLinked(ctx, names...)
 	if err != nil || !withPartial {
 		return all, bad, err
 	}
-	partial, err := e.Partials(ctx, names...)
+	homes := slices.Clone(names)
+	for i := 0; i < len(all) && len(names) > 0; i++ {
+		homes = append(homes, all[i].Name)
+	}
+	partial, err := e.Partials(ctx, homes...)
 	return append(all, partial...), bad, err
 }
 
@@ -64,9 +68,12 @@ func (e encrypted) Verify(ctx context.Context, all []*backup.Backup, report func
 func (e encrypted) Prune(ctx context.Context, among []*backup.Backup, o repository.PruneOptions) (total repository.Pruned, failed error) {
 	names := NamesOf(o.Delete)
 	if len(o.Delete) == 0 {
+		chosen := map[string]bool{}
 		for _, b := range among {
 			names = append(names, b.Name)
+			chosen[b.ID] = true
 		}
+		o.Only = func(b *backup.Backup) bool { return chosen[b.ID] }
 		catalog, err := e.Catalog(ctx)
 		if err != nil {
 			return total, err

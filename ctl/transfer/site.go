@@ -38,7 +38,7 @@ func Survey(ctx context.Context, c *client.Client) (*Site, error) {
 	s := &Site{Name: node.Name, client: c}
 	all, err := c.VMs().List(ctx)
 	for _, v := range all {
-		s.vms = append(s.vms, v1.ClusterVM{Name: v.Name})
+		s.vms = append(s.vms, v1.ClusterVM{Name: v.Name, ID: v.ID})
 	}
 	return s, err
 }
@@ -49,6 +49,14 @@ func (s *Site) VMs() (names []string) {
 		names = append(names, v.Name)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// NameOf returns the present name of the VM with an ID, or "".
+func (s *Site) NameOf(id string) string {
+	if i := slices.IndexFunc(s.vms, func(v v1.ClusterVM) bool { return id != "" && v.ID == id }); i >= 0 {
+		return s.vms[i].Name
+	}
+	return ""
 }
 
 // Silent lists the nodes that do not answer, whose local VMs may be missing from VMs.

@@ -111,10 +111,11 @@ func backupJobRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, vmPrefix+"/backup-status", "get-backup-status", "List the jobs that back up a VM, with their last good backups"),
 		func(_ context.Context, in *Named) (*body[[]v1.BackupStatus], error) {
-			if _, err := c.VMs.Find(in.Name); err != nil {
+			v, err := c.VMs.Find(in.Name)
+			if err != nil {
 				return nil, err
 			}
-			return list(slices.DeleteFunc(c.BackupJobs.Status(), func(x v1.BackupStatus) bool { return x.VM != in.Name })), nil
+			return list(c.BackupJobs.StatusOf(&v)), nil
 		})
 }
 

@@ -24,7 +24,7 @@ func ownerRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, operation(http.MethodGet, vmPrefix+"/backups", "list-vm-backups", "List a VM's backups on all targets, the newest first"),
 		func(ctx context.Context, in *Named) (*body[[]v1.Backup], error) {
-			all, missing, err := c.Owners.Backups(ctx, in.Name)
+			all, missing, err := c.Owners.Backups(ctx, userOf(ctx), in.Name)
 			markPartial(ctx, missing)
 			return listOf(all, err)
 		})

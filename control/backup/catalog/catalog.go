@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -24,37 +25,44 @@ func (s *Manager) Catalog(ctx context.Context, name string) (all []v1.BackedUp, 
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
 		summaries, err := t.Catalog(ctx)
 		for _, x := range summaries {
-			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Damaged: x.Damaged, Newest: x.Newest, Made: x.Made})
+			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Damaged: x.Damaged, Newest: x.Newest, Made: x.Made, Renamed: x.Renamed})
 		}
 		return err
 	})
 	return all, err
 }
 
-// Backups lists a VM's backups on the named target, oldest first. Backups with unreadable manifests precede the
-// others.
+// Backups lists the backups that a name stands for on the named target, oldest first. Backups with unreadable
+// manifests precede the others.
 func (s *Manager) Backups(ctx context.Context, name, vm string) (all []v1.Backup, err error) {
+	bearer := s.bearer(ctx, vm)
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
-		good, bad, err := t.List(ctx, vm)
+		good, bad, err := t.listByName(ctx, bearer)
 		for _, b := range bad {
 			all = append(all, v1.Backup{ID: log.Printable(b.ID), Disks: []v1.BackupDisk{}, Error: fault.Summary(b.Err), Kept: b.Kept})
 		}
+		ids := backup.IDsOf(good)
 		for _, b := range good {
-			all = append(all, describeBackup(b))
+			x := describeBackup(b)
+			x.VMID = ids[b]
+			if bearer.ID != "" && bearer.Owns(b) {
+				x.VMID = bearer.ID
+			}
+			all = append(all, x)
 		}
 		return err
 	})
 	return all, err
 }
 
-// Select lists a VM's readable backups for which wanted returns true, and sets their Target.
-func (s *Manager) Select(ctx context.Context, name, vm string, wanted func(*backup.Backup) bool) (all []v1.Backup, err error) {
+// Select lists a VM's own readable backups for which wanted returns true, and sets their Target.
+func (s *Manager) Select(ctx context.Context, name string, vm backup.Subject, wanted func(*backup.Backup) bool) (all []v1.Backup, err error) {
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
-		good, _, err := t.List(ctx, vm)
+		good, _, err := t.List(ctx, vm.Names()...)
 		for _, b := range good {
-			x := describeBackup(b)
-			if wanted(b) {
-				x.Target = name
+			if vm.Owns(b) && wanted(b) {
+				x := describeBackup(b)
+				x.Target, x.VMID = name, vm.ID
 				all = append(all, x)
 			}
 		}
@@ -69,6 +77,7 @@ func describeBackup(b *backup.Backup) v1.Backup {
 		x.Omitted = b.Settings.Omitted
 		return x
 	}
+	x.VM, x.VMID = b.VMName(), b.VM.ID
 	x.Omitted = b.VM.Omitted
 	for _, d := range b.VM.Disks {
 		x.Disks = append(x.Disks, v1.BackupDisk{Number: d.Number, Source: d.Source, Size: d.Size, Stored: d.Stored})
@@ -79,8 +88,17 @@ func describeBackup(b *backup.Backup) v1.Backup {
 // FindVM returns a backup by its ID, or the newest backup if id is only a VM's name. It fails if the backup holds
 // settings instead of a VM.
 func (s *Manager) FindVM(ctx context.Context, name, id string) (b *backup.Backup, err error) {
+	var bearer backup.Subject
+	if !strings.Contains(id, "/") {
+		bearer = s.bearer(ctx, id)
+	}
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) (err error) {
-		b, err = t.Find(ctx, id)
+		b, err = t.find(ctx, id, bearer)
+		if err != nil || b.VM == nil || b.VM.ID != "" || !s.Node.VMs.HasIDs() {
+			return err
+		}
+		all, _, err := t.List(ctx, b.Name)
+		b.Identify(all)
 		return err
 	})
 	if err == nil && b.VM == nil {
@@ -103,7 +121,7 @@ func (s *Manager) StartDelete(u users.User, name, vm, time string) (*task.Task, 
 			s.Scheduler.Deleted(name, id)
 		}
 		if done.Inspected {
-			s.Scheduler.Inspected(name, vm, done.Damaged, false)
+			s.Scheduler.Inspected(name, vm, done.Damaged)
 		}
 		if err == nil && slices.Contains(done.Locked, id) {
 			return errcode.Conflict.New("the backup "+id+" is locked", "wait for the end of its lock")
@@ -148,18 +166,18 @@ func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error)
 			return Explain(name, err)
 		}
 		defer t.Close()
-		count, failed, err := s.verify(ctx, t, vm, func(x string) bool { return !exact || x == id }, work.Progress)
-		if err == nil && count == 0 {
-			err = fmt.Errorf("%w: %q", backup.ErrNotFound, id)
-		}
-		var damage []repository.Damage
-		if err == nil {
-			damage, err = t.Inspect(ctx, vm)
-		}
+		all, bad, err := s.listToVerify(ctx, t, id)
 		if err != nil {
 			return Explain(name, err)
 		}
-		s.Scheduler.Inspected(name, vm, damage, !exact)
+		count := len(all) + len(bad)
+		failed, err := s.verify(ctx, name, t, all, bad, work.Progress)
+		if err != nil {
+			return Explain(name, err)
+		}
+		if !exact {
+			s.Scheduler.Verified(name, idsOf(all))
+		}
 		if len(failed) > 0 {
 			return errcode.Conflict.Suggest(fmt.Sprintf("%d of %s cannot be restored; %s", len(failed), plural.Of(count, "backup"), fault.Summary(failed[len(failed)-1])),
 				remedy.ListDamagedBackups)
@@ -169,25 +187,51 @@ func (s *Manager) StartVerify(u users.User, name, id string) (*task.Task, error)
 	})
 }
 
-// verify reads back the VM's backups that chosen selects. It returns their number, and an error for each damaged
-// one.
-func (s *Manager) verify(ctx context.Context, t *Connection, vm string, chosen func(id string) bool, progress func(done, total uint64)) (count int, failed []error, err error) {
-	all, bad, err := t.List(ctx, vm)
-	if err != nil {
-		return 0, nil, err
+// listToVerify lists the backup with an ID, or the backups that a name stands for. It fails if there is none.
+func (s *Manager) listToVerify(ctx context.Context, t *Connection, id string) (all []*backup.Backup, bad []backup.Unreadable, err error) {
+	if name, _, exact := strings.Cut(id, "/"); exact {
+		all, bad, err = t.List(ctx, name)
+		all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return b.ID != id })
+		bad = slices.DeleteFunc(bad, func(u backup.Unreadable) bool { return u.ID != id })
+	} else {
+		all, bad, err = t.listByName(ctx, s.bearer(ctx, name))
 	}
+	if err == nil && len(all)+len(bad) == 0 {
+		err = fmt.Errorf("%w: %q", backup.ErrNotFound, id)
+	}
+	return all, bad, err
+}
+
+// verify reads backups back, and tells the scheduler of the damage. It returns an error for each damaged backup.
+func (s *Manager) verify(ctx context.Context, target string, t *Connection, all []*backup.Backup, bad []backup.Unreadable, progress func(done, total uint64)) (failed []error, err error) {
+	homes := map[string]bool{}
 	for _, u := range bad {
-		if chosen(u.ID) {
-			failed = append(failed, repository.Damage{ID: u.ID, Err: u.Err})
-		}
+		homes[path.Dir(u.ID)] = true
+		failed = append(failed, repository.Damage{ID: u.ID, Err: u.Err})
 	}
-	all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return !chosen(b.ID) })
-	count = len(all) + len(failed)
 	damage, err := t.VerifyWithProgress(ctx, all, progress)
-	for i := range damage {
+	if err != nil {
+		return nil, err
+	}
+	for i, b := range all {
+		homes[b.Name] = true
 		if damage[i] != nil {
-			failed = append(failed, repository.Damage{ID: all[i].ID, Err: damage[i]})
+			failed = append(failed, repository.Damage{ID: b.ID, Err: damage[i]})
 		}
 	}
-	return count, failed, err
+	for home := range homes {
+		found, err := t.Inspect(ctx, home)
+		if err != nil {
+			return nil, err
+		}
+		s.Scheduler.Inspected(target, home, found)
+	}
+	return failed, nil
+}
+
+func idsOf(all []*backup.Backup) (ids []string) {
+	for _, b := range all {
+		ids = append(ids, b.ID)
+	}
+	return ids
 }

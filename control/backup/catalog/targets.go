@@ -18,6 +18,7 @@ import (
 	"ringo/control/backup/repository"
 	"ringo/control/backup/schedule"
 	"ringo/control/backup/target"
+	"ringo/control/cluster/peers"
 	"ringo/control/configuration"
 	"ringo/control/fault"
 	"ringo/control/outbound"
@@ -43,6 +44,7 @@ type Manager struct {
 	Node        *node.Node
 	Tasks       *task.Manager
 	Heap        *budget.Account
+	Cluster     *peers.Cluster
 	Scheduler   *schedule.Scheduler
 	Definitions *configuration.Definitions
 	Secrets     *secrets.Manager

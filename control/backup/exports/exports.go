@@ -12,12 +12,14 @@ import (
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/control/backup"
 	"ringo/control/cluster/peers"
 	"ringo/control/event"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/control/vm/vms"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/memory/budget"
 	"ringo/node"
@@ -63,11 +65,16 @@ type export struct {
 
 // Open takes a snapshot of a VM, or finds an earlier one, and opens the disks.
 func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.Export, error) {
-	defer s.Locks.Lock("export " + vmName)()
+	vm, err := s.VMs.Resolve(vmName)
+	if err != nil {
+		return v1.Export{}, err
+	}
+	vmName = vm.Name
+	defer s.Locks.Lock("export " + vm.Key())()
 	if n.Key != "" {
 		n.Owner = snapshot.OwnerOf(n.Key)
 	}
-	if old := s.find(func(e *export) bool { return n.Owner != "" && e.owner == n.Owner && e.VM.Name == vmName }); old != nil {
+	if old := s.find(func(e *export) bool { return n.Owner != "" && e.owner == n.Owner && e.isOf(vm) }); old != nil {
 		_ = s.end(old) // its client has given it up
 	}
 	if n.Key != "" {
@@ -86,6 +93,11 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 	}
 	defer s.Events.Changed("volumes")
 	x, err := s.Node.Snapshots.Export(ctx, vmName, n)
+	if err == nil {
+		if err = s.identify(x, vm); err != nil {
+			err = errors.Join(err, x.Close())
+		}
+	}
 	if err != nil {
 		s.Heap.Give(exportHeap)
 		return v1.Export{}, err
@@ -97,6 +109,33 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 	e.idle = time.AfterFunc(exportIdle, func() { _ = s.end(e) })
 	s.all = append(s.all, e)
 	return x.Export, nil
+}
+
+// identify adds the VM's identity to an export. It fails if the name has passed to another VM meanwhile.
+func (s *Manager) identify(x *snapshot.Export, vm vmid.Ref) error {
+	identity, err := s.Node.VMs.Identity(x.VM.Name)
+	if err != nil {
+		return err
+	}
+	if !vm.Is(vmid.Ref{ID: identity.ID(), Name: x.VM.Name}) {
+		return errcode.Conflict.New("this node has another VM of the name "+vm.Name, "rename one of the two")
+	}
+	x.Identity = backup.IdentityOf(identity)
+	return nil
+}
+
+// isOf reports whether an export is of a VM, which may have been renamed since the export began.
+func (e *export) isOf(vm vmid.Ref) bool {
+	return vm.Is(vmid.Ref{ID: vmid.ID(e.Identity.ID), Name: e.VM.Name})
+}
+
+// resolve looks a name or a selector up. An export can still be read and closed after its VM has gone.
+func (s *Manager) resolve(name string) vmid.Ref {
+	if vm, err := s.VMs.Resolve(name); err == nil {
+		return vm
+	}
+	id, _ := vmid.Selected(name)
+	return vmid.Ref{ID: id, Name: name}
 }
 
 // describe adds what the node's snapshots do not know.
@@ -131,7 +170,8 @@ func (s *Manager) find(is func(*export) bool) *export {
 }
 
 func (s *Manager) byID(vmName, id string) *export {
-	return s.find(func(e *export) bool { return e.ID == id && e.VM.Name == vmName })
+	vm := s.resolve(vmName)
+	return s.find(func(e *export) bool { return e.ID == id && e.isOf(vm) })
 }
 
 // Download writes a disk as a delta stream from an offset on: all of it, or its changes since the base.

@@ -7,6 +7,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/user/users"
 	"ringo/node/snapshot"
@@ -48,11 +49,13 @@ func (s *Manager) makeRoom(vmName string, n v1.NewExport) error {
 // Bases lists the snapshots that belong to a key. With b.Prune it first deletes the ones that b.Keep does not
 // name.
 func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err error) {
-	defer s.Locks.Lock("export " + vmName)()
+	vm := s.resolve(vmName)
+	vmName = vm.Name
+	defer s.Locks.Lock("export " + vm.Key())()
 	if b.Prune {
 		defer s.Events.Changed("volumes")
 		owner := snapshot.OwnerOf(b.Key)
-		if e := s.find(func(e *export) bool { return e.owner == owner && e.VM.Name == vmName }); e != nil && !slices.Contains(b.Keep, e.Snapshot.Name) {
+		if e := s.find(func(e *export) bool { return e.owner == owner && e.isOf(vm) }); e != nil && !slices.Contains(b.Keep, e.Snapshot.Name) {
 			_ = s.end(e) // its client has given it up
 		}
 		if err := s.Node.Snapshots.PruneBases(vmName, b.Key, b.Keep...); err != nil {
@@ -61,6 +64,9 @@ func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 	}
 	all, err := s.Node.Snapshots.Bases(vmName)
 	x = v1.ExportSource{Snapshots: []v1.SnapshotRef{}, Running: s.VMs.IsRunning(vmName)}
+	if identity, err := s.Node.VMs.Identity(vmName); err == nil {
+		x.Identity = backup.IdentityOf(identity)
+	}
 	for _, base := range all {
 		if snapshot.BelongsTo(base.Name, b.Key) {
 			x.Snapshots = append(x.Snapshots, base.SnapshotRef)
@@ -71,8 +77,9 @@ func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 
 // Yield ends the exports to standbys that prevent a VM from starting. Their syncs fail, and are retried later.
 func (s *Manager) Yield(vmName string) {
+	vm := s.resolve(vmName)
 	for {
-		e := s.find(func(e *export) bool { return e.keyed && e.Holds && e.VM.Name == vmName })
+		e := s.find(func(e *export) bool { return e.keyed && e.Holds && e.isOf(vm) })
 		if e == nil {
 			return
 		}

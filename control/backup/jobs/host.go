@@ -23,6 +23,7 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/vm/vms"
 	"ringo/control/volume"
+	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node"
 	"ringo/node/vm"
@@ -48,8 +49,9 @@ type Host struct {
 // Share implements schedule.Host. A node backs up its local VMs and the HA VMs that it runs. The leader
 // also takes the HA VMs that are on no node, and the settings.
 func (h *Host) Share() schedule.Share {
-	var names, members []string
-	leads, owners := !h.Cluster.Joined(), map[string]string{}
+	var members []string
+	var own []schedule.VM
+	leads, protected := !h.Cluster.Joined(), map[string]bool{}
 	share := schedule.Share{Unsure: !leads}
 	if !leads {
 		h.Cluster.View(func(v agent.View) {
@@ -58,45 +60,41 @@ func (h *Host) Share() schedule.Share {
 			}
 			leads, members = v.Leader == h.Cluster.Self, v.Names()
 			for _, x := range v.VMs {
-				owners[x.Name] = x.Owner
+				protected[x.Ref().Key()] = true
+				if x.Owner == h.Cluster.Self || x.Owner == "" && leads {
+					own = append(own, schedule.VM{Name: x.Name, Identity: backup.IdentityOf(x.Identity)})
+				}
 			}
 		})
 	}
-	for name, owner := range owners {
-		if owner == h.Cluster.Self || owner == "" && leads {
-			names = append(names, name)
-		}
+	for _, v := range own {
+		v.Tags = h.VMs.Tags(v.Subject().Ref().Selector())
+		share.VMs = append(share.VMs, v)
 	}
 	for _, v := range h.Node.VMs.List() {
 		if !v.IsHA() && !v.IsIncoming() && !h.Tester.IsCopy(v.Name()) {
-			names = append(names, v.Name())
+			share.VMs = append(share.VMs, schedule.VM{Name: v.Name(), Identity: backup.IdentityOf(v.Identity()), Tags: v.Latest().Tags})
 		}
 	}
 	if leads {
-		names = append(names, backup.SettingsName)
-	}
-	for _, name := range names {
-		share.VMs = append(share.VMs, schedule.VM{Name: name, Tags: h.VMs.Tags(name)})
+		share.VMs = append(share.VMs, schedule.VM{Name: backup.SettingsName})
 	}
 	share.Departed = func(node string) bool { return leads && !slices.Contains(members, node) }
 	share.Disks = h.disksOf
-	share.Elsewhere = func(vm string) bool {
-		_, ok := owners[vm]
-		return ok
-	}
+	share.Elsewhere = func(key string) bool { return protected[key] }
 	return share
 }
 
 // disksOf returns the names of a VM's disks, from the definition that an export would use now.
-func (h *Host) disksOf(name string) (names []string, known bool) {
+func (h *Host) disksOf(ref vmid.Ref) (names []string, known bool) {
 	var d *bundle.VM
-	if v, err := h.Node.VMs.Find(name); err == nil {
+	if v, err := h.Node.VMs.Find(ref.Selector()); err == nil {
 		d = v.Definition()
 		if !vm.IsOn(v.Status().State) {
 			d = v.Latest()
 		}
-	} else if x := h.VMs.HAVM(name); x != nil {
-		d, _ = h.Node.VMs.Validate(name, []byte(x.Definition)) // if it is invalid, the backup fails too
+	} else if x := h.VMs.HAVM(ref.Name); x != nil {
+		d, _ = h.Node.VMs.Validate(ref.Name, []byte(x.Definition)) // if it is invalid, the backup fails too
 	}
 	if d == nil {
 		return nil, false
@@ -135,8 +133,13 @@ func (h *Host) Connect(ctx context.Context, name string, hasBackups bool) (sched
 }
 
 // DropBase implements schedule.Host.
-func (h *Host) DropBase(vm, owner string) {
-	all, _ := h.Node.Snapshots.List(vm) // a VM that is gone has none
+func (h *Host) DropBase(ref vmid.Ref, owner string) {
+	now, err := h.VMs.Resolve(ref.Selector())
+	if err != nil {
+		return // a VM that is gone has no base
+	}
+	vm := now.Name
+	all, _ := h.Node.Snapshots.List(vm) // it fails only if the VM has just gone
 	for _, s := range all {
 		if !strings.HasPrefix(s.Name, v1.BackupSnapshot+owner) {
 			continue

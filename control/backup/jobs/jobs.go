@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,8 +19,10 @@ import (
 	"ringo/control/cluster/overview"
 	"ringo/control/cluster/peers"
 	"ringo/control/configuration"
+	"ringo/control/fault"
 	"ringo/control/user/users"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/node"
 )
 
@@ -35,22 +38,30 @@ type Jobs struct {
 	Tester      *restore.Tester
 }
 
-// List returns the definitions.
+// List returns the definitions, with the present names of their VMs.
 func (s *Jobs) List() (all []v1.BackupJob) {
+	bound := s.Bindings()
 	for _, j := range s.Node.Config.Bundle().BackupJobs {
 		x := v1.BackupJob{
-			Name: j.Name, Target: j.Target, VMs: j.VMs, Tags: j.Tags, ExceptTags: j.ExceptTags, Settings: &j.Settings, Every: catalog.FormatTime(j.Every), Zone: j.Zone.String(),
+			Name: j.Name, Target: j.Target, Tags: j.Tags, ExceptTags: j.ExceptTags, Settings: &j.Settings, Every: catalog.FormatTime(j.Every), Zone: j.Zone.String(),
 			KeepLast: j.Keep.Last, KeepDaily: j.Keep.Daily, KeepWeekly: j.Keep.Weekly, KeepMonthly: j.Keep.Monthly, KeepYearly: j.Keep.Yearly,
 			Rate: j.Rate, WarnAfter: catalog.FormatTime(j.WarnAfter), VerifyWithin: catalog.FormatTime(j.VerifyWithin), TestEvery: catalog.FormatTime(j.TestEvery), TestPool: j.TestPool,
 		}
 		if j.NoVerify {
 			x.VerifyWithin = "never"
 		}
+		for _, name := range j.VMs {
+			x.VMs = append(x.VMs, presentNames(&x, bound, name)...)
+		}
 		for _, d := range j.SkipDisks {
-			x.SkipDisks = append(x.SkipDisks, fmt.Sprintf("%s:%d", d.VM, d.Disk))
+			for _, vm := range presentNames(&x, bound, d.VM) {
+				x.SkipDisks = append(x.SkipDisks, fmt.Sprintf("%s:%d", vm, d.Disk))
+			}
 		}
 		for _, d := range j.SkipNamed {
-			x.SkipDisks = append(x.SkipDisks, d.VM+":"+d.Name)
+			for _, vm := range presentNames(&x, bound, d.VM) {
+				x.SkipDisks = append(x.SkipDisks, vm+":"+d.Name)
+			}
 		}
 		for _, at := range j.At {
 			x.At = append(x.At, time.Time{}.Add(at).Format("15:04"))
@@ -63,24 +74,42 @@ func (s *Jobs) List() (all []v1.BackupJob) {
 	return all
 }
 
-// Put adds or replaces a job.
+// Put adds or replaces a job, and binds the names in it to VMs.
 func (s *Jobs) Put(ctx context.Context, u users.User, name string, j v1.BackupJob) (v1.Applied, error) {
 	defer s.Wake()
+	ids := j.VMIDs
+	for vm, id := range ids {
+		if !vmid.ID(id).Valid() {
+			return v1.Applied{}, fault.Field("vm-ids", "%s: %s is not the ID of a VM", limits.Quote(vm), limits.Quote(id))
+		}
+	}
+	j.VMIDs = nil // ringo.yaml has only the names
+	before := s.Bindings()
 	done, err := s.Definitions.Put(ctx, u, jobsList, name, j)
 	if err != nil {
 		return done, err
 	}
+	s.Overview.Invalidate()
 	all := s.allVMs(ctx)
-	for _, vm := range j.VMs {
-		if !slices.ContainsFunc(all, func(v schedule.VM) bool { return v.Name == vm }) {
-			done.Warnings = append(done.Warnings, "there is no VM "+vm+" now")
+	meant := map[string][]vmid.Ref{}
+	bind := func(vm, key string) {
+		meant[vm] = resolve(all, vm, vmid.ID(ids[vm]), before.VMs(name, vm))
+		if !exists(all, vm, meant[vm]) {
+			done.Warnings = append(done.Warnings, key+"there is no VM "+vm+" now")
 		}
+	}
+	for _, vm := range j.VMs {
+		bind(vm, "")
 	}
 	for _, skipped := range j.SkipDisks {
-		if vm, _, _ := strings.Cut(skipped, ":"); !slices.ContainsFunc(all, func(v schedule.VM) bool { return v.Name == vm }) {
-			done.Warnings = append(done.Warnings, "skip-disks: there is no VM "+vm+" now")
-		}
+		vm, _, _ := strings.Cut(skipped, ":")
+		bind(vm, "skip-disks: ")
 	}
+	warnings, err := s.Bind(context.WithoutCancel(ctx), name, meant)
+	if err != nil {
+		warnings = []string{"the job goes by names, and does not follow a rename: " + fault.Summary(err)}
+	}
+	done.Warnings = append(done.Warnings, warnings...)
 	if len(j.Tags) > 0 && !slices.ContainsFunc(all, func(v schedule.VM) bool { return users.User{Tags: j.Tags}.Sees(v.Tags) }) {
 		done.Warnings = append(done.Warnings, "no VM has the tag "+strings.Join(j.Tags, " or ")+" now")
 	}
@@ -90,7 +119,11 @@ func (s *Jobs) Put(ctx context.Context, u users.User, name string, j v1.BackupJo
 // Delete removes a job. Its backups stay.
 func (s *Jobs) Delete(ctx context.Context, u users.User, name string) (v1.Applied, error) {
 	defer s.Wake()
-	return s.Definitions.Delete(ctx, u, jobsList, name)
+	done, err := s.Definitions.Delete(ctx, u, jobsList, name)
+	if err == nil {
+		_, err = s.Bind(ctx, name, nil)
+	}
+	return done, err
 }
 
 // RunNow has a job back up some of its VMs, or all, on whichever nodes have them.
@@ -100,24 +133,33 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 	if i < 0 {
 		return v1.BackupsRequested{}, errcode.NotFound.Suggest("there is no backup job "+limits.Quote(name), remedy.ListBackupJobs)
 	}
-	var selected []string
-	for _, v := range append(s.allVMs(ctx), schedule.VM{Name: backup.SettingsName}) {
-		if schedule.Selects(&jobs[i], v) {
-			selected = append(selected, v.Name)
-		}
-	}
+	s.Overview.Invalidate()
+	j, bound := &jobs[i], s.Bindings()
+	selected := append(s.allVMs(ctx), schedule.VM{Name: backup.SettingsName})
+	selected = slices.DeleteFunc(selected, func(v schedule.VM) bool { return !bound.Selects(j, v) })
 	for _, vm := range q.VMs {
-		if !slices.Contains(selected, vm) {
+		if !slices.ContainsFunc(selected, func(v schedule.VM) bool { return v.Name == vm }) {
 			return v1.BackupsRequested{}, errcode.NotFound.Suggest(fmt.Sprintf("the job %s has no VM %s", name, limits.Quote(vm)), remedy.ListVMsOfJob)
 		}
 	}
+	answer := v1.BackupsRequested{VMIDs: map[string]string{}}
 	if len(q.VMs) > 0 {
-		selected = q.VMs
+		selected = slices.DeleteFunc(selected, func(v schedule.VM) bool { return !slices.Contains(q.VMs, v.Name) })
+	} else {
+		answer.Missing = missing(j, bound, selected)
 	}
 	if len(selected) == 0 {
 		return v1.BackupsRequested{}, errcode.Conflict.New("the job "+name+" selects no VM", "")
 	}
-	return v1.BackupsRequested{VMs: selected}, s.Request(context.WithoutCancel(ctx), name, selected)
+	var refs []vmid.Ref
+	for _, v := range selected {
+		refs = append(refs, v.Subject().Ref())
+		answer.VMs = append(answer.VMs, v.Name)
+		if v.Identity.ID != "" {
+			answer.VMIDs[v.Name] = v.Identity.ID
+		}
+	}
+	return answer, s.Request(context.WithoutCancel(ctx), name, refs)
 }
 
 // Coverage returns the rows of Status, plus one row for each VM that no job backs up.
@@ -125,11 +167,12 @@ func (s *Jobs) Coverage(ctx context.Context) []v1.BackupStatus {
 	all, jobs := s.Status(), s.Node.Config.Bundle().BackupJobs
 	covered := map[string]bool{} // includes jobs in another node's ringo.yaml
 	for _, x := range all {
-		covered[x.VM] = true
+		covered[cmp.Or(x.VMID, x.VM)] = true
 	}
+	bound := s.Bindings()
 	for _, v := range s.allVMs(ctx) {
-		if !covered[v.Name] && !s.Tester.IsCopy(v.Name) && !slices.ContainsFunc(jobs, func(j bundle.BackupJob) bool { return schedule.Selects(&j, v) }) {
-			all = append(all, v1.BackupStatus{VM: v.Name, State: v1.BackupUncovered})
+		if !covered[v.Subject().Ref().Key()] && !s.Tester.IsCopy(v.Name) && !slices.ContainsFunc(jobs, func(j bundle.BackupJob) bool { return bound.Selects(&j, v) }) {
+			all = append(all, v1.BackupStatus{VM: v.Name, VMID: v.Identity.ID, State: v1.BackupUncovered})
 		}
 	}
 	return all
@@ -140,12 +183,12 @@ func (s *Jobs) Coverage(ctx context.Context) []v1.BackupStatus {
 func (s *Jobs) allVMs(ctx context.Context) (all []schedule.VM) {
 	if c, err := s.Overview.Get(ctx, s.Cluster.SystemUser()); err == nil {
 		for _, v := range c.VMs {
-			all = append(all, schedule.VM{Name: v.Name, Tags: v.Tags})
+			all = append(all, schedule.VM{Name: v.Name, Identity: v1.VMIdentity{ID: v.ID}, Tags: v.Tags})
 		}
 		return all
 	}
 	for _, v := range s.Node.VMs.List() {
-		all = append(all, schedule.VM{Name: v.Name(), Tags: v.Latest().Tags})
+		all = append(all, schedule.VM{Name: v.Name(), Identity: v1.VMIdentity{ID: string(v.ID())}, Tags: v.Latest().Tags})
 	}
 	return all
 }

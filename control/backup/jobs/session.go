@@ -22,6 +22,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
 	"ringo/hv"
+	"ringo/internal/vmid"
 	"ringo/node/snapshot"
 	"ringo/storage/sparse"
 )
@@ -38,18 +39,19 @@ type backupSession struct {
 }
 
 // Backup implements schedule.Session.
-func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error) {
-	if vm == backup.SettingsName {
-		return s.saveSettings(ctx, series)
+func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, series backup.Series, skip []string, progress func(done, total uint64)) (id, summary string, err error) {
+	vm := series.VM.Ref()
+	if vm.Name == backup.SettingsName {
+		return s.saveSettings(ctx, series.Label())
 	}
 	defer func() {
-		isVM := func(v schedule.VM) bool { return v.Name == vm }
+		isVM := func(v schedule.VM) bool { return vm.Is(v.Subject().Ref()) }
 		if errors.Is(err, hv.ErrMoving) || err != nil && !slices.ContainsFunc(s.Share().VMs, isVM) {
 			err = fmt.Errorf("%w: %w", schedule.ErrMigrating, err)
 		}
 	}()
 	if err := s.checkNoNamesake(ctx, vm); err != nil {
-		if v, absent := s.Node.VMs.Find(vm); absent == nil {
+		if v, absent := s.Node.VMs.Find(vm.Name); absent == nil {
 			err = cmp.Or(v.Busy(), err) // not a real namesake: during a migration, both nodes list the VM
 		}
 		return "", "", err
@@ -58,10 +60,11 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 		return "", "", err
 	}
 	defer s.Heap.Give(repository.BackupHeap)
-	from := &exportSource{host: s.Host, vm: vm}
+	from := &exportSource{host: s.Host, vm: vm.Selector()}
 	var notes []string
 	e := backup.Engine{
-		From: from, To: s.Repository, VM: vm, Origin: s.Cluster.Origin(), Job: series, Rate: j.Rate, SkipNamed: skip,
+		From: from, To: s.Repository, VM: vm.Name, Identity: series.VM.VMIdentity,
+		Origin: s.Cluster.Origin(), Job: series.Label(), Rate: j.Rate, SkipNamed: skip,
 		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
 		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
 	}
@@ -77,10 +80,13 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, vm, ser
 	return b.ID, strings.Join(append([]string{summary}, notes...), "; "), nil
 }
 
-// checkNoNamesake fails if another node has a local VM of the same name, since the backups of the two would be
-// mixed up.
-func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
-	isNamesake := func(v v1.VM) bool { return v.Name == vm }
+// checkNoNamesake fails if a VM has no ID and another node has a local VM of the same name. The backups of the two
+// would be mixed up.
+func (s *backupSession) checkNoNamesake(ctx context.Context, vm vmid.Ref) error {
+	if vm.ID != "" {
+		return nil
+	}
+	isNamesake := func(v v1.VM) bool { return v.Name == vm.Name }
 	if time.Since(s.asked) >= remoteVMsTTL || slices.ContainsFunc(s.remote, isNamesake) { // ask again before failing: the VM may have migrated here since
 		s.remote, _ = s.Cluster.RemoteVMs(ctx) // an unreachable node must not stop backups
 		s.asked = time.Now()
@@ -92,28 +98,37 @@ func (s *backupSession) checkNoNamesake(ctx context.Context, vm string) error {
 }
 
 // Verify implements schedule.Session.
-func (s *backupSession) Verify(ctx context.Context, vm string, share repository.Share) (repository.Verified, error) {
+func (s *backupSession) Verify(ctx context.Context, series backup.Series, share repository.Share) (repository.Verified, error) {
 	if err := fault.Reserve(s.Heap, repository.ReaderHeap, "a verification"); err != nil {
 		return repository.Verified{Next: share.From}, err
 	}
 	defer s.Heap.Give(repository.ReaderHeap)
-	share.Origin = s.Cluster.Origin()
-	return s.VerifyShare(ctx, vm, share)
+	home, err := s.Home(ctx, series.VM)
+	if err != nil {
+		return repository.Verified{Next: share.From}, err
+	}
+	share.Origin, share.Only = s.Cluster.Origin(), series.Has
+	return s.VerifyShare(ctx, home, share)
 }
 
 // Prune implements schedule.Session.
-func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error) {
+func (s *backupSession) Prune(ctx context.Context, j *bundle.BackupJob, series backup.Series) (repository.Pruned, error) {
 	if err := fault.Reserve(s.Heap, repository.PruneHeap, "a prune"); err != nil {
 		return repository.Pruned{}, err
 	}
 	defer s.Heap.Give(repository.PruneHeap)
-	return s.Repository.Prune(ctx, vm, repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.Cluster.Origin(), Job: series})
+	home, err := s.Home(ctx, series.VM)
+	if err != nil {
+		return repository.Pruned{}, err
+	}
+	o := repository.PruneOptions{Keep: backup.Retention(j.Keep), Zone: j.Zone, Origin: s.Cluster.Origin(), AnyJob: true, Only: series.Has}
+	return s.Repository.Prune(ctx, home, o)
 }
 
 // exportSource is a VM of this node as a backup.Source.
 type exportSource struct {
 	host  *Host
-	vm    string
+	vm    string          // a selector, so that the backup outlasts a rename
 	disks []v1.ExportDisk // of the last export
 }
 
@@ -154,7 +169,11 @@ func (s *exportSource) Read(ctx context.Context, export string, d v1.ExportDisk,
 }
 
 func (s *exportSource) Snapshots(context.Context) (names []string, err error) {
-	all, err := s.host.Node.Snapshots.List(s.vm)
+	vm, err := s.host.VMs.Resolve(s.vm)
+	if err != nil {
+		return nil, err
+	}
+	all, err := s.host.Node.Snapshots.List(vm.Name)
 	for _, x := range all {
 		names = append(names, x.Name)
 	}
@@ -162,7 +181,11 @@ func (s *exportSource) Snapshots(context.Context) (names []string, err error) {
 }
 
 func (s *exportSource) DeleteSnapshot(_ context.Context, name string) error {
-	return s.host.Snapshots.Delete(s.vm, name)
+	vm, err := s.host.VMs.Resolve(s.vm)
+	if err != nil {
+		return err
+	}
+	return s.host.Snapshots.Delete(vm.Name, name)
 }
 
 // saveSettings backs up the configuration of the node or of its cluster, without secrets. A node that does

@@ -24,6 +24,7 @@ const (
 	partialSuffix   = ".partial"
 	condemnedSuffix = ".condemned"
 	keptSuffix      = ".kept"
+	linkSuffix      = ".link"
 	// damagedSuffix marks a backup that cannot be restored, and a pack that has failed a verification.
 	damagedSuffix = ".damaged"
 )
@@ -43,6 +44,12 @@ const (
 )
 
 var documentName = lazyregexp.New(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committed|kept|damaged)|[0-9a-f]{32}-[0-9a-f]{8}\.partial|[0-9a-f]{32}\.condemned)(\.\w{8}\.tmp)?$`)
+
+var linkName = lazyregexp.New(`^[a-z2-7]{26,127}\.link(\.\w{8}\.tmp)?$`)
+
+func isDocument(name string) bool {
+	return documentName.MatchString(name) || linkName.MatchString(name)
+}
 
 // namespace is the part of a repository that belongs to one name.
 type namespace struct {
@@ -125,7 +132,7 @@ func (d documents) checkpoints() (live []string, stale [][]string) {
 func (n *namespace) documents(ctx context.Context) (documents, error) {
 	d := documents{}
 	return d, n.store.List(ctx, n.backups, func(o target.Object) error {
-		if name := strings.TrimPrefix(o.Name, n.backups+"/"); documentName.MatchString(name) {
+		if name := strings.TrimPrefix(o.Name, n.backups+"/"); isDocument(name) {
 			d[name] = o.Size
 		}
 		if len(d) > maxDocuments {
@@ -228,6 +235,7 @@ type Summary struct {
 	Damaged int       // how many of them are marked as damaged
 	Newest  string    // the ID of the newest backup; "" if there is none
 	Made    time.Time // when the newest was made, to the second
+	Renamed []string  // later names of the VMs whose backups are filed here
 }
 
 // Catalog summarizes each name, in sorted order, from one listing. It reads no manifest, so only the
@@ -236,7 +244,7 @@ func (r *Repository) Catalog(ctx context.Context) (all []Summary, err error) {
 	dirs, count := map[string]documents{}, 0
 	err = r.store.List(ctx, backupsDir, func(o target.Object) error {
 		hidden, name, _ := strings.Cut(strings.TrimPrefix(o.Name, backupsDir+"/"), "/")
-		if !documentName.MatchString(name) || dirs[hidden] == nil && r.key.revealName(hidden) == "" {
+		if !isDocument(name) || dirs[hidden] == nil && r.key.revealName(hidden) == "" {
 			return nil
 		}
 		if dirs[hidden] == nil {
@@ -252,9 +260,19 @@ func (r *Repository) Catalog(ctx context.Context) (all []Summary, err error) {
 	if err != nil {
 		return nil, err
 	}
+	renamed := map[string][]string{}
 	for hidden, d := range dirs {
+		for _, home := range r.linked(d) {
+			renamed[home] = append(renamed[home], r.key.revealName(hidden))
+		}
+	}
+	for hidden, d := range dirs {
+		if len(d) == len(d.with(linkSuffix)) {
+			continue
+		}
 		committed := d.committed()
 		s := Summary{Name: r.key.revealName(hidden), Backups: len(committed)}
+		s.Renamed = slices.Sorted(slices.Values(renamed[s.Name]))
 		for _, name := range committed {
 			if d.has(sibling(name, damagedSuffix)) {
 				s.Damaged++
@@ -324,7 +342,7 @@ func (r *Repository) Partials(ctx context.Context, names ...string) (all []*back
 		if b == nil {
 			return err
 		}
-		newest, err := n.newestOf(ctx, d, b.Origin)
+		newest, err := n.newestOf(ctx, d, func(x *backup.Backup) bool { return x.Origin == b.Origin && b.Subject().Owns(x) })
 		if err == nil && !newest.Supersedes(b) {
 			all = append(all, b)
 		}
@@ -333,20 +351,31 @@ func (r *Repository) Partials(ctx context.Context, names ...string) (all []*back
 	return all, err
 }
 
-// Find returns a backup by its ID, or the newest backup if id is only a name.
+// Find returns a backup by its ID, or the newest backup of a VM if id is only a name.
 func (r *Repository) Find(ctx context.Context, id string) (b *backup.Backup, err error) {
 	name, rest, exact := strings.Cut(id, "/")
-	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
-		maps.DeleteFunc(d, func(document string, _ int64) bool { return exact && !strings.HasPrefix(document, rest+".") })
-		all, bad, err := n.list(ctx, d)
+	if !exact {
+		all, bad, err := r.ListLinked(ctx, name)
 		if err == nil {
-			b, err = backup.Pick(id, all, bad, r.store.String())
+			b, err = backup.Pick(name, all, bad, r.store.String())
 		}
-		if err == nil {
-			listed := b
-			if b, err = n.manifest(ctx, d, manifestOf(b.ID)); err == nil {
-				b.Kept, b.Damage = listed.Kept, listed.Damage
-			}
+		if err != nil {
+			return nil, err
+		}
+		return r.Find(ctx, b.ID)
+	}
+	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
+		maps.DeleteFunc(d, func(document string, _ int64) bool { return !strings.HasPrefix(document, rest+".") })
+		all, bad, err := n.list(ctx, d)
+		if err != nil {
+			return err
+		}
+		listed, err := backup.Pick(id, all, bad, r.store.String())
+		if err != nil {
+			return err
+		}
+		if b, err = n.manifest(ctx, d, manifestOf(id)); err == nil {
+			b.Kept, b.Damage = listed.Kept, listed.Damage
 		}
 		return err
 	})

@@ -17,9 +17,9 @@ const maxReason = 500
 // Damage says why a backup cannot be restored.
 type Damage struct {
 	ID string
-	// Origin and Job come from the backup's manifest. They are empty if the manifest cannot be read.
-	Origin, Job string
-	Err         error
+	// Origin, Job and VMID come from the backup's manifest. They are empty if the manifest cannot be read.
+	Origin, Job, VMID string
+	Err               error
 }
 
 func (d Damage) Error() string {
@@ -75,7 +75,7 @@ func (n *namespace) inspect(ctx context.Context, d documents, all []*backup.Back
 	}
 	for i, b := range all {
 		if err := found[names[i]]; err != nil {
-			damage = append(damage, Damage{b.ID, b.Origin, b.Job, err})
+			damage = append(damage, Damage{ID: b.ID, Origin: b.Origin, Job: b.Job, VMID: b.Subject().ID, Err: err})
 		}
 	}
 	return damage, nil

@@ -21,10 +21,10 @@ type PruneOptions struct {
 	Zone *time.Location // of Keep's periods; nil is UTC
 	// Origin restricts Keep to the backups of one cluster or node, if it is not "".
 	Origin string
-	// Job restricts Keep to the backups of one job; "" selects the backups made by PCs. AnyJob lifts the
-	// restriction.
-	Job    string
+	// AnyJob applies Keep to the backups of jobs too, and not only to the backups made by PCs.
 	AnyJob bool
+	// Only restricts Keep to some backups, if it is not nil. Several VMs may have backups under one name.
+	Only func(*backup.Backup) bool
 	// Delete has IDs, or NAME/partial.
 	Delete []string
 	// DryRun changes nothing.
@@ -176,6 +176,11 @@ func (n *namespace) expire(ctx context.Context, d documents, retained map[string
 	return nil
 }
 
+// covers reports whether Keep applies to a backup.
+func (o *PruneOptions) covers(b *backup.Backup) bool {
+	return (o.Origin == "" || b.Origin == o.Origin) && (o.AnyJob || b.Job == "") && (o.Only == nil || o.Only(b))
+}
+
 // choose returns the IDs of the backups that go.
 func choose(ctx context.Context, all []*backup.Backup, damage []Damage, o PruneOptions) ([]string, error) {
 	ids := slices.Clone(o.Delete)
@@ -183,7 +188,7 @@ func choose(ctx context.Context, all []*backup.Backup, damage []Damage, o PruneO
 		return ids, nil
 	}
 	all = slices.DeleteFunc(slices.Clone(all), func(b *backup.Backup) bool {
-		return o.Origin != "" && b.Origin != o.Origin || !o.AnyJob && b.Job != o.Job || slices.Contains(ids, b.ID)
+		return !o.covers(b) || slices.Contains(ids, b.ID)
 	})
 	failed := map[string]error{}
 	for _, x := range damage {

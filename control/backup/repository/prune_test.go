@@ -83,9 +83,9 @@ func TestAPruneSparesTheBackupsOfOthers(t *testing.T) {
 	}
 	o := keepLast(1)
 	require.Equal(t, made[""][:1], b.prune(o).Removed)
-	o.Job = "night/a"
+	o.AnyJob, o.Only = true, backup.Series{Job: "night", Tag: "a"}.Has
 	require.Equal(t, made["night/a"][:1], b.prune(o).Removed)
-	o.Job, o.AnyJob = "", true
+	o.Only = nil
 	require.Len(t, b.prune(o).Removed, 3)
 }
 

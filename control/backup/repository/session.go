@@ -21,12 +21,13 @@ const unusable = packDamaged | packArchived | packCondemned
 
 // session implements backup.Session. Each Start begins a run.
 type session struct {
-	*namespace
-	ctx     context.Context
-	writing context.Context // it outlasts ctx by graceTime
-	stop    func()
-	note    func(format string, args ...any)
-	sums    cipher.AEAD // GMAC as a keyed hash of chunks; its values are never stored unencrypted
+	*namespace // the VM's home
+	vm         backup.Subject
+	ctx        context.Context
+	writing    context.Context // it outlasts ctx by graceTime
+	stop       func()
+	note       func(format string, args ...any)
+	sums       cipher.AEAD // GMAC as a keyed hash of chunks; its values are never stored unencrypted
 
 	newest, partial *backup.Backup // as last returned, or started
 	partialNames    []string       // the documents that the next Save or Commit replaces
@@ -41,7 +42,11 @@ type session struct {
 }
 
 // Begin implements backup.Destination.
-func (r *Repository) Begin(ctx context.Context, name string, note func(string, ...any)) (backup.Session, error) {
+func (r *Repository) Begin(ctx context.Context, vm backup.Subject, note func(string, ...any)) (backup.Session, error) {
+	name, err := r.Home(ctx, vm)
+	if err != nil {
+		return nil, err
+	}
 	n, err := r.namespace(name)
 	if err == nil {
 		err = r.repairLabel(ctx, note)
@@ -57,7 +62,7 @@ func (r *Repository) Begin(ctx context.Context, name string, note func(string, .
 		wait.Sleep(writing, graceTime)
 		cancel()
 	})
-	return &session{namespace: n, ctx: ctx, writing: writing, stop: func() {
+	return &session{namespace: n, vm: vm, ctx: ctx, writing: writing, stop: func() {
 		unwatch()
 		cancel()
 	}, note: note, sums: r.key.gcm(nil, "sum "+name)}, nil
@@ -71,6 +76,8 @@ func (n *namespace) checkRoom(ctx context.Context) error {
 	return err
 }
 
+func (s *session) Name() string { return s.name }
+
 func (s *session) Close() {
 	s.stop()
 	if s.packer != nil {
@@ -81,14 +88,14 @@ func (s *session) Close() {
 func (s *session) Newest(origin string) (*backup.Backup, error) {
 	d, err := s.documents(s.ctx)
 	if err == nil {
-		s.newest, err = s.newestOf(s.ctx, d, origin)
+		s.newest, err = s.newestOf(s.ctx, d, func(b *backup.Backup) bool { return b.Origin == origin && s.vm.Owns(b) })
 	}
 	return s.newest, err
 }
 
-// newestOf returns the newest complete backup from origin, or nil. A backup dated in the future is returned only
+// newestOf returns the newest complete backup that is wanted, or nil. A backup dated in the future is returned only
 // if there is no other.
-func (n *namespace) newestOf(ctx context.Context, d documents, origin string) (newest *backup.Backup, _ error) {
+func (n *namespace) newestOf(ctx context.Context, d documents, wanted func(*backup.Backup) bool) (newest *backup.Backup, _ error) {
 	names := d.committed()
 	if i := slices.IndexFunc(names, isAhead); i >= 0 {
 		names = slices.Concat(names[i:], names[:i])
@@ -101,7 +108,7 @@ func (n *namespace) newestOf(ctx context.Context, d documents, origin string) (n
 		case errors.Is(err, backup.ErrDamaged):
 		case err != nil:
 			return nil, err
-		case b.VM != nil && b.Origin == origin && (newest == nil || b.Made.After(newest.Made)):
+		case wanted(b) && (newest == nil || b.Made.After(newest.Made)):
 			newest = b
 		}
 	}
@@ -119,7 +126,7 @@ func (s *session) Partial(origin string) (*backup.Backup, error) {
 		return nil, err
 	}
 	all, err := s.partials(s.ctx, d)
-	maps.DeleteFunc(all, func(_ string, b *backup.Backup) bool { return b.Origin != origin })
+	maps.DeleteFunc(all, func(_ string, b *backup.Backup) bool { return b.Origin != origin || !s.vm.Owns(b) })
 	s.partial, s.partialNames = latest(all), slices.Sorted(maps.Keys(all))
 	return s.partial, err
 }
@@ -150,6 +157,11 @@ func (s *session) Check(b *backup.Backup) error {
 func (s *session) Start(b *backup.Backup, o backup.StartOptions) error {
 	if s.packer != nil {
 		_ = s.packer.wait()
+	}
+	if b.VMName() != s.name {
+		if err := s.linkFrom(s.ctx, b.VMName()); err != nil {
+			return err
+		}
 	}
 	s.inherited = time.Time{}
 	fresh := b != s.partial

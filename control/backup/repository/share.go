@@ -16,10 +16,11 @@ const minShare = packSize
 // job, from the start of their disks to the end, and is spread over several
 // runs.
 type Share struct {
-	Origin, Job string
-	From        uint64  // the disk offset at which the previous share ended
-	Until       float64 // the fraction of the pass that must be done afterwards
-	Rate        uint64  // bytes a second; 0 is no limit
+	Origin string
+	Only   func(*backup.Backup) bool // selects the backups; nil selects all
+	From   uint64                    // the disk offset at which the previous share ended
+	Until  float64                   // the fraction of the pass that must be done afterwards
+	Rate   uint64                    // bytes a second; 0 is no limit
 }
 
 // Verified is the result of a Share.
@@ -38,7 +39,7 @@ func (r *Repository) VerifyShare(ctx context.Context, name string, s Share) (res
 		if err != nil {
 			return err
 		}
-		all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return b.Origin != s.Origin || b.Job != s.Job })
+		all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return b.Origin != s.Origin || s.Only != nil && !s.Only(b) })
 		v, err := n.verifier(ctx, all, map[string]error{})
 		if err != nil {
 			return err

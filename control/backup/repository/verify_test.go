@@ -48,7 +48,7 @@ func TestAJobVerifiesAllDisksToTheirEnds(t *testing.T) {
 	for _, object := range objects {
 		b := start.clone()
 		b.store.Damage(object, flip)
-		_, err := b.repo.VerifyShare(t.Context(), "web", Share{Origin: "office", Job: e.Job, Until: 1})
+		_, err := b.repo.VerifyShare(t.Context(), "web", Share{Origin: "office", Until: 1})
 		require.NoError(t, err)
 		damage := b.prune(PruneOptions{}).Damaged
 		require.Equal(t, []string{first.ID}, idsOf(damage), object)

@@ -25,6 +25,7 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/vm/define"
 	"ringo/control/vm/ha"
+	"ringo/control/vm/locate"
 	"ringo/control/vm/vms"
 	"ringo/control/volume"
 	"ringo/node"
@@ -41,6 +42,7 @@ type Manager struct {
 	Volumes  *volume.Manager
 	VMs      *vms.Manager
 	Overview *overview.Collector
+	Locator  *locate.Locator
 	HA       *ha.Manager
 	Editor   *define.Editor
 	Targets  *catalog.Manager
@@ -52,6 +54,7 @@ type Manager struct {
 type restoring struct {
 	*Manager
 	backup   *backup.Backup
+	target   backup.Target
 	plan     *backup.Plan
 	protect  *v1.Protect // nil for a local VM
 	effects  []string    // notes on what happens to a replaced VM's volumes
@@ -71,7 +74,11 @@ func (s *Manager) Start(ctx context.Context, u users.User, q v1.RestoreBackup) (
 		return nil, fault.Field("manifest", "%s is not a complete backup of a VM", q.File)
 	}
 	r := &restoring{Manager: s, backup: b}
-	if err := r.prepare(ctx, u, backup.Target{Name: q.Name, Pool: q.Pool, Networks: q.Networks, NewIdentity: q.NewIdentity}, q.Protect); err != nil {
+	to := backup.Target{Name: q.Name, Pool: q.Pool, Networks: q.Networks, VMs: s.allVMs(ctx)}
+	if q.NewIdentity {
+		to.Identity = backup.NewIdentity
+	}
+	if err := r.prepare(ctx, u, to, q.Protect); err != nil {
 		return nil, err
 	}
 	feed, listed := newFileFeed(), make(chan struct{})
@@ -102,19 +109,14 @@ func (s *Manager) Send(ctx context.Context, id string, turn uint64, files io.Rea
 // prepare makes the plan, and has it checked.
 func (r *restoring) prepare(ctx context.Context, u users.User, to backup.Target, protect bool) (err error) {
 	cluster, _ := r.Overview.Get(ctx, u) // it is empty outside a cluster
-	i := slices.IndexFunc(cluster.VMs, func(v v1.ClusterVM) bool { return v.Name == to.Name })
-	switch here := r.Editor.CheckNameFree(to.Name) != nil || r.VMs.HAVM(to.Name) != nil; {
-	case !to.Replace && len(to.Disks) > 0: // restoring single disks creates no VM
-	case !to.Replace && (here || i >= 0):
-		return fault.Field("name", "there is a VM %s already; choose another name, or replace that one", to.Name)
-	case !here && i >= 0:
-		return fault.Field("replace", "the VM %s is on the node %s; ask that one", to.Name, cluster.VMs[i].Node)
-	case !here && to.Replace:
-		return fault.Field("replace", "there is no VM %s to replace", to.Name)
+	if err := r.checkName(&to, cluster.VMs); err != nil {
+		return err
 	}
 	r.describeNode(&to)
 	to.Site = cmp.Or(cluster.Name, r.Cluster.Self)
+	r.target = to
 	if r.plan, err = backup.NewPlan(r.backup, to); err == nil {
+		r.noteSilent(cluster.Members)
 		err = r.fit()
 	}
 	if e, ok := errors.AsType[*backup.TargetError](err); ok {
@@ -138,6 +140,49 @@ func (r *restoring) prepare(ctx context.Context, u users.User, to backup.Target,
 		return fault.Field("protect", "%v; restore it as a local VM", err)
 	}
 	r.plan.Notes, r.protect = append(r.plan.Notes, notes...), &p
+	return nil
+}
+
+// allVMs returns the VMs of the whole cluster, whoever asks for the restore.
+func (s *Manager) allVMs(ctx context.Context) []v1.VM {
+	return s.Locator.List(ctx, s.Cluster.SystemUser())
+}
+
+// checkName decides whether this node may create or replace the VM. A VM of another node is never replaced from here,
+// even if that node is lost.
+func (r *restoring) checkName(to *backup.Target, all []v1.ClusterVM) error {
+	i := slices.IndexFunc(all, func(v v1.ClusterVM) bool { return v.Name == to.Name })
+	_, absent := r.VMs.Resolve(to.Name)
+	switch here := absent == nil; {
+	case !to.Replace && len(to.Disks) > 0: // restoring single disks creates no VM
+	case !to.Replace && (here || i >= 0):
+		return fault.Field("name", "there is a VM %s already; choose another name, or replace that one", to.Name)
+	case !here && i >= 0:
+		return fault.Field("replace", "the VM %s is on the node %s; ask that one", to.Name, all[i].Node)
+	case !here && to.Replace:
+		return fault.Field("replace", "there is no VM %s to replace", to.Name)
+	}
+	return nil
+}
+
+// noteSilent says which nodes could not be asked whether they have the original of a new VM.
+func (r *restoring) noteSilent(members []v1.Member) {
+	for _, m := range members {
+		if m.Problem != "" && !m.Witness && r.plan.KeepsIdentity() && !r.plan.Replace {
+			r.plan.Notes = append(r.plan.Notes, "the node "+m.Name+" does not answer, and may have a VM with the same UUID and MAC addresses")
+		}
+	}
+}
+
+// checkNoTwin fails if a VM with the backup's identity has appeared since the plan, as by another restore.
+func (r *restoring) checkNoTwin(ctx context.Context) error {
+	if !r.plan.KeepsIdentity() || r.plan.Replace || r.target.Identity == backup.KeepIdentity {
+		return nil
+	}
+	r.target.VMs = r.allVMs(ctx)
+	if twin := r.target.Twin(r.backup); twin != nil {
+		return errcode.Conflict.New("the VM "+twin.Name+" has got the backup's identity meanwhile", "restore the backup again, which makes a copy")
+	}
 	return nil
 }
 
@@ -227,7 +272,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 		}
 		made, before = append(made, v.Name), before+d.Size
 	}
-	if err := cmp.Or(ctx.Err(), r.fit()); err != nil {
+	if err := cmp.Or(ctx.Err(), r.fit(), r.checkNoTwin(ctx)); err != nil {
 		return errors.Join(err, r.Editor.Discard(made))
 	}
 	if r.plan.Text == "" {
@@ -321,8 +366,9 @@ func (s *Manager) prepareFromTarget(ctx context.Context, u users.User, target st
 	if err != nil {
 		return nil, err
 	}
-	to := backup.Target{Name: cmp.Or(q.Name, b.Name), Pool: q.Pool, Networks: q.Networks, Replace: q.Replace, DiscardTPM: q.DiscardTPM, Disks: q.Disks}
-	to.NewIdentity = *cmp.Or(q.NewIdentity, new(to.Name != b.Name))
+	to := backup.Target{Pool: q.Pool, Networks: q.Networks, Replace: q.Replace, DiscardTPM: q.DiscardTPM, Disks: q.Disks}
+	to.Identity, to.VMs = backup.ChooseIdentity(q.NewIdentity), s.allVMs(ctx)
+	to.Name = cmp.Or(q.Name, to.DefaultName(b, q.Backup))
 	if q.KeepTags && !q.Replace {
 		return nil, fault.Field("keep-tags", "it needs replace")
 	}

@@ -79,19 +79,23 @@ func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target 
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Cluster.CheckBound(s.Restores.VMs.HAVM(b.Name)); err != nil {
+	original := b.Subject().Ref()
+	if now, err := s.Restores.VMs.Resolve(original.Selector()); err == nil {
+		original.Name = now.Name
+	}
+	if err := s.Cluster.CheckBound(s.Restores.VMs.HAVM(original.Name)); err != nil {
 		return nil, err
 	}
 	r := &restoring{Manager: s.Restores, backup: b}
-	name := fmt.Sprintf("%.30s-test-%.4s", b.Name, version.NewID())
-	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, NewIdentity: true, Isolated: true}, false); err != nil {
+	name := fmt.Sprintf("%.30s-test-%.4s", original.Name, version.NewID())
+	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, Identity: backup.NewIdentity, Isolated: true}, false); err != nil {
 		return nil, err
 	}
-	return s.Tasks.OfVM(b.Name).StartReserving(owner, prefix+"test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+	return s.Tasks.OfVM(original.Name).StartReserving(owner, prefix+"test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
 		err := errdefs.ErrInternal // what ended gets if run panics
 		defer func() { ended(err) }()
 		if err = s.run(ctx, t, r, target, q); err == nil {
-			s.Scheduler.Tested(target, b.ID, nil)
+			s.Scheduler.Tested(target, b.ID, original.Key(), nil)
 		}
 		return err
 	})

@@ -7,6 +7,11 @@
 // itself after a failover, a migration, a restart or an outage of its target. A user's request for a backup is an
 // entry in a second table, and so follows the VM too.
 //
+// # Which VM
+//
+// Records and requests are filed under the VM's ID, and under its name below level 0.5. When a VM gets its ID, its
+// node copies the record. The names in a job's definition are bound to IDs in a third table; see binding.go.
+//
 // # Who writes a record
 //
 // The node that has a VM backs it up, and writes its records. When the VM moves, the new node adopts them. A

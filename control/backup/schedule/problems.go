@@ -22,19 +22,20 @@ func (s *Scheduler) Problems() (all []health.Problem) {
 			all = append(all, health.Warningf(health.Backup, "backup-target "+name, "the backup target %s cannot be used: %s", name, why).OfCluster())
 		}
 	}
-	byName := func(a, b subject) int { return cmp.Compare(a.String(), b.String()) }
+	byName := func(a, b mention) int { return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.name, b.name)) }
+	byKey := func(a, b subject) int { return cmp.Compare(a.String(), b.String()) }
 	watched := maps.Clone(s.selected)
 	maps.Copy(watched, s.stranded)
-	for _, x := range slices.SortedFunc(maps.Keys(watched), byName) {
+	for _, x := range slices.SortedFunc(maps.Keys(watched), byKey) {
 		if r, known := s.records.get(x); known {
-			for _, p := range append(r.failures(x, watched[x]), r.defects(x, watched[x])...) {
+			for _, p := range append(r.failures(r.mention(x), watched[x]), r.defects(r.mention(x), watched[x])...) {
 				all = append(all, p.OfCluster())
 			}
 		}
 	}
 	for _, x := range slices.SortedFunc(maps.Keys(s.unserved), byName) {
 		if time.Since(s.unserved[x]) >= adoptionTime {
-			all = append(all, health.Warningf(health.Backup, x.object(), "the job %s names the VM %s, but no node backs that up; if it was renamed or deleted, change the job", x.job, x.vm).OfCluster())
+			all = append(all, health.Warningf(health.Backup, x.object(), "the job %s names the VM %s, but no node backs that up; if it was renamed or deleted, change the job", x.job, x.name).OfCluster())
 		}
 	}
 	if n := s.records.unstored(); n > 0 {
@@ -44,22 +45,22 @@ func (s *Scheduler) Problems() (all []health.Problem) {
 }
 
 // object names the VM and job to which an alert refers. Each job of a VM thus has its own alerts.
-func (s subject) object() string {
-	if s.vm == backup.SettingsName {
+func (s mention) object() string {
+	if s.name == backup.SettingsName {
 		return "settings job " + s.job
 	}
-	return "vm " + s.vm + " job " + s.job
+	return "vm " + s.name + " job " + s.job
 }
 
-func (s subject) what() string {
-	if s.vm == backup.SettingsName {
+func (s mention) what() string {
+	if s.name == backup.SettingsName {
 		return "the settings"
 	}
-	return "the VM " + s.vm
+	return "the VM " + s.name
 }
 
 // failures returns a problem if the job is overdue or keeps failing.
-func (r record) failures(x subject, j *bundle.BackupJob) []health.Problem {
+func (r record) failures(x mention, j *bundle.BackupJob) []health.Problem {
 	var p health.Problem
 	switch {
 	case r.overdue(j) && r.Last == "":
@@ -77,7 +78,7 @@ func (r record) failures(x subject, j *bundle.BackupJob) []health.Problem {
 
 // defects returns the problems that a job can have even while its backups succeed: damage, and failures to test,
 // verify, prune or skip a disk.
-func (r record) defects(x subject, j *bundle.BackupJob) (all []health.Problem) {
+func (r record) defects(x mention, j *bundle.BackupJob) (all []health.Problem) {
 	warn := func(kind health.Kind, format, why string) {
 		if why != "" {
 			all = append(all, health.Warningf(kind, x.object(), format+": %s", x.job, x.what(), why))

@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/backup/repository"
+	"ringo/internal/vmid"
 	"ringo/node/health"
 )
 
@@ -77,13 +78,13 @@ func TestDamageIsAProblemUntilItsBackupsAreGone(t *testing.T) {
 		a.Describe(&vm)
 		require.True(t, vm.BackupDamaged)
 
-		require.NoError(t, a.Request(t.Context(), "night", []string{"db"}))
+		require.NoError(t, a.Request(t.Context(), "night", []vmid.Ref{{Name: "db"}}))
 		s.after(time.Hour)
 		require.Equal(t, []string{"backup-damaged warning"}, a.kinds())
 		s.with(func() { s.failing["prune db"], s.damaged = errors.New("no route"), nil })
 		s.after(day)
 		require.Equal(t, []string{"backup-damaged warning", "backup warning"}, a.kinds(), "a prune that has not looked clears nothing")
-		a.Inspected("s3", "db", nil, false)
+		a.Inspected("s3", "db", nil)
 		require.Equal(t, []string{"backup warning"}, a.kinds())
 	})
 }
@@ -154,7 +155,7 @@ func TestAnUnreadableManifestIsDamageOfEachJob(t *testing.T) {
 		s := slowSite(t, map[string]string{"db": "a"}, nightly("night", "s3"))
 		a := s.start("a")
 		s.after(3 * time.Hour)
-		a.Inspected("s3", "db", []repository.Damage{{ID: "db/02:00", Err: errors.New("it fails its authentication")}}, false)
+		a.Inspected("s3", "db", []repository.Damage{{ID: "db/02:00", Err: errors.New("it fails its authentication")}})
 		require.Equal(t, []string{"backup-damaged critical"}, a.kinds())
 	})
 }

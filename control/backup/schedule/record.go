@@ -10,12 +10,13 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/replicated"
+	"ringo/internal/vmid"
 )
 
 // clockSlack is how far a record's time may lie ahead. Beyond it some clock was wrong, and the VM is due.
 const clockSlack = time.Hour
 
-// subject is a VM in a job.
+// subject is a VM in a job. vm is its ID, or its name while it has none.
 type subject struct{ job, vm string }
 
 func (s subject) String() string { return s.job + "/" + s.vm }
@@ -30,9 +31,9 @@ func subjectOf(name string) (s subject) {
 type record struct {
 	Node   string `json:"n"`
 	Target string `json:"t"`
-	Since  int64  `json:"s"` // when the job first selected the VM for that target
-	// Series is a random ID. It separates this VM's backups from the backups of an earlier VM with the same name,
-	// which may even have had the same UUID.
+	Since  int64  `json:"s"`            // when the job first selected the VM for that target
+	Name   string `json:"vm,omitempty"` // the VM's present name, if the record is filed under its ID
+	// Series is the backup.Series.Tag. It is empty if the VM had its ID when the record began.
 	Series string `json:"i"`
 
 	Last  string `json:"l,omitempty"` // the ID of the last good backup
@@ -66,6 +67,17 @@ type record struct {
 	TestError string `json:"xe,omitempty"`
 }
 
+// ref returns the VM of a record.
+func (r record) ref(x subject) vmid.Ref {
+	if r.Name == "" {
+		return vmid.Ref{Name: x.vm}
+	}
+	return vmid.Ref{ID: vmid.ID(x.vm), Name: r.Name}
+}
+
+// mention returns the job of a record and the present name of its VM, for messages.
+func (r record) mention(x subject) mention { return mention{x.job, r.ref(x).Name} }
+
 // timeOf converts a record's Unix seconds to a time. 0 becomes the zero time.
 func timeOf(seconds int64) time.Time {
 	if seconds == 0 {
@@ -96,14 +108,15 @@ func (r record) due(j *bundle.BackupJob) bool { return !r.next(j, r.Canceled).Af
 
 func (r record) overdue(j *bundle.BackupJob) bool { return time.Since(r.next(j, 0)) > j.WarnAfter }
 
-func (r record) describe(j *bundle.BackupJob, vm string, requested bool) v1.BackupStatus {
+func (r record) describe(j *bundle.BackupJob, of subject, requested bool) v1.BackupStatus {
+	vm := r.ref(of)
 	x := v1.BackupStatus{
-		Job: j.Name, Target: j.Target, VM: vm, Node: r.Node, Requested: requested, Last: r.Last, Next: r.next(j, r.Canceled).UTC(), Error: r.Error,
+		Job: j.Name, Target: j.Target, VM: vm.Name, VMID: string(vm.ID), Node: r.Node, Requested: requested, Last: r.Last, Next: r.next(j, r.Canceled).UTC(), Error: r.Error,
 		Damaged: r.Damaged, LastDamaged: r.LastDamaged, Tested: timeOf(r.Tested),
 		Verified: timeOf(r.Verified), VerifiedPercent: r.verifiedPercent(), AllVerified: timeOf(r.AllVerified),
 	}
 	var problems []string
-	for _, p := range r.defects(subject{j.Name, vm}, j) {
+	for _, p := range r.defects(r.mention(of), j) {
 		problems = append(problems, p.Text)
 	}
 	x.Problem = strings.Join(problems, "; ")

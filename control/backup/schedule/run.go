@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
+	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/internal/background"
@@ -73,7 +74,7 @@ type run struct {
 	target *targetState
 
 	// Scheduler.mu guards these.
-	vm      string // that is being backed up; "" between two
+	vm      string // the key of the VM that is being backed up; "" between two
 	abandon context.CancelCauseFunc
 }
 
@@ -157,7 +158,13 @@ func describe(err error) string { return log.Printable(limits.Cut(fault.Summary(
 
 func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
 	var vms, lines, failed []string
-	r.locked(func() { vms, r.target.retry, r.target.problem = r.dueIn(r.job), nil, "" })
+	var names []string
+	r.locked(func() {
+		vms, r.target.retry, r.target.problem = r.dueIn(r.job), nil, ""
+		for _, vm := range vms {
+			names = append(names, r.vms[vm].Name)
+		}
+	})
 	t.CountSteps()
 	for i, vm := range vms {
 		progress := func(done, total uint64) {
@@ -172,9 +179,9 @@ func (r *run) all(ctx context.Context, session Session, t *task.Task) error {
 			line = advice.Text(err)
 		case err != nil:
 			line = describe(err)
-			failed = append(failed, vm+": "+line)
+			failed = append(failed, names[i]+": "+line)
 		}
-		lines = append(lines, vm+": "+line)
+		lines = append(lines, names[i]+": "+line)
 		t.SetResult(lines...)
 		if err != nil && !errors.Is(err, errMoved) && !r.stillReachable(ctx) {
 			break
@@ -212,7 +219,7 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 	x, began := subject{r.job.Name, vm}, time.Now()
 	var request []byte
 	var former string // the previous Owner, if the repository has changed
-	var series string
+	series := backup.Series{Job: x.job}
 	var skip []string
 	var j *bundle.BackupJob // the job's current definition
 	r.locked(func() {
@@ -227,20 +234,21 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 					former = c.Owner
 					c.forgetBackups()
 				}
-				skip, _, _ = resolveSkipped(j, vm, c.Skipped, r.disks[vm])
-				c.Running, c.Owner, series = true, session.Owner(), x.job+"/"+c.Series
+				skip, _, _ = r.resolveSkipped(j, vm, c.Skipped)
+				c.Running, c.Owner = true, session.Owner()
+				series.VM, series.Tag = r.vms[vm].Subject(), c.Series
 			})
 		}
 	})
 	if former != "" {
-		r.host.DropBase(vm, former)
+		r.host.DropBase(series.VM.Ref(), former)
 	}
 	id, patientUntil := "", time.Now().Add(migrationPatience)
 	for ; ; wait.Sleep(ctx, time.Second) {
 		if err = ctx.Err(); err != nil {
 			break
 		}
-		id, summary, err = session.Backup(ctx, j, vm, series, skip, progress)
+		id, summary, err = session.Backup(ctx, j, series, skip, progress)
 		if !errors.Is(err, ErrMigrating) || time.Now().After(patientUntil) {
 			break
 		}
@@ -285,7 +293,7 @@ func (r *run) conclude(x subject, id string, began time.Time, err error, interru
 		})
 	default:
 		r.retries[x] = r.retries[x].longer(lastRetry)
-		r.cfg.Log.Logf(log.LevelWarn, "backup job %s: VM %s: %s", x.job, x.vm, describe(err))
+		r.cfg.Log.Logf(log.LevelWarn, "backup job %s: VM %s: %s", x.job, r.vms[x.vm].Name, describe(err))
 		r.records.update(x, func(c *record) { c.Error, c.Failures = describe(err), c.Failures+1 })
 	}
 }
@@ -312,7 +320,7 @@ func (r *run) updateRecord(ctx context.Context, x subject, change func(*record))
 
 // prune deletes the backups that the job no longer keeps, and records the damage that it finds. It returns a
 // remark for the task's result.
-func (r *run) prune(ctx context.Context, session Session, x subject, series string) (remark string) {
+func (r *run) prune(ctx context.Context, session Session, x subject, series backup.Series) (remark string) {
 	j := r.jobOf(x)
 	if j == nil {
 		return ""
@@ -323,7 +331,7 @@ func (r *run) prune(ctx context.Context, session Session, x subject, series stri
 			j.Keep = bundle.BackupRetention{}
 		}
 	})
-	done, err := session.Prune(ctx, j, x.vm, series)
+	done, err := session.Prune(ctx, j, series)
 	r.updateRecord(ctx, x, func(c *record) {
 		c.PruneError = describe(err)
 		if done.Inspected {

@@ -6,9 +6,12 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/replicated"
 	"ringo/control/task"
+	"ringo/internal/vmid"
 	"ringo/node/log"
 )
 
@@ -25,9 +28,16 @@ const (
 
 // VM is what a job selects by.
 type VM struct {
-	Name string
-	Tags []string
+	Name     string
+	Identity v1.VMIdentity
+	Tags     []string
 }
+
+// Subject returns the VM without its tags.
+func (v VM) Subject() backup.Subject { return backup.Subject{Name: v.Name, VMIdentity: v.Identity} }
+
+// key returns the VM's ID, or its name while it has none.
+func (v VM) key() string { return v.Subject().Ref().Key() }
 
 // Share is the work of this node.
 type Share struct {
@@ -37,11 +47,11 @@ type Share struct {
 	Unsure bool
 	// Departed reports whether this node answers for the records of another that is no member any more.
 	Departed func(node string) bool
-	// Elsewhere reports whether the cluster has an HA VM with this name.
-	Elsewhere func(vm string) bool
+	// Elsewhere reports whether the cluster has an HA VM with this vmid.Ref.Key.
+	Elsewhere func(key string) bool
 	// Disks returns the bundle.Disk.Name of each disk of a VM in VMs. known is false if its definition is not
 	// available.
-	Disks func(vm string) (names []string, known bool)
+	Disks func(vm vmid.Ref) (names []string, known bool)
 }
 
 // Host is the node that a Scheduler works for.
@@ -50,7 +60,7 @@ type Host interface {
 	// Connect opens a target. hasBackups says that it must not be empty.
 	Connect(ctx context.Context, target string, hasBackups bool) (Session, error)
 	// DropBase deletes the snapshots that a VM has for an owner's incremental backups.
-	DropBase(vm, owner string)
+	DropBase(vm vmid.Ref, owner string)
 	// Test restores a backup, boots the copy, and deletes it.
 	Test(ctx context.Context, j *bundle.BackupJob, id string) error
 }
@@ -59,13 +69,13 @@ type Host interface {
 type Session interface {
 	// Owner is the target's ID in the names of snapshots.
 	Owner() string
-	// Backup backs up a VM, without the disks named in skip. It returns the backup's ID and a line for the task's
+	// Backup adds a backup to a series, without the disks named in skip. It returns the backup's ID and a line for the task's
 	// result.
-	Backup(ctx context.Context, j *bundle.BackupJob, vm, series string, skip []string, progress func(done, total uint64)) (id, summary string, err error)
+	Backup(ctx context.Context, j *bundle.BackupJob, series backup.Series, skip []string, progress func(done, total uint64)) (id, summary string, err error)
 	// Verify reads back one share of the backups of a series. The next Prune reports any damage.
-	Verify(ctx context.Context, vm string, s repository.Share) (repository.Verified, error)
+	Verify(ctx context.Context, series backup.Series, s repository.Share) (repository.Verified, error)
 	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
-	Prune(ctx context.Context, j *bundle.BackupJob, vm, series string) (repository.Pruned, error)
+	Prune(ctx context.Context, j *bundle.BackupJob, series backup.Series) (repository.Pruned, error)
 	Close()
 }
 
@@ -84,26 +94,31 @@ type Scheduler struct {
 	host     Host // set by Run
 	records  records
 	requests replicated.Table // users' requests for a backup, by subject; each request has a distinct value
+	bindings replicated.Table
 	wake     chan struct{}
 	interval time.Duration // tick, except in tests that simulate months
 
-	mu       sync.Mutex
-	selected map[subject]*bundle.BackupJob // what this node backs up, as of the last reconcile
-	stranded map[subject]*bundle.BackupJob // HA VMs whose new node has not yet taken over their records
-	runs     map[string]*run               // by job
-	targets  map[string]*targetState       // by name
-	retries  map[subject]*backoff
-	unserved map[subject]time.Time // since when a VM that a job names has had no record
-	missing  map[subject]time.Time // since when a record of this node has had no VM
-	disks    map[string][]string   // the disks of the VMs with skipped disks, as of the last reconcile
-	testing  subject               // the subject whose backup is being tested; zero if none
+	mu          sync.Mutex
+	selected    map[subject]*bundle.BackupJob // what this node backs up, as of the last reconcile
+	vms         map[string]VM                 // this node's VMs by their keys, as of the last reconcile
+	bound       Bindings                      // as of the last reconcile
+	stranded    map[subject]*bundle.BackupJob // HA VMs whose new node has not yet taken over their records
+	runs        map[string]*run               // by job
+	targets     map[string]*targetState       // by name
+	retries     map[subject]*backoff
+	unserved    map[mention]time.Time // since when a VM that a job names has had no record
+	unmentioned map[mention]time.Time // since when a name with a binding has been in no job
+	missing     map[subject]time.Time // since when a record of this node has had no VM
+	disks       map[string][]string   // the disks of the VMs with skipped disks, as of the last reconcile
+	testing     subject               // the subject whose backup is being tested; zero if none
 }
 
 // New makes a scheduler. It starts no goroutine.
 func New(c Config) *Scheduler {
 	return &Scheduler{
 		cfg: c, records: records{table: c.Tables.Table("backup"), overflow: map[subject]record{}}, requests: c.Tables.Table("backup-request"),
-		wake: make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
+		bindings: c.Tables.Table("backup-binding"),
+		wake:     make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
 		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
 	}
 }
@@ -139,13 +154,21 @@ func (s *Scheduler) Wake() {
 func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
 	jobs, known := s.cfg.Jobs(), s.records.all()
 	var share Share
-	if len(jobs)+len(known) > 0 {
+	if len(jobs)+len(known)+len(s.bindings.All()) > 0 {
 		share = s.host.Share()
 	}
-	selected := selection(jobs, share.VMs)
-	disks := disksToSkip(selected, share)
+	vms := map[string]VM{}
+	for _, v := range share.VMs {
+		vms[v.key()] = v
+	}
+	var bound Bindings
+	s.locked(func() { bound = s.bind(jobs, known, share) })
+	selected := selection(jobs, bound, share.VMs)
+	disks := disksToSkip(selected, bound, vms, share)
 	s.mu.Lock()
 	s.selected, s.disks = selected, disks
+	s.vms, s.bound = vms, bound
+	s.convert(known)
 	s.forget(jobs)
 	s.noteUnserved(known, jobs, share)
 	unused := s.adopt(known)

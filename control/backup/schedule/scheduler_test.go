@@ -15,10 +15,12 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/backup/repository"
 	"ringo/control/event"
 	"ringo/control/replicated"
 	"ringo/control/task"
+	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/health"
 	"ringo/node/log"
@@ -30,15 +32,16 @@ type site struct {
 	tables *replicated.Tables
 	tick   time.Duration
 
-	mu      sync.Mutex
-	room    uint64
-	jobs    []bundle.BackupJob
-	placed  map[string]string // the node of each VM
-	down    map[string]error  // by target
-	failing map[string]error  // by VM
-	takes   time.Duration
-	made    []string // "HH:MM node job/vm"
-	dropped []string
+	mu         sync.Mutex
+	room       uint64
+	jobs       []bundle.BackupJob
+	identities map[string]v1.VMIdentity // by name; none below level 0.5
+	placed     map[string]string        // the node of each VM
+	down       map[string]error         // by target
+	failing    map[string]error         // by VM
+	takes      time.Duration
+	made       []string // "HH:MM node job/vm"
+	dropped    []string
 
 	disks, skipped  []string         // of any VM, and of the last backup
 	damaged, tested []string         // IDs
@@ -108,10 +111,10 @@ func (n *testNode) Share() Share {
 	x := Share{Departed: func(string) bool { return false }, Elsewhere: func(string) bool { return false }}
 	n.site.with(func() {
 		disks := n.site.disks
-		x.Disks = func(string) ([]string, bool) { return disks, true }
+		x.Disks = func(vmid.Ref) ([]string, bool) { return disks, true }
 		for vm, node := range n.site.placed {
 			if node == n.name {
-				x.VMs = append(x.VMs, VM{Name: vm})
+				x.VMs = append(x.VMs, VM{Name: vm, Identity: n.site.identities[vm]})
 			}
 		}
 	})
@@ -123,29 +126,30 @@ func (n *testNode) Connect(_ context.Context, target string, _ bool) (_ Session,
 	return n, err
 }
 
-func (n *testNode) DropBase(vm, owner string) {
-	n.site.with(func() { n.site.dropped = append(n.site.dropped, vm+" "+owner) })
+func (n *testNode) DropBase(vm vmid.Ref, owner string) {
+	n.site.with(func() { n.site.dropped = append(n.site.dropped, vm.Name+" "+owner) })
 }
 
 func (n *testNode) Owner() string { return "abcd" }
 func (n *testNode) Close()        {}
 
-func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, vm, series string) (done repository.Pruned, err error) {
+func (n *testNode) Prune(_ context.Context, _ *bundle.BackupJob, series backup.Series) (done repository.Pruned, err error) {
+	vm := series.VM.Name
 	n.site.with(func() {
 		err = n.site.failing["prune "+vm]
 		done.Inspected = err == nil
 		done.Damaged = []repository.Damage{{ID: vm + "/x", Origin: "office", Job: "another/job", Err: errors.New("missing")}}
 		for _, id := range n.site.damaged {
-			done.Damaged = append(done.Damaged, repository.Damage{ID: id, Origin: "office", Job: series, Err: errors.New("missing")})
+			done.Damaged = append(done.Damaged, repository.Damage{ID: id, Origin: "office", Job: series.Label(), VMID: series.VM.ID, Err: errors.New("missing")})
 		}
 	})
 	return done, err
 }
 
-func (n *testNode) Verify(_ context.Context, vm string, x repository.Share) (done repository.Verified, err error) {
+func (n *testNode) Verify(_ context.Context, series backup.Series, x repository.Share) (done repository.Verified, err error) {
 	s, done := n.site, repository.Verified{Next: x.From}
 	s.with(func() {
-		if err = s.failing["verify "+vm]; err != nil {
+		if err = s.failing["verify "+series.VM.Name]; err != nil {
 			return
 		}
 		end := max(x.From+1, uint64(math.Ceil(100*x.Until)))
@@ -166,7 +170,8 @@ func (n *testNode) Test(ctx context.Context, _ *bundle.BackupJob, id string) (er
 	return err
 }
 
-func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, vm, _ string, skip []string, _ func(uint64, uint64)) (id, summary string, err error) {
+func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, series backup.Series, skip []string, _ func(uint64, uint64)) (id, summary string, err error) {
+	vm := series.VM.Name
 	s, began, takes := n.site, time.Now().UTC().Format("15:04"), time.Duration(0)
 	s.with(func() { takes, s.skipped = s.takes, skip })
 	select {
@@ -237,7 +242,7 @@ func TestARequestOutlastsAMigration(t *testing.T) {
 			s := newSite(t, map[string]string{"db": "a"}, nightly("night", "s3"))
 			s.takes, s.failing["db"] = 0, ErrMigrating
 			a, _ := s.start("a"), s.start("b")
-			require.NoError(t, a.Request(t.Context(), "night", []string{"db"}))
+			require.NoError(t, a.Request(t.Context(), "night", []vmid.Ref{{Name: "db"}}))
 			s.after(15500 * time.Millisecond)
 			require.True(t, a.Status()[0].Requested)
 			s.with(func() {
@@ -282,7 +287,7 @@ func TestRequestAndCancel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, map[string]string{"db": "b", "web": "b"}, nightly("night", "s3"))
 		a, b := s.start("a"), s.start("b")
-		err := a.Request(t.Context(), "night", []string{"web"})
+		err := a.Request(t.Context(), "night", []vmid.Ref{{Name: "web"}})
 		require.NoError(t, err)
 		require.Equal(t, []string{"00:00 b night/web"}, s.after(time.Hour))
 		require.False(t, slices.ContainsFunc(a.Status(), func(x v1.BackupStatus) bool { return x.Requested }))

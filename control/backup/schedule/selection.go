@@ -11,24 +11,17 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/control/backup"
+	"ringo/internal/vmid"
 )
 
 // The methods of this file are called with Scheduler.mu.
 
-// Selects reports whether a job backs up a VM, or the settings.
-func Selects(j *bundle.BackupJob, v VM) bool {
-	if v.Name == backup.SettingsName {
-		return j.Settings
-	}
-	return j.Selects(v.Name, v.Tags)
-}
-
-func selection(jobs []bundle.BackupJob, vms []VM) map[subject]*bundle.BackupJob {
+func selection(jobs []bundle.BackupJob, bound Bindings, vms []VM) map[subject]*bundle.BackupJob {
 	all := map[subject]*bundle.BackupJob{}
 	for i := range jobs {
 		for _, v := range vms {
-			if Selects(&jobs[i], v) {
-				all[subject{jobs[i].Name, v.Name}] = &jobs[i]
+			if bound.Selects(&jobs[i], v) {
+				all[subject{jobs[i].Name, v.key()}] = &jobs[i]
 			}
 		}
 	}
@@ -36,21 +29,53 @@ func selection(jobs []bundle.BackupJob, vms []VM) map[subject]*bundle.BackupJob 
 }
 
 // base names the snapshots that a VM has for a target.
-type base struct{ vm, owner string }
+type base struct {
+	vm    vmid.Ref
+	owner string
+}
+
+// convert gives a VM that has got its ID the records and requests that are filed under its name. It adds them to known.
+//
+// The old record stays until retire deletes it, since a namesake on another node has shared it.
+func (s *Scheduler) convert(known map[subject]record) {
+	for x := range s.selected {
+		v := s.vms[x.vm]
+		if v.Identity.ID == "" {
+			continue
+		}
+		_, converted := known[x]
+		if old, ok := known[subject{x.job, v.Identity.Claim.Name}]; ok && !converted {
+			old.Name = v.Name
+			known[x] = old
+			s.records.update(x, func(r *record) { *r = old })
+		}
+		byName := subject{x.job, v.Name}
+		if request := s.request(byName); request != nil && s.requests.SetLater(x.String(), request) == nil {
+			s.dropRequest(byName, request)
+		}
+	}
+}
 
 // adopt gives each selected subject a record of this node. It returns the bases for earlier targets.
 func (s *Scheduler) adopt(known map[subject]record) (unused []base) {
 	for x, j := range s.selected {
 		running := s.runs[x.job] != nil && s.runs[x.job].vm == x.vm
-		if r := known[x]; r.Node == s.cfg.Node && r.Target == j.Target && r.Running == running {
+		name := ""
+		if v := s.vms[x.vm]; v.Identity.ID != "" {
+			name = v.Name
+		}
+		if r := known[x]; r.Node == s.cfg.Node && r.Target == j.Target && r.Running == running && r.Name == name {
 			continue
 		}
 		s.records.update(x, func(r *record) {
 			if r.Target != j.Target {
 				unused = append(unused, s.unusedBase(x, *r)...)
-				*r = record{Skipped: r.Skipped, Target: j.Target, Since: time.Now().Unix(), Series: strings.ToLower(rand.Text()[:6])}
+				*r = record{Skipped: r.Skipped, Target: j.Target, Since: time.Now().Unix()}
+				if name == "" {
+					r.Series = strings.ToLower(rand.Text()[:6])
+				}
 			}
-			r.Node, r.Running = s.cfg.Node, running
+			r.Node, r.Name, r.Running = s.cfg.Node, name, running
 		})
 	}
 	return unused
@@ -60,7 +85,7 @@ func (s *Scheduler) adopt(known map[subject]record) (unused []base) {
 func (s *Scheduler) retire(known map[subject]record, jobs []bundle.BackupJob, share Share) (unused []base) {
 	here := map[string]bool{}
 	for _, v := range share.VMs {
-		here[v.Name] = true
+		here[v.key()] = true
 	}
 	missing := map[subject]time.Time{}
 	s.stranded = map[subject]*bundle.BackupJob{}
@@ -89,14 +114,23 @@ func (s *Scheduler) retire(known map[subject]record, jobs []bundle.BackupJob, sh
 // noteUnserved finds the VMs that a job names and no node has a record of. The node with the settings does that.
 func (s *Scheduler) noteUnserved(known map[subject]record, jobs []bundle.BackupJob, share Share) {
 	before := s.unserved
-	s.unserved = map[subject]time.Time{}
+	s.unserved = map[mention]time.Time{}
 	if !slices.ContainsFunc(share.VMs, func(v VM) bool { return v.Name == backup.SettingsName }) {
 		return
 	}
 	for _, j := range jobs {
-		for _, vm := range j.VMs {
-			if x := (subject{j.Name, vm}); known[x] == (record{}) && s.selected[x] == nil {
-				s.unserved[x] = cmp.Or(before[x], time.Now())
+		served := func(vm vmid.Ref) bool {
+			x := subject{j.Name, vm.Key()}
+			return known[x] != (record{}) || s.selected[x] != nil
+		}
+		for _, name := range j.VMs {
+			vms := s.bound.VMs(j.Name, name)
+			if len(vms) == 0 {
+				vms = []vmid.Ref{{Name: name}}
+			}
+			if !slices.ContainsFunc(vms, served) {
+				m := mention{j.Name, vms[0].Name}
+				s.unserved[m] = cmp.Or(before[m], time.Now())
 			}
 		}
 	}
@@ -107,7 +141,7 @@ func (s *Scheduler) unusedBase(x subject, r record) []base {
 	if r.Owner == "" || len(s.jobsFor(x.vm, r.Target)) > 0 {
 		return nil
 	}
-	return []base{{x.vm, r.Owner}}
+	return []base{{s.vms[x.vm].Subject().Ref(), r.Owner}}
 }
 
 // forget drops what is kept in memory about subjects and targets that this node has no work for.
@@ -137,7 +171,7 @@ func (s *Scheduler) jobsFor(vm, target string) (all []*bundle.BackupJob) {
 	return all
 }
 
-// dueIn returns the VMs that a job should back up now. VMs that a user has requested come first, and then the VMs
+// dueIn returns the keys of the VMs that a job should back up now. VMs that a user has requested come first, and then the VMs
 // with the oldest last backup.
 func (s *Scheduler) dueIn(j *bundle.BackupJob) (vms []string) {
 	order := map[string]int64{}
@@ -152,7 +186,9 @@ func (s *Scheduler) dueIn(j *bundle.BackupJob) (vms []string) {
 			order[x.vm] = r.Made
 		}
 	}
-	return slices.SortedFunc(maps.Keys(order), func(a, b string) int { return cmp.Or(cmp.Compare(order[a], order[b]), cmp.Compare(a, b)) })
+	return slices.SortedFunc(maps.Keys(order), func(a, b string) int {
+		return cmp.Or(cmp.Compare(order[a], order[b]), cmp.Compare(s.vms[a].Name, s.vms[b].Name), cmp.Compare(a, b))
+	})
 }
 
 func (s *Scheduler) anyRequested(j *bundle.BackupJob) bool {

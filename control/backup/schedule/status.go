@@ -4,20 +4,31 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/internal/vmid"
 )
 
 // Status describes each VM of each job, on all nodes, by VM and job.
 func (s *Scheduler) Status() (all []v1.BackupStatus) {
 	known, requests := s.records.all(), s.requests.All()
-	for name := range requests { // the VM's node may not have seen the job yet
-		if _, ok := known[subjectOf(name)]; !ok {
-			known[subjectOf(name)] = record{}
+	dropConverted(known)
+	for name, value := range requests { // the VM's node may not have seen the job yet
+		x := subjectOf(name)
+		if _, ok := known[x]; ok {
+			continue
 		}
+		var r record
+		if _, vm, _ := strings.Cut(string(value), " "); vm != x.vm {
+			r.Name = vm
+		}
+		known[x] = r
 	}
 	jobs := s.cfg.Jobs()
 	for x, r := range known {
@@ -26,12 +37,37 @@ func (s *Scheduler) Status() (all []v1.BackupStatus) {
 			continue
 		}
 		if r.Target != jobs[i].Target {
-			r = record{Node: r.Node, Since: time.Now().Unix()}
+			r = record{Node: r.Node, Name: r.Name, Since: time.Now().Unix()}
 		}
-		all = append(all, r.describe(&jobs[i], x.vm, requests[x.String()] != nil))
+		all = append(all, r.describe(&jobs[i], x, requests[x.String()] != nil))
 	}
-	slices.SortFunc(all, func(a, b v1.BackupStatus) int { return cmp.Or(cmp.Compare(a.VM, b.VM), cmp.Compare(a.Job, b.Job)) })
+	slices.SortFunc(all, func(a, b v1.BackupStatus) int {
+		return cmp.Or(cmp.Compare(a.VM, b.VM), cmp.Compare(a.Job, b.Job), cmp.Compare(a.VMID, b.VMID))
+	})
 	return all
+}
+
+// StatusOf returns the rows of Status that are about one VM.
+func (s *Scheduler) StatusOf(v *v1.VM) (own []v1.BackupStatus) {
+	for _, x := range s.Status() {
+		unconverted := x.VMID == "" && x.VM == v.Claim.Name
+		if unconverted || cmp.Or(x.VMID, x.VM) == cmp.Or(v.ID, v.Name) {
+			x.VM = v.Name // the record may not have heard of a rename yet
+			own = append(own, x)
+		}
+	}
+	return own
+}
+
+// dropConverted removes the records that have a successor under a VM's ID.
+func dropConverted(known map[subject]record) {
+	converted := map[string]bool{}
+	for _, r := range known {
+		if r.Name != "" && r.Series != "" {
+			converted[r.Series] = true
+		}
+	}
+	maps.DeleteFunc(known, func(_ subject, r record) bool { return r.Name == "" && converted[r.Series] })
 }
 
 // leaving reports whether this node is about to delete a record.
@@ -42,9 +78,12 @@ func (s *Scheduler) leaving(x subject) (yes bool) {
 
 // lastOf returns the record with a VM's most recent backup, among all jobs. An undamaged backup is preferred to a
 // newer damaged one.
-func (s *Scheduler) lastOf(vm string) (last record) {
+func (s *Scheduler) lastOf(vm vmid.Ref, claim v1.VMClaim) (last record) {
 	for _, j := range s.cfg.Jobs() {
-		r, _ := s.records.get(subject{j.Name, vm})
+		r, ok := s.records.get(subject{j.Name, vm.Key()})
+		if !ok {
+			r, _ = s.records.get(subject{j.Name, claim.Name}) // it may not be converted yet
+		}
 		if r.Last != "" && (last.Last == "" || last.LastDamaged && !r.LastDamaged || last.LastDamaged == r.LastDamaged && r.Made > last.Made) {
 			last = r
 		}
@@ -54,7 +93,7 @@ func (s *Scheduler) lastOf(vm string) (last record) {
 
 // Describe fills in the fields of x about the VM's last backup.
 func (s *Scheduler) Describe(x *v1.VM) {
-	r := s.lastOf(x.Name)
+	r := s.lastOf(backup.SubjectOf(x).Ref(), x.Claim)
 	x.LastBackup = timeOf(r.Made)
 	x.BackupDamaged = r.LastDamaged
 	x.LastVerified = timeOf(r.Verified)
@@ -62,11 +101,12 @@ func (s *Scheduler) Describe(x *v1.VM) {
 }
 
 // Request makes a job back up the given VMs now, on whichever nodes have them.
-func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err error) {
+func (s *Scheduler) Request(ctx context.Context, job string, vms []vmid.Ref) (err error) {
 	defer s.Wake()
-	value := []byte(rand.Text()[:6])
+	tag := rand.Text()[:6]
 	for i := 0; i < len(vms) && err == nil; i++ {
-		name := (subject{job, vms[i]}).String()
+		name := (subject{job, vms[i].Key()}).String()
+		value := []byte(tag + " " + vms[i].Name) // Status needs the name until there is a record
 		if i < len(vms)-1 {
 			err = s.requests.SetLater(name, value)
 		} else {
@@ -76,10 +116,11 @@ func (s *Scheduler) Request(ctx context.Context, job string, vms []string) (err 
 	return err
 }
 
-// Forget takes note that a VM is deleted or renamed. A later VM of its name prunes none of its backups.
-func (s *Scheduler) Forget(vm string) {
+// Forget drops the records of a deleted VM at once. key is its vmid.Ref.Key. Below level 0.5 that is its name, which a
+// rename gives up too; a later VM of the name would otherwise continue the series, and prune its backups.
+func (s *Scheduler) Forget(key string) {
 	for _, j := range s.cfg.Jobs() {
-		x := subject{j.Name, vm}
+		x := subject{j.Name, key}
 		s.locked(func() {
 			if _, known := s.records.get(x); known {
 				s.records.delete(x)
@@ -107,21 +148,21 @@ func (s *Scheduler) Opened(ctx context.Context, target, owner string) {
 }
 
 // forgetLast clears the last backup in each record that gone selects, and returns the affected VMs by job.
-func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]string {
-	vms := map[string][]string{}
+func (s *Scheduler) forgetLast(gone func(record) bool) map[string][]vmid.Ref {
+	vms := map[string][]vmid.Ref{}
 	for x, r := range s.records.all() {
 		if gone(r) {
 			s.records.update(x, func(r *record) { r.Last, r.LastDamaged = "", false })
-			vms[x.job] = append(vms[x.job], x.vm)
+			vms[x.job] = append(vms[x.job], r.ref(x))
 		}
 	}
 	return vms
 }
 
-// updateAll applies change to a VM's record in every job that uses the target.
-func (s *Scheduler) updateAll(target, vm string, change func(subject, *record)) {
+// updateAll applies change to the chosen records of the jobs that use a target.
+func (s *Scheduler) updateAll(target string, chosen func(subject, record) bool, change func(subject, *record)) {
 	for x, r := range s.records.all() {
-		if x.vm == vm && r.Target == target {
+		if r.Target == target && chosen(x, r) {
 			s.records.update(x, func(r *record) { change(x, r) })
 		}
 	}

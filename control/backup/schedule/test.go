@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"context"
-	"path"
 	"sync"
 	"time"
 
@@ -50,16 +49,17 @@ func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
 		if ctx.Err() != nil {
 			return
 		}
-		s.Tested(j.Target, first.Last, err)
+		s.Tested(j.Target, first.Last, x.vm, err)
 		if err != nil {
 			s.cfg.Log.Logf(log.LevelWarn, "backup job %s: the test of %s has failed: %s", x.job, first.Last, describe(err))
 		}
 	})
 }
 
-// Tested records the outcome of testing a backup.
-func (s *Scheduler) Tested(target, id string, err error) {
-	s.updateAll(target, path.Dir(id), func(_ subject, r *record) {
+// Tested records the outcome of testing a backup. key is the vmid.Ref.Key of its VM.
+func (s *Scheduler) Tested(target, id, key string, err error) {
+	concerned := func(x subject, r record) bool { return x.vm == key || r.Last == id }
+	s.updateAll(target, concerned, func(_ subject, r *record) {
 		r.TestError = describe(err)
 		if err == nil {
 			r.Tested = time.Now().Unix()

@@ -147,7 +147,7 @@ func (o *Collector) summarize(members []v1.Member, reported [][]v1.VM) []v1.Clus
 	ha, _ := o.Cluster.HAVMs()
 	for _, v := range merged {
 		x := v1.ClusterVM{
-			Name: v.Name, Node: v.Node, Protected: v.Protected, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
+			Name: v.Name, ID: v.ID, Node: v.Node, Protected: v.Protected, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
 			VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
 			Addresses: v.Addresses, Pending: len(v.Pending), Failure: v.Failure, Template: v.Definition.Template, Reverting: v.Reverting,
 			FaultTolerance: v.FaultTolerance, Status: v.Status,

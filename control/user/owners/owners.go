@@ -90,19 +90,28 @@ func (m *Manager) CheckMedium(ctx context.Context, u users.User, c v1.DefinedCDR
 	return nil
 }
 
-// isOf reports whether a backup belongs to v, rather than to another VM that had the same name.
-func isOf(b *backup.Backup, v *v1.VM) bool {
-	return b.VM != nil && b.Name == v.Name && b.VM.UUID == vms.UUIDOf(v.Latest())
+// mayRestore reports whether a backup that matches a VM's identity is certain enough to be the VM's own.
+//
+// Without an ID only the UUID tells the VM from an earlier one of its name. If that is derived from the name, it tells
+// nothing, and only an administrator may decide.
+func mayRestore(u users.User, v *v1.VM, b *backup.Backup) bool {
+	if v.ID != "" && b.VM.ID == v.ID {
+		return true
+	}
+	if v.ID == "" && b.VM.UUID != vms.UUIDOf(v.Latest()) {
+		return false
+	}
+	return !isOwner(u) || !backup.MayBeDerived(b.VM.UUID)
 }
 
 // Backups lists a VM's backups on all targets, newest first. missing lists the targets that could not be read.
-func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, missing []string, err error) {
+func (m *Manager) Backups(ctx context.Context, u users.User, name string) (all []v1.Backup, missing []string, err error) {
 	v, err := m.VMs.Find(name)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, t := range m.Targets.List() {
-		some, err := m.Targets.Select(ctx, t.Name, name, func(b *backup.Backup) bool { return isOf(b, &v) })
+		some, err := m.Targets.Select(ctx, t.Name, backup.SubjectOf(&v), func(b *backup.Backup) bool { return mayRestore(u, &v, b) })
 		if err != nil {
 			missing = append(missing, "backup target "+t.Name)
 		}
@@ -114,7 +123,7 @@ func (m *Manager) Backups(ctx context.Context, name string) (all []v1.Backup, mi
 
 // StartRestore starts a task that replaces a stopped VM with one of its backups. The VM keeps its tags.
 func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q v1.RestoreInPlace) (*task.Task, error) {
-	all, missing, err := m.Backups(ctx, name)
+	all, missing, err := m.Backups(ctx, u, name)
 	if err != nil {
 		return nil, err
 	}

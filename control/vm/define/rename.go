@@ -85,6 +85,7 @@ func (s *Editor) rename(ctx context.Context, ref vmid.Ref, to string) error {
 		return err
 	}
 	s.Snapshots.Renamed(ref.Name, to)
+	s.Scheduler.Wake()
 	return nil
 }
 

@@ -1,15 +1,19 @@
 package define
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/control/backup"
 	"ringo/control/fault"
+	"ringo/internal/vmid"
 	"ringo/machine/nvram"
 	"ringo/node/store"
 	"ringo/node/vm"
@@ -40,7 +44,7 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	case r.Check:
 		return nil, s.checkRestore(r)
 	}
-	if err := s.Node.Editor.Define(r.Name, []byte(r.Text), ""); err != nil {
+	if notes, err = s.defineRestored(ctx, r); err != nil {
 		return nil, err
 	}
 	v, err := s.Node.VMs.Find(r.Name)
@@ -50,7 +54,49 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	if err != nil {
 		return nil, errors.Join(err, s.Node.Editor.Delete(r.Name, store.Any))
 	}
-	return nil, nil
+	return notes, nil
+}
+
+// defineRestored adds a VM with the identity in r. If the cluster has a VM with that ID, the new one gets another.
+func (s *Editor) defineRestored(ctx context.Context, r v1.RestoreVM) (notes []string, err error) {
+	if r.Identity.ID+r.Identity.Claim.Name == "" || !s.Node.VMs.HasIDs() {
+		return nil, s.Node.Editor.Define(r.Name, []byte(r.Text), "")
+	}
+	identity, err := restoredIdentity(r.Name, r.Identity)
+	if err != nil {
+		return nil, err
+	}
+	if s.hasID(ctx, identity.ID()) {
+		identity = vmid.New().Identity()
+		notes = []string{"it has a new ID, since another VM has the original's"}
+	}
+	return notes, s.Node.Editor.Receive(r.Name, []byte(r.Text), identity)
+}
+
+// hasID reports whether any node that answers has a VM with an ID.
+func (s *Editor) hasID(ctx context.Context, id vmid.ID) bool {
+	if _, err := s.VMs.Resolve(id.Selector()); err == nil || !s.Cluster.Joined() {
+		return err == nil
+	}
+	node, _, err := s.Locator.NodeOf(ctx, s.Cluster.SystemUser(), id.Selector())
+	return node != "" || err != nil // the errors name nodes that have the VM
+}
+
+// restoredIdentity checks an identity that a backup or another installation has supplied, and converts it.
+func restoredIdentity(name string, from v1.VMIdentity) (vmid.Identity, error) {
+	if err := backup.CheckIdentity(from); err != nil {
+		return "", fault.Field("identity", "%v", err)
+	}
+	id := cmp.Or(vmid.ID(from.ID), vmid.New())
+	identity := id.Identity()
+	if c := from.Claim; c.Name != "" {
+		// No snapshot from before the IDs has this mark, so the claim reaches only backups and replicas.
+		identity = id.WithClaim(vmid.Claim{Name: c.Name, Mark: string(vmid.New()), UUID: c.UUID, Time: time.Now()})
+	}
+	for _, former := range from.FormerNames {
+		identity = identity.Renamed(former, name)
+	}
+	return identity, nil
 }
 
 // checkVolumes checks the names and sector sizes of the volumes that a restore will create.
@@ -72,6 +118,9 @@ func (s *Editor) checkVolumes(all []v1.RestoreVolume) error {
 
 func (s *Editor) checkRestore(r v1.RestoreVM) error {
 	if err := s.checkVolumes(r.Volumes); err != nil {
+		return err
+	}
+	if _, err := restoredIdentity(r.Name, r.Identity); err != nil {
 		return err
 	}
 	_, err := s.Node.VMs.Validate(r.Name, []byte(r.Text))

@@ -21,6 +21,7 @@ import (
 	"ringo/control/vm/power"
 	"ringo/control/vm/vms"
 	"ringo/control/volume"
+	"ringo/internal/vmid"
 	"ringo/node"
 	"ringo/node/store"
 	"ringo/node/vm"
@@ -148,7 +149,7 @@ func (s *Editor) deleteVM(ctx context.Context, name string, pre version.Precondi
 	defer func() {
 		if err == nil {
 			s.Node.Snapshots.DeleteBackups(name, identity)
-			s.Scheduler.Forget(name)
+			s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: name}.Key())
 		}
 	}()
 	known := s.VMs.HAVM(name)

@@ -25,6 +25,8 @@ const kindFull = "full"
 // backupSummary is a row of backup list.
 type backupSummary struct {
 	ID       string    `json:"id"`
+	VM       string    `json:"vm"`
+	VMID     string    `json:"vm-id,omitempty"`
 	Made     time.Time `json:"made"`
 	Origin   string    `json:"origin"`
 	Kind     string    `json:"kind"`
@@ -39,6 +41,7 @@ type backupSummary struct {
 
 func summarize(b *backup.Backup) backupSummary {
 	s := backupSummary{ID: b.ID, Made: b.Made, Origin: b.Origin, Kind: kindFull, Disks: len(b.Disks()), Kept: b.Kept, Damage: b.Damage}
+	s.VM, s.VMID = b.VMName(), b.Subject().ID
 	if b.VM == nil {
 		s.Kind, s.Omitted = "settings", b.Settings.Omitted
 		return s
@@ -64,10 +67,15 @@ func lastColumnIf(wanted bool, row func(...any)) func(...any) {
 	return func(cells ...any) { row(cells[:len(cells)-1]...) }
 }
 
-// backupMarks returns the text that marks a backup as kept or damaged in a
-// list.
-func backupMarks(kept bool, damage string) string {
+func (s backupSummary) marks() string { return backupMarks(s.ID, s.VM, s.Kept, s.Damage) }
+
+// backupMarks returns the text that marks a backup in a list: as filed under another name than its VM had, as kept, or
+// as damaged.
+func backupMarks(id, vm string, kept bool, damage string) string {
 	var marks []string
+	if vm != "" && vm != path.Dir(id) {
+		marks = append(marks, "of "+vm)
+	}
 	if kept {
 		marks = append(marks, "kept")
 	}
@@ -84,15 +92,23 @@ func chosenBackups(ctx context.Context, l transfer.Location, chosen []string, wi
 	if err != nil {
 		return nil, nil, err
 	}
+	named := map[string]map[string]bool{} // the IDs that each name stands for, and their directories
+	for _, c := range chosen {
+		named[c] = map[string]bool{c: true}
+		for _, b := range backup.Named(all, c) {
+			named[c][b.ID] = true
+			named[c][path.Dir(b.ID)] = true
+		}
+	}
 	unmatched := slices.Clone(chosen)
-	left := func(b *backup.Backup) bool {
-		matches := func(c string) bool { return c == b.ID || b.IsOf(c) }
+	left := func(ids ...string) bool {
+		matches := func(c string) bool { return slices.ContainsFunc(ids, func(id string) bool { return named[c][id] }) }
 		unmatched = slices.DeleteFunc(unmatched, matches)
 		return len(chosen) > 0 && !slices.ContainsFunc(chosen, matches)
 	}
-	all = slices.DeleteFunc(all, left)
+	all = slices.DeleteFunc(all, func(b *backup.Backup) bool { return left(b.ID) })
 	for _, u := range bad {
-		if !left(&backup.Backup{ID: u.ID, Name: path.Dir(u.ID)}) {
+		if !left(u.ID, path.Dir(u.ID)) {
 			unreadable = errors.Join(unreadable, fmt.Errorf("backup %s: %s", u.ID, advice.Text(u.Err))) // each line has its own advice
 		}
 	}
@@ -114,10 +130,10 @@ func backupListCommand() *cobra.Command {
 				rows = append(rows, summarize(b))
 			}
 			return errors.Join(unreadable, cli.Show(cmd, rows, func(row func(...any)) {
-				row = lastColumnIf(slices.ContainsFunc(rows, func(s backupSummary) bool { return s.Kept || s.Damage != "" }), row)
+				row = lastColumnIf(slices.ContainsFunc(rows, func(s backupSummary) bool { return s.marks() != "" }), row)
 				row("ID", "MADE", "FROM", "KIND", "DISKS", "SIZE", "RECEIVED", "ADDED", "LACKS", "MARKS")
 				for _, s := range rows {
-					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, cli.Size(s.Size), cli.Size(s.Received), cli.Size(s.Stored), strings.Join(s.Omitted, "; "), backupMarks(s.Kept, s.Damage))
+					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, cli.Size(s.Size), cli.Size(s.Received), cli.Size(s.Stored), strings.Join(s.Omitted, "; "), s.marks())
 				}
 			}))
 		})

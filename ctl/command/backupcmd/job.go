@@ -14,6 +14,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 )
 
@@ -75,8 +76,17 @@ func putJobCommands() []*cobra.Command {
 	f.StringVar(&j.TestEvery, "test-every", "", "restore and boot a copy of each VM at this interval, such as 7d")
 	f.StringVar(&j.TestPool, "test-pool", "", "the pool for those copies")
 	return jobs.CreateAndSet(c, func(_ *cobra.Command, _ *client.Client, old *v1.BackupJob) error {
+		named := j.VMs
+		for _, skipped := range j.SkipDisks {
+			vm, _, _ := strings.Cut(skipped, ":")
+			named = append(named, vm)
+		}
 		j, noSettings = *old, old.Settings != nil && !*old.Settings
 		j.Settings = nil
+		// A VM that a flag names is the one that has the name now. The others stay what they are.
+		for _, name := range named {
+			delete(j.VMIDs, name)
+		}
 		if f.Changed("every") {
 			j.At, j.Days = nil, nil
 		} else if f.Changed("at") {
@@ -178,10 +188,17 @@ func backupRunCommand() *cobra.Command {
 		Use: "run JOB [VM...]", Args: cli.Between(1, 1<<16), Short: "have a job back up its VMs now, or some of them",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			queued, err := c.Backups().Run(cmd.Context(), args[0], args[1:])
-			if err != nil || noWait {
+			if err != nil {
 				return err
 			}
-			return awaitBackups(cmd, c, args[0], queued.VMs)
+			var missing error
+			for _, vm := range queued.Missing {
+				missing = errors.Join(missing, fmt.Errorf("%s was not backed up: the VM that the job names does not exist; change that with: ringoctl backup job set %s --vm", cli.OneLine(vm), args[0]))
+			}
+			if noWait {
+				return missing
+			}
+			return errors.Join(missing, awaitBackups(cmd, c, args[0], queued))
 		}),
 	}
 	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait; ringoctl backup status shows the outcome")
@@ -189,14 +206,19 @@ func backupRunCommand() *cobra.Command {
 }
 
 // awaitBackups prints the outcome of each VM of a job once it is no longer requested.
-func awaitBackups(cmd *cobra.Command, c *client.Client, job string, vms []string) (failed error) {
+func awaitBackups(cmd *cobra.Command, c *client.Client, job string, queued v1.BackupsRequested) (failed error) {
+	vms := queued.VMs
 	for len(vms) > 0 {
 		all, err := c.Backups().Status(cmd.Context())
 		if err != nil {
 			return errors.Join(failed, err)
 		}
 		vms = slices.DeleteFunc(vms, func(vm string) bool {
-			switch i := slices.IndexFunc(all, func(s v1.BackupStatus) bool { return s.Job == job && s.VM == vm }); {
+			wanted := vmid.Ref{ID: vmid.ID(queued.VMIDs[vm]), Name: vm}
+			isWanted := func(s v1.BackupStatus) bool {
+				return s.Job == job && wanted.Is(vmid.Ref{ID: vmid.ID(s.VMID), Name: s.VM})
+			}
+			switch i := slices.IndexFunc(all, isWanted); {
 			case i < 0:
 				failed = errors.Join(failed, fmt.Errorf("%s is no longer in the job", cli.OneLine(vm)))
 			case all[i].Requested:

@@ -83,6 +83,11 @@ func listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []str
 		if err != nil {
 			return err
 		}
+		for _, x := range all {
+			if len(x.Renamed) > 0 {
+				cli.Note(cmd, cli.OneLine(x.Name))("it also has the backups that were made after a rename to %s", strings.Join(x.Renamed, ", "))
+			}
+		}
 		return cli.Show(cmd, all, func(row func(...any)) {
 			row = lastColumnIf(slices.ContainsFunc(all, func(x v1.BackedUp) bool { return x.Damaged > 0 }), row)
 			row("NAME", "BACKUPS", "NEWEST", "MADE", "DAMAGED")
@@ -99,6 +104,7 @@ func listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []str
 		}
 		all = append(all, some...)
 	}
+	marks := func(b v1.Backup) string { return backupMarks(b.ID, b.VM, b.Kept, b.Damage) }
 	var unreadable error
 	for _, b := range all {
 		if b.Error != "" {
@@ -106,7 +112,7 @@ func listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []str
 		}
 	}
 	return errors.Join(unreadable, cli.Show(cmd, all, func(row func(...any)) {
-		row = lastColumnIf(slices.ContainsFunc(all, func(b v1.Backup) bool { return b.Kept || b.Damage != "" }), row)
+		row = lastColumnIf(slices.ContainsFunc(all, func(b v1.Backup) bool { return marks(b) != "" }), row)
 		row("ID", "MADE", "FROM", "DISKS", "SIZE", "ADDED", "LACKS", "MARKS")
 		for _, b := range all {
 			var size, stored uint64
@@ -114,7 +120,7 @@ func listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []str
 				size, stored = size+d.Size, stored+d.Stored
 			}
 			if b.Error == "" {
-				row(b.ID, cli.LocalTime(b.Made), b.Origin, len(b.Disks), cli.Size(size), cli.Size(stored), strings.Join(b.Omitted, "; "), backupMarks(b.Kept, b.Damage))
+				row(b.ID, cli.LocalTime(b.Made), b.Origin, len(b.Disks), cli.Size(size), cli.Size(stored), strings.Join(b.Omitted, "; "), marks(b))
 			}
 		}
 	}))
@@ -125,12 +131,14 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 	if err := o.check(cmd); err != nil {
 		return err
 	}
-	vm, _, _ := strings.Cut(args[0], "/")
 	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Local: o.local, Disks: o.disks, Replace: o.replace, DiscardTPM: o.discardTPM}
-	if o.keepIdentity || o.newIdentity {
-		q.NewIdentity = &o.newIdentity
+	q.NewIdentity = o.wantsNewIdentity()
+	if q.Name == "" {
+		if q.Name, err = o.defaultName(cmd.Context(), c, target, args[0]); err != nil {
+			return err
+		}
 	}
-	name := cmp.Or(q.Name, vm)
+	name := q.Name
 	if c, err = o.nodeFor(cmd, c, name); err != nil {
 		return err
 	}
@@ -146,6 +154,27 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored; start it with: ringoctl vm start %[1]s\n", cli.OneLine(name))
 	}
 	return err
+}
+
+// defaultName returns the name under which a backup on a target is restored if the user gives none.
+func (o *restoreOptions) defaultName(ctx context.Context, c *client.Client, target, asked string) (string, error) {
+	home, _, exact := strings.Cut(asked, "/")
+	if !exact {
+		return asked, nil
+	}
+	all, _ := c.Backups().List(ctx, target, home) // the restore reports what is wrong
+	i := slices.IndexFunc(all, func(b v1.Backup) bool { return b.ID == asked })
+	if i < 0 {
+		return home, nil
+	}
+	if !o.replace {
+		return cmp.Or(all[i].VM, home), nil
+	}
+	site, err := transfer.Survey(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(site.NameOf(all[i].VMID), all[i].VM, home), nil
 }
 
 // nodeFor returns the client of the node that restores a VM.

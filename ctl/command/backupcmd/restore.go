@@ -19,6 +19,7 @@ import (
 	"ringo/ctl/cli"
 	"ringo/ctl/command/vmcmd"
 	"ringo/ctl/transfer"
+	"ringo/internal/release"
 )
 
 // restoreOptions are the flags of backup restore.
@@ -36,13 +37,13 @@ func backupRestoreCommand() *cobra.Command {
 		Use: "restore FOLDER|URL VM|ID [NAME]", Args: cli.Between(2, 3),
 		Short: "restore a VM from a backup, or write out its disks or the settings",
 		Long: "Makes new volumes and a new VM, which is not started, or replaces one with --replace. With a VM's name it takes\n" +
-			"the newest backup. Under another NAME the VM gets a new UUID and new MAC addresses.\n" +
+			"the newest backup. Under another NAME, or beside its original, the VM gets a new ID, UUID and MAC addresses.\n" +
 			"With --into it needs no node, and writes disk images on this PC.",
 	}, "replace")
 	c.Flags().StringVar(&o.pool, "pool", "", "the pool for the volumes (default: the one that each was in, or the node's only one)")
 	c.Flags().StringArrayVar(&o.networks, "network", nil, "OLD=NEW connects the NICs of a network to another one, NEW alone all others")
-	c.Flags().BoolVar(&o.keepIdentity, "keep-identity", false, "keep the UUID and the MAC addresses under another name too")
-	c.Flags().BoolVar(&o.newIdentity, "new-identity", false, "take a new UUID and new MAC addresses under the same name too")
+	c.Flags().BoolVar(&o.keepIdentity, "keep-identity", false, "keep the UUID and the MAC addresses under another name, or beside the original, too")
+	c.Flags().BoolVar(&o.newIdentity, "new-identity", false, "take a new ID, a new UUID and new MAC addresses under the same name too")
 	c.Flags().BoolVar(&o.local, "local", false, "make an HA VM a local one")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only check, and print the definition")
 	c.Flags().StringVar(&o.into, "into", "", "the new folder on this PC that gets the VM's disk images, or the files of _settings")
@@ -79,13 +80,24 @@ func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []str
 	if o.into != "" {
 		return writeImages(cmd, f, b, o.into, o.format)
 	}
+	if b.VM.ID == "" {
+		all, _, _ := f.List(cmd.Context(), []string{b.Name}, false) // without them, the VM merely gets a new ID
+		b.Identify(all)
+	}
 	return cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		name := cmp.Or(append(args, "")[1], b.Name)
-		c, err := o.nodeFor(cmd, c, name)
+		t := backup.Target{
+			Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Identity: backup.ChooseIdentity(o.wantsNewIdentity()),
+			Replace: o.replace, DiscardTPM: o.discardTPM, Disks: o.disks,
+		}
+		if t.VMs, err = c.On("").VMs().ListCluster(cmd.Context()); err != nil {
+			return err
+		}
+		t.Name = cmp.Or(append(args, "")[1], t.DefaultName(b, args[0]))
+		c, err := o.nodeFor(cmd, c, t.Name)
 		if err != nil {
 			return err
 		}
-		p, err := o.plan(cmd.Context(), c, b, name)
+		p, err := o.plan(cmd.Context(), c, b, t)
 		if err != nil {
 			return err
 		}
@@ -108,6 +120,14 @@ func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []str
 		defer vmcmd.NoteAutostart(cmd, c, p.Name)
 		return o.protect(cmd, c, b, p.Name)
 	})(cmd, nil)
+}
+
+// wantsNewIdentity returns nil if the user has not said whether the VM gets a new identity.
+func (o *restoreOptions) wantsNewIdentity() *bool {
+	if !o.keepIdentity && !o.newIdentity {
+		return nil
+	}
+	return &o.newIdentity
 }
 
 // check refuses flags that contradict each other.
@@ -144,8 +164,7 @@ func (o *restoreOptions) checkInto(cmd *cobra.Command, args []string) error {
 }
 
 // plan has the node judge the definition and the volumes, before anything is sent.
-func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, name string) (*backup.Plan, error) {
-	t := backup.Target{Name: name, Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), NewIdentity: o.newIdentity || name != b.Name && !o.keepIdentity, Replace: o.replace, DiscardTPM: o.discardTPM, Disks: o.disks}
+func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.Backup, t backup.Target) (*backup.Plan, error) {
 	pools, err := c.Volumes().Pools(ctx)
 	if err != nil {
 		return nil, err
@@ -188,8 +207,15 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(site.VMs(), name) && !o.replace && !p.DisksOnly { // on any node of the cluster
-		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + name + " already", Do: "give the restored VM another NAME, or --replace that one"}
+	if slices.Contains(site.VMs(), t.Name) && !o.replace && !p.DisksOnly { // on any node of the cluster
+		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + t.Name + " already", Do: "give the restored VM another NAME, or --replace that one"}
+	}
+	node, err := c.Node().Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !hasIDs(node.Level) {
+		p.Identity = v1.VMIdentity{} // an earlier release refuses the field
 	}
 	effects, err := fitPlan(ctx, c, p)
 	if err != nil {
@@ -199,6 +225,13 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	check := p.RestoreVM
 	check.Check = true
 	return p, transfer.ExplainOld(c.Exports().Restore(ctx, check))
+}
+
+// hasIDs reports whether VMs have IDs at a node's level.
+func hasIDs(level string) bool {
+	var major, minor int
+	_, _ = fmt.Sscanf(level, "%d.%d", &major, &minor) // the first releases name no level
+	return major > 0 || release.Level(minor) >= release.Level05
 }
 
 // fitPlan adapts a plan to the VM that it replaces, if any.

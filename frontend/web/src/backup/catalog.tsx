@@ -14,7 +14,10 @@ import {settings} from "./jobs"
 
 type Backup = Schema["Backup"]
 
-const nameOf = (b: Backup) => b.id.slice(0, b.id.indexOf("/"))
+// A renamed VM's backups stay filed under its former name.
+const homeOf = (b: Backup) => b.id.slice(0, b.id.indexOf("/"))
+const originalOf = (b: Backup) => allVMs().find(v => v.vmID && v.vmID === b["vm-id"])
+const nameOf = (b: Backup) => originalOf(b)?.name ?? b.vm ?? homeOf(b)
 const titleOf = (b: Backup) => `${nameOf(b)} of ${moment(b.made)}`
 const nodeOf = (vm: string) => allVMs().find(v => v.name === vm)?.node || undefined
 const shownMember = () => (state.cluster ? state.node?.name : undefined)
@@ -82,6 +85,8 @@ async function restore(target: string, b: Backup): Promise<void> {
 			const body = {
 				...v,
 				"discard-tpm": (v.replace && v["discard-tpm"]) || undefined,
+				// Under the VM's own name, an empty box asks for nothing, and the node avoids a twin.
+				"new-identity": v["new-identity"] || (v.name === nameOf(b) ? undefined : false),
 				backup: b.id,
 				networks: network ? {"": network} : undefined,
 			}
@@ -143,7 +148,7 @@ async function verify(target: string, backup: string, reload: () => void): Promi
 		.finally(reload)
 }
 
-const pathOf = (target: string, b: Backup) => ({name: target, vm: nameOf(b), time: b.id.slice(nameOf(b).length + 1)})
+const pathOf = (target: string, b: Backup) => ({name: target, vm: homeOf(b), time: b.id.slice(homeOf(b).length + 1)})
 const keep = (target: string, b: Backup) =>
 	api("PATCH /v1/backup-targets/{name}/backups/{vm}/{time}", {...pathOf(target, b), body: {kept: !b.kept}})
 
@@ -206,8 +211,9 @@ const remove = (target: string, b: Backup) =>
 	})
 
 // Backups lists a VM's backups on a target, the newest first. It reloads them
-// when newest changes.
-export function Backups({target, vm, newest}: {target: string; vm: string; newest?: string}) {
+// when newest changes. With the VM's ID, it leaves out the backups of other VMs of that name.
+export function Backups({target, vm, id, newest}: {target: string; vm: string; id?: string; newest?: string}) {
+	const isOwn = (b: Backup) => !id || b.error || b["vm-id"] === id
 	const backups = useLoad(() => api("GET /v1/backup-targets/{name}/backups/{vm}", {name: target, vm}), [newest])
 	return (
 		<Await from={backups}>
@@ -215,52 +221,56 @@ export function Backups({target, vm, newest}: {target: string; vm: string; newes
 				<Table
 					head={["Made", "By", "Disks", "Added", "Not included", "State", ""]}
 					none="No backups"
-					rows={[...all].reverse().map(b => [
-						b.error ? b.id : <time>{moment(b.made)}</time>,
-						b.origin,
-						join(...b.disks.map(d => size(d.size))),
-						size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
-						<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
-						<>
-							{b.kept && "kept"} {b.damage && <span class="long wrong">{b.damage}</span>}
-						</>,
-						<Buttons>
-							{!b.error && vm !== settings && (
-								<>
-									<Button label={`Restore ${b.id}`} run={() => restore(target, b)}>
-										Restore
-									</Button>
+					rows={all
+						.filter(isOwn)
+						.reverse()
+						.map(b => [
+							b.error ? b.id : <time>{moment(b.made)}</time>,
+							b.origin,
+							join(...b.disks.map(d => size(d.size))),
+							size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
+							<span class={b.error ? "long wrong" : "long"}>{b.error ?? b.omitted?.join("; ")}</span>,
+							<>
+								{b.vm && b.vm !== vm && `as ${b.vm}`} {b.kept && "kept"}{" "}
+								{b.damage && <span class="long wrong">{b.damage}</span>}
+							</>,
+							<Buttons>
+								{!b.error && vm !== settings && (
+									<>
+										<Button label={`Restore ${b.id}`} run={() => restore(target, b)}>
+											Restore
+										</Button>
+										<Button
+											label={`Restore a disk of ${b.id}`}
+											disabled={!b.disks.length}
+											run={() => restoreDisk(target, b)}
+										>
+											One disk
+										</Button>
+										<Button label={`Verify ${b.id}`} run={() => verify(target, b.id, backups.reload)}>
+											Verify
+										</Button>
+										<Button label={`Test ${b.id}`} run={() => test(target, b)}>
+											Test
+										</Button>
+										<Button label={`Attach ${b.id}`} disabled={!b.disks.length} run={() => attach(target, b)}>
+											Attach
+										</Button>
+									</>
+								)}
+								{(!b.error || b.kept) && (
 									<Button
-										label={`Restore a disk of ${b.id}`}
-										disabled={!b.disks.length}
-										run={() => restoreDisk(target, b)}
+										label={`${b.kept ? "Release" : "Keep"} ${b.id}`}
+										run={() => keep(target, b).then(backups.reload)}
 									>
-										One disk
+										{b.kept ? "Release" : "Keep"}
 									</Button>
-									<Button label={`Verify ${b.id}`} run={() => verify(target, b.id, backups.reload)}>
-										Verify
-									</Button>
-									<Button label={`Test ${b.id}`} run={() => test(target, b)}>
-										Test
-									</Button>
-									<Button label={`Attach ${b.id}`} disabled={!b.disks.length} run={() => attach(target, b)}>
-										Attach
-									</Button>
-								</>
-							)}
-							{(!b.error || b.kept) && (
-								<Button
-									label={`${b.kept ? "Release" : "Keep"} ${b.id}`}
-									run={() => keep(target, b).then(backups.reload)}
-								>
-									{b.kept ? "Release" : "Keep"}
+								)}
+								<Button label={`Delete ${b.id}`} disabled={b.kept} run={() => remove(target, b).then(backups.reload)}>
+									Delete
 								</Button>
-							)}
-							<Button label={`Delete ${b.id}`} disabled={b.kept} run={() => remove(target, b).then(backups.reload)}>
-								Delete
-							</Button>
-						</Buttons>,
-					])}
+							</Buttons>,
+						])}
 				/>
 			)}
 		</Await>
@@ -284,9 +294,12 @@ export function Catalog({target}: {target: string}) {
 							head={["VM", "Backups", "Newest"]}
 							none="No backups"
 							rows={all
-								.filter(x => x.name.toLowerCase().includes(wanted.toLowerCase()))
+								.filter(x => [x.name, ...(x.renamed ?? [])].join(" ").toLowerCase().includes(wanted.toLowerCase()))
 								.map(x => [
-									<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>,
+									<>
+										<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>
+										{x.renamed && `, later ${x.renamed.join(", ")}`}
+									</>,
 									<>
 										{x.backups} {!!x.damaged && <span class="wrong">{x.damaged} damaged</span>}
 									</>,

@@ -126,6 +126,8 @@ function edit(targets: Target[], old?: Job) {
 				body: {
 					...v,
 					vms: words(v.vms),
+					// An edited list means the VMs that have these names now.
+					"vm-ids": v.vms === text(j.vms) && v["skip-disks"] === text(j["skip-disks"]) ? j["vm-ids"] : undefined,
 					tags: words(v.tags),
 					"except-tags": words(v["except-tags"]),
 					"skip-disks": words(v["skip-disks"]),
@@ -149,7 +151,9 @@ const remove = (j: Job) =>
 	)
 
 async function run(name: string, vms?: string[]): Promise<void> {
-	await api("POST /v1/backup-jobs/{name}/runs", {name, body: {vms}})
+	const {missing} = await api("POST /v1/backup-jobs/{name}/runs", {name, body: {vms}})
+	if (missing?.length)
+		throw new Error(`The job ${name} names ${missing.join(", ")}, which no longer exists. It backs up the rest now.`)
 	say(`The job ${name} backs up ${vms ?? "its VMs"} now.`)
 }
 

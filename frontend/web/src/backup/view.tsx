@@ -96,6 +96,7 @@ export function VMBackups({vm}: {vm: Schema["VM"]}) {
 						<Backups
 							target={t.name!}
 							vm={name}
+							id={vm.id}
 							newest={status.data
 								?.filter(s => s.target === t.name)
 								.map(s => `${s.last} ${s.damaged}`)

@@ -6,6 +6,7 @@ import {isOn, latest, state, visit} from "../state"
 
 export type Listed = Schema["ClusterVM"] & {
 	id: string // a local VM's name is unique only on its node
+	vmID?: string // the ID that the API has for it
 	node: string // empty: an HA VM that is on no node
 	"restart-at"?: string
 	hasFirmware?: boolean
@@ -20,6 +21,7 @@ export function allVMs(): Listed[] {
 		(vm): Listed => ({
 			...vm,
 			id: `${node}/${vm.name}`,
+			vmID: vm.id,
 			node,
 			protected: !!vm.protected,
 			tags: latest(vm).tags,
@@ -36,8 +38,8 @@ export function allVMs(): Listed[] {
 		return vm.protected && !isOn(vm) && !state.vms.has(vm.name)
 	}
 	const others = (state.cluster?.vms ?? []).filter(vm => !live || isMissing(vm))
-	return [...own, ...others.map(vm => ({...vm, id: `${vm.node}/${vm.name}`, node: vm.node ?? ""}))].sort((a, b) =>
-		byName(a.name, b.name),
+	return [...own, ...others.map(vm => ({...vm, id: `${vm.node}/${vm.name}`, vmID: vm.id, node: vm.node ?? ""}))].sort(
+		(a, b) => byName(a.name, b.name),
 	)
 }
 
