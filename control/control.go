@@ -52,12 +52,14 @@ import (
 	"ringo/control/vm/power"
 	"ringo/control/vm/vms"
 	"ringo/control/volume"
+	"ringo/node"
 	"ringo/node/health"
 	"ringo/node/ups"
 )
 
 // Config has the dependencies of a Control.
 type Config struct {
+	// Local is the node's control layer so far. Control.Local replaces it, and shares its state.
 	Local *Local
 	Keys  *keys.Node
 	Users *users.Registry
@@ -132,21 +134,32 @@ func New(c Config) *Control {
 	if c.OpenTarget == nil {
 		c.OpenTarget = target.Open
 	}
-	l, n := c.Local, c.Local.Node
+	n := c.Local.Node
 	cluster := &peers.Cluster{Self: c.Keys.Name, Member: c.Member, Peers: c.Peers, Users: c.Users}
+	tables := openTables(c.Local, cluster)
+	replicas := replica.NewCatalog(n.Pools, tables)
+	keyed := withKeys{userID: c.Users.UserID, replicaOf: replicas.Owner, reverts: new(tables.Table("revert"))}
+	if c.Member != nil {
+		keyed.cluster = pools.Members{Cluster: cluster}
+	}
+	l := newLocal(c.Local.shared, keyed)
+
 	problems, rollout := new(health.Registry), &maintenance.Rollout{Tasks: l.Tasks}
 	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
-	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: openTables(l, cluster)}
+	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables}
 	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
 	x.Keys = &nodekeys.Manager{Node: n, Cluster: cluster, Users: c.Users}
 	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
-	x.Secrets = &secrets.Manager{Events: l.Events, Table: x.Tables.Table("secret")}
+	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
+	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
+	x.Secrets = &secrets.Manager{
+		Events: l.Events, Table: x.Tables.Table("secret"), Users: []func(string) []string{replicas.Using, definitions.Needing},
+	}
 	x.ACME = &acmecert.Manager{
 		Self: cluster.Self, Table: x.Tables.Table("acme"), Certificates: x.Users, Tasks: l.Tasks, Log: l.Log, Level: n.Level, Dial: c.Dial,
 		ListenHTTP: func() (net.Listener, error) { return n.Networks.Listen(bundle.RoleManagement, 80) },
 	}
 	x.Waker = &wake.Waker{Node: n, Cluster: cluster, Tasks: l.Tasks, Addresses: x.Tables.Table("wake-addresses")}
-	n.Pools.SetTangClient(outbound.Config{Dial: c.Dial}.Client)
 	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
 	x.Library, x.Fetches = &nas.Library{Shares: n.Shares}, volume.NewFetches(l.Uploads, c.Dial)
 	scheduler := schedule.New(schedule.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
@@ -188,9 +201,7 @@ func New(c Config) *Control {
 		return x.Overview.Get(ctx, cluster.SystemUser())
 	}}
 
-	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
 	x.Settings = &configuration.Settings{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, VMs: x.VMs, Shared: x.Shared}
-	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
 	x.Shares = &nas.Manager{Shares: n.Shares, LUNs: n.SAN, Cluster: cluster, Definitions: definitions}
 	x.Cluster = &membership.Manager{Node: n, Cluster: cluster, Users: c.Users, Shared: x.Shared}
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
@@ -234,28 +245,21 @@ func New(c Config) *Control {
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
 	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems)
-	x.Secrets.AddUsers(x.Replicas.Using, definitions.Needing)
-	x.extendLocal(cluster)
+	x.attach(cluster, c.Dial)
 	return x
 }
 
-// extendLocal hands the node and Local the parts that need keys or a cluster. Both are constructed earlier, and
-// also work without these parts.
-func (c *Control) extendLocal(cluster *peers.Cluster) {
-	c.Tasks.IdentifyBy(c.Users.UserID)
-	c.Snapshots.KeepRevertsIn(c.Tables.Table("revert"))
-	c.Volumes.SetReplicas(c.Replicas.Owner)
-	c.Node.Backends.SetBackupOpener(c.BackupDisks.Open)
+// attach offers the node the services that need keys, and has the node close the parts that hold its resources.
+func (c *Control) attach(cluster *peers.Cluster, dial outbound.Dialer) {
+	services := node.Management{TangClient: outbound.Config{Dial: dial}.Client, OpenBackup: c.BackupDisks.Open}
+	if cluster.Member != nil {
+		services.Peers = cluster
+	}
+	c.Node.Attach(services)
 	c.Node.OnClose(c.Updater.Cancel)
 	c.Node.OnClose(c.Fetches.Close)
 	c.Node.OnClose(c.Load.Close)
 	c.Node.OnClose(c.Exports.CloseAll)
-	if cluster.Member != nil {
-		c.Volumes.SetCluster(c.Pools)
-		c.Volumes.SetRemoteVMs(cluster.RemoteVMs)
-		c.Node.VMs.SetRemoteUsers(cluster.RemoteUsers)
-		c.Node.Rollback.SetContacts(cluster.Contacts)
-	}
 }
 
 // Start samples the load, publishes the changes of VMs and cluster pools, and replicates users and

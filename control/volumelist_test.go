@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/control"
-	"ringo/control/volume"
 	"ringo/node/nodetest"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -19,8 +18,6 @@ type stillCluster struct{ state *catalog.State }
 
 func (c stillCluster) State() (*catalog.State, <-chan struct{})       { return c.state, nil }
 func (c stillCluster) Propose(context.Context, *catalog.Change) error { return catalog.ErrStale }
-func (c stillCluster) Nodes() []volume.Node                           { return nil }
-func (c stillCluster) SalvageNVRAM(context.Context, string) error     { return catalog.ErrStale }
 
 func (c stillCluster) VolumesOfVMs() map[string][]string {
 	vms := map[string][]string{}
@@ -48,7 +45,6 @@ func BenchmarkVolumeList(b *testing.B) {
 			defer pools.Close()
 			n.Pools.SetCluster(pools)
 			volumes := control.NewLocal(n).Volumes
-			volumes.SetCluster(c)
 			for b.Loop() {
 				require.Equal(b, count, len(volumes.List()))
 			}

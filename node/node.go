@@ -62,15 +62,16 @@ type Node struct {
 	// HardwareErrors is told of machine checks by whoever runs the node.
 	HardwareErrors health.HardwareErrors
 
-	host      Host
-	started   time.Time
-	life      context.Context // ends when the node begins to power off
-	inventory inventory.Current
-	drivers   drivers
-	smart     hostdisk.Monitor
-	vfErrors  map[string]error           // by PCI address, under the configuration's lock
-	syslog    atomic.Pointer[log.Syslog] // nil until there is a server
-	goingDown atomic.Int32               // counts restarts and power-offs in progress
+	host       Host
+	started    time.Time
+	life       context.Context // ends when the node begins to power off
+	inventory  inventory.Current
+	drivers    drivers
+	management attachedManagement
+	smart      hostdisk.Monitor
+	vfErrors   map[string]error           // by PCI address, under the configuration's lock
+	syslog     atomic.Pointer[log.Syslog] // nil until there is a server
+	goingDown  atomic.Int32               // counts restarts and power-offs in progress
 
 	updating         oplock.Mutex // guards the boot disks, updated and slotOverwritten
 	updated          bool         // an image was written since the start
@@ -107,7 +108,7 @@ func New(h Host) (*Node, error) {
 		HV: &h.HV, PCI: h.PCI, Log: n.Log, Memory: n.Memory, CPUs: h.GuestCPUs, Silence: h.DriverSilence, HostTime: h.HostTime,
 		Services: n.driverServices, PortAdded: func() { go n.addLatePorts() },
 	})
-	n.Pools = storage.NewPools(n.Disks, n.Memory)
+	n.Pools = storage.NewPools(n.Disks, n.Memory, n.management.tangClient)
 	n.Pools.Level, n.Pools.Vault = n.Level, unlock.NewVault(n.Config)
 	n.Pools.LocalEnv = clusterpool.Env{
 		CheckEmpty: hostdisk.CheckEmpty, ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() }, Infof: n.Log.Infof, Warnf: n.Log.Warnf,
@@ -115,7 +116,7 @@ func New(h Host) (*Node, error) {
 	}
 	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
-	n.Backends = storage.NewBackends(n.Pools, h.HV.Frames)
+	n.Backends = storage.NewBackends(n.Pools, h.HV.Frames, n.management.openBackup)
 	dial, dialNAS := h.DialSAN, h.DialSAN
 	if dial == nil {
 		dial, dialNAS = n.dialer(bundle.RoleStorage), n.Networks.DialNAS
@@ -128,11 +129,14 @@ func New(h Host) (*Node, error) {
 	})
 	n.VMs = vm.NewManager(vm.Env{
 		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: n.Backends, SAN: n.SAN, Shares: n.Shares, Networks: n.Networks, Config: n.Config, PCI: guestPCI{h.PCI, n.DriverVMs},
-		USB: n.USB, Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
+		RemoteUsers: n.management.remoteUsers,
+		USB:         n.USB, Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.HA = n.VMs.HA()
 	n.Editor = &vm.Editor{VMs: n.VMs, Check: n.check, Extend: n.extend, Applied: n.applied}
-	n.Rollback = rollback.New(rollback.Env{Life: life, Log: n.Log, Networks: n.Networks, Config: n.Config, Edit: n.Editor.Change})
+	n.Rollback = rollback.New(rollback.Env{
+		Life: life, Log: n.Log, Networks: n.Networks, Config: n.Config, Edit: n.Editor.Change, Contacts: n.management.contacts,
+	})
 	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Heap: n.Memory.Account(admission.VMs)})
 	n.VMs.SetSavedStates(n.Snapshots)
 	n.Editor.HasSnapshots = n.Snapshots.MayExist

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -94,14 +95,15 @@ func main() {
 		go warnLinkDown(n)
 	}
 	go r.power.serveButton(n, opt.powerButton)
-	ctl := control.NewLocal(n)
+	ctl := new(atomic.Pointer[control.Local])
+	ctl.Store(control.NewLocal(n))
 	go manage(n, ctl, findKeys, r, m, func() {
 		if loaded { // not earlier: an HA VM must not start as a local one
 			go n.Autostart()
 		}
 	})
 	text := banner(backend, why, machine.iommu)
-	c := console.Config{Node: n, Control: ctl, Banner: text, Attach: opt.attach, Escape: settings.Console.Escape}
+	c := console.Config{Node: n, Control: ctl.Load, Banner: text, Attach: opt.attach, Escape: settings.Console.Escape}
 	serial := nucleus.Console()
 	if serial.Base == 0 {
 		showScreen(c, machine) // a serial console was not wanted

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -30,8 +31,9 @@ const managementPort = network.ManagementPort
 // manage serves the API for as long as the machine runs. VMs do not depend on it, so a failure is
 // logged and retried.
 //
+// ctl has the consoles' operations, which manage replaces by the server's.
 // joined is called as soon as the node knows its cluster, or that it has none.
-func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.Node, error), r *report, m *meter, joined func()) {
+func manage(n *node.Node, ctl *atomic.Pointer[control.Local], findKeys func(*node.Node) (*keys.Node, error), r *report, m *meter, joined func()) {
 	joined = sync.OnceFunc(joined)
 	defer joined()
 	defer n.Log.Recover("the management API")
@@ -40,7 +42,7 @@ func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.N
 	joined()
 	var s *server.Server
 	if k != nil {
-		s, err = newServer(n, ctl, k, cluster, r.backend, r.machine.iommu)
+		s, err = newServer(n, ctl.Load(), k, cluster, r.backend, r.machine.iommu)
 	}
 	if err != nil {
 		n.Log.Errorf("nothing listens on the network: %v", err)
@@ -53,6 +55,7 @@ func manage(n *node.Node, ctl *control.Local, findKeys func(*node.Node) (*keys.N
 		}
 		return
 	}
+	ctl.Store(s.Local())
 	r.power.maintenance.Store(s.Maintenance())
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		l, err := n.Networks.Listen(bundle.RoleManagement, managementPort, bundle.RoleMigration)

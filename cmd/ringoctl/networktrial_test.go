@@ -41,7 +41,7 @@ type wiredLAN struct {
 	nodes []*node.Node
 
 	lanKeys  string // more keys of the network lan
-	controls []*control.Local
+	controls []func() *control.Local
 	members  []*member.Member
 }
 
@@ -82,7 +82,7 @@ func (l *wiredLAN) addOn(name string, port ether.Link, more string) client.Confi
 	l.nodes = append(l.nodes, n)
 	n.Rollback.SetTimes(rollback.Times{Delay: 2 * time.Second, Settle: 5 * time.Second, Limit: 15 * time.Second})
 	require.NoError(t, n.Pools.List()[0].Create(false))
-	c := server.Config{Node: n, Control: control.NewLocal(n), Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	c := server.Config{Node: n, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		return n.Networks.Dial(ctx, bundle.RoleManagement, network, address)
 	}}
 	var err error
@@ -90,12 +90,13 @@ func (l *wiredLAN) addOn(name string, port ether.Link, more string) client.Confi
 	require.NoError(t, err)
 	c.Cluster, err = member.New(member.Config{Node: n, Keys: c.Keys, CPUs: 2})
 	require.NoError(t, err)
-	l.controls, l.members = append(l.controls, c.Control), append(l.members, c.Cluster)
+	s := server.New(c)
+	l.controls, l.members = append(l.controls, s.Local), append(l.members, c.Cluster)
 	listener, err := n.Networks.Listen(bundle.RoleManagement, 443)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error)
-	go func() { done <- server.New(c).Serve(ctx, listener) }()
+	go func() { done <- s.Serve(ctx, listener) }()
 	t.Cleanup(func() {
 		cancel()
 		<-done

@@ -141,8 +141,3 @@ func checkPoolName(named, carriers []string) error {
 	}
 	return nil
 }
-
-// SalvageNVRAM implements volume.Cluster.
-func (p *Manager) SalvageNVRAM(ctx context.Context, vm string) error {
-	return p.Cluster.Member.SalvageNVRAM(ctx, vm)
-}

@@ -63,7 +63,7 @@ func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string)
 	}
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
-	nodes := p.Nodes()
+	nodes := p.nodes()
 	warnings := make([]string, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
@@ -116,7 +116,7 @@ func (p *Manager) RemoveUnlock(ctx context.Context, name, method string) (done v
 		done.Warn(onlyRecoveryKey(name))
 	}
 	if m == p.Node.Pools.Cluster() && (method == v1.UnlockBootDisk || method == v1.UnlockPeers) {
-		for _, n := range p.Nodes() {
+		for _, n := range p.nodes() {
 			if n.Silent {
 				done.Warnings = append(done.Warnings, fmt.Sprintf("node %s does not answer, and keeps what it has stored until it is back", n.Name))
 			}
@@ -173,7 +173,7 @@ func (p *Manager) checkKeyUnused(ctx context.Context, u users.User, m *clusterpo
 func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	nodes := slices.DeleteFunc(p.Nodes(), func(n volume.Node) bool { return n.Self })
+	nodes := slices.DeleteFunc(p.nodes(), func(n volume.Node) bool { return n.Self })
 	vms, errs := make([][]string, len(nodes)), make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {

@@ -11,8 +11,6 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
-	"ringo/cluster/agent"
-	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
@@ -108,7 +106,7 @@ func abandon(ctx context.Context, m *clusterpool.Manager, name string, formatted
 func (p *Manager) checkName(ctx context.Context, u users.User, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	nodes := p.Nodes()
+	nodes := p.nodes()
 	taken := make([]error, len(nodes))
 	var all sync.WaitGroup
 	for i, n := range nodes {
@@ -139,7 +137,7 @@ func (p *Manager) parseLUNs(names []string) (all []*catalog.LUN, err error) {
 		case own && (disk == "" || strings.Contains(disk, "/")), !own && !strings.Contains(name, "/"):
 			return nil, errcode.Invalid.New(fmt.Sprintf("lun: %q is neither SAN/NUMBER nor NODE:DISK", name), "")
 		case own:
-			nodes := p.Nodes()
+			nodes := p.nodes()
 			n := slices.IndexFunc(nodes, func(n volume.Node) bool { return strings.EqualFold(n.Name, node) })
 			if n < 0 {
 				return nil, errcode.NotFound.Suggest(fmt.Sprintf("lun: %s: the cluster has no node %q", name, node), remedy.ListNodes)
@@ -229,26 +227,6 @@ func (p *Manager) Delete(ctx context.Context, u users.User, pool string) error {
 		return p.deleteLocal(ctx, m, pool)
 	}
 	return m.DeletePool(ctx, pool)
-}
-
-// Nodes implements volume.Cluster.
-func (p *Manager) Nodes() (all []volume.Node) {
-	p.Cluster.View(func(v agent.View) {
-		for _, name := range v.Names() {
-			if m := v.Members[name]; !m.Witness {
-				all = append(all, volume.Node{Name: name, Site: m.Site, Self: name == p.Cluster.Self})
-			}
-		}
-	})
-	heard := map[string]bool{} // lacks the nodes whose links are not measured
-	for _, l := range p.Cluster.Member.Links() {
-		heard[l.Peer] = heard[l.Peer] || l.State != heartbeat.Lost
-	}
-	for i, n := range all {
-		up, measured := heard[n.Name]
-		all[i].Silent = measured && !up
-	}
-	return all
 }
 
 // Get describes a pool, with each node's own account of its routes. The catalog has only the last route

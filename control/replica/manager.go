@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -60,8 +59,9 @@ type Env struct {
 
 // Manager has the replicas of a cluster, or of a single node. Any goroutine may use it.
 type Manager struct {
-	env                          Env
-	definitions, statuses, tests replicated.Table
+	*Catalog
+	env             Env
+	statuses, tests replicated.Table
 
 	mu     sync.Mutex       // guards what follows, and the fields of the slots
 	slots  map[string]*slot // by name
@@ -99,24 +99,7 @@ type storedStatus struct {
 // New makes a manager. It starts no goroutine.
 func New(env Env) *Manager {
 	t := env.Tables
-	return &Manager{env: env, definitions: t.Table("replica"), statuses: t.Table("replica-status"), tests: t.Table("replica-test"), slots: map[string]*slot{}}
-}
-
-func (m *Manager) find(name string) (*definition, error) {
-	d, ok := replicated.Decode[definition](m.definitions, name)
-	if !ok {
-		return nil, errcode.NotFound.Suggest("there is no replica "+limits.Quote(name), remedy.ListReplicas)
-	}
-	return &d, nil
-}
-
-func (m *Manager) all() (list []*definition) {
-	for _, name := range slices.Sorted(maps.Keys(m.definitions.All())) {
-		if d, err := m.find(name); err == nil {
-			list = append(list, d)
-		}
-	}
-	return list
+	return &Manager{Catalog: NewCatalog(env.Node.Pools, t), env: env, statuses: t.Table("replica-status"), tests: t.Table("replica-test"), slots: map[string]*slot{}}
 }
 
 func (m *Manager) storedStatus(d *definition) storedStatus {
@@ -156,16 +139,6 @@ func (m *Manager) List() (list []v1.Replica) {
 		list = append(list, r)
 	}
 	return list
-}
-
-// Using names the replicas that need a secret.
-func (m *Manager) Using(secret string) (users []string) {
-	for _, d := range m.all() {
-		if d.Secret == secret {
-			users = append(users, "replica "+d.Name)
-		}
-	}
-	return users
 }
 
 // Put adds a replica, whose first sync begins within seconds, or changes its settings.

@@ -57,22 +57,6 @@ func (m *Manager) store(name string) (storage.Store, error) {
 	return p, err
 }
 
-// Owner names the replica to which a volume belongs, or is "".
-func (m *Manager) Owner(full string) string {
-	p, name, err := m.env.Node.Pools.Volume(full)
-	if err != nil {
-		return ""
-	}
-	for _, d := range m.all() {
-		of, _, _ := strings.Cut(name, "@")
-		if d.isDisk(name) || of == d.lockName() || strings.Contains(name, d.snapshotMark()) ||
-			slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return strings.HasPrefix(v.Name, name+d.snapshotMark()) }) {
-			return d.Name
-		}
-	}
-	return ""
-}
-
 // lockedReplica is a replica that this node has locked. The lock is a volume that it has open, so in a cluster pool
 // another node gets it only when this one has been fenced.
 type lockedReplica struct {

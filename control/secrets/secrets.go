@@ -24,19 +24,13 @@ import (
 type Manager struct {
 	Events *event.Feed
 	Table  replicated.Table
-
-	needs []func(secret string) []string
+	// Users name what needs a secret, such as "backup target nas".
+	Users []func(secret string) []string
 }
 
 type storedSecret struct {
 	v1.Secret
 	Value string `json:"value"`
-}
-
-// AddUsers registers functions that name the users of a secret, such as "backup target nas". It must be called
-// before the first request.
-func (s *Manager) AddUsers(needs ...func(secret string) []string) {
-	s.needs = append(s.needs, needs...)
 }
 
 // Value returns a secret.
@@ -78,7 +72,7 @@ func (s *Manager) Delete(ctx context.Context, name string) (v1.Applied, error) {
 		return v1.Applied{}, errcode.NotFound.Suggest("there is no secret "+limits.Quote(name), remedy.ListSecrets)
 	}
 	var users []string
-	for _, needs := range s.needs {
+	for _, needs := range s.Users {
 		users = append(users, needs(name)...)
 	}
 	if len(users) > 0 {

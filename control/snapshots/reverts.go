@@ -3,7 +3,6 @@ package snapshots
 import (
 	"encoding/json"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	v1 "ringo/api/v1"
@@ -12,7 +11,7 @@ import (
 
 // reverts remembers each VM's last revert, which tells from which snapshot its state stems.
 type reverts struct {
-	table atomic.Pointer[replicated.Table] // by VM; nil on a node without an API
+	table *replicated.Table // by VM; nil on a node without an API
 }
 
 type revert struct {
@@ -23,14 +22,14 @@ type revert struct {
 func (r *reverts) note(vm, snapshot string) { r.put(vm, revert{snapshot, time.Now()}) }
 
 func (r *reverts) put(vm string, x revert) {
-	if t := r.table.Load(); t != nil {
+	if t := r.table; t != nil {
 		text, _ := json.Marshal(x)
 		_ = t.SetLater(vm, text) // if the tables are full, only the mark is wrong
 	}
 }
 
 func (r *reverts) last(vm string) (x revert, ok bool) {
-	if t := r.table.Load(); t != nil {
+	if t := r.table; t != nil {
 		return replicated.Decode[revert](*t, vm)
 	}
 	return x, false
@@ -38,7 +37,7 @@ func (r *reverts) last(vm string) (x revert, ok bool) {
 
 func (r *reverts) forget(vm string) {
 	if _, ok := r.last(vm); ok {
-		r.table.Load().DeleteLater(vm)
+		r.table.DeleteLater(vm)
 	}
 }
 

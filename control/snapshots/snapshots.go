@@ -31,8 +31,10 @@ type Manager struct {
 	reverts reverts
 }
 
-// KeepRevertsIn sets the table that records each VM's last revert. A node without keys has no such table.
-func (s *Manager) KeepRevertsIn(t replicated.Table) { s.reverts.table.Store(&t) }
+// NewManager makes a manager. lastReverts records each VM's last revert; it is nil on a node without keys.
+func NewManager(n *node.Node, events *event.Feed, tasks *task.Manager, lastReverts *replicated.Table) *Manager {
+	return &Manager{Node: n, Events: events, Tasks: tasks, reverts: reverts{table: lastReverts}}
+}
 
 // List returns a VM's snapshots, the oldest first.
 func (s *Manager) List(vmName string) (all []v1.Snapshot, err error) {

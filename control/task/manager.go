@@ -31,30 +31,33 @@ type Func func(ctx context.Context, t *Task) error
 // Manager holds the tasks of a node. A task outlives the request that started it.
 type Manager struct {
 	Starter // starts the tasks that concern no single VM
-	// Ended, if it is set before the first task, is told of each end. It must not wait.
-	Ended func(v1.Task)
 
 	events *event.Feed
 	heap   *budget.Account
 	log    *log.Source
-
-	mu     sync.Mutex // guards what follows, and the status of each task
 	userID func(name string) string
-	all    []*Task // the oldest first
+	ended  func(v1.Task)
+
+	mu  sync.Mutex // guards what follows, and the status of each task
+	all []*Task    // the oldest first
 }
 
-// NewManager makes a manager that charges its tasks to heap.
-func NewManager(events *event.Feed, heap *budget.Account, log *log.Source) *Manager {
-	m := &Manager{events: events, heap: heap, log: log}
+// Env has the dependencies of a Manager.
+type Env struct {
+	Events *event.Feed
+	Heap   *budget.Account // is charged for the tasks
+	Log    *log.Source
+	// UserID returns the ID of a task's user. It may be nil, and must not wait.
+	UserID func(name string) string
+	// Ended is called at the end of each task. It may be nil, and must not wait.
+	Ended func(v1.Task)
+}
+
+// NewManager makes a manager without tasks.
+func NewManager(env Env) *Manager {
+	m := &Manager{events: env.Events, heap: env.Heap, log: env.Log, userID: env.UserID, ended: env.Ended}
 	m.Starter = m.OfVM("")
 	return m
-}
-
-// IdentifyBy sets the function that returns the ID of a task's user. It must not wait.
-func (m *Manager) IdentifyBy(userID func(name string) string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.userID = userID
 }
 
 // Starter starts the tasks that concern one VM, or none.

@@ -101,8 +101,8 @@ func (t *Task) run(ctx context.Context, do Func) {
 		t.v.State, t.v.Error = v1.TaskFailed, fault.Describe(t.v.What, err)
 	}
 	t.cancel()
-	if t.manager.Ended != nil {
-		t.manager.Ended(t.v)
+	if t.manager.ended != nil {
+		t.manager.ended(t.v)
 	}
 	t.publish()
 }

@@ -75,7 +75,7 @@ func (m *Manager) salvageNVRAM(user, vm, from, to string) (*task.Task, error) {
 	if to != from {
 		return nil, errcode.Invalid.New("name: an NVRAM volume is salvaged in place", "give "+from+" twice")
 	}
-	return m.tasks.Start(user, "salvage "+from, 0, func(ctx context.Context, _ *task.Task) error { return m.membership().SalvageNVRAM(ctx, vm) })
+	return m.tasks.Start(user, "salvage "+from, 0, func(ctx context.Context, _ *task.Task) error { return m.cluster.SalvageNVRAM(ctx, vm) })
 }
 
 // checkCopy returns the source of a copy, unless the name of the new volume is taken.

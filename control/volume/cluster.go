@@ -33,6 +33,8 @@ type Cluster interface {
 	Nodes() []Node
 	// SalvageNVRAM gives an HA VM the NVRAM of a stale copy of its volume.
 	SalvageNVRAM(ctx context.Context, vm string) error
+	// RemoteVMs returns the non-HA VMs of the other nodes.
+	RemoteVMs(ctx context.Context) ([]v1.VM, error)
 }
 
 // Node is a member of the cluster.
@@ -40,19 +42,6 @@ type Node struct {
 	Name, Site string
 	Self       bool
 	Silent     bool // this node gets no heartbeats from it
-}
-
-// SetCluster connects the manager to the node's cluster membership.
-func (m *Manager) SetCluster(c Cluster) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.cluster = c
-}
-
-func (m *Manager) membership() Cluster {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.cluster
 }
 
 // catalog is the latest one; an empty one outside a cluster.
@@ -140,7 +129,7 @@ func (m *Manager) Pool(name string) (v1.PoolDetails, error) {
 // LUNs describes the LUNs of a cluster pool or local pool, with each node's route to them. For other nodes it
 // shows the last route that they used, even if that route has since failed.
 func (m *Manager) LUNs(pool string) (all []v1.PoolLUN) {
-	pools, c := m.node.Pools.Manager(pool), m.membership()
+	pools, c := m.node.Pools.Manager(pool), m.cluster
 	if pools == nil || c == nil && m.node.Pools.Local(pool) == nil {
 		return nil
 	}

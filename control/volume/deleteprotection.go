@@ -9,12 +9,6 @@ import (
 	"ringo/node/vm"
 )
 
-// RemoteVMs returns the non-HA VMs of the other nodes.
-type RemoteVMs func(context.Context) ([]v1.VM, error)
-
-// SetRemoteVMs sets the function that asks the other members of a cluster.
-func (m *Manager) SetRemoteVMs(f RemoteVMs) { m.remoteVMs.Store(&f) }
-
 // checkUnprotected refuses an operation that would destroy data on a writable disk of a VM with delete-protection.
 // It ignores the VMs of unreachable nodes, so that a lost node does not block operations on all volumes.
 func (m *Manager) checkUnprotected(full, operation string) error {
@@ -35,10 +29,9 @@ func (m *Manager) checkUnprotected(full, operation string) error {
 // remoteVMsFor returns the VMs of the other reachable nodes. It returns none unless the volume is in a cluster
 // pool, since they could not use it.
 func (m *Manager) remoteVMsFor(full string) []v1.VM {
-	ask := m.remoteVMs.Load()
-	if ask == nil || m.node.Pools.ClusterPool(full) == nil {
+	if m.cluster == nil || m.node.Pools.ClusterPool(full) == nil {
 		return nil
 	}
-	remote, _ := (*ask)(context.Background())
+	remote, _ := m.cluster.RemoteVMs(context.Background())
 	return remote
 }

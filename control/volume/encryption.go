@@ -33,7 +33,7 @@ func (m *Manager) UnlockMethods(pool string) (all []v1.UnlockMethod) {
 	}
 	for _, x := range s.Pools[pool].Encryption.Methods {
 		method := v1.UnlockMethod{Kind: string(x.Kind), URL: x.URL, Thumbprint: x.Thumbprint}
-		switch c, failed := m.membership(), pools.Keys().BindingError(x.ID); {
+		switch c, failed := m.cluster, pools.Keys().BindingError(x.ID); {
 		case failed != nil:
 			method.Warning = failed.Error()
 		case x.Kind == catalog.BootDisk:

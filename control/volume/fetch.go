@@ -32,9 +32,14 @@ const fetchBytes = 2<<20 + readahead.HeapBytes
 // checksum, are kept for uploadIdle. Repeating the request within that time resumes the fetch, whatever the
 // image's format. A restart of the node discards this state.
 type Fetches struct {
+	*openFetches
 	uploads *Uploads
 	dial    outbound.Dialer
+}
 
+// openFetches holds the running and the interrupted fetches. It belongs to the Manager, because an upload or a new
+// volume discards an interrupted fetch of the same name.
+type openFetches struct {
 	mu  sync.Mutex
 	all map[string]*fetch // by volume
 }
@@ -49,15 +54,12 @@ type fetch struct {
 	done        chan struct{} // closed when err is set
 	err         error
 
-	expiry *time.Timer // set while it is interrupted; guarded by Fetches.mu
+	expiry *time.Timer // set while it is interrupted; guarded by openFetches.mu
 }
 
-// NewFetches returns an empty set of fetches, and registers it with the volume manager. An upload or a new volume
-// of the same name can then discard an interrupted fetch.
+// NewFetches returns the operations that fetch into the volumes of u.
 func NewFetches(u *Uploads, dial outbound.Dialer) *Fetches {
-	s := &Fetches{uploads: u, dial: dial, all: map[string]*fetch{}}
-	u.volumes.fetches.Store(s)
-	return s
+	return &Fetches{openFetches: &u.volumes.fetches, uploads: u, dial: dial}
 }
 
 // Start starts a task that begins or resumes a fetch.
@@ -155,15 +157,11 @@ func (s *Fetches) end(f *fetch) {
 	close(f.done)
 }
 
-// Discard ends the interrupted fetch to a volume, if there is one. s may be nil.
-func (s *Fetches) Discard(full string) {
-	if s != nil {
-		s.discard(full, nil)
-	}
-}
+// Discard ends the interrupted fetch to a volume, if there is one.
+func (s *openFetches) Discard(full string) { s.discard(full, nil) }
 
 // discard ends the interrupted fetch to a volume, unless its request equals same. same may be nil.
-func (s *Fetches) discard(full string, same *v1.Fetch) {
+func (s *openFetches) discard(full string, same *v1.Fetch) {
 	s.mu.Lock()
 	f := s.all[full]
 	stale := f != nil && f.expiry != nil && (same == nil || f.request != *same)

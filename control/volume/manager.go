@@ -3,8 +3,6 @@ package volume
 import (
 	"cmp"
 	"slices"
-	"sync"
-	"sync/atomic"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -21,27 +19,37 @@ import (
 	"ringo/storage/pool"
 )
 
-// Manager runs the volume operations of a node. Any goroutine may use it.
-type Manager struct {
-	node   *node.Node
-	boot   string
-	events *event.Feed
-	tasks  *task.Manager
-	locks  version.Locks // by full name
-	isos   isoCache
-
-	remoteVMs atomic.Pointer[RemoteVMs]
-	fetches   atomic.Pointer[Fetches]
-
-	mu          sync.Mutex               // guards what follows
-	cluster     Cluster                  // nil if the node cannot be in one
-	replicaOf   func(full string) string // nil if the node has no replicas
-	generations map[string]uint64        // how often each volume was created or changed
+// Env has the dependencies of a Manager.
+type Env struct {
+	Node     *node.Node
+	Events   *event.Feed
+	Tasks    *task.Manager
+	Versions *Versions
+	// Cluster is nil if the node cannot be in a cluster.
+	Cluster Cluster
+	// ReplicaOf names the replica to which a volume belongs, or returns "". It is nil on a node without keys.
+	ReplicaOf func(full string) string
 }
 
-// NewManager makes a manager. boot identifies this run of the node in versions.
-func NewManager(n *node.Node, boot string, events *event.Feed, tasks *task.Manager) *Manager {
-	return &Manager{node: n, boot: boot, events: events, tasks: tasks, generations: map[string]uint64{}}
+// Manager runs the volume operations of a node. Any goroutine may use it.
+type Manager struct {
+	*Versions
+	node      *node.Node
+	events    *event.Feed
+	tasks     *task.Manager
+	cluster   Cluster
+	replicaOf func(full string) string
+
+	isos    isoCache
+	fetches openFetches
+}
+
+// NewManager makes a manager.
+func NewManager(env Env) *Manager {
+	return &Manager{
+		Versions: env.Versions, node: env.Node, events: env.Events, tasks: env.Tasks, cluster: env.Cluster, replicaOf: env.ReplicaOf,
+		fetches: openFetches{all: map[string]*fetch{}},
+	}
 }
 
 // Open returns a volume as a disk. It is in use until that is closed.
@@ -60,7 +68,7 @@ func (m *Manager) Open(full string) (block.Disk, v1.Volume, error) {
 
 // Create creates an empty thin volume. copies applies only to cluster pools; 0 selects the pool's default.
 func (m *Manager) Create(full string, size uint64, copies int) error {
-	m.fetches.Load().Discard(full)
+	m.fetches.Discard(full)
 	if copies != 0 {
 		return m.changeShared(full, "copies", nil, func(p *clusterpool.Pool, name string) error { return p.CreateWith(name, size, copies) })
 	}
@@ -83,22 +91,12 @@ func (m *Manager) Resize(full string, size uint64, pre version.Precondition) err
 	return m.change(full, pre, func(p storage.Store, name string) error { return p.ResizeKeeping(name, size) })
 }
 
-// SetReplicas sets the function that names the replica to which a volume belongs, or returns "".
-func (m *Manager) SetReplicas(replicaOf func(full string) string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.replicaOf = replicaOf
-}
-
 // ReplicaOf names the replica to which a volume belongs, or returns "".
 func (m *Manager) ReplicaOf(full string) string {
-	m.mu.Lock()
-	replicaOf := m.replicaOf
-	m.mu.Unlock()
-	if replicaOf == nil {
+	if m.replicaOf == nil {
 		return ""
 	}
-	return replicaOf(full)
+	return m.replicaOf(full)
 }
 
 // checkNoReplica refuses a change that would keep a replica from being synced or promoted.
@@ -207,16 +205,8 @@ func (m *Manager) change(full string, pre version.Precondition, do func(p storag
 
 // changed advances a volume's version, and publishes the event.
 func (m *Manager) changed(full string) {
-	m.mu.Lock()
-	m.generations[full]++
-	m.mu.Unlock()
+	m.advance(full)
 	m.events.Changed("volumes")
-}
-
-func (m *Manager) generation(full string) uint64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.generations[full]
 }
 
 // Vacant fails if the name of a new volume is taken, or its pool is unusable.

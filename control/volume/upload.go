@@ -52,7 +52,7 @@ func NewUploads(m *Manager, heap *budget.Account) *Uploads { return &Uploads{vol
 // Start begins an upload and its task.
 func (s *Uploads) Start(user string, file v1.NewUpload) (*Upload, error) {
 	full := file.Volume
-	s.volumes.fetches.Load().Discard(full)
+	s.volumes.fetches.Discard(full)
 	if err := s.volumes.Vacant(full); err != nil {
 		return nil, err
 	}

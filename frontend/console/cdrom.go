@@ -28,7 +28,7 @@ func changeMedium(k *Console, name string, medium bundle.CDROM, optional []strin
 			return result{}, fmt.Errorf("the drive N is %q; give a number from 0 on", optional[0])
 		}
 	}
-	if err := k.cfg.Control.ChangeMedium(name, drive, medium); err != nil {
+	if err := k.cfg.Control().ChangeMedium(name, drive, medium); err != nil {
 		return result{}, err
 	}
 	return result{text: fmt.Sprintf("%s: cdrom %d: %s\n", name, drive, medium.Source())}, nil

@@ -19,7 +19,7 @@ func factTable(describe func(facts.Writer)) result {
 }
 
 func showPool(_ context.Context, k *Console, args []string) (result, error) {
-	p, err := k.cfg.Control.Volumes.Pool(args[0])
+	p, err := k.cfg.Control().Volumes.Pool(args[0])
 	if err != nil {
 		return result{}, err
 	}
@@ -27,7 +27,7 @@ func showPool(_ context.Context, k *Console, args []string) (result, error) {
 }
 
 func showVolume(_ context.Context, k *Console, args []string) (result, error) {
-	v, err := k.cfg.Control.Volumes.Details(args[0])
+	v, err := k.cfg.Control().Volumes.Details(args[0])
 	if err != nil {
 		return result{}, err
 	}
@@ -38,7 +38,7 @@ func checkPool(ctx context.Context, k *Console, args []string) (result, error) {
 	if len(args) > 1 && args[1] != "data" {
 		return result{}, errUsage
 	}
-	report, err := k.cfg.Control.Volumes.Check(ctx, args[0], len(args) > 1)
+	report, err := k.cfg.Control().Volumes.Check(ctx, args[0], len(args) > 1)
 	if len(report) == 0 {
 		return result{}, err
 	}
@@ -58,11 +58,11 @@ func setCopies(_ context.Context, k *Console, args []string) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	return onVolume(k, args[0], "copies: "+args[1], func() error { return k.cfg.Control.Volumes.SetCopies(args[0], n, nil) })
+	return onVolume(k, args[0], "copies: "+args[1], func() error { return k.cfg.Control().Volumes.SetCopies(args[0], n, nil) })
 }
 
 func makeTemplate(_ context.Context, k *Console, args []string) (result, error) {
-	return onVolume(k, args[0], "is a template, and read-only for good", func() error { return k.cfg.Control.Volumes.MakeTemplate(args[0], nil) })
+	return onVolume(k, args[0], "is a template, and read-only for good", func() error { return k.cfg.Control().Volumes.MakeTemplate(args[0], nil) })
 }
 
 func cloneVolume(ctx context.Context, k *Console, args []string) (result, error) {
@@ -70,6 +70,6 @@ func cloneVolume(ctx context.Context, k *Console, args []string) (result, error)
 		return result{}, errUsage
 	}
 	return onVolume(k, args[1], "cloned", func() error {
-		return k.cfg.Control.Volumes.Clone(ctx, args[0], v1.VolumeClone{Name: args[1], Full: len(args) > 2})
+		return k.cfg.Control().Volumes.Clone(ctx, args[0], v1.VolumeClone{Name: args[1], Full: len(args) > 2})
 	})
 }

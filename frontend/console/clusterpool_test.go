@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
+	"ringo/control"
 	"ringo/frontend/server/servertest"
 )
 
@@ -20,7 +21,7 @@ func TestClusterPoolCommands(t *testing.T) {
 		_, err := a.As("ann").Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "west/1"}})
 		require.NoError(t, err)
 		r := newRig(t, a.Node)
-		r.control = a.Control
+		r.control = func() *control.Local { return a.Control }
 		r.step("start")
 		for _, x := range [][2]string{
 			{"volume create tank/base 1M 1", "tank/base: created"},

@@ -63,18 +63,18 @@ func (k *Console) values(kind argKind) (all []string) {
 			all = append(all, w.Name)
 		}
 	case argPool:
-		for _, p := range k.cfg.Control.Volumes.Pools() {
+		for _, p := range k.cfg.Control().Volumes.Pools() {
 			all = append(all, p.Name)
 		}
 	case argVolume:
-		for _, p := range k.cfg.Control.Volumes.Pools() {
+		for _, p := range k.cfg.Control().Volumes.Pools() {
 			all = append(all, p.Name+"/")
 		}
-		for _, v := range k.cfg.Control.Volumes.List() {
+		for _, v := range k.cfg.Control().Volumes.List() {
 			all = append(all, v.Name)
 		}
 	case argTrashed:
-		for _, x := range k.cfg.Control.Volumes.Trash() {
+		for _, x := range k.cfg.Control().Volumes.Trash() {
 			all = append(all, x.Name)
 		}
 	case argFile:

@@ -25,8 +25,9 @@ type Config struct {
 	In   io.Reader // keys, as a raw terminal sends them
 	Out  io.Writer // the terminal
 	Node *node.Node
-	// Control runs the operations. It is shared with the API and other consoles; nil makes one.
-	Control *control.Local
+	// Control returns the operations, which are shared with the API and other consoles; nil makes them. A console
+	// asks for each command, because the node replaces them when it gets its keys.
+	Control func() *control.Local
 	// Banner is shown first. Its lines end with \n.
 	Banner string
 	// Attach attaches to the first autostarted VM as soon as it runs. A user who is busy at the
@@ -68,7 +69,8 @@ type Console struct {
 func New(c Config) *Console {
 	c.Escape = cmp.Or(c.Escape, defaultEscape)
 	if c.Control == nil {
-		c.Control = control.NewLocal(c.Node)
+		local := control.NewLocal(c.Node)
+		c.Control = func() *control.Local { return local }
 	}
 	k := &Console{cfg: c, done: make(chan finished, maxBackground+1)}
 	k.editor.complete = k.complete

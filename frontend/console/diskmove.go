@@ -23,7 +23,7 @@ func moveDisk(ctx context.Context, k *Console, args []string) (result, error) {
 		return result{}, fmt.Errorf("%q: only the word erase may follow the destination", args[3])
 	}
 	to := bundle.ParseCDROM(args[2])
-	if err := k.cfg.Control.MoveDisk(ctx, args[0], disk, v1.DiskMove{Volume: to.Volume, SAN: to.SAN, Device: to.Device, Erase: len(args) > 3}); err != nil {
+	if err := k.cfg.Control().MoveDisk(ctx, args[0], disk, v1.DiskMove{Volume: to.Volume, SAN: to.SAN, Device: to.Device, Erase: len(args) > 3}); err != nil {
 		return result{}, err
 	}
 	return result{text: fmt.Sprintf("%s: disk %d: %s\n", args[0], disk, to.Source())}, nil

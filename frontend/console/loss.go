@@ -16,12 +16,12 @@ import (
 func discard(k *Console, full, done string, f func() error) (result, error) {
 	var loss string
 	r, err := onVolume(k, full, done, func() error {
-		before, _ := k.cfg.Control.Volumes.Find(full) // f has the error
-		earlier := k.cfg.Control.Volumes.Trash()
+		before, _ := k.cfg.Control().Volumes.Find(full) // f has the error
+		earlier := k.cfg.Control().Volumes.Trash()
 		if err := f(); err != nil {
 			return err
 		}
-		switch after, gone := k.cfg.Control.Volumes.Find(full); {
+		switch after, gone := k.cfg.Control().Volumes.Find(full); {
 		case gone != nil:
 			loss = fmt.Sprintf("  it had %s and took %s\n", size(before.Size), size(before.Used))
 		case after.Size < before.Size:
@@ -44,7 +44,7 @@ const finalLoss = "  this cannot be undone\n"
 
 // recovery returns how to restore a volume, if the trash has gained it since it was as in earlier.
 func (k *Console) recovery(full string, earlier []v1.Trashed) string {
-	for _, x := range slices.Backward(k.cfg.Control.Volumes.Trash()) {
+	for _, x := range slices.Backward(k.cfg.Control().Volumes.Trash()) {
 		if !strings.HasPrefix(full, x.Name) || slices.ContainsFunc(earlier, func(e v1.Trashed) bool { return e.ID == x.ID }) {
 			continue
 		}

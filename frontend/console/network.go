@@ -107,7 +107,7 @@ func repairNetwork(create bool) func(context.Context, *Console, []string) (resul
 		if len(values) == 0 && !create {
 			return result{}, errUsage
 		}
-		shared, err := configuration.NetworkRepair{Name: args[0], Create: create, Values: values}.Apply(k.cfg.Node, k.cfg.Control.Locks)
+		shared, err := configuration.NetworkRepair{Name: args[0], Create: create, Values: values}.Apply(k.cfg.Node, k.cfg.Control().Locks)
 		if err != nil {
 			return result{}, errors.New(settings.ByFlags(errorText(err), settings.NetworkFlags))
 		}

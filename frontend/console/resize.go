@@ -15,7 +15,7 @@ var resizeMemoryCommand = command{
 		if err != nil {
 			return result{}, fmt.Errorf("SIZE: %w", err)
 		}
-		if err := k.cfg.Control.ResizeMemory(args[0], n); err != nil {
+		if err := k.cfg.Control().ResizeMemory(args[0], n); err != nil {
 			return result{}, err
 		}
 		return result{text: fmt.Sprintf("%s: the guest is asked to have %s\n", args[0], size(n))}, nil

@@ -62,7 +62,7 @@ var unlockCommand = command{
 
 func unlockPool(ctx context.Context, k *Console, args []string) (result, error) {
 	secret, _ := secretOf(ctx)
-	if err := k.cfg.Control.Volumes.Unlock(args[0], secret); err != nil {
+	if err := k.cfg.Control().Volumes.Unlock(args[0], secret); err != nil {
 		return result{}, err
 	}
 	return result{text: args[0] + ": unlocked\n"}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
+	"ringo/control"
 	"ringo/frontend/server/servertest"
 	"ringo/storage/crypt/poolkey"
 )
@@ -23,7 +24,7 @@ func TestUnlockShowsAndKeepsNoSecret(t *testing.T) {
 		_, err := a.As("ann").Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1"}, Encryption: e})
 		require.NoError(t, err)
 		r, all := newRig(t, a.Node), ""
-		r.control = a.Control
+		r.control = func() *control.Local { return a.Control }
 		r.step("start")
 		for _, x := range [][2]string{
 			{`pool unlock tank\r`, "passphrase or recovery key:"},

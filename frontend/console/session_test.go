@@ -86,7 +86,7 @@ func replay(t *testing.T, text string) string {
 type rig struct {
 	t       *testing.T
 	node    *node.Node
-	control *control.Local // may be nil
+	control func() *control.Local // may be nil
 	keys    *io.PipeWriter
 	in      *io.PipeReader
 	ended   chan error

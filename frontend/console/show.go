@@ -16,7 +16,7 @@ import (
 
 // listVMs is "vm list".
 func listVMs(_ context.Context, k *Console, _ []string) (result, error) {
-	vms := k.cfg.Control.VMs()
+	vms := k.cfg.Control().VMs()
 	if len(vms) == 0 {
 		return result{text: "this node has no VMs\n"}, nil
 	}
@@ -62,7 +62,7 @@ func size(n uint64) string { return bundle.FormatSize(n) }
 
 // showVM is "vm show".
 func showVM(_ context.Context, k *Console, args []string) (result, error) {
-	v, err := k.cfg.Control.VMDetails(args[0])
+	v, err := k.cfg.Control().VMDetails(args[0])
 	if err != nil {
 		return result{}, err
 	}

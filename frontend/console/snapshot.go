@@ -23,7 +23,7 @@ var snapshotCommands = []command{
 }
 
 func listSnapshots(_ context.Context, k *Console, args []string) (result, error) {
-	all, err := k.cfg.Control.Snapshots.List(args[0])
+	all, err := k.cfg.Control().Snapshots.List(args[0])
 	if err != nil {
 		return result{}, err
 	}
@@ -49,14 +49,14 @@ func listSnapshots(_ context.Context, k *Console, args []string) (result, error)
 }
 
 func takeSnapshot(ctx context.Context, k *Console, args []string) (result, error) {
-	if err := k.cfg.Control.Snapshots.Take(ctx, args[0], v1.NewSnapshot{Name: args[1]}, func(uint64) {}); err != nil {
+	if err := k.cfg.Control().Snapshots.Take(ctx, args[0], v1.NewSnapshot{Name: args[1]}, func(uint64) {}); err != nil {
 		return result{}, err
 	}
 	return result{text: fmt.Sprintf("%s: snapshot %s was made\n", args[0], args[1])}, nil
 }
 
 func revert(ctx context.Context, k *Console, args []string) (result, error) {
-	if err := k.cfg.Control.Snapshots.Revert(ctx, args[0], args[1], func(uint64) {}); err != nil {
+	if err := k.cfg.Control().Snapshots.Revert(ctx, args[0], args[1], func(uint64) {}); err != nil {
 		return result{}, err
 	}
 	text := fmt.Sprintf("%s: reverted to %s\n", args[0], args[1])
@@ -74,7 +74,7 @@ func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error
 	if s, ok := k.findSnapshot(args[0], args[1]); ok {
 		text += fmt.Sprintf("  the VM can no longer be reverted to %s\n", made(s))
 	}
-	if err := k.cfg.Control.Snapshots.Delete(args[0], args[1]); err != nil {
+	if err := k.cfg.Control().Snapshots.Delete(args[0], args[1]); err != nil {
 		return result{}, err
 	}
 	return result{text: text + finalLoss}, nil
@@ -83,7 +83,7 @@ func deleteSnapshot(_ context.Context, k *Console, args []string) (result, error
 // findSnapshot looks up a VM's snapshot by name. It ignores the snapshots of
 // earlier VMs that had the same name.
 func (k *Console) findSnapshot(vm, name string) (v1.Snapshot, bool) {
-	all, _ := k.cfg.Control.Snapshots.List(vm) // the command itself has the error
+	all, _ := k.cfg.Control().Snapshots.List(vm) // the command itself has the error
 	if i := slices.IndexFunc(all, func(s v1.Snapshot) bool { return s.Name == name }); i >= 0 {
 		return all[i], true
 	}

@@ -16,7 +16,7 @@ import (
 func expiry(x v1.Trashed) string { return x.Expires.UTC().Format(time.DateTime) }
 
 func listTrash(_ context.Context, k *Console, _ []string) (result, error) {
-	all := k.cfg.Control.Volumes.Trash()
+	all := k.cfg.Control().Volumes.Trash()
 	if len(all) == 0 {
 		return result{text: "the trash is empty\n"}, nil
 	}
@@ -34,7 +34,7 @@ func listTrash(_ context.Context, k *Console, _ []string) (result, error) {
 
 // restoreVolume takes a volume by its ID, or the newest of a name.
 func restoreVolume(_ context.Context, k *Console, args []string) (result, error) {
-	all := k.cfg.Control.Volumes.Trash()
+	all := k.cfg.Control().Volumes.Trash()
 	slices.Reverse(all)
 	i := slices.IndexFunc(all, func(x v1.Trashed) bool { return x.ID == args[0] || x.Name == args[0] })
 	if i < 0 {
@@ -49,9 +49,9 @@ func restoreVolume(_ context.Context, k *Console, args []string) (result, error)
 		if !strings.HasPrefix(full, poolName+"/") {
 			return fmt.Errorf("a volume is restored in its own pool; give a name that begins with %s/", poolName)
 		}
-		if _, err := k.cfg.Control.Volumes.Find(full); err == nil {
+		if _, err := k.cfg.Control().Volumes.Find(full); err == nil {
 			return errcode.Exists.Wrap(pool.ErrExists, fmt.Sprintf("give another name: volume restore %s %s/NEW", args[0], poolName))
 		}
-		return k.cfg.Control.Volumes.Restore(x.ID, full)
+		return k.cfg.Control().Volumes.Restore(x.ID, full)
 	})
 }

@@ -49,7 +49,7 @@ func forVM(f func(*Console, *vm.VM) string) func(context.Context, *Console, []st
 // act makes a command of one of v1's actions.
 func act(action, done string) func(context.Context, *Console, []string) (result, error) {
 	return func(_ context.Context, k *Console, args []string) (result, error) {
-		if err := k.cfg.Control.Act(args[0], action); err != nil {
+		if err := k.cfg.Control().Act(args[0], action); err != nil {
 			return result{}, err
 		}
 		return result{text: fmt.Sprintf("%s: %s\n", args[0], done)}, nil

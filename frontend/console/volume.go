@@ -12,7 +12,7 @@ import (
 )
 
 func listPools(_ context.Context, k *Console, _ []string) (result, error) {
-	pools := k.cfg.Control.Volumes.Pools()
+	pools := k.cfg.Control().Volumes.Pools()
 	if len(pools) == 0 {
 		return result{text: "ringo.yaml defines no pools\n"}, nil
 	}
@@ -47,7 +47,7 @@ func createPool(_ context.Context, k *Console, args []string) (result, error) {
 	if erase && args[1] != "erase" {
 		return result{}, errUsage
 	}
-	p, err := k.cfg.Control.Volumes.CreatePool(args[0], erase)
+	p, err := k.cfg.Control().Volumes.CreatePool(args[0], erase)
 	if err != nil {
 		return result{}, err
 	}
@@ -59,7 +59,7 @@ func createPool(_ context.Context, k *Console, args []string) (result, error) {
 }
 
 func listVolumes(_ context.Context, k *Console, _ []string) (result, error) {
-	volumes := k.cfg.Control.Volumes.List()
+	volumes := k.cfg.Control().Volumes.List()
 	if len(volumes) == 0 {
 		return result{text: "there are no volumes\n"}, nil
 	}
@@ -89,7 +89,7 @@ func createVolume(_ context.Context, k *Console, args []string) (result, error) 
 			return result{}, err
 		}
 	}
-	return onVolume(k, args[0], "created", func() error { return k.cfg.Control.Volumes.Create(args[0], n, copies) })
+	return onVolume(k, args[0], "created", func() error { return k.cfg.Control().Volumes.Create(args[0], n, copies) })
 }
 
 func resizeVolume(_ context.Context, k *Console, args []string) (result, error) {
@@ -97,15 +97,15 @@ func resizeVolume(_ context.Context, k *Console, args []string) (result, error) 
 	if err != nil {
 		return result{}, err
 	}
-	return discard(k, args[0], "resized", func() error { return k.cfg.Control.Volumes.Resize(args[0], n, nil) })
+	return discard(k, args[0], "resized", func() error { return k.cfg.Control().Volumes.Resize(args[0], n, nil) })
 }
 
 func deleteVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return discard(k, args[0], "deleted", func() error { return k.cfg.Control.Volumes.Delete(args[0], nil) })
+	return discard(k, args[0], "deleted", func() error { return k.cfg.Control().Volumes.Delete(args[0], nil) })
 }
 
 func importVolume(_ context.Context, k *Console, args []string) (result, error) {
-	return onVolume(k, args[0], "imported", func() error { return k.cfg.Control.Volumes.Import(v1.Import{Volume: args[0], File: args[1]}) })
+	return onVolume(k, args[0], "imported", func() error { return k.cfg.Control().Volumes.Import(v1.Import{Volume: args[0], File: args[1]}) })
 }
 
 // onVolume runs an operation, and names the volume in its error, unless the pool is at fault.

@@ -35,7 +35,7 @@ import (
 type Config struct {
 	Node *node.Node
 	Keys *keys.Node // of the bundle
-	// Control is the control layer that the server shares with the consoles; nil makes one.
+	// Control is the control layer that the consoles have used so far; nil makes one. Server.Local replaces it.
 	Control *control.Local
 	// Software is the version of Ringo, and Machine what it runs on.
 	Software string
@@ -115,6 +115,9 @@ func New(c Config) *Server {
 	s.apiText = sync.OnceValue(s.describeAPI)
 	return s
 }
+
+// Local returns the operations that the consoles share with the API from now on.
+func (s *Server) Local() *control.Local { return s.control.Local }
 
 // Maintenance returns the operations that take the node out of service.
 func (s *Server) Maintenance() *maintenance.Manager { return s.control.Maintenance }

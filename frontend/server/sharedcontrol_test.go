@@ -9,17 +9,29 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/control"
 	"ringo/control/event"
 	"ringo/frontend/console"
+	"ringo/frontend/server"
 )
 
 // TestConsoleSharesControl: a client of the API notices what is done at the console.
+// That also holds for a command that began before the node had its keys.
 func TestConsoleSharesControl(t *testing.T) {
+	t.Run("with keys", func(t *testing.T) { testConsoleSharesControl(t, true) })
+	t.Run("before the keys", func(t *testing.T) { testConsoleSharesControl(t, false) })
+}
+
+func testConsoleSharesControl(t *testing.T, withKeys bool) {
 	onFakeClock(t, func(t *testing.T) {
-		s := &site{install(t).Add("web"), t}
+		var local *control.Local
+		s := &site{install(t).Add("web", func(c *server.Config) { local = c.Control }), t}
+		if withKeys {
+			local = s.Control
+		}
 		keyboard, typing := io.Pipe()
 		defer typing.Close()
-		go console.New(console.Config{In: keyboard, Out: io.Discard, Node: s.Node, Control: s.Control}).Run(t.Context())
+		go console.New(console.Config{In: keyboard, Out: io.Discard, Node: s.Node, Control: func() *control.Local { return local }}).Run(t.Context())
 		run := func(command string) {
 			_, seq, _ := s.Control.Events.Since(0)
 			_, err := io.WriteString(typing, command+"\r")

@@ -22,6 +22,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/cluster/peers"
+	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/frontend/server"
 	"ringo/node/log"
@@ -236,6 +237,15 @@ func coordinator(t *testing.T, peers *rebootingCluster, restart func()) (*site, 
 	return b, control.New(control.Config{Local: b.Control, Keys: config.Keys, Users: users.Open(config.Keys, b.Node.Config.Store(), b.Control.Events, b.Control.Log), Member: config.Cluster, Peers: peers})
 }
 
+// endOfTask waits for a task of a coordinator. The node's server does not list these, since it has its own control layer.
+func endOfTask(t *testing.T, started *task.Task) v1.Task {
+	t.Helper()
+	for deadline := time.Now().Add(time.Hour); started.Status().State == v1.TaskRunning; time.Sleep(time.Second) {
+		require.True(t, time.Now().Before(deadline), "the task does not end")
+	}
+	return started.Status()
+}
+
 func TestCoordinatorIsUpdatedLast(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers, restarted := &rebootingCluster{}, make(chan struct{})
@@ -252,30 +262,30 @@ func TestCoordinatorIsUpdatedLast(t *testing.T) {
 func TestSimultaneousRollingUpdates(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers := &rebootingCluster{rival: true}
-		b, c := coordinator(t, peers, func() {})
+		_, c := coordinator(t, peers, func() {})
 		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
-		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c runs a rolling update")
+		require.ErrorContains(t, endOfTask(t, started).Error, "node c runs a rolling update")
 		require.Empty(t, peers.history)
 	})
 }
 
 func TestRollingUpdateNamesTheNodeThatRefusesItsStatus(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
-		b, c := coordinator(t, &rebootingCluster{busy: true}, func() {})
+		_, c := coordinator(t, &rebootingCluster{busy: true}, func() {})
 		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
-		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "node c: it is busy")
+		require.ErrorContains(t, endOfTask(t, started).Error, "node c: it is busy")
 	})
 }
 
 func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers := &rebootingCluster{}
-		b, c := coordinator(t, peers, func() {})
+		_, c := coordinator(t, peers, func() {})
 		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096))
 		require.NoError(t, err)
-		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "has expired")
+		require.ErrorContains(t, endOfTask(t, started).Error, "has expired")
 		require.Equal(t, []string{"install a", "restart a"}, peers.history)
 	})
 }
@@ -292,7 +302,7 @@ func TestCanceledRestartLeavesVMsRunning(t *testing.T) {
 		require.NoError(t, err)
 		<-draining
 		restart.Cancel()
-		require.ErrorContains(t, b.As("ann").Wait(t.Context(), restart.ID(), nil), "canceled")
+		require.Equal(t, v1.TaskCanceled, endOfTask(t, restart).State)
 		require.False(t, b.logHas("is asked to shut down"))
 	})
 }
@@ -308,7 +318,7 @@ func TestDrainOutlastsItsCredentials(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, users.User{Name: "ann"}, <-migrates)
 		started.Cancel()
-		require.ErrorContains(t, b.As("ann").Wait(t.Context(), started.ID(), nil), "canceled")
+		require.Equal(t, v1.TaskCanceled, endOfTask(t, started).State)
 	})
 }
 

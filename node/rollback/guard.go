@@ -36,6 +36,8 @@ type Env struct {
 	Networks *network.Manager
 	Config   *store.Config
 	Edit     func(store.Change) error // changes ringo.yaml
+	// Contacts lists what the node has of its cluster now, such as "a link to node2". It is called with nothing locked.
+	Contacts func() []string
 }
 
 // State is what has become of a change.
@@ -62,26 +64,17 @@ type Status struct {
 type Guard struct {
 	env Env
 
-	mu       sync.Mutex
-	contacts func() []string
-	times    Times
-	status   Status
-	untried  bool         // see WithoutTrial
-	failed   *trial       // the last one, if it was rolled back
-	running  *store.Draft // has the networks in effect, if ringo.yaml could not be rolled back to them
+	mu      sync.Mutex
+	times   Times
+	status  Status
+	untried bool         // see WithoutTrial
+	failed  *trial       // the last one, if it was rolled back
+	running *store.Draft // has the networks in effect, if ringo.yaml could not be rolled back to them
 }
 
 // New makes a guard.
 func New(env Env) *Guard {
-	return &Guard{env: env, times: defaultTimes, status: Status{State: Kept}, contacts: func() []string { return nil }}
-}
-
-// SetContacts gives the function that lists what the node has of its cluster now, such as "a link to
-// node2". It is called with nothing locked.
-func (g *Guard) SetContacts(f func() []string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.contacts = f
+	return &Guard{env: env, times: defaultTimes, status: Status{State: Kept}}
 }
 
 // SetTimes changes the times of later trials.
@@ -168,14 +161,6 @@ func (g *Guard) begin(t *trial) {
 		}
 	}
 	go t.run(g.status.Deadline)
-}
-
-// has lists the node's contacts.
-func (g *Guard) has() []string {
-	g.mu.Lock()
-	contacts := g.contacts
-	g.mu.Unlock()
-	return contacts()
 }
 
 func (g *Guard) apply(list []bundle.Network) {

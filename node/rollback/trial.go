@@ -42,7 +42,7 @@ func (t *trial) run(deadline time.Time) {
 	for began := time.Now(); wait.Sleep(g.env.Life, checkTime); {
 		var missing []string
 		if len(t.had) > 0 {
-			has := g.has()
+			has := g.env.Contacts()
 			missing = slices.DeleteFunc(slices.Clone(t.had), func(c string) bool { return slices.Contains(has, c) })
 		}
 		s := g.update(func(s *Status) {
@@ -68,7 +68,7 @@ func (t *trial) run(deadline time.Time) {
 func (t *trial) takeEffect() bool {
 	g := t.guard
 	if t.heartbeat {
-		t.had = g.has()
+		t.had = g.env.Contacts()
 		t.save()
 	}
 	if !wait.Sleep(g.env.Life, t.Delay) {

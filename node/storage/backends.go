@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -27,15 +26,15 @@ type Backends struct {
 	kernels kernels
 	media   media
 
-	openBackup atomic.Pointer[BackupOpener]
+	openBackup BackupOpener
 
 	mu       sync.Mutex
 	ramDisks map[*bundle.Disk]block.Disk
 }
 
-// NewBackends takes the host's frames, for RAM disks.
-func NewBackends(p *Pools, frames memory.PageAllocator) *Backends {
-	return &Backends{pools: p, frames: diskFrames{frames, p.memory}, ramDisks: map[*bundle.Disk]block.Disk{}}
+// NewBackends takes the host's frames, for RAM disks. openBackup is called when a guest first reads a disk of a backup.
+func NewBackends(p *Pools, frames memory.PageAllocator, openBackup BackupOpener) *Backends {
+	return &Backends{pools: p, frames: diskFrames{frames, p.memory}, openBackup: openBackup, ramDisks: map[*bundle.Disk]block.Disk{}}
 }
 
 // qcow2Magic begins an image in that format.

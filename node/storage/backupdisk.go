@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"errors"
 
 	"ringo/api/bundle"
 	"ringo/storage/block"
@@ -14,16 +13,8 @@ type BackupReader = remoteReader
 // BackupOpener opens the backup that a disk's definition names.
 type BackupOpener func(ctx context.Context, d bundle.Disk) (BackupReader, error)
 
-// SetBackupOpener lets VMs read disks of backups. Until then their reads fail.
-func (s *Backends) SetBackupOpener(open BackupOpener) { s.openBackup.Store(&open) }
-
 func (s *Backends) backup(d *bundle.Disk) *block.Handle {
-	k := newBackupDisk(*d, func(ctx context.Context, d bundle.Disk) (BackupReader, error) {
-		if open := s.openBackup.Load(); open != nil {
-			return (*open)(ctx, d)
-		}
-		return nil, errors.New("the node does not reach backup targets")
-	})
+	k := newBackupDisk(*d, s.openBackup)
 	return block.NewHandle(k, true, k.Close)
 }
 

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -23,17 +21,9 @@ import (
 // ErrDecrypts says that data would leave its encryption without the user's consent.
 var ErrDecrypts = errcode.Decrypts.Suggest("the data would be stored in plaintext", remedy.AllowDecryption)
 
-// SetTangClient sets how the pools reach Tang servers. It is called once the node has a network.
-func (s *Pools) SetTangClient(f func(origin *url.URL) *http.Client) { s.tangClient.Store(&f) }
-
 // UnlockSources returns the value for clusterpool.Env.Unlock.
 func (s *Pools) UnlockSources() unlock.Sources {
-	return unlock.Sources{Vault: s.Vault, Client: func(origin *url.URL) *http.Client {
-		if f := s.tangClient.Load(); f != nil {
-			return (*f)(origin)
-		}
-		return nil
-	}}
+	return unlock.Sources{Vault: s.Vault, Client: s.tangClient}
 }
 
 // keyID returns the ID of a pool's key, or "" if the pool is not known to be encrypted. pool is a pool's name or a

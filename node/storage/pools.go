@@ -43,7 +43,7 @@ type Pools struct {
 	opening  oplock.Mutex // held while a local pool is opened or closed; protects offered
 	offered  *Draft
 
-	tangClient atomic.Pointer[func(*url.URL) *http.Client]
+	tangClient func(origin *url.URL) *http.Client
 
 	mu            sync.Mutex
 	all           []*Pool      // never changed, only replaced
@@ -52,9 +52,9 @@ type Pools struct {
 	clusterStores map[string]clusterStore // so that the stores of a pool are equal
 }
 
-// NewPools makes an empty list.
-func NewPools(disks *hostdisk.Disks, memory *admission.Controller) *Pools {
-	return &Pools{disks: disks, memory: memory}
+// NewPools makes an empty list. tangClient returns the client for a Tang server, or nil while the node has none.
+func NewPools(disks *hostdisk.Disks, memory *admission.Controller, tangClient func(origin *url.URL) *http.Client) *Pools {
+	return &Pools{disks: disks, memory: memory, tangClient: tangClient}
 }
 
 // List gives the plain pools in the order of ringo.yaml.

@@ -22,11 +22,11 @@ func TestLimitsAreForTheGuestOnly(t *testing.T) {
 		for _, name := range []string{"sda", "sdb", "sdc"} {
 			all = append(all, hostdisk.Disk{Name: name, Disk: ram.NewBytes(make([]byte, 1<<20), false)})
 		}
-		pools := storage.NewPools(hostdisk.New(all, new(inventory.Current)), nil)
+		pools := storage.NewPools(hostdisk.New(all, new(inventory.Current)), nil, nil)
 		def := &bundle.VM{Name: "web", Disks: []bundle.Disk{
 			{Device: "sda", IOPS: 10}, {Device: "sdb", Rate: 64 << 10, Burst: time.Second}, {Device: "sdc"},
 		}}
-		v := &VM{manager: NewManager(Env{Storage: storage.NewBackends(pools, nil)})}
+		v := &VM{manager: NewManager(Env{Storage: storage.NewBackends(pools, nil, nil)})}
 		v.instances.current.Store(&instance{def: def})
 		v.backends.init(v, def.Name)
 		c, err := v.backends.open(nil, def)

@@ -42,9 +42,6 @@ func (m *Manager) VolumeUsers() map[string][]string {
 // them by volume, as "VM on NODE", and an error too if a node could not be asked.
 type RemoteUsers func(ctx context.Context, volumes []string) (map[string][]string, error)
 
-// SetRemoteUsers sets the function that queries the node's peers.
-func (m *Manager) SetRemoteUsers(f RemoteUsers) { m.remote.Store(&f) }
-
 // OtherUsers returns, for each of some volumes, the VMs on any node that name it, except one VM of this
 // node or of the cluster. After an error it lacks the local VMs of nodes that did not answer.
 func (m *Manager) OtherUsers(ctx context.Context, except string, volumes []string) (map[string][]string, error) {
@@ -60,9 +57,8 @@ func (m *Manager) OtherUsers(ctx context.Context, except string, volumes []strin
 // RemoteUsers returns the local VMs of other nodes that use each of some volumes. It leaves out volumes without any.
 func (m *Manager) RemoteUsers(ctx context.Context, volumes []string) (map[string][]string, error) {
 	shared := slices.DeleteFunc(slices.Clone(volumes), func(volume string) bool { return m.env.Storage.Pools().ClusterPool(volume) == nil })
-	ask := m.remote.Load()
-	if ask == nil || len(shared) == 0 {
+	if len(shared) == 0 {
 		return nil, nil
 	}
-	return (*ask)(ctx, shared)
+	return m.env.RemoteUsers(ctx, shared)
 }

@@ -44,6 +44,8 @@ type Env struct {
 	// Life is canceled by EndLife when the node begins to power off.
 	Life    context.Context
 	EndLife context.CancelFunc
+	// RemoteUsers asks the other nodes of the cluster.
+	RemoteUsers RemoteUsers
 }
 
 // Manager holds the VMs of a node. It is safe for concurrent use.
@@ -55,7 +57,6 @@ type Manager struct {
 	stopping atomic.Bool // since BeginStopping
 	keepsHA  atomic.Bool // the cluster is not told of HA VMs that stop
 	anyHeld  atomic.Bool // some VM has failed to stop in time
-	remote   atomic.Pointer[RemoteUsers]
 	closing  atomic.Bool
 
 	mu        sync.Mutex     // guards the lists, which are replaced and never changed in place

@@ -88,7 +88,7 @@ type testNode struct {
 
 func (s *site) start(name string) *testNode {
 	l := log.New().Source()
-	n := &testNode{site: s, name: name, tasks: task.NewManager(event.NewFeed(), (*budget.Account)(nil), l)}
+	n := &testNode{site: s, name: name, tasks: task.NewManager(task.Env{Events: event.NewFeed(), Log: l})}
 	n.Scheduler = New(Config{Node: name, Jobs: n.Jobs, Tables: s.tables, Tasks: n.tasks, Log: l})
 	n.interval = s.tick
 	ctx, cancel := context.WithCancel(context.Background())

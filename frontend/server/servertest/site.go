@@ -188,8 +188,7 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 }
 
 func (s *Site) start(own *keys.Node, change []func(*server.Config)) {
-	s.Control = control.NewLocal(s.Node)
-	c := server.Config{Node: s.Node, Control: s.Control, Keys: own, Software: "test", Machine: v1.Machine{Backend: "fake"}}
+	c := server.Config{Node: s.Node, Control: control.NewLocal(s.Node), Keys: own, Software: "test", Machine: v1.Machine{Backend: "fake"}}
 	if s.Network != nil {
 		c.Dial = s.Network.Dial
 	}
@@ -197,7 +196,9 @@ func (s *Site) start(own *keys.Node, change []func(*server.Config)) {
 		f(&c)
 	}
 	s.member = c.Cluster
-	s.serve(server.New(c))
+	x := server.New(c)
+	s.Control = x.Local()
+	s.serve(x)
 }
 
 func (s *Site) serve(x *server.Server) {
