@@ -104,7 +104,7 @@ func TestSnapshotsKeepNestedFeatures(t *testing.T) {
 		fake.Nested = manyFeatures
 		require.NoError(t, nodetest.Revert(t, n, "lab", "one"))
 		require.Equal(t, fewFeatures, v.Machine().Nested())
-		require.NoError(t, n.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+		require.NoError(t, n.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
 		require.Equal(t, fewFeatures, startNested(t, n).Machine().Nested())
 	})
 }

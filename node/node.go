@@ -37,28 +37,32 @@ import (
 
 // Node is one machine and its VMs. Any goroutine may use it and its parts.
 type Node struct {
-	Log        *log.Log
-	StoredLog  *logstore.Store
-	Audit      *audit.Log
-	Memory     *admission.Controller
-	Overcommit *overcommit.Manager
-	Config     *store.Config
-	Disks      *hostdisk.Disks
-	Pools      *storage.Pools
-	Images     *storage.Images
-	Backends   *storage.Backends
-	SAN        *san.Manager
-	Shares     *shares.Manager
-	Networks   *network.Manager
-	Rollback   *rollback.Guard
-	VMs        *vm.Manager
-	HA         *vm.HA
-	Editor     *vm.Editor
-	Snapshots  *snapshot.Manager
-	Migrations *migration.Manager
-	DiskMoves  *diskmove.Manager
-	DriverVMs  *drivervm.Manager
-	USB        *hostusb.Manager
+	Log         *log.Log
+	StoredLog   *logstore.Store
+	Audit       *audit.Log
+	Memory      *admission.Controller
+	Overcommit  *overcommit.Manager
+	Config      *store.Config
+	Disks       *hostdisk.Disks
+	Pools       *storage.Pools
+	Images      *storage.Images
+	Backends    *storage.Backends
+	SAN         *san.Manager
+	Shares      *shares.Manager
+	Networks    *network.Manager
+	Rollback    *rollback.Guard
+	VMs         *vm.Manager
+	HA          *vm.HA
+	Editor      *vm.Editor
+	Snapshots   *snapshot.Manager
+	Clones      *snapshot.Clones
+	Hibernation *snapshot.Hibernation
+	Exports     *snapshot.Exports
+	Housekeeper *snapshot.Housekeeper
+	Migrations  *migration.Manager
+	DiskMoves   *diskmove.Manager
+	DriverVMs   *drivervm.Manager
+	USB         *hostusb.Manager
 	// HardwareErrors is told of machine checks by whoever runs the node.
 	HardwareErrors health.HardwareErrors
 
@@ -138,7 +142,11 @@ func New(h Host) (*Node, error) {
 		Life: life, Log: n.Log, Networks: n.Networks, Config: n.Config, Edit: n.Editor.Change, Contacts: n.management.contacts,
 	})
 	n.Snapshots = snapshot.New(snapshot.Env{Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Heap: n.Memory.Account(admission.VMs)})
-	n.VMs.SetSavedStates(n.Snapshots)
+	n.Clones = snapshot.NewClones(n.Snapshots)
+	n.Hibernation = snapshot.NewHibernation(n.Snapshots)
+	n.Exports = snapshot.NewExports(n.Snapshots)
+	n.Housekeeper = snapshot.NewHousekeeper(n.Snapshots)
+	n.VMs.SetSavedStates(n.Hibernation)
 	n.Editor.HasSnapshots = n.Snapshots.MayExist
 	n.Migrations = migration.New(migration.Env{
 		Life: life, Log: n.Log, Config: n.Config, VMs: n.VMs, Editor: n.Editor, Pools: n.Pools, Storage: n.Backends,
@@ -194,7 +202,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	go n.USB.Run(n.life)
 	go n.Shares.Run()
 	go n.smart.Run(n.life)
-	go n.Snapshots.Run(n.life)
+	go n.Housekeeper.Run(n.life)
 	go n.Overcommit.KeepSwap()
 	n.VMs.Notify()
 	return err

@@ -27,7 +27,7 @@ func (n *Node) Problems() (all []health.Problem) {
 			all = append(all, health.Warningf(health.Snapshot, "pool "+p.Name, "the pool %s has failed at %v", p.Name, err))
 		}
 	}
-	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Shares.Problems(), n.Networks.Problems(), n.Snapshots.Problems(), n.DriverVMs.Problems(),
+	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Shares.Problems(), n.Networks.Problems(), n.Housekeeper.Problems(), n.DriverVMs.Problems(),
 		n.Disks.Problems(), n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
 	all = n.withStarvedVMs(all)
 	if s := n.syslog.Load(); s != nil {

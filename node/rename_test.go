@@ -113,7 +113,7 @@ func TestANamesakeLeavesTheSavedStateOfARenamedVM(t *testing.T) {
 		r := newRenameRack(t)
 		v := r.define("web")
 		require.NoError(t, v.Start())
-		require.NoError(t, r.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+		require.NoError(t, r.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
 		require.NoError(t, r.Editor.Rename(v, "shop"))
 		r.define("web")
 		r.restart()
@@ -125,7 +125,7 @@ func TestANamesakeLeavesTheSavedStateOfARenamedVM(t *testing.T) {
 		identity := namesake.Identity()
 		require.NoError(t, r.Editor.Delete("web", store.Any))
 		r.Snapshots.DeleteBackups("web", identity)
-		r.Snapshots.Tidy()
+		r.Housekeeper.Tidy()
 
 		v = r.find("shop")
 		require.True(t, v.IsHibernated())
@@ -212,7 +212,7 @@ func TestEachSnapshotBelongsToOneVM(t *testing.T) {
 				case action == "restart":
 					r.restart()
 				}
-				r.Snapshots.Tidy()
+				r.Housekeeper.Tidy()
 				for name, m := range model {
 					require.Equal(t, m.id, r.find(name).ID(), "step %d", step)
 					require.ElementsMatch(t, slices.Collect(maps.Keys(m.snapshots)), nodetest.Snapshots(t, r.Node, name), "step %d", step)

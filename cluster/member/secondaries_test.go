@@ -193,7 +193,7 @@ func TestSecondaryIsReplacedOnlyIfItWouldMissAChange(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, move.Run(t.Context(), func(_, _ uint64) {}))
 		}))
-		require.ErrorContains(t, p.a.Node.Snapshots.CheckHibernate(v), "fault-tolerant")
+		require.ErrorContains(t, p.a.Node.Hibernation.CheckHibernate(v), "fault-tolerant")
 		require.True(t, replaced(func() { require.NoError(t, p.c.pool().ResizeKeeping("web", 9*mib)) }))
 		require.True(t, replaced(func() {
 			_, unpin, err := p.a.Node.VMs.Pin("web")

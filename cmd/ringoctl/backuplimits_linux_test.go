@@ -44,7 +44,7 @@ func TestBackupOfTheLongestNames(t *testing.T) {
 		ok(t, "vm", "create", "-f", write(t, "{name: "+name+", memory: 8M, kernel: talk, disks: [{volume: main/"+name+"}]}"))
 		require.Contains(t, ok(t, "backup", "create", dir, name), ": full")
 	}
-	s.Node.Snapshots.Tidy()
+	s.Node.Housekeeper.Tidy()
 	require.Contains(t, ok(t, "backup", "create", dir, long+"a"), ": incremental")
 	ok(t, "backup", "restore", dir, long+"a", long+"c")
 	requireContent(t, someDisk, "main/"+long+"c")

@@ -151,7 +151,7 @@ func TestFaultAtEachStepOfAFailover(t *testing.T) {
 			}
 			require.Empty(t, a.requireCurrent(), "step %d", step)
 			a.deleteKeptSnapshots()
-			a.nodes[0].Node.Snapshots.Tidy() // the deleted VM's snapshot
+			a.nodes[0].Node.Housekeeper.Tidy() // the deleted VM's snapshot
 			a.requireNoLeftovers("step %d", step)
 			require.LessOrEqual(t, a.list()[0].Received, uint64(128<<10), "step %d", step)
 			a, b = b, a

@@ -212,24 +212,24 @@ func (h *lockedReplica) keepBase(ctx context.Context, x *instant) error {
 	if x.Number != x.newestNumber() {
 		return errEarlierPoint
 	}
-	snapshots, key := h.env.Node.Snapshots, reverseKey(x.Snapshot)
+	exports, key := h.env.Node.Exports, reverseKey(x.Snapshot)
 	isEqual := func(about *checkpoint.About) bool {
 		return about != nil && x.findDisk(func(k disk) bool {
 			taken := about.Volumes[k.Volume]
 			return taken != "" && (h.differ(k.Snapshot, taken) || slices.Index(snapshot.DiskVolumes(about), k.Volume) != k.Number)
 		}) == nil
 	}
-	earlier, err := snapshots.Bases(h.Name) // of an interrupted promotion
+	earlier, err := exports.Bases(h.Name) // of an interrupted promotion
 	if err != nil || slices.ContainsFunc(earlier, func(b snapshot.Base) bool { return snapshot.BelongsTo(b.Name, key) && isEqual(b.About) }) {
 		return err
 	}
-	if err := snapshots.PruneBases(h.Name, key); err != nil {
+	if err := exports.PruneBases(h.Name, key); err != nil {
 		return err
 	}
-	about, err := snapshots.TakeFirstBase(ctx, h.Name, key)
+	about, err := exports.TakeFirstBase(ctx, h.Name, key)
 	if err == nil && !isEqual(about) {
 		// One that stayed would make the way back wrong.
-		err = cmp.Or(snapshots.PruneBases(h.Name, key), errChanged)
+		err = cmp.Or(exports.PruneBases(h.Name, key), errChanged)
 	}
 	return err
 }

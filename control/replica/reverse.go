@@ -122,7 +122,7 @@ func (m *Manager) findCommon(ctx context.Context, d *definition, own *bundle.VM)
 	if _, _, err := m.reach(ctx, d); err != nil {
 		return nil, err
 	}
-	bases, err := m.env.Node.Snapshots.Bases(d.Name)
+	bases, err := m.env.Node.Exports.Bases(d.Name)
 	if err != nil {
 		return nil, err
 	}

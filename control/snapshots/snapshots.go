@@ -179,7 +179,7 @@ type AfterClone func(ctx context.Context, t *task.Task, volumes []string) error
 
 // StartClone starts a task that copies a VM and its volumes. then may be nil.
 func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone, then AfterClone) (*task.Task, error) {
-	c, err := s.Node.Snapshots.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked, Decrypt: to.Decrypt})
+	c, err := s.Node.Clones.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked, Decrypt: to.Decrypt})
 	if err != nil {
 		return nil, err
 	}
@@ -205,5 +205,5 @@ func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone, then Afte
 // Hibernate saves the memory of a VM within the user's quota, and powers it off.
 func (s *Manager) Hibernate(ctx context.Context, u users.User, v *vm.VM, tags func(vm string) []string, progress func(done uint64)) error {
 	defer s.Events.Changed("volumes")
-	return s.Node.Snapshots.Hibernate(ctx, v, snapshot.Options{Progress: progress, Quota: quotaOf(u, tags)})
+	return s.Node.Hibernation.Hibernate(ctx, v, snapshot.Options{Progress: progress, Quota: quotaOf(u, tags)})
 }

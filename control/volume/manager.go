@@ -80,7 +80,7 @@ func (m *Manager) Resize(full string, size uint64, pre version.Precondition) err
 	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full)); err != nil {
 		return err
 	}
-	if err := m.node.Snapshots.CheckNotSaved(full, "resize the volume "+full); err != nil {
+	if err := m.node.Hibernation.CheckNotSaved(full, "resize the volume "+full); err != nil {
 		return err
 	}
 	if v, err := m.Find(full); err == nil && size < v.Size {
@@ -139,7 +139,7 @@ func (m *Manager) Delete(full string, pre version.Precondition) error {
 	if err := m.checkUnprotected(full, "delete the volume "+full); err != nil {
 		return err
 	}
-	if err := cmp.Or(m.node.Snapshots.CheckNotSaved(full, "delete the volume "+full), m.node.Snapshots.CheckDeleteVolume(full)); err != nil {
+	if err := cmp.Or(m.node.Hibernation.CheckNotSaved(full, "delete the volume "+full), m.node.Snapshots.CheckDeleteVolume(full)); err != nil {
 		return err
 	}
 	return m.change(full, pre, storage.Store.MoveToTrash)

@@ -147,7 +147,7 @@ func TestPowerCutWhileSnapshotsMove(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			next, err := m.NewNode(t, twoPools)
 			require.NoError(t, err)
-			next.Snapshots.Tidy()
+			next.Housekeeper.Tidy()
 			parts := 0
 			for _, p := range next.Pools.Stores() {
 				for _, v := range p.Volumes() {

@@ -109,7 +109,7 @@ func TestWhatAVMWithADeviceCannotDo(t *testing.T) {
 		s := boot(t)
 		require.ErrorContains(t, nodetest.Clone(t, s.Node, "web", "copy"), "the USB device 0001:0002 cannot be copied")
 		require.NoError(t, s.vm("web").Start())
-		require.ErrorIs(t, s.Snapshots.CheckHibernate(s.vm("web")), vm.ErrAssignedUSB)
+		require.ErrorIs(t, s.Hibernation.CheckHibernate(s.vm("web")), vm.ErrAssignedUSB)
 		require.NoError(t, nodetest.Take(t, s.Node, "web", "a", true))
 	})
 }

@@ -198,7 +198,7 @@ func TestHibernatedVMMigrates(t *testing.T) {
 		v := findVM(t, first)
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		require.NoError(t, first.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+		require.NoError(t, first.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
 		require.NoError(t, first.Migrations.Migrate(t.Context(), "web", nodetest.Dialer(second, nil), otherNames))
 		w := findVM(t, second)
 		require.NoError(t, w.Start())

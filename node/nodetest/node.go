@@ -100,7 +100,7 @@ func Mark(t *testing.T, n *node.Node, volume string, b byte) byte {
 
 // Clone clones a VM and waits for the copy.
 func Clone(t *testing.T, n *node.Node, of, name string) error {
-	c, err := n.Snapshots.Clone(of, name, snapshot.CloneOptions{})
+	c, err := n.Clones.Clone(of, name, snapshot.CloneOptions{})
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/internal/oplock"
 	"ringo/machine/nvram"
 	"ringo/node/storage"
 	"ringo/node/store"
@@ -20,12 +21,23 @@ import (
 	"ringo/storage/pool"
 )
 
+// Clones copies VMs and templates. Any goroutine may use it.
+type Clones struct {
+	env       *Env
+	snapshots *Manager
+	sealing   oplock.Mutex // held while the volumes of a template are sealed
+}
+
+// NewClones returns the Clones of the node to which m belongs. A node has only one.
+func NewClones(m *Manager) *Clones { return &Clones{env: &m.env, snapshots: m} }
+
 // Clone is a copy of a VM that is planned. Run makes it, and Close gives it up.
 type Clone struct {
 	// KeepTPM copies the original's TPM, with its identity and its keys. Otherwise the clone gets a new one.
 	KeepTPM bool
 
-	manager    *Manager
+	clones     *Clones
+	snapshots  *Manager
 	env        *Env
 	options    CloneOptions
 	source     *bundle.VM        // the definition that is cloned
@@ -60,17 +72,17 @@ type CloneOptions struct {
 const CrashConsistent = "its disks are crash-consistent, as after a power cut: no guest agent froze the original's file systems"
 
 // Clone plans the copy of a VM. One that is stopped or paused stays so until the end, unless a snapshot is cloned.
-func (m *Manager) Clone(of, name string, o CloneOptions) (*Clone, error) {
-	if _, err := m.env.VMs.Identity(name); err == nil {
+func (cl *Clones) Clone(of, name string, o CloneOptions) (*Clone, error) {
+	if _, err := cl.env.VMs.Identity(name); err == nil {
 		return nil, fmt.Errorf("VM %s: %w", name, vm.ErrExists)
 	}
-	v, end, err := m.env.VMs.Visit(of)
+	v, end, err := cl.env.VMs.Visit(of)
 	if err != nil {
 		return nil, err
 	}
-	c := &Clone{manager: m, env: &m.env, options: o, of: v, end: sync.OnceValue(end), name: name}
+	c := &Clone{clones: cl, snapshots: cl.snapshots, env: cl.env, options: o, of: v, end: sync.OnceValue(end), name: name}
 	if c.live = o.Snapshot == "" && v.Machine().State() == hv.StateRunning; c.live || o.Snapshot != "" {
-		c.release = m.jobs.begin(of) // the snapshot does not expire meanwhile
+		c.release = cl.snapshots.jobs.begin(of) // the snapshot does not expire meanwhile
 	} else if c.release, err = v.Hold(); err != nil {
 		return nil, errors.Join(err, end())
 	}
@@ -162,17 +174,17 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 			return err
 		}
 		defer func() {
-			if err := c.manager.Delete(c.of.Name(), name); err != nil {
+			if err := c.snapshots.Delete(c.of.Name(), name); err != nil {
 				c.env.Log.Warnf("VM %s: its snapshot %s is deleted later: %v", c.of.Name(), name, err)
 			}
 		}()
-		if c.about, err = c.manager.about(c.of.Name(), name); err != nil {
+		if c.about, err = c.snapshots.about(c.of.Name(), name); err != nil {
 			return err
 		}
 	} else if c.about == nil && (vm.IsOn(state) || c.of.IsHibernated()) && len(c.volumes) > 0 {
 		c.notes = append(c.notes, CrashConsistent)
 	}
-	if err := c.manager.seal(c.of.Name(), c.volumes); err != nil {
+	if err := c.clones.seal(c.of.Name(), c.volumes); err != nil {
 		return err
 	}
 	done := uint64(0)
@@ -209,7 +221,7 @@ func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
 		return "", fmt.Errorf("VM %s: %w: it was changed just now; try again", c.of.Name(), hv.ErrState)
 	}
 	name, frozen := "clone-"+strings.ToLower(rand.Text()[:4]), false
-	err = c.manager.take(ctx, c.of, name, Options{DisksOnly: true, Keep: time.Hour, whole: true, frozen: &frozen})
+	err = c.snapshots.take(ctx, c.of, name, Options{DisksOnly: true, Keep: time.Hour, whole: true, frozen: &frozen})
 	if !frozen {
 		c.notes = append(c.notes, CrashConsistent)
 	}

@@ -38,7 +38,7 @@ func TestClone(t *testing.T) {
 		synctest.Wait()
 		require.NoError(t, v.Pause(t.Context()))
 
-		c, err := n.Snapshots.Clone("web", "new", snapshot.CloneOptions{})
+		c, err := n.Clones.Clone("web", "new", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		require.ErrorIs(t, v.Resume(), vm.ErrCopying)
 		var done uint64
@@ -79,7 +79,7 @@ func TestCloneIsCanceled(t *testing.T) {
 		n := nodetest.WithPool(t, original, "web", "web-data", "data")
 		nodetest.Mark(t, n, "main/web", 1)
 		nodetest.Mark(t, n, "main/data", 2)
-		c, err := n.Snapshots.Clone("web", "new", snapshot.CloneOptions{})
+		c, err := n.Clones.Clone("web", "new", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		v, _ := n.VMs.Find("web")
 		require.ErrorIs(t, v.Start(), vm.ErrCopying)

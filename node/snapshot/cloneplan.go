@@ -56,7 +56,7 @@ func (c *Clone) readSource() (text []byte, err error) {
 	if err != nil || c.options.Snapshot == "" {
 		return text, err
 	}
-	if c.source, c.about, err = c.manager.definitionOf(c.of, c.options.Snapshot); err != nil {
+	if c.source, c.about, err = c.snapshots.definitionOf(c.of, c.options.Snapshot); err != nil {
 		return nil, err
 	}
 	return settings.CopyKeys([]byte(c.about.Definition), text, "tags") // they control access

@@ -16,7 +16,6 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
-	"ringo/hv"
 	"ringo/internal/limits"
 	"ringo/machine/nvram"
 	"ringo/node/errdefs"
@@ -35,6 +34,15 @@ const (
 	NoSnapshots = "it has no snapshots"
 	IsQcow2     = "it is a qcow2 image"
 )
+
+// Exports opens VMs for backups and replicas, and keeps the bases of their next exports. Any goroutine may use it.
+type Exports struct {
+	env       *Env
+	snapshots *Manager
+}
+
+// NewExports returns the Exports that keeps its instants among the snapshots of m.
+func NewExports(m *Manager) *Exports { return &Exports{env: &m.env, snapshots: m} }
 
 // Export is a VM at one instant, open for reading: a snapshot of its volumes, and its other disks,
 // which nobody writes meanwhile.
@@ -71,11 +79,11 @@ func (d exportDisk) ReadAt(p []byte, at int64) (int, error) {
 func isBackup(name string) bool { return strings.HasPrefix(name, v1.BackupSnapshot) }
 
 // Export opens a VM for a backup. The caller closes the result.
-func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ *Export, err error) {
+func (ex *Exports) Export(ctx context.Context, vmName string, o v1.NewExport) (_ *Export, err error) {
 	if o.Snapshot != "" && o.Owner+o.Resume.Name+o.Base.Name != "" {
 		return nil, errcode.Invalid.Errorf("snapshot: it does not go with owner, key, resume or base")
 	}
-	v, end, err := m.env.VMs.Visit(vmName)
+	v, end, err := ex.env.VMs.Visit(vmName)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +94,7 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 		}
 	}()
 	v.ApplyPending()
-	held, err := m.hold(e, v, o)
+	held, err := ex.hold(e, v, o)
 	e.Holds = held
 	if held {
 		e.closers = append(e.closers, end)
@@ -96,11 +104,11 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 	if err != nil {
 		return nil, err
 	}
-	about, err := m.instant(ctx, e, v, o)
+	about, err := ex.instant(ctx, e, v, o)
 	if err != nil {
 		return nil, err
 	}
-	if e.VM, err = m.definitionIn(about, v); err != nil {
+	if e.VM, err = ex.snapshots.definitionIn(about, v); err != nil {
 		return nil, err
 	}
 	e.Made = about.Made
@@ -120,28 +128,13 @@ func (m *Manager) Export(ctx context.Context, vmName string, o v1.NewExport) (_ 
 		case d.NeedsPowerOff() && !held:
 			return nil, errNeedsPowerOff(e.VM, i)
 		default:
-			if err := m.openDisk(e, v, about, i, o.Base); err != nil {
+			if err := ex.openDisk(e, v, about, i, o.Base); err != nil {
 				return nil, fmt.Errorf("VM %s: disk %d, %s: %w", vmName, i, d.Source(), err)
 			}
 		}
 	}
 	e.noteOmitted(v)
 	return e, nil
-}
-
-// definitionIn parses the definition of an export's instant. The node's settings may have changed since.
-func (m *Manager) definitionIn(about *checkpoint.About, v *vm.VM) (*bundle.VM, error) {
-	d, err := m.env.VMs.Validate(v.Name(), []byte(about.Definition))
-	problems, ok := errors.AsType[bundle.Problems](err)
-	if !ok {
-		return d, err
-	}
-	d = v.Definition()
-	if text, err := m.env.VMs.TextInEffect(v); err == nil && string(text) == about.Definition && d == v.Definition() {
-		return d, nil
-	}
-	// The problem's line is of no text that the user has.
-	return nil, fmt.Errorf("VM %s: %w: the node's settings no longer fit its snapshot: %s", v.Name(), hv.ErrState, problems[0].Msg)
 }
 
 func errNeedsPowerOff(d *bundle.VM, i int) error {
@@ -160,15 +153,15 @@ func skips(o v1.NewExport, i int, d *bundle.Disk) bool {
 }
 
 // hold keeps a stopped VM off if it has disks that are read without a snapshot.
-func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err error) {
+func (ex *Exports) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err error) {
 	d, direct := v.Definition(), false
 	if o.Snapshot != "" {
-		end := m.jobs.begin(d.Name) // it does not expire meanwhile
+		end := ex.snapshots.jobs.begin(d.Name) // it does not expire meanwhile
 		e.closers = append(e.closers, func() error {
 			end()
 			return nil
 		})
-		if d, _, err = m.definitionOf(v, o.Snapshot); err != nil {
+		if d, _, err = ex.snapshots.definitionOf(v, o.Snapshot); err != nil {
 			return false, err
 		}
 	}
@@ -190,7 +183,7 @@ func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err erro
 			return false, errUnexportable(d, i, "is multi-writer and may be %w elsewhere; back it up on its array, and exclude the disk")
 		case x.NeedsPowerOff() && on:
 			return false, errNeedsPowerOff(d, i)
-		case x.NeedsPowerOff() || x.ReadOnly || m.env.Pools.IsSealed(x.Volume):
+		case x.NeedsPowerOff() || x.ReadOnly || ex.env.Pools.IsSealed(x.Volume):
 			direct = true
 		}
 	}
@@ -209,17 +202,17 @@ func (m *Manager) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err erro
 }
 
 // instant takes the snapshot of an export, or finds it. A VM that writes to no volume needs none.
-func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExport) (*checkpoint.About, error) {
+func (ex *Exports) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExport) (*checkpoint.About, error) {
 	vmName := v.Name()
 	if o.Resume.Name != "" {
 		e.Snapshot = o.Resume
-		return m.referred(vmName, o.Resume)
+		return ex.referred(vmName, o.Resume)
 	}
 	if o.Snapshot != "" {
-		return m.usable(vmName, o.Snapshot)
+		return ex.snapshots.usable(vmName, o.Snapshot)
 	}
-	if !slices.ContainsFunc(v.Definition().Disks, func(d bundle.Disk) bool { return d.Volume != "" && !d.ReadOnly && !m.env.Pools.IsSealed(d.Volume) }) {
-		text, err := m.env.VMs.TextInEffect(v)
+	if !slices.ContainsFunc(v.Definition().Disks, func(d bundle.Disk) bool { return d.Volume != "" && !d.ReadOnly && !ex.env.Pools.IsSealed(d.Volume) }) {
+		text, err := ex.env.VMs.TextInEffect(v)
 		if err != nil {
 			return nil, err
 		}
@@ -232,17 +225,17 @@ func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExpo
 	}
 	name += strings.ToLower(rand.Text()[:min(max(maxNameOf(v.Definition())-len(name), 4), 6)]) // shorter beside long names
 	if o.Owner == "" {
-		m.exporting.Store(name, nil)
+		ex.snapshots.exporting.Store(name, nil)
 		e.closers = append(e.closers, func() error {
-			m.exporting.Delete(name)
-			_ = m.Delete(v.Name(), name) // else Tidy does
+			ex.snapshots.exporting.Delete(name)
+			_ = ex.snapshots.Delete(v.Name(), name) // else Tidy does
 			return nil
 		})
 	}
-	if err := m.Take(ctx, vmName, name, Options{DisksOnly: true, own: true}); err != nil {
+	if err := ex.snapshots.Take(ctx, vmName, name, Options{DisksOnly: true, own: true}); err != nil {
 		return nil, err
 	}
-	about, err := m.about(vmName, name)
+	about, err := ex.snapshots.about(vmName, name)
 	if err == nil {
 		e.Snapshot = v1.SnapshotRef{Name: name, ID: idOf(about)}
 	}
@@ -252,26 +245,9 @@ func (m *Manager) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExpo
 // idOf identifies a snapshot together with its random name, which users cannot give to another one.
 func idOf(a *checkpoint.About) string { return a.Made.UTC().Format(time.RFC3339Nano) }
 
-// about describes a snapshot of a VM.
-func (m *Manager) about(vmName, name string) (*checkpoint.About, error) {
-	s, err := m.find(vmName, name)
-	if err != nil {
-		return nil, err
-	}
-	if s.foreign {
-		return nil, fmt.Errorf("%w: %s belongs to an earlier VM of this name", ErrNotFound, name)
-	}
-	p, volume, err := m.env.Pools.Volume(s.volume)
-	if err != nil {
-		return nil, err
-	}
-	a, err := m.header(p, s.volume, volume)
-	return m.as(vmName, a), err
-}
-
 // referred is about for the snapshot of an earlier export.
-func (m *Manager) referred(vmName string, r v1.SnapshotRef) (*checkpoint.About, error) {
-	a, err := m.about(vmName, r.Name)
+func (ex *Exports) referred(vmName string, r v1.SnapshotRef) (*checkpoint.About, error) {
+	a, err := ex.snapshots.about(vmName, r.Name)
 	if errors.Is(err, ErrNotFound) || err == nil && (!isBackup(r.Name) || idOf(a) != r.ID) {
 		return nil, fmt.Errorf("%w: %s", ErrNotFound, r.Name)
 	}
@@ -279,11 +255,11 @@ func (m *Manager) referred(vmName string, r v1.SnapshotRef) (*checkpoint.About, 
 }
 
 // openDisk adds a disk to an export, with its changes since a base if they can be found.
-func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, base v1.SnapshotRef) (err error) {
+func (ex *Exports) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, base v1.SnapshotRef) (err error) {
 	d, disk := e.VM.Disks[i], exportDisk{reads: &e.reads}
 	snapshot, snapshotted := about.Volumes[d.Volume]
 	if snapshotted {
-		disk.Disk, err = m.openSnapshot(snapshot, d, v)
+		disk.Disk, err = ex.openSnapshot(snapshot, d, v)
 	} else {
 		disk.Disk, err = v.Backends().OpenReadOnly(e.VM, i)
 		e.Resumable = false
@@ -303,7 +279,7 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 	case d.Format == bundle.FormatQcow2:
 		x.NoChanges = IsQcow2
 	default:
-		if c, was, err := m.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
+		if c, was, err := ex.changes(e.VM.Name, base, d.Volume, snapshot); err != nil {
 			x.NoChanges = err.Error()
 		} else {
 			disk.changes = c.Next
@@ -316,8 +292,8 @@ func (m *Manager) openDisk(e *Export, v *vm.VM, about *checkpoint.About, i int, 
 	return nil
 }
 
-func (m *Manager) openSnapshot(full string, d bundle.Disk, v *vm.VM) (block.Disk, error) {
-	p, name, err := m.env.Pools.Volume(full)
+func (ex *Exports) openSnapshot(full string, d bundle.Disk, v *vm.VM) (block.Disk, error) {
+	p, name, err := ex.env.Pools.Volume(full)
 	if err != nil {
 		return nil, err
 	}
@@ -329,8 +305,8 @@ func (m *Manager) openSnapshot(full string, d bundle.Disk, v *vm.VM) (block.Disk
 }
 
 // changes compares a snapshot of a volume with the one in a base, and finds its disk's number there.
-func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (c *pool.Changes, was *int, err error) {
-	about, err := m.referred(vmName, base)
+func (ex *Exports) changes(vmName string, base v1.SnapshotRef, volume, snapshot string) (c *pool.Changes, was *int, err error) {
+	about, err := ex.referred(vmName, base)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -338,7 +314,7 @@ func (m *Manager) changes(vmName string, base v1.SnapshotRef, volume, snapshot s
 	if !ok {
 		return nil, nil, errcode.NotFound.Errorf("the snapshot %s does not have it", base.Name)
 	}
-	p, to, err := m.env.Pools.Volume(snapshot)
+	p, to, err := ex.env.Pools.Volume(snapshot)
 	if err != nil {
 		return nil, nil, err
 	}

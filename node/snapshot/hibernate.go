@@ -17,7 +17,6 @@ import (
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/vm"
-	"ringo/storage/catalog"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
@@ -30,19 +29,28 @@ import (
 // v1.SavedState, so it fits wherever that name does.
 const probe = "saved+probe"
 
+// Hibernation hibernates VMs and resumes them. Any goroutine may use it.
+type Hibernation struct {
+	env       *Env
+	snapshots *Manager
+}
+
+// NewHibernation returns the Hibernation that keeps its saved states among the snapshots of m.
+func NewHibernation(m *Manager) *Hibernation { return &Hibernation{env: &m.env, snapshots: m} }
+
 // Hibernate saves the memory and devices of a VM that is on, and powers it off.
-func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
-	if err := m.CheckHibernate(v); err != nil {
+func (h *Hibernation) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
+	if err := h.CheckHibernate(v); err != nil {
 		return err
 	}
 	for _, k := range v.Definition().Disks { // a node that has failed may have left some, which Tidy has not seen yet
 		if k.Volume == "" || k.ReadOnly {
 			continue
 		}
-		if err := m.CheckNotSaved(k.Volume, "hibernate with its volume "+k.Volume); err != nil {
+		if err := h.CheckNotSaved(k.Volume, "hibernate with its volume "+k.Volume); err != nil {
 			return err
 		}
-		if err := m.env.Pools.DeleteVolumes([]string{k.Volume + "@" + v1.SavedState}); err != nil {
+		if err := h.env.Pools.DeleteVolumes([]string{k.Volume + "@" + v1.SavedState}); err != nil {
 			return err
 		}
 	}
@@ -51,18 +59,18 @@ func (m *Manager) Hibernate(ctx context.Context, v *vm.VM, o Options) error {
 	o.whole = true
 	o.DisksOnly = false
 	o.Notes = "its next start resumes from this"
-	err := m.take(ctx, v, v1.SavedState, o)
+	err := h.snapshots.take(ctx, v, v1.SavedState, o)
 	if err == nil || !vm.IsOn(v.Machine().State()) {
 		return err
 	}
-	if left := m.Delete(v.Name(), v1.SavedState); !errors.Is(left, ErrNotFound) { // the guest has run on
+	if left := h.snapshots.Delete(v.Name(), v1.SavedState); !errors.Is(left, ErrNotFound) { // the guest has run on
 		err = errors.Join(err, left)
 	}
 	return err
 }
 
 // CheckHibernate returns the error with which Hibernate would fail at once, or nil.
-func (m *Manager) CheckHibernate(v *vm.VM) error {
+func (h *Hibernation) CheckHibernate(v *vm.VM) error {
 	d := v.Definition()
 	switch err := vm.CheckSavable(d); {
 	case err != nil:
@@ -73,7 +81,7 @@ func (m *Manager) CheckHibernate(v *vm.VM) error {
 		return errcode.Conflict.Suggest("the VM "+d.Name+" cannot hibernate: it writes to a qcow2 image in a volume", remedy.ConvertDisk)
 	case slices.ContainsFunc(d.Disks, func(k bundle.Disk) bool { return k.NeedsPowerOff() }):
 		return errcode.Conflict.New("the VM "+d.Name+" cannot hibernate: it writes to a LUN or a disk of the machine, whose changes would go unnoticed", "move that disk to a volume")
-	case len(m.savedStatesUnder(d.Name)) > 0:
+	case len(h.snapshots.savedStatesUnder(d.Name)) > 0:
 		return errcode.Conflict.New("a pool has a saved state of a VM "+d.Name+" already", "look at the list of snapshots, or of volumes")
 	}
 	return cmp.Or(v.Busy(), checkDisks(d), checkName(v1.SavedState, maxNameOf(d), true))
@@ -95,69 +103,21 @@ func (t *taking) checkHibernation() error {
 }
 
 // IsHibernated implements vm.SavedStates.
-func (m *Manager) IsHibernated(vm string) bool { return len(m.savedStatesOf(vm)) > 0 }
-
-// savedStatesUnder returns the pools that have a saved state under a name.
-func (m *Manager) savedStatesUnder(name string) (all []storage.NamedStore) {
-	for _, p := range m.env.Pools.Stores() {
-		if p.Has(checkpointName(name, v1.SavedState)) {
-			all = append(all, p)
-		}
-	}
-	return all
-}
-
-// savedStatesOf returns the pools that have a saved state which may be a VM's.
-func (m *Manager) savedStatesOf(vm string) (all []storage.NamedStore) {
-	identity, _ := m.env.VMs.Identity(vm) // a VM that is arriving has none yet
-	for _, name := range identity.Names(vm) {
-		for _, p := range m.savedStatesUnder(name) {
-			if !m.isSavedByOther(p.Name, name, vm) {
-				all = append(all, p)
-			}
-		}
-	}
-	return all
-}
-
-// isSavedByOther reports whether the saved state under a name in a pool is known not to be a VM's. It waits for no
-// disk. So it is certain only after a list of the VM's snapshots, or Tidy, has read the header.
-func (m *Manager) isSavedByOther(in, filedAs, vm string) bool {
-	o, err := m.owner(vm)
-	if err != nil {
-		return false
-	}
-	volume, id := checkpointName(filedAs, v1.SavedState), catalog.ID(0)
-	if p := m.env.Pools.SlabPool(in); p != nil {
-		v, _, err := p.Find(volume)
-		if err != nil {
-			return false
-		}
-		id = v.ID
-	}
-	a := m.cachedHeader(in+"/"+volume, id)
-	switch {
-	case a == nil:
-		return o.identity.ID() != "" && !o.mayOwn(v1.SavedState, m.hasVolume)
-	case m.env.Pools.ClusterPool(in) != nil && o.leavesToNamesake(a):
-		return true
-	}
-	return o.identity.ID() != "" && !o.owns(a)
-}
+func (h *Hibernation) IsHibernated(vm string) bool { return len(h.snapshots.savedStatesOf(vm)) > 0 }
 
 // CheckProtect refuses HA for a VM whose saved state only this node can read. The VM would boot on another node, and
 // then resume the stale state when it returns here.
-func (m *Manager) CheckProtect(name string) error {
-	if slices.ContainsFunc(m.savedStatesOf(name), func(p storage.NamedStore) bool { return m.env.Pools.ClusterPool(p.Name) == nil }) {
+func (h *Hibernation) CheckProtect(name string) error {
+	if slices.ContainsFunc(h.snapshots.savedStatesOf(name), func(p storage.NamedStore) bool { return h.env.Pools.ClusterPool(p.Name) == nil }) {
 		return vm.ErrHibernated(name, "turn HA on while its memory is in a local pool")
 	}
 	return nil
 }
 
 // Discard deletes the saved state of a VM, so that its next start is a boot as after a power cut.
-func (m *Manager) Discard(vm string) error {
-	defer m.env.VMs.Notify()
-	err := m.Delete(vm, v1.SavedState)
+func (h *Hibernation) Discard(vm string) error {
+	defer h.env.VMs.Notify()
+	err := h.snapshots.Delete(vm, v1.SavedState)
 	if errors.Is(err, ErrNotFound) {
 		return errcode.Conflict.New("the VM "+vm+" is not hibernated", "")
 	}
@@ -165,9 +125,9 @@ func (m *Manager) Discard(vm string) error {
 }
 
 // ResumeHibernated implements vm.SavedStates.
-func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
-	defer m.jobs.begin(v.Name())()
-	s, err := m.find(v.Name(), v1.SavedState)
+func (h *Hibernation) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
+	defer h.snapshots.jobs.begin(v.Name())()
+	s, err := h.snapshots.find(v.Name(), v1.SavedState)
 	switch {
 	case errors.Is(err, ErrNotFound): // the saved state belongs to another VM of this name
 		return false, nil
@@ -175,12 +135,12 @@ func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
 		return false, err
 	case s.about != nil && (s.foreign || s.partial):
 		v.Log().Logf(log.LevelWarn, "VM %s: boots anew: its saved state is of an earlier VM, or a failure has left only a part of it", v.Name())
-		return false, m.Delete(v.Name(), v1.SavedState)
+		return false, h.snapshots.Delete(v.Name(), v1.SavedState)
 	case s.Problem != "":
 		err = errcode.Conflict.Suggest(s.Problem, remedy.DiscardSavedState.For(v.Name()))
 	default:
-		s.about = m.as(v.Name(), s.about)
-		err = m.resume(v, s)
+		s.about = h.snapshots.as(v.Name(), s.about)
+		err = h.resume(v, s)
 	}
 	if err != nil {
 		return false, fmt.Errorf("VM %s cannot resume from hibernation: %w", v.Name(), err)
@@ -192,8 +152,8 @@ func (m *Manager) ResumeHibernated(v *vm.VM) (resumed bool, err error) {
 	return true, nil
 }
 
-func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
-	if err := errors.Join(m.checkFiles(s.about), m.checkNesting(s.about)); err != nil {
+func (h *Hibernation) resume(v *vm.VM, s *Snapshot) error {
+	if err := errors.Join(h.snapshots.checkFiles(s.about), h.snapshots.checkNesting(s.about)); err != nil {
 		return err
 	}
 	if err := restoreCPU(v, s.about); err != nil {
@@ -203,14 +163,14 @@ func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
 	if err != nil {
 		return err
 	}
-	if err = m.checkUnchanged(s.about); err == nil { // the VM has its volumes now, so they stay as they are
-		err = m.load(in, s.volume)
+	if err = h.checkUnchanged(s.about); err == nil { // the VM has its volumes now, so they stay as they are
+		err = h.load(in, s.volume)
 	}
 	if err == nil {
-		err = m.env.VMs.Open()
+		err = h.env.VMs.Open()
 	}
 	if err == nil {
-		err = m.remove(s.volume)
+		err = h.snapshots.remove(s.volume)
 	}
 	if err == nil {
 		err = in.Activate(true)
@@ -223,8 +183,8 @@ func (m *Manager) resume(v *vm.VM, s *Snapshot) error {
 }
 
 // load restores a VM's memory and devices from a checkpoint.
-func (m *Manager) load(in *vm.Incoming, full string) error {
-	p, volume, err := m.env.Pools.Volume(full)
+func (h *Hibernation) load(in *vm.Incoming, full string) error {
+	p, volume, err := h.env.Pools.Volume(full)
 	if err != nil {
 		return err
 	}
@@ -237,12 +197,12 @@ func (m *Manager) load(in *vm.Incoming, full string) error {
 	if err != nil {
 		return err
 	}
-	release, err := m.chargeState(&f.About)
+	release, err := h.snapshots.chargeState(&f.About)
 	if err != nil {
 		return err
 	}
 	defer release()
-	state, err := f.Restore(in, func(uint64) error { return m.env.VMs.Open() })
+	state, err := f.Restore(in, func(uint64) error { return h.env.VMs.Open() })
 	if err != nil {
 		return err
 	}
@@ -250,9 +210,9 @@ func (m *Manager) load(in *vm.Incoming, full string) error {
 }
 
 // checkUnchanged fails if a volume differs from its snapshot in a saved state. The guest's caches would corrupt it.
-func (m *Manager) checkUnchanged(a *checkpoint.About) error {
+func (h *Hibernation) checkUnchanged(a *checkpoint.About) error {
 	for _, volume := range slices.Sorted(maps.Keys(a.Volumes)) {
-		switch changed, err := m.differs(volume, a.Volumes[volume]); {
+		switch changed, err := h.differs(volume, a.Volumes[volume]); {
 		case err != nil:
 			return err
 		case changed:
@@ -264,14 +224,14 @@ func (m *Manager) checkUnchanged(a *checkpoint.About) error {
 }
 
 // differs compares a volume with a snapshot of it, without reading their data.
-func (m *Manager) differs(full, snapshot string) (changed bool, err error) {
-	p, volume, err := m.env.Pools.Volume(full)
+func (h *Hibernation) differs(full, snapshot string) (changed bool, err error) {
+	p, volume, err := h.env.Pools.Volume(full)
 	if err != nil {
 		return false, err
 	}
 	_, base, _ := strings.Cut(snapshot, "/")
 	now := volume + "@" + probe
-	remove := func() error { return m.env.Pools.DeleteVolumes([]string{full + "@" + probe}) }
+	remove := func() error { return h.env.Pools.DeleteVolumes([]string{full + "@" + probe}) }
 	if err := remove(); err != nil { // a failure may have left one
 		return false, err
 	}
@@ -297,16 +257,16 @@ func (m *Manager) differs(full, snapshot string) (changed bool, err error) {
 }
 
 // CheckNotSaved refuses an operation on a volume that the saved state of a hibernated VM depends on.
-func (m *Manager) CheckNotSaved(full, operation string) error {
-	p, volume, err := m.env.Pools.Volume(full)
+func (h *Hibernation) CheckNotSaved(full, operation string) error {
+	p, volume, err := h.env.Pools.Volume(full)
 	if err != nil || !p.Has(volume+"@"+v1.SavedState) {
 		return nil // the operation reports the error
 	}
-	for _, c := range m.checkpoints() {
+	for _, c := range h.snapshots.checkpoints() {
 		if c.name != v1.SavedState {
 			continue
 		}
-		if a, err := m.header(c.pool, c.full(), c.Name); err == nil && a.Volumes[full] != "" {
+		if a, err := h.snapshots.header(c.pool, c.full(), c.Name); err == nil && a.Volumes[full] != "" {
 			return vm.ErrHibernated(c.vm, operation)
 		}
 	}

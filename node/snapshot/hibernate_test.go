@@ -38,7 +38,7 @@ func withHibernated(t *testing.T, test func(*testing.T, *nodetest.Machine, *node
 		v := n.VMs.List()[0]
 		require.NoError(t, v.Start())
 		require.Equal(t, "ready\r\nw", stamp(v))
-		require.NoError(t, n.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+		require.NoError(t, n.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
 		require.Equal(t, hv.StateStopped, v.Status().State)
 		require.True(t, v.IsHibernated())
 		require.EqualValues(t, 64<<20, n.Memory.Usage().Free)
@@ -80,7 +80,7 @@ func TestAChangedVolumeIsNotResumedOn(t *testing.T) {
 			v := n.VMs.List()[0]
 			require.NoError(t, nodetest.Take(t, n, "web", "other", true))
 			require.ErrorContains(t, nodetest.Revert(t, n, "web", "other"), "is hibernated")
-			require.ErrorContains(t, n.Snapshots.CheckNotSaved("main/web", "resize it"), "is hibernated")
+			require.ErrorContains(t, n.Hibernation.CheckNotSaved("main/web", "resize it"), "is hibernated")
 			nodetest.Mark(t, n, "main/web", 2)
 			require.ErrorContains(t, v.Start(), "its volume main/web was changed")
 			require.ErrorContains(t, v.StartFailure(), "was changed")
@@ -90,7 +90,7 @@ func TestAChangedVolumeIsNotResumedOn(t *testing.T) {
 				require.NoError(t, nodetest.Revert(t, n, "web", v1.SavedState))
 			} else {
 				wantBoots, wantMark = 2, 2
-				require.NoError(t, n.Snapshots.Discard("web"))
+				require.NoError(t, n.Hibernation.Discard("web"))
 			}
 			require.NoError(t, v.Start())
 			require.Equal(t, wantBoots, boots(v), way)
@@ -117,6 +117,6 @@ func TestAStrayPartDoesNotPreventHibernation(t *testing.T) {
 		require.NoError(t, n.Pools.DeleteVolumes([]string{"main/web@" + v1.SavedState + "+vm"}))
 		v := n.VMs.List()[0]
 		require.NoError(t, v.Start())
-		require.NoError(t, n.Snapshots.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+		require.NoError(t, n.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
 	})
 }

@@ -37,8 +37,8 @@ func BelongsTo(snapshot, key string) bool {
 }
 
 // Bases lists a VM's snapshots of all keys, the oldest first.
-func (m *Manager) Bases(vm string) (all []Base, err error) {
-	list, err := m.List(vm)
+func (ex *Exports) Bases(vm string) (all []Base, err error) {
+	list, err := ex.snapshots.List(vm)
 	for _, s := range list {
 		if !strings.HasPrefix(s.Name, v1.BackupSnapshot+keyed) {
 			continue
@@ -53,23 +53,23 @@ func (m *Manager) Bases(vm string) (all []Base, err error) {
 }
 
 // PruneBases deletes the snapshots of a key but some.
-func (m *Manager) PruneBases(vm, key string, keep ...string) error {
-	all, err := m.Bases(vm)
+func (ex *Exports) PruneBases(vm, key string, keep ...string) error {
+	all, err := ex.Bases(vm)
 	for _, b := range all {
 		if BelongsTo(b.Name, key) && !slices.Contains(keep, b.Name) {
-			err = errors.Join(err, m.Delete(vm, b.Name))
+			err = errors.Join(err, ex.snapshots.Delete(vm, b.Name))
 		}
 	}
 	return err
 }
 
 // TakeFirstBase makes a snapshot for a key without an export.
-func (m *Manager) TakeFirstBase(ctx context.Context, vm, key string) (*checkpoint.About, error) {
+func (ex *Exports) TakeFirstBase(ctx context.Context, vm, key string) (*checkpoint.About, error) {
 	name := v1.BackupSnapshot + OwnerOf(key) + FirstBase
-	if err := m.Take(ctx, vm, name, Options{DisksOnly: true, own: true}); err != nil {
+	if err := ex.snapshots.Take(ctx, vm, name, Options{DisksOnly: true, own: true}); err != nil {
 		return nil, err
 	}
-	return m.about(vm, name)
+	return ex.snapshots.about(vm, name)
 }
 
 // DiskVolumes returns the volume of each disk in a snapshot's definition; "" for a disk that has none, or

@@ -7,16 +7,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
+	"ringo/hv"
 	"ringo/internal/oplock"
 	"ringo/memory/budget"
 	"ringo/node/errdefs"
-	"ringo/node/health"
 	"ringo/node/log"
 	"ringo/node/storage"
 	"ringo/node/store"
@@ -61,7 +60,7 @@ type Env struct {
 	Heap   *budget.Account // is charged for the state of a VM during a revert
 }
 
-// Manager has the snapshots of a node's VMs. Any goroutine may use it.
+// Manager lists, takes, reverts, moves and deletes the snapshots of a node's VMs. Any goroutine may use it.
 type Manager struct {
 	env Env
 
@@ -69,11 +68,8 @@ type Manager struct {
 	headers sync.Map     // a cache of header values by POOL/NAME
 
 	jobs      jobs
-	moving    sync.Map                        // its values are the names of the VMs of BeginMove
-	sealing   oplock.Mutex                    // held while the volumes of a template are sealed
-	exporting sync.Map                        // the names of the temporary snapshots of open exports
-	suspects  atomic.Pointer[map[string]bool] // the leftovers of renames that the last Tidy has seen
-	problems  atomic.Pointer[[]health.Problem]
+	moving    sync.Map // its values are the names of the VMs of BeginMove
+	exporting sync.Map // the names of the temporary snapshots of open exports
 }
 
 // header is the description in a checkpoint, with the ID of its volume if that is in a cluster pool.
@@ -362,4 +358,36 @@ func (m *Manager) remove(full string) error {
 	}
 	m.forgetHeader(full)
 	return p.Delete(volume)
+}
+
+// about describes a snapshot of a VM.
+func (m *Manager) about(vmName, name string) (*checkpoint.About, error) {
+	s, err := m.find(vmName, name)
+	if err != nil {
+		return nil, err
+	}
+	if s.foreign {
+		return nil, fmt.Errorf("%w: %s belongs to an earlier VM of this name", ErrNotFound, name)
+	}
+	p, volume, err := m.env.Pools.Volume(s.volume)
+	if err != nil {
+		return nil, err
+	}
+	a, err := m.header(p, s.volume, volume)
+	return m.as(vmName, a), err
+}
+
+// definitionIn parses the definition of an export's instant. The node's settings may have changed since.
+func (m *Manager) definitionIn(about *checkpoint.About, v *vm.VM) (*bundle.VM, error) {
+	d, err := m.env.VMs.Validate(v.Name(), []byte(about.Definition))
+	problems, ok := errors.AsType[bundle.Problems](err)
+	if !ok {
+		return d, err
+	}
+	d = v.Definition()
+	if text, err := m.env.VMs.TextInEffect(v); err == nil && string(text) == about.Definition && d == v.Definition() {
+		return d, nil
+	}
+	// The problem's line is of no text that the user has.
+	return nil, fmt.Errorf("VM %s: %w: the node's settings no longer fit its snapshot: %s", v.Name(), hv.ErrState, problems[0].Msg)
 }

@@ -248,3 +248,42 @@ func (m *Manager) ReleaseVolume(full string) (vms []string, err error) {
 	}
 	return slices.Compact(vms), nil
 }
+
+// unreachable reports whether a checkpoint lies in a cluster pool, and no copy of it is reachable. Each
+// attempt to read it would hold the schedules up until it times out.
+func (m *Manager) unreachable(c listed) bool {
+	p := m.env.Pools.SlabPool(c.pool.Name)
+	if p == nil {
+		return false
+	}
+	v, _, err := p.Find(c.Name)
+	return err != nil || m.env.Pools.Manager(c.pool.Name).AvailableCopies(v) == 0
+}
+
+// DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted, and its saved state.
+func (m *Manager) DeleteBackups(vm string, identity vmid.Identity) {
+	deleted := owner{names: identity.Names(vm), identity: identity}
+	for _, c := range m.checkpoints() {
+		if _, _, ok := deleted.nameIn(c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState {
+			continue
+		}
+		kept, _ := m.List(c.vm) // the snapshots of a twin or a namesake
+		if slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
+			continue
+		}
+		about, _ := m.header(c.pool, c.full(), c.Name) // remove reports an error
+		if identity.ID() != "" && about != nil && !deleted.owns(about) {
+			continue
+		}
+		user, err := m.namesakeUsing(vm, about)
+		if user != "" {
+			continue
+		}
+		if err == nil || about.Node == "" || about.Node == m.env.VMs.HA().Self() {
+			err = m.remove(c.full())
+		}
+		if err != nil {
+			m.env.Log.Warnf("VM %s: snapshot %s stays: %v", vm, c.name, err)
+		}
+	}
+}

@@ -34,7 +34,7 @@ func TestLeftoversOfAnInterruptedRenameSpareTheDiskSnapshots(t *testing.T) {
 			return all
 		}
 		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))
-		export, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
+		export, err := n.Exports.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
 		require.NoError(t, err)
 		require.NoError(t, export.Close())
 		before := volumes()
@@ -43,13 +43,13 @@ func TestLeftoversOfAnInterruptedRenameSpareTheDiskSnapshots(t *testing.T) {
 			_ = n.Snapshots.Rename(t.Context(), "web", "shop", func() error { panic("the node fails") })
 		})
 		require.Len(t, volumes(), len(before)+2)
-		n.Snapshots.Tidy()
+		n.Housekeeper.Tidy()
 		require.NoError(t, n.Editor.Define("shop", []byte("{name: shop, memory: 8M, kernel: talk}"), ""))
 		require.NoError(t, n.Snapshots.Delete("shop", "mine"))
 		require.ElementsMatch(t, before, volumes())
 
 		require.NoError(t, n.Editor.Delete("web", store.Any))
-		n.Snapshots.Tidy()
+		n.Housekeeper.Tidy()
 		require.NotContains(t, volumes(), "web@"+export.Snapshot.Name, "it goes with its last checkpoint")
 	})
 }
@@ -83,8 +83,8 @@ func TestLeftoverOfARenameGoesAfterTheVMHasOtherDisks(t *testing.T) {
 			})
 		})
 		require.True(t, n.Snapshots.MayExist("web"))
-		n.Snapshots.Tidy()
-		n.Snapshots.Tidy()
+		n.Housekeeper.Tidy()
+		n.Housekeeper.Tidy()
 		require.False(t, n.Snapshots.MayExist("web"))
 		kept, err := n.Snapshots.List("shop")
 		require.NoError(t, err)
@@ -98,8 +98,8 @@ func TestCopyOfARenameGoesAfterItsSnapshotWasDeletedWithoutIt(t *testing.T) {
 		n := newNodeWithoutIDs(t)
 		p := n.Pools.Stores()[0]
 		tidied := func() []string {
-			n.Snapshots.Tidy()
-			n.Snapshots.Tidy()
+			n.Housekeeper.Tidy()
+			n.Housekeeper.Tidy()
 			return volumeNames(n)
 		}
 		require.NoError(t, n.Snapshots.Take(t.Context(), "web", "mine", snapshot.Options{}))

@@ -46,7 +46,7 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	if isBackup(name) {
 		return fmt.Errorf("VM %s: snapshot %s is %w as the base of a backup, and may lack disks; restore that backup instead", vmName, name, errdefs.ErrInUse)
 	}
-	if name != v1.SavedState && m.IsHibernated(vmName) {
+	if name != v1.SavedState && len(m.savedStatesOf(vmName)) > 0 {
 		return vm.ErrHibernated(vmName, "revert to "+name)
 	}
 	p, volume, err := m.env.Pools.Volume(s.volume)

@@ -76,10 +76,10 @@ func TestSchedule(t *testing.T) {
 func TestSnapshotsOfExportsAreTidiedUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "")
-		kept, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
+		kept, err := n.Exports.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
 		require.NoError(t, err)
 		require.NoError(t, kept.Close())
-		temporary, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{})
+		temporary, err := n.Exports.Export(t.Context(), "web", v1.NewExport{})
 		require.NoError(t, err)
 		time.Sleep(2 * time.Minute)
 		require.Len(t, names(t, n), 2)
@@ -101,7 +101,7 @@ func TestExpiry(t *testing.T) {
 		}
 		time.Sleep(59 * time.Minute)
 		require.Len(t, names(t, n), 3)
-		c, err := n.Snapshots.Clone("web", "new", snapshot.CloneOptions{Snapshot: "short"})
+		c, err := n.Clones.Clone("web", "new", snapshot.CloneOptions{Snapshot: "short"})
 		require.NoError(t, err)
 		time.Sleep(5 * time.Minute)
 		require.Len(t, names(t, n), 3, "it is being cloned")

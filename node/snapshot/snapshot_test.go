@@ -159,14 +159,14 @@ func TestDisksLeftOutOfSnapshots(t *testing.T) {
 		require.Equal(t, []string{"disk 1, volume main/data"}, list[0].LeftOut)
 
 		for snapshot, disks := range map[string]int{"": 2, "s": 1} {
-			x, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{Snapshot: snapshot})
+			x, err := n.Exports.Export(t.Context(), "web", v1.NewExport{Snapshot: snapshot})
 			require.NoError(t, err)
 			require.Len(t, x.Disks, disks)
 			require.NoError(t, x.Close())
 		}
 
 		nodetest.Mark(t, n, "main/web", 3)
-		c, err := n.Snapshots.Clone("web", "then", snapshot.CloneOptions{Snapshot: "s"})
+		c, err := n.Clones.Clone("web", "then", snapshot.CloneOptions{Snapshot: "s"})
 		require.NoError(t, err)
 		require.NoError(t, c.Run(t.Context(), func(uint64) {}))
 		require.Equal(t, []string{"main/then"}, c.Volumes())
@@ -176,7 +176,7 @@ func TestDisksLeftOutOfSnapshots(t *testing.T) {
 		v, _ := n.VMs.Find("web")
 		require.NoError(t, v.Start())
 		synctest.Wait()
-		c, err = n.Snapshots.Clone("web", "now", snapshot.CloneOptions{})
+		c, err = n.Clones.Clone("web", "now", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		require.NoError(t, c.Run(t.Context(), func(uint64) {}))
 		require.Equal(t, []string{snapshot.CrashConsistent}, c.Notes())

@@ -102,16 +102,3 @@ func (m *Manager) deleteSupersededIfDecided(vm string) error {
 	}
 	return m.DeleteSuperseded(vm)
 }
-
-// tidyMoves deletes the superseded checkpoints of the VMs that this node looks after.
-func (m *Manager) tidyMoves() {
-	type snapshot struct{ vm, name string }
-	seen := map[snapshot]bool{}
-	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
-		if s := (snapshot{c.vm, c.name}); !seen[s] {
-			seen[s] = true
-		} else if m.looksAfter(c.vm) {
-			m.jobs.ifIdle(c.vm, func() { _ = m.deleteSupersededIfDecided(c.vm) }) // else the next time
-		}
-	}
-}

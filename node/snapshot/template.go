@@ -15,19 +15,19 @@ import (
 // clone seals that volume.
 
 // seal seals the cluster volumes of a template that get linked clones.
-func (m *Manager) seal(template string, volumes []copied) error {
-	m.sealing.Lock()
-	defer m.sealing.Unlock()
+func (cl *Clones) seal(template string, volumes []copied) error {
+	cl.sealing.Lock()
+	defer cl.sealing.Unlock()
 	for _, x := range volumes {
-		p := m.env.Pools.SlabPool(x.from)
-		if x.kind != storage.Linked || p == nil || m.env.Pools.IsSealed(x.from) {
+		p := cl.env.Pools.SlabPool(x.from)
+		if x.kind != storage.Linked || p == nil || cl.env.Pools.IsSealed(x.from) {
 			continue
 		}
 		// A sealed volume gets no new base of a backup, and cannot lose the last one while it has readers.
-		all, err := m.List(template)
+		all, err := cl.snapshots.List(template)
 		for i := 0; i < len(all) && err == nil; i++ {
 			if all[i].Backup {
-				err = m.Delete(template, all[i].Name)
+				err = cl.snapshots.Delete(template, all[i].Name)
 			}
 		}
 		_, name, _ := strings.Cut(x.from, "/")
@@ -42,7 +42,7 @@ func (m *Manager) seal(template string, volumes []copied) error {
 }
 
 // CheckTemplate returns why a VM with this definition cannot become a template, or nil.
-func (m *Manager) CheckTemplate(d *bundle.VM) error {
+func (cl *Clones) CheckTemplate(d *bundle.VM) error {
 	if i := slices.IndexFunc(d.Disks, func(k bundle.Disk) bool { return k.SAN+k.Device != "" }); i >= 0 {
 		return errcode.Conflict.New(fmt.Sprintf("disk %d of VM %s is %s, which cannot be cloned", i, d.Name, d.Disks[i].Source()), "move the disk to a volume, or remove it")
 	}
@@ -52,7 +52,7 @@ func (m *Manager) CheckTemplate(d *bundle.VM) error {
 	if len(d.PCI) > 0 {
 		return errcode.Conflict.New("VM "+d.Name+" has the PCI device "+d.PCI[0].Device+", which cannot be cloned", "remove it")
 	}
-	all, err := m.List(d.Name)
+	all, err := cl.snapshots.List(d.Name)
 	var names []string
 	for _, s := range all {
 		if !s.Backup {
@@ -66,16 +66,16 @@ func (m *Manager) CheckTemplate(d *bundle.VM) error {
 }
 
 // Unseal makes the disks of a template writable, unless linked clones need one of them.
-func (m *Manager) Unseal(d *bundle.VM) error {
+func (cl *Clones) Unseal(d *bundle.VM) error {
 	disks := slices.DeleteFunc(slices.Clone(d.Disks), func(k bundle.Disk) bool { return k.ReadOnly })
 	for _, k := range disks {
-		if clones := m.env.Pools.LinkedClones(k.Volume); len(clones) > 0 {
+		if clones := cl.env.Pools.LinkedClones(k.Volume); len(clones) > 0 {
 			return errcode.Conflict.New("the linked clones "+strings.Join(clones, ", ")+" need the disk "+k.Volume+" of the template "+d.Name,
 				"delete or move these disks, or make a full clone of the template and change that")
 		}
 	}
 	for _, k := range disks {
-		if err := m.env.Pools.Unseal(k.Volume); err != nil {
+		if err := cl.env.Pools.Unseal(k.Volume); err != nil {
 			return err
 		}
 	}

@@ -6,114 +6,102 @@ import (
 	"strings"
 
 	v1 "ringo/api/v1"
-	"ringo/internal/vmid"
 	"ringo/node/storage"
 )
 
 // Tidy deletes what the node has made for itself and is of no more use: the snapshots of exports of VMs that
 // were deleted or have left, and what a failure has left of a snapshot or a rename. It also gives checkpoints
 // the copies of their VMs' volumes. What cannot be done now is tried again the next time.
-func (m *Manager) Tidy() {
-	seen, suspects := m.suspects.Load(), map[string]bool{}
-	defer m.suspects.Store(&suspects)
-	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
+func (h *Housekeeper) Tidy() {
+	seen, suspects := h.suspects.Load(), map[string]bool{}
+	defer h.suspects.Store(&suspects)
+	for _, c := range slices.DeleteFunc(h.snapshots.checkpoints(), h.snapshots.unreachable) {
 		if len(c.vm) == abbreviated || c.name == v1.SavedState { // it may stand for a longer name, or be a namesake's
-			if _, err := m.header(c.pool, c.full(), c.Name); err != nil {
+			if _, err := h.snapshots.header(c.pool, c.full(), c.Name); err != nil {
 				continue
 			}
 		}
-		m.jobs.ifIdle(c.vm, func() {
+		h.snapshots.jobs.ifIdle(c.vm, func() {
 			switch {
-			case isBackup(c.name) && m.obsolete(c):
-				if m.remove(c.full()) == nil {
-					m.env.Log.Infof("VM %s: snapshot %s was of no more use, and was deleted", c.vm, c.name)
+			case isBackup(c.name) && h.obsolete(c):
+				if h.snapshots.remove(c.full()) == nil {
+					h.env.Log.Infof("VM %s: snapshot %s was of no more use, and was deleted", c.vm, c.name)
 				}
-			case m.isUnclaimed(c): // the second time, when no commit of the rename is on its way any more
+			case h.snapshots.isUnclaimed(c): // the second time, when no commit of the rename is on its way any more
 				suspects[c.full()] = true
 				if seen != nil && (*seen)[c.full()] {
-					m.deleteLeftover(c)
+					h.snapshots.deleteLeftover(c)
 				}
 			default:
-				m.raiseCopies(c)
+				h.raiseCopies(c)
 			}
 		})
 	}
-	m.tidyMoves()
-	m.deleteOrphans()
-}
-
-// unreachable reports whether a checkpoint lies in a cluster pool, and no copy of it is reachable. Each
-// attempt to read it would hold the schedules up until it times out.
-func (m *Manager) unreachable(c listed) bool {
-	p := m.env.Pools.SlabPool(c.pool.Name)
-	if p == nil {
-		return false
-	}
-	v, _, err := p.Find(c.Name)
-	return err != nil || m.env.Pools.Manager(c.pool.Name).AvailableCopies(v) == 0
+	h.tidyMoves()
+	h.deleteOrphans()
 }
 
 // obsolete reports whether the snapshot of an export has no use. It keeps to this node's own pools and VMs.
-func (m *Manager) obsolete(c listed) bool {
-	if _, err := m.env.VMs.Find(c.vm); err != nil {
-		return m.env.Pools.ClusterPool(c.pool.Name) == nil
+func (h *Housekeeper) obsolete(c listed) bool {
+	if _, err := h.env.VMs.Find(c.vm); err != nil {
+		return h.env.Pools.ClusterPool(c.pool.Name) == nil
 	}
-	all, _ := m.listByName(c.vm)
+	all, _ := h.snapshots.listByName(c.vm)
 	i := slices.IndexFunc(all, func(s Snapshot) bool { return s.volume == c.full() })
-	if i < 0 || all[i].about == nil && m.env.Pools.SlabPool(c.pool.Name) != nil { // it may be readable again later
+	if i < 0 || all[i].about == nil && h.env.Pools.SlabPool(c.pool.Name) != nil { // it may be readable again later
 		return false
 	}
-	_, open := m.exporting.Load(c.name)
+	_, open := h.snapshots.exporting.Load(c.name)
 	if open || !all[i].foreign && !all[i].partial && !strings.HasPrefix(c.name, v1.BackupSnapshot+temporary) {
 		return false
 	}
-	user, err := m.namesakeUsing(c.vm, all[i].about)
+	user, err := h.snapshots.namesakeUsing(c.vm, all[i].about)
 	return user == "" && err == nil
 }
 
 // looksAfter reports whether a VM is on this node, or is a stopped HA VM and this node the leader.
-func (m *Manager) looksAfter(vm string) bool {
-	if _, err := m.env.VMs.Find(vm); err == nil {
+func (h *Housekeeper) looksAfter(vm string) bool {
+	if _, err := h.env.VMs.Find(vm); err == nil {
 		return true
 	}
-	x, ok := m.env.VMs.HA().Lookup(vm)
-	return ok && x.Owner == "" && m.env.VMs.HA().Leads()
+	x, ok := h.env.VMs.HA().Lookup(vm)
+	return ok && x.Owner == "" && h.env.VMs.HA().Leads()
 }
 
 // raiseCopies makes a checkpoint in a cluster pool as safe as the volumes of its VM, which may have got more
 // copies since.
-func (m *Manager) raiseCopies(c listed) {
-	p := m.env.Pools.SlabPool(c.pool.Name)
-	if p == nil || !m.looksAfter(c.vm) {
+func (h *Housekeeper) raiseCopies(c listed) {
+	p := h.env.Pools.SlabPool(c.pool.Name)
+	if p == nil || !h.looksAfter(c.vm) {
 		return
 	}
-	o, _ := m.owner(c.vm)
-	if want := p.CopiesFor(m.env.Pools.Copies(o.volumes...)); want > m.env.Pools.Copies(c.full()) {
+	o, _ := h.snapshots.owner(c.vm)
+	if want := p.CopiesFor(h.env.Pools.Copies(o.volumes...)); want > h.env.Pools.Copies(c.full()) {
 		_ = p.SetCopies(c.Name, want)
 	}
 }
 
 // deleteOrphans deletes the snapshots of disks that backups, schedules and hibernations have taken, and that have no checkpoint.
 // Earlier versions wrote the checkpoint last, so a failure left such snapshots behind.
-func (m *Manager) deleteOrphans() {
-	for _, full := range m.orphans() {
-		if m.env.VMs.HA().Confirm(context.Background()) != nil || !m.seesAllPools() {
+func (h *Housekeeper) deleteOrphans() {
+	for _, full := range h.orphans() {
+		if h.env.VMs.HA().Confirm(context.Background()) != nil || !h.seesAllPools() {
 			return
 		}
 		// A local VM of another node may have the checkpoint in a pool of that node.
 		volume, _, _ := strings.Cut(full, "@")
-		if remote, err := m.env.VMs.RemoteUsers(context.Background(), []string{volume}); err != nil || len(remote) > 0 {
+		if remote, err := h.env.VMs.RemoteUsers(context.Background(), []string{volume}); err != nil || len(remote) > 0 {
 			continue
 		}
-		if slices.Contains(m.orphans(), full) && m.env.Pools.DeleteVolumes([]string{full}) == nil {
-			m.env.Log.Infof("volume %s belonged to no snapshot of a VM, and was deleted", full)
+		if slices.Contains(h.orphans(), full) && h.env.Pools.DeleteVolumes([]string{full}) == nil {
+			h.env.Log.Infof("volume %s belonged to no snapshot of a VM, and was deleted", full)
 		}
 	}
 }
 
-func (m *Manager) orphans() (all []string) {
+func (h *Housekeeper) orphans() (all []string) {
 	var parts []string
-	for _, p := range m.env.Pools.Stores() {
+	for _, p := range h.env.Pools.Stores() {
 		for _, v := range p.Volumes() {
 			_, name, _ := strings.Cut(v.Name, "@")
 			if _, _, is := cutCheckpoint(v.Name); v.Snapshot && !is && (isBackup(name) || strings.HasPrefix(name, scheduled) || name == v1.SavedState || name == probe) {
@@ -122,12 +110,12 @@ func (m *Manager) orphans() (all []string) {
 		}
 	}
 	names := map[string]bool{}
-	for _, c := range m.checkpoints() { // afterwards, since a checkpoint is older than its parts
+	for _, c := range h.snapshots.checkpoints() { // afterwards, since a checkpoint is older than its parts
 		names[c.name] = true
 	}
 	names[probe] = names[v1.SavedState] // only a VM that resumes has one
 	for _, full := range parts {
-		if volume, name, _ := strings.Cut(full, "@"); !names[name] && m.wouldSeeCheckpoint(volume, name) {
+		if volume, name, _ := strings.Cut(full, "@"); !names[name] && h.wouldSeeCheckpoint(volume, name) {
 			all = append(all, full)
 		}
 	}
@@ -136,50 +124,35 @@ func (m *Manager) orphans() (all []string) {
 
 // wouldSeeCheckpoint reports whether this node would list the checkpoint of a volume's snapshot. A local VM's
 // checkpoint may lie in a pool of its own node, and a member of an earlier version may be writing one.
-func (m *Manager) wouldSeeCheckpoint(volume, name string) bool {
-	if m.env.Pools.ClusterPool(volume) == nil {
+func (h *Housekeeper) wouldSeeCheckpoint(volume, name string) bool {
+	if h.env.Pools.ClusterPool(volume) == nil {
 		return true
 	}
-	return slices.ContainsFunc(m.env.VMs.VolumeUsers()[volume], m.looksAfter) && !slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
-		shared := m.env.Pools.ClusterPool(p.Name)
+	return slices.ContainsFunc(h.env.VMs.VolumeUsers()[volume], h.looksAfter) && !slices.ContainsFunc(h.env.Pools.Stores(), func(p storage.NamedStore) bool {
+		shared := h.env.Pools.ClusterPool(p.Name)
 		return shared != nil && shared.MakesVolume(func(other string) bool { return strings.Contains(other, "@"+name) })
 	})
 }
 
 // seesAllPools reports whether the node can read its own pools, and all that its VMs name.
-func (m *Manager) seesAllPools() bool {
-	for volume := range m.env.VMs.VolumeUsers() {
-		if _, _, err := m.env.Pools.Volume(volume); err != nil {
+func (h *Housekeeper) seesAllPools() bool {
+	for volume := range h.env.VMs.VolumeUsers() {
+		if _, _, err := h.env.Pools.Volume(volume); err != nil {
 			return false
 		}
 	}
-	return !m.hasUnusablePool()
+	return !h.snapshots.hasUnusablePool()
 }
 
-// DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted, and its saved state.
-func (m *Manager) DeleteBackups(vm string, identity vmid.Identity) {
-	deleted := owner{names: identity.Names(vm), identity: identity}
-	for _, c := range m.checkpoints() {
-		if _, _, ok := deleted.nameIn(c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState {
-			continue
-		}
-		kept, _ := m.List(c.vm) // the snapshots of a twin or a namesake
-		if slices.ContainsFunc(kept, func(s Snapshot) bool { return s.volume == c.full() }) {
-			continue
-		}
-		about, _ := m.header(c.pool, c.full(), c.Name) // remove reports an error
-		if identity.ID() != "" && about != nil && !deleted.owns(about) {
-			continue
-		}
-		user, err := m.namesakeUsing(vm, about)
-		if user != "" {
-			continue
-		}
-		if err == nil || about.Node == "" || about.Node == m.env.VMs.HA().Self() {
-			err = m.remove(c.full())
-		}
-		if err != nil {
-			m.env.Log.Warnf("VM %s: snapshot %s stays: %v", vm, c.name, err)
+// tidyMoves deletes the superseded checkpoints of the VMs that this node looks after.
+func (h *Housekeeper) tidyMoves() {
+	type snapshot struct{ vm, name string }
+	seen := map[snapshot]bool{}
+	for _, c := range slices.DeleteFunc(h.snapshots.checkpoints(), h.snapshots.unreachable) {
+		if s := (snapshot{c.vm, c.name}); !seen[s] {
+			seen[s] = true
+		} else if h.looksAfter(c.vm) {
+			h.snapshots.jobs.ifIdle(c.vm, func() { _ = h.snapshots.deleteSupersededIfDecided(c.vm) }) // else the next time
 		}
 	}
 }

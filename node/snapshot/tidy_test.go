@@ -21,7 +21,7 @@ func volumeNames(n *node.Node) (all []string) {
 }
 
 func backUpOnce(t *testing.T, n *node.Node) (base string) {
-	export, err := n.Snapshots.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
+	export, err := n.Exports.Export(t.Context(), "web", v1.NewExport{Owner: "abcd"})
 	require.NoError(t, err)
 	require.NoError(t, export.Close())
 	return export.Snapshot.Name
@@ -34,8 +34,8 @@ func TestTidyLeavesAVMAloneWhileItIsRenamed(t *testing.T) {
 		v, err := n.VMs.Find("web")
 		require.NoError(t, err)
 		require.NoError(t, n.Snapshots.Rename(t.Context(), "web", "shop", func() error {
-			n.Snapshots.Tidy()
-			defer n.Snapshots.Tidy()
+			n.Housekeeper.Tidy()
+			defer n.Housekeeper.Tidy()
 			return n.Editor.Rename(v, "shop")
 		}))
 		require.ElementsMatch(t, []string{"web", "web@" + base, "shop@" + base + "+vm"}, volumeNames(n))
@@ -53,7 +53,7 @@ func TestTidyDeletesWhatFailuresLeaveOfOwnSnapshots(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, c.Commit())
 		}
-		n.Snapshots.Tidy()
+		n.Housekeeper.Tidy()
 		require.ElementsMatch(t, []string{"web", "web@mine", "web@" + whole, "web@" + whole + "+vm"}, volumeNames(n))
 	})
 }

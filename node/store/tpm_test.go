@@ -180,7 +180,7 @@ func TestCloneAndRevertFailUnlessTheTPMIsStored(t *testing.T) {
 		require.NoError(t, v.Stop())
 		fillStore(t, n)
 
-		c, err := n.Snapshots.Clone("desk", "copy", snapshot.CloneOptions{})
+		c, err := n.Clones.Clone("desk", "copy", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		c.KeepTPM = true
 		require.ErrorIs(t, c.Run(t.Context(), func(uint64) {}), state.ErrTooMuch)
@@ -197,7 +197,7 @@ func TestCloneOfARunningVMHasTheTPMOfItsDisks(t *testing.T) {
 		require.NoError(t, n.Editor.Define("desk", []byte("{name: desk, memory: 8M, firmware: uefi, tpm: true, agent: true, disks: [{volume: main/desk}]}"), ""))
 		require.NoError(t, find(t, n, "desk").Start())
 		nodetest.AskTPM(t, n, "desk", tpmtest.Write, "old")
-		c, err := n.Snapshots.Clone("desk", "copy", snapshot.CloneOptions{})
+		c, err := n.Clones.Clone("desk", "copy", snapshot.CloneOptions{})
 		require.NoError(t, err)
 		c.KeepTPM = true
 		require.NoError(t, c.Run(t.Context(), func(uint64) { nodetest.AskTPM(t, n, "desk", tpmtest.Write, "new") }))

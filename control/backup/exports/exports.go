@@ -92,7 +92,7 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 		return v1.Export{}, err
 	}
 	defer s.Events.Changed("volumes")
-	x, err := s.Node.Snapshots.Export(ctx, vmName, n)
+	x, err := s.Node.Exports.Export(ctx, vmName, n)
 	if err == nil {
 		if err = s.identify(x, vm); err != nil {
 			err = errors.Join(err, x.Close())

@@ -34,8 +34,8 @@ func Check(u users.User, n v1.NewExport) error {
 // makeRoom deletes what failed exports of a key have left, and limits the snapshots of all keys.
 func (s *Manager) makeRoom(vmName string, n v1.NewExport) error {
 	keep := []string{n.Base.Name, n.Resume.Name}
-	failed := s.Node.Snapshots.PruneBases(vmName, n.Key, keep...)
-	all, err := s.Node.Snapshots.Bases(vmName)
+	failed := s.Node.Exports.PruneBases(vmName, n.Key, keep...)
+	all, err := s.Node.Exports.Bases(vmName)
 	if err != nil || len(all) < maxKeyedSnapshots || n.Resume.Name != "" {
 		return err
 	}
@@ -58,11 +58,11 @@ func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 		if e := s.find(func(e *export) bool { return e.owner == owner && e.isOf(vm) }); e != nil && !slices.Contains(b.Keep, e.Snapshot.Name) {
 			_ = s.end(e) // its client has given it up
 		}
-		if err := s.Node.Snapshots.PruneBases(vmName, b.Key, b.Keep...); err != nil {
+		if err := s.Node.Exports.PruneBases(vmName, b.Key, b.Keep...); err != nil {
 			return x, err
 		}
 	}
-	all, err := s.Node.Snapshots.Bases(vmName)
+	all, err := s.Node.Exports.Bases(vmName)
 	x = v1.ExportSource{Snapshots: []v1.SnapshotRef{}, Running: s.VMs.IsRunning(vmName)}
 	if identity, err := s.Node.VMs.Identity(vmName); err == nil {
 		x.Identity = backup.IdentityOf(identity)

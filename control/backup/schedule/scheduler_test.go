@@ -21,7 +21,6 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/internal/vmid"
-	"ringo/memory/budget"
 	"ringo/node/health"
 	"ringo/node/log"
 )

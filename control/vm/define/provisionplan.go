@@ -146,7 +146,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 				return nil, nil, err
 			}
 		}
-		if p.clone, err = p.Node.Snapshots.Clone(p.From, p.Name, snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt}); err != nil {
+		if p.clone, err = p.Node.Clones.Clone(p.From, p.Name, snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt}); err != nil {
 			return nil, nil, fault.Field("from", "%s", fault.Summary(err))
 		}
 		if p.fromTemplate() {

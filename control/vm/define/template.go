@@ -34,10 +34,10 @@ func (s *Editor) prepareConversion(d *bundle.VM) error {
 		return err
 	}
 	if d.Template {
-		return s.Node.Snapshots.CheckTemplate(d)
+		return s.Node.Clones.CheckTemplate(d)
 	}
 	defer s.Events.Changed("volumes")
-	return s.Node.Snapshots.Unseal(d)
+	return s.Node.Clones.Unseal(d)
 }
 
 func (p *provisioning) fromTemplate() bool { return p.clone != nil && p.clone.Source().Template }

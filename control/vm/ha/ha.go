@@ -49,7 +49,7 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if why := h.Node.Config.WouldReturn(name); why != "" {
 		return v1.VM{}, errcode.Conflict.New("the VM "+name+" cannot be protected: "+why, "")
 	}
-	if err := h.Node.Snapshots.CheckProtect(name); err != nil {
+	if err := h.Node.Hibernation.CheckProtect(name); err != nil {
 		return v1.VM{}, err
 	}
 	if node := h.runsElsewhere(ctx, name); node != "" {

@@ -37,7 +37,7 @@ func (s *Manager) planHibernate(name string, pre version.Precondition) (*vm.VM, 
 	if err != nil {
 		return nil, err
 	}
-	return v, cmp.Or(s.Node.Level().Require(release.Level04, "hibernation"), s.Node.Snapshots.CheckHibernate(v))
+	return v, cmp.Or(s.Node.Level().Require(release.Level04, "hibernation"), s.Node.Hibernation.CheckHibernate(v))
 }
 
 func (s *Manager) hibernate(ctx context.Context, t *task.Task, u users.User, v *vm.VM) error {
@@ -91,5 +91,5 @@ func (s *Manager) DiscardSavedState(name string, pre version.Precondition) error
 		return err
 	}
 	defer s.VMs.Events.Changed("volumes")
-	return s.Node.Snapshots.Discard(name)
+	return s.Node.Hibernation.Discard(name)
 }
