@@ -148,7 +148,7 @@ func New(c Config) *Control {
 	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
 	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables}
 	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
-	x.Keys = &nodekeys.Manager{Node: n, Cluster: cluster, Users: c.Users}
+	x.Keys = &nodekeys.Manager{Config: n.Config, Cluster: cluster, Users: c.Users}
 	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
 	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
 	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
@@ -159,7 +159,9 @@ func New(c Config) *Control {
 		Self: cluster.Self, Table: x.Tables.Table("acme"), Certificates: x.Users, Tasks: l.Tasks, Log: l.Log, Level: n.Level, Dial: c.Dial,
 		ListenHTTP: func() (net.Listener, error) { return n.Networks.Listen(bundle.RoleManagement, 80) },
 	}
-	x.Waker = &wake.Waker{Node: n, Cluster: cluster, Tasks: l.Tasks, Addresses: x.Tables.Table("wake-addresses")}
+	x.Waker = &wake.Waker{
+		Log: n.Log, HA: n.HA, Networks: n.Networks, Cluster: cluster, Tasks: l.Tasks, Addresses: x.Tables.Table("wake-addresses"),
+	}
 	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
 	x.Library, x.Fetches = &nas.Library{Shares: n.Shares}, volume.NewFetches(l.Uploads, c.Dial)
 	scheduler := schedule.New(schedule.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
@@ -176,9 +178,11 @@ func New(c Config) *Control {
 	}
 	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
-	x.Checker = &check.Checker{Node: n, Cluster: cluster, Host: x.Host, Overview: x.Overview, Pinger: networks.Pinger{Networks: n.Networks}}
+	x.Checker = &check.Checker{
+		Config: n.Config, Networks: n.Networks, Cluster: cluster, Host: x.Host, Overview: x.Overview, Pinger: networks.Pinger{Networks: n.Networks},
+	}
 	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
-	x.Guests = &guests.Manager{Node: n}
+	x.Guests = &guests.Manager{VMs: n.VMs}
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
 	x.Editor = &define.Editor{
 		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,
@@ -203,7 +207,7 @@ func New(c Config) *Control {
 
 	x.Settings = &configuration.Settings{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, VMs: x.VMs, Shared: x.Shared}
 	x.Shares = &nas.Manager{Shares: n.Shares, LUNs: n.SAN, Cluster: cluster, Definitions: definitions}
-	x.Cluster = &membership.Manager{Node: n, Cluster: cluster, Users: c.Users, Shared: x.Shared}
+	x.Cluster = &membership.Manager{Config: n.Config, Networks: n.Networks, Pools: n.Pools, Cluster: cluster, Users: c.Users, Shared: x.Shared}
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
 	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
 
@@ -211,7 +215,7 @@ func New(c Config) *Control {
 	x.Thresholds = &thresholds.Rules{Node: n, Table: x.Tables.Table("alert-rule"), Meter: x.Load, Pools: l.Volumes.Pools, Machine: c.Machine}
 
 	x.Replicas = x.newReplicas(cluster, c.Dial)
-	x.Discovery = &discovery.Finder{Node: n, Heap: l.Heap}
+	x.Discovery = &discovery.Finder{NAS: n.Shares, SAN: n.SAN, Heap: l.Heap}
 	x.BackupTargets = &catalog.Manager{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
 		OpenStore: c.OpenTarget,

@@ -17,7 +17,8 @@ import (
 	"ringo/control/networks"
 	"ringo/control/node/host"
 	"ringo/control/user/users"
-	"ringo/node"
+	"ringo/node/network"
+	"ringo/node/store"
 )
 
 // The time limits of the steps add up to less than a client's timeout.
@@ -33,7 +34,8 @@ const (
 
 // Checker runs checks, and takes part in the checks of other nodes. It is safe for concurrent use.
 type Checker struct {
-	Node     *node.Node
+	Config   *store.Config
+	Networks *network.Manager
 	Cluster  *peers.Cluster
 	Host     *host.Host
 	Overview *overview.Collector

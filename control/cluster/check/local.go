@@ -47,7 +47,7 @@ func (c *Checker) Ping(ctx context.Context, network string, p v1.Ping) (v1.PingR
 
 // Facts returns what the checking node needs to know about this node.
 func (c *Checker) Facts(ctx context.Context) (v1.CheckFacts, error) {
-	m := c.Node.Networks
+	m := c.Networks
 	f := v1.CheckFacts{
 		Networks: append([]v1.Network{}, c.Host.Networks()...), NICs: append([]v1.NIC{}, c.Host.NICs()...),
 		Gateways: map[string][]string{}, Witnesses: map[string]string{},
@@ -59,7 +59,7 @@ func (c *Checker) Facts(ctx context.Context) (v1.CheckFacts, error) {
 			}
 		}
 	}
-	if b := c.Node.Config.Bundle(); b != nil {
+	if b := c.Config.Bundle(); b != nil {
 		for _, san := range b.SANs {
 			for _, portal := range san.Portals {
 				f.Portals = append(f.Portals, v1.CheckPortal{SAN: san.Name, Address: portal, Network: m.NetworkTo(bundle.RoleStorage, portal)})
@@ -113,7 +113,7 @@ func (c *Checker) Beacons(ctx context.Context, b v1.Beacons) ([]v1.BeaconsHeard,
 	all, errs := make([]v1.BeaconsHeard, len(b.Networks)), make([]error, len(b.Networks))
 	var running sync.WaitGroup
 	for i, name := range b.Networks {
-		w := c.Node.Networks.Find(name)
+		w := c.Networks.Find(name)
 		if w == nil {
 			errs[i] = fault.Field("networks", "there is no network %q", name)
 			continue

@@ -23,15 +23,19 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/vm/vms"
 	"ringo/internal/release"
-	"ringo/node"
+	"ringo/node/network"
+	"ringo/node/storage"
+	"ringo/node/store"
 )
 
 // Manager changes the membership of the cluster, and its quorum disk.
 type Manager struct {
-	Node    *node.Node
-	Cluster *peers.Cluster
-	Users   *users.Registry
-	Shared  *configuration.Shared
+	Config   *store.Config
+	Networks *network.Manager
+	Pools    *storage.Pools
+	Cluster  *peers.Cluster
+	Users    *users.Registry
+	Shared   *configuration.Shared
 }
 
 // Create makes a cluster of this node alone.
@@ -100,8 +104,8 @@ func errCannotJoin(to string, err error) error {
 
 // settingsAbove describes the settings of this node that require a level above the given one.
 func (c *Manager) settingsAbove(level release.Level) []string {
-	later := levels.Above(level, c.Node.Config.Bundle().Config())
-	for _, w := range c.Node.Networks.List() {
+	later := levels.Above(level, c.Config.Bundle().Config())
+	for _, w := range c.Networks.List() {
 		if level < release.Level04 && w.HasGuestOnlyVLAN() {
 			later = append(later, "a vlan without addresses in the network "+w.Name)
 		}
@@ -134,7 +138,7 @@ func (c *Manager) Leave(ctx context.Context, force bool) error {
 
 // Remove removes a dead member.
 func (c *Manager) Remove(ctx context.Context, name string) error {
-	if pools := c.Node.Pools.Cluster(); pools != nil && name != c.Cluster.Self {
+	if pools := c.Pools.Cluster(); pools != nil && name != c.Cluster.Self {
 		if err := pools.FenceNode(ctx, name); err != nil {
 			return err
 		}

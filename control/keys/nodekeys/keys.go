@@ -18,8 +18,8 @@ import (
 	"ringo/control/fault"
 	"ringo/control/user/users"
 	"ringo/internal/oplock"
-	"ringo/node"
 	"ringo/node/log"
+	"ringo/node/store"
 )
 
 // keysTimeout bounds the wait for a member to describe its keys, or for a witness to store new ones.
@@ -27,7 +27,7 @@ const keysTimeout = 5 * time.Second
 
 // Manager describes the keys of the cluster's members, and performs the steps of a key rotation.
 type Manager struct {
-	Node    *node.Node
+	Config  *store.Config
 	Cluster *peers.Cluster
 	Users   *users.Registry
 
@@ -52,7 +52,7 @@ func (k *Manager) List(ctx context.Context, u users.User, q v1.KeysQuery) []v1.N
 
 func (k *Manager) own() v1.NodeKeys {
 	x := k.Users.Keys().Describe()
-	x.Stateless = k.Node.Config.Store().Device() == ""
+	x.Stateless = k.Config.Store().Device() == ""
 	return x
 }
 
@@ -120,7 +120,7 @@ func (k *Manager) apply(u v1.KeyUpdate) (v1.NodeKeys, error) {
 	if err != nil {
 		return v1.NodeKeys{}, errcode.Conflict.New(err.Error(), "use the newest copy of the key folder")
 	}
-	if err := k.Node.Config.Store().SaveKeys(next); err != nil {
+	if err := k.Config.Store().SaveKeys(next); err != nil {
 		return v1.NodeKeys{}, errcode.Internal.New("the keys cannot be stored on node.state: "+err.Error(), "repair node.state")
 	}
 	if k.Cluster.Member != nil {

@@ -3,8 +3,9 @@ package discovery
 import (
 	"ringo/internal/limits"
 	"ringo/memory/budget"
-	"ringo/node"
 	"ringo/node/log"
+	"ringo/node/storage/san"
+	"ringo/node/storage/shares"
 )
 
 // heapBytes is the host memory that one discovery reserves.
@@ -12,7 +13,8 @@ const heapBytes = 8 << 20
 
 // Finder discovers shares and SAN targets. It is safe for concurrent use.
 type Finder struct {
-	Node *node.Node
+	NAS  *shares.Manager
+	SAN  *san.Manager
 	Heap *budget.Account
 }
 

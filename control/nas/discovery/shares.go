@@ -23,7 +23,7 @@ const (
 // Shares lists the exports or the shares of a server.
 func (f *Finder) Shares(ctx context.Context, q v1.ShareQuery) (v1.FoundShares, error) {
 	found := v1.FoundShares{Shares: []v1.FoundShare{}}
-	c, err := f.Node.Shares.Config(strings.TrimSpace(q.URL), q.Secret)
+	c, err := f.NAS.Config(strings.TrimSpace(q.URL), q.Secret)
 	switch {
 	case err != nil:
 		return found, fault.Field("url", "%v", err)

@@ -27,7 +27,7 @@ func (f *Finder) Targets(ctx context.Context, q v1.SANQuery) (v1.FoundTargets, e
 		return v1.FoundTargets{}, err
 	}
 	defer f.Heap.Give(heapBytes)
-	d, err := f.Node.SAN.Discover(ctx, query)
+	d, err := f.SAN.Discover(ctx, query)
 	switch {
 	case errors.Is(err, iscsi.ErrAuth):
 		return v1.FoundTargets{}, errcode.Conflict.Suggest(fmt.Sprintf("%s refuses to list its targets for %s", query.Portal, d.Initiator),

@@ -21,7 +21,9 @@ import (
 	"ringo/internal/limits"
 	"ringo/internal/wait"
 	"ringo/network/ether"
-	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/network"
+	"ringo/node/vm"
 )
 
 const (
@@ -36,9 +38,11 @@ const (
 
 // Waker powers other members on.
 type Waker struct {
-	Node    *node.Node
-	Cluster *peers.Cluster
-	Tasks   *task.Manager
+	Log      *log.Log
+	HA       *vm.HA
+	Networks *network.Manager
+	Cluster  *peers.Cluster
+	Tasks    *task.Manager
 	// Addresses holds each member's MAC addresses, concatenated. Only that member writes them.
 	Addresses replicated.Table
 }
@@ -48,7 +52,7 @@ func (w *Waker) Run(ctx context.Context) {
 	for warned := false; wait.Sleep(ctx, interval); {
 		err := w.record()
 		if err != nil && !warned {
-			w.Node.Log.Warnf("the other nodes cannot power this node on: %v", err)
+			w.Log.Warnf("the other nodes cannot power this node on: %v", err)
 		}
 		warned = err != nil
 	}
@@ -57,12 +61,12 @@ func (w *Waker) Run(ctx context.Context) {
 func (w *Waker) record() error {
 	self, others := w.Cluster.Self, w.Cluster.OtherNodes()
 	for name := range w.Addresses.All() {
-		if name != self && !slices.Contains(others, name) && w.Cluster.Leased() && w.Node.HA.Leads() {
+		if name != self && !slices.Contains(others, name) && w.Cluster.Leased() && w.HA.Leads() {
 			w.Addresses.DeleteLater(name)
 		}
 	}
 	var record []byte
-	nics := w.Node.Networks.NICs()
+	nics := w.Networks.NICs()
 	for _, nic := range nics[:min(len(nics), maxNICs)] {
 		record = append(record, nic.MAC[:]...)
 	}
@@ -101,7 +105,7 @@ func (w *Waker) wake(ctx context.Context, t *task.Task, name string, within time
 	}
 	t.SetStep("waiting for "+name+" to boot", 0)
 	for start := time.Now(); ctx.Err() == nil; {
-		networks := w.Node.Networks.Wake(targets)
+		networks := w.Networks.Wake(targets)
 		switch {
 		case len(networks) == 0:
 			return errcode.Conflict.New("this node has no network with a link", "ask another node")

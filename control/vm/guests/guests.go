@@ -9,9 +9,9 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/fault"
-	"ringo/node"
 	"ringo/node/guestagent"
 	"ringo/node/health"
+	"ringo/node/vm"
 )
 
 const (
@@ -22,10 +22,10 @@ const (
 )
 
 // Manager talks to the guest agents of this node's VMs. It is safe for concurrent use.
-type Manager struct{ Node *node.Node }
+type Manager struct{ VMs *vm.Manager }
 
 func (m *Manager) agent(name string) (*guestagent.Client, error) {
-	v, err := m.Node.VMs.Find(name)
+	v, err := m.VMs.Find(name)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (m *Manager) WriteFile(ctx context.Context, name, path string, r io.Reader,
 
 // Problems returns one problem for each VM that has a nearly full file system.
 func (m *Manager) Problems() (all []health.Problem) {
-	for _, v := range m.Node.VMs.List() {
+	for _, v := range m.VMs.List() {
 		g := v.Agent().Guest()
 		if g == nil {
 			continue
