@@ -171,12 +171,12 @@ func New(c Config) *Control {
 		Scheduler: scheduler,
 	}
 	x.Exports = &exports.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, VMs: x.VMs}
-	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs}
+	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
+	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs, Locator: x.Locator}
 	x.Host = &host.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
 		Moves: x.Migrations.Outgoing, Update: rollout.Status, Renewed: x.ACME.Renews, Software: c.Software, Machine: c.Machine,
 	}
-	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
 	x.Checker = &check.Checker{
 		Config: n.Config, Networks: n.Networks, Cluster: cluster, Host: x.Host, Overview: x.Overview, Pinger: networks.Pinger{Networks: n.Networks},

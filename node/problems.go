@@ -45,8 +45,10 @@ func (n *Node) Problems() (all []health.Problem) {
 		if why := v.AutostartFailure(); why != nil {
 			all = append(all, health.Criticalf(health.Autostart, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
 		}
-		if v.IsTwin() {
-			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the local VM %s has the name of a protected VM, and may be a second copy of it; delete or rename it", v.Name()))
+		if node := n.VMs.TakenBy(v.ID()); node != "" {
+			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the node %s has taken the VM %s over while this node was lost, so this node's copy does not start; delete one of the two", node, v.Name()))
+		} else if v.IsTwin() {
+			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the local VM %s is, or may be, a second copy of a protected VM; delete it, or rename it if it only has the same name", v.Name()))
 		}
 		if why := v.NVRAM().Problem(); why != nil {
 			all = append(all, health.Warningf(health.NVRAM, "vm "+v.Name(), "the VM %s %v", v.Name(), why))

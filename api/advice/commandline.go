@@ -128,6 +128,8 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.PromoteUnplanned:           "if the source is lost, promote with --unplanned",
 	remedy.ProtectFaultTolerant:       "use ringoctl vm protect {subject} --fault-tolerant",
 	remedy.ReaddDisk:                  "to reuse it, take it out with ringoctl pool remove, and add it with --erase",
+	remedy.RecoverUnfenced:            "make sure that its node is off, and then add --force",
+	remedy.RecoverVM:                  "if that node stays away, start the VM on another: ringoctl vm recover {subject}",
 	remedy.ReduceFailoverCapacity:     "make room, or give that capacity up with ringoctl cluster set --failover 0",
 	remedy.RegisterACME:               "create one with ringoctl acme register",
 	remedy.ReleaseBackup:              "ringoctl backup keep --release {quoted subject} releases it",

@@ -55,6 +55,11 @@ func (v VMs) RenameWith(ctx context.Context, name, version string, r v1.Rename) 
 	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/rename", version, r)
 }
 
+// Recover starts a task that moves a VM without HA from its lost node to the node that answers.
+func (v VMs) Recover(ctx context.Context, name string, r v1.Recover) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/recover", "", r)
+}
+
 // DeleteWithDisks deletes a stopped VM, and moves the volumes that only it uses to the trash.
 func (v VMs) DeleteWithDisks(ctx context.Context, name, version string, d v1.DeleteWithDisks) ([]v1.DeletedVolume, error) {
 	return call[[]v1.DeletedVolume](ctx, v.c, http.MethodPost, vmPath(name)+"/delete-with-disks", version, d)

@@ -126,6 +126,12 @@ type Rename struct {
 	Hibernate bool   `json:"hibernate,omitempty" doc:"until the upgrade to 0.5 is final: a VM that is on hibernates, and resumes under its new name. Afterwards it is renamed at once in any case"`
 }
 
+// Recover is the body of POST /v1/vms/NAME/recover.
+type Recover struct {
+	Start bool `json:"start,omitempty" doc:"also start it"`
+	Force bool `json:"force,omitempty" doc:"its node is known to be off; without this, a VM is refused unless that node can be locked out of its disks"`
+}
+
 // DeleteWithDisks is the body of POST /v1/vms/NAME/delete-with-disks.
 type DeleteWithDisks struct {
 	Snapshots  bool `json:"snapshots,omitempty" doc:"also delete its snapshots, permanently; without this a VM with snapshots is refused"`

@@ -25,8 +25,8 @@ type raftState struct {
 	compacted   uint64
 	applying    bool
 
-	// Bytes of the changes with NVRAM since the last compaction, and of the state's NVRAM then.
-	nvramLogged, nvramAllowed int
+	// Bytes of the changes with NVRAM or inventories since the last compaction, and of both in the state then.
+	largeLogged, largeAllowed int
 
 	pendingReady *raft.Ready // waits for pendingWrite
 	pendingWrite *Write      // not yet durable
@@ -193,7 +193,7 @@ func (c *Core) written(w *Write) {
 func (c *Core) finishReady(r *raft.Ready) {
 	if !raft.IsEmptySnap(r.Snapshot) {
 		must(c.log.ApplySnapshot(r.Snapshot))
-		c.compacted, c.nvramLogged = r.Snapshot.GetMetadata().GetIndex(), 0
+		c.compacted, c.largeLogged = r.Snapshot.GetMetadata().GetIndex(), 0
 		c.restore(r.Snapshot)
 		if c.node == nil {
 			return // a snapshot of another version
@@ -311,8 +311,8 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 		return
 	}
 	c.state.AddToSum(e.GetData())
-	if change.SetNVRAM != nil || change.MoveNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
-		c.nvramLogged += len(e.GetData())
+	if change.Report != nil || change.SetNVRAM != nil || change.MoveNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
+		c.largeLogged += len(e.GetData())
 	}
 	owners := c.ownersBefore(change)
 	names, err := c.state.Apply(change, e.GetTerm())
@@ -330,8 +330,8 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 	c.requests.complete(c, change.Request, err)
 }
 
-// leastNVRAMLogged is how many bytes of changes with NVRAM the log may always have.
-const leastNVRAMLogged = 16 << 10
+// leastLargeLogged is how many bytes of changes with NVRAM or inventories the log may always have.
+const leastLargeLogged = 16 << 10
 
 // compact keeps the log short. Guests cause large changes, by their NVRAM, and these never take
 // much more room than the state has for it.
@@ -339,7 +339,7 @@ func (c *Core) compact() {
 	if c.node == nil || c.state == nil {
 		return
 	}
-	large := c.nvramLogged > leastNVRAMLogged && c.nvramLogged > c.nvramAllowed
+	large := c.largeLogged > leastLargeLogged && c.largeLogged > c.largeAllowed
 	if !large && c.applied < c.compacted+2*c.o.Keep {
 		return
 	}
@@ -348,7 +348,7 @@ func (c *Core) compact() {
 	if !large {
 		c.compacted -= c.o.Keep
 	}
-	c.nvramLogged, c.nvramAllowed = 0, c.state.NVRAMBytes()
+	c.largeLogged, c.largeAllowed = 0, c.state.NVRAMBytes()+c.state.InventoryBytes()
 	must(c.log.Compact(c.compacted))
 }
 

@@ -22,7 +22,8 @@
 //   - upgrades: level, features, processor;
 //   - running HA VMs: host, fence, refuse, multipath, redefine, stamps, twins;
 //   - requests about HA VMs: vms, stopped, migrate, transfer, rules, capacity, allocatable;
-//   - their data: nvram*, pools, encryption;
+//   - VMs without HA: inventory, recover;
+//   - the data of HA VMs: nvram*, pools, encryption;
 //   - fault tolerance: faulttolerant, secondaries, and package ftvm.
 //
 // Locks: Member.change serializes Create, Join, Leave, Close and SetKeys. session.transferring, admitting and

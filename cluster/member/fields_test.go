@@ -23,6 +23,7 @@ import (
 var laterFields = map[string]string{
 	"nothing: no change depends on it":     "state.Policy.level",
 	"VMs get no IDs":                       "state.Change.assign-ids state.VM.key catalog.Holder.label",
+	"members report no inventories":        "state.State.inventories state.Change.report state.Change.take-over",
 	"state.Processor.At":                   "state.Processor.nested",
 	"their keys in config/levels":          "state.VM.nested state.VM.faultTolerant state.VM.secondarySite",
 	"only fault-tolerant VMs have them":    "state.Change.secondary state.VM.secondaries state.VM.dropped state.VM.promoted",

@@ -64,6 +64,13 @@ func (s *session) Renamed() (all []vm.Renamed) {
 				all = append(all, vm.Renamed{Name: v.Name, Identity: v.Identity})
 			}
 		}
+		for node, inventory := range st.Inventories {
+			for _, v := range inventory {
+				if node != s.m.Self() && !v.Taken.Done && len(v.Identity.Former()) > 0 {
+					all = append(all, vm.Renamed{Name: v.Name, Identity: v.Identity})
+				}
+			}
+		}
 	})
 	return all
 }

@@ -49,6 +49,7 @@ type session struct {
 	writers      writerIndex   // redefining protects it
 	nvramTurn    chan struct{} // holds a token while NVRAM is proposed
 	peeks        nvramPeeks
+	reporter     reporter
 	transferring oplock.Mutex // held while a store.Transfer is worked on
 	admitting    oplock.Mutex // so that the changes of this node do not overtake each other; see admit
 
@@ -150,6 +151,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.work.Go(func() { s.finishChanges(sessionCtx) })
 	s.work.Go(func() { s.placeNVRAMs(sessionCtx) })
 	s.work.Go(func() { s.followLevel(sessionCtx) })
+	s.work.Go(func() { s.keepInventory(sessionCtx) })
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	return s, nil
 }

@@ -68,12 +68,13 @@ func TestStoppedVMHasNothingPending(t *testing.T) {
 }
 
 func TestAdviceOnVolumes(t *testing.T) {
-	at(t, servertest.New(t), "ann")
+	s := at(t, servertest.New(t), "ann")
 	_, _, errOut := call("vm", "set", "demo", "--add-disk", "10000001")
 	require.Contains(t, errOut, "must be a multiple of")
 	require.NotContains(t, errOut, "beyond the end")
 
 	ok(t, "volume", "create", "main/data", "1M")
-	ok(t, "volume", "delete", "main/data", "--yes")
+	refused(t, "in use by the VM demo", "volume", "delete", "main/data", "--yes")
+	s.MoveToTrash("main/data")
 	refused(t, "volume restore main/data", "vm", "start", "demo")
 }

@@ -50,6 +50,7 @@ func TestDestructiveCommandsAsk(t *testing.T) {
 	code, shown := onTerminal(t, "y\n", "volume", "resize", "main/data", "1M")
 	require.Equal(t, exitOK, code)
 	require.Contains(t, shown, "first 1M")
+	ok(t, "vm", "delete", "demo")
 	for _, args := range [][]string{{"volume", "resize", "main/data", "4M"}, {"volume", "delete", "--yes", "main/data"}} {
 		code, shown = onTerminal(t, "n\n", args...)
 		require.Equal(t, exitOK, code)

@@ -115,7 +115,7 @@ func (j *job) runCold(ctx context.Context) error {
 func (j *job) define(ctx context.Context) error {
 	name := j.plan.Name
 	d, err := j.Editor.Define(v1.NewDefinition{Text: string(j.plan.Definition), Force: true})
-	if err != nil && d.Name != "" && j.Editor.CheckNameFree(name) != nil { // the VM was stored despite the error, so keep its volumes
+	if _, absent := j.Editor.Node.VMs.Identity(name); err != nil && d.Name != "" && absent == nil { // the VM was stored despite the error, so keep its volumes
 		return err
 	} else if err != nil {
 		var volumes []string

@@ -50,13 +50,19 @@ type index struct {
 	catalogs map[string]*catalog.State // by pool
 	records  map[string]*catalog.Volume
 	users    map[string][]string // VMs, in any order and with repeats
-	names    map[string]string   // of the local VMs, by key
+	names    map[string]string   // of the VMs without HA, by key
 	starts   map[string][]any    // the name and start count of each VM on this node that uses the volume
 }
 
 func (m *Manager) newIndex() *index {
 	x := &index{manager: m, catalogs: map[string]*catalog.State{}, records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
 	x.names = map[string]string{}
+	for _, vm := range m.node.VMs.Remote() {
+		x.names[string(vm.ID)] = vm.Name
+		for _, volume := range vm.Volumes {
+			x.users[volume] = append(x.users[volume], vm.Name)
+		}
+	}
 	for _, vm := range m.node.VMs.Local() {
 		x.names[vm.Key()] = vm.Name()
 	}

@@ -2,7 +2,9 @@ package volume
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"strings"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -142,7 +144,25 @@ func (m *Manager) Delete(full string, pre version.Precondition) error {
 	if err := cmp.Or(m.node.Hibernation.CheckNotSaved(full, "delete the volume "+full), m.node.Snapshots.CheckDeleteVolume(full)); err != nil {
 		return err
 	}
-	return m.change(full, pre, storage.Store.MoveToTrash)
+	return m.change(full, pre, func(p storage.Store, name string) error {
+		if err := m.checkUnused(full); err != nil {
+			return err
+		}
+		return p.MoveToTrash(name)
+	})
+}
+
+// checkUnused refuses to delete a volume that a VM on any node has, whether that is on or off. Below level 0.5 it does
+// not know the VMs of a node that does not answer, and refuses for that reason.
+func (m *Manager) checkUnused(full string) error {
+	if _, absent := m.Find(full); absent != nil {
+		return nil // the deletion reports it
+	}
+	users, err := m.node.VMs.OtherUsers(context.Background(), "", []string{full})
+	if names := users[full]; len(names) > 0 {
+		return errcode.InUse.New("the volume "+full+" is in use by the VM "+strings.Join(names, ", "), "remove it from that VM first, or delete the VM with its disks")
+	}
+	return err
 }
 
 // SetCopies sets how many copies a volume of a cluster pool has.

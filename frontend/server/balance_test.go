@@ -58,7 +58,7 @@ func testBalance(t *testing.T) {
 	refused(t, http.StatusForbidden, b.As("oli").Do(t.Context(), http.MethodPost, "/v1/cluster/balance", p.Version, nil, nil))
 
 	// Something is in the way of the first choice.
-	require.NoError(t, b.do(http.MethodPost, "/v1/vms", v1.Definition{Name: "vm0", Memory: 8 * mib, Kernel: "talk"}, nil))
+	b.DefineNamesake("vm0")
 	refused(t, http.StatusPreconditionFailed, b.As("ann").Do(t.Context(), http.MethodPost, "/v1/cluster/balance", p.Version, nil, nil))
 	p = proposal(b)
 	require.Equal(t, []v1.BalanceMove{{VM: "vm1", From: "a", To: "b"}}, p.Moves)

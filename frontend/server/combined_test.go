@@ -89,7 +89,7 @@ func TestHibernationLeavesANamesakeAlone(t *testing.T) {
 	onRack(t, func(t *testing.T, r *rack) {
 		ctx := t.Context()
 		r.defineOn("tank", "db")
-		createOn(t, r.Nodes[1], "db")
+		r.Nodes[1].DefineNamesake("db")
 		completes(t, r.b)(r.b.Snapshots().Take(ctx, "db", v1.NewSnapshot{Name: "old"}))
 		r.act(v1.ActionStart)
 		completes(t, r.a)(r.a.VMs().Hibernate(ctx, "db", client.Any))
@@ -109,7 +109,7 @@ func TestAFailbackLeavesANamesakeAlone(t *testing.T) {
 	onRack(t, func(t *testing.T, r *rack) {
 		ctx := t.Context()
 		createOn(t, r.Nodes[0], "db")
-		createOn(t, r.Nodes[2], "db")
+		r.Nodes[2].DefineNamesake("db")
 		r.act(v1.ActionStart)
 		require.Contains(t, completes(t, r.a)(r.a.Cluster().Drain(ctx, v1.Drain{})), "db: migrated to b")
 		_, err := r.b.VMs().Act(ctx, "db", client.Any, v1.ActionStop)

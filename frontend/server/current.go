@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/v1"
 	"ringo/cluster/core"
@@ -30,7 +33,9 @@ func (s *Server) readsClusterState(r *http.Request) bool {
 	case "vms":
 		name, _, _ := strings.Cut(rest, "/")
 		_, absent := s.cfg.Node.VMs.Find(name)
-		return name != "" && absent != nil || r.URL.Query().Has("cluster")
+		return (name != "" || r.Method == http.MethodPost) && absent != nil || r.URL.Query().Has("cluster")
+	case "definitions", "provision": // a new VM's name must be free on all members
+		return true
 	case "cluster":
 		return r.Method == http.MethodGet
 	case "pools", "volumes":
@@ -46,4 +51,17 @@ func markPartial(ctx context.Context, missing []string) {
 	if h, ok := ctx.Value(headerKey{}).(http.Header); ok && len(missing) > 0 {
 		h.Set(v1.MissingHeader, strings.Join(missing, ", "))
 	}
+}
+
+// awaitReport holds the answer to a change of VMs back until the other members know of it. The client's next request may
+// go to any of them.
+func (s *Server) awaitReport(q *http.Request, op *huma.Operation) {
+	if s.cfg.Cluster != nil && slices.Contains(definingOperations, op.OperationID) {
+		s.cfg.Cluster.AwaitReport(q.Context())
+	}
+}
+
+// definingOperations change the definitions of VMs without a task.
+var definingOperations = []string{
+	"create-vm", "create-vm-text", "change-vm", "change-vm-text", "patch-vm", "delete-vm", "delete-vm-with-disks", "unprotect-vm", "apply-settings",
 }

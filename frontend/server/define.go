@@ -10,6 +10,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
+	"ringo/frontend/server/auth"
 )
 
 func defineRoutes(r *routes, c *control.Control) {
@@ -47,6 +48,10 @@ func defineRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}/text", "get-vm-text", "Show a VM's definition as it is written in ringo.yaml"),
 		func(ctx context.Context, in *Named) (*body[v1.Settings], error) {
+			if lost := auth.From(ctx).Lost; lost != nil {
+				markPartial(ctx, []string{lost.Node})
+				return bodyOf(visibleText(ctx, v1.Settings{Text: lost.Definition}))
+			}
 			text, err := c.Editor.VMText(in.Name)
 			if err != nil {
 				return nil, err

@@ -79,7 +79,7 @@ func TestDrainMovesOrNamesEveryVMAndBringsThemBack(t *testing.T) {
 		r.startDB()
 		r.advance(0, 0)
 		for _, s := range r.Nodes {
-			createOn(t, s, "router")
+			s.DefineNamesake("router")
 		}
 		_, err := r.a.VMs().Act(ctx, "router", client.Any, v1.ActionStart)
 		require.NoError(t, err)

@@ -64,7 +64,7 @@ func TestAnyMemberFindsAnyVM(t *testing.T) {
 		}
 		require.Equal(t, []string{"db@c:running"}, placements(t, a))
 
-		createOn(t, b, "db")
+		b.DefineNamesake("db")
 		time.Sleep(5 * time.Second)
 		_, err = ann.VMs().Get(ctx, "db")
 		refused(t, http.StatusConflict, err)
@@ -93,7 +93,10 @@ func TestTheVMsOfALostNodeStayListed(t *testing.T) {
 		_, err := ann.VMs().Get(ctx, "web")
 		require.NoError(t, err)
 		require.Less(t, time.Since(began), time.Second, "the lost node does not delay it")
-		_, err = ann.VMs().Get(ctx, "db")
+		lost, err := ann.VMs().Get(ctx, "db")
+		require.NoError(t, err)
+		require.Equal(t, []string{v1.StateUnknown, "b", "talk"}, []string{lost.State, ann.Missing(), lost.Definition.Kernel})
+		_, err = ann.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
 		refused(t, http.StatusBadGateway, err)
 		require.ErrorContains(t, err, "is on node b, which does not answer")
 		_, err = ann.VMs().Get(ctx, "new")

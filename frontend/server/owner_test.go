@@ -263,7 +263,7 @@ func TestAnOwnerCannotTakeTheNameOfAVMOnALostNode(t *testing.T) {
 		r.Nodes[2].Fail()
 		time.Sleep(time.Minute)
 		_, err := finish(t, dana)(dana.VMs().ProvisionFrom(ctx, "debian", v1.Provision{Name: "db", Protect: true}))
-		require.ErrorContains(t, err, "the node c has a VM db already")
+		require.ErrorContains(t, err, "it exists already on the node c")
 		completes(t, dana)(dana.VMs().ProvisionFrom(ctx, "debian", v1.Provision{Name: "web", Protect: true}))
 	}, "east/1")
 }

@@ -52,6 +52,10 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedChange[v1.Rename]) (*body[v1.Task], error) {
 			return taskBody(c.Editor.StartRename(userOf(ctx), in.Name, in.Body, in.check))
 		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/vms/{name}/recover", "recover-vm", "Move a VM without HA from its lost node to this node, if its disks are shared")),
+		func(ctx context.Context, in *namedBody[v1.Recover]) (*body[v1.Task], error) {
+			return taskBody(c.Editor.StartRecover(ctx, userOf(ctx), in.Name, in.Body))
+		})
 	add(r, v1.RoleOwn, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
 		func(ctx context.Context, in *namedChange[v1.DeleteWithDisks]) (*body[[]v1.DeletedVolume], error) {
 			return listOf(c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check))

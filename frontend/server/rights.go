@@ -99,6 +99,9 @@ func (s *Server) checkAccess(who *auth.Identity, vm string) error {
 
 // seesVM reports whether the user may see the VM of the request, whatever its name is by now.
 func (s *Server) seesVM(who *auth.Identity) bool {
+	if who.Lost != nil {
+		return who.Sees(who.Lost.Tags)
+	}
 	return who.Sees(s.control.VMs.Tags(who.VM.Selector()))
 }
 

@@ -1,10 +1,13 @@
 package server
 
 import (
+	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"ringo/api/bundle"
+	"ringo/control/vm/locate"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/proxy"
 )
@@ -26,6 +29,9 @@ func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, er
 		to = name
 	case resource == "vms" && (bundle.IsName(name) || isSelector(name)):
 		to, who.Unheard, err = s.control.Locator.NodeOf(r.Context(), who.User, name)
+		if errors.Is(err, locate.ErrLost) && s.standsInFor(r, who, name) {
+			err = nil
+		}
 	case resource == "tasks" && name != "":
 		if _, absent := s.control.Tasks.Find(name); absent != nil {
 			if to = s.proxy.TaskNode(name); to == "" {
@@ -38,4 +44,19 @@ func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, er
 		}
 	}
 	return to, path, err
+}
+
+// standsInFor reports whether this node answers a request about a VM whose node is lost. It shows the VM from that node's
+// inventory, and it recovers the VM.
+func (s *Server) standsInFor(r *http.Request, who *auth.Identity, name string) bool {
+	operation := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/v1/vms/"+name)
+	if operation == "POST /recover" {
+		return true
+	}
+	found := slices.DeleteFunc(s.control.Locator.Remote(name), func(v locate.Remote) bool { return !who.Sees(v.Tags) })
+	if len(found) != 1 || operation != "GET " && (operation != "GET /text" || found[0].Partial) {
+		return false
+	}
+	who.Lost = &found[0]
+	return true
 }

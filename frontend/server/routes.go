@@ -264,6 +264,7 @@ func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Ope
 	}
 	record(request, b.status, b.body.Bytes())
 	if q.Method != http.MethodGet {
+		s.awaitReport(q, op)
 		s.control.Overview.Invalidate()
 	}
 	awaitReader(q, share, b.body.Bytes())

@@ -150,7 +150,7 @@ func TestAFailedCloneOfATemplateLeavesNothing(t *testing.T) {
 		require.NoError(t, r.convert("debian", true))
 		createOn(t, r.Nodes[2], "taken")
 		before := r.volumeNames()
-		require.ErrorContains(t, from(v1.Provision{Name: "taken"}), "the node c has a VM taken")
+		require.ErrorContains(t, from(v1.Provision{Name: "taken"}), "it exists already on the node c")
 		require.ErrorContains(t, from(v1.Provision{Name: "web", Linked: true, Pool: "tank"}), "lies in the pool of its template")
 		require.ErrorContains(t, from(v1.Provision{Name: "web", Pool: "none"}), "there are: main, tank")
 		noKernel := []v1.Edit{{Op: v1.EditRemove, Key: "kernel"}}

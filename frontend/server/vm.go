@@ -7,6 +7,8 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/control"
+	"ringo/control/vm/vms"
+	"ringo/frontend/server/auth"
 )
 
 // actions are the power actions, each with a route.
@@ -43,6 +45,10 @@ func vmRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}", "get-vm", "Show a VM with its counters"),
 		func(ctx context.Context, in *Named) (*body[v1.VMDetails], error) {
+			if lost := auth.From(ctx).Lost; lost != nil {
+				markPartial(ctx, []string{lost.Node})
+				return bodyOf(vms.WithoutCounters(visible(ctx, c.Locator.Describe(*lost))), nil)
+			}
 			d, err := c.VMs.Details(in.Name)
 			d.VM = visible(ctx, d.VM)
 			return bodyOf(d, err)

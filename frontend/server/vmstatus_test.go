@@ -58,7 +58,7 @@ func TestStartOfARefusedHAVMTriesAgainAndGivesOneReason(t *testing.T) {
 		_, err := r.a.VMs().Create(ctx, v1.Definition{Name: "db", Memory: 8 * mib, Kernel: "talk", Disks: []v1.DefinedDisk{{Volume: "tank/db"}}})
 		require.NoError(t, err)
 		require.NoError(t, r.a.VMs().Protect(ctx, "db", client.Any, v1.Protect{}))
-		require.NoError(t, r.a.Volumes().Delete(ctx, "tank/db", client.Any))
+		r.Nodes[0].MoveToTrash("tank/db")
 		start := func() error {
 			_, err := r.a.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
 			return err

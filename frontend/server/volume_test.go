@@ -48,6 +48,8 @@ func TestVolumes(t *testing.T) {
 	refused(t, http.StatusConflict, c.Do(t.Context(), http.MethodDelete, path, client.Any, nil, nil))
 	_, err = act(t, s.As("oli"), "demo", v1.ActionStop, client.Any)
 	require.NoError(t, err)
+	require.Contains(t, refused(t, http.StatusConflict, c.Do(t.Context(), http.MethodDelete, path, client.Any, nil, nil)).Found, "by the VM demo")
+	require.NoError(t, c.VMs().Delete(t.Context(), "demo", client.Any))
 	require.NoError(t, c.Do(t.Context(), http.MethodDelete, path, client.Any, nil, nil))
 	refused(t, http.StatusNotFound, c.Do(t.Context(), http.MethodDelete, path, client.Any, nil, nil))
 }

@@ -97,7 +97,8 @@ const (
 	Syslog          Kind = "syslog"            // the log does not reach the syslog server
 	Snapshot        Kind = "snapshot"          // a snapshot or a snapshot schedule fails
 	Autostart       Kind = "autostart"         // a VM's automatic start has failed
-	Twin            Kind = "twin"              // a local VM has the name of an HA VM
+	Twin            Kind = "twin"              // a local VM is a second copy of a VM of the cluster
+	Namesake        Kind = "namesake"          // a local VM has the name of another VM of the cluster
 	DriverVM        Kind = "driver-vm"         // a driver VM has failed, or all heartbeats depend on one
 	BootDisk        Kind = "boot-disk"         // a node on two disks lacks one, or they differ
 	ImageTrial      Kind = "image-trial"       // an updated image is still on trial after 5 minutes, so the next boot uses the old one

@@ -58,7 +58,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 		return []string{advice.Text(err)}
 	}
 	if id := m.Identity.ID(); id != "" {
-		if _, absent := d.VMs.Identity(id.Selector()); absent == nil {
+		if _, absent := d.VMs.Identity(id.Selector()); absent == nil || d.VMs.TakenBy(id) != "" {
 			return []string{"this node or its cluster has a copy of the VM already, under another name; delete that first"}
 		}
 	}

@@ -124,7 +124,7 @@ func (c *changer) strayParts() (left []string) {
 			if s.Problem != "" && !moved || strings.HasPrefix(s.Name, v1.BackupSnapshot+"tmp") {
 				left = append(left, fmt.Sprintf("%s of %s: %s", s.Name, v.name, s.Problem))
 			}
-			checkpoints[v.name+"@"+s.Name]++
+			checkpoints[s.Name]++ // it may be filed under a former name of the VM
 			if then := v.taken[s.Name]; then != nil {
 				for _, volume := range then.disks {
 					parts[volume+"@"+s.Name] = true
@@ -135,8 +135,9 @@ func (c *changer) strayParts() (left []string) {
 	}
 	for _, v := range c.current()[0].pools().State().VolumesOf(poolName) {
 		if i := strings.LastIndex(v.Name, "+v"); i >= 0 && v.Listed() {
-			checkpoints[v.Name[:i]]--
-			if checkpoints[v.Name[:i]] < 0 && !c.staysAfterUnprotect(v.Name[:i]) {
+			_, snapshot, _ := strings.Cut(v.Name[:i], "@")
+			checkpoints[snapshot]--
+			if checkpoints[snapshot] < 0 && !c.staysAfterUnprotect(v.Name[:i]) {
 				left = append(left, v.Name)
 			}
 		}

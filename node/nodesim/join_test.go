@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/hv"
+	"ringo/node/health"
 )
 
 // A node that joins was not taken for lost, so nobody has restored its VMs in the cluster.
@@ -26,6 +27,10 @@ func TestJoinReportsNamesakeAndLetsItRun(t *testing.T) {
 		v, err := d.up.Load().node.VMs.Find("dns")
 		require.NoError(t, err)
 		require.Equal(t, hv.StateRunning, v.Machine().State())
-		require.True(t, v.IsTwin())
+		require.False(t, v.IsTwin())
+		require.True(t, d.hasProblem(health.Namesake))
+		w.must(d, http.MethodPost, "/v1/vms/dns/rename", v1.Rename{Name: "dns2"})
+		time.Sleep(time.Second)
+		require.False(t, d.hasProblem(health.Namesake))
 	})
 }

@@ -12,7 +12,6 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
-	"ringo/node/health"
 	"ringo/storage/block"
 )
 
@@ -75,7 +74,7 @@ func TestVolumeOfALocalVMElsewhereIsSpared(t *testing.T) {
 
 		b.cutPower()
 		time.Sleep(10 * time.Second)
-		require.ErrorContains(t, c.ask(a, http.MethodPost, v.path()+"/snapshots/s/revert", nil), "the node b cannot be asked")
+		require.ErrorContains(t, c.ask(a, http.MethodPost, v.path()+"/snapshots/s/revert", nil), "which VM db on b has now")
 	})
 }
 
@@ -90,7 +89,7 @@ func TestRefusedRevertLeavesTheVMRunning(t *testing.T) {
 		host := c.start(v, a)
 		require.ErrorContains(t, c.ask(host, http.MethodPost, v.path()+"/snapshots/s/revert", nil), "it is a template")
 		require.Equal(t, host, c.hostOfVM(v))
-		require.Equal(t, v.disks, a.clusterState().VMs[v.name].Volumes)
+		require.Equal(t, v.disks, a.clusterState().Named(v.name).Volumes)
 	})
 }
 
@@ -125,7 +124,8 @@ func TestLocalTwinOfAnHAVMDoesNotRun(t *testing.T) {
 				w.must(own, http.MethodPost, "/v1/vms", definition(g.name))
 				own.cutPower()
 				time.Sleep(10 * time.Second)
-				w.protect(definition(g.name))
+				w.must(w.machines[0], http.MethodPost, "/v1/vms/"+g.name+"/recover", v1.Recover{Start: true, Force: true})
+				w.must(w.machines[0], http.MethodPost, "/v1/vms/"+g.name+"/protect", v1.Protect{})
 				heal := func() {}
 				if cutOff {
 					heal = w.cutOff(own)
@@ -136,10 +136,8 @@ func TestLocalTwinOfAnHAVMDoesNotRun(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				require.Len(t, g.running(), 1)
 				require.NotEqual(t, own, g.running()[0].on)
-				v, err := own.up.Load().node.VMs.Find(g.name)
-				require.NoError(t, err)
-				require.Equal(t, cutOff, v.Status().Starts > 0, "whether it was started")
-				require.True(t, slices.ContainsFunc(own.up.Load().node.Problems(), func(p health.Problem) bool { return p.Kind == health.Twin }))
+				_, err := own.up.Load().node.VMs.Find(g.name)
+				require.Error(t, err, "the cluster has all that this copy had")
 			})
 		})
 	}
@@ -147,9 +145,8 @@ func TestLocalTwinOfAnHAVMDoesNotRun(t *testing.T) {
 
 func TestProtectRefusesTheNameOfAVMThatRunsElsewhere(t *testing.T) {
 	scenario(t, layout{kind: oneArray, nodes: 3}, func(t *testing.T, w *world) {
-		for _, m := range w.machines[:2] {
-			w.must(m, http.MethodPost, "/v1/vms", definition("router"))
-		}
+		w.must(w.machines[0], http.MethodPost, "/v1/vms", definition("router"))
+		w.defineNamesake(w.machines[1], definition("router"))
 		w.must(w.machines[1], http.MethodPost, "/v1/vms/router/start", nil)
 		require.ErrorContains(t, w.ask(w.machines[0], http.MethodPost, "/v1/vms/router/protect", v1.Protect{}), "the node b runs")
 	})

@@ -10,9 +10,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/node/health"
 	"ringo/storage/block"
 )
 
@@ -151,8 +154,8 @@ func (w *world) survey() map[string][]record {
 		}
 	}
 	first := w.current()[0]
-	for name, v := range first.clusterState().VMs {
-		add(first, "", name, []byte(v.Definition))
+	for _, v := range first.clusterState().VMs {
+		add(first, "", v.Name, []byte(v.Definition))
 	}
 	return found
 }
@@ -167,12 +170,37 @@ func (c *changer) define(m *machine, name string, local bool, change func(*v1.De
 	for _, k := range d.Disks {
 		v.disks, v.data = append(v.disks, k.Volume+k.SAN), append(v.data, 0)
 	}
-	c.must(m, http.MethodPost, "/v1/vms", d)
+	if slices.ContainsFunc(c.vms, func(other *modelVM) bool { return other.name == name }) {
+		c.defineNamesake(m, d)
+	} else {
+		c.must(m, http.MethodPost, "/v1/vms", d)
+	}
 	if !local {
 		c.must(m, http.MethodPost, v.path()+"/protect", v1.Protect{})
 		v.node = ""
 	}
 	c.vms = append(c.vms, v)
+}
+
+// defineNamesake gives a machine a VM although another has one of that name, as a join or a partition can.
+func (w *world) defineNamesake(m *machine, d v1.Definition) {
+	w.must(m, http.MethodPost, "/v1/vms", withName(d, "namesake"))
+	n := m.up.Load().node
+	v, err := n.VMs.Find("namesake")
+	require.NoError(w.t, err)
+	require.NoError(w.t, n.Editor.Rename(v, d.Name))
+	time.Sleep(time.Second)
+}
+
+func withName(d v1.Definition, name string) v1.Definition {
+	d.Name = name
+	return d
+}
+
+// hasProblem reports whether the machine's node or its membership has a problem of that kind.
+func (m *machine) hasProblem(kind health.Kind) bool {
+	b := m.up.Load()
+	return slices.ContainsFunc(slices.Concat(b.node.Problems(), b.member.Problems()), func(p health.Problem) bool { return p.Kind == kind })
 }
 
 // unique returns a name that has not been used.

@@ -163,7 +163,7 @@ func TestKernelAndISOOnAllNodes(t *testing.T) {
 			return on
 		}
 		require.Len(t, read(), 3)
-		require.ErrorContains(t, w.ask(a, http.MethodDelete, "/v1/volumes/shared/iso", nil), "in use by readers on a, b, c")
+		require.ErrorContains(t, w.ask(a, http.MethodDelete, "/v1/volumes/shared/iso", nil), "in use by the VM on-a, on-b, on-c")
 		from := guests[0].await(latency).on
 		w.must(from, http.MethodPost, "/v1/vms/on-a/move", v1.Move{To: w.another(from).name})
 		require.Len(t, read(), 2)

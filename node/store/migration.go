@@ -98,3 +98,8 @@ func (s *Store) MigrationsOf(vm string) []Migration {
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(s.migrations), func(m Migration) bool { return m.VM != vm })
 }
+
+// IsReceiving reports whether a VM is the destination's copy in a migration that is not committed.
+func (s *Store) IsReceiving(vm string) bool {
+	return slices.ContainsFunc(s.MigrationsOf(vm), func(m Migration) bool { return m.Stage == Receiving })
+}

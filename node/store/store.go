@@ -99,6 +99,10 @@ func (s *Store) Err() error {
 	return s.err
 }
 
+// IsUsable reports whether the node has its settings, and not merely those of its bundle in their place. It waits for no
+// disk.
+func (s *Store) IsUsable() bool { return s.Device() == "" || s.usable.Load() != nil }
+
 // Device is the name in node.state with which the node was started.
 func (s *Store) Device() string { return s.bundle.Node.State }
 

@@ -49,7 +49,11 @@ type Cluster interface {
 	LookupKey(key string) (ClusterVM, bool)
 	// SetIdentity changes a VM's identity, apart from its ID.
 	SetIdentity(vm string, x vmid.Identity) error
-	// Renamed returns the VMs of the cluster that have former names.
+	// TakenBy returns the node that has taken a local VM over while this node was lost, or "".
+	TakenBy(id vmid.ID) string
+	// Remote returns the VMs without HA of the other members, as they have last reported them.
+	Remote() []RemoteVM
+	// Renamed returns the HA VMs and the other members' VMs that have former names.
 	Renamed() []Renamed
 	// ReadNVRAM returns the NVRAM of a VM that no node owns.
 	ReadNVRAM(vm string) ([]byte, error)

@@ -196,7 +196,7 @@ func (m *Manager) Autostart() {
 		switch {
 		case errors.Is(err, errdefs.ErrClosing):
 			return
-		case err != nil:
+		case err != nil && !v.state().deleted:
 			v.policy.autostartErr.Store(&err)
 			m.changed.Notify()
 			v.log.Logf(log.LevelError, "%v", err)

@@ -10,10 +10,11 @@ import (
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/node/log"
+	"ringo/node/store"
 )
 
 // A twin is a local VM that is, or may be, a copy of a VM of the cluster: its protection was being changed, it was
-// restored while its node was down, or the bundle has defined it again. vmid.MayBeTwins decides. A twin never starts.
+// recovered or restored while its node was down, or the bundle has defined it again. vmid.MayBeTwins decides. A twin never starts.
 
 // confirmTimeout is how long a node waits for the quorum to confirm its view of the cluster.
 const confirmTimeout = 10 * time.Second
@@ -50,6 +51,9 @@ func (v *VM) IsTwin() bool {
 		return false
 	}
 	name, identity := v.Name(), v.Identity()
+	if v.manager.TakenBy(identity.ID()) != "" {
+		return true
+	}
 	for _, selector := range []string{name, identity.ID().Selector()} {
 		if x, ok := v.manager.ha.Lookup(selector); ok && vmid.MayBeTwins(name, identity, x.Name, x.Identity) {
 			return true
@@ -65,6 +69,9 @@ func (h *HA) checkName(v *VM) error {
 	}
 	if err := h.manager.checkTransfer(v.Name()); err != nil {
 		return err
+	}
+	if node := h.manager.TakenBy(v.ID()); node != "" {
+		return fmt.Errorf("VM %s: cannot start: %w: the node %s has taken it over, so it would run twice; delete one of the two copies", v.Name(), ErrExists, node)
 	}
 	if v.ID() != "" {
 		if x, ok := h.Lookup(v.ID().Selector()); ok {
@@ -84,9 +91,18 @@ func (v *VM) PauseTwin(ctx context.Context) error {
 	}
 	err := v.Pause(ctx)
 	if err == nil {
-		v.log.Logf(log.LevelError, "VM %s: is paused, since the cluster has got a protected VM of this name while this node was out of touch", v.Name())
+		v.log.Logf(log.LevelError, "VM %s: is paused, since the cluster has got another copy of it while this node was out of touch", v.Name())
 	}
 	return err
+}
+
+// Abandon powers off and deletes a local VM that another node has taken over with its disks.
+func (e *Editor) Abandon(v *VM) error {
+	v.backends.sever() // its requests wait for disks from which this node is fenced
+	if err := v.Stop(); err != nil && IsOn(v.machine().State()) {
+		return err
+	}
+	return e.Delete(v.Name(), store.Any)
 }
 
 // awaitCluster waits for the quorum before an autostart, and returns the VMs that may start. Without

@@ -307,6 +307,18 @@ func (s *State) Lose(node string) {
 	s.each(func(v *Volume) bool { return hasTask(v, node) }, func(v *Volume) { s.takeOver(v, "", Holder{}) })
 }
 
+// Seize frees the volumes that a lost node holds for a VM without HA, and fences that node from them. volumes names
+// them as POOL/NAME, and key is the VM's key, which also finds those that it has got since.
+func (s *State) Seize(node, key string, volumes []string) {
+	if s == nil {
+		return
+	}
+	s.Clock++
+	s.each(func(v *Volume) bool {
+		return v.Owner == node && v.Holder.Kind == LocalVM && (v.Holder.Name == key || slices.Contains(volumes, v.FullName()))
+	}, func(v *Volume) { s.takeOver(v, "", Holder{}) })
+}
+
 // Reset ends all that an earlier start of a node has held, when the node has restarted or was removed.
 // It keeps the volumes of its HA VMs, in a new epoch.
 func (s *State) Reset(node string) {

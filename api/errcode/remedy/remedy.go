@@ -125,6 +125,8 @@ var (
 	PromoteUnplanned           = errcode.Remedy{Name: "promote-unplanned"}
 	ProtectFaultTolerant       = errcode.Remedy{Name: "protect-fault-tolerant"}
 	ReaddDisk                  = errcode.Remedy{Name: "readd-disk"}
+	RecoverUnfenced            = errcode.Remedy{Name: "recover-unfenced"}
+	RecoverVM                  = errcode.Remedy{Name: "recover-vm"}
 	ReduceFailoverCapacity     = errcode.Remedy{Name: "reduce-failover-capacity"}
 	RegisterACME               = errcode.Remedy{Name: "register-acme"}
 	ReleaseBackup              = errcode.Remedy{Name: "release-backup"}

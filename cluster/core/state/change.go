@@ -55,6 +55,9 @@ type Change struct {
 	Secondary *SecondaryChange `json:"secondary,omitempty"`
 
 	Storage *catalog.Change `json:"storage,omitempty"`
+
+	Report   *Report   `json:"report,omitempty"`
+	TakeOver *TakeOver `json:"take-over,omitempty"`
 }
 
 // Register records that a member has started.
@@ -178,7 +181,7 @@ func (c *Change) Encode() []byte {
 	var level release.Level
 	if c.Policy != nil {
 		level = c.Policy.Level
-	} else if c.AssignIDs != nil || c.Define != nil && c.Define.FixedKey != "" {
+	} else if c.AssignIDs != nil || c.Report != nil || c.TakeOver != nil || c.Define != nil && c.Define.FixedKey != "" {
 		level = release.Level05
 	} else if c.Suspend != nil || c.Secondary != nil {
 		level = release.Level04
@@ -267,6 +270,10 @@ func (s *State) apply(c *Change, term uint64) ([]string, error) {
 		return []string{c.Handover.VM}, s.handover(c.Handover)
 	case c.Secondary != nil:
 		return []string{c.Secondary.VM}, s.changeSecondary(c.Secondary)
+	case c.Report != nil:
+		return nil, s.report(c.Report)
+	case c.TakeOver != nil:
+		return nil, s.takeOver(c.TakeOver)
 	case c.Receipt != 0 || c.AssignIDs != nil:
 		return nil, nil
 	}
@@ -323,6 +330,7 @@ func (s *State) removeMember(d *RemoveMember) error {
 		return fmt.Errorf("%w: node %q is the last one", ErrInUse, d.Name)
 	}
 	delete(s.Members, d.Name)
+	delete(s.Inventories, d.Name)
 	s.dropSecondariesOn(d.Name, "its node has left the cluster")
 	s.Storage.Reset(d.Name)
 	return nil
@@ -386,6 +394,9 @@ func (s *State) register(e *Register) ([]string, error) {
 		s.dropSecondariesOn(e.Name, "its node has restarted")
 		s.Storage.Reset(e.Name)
 		m.Features = nil // it may run another version now
+	}
+	if m.ID != e.ID {
+		s.markForgotten(e.Name)
 	}
 	m.ID = e.ID
 	m.Boot = e.Boot

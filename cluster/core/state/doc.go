@@ -1,5 +1,5 @@
-// Package state is the replicated state of a cluster: its members, its HA VMs, and the owner and
-// epoch of each VM. Package storage/catalog has its cluster pools.
+// Package state is the replicated state of a cluster: its members, its HA VMs with their owners and
+// epochs, and a copy of each member's other VMs. Package storage/catalog has its cluster pools.
 //
 // It changes only by a Change from the Raft log, in log order, so it is the same on every node. A
 // change names the version that it is based on and is refused if that is stale; a duplicate or late

@@ -23,7 +23,9 @@ type State struct {
 	Members map[string]*Member `json:"members"`
 	VMs     map[string]*VM     `json:"vms"` // by VM.Key
 	Policy  Policy             `json:"policy"`
-	Storage *catalog.State     `json:"storage,omitempty"` // nil until the first cluster pool
+	// Inventories has an entry for each member that has reported its VMs without HA, by name.
+	Inventories map[string]Inventory `json:"inventories,omitempty"`
+	Storage     *catalog.State       `json:"storage,omitempty"` // nil until the first cluster pool
 
 	Suspension Suspension `json:"suspension,omitzero"`
 

@@ -17,6 +17,11 @@ func (s *State) applyStorage(c *catalog.Change) error {
 			return fmt.Errorf("%w: node %q does not have VM %q", ErrStale, c.From, a.Holder.VM())
 		}
 	}
+	if a := c.Acquire; a != nil {
+		if err := s.checkNotTaken(c.From, a.Holder); err != nil {
+			return err
+		}
+	}
 	if s.Storage == nil {
 		s.Storage = catalog.New()
 	}

@@ -5,17 +5,35 @@ import (
 	"context"
 	"slices"
 
+	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/cluster/core/state"
 	"ringo/control/fault"
 )
 
+// Inventories returns the VMs without HA of each other member that has reported them. Below level 0.5 none has.
+func (c *Cluster) Inventories() map[string][]*state.LocalVM {
+	if c.Member == nil {
+		return nil
+	}
+	return c.Member.Inventories()
+}
+
 // RemoteVMs asks the other members for their non-HA VMs. If a node does not answer, it returns an error together
 // with the other nodes' VMs.
-func (c *Cluster) RemoteVMs(ctx context.Context) (all []v1.VM, err error) {
+func (c *Cluster) RemoteVMs(ctx context.Context) ([]v1.VM, error) {
+	all, silent := c.askForVMs(ctx)
+	if len(silent) > 0 {
+		return all, errSilent(silent[0])
+	}
+	return all, nil
+}
+
+func (c *Cluster) askForVMs(ctx context.Context) (all []v1.VM, silent []Answer[[]v1.VM]) {
 	for a := range AskAll(ctx, c, c.SystemUser(), func(ctx context.Context, api API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
 		if a.Err != nil {
-			err = errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", a.Node, fault.Summary(a.Err))
+			silent = append(silent, a)
 		}
 		for _, v := range a.Value {
 			v.Node = a.Node
@@ -25,13 +43,18 @@ func (c *Cluster) RemoteVMs(ctx context.Context) (all []v1.VM, err error) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b v1.VM) int { return cmp.Compare(a.Node, b.Node) })
-	return all, err
+	return all, silent
 }
 
-// RemoteUsers implements vm.RemoteUsers.
-func (c *Cluster) RemoteUsers(ctx context.Context, volumes []string) (map[string][]string, error) {
-	vms, err := c.RemoteVMs(ctx)
-	byVolume := map[string][]string{}
+func errSilent(a Answer[[]v1.VM]) error {
+	return errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", a.Node, fault.Summary(a.Err))
+}
+
+// RemoteUsers implements vm.RemoteUsers. It asks the members, since a report may be on its way, and takes the inventory
+// of a member that does not answer. It fails only if such a member has none.
+func (c *Cluster) RemoteUsers(ctx context.Context, volumes []string) (byVolume map[string][]string, err error) {
+	vms, silent := c.askForVMs(ctx)
+	byVolume = map[string][]string{}
 	for _, v := range vms {
 		for _, volume := range volumes {
 			if namesVolume(&v.Definition, volume) || namesVolume(v.Latest(), volume) {
@@ -39,10 +62,31 @@ func (c *Cluster) RemoteUsers(ctx context.Context, volumes []string) (map[string
 			}
 		}
 	}
+	for _, a := range silent {
+		inventory, reported := c.Inventories()[a.Node]
+		if !reported {
+			err = errSilent(a)
+		}
+		for _, v := range inventory {
+			if slices.ContainsFunc(vms, func(other v1.VM) bool { return other.ID == string(v.Identity.ID()) }) {
+				continue // it has migrated since
+			}
+			for _, volume := range v.Volumes {
+				if slices.Contains(volumes, volume) {
+					byVolume[volume] = append(byVolume[volume], v.Name+" on "+a.Node)
+				}
+			}
+		}
+	}
 	return byVolume, err
 }
 
 func namesVolume(d *v1.Definition, volume string) bool {
+	boots := func(source string) bool {
+		name, ok := bundle.VolumeOf(source)
+		return ok && name == volume
+	}
 	return slices.ContainsFunc(d.Disks, func(k v1.DefinedDisk) bool { return k.Volume == volume }) ||
-		slices.ContainsFunc(d.CDROMs, func(c v1.DefinedCDROM) bool { return c.Volume == volume })
+		slices.ContainsFunc(d.CDROMs, func(c v1.DefinedCDROM) bool { return c.Volume == volume }) ||
+		slices.ContainsFunc(d.Modules, func(m v1.DefinedModule) bool { return boots(m.File) }) || boots(d.Kernel) || boots(d.Initrd)
 }

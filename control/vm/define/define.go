@@ -56,12 +56,9 @@ func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
 	return s.parse(text)
 }
 
-// CheckNameFree fails if a VM on this node, or an HA VM, already has the name.
+// CheckNameFree fails if a VM of the cluster already has the name.
 func (s *Editor) CheckNameFree(name string) error {
-	if _, err := s.Node.VMs.Identity(name); err == nil {
-		return fmt.Errorf("VM %s: %w", name, vm.ErrExists)
-	}
-	return nil
+	return s.Locator.CheckNameFree(context.Background(), name)
 }
 
 // obstacles lists what would keep a VM from ever starting. planned are volumes that are yet to be

@@ -42,15 +42,8 @@ func (s *Editor) prepareConversion(d *bundle.VM) error {
 
 func (p *provisioning) fromTemplate() bool { return p.clone != nil && p.clone.Source().Template }
 
-// planFromTemplate checks that the clone's name is free on all nodes. It also copies the template's gateways that
-// fit the clone's addresses, unless the user gave any.
+// planFromTemplate copies the template's gateways that fit the clone's addresses, unless the user gave any.
 func (p *provisioning) planFromTemplate() error {
-	// The clone is created on the template's node, which the user did not choose. So check the name against all
-	// nodes.
-	others := p.Locator.List(context.Background(), p.Cluster.SystemUser())
-	if i := slices.IndexFunc(others, func(v v1.VM) bool { return v.Name == p.Name && !v.Protected }); i >= 0 {
-		return fault.Field("name", "the node %s has a VM %s already", others[i].Node, p.Name)
-	}
 	init := p.clone.Source().CloudInit
 	if init == nil || len(p.Gateway) > 0 {
 		return nil

@@ -62,6 +62,9 @@ func (s *Editor) VMText(name string) (v1.Settings, error) {
 
 // CreateVM defines a VM on this node.
 func (s *Editor) CreateVM(name string, text []byte) (v1.VM, error) {
+	if err := s.CheckNameFree(name); err != nil {
+		return v1.VM{}, err
+	}
 	if d, err := s.parseAs(name, text); err == nil { // Define reports what is wrong
 		if err := s.checkNewVM(d); err != nil {
 			return v1.VM{}, err

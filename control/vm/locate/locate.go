@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -60,12 +61,17 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 	if slices.Contains(nodes, self) || len(nodes) == 0 && found[self] != nil {
 		return "", nil, nil
 	}
+	for _, r := range l.Remote(name) { // a node may be lost before it has reported that its VM has migrated away
+		if slices.ContainsFunc(localVMs(found), func(v v1.VM) bool { return v.ID == string(r.Identity.ID()) }) {
+			delete(awaited, r.Node)
+		}
+	}
 	lost := slices.Sorted(maps.Keys(awaited))
 	switch all := slices.Sorted(slices.Values(slices.Concat(nodes, lost))); {
 	case len(all) > 1:
 		return "", nil, errcode.Conflict.Suggest("the nodes "+strings.Join(all, " and ")+" each have a VM "+name, remedy.NameNode.For(all[0]))
 	case len(lost) == 1:
-		return "", nil, errcode.PeerFailed.New("the VM "+name+" is on node "+lost[0]+", which does not answer", "look at that node; without HA the VM does not fail over")
+		return "", nil, l.errLost(name, lost[0])
 	case len(nodes) == 1:
 		return nodes[0], nil, nil
 	}
@@ -135,9 +141,14 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 		}
 		all = append(all, v)
 	}
+	listed := map[string]bool{} // by ID
+	for _, v := range all {
+		listed[v.ID] = v.ID != ""
+	}
+	inventories := sync.OnceValue(l.Cluster.Inventories)
 	for _, node := range l.Cluster.OtherNodes() {
 		if _, answered := found[node]; !answered {
-			all = append(all, l.Recorded(node)...)
+			all = append(all, slices.DeleteFunc(l.recorded(node, inventories()), func(v v1.VM) bool { return listed[v.ID] })...)
 		}
 	}
 	l.VMs.CompleteStatus(all, found)

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/cluster/core/state"
 	"ringo/control/replicated"
 	"ringo/control/user/users"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 )
 
@@ -45,6 +47,12 @@ func (l *Locator) record() error {
 	if len(members) == 0 {
 		return nil
 	}
+	if l.Node.VMs.HasIDs() { // the inventory has taken the record's place
+		if _, recorded := l.table().Get(self); recorded && l.Cluster.Leased() {
+			l.table().DeleteLater(self)
+		}
+		return nil
+	}
 	var text []byte
 	for _, v := range l.Node.VMs.Local() {
 		if incoming, _ := l.Node.Migrations.Role(v.Name()); !incoming {
@@ -58,8 +66,16 @@ func (l *Locator) record() error {
 	return l.table().SetLater(self, text)
 }
 
-// Recorded returns the non-HA VMs in a member's record. Their state is unknown.
-func (l *Locator) Recorded(node string) (all []v1.VM) {
+// Recorded returns the non-HA VMs of a member that does not answer. Their state is unknown.
+func (l *Locator) Recorded(node string) []v1.VM { return l.recorded(node, l.Cluster.Inventories()) }
+
+func (l *Locator) recorded(node string, inventories map[string][]*state.LocalVM) (all []v1.VM) {
+	if inventory, reported := inventories[node]; reported {
+		for _, v := range inventory {
+			all = append(all, outlineOf(node, v))
+		}
+		return all
+	}
 	text, _ := l.table().Get(node)
 	for line := range strings.Lines(string(text)) {
 		var name string
@@ -72,13 +88,18 @@ func (l *Locator) Recorded(node string) (all []v1.VM) {
 	return all
 }
 
-// recordedOn returns the other members whose records list a VM with this name that the user may see.
+// recordedOn returns the other members that are known to have a VM with a name or a selector which the user may see.
 func (l *Locator) recordedOn(u users.User, name string) map[string]bool {
-	nodes := map[string]bool{}
+	nodes, inventories := map[string]bool{}, l.Cluster.Inventories()
 	for _, node := range l.Cluster.OtherNodes() {
-		if slices.ContainsFunc(l.Recorded(node), func(v v1.VM) bool { return v.Name == name && u.Sees(v.Definition.Tags) }) {
+		if slices.ContainsFunc(l.recorded(node, inventories), func(v v1.VM) bool { return isCalled(&v, name) && u.Sees(v.Definition.Tags) }) {
 			nodes[node] = true
 		}
 	}
 	return nodes
+}
+
+// isCalled reports whether a name or a selector means a VM.
+func isCalled(v *v1.VM, name string) bool {
+	return v.Name == name || v.ID != "" && vmid.ID(v.ID).Selector() == name
 }

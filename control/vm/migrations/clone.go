@@ -24,6 +24,9 @@ func (m *Manager) StartClone(u users.User, name string, to v1.Clone, pre version
 	if err != nil {
 		return nil, err
 	}
+	if err := m.Locator.CheckNameFree(context.Background(), to.Name); err != nil {
+		return nil, err
+	}
 	if member, _ := peers.FindMember(m.Cluster.Member, to.To); to.To == "" || member != "" && member == m.Cluster.Self {
 		if len(o.Networks) > 0 {
 			return nil, errcode.Invalid.Suggest("networks are those of another node, and none is named", remedy.CreateFromTemplate)

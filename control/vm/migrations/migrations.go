@@ -19,6 +19,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
+	"ringo/control/vm/locate"
 	"ringo/control/vm/vms"
 	"ringo/hv/migrate"
 	"ringo/internal/release"
@@ -42,6 +43,7 @@ type Manager struct {
 	Cluster *peers.Cluster
 	Tasks   *task.Manager
 	VMs     *vms.Manager
+	Locator *locate.Locator
 
 	outgoing outgoing
 }

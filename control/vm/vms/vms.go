@@ -91,7 +91,7 @@ func (s *Manager) Details(name string) (v1.VMDetails, error) {
 	v, err := s.Node.VMs.Find(name)
 	if err != nil {
 		x, err := s.fromClusterState(name, err)
-		d := emptyDetails(x)
+		d := WithoutCounters(x)
 		d.MissingCertificates, _ = s.missingCertificates(&x) // on an error, report none
 		return d, err
 	}

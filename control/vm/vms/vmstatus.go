@@ -148,8 +148,8 @@ func (l *Local) withCounters(v *vm.VM, x v1.VM) v1.VMDetails {
 	return d
 }
 
-// emptyDetails are the details of a VM that no node has.
-func emptyDetails(v v1.VM) v1.VMDetails {
+// WithoutCounters returns the details of a VM that this node does not have.
+func WithoutCounters(v v1.VM) v1.VMDetails {
 	return v1.VMDetails{
 		VM: v, Disks: make([]v1.DiskTraffic, len(v.Definition.Disks)), NICs: make([]v1.NICTraffic, len(v.Definition.NICs)),
 		CPU: v1.CPUTime{Exits: map[string]uint64{}},

@@ -20,12 +20,12 @@ func New(more ...*cobra.Command) *cobra.Command {
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: cli.Exactly(1), RunE: cli.OnNode(showVM)},
 		&cobra.Command{Use: "edit NAME", Short: "change a VM's definition in your editor ($EDITOR)", Args: cli.Exactly(1), RunE: cli.OnNode(editVM)},
 		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(),
-		cdromCommands(), resizeMemoryCommand(), moveCommand(), moveDiskCommand(), enrollCommand())
+		cdromCommands(), resizeMemoryCommand(), moveCommand(), recoverCommand(), moveDiskCommand(), enrollCommand())
 	all.AddCommand(slices.Concat(more, protectCommands(), backupCommands())...)
 	all.AddCommand(powerCommands()...)
 	all.AddCommand(passwordCommand(), execCommand(), copyCommand())
 	return cli.Complete(all, cli.Names{
-		"NAME": cli.VMs, "NAME@SNAPSHOT": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes,
+		"NAME": cli.VMs, "NAME@SNAPSHOT": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes, "recover --to": cli.Nodes,
 		"USER": cli.Fixed(), "COMMAND": cli.Fixed(), "DESTINATION": nil,
 		"--boot": cli.Fixed(v1.BootTargets()...), "--for": cli.Fixed(conditionNames()...), "--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
 		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,

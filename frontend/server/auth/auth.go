@@ -16,6 +16,7 @@ import (
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control/user/users"
+	"ringo/control/vm/locate"
 	"ringo/internal/vmid"
 )
 
@@ -34,7 +35,9 @@ type Identity struct {
 	Stale   bool     // the node could not confirm that its copy of the cluster state is current
 	Unheard []string // the members that were asked for the request's VM, but did not answer
 	// VM is the VM in the path of the request, as it was resolved when the request arrived.
-	VM    vmid.Ref
+	VM vmid.Ref
+	// Lost is set if that VM's node does not answer, and this node shows the VM in its place.
+	Lost  *locate.Remote
 	Token string // the name of the token, or its ID
 	TOTP  bool   // a login needs a one-time code
 

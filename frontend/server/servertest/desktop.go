@@ -61,3 +61,15 @@ func (d Desktop) ScanCodes() (codes []byte) {
 		}
 	}
 }
+
+// DefineNamesake gives the node a VM although the cluster has one of that name, as a join or a partition can.
+func (s *Site) DefineNamesake(name string) {
+	require.NoError(s.t, s.Node.Editor.Define(name, []byte("{name: "+name+", memory: 8M, kernel: talk}"), ""))
+}
+
+// MoveToTrash deletes a volume although a VM has it, as release 0.4 did.
+func (s *Site) MoveToTrash(volume string) {
+	p, name, err := s.Node.Pools.Volume(volume)
+	require.NoError(s.t, err)
+	require.NoError(s.t, p.MoveToTrash(name))
+}

@@ -65,7 +65,7 @@ func (m *Manager) SetHA(ctx context.Context, v *Owner, ha bool) {
 // retries until ctx ends.
 func (m *Manager) TakeOver(ctx context.Context, v *Owner) error {
 	for _, r := range m.reservationsOf(v) {
-		for err := r.preempt(ctx); err != nil; err = r.preempt(ctx) {
+		for err := r.lun.preempt(ctx); err != nil; err = r.lun.preempt(ctx) {
 			if !wait.Sleep(ctx, restorePause) {
 				return fmt.Errorf("LUN %s: %w", r.lun.name, err)
 			}
@@ -74,10 +74,11 @@ func (m *Manager) TakeOver(ctx context.Context, v *Owner) error {
 	return nil
 }
 
-func (r *reservation) preempt(ctx context.Context) error {
+// preempt takes the reservation from the VMs without HA of other nodes.
+func (u *lun) preempt(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, reserveTime)
 	defer cancel()
-	d, own := r.lun.disk, r.lun.ownKey()
+	d, own := u.disk, u.ownKey()
 	f, err := d.Fences(ctx)
 	if errors.Is(err, block.ErrUnsupported) { // the source has run without a reservation too
 		return nil
@@ -90,4 +91,18 @@ func (r *reservation) preempt(ctx context.Context) error {
 		return fmt.Errorf("%w: an HA VM has it", block.ErrFenced)
 	}
 	return d.Fence(ctx, own, victims...)
+}
+
+// Seize reserves a LUN for this node, and so fences the lost node whose VM without HA has written to it. The next VM
+// that starts here gets the reservation. fenced is false if the target has no reservations.
+func (m *Manager) Seize(ctx context.Context, name string) (fenced bool, err error) {
+	u, err := m.open(ctx, name, releaser)
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, m.close(u)) }()
+	if _, err := u.disk.Fences(ctx); errors.Is(err, block.ErrUnsupported) {
+		return false, nil
+	}
+	return true, u.preempt(ctx)
 }

@@ -20,6 +20,7 @@ import {Overview} from "./overview"
 import {createOwn, restoreInPlace} from "./owner"
 import {bootOnce, Power} from "./power"
 import {Placement, protect, unprotect} from "./protection"
+import {recover} from "./recover"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
 
@@ -128,8 +129,13 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 					Its node {lost.node} does not answer, so it is not known whether the VM runs.{" "}
 					{lost.protected
 						? "If the node stays away, the cluster restarts the VM on another."
-						: "It has no HA, and can be managed again when the node is back."}
+						: "It has no HA, so it stays down until the node is back, or until you start it on another node."}
 				</p>
+				{!lost.protected && (
+					<Buttons>
+						<Admin run={() => recover(lost)}>Start on another node</Admin>
+					</Buttons>
+				)}
 			</>
 		)
 	if (!vm)

@@ -1,0 +1,268 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"time"
+
+	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/internal/oplock"
+	"ringo/internal/plural"
+	"ringo/internal/vmid"
+	"ringo/node/health"
+	"ringo/node/vm"
+)
+
+const (
+	// inventoryReview is how often a member compares its inventory with its VMs, besides after each change.
+	inventoryReview = time.Second
+	// nvramReport is how often it reads the NVRAM of an unchanged VM again. It bounds what guests make the cluster write.
+	nvramReport = time.Minute
+	// maxReport is the size at which a report is sent, and the rest left to the next one.
+	maxReport = 128 << 10
+	// maxInventories bounds the definitions and the NVRAM in all inventories. A smaller log has less room.
+	maxInventories = 4 << 20
+	// reportTimeout is how long a request waits for the report of its change. Without quorum it does not wait at all.
+	reportTimeout = 2 * time.Second
+)
+
+// reporter keeps this node's inventory in the cluster's state equal to its VMs without HA.
+type reporter struct {
+	mu    oplock.Mutex // one report or takeover at a time; guards the fields below
+	since time.Time    // when the node could first report
+	sums  map[*vm.VM]reportedVM
+	// alone has the taken VMs of which the cluster has no other copy, and since when.
+	alone map[vmid.ID]time.Time
+}
+
+// reportedVM is the checksum of a VM's entry, with what that was computed from.
+type reportedVM struct {
+	now, latest *bundle.VM
+	identity    vmid.Identity
+	at          time.Time
+	sum         uint64
+}
+
+// ownInventory is what a report needs of the cluster's state.
+type ownInventory struct {
+	boot uint64
+	vms  state.Inventory // nil before the first report
+	// elsewhere has the taken VMs of which the cluster has another copy.
+	elsewhere map[vmid.ID]bool
+}
+
+// keepInventory reports each change of the node's VMs until ctx ends.
+func (s *session) keepInventory(ctx context.Context) {
+	w := s.m.c.Node.VMs.Watch()
+	defer w.Close()
+	tick := time.NewTicker(inventoryReview)
+	defer tick.Stop()
+	for {
+		select {
+		case <-w.C:
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		s.reporter.mu.Lock()
+		_ = s.report(ctx) // the next review tries again
+		s.reporter.mu.Unlock()
+	}
+}
+
+// AwaitReport waits until the other members know the node's present VMs. It gives up soon, since a VM without HA can be
+// changed without quorum.
+func (m *Member) AwaitReport(ctx context.Context) {
+	s := m.session()
+	if s == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
+	done := make(chan struct{})
+	go func() {
+		defer cancel()
+		defer close(done)
+		s.reporter.mu.Lock()
+		defer s.reporter.mu.Unlock()
+		_ = s.report(ctx) // keepInventory tries again
+	}()
+	if _, leased := s.ownInventory(); leased {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// ownInventory returns this node's inventory. ok is false unless the node can change that now.
+func (s *session) ownInventory() (x ownInventory, ok bool) {
+	self := s.m.Self()
+	_ = s.agent.View(func(v agent.View) {
+		ok = v.State != nil && v.Leased && v.HasIDs() && v.Members[self] != nil
+		if !ok {
+			return
+		}
+		x = ownInventory{boot: v.Members[self].Boot, vms: v.Inventories[self], elsewhere: map[vmid.ID]bool{}}
+		for id, entry := range x.vms {
+			if entry.Taken.By != "" {
+				x.elsewhere[id] = v.HasElsewhere(id, self)
+			}
+		}
+	})
+	return x, ok
+}
+
+// report proposes the differences between the node's VMs and its inventory. The caller holds the reporter's lock.
+func (s *session) report(ctx context.Context) error {
+	store := s.m.c.Node.Config.Store()
+	if !store.HasIDs() || !store.IsUsable() { // then it has only the VMs of its bundle
+		return nil
+	}
+	for {
+		known, ok := s.ownInventory()
+		if !ok {
+			return ErrNoAnswer
+		}
+		s.reporter.since = cmp.Or(s.reporter.since, time.Now())
+		s.takeBackForgotten(known)
+		reclaimed := s.settleTaken(known)
+		r := s.nextReport(known)
+		r.Reclaim = reclaimed
+		if known.vms != nil && len(r.Put)+len(r.Drop)+len(r.Reclaim) == 0 {
+			return nil
+		}
+		short, cancel := context.WithTimeout(ctx, amendTimeout)
+		err := s.agent.Propose(short, state.Change{Report: r})
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// nextReport returns the differences between the node's VMs and its inventory, up to about maxReport bytes.
+func (s *session) nextReport(known ownInventory) *state.Report {
+	n := s.m.c.Node
+	r := &state.Report{Node: s.m.Self(), Boot: known.boot, Room: min(maxInventories, int(s.volume.log.Info().Size/nvramShare))}
+	sums, present, size := map[*vm.VM]reportedVM{}, map[vmid.ID]bool{}, 0
+	for _, v := range n.VMs.Local() {
+		id := v.ID()
+		if id == "" || n.Config.Store().IsReceiving(v.Name()) {
+			continue
+		}
+		present[id] = true
+		last, stored := s.reporter.sums[v], known.vms[id]
+		sums[v] = last
+		current := last.now == v.Definition() && last.latest == v.Latest() && last.identity == v.Identity() && time.Since(last.at) < nvramReport
+		if size > maxReport || stored != nil && stored.Taken.By != "" || current && stored != nil && stored.Sum == last.sum && !stored.Forgotten {
+			continue
+		}
+		next := reportedVM{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), at: time.Now()}
+		entry, ok := s.entryOf(next)
+		if !ok { // it is being renamed or deleted, and the node's VMs change again in a moment
+			continue
+		}
+		next.sum = entry.Sum
+		sums[v] = next
+		if stored == nil || stored.Sum != entry.Sum || stored.Forgotten {
+			r.Put = append(r.Put, entry)
+			size += len(entry.Definition) + len(entry.NVRAM) + 256
+		}
+	}
+	s.reporter.sums = sums
+	for _, id := range slices.Sorted(maps.Keys(known.vms)) {
+		// A VM that the node could not load keeps its entry, and thereby its volumes.
+		if !present[id] && n.Config.Store().IdentityByID(id) == "" && !s.mayTakeBack(known.vms[id]) {
+			r.Drop = append(r.Drop, id)
+		}
+	}
+	return r
+}
+
+// entryOf returns the inventory's entry for a VM. ok is false if the node's settings no longer have it by that name.
+func (s *session) entryOf(v reportedVM) (entry state.LocalVM, ok bool) {
+	n, d := s.m.c.Node, v.latest
+	text, _, err := n.VMs.Text(d.Name)
+	if err != nil || text == nil || n.Config.Store().Identity(d.Name) != v.identity {
+		return entry, false
+	}
+	entry = state.LocalVM{Name: d.Name, Identity: v.identity, Memory: d.Memory, CPUs: d.VCPUs, Tags: d.Tags, Definition: string(text)}
+	for _, volume := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.now.Volumes(), d.Volumes())))) {
+		if n.Pools.ClusterPool(volume) != nil {
+			entry.Volumes = append(entry.Volumes, volume)
+		}
+	}
+	if n.VMs.CheckPortable(d) == nil {
+		entry.NVRAM = n.Config.Store().NVRAM(d.Name) // sealed, if the VM writes to an encrypted pool
+	}
+	sum := fnv.New64a()
+	fmt.Fprintln(sum, entry.Identity, entry.Volumes, entry.Definition)
+	sum.Write(entry.NVRAM)
+	entry.Sum = sum.Sum64()
+	return entry, true
+}
+
+// Inventories returns the VMs without HA of each other member that has reported them, sorted by name.
+func (m *Member) Inventories() map[string][]*state.LocalVM {
+	all := map[string][]*state.LocalVM{}
+	_ = m.View(func(v agent.View) {
+		if v.State == nil {
+			return
+		}
+		for node := range v.Inventories {
+			if node != m.Self() {
+				all[node] = v.LocalVMs(node)
+			}
+		}
+	})
+	return all
+}
+
+// Remote implements vm.Cluster.
+func (s *session) Remote() (all []vm.RemoteVM) {
+	inventories := s.m.Inventories()
+	for _, node := range slices.Sorted(maps.Keys(inventories)) {
+		for _, v := range inventories[node] {
+			all = append(all, vm.RemoteVM{Node: node, Name: v.Name, ID: v.Identity.ID(), Volumes: v.Volumes})
+		}
+	}
+	return all
+}
+
+// inventoryProblems reports the VMs of this node for whose definitions the cluster's state has no room.
+func (s *session) inventoryProblems() []health.Problem {
+	known, _ := s.ownInventory()
+	var names []string
+	for _, v := range known.vms {
+		if v.Partial {
+			names = append(names, v.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []health.Problem{health.Warningf(health.Settings, "inventory",
+		"the cluster has no room for the definitions of %s, such as %s, which cannot be recovered on another node; shorten long user data and notes, and then change those VMs",
+		plural.Of(len(names), "VM"), slices.Min(names))}
+}
+
+// namesakeProblems reports each VM of this node whose name another VM of the cluster has too.
+func (s *session) namesakeProblems() (all []health.Problem) {
+	self := s.m.Self()
+	s.host.view(func(st *state.State) {
+		for _, n := range st.Namesakes(self) {
+			other := "an HA VM"
+			if n.Node != "" {
+				other = "a VM of the node " + n.Node
+			}
+			all = append(all, health.Warningf(health.Namesake, "vm "+n.Name, "the VM %s has the same name as %s; rename one of the two", n.Name, other))
+		}
+	})
+	return all
+}
