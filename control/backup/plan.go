@@ -62,6 +62,8 @@ type Plan struct {
 	Notes        []string
 	// IsCopy says that the original may still run, so the VM does not start with the node.
 	IsCopy bool
+	// Lost says that the VM takes the place of the one of a lost node; see Target.Lost.
+	Lost bool
 
 	newIdentity bool // a new ID, a new UUID and new MAC addresses
 	// original is the name that the VM is taken to have had. Names of volumes and hosts follow if it gets another.
@@ -83,6 +85,10 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 		p.Notes = append(p.Notes, "the backup is marked as damaged ("+b.Damage+")")
 	}
 	own := t.replacedOriginal(b)
+	if lost := t.Lost(b); lost != nil {
+		own, t.Replace = lost, false
+		p.succeed(lost)
+	}
 	p.original = b.VMName()
 	if own != nil {
 		p.original = t.Name

@@ -79,6 +79,24 @@ func (b *Backup) hasMACOf(v *v1.VM) bool {
 
 func (t *Target) replaces(v *v1.VM) bool { return t.Replace && v.Name == t.Name }
 
+// Lost returns the VM whose place the restored VM takes because its node does not answer, or nil. That is the backup's
+// own VM, if it has no HA and the backup is restored under its name.
+func (t *Target) Lost(b *Backup) *v1.VM {
+	if t.Identity == NewIdentity || len(t.Disks) > 0 || t.Isolated {
+		return nil
+	}
+	return t.find(func(v *v1.VM) bool {
+		return v.Name == t.Name && v.ID != "" && v.State == v1.StateUnknown && !v.Protected && b.isOfVM(v)
+	})
+}
+
+// succeed plans a VM that takes the place of a lost one. That VM is not replaced, since it is on another node.
+func (p *Plan) succeed(lost *v1.VM) {
+	p.Lost, p.Replace, p.DiscardTPM = true, false, false
+	p.Identity = SubjectOf(lost).As(lost.Name)
+	p.Notes = append(p.Notes, "it takes the place of the VM "+lost.Name+" of the lost node "+lost.Node+"; keep that node off until it reaches the cluster, which stops its copy")
+}
+
 // replacedOriginal returns the VM that the restore replaces, if the backup is its own.
 func (t *Target) replacedOriginal(b *Backup) *v1.VM {
 	return t.find(func(v *v1.VM) bool { return t.replaces(v) && b.isOfVM(v) })
@@ -86,7 +104,10 @@ func (t *Target) replacedOriginal(b *Backup) *v1.VM {
 
 // Twin returns another VM that has the ID, the UUID or a MAC address of a backup, or nil.
 func (t *Target) Twin(b *Backup) *v1.VM {
-	return t.find(func(v *v1.VM) bool { return !t.replaces(v) && (b.isOfVM(v) || b.hasUUIDOf(v) || b.hasMACOf(v)) })
+	lost := t.Lost(b)
+	return t.find(func(v *v1.VM) bool {
+		return !t.replaces(v) && v != lost && (b.isOfVM(v) || b.hasUUIDOf(v) || b.hasMACOf(v))
+	})
 }
 
 // checkNotNamesake keeps a backup from replacing the VM that has taken the former name of the backup's VM. The name
@@ -103,7 +124,7 @@ func (t *Target) checkNotNamesake(b *Backup) error {
 	return &TargetError{"name", problem, "--new-identity"}
 }
 
-// identify decides on the VM's ID, UUID and autostart. own is the replaced VM, if the backup is its own.
+// identify decides on the VM's ID, UUID and autostart. own is the replaced or lost VM, if the backup is its own.
 func (p *Plan) identify(b *Backup, t *Target, own *v1.VM, top *yaml.Node) {
 	renamed, twin := t.Name != p.original, t.Twin(b)
 	switch {
@@ -123,7 +144,9 @@ func (p *Plan) identify(b *Backup, t *Target, own *v1.VM, top *yaml.Node) {
 	}
 
 	if own != nil && !p.newIdentity {
-		setAutostart(top, own.Latest().Autostart)
+		if !p.Lost {
+			setAutostart(top, own.Latest().Autostart)
+		}
 		keepInstanceName(top, b.VMName(), t.Name)
 		return
 	}

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/node/health"
 )
 
 // These tests are about the VMs without HA of a node that is lost.
@@ -181,5 +182,32 @@ func TestReinstalledNodeGetsItsVMBack(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Equal(t, []record{v.record}, c.survey()[v.id])
 		c.verifyAndWrite(v, c.start(v, a))
+	})
+}
+
+func TestRestoredVMDoesNotRunTwice(t *testing.T) {
+	scenario(t, layout{kind: oneArray, nodes: 3}, func(t *testing.T, w *world) {
+		b, own := w.machines[1], w.machines[2]
+		w.defineOwn()
+		was, err := own.api.VMs().Get(t.Context(), ownVM)
+		require.NoError(t, err)
+		own.cutPower()
+		time.Sleep(silenceTime)
+		restore := v1.RestoreVM{Name: ownVM, Text: "{name: own, memory: 2M, kernel: talk}"}
+		require.ErrorContains(t, b.api.Exports().Restore(t.Context(), restore), "on the node c", "it is another VM")
+		restore.Identity.ID = was.ID
+		require.NoError(t, b.api.Exports().Restore(t.Context(), restore))
+		w.must(b, http.MethodPost, "/v1/vms/own/start", nil)
+
+		own.start()
+		time.Sleep(2 * time.Minute)
+		require.Nil(t, own.diskOf(ownVM, 0))
+		require.True(t, own.hasProblem(health.Twin), "it keeps its copy, whose disk may be newer")
+		require.ErrorContains(t, w.ask(own, http.MethodPost, "/v1/vms/own/start", nil), "would run twice")
+
+		w.must(b, http.MethodPost, "/v1/vms/own/stop", nil)
+		w.must(b, http.MethodDelete, "/v1/vms/own", nil)
+		time.Sleep(2 * time.Minute)
+		w.must(own, http.MethodPost, "/v1/vms/own/start", nil)
 	})
 }

@@ -109,7 +109,9 @@ func (s *Manager) Send(ctx context.Context, id string, turn uint64, files io.Rea
 // prepare makes the plan, and has it checked.
 func (r *restoring) prepare(ctx context.Context, u users.User, to backup.Target, protect bool) (err error) {
 	cluster, _ := r.Overview.Get(ctx, u) // it is empty outside a cluster
-	if err := r.checkName(&to, cluster.VMs); err != nil {
+	if to.Lost(r.backup) != nil {
+		to.Replace = false
+	} else if err := r.checkName(&to, cluster.VMs); err != nil {
 		return err
 	}
 	r.describeNode(&to)
@@ -148,8 +150,7 @@ func (s *Manager) allVMs(ctx context.Context) []v1.VM {
 	return s.Locator.List(ctx, s.Cluster.SystemUser())
 }
 
-// checkName decides whether this node may create or replace the VM. A VM of another node is never replaced from here,
-// even if that node is lost.
+// checkName decides whether this node may create or replace the VM. A VM of another node is never replaced from here.
 func (r *restoring) checkName(to *backup.Target, all []v1.ClusterVM) error {
 	i := slices.IndexFunc(all, func(v v1.ClusterVM) bool { return v.Name == to.Name })
 	_, absent := r.VMs.Resolve(to.Name)
@@ -167,8 +168,11 @@ func (r *restoring) checkName(to *backup.Target, all []v1.ClusterVM) error {
 
 // noteSilent says which nodes could not be asked whether they have the original of a new VM.
 func (r *restoring) noteSilent(members []v1.Member) {
+	if !r.plan.KeepsIdentity() || r.plan.Replace || r.plan.Lost {
+		return
+	}
 	for _, m := range members {
-		if m.Problem != "" && !m.Witness && r.plan.KeepsIdentity() && !r.plan.Replace {
+		if m.Problem != "" && !m.Witness {
 			r.plan.Notes = append(r.plan.Notes, "the node "+m.Name+" does not answer, and may have a VM with the same UUID and MAC addresses")
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,10 +14,10 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/fault"
+	"ringo/control/vm/locate"
 	"ringo/internal/vmid"
 	"ringo/machine/nvram"
 	"ringo/node/store"
-	"ringo/node/vm"
 	"ringo/storage/pool"
 )
 
@@ -30,8 +31,11 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 		}
 		return nil, s.checkVolumes(r.Volumes)
 	}
-	if _, err := s.Node.VMs.Identity(r.Name); err == nil && !r.Replace {
-		return nil, fmt.Errorf("VM %s: %w", r.Name, vm.ErrExists)
+	var lost *locate.Remote
+	if !r.Replace {
+		if lost, err = s.checkRestoredName(ctx, r); err != nil {
+			return nil, err
+		}
 	}
 	content, err := nvram.NewGeneration(r.NVRAM)
 	switch {
@@ -44,7 +48,14 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	case r.Check:
 		return nil, s.checkRestore(r)
 	}
-	if notes, err = s.defineRestored(ctx, r); err != nil {
+	if lost == nil {
+		notes, err = s.defineRestored(ctx, r)
+	} else {
+		err = s.Cluster.Member.TakeOver(ctx, lost.Node, lost.LocalVM, true, func() error {
+			return s.Node.Editor.Receive(r.Name, []byte(r.Text), lost.Identity)
+		})
+	}
+	if err != nil {
 		return nil, err
 	}
 	v, err := s.Node.VMs.Find(r.Name)
@@ -55,6 +66,18 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 		return nil, errors.Join(err, s.Node.Editor.Delete(r.Name, store.Any))
 	}
 	return notes, nil
+}
+
+// checkRestoredName checks that the name of a restored VM is free, or that of the same VM on a lost node. In that case
+// it returns the lost VM.
+func (s *Editor) checkRestoredName(ctx context.Context, r v1.RestoreVM) (*locate.Remote, error) {
+	taken := s.Locator.CheckNameFree(ctx, r.Name)
+	same := func(v locate.Remote) bool { return string(v.Identity.ID()) == r.Identity.ID }
+	if taken == nil || !slices.ContainsFunc(s.Locator.Remote(r.Name), same) {
+		return nil, taken
+	}
+	lost, err := s.FindLost(ctx, vmid.ID(r.Identity.ID).Selector())
+	return &lost, err
 }
 
 // defineRestored adds a VM with the identity in r. If the cluster has a VM with that ID, the new one gets another.

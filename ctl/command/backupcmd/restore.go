@@ -207,7 +207,7 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(site.VMs(), t.Name) && !o.replace && !p.DisksOnly { // on any node of the cluster
+	if slices.Contains(site.VMs(), t.Name) && !o.replace && !p.DisksOnly && !p.Lost { // on any node of the cluster
 		return nil, &v1.Error{Status: http.StatusConflict, Found: "there is a VM " + t.Name + " already", Do: "give the restored VM another NAME, or --replace that one"}
 	}
 	node, err := c.Node().Get(ctx)
