@@ -149,7 +149,6 @@ func New(c Config) *Control {
 	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables}
 	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
 	x.Keys = &nodekeys.Manager{Config: n.Config, Cluster: cluster, Users: c.Users}
-	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks}
 	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
 	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
 	x.Secrets = &secrets.Manager{
@@ -172,6 +171,7 @@ func New(c Config) *Control {
 	}
 	x.Exports = &exports.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, VMs: x.VMs}
 	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
+	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks, Locator: x.Locator}
 	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs, Locator: x.Locator}
 	x.Host = &host.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
@@ -187,6 +187,7 @@ func New(c Config) *Control {
 	x.Editor = &define.Editor{
 		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,
 		Scheduler: scheduler, VMs: x.VMs, Locator: x.Locator, Host: x.Host, Power: x.Power, HA: x.HA, Fetches: x.Fetches,
+		Definitions: definitions,
 	}
 
 	x.Balancer = &placement.Balancer{

@@ -64,7 +64,7 @@ func newLocal(s *shared, k withKeys) *Local {
 	n := s.Node
 	l := &Local{shared: s}
 	l.Tasks = task.NewManager(task.Env{
-		Events: s.Events, Heap: s.Heap, Log: s.Log, UserID: k.userID,
+		Events: s.Events, Heap: s.Heap, Log: s.Log, UserID: k.userID, FindVM: s.Resolve,
 		Ended: func(t v1.Task) { n.Audit.Record(auditlog.TaskEntry(t)) },
 	})
 	l.Volumes = volume.NewManager(volume.Env{

@@ -12,9 +12,10 @@ const (
 	EventChanged = "changed" // Changed
 )
 
-// Gone is the event for a deleted VM.
+// Gone is the event for a deleted VM, and for the former name of a renamed one.
 type Gone struct {
 	VM string `json:"vm"`
+	ID string `json:"id,omitempty" doc:"the VM's ID; absent if only the name is gone, after a rename"`
 }
 
 // Loads is the recent resource use of all VMs.

@@ -79,6 +79,37 @@ func TestLifeOfAVM(t *testing.T) {
 	require.NotContains(t, settings.Text, "dmz")
 }
 
+func TestAVMIsKnownByItsID(t *testing.T) {
+	tofu, c := onTestNode(t)
+	ctx, vm := t.Context(), tofu.resource("ringo_vm")
+	named := func(name string) string { return fmt.Sprintf(`{"name": %q, "memory": "8M", "kernel": "talk"}`, name) }
+	get := func(name string) v1.VM {
+		v, err := c.VMs().Get(ctx, name)
+		require.NoError(t, err)
+		return v
+	}
+	vm.apply(named("ledger"))
+	created := get("ledger")
+	vm.apply(named("books"))
+	require.Equal(t, created.ID, get("books").ID)
+	require.Equal(t, created.Starts, get("books").Starts, "a rename needs no restart")
+
+	task, err := c.VMs().Rename(ctx, "books", client.Any, "old-books")
+	require.NoError(t, err)
+	require.NoError(t, c.Wait(ctx, task.ID, nil))
+	require.True(t, vm.differs(named("books")))
+	require.False(t, vm.differs(named("old-books")), "it has followed the rename")
+
+	_, err = c.VMs().Act(ctx, "old-books", client.Any, v1.ActionStop)
+	require.NoError(t, err)
+	require.NoError(t, c.VMs().Delete(ctx, "old-books", client.Any))
+	namesake := fmt.Sprintf("{name: old-books, memory: 8M, kernel: talk, uuid: %s}", created.Definition.UUID)
+	_, err = c.VMs().Define(ctx, v1.NewDefinition{Text: namesake})
+	require.NoError(t, err)
+	require.NoError(t, vm.tryToDestroy())
+	require.NoError(t, c.VMs().Delete(ctx, "old-books", client.Any), "the namesake is still there")
+}
+
 // apply fails unless a second plan is empty, so each value has reached the node, and is read back as the same.
 func TestAttributesFromTheSchema(t *testing.T) {
 	tofu, c := onTestNode(t)

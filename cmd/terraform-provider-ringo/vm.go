@@ -30,6 +30,7 @@ func (vms) read(o *operation, state object) (object, error) {
 // vmObject describes a VM by its latest definition, so that a pending change is not planned again.
 func vmObject(o *operation, v *placedVM) (object, error) {
 	actual := definedObject(v.Latest())
+	actual["id"] = v.ID
 	actual["node"] = v.node
 	actual["running"] = v.on()
 	actual["addresses"] = listOf(v.Addresses)
@@ -89,7 +90,7 @@ func (b vms) create(o *operation, config object) (object, error) {
 	if err != nil {
 		return state, err
 	}
-	state["uuid"] = v.Definition.UUID
+	state["id"], state["uuid"] = v.ID, v.Definition.UUID
 	return b.update(o, config, state)
 }
 

@@ -73,9 +73,9 @@ func checkUnplanned(prior, actual, wanted object) error {
 	return nil
 }
 
-// needsStop reports whether a change is one that only a stopped VM takes.
+// needsStop reports whether a change is one that only a stopped VM takes: the rename of a VM without an ID.
 func needsStop(actual, wanted object) bool {
-	return wanted.text("name") != "" && wanted["name"] != actual["name"]
+	return actual.text("id") == "" && wanted.text("name") != "" && wanted["name"] != actual["name"]
 }
 
 func checkRestart(o *operation, actual, wanted object) error {

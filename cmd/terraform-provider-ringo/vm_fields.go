@@ -12,7 +12,7 @@ import (
 )
 
 var vmFields = withPlainKeys("", []field{
-	{name: "name", mode: required, indirect: true, about: "Only a stopped VM can be renamed."},
+	{name: "name", mode: required, indirect: true, about: "A VM without an id must be off for a rename."},
 	{name: "memory", kind: kindSize, mode: required},
 	{name: "vcpus", kind: kindNumber, initial: plainKey("vcpus").implied},
 	{name: "tags", kind: kindSet},
@@ -46,6 +46,7 @@ var vmFields = withPlainKeys("", []field{
 	{name: "node", mode: createOnly, indirect: true, about: "Where it is created, and afterwards where it is. Default: the provider's node."},
 	{name: "wait_for_address", kind: kindNumber, mode: local, indirect: true, about: "Seconds to wait for the guest agent to report an address. Default: 0."},
 	{name: "discard_tpm", kind: kindBool, mode: local, indirect: true, about: "Allows the destruction of a VM with a TPM."},
+	{name: "id", mode: output, indirect: true, about: "Stays the same through renames. Empty until the upgrade to 0.5 is final."},
 	{name: "uuid", mode: output},
 	{name: "addresses", kind: kindList, mode: volatile, indirect: true, about: "As the guest agent reports them."},
 	{name: "pending", kind: kindList, mode: volatile, indirect: true, about: "The keys whose change waits for the next start."},

@@ -26,17 +26,68 @@ func (v *placedVM) on() bool {
 	return v.RestartAt != nil || v.Protected && v.Starts == 0 && v.Reason != ""
 }
 
-// findVM finds a VM by name and UUID wherever it has moved, or else by its UUID alone; nil if it certainly
-// does not exist.
+// findVM finds a VM wherever it has moved; nil if it certainly does not exist. It goes by the ID. For a state without
+// one it goes by the name and the UUID, or else by the UUID alone.
 func findVM(o *operation, state object) (*placedVM, error) {
-	v, err := searchVM(o, state)
-	if v == nil && err == nil { // it may have passed the search during a migration
-		v, err = searchVM(o, state)
+	search := searchVM
+	if state.text("id") != "" {
+		search = searchByID
 	}
-	if v == nil && err == nil && state.text("uuid") != "" {
+	v, err := search(o, state)
+	if v == nil && err == nil { // it may have passed the search during a migration
+		v, err = search(o, state)
+	}
+	if v == nil && err == nil && state.text("id") == "" && state.text("uuid") != "" {
 		return searchRenamed(o, state)
 	}
 	return v, err
+}
+
+// searchByID finds a VM under any name, and never takes a namesake or a copy for it.
+func searchByID(o *operation, state object) (*placedVM, error) {
+	all, err := o.cluster(o.ctx)
+	if err != nil {
+		return nil, err
+	}
+	id := state.text("id")
+	var elsewhere *placedVM
+	for _, node := range nodesToAsk(o, all, func(v v1.ClusterVM) bool { return v.ID == id }) {
+		v, err := getOn(o, all, node, "id:"+id)
+		switch {
+		case notFound(err):
+		case err != nil:
+			return nil, fmt.Errorf("node %s: %w", node, err)
+		case v.Protected || node == state.text("node"):
+			return &placedVM{v, node}, nil
+		default:
+			elsewhere = &placedVM{v, node}
+		}
+	}
+	if elsewhere != nil {
+		return elsewhere, nil
+	}
+	return nil, checkAbsent(all, state.text("node"))
+}
+
+// nodesToAsk returns the nodes that have a wanted VM. The last is the provider's own, since every member answers for
+// an HA VM that is off, or whose node is lost.
+func nodesToAsk(o *operation, all v1.Cluster, wanted func(v1.ClusterVM) bool) []string {
+	nodes := []string{o.self()}
+	for _, v := range all.VMs {
+		if wanted(v) && v.Node != "" && v.State != v1.StateUnknown && v.Node != o.self() {
+			nodes = slices.Insert(nodes, 0, v.Node)
+		}
+	}
+	return nodes
+}
+
+// getOn asks one node for a VM.
+func getOn(o *operation, all v1.Cluster, node, name string) (v1.VM, error) {
+	api := o.on(node)
+	if len(all.Members) > 1 {
+		api = api.On(node) // otherwise the connected node would answer for another node's VM
+	}
+	return api.VMs().Get(o.ctx, name)
 }
 
 // searchRenamed looks for a VM under another name. A copy may have the UUID too, such as a replica or a
@@ -105,19 +156,9 @@ func searchVM(o *operation, state object) (*placedVM, error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes := []string{o.self()} // every member answers for an HA VM that is off, or whose node is lost
-	for _, v := range all.VMs {
-		if v.Name == name && v.Node != "" && v.State != v1.StateUnknown && v.Node != o.self() {
-			nodes = slices.Insert(nodes, 0, v.Node)
-		}
-	}
 	var found []placedVM
-	for _, node := range nodes {
-		api := o.on(node)
-		if len(all.Members) > 1 {
-			api = api.On(node) // otherwise the connected node would answer for another node's VM
-		}
-		v, err := api.VMs().Get(o.ctx, name)
+	for _, node := range nodesToAsk(o, all, func(v v1.ClusterVM) bool { return v.Name == name }) {
+		v, err := getOn(o, all, node, name)
 		switch {
 		case notFound(err):
 		case err != nil:

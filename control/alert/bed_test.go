@@ -15,11 +15,13 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/replicated"
+	"ringo/internal/vmid"
 	"ringo/node/health"
 )
 
 // bed has engines with real tables, and models of their cluster and their receivers.
 type bed struct {
+	vms []vmid.Ref
 	*testing.T
 	names []string
 
@@ -110,6 +112,7 @@ func (b *bed) start(name string) {
 	require.NoError(b, err)
 	e := New(Config{
 		Node: name, Tables: tables, Cluster: func() *Cluster { return b.cluster(name) },
+		FindVM: b.findVM,
 		Problems: func() (all []health.Problem) {
 			var e *Engine
 			b.set(func() { all, e = m.problems, m.engine })
@@ -196,4 +199,15 @@ func (b *bed) expect(d time.Duration, want ...string) {
 	b.Helper()
 	time.Sleep(d)
 	require.ElementsMatch(b, want, b.take("ops"))
+}
+
+func (b *bed) findVM(name string) (found vmid.Ref, ok bool) {
+	b.set(func() {
+		for _, vm := range b.vms {
+			if vm.Name == name || vm.Selector() == name {
+				found, ok = vm, true
+			}
+		}
+	})
+	return found, ok
 }

@@ -10,6 +10,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/replicated"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/node/health"
 )
@@ -35,6 +36,8 @@ type Config struct {
 	// Problems returns this node's problems, and Ask fetches another member's.
 	Problems func() []health.Problem
 	Ask      func(ctx context.Context, m Member) (Report, error)
+	// FindVM looks up a VM of the cluster by its name or its selector.
+	FindVM func(name string) (vmid.Ref, bool)
 
 	Receivers func() []bundle.Receiver
 	Send      func(context.Context, bundle.Receiver, v1.AlertMessage) error
@@ -62,7 +65,7 @@ type Engine struct {
 // New starts no goroutine.
 func New(c Config) *Engine {
 	return &Engine{
-		cfg: c, store: newStore(c.Tables.Table("alert")), Silences: Silences{c.Tables.Table("silence")},
+		cfg: c, store: newStore(c.Tables.Table("alert")), Silences: Silences{c.Tables.Table("silence"), c.FindVM},
 		own: newTracker(), duties: map[string]time.Time{}, outlets: map[string]*outlet{},
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/vmid"
 	"ringo/node/health"
 	"ringo/testkit/tier"
 )
@@ -274,5 +275,48 @@ func TestASilenceOfAVMCoversItsJobs(t *testing.T) {
 		require.NoError(t, err)
 		b.report("a", health.Warningf(health.Backup, "vm db job night", "it fails"), health.Warningf(health.Backup, "vm db2 job night", "it fails"))
 		b.expect(time.Hour, "raised backup vm db2 job night")
+	})
+}
+
+func backupFails(vm vmid.Ref) health.Problem {
+	p := health.Warningf(health.Backup, "vm "+vm.Name+" job night", "the backup of %s fails", vm.Name)
+	p.VM = vm.ID
+	return p
+}
+
+func TestAnAlertStaysWithItsVM(t *testing.T) {
+	inBed(t, []string{"a"}, func(b *bed) {
+		vm := vmid.Ref{Name: "db"}
+		b.report("a", backupFails(vm))
+		b.expect(time.Hour, "raised backup vm db job night")
+		vm.ID = vmid.New()
+		b.report("a", backupFails(vm))
+		b.expect(10 * time.Minute)
+
+		vm.Name = "orders"
+		b.report("a", backupFails(vm))
+		b.expect(10 * time.Minute)
+		open := b.nodes["a"].engine.List().Open
+		require.Len(t, open, 1)
+		require.Equal(t, "vm orders job night", open[0].Object)
+		require.Equal(t, "the backup of orders fails", open[0].Text)
+
+		b.report("a", backupFails(vmid.Ref{ID: vmid.New(), Name: "orders"}))
+		b.expect(time.Hour, "raised backup vm orders job night", "cleared backup vm orders job night")
+	})
+}
+
+func TestASilenceStaysWithItsVM(t *testing.T) {
+	inBed(t, []string{"a"}, func(b *bed) {
+		silences, id := b.nodes["a"].engine.Silences, vmid.New()
+		b.set(func() { b.vms = []vmid.Ref{{ID: id, Name: "db"}} })
+		_, err := silences.Add(t.Context(), "ann", v1.NewSilence{Object: "vm db", For: 7200})
+		require.NoError(t, err)
+
+		renamed, namesake := vmid.Ref{ID: id, Name: "orders"}, vmid.Ref{ID: vmid.New(), Name: "db"}
+		b.set(func() { b.vms = []vmid.Ref{renamed, namesake} })
+		b.report("a", backupFails(renamed), backupFails(namesake))
+		b.expect(time.Hour, "raised backup vm db job night")
+		require.Equal(t, "vm orders", silences.List()[0].Object)
 	})
 }

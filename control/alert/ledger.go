@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/vmid"
+	"ringo/node/health"
 )
 
 // maxEvents bounds a ledger's history, and with it each receiver's queue.
@@ -49,7 +51,15 @@ type event struct {
 // key identifies an alert.
 type key struct{ kind, object, node string }
 
-func keyOf(a v1.Alert) key { return key{a.Kind, a.Object, a.Node} }
+func keyOf(a v1.Alert) key { return key{a.Kind, objectByID(a.Object, a.VMID), a.Node} }
+
+// objectByID returns an object in a form that a rename of its VM does not change, and that no namesake shares.
+func objectByID(object, id string) string {
+	if id == "" {
+		return object
+	}
+	return health.WithVM(object, vmid.ID(id).Selector())
+}
 
 func (l *ledger) clone() *ledger {
 	next := *l

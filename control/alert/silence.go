@@ -16,6 +16,7 @@ import (
 	"ringo/control/alert/notify"
 	"ringo/control/replicated"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/node/health"
 )
 
@@ -26,7 +27,10 @@ const (
 )
 
 // Silences keep alerts from the receivers for a time. Any goroutine may use them.
-type Silences struct{ table replicated.Table }
+type Silences struct {
+	table  replicated.Table
+	findVM func(name string) (vmid.Ref, bool)
+}
 
 // Kinds lists the kinds of alerts.
 func Kinds() []string {
@@ -38,8 +42,21 @@ func Kinds() []string {
 	return all
 }
 
-// List returns the silences that are in force, sorted by their end.
-func (s Silences) List() (all []v1.Silence) {
+// List returns the silences that are in force, sorted by their end. They show the present names of their VMs.
+func (s Silences) List() []v1.Silence {
+	all := s.inForce()
+	for i, x := range all {
+		if x.VMID == "" {
+			continue
+		}
+		if vm, ok := s.findVM(vmid.ID(x.VMID).Selector()); ok {
+			all[i].Object = health.WithVM(x.Object, vm.Name)
+		}
+	}
+	return all
+}
+
+func (s Silences) inForce() (all []v1.Silence) {
 	for id := range s.table.All() {
 		if x, ok := replicated.Decode[v1.Silence](s.table, id); ok && time.Now().Before(x.Until) {
 			all = append(all, x)
@@ -64,12 +81,17 @@ func (s Silences) Add(ctx context.Context, user string, n v1.NewSilence) (done v
 	case n.Object != "" && !strings.ContainsAny(n.Object, " *") && !slices.Contains([]string{"cluster", "ca", others}, n.Object):
 		err := invalid(`object: found %s, expected a type and a name, such as "vm web"`, limits.Quote(n.Object))
 		return done, errcode.WithRemedy(err, remedy.ListAlerts)
-	case len(s.List()) >= maxSilences:
+	case len(s.inForce()) >= maxSilences:
 		return done, errcode.Conflict.New(fmt.Sprintf("there are %d silences already", maxSilences), "end some")
 	}
 	done.Silence = v1.Silence{
 		ID: strings.ToLower(rand.Text()[:8]), Kind: n.Kind, Object: n.Object, Node: n.Node,
 		Until: stamp(time.Now().Add(time.Duration(n.For) * time.Second)), Comment: n.Comment, User: user,
+	}
+	if name := health.VMOf(n.Object); name != "" {
+		if vm, ok := s.findVM(name); ok { // else it is a pattern, or a VM that is yet to be created
+			done.Object, done.VMID = health.WithVM(n.Object, vm.Name), string(vm.ID)
+		}
 	}
 	text, _ := json.Marshal(done.Silence) // it cannot fail
 	done.Warnings, err = s.table.Set(context.WithoutCancel(ctx), done.ID, text)
@@ -86,15 +108,24 @@ func (s Silences) End(ctx context.Context, id string) (v1.Applied, error) {
 
 // matcher returns a function that reports whether a current silence matches an alert.
 func (s Silences) matcher() func(v1.Alert) bool {
-	all := s.List()
+	all := s.inForce()
 	return func(a v1.Alert) bool {
 		return slices.ContainsFunc(all, func(x v1.Silence) bool {
-			prefix, open := strings.CutSuffix(x.Object, "*")
-			object := x.Object == "" || x.Object == a.Object || strings.HasPrefix(a.Object, x.Object+" job ") || strings.HasPrefix(a.Object, x.Object+" rule ") ||
-				open && strings.HasPrefix(a.Object, prefix)
-			return object && (x.Kind == "" || x.Kind == a.Kind) && (x.Node == "" || x.Node == a.Node)
+			return coversObject(x, a) && (x.Kind == "" || x.Kind == a.Kind) && (x.Node == "" || x.Node == a.Node)
 		})
 	}
+}
+
+// coversObject reports whether a silence is for an alert's object. A silence of a VM also covers its jobs and rules.
+func coversObject(x v1.Silence, a v1.Alert) bool {
+	silenced, object := x.Object, a.Object
+	if x.VMID != "" && a.VMID != "" {
+		silenced, object = objectByID(silenced, x.VMID), objectByID(object, a.VMID)
+	}
+	if prefix, open := strings.CutSuffix(silenced, "*"); open {
+		return strings.HasPrefix(object, prefix)
+	}
+	return silenced == "" || silenced == object || strings.HasPrefix(object, silenced+" job ") || strings.HasPrefix(object, silenced+" rule ")
 }
 
 // expire deletes the silences that have ended.

@@ -58,6 +58,9 @@ func (all findings) add(node string, p health.Problem, delay time.Duration, held
 		Kind: notify.Line(string(p.Kind), maxObject), Object: notify.Line(cmp.Or(p.Object, "node "+node), maxObject), Node: node,
 		Severity: string(health.Warning), Text: notify.Line(p.Text, maxText),
 	}
+	if p.VM.Valid() {
+		a.VMID = string(p.VM)
+	}
 	if a.Text == p.Text { // the advice does not describe a text that was cut
 		a.Advice = p.Advice
 	}
@@ -136,6 +139,7 @@ func newTracker() *tracker {
 // step brings a ledger up to date, and reports whether it has changed.
 func (t *tracker) step(l *ledger, r round) bool {
 	t.changed = false
+	t.learnIDs(l, r)
 	t.raise(l, r, t.due(l, r))
 	l.Open = slices.DeleteFunc(l.Open, func(a openAlert) bool { return t.clear(l, r, a) })
 	for i := range l.Open {
@@ -147,6 +151,20 @@ func (t *tracker) step(l *ledger, r round) bool {
 	}
 	t.stepped = true
 	return t.changed
+}
+
+// learnIDs gives the open alerts of VMs the IDs that these have got since. They would be raised again otherwise.
+func (t *tracker) learnIDs(l *ledger, r round) {
+	ids := map[key]string{} // by the key without the ID
+	for _, f := range r.found {
+		ids[key{f.Kind, f.Object, f.Node}] = f.VMID
+	}
+	for i := range l.Open {
+		a := &l.Open[i]
+		if id := ids[keyOf(a.Alert)]; id != "" && a.VMID == "" {
+			a.VMID, t.changed = id, true
+		}
+	}
 }
 
 // confirm marks an open alert as unconfirmed if its problem is not reported, and either the alert is older than this
@@ -205,6 +223,7 @@ func (t *tracker) raise(l *ledger, r round, due []v1.Alert) {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(rest)) {
 		a := rest[kind][0]
+		a.VMID = ""
 		a.Object, a.Node, a.Text = others, r.node, fmt.Sprintf("%d more of this kind, such as: %s", len(rest[kind]), a.Text)
 		a.Advice = v1.Advice{}
 		r.found[keyOf(a)] = (&finding{Alert: a})
@@ -232,12 +251,14 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 	if rises {
 		a.Severity = critical
 	}
+	renamed := a.Object != f.Object
+	a.Object = f.Object
 	grows, text := t.grows(r, a, f), f.Text
 	if grows {
 		text = newFirst(f.problems(), a.Text)
 	}
 	tell := (grows || a.Told != a.Severity) && !r.silenced(a.Alert)
-	if rises || tell || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a, f) {
+	if rises || tell || renamed || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a, f) {
 		a.Text, a.Written, t.changed = text, stamp(r.now), true
 		a.Advice = v1.Advice{}
 		if text == f.Text {

@@ -15,6 +15,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/user/users"
+	"ringo/control/vm/locate"
 	"ringo/control/vm/vms"
 	"ringo/node"
 	"ringo/node/audit"
@@ -28,6 +29,7 @@ type Reader struct {
 	Node    *node.Node
 	Cluster *peers.Cluster
 	Tasks   *task.Manager
+	Locator *locate.Locator
 }
 
 // List returns the newest entries of all nodes that a query chooses.
@@ -66,7 +68,9 @@ func (a *Reader) Nodes() int { return 1 + len(a.Cluster.OtherNodes()) }
 
 func (a *Reader) own(q v1.AuditQuery) v1.Audit {
 	x := v1.Audit{Entries: append([]v1.AuditEntry{}, a.Node.Audit.List(q)...)}
-	for i := range x.Entries {
+	nameOf := a.Locator.Namer()
+	for i, e := range x.Entries {
+		x.Entries[i].VM = nameOf(e.VMID, e.VM)
 		x.Entries[i].Node = a.Cluster.Self
 	}
 	if err := a.Node.Audit.Err(); err != nil {
@@ -111,7 +115,7 @@ func actionOf(e *v1.AuditEntry) string {
 // TaskEntry returns the audit entry for a finished task. The task's state becomes the entry's result.
 func TaskEntry(t v1.Task) v1.AuditEntry {
 	e := v1.AuditEntry{
-		User: t.User, UserID: t.UserID, Action: v1.AuditTask, Object: t.What, VM: t.VM, Detail: t.Result, Result: t.State, Task: t.ID,
+		User: t.User, UserID: t.UserID, Action: v1.AuditTask, Object: t.What, VM: t.VM, VMID: t.VMID, Detail: t.Result, Result: t.State, Task: t.ID,
 		Seconds: t.Ended.Sub(t.Started).Round(time.Millisecond).Seconds(),
 	}
 	if t.Error != nil {
@@ -123,7 +127,7 @@ func TaskEntry(t v1.Task) v1.AuditEntry {
 // taskOf reconstructs a task from the audit entry that TaskEntry made.
 func taskOf(e v1.AuditEntry) v1.Task {
 	t := v1.Task{
-		ID: e.Task, What: e.Object, VM: e.VM, User: e.User, UserID: e.UserID, State: e.Result, Result: e.Detail,
+		ID: e.Task, What: e.Object, VM: e.VM, VMID: e.VMID, User: e.User, UserID: e.UserID, State: e.Result, Result: e.Detail,
 		Started: e.Time.Add(-time.Duration(e.Seconds * float64(time.Second))), Ended: &e.Time,
 	}
 	if e.Result == v1.TaskFailed {

@@ -7,11 +7,12 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/control/replicated"
+	"ringo/internal/vmid"
 )
 
 // reverts remembers each VM's last revert, which tells from which snapshot its state stems.
 type reverts struct {
-	table *replicated.Table // by VM; nil on a node without an API
+	table *replicated.Table // by the keys of revertKeys; nil on a node without an API
 }
 
 type revert struct {
@@ -19,29 +20,43 @@ type revert struct {
 	Time     time.Time `json:"time"`
 }
 
-func (r *reverts) note(vm, snapshot string) { r.put(vm, revert{snapshot, time.Now()}) }
+// revertKeys returns the keys under which a VM's last revert may be recorded. A new record gets the first. The second
+// is for a record from before the VM had an ID.
+func (s *Manager) revertKeys(vm string) []string {
+	identity, _ := s.Node.VMs.Identity(vm) // the snapshots of a deleted VM go by its name
+	keys := []string{vmid.Ref{ID: identity.ID(), Name: vm}.Key()}
+	if claimed := identity.Claim().Name; claimed != "" {
+		keys = append(keys, claimed)
+	}
+	return keys
+}
 
-func (r *reverts) put(vm string, x revert) {
+func (r *reverts) note(keys []string, snapshot string) { r.put(keys[0], revert{snapshot, time.Now()}) }
+
+func (r *reverts) put(key string, x revert) {
 	if t := r.table; t != nil {
 		text, _ := json.Marshal(x)
-		_ = t.SetLater(vm, text) // if the tables are full, only the mark is wrong
+		_ = t.SetLater(key, text) // if the tables are full, only the mark is wrong
 	}
 }
 
-func (r *reverts) last(vm string) (x revert, ok bool) {
-	if t := r.table; t != nil {
-		return replicated.Decode[revert](*t, vm)
+func (r *reverts) last(keys ...string) (x revert, ok bool) {
+	t := r.table
+	for i := 0; t != nil && i < len(keys) && !ok; i++ {
+		x, ok = replicated.Decode[revert](*t, keys[i])
 	}
-	return x, false
+	return x, ok
 }
 
-func (r *reverts) forget(vm string) {
-	if _, ok := r.last(vm); ok {
-		r.table.DeleteLater(vm)
+func (r *reverts) forget(keys ...string) {
+	for _, key := range keys {
+		if _, ok := r.last(key); ok {
+			r.table.DeleteLater(key)
+		}
 	}
 }
 
-// Renamed moves the record of a VM's last revert to the VM's new name.
+// Renamed moves the record of the last revert to the new name of a VM that has no ID.
 func (s *Manager) Renamed(from, to string) {
 	r := &s.reverts
 	r.forget(to)
@@ -52,8 +67,8 @@ func (s *Manager) Renamed(from, to string) {
 }
 
 // markParent marks the snapshot that was taken or reverted to last, if it still exists. all has the oldest first.
-func (r *reverts) markParent(vm string, all []v1.Snapshot) {
-	last, _ := r.last(vm)
+func (r *reverts) markParent(keys []string, all []v1.Snapshot) {
+	last, _ := r.last(keys...)
 	for i, s := range slices.Backward(all) {
 		if !s.Backup && (s.Made.After(last.Time) || s.Name == last.Snapshot) {
 			all[i].Parent = true

@@ -45,7 +45,7 @@ func (s *Manager) List(vmName string) (all []v1.Snapshot, err error) {
 			WasOn: x.WasOn, DiskData: x.DiskData, LeftOut: log.Printable(strings.Join(x.LeftOut, "; ")), Expires: x.Expires,
 		})
 	}
-	s.reverts.markParent(vmName, all)
+	s.reverts.markParent(s.revertKeys(vmName), all)
 	return all, err
 }
 
@@ -127,7 +127,7 @@ func (s *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	defer s.Events.Changed("volumes")
 	err := s.Node.Snapshots.Revert(ctx, vmName, name, progress)
 	if err == nil {
-		s.reverts.note(vmName, name)
+		s.reverts.note(s.revertKeys(vmName), name)
 	}
 	return err
 }
@@ -157,7 +157,7 @@ func (s *Manager) Delete(vmName, name string) error {
 	defer s.Events.Changed("volumes")
 	err := s.Node.Snapshots.Delete(vmName, name)
 	if err == nil && s.Node.Snapshots.Count(vmName) == 0 {
-		s.reverts.forget(vmName)
+		s.reverts.forget(s.revertKeys(vmName)...)
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/log"
 )
@@ -37,6 +38,7 @@ type Manager struct {
 	log    *log.Source
 	userID func(name string) string
 	ended  func(v1.Task)
+	findVM func(name string) (vmid.Ref, error)
 
 	mu  sync.Mutex // guards what follows, and the status of each task
 	all []*Task    // the oldest first
@@ -51,11 +53,13 @@ type Env struct {
 	UserID func(name string) string
 	// Ended is called at the end of each task. It may be nil, and must not wait.
 	Ended func(v1.Task)
+	// FindVM looks up a VM by its name or its selector. It may be nil.
+	FindVM func(name string) (vmid.Ref, error)
 }
 
 // NewManager makes a manager without tasks.
 func NewManager(env Env) *Manager {
-	m := &Manager{events: env.Events, heap: env.Heap, log: env.Log, userID: env.UserID, ended: env.Ended}
+	m := &Manager{events: env.Events, heap: env.Heap, log: env.Log, userID: env.UserID, ended: env.Ended, findVM: env.FindVM}
 	m.Starter = m.OfVM("")
 	return m
 }
@@ -63,11 +67,22 @@ func NewManager(env Env) *Manager {
 // Starter starts the tasks that concern one VM, or none.
 type Starter struct {
 	manager *Manager
-	vm      string
+	vm      vmid.Ref
 }
 
-// OfVM returns the Starter of a VM's tasks.
-func (m *Manager) OfVM(name string) Starter { return Starter{m, name} }
+// OfVM returns the Starter of the tasks of the VM with a name or a selector. The task may be about to create that VM.
+func (m *Manager) OfVM(name string) Starter { return Starter{m, m.resolve(vmid.Ref{Name: name})} }
+
+// resolve returns a VM's ID and its present name. If there is no such VM, it returns vm.
+func (m *Manager) resolve(vm vmid.Ref) vmid.Ref {
+	if m.findVM == nil || vm.Name == "" {
+		return vm
+	}
+	if found, absent := m.findVM(vm.Selector()); absent == nil {
+		return found
+	}
+	return vm
+}
 
 // Start runs a task for a user, if the node has memory for it.
 func (s Starter) Start(user, what string, total uint64, do Func) (*Task, error) {
@@ -100,11 +115,11 @@ func (s Starter) ForceStart(user, what string, total uint64, do Func) (*Task, er
 }
 
 // start runs a task that is charged for.
-func (m *Manager) start(user, vm, what string, total uint64, do Func) (*Task, error) {
+func (m *Manager) start(user string, vm vmid.Ref, what string, total uint64, do Func) (*Task, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &Task{manager: m, cancel: cancel, v: v1.Task{
 		ID: version.NewID(), What: log.Printable(limits.Cut(what, limits.ProblemText)), User: user, State: v1.TaskRunning, Total: total, Started: time.Now(),
-		VM: log.Printable(limits.Cut(vm, limits.ProblemText)),
+		VM: log.Printable(limits.Cut(vm.Name, limits.ProblemText)), VMID: string(vm.ID),
 	}}
 	m.mu.Lock()
 	defer m.mu.Unlock()

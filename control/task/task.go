@@ -12,6 +12,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/storage/sparse"
@@ -87,8 +88,13 @@ func (t *Task) SetResult(lines ...string) {
 func (t *Task) run(ctx context.Context, do Func) {
 	err := t.guard(ctx, do)
 	t.manager.heap.Give(taskBytes)
+	vm := vmid.Ref{ID: vmid.ID(t.v.VMID), Name: t.v.VM} // only this goroutine changes them
+	if err == nil {
+		vm = t.manager.resolve(vm) // the task may have created or renamed it
+	}
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
+	t.v.VM, t.v.VMID = vm.Name, string(vm.ID)
 	now := time.Now()
 	t.v.Ended, t.v.Left, t.v.Step = &now, 0, ""
 	switch {

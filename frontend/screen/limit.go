@@ -7,6 +7,7 @@ import (
 
 	"ringo/devices/vga"
 	"ringo/frontend/rfb"
+	"ringo/internal/vmid"
 	"ringo/memory/budget"
 )
 
@@ -28,30 +29,30 @@ type Limiter struct {
 	Heap *budget.Account
 
 	mu      sync.Mutex
-	viewers map[string]int // by VM
+	viewers map[string]int // by the VM's key
 }
 
 // Admit counts a viewer of a VM until leave is called.
-func (l *Limiter) Admit(vm string, withInput bool) (leave func(), err error) {
+func (l *Limiter) Admit(vm vmid.Ref, withInput bool) (leave func(), err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := l.viewers[vm]; n >= MaxViewers || n >= MaxWatchers && !withInput {
-		return nil, fmt.Errorf("VM %s: %w: its screen has %d", vm, ErrViewers, n)
+	if n := l.viewers[vm.Key()]; n >= MaxViewers || n >= MaxWatchers && !withInput {
+		return nil, fmt.Errorf("VM %s: %w: its screen has %d", vm.Name, ErrViewers, n)
 	}
 	if !l.Heap.Take(ViewerMemory) {
-		return nil, fmt.Errorf("VM %s: cannot show its screen: %w", vm, budget.ErrExceeded)
+		return nil, fmt.Errorf("VM %s: cannot show its screen: %w", vm.Name, budget.ErrExceeded)
 	}
 	if l.viewers == nil {
 		l.viewers = map[string]int{}
 	}
-	l.viewers[vm]++
+	l.viewers[vm.Key()]++
 	return func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.Heap.Give(ViewerMemory)
-		l.viewers[vm]--
-		if l.viewers[vm] == 0 {
-			delete(l.viewers, vm)
+		l.viewers[vm.Key()]--
+		if l.viewers[vm.Key()] == 0 {
+			delete(l.viewers, vm.Key())
 		}
 	}, nil
 }

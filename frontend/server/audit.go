@@ -90,6 +90,7 @@ func (s *Server) entryOf(q *http.Request, who *auth.Identity) v1.AuditEntry {
 	e := v1.AuditEntry{From: proxy.Address(q)}
 	if who != nil {
 		e.User, e.By, e.Token = who.Name, who.Method, who.Token
+		e.VM, e.VMID = who.VM.Name, string(who.VM.ID)
 	}
 	if o, ok := s.proxy.OriginOf(q); ok {
 		e.Via = o.Node

@@ -79,10 +79,10 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 		server: s, vm: v, who: who, socket: socket, at: min(from, t.End()), live: t.End(),
 		viewer: &viewer{user: who.Name, mayWrite: keys.Allows(who.Role, v1.RoleOperate), changed: make(chan struct{}, 1)},
 	}
-	s.writers.join(v.Name(), c.viewer)
-	defer s.writers.leave(v.Name(), c.viewer)
+	s.writers.join(v, c.viewer)
+	defer s.writers.leave(v, c.viewer)
 	if r.URL.Query().Get("watch") != "1" {
-		s.writers.take(v.Name(), c.viewer, false)
+		s.writers.take(v, c.viewer, false)
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -103,11 +103,11 @@ func (c *consoleClient) listen(ctx context.Context) {
 		if kind == websocket.MessageText {
 			var m v1.ConsoleMessage
 			if jsonscan.Unmarshal(p, limits.JSONValues, &m) == nil && m.Take {
-				c.server.writers.take(c.vm.Name(), c.viewer, true)
+				c.server.writers.take(c.vm, c.viewer, true)
 			}
 			continue
 		}
-		if !c.server.writers.take(c.vm.Name(), c.viewer, false) {
+		if !c.server.writers.take(c.vm, c.viewer, false) {
 			continue // input of a read-only viewer is dropped
 		}
 		if !c.typed(ctx, p) {
@@ -193,7 +193,7 @@ func (c *consoleClient) catchUp(ctx context.Context) bool {
 // output.
 func (c *consoleClient) status(ctx context.Context, lost uint64) bool {
 	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.sent.State, Reason: c.sent.Reason}
-	m.Keyboard, m.Typist = c.server.writers.who(c.vm.Name(), c.viewer)
+	m.Keyboard, m.Typist = c.server.writers.who(c.vm, c.viewer)
 	st := c.vm.Status()
 	if m.State == "" || c.at == c.vm.Terminal().End() {
 		m.State, m.Reason = st.State.String(), ""

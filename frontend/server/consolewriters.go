@@ -1,6 +1,8 @@
 package server
 
 import (
+	"ringo/node/vm"
+
 	"slices"
 	"sync"
 )
@@ -9,7 +11,7 @@ import (
 // input does not interleave.
 type consoleWriters struct {
 	mu      sync.Mutex
-	viewers map[string][]*viewer // of each VM's console
+	viewers map[*vm.VM][]*viewer // by the VM itself, whose name may change meanwhile
 }
 
 // viewer is a client that looks at a console.
@@ -20,31 +22,31 @@ type viewer struct {
 	changed  chan struct{}
 }
 
-func (t *consoleWriters) join(vm string, v *viewer) {
+func (t *consoleWriters) join(console *vm.VM, v *viewer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.viewers == nil {
-		t.viewers = map[string][]*viewer{}
+		t.viewers = map[*vm.VM][]*viewer{}
 	}
-	t.viewers[vm] = append(t.viewers[vm], v)
+	t.viewers[console] = append(t.viewers[console], v)
 }
 
-func (t *consoleWriters) leave(vm string, v *viewer) {
+func (t *consoleWriters) leave(console *vm.VM, v *viewer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.viewers[vm] = slices.DeleteFunc(t.viewers[vm], func(x *viewer) bool { return x == v })
-	if len(t.viewers[vm]) == 0 {
-		delete(t.viewers, vm)
+	t.viewers[console] = slices.DeleteFunc(t.viewers[console], func(x *viewer) bool { return x == v })
+	if len(t.viewers[console]) == 0 {
+		delete(t.viewers, console)
 	}
-	t.notify(vm)
+	t.notify(console)
 }
 
 // take makes a viewer the console writer, if there is none or with force. It reports whether the
 // viewer is the writer afterwards.
-func (t *consoleWriters) take(vm string, v *viewer, force bool) bool {
+func (t *consoleWriters) take(console *vm.VM, v *viewer, force bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	has := t.writer(vm)
+	has := t.writer(console)
 	if has == v || !v.mayWrite || has != nil && !force {
 		return has == v
 	}
@@ -52,12 +54,12 @@ func (t *consoleWriters) take(vm string, v *viewer, force bool) bool {
 		has.writing = false
 	}
 	v.writing = true
-	t.notify(vm)
+	t.notify(console)
 	return true
 }
 
-func (t *consoleWriters) writer(vm string) *viewer {
-	for _, x := range t.viewers[vm] {
+func (t *consoleWriters) writer(console *vm.VM) *viewer {
+	for _, x := range t.viewers[console] {
 		if x.writing {
 			return x
 		}
@@ -66,8 +68,8 @@ func (t *consoleWriters) writer(vm string) *viewer {
 }
 
 // notify wakes all viewers of a console.
-func (t *consoleWriters) notify(vm string) {
-	for _, x := range t.viewers[vm] {
+func (t *consoleWriters) notify(console *vm.VM) {
+	for _, x := range t.viewers[console] {
 		select {
 		case x.changed <- struct{}{}:
 		default: // a wake-up is pending
@@ -76,10 +78,10 @@ func (t *consoleWriters) notify(vm string) {
 }
 
 // who reports whether a viewer is the console writer, and otherwise which user is.
-func (t *consoleWriters) who(vm string, v *viewer) (has bool, user string) {
+func (t *consoleWriters) who(console *vm.VM, v *viewer) (has bool, user string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	x := t.writer(vm)
+	x := t.writer(console)
 	switch {
 	case x == v:
 		return true, ""

@@ -36,7 +36,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	st := eventStream{server: s, request: r, to: w, log: next, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
 	if u := userOf(r.Context()); len(u.Tags) > 0 {
-		st.filter = &eventFilter{user: u, sent: map[string]bool{}, tagsOf: s.control.VMs.Tags}
+		st.filter = &eventFilter{user: u, sent: map[string]bool{}, tagsOf: s.control.Locator.TagsOfTask}
 	}
 	added := log.Watch()
 	defer added.Close()

@@ -123,6 +123,12 @@ func (s *Server) nicMetrics(e *exposition) {
 func (s *Server) vmMetrics(e *exposition) {
 	hz := float64(max(s.cfg.Node.TSCHz(), 1))
 	all, counted := s.control.VMs.List(), s.control.Load.Counters()
+	e.metric("ringo_vm_info", "gauge", "Always 1. Maps a VM's name to its ID, which a rename does not change.", "vm", "id")
+	for _, v := range all {
+		if v.ID != "" {
+			e.value(1, v.Name, v.ID)
+		}
+	}
 	e.metric("ringo_vm_running", "gauge", "1 if the VM is running.", "vm")
 	for _, v := range all {
 		e.value(oneIf(v.State == v1.StateRunning), v.Name)

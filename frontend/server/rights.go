@@ -175,8 +175,8 @@ func (s *Server) seenVMs(u users.User) func(vm string) bool {
 // their own tasks, and the ID excludes the tasks of a removed user of the same
 // name. A directory user has no ID, and may have taken over another user's
 // name. Such a user must therefore also be able to see the task's VM.
-func seesTask(u users.User, t v1.Task, tagsOf func(vm string) []string) bool {
-	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID && (!keys.IsExternal(u.Name) || u.Sees(tagsOf(t.VM)))
+func seesTask(u users.User, t v1.Task, tagsOf func(v1.Task) []string) bool {
+	return len(u.Tags) == 0 || t.User == u.Name && t.UserID == u.ID && (!keys.IsExternal(u.Name) || u.Sees(tagsOf(t)))
 }
 
 // nodeFor is a node without what names VMs, for a user with tags.
@@ -211,7 +211,7 @@ func clusterFor(u users.User, c v1.Cluster) v1.Cluster {
 type eventFilter struct {
 	user   users.User
 	sent   map[string]bool // the VMs that the client knows
-	tagsOf func(vm string) []string
+	tagsOf func(v1.Task) []string
 }
 
 // apply returns the event that is sent in the place of one; no name: none is.
@@ -220,12 +220,12 @@ func (f *eventFilter) apply(name string, data []byte) (string, []byte) {
 	case v1.EventVM:
 		v := decoded[v1.VM](data)
 		if !f.user.Sees(v.Latest().Tags) {
-			return f.gone(v.Name)
+			return f.gone(v1.Gone{VM: v.Name, ID: v.ID})
 		}
 		f.sent[v.Name] = true
 		return name, data
 	case v1.EventGone:
-		return f.gone(decoded[v1.Gone](data).VM)
+		return f.gone(decoded[v1.Gone](data))
 	case v1.EventTask:
 		if seesTask(f.user, decoded[v1.Task](data), f.tagsOf) {
 			return name, data
@@ -239,12 +239,12 @@ func (f *eventFilter) apply(name string, data []byte) (string, []byte) {
 	return "", nil
 }
 
-func (f *eventFilter) gone(vm string) (string, []byte) {
-	if !f.sent[vm] {
+func (f *eventFilter) gone(g v1.Gone) (string, []byte) {
+	if !f.sent[g.VM] {
 		return "", nil
 	}
-	delete(f.sent, vm)
-	return v1.EventGone, encoded(v1.Gone{VM: vm})
+	delete(f.sent, g.VM)
+	return v1.EventGone, encoded(g)
 }
 
 // decoded reads as much of JSON as fits a type.

@@ -40,7 +40,7 @@ func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
 
 func TestDirectoryUserSeesOwnTasksOfVMsWithItsTags(t *testing.T) {
 	ann := users.User{Name: "corp/ann", Tags: []string{"web"}}
-	tagsOf := func(vm string) []string { return []string{vm} }
+	tagsOf := func(t v1.Task) []string { return []string{t.VM} }
 	require.True(t, seesTask(ann, v1.Task{User: ann.Name, VM: "web"}, tagsOf))
 	require.False(t, seesTask(ann, v1.Task{User: ann.Name, VM: "db"}, tagsOf))
 	require.False(t, seesTask(ann, v1.Task{User: "corp/vic", VM: "web"}, tagsOf))

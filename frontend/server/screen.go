@@ -63,7 +63,7 @@ func (s *Server) admitViewer(r *http.Request) (v *vm.VM, leave func(), err error
 	if _, err := v.Screen(); errors.Is(err, hv.ErrNoScreen) {
 		return nil, nil, err
 	}
-	leave, err = s.viewers.Admit(v.Name(), keys.Allows(auth.From(r.Context()).Role, v1.RoleOperate))
+	leave, err = s.viewers.Admit(v.Ref(), keys.Allows(auth.From(r.Context()).Role, v1.RoleOperate))
 	if errors.Is(err, screen.ErrViewers) {
 		err = errcode.TooMany.New(err.Error(), "close one of them")
 	}

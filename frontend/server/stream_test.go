@@ -176,7 +176,8 @@ func TestMetrics(t *testing.T) {
 	b, _ := s.login("vic", s.Passwords["vic"])
 	require.NoError(t, s.FindVM("other").Start())
 	text := s.read(b, "/metrics")
-	for _, line := range []string{`ringo_vm_running{vm="other"} 1`, `ringo_vm_running{vm="demo"} 0`, `ringo_vm_disk_throttled_seconds_total{vm="other"} 0`, `ringo_pool_bytes{pool="main",kind="total"} `, "# TYPE ringo_vm_cpu_seconds_total counter"} {
+	info := fmt.Sprintf(`ringo_vm_info{vm="other",id=%q} 1`, s.FindVM("other").ID())
+	for _, line := range []string{info, `ringo_vm_running{vm="other"} 1`, `ringo_vm_running{vm="demo"} 0`, `ringo_vm_disk_throttled_seconds_total{vm="other"} 0`, `ringo_pool_bytes{pool="main",kind="total"} `, "# TYPE ringo_vm_cpu_seconds_total counter"} {
 		require.Contains(t, text, "\n"+line)
 	}
 	for line := range strings.Lines(text) {

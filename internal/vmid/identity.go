@@ -117,6 +117,18 @@ func (x Identity) Shortened(size int) Identity {
 	return x
 }
 
+// Matches reports whether a record, such as a task, is about the VM with this identity and this present name. A record
+// without an ID belongs to the VM that had its name when it got its ID.
+func (x Identity) Matches(name string, record Ref) bool {
+	switch {
+	case x.ID() == "":
+		return record.Name == name
+	case record.ID != "":
+		return record.ID == x.ID()
+	}
+	return record.Name != "" && record.Name == x.Claim().Name
+}
+
 // Label is what a snapshot records about the VM of which it was taken.
 type Label struct {
 	Name string

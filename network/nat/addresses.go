@@ -45,6 +45,7 @@ type guest struct {
 	toLocal    limiter
 
 	nextWarning time.Duration // the earliest time for the next warning about a conflict
+	formerVM string // the name of its VM before the last rename
 }
 
 // addressTable says which guest has which address of a subnet. It is never stored: leases follow from the MAC
@@ -180,6 +181,9 @@ func (in *Inside) addNIC(n NIC, g *guest) {
 		g.generation, g.usesLease, g.static = in.router.nextGeneration(), false, g.static[:0]
 	}
 	n.Reserved = slices.DeleteFunc(slices.Clone(n.Reserved), func(a netip.Addr) bool { return !in.isForGuests(addrFrom(a)) })
+	if g.VM != n.VM {
+		g.formerVM = g.VM
+	}
 	g.NIC, in.nics, in.byMAC[n.MAC] = n, append(in.nics, g), g
 	for _, name := range []string{n.VM, strings.ToLower(n.VM)} {
 		if other := in.byName[name]; other == nil || name == n.VM && other.VM != name {

@@ -193,5 +193,11 @@ func (in *Inside) stillAllows(id conntrack.ID) bool {
 		return in.allows(k)
 	}
 	f := in.forwards[Service{uint16(k.Protocol), translated.LocalPort}]
-	return f != nil && f.To == k.LocalPort && (addrFrom(f.Address) == addrOf(k.Local) || in.byName[f.VM] == g)
+	return f != nil && f.To == k.LocalPort && (addrFrom(f.Address) == addrOf(k.Local) || in.byName[f.VM] == g || in.awaitsRename(f, g))
+}
+
+// awaitsRename reports whether a forward still has the name that its guest had until a rename. The settings change a
+// moment after the VM, and its open connections must outlast that moment.
+func (in *Inside) awaitsRename(f *forward, g *guest) bool {
+	return f.VM != "" && f.VM == g.formerVM && in.byName[f.VM] == nil
 }

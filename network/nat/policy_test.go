@@ -179,6 +179,19 @@ func TestAGuestOverItsRateKeepsNoNeighbourFromOthers(t *testing.T) {
 	require.Equal(t, []nettest.Got{{Data: arpFrame(1, nodeMAC, nodeIP, printer.Addr())}}, r.uplink.Take())
 }
 
+func TestAForwardedConnectionOutlastsARename(t *testing.T) {
+	r, client := newRig(t, web), at("203.0.113.9:5555")
+	r.change(func(s *Settings) { s.Forwards = []Forward{{Protocol: tcp, Port: 2222, VM: "web", To: 22}} })
+	require.NotNil(t, r.receive(web, segment(client, node(2222), syn)))
+	require.NotNil(t, r.send(web, segment(port(web, 22), client, syn|ack)))
+	shop := web
+	shop.VM = "shop"
+	r.change(func(s *Settings) { s.NICs = []NIC{shop} })
+	require.NotNil(t, r.receive(shop, segment(client, node(2222), ack)))
+	r.change(func(s *Settings) { s.Forwards = []Forward{{Protocol: tcp, Port: 2222, VM: "shop", To: 22}} })
+	require.NotNil(t, r.receive(shop, segment(client, node(2222), ack)))
+}
+
 func TestAForwardByNameLeadsToNoOtherVM(t *testing.T) {
 	twin := db
 	twin.Reserved = web.Reserved

@@ -247,7 +247,7 @@ func bound(e *v1.AuditEntry) {
 		most int
 	}{
 		{&e.User, 64}, {&e.By, 16}, {&e.Token, 64}, {&e.From, 48}, {&e.Via, 64}, {&e.Action, 64},
-		{&e.Object, 400}, {&e.Detail, 400}, {&e.Result, 16}, {&e.Error, 400}, {&e.Task, 32}, {&e.VM, 64},
+		{&e.Object, 400}, {&e.Detail, 400}, {&e.Result, 16}, {&e.Error, 400}, {&e.Task, 32}, {&e.VM, 64}, {&e.VMID, 32},
 	} {
 		s := strings.Join(strings.Fields(log.Printable(*f.text)), " ")
 		if len(s) > f.most {

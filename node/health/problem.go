@@ -4,6 +4,7 @@ import (
 	"ringo/api/advice"
 	"ringo/api/errcode"
 	"ringo/api/v1"
+	"ringo/internal/vmid"
 )
 
 // Problem is something that an administrator should look at. Problems with the same kind and object are one
@@ -11,7 +12,9 @@ import (
 type Problem struct {
 	Kind Kind
 	// Object is what has the problem, as a type and a name: "vm web", "pool tank". It is empty for the node itself.
-	Object   string
+	Object string
+	// VM is the ID of the VM that Object names. It keeps the alert the same through a rename.
+	VM       vmid.ID
 	Severity Severity
 	// Cluster says that the object belongs to the cluster, so that the reports of all nodes are one alert.
 	Cluster bool

@@ -28,6 +28,7 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/vm/locate"
 	"ringo/internal/limits"
+	"ringo/internal/vmid"
 	"ringo/node/health"
 	"ringo/node/log"
 )
@@ -50,6 +51,7 @@ type Manager struct {
 func New(a Manager, tables *replicated.Tables, problems func() []health.Problem, dial outbound.Dialer) *Manager {
 	a.Engine = alert.New(alert.Config{
 		Node: a.Cluster.Self, Tables: tables, Cluster: a.describeCluster, Problems: problems, Ask: a.ask, Receivers: a.defined,
+		FindVM:  a.Locator.Resolve,
 		Send:    notify.Sender{Node: a.Cluster.Self, Dial: dial, Secret: a.Secrets.Value}.Send,
 		Warnf:   func(format string, args ...any) { a.Log.Logf(log.LevelWarn, format, args...) },
 		Changed: func() { a.Events.Changed(receiverList) },
@@ -125,7 +127,7 @@ func (a *Manager) ask(ctx context.Context, m alert.Member) (alert.Report, error)
 	for _, p := range n.Health.Details {
 		r.Problems = append(r.Problems, health.Problem{
 			Kind: health.Kind(p.Kind), Object: p.Object, Severity: health.Severity(p.Severity), Cluster: p.Cluster, Text: p.Text,
-			Advice: fault.PrintableAdvice(p.Advice),
+			VM: vmid.ID(p.VMID), Advice: fault.PrintableAdvice(p.Advice),
 		})
 	}
 	return r, nil

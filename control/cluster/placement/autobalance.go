@@ -15,6 +15,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/internal/plural"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 )
 
@@ -27,7 +28,7 @@ func (s *Balancer) SetAuto(ctx context.Context, auto bool) error {
 // autoBalancer is the state of automatic balancing between its rounds.
 type autoBalancer struct {
 	*Balancer
-	epochs   map[string]uint64 // of the HA VMs in the last round
+	epochs   map[string]uint64 // of the HA VMs in the last round, by key
 	proposed []place.Move      // in the last round
 }
 
@@ -62,13 +63,14 @@ func (a *autoBalancer) round(ctx context.Context) {
 	}
 	a.epochs = map[string]uint64{}
 	for name, v := range known {
-		a.epochs[name] = v.Epoch
+		a.epochs[vmid.Ref{ID: v.Identity.ID(), Name: name}.Key()] = v.Epoch
 	}
 	a.forget()
-	b, err := a.propose(ctx, u, func(vms []*place.VM) []*place.VM {
+	b, err := a.propose(ctx, u, func(vms []*place.VM, named refs) []*place.VM {
 		// The load of one that has just started or moved is not known yet.
-		settled := func(vm string) bool { return epochs == nil || epochs[vm] == a.epochs[vm] }
-		return place.Restrain(vms, a.historyOf, settled, time.Now())
+		settled := func(vm string) bool { return epochs == nil || epochs[named[vm].Key()] == a.epochs[named[vm].Key()] }
+		historyOf := func(vm string) place.History { return a.historyOf(named[vm].Key()) }
+		return place.Restrain(vms, historyOf, settled, time.Now())
 	})
 	if err != nil {
 		a.Node.Log.Warnf("automatic balancing: %v", err)
@@ -79,23 +81,23 @@ func (a *autoBalancer) round(ctx context.Context) {
 	}
 	if n := len(place.Confirmed(a.proposed, before, a.groupOf)); n > 0 {
 		a.proposed = nil
-		a.carryOut(ctx, u, b.Moves[:n])
+		a.carryOut(ctx, u, b.Moves[:n], b.vms)
 	}
 }
 
 // carryOut migrates in a task, and waits for its end.
-func (a *autoBalancer) carryOut(ctx context.Context, u users.User, moves []v1.BalanceMove) {
+func (a *autoBalancer) carryOut(ctx context.Context, u users.User, moves []v1.BalanceMove, vms refs) {
 	ended := make(chan struct{})
 	t, err := a.Tasks.ForceStart("", "balance the cluster automatically: "+plural.Of(len(moves), "migration"), 0, func(ctx context.Context, t *task.Task) error {
 		defer close(ended)
 		var done []string
-		return a.run(ctx, u, t, moves, func(m v1.BalanceMove) error {
+		return a.run(ctx, u, t, moves, vms, func(m v1.BalanceMove) error {
 			if !a.inCharge() {
 				return errcode.Conflict.Errorf("it was turned off, or another node leads the cluster now")
 			}
 			done = append(done, fmt.Sprintf("%s from %s to %s", m.VM, m.From, m.To))
 			t.SetResult(done...)
-			return a.remember(ctx, m)
+			return a.remember(ctx, vms[m.VM].Key(), m.From)
 		})
 	})
 	if err != nil {
@@ -105,24 +107,24 @@ func (a *autoBalancer) carryOut(ctx context.Context, u users.User, moves []v1.Ba
 	<-ended
 }
 
-func (s *Balancer) historyOf(vm string) place.History {
-	h, _ := replicated.Decode[place.History](s.History, vm)
+func (s *Balancer) historyOf(key string) place.History {
+	h, _ := replicated.Decode[place.History](s.History, key)
 	return h
 }
 
 // remember tells all nodes of a move before it begins, so that no later leader takes it back.
-func (s *Balancer) remember(ctx context.Context, m v1.BalanceMove) error {
+func (s *Balancer) remember(ctx context.Context, key, from string) error {
 	now := time.Now()
-	text, _ := json.Marshal(append(s.historyOf(m.VM).Recent(now), place.Departure{From: m.From, Time: now.Truncate(time.Second)}))
-	_, err := s.History.Set(ctx, m.VM, text)
+	text, _ := json.Marshal(append(s.historyOf(key).Recent(now), place.Departure{From: from, Time: now.Truncate(time.Second)}))
+	_, err := s.History.Set(ctx, key, text)
 	return err
 }
 
 // forget deletes the histories that have expired.
 func (s *Balancer) forget() {
-	for vm := range s.History.All() {
-		if len(s.historyOf(vm).Recent(time.Now())) == 0 {
-			s.History.DeleteLater(vm)
+	for key := range s.History.All() {
+		if len(s.historyOf(key).Recent(time.Now())) == 0 {
+			s.History.DeleteLater(key)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"ringo/control/version"
 	"ringo/control/vm/migrations"
 	"ringo/internal/plural"
+	"ringo/internal/vmid"
 	"ringo/node"
 )
 
@@ -33,17 +34,42 @@ type Balancer struct {
 	Tasks      *task.Manager
 	Migrations *migrations.Manager
 	Overview   *overview.Collector
-	History    replicated.Table // of place.History, by VM
+	History    replicated.Table // of place.History, by the VM's key
+}
+
+// proposal is a plan of migrations. A VM may be renamed before its turn comes, so vms has the VMs that were meant.
+type proposal struct {
+	v1.Balance
+	vms refs
+}
+
+// refs has VMs by the names that they had at one time.
+type refs map[string]vmid.Ref
+
+// refsOf returns the VMs of a cluster. Namesakes have no ID there, so only their nodes tell them apart.
+func refsOf(c *v1.Cluster) refs {
+	all := refs{}
+	for _, v := range c.VMs {
+		ref := vmid.Ref{ID: vmid.ID(v.ID), Name: v.Name}
+		if _, taken := all[v.Name]; taken {
+			ref.ID = ""
+		}
+		all[v.Name] = ref
+	}
+	return all
 }
 
 // Propose finds migrations that even out the load and pass their precheck.
 func (s *Balancer) Propose(ctx context.Context, u users.User) (v1.Balance, error) {
-	return s.propose(ctx, u, func(vms []*place.VM) []*place.VM { return vms })
+	p, err := s.propose(ctx, u, everyVM)
+	return p.Balance, err
 }
 
+func everyVM(vms []*place.VM, _ refs) []*place.VM { return vms }
+
 // propose plans the migrations that would balance the cluster. It moves only the VMs that movable returns.
-func (s *Balancer) propose(ctx context.Context, u users.User, movable func([]*place.VM) []*place.VM) (v1.Balance, error) {
-	b := v1.Balance{Moves: []v1.BalanceMove{}, Nodes: []v1.BalanceNode{}}
+func (s *Balancer) propose(ctx context.Context, u users.User, movable func([]*place.VM, refs) []*place.VM) (proposal, error) {
+	b := proposal{Balance: v1.Balance{Moves: []v1.BalanceMove{}, Nodes: []v1.BalanceNode{}}}
 	c, err := s.Overview.Get(ctx, u)
 	if err != nil {
 		return b, err
@@ -53,7 +79,8 @@ func (s *Balancer) propose(ctx context.Context, u users.User, movable func([]*pl
 		return b, err
 	}
 	x := newPlacement(&c, known)
-	x.vms = movable(x.vms)
+	b.vms = refsOf(&c)
+	x.vms = movable(x.vms, b.vms)
 	moves, after, why, err := x.plan(ctx, func(m place.Move) error { return s.Migrations.Between(ctx, u, m.VM, m.From, m.To, true, nil) })
 	if err != nil {
 		return b, err
@@ -147,7 +174,7 @@ func (p *prechecks) run(moves []place.Move) bool {
 
 // Start carries out the current proposal in a task. pre applies to the proposal's version.
 func (s *Balancer) Start(ctx context.Context, u users.User, pre version.Precondition) (*task.Task, error) {
-	b, err := s.Propose(ctx, u)
+	b, err := s.propose(ctx, u, everyVM)
 	if err == nil {
 		err = pre.Check(b.Version)
 	}
@@ -158,7 +185,7 @@ func (s *Balancer) Start(ctx context.Context, u users.User, pre version.Precondi
 		return nil, err
 	}
 	return s.Tasks.ForceStart(u.Name, "balance the cluster: "+plural.Of(len(b.Moves), "migration"), 0, func(ctx context.Context, t *task.Task) error {
-		return s.run(ctx, u, t, b.Moves, func(v1.BalanceMove) error { return nil })
+		return s.run(ctx, u, t, b.Moves, b.vms, func(v1.BalanceMove) error { return nil })
 	})
 }
 
@@ -171,12 +198,13 @@ func (s *Balancer) groupOf(vm string) string {
 }
 
 // run carries out moves in a task.
-func (s *Balancer) run(ctx context.Context, u users.User, t *task.Task, moves []v1.BalanceMove, before func(v1.BalanceMove) error) error {
+func (s *Balancer) run(ctx context.Context, u users.User, t *task.Task, moves []v1.BalanceMove, vms refs, before func(v1.BalanceMove) error) error {
 	const whole = 1000 // progress units of one migration
-	return migrateAll(ctx, moves, s.groupOf, before, func(i int, m v1.BalanceMove) error {
+	groupOf := func(vm string) string { return s.groupOf(vms[vm].Selector()) }
+	return migrateAll(ctx, moves, groupOf, before, func(i int, m v1.BalanceMove) error {
 		done, all := uint64(i)*whole, uint64(len(moves))*whole
 		defer t.Progress(done+whole, all)
-		return s.Migrations.Between(ctx, u, m.VM, m.From, m.To, false, func(sent, total uint64) {
+		return s.Migrations.Between(ctx, u, vms[m.VM].Selector(), m.From, m.To, false, func(sent, total uint64) {
 			t.Progress(done+whole*min(sent, total)/max(total, 1), all)
 		})
 	})

@@ -57,14 +57,15 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 	nodes, vms, drained := drainTargets(&c, known), m.evacuees(&c, known, leaving), m.drained()
 	var stay []error
 	for i, v := range vms {
-		name := v.need.Name
-		k, following := m.Cluster.Member.VM(name), companions(v.need, vms[i+1:])
+		name, selector := v.vm.Name(), v.vm.Ref().Selector()
+		k, following := m.Cluster.Member.VM(selector), companions(v.need, vms[i+1:])
 		migrate := func(to string) error {
 			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check, KeepStored: true})
 			if err == nil && d.Check {
 				lines = append(lines, name+": can migrate to "+to)
 			} else if err == nil {
-				lines, drained[name] = append(lines, name+": migrated to "+to), recordOf(&c, v.vm.Latest(), to)
+				lines = append(lines, name+": migrated to "+to)
+				drained[selector] = recordOf(&c, selector, v.vm.Latest(), to)
 				m.setDrained(drained)
 			}
 			if err == nil && v.vm.IsHA() && k.SecondaryOn(to).ID != 0 && len(k.Secondaries) == 1 {

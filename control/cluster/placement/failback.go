@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,18 +17,24 @@ import (
 	"ringo/cluster/agent"
 	"ringo/control/replicated"
 	"ringo/control/user/users"
+	"ringo/internal/vmid"
 )
 
-// drainedVM records where a drain has moved a VM.
+// drainedVM records where a drain has moved a VM. It is filed under the VM's selector.
 type drainedVM struct {
-	To   string `json:"to"`
+	To string `json:"to"`
+	// Name is the name that a VM with an ID had then. The other fields identify a VM without an ID.
+	Name string `json:"name,omitempty"`
 	UUID string `json:"uuid,omitempty"` // empty for a VM of an early machine version
 	// Namesakes are the nodes that had a different VM with the same name.
 	Namesakes []string `json:"namesakes,omitempty"`
 }
 
 // recordOf returns the record of a VM that has moved to the node to. c is the cluster as it was before the drain.
-func recordOf(c *v1.Cluster, d *bundle.VM, to string) drainedVM {
+func recordOf(c *v1.Cluster, selector string, d *bundle.VM, to string) drainedVM {
+	if _, isID := vmid.Selected(selector); isID {
+		return drainedVM{To: to, Name: d.Name}
+	}
 	r := drainedVM{To: to, UUID: d.UUID}
 	for _, v := range c.VMs {
 		if v.Name == d.Name && v.Node != c.Self && v.Node != to {
@@ -80,21 +87,23 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 		return "", err
 	}
 	left, all := m.drained(), m.Locator.List(ctx, u)
-	names := slices.Sorted(maps.Keys(left))
+	nameOf := func(selector string) string { return cmp.Or(left[selector].Name, selector) }
+	selectors := slices.SortedFunc(maps.Keys(left), func(a, b string) int { return cmp.Compare(nameOf(a), nameOf(b)) })
 	var lines []string
 	var failed []error
-	for i, name := range names {
-		outcome, err := m.bringBack(ctx, u, findDrained(all, name, left[name]), left[name])
+	for i, selector := range selectors {
+		v := findDrained(all, selector, left[selector])
+		outcome, err := m.bringBack(ctx, u, v, left[selector])
 		if err != nil {
 			failed = append(failed, err)
 		} else {
-			lines = append(lines, name+": "+outcome)
-			delete(left, name)
+			lines = append(lines, cmp.Or(v.Name, nameOf(selector))+": "+outcome)
+			delete(left, selector)
 			m.setDrained(left)
 		}
-		progress(uint64(i+1), uint64(len(names)))
+		progress(uint64(i+1), uint64(len(selectors)))
 	}
-	if len(names) == 0 {
+	if len(selectors) == 0 {
 		lines = []string{"no VM has left this node by a drain"}
 	}
 	if len(failed) > 0 {
@@ -106,11 +115,12 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 // bringBack migrates a drained VM to this node, and says what has become of it.
 func (m *Drainer) bringBack(ctx context.Context, u users.User, v v1.VM, d drainedVM) (outcome string, err error) {
 	self, began := m.Cluster.Self, time.Now()
+	selector := vmid.Ref{ID: vmid.ID(v.ID), Name: v.Name}.Selector()
 	if v.Node == "" {
 		return "is on no node any more", nil
 	}
 	if v.Node != self {
-		err = m.Migrations.Between(ctx, u, v.Name, v.Node, self, false, nil)
+		err = m.Migrations.Between(ctx, u, selector, v.Node, self, false, nil)
 	}
 	if err == nil {
 		return "is back", nil
@@ -120,7 +130,7 @@ func (m *Drainer) bringBack(ctx context.Context, u users.User, v v1.VM, d draine
 	}
 	// A migration also fails if its source is lost, and the cluster then moves the VM. So look where it is now.
 	m.Node.Log.Warnf("VM %s: its failback from %s has failed: %v", v.Name, v.Node, err)
-	now := findDrained(m.Locator.List(ctx, u), v.Name, d)
+	now := findDrained(m.Locator.List(ctx, u), selector, d)
 	return afterFailure(&v, &now, self, time.Since(began), err)
 }
 
@@ -147,9 +157,23 @@ func afterFailure(before, now *v1.VM, self string, took time.Duration, cause err
 
 func isOn(v *v1.VM) bool { return v.State == v1.StateRunning || v.State == v1.StatePaused }
 
-// findDrained returns a drained VM as it is now; its Node is "" if no node has it. It identifies the VM by its UUID,
-// except on an unreachable node, whose UUIDs are unknown.
-func findDrained(all []v1.VM, name string, d drainedVM) (found v1.VM) {
+// findDrained returns a drained VM as it is now; its Node is "" if no node has it.
+func findDrained(all []v1.VM, selector string, d drainedVM) (found v1.VM) {
+	id, isID := vmid.Selected(selector)
+	if !isID {
+		return findByName(all, selector, d)
+	}
+	for _, v := range all {
+		if v.ID == string(id) && (found.Node == "" || v.Protected) { // of two twins, the local one does not run
+			found = v
+		}
+	}
+	return found
+}
+
+// findByName finds a VM that had no ID when it was drained. It identifies the VM by its UUID, except on an unreachable
+// node, whose UUIDs are unknown.
+func findByName(all []v1.VM, name string, d drainedVM) (found v1.VM) {
 	for _, v := range all {
 		switch same := v.Latest().UUID == d.UUID; {
 		case v.Name != name || slices.Contains(d.Namesakes, v.Node):

@@ -79,7 +79,7 @@ func (h *Host) health() v1.Health {
 		problems = append(problems, log.Printable(p.Text))
 		details = append(details, v1.HealthProblem{
 			Kind: string(p.Kind), Object: log.Printable(p.Object), Severity: string(cmp.Or(p.Severity, health.Warning)), Cluster: p.Cluster, Text: log.Printable(p.Text),
-			Advice: fault.PrintableAdvice(p.Advice),
+			VMID: string(p.VM), Advice: fault.PrintableAdvice(p.Advice),
 		})
 		if p.Kind == health.Membership || p.Kind == health.QuorumDisk {
 			cluster = append(cluster, log.Printable(p.Text))
@@ -114,7 +114,18 @@ func (h *Host) Problems() []health.Problem {
 			all = append(all, own...)
 		}
 	}
+	h.identifyVMs(all)
 	return all
+}
+
+// identifyVMs adds the IDs to the problems of VMs. A driver VM has none.
+func (h *Host) identifyVMs(problems []health.Problem) {
+	for i, p := range problems {
+		if name := health.VMOf(p.Object); name != "" && p.Kind != health.DriverVM {
+			identity, _ := h.Node.VMs.Identity(name) // a backup job may name a VM that does not exist
+			problems[i].VM = identity.ID()
+		}
+	}
 }
 
 // Files lists the files of the bundle that VMs and volumes can be made of.

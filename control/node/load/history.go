@@ -1,17 +1,20 @@
 package load
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"maps"
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"weak"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/vm"
 )
@@ -32,15 +35,15 @@ type history struct {
 	samples int // ever; the newest is at (samples-1)%historySize
 	until   time.Time
 	node    *track
-	vms     map[string]*track
-	heap    *budget.Account // is charged for vms
+	vms     map[string]*track // by the VM's selector
+	heap    *budget.Account   // is charged for vms
 }
 
 // track is the history of one VM, or of all.
 type track struct {
 	first   int       // first sample of the current run without gaps
 	last    int       // latest sample with a value
-	owner   *identity // nil until claim has seen its VM
+	owner   *identity // for a VM without an ID; nil until claim has seen it
 	values  [historySize]point
 	dynamic *[historySize]dynamicPoint // nil until a sample has dynamic memory
 }
@@ -126,7 +129,7 @@ func (h *history) add(l v1.Loads) {
 	h.heap.Give(charged)
 }
 
-// identity distinguishes a VM from a deleted VM with the same name. It uses the UUID, or the VM's object for a
+// identity distinguishes a VM without an ID from a deleted VM with the same name. It uses the UUID, or the VM's object for a
 // local VM without one. An HA VM cannot be identified by its object, which changes whenever the VM comes to the
 // node.
 type identity struct {
@@ -154,6 +157,15 @@ func (h *history) claim(vms map[string]identity) (dropped []string) {
 		}
 	}
 	return dropped
+}
+
+// refile hands the track under a VM's name over to the selector that the VM has got. Without one it drops the track.
+func (h *history) refile(name, selector string) {
+	if t := h.vms[name]; t != nil && selector != "" && h.vms[selector] == nil {
+		t.owner = nil
+		h.vms[selector] = t
+	}
+	delete(h.vms, name)
 }
 
 func (t *track) set(sample int, l v1.Load) {
@@ -197,7 +209,7 @@ func (m *Meter) Mean(name string, window time.Duration) (mean v1.Load, whole boo
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	h := &m.history
-	t := h.vms[name]
+	t := h.vms[cmp.Or(m.selectors[name], name)]
 	if name == "" {
 		t = h.node
 	}
@@ -251,7 +263,7 @@ func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool
 		h, step = &m.week, weekSamples*historyInterval
 	}
 	m.mu.Lock()
-	newest, until, names := h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
+	newest, until, selectors := h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
 	h.series(&series, h.node, newest)
 	m.mu.Unlock()
 
@@ -270,13 +282,14 @@ func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool
 	if err == nil {
 		_, err = io.WriteString(w, `,"vms":{`)
 	}
-	separator := ""
-	for _, name := range names {
-		if err != nil || !wanted(name) {
+	separator, nameOf := "", m.presentNames()
+	for _, selector := range selectors {
+		name := nameOf(selector)
+		if err != nil || name == "" || !wanted(name) {
 			continue
 		}
 		m.mu.Lock()
-		h.series(&series, h.vms[name], newest)
+		h.series(&series, h.vms[selector], newest)
 		m.mu.Unlock()
 		put(separator, name)
 		put(":", &series)
@@ -286,4 +299,29 @@ func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool
 		_, err = io.WriteString(w, "}}\n")
 	}
 	return err
+}
+
+// presentNames returns a function that gives the name under which a track is shown. That is "" if the track's VM is
+// neither on this node nor an HA VM, since its last name may be another VM's by now.
+func (m *Meter) presentNames() func(selector string) string {
+	here := sync.OnceValue(func() map[string]*vm.VM {
+		all := map[string]*vm.VM{}
+		for _, v := range m.node.VMs.List() {
+			all[v.Ref().Selector()] = v
+		}
+		return all
+	})
+	return func(selector string) string {
+		if _, isID := vmid.Selected(selector); !isID {
+			return selector
+		}
+		if v := here()[selector]; v != nil {
+			return v.Name()
+		}
+		ha, _ := m.node.HA.Lookup(selector)
+		if _, err := m.node.VMs.Find(ha.Name); err == nil { // a namesake on this node comes first
+			return ""
+		}
+		return ha.Name
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/event"
 	"ringo/internal/oplock"
+	"ringo/internal/vmid"
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/network"
@@ -31,11 +32,12 @@ type Meter struct {
 	saving oplock.Mutex // guards warned
 	warned bool         // a warning about an incomplete save was logged
 
-	mu      sync.Mutex // guards what follows
-	loads   v1.Loads
-	history history
-	week    history
-	mean    mean // of the samples not yet added to week
+	mu        sync.Mutex // guards what follows
+	loads     v1.Loads
+	selectors map[string]string // of the VMs in loads, by name
+	history   history
+	week      history
+	mean      mean // of the samples not yet added to week
 }
 
 // NewMeter makes a meter that publishes its samples to events.
@@ -45,6 +47,7 @@ func NewMeter(n *node.Node, events *event.Feed) *Meter {
 
 // Counters are a VM's counters at one time.
 type Counters struct {
+	ID                            vmid.ID
 	Starts                        uint64
 	Ticks                         uint64
 	Read, Written, Received, Sent uint64 // bytes
@@ -60,7 +63,7 @@ type Counters struct {
 // sampler derives loads from the differences between counters.
 type sampler struct {
 	at   time.Time
-	last map[string]Counters
+	last map[string]Counters // by the VM's selector
 }
 
 // Run samples until ctx ends.
@@ -95,19 +98,26 @@ func (m *Meter) weekSamples() int {
 // sample measures the load once, and adds it to the history when that is due.
 func (m *Meter) sample(short, long *sampler, now time.Time) {
 	defer m.node.Log.Recover("management API: the measuring of the load")
-	all := m.Counters()
+	all, selectors := map[string]Counters{}, map[string]string{}
+	for name, c := range m.Counters() {
+		selectors[name] = vmid.Ref{ID: c.ID, Name: name}.Selector()
+		all[selectors[name]] = c
+	}
 	for _, v := range m.node.VMs.List() {
 		v.Backends().TimeRequests(timedRequests)
 	}
+	short.refile(selectors)
+	long.refile(selectors)
 	hz := m.node.TSCHz()
 	loads := short.next(all, now, hz)
+	loads.VMs = byName(loads.VMs, selectors)
 	loads.Node.Dynamic, loads.Warnings = describeDynamic(m.node.Overcommit.Status().VMs), Warnings(m.node)
 	if now.Sub(long.at) >= historyInterval {
 		m.ForgetReplaced()
 		defer m.ForgetReplaced() // which notes the owners of new tracks
 	}
 	m.mu.Lock()
-	m.loads = loads
+	m.loads, m.selectors = loads, selectors
 	if now.Sub(long.at) >= historyInterval {
 		past := long.next(all, now, hz)
 		past.Node.Dynamic = loads.Node.Dynamic
@@ -115,6 +125,14 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	}
 	m.mu.Unlock()
 	m.events.Publish("load", v1.EventLoad, loads)
+}
+
+func byName(bySelector map[string]v1.Load, selectors map[string]string) map[string]v1.Load {
+	all := make(map[string]v1.Load, len(selectors))
+	for name, selector := range selectors {
+		all[name] = bySelector[selector]
+	}
+	return all
 }
 
 // record adds a sample to the histories. The caller holds mu.
@@ -126,18 +144,38 @@ func (m *Meter) record(l v1.Loads) {
 	}
 }
 
-// ForgetReplaced drops the history of each removed VM whose name another VM has now.
+// ForgetReplaced attends to the histories that are filed under names, because their VMs had no ID. It drops one whose
+// name another VM has now, and refiles one whose VM has got an ID.
 func (m *Meter) ForgetReplaced() {
-	vms := map[string]identity{}
+	owners := map[string]identity{}
+	heirs := map[string]string{} // selectors by name; "" if the name's history has no heir
 	for _, v := range m.node.VMs.List() {
-		vms[v.Name()] = identityOf(v)
+		ref, claimed := v.Ref(), v.Identity().Claim().Name
+		if ref.ID == "" {
+			owners[ref.Name] = identityOf(v)
+			continue
+		}
+		if claimed != "" {
+			owners[claimed], heirs[claimed] = identityOf(v), ref.Selector()
+		}
+		if _, known := heirs[ref.Name]; !known {
+			heirs[ref.Name] = ""
+		}
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, name := range m.history.claim(vms) {
+	for _, name := range m.history.claim(owners) {
 		delete(m.mean.vms, name)
 	}
-	m.week.claim(vms)
+	m.week.claim(owners)
+	for name, selector := range heirs {
+		m.history.refile(name, selector)
+		m.week.refile(name, selector)
+		if sum, ok := m.mean.vms[name]; ok && selector != "" {
+			m.mean.vms[selector] = sum
+		}
+		delete(m.mean.vms, name)
+	}
 }
 
 // Latest is the newest sample.
@@ -165,7 +203,7 @@ func (m *Meter) Counters() map[string]Counters {
 			continue
 		}
 		st := v.Machine().Stats()
-		c := Counters{Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled(), Dynamic: DynamicMemory(v)}
+		c := Counters{ID: v.ID(), Starts: s.Starts, Ticks: st.GuestTicks + st.HostTicks, Memory: st.Memory, Throttled: v.Backends().Throttled(), Dynamic: DynamicMemory(v)}
 		c.ReflectedExits, c.ShadowFaults = st.ReflectedExits, st.ShadowFaults
 		for _, d := range v.Backends().DiskCounts(block.Read) {
 			c.Read, c.Reads = c.Read+d.Bytes, c.Reads+d.Requests
@@ -193,12 +231,21 @@ func (m *Meter) Counters() map[string]Counters {
 	return all
 }
 
+// refile keeps the counters of a VM that has just got its ID. All that it has ever used would count as new otherwise.
+func (s *sampler) refile(selectors map[string]string) {
+	for name, selector := range selectors {
+		if c, ok := s.last[name]; ok && name != selector {
+			s.last[selector] = c
+		}
+	}
+}
+
 // next returns the load since the last time.
 func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loads {
 	l := v1.Loads{Time: now, VMs: map[string]v1.Load{}}
 	seconds := now.Sub(s.at).Seconds()
-	for name, c := range all {
-		was := s.last[name]
+	for selector, c := range all {
+		was := s.last[selector]
 		if was.Starts != c.Starts {
 			was = Counters{}
 		}
@@ -212,7 +259,7 @@ func (s *sampler) next(all map[string]Counters, now time.Time, hz uint64) v1.Loa
 				x.Latency = took.Seconds() / float64(max(c.Latency.Requests-was.Latency.Requests, 1))
 			}
 		}
-		l.VMs[name] = x
+		l.VMs[selector] = x
 		l.Node = sum(l.Node, x)
 	}
 	s.at, s.last = now, all

@@ -14,7 +14,7 @@ import (
 // cache in another format is ignored.
 //
 // The week's history follows, and then optionally the two-hour history. Each is a historyHead followed by its
-// tracks. A track is a trackHead, the VM's name, its UUID, and the rings of samples. The node's own track has no
+// tracks. A track is a trackHead, the VM's selector, the UUID of a VM without an ID, and the rings of samples. The node's own track has no
 // name.
 const storedFormat = 1
 

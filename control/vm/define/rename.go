@@ -44,7 +44,29 @@ func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version
 	if err != nil {
 		return nil, err
 	}
-	return s.Tasks.OfVM(to).Start(u.Name, "rename VM "+name+" to "+to, 0, work)
+	subject := vmid.Ref{ID: ref.ID, Name: to}
+	return s.Tasks.OfVM(subject.Selector()).Start(u.Name, "rename VM "+name+" to "+to, 0, func(ctx context.Context, t *task.Task) error {
+		if err := work(ctx, t); err != nil {
+			return err
+		}
+		s.renameInForwards(context.WithoutCancel(ctx), u, t, name, to)
+		return nil
+	})
+}
+
+// renameInForwards changes the port forwards to a renamed VM. They are text that users write, so they have no IDs.
+func (s *Editor) renameInForwards(ctx context.Context, u users.User, t *task.Task, from, to string) {
+	renamed, _ := s.Locator.Resolve(to)
+	other, found := s.Locator.Resolve(from) // an inventory may lag behind
+	networks, err := s.Definitions.RenameForwardTarget(ctx, u, from, to, found && !other.Is(renamed))
+	var lines []string
+	for _, network := range networks {
+		lines = append(lines, "the port forwards of network "+network+" lead to "+to)
+	}
+	if err != nil {
+		lines = append(lines, "warning: port forwards still lead to "+from+", so change them by hand: "+fault.Summary(err))
+	}
+	t.SetResult(lines...)
 }
 
 // checkIdle refuses the rename of a VM that another operation works on, or that only another node can check.
@@ -84,7 +106,6 @@ func (s *Editor) rename(ctx context.Context, ref vmid.Ref, to string) error {
 	if err := s.storeName(ctx, ref.Name, known, to, text); err != nil {
 		return err
 	}
-	s.Snapshots.Renamed(ref.Name, to)
 	s.Scheduler.Wake()
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/backup/schedule"
 	"ringo/control/cluster/peers"
+	"ringo/control/configuration"
 	"ringo/control/event"
 	"ringo/control/node/host"
 	"ringo/control/snapshots"
@@ -44,6 +45,8 @@ type Editor struct {
 	Power     *power.Manager
 	HA        *ha.Manager
 	Fetches   *volume.Fetches
+
+	Definitions *configuration.Definitions
 }
 
 // VMText returns a VM's latest definition as YAML.

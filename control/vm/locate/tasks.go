@@ -7,6 +7,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
+	"ringo/internal/vmid"
 )
 
 // NodeOfTask returns the other member that has a task, or "" if no reachable member has it.
@@ -38,4 +39,33 @@ func (l *Locator) Tasks(ctx context.Context, u users.User, own []v1.Task, query 
 	slices.SortStableFunc(all, func(a, b v1.Task) int { return b.Started.Compare(a.Started) })
 	slices.Sort(missing)
 	return all, missing
+}
+
+// TasksOf returns the tasks that concern the VM with a name or a selector. If there is no such VM, it returns the tasks
+// that show that name, or have that ID.
+func (l *Locator) TasksOf(name string, tasks []v1.Task) []v1.Task {
+	present, identity, exists := l.Identify(name)
+	return slices.DeleteFunc(tasks, func(t v1.Task) bool {
+		if !exists {
+			return t.VM != name && vmid.ID(t.VMID).Selector() != name
+		}
+		return !concerns(t, present, identity)
+	})
+}
+
+// TagsOfTask returns the tags of the VM that a task concerns, if that is a VM of this node or an HA VM.
+func (l *Locator) TagsOfTask(t v1.Task) []string {
+	selector := vmid.Ref{ID: vmid.ID(t.VMID), Name: t.VM}.Selector()
+	if identity, absent := l.Node.VMs.Identity(selector); absent != nil || !concerns(t, t.VM, identity) {
+		return nil
+	}
+	return l.VMs.Tags(selector)
+}
+
+// concerns reports whether a task is about the VM with a name and an identity.
+func concerns(t v1.Task, name string, identity vmid.Identity) bool {
+	if t.VMID == "" && t.State == v1.TaskRunning { // it may be creating the VM
+		return t.VM == name
+	}
+	return identity.Matches(name, vmid.Ref{ID: vmid.ID(t.VMID), Name: t.VM})
 }

@@ -181,7 +181,7 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 func (s *Manager) Watch(ctx context.Context) {
 	w := s.Node.VMs.Watch()
 	defer w.Close()
-	published := map[string]string{} // versions by name
+	published := map[string]publishedVM{} // by name
 	for {
 		s.publishChanges(published)
 		select {
@@ -192,22 +192,31 @@ func (s *Manager) Watch(ctx context.Context) {
 	}
 }
 
-func (s *Manager) publishChanges(published map[string]string) {
+// publishedVM is what the last event about a name has said.
+type publishedVM struct{ id, version string }
+
+func (s *Manager) publishChanges(published map[string]publishedVM) {
 	defer s.Node.Log.Recover("the watch over the VMs")
-	exists := map[string]bool{}
+	names, ids := map[string]bool{}, map[string]bool{}
 	for _, v := range s.List() {
-		exists[v.Name] = true
+		names[v.Name], ids[v.ID] = true, true
 		f := cmp.Or(v.FaultTolerance, &v1.FaultTolerance{})
-		if now := v.Version + v.Waiting + v.Status.State + v.Status.Reason + f.State + f.Secondary; published[v.Name] != now {
+		now := publishedVM{v.ID, v.Version + v.Waiting + v.Status.State + v.Status.Reason + f.State + f.Secondary}
+		if published[v.Name] != now {
 			published[v.Name] = now
 			s.publish(v)
 		}
 	}
-	for name := range published {
-		if !exists[name] {
-			delete(published, name)
-			s.Events.Publish("vm "+name, v1.EventGone, v1.Gone{VM: name})
+	for name, last := range published {
+		if names[name] {
+			continue
 		}
+		gone := v1.Gone{VM: name}
+		if !ids[last.id] {
+			gone.ID = last.id
+		}
+		delete(published, name)
+		s.Events.Publish("vm "+name, v1.EventGone, gone)
 	}
 }
 

@@ -166,6 +166,13 @@ async function everywhere(vm: string | undefined, others: boolean): Promise<{tas
 
 const maxRows = 200
 
+// concerns goes by the ID if it can: the event of a task has the name that its VM had then.
+function concerns(t: Placed, vm: string) {
+	const shown = state.vms.get(vm)
+	if (t["vm-id"] && shown?.id) return t["vm-id"] === shown.id
+	return t.vm === vm || (!t["vm-id"] && t.vm === shown?.claim?.name && !!t.vm)
+}
+
 // History shows the tasks of the shown node or, if others is set, of the whole
 // cluster.
 function History({vm, others, wanted = ""}: {vm?: string; others: boolean; wanted?: string}) {
@@ -185,7 +192,7 @@ function History({vm, others, wanted = ""}: {vm?: string; others: boolean; wante
 				]
 					.filter(
 						t =>
-							(!vm || t.vm === vm) &&
+							(!vm || concerns(t, vm)) &&
 							`${t.what} ${t.user} ${t.state} ${nodeOf(t)}`.toLowerCase().includes(wanted.toLowerCase()),
 					)
 					.sort((a, b) => +(b.state === "running") - +(a.state === "running") || byTime(b.started, a.started))
