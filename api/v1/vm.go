@@ -33,6 +33,7 @@ type VM struct {
 	Status      VMStatus        `json:"status,omitzero" required:"false" doc:"one state and one reason, to show to people; absent from nodes of release 0.4 or earlier"`
 	Reason      string          `json:"reason,omitempty" doc:"why it is off or paused"`
 	Failure     string          `json:"failure,omitempty" doc:"why its last start has failed; absent once it has started"`
+	Warnings    []string        `json:"warnings,omitempty" doc:"only in the answer to a new or changed definition: what will keep the VM from starting"`
 	Waiting     string          `json:"waiting,omitempty" doc:"which disk the VM waits for, and why; or: waiting for memory"`
 	Reverting   bool            `json:"reverting,omitempty" doc:"it is being reverted to a snapshot"`
 	Uptime      float64         `json:"uptime" doc:"seconds since it was started, also if that was on another node; 0 while it is off"`

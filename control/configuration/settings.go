@@ -8,7 +8,6 @@ import (
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
-	"ringo/cluster/core/state"
 	"ringo/config/settings"
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
@@ -48,10 +47,8 @@ func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondit
 	if err := s.Node.Editor.Apply(own, current); err != nil {
 		return v1.Settings{}, s.Shared.explainRefusal(own, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
-	defer cancel()
 	for _, v := range changed {
-		if err := s.Cluster.Member.Define(ctx, v); err != nil {
+		if err := v.Store.Put(ctx, v.next); err != nil {
 			return v1.Settings{}, fmt.Errorf("the node's own settings are changed, and the VM %s of the cluster is as it was: %w", v.Name, err)
 		}
 	}
@@ -91,9 +88,15 @@ func (s *Settings) checked(pre version.Precondition) (string, error) {
 	return current, pre.Check(s.Users.Keyed(current))
 }
 
+// changedVM is an HA VM with the definition that a ringo.yaml has for it.
+type changedVM struct {
+	*vms.Stored
+	next []byte
+}
+
 // splitHA removes the HA VMs from a ringo.yaml. It returns the remaining text, and the HA VMs whose definitions
 // the text changes.
-func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err error) {
+func (s *Settings) splitHA(text []byte) (own []byte, changed []changedVM, err error) {
 	if err := s.Shared.checkOwn(text); err != nil {
 		return nil, nil, err
 	}
@@ -117,22 +120,20 @@ func (s *Settings) splitHA(text []byte) (own []byte, changed []state.VM, err err
 		if err != nil {
 			return nil, nil, err
 		}
-		known := s.VMs.HAVM(name)
-		if definition == nil || known == nil {
+		if definition == nil {
+			continue
+		}
+		known, absent := s.VMs.LookupStored(name, nil)
+		if absent != nil || !known.Protected { // it is a local namesake
 			continue
 		}
 		found = t.Delete("vms", name)
-		if definition, err = s.Node.Editor.WithMACs(name, []byte(known.Definition), definition); err != nil {
+		if definition, err = s.Node.Editor.WithMACs(name, known.Text, definition); err != nil {
 			return nil, nil, err
 		}
-		was, err := s.Node.VMs.Validate(name, []byte(known.Definition))
-		if err == nil {
-			if is, err := s.Node.VMs.Validate(name, definition); err == nil && is.Same(was) {
-				continue
-			}
+		if next, err := s.Node.Config.Bundle().ParseVM(definition); err != nil || known.Parsed == nil || !next.Same(known.Parsed) {
+			changed = append(changed, changedVM{known, definition})
 		}
-		known.Definition = string(definition)
-		changed = append(changed, *known)
 	}
 	if !found {
 		return text, nil, nil

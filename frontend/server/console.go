@@ -44,11 +44,7 @@ type consoleClient struct {
 
 // findVM returns the VM of a request for its console, its screen or a vsock connection.
 func (s *Server) findVM(r *http.Request) (*vm.VM, error) {
-	name := r.PathValue("name")
-	if err := s.control.VMs.CheckPlaced(name); err != nil {
-		return nil, err
-	}
-	return s.cfg.Node.VMs.Find(name)
+	return s.control.VMs.LookupHere(r.PathValue("name"), nil)
 }
 
 // console answers GET /v1/vms/NAME/console.

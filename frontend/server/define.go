@@ -20,7 +20,8 @@ func defineRoutes(r *routes, c *control.Control) {
 			if err != nil {
 				return nil, err
 			}
-			return bodyOf(c.Editor.CreateVM(in.Body.Name, text))
+			v, err := c.Editor.CreateVM(text)
+			return bodyOf(v, fault.WithoutLines(err, nil))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; a running VM gets at once what it can, and lists the rest as pending"),
 		func(ctx context.Context, in *struct {

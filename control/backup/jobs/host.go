@@ -71,8 +71,8 @@ func (h *Host) Share() schedule.Share {
 		v.Tags = h.VMs.Tags(v.Subject().Ref().Selector())
 		share.VMs = append(share.VMs, v)
 	}
-	for _, v := range h.Node.VMs.List() {
-		if !v.IsHA() && !v.IsIncoming() && !h.Tester.IsCopy(v.Name()) {
+	for _, v := range h.Node.VMs.Local() {
+		if !v.IsIncoming() && !h.Tester.IsCopy(v.Name()) {
 			share.VMs = append(share.VMs, schedule.VM{Name: v.Name(), Identity: backup.IdentityOf(v.Identity()), Tags: v.Latest().Tags})
 		}
 	}
@@ -87,14 +87,9 @@ func (h *Host) Share() schedule.Share {
 
 // disksOf returns the names of a VM's disks, from the definition that an export would use now.
 func (h *Host) disksOf(ref vmid.Ref) (names []string, known bool) {
-	var d *bundle.VM
-	if v, err := h.Node.VMs.Find(ref.Selector()); err == nil {
+	d := h.Node.VMs.Stored(ref.Selector())
+	if v, absent := h.Node.VMs.Find(ref.Selector()); absent == nil && vm.IsOn(v.Status().State) {
 		d = v.Definition()
-		if !vm.IsOn(v.Status().State) {
-			d = v.Latest()
-		}
-	} else if x := h.VMs.HAVM(ref.Name); x != nil {
-		d, _ = h.Node.VMs.Validate(ref.Name, []byte(x.Definition)) // if it is invalid, the backup fails too
 	}
 	if d == nil {
 		return nil, false

@@ -80,11 +80,11 @@ func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target 
 		return nil, err
 	}
 	original := b.Subject().Ref()
-	if now, err := s.Restores.VMs.Resolve(original.Selector()); err == nil {
+	if now, absent := s.Restores.VMs.Lookup(original.Selector(), nil); absent == nil {
 		original.Name = now.Name
-	}
-	if err := s.Cluster.CheckBound(s.Restores.VMs.HAVM(original.Name)); err != nil {
-		return nil, err
+		if err := now.CheckBound(); err != nil {
+			return nil, err
+		}
 	}
 	r := &restoring{Manager: s.Restores, backup: b}
 	name := fmt.Sprintf("%.30s-test-%.4s", original.Name, version.NewID())

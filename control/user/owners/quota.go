@@ -40,8 +40,7 @@ func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error
 		at := v.Node
 		if v.Protected { // its volumes are in cluster pools
 			at = ""
-		}
-		if sizes[at] == nil || v.State == v1.StateUnknown && !v.Protected {
+		} else if sizes[at] == nil || v.State == v1.StateUnknown {
 			return q, errcode.PeerFailed.New("the quota cannot be counted while the node "+v.Node+" does not answer", "try again later")
 		}
 		q.Used.VCPUs += d.VCPUs

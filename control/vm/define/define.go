@@ -1,6 +1,7 @@
 package define
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,13 +14,12 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
-	"ringo/cluster/agent"
 	"ringo/config/settings"
 	"ringo/config/strict"
 	"ringo/control/configuration"
 	"ringo/control/fault"
-	"ringo/control/node/load"
 	"ringo/control/version"
+	"ringo/control/vm/vms"
 	"ringo/node/errdefs"
 	"ringo/node/vm"
 )
@@ -56,21 +56,17 @@ func (s *Editor) parseAs(name string, text []byte) (*draft, error) {
 	return s.parse(text)
 }
 
-// CheckNameFree fails if a VM of the cluster already has the name.
-func (s *Editor) CheckNameFree(name string) error {
-	return s.Locator.CheckNameFree(context.Background(), name)
-}
-
 // obstacles lists what would keep a VM from ever starting. planned are volumes that are yet to be
-// made. What the VM has in last, which may be nil, is not looked at again.
-func (s *Editor) obstacles(d *draft, last *bundle.VM, planned []string) (all []v1.Problem) {
+// made. What the VM has already is not looked at again. stored is nil for a new VM.
+func (s *Editor) obstacles(d *draft, stored *vms.Stored, planned []string) (all []v1.Problem) {
 	say := func(key, format string, args ...any) {
 		all = append(all, v1.Problem{Line: settings.LineOf(d.Source, d.Prefix+key), Field: key, Message: advice.Sprintf(format, args...)})
 	}
-	if last == nil {
-		last = &bundle.VM{}
+	last, total := &bundle.VM{}, s.VMs.MaxMemory()
+	if stored != nil {
+		last, total = cmp.Or(stored.Parsed, last), stored.Store.MaxMemory()
 	}
-	if total, least := s.memoryForVMs(d.Name), d.vm.MinMemory(); least > total && least > last.MinMemory() {
+	if least := d.vm.MinMemory(); least > total && least > last.MinMemory() {
 		say("memory", "%s is more than this node has for VMs (%dM)", bundle.FormatSize(least), total>>20)
 	}
 	for i, a := range d.vm.USB {
@@ -116,19 +112,6 @@ func (s *Editor) obstacles(d *draft, last *bundle.VM, planned []string) (all []v
 	return all
 }
 
-// memoryForVMs is the most RAM that a VM can get here or, if it is an HA VM, on any member.
-func (s *Editor) memoryForVMs(name string) uint64 {
-	memory, _ := load.NodeMemory(s.Node)
-	if s.VMs.HAVM(name) != nil {
-		s.Cluster.View(func(v agent.View) {
-			for _, m := range v.Members {
-				memory.Total = max(memory.Total, m.Memory)
-			}
-		})
-	}
-	return memory.Total
-}
-
 func (s *Editor) whyNotVolume(name string, k *bundle.Disk) string {
 	v, err := s.Volumes.Find(k.Volume)
 	var others []string
@@ -159,30 +142,21 @@ func (s *Editor) Define(n v1.NewDefinition) (v1.Defined, error) {
 		return v1.Defined{}, err
 	}
 	defer s.Locks.VM(d.Name)()
-	if err := s.CheckNameFree(d.Name); err != nil {
+	c := change{name: d.Name, text: []byte(n.Text), force: n.Force, dryRun: n.DryRun}
+	if text, err := withTPM(d.Text, d.vm, nil); err != nil {
 		return v1.Defined{}, err
+	} else if !bytes.Equal(text, d.Text) { // otherwise errors name the lines of the user's own text
+		c.text = text
 	}
-	if d.Text, err = withTPM(d.Text, d.vm, nil); err != nil {
-		return v1.Defined{}, err
-	}
-	result := v1.Defined{Name: d.Name, Text: string(d.Text), Warnings: s.obstacles(d, nil, nil)}
-	if err := s.admit(d, result.Warnings, n.Force); err != nil || n.DryRun {
-		return result, err
-	}
-	if err := s.Node.Editor.Define(d.Name, d.Text, ""); err != nil {
+	result, err := s.save(context.Background(), c)
+	if err != nil || n.DryRun {
 		return result, err
 	}
 	return s.stored(result)
 }
 
-// admit refuses a definition with obstacles, or one that this machine cannot run.
-func (s *Editor) admit(d *draft, obstacles []v1.Problem, force bool) error {
-	if len(obstacles) > 0 && !force {
-		return fault.Fields(obstacles...)
-	}
-	if err := s.checkNewVM(d); err != nil {
-		return err
-	}
+// checkRuns refuses a definition that this machine cannot run.
+func (s *Editor) checkRuns(d *draft) error {
 	_, err := s.Node.VMs.Validate(d.Name, d.Text)
 	if _, explained := errors.AsType[bundle.Problems](err); err != nil && !explained {
 		return fault.Fields(v1.Problem{Message: advice.Text(err)})
@@ -207,12 +181,12 @@ func (d *draft) locate(err error) error {
 
 // stored completes a result from the VM as it is now.
 func (s *Editor) stored(result v1.Defined) (v1.Defined, error) {
-	text, err := s.VMText(result.Name)
-	if v, absent := s.Node.VMs.Find(result.Name); absent == nil {
-		result.Pending = v.Next() != nil && s.VMs.Describe(v).Next != nil
+	now, err := s.VMs.LookupStored(result.Name, nil)
+	if err != nil {
+		return result, err
 	}
-	result.Text = text.Text
-	return result, err
+	result.Text, result.Pending = string(now.Text), now.Next != nil
+	return result, nil
 }
 
 // edited applies edits to a definition.
@@ -242,15 +216,11 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 		}()
 	}
 	defer s.Locks.VM(name)()
-	now, err := s.VMText(name)
-	if err == nil {
-		err = pre.Check(now.Version)
-	}
+	last, err := s.VMs.LookupStored(name, pre)
 	if err != nil {
 		return result, err
 	}
-	last, _ := s.Node.VMs.Validate(name, []byte(now.Text)) // nil if it is an HA VM that this node cannot run
-	volumes, err := s.nameDisks(name, last, p.NewDisks)
+	volumes, err := s.nameDisks(last, p.NewDisks)
 	if err != nil {
 		return result, err
 	}
@@ -258,31 +228,30 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	if err != nil {
 		return result, err
 	}
-	edits := slices.Concat(p.Edits, password, s.raiseMemoryMax(name, last, p.Edits), endHotAdd(last, s.memoryForVMs(name), p.Edits))
+	memory := last.Store.MaxMemory()
+	edits := slices.Concat(p.Edits, password, raiseMemoryMax(last.Parsed, memory, p.Edits), endHotAdd(last.Parsed, memory, p.Edits))
 	for _, volume := range volumes {
 		edits = append(edits, withVolume("disks", volume))
 	}
-	text, err := edited([]byte(cmp.Or(p.Text, now.Text)), edits)
+	text, err := edited([]byte(cmp.Or(p.Text, string(last.Text))), edits)
 	if err != nil {
 		return result, err
 	}
-	d, err := s.parseAs(name, text)
-	if err != nil {
-		return result, err
-	}
-	result = v1.Defined{Name: name, Text: string(d.Text), Warnings: s.obstacles(d, last, volumes)}
-	if err := s.admit(d, result.Warnings, p.Force); err != nil || p.DryRun {
-		return result, err
-	}
-	for i, volume := range volumes {
-		if err := s.Volumes.Create(volume, p.NewDisks[i].Size, 0); err != nil {
-			return result, errors.Join(err, s.Discard(volumes[:i]))
+	var made []string
+	result, err = s.save(ctx, change{name: name, text: text, last: last, planned: volumes, force: p.Force, dryRun: p.DryRun, prepare: func() error {
+		for i, volume := range volumes {
+			if err := s.Volumes.Create(volume, p.NewDisks[i].Size, 0); err != nil {
+				return err
+			}
+			made = append(made, volume)
 		}
-	}
-	if _, err := s.changeVM(ctx, name, d.Text, VersionIs(now.Version)); errors.Is(err, vm.ErrInDoubt) {
+		return nil
+	}})
+	switch {
+	case err != nil && len(made) > 0 && !errors.Is(err, vm.ErrInDoubt):
+		return result, errors.Join(err, s.Discard(made))
+	case err != nil || p.DryRun:
 		return result, err
-	} else if err != nil {
-		return result, errors.Join(err, s.Discard(volumes))
 	}
 	return s.stored(result)
 }
@@ -304,18 +273,19 @@ func withVolume(list, volume string) v1.Edit {
 }
 
 // nameDisks chooses unused names for the volumes of new disks.
-func (s *Editor) nameDisks(name string, last *bundle.VM, disks []v1.NewDisk) (volumes []string, err error) {
+func (s *Editor) nameDisks(v *vms.Stored, disks []v1.NewDisk) (volumes []string, err error) {
 	home := ""
-	for i := 0; last != nil && i < len(last.Disks) && home == ""; i++ {
-		home, _, _ = strings.Cut(last.Disks[i].Volume, "/")
+	for _, k := range v.Latest().Disks {
+		pool, _, _ := strings.Cut(k.Volume, "/")
+		home = cmp.Or(home, pool)
 	}
 	for _, k := range disks {
-		pool, err := s.choosePool(cmp.Or(k.Pool, home), s.VMs.HAVM(name) != nil)
+		pool, err := s.choosePool(cmp.Or(k.Pool, home), v.Protected)
 		if err != nil {
 			return nil, err
 		}
 		for n := 0; ; n++ {
-			volume := volumeName(pool, name, fmt.Sprint("-disk", n))
+			volume := volumeName(pool, v.Name, fmt.Sprint("-disk", n))
 			if _, absent := s.Volumes.Find(volume); absent != nil && !slices.Contains(volumes, volume) {
 				volumes = append(volumes, volume)
 				break
@@ -380,10 +350,10 @@ func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
 	}, keep...)
 }
 
-// checkNewVM refuses a definition that adds a damaged key or certificate, or enables fault tolerance where it
+// checkNewValues refuses a definition that adds a damaged key or certificate, or enables fault tolerance where it
 // cannot start.
-func (s *Editor) checkNewVM(d *draft) error {
-	if err := s.checkFaultTolerance(d.vm); err != nil {
+func (s *Editor) checkNewValues(d *draft, last *vms.Stored) error {
+	if err := s.checkFaultTolerance(d.vm, last); err != nil {
 		return err
 	}
 	wrong := configuration.Strictly(s.Node.Config.Bundle(), s.Cluster, func(c *strict.Checker) bundle.Problems { return c.CheckVM(d.vm) })

@@ -20,11 +20,11 @@ import (
 // DeleteWithDisks deletes a stopped VM, and moves the volumes that only it writes to into the trash.
 func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWithDisks, pre version.Precondition) (all []v1.DeletedVolume, err error) {
 	defer s.Locks.VM(name)()
-	text, err := s.stoppedText(name, pre)
+	v, err := s.lookupStopped(name, pre)
 	if err = cmp.Or(s.Node.VMs.CheckDeletable(name, "delete it"), err); err != nil {
 		return nil, err
 	}
-	d, err := s.Node.VMs.Validate(name, text)
+	d, err := s.Node.VMs.Validate(name, v.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 	if o.DryRun {
 		return all, nil
 	}
-	if err := s.checkNoTPM(name, o.DiscardTPM); err != nil {
+	if err := checkNoTPM(v, o.DiscardTPM); err != nil {
 		return nil, err
 	}
 	for _, x := range snapshots {
@@ -50,7 +50,7 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 			return nil, err
 		}
 	}
-	if err := s.deleteVM(ctx, name, nil); err != nil {
+	if err := s.deleteVM(ctx, v); err != nil {
 		return nil, err
 	}
 	for i := range all {

@@ -6,7 +6,9 @@
 //
 // # Checks
 //
-// A text is first parsed into a draft, with errors that name its lines. Define and Patch then look for obstacles:
+// One function, save, checks and stores each definition.
+//
+// A text is first parsed into a draft, with errors that name its lines. It is then searched for obstacles:
 // things that would keep the VM from ever starting, such as a missing volume. A user can force a definition past
 // obstacles, which then become warnings. What the stored definition already has is not checked again, so an old
 // obstacle does not block an unrelated change.

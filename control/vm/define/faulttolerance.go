@@ -1,31 +1,30 @@
 package define
 
 import (
-	"cmp"
 	"errors"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/control/vm/vms"
 	"ringo/node/vm"
 )
 
 // checkFaultTolerance refuses to enable fault tolerance for a VM that is not an HA VM. It also refuses if the VM
 // is running with settings that rule fault tolerance out: the key takes effect at once, but those settings last
-// until the next start.
-func (s *Editor) checkFaultTolerance(d *bundle.VM) error {
+// until the next start. last is nil for a new VM.
+func (s *Editor) checkFaultTolerance(d *bundle.VM, last *vms.Stored) error {
 	if !d.FaultTolerant {
 		return nil
 	}
-	if s.VMs.HAVM(d.Name) == nil && !cmp.Or(s.Node.VMs.Stored(d.Name), &bundle.VM{}).FaultTolerant {
+	if last == nil || !last.Protected && !last.Latest().FaultTolerant {
 		return fault.FieldWithRemedy("fault-tolerant", remedy.ProtectFaultTolerant.For(d.Name), "it needs an HA VM")
 	}
-	v, absent := s.Node.VMs.Find(d.Name)
-	if absent != nil || !vm.IsOn(v.Machine().State()) {
+	if last.Here == nil || !vm.IsOn(last.Here.Machine().State()) {
 		return nil
 	}
-	text, err := s.Node.VMs.TextInEffect(v)
+	text, err := s.Node.VMs.TextInEffect(last.Here)
 	if err == nil {
 		text, err = edited(text, []v1.Edit{setKey("fault-tolerant", "true")})
 	}

@@ -23,7 +23,7 @@ func defaultMemoryMax(memory, nodeMemory uint64) uint64 {
 // allowHotAdd returns the edits that enable manual memory hot-add for a new VM. The VM's memory stays fully
 // reserved, and does not grow automatically. open reports whether the user has left a key unset.
 func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit {
-	most := defaultMemoryMax(d.Memory, s.memoryForVMs(d.Name))
+	most := defaultMemoryMax(d.Memory, s.VMs.MaxMemory())
 	if !open("memory-max") || !open("memory-min") || !open("memory-hot-add") || s.Node.Level() < release.Level04 ||
 		!d.HasChipset() || d.OS == bundle.OSWindows || len(d.PCI) > 0 || d.FaultTolerant || d.Memory < minHotAddMemory || most == d.Memory {
 		return nil
@@ -33,7 +33,7 @@ func (s *Editor) allowHotAdd(d *bundle.VM, open func(key string) bool) []v1.Edit
 
 // raiseMemoryMax returns an edit that raises memory-max if the user's edits set memory above it. This applies only
 // to VMs with manual hot-add. last is the stored definition, and may be nil.
-func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) []v1.Edit {
+func raiseMemoryMax(last *bundle.VM, nodeMemory uint64, edits []v1.Edit) []v1.Edit {
 	find := func(key string) int { return slices.IndexFunc(edits, func(e v1.Edit) bool { return e.Key == key }) }
 	if last == nil || last.MemoryHotAdd != bundle.HotAddManual || last.MemoryMax == 0 || find("memory") < 0 || find("memory-max") >= 0 {
 		return nil
@@ -42,7 +42,7 @@ func (s *Editor) raiseMemoryMax(name string, last *bundle.VM, edits []v1.Edit) [
 	if err != nil || size <= last.MemoryMax || size > bundle.MaxMemory || size%bundle.MemoryStep != 0 {
 		return nil
 	}
-	return []v1.Edit{setKey("memory-max", bundle.FormatSize(defaultMemoryMax(size, s.memoryForVMs(name))))}
+	return []v1.Edit{setKey("memory-max", bundle.FormatSize(defaultMemoryMax(size, nodeMemory)))}
 }
 
 // endHotAdd returns edits that turn default hot-add off if the user's edits add a PCI device or fault tolerance,

@@ -113,7 +113,7 @@ func (p *provisioning) create(ctx context.Context, t *task.Task) error {
 	}
 	p.made = made
 	if p.clone == nil {
-		if err := p.Node.Editor.Define(p.Name, p.text, ""); err != nil {
+		if _, err := p.save(ctx, change{name: p.Name, text: p.text, proven: true}); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@ package define
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -44,7 +45,7 @@ func (p *provisioning) plan(uploaded bool) error {
 	case p.Linked:
 		return fault.Field("linked", "it needs a template to clone")
 	}
-	if err := p.CheckNameFree(p.Name); err != nil {
+	if err := p.Locator.CheckNameFree(context.Background(), p.Name); err != nil {
 		return err
 	}
 	if p.Protect && (p.Cluster.Member == nil || p.Cluster.Member.View(func(agent.View) {}) != nil) {
@@ -86,7 +87,8 @@ func (p *provisioning) plan(uploaded bool) error {
 			p.disk = planned[0]
 		}
 	}
-	if err := cmp.Or(p.admit(d, p.obstacles(d, nil, planned), false), p.checkVolumes(uploaded)); err != nil {
+	_, err = p.check(d, change{planned: planned})
+	if err := cmp.Or(err, p.checkVolumes(uploaded)); err != nil {
 		return err
 	}
 	if p.Protect {

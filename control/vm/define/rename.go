@@ -7,39 +7,31 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
-	"ringo/cluster/core/state"
-	"ringo/cluster/member"
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
+	"ringo/control/vm/vms"
 	"ringo/internal/vmid"
-	"ringo/node/vm"
 )
 
 // StartRename starts a task that renames a VM. A VM with an ID is renamed at once, also while it runs.
 func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version.Precondition) (*task.Task, error) {
 	to := r.Name
-	now, err := s.VMText(name)
+	v, err := s.VMs.LookupStored(name, pre)
 	if err == nil {
-		err = pre.Check(now.Version)
-	}
-	if err == nil {
-		_, err = s.planRename(name, []byte(now.Text), to)
+		_, err = s.planRename(name, v.Text, to)
 	}
 	if err != nil {
 		return nil, err
 	}
-	ref, err := s.VMs.Resolve(name)
-	if err != nil {
-		return nil, err
-	}
+	ref := vmid.Ref{ID: vmid.ID(v.ID), Name: v.Name}
 	var work task.Func
 	if ref.ID == "" {
-		work, err = s.planCopyingRename(u, name, r)
+		work, err = s.planCopyingRename(u, v, r)
 	} else {
 		work = func(ctx context.Context, _ *task.Task) error { return s.rename(ctx, ref, to) }
-		err = s.checkIdle(name)
+		err = checkIdle(v)
 	}
 	if err != nil {
 		return nil, err
@@ -70,11 +62,11 @@ func (s *Editor) renameInForwards(ctx context.Context, u users.User, t *task.Tas
 }
 
 // checkIdle refuses the rename of a VM that another operation works on, or that only another node can check.
-func (s *Editor) checkIdle(name string) error {
-	if v, absent := s.Node.VMs.Find(name); absent == nil {
-		return v.Busy()
+func checkIdle(v *vms.Stored) error {
+	if v.Here != nil {
+		return v.Here.Busy()
 	}
-	return s.VMs.CheckNotElsewhere(name)
+	return v.CheckNotElsewhere()
 }
 
 // rename renames a VM that has an ID. Whatever refers to the VM goes by that, so only its definition changes.
@@ -82,53 +74,38 @@ func (s *Editor) rename(ctx context.Context, ref vmid.Ref, to string) error {
 	defer s.Events.Changed("volumes")
 	defer s.Locks.VM(min(ref.Name, to))()
 	defer s.Locks.VM(max(ref.Name, to))()
-	if now, err := s.VMs.Resolve(ref.Selector()); err != nil {
+	v, err := s.VMs.LookupStored(ref.Selector(), nil)
+	if err != nil {
 		return err
-	} else if now != ref {
-		return errcode.Stale.New("the VM "+ref.Name+" was renamed to "+now.Name+" meanwhile", "look at it again")
 	}
-	if v, absent := s.Node.VMs.Find(ref.Name); absent == nil {
-		end, err := v.BeginRename()
+	if v.Name != ref.Name {
+		return errcode.Stale.New("the VM "+ref.Name+" was renamed to "+v.Name+" meanwhile", "look at it again")
+	}
+	if v.Here != nil {
+		end, err := v.Here.BeginRename()
 		if err != nil {
 			return err
 		}
 		defer end()
 	}
-	known := s.VMs.HAVM(ref.Name)
-	now, err := s.VMText(ref.Name)
+	text, err := s.planRename(ref.Name, v.Text, to)
 	if err != nil {
 		return err
 	}
-	text, err := s.planRename(ref.Name, []byte(now.Text), to)
-	if err != nil {
-		return err
-	}
-	if err := s.storeName(ctx, ref.Name, known, to, text); err != nil {
+	if err := v.Store.Rename(ctx, to, text); err != nil {
 		return err
 	}
 	s.Scheduler.Wake()
 	return nil
 }
 
-// storeName stores a VM's new name. known is the record of an HA VM, and text its definition with that name.
-func (s *Editor) storeName(ctx context.Context, name string, known *state.VM, to string, text []byte) error {
-	if known != nil {
-		return s.Cluster.Commit(context.WithoutCancel(ctx), func(ctx context.Context, m *member.Member) error { return m.Rename(ctx, *known, to, text) })
-	}
-	v, err := s.Node.VMs.Find(name)
-	if err != nil {
-		return err
-	}
-	return s.Node.Editor.Rename(v, to)
-}
-
 // planCopyingRename returns the work that renames a VM without an ID, as release 0.4 does. That copies its snapshots,
 // so the VM must be off, or hibernate meanwhile.
-func (s *Editor) planCopyingRename(u users.User, name string, r v1.Rename) (task.Func, error) {
+func (s *Editor) planCopyingRename(u users.User, v *vms.Stored, r v1.Rename) (task.Func, error) {
+	name := v.Name
 	switch {
-	case !s.isOn(name):
-		_, err := s.stoppedText(name, nil)
-		return func(ctx context.Context, _ *task.Task) error { return s.renameByCopy(ctx, name, r.Name) }, err
+	case !v.IsOn():
+		return func(ctx context.Context, _ *task.Task) error { return s.renameByCopy(ctx, name, r.Name) }, checkStopped(v)
 	case !r.Hibernate:
 		return nil, errcode.Conflict.Suggest("the VM "+name+" is on", remedy.ShutDownToRename)
 	}
@@ -145,20 +122,21 @@ func (s *Editor) renameByCopy(ctx context.Context, name, to string) error {
 	defer s.Events.Changed("volumes")
 	defer s.Locks.VM(min(name, to))()
 	defer s.Locks.VM(max(name, to))()
-	if s.VMs.HAVM(name) != nil { // a node that is cut off fails here, before anything changes
-		if err := s.Node.HA.Confirm(ctx); err != nil {
-			return err
-		}
-	}
-	known := s.VMs.HAVM(name) // read this first, so that any later change makes the rename fail
-	text, err := s.stoppedText(name, nil)
-	if err == nil {
-		text, err = s.planRename(name, text, to)
-	}
+	v, err := s.VMs.LookupStored(name, nil)
 	if err != nil {
 		return err
 	}
-	err = s.Node.Snapshots.Rename(ctx, name, to, func() error { return s.storeName(ctx, name, known, to, text) })
+	if err := v.Store.Confirm(ctx); err != nil { // a node that is cut off fails here, before anything changes
+		return err
+	}
+	if v, err = s.lookupStopped(name, nil); err != nil { // as confirmed; any later change makes the rename fail
+		return err
+	}
+	text, err := s.planRename(name, v.Text, to)
+	if err != nil {
+		return err
+	}
+	err = s.Node.Snapshots.Rename(ctx, name, to, func() error { return v.Store.Rename(ctx, to, text) })
 	if err == nil {
 		s.Scheduler.Forget(name)
 		s.Snapshots.Renamed(name, to)
@@ -171,7 +149,7 @@ func (s *Editor) planRename(name string, text []byte, to string) ([]byte, error)
 	if !bundle.IsName(to) {
 		return nil, fault.Field("name", "found %q, expected letters, digits, '.', '_' and '-', beginning with a letter or digit", to)
 	}
-	if err := s.CheckNameFree(to); err != nil {
+	if err := s.Locator.CheckNameFree(context.Background(), to); err != nil {
 		return nil, err
 	}
 	if err := s.Node.Snapshots.CheckRename(name, to); err != nil {
@@ -185,29 +163,4 @@ func (s *Editor) planRename(name string, text []byte, to string) ([]byte, error)
 		return nil, fault.Field("name", "the VM has had %d other names, and cannot remember more; take one of those", vmid.MaxFormerNames)
 	}
 	return s.Node.VMs.Renamed(text, to)
-}
-
-// isOn reports whether a VM is on at this node, or is on or assigned to a node according to the cluster.
-func (s *Editor) isOn(name string) bool {
-	v, absent := s.Node.VMs.Find(name)
-	known := s.VMs.HAVM(name)
-	return absent == nil && vm.IsOn(v.Status().State) || known != nil && (known.On || known.Owner != "")
-}
-
-// stoppedText returns the definition of a VM that is off and in no other operation.
-func (s *Editor) stoppedText(name string, pre version.Precondition) ([]byte, error) {
-	now, err := s.VMText(name)
-	if err == nil {
-		err = pre.Check(now.Version)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if s.isOn(name) {
-		return nil, errcode.Conflict.New("the VM "+name+" is on", "shut it down first")
-	}
-	if v, absent := s.Node.VMs.Find(name); absent == nil {
-		err = v.Busy()
-	}
-	return []byte(now.Text), err
 }

@@ -12,11 +12,12 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/version"
+	"ringo/control/vm/vms"
 )
 
 // follower is a VM that refers to a renamed volume. text is its definition with the new name.
 type follower struct {
-	name string
+	*vms.Stored
 	text []byte
 }
 
@@ -39,7 +40,7 @@ func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.
 	var followers []follower
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(s.Node.VMs.VolumeUsers()[full]))) {
 		defer s.Locks.VM(name)()
-		f, err := s.planFollower(name, full, r.Name, resumed)
+		f, err := s.planFollower(ctx, name, full, r.Name, resumed)
 		if err != nil {
 			return r, err
 		}
@@ -73,23 +74,27 @@ func (s *Editor) interruptedRename(full, to string) string {
 	return to
 }
 
-func (s *Editor) planFollower(name, from, to string, resumed bool) (follower, error) {
-	text, err := s.stoppedText(name, nil)
+func (s *Editor) planFollower(ctx context.Context, name, from, to string, resumed bool) (follower, error) {
+	v, err := s.lookupStopped(name, nil)
 	if err != nil {
 		return follower{}, err
 	}
-	last, err := s.parseAs(name, text)
+	f := follower{Stored: v}
+	last, err := s.parseAs(name, v.Text)
 	if err == nil {
-		text, err = edited(text, renamedIn(last.vm, from, to))
+		f.text, err = edited(v.Text, renamedIn(last.vm, from, to))
 	}
-	var next *draft
 	if err == nil {
-		next, err = s.parseAs(name, text)
+		c := f.change()
+		c.dryRun = true
+		c.proven = !resumed // the volume with the new name might belong to another VM
+		_, err = s.save(ctx, c)
 	}
-	if err == nil && resumed { // the volume with the new name might belong to another VM
-		err = s.admit(next, s.obstacles(next, last.vm, nil), false)
-	}
-	return follower{name, text}, fault.WithoutLines(err, nil)
+	return f, fault.WithoutLines(err, nil)
+}
+
+func (f follower) change() change {
+	return change{name: f.Name, text: f.text, last: f.Stored, proven: true, sameDisks: true}
 }
 
 // renamedIn returns the edits that replace the volume from with to throughout a
@@ -124,10 +129,9 @@ func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
 
 // follow stores the followers' definitions after the volume has been renamed.
 func (s *Editor) follow(ctx context.Context, followers []follower, from, to string) error {
-	sameDisks := func(_, _ *bundle.VM) error { return nil } // the disks stay the same, so delete protection does not apply
 	for _, f := range followers {
-		if _, err := s.storeVM(context.WithoutCancel(ctx), f.name, f.text, nil, sameDisks); err != nil {
-			return errcode.Unavailable.New(fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.name, fault.Summary(err)), "repeat the rename")
+		if _, err := s.save(context.WithoutCancel(ctx), f.change()); err != nil {
+			return errcode.Unavailable.New(fmt.Sprintf("the volume %s is %s now, but the VM %s may not have the new name: %s", from, to, f.Name, fault.Summary(err)), "repeat the rename")
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/fault"
+	"ringo/control/vm/vms"
 	"ringo/internal/plural"
 	"ringo/node/vm"
 )
@@ -23,23 +24,23 @@ var ErrReplaced = errors.New("the restored volumes stay")
 // to go to the trash, unless r.Keep lists them. The definition changes in one step, so after any failure the VM
 // has either all its old disks or all the new ones. The caller holds the VM's lock.
 func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) (notes []string, err error) {
-	text, err := s.stoppedText(r.Name, nil)
+	last, err := s.lookupStopped(r.Name, nil)
 	if err = cmp.Or(s.Node.VMs.CheckDeletable(r.Name, "replace it or its disks"), err); err != nil {
 		return nil, err
 	}
 	if n := s.Node.Snapshots.Count(r.Name); n > 0 {
 		return nil, errcode.Conflict.New(fmt.Sprintf("the VM %s has %s, which the trash does not keep", r.Name, plural.Of(n, "snapshot")), "delete its snapshots, or restore under another name")
 	}
-	if err := s.checkTPMStays(r, content); err != nil && !r.DisksOnly {
+	if err := checkTPMStays(last, r, content); err != nil && !r.DisksOnly {
 		return nil, err
 	}
 	if r.Check {
-		if err = s.checkRestore(r); err == nil && s.VMs.HAVM(r.Name) != nil {
-			err = s.Cluster.Member.CheckDefinition(r.Name, []byte(r.Text))
+		if err = s.checkRestore(r); err == nil {
+			err = last.Store.Check([]byte(r.Text))
 		}
 		return nil, err
 	}
-	old, err := s.Node.VMs.Validate(r.Name, text)
+	old, err := s.Node.VMs.Validate(r.Name, last.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -53,14 +54,14 @@ func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) 
 			return nil, err
 		}
 	}
-	if _, err := s.changeVM(ctx, r.Name, []byte(r.Text), nil); err != nil {
-		if s.VMs.HAVM(r.Name) != nil { // the cluster may still commit the change
+	if _, err := s.save(ctx, change{name: r.Name, text: []byte(r.Text), last: last, proven: true}); err != nil {
+		if last.Protected { // the cluster may still commit the change
 			err = fmt.Errorf("%w; %w", err, ErrReplaced)
 		}
 		return nil, err
 	}
 	if !r.DisksOnly {
-		if err := s.replaceNVRAM(r.Name, content); err != nil {
+		if err := s.replaceNVRAM(last, content); err != nil {
 			return nil, fmt.Errorf("the VM %s has the disks of the backup, but not its UEFI variables and TPM: %w; %w", r.Name, err, ErrReplaced)
 		}
 	}
@@ -84,13 +85,13 @@ func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) 
 	return notes, nil
 }
 
-func (s *Editor) replaceNVRAM(name string, content []byte) error {
-	if content == nil && s.VMs.HAVM(name) != nil {
-		if old, err := s.Node.VMs.HA().ReadNVRAM(name); err == nil && len(old) == 0 {
+func (s *Editor) replaceNVRAM(last *vms.Stored, content []byte) error {
+	if content == nil && last.Here == nil { // then it need not come to this node
+		if old, err := last.Store.NVRAM(); err == nil && len(old) == 0 {
 			return nil
 		}
 	}
-	v, unpin, err := s.Node.VMs.Pin(name)
+	v, unpin, err := s.Node.VMs.Pin(last.Name)
 	if err != nil {
 		return err
 	}

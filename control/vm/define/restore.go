@@ -48,13 +48,13 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	case r.Check:
 		return nil, s.checkRestore(r)
 	}
-	if lost == nil {
-		notes, err = s.defineRestored(ctx, r)
-	} else {
-		err = s.Cluster.Member.TakeOver(ctx, lost.Node, lost.LocalVM, true, func() error {
-			return s.Node.Editor.Receive(r.Name, []byte(r.Text), lost.Identity)
-		})
-	}
+	_, err = s.save(ctx, change{name: r.Name, text: []byte(r.Text), proven: true, create: func(text []byte) (err error) {
+		if lost == nil {
+			notes, err = s.defineRestored(ctx, r)
+			return err
+		}
+		return s.Cluster.Member.TakeOver(ctx, lost.Node, lost.LocalVM, true, func() error { return s.Node.Editor.Receive(r.Name, text, lost.Identity) })
+	}})
 	if err != nil {
 		return nil, err
 	}

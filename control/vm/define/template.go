@@ -30,7 +30,7 @@ func (s *Editor) Convert(ctx context.Context, name string, template bool, pre ve
 // checks that a VM can become a template, or unseals a template that becomes a
 // VM.
 func (s *Editor) prepareConversion(d *bundle.VM) error {
-	if _, err := s.stoppedText(d.Name, nil); err != nil {
+	if _, err := s.lookupStopped(d.Name, nil); err != nil {
 		return err
 	}
 	if d.Template {

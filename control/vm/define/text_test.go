@@ -45,8 +45,8 @@ func leaves(v reflect.Value, path string, all map[string]reflect.Value) map[stri
 	return all
 }
 
-// change gives a scalar another value.
-func change(t *testing.T, v reflect.Value) {
+// changed gives a scalar another value.
+func changed(t *testing.T, v reflect.Value) {
 	switch {
 	case v.Type() == reflect.TypeFor[netip.Addr]():
 		v.Set(reflect.ValueOf(netip.MustParseAddr("192.0.2.1")))
@@ -75,7 +75,7 @@ func TestEachSettingIsInTheAPI(t *testing.T) {
 	converted := func(path string) map[string]reflect.Value {
 		d := bundle.VM{SnapshotEvery: 1} // snapshot-keep is left out without it
 		if field, ok := leaves(reflect.ValueOf(&d).Elem(), "", map[string]reflect.Value{})[path]; ok {
-			change(t, field)
+			changed(t, field)
 		}
 		x := vms.Definition(&d)
 		if x.Disks[0].Snapshot == nil { // its default

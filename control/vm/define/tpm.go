@@ -1,6 +1,7 @@
 package define
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
+	"ringo/control/vm/vms"
 	"ringo/machine/nvram"
 	"ringo/node/vm"
 )
@@ -29,28 +31,28 @@ func withTPM(text []byte, d *bundle.VM, edits []v1.Edit) ([]byte, error) {
 }
 
 // checkNoTPM refuses the deletion of a VM that has the state of a TPM, whether it uses that or not.
-func (s *Editor) checkNoTPM(name string, discard bool) error {
+func checkNoTPM(v *vms.Stored, discard bool) error {
 	if discard {
 		return nil
 	}
-	if known := s.VMs.HAVM(name); known != nil && known.NVRAM.Volume != 0 && known.Owner != "" {
-		return fmt.Errorf("%w: VM %q is on; stop it first", state.ErrInUse, name)
+	switch content, err := v.Store.NVRAM(); {
+	case errors.Is(err, state.ErrInUse):
+		return err
+	case err != nil:
+		return fmt.Errorf("delete VM %s: %v; if it has one, %w", v.Name, err, vm.ErrTPM)
+	default:
+		return vm.CheckNoTPM(v.Name, content)
 	}
-	content, err := s.storedNVRAM(name)
-	if err != nil {
-		return fmt.Errorf("delete VM %s: %v; if it has one, %w", name, err, vm.ErrTPM)
-	}
-	return vm.CheckNoTPM(name, content)
 }
 
 // checkTPMStays refuses a restore that would replace the VM's TPM with a different one, or with none. The TPM's
 // keys would be lost for good, because the trash keeps disks but not NVRAM.
-func (s *Editor) checkTPMStays(r v1.RestoreVM, next []byte) error {
+func checkTPMStays(v *vms.Stored, r v1.RestoreVM, next []byte) error {
 	if r.DiscardTPM {
 		return nil
 	}
 	var found string
-	switch old, err := s.storedNVRAM(r.Name); {
+	switch old, err := v.Store.NVRAM(); {
 	case err != nil:
 		found = fmt.Sprintf("the VM %s may have a TPM, whose keys would be lost: %v", r.Name, err)
 	case !nvram.HasTPM(old) || nvram.SameTPM(old, next):
@@ -61,12 +63,4 @@ func (s *Editor) checkTPMStays(r v1.RestoreVM, next []byte) error {
 		found = "the VM " + r.Name + " has a TPM, whose keys would be lost, and the backup has none"
 	}
 	return errcode.Conflict.Suggest(found, remedy.RestoreDiscardingTPM)
-}
-
-// storedNVRAM returns the NVRAM of a stopped VM.
-func (s *Editor) storedNVRAM(name string) ([]byte, error) {
-	if s.VMs.HAVM(name) != nil {
-		return s.Node.VMs.HA().ReadNVRAM(name)
-	}
-	return s.Node.Pools.OpenNVRAM(s.Node.Config.Store().NVRAM(name))
 }

@@ -1,14 +1,10 @@
 package define
 
 import (
-	"cmp"
 	"context"
-	"errors"
 
-	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/cluster/member"
 	"ringo/control/backup/schedule"
 	"ringo/control/cluster/peers"
 	"ringo/control/configuration"
@@ -24,8 +20,6 @@ import (
 	"ringo/control/volume"
 	"ringo/internal/vmid"
 	"ringo/node"
-	"ringo/node/store"
-	"ringo/node/vm"
 )
 
 // Editor changes the definitions of VMs. A local VM's definition is in ringo.yaml, and an HA VM's is in the
@@ -51,126 +45,91 @@ type Editor struct {
 
 // VMText returns a VM's latest definition as YAML.
 func (s *Editor) VMText(name string) (v1.Settings, error) {
-	known := s.VMs.HAVM(name)
-	x, err := s.VMs.Find(name)
+	v, err := s.VMs.LookupStored(name, nil)
 	if err != nil {
 		return v1.Settings{}, err
 	}
-	if known != nil {
-		return v1.Settings{Text: known.Definition, Version: x.Version}, nil
-	}
-	text, _, err := s.Node.VMs.Text(name)
-	return v1.Settings{Text: string(text), Version: x.Version}, err
+	return v1.Settings{Text: string(v.Text), Version: v.Version}, nil
 }
 
-// CreateVM defines a VM on this node.
-func (s *Editor) CreateVM(name string, text []byte) (v1.VM, error) {
-	if err := s.CheckNameFree(name); err != nil {
-		return v1.VM{}, err
-	}
-	if d, err := s.parseAs(name, text); err == nil { // Define reports what is wrong
-		if err := s.checkNewVM(d); err != nil {
-			return v1.VM{}, err
-		}
-		if text, err = withTPM(text, d.vm, nil); err != nil {
-			return v1.VM{}, err
-		}
-	}
-	if err := s.Node.Editor.Define(name, text, ""); err != nil {
-		return v1.VM{}, err
-	}
-	return s.VMs.Find(name)
+// CreateVM defines a VM on this node. Obstacles are only warnings, as they always were for this request.
+func (s *Editor) CreateVM(text []byte) (v1.VM, error) {
+	return s.withWarnings(s.Define(v1.NewDefinition{Text: string(text), Force: true}))
 }
 
-// ChangeVM replaces a VM's definition. For an HA VM, the change is one entry in the cluster's log, and is refused
-// after a concurrent change.
+// ChangeVM replaces a VM's definition. Obstacles are only warnings, as they always were for this request.
 func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
-	if d, err := s.parseAs(name, text); err == nil { // if parsing fails, changeVM reports the error
-		if err := s.checkNewVM(d); err != nil {
-			return v1.VM{}, err
-		}
-	}
-	return s.changeVM(ctx, name, text, pre)
-}
-
-func (s *Editor) changeVM(ctx context.Context, name string, text []byte, pre version.Precondition) (v1.VM, error) {
-	return s.storeVM(ctx, name, text, pre, vm.CheckKeepsDisks)
-}
-
-// storeVM replaces a VM's definition, provided that check accepts the change
-// from the stored definition. It then waits for the resulting hotplug
-// operations.
-func (s *Editor) storeVM(ctx context.Context, name string, text []byte, pre version.Precondition, check func(was, is *bundle.VM) error) (v1.VM, error) {
-	known := s.VMs.HAVM(name)
-	last, err := s.VMs.FindChecked(name, pre)
+	last, err := s.VMs.LookupStored(name, pre)
 	if err != nil {
 		return v1.VM{}, err
 	}
-	d, err := s.parseAs(name, text)
-	if was := s.Node.VMs.Stored(name); err == nil && was != nil {
-		err = check(was, d.vm)
-	}
-	if err == nil && d.vm.Template != last.Latest().Template {
-		err = s.prepareConversion(d.vm)
-	}
+	return s.withWarnings(s.save(ctx, change{name: name, text: text, last: last, force: true}))
+}
+
+// withWarnings describes a VM that has just been saved.
+func (s *Editor) withWarnings(saved v1.Defined, err error) (v1.VM, error) {
 	if err != nil {
 		return v1.VM{}, err
 	}
-	text = d.Text
-	if known == nil {
-		err = s.Node.Editor.Define(name, text, store.Any)
-	} else if text, err = s.Node.Editor.WithMACs(name, []byte(known.Definition), text); err == nil {
-		ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
-		defer cancel()
-		known.Definition = string(text)
-		err = s.Cluster.Member.Define(ctx, *known)
+	x, err := s.VMs.Find(saved.Name)
+	for _, p := range saved.Warnings {
+		x.Warnings = append(x.Warnings, p.Field+": "+p.Message)
 	}
-	if err != nil {
-		return v1.VM{}, d.locate(err)
-	}
-	if v, err := s.Node.VMs.Find(name); err == nil {
-		s.Node.VMs.AwaitHotplug(ctx, v)
-	}
-	return s.VMs.Find(name)
+	return x, err
 }
 
 // DeleteVM deletes a stopped VM. Its volumes stay. One with a TPM needs discardTPM.
 func (s *Editor) DeleteVM(ctx context.Context, name string, discardTPM bool, pre version.Precondition) error {
 	defer s.Locks.VM(name)()
-	if err := cmp.Or(s.Node.VMs.CheckDeletable(name, "delete it"), s.checkNoTPM(name, discardTPM)); err != nil {
+	if err := s.Node.VMs.CheckDeletable(name, "delete it"); err != nil {
 		return err
 	}
-	return s.deleteVM(ctx, name, pre)
+	v, err := s.VMs.LookupStored(name, pre)
+	if err != nil {
+		return err
+	}
+	if err := checkNoTPM(v, discardTPM); err != nil {
+		return err
+	}
+	return s.deleteVM(ctx, v)
 }
 
 // Remove deletes a stopped VM that the node itself created, even if it has a TPM.
 func (s *Editor) Remove(ctx context.Context, name string) error {
 	defer s.Locks.VM(name)()
-	return s.deleteVM(ctx, name, nil)
-}
-
-func (s *Editor) deleteVM(ctx context.Context, name string, pre version.Precondition) (err error) {
-	identity, _ := s.Node.VMs.Identity(name) // the deletion reports a missing VM
-	defer func() {
-		if err == nil {
-			s.Node.Snapshots.DeleteBackups(name, identity)
-			s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: name}.Key())
-		}
-	}()
-	known := s.VMs.HAVM(name)
-	if x, err := s.VMs.Unassigned(name); err == nil && known != nil {
-		if err := pre.Check(x.Version); err != nil {
-			return err
-		}
-		return s.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Delete(ctx, name, known.Version) })
-	}
-	if _, err := s.VMs.Checked(name, pre); err != nil {
+	v, err := s.VMs.LookupStored(name, nil)
+	if err != nil {
 		return err
 	}
-	err = s.Node.Editor.Delete(name, store.Any)
-	if errors.Is(err, vm.ErrHA) { // its usual advice is to unprotect the VM, which a deletion does not need
-		return errcode.Conflict.New("the HA VM "+name+" is not stopped", "stop it first")
+	return s.deleteVM(ctx, v)
+}
+
+func (s *Editor) deleteVM(ctx context.Context, v *vms.Stored) error {
+	identity, _ := s.Node.VMs.Identity(v.Name) // the deletion reports a missing VM
+	if err := v.Store.Delete(ctx); err != nil {
+		return err
 	}
-	return err
+	s.Node.Snapshots.DeleteBackups(v.Name, identity)
+	s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: v.Name}.Key())
+	return nil
+}
+
+// lookupStopped returns a VM that is off and in no other operation.
+func (s *Editor) lookupStopped(name string, pre version.Precondition) (*vms.Stored, error) {
+	v, err := s.VMs.LookupStored(name, pre)
+	if err != nil {
+		return nil, err
+	}
+	return v, checkStopped(v)
+}
+
+func checkStopped(v *vms.Stored) error {
+	switch {
+	case v.IsOn():
+		return errcode.Conflict.New("the VM "+v.Name+" is on", "shut it down first")
+	case v.Here != nil:
+		return v.Here.Busy()
+	}
+	return nil
 }

@@ -39,11 +39,11 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 		return v1.VM{}, err
 	}
 	defer h.Locks.VM(name)()
-	v, err := h.VMs.Checked(name, pre)
+	x, err := h.VMs.Lookup(name, pre)
 	if err != nil {
 		return v1.VM{}, err
 	}
-	if v.IsHA() {
+	if x.Protected {
 		return v1.VM{}, errcode.Conflict.New("the cluster has the VM "+name+" already", "")
 	}
 	if why := h.Node.Config.WouldReturn(name); why != "" {
@@ -64,7 +64,7 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if err != nil {
 		return v1.VM{}, err
 	}
-	for v.IsSwitching() && wait.Sleep(ctx, 5*time.Millisecond) { // wait until the cluster has resumed it
+	for x.Here.IsSwitching() && wait.Sleep(ctx, 5*time.Millisecond) { // wait until the cluster has resumed it
 	}
 	return h.VMs.Find(name)
 }
@@ -89,7 +89,7 @@ func (h *Manager) Unprotect(ctx context.Context, name string, pre version.Precon
 	}
 	defer h.Locks.VM(name)()
 	v := m.Latest(name) // read before the precondition is checked, so that any later change is detected as stale
-	x, err := h.VMs.FindChecked(name, pre)
+	x, err := h.VMs.Lookup(name, pre)
 	if err != nil {
 		return v1.VM{}, err
 	}

@@ -97,7 +97,7 @@ func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	all := l.Merge(found)
 	for i, v := range all {
 		if v.Protected && v.Version == "" { // no node has described it
-			if full, err := l.VMs.Unassigned(v.Name); err == nil {
+			if full, ok := l.VMs.DescribeRecord(v.Name); ok {
 				all[i].Definition, all[i].Version = full.Definition, full.Version
 			}
 		}

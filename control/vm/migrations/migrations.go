@@ -50,10 +50,7 @@ type Manager struct {
 
 // Start migrates a VM of this node in a task, or only runs the precheck.
 func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Precondition) (*task.Task, error) {
-	if err := m.VMs.CheckPlaced(name); err != nil {
-		return nil, err
-	}
-	v, err := m.VMs.Checked(name, pre)
+	v, err := m.VMs.LookupHere(name, pre)
 	if err != nil {
 		return nil, err
 	}
@@ -86,10 +83,7 @@ func optionsOf(move v1.Move) (o migration.Options, err error) {
 
 // Precheck lists what prevents the migration of a VM to a node. It changes nothing.
 func (m *Manager) Precheck(ctx context.Context, u users.User, name string, move v1.Move) ([]string, error) {
-	if err := m.VMs.CheckPlaced(name); err != nil {
-		return nil, err
-	}
-	v, err := m.Node.VMs.Find(name)
+	v, err := m.VMs.LookupHere(name, nil)
 	if err != nil {
 		return nil, err
 	}

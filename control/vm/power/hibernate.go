@@ -87,7 +87,7 @@ func (s *Manager) resume(ctx context.Context, u users.User, name string) error {
 // DiscardSavedState deletes a hibernated VM's saved state, so that its next start boots it.
 func (s *Manager) DiscardSavedState(name string, pre version.Precondition) error {
 	defer s.Locks.VM(name)()
-	if _, err := s.VMs.FindChecked(name, pre); err != nil {
+	if _, err := s.VMs.Lookup(name, pre); err != nil {
 		return err
 	}
 	defer s.VMs.Events.Changed("volumes")

@@ -12,6 +12,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
+	"ringo/control/vm/vms"
 	"ringo/hv"
 	"ringo/internal/wait"
 	"ringo/node/vm"
@@ -22,22 +23,19 @@ const wasOff = "it was off already"
 // StartShutdown starts a task that shuts a guest down. The task ends when the
 // VM is off.
 func (s *Manager) StartShutdown(u users.User, name string, o v1.GuestShutdown, pre version.Precondition) (*task.Task, error) {
-	x, err := s.VMs.FindChecked(name, pre)
+	x, err := s.VMs.Lookup(name, pre)
 	if err != nil {
 		return nil, err
 	}
 	return s.Tasks.OfVM(name).ForceStart(u.Name, "shut down VM "+name, 0, func(ctx context.Context, t *task.Task) error {
-		v, err := s.Node.VMs.Find(name)
-		if err != nil && x.Protected {
-			if ha := s.VMs.HAVM(name); ha != nil && ha.On {
-				return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the cluster is starting the VM "+name, "try again when it runs, or stop it"))
-			}
+		switch {
+		case x.IsStarting():
+			return cmp.Or[error](x.CheckNotElsewhere(), errcode.Conflict.New("the cluster is starting the VM "+name, "try again when it runs, or stop it"))
+		case x.Here == nil:
 			t.SetResult(wasOff)
 			return nil
-		} else if err != nil {
-			return err
 		}
-		return s.turnOff(ctx, v, func() error { return shutDown(ctx, t, v, optionsOf(o, false)) })
+		return s.turnOff(ctx, x.Here, func() error { return shutDown(ctx, t, x.Here, optionsOf(o, false)) })
 	})
 }
 
@@ -59,19 +57,19 @@ func optionsOf(o v1.GuestShutdown, reboot bool) vm.ShutdownOptions {
 
 // poweredOn returns the named VM, provided that it is running on this node and meets the precondition.
 func (s *Manager) poweredOn(name string, pre version.Precondition) (*vm.VM, error) {
-	if _, err := s.VMs.FindChecked(name, pre); err != nil {
+	x, err := s.VMs.Lookup(name, pre)
+	if err != nil {
 		return nil, err
 	}
-	v, err := s.Node.VMs.Find(name)
-	if err != nil || !vm.IsOn(v.Status().State) {
-		return nil, s.errNotOn(name)
+	if x.Here == nil || !vm.IsOn(x.Here.Status().State) {
+		return nil, errNotOn(x)
 	}
-	return v, nil
+	return x.Here, nil
 }
 
 // errNotOn returns the error for a VM that is off, or is on another node.
-func (s *Manager) errNotOn(name string) error {
-	return cmp.Or[error](s.VMs.CheckNotElsewhere(name), errcode.Conflict.New("the VM "+name+" is off", "start it first"))
+func errNotOn(x *vms.Entry) error {
+	return cmp.Or[error](x.CheckNotElsewhere(), errcode.Conflict.New("the VM "+x.Name+" is off", "start it first"))
 }
 
 func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions) error {

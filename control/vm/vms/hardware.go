@@ -1,7 +1,6 @@
 package vms
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -23,7 +22,7 @@ func (l *Local) ChangeMedium(name string, drive int, medium bundle.CDROM) error 
 // ChangeMedium changes the medium in a VM's CD drive, if the VM meets the precondition.
 func (s *Manager) ChangeMedium(name string, drive int, medium v1.DefinedCDROM, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
-	_, err := s.FindChecked(name, pre)
+	_, err := s.Lookup(name, pre)
 	if err == nil {
 		err = s.Node.Editor.ChangeMedium(name, drive, bundle.CDROM(medium))
 	}
@@ -36,10 +35,6 @@ func (s *Manager) ChangeMedium(name string, drive int, medium v1.DefinedCDROM, p
 // ResizeMemory asks the guest of a running VM to have so much RAM, by hot-add or unplugging.
 func (l *Local) ResizeMemory(name string, size uint64) error {
 	defer l.Locks.VM(name)()
-	return l.resizeMemory(name, size)
-}
-
-func (l *Local) resizeMemory(name string, size uint64) error {
 	v, err := l.Node.VMs.Find(name)
 	if err != nil {
 		return err
@@ -50,9 +45,9 @@ func (l *Local) resizeMemory(name string, size uint64) error {
 // ResizeMemory changes the size of a VM's memory, if the VM meets the precondition.
 func (s *Manager) ResizeMemory(name string, size uint64, pre version.Precondition) (v1.VM, error) {
 	defer s.Locks.VM(name)()
-	_, err := s.FindChecked(name, pre)
-	if err = cmp.Or(err, s.CheckPlaced(name)); err == nil {
-		err = s.resizeMemory(name, size)
+	v, err := s.LookupHere(name, pre)
+	if err == nil {
+		err = v.Memory().Resize(size)
 	}
 	if err != nil {
 		return v1.VM{}, err
@@ -80,7 +75,7 @@ func (l *Local) planDiskMove(name string, disk int, to v1.DiskMove) (*diskmove.M
 // StartDiskMove starts a task that moves one of a VM's disks.
 func (s *Manager) StartDiskMove(u users.User, name string, disk int, to v1.DiskMove, pre version.Precondition) (*task.Task, error) {
 	defer s.Locks.VM(name)()
-	if _, err := s.FindChecked(name, pre); err != nil {
+	if _, err := s.Lookup(name, pre); err != nil {
 		return nil, err
 	}
 	m, err := s.planDiskMove(name, disk, to)
@@ -93,7 +88,7 @@ func (s *Manager) StartDiskMove(u users.User, name string, disk int, to v1.DiskM
 // StartStorageMove starts a task that moves all volumes of a VM to a pool.
 func (s *Manager) StartStorageMove(u users.User, name string, to v1.StorageMove, pre version.Precondition) (*task.Task, error) {
 	defer s.Locks.VM(name)()
-	if _, err := s.FindChecked(name, pre); err != nil {
+	if _, err := s.Lookup(name, pre); err != nil {
 		return nil, err
 	}
 	m, err := s.Node.DiskMoves.PlanAll(name, to.Pool, diskmove.Options{DeleteSource: to.DeleteSource, Decrypt: to.Decrypt})

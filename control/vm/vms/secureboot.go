@@ -20,7 +20,7 @@ func (l *Local) missingCertificates(x *v1.VM) ([]string, error) {
 // EnrollCertificates gives Secure Boot of a stopped VM Microsoft's certificates of 2023.
 func (s *Manager) EnrollCertificates(name string, o v1.EnrollCertificates, pre version.Precondition) (r v1.Enrollment, err error) {
 	defer s.Locks.VM(name)()
-	x, err := s.FindChecked(name, pre)
+	x, err := s.Lookup(name, pre)
 	if err != nil {
 		return r, err
 	}
@@ -28,10 +28,10 @@ func (s *Manager) EnrollCertificates(name string, o v1.EnrollCertificates, pre v
 		return r, errcode.Conflict.New("the VM "+name+" has no Secure Boot", "set secure-boot: true in its definition")
 	}
 	isOn := errcode.Conflict.New("the VM "+name+" is on", "shut it down first")
-	if known, ok := s.Node.VMs.HA().Lookup(name); ok && x.Protected && known.On && known.Owner != s.Node.VMs.HA().Self() {
+	if x.IsStarting() {
 		return r, isOn
 	}
-	switch r.Certificates, err = s.missingCertificates(&x); {
+	switch r.Certificates, err = s.missingCertificates(&x.VM); {
 	case err != nil:
 		return r, fmt.Errorf("VM %s: %w", name, err)
 	case r.Certificates == nil:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"strings"
 
-	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/control/backup/schedule"
@@ -41,24 +40,6 @@ func (s *Manager) List() (all []v1.VM) {
 	return all
 }
 
-// Find returns a VM on this node, or an HA VM that no node has.
-func (s *Manager) Find(name string) (v1.VM, error) {
-	v, err := s.Node.VMs.Find(name)
-	if err != nil {
-		return s.fromClusterState(name, err)
-	}
-	return s.Describe(v), nil
-}
-
-// FindChecked returns a VM like Find, and checks a precondition on its version.
-func (s *Manager) FindChecked(name string, pre version.Precondition) (v1.VM, error) {
-	x, err := s.Find(name)
-	if err != nil {
-		return x, err
-	}
-	return x, pre.Check(x.Version)
-}
-
 // Tags returns the tags of a VM's latest definition; none if there is no such VM here or in the cluster.
 func (s *Manager) Tags(name string) []string {
 	if v, err := s.Node.VMs.Find(name); err == nil {
@@ -88,76 +69,40 @@ func (s *Manager) IsHATemplate(name string) bool {
 
 // Details returns a VM like Find, together with its counters.
 func (s *Manager) Details(name string) (v1.VMDetails, error) {
-	v, err := s.Node.VMs.Find(name)
+	e, err := s.Lookup(name, nil)
 	if err != nil {
-		x, err := s.fromClusterState(name, err)
-		d := WithoutCounters(x)
-		d.MissingCertificates, _ = s.missingCertificates(&x) // on an error, report none
-		return d, err
+		return v1.VMDetails{}, err
 	}
-	return s.withCounters(v, s.Describe(v)), nil
+	if e.Here != nil {
+		return s.withCounters(e.Here, e.VM), nil
+	}
+	d := WithoutCounters(e.VM)
+	d.MissingCertificates, _ = s.missingCertificates(&e.VM) // on an error, report none
+	return d, nil
 }
 
 // StartClone checks the precondition, and starts a task that clones a VM.
 func (s *Manager) StartClone(u users.User, name string, to v1.Clone, pre version.Precondition, then snapshots.AfterClone) (*task.Task, error) {
-	if _, err := s.FindChecked(name, pre); err != nil {
+	if _, err := s.Lookup(name, pre); err != nil {
 		return nil, err
 	}
 	return s.Snapshots.StartClone(u, name, to, then)
 }
 
-// Checked finds a VM on this node, and checks its version.
-func (s *Manager) Checked(name string, pre version.Precondition) (*vm.VM, error) {
-	v, err := s.Node.VMs.Find(name)
-	if err != nil {
-		return nil, err
-	}
-	return v, pre.Check(s.Describe(v).Version)
-}
-
-// CheckPlaced fails for an HA VM that is off, and thus on no node. Operations that need the VM on a node call it.
-func (s *Manager) CheckPlaced(name string) error {
-	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
-		if ha := s.Cluster.Member.VM(name); ha != nil && !ha.On {
-			return errcode.NotFound.New("HA VM "+name+" is off, and so on no node", "start it first; the cluster then chooses its node")
-		}
-	}
-	return nil
-}
-
-// CheckNotElsewhere fails for an HA VM that is on another node. A request for such a VM gets here only if it
-// explicitly names this node.
-func (s *Manager) CheckNotElsewhere(name string) error {
-	if _, err := s.Node.VMs.Find(name); err != nil && s.Cluster.Member != nil {
-		if ha := s.Cluster.Member.VM(name); ha != nil && s.isOtherNode(ha.Owner) {
-			return errcode.Conflict.New("the VM "+name+" is on node "+ha.Owner, "send the request to that node, or name no node")
-		}
-	}
-	return nil
-}
-
 func (s *Manager) isOtherNode(owner string) bool { return owner != "" && owner != s.Cluster.Self }
 
-// Unassigned returns an HA VM that is not on this node.
-func (s *Manager) Unassigned(name string) (v1.VM, error) {
-	_, none := s.Node.VMs.Find(name)
-	if none == nil {
-		return v1.VM{}, errcode.Conflict.New("this node has the VM "+name+" as its own", "")
-	}
-	return s.fromClusterState(name, none)
-}
-
-// fromClusterState describes a VM from the cluster's state, even if it has arrived on this node since the
-// caller looked. The error is notFound if the state lacks it.
-func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
-	if s.Cluster.Member == nil {
-		return v1.VM{}, notFound
-	}
+// DescribeRecord describes an HA VM from the cluster's state, even if it is on this node. ok is false if the state lacks
+// it.
+func (s *Manager) DescribeRecord(name string) (x v1.VM, ok bool) {
 	v := s.Cluster.Member.VM(name)
 	if v == nil {
-		return v1.VM{}, notFound
+		return v1.VM{}, false
 	}
-	name = v.Name
+	return s.describeRecord(v), true
+}
+
+func (s *Manager) describeRecord(v *state.VM) v1.VM {
+	name := v.Name
 	x := v1.VM{Name: name, State: v1.StateStopped, Protected: true, Definition: v1.Definition{Name: name, Memory: v.Memory, VCPUs: v.CPUs, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}}}
 	if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
 		x.Definition = Definition(d)
@@ -174,7 +119,7 @@ func (s *Manager) fromClusterState(name string, notFound error) (v1.VM, error) {
 	Identify(&x, v.Identity)
 	x.Version = s.Users.Keyed(version.Of("cluster", x.ID, x.Definition, v.On, v.Version))
 	s.Scheduler.Describe(&x)
-	return x, nil
+	return x
 }
 
 // Watch publishes the changes of VMs until ctx ends.
@@ -230,26 +175,11 @@ func (s *Manager) publish(v v1.VM) {
 
 // IsRunning reports whether a VM is on or about to restart on this node, or is an HA VM that the cluster wants on.
 func (s *Manager) IsRunning(name string) bool {
-	v, err := s.Node.VMs.Find(name)
-	if err == nil {
+	if v, err := s.Node.VMs.Find(name); err == nil {
 		if s := v.Status(); vm.IsOn(s.State) || !s.RestartAt.IsZero() {
 			return true
 		}
 	}
-	if s.Cluster.Member == nil || err == nil && !v.IsHA() {
-		return false
-	}
-	ha := s.Cluster.Member.VM(name)
-	return ha != nil && ha.On
-}
-
-// HAVM returns the cluster's latest record of an HA VM, or nil if the VM is not an HA VM.
-func (s *Manager) HAVM(name string) *state.VM {
-	if s.Cluster.Member == nil {
-		return nil
-	}
-	if v, err := s.Node.VMs.Find(name); err == nil && !v.IsHA() {
-		return nil
-	}
-	return s.Cluster.Member.Latest(name)
+	x := s.Record(name)
+	return x != nil && x.On
 }
