@@ -363,22 +363,26 @@ func TestAnHAVMKeepsItsBackupsThroughTheFinalizationAndARename(t *testing.T) {
 }
 
 func TestTheVMOfALostNodeIsRestoredUnderItsName(t *testing.T) {
-	for _, replace := range []bool{false, true} {
-		onBackupLab(t, release.Level05, []string{"a", "b", "c"}, func(t *testing.T, l *backupLab) {
-			l.define(1, "db", "db", "")
-			l.job(3)
-			time.Sleep(15 * time.Second)
-			l.run()
-			was := l.get("db")
-			_, err := l.admin.Backups().Restore(t.Context(), "offsite", v1.TargetRestore{Backup: "db", Replace: replace})
-			require.Error(t, err, "its node answers")
-
-			l.nodes[1].Fail()
-			time.Sleep(15 * time.Second)
-			require.Contains(t, l.restore(v1.TargetRestore{Backup: "db", Replace: replace}), "takes the place of the VM db of the lost node b")
-			require.Equal(t, guestIdentity(was), guestIdentity(l.get("db")))
-			require.Equal(t, []string{"db@a:created"}, placements(t, l.nodes[2]))
-			require.Len(t, l.backupsOf(l.owner, "db"), 1)
-		})
+	for name, replace := range map[string]bool{"plain": false, "with replace": true} {
+		t.Run(name, func(t *testing.T) { restoreLostVM(t, replace) })
 	}
+}
+
+func restoreLostVM(t *testing.T, replace bool) {
+	onBackupLab(t, release.Level05, []string{"a", "b", "c"}, func(t *testing.T, l *backupLab) {
+		l.define(1, "db", "db", "")
+		l.job(3)
+		time.Sleep(15 * time.Second)
+		l.run()
+		was := l.get("db")
+		_, err := l.admin.Backups().Restore(t.Context(), "offsite", v1.TargetRestore{Backup: "db", Replace: replace})
+		require.Error(t, err, "its node answers")
+
+		l.nodes[1].Fail()
+		time.Sleep(15 * time.Second)
+		require.Contains(t, l.restore(v1.TargetRestore{Backup: "db", Replace: replace}), "takes the place of the VM db of the lost node b")
+		require.Equal(t, guestIdentity(was), guestIdentity(l.get("db")))
+		require.Equal(t, []string{"db@a:created"}, placements(t, l.nodes[2]))
+		require.Len(t, l.backupsOf(l.owner, "db"), 1)
+	})
 }
