@@ -12,7 +12,6 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/hv/migrate"
 	"ringo/node/migration"
-	"ringo/node/vm"
 )
 
 const (
@@ -100,7 +99,7 @@ func (s *session) abortMigration(v *state.VM) error {
 // core halts only VMs that it has begun to start, which it does not without a lease.
 func (s *session) cancelStaleIncoming() {
 	n, before := s.m.c.Node, map[string]uint64{}
-	vms := slices.DeleteFunc(n.VMs.List(), func(v *vm.VM) bool { return !v.IsHA() })
+	vms := slices.Clone(n.VMs.HAVMs())
 	s.host.view(func(st *state.State) {
 		for _, v := range vms {
 			switch x := st.VMs[v.Key()]; {

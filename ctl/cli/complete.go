@@ -126,7 +126,7 @@ func Listed(path string) Lister {
 	})
 }
 
-// ofVMs takes names from the VMs that the node answers for: its own, and the HA VMs.
+// ofVMs takes names from the VMs of the node and of its cluster.
 func ofVMs(of func(name string, tags []string) []string) Lister {
 	return FromNode(func(ctx context.Context, c *client.Client, _ []string) (names []string, err error) {
 		all, err := c.VMs().List(ctx)
@@ -135,9 +135,7 @@ func ofVMs(of func(name string, tags []string) []string) Lister {
 		}
 		cluster, _ := c.Cluster().Get(ctx) // the node may be in none
 		for _, v := range cluster.VMs {
-			if v.Protected {
-				names = append(names, of(v.Name, v.Tags)...)
-			}
+			names = append(names, of(v.Name, v.Tags)...)
 		}
 		return names, err
 	})

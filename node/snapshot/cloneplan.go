@@ -46,12 +46,12 @@ func (c *Clone) plan() error {
 
 // readSource sets the definition that is cloned, and returns its text.
 func (c *Clone) readSource() (text []byte, err error) {
-	if c.of.IsHA() || c.live {
+	if c.live {
 		c.source = c.of.Definition() // as TextInEffect has it
 		text, err = c.env.VMs.TextInEffect(c.of)
 	} else {
 		c.source = c.of.Latest()
-		text, _, err = c.env.VMs.Text(c.of.Name())
+		text, err = c.of.LatestText()
 	}
 	if err != nil || c.options.Snapshot == "" {
 		return text, err

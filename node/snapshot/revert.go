@@ -213,11 +213,8 @@ func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 			return err
 		}
 	}
-	last, _, err := m.env.VMs.Text(a.VM)
-	if x, ok := m.env.VMs.HA().Lookup(a.VM); ok && v.IsHA() {
-		last = x.Definition
-	}
-	if err == nil && (string(last) != a.Definition || v.IsHA()) {
+	last, err := v.StoredText()
+	if err == nil {
 		err = m.env.Editor.Revert(v, []byte(a.Definition))
 	}
 	if err != nil {

@@ -1,11 +1,11 @@
 package snapshot
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
 
+	"ringo/hv"
 	"ringo/storage/checkpoint"
 )
 
@@ -85,20 +85,15 @@ func (m *Manager) deleteSupersededIfDecided(vm string) error {
 	if _, others, err := m.listCheckpoints(vm); err != nil || len(others) == 0 {
 		return nil
 	}
-	vms := m.env.VMs
-	v, absent := vms.Find(vm)
-	if absent == nil {
+	if v, absent := m.env.VMs.Find(vm); absent == nil {
 		if err := v.Busy(); err != nil {
 			return err
 		}
 	}
-	if absent != nil || v.IsHA() {
-		if err := vms.HA().Confirm(context.Background()); err != nil {
-			return err
-		}
-		if x, _ := vms.HA().Lookup(vm); x.Owner != "" && x.Owner != vms.HA().Self() {
-			return ErrMoving
-		}
+	if err := m.env.VMs.CheckNotElsewhere(vm); errors.Is(err, hv.ErrState) {
+		return ErrMoving
+	} else if err != nil {
+		return err
 	}
 	return m.DeleteSuperseded(vm)
 }

@@ -172,8 +172,8 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 	if home == nil {
 		return nil, errNoPool(d.Name)
 	}
-	if !t.vm.IsHA() && env.Pools.ClusterPool(home.Name) != nil {
-		t.about.Node = env.VMs.HA().Self()
+	if env.Pools.ClusterPool(home.Name) != nil {
+		t.about.Node = t.vm.Home()
 	}
 	return home, nil
 }

@@ -56,9 +56,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}()
 	l := s.vm.state()
 	arriving := l.job == incoming
-	if !s.vm.IsHA() && !(arriving && l.fromPeer) {
-		s.vm.SetKey(s.vm.Ref().Key())
-	}
+	s.vm.keeper().chooseKey(arriving && l.fromPeer)
 	if err := CheckSavable(v); arriving && err != nil {
 		return c, fmt.Errorf("live migration, or a snapshot with memory: %w", err)
 	}
@@ -148,8 +146,10 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 	if p := s.env.Storage.Pools().ClusterPool(d.Volume); p != nil {
 		return s.openClusterVolume(p, b, d, arriving)
 	}
-	if d.Volume != "" && s.vm.IsHA() {
-		return nil, errcode.NotFound.Errorf("volume %s: this node knows no such cluster pool, or its ringo.yaml has a pool of the same name", d.Volume)
+	if d.Volume != "" {
+		if err := s.vm.keeper().checkLocalVolume(d.Volume); err != nil {
+			return nil, err
+		}
 	}
 	if p := s.env.Storage.Pools().SlabPool(d.Volume); p != nil {
 		return s.openLocalVolume(p, b, d)

@@ -3,7 +3,6 @@ package vm
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -73,9 +72,6 @@ func (e *Editor) StoreEject(v *VM, drive int) error {
 	return e.storeMedium(v, drive, bundle.CDROM{}, func() bool { return v.drives.ejectDue(drive) })
 }
 
-// applyTime is how long a change that the cluster has committed may take to reach the VM.
-const applyTime = 5 * time.Second
-
 // storeMedium changes the definition, if the change still applies once the definition has been read.
 func (e *Editor) storeMedium(v *VM, drive int, c bundle.CDROM, wanted func() bool) error {
 	change := func(text []byte) ([]byte, error) {
@@ -84,21 +80,15 @@ func (e *Editor) storeMedium(v *VM, drive int, c bundle.CDROM, wanted func() boo
 		}
 		return withMedium(text, drive, c)
 	}
-	w := e.VMs.Watch()
-	defer w.Close()
-	if err := e.amend(v, false, change); err != nil || !v.IsHA() {
+	k := v.keeper()
+	if err := k.amend(e, false, change); err != nil {
 		return err
 	}
-	for late := time.After(applyTime); ; {
-		if all := v.Latest().CDROMs; drive >= len(all) || all[drive] == c || !wanted() {
-			return v.operate(func() error { return nil }) // the end of redefine
-		}
-		select {
-		case <-w.C:
-		case <-late:
-			return nil
-		}
-	}
+	k.awaitAmended(func() bool {
+		all := v.Latest().CDROMs
+		return drive >= len(all) || all[drive] == c || !wanted()
+	})
+	return nil
 }
 
 // withMedium returns a definition in which a CD drive has another medium.

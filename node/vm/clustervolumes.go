@@ -150,10 +150,7 @@ func (s *Backends) openClusterVolume(p *clusterpool.Pool, b *bundle.Bundle, d *b
 	}
 	var disk *clusterpool.Disk
 	var err error
-	holder, definition := s.localHolder(), ""
-	if s.vm.IsHA() {
-		holder.Kind, definition = catalog.HAVM, string(s.vm.instances.latest().text)
-	}
+	holder, definition := s.vm.keeper().holder()
 	if arriving {
 		disk, err = p.OpenArriving(name, holder, definition)
 	} else {

@@ -48,25 +48,6 @@ func checkProtectedKept(last, next *bundle.Bundle) error {
 	return nil
 }
 
-// Stored returns the latest definition of a VM of this node or of an HA VM; nil if there is none that this node can read.
-func (m *Manager) Stored(name string) *bundle.VM {
-	v, b := m.lookup(name), m.env.Config.Bundle()
-	switch {
-	case b == nil:
-		return nil
-	case v != nil && !v.IsHA():
-		return v.Latest()
-	case b.VMIndex(name) >= 0: // it could not be loaded
-		return &b.VMs[b.VMIndex(name)]
-	}
-	x, ok := m.ha.Lookup(name)
-	if !ok {
-		return nil
-	}
-	d, _ := b.ParseVM(x.Definition)
-	return d
-}
-
 // CheckDeletable refuses an operation that deletes or replaces a VM with delete-protection.
 func (m *Manager) CheckDeletable(name, operation string) error {
 	if d := m.Stored(name); d != nil && d.DeleteProtection {

@@ -121,20 +121,8 @@ func (m *DiskMove) plan() error {
 		return err
 	}
 	m.To = d.Disks[m.index]
-	cluster, kept := vms.ha.member(), vms.env.Config.Store()
-	switch {
-	case v.IsHA() && cluster == nil:
-		return errDeleted(v)
-	case v.IsHA():
-		if err = cluster.CheckDiskMove(); err == nil {
-			err = cluster.Check(v.Name(), text)
-		}
-	case kept.Device() == "":
-		err = fmt.Errorf("VM %s: %w: without node.state it would have its old disk again after a restart of the node", v.Name(), ErrCannotMove)
-	default:
-		err = kept.Err()
-	}
-	if err == nil && cluster != nil && m.To.SAN != "" {
+	err = v.keeper().checkDiskMove(text)
+	if cluster := vms.ha.member(); err == nil && cluster != nil && m.To.SAN != "" {
 		if user := cluster.WriterOf(m.To.SAN); user != "" {
 			err = fmt.Errorf("VM %s: %w: LUN %s is in use by %s", v.Name(), ErrCannotMove, m.To.SAN, user)
 		}
@@ -260,7 +248,7 @@ func (m *DiskMove) commit() error {
 // store makes one attempt to change the definition.
 func (m *DiskMove) store() error {
 	v := m.vm
-	return m.editor.amend(v, true, func(text []byte) ([]byte, error) {
+	return v.keeper().amend(m.editor, true, func(text []byte) ([]byte, error) {
 		switch {
 		case v.state().deleted:
 			return nil, errDeleted(v)

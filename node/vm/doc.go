@@ -17,18 +17,21 @@
 // A change of ringo.yaml is prepared first, which includes all that can fail (plan.go). The plan is applied once the
 // file is stored, and cannot fail. So the list of VMs always matches the stored file.
 //
+// A VM's keeper is the store that has its definition: ringo.yaml or the cluster's log (keeper.go). All that differs
+// between the two belongs there.
+//
 // An HA VM runs only while its lease lasts. The cluster decides whether it runs here, and this package passes the
 // lease to whichever instance is in effect.
 //
 // The files by topic:
 //   - lifecycle: vm, lifecycle, jobs, power, powerbutton, policy, autostart, shutdown, hibernation;
-//   - definitions: manager, config, plan, editor, instance, live, identity, rename, uuid, deleteprotection;
+//   - definitions: manager, keeper, config, plan, editor, instance, live, identity, rename, uuid, deleteprotection;
 //   - memory: memory, dynamic, tune, capacity;
 //   - disks and devices: backends*, hotplug*, slots, cdrom*, pci, usb, diskusers, readdisk, sharedimage,
 //     clustervolumes;
 //   - firmware state: nvram, nvramseal, tpm, secureboot, bootonce;
 //   - migration: transfer, stopped, postcopy, diskmove;
-//   - cluster: ha, hastate, havisit, twins, and primary and standby for fault tolerance.
+//   - cluster: ha, hastate, havisit, twins, remote, and primary and standby for fault tolerance.
 //
 // Locks, outermost first: the config store's, VM.op (held for a whole operation), VM.mu (the lifecycle) or Memory.mu,
 // admission control's, Manager.mu (the lists of VMs).

@@ -8,7 +8,6 @@ import (
 	"ringo/api/bundle"
 	"ringo/config/settings"
 	"ringo/internal/vmid"
-	"ringo/node/errdefs"
 	"ringo/node/network"
 	"ringo/node/store"
 )
@@ -70,7 +69,10 @@ func (e *Editor) commitReceived(tx store.Tx, name string, definition []byte, x v
 // Revert gives an existing VM, local or HA, an earlier definition. The VM keeps the settings that survive a revert,
 // such as its tags, which control access to it.
 func (e *Editor) Revert(v *VM, definition []byte) error {
-	return e.amend(v, true, func(now []byte) ([]byte, error) {
+	if v.keeper().isCurrent(definition) {
+		return nil
+	}
+	return v.keeper().amend(e, true, func(now []byte) ([]byte, error) {
 		kept := bundle.SettingPaths(func(s bundle.Setting) bool { return s.SurvivesRevert })
 		return settings.CopyKeys(definition, now, kept...)
 	})
@@ -134,21 +136,6 @@ func (e *Editor) editable(tx store.Tx, name, seen string) ([]byte, error) {
 		return nil, fmt.Errorf("VM %s: %w: the change is for version %s, and it has version %s; look at it again", name, store.ErrChanged, seen, now)
 	}
 	return text, nil
-}
-
-// amend changes the text of a VM's definition, local or HA. If owned is set, the change of an HA VM
-// takes effect only while this node has it.
-func (e *Editor) amend(v *VM, owned bool, change func([]byte) ([]byte, error)) error {
-	name, cluster := v.Name(), e.VMs.ha.member()
-	switch {
-	case v.IsHA() && cluster == nil:
-		return fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
-	case v.IsHA() && owned:
-		return cluster.AmendOwned(v.Key(), change)
-	case v.IsHA():
-		return cluster.Amend(v.Key(), change)
-	}
-	return e.edit(name, store.Any, keepMACs, change)
 }
 
 // Apply replaces ringo.yaml. seen is the version that it replaces, or store.Any. Redacted secrets

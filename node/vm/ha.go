@@ -16,6 +16,7 @@ import (
 	"ringo/memory/backing"
 	"ringo/node/log"
 	"ringo/node/store"
+	"ringo/storage/clusterpool"
 )
 
 // Cluster is the interface through which a node reaches its cluster. A parameter vm is a name or a selector, and key
@@ -302,4 +303,12 @@ func (h *HA) GiveUp(v *VM) bool {
 		h.Destroy(v)
 	}
 	return idle
+}
+
+// checkReturned keeps a local VM from a cluster volume while nodes that may have its mirror legs are awaited.
+func (h *HA) checkReturned(v *VM) error {
+	if c := h.member(); c == nil || v.IsHA() || !slices.ContainsFunc(v.Definition().Disks, h.manager.InClusterPool) || !c.AwaitsNodes() {
+		return nil
+	}
+	return fmt.Errorf("VM %s: its cluster volumes are %w: the cluster waits for its nodes to return", v.Name(), clusterpool.ErrUnavailable)
 }

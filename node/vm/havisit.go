@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -200,4 +201,18 @@ func (h *HA) isPinned(key string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Contains(h.pinned, key)
+}
+
+// CheckNotElsewhere fails unless it is certain that no other node has a VM. For an HA VM that takes the quorum.
+func (m *Manager) CheckNotElsewhere(name string) error {
+	if v, absent := m.Find(name); absent == nil && !v.IsHA() {
+		return nil
+	}
+	if err := m.ha.Confirm(context.Background()); err != nil {
+		return err
+	}
+	if x, _ := m.ha.Lookup(name); x.Owner != "" && x.Owner != m.ha.Self() {
+		return errElsewhere(name)
+	}
+	return nil
 }

@@ -82,7 +82,7 @@ func (v *VM) endResuming(resumed bool, err error) error {
 	v.noteStart(err)
 	switch {
 	case err == nil || v.state().deleted:
-	case v.IsHA() && !v.manager.ha.isPinned(v.Key()):
+	case v.keeper().wantsRunning() && !v.manager.ha.isPinned(v.Key()):
 		v.policy.retry("the cluster wants it to run here", err)
 	case errors.Is(err, clusterpool.ErrUnavailable):
 		v.policy.retry("until its SAN is there", err)
@@ -141,12 +141,9 @@ func (v *VM) updatePorts() error {
 func (v *VM) restoreDefinition(definition []byte) error {
 	tx := v.manager.env.Config.Lock()
 	defer tx.Unlock()
-	stored := v.instances.latest().text
-	if !v.IsHA() {
-		var err error
-		if stored, _, err = tx.VMText(v.Name()); err != nil {
-			return err
-		}
+	stored, err := v.keeper().text(tx)
+	if err != nil {
+		return err
 	}
 	var pair [2]*instance
 	for i, text := range [][]byte{definition, stored} {

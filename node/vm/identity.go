@@ -25,16 +25,7 @@ func (v *VM) Ref() vmid.Ref { return vmid.Ref{ID: v.ID(), Name: v.Name()} }
 
 // Identity returns the VM's identity from its store.
 func (v *VM) Identity() vmid.Identity {
-	var x vmid.Identity
-	switch id := v.id.Load(); {
-	case v.IsHA():
-		known, _ := v.manager.ha.lookupKey(v.Key())
-		x = known.Identity
-	case id != nil: // the store has a new name a moment before the VM
-		x = v.manager.env.Config.Store().IdentityByID(*id)
-	default:
-		x = v.manager.env.Config.Store().Identity(v.Name())
-	}
+	x := v.keeper().identity()
 	if id := x.ID(); id != "" {
 		v.id.CompareAndSwap(nil, &id)
 	}
@@ -71,7 +62,7 @@ func (m *Manager) lookupID(id vmid.ID) *VM {
 
 // lookupKey returns the HA VM on this node that has a key, or nil.
 func (m *Manager) lookupKey(key string) *VM {
-	all := m.haVMs()
+	all := m.HAVMs()
 	if i := slices.IndexFunc(all, func(v *VM) bool { return v.Key() == key }); i >= 0 {
 		return all[i]
 	}

@@ -216,10 +216,7 @@ func (v *VM) SetBaseline(cpu *cpuid.Baseline) error {
 	if reflect.DeepEqual(cpu, v.cpu) || v.Latest().CPUID.Baseline != "" {
 		return nil
 	}
-	text := v.instances.latest().text
-	if !v.IsHA() {
-		text, _, _ = tx.VMText(v.Name())
-	}
+	text, _ := v.keeper().text(tx) // ParseVM reports a missing one
 	b, d, err := tx.ParseVM(v.Name(), text)
 	if err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 
 // beginJob reserves the VM for a job. Its error names the job that is in progress.
 func (v *VM) beginJob(j job) (err error) {
-	if err := v.manager.checkTransfer(v.Name()); err != nil && !v.IsHA() {
+	if err := v.keeper().checkJob(); err != nil {
 		return err
 	}
 	v.update(func(l *lifecycle) { err = errBusy(v, l.begin(j)) })
@@ -97,16 +97,8 @@ func (v *VM) StartMigration(disks []int) (*Outgoing, error) {
 // LockDefinition refuses changes of a local VM's definition until the job ends, since the
 // destination would not get them. It returns false if the definition has changed since it was
 // described.
-func (o *Outgoing) LockDefinition(described *bundle.VM) bool { return o.vm.lockDefinition(described) }
-
-func (v *VM) lockDefinition(described *bundle.VM) bool {
-	if v.IsHA() { // the cluster tells the destination
-		return v.Definition() == described
-	}
-	tx := v.manager.env.Config.Lock()
-	defer tx.Unlock()
-	v.update(func(l *lifecycle) { l.leaving = true })
-	return v.Latest() == described
+func (o *Outgoing) LockDefinition(described *bundle.VM) bool {
+	return o.vm.keeper().lockDefinition(described)
 }
 
 // Addresses implements migrate.NetworkSource.
@@ -220,15 +212,7 @@ func (in *Incoming) State(p []byte) error {
 	if err := in.MigrationDestination.State(p); err != nil {
 		return err
 	}
-	if in.vm.IsHA() {
-		in.vm.nvram.Flush()
-		return nil
-	}
-	// The source's copy is about to be deleted.
-	if err := in.vm.checkTPMIsDurable(); err != nil {
-		return err
-	}
-	return in.vm.nvram.persist()
+	return in.vm.keeper().keepArrivedNVRAM()
 }
 
 // ExpectAddresses implements migrate.NetworkSink.
@@ -258,17 +242,12 @@ func (in *Incoming) Activate(run bool) error {
 	})
 }
 
-// takeoverTimeout is how long a VM without HA waits for its LUNs after its migration.
-const takeoverTimeout = 20 * time.Second
-
-// takeDisks makes this node the writer of the shared disks. The cluster has fenced the LUNs of an HA VM.
+// takeDisks makes this node the writer of the shared disks.
 func (in *Incoming) takeDisks() error {
 	s := &in.vm.backends
 	err := s.volumes.arrived()
-	if err == nil && !in.vm.IsHA() {
-		ctx, cancel := context.WithTimeout(context.Background(), takeoverTimeout)
-		defer cancel()
-		err = s.env.SAN.TakeOver(ctx, &s.owner)
+	if err == nil {
+		err = in.vm.keeper().fenceSource()
 	}
 	if err != nil {
 		return err

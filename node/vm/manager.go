@@ -122,8 +122,8 @@ func (m *Manager) Local() []*VM {
 	return slices.Clone(m.local)
 }
 
-// haVMs returns the HA VMs on this node. The list must not be changed.
-func (m *Manager) haVMs() []*VM {
+// HAVMs returns the HA VMs on this node. The list must not be changed.
+func (m *Manager) HAVMs() []*VM {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.clustered
@@ -244,41 +244,18 @@ func (m *Manager) Validate(name string, definition []byte) (*bundle.VM, error) {
 // CheckRedefine returns why a VM of this node could not be stopped and redefined now. The definition
 // must be valid.
 func (m *Manager) CheckRedefine(v *VM, definition []byte) error {
-	c := m.ha.member()
-	switch err := v.Busy(); {
-	case err != nil:
+	if err := v.Busy(); err != nil {
 		return err
-	case !v.IsHA():
-		return errors.Join(m.checkTransfer(v.Name()), m.env.Config.Store().Err())
-	case c == nil:
-		return errDeleted(v)
 	}
-	if err := m.ha.Confirm(m.env.Life); err != nil {
-		return fmt.Errorf("VM %s: %w", v.Name(), err)
-	}
-	return c.Check(v.Name(), definition)
-}
-
-// Text returns the definition in YAML that an edit of a VM replaces, and its version.
-func (m *Manager) Text(name string) ([]byte, string, error) {
-	tx := m.env.Config.Lock()
-	defer tx.Unlock()
-	if v := m.lookup(name); v != nil && v.IsHA() {
-		text := v.instances.current.Load().text
-		return text, store.Version(text), nil
-	}
-	return tx.VMText(name)
+	return v.keeper().checkRedefine(definition)
 }
 
 // TextInEffect returns Definition in YAML.
 func (m *Manager) TextInEffect(v *VM) ([]byte, error) {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
-	if v.IsHA() || v.Next() != nil {
-		if text := v.instances.current.Load().text; text != nil {
-			return text, nil
-		}
+	if text := v.instances.current.Load().text; text != nil && v.Next() != nil {
+		return text, nil
 	}
-	text, _, err := tx.VMText(v.Name())
-	return text, err
+	return v.keeper().text(tx)
 }

@@ -103,14 +103,14 @@ func (n *NVRAM) Set(content []byte) error {
 	})
 }
 
-// persist stores content that the VM has just been given, and waits for that where it matters. For a local VM without a
-// TPM, the retries of Flush are enough. An HA VM that is off does not stay on this node for those retries.
+// persist stores content that the VM has just been given, and waits for that where it matters. Without a TPM, the
+// retries of Flush are enough, if there are any.
 func (n *NVRAM) persist() error {
 	err := n.Sync()
 	if err == nil {
 		return nil
 	}
-	if content, _ := n.Get(); !n.vm.IsHA() && !nvram.HasTPM(content) {
+	if content, _ := n.Get(); n.vm.keeper().retriesNVRAM() && !nvram.HasTPM(content) {
 		return nil
 	}
 	return fmt.Errorf("VM %s: its TPM or UEFI variables cannot be stored: %w", n.vm.Name(), err)

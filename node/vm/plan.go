@@ -39,7 +39,7 @@ func prepare(m *Manager, d *store.Draft, mode editMode, remove func(*VM) error) 
 		local, defined = local[start:end], defined[start:len(defined)-len(behind)]
 	}
 	named := map[string]*VM{}
-	for _, v := range slices.Concat(m.haVMs(), local) {
+	for _, v := range slices.Concat(m.HAVMs(), local) {
 		named[v.Name()] = v
 	}
 	if r := d.Rename; r.From != "" {

@@ -61,7 +61,7 @@ func (pol *policy) handleCrash(r hv.Reason) {
 		report = "\n" + r.Report.String()
 	}
 	v.log.Logf(log.LevelError, "VM %s: crashed: %s%s", d.Name, r, report)
-	if r.Cause == hv.CauseSourceLost && v.IsHA() { // a node has failed, not the guest
+	if r.Cause == hv.CauseSourceLost && v.keeper().wantsRunning() { // a node has failed, not the guest
 		_ = v.machine().Stop()
 		v.memory.releaseIfOff()
 		pol.scheduleRestart("the cluster wants it to run here")
@@ -121,7 +121,7 @@ func (pol *policy) startOrRetry(why string) {
 func (pol *policy) startAgain() error {
 	v := pol.vm
 	err := v.start()
-	if err != nil && !v.state().deleted && (v.IsHA() || v.Busy() != nil) {
+	if err != nil && !v.state().deleted && (v.keeper().wantsRunning() || v.Busy() != nil) {
 		pol.retry("to complete its reboot", err)
 	}
 	return err

@@ -64,7 +64,7 @@ func (m *Manager) AwaitPostCopy(ctx context.Context) error {
 		if err := await(ctx, r.Done()); err != nil {
 			return err
 		}
-		for r.Committed() && v.IsHA() && slices.Contains(m.List(), v) {
+		for r.Committed() && slices.Contains(m.HAVMs(), v) {
 			if err := await(ctx, w.C); err != nil {
 				return err
 			}

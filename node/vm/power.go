@@ -212,7 +212,7 @@ func (v *VM) close() error {
 	return v.turnOff(func() error {
 		err := v.machine().Close()
 		v.memory.releaseIfOff()
-		if !v.IsHA() {
+		if v.keeper().retriesNVRAM() {
 			v.nvram.Flush()
 		}
 		return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"ringo/hv"
 	"ringo/node/errdefs"
 	"ringo/node/log"
-	"ringo/storage/clusterpool"
 )
 
 // Open returns errdefs.ErrClosing while the node powers off, and nil otherwise.
@@ -25,14 +23,6 @@ func (m *Manager) Open() error {
 
 // hidesStops reports whether an HA VM that stops now has to stay on for the cluster.
 func (m *Manager) hidesStops() bool { return m.closing.Load() || m.keepsHA.Load() }
-
-// checkReturned keeps a local VM from a cluster volume while nodes that may have its mirror legs are awaited.
-func (h *HA) checkReturned(v *VM) error {
-	if c := h.member(); c == nil || v.IsHA() || !slices.ContainsFunc(v.Definition().Disks, h.manager.InClusterPool) || !c.AwaitsNodes() {
-		return nil
-	}
-	return fmt.Errorf("VM %s: its cluster volumes are %w: the cluster waits for its nodes to return", v.Name(), clusterpool.ErrUnavailable)
-}
 
 // beginClosing prevents further starts of VMs.
 func (m *Manager) beginClosing() {
@@ -124,7 +114,7 @@ func (m *Manager) LocalStages() (stages []Stage) {
 	}
 	slices.Sort(orders)
 	for _, order := range slices.Backward(slices.Compact(orders)) {
-		stages = append(stages, func(v *VM) bool { return !v.IsHA() && v.Definition().StartOrder >= order })
+		stages = append(stages, func(v *VM) bool { return local[v] && v.Definition().StartOrder >= order })
 	}
 	return stages
 }

@@ -79,7 +79,7 @@ func (v *VM) StartStoppedMigration(disks []int) (StoppedOutgoing, error) {
 
 // LockDefinition refuses changes of the VM's definition until the job ends; see Outgoing.LockDefinition.
 func (o StoppedOutgoing) LockDefinition(described *bundle.VM) bool {
-	return o.vm.lockDefinition(described)
+	return o.vm.keeper().lockDefinition(described)
 }
 
 // Size implements migrate.Outgoing.

@@ -62,7 +62,7 @@ func (v *VM) checkTPMIsDurable() error {
 
 // warnOfVolatileTPM logs that a local VM's TPM does not outlast the node's run.
 func (v *VM) warnOfVolatileTPM(d *bundle.VM) {
-	if d.TPM && !v.IsHA() && v.manager.env.Config.Store().Device() == "" {
+	if d.TPM && !v.keeper().isDurable() {
 		v.log.Logf(log.LevelWarn, "VM %s: its TPM is lost when the node restarts, since node.state is not set; bind no disk to it", d.Name)
 	}
 }

@@ -55,11 +55,9 @@ func (x *stopping) priorities() (all []int) {
 	if x.together {
 		return x.plan.Priorities
 	}
-	for _, v := range x.Node.VMs.List() {
-		if v.IsHA() {
-			if k := x.Cluster.Member.VM(v.Name()); k != nil {
-				all = append(all, k.Priority)
-			}
+	for _, v := range x.Node.VMs.HAVMs() {
+		if k := x.Cluster.Member.VM(v.Name()); k != nil {
+			all = append(all, k.Priority)
 		}
 	}
 	slices.Sort(all)

@@ -2,6 +2,7 @@ package power
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"ringo/api/errcode"
@@ -9,7 +10,9 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
+	"ringo/hv"
 	"ringo/internal/wait"
+	"ringo/node/vm"
 )
 
 const (
@@ -95,4 +98,24 @@ func (s *Manager) errUnplaced(ctx context.Context, u users.User, v *state.VM) er
 		return errcode.Conflict.New("the VM "+v.Name+" does not start"+why, keepsTrying)
 	}
 	return errcode.Conflict.New("no node that is up has room for the VM "+v.Name+why, "it starts as soon as one has; to give that up, stop it")
+}
+
+// turnOff calls off, which turns a VM off. For an HA VM it then waits until the cluster has recorded that, because
+// an earlier start would have no effect.
+func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error {
+	err := off()
+	if err != nil || !v.IsHA() || v.Status().State == hv.StateCrashed {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
+	defer cancel()
+	for name := v.Name(); ; {
+		now, absent := s.Node.VMs.Find(name)
+		if ha := s.Cluster.Member.VM(name); ha == nil || !ha.On && ha.Owner == "" && absent != nil || absent == nil && vm.IsOn(now.Status().State) {
+			return nil // the VM is recorded as off, or has been started again
+		}
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
+			return errcode.Timeout.New(fmt.Sprintf("the VM %s is off on this node, but the cluster has not recorded that, or has started it again", name), "look at its state")
+		}
+	}
 }

@@ -3,18 +3,15 @@ package power
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/control/cluster/peers"
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
 	"ringo/control/vm/vms"
 	"ringo/hv"
-	"ringo/internal/wait"
 	"ringo/node/vm"
 )
 
@@ -87,24 +84,4 @@ func shutDown(ctx context.Context, t *task.Task, v *vm.VM, o vm.ShutdownOptions)
 		t.SetResult("the guest has not shut down, and was powered off")
 	}
 	return nil
-}
-
-// turnOff calls off, which turns a VM off. For an HA VM it then waits until the cluster has recorded that, because
-// an earlier start would have no effect.
-func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error {
-	err := off()
-	if err != nil || !v.IsHA() || v.Status().State == hv.StateCrashed {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
-	defer cancel()
-	for name := v.Name(); ; {
-		now, absent := s.Node.VMs.Find(name)
-		if ha := s.Cluster.Member.VM(name); ha == nil || !ha.On && ha.Owner == "" && absent != nil || absent == nil && vm.IsOn(now.Status().State) {
-			return nil // the VM is recorded as off, or has been started again
-		}
-		if !wait.Sleep(ctx, 20*time.Millisecond) {
-			return errcode.Timeout.New(fmt.Sprintf("the VM %s is off on this node, but the cluster has not recorded that, or has started it again", name), "look at its state")
-		}
-	}
 }

@@ -19,11 +19,11 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	if !v.Latest().FaultTolerant || !vm.IsOn(v.Machine().State()) {
 		return nil, ""
 	}
-	if !v.IsHA() || s.Cluster.Member == nil {
+	k := s.recordOf(v.Name(), (*member.Member).VM)
+	if k == nil {
 		return &v1.FaultTolerance{State: v1.FTUnprotected, Reason: "it is no HA VM"}, ""
 	}
-	k := s.Cluster.Member.VM(v.Name())
-	if k == nil || !k.On || k.Owner != s.Cluster.Self {
+	if !k.On || k.Owner != s.Cluster.Self {
 		return nil, ""
 	}
 	f = describeSecondaries(k.Secondaries, v.Checkpoints())

@@ -92,9 +92,6 @@ func (s *Manager) recordOf(name string, read func(*member.Member, string) *state
 	return read(s.Cluster.Member, name)
 }
 
-// Record returns the cluster's record of an HA VM, and nil for any other.
-func (s *Manager) Record(name string) *state.VM { return s.recordOf(name, (*member.Member).VM) }
-
 // IsOn reports whether the VM is on at this node, or whether the cluster wants it on or has given it a node.
 func (e *Entry) IsOn() bool {
 	return e.Here != nil && vm.IsOn(e.Here.Status().State) || e.record != nil && (e.record.On || e.record.Owner != "")
@@ -121,8 +118,19 @@ func (s *Manager) LookupHere(name string, pre version.Precondition) (*vm.VM, err
 	if absent == nil && pre != nil {
 		return v, pre.Check(s.Describe(v).Version)
 	}
-	if x := s.Record(name); absent != nil && x != nil && !x.On {
+	if x := s.recordOf(name, (*member.Member).VM); absent != nil && x != nil && !x.On {
 		return nil, errcode.NotFound.New("HA VM "+x.Name+" is off, and so on no node", "start it first; the cluster then chooses its node")
 	}
 	return v, absent
+}
+
+// IsRunning reports whether a VM is on or about to restart on this node, or is an HA VM that the cluster wants on.
+func (s *Manager) IsRunning(name string) bool {
+	if v, err := s.Node.VMs.Find(name); err == nil {
+		if s := v.Status(); vm.IsOn(s.State) || !s.RestartAt.IsZero() {
+			return true
+		}
+	}
+	x := s.recordOf(name, (*member.Member).VM)
+	return x != nil && x.On
 }

@@ -14,7 +14,6 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
-	"ringo/node/vm"
 )
 
 // Manager describes the node's VMs, and the HA VMs that no node has.
@@ -171,15 +170,4 @@ func (s *Manager) publish(v v1.VM) {
 		return
 	}
 	s.Events.PublishSecret("vm "+v.Name, v1.EventVM, v, Redact(v))
-}
-
-// IsRunning reports whether a VM is on or about to restart on this node, or is an HA VM that the cluster wants on.
-func (s *Manager) IsRunning(name string) bool {
-	if v, err := s.Node.VMs.Find(name); err == nil {
-		if s := v.Status(); vm.IsOn(s.State) || !s.RestartAt.IsZero() {
-			return true
-		}
-	}
-	x := s.Record(name)
-	return x != nil && x.On
 }

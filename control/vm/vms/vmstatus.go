@@ -1,7 +1,6 @@
 package vms
 
 import (
-	"maps"
 	"reflect"
 	"slices"
 
@@ -12,7 +11,6 @@ import (
 	"ringo/control/node/load"
 	"ringo/control/version"
 	"ringo/hv"
-	"ringo/hv/cpuid"
 	"ringo/node/log"
 	"ringo/node/vm"
 	"ringo/storage/block"
@@ -166,24 +164,4 @@ func (l *Local) cpuTime(v *vm.VM) v1.CPUTime {
 		}
 	}
 	return t
-}
-
-// incompatibleNodes are the nodes that lack a CPU feature which a running HA VM has seen.
-func (s *Manager) incompatibleNodes(v *vm.VM, offers map[string]cpuid.Baseline) (names []string) {
-	if st := v.Status().State; !v.IsHA() || st != hv.StateRunning && st != hv.StatePaused {
-		return nil
-	}
-	self := s.Cluster.Self
-	here, known := offers[self]
-	seen, nested := v.CPU(), v.Machine().Nested()
-	for _, name := range slices.Sorted(maps.Keys(offers)) {
-		switch offer := offers[name]; {
-		case name == self:
-		case cpuid.NestingLacks(offer.Nested, nested) != "",
-			seen != nil && offer.Takes(*seen) != "",
-			seen == nil && known && !offer.SameProcessor(here): // it sees the host's processor
-			names = append(names, name)
-		}
-	}
-	return names
 }
