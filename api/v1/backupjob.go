@@ -101,7 +101,7 @@ type BackedUp struct {
 	Damaged int       `json:"damaged,omitempty" doc:"how many of them are marked as damaged"`
 	Newest  string    `json:"newest,omitempty" doc:"the ID of the newest"`
 	Made    time.Time `json:"made,omitzero" doc:"when that was made"`
-	Renamed []string  `json:"renamed,omitempty" doc:"later names of VMs whose backups are filed under this name"`
+	Renamed Names     `json:"renamed,omitempty" doc:"later names of VMs whose backups are filed under this name"`
 }
 
 // Backup describes a backup on a target.

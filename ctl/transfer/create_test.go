@@ -224,7 +224,7 @@ func TestBaseIsNeverTrustedBlindly(t *testing.T) {
 	}
 
 	b.act(v1.ActionStop)
-	require.NoError(t, b.client.Volumes().Delete(ctx, "main/data", client.Any))
+	b.site.MoveToTrash("main/data")
 	require.NoError(t, b.client.Volumes().Create(ctx, "main/data", 4<<20))
 	b.act(v1.ActionStart)
 	b.write(page, page, 4)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/client"
 	v1 "ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/browser"
@@ -25,7 +24,7 @@ func TestFailedStartStaysWithItsVM(t *testing.T) {
 	s := servertest.New(t, withPage(t))
 	c := s.As("ann")
 	fillVolume(t, c, "main/data")
-	require.NoError(t, c.Volumes().Delete(t.Context(), "main/data", client.Any))
+	s.MoveToTrash("main/data")
 	const reason = "it is in the trash"
 	p := logIn(t, s)
 	p.Click("demo")

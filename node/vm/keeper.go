@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/internal/vmid"
 	"ringo/node/errdefs"
 	"ringo/node/store"

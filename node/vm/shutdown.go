@@ -107,7 +107,9 @@ func AllVMs(*VM) bool { return true }
 // LocalStages returns a Stage for each start-order of the local VMs that are on, the highest first.
 func (m *Manager) LocalStages() (stages []Stage) {
 	var orders []int
+	local := map[*VM]bool{}
 	for _, v := range m.Local() {
+		local[v] = true
 		if v.isActive() {
 			orders = append(orders, v.Definition().StartOrder)
 		}

@@ -25,7 +25,7 @@ func (s *Manager) Catalog(ctx context.Context, name string) (all []v1.BackedUp, 
 	err = s.query(ctx, name, func(ctx context.Context, t *Connection) error {
 		summaries, err := t.Catalog(ctx)
 		for _, x := range summaries {
-			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Damaged: x.Damaged, Newest: x.Newest, Made: x.Made, Renamed: x.Renamed})
+			all = append(all, v1.BackedUp{Name: x.Name, Backups: x.Backups, Damaged: x.Damaged, Newest: x.Newest, Made: x.Made, Renamed: v1.NamesOf(x.Renamed...)})
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/hv/ft"
 	"ringo/node/health"
 	"ringo/node/log"

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"ringo/api/v1"
+	"ringo/cluster/core/state"
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/node/vm"

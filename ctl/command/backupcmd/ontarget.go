@@ -84,8 +84,8 @@ func listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []str
 			return err
 		}
 		for _, x := range all {
-			if len(x.Renamed) > 0 {
-				cli.Note(cmd, cli.OneLine(x.Name))("it also has the backups that were made after a rename to %s", strings.Join(x.Renamed, ", "))
+			if x.Renamed != "" {
+				cli.Note(cmd, cli.OneLine(x.Name))("it also has the backups that were made after a rename to %s", strings.Join(x.Renamed.List(), ", "))
 			}
 		}
 		return cli.Show(cmd, all, func(row func(...any)) {
