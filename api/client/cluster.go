@@ -45,6 +45,16 @@ func (x Cluster) Remove(ctx context.Context, name string) error {
 	return x.c.Do(ctx, http.MethodDelete, "/v1/cluster/members/"+url.PathEscape(name), "", nil, nil)
 }
 
+// ForceRemove is Remove for a member with which the cluster loses data.
+func (x Cluster) ForceRemove(ctx context.Context, name string) error {
+	return x.c.Do(ctx, http.MethodDelete, "/v1/cluster/members/"+url.PathEscape(name)+"?force=true", "", nil, nil)
+}
+
+// Removal returns what the cluster loses with a member. It fails if the member cannot be removed.
+func (x Cluster) Removal(ctx context.Context, name string) (v1.Removal, error) {
+	return Get[v1.Removal](ctx, x.c, "/v1/cluster/members/"+url.PathEscape(name)+"/removal")
+}
+
 // SetQuorumDisk makes a LUN the quorum disk of a cluster of two nodes.
 func (x Cluster) SetQuorumDisk(ctx context.Context, lun string) error {
 	return x.c.Do(ctx, http.MethodPut, "/v1/cluster/tie-break", "", v1.TieBreak{Unit: lun}, nil)

@@ -144,6 +144,15 @@ type LeaveCluster struct {
 	Force bool `json:"force,omitempty" doc:"leave even if the cluster does not answer"`
 }
 
+// Removal is the answer of GET /v1/cluster/members/NAME/removal. It names what the cluster loses with a dead node.
+type Removal struct {
+	Recoverable []string `json:"recoverable,omitempty" doc:"VMs and templates without HA whose disks are shared. Until the removal, another node can recover them"`
+	VMs         []string `json:"vms,omitempty" doc:"its other VMs without HA"`
+	Templates   []string `json:"templates,omitempty" doc:"its other templates without HA"`
+	Volumes     []string `json:"volumes,omitempty" doc:"cluster volumes whose only current copy is on its disks"`
+	NeedsForce  bool     `json:"needs-force,omitempty" doc:"it has recoverable VMs or such volumes, so the removal needs force"`
+}
+
 // NewMember is the body of POST /v1/cluster/members, by which a node asks to
 // join.
 type NewMember struct {

@@ -130,6 +130,7 @@ type View struct {
 	*state.State // nil until the node has a state
 	Leader       string
 	Voters       []string
+	VotersSettled bool // no quorum needs the vote of a removed member
 	Index        uint64   // of the last log entry in State
 	Lost         []string // the members whose leases have expired, if this node is the leader
 	Leased       bool     // this node may run VMs now
@@ -170,7 +171,7 @@ func (a *Agent) view() View {
 	if v.State == nil {
 		return v
 	}
-	ids, _ := a.core.Voters()
+	ids, joint := a.core.Voters()
 	v.Index, v.Lost, v.Failovers = a.core.Applied(), a.core.Lost(), a.core.Failovers()
 	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
 	v.SuspensionAge, v.MayRun = a.core.SuspensionAge(), a.core.MayRun()
@@ -179,6 +180,7 @@ func (a *Agent) view() View {
 			v.Voters = append(v.Voters, m.Name)
 		}
 	}
+	v.VotersSettled = !joint && len(v.Voters) == len(ids)
 	return v
 }
 

@@ -13,13 +13,20 @@ type Message struct {
 	Generation uint64
 
 	// At most one of these is set.
-	Raft    *raftpb.Message
-	Renew   *Renew
-	Grant   *Grant
-	Join    *Join
-	Welcome *Welcome
-	Ask     []byte // an encoded change for the leader to propose
-	Probe   *Probe
+	Raft     *raftpb.Message
+	Renew    *Renew
+	Grant    *Grant
+	Join     *Join
+	Welcome  *Welcome
+	Ask      []byte // an encoded change for the leader to propose
+	Probe    *Probe
+	Standing *Standing
+}
+
+// Standing asks another member whether the sender is still a member, or answers that the receiver is not. Like a
+// Probe, it is for the node, and earlier versions ignore it.
+type Standing struct {
+	Removed bool
 }
 
 // Probe asks another member whether it reaches a LUN, or answers that it does. It is for

@@ -192,7 +192,7 @@ func (s *session) entryOf(v reportedVM) (entry state.LocalVM, ok bool) {
 	if err != nil || text == nil || n.Config.Store().Identity(d.Name) != v.identity {
 		return entry, false
 	}
-	entry = state.LocalVM{Name: d.Name, Identity: v.identity, Memory: d.Memory, CPUs: d.VCPUs, Tags: d.Tags, Definition: string(text)}
+	entry = state.LocalVM{Name: d.Name, Identity: v.identity, Memory: d.Memory, CPUs: d.VCPUs, Tags: d.Tags, Template: d.Template, Definition: string(text)}
 	for _, volume := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.now.Volumes(), d.Volumes())))) {
 		if n.Pools.ClusterPool(volume) != nil {
 			entry.Volumes = append(entry.Volumes, volume)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/api/advice"
+	"ringo/api/errcode/remedy"
 	"ringo/node/health"
 )
 
@@ -40,6 +41,8 @@ func (m *Member) Problems() (all []health.Problem) {
 	}
 	switch {
 	case time.Since(s.leasedAt) < graceTime:
+	case s.removed:
+		all = append(all, health.Criticalf(health.Membership, "", "this node was removed from the cluster %s", s.bootstrap.Name).Suggest(remedy.LeaveAfterRemoval))
 	case s.mayRun:
 		all = append(all, health.Warningf(health.Membership, "", "this node has no lease, and runs its HA VMs only while HA is suspended: it is cut off, or the cluster has no quorum"))
 	default:
@@ -58,6 +61,7 @@ func (s *session) observe(leased bool, quorumDisk string, disarmed bool) {
 	defer s.mu.Unlock()
 	if leased {
 		s.leasedAt = time.Now()
+		s.removed = false
 	}
 	log := s.m.c.Node.Log
 	switch {

@@ -56,6 +56,7 @@ type session struct {
 	mu        sync.Mutex // protects the fields up to quorumDiskErr
 	bootstrap *bootstrap
 	refused   string // why the cluster does not admit this node
+	removed   bool   // a member has said so since this node last had a lease
 
 	lostCapacity  string         // the problem, on the leader
 	leasedAt      time.Time      // when the node last had a lease
@@ -127,6 +128,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 				s.handleProbe(sessionCtx, x.From, x.Probe)
 				return
 			}
+			if x.Standing != nil {
+				s.handleStanding(x.From, x.Standing)
+				return
+			}
 			s.agent.Receive(x)
 		},
 		Stream: s.servePeer,
@@ -153,6 +158,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.work.Go(func() { s.followLevel(sessionCtx) })
 	s.work.Go(func() { s.keepInventory(sessionCtx) })
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
+	s.work.Go(func() { s.watchStanding(sessionCtx) })
 	return s, nil
 }
 
@@ -317,7 +323,7 @@ func (s *session) leave(ctx context.Context) error {
 		out = s.refused != ""
 	})
 	switch needed := s.checkNoStorage(alone); {
-	case err != nil || out:
+	case err != nil || out || s.isRemoved():
 		return nil // it is out of the cluster already
 	case dismissed:
 	case needed != nil:

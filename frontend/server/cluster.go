@@ -31,8 +31,15 @@ func clusterRoutes(r *routes, c *control.Control) {
 			return bodyOf(c.Cluster.Invite(ctx, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/cluster/members/{name}", "remove-member", "Remove a dead node from the cluster"),
-		func(ctx context.Context, in *Named) (*nothing, error) {
-			return nil, c.Cluster.Remove(ctx, in.Name)
+		func(ctx context.Context, in *struct {
+			Named
+			Force bool `query:"force" doc:"also if the cluster loses VMs that could be recovered, or the only copy of a volume"`
+		}) (*nothing, error) {
+			return nil, c.Remover.Remove(ctx, in.Name, in.Force)
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/members/{name}/removal", "check-member-removal", "Show what the cluster loses with a node, or say why its removal would be refused"),
+		func(ctx context.Context, in *Named) (*body[v1.Removal], error) {
+			return bodyOf(c.Remover.Check(ctx, in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/cluster/tie-break", "set-tie-break", "Set the quorum disk of a two-node cluster"),
 		func(ctx context.Context, in *body[v1.TieBreak]) (*nothing, error) {

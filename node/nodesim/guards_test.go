@@ -29,7 +29,7 @@ func TestRemovedNodeReadsNoOtherVolume(t *testing.T) {
 
 				defer w.cutOff(c)()
 				time.Sleep(time.Minute)
-				w.must(b, http.MethodDelete, "/v1/cluster/members/c", nil)
+				w.must(b, http.MethodDelete, "/v1/cluster/members/c?force=true", nil)
 				w.must(b, http.MethodDelete, "/v1/volumes/shared/old", nil)
 				require.NoError(t, b.pool().Import("secret", 18*mib, bytes.NewReader(bytes.Repeat([]byte{'S'}, 18*mib))))
 

@@ -61,6 +61,7 @@ var (
 	FinalizeBeforeJoin         = errcode.Remedy{Name: "finalize-before-join"}
 	FixSectorsOrUploadRaw      = errcode.Remedy{Name: "fix-sectors-or-upload-raw"}
 	ForcePromotion             = errcode.Remedy{Name: "force-promotion"}
+	ForceRemoval               = errcode.Remedy{Name: "force-removal"}
 	ForceReversal              = errcode.Remedy{Name: "force-reversal"}
 	FreeHostMemory             = errcode.Remedy{Name: "free-host-memory"}
 	GiveAddress                = errcode.Remedy{Name: "give-address"}
@@ -82,6 +83,7 @@ var (
 	InstallAgentOrKeepTestCopy = errcode.Remedy{Name: "install-agent-or-keep-test-copy"}
 	KeepFewerPoints            = errcode.Remedy{Name: "keep-fewer-points"}
 	KeepTestCopy               = errcode.Remedy{Name: "keep-test-copy"}
+	LeaveAfterRemoval          = errcode.Remedy{Name: "leave-after-removal"}
 	LeaveCluster               = errcode.Remedy{Name: "leave-cluster"}
 	ListAddressSets            = errcode.Remedy{Name: "list-address-sets"}
 	ListAlertRules             = errcode.Remedy{Name: "list-alert-rules"}
@@ -125,6 +127,7 @@ var (
 	PromoteUnplanned           = errcode.Remedy{Name: "promote-unplanned"}
 	ProtectFaultTolerant       = errcode.Remedy{Name: "protect-fault-tolerant"}
 	ReaddDisk                  = errcode.Remedy{Name: "readd-disk"}
+	RecoverBeforeRemoval       = errcode.Remedy{Name: "recover-before-removal"}
 	RecoverUnfenced            = errcode.Remedy{Name: "recover-unfenced"}
 	RecoverVM                  = errcode.Remedy{Name: "recover-vm"}
 	ReduceFailoverCapacity     = errcode.Remedy{Name: "reduce-failover-capacity"}

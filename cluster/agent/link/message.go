@@ -35,12 +35,13 @@ var (
 
 // jsonMessage is the body of every message that is not Raft's.
 type jsonMessage struct {
-	Renew   *core.Renew   `json:"renew,omitempty"`
-	Grant   *core.Grant   `json:"grant,omitempty"`
-	Join    *core.Join    `json:"join,omitempty"`
-	Welcome *core.Welcome `json:"welcome,omitempty"`
-	Ask     []byte        `json:"ask,omitempty"`
-	Probe   *core.Probe   `json:"probe,omitempty"`
+	Renew    *core.Renew    `json:"renew,omitempty"`
+	Grant    *core.Grant    `json:"grant,omitempty"`
+	Join     *core.Join     `json:"join,omitempty"`
+	Welcome  *core.Welcome  `json:"welcome,omitempty"`
+	Ask      []byte         `json:"ask,omitempty"`
+	Probe    *core.Probe    `json:"probe,omitempty"`
+	Standing *core.Standing `json:"standing,omitempty"`
 }
 
 // encode gives a message with its length before it.
@@ -53,10 +54,10 @@ func encode(cluster uint64, m *core.Message) ([]byte, error) {
 	case m.Raft != nil:
 		b[lengthSize+headerSize-1] = kindRaft
 		b, err = proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
-	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil || m.Probe != nil:
+	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil || m.Probe != nil || m.Standing != nil:
 		b[lengthSize+headerSize-1] = kindOther
 		var text []byte
-		text, err = json.Marshal(jsonMessage{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe})
+		text, err = json.Marshal(jsonMessage{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe, m.Standing})
 		b = append(b, text...)
 	}
 	if len(b)-lengthSize > maxMessage {
@@ -108,6 +109,7 @@ func decode(b []byte) (*core.Message, error) {
 		m.Welcome = o.Welcome
 		m.Ask = o.Ask
 		m.Probe = o.Probe
+		m.Standing = o.Standing
 	default:
 		return nil, fmt.Errorf("%w: kind %q", ErrMessage, kind)
 	}

@@ -23,6 +23,7 @@ type LocalVM struct {
 	Memory   uint64        `json:"memory,omitempty"`
 	CPUs     int           `json:"cpus,omitempty"`
 	Tags     []string      `json:"tags,omitempty"`
+	Template bool          `json:"template,omitempty"`
 	// Volumes are the cluster volumes that it uses, as POOL/NAME.
 	Volumes []string `json:"volumes,omitempty"`
 	// Definition is opaque to this package. NVRAM is there only if another node could run the VM.

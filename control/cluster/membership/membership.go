@@ -24,7 +24,6 @@ import (
 	"ringo/control/vm/vms"
 	"ringo/internal/release"
 	"ringo/node/network"
-	"ringo/node/storage"
 	"ringo/node/store"
 )
 
@@ -32,7 +31,6 @@ import (
 type Manager struct {
 	Config   *store.Config
 	Networks *network.Manager
-	Pools    *storage.Pools
 	Cluster  *peers.Cluster
 	Users    *users.Registry
 	Shared   *configuration.Shared
@@ -134,16 +132,6 @@ func (c *Manager) Invite(ctx context.Context, b v1.NewMember) (v1.Invitation, er
 // Leave takes this node out of its cluster. force forgets a cluster that does not answer.
 func (c *Manager) Leave(ctx context.Context, force bool) error {
 	return c.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Leave(ctx, force) })
-}
-
-// Remove removes a dead member.
-func (c *Manager) Remove(ctx context.Context, name string) error {
-	if pools := c.Pools.Cluster(); pools != nil && name != c.Cluster.Self {
-		if err := pools.FenceNode(ctx, name); err != nil {
-			return err
-		}
-	}
-	return c.Cluster.Commit(ctx, func(ctx context.Context, m *member.Member) error { return m.Remove(ctx, name) })
 }
 
 // PreferSite names the site that has the leader; "" names none.

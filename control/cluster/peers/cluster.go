@@ -133,6 +133,19 @@ func (c *Cluster) NodesWithTables() []string {
 	return names
 }
 
+// IsUp reports whether another member sends heartbeats, or answers a request. Either suffices, because a firewall may
+// block the heartbeats of a member that works. Only a member without heartbeats is asked.
+func (c *Cluster) IsUp(ctx context.Context, node string) bool {
+	if slices.ContainsFunc(c.Member.Links(), func(l member.Link) bool { return l.Peer == node && l.State == heartbeat.Up }) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	_, err := c.Peers.API(c.SystemUser(), node).Node().Get(ctx)
+	_, refused := errors.AsType[*v1.Error](err)
+	return err == nil || refused
+}
+
 // PingWitness returns an error if a witness is unreachable. A witness has no API, so it counts as reachable if its
 // heartbeats arrive. Failing that, PingWitness sends it a request, because a witness whose UDP heartbeats are
 // blocked can still vote.

@@ -27,8 +27,8 @@ type Locator struct {
 }
 
 // NodeOf returns the other member that has a VM. It returns "" if this node should handle the request: because it
-// has a VM of that name, because the VM is an HA VM without a node, or because the VM was not found. In the last
-// case, silent lists the members that did not answer.
+// has a VM of that name, because the VM is an HA VM whose node is lost or that has none, or because the VM was not
+// found. silent then lists the lost node, or the members that did not answer.
 func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node string, silent []string, err error) {
 	self, found := l.Cluster.Self, map[string][]v1.VM{}
 	if own, err := l.Node.VMs.Find(name); err == nil {
@@ -38,7 +38,8 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 		}
 		found[self] = []v1.VM{{Name: own.Name(), Incoming: incoming, MigratingTo: to}}
 	} else if ha := l.Cluster.Member.VM(name); ha != nil {
-		return l.other(ha.Owner), nil, nil
+		node, silent = l.nodeOfOwner(ctx, ha.Owner)
+		return node, silent, nil
 	}
 	awaited := l.recordedOn(u, name)
 	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VMs().Get(ctx, name) }) {
@@ -79,11 +80,28 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 	return "", silent, nil
 }
 
-func (l *Locator) other(node string) string {
-	if node == l.Cluster.Self {
-		return ""
+// nodeOfOwner is NodeOf for an HA VM. A VM that finds no other node stays with its lost owner. Whatever ends that, such
+// as a stop or another placement rule, only changes the cluster's state, so any member with quorum can do it.
+func (l *Locator) nodeOfOwner(ctx context.Context, owner string) (node string, silent []string) {
+	switch {
+	case owner == "" || owner == l.Cluster.Self:
+		return "", nil
+	case l.Cluster.Leased() && !l.Cluster.IsUp(ctx, owner):
+		return "", []string{owner}
 	}
-	return node
+	return owner, nil
+}
+
+// MarkOwnerLost completes the description of an HA VM that NodeOf has left to this node because its owner is lost.
+func (l *Locator) MarkOwnerLost(x *v1.VM, owner string) {
+	x.Node = owner
+	x.State = v1.StateUnknown
+	x.Reason = reasonSilent
+	why := l.Cluster.WhyUnplaced(x.Name, []v1.Member{{Name: owner, Problem: reasonSilent}})
+	x.Status = v1.VMStatus{State: v1.StatusUnknown, Reason: reasonSilent}
+	if why != "" {
+		x.Status.Reason += "; it " + why
+	}
 }
 
 // List returns the VMs on all members that the user may see. Each member is asked in that user's name.
@@ -171,10 +189,12 @@ func localVMs(found map[string][]v1.VM) (all []v1.VM) {
 	return all
 }
 
+const reasonSilent = "its node does not answer"
+
 // outline describes a VM whose node does not answer.
 func outline(name, node string, vcpus int, memory uint64, tags []string) v1.VM {
 	return v1.VM{
-		Name: name, Node: node, State: v1.StateUnknown, Reason: "its node does not answer",
+		Name: name, Node: node, State: v1.StateUnknown, Reason: reasonSilent,
 		Definition: v1.Definition{Name: name, VCPUs: vcpus, Memory: memory, Tags: tags, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}},
 	}
 }

@@ -80,6 +80,7 @@ func (l *Locator) Describe(r Remote) v1.VM {
 // outlineOf describes an entry of an inventory without parsing its definition.
 func outlineOf(node string, v *state.LocalVM) v1.VM {
 	x := outline(v.Name, node, v.CPUs, v.Memory, v.Tags)
+	x.Definition.Template = v.Template
 	vms.Identify(&x, v.Identity)
 	return x
 }

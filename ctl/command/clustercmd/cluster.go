@@ -29,15 +29,7 @@ func New() *cobra.Command {
 			return cli.Say(cmd, "%s: created; join the other nodes with: ringoctl --node OTHER node join ADDRESS", name)
 		}),
 	}
-	remove := cli.Irreversible("The node $1 is removed from the cluster.", &cobra.Command{
-		Use: "remove NODE", Args: cli.Exactly(1), Short: "remove a dead node; a live one leaves by ringoctl node leave",
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			if err := c.Cluster().Remove(cmd.Context(), args[0]); err != nil {
-				return err
-			}
-			return cli.Say(cmd, "%s: is no member any more", args[0])
-		}),
-	})
+	remove := removeCommand()
 	update := &cobra.Command{
 		Use: "update FILE", Args: cli.Exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
 		Long: "Install an image of Ringo on all nodes, one at a time. Each migrates its HA VMs to others and\n" +

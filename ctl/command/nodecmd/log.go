@@ -28,7 +28,7 @@ func logCommand() *cobra.Command {
 	var list bool
 	levels := []string{"debug", "info", "warn", "error"}
 	c := &cobra.Command{
-		Use: "log", Short: "print the node's log, also of earlier boots", Args: cli.Exactly(0),
+		Use: "log", Short: "print the node's log, also of earlier boots", Args: noNodeName,
 		Long: "Prints the newest entries of the node's log. With --boot, --since or --until it prints\n" +
 			"all that match, from the log on node.state.",
 	}

@@ -15,7 +15,7 @@ import (
 func memberCommands() []*cobra.Command {
 	var d v1.Drain
 	drain := &cobra.Command{
-		Use: "drain", Args: cli.Exactly(0), Short: "enter maintenance mode: migrate the node's running VMs away, and place none on it until node resume",
+		Use: "drain", Args: noNodeName, Short: "enter maintenance mode: migrate the node's running VMs away, and place none on it until node resume",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := cli.FollowStarted(cmd, c)(c.Cluster().Drain(cmd.Context(), d)); err != nil {
 				return err
@@ -29,7 +29,7 @@ func memberCommands() []*cobra.Command {
 	}
 	var l v1.LeaveCluster
 	leave := cli.Irreversible("The node leaves its cluster.", &cobra.Command{
-		Use: "leave", Args: cli.Exactly(0), Short: "leave the cluster; the node must have no HA VMs",
+		Use: "leave", Args: noNodeName, Short: "leave the cluster; the node must have no HA VMs",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if err := c.Cluster().Leave(cmd.Context(), l); err != nil {
 				return err
@@ -44,7 +44,7 @@ func memberCommands() []*cobra.Command {
 	drain.Flags().BoolVar(&d.Stopped, "stopped", false, "also migrate the VMs that are off")
 	var failback bool
 	resume := &cobra.Command{
-		Use: "resume", Args: cli.Exactly(0), Short: "leave maintenance mode",
+		Use: "resume", Args: noNodeName, Short: "leave maintenance mode",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) (err error) {
 			if failback {
 				err = cli.NeedsUpdate(cli.FollowStarted(cmd, c)(c.Cluster().Failback(cmd.Context())))

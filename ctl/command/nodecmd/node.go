@@ -57,7 +57,7 @@ func New() *cobra.Command {
 		{"restart", "restart the machine, after its guests have shut down", client.Node.Restart, client.Node.ForceRestart},
 	} {
 		force := false
-		down := &cobra.Command{Use: a.word, Short: a.about, Args: cli.Exactly(0), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		down := &cobra.Command{Use: a.word, Short: a.about, Args: noNodeName, RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			n, err := c.Node().Get(cmd.Context())
 			if err != nil {
 				return err
@@ -148,7 +148,7 @@ func numbers(all []int) string { return strings.Trim(fmt.Sprint(all), "[]") }
 func reportCommand() *cobra.Command {
 	file, log := "", false
 	c := &cobra.Command{
-		Use: "report", Short: "describe the machine, for a bug report", Args: cli.Exactly(0),
+		Use: "report", Short: "describe the machine, for a bug report", Args: noNodeName,
 		Long: "Describe the machine, for a bug report. Names of VMs, serial numbers\n" +
 			"and addresses are left out; with --log they are there, since the log has them.",
 	}

@@ -70,6 +70,7 @@ const words: Record<string, string | null> = {
 	"finalize-before-join": "remove that, or first finalize the cluster's upgrade",
 	"fix-sectors-or-upload-raw": null,
 	"force-promotion": "repeat it when that node is back; or declare the source lost here, and force the promotion",
+	"force-removal": "bring that node back and evacuate its disks, or confirm the loss in the dialog",
 	"force-reversal":
 		"if it is the right VM, force the reversal: this one is deleted with its TPM, its volumes stay, and all is copied",
 	"free-host-memory": "stop a VM or migrate one away, and look at the memory under Node",
@@ -95,6 +96,7 @@ const words: Record<string, string | null> = {
 		"install qemu-guest-agent in the guest, or turn Guest agent off for the VM, and back it up again",
 	"keep-fewer-points": "free space in the pool, or edit the replica {subject} to keep fewer recovery points",
 	"keep-test-copy": null,
+	"leave-after-removal": "choose Leave the cluster, in the menu More under Cluster; then it can join again",
 	"leave-cluster": "first choose Leave the cluster, in the menu More under Cluster",
 	"list-address-sets": "see Address sets under Firewall",
 	"list-alert-rules": "see Rules under Alerts",
@@ -142,6 +144,7 @@ const words: Record<string, string | null> = {
 	"protect-fault-tolerant": "first choose Protect (HA) in the VM's menu More",
 	"readd-disk":
 		"to reuse it, remove it from the pool under Storage, choose Add a disk, and confirm that its data is lost",
+	"recover-before-removal": "first open each of these VMs and choose Start on another node, or confirm the loss in the dialog",
 	"recover-unfenced": "make sure that its node is off, and then confirm that in the dialog",
 	"recover-vm": "if that node stays away, open the VM and choose Start on another node",
 	"reduce-failover-capacity": "make room, or turn Admission control off under Cluster",

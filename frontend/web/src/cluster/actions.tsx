@@ -1,11 +1,11 @@
 // The dialogs of a cluster and its members.
-import {api, finished, type Schema} from "../api"
+import {api, finished, hasStatus, type Schema} from "../api"
 import {percent, size} from "../format"
 import {state} from "../state"
 import {ask, dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
-import {Table} from "../ui/parts"
+import {Facts, Hint, Table} from "../ui/parts"
 
 type Cluster = Schema["Cluster"]
 type Member = Schema["Member"]
@@ -68,13 +68,34 @@ export const shutDown = () =>
 		},
 	})
 
-export const remove = ({name}: Member) =>
-	warn(
-		`Remove ${name}?`,
-		"It cannot rejoin as the same member. Do not remove a node that is only down for a while.",
-		"Remove",
-		() => api("DELETE /v1/cluster/members/{name}", {name}),
+export async function remove({name}: Member): Promise<void> {
+	// An older node of the cluster cannot name the losses.
+	const lost = await api("GET /v1/cluster/members/{name}/removal", {name}).catch(
+		(e): Schema["Removal"] | Promise<never> => (hasStatus(e, 404) ? {} : Promise.reject(e)),
 	)
+	await dialog({
+		title: `Remove ${name}?`,
+		yes: "Remove",
+		danger: true,
+		values: {force: false},
+		body: f => (
+			<>
+				<p>It cannot rejoin as the same member. Do not remove a node that is only down for a while.</p>
+				<Facts
+					list={[
+						["Lost VMs with shared disks", lost.recoverable?.join(", ")],
+						["Lost VMs", lost.vms?.join(", ")],
+						["Lost templates", lost.templates?.join(", ")],
+						["Volumes without another copy", lost.volumes?.join(", ")],
+					]}
+				/>
+				{lost.recoverable && <Hint>To keep a VM with shared disks, first open it and choose Start on another node.</Hint>}
+				{lost["needs-force"] && f.check("force", "Give these up")}
+			</>
+		),
+		submit: ({force}) => api("DELETE /v1/cluster/members/{name}", {name, query: {force: force || undefined}}),
+	})
+}
 
 export async function powerOn({name}: Member): Promise<void> {
 	const task = await api("POST /v1/cluster/members/{name}/poweron", {name, body: {}})
