@@ -19,6 +19,7 @@ import (
 	"ringo/control/backup/schedule"
 	"ringo/control/backup/target"
 	"ringo/control/cluster/check"
+	"ringo/control/cluster/lists"
 	"ringo/control/cluster/membership"
 	"ringo/control/cluster/overview"
 	"ringo/control/cluster/peers"
@@ -91,6 +92,7 @@ type Control struct {
 	Pools       *pools.Manager
 	Locator     *locate.Locator
 	Overview    *overview.Collector
+	Lists       *lists.Lister
 	Migrations  *migrations.Manager
 	Balancer    *placement.Balancer
 	Maintenance *maintenance.Manager
@@ -179,6 +181,7 @@ func New(c Config) *Control {
 		Moves: x.Migrations.Outgoing, Update: rollout.Status, Renewed: x.ACME.Renews, Software: c.Software, Machine: c.Machine,
 	}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
+	x.Lists = &lists.Lister{Node: n, Cluster: cluster, Manager: l.Volumes, Host: x.Host, Definitions: definitions}
 	x.Checker = &check.Checker{
 		Config: n.Config, Networks: n.Networks, Cluster: cluster, Host: x.Host, Overview: x.Overview, Pinger: networks.Pinger{Networks: n.Networks},
 	}

@@ -50,6 +50,12 @@ func (n Node) Networks(ctx context.Context) ([]v1.Network, error) {
 	return Get[[]v1.Network](ctx, n.c, "/v1/networks")
 }
 
+// ClusterNetworks returns the networks of all members, and each network that the cluster defines once. The node's own
+// come first. The exceptions of Volumes.ListCluster apply.
+func (n Node) ClusterNetworks(ctx context.Context) ([]v1.Network, error) {
+	return listCluster[v1.Network](ctx, n.c, "/v1/networks?")
+}
+
 // Disks lists the host's disks, partitions and LUNs.
 func (n Node) Disks(ctx context.Context) ([]v1.Disk, error) {
 	return Get[[]v1.Disk](ctx, n.c, "/v1/disks")

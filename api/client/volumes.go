@@ -31,6 +31,12 @@ func (v Volumes) List(ctx context.Context) ([]v1.Volume, error) {
 	return Get[[]v1.Volume](ctx, v.c, "/v1/volumes")
 }
 
+// ListCluster returns the volumes of all members, and each cluster volume once. Client.Missing names the members that
+// did not answer. The list covers only one node if the client has Config.Via, or if the node's release is 0.4 or earlier.
+func (v Volumes) ListCluster(ctx context.Context) ([]v1.Volume, error) {
+	return listCluster[v1.Volume](ctx, v.c, "/v1/volumes?")
+}
+
 // Get returns one volume.
 func (v Volumes) Get(ctx context.Context, name string) (v1.Volume, error) {
 	return Get[v1.Volume](ctx, v.c, "/v1/volumes/"+inPool(name))

@@ -38,6 +38,7 @@ type NATLease struct {
 	MAC     string `json:"mac"`
 	Origin  string `json:"origin" doc:"dhcp; reserved by the VM's definition; or static, if the guest has taken it by itself"`
 	State   string `json:"state" doc:"active; unused, if the guest has not used it since its start; or off, as its VM is"`
+	Node    string `json:"node,omitempty" doc:"only in a list of the whole cluster"`
 }
 
 // NATForward is a port of the node that is forwarded to a guest.
@@ -45,6 +46,7 @@ type NATForward struct {
 	Forward  string `json:"forward" doc:"as in ringo.yaml, such as tcp/2222=web:22"`
 	Target   string `json:"target,omitempty" doc:"the guest's address now; absent if the network has no such VM on this node"`
 	Accepted uint64 `json:"accepted" doc:"connections so far"`
+	Node     string `json:"node,omitempty" doc:"in a list of the whole cluster: the node that has the target, and takes the connections"`
 }
 
 // NATDNS counts the DNS queries of a NAT network's guests.

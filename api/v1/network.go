@@ -52,6 +52,9 @@ type Network struct {
 	Routes    []string `json:"routes,omitempty" doc:"static routes, as SUBNET via ROUTER"`
 	// AllowedSources is empty if anybody may connect.
 	AllowedSources []string `json:"allowed-sources,omitempty" doc:"who may connect to the page and the API, besides the cluster's nodes"`
+
+	Node    string `json:"node,omitempty" doc:"in a list of the whole cluster: the node whose uplinks, addresses and counters these are"`
+	Cluster bool   `json:"cluster,omitempty" doc:"in such a list: the cluster defines it, so its ports, its leases and the targets of its forwards cover all members"`
 }
 
 // VLANNetworks returns the names of the networks that are a VLAN on another
@@ -95,6 +98,7 @@ type Port struct {
 	Name    string  `json:"name" doc:"for a VM's NIC: VM/NUMBER"`
 	Up      bool    `json:"up"`
 	Traffic Traffic `json:"traffic"`
+	Node    string  `json:"node,omitempty" doc:"only in a list of the whole cluster"`
 }
 
 // Traffic counts frames, as the owner of the port sees them.

@@ -80,9 +80,11 @@ type Volume struct {
 	Used    uint64 `json:"used" doc:"bytes allocated in the pool"`
 	InUse   bool   `json:"in-use" doc:"open by a VM, an upload or a download"`
 	// Snapshot is left out for others.
-	Snapshot bool  `json:"snapshot,omitempty" doc:"read-only part of a VM snapshot"`
-	UsedBy   Names `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
-	Swap     bool  `json:"swap,omitempty" doc:"the volume is the node's swap"`
+	Snapshot   bool   `json:"snapshot,omitempty" doc:"read-only part of a VM snapshot"`
+	UsedBy     Names  `json:"used-by,omitempty" doc:"the VMs whose definitions name it, on or off"`
+	Swap       bool   `json:"swap,omitempty" doc:"the volume is the node's swap"`
+	SnapshotOf string `json:"snapshot-of,omitempty" doc:"for the part of a snapshot that has the VM's definition and memory: the present name of that VM, on any node; absent if it is gone"`
+	Node       string `json:"node,omitempty" doc:"in a list of the whole cluster: the node that has its pool; absent in a cluster pool"`
 
 	Copies        int    `json:"copies,omitempty" doc:"configured number of copies; absent in a plain pool"`
 	CurrentCopies int    `json:"current-copies,omitempty" doc:"number of current copies; for a mirrored volume, only the reachable ones"`

@@ -229,7 +229,7 @@ func (s *session) Remote() (all []vm.RemoteVM) {
 	inventories := s.m.Inventories()
 	for _, node := range slices.Sorted(maps.Keys(inventories)) {
 		for _, v := range inventories[node] {
-			all = append(all, vm.RemoteVM{Node: node, Name: v.Name, ID: v.Identity.ID(), Volumes: v.Volumes})
+			all = append(all, vm.RemoteVM{Node: node, Name: v.Name, ID: v.Identity.ID(), Identity: v.Identity, Volumes: v.Volumes})
 		}
 	}
 	return all

@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"ringo/cluster/agent"

@@ -61,6 +61,37 @@ func TestNATInACluster(t *testing.T) {
 	lease := regexp.MustCompile(`lease \S+ +web .*`).FindString(ok(t, "net", "show", "lab"))
 	require.Contains(t, succeeds(t, "vm", "migrate", "web", "--to", "b", "--check"), "warning: NAT network lab belongs to one node")
 	ok(t, "vm", "migrate", "web", "--to", "b")
-	require.Contains(t, ok(t, "net", "show", "lab", onB), lease)
+	require.Contains(t, ok(t, "net", "show", "lab", onB), strings.TrimSuffix(lease, " on a")+" on b")
 	require.Contains(t, lease, "192.168.50.")
+}
+
+func TestListsCoverTheCluster(t *testing.T) {
+	i := servertest.Install(t)
+	a, b := i.AddMember("a"), i.AddMember("b")
+	a.FormCluster(b)
+	useKeyFolder(t, i.Keys)
+	t.Setenv("RINGO_NODE", "a="+a.Address)
+	ok(t, "net", "create", "lab", "--nat", "192.168.50.0/24", "--forward", "tcp/2222=web:22,udp/53=gone")
+	require.Eventually(t, func() bool { return strings.Contains(ok(t, "--on", "b", "net", "list"), "lab") }, time.Minute, 20*time.Millisecond)
+	ok(t, "--on", "b", "vm", "create", "-f", write(t, guestOnLab))
+	ok(t, "--on", "b", "vm", "start", "web")
+	ok(t, "--on", "b", "volume", "create", "main/far", "1M")
+
+	require.Regexp(t, `lease \S+ +web .* on b\nforward +tcp/2222=web:22: to \S+ on b, .*\nforward +udp/53=gone:53: the network has no such VM on any node`, ok(t, "net", "show", "lab"))
+	require.Contains(t, ok(t, "--on", "a", "net", "show", "lab"), "tcp/2222=web:22: the network has no such VM on this node")
+	networks := ok(t, "net", "list")
+	require.Regexp(t, `(?m)^lab +uplinks: .* \(all\)$`, networks)
+	require.Regexp(t, `(?m)^lab +web/0 .* b$`, networks)
+	require.Len(t, regexp.MustCompile(`(?m)^lab +uplinks`).FindAllString(networks, -1), 1)
+	require.Len(t, regexp.MustCompile(`(?m)^lan +uplinks`).FindAllString(networks, -1), 2, "each node defines its own")
+	require.Regexp(t, `(?m)^main/far .* b$`, ok(t, "volume", "list"))
+	require.NotContains(t, ok(t, "--on", "a", "volume", "list"), "main/far")
+	refusedWith(t, exitUsage, "ringoctl node drain --on b", "node", "drain", "b")
+
+	b.Fail()
+	for _, group := range []string{"volume", "net", "task"} {
+		code, _, warnings := call(group, "list")
+		require.Equal(t, exitOK, code)
+		require.Contains(t, warnings, "do not answer: b", group)
+	}
 }

@@ -52,7 +52,7 @@ func TestClusterPoolCommands(t *testing.T) {
 	ok(t, "volume", "clone", "tank/base", "tank/linked")
 	ok(t, "volume", "clone", "tank/base", "tank/whole", "--full")
 	ok(t, "volume", "create", "tank/one", "1M", "--copies", "1")
-	require.Regexp(t, `tank/base .* 2/2 +template\ntank/linked .* 2/2 +linked clone of tank/base\ntank/one .* 1/1 +-\ntank/whole .* 2/2 +-\n`, ok(t, "volume", "list"))
+	require.Regexp(t, `tank/base .* 2/2 +template +-\ntank/linked .* 2/2 +linked clone of tank/base +-\ntank/one .* 1/1 +- +-\ntank/whole .* 2/2 +- +-\n`, ok(t, "volume", "list"))
 	require.Equal(t, exitUsage, first(call("volume", "copies", "tank/one", "two")))
 	ok(t, "volume", "copies", "tank/one", "2")
 	require.Regexp(t, `copies +\d/2`, ok(t, "volume", "show", "tank/one"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -52,11 +53,14 @@ type index struct {
 	users    map[string][]string // VMs, in any order and with repeats
 	names    map[string]string   // of the VMs without HA, by key
 	starts   map[string][]any    // the name and start count of each VM on this node that uses the volume
+	// owners returns the VMs of the checkpoints. Only the description of a snapshot needs them.
+	owners func() map[string]string
 }
 
 func (m *Manager) newIndex() *index {
 	x := &index{manager: m, catalogs: map[string]*catalog.State{}, records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
 	x.names = map[string]string{}
+	x.owners = sync.OnceValue(m.node.Snapshots.Owners)
 	for _, vm := range m.node.VMs.Remote() {
 		x.names[string(vm.ID)] = vm.Name
 		for _, volume := range vm.Volumes {
@@ -98,6 +102,9 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	d := v1.Volume{Name: full, Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
 	origin, _, _ := strings.Cut(full, "@")
 	r := cmp.Or(x.records[full], x.records[origin])
+	if v.Snapshot {
+		d.SnapshotOf = x.owners()[full]
+	}
 	d.Swap = x.manager.node.Pools.IsSwap(full)
 	if r == nil {
 		d.Version = version.Of(x.manager.boot, full, v.Size, x.manager.generation(full), x.starts[full])

@@ -8,8 +8,9 @@ import (
 	"ringo/api/v1"
 )
 
-// nat describes a network's NAT with its leases and forwards. n may be nil.
-func (w Writer) nat(n *v1.NAT) {
+// nat describes a network's NAT with its leases and forwards. n may be nil. ofCluster says that it has the leases
+// and the forwards' targets of all members.
+func (w Writer) nat(n *v1.NAT, ofCluster bool) {
 	if n == nil {
 		return
 	}
@@ -28,14 +29,23 @@ func (w Writer) nat(n *v1.NAT) {
 		drops = append(drops, fmt.Sprint(count, " ", reason))
 	}
 	w.row("dropped", strings.Join(drops, ", "))
+	on := func(node string) string {
+		if !ofCluster {
+			return ""
+		}
+		return " on " + node
+	}
 	for _, l := range n.Leases {
-		w.row("lease "+cmp.Or(l.Address, "none"), fmt.Sprintf("%s (%s), %s, %s", cmp.Or(l.VM, "an extra MAC address"), l.MAC, l.Origin, l.State))
+		w.row("lease "+cmp.Or(l.Address, "none"), fmt.Sprintf("%s (%s), %s, %s%s", cmp.Or(l.VM, "an extra MAC address"), l.MAC, l.Origin, l.State, on(l.Node)))
 	}
 	for _, f := range n.Forwards {
-		if f.Target == "" {
+		switch {
+		case f.Target != "":
+			w.row("forward", fmt.Sprintf("%s: to %s%s, %d connections so far", f.Forward, f.Target, on(f.Node), f.Accepted))
+		case ofCluster:
+			w.row("forward", f.Forward+": the network has no such VM on any node that answers")
+		default:
 			w.row("forward", f.Forward+": the network has no such VM on this node")
-		} else {
-			w.row("forward", fmt.Sprintf("%s: to %s, %d connections so far", f.Forward, f.Target, f.Accepted))
 		}
 	}
 }

@@ -10,6 +10,11 @@ import (
 // Network describes a network with the members of its bond.
 func (w Writer) Network(n *v1.Network) {
 	w.row("name", n.Name)
+	if n.Cluster {
+		w.row("node", "all; the addresses, uplinks and counters are "+n.Node+"'s")
+	} else {
+		w.row("node", n.Node)
+	}
 	w.row("on", n.On)
 	w.row("vlan", VLANOf(n))
 	w.row("mtu", fmt.Sprint(n.MTU))
@@ -21,7 +26,7 @@ func (w Writer) Network(n *v1.Network) {
 	w.row("dns", strings.Join(n.DNS, ", "))
 	w.row("routes", strings.Join(n.Routes, ", "))
 	w.row("allowed-sources", strings.Join(n.AllowedSources, ", "))
-	w.nat(n.NAT)
+	w.nat(n.NAT, n.Cluster)
 	w.row("ports", fmt.Sprint(len(n.Ports)))
 	for _, p := range n.Ports {
 		if t := p.Traffic; t.Dropped > 0 {

@@ -17,7 +17,15 @@ func networkRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, in *Named) (*nothing, error) {
 			return nil, c.Host.RestartDriverVM(in.Name)
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and their ports"), listing(c.Host.Networks))
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and their ports, of the node or of its cluster"),
+		func(ctx context.Context, in *clusterWide) (*body[[]v1.Network], error) {
+			if !in.Cluster {
+				return list(c.Host.Networks()), nil
+			}
+			all, missing := c.Lists.Networks(ctx, userOf(ctx))
+			markPartial(ctx, missing)
+			return list(all), nil
+		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Show whether the last network change was kept or rolled back"),
 		func(_ context.Context, _ *nothing) (*body[v1.NetworkChange], error) {
 			return bodyOf(c.Host.NetworkChange(), nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control"
 )
@@ -37,13 +38,24 @@ func volumeRoutes(r *routes, c *control.Control) {
 		}
 		return bodyOf(c.Volumes.Find(full))
 	}
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/volumes", "list-volumes", "List the volumes of all pools"),
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/volumes", "list-volumes", "List the volumes of the node's pools, or of all pools in its cluster"),
 		func(ctx context.Context, in *struct {
 			Content string `query:"content" enum:"iso" doc:"iso: only those that are in a CD drive, or are unused and known to hold an ISO image"`
 			Probe   bool   `query:"probe" doc:"with content, for an administrator: first read the unused volumes to find that out"`
+			Cluster bool   `query:"cluster" doc:"include the other members; the header Ringo-Missing names those that do not answer"`
+			Local   bool   `query:"local" doc:"leave out the cluster pools"`
 		}) (*body[[]v1.Volume], error) {
-			if in.Content != "" {
+			switch {
+			case in.Cluster && in.Local, in.Content != "" && (in.Cluster || in.Local):
+				return nil, errcode.Invalid.New("content, cluster and local exclude each other", "give one of them")
+			case in.Content != "":
 				return list(c.Volumes.ISOs(in.Probe && userOf(ctx).Role == v1.RoleAdminister)), nil
+			case in.Local:
+				return list(c.Lists.LocalVolumes()), nil
+			case in.Cluster:
+				all, missing := c.Lists.Volumes(ctx, userOf(ctx))
+				markPartial(ctx, missing)
+				return list(all), nil
 			}
 			return list(c.Volumes.List()), nil
 		})

@@ -163,6 +163,8 @@ func (m *Manager) CheckDeleteVolume(full string) error {
 		user := ""
 		if s, err := m.find(c.vm, part); err == nil && s.volume == c.full() && !s.foreign {
 			user = c.vm
+		} else if r := m.remoteOwner(c, a); r != nil {
+			user, c.vm = r.Name+" on "+r.Node, r.Name
 		} else {
 			user, _ = m.namesakeUsing(c.vm, a) // as far as the nodes answer
 		}

@@ -12,6 +12,7 @@ import (
 type RemoteVM struct {
 	Node, Name string
 	ID         vmid.ID
+	Identity   vmid.Identity
 	Volumes    []string // of cluster pools, as POOL/NAME
 }
 

@@ -19,6 +19,11 @@ func (a API) OwnTasks(ctx context.Context, query string) ([]v1.Task, error) {
 	return client.Get[[]v1.Task](ctx, a.Client, "/v1/tasks?"+query)
 }
 
+// LocalVolumes lists the node's volumes outside cluster pools. Release 0.4 refuses the request.
+func (a API) LocalVolumes(ctx context.Context) ([]v1.Volume, error) {
+	return client.Get[[]v1.Volume](ctx, a.Client, "/v1/volumes?local=true")
+}
+
 // OwnLUNs lists the LUNs of a pool with the node's own routes to them.
 func (a API) OwnLUNs(ctx context.Context, pool string) ([]v1.PoolLUN, error) {
 	return client.Get[[]v1.PoolLUN](ctx, a.Client, "/v1/pools/"+url.PathEscape(pool)+"/luns")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,30 +22,43 @@ func New() *cobra.Command {
 		warnOfRoles(settingscmd.CreateEntry("create NAME", "add a network, on all nodes of the cluster", "networks", settings.NetworkFlags)),
 		warnOfRoles(settingscmd.SetEntry("change a network at once; what cuts the node off is rolled back", "networks", settings.NetworkFlags)),
 		cli.Irreversible("The network $1 is deleted, with the addresses that nodes have on it.", settingscmd.DeleteEntry("delete NAME", "delete a network that no VM uses", "networks")),
-		&cobra.Command{Use: "list", Short: "list the networks and their ports", Args: cli.Exactly(0),
-			RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-				all, err := c.Node().Networks(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return cli.Show(cmd, all, func(row func(...any)) {
-					row("NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED", "ON", "VLAN", "MTU", "ROLES")
-					for _, n := range all {
-						row(n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped,
-							n.On, facts.VLANOf(&n), n.MTU, strings.Join(n.Roles, ","))
-						for _, p := range n.Ports {
-							row(n.Name, p.Name, cli.UpDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped, "", "", "", "")
-						}
-					}
-				})
-			})},
+		&cobra.Command{Use: "list", Short: "list the networks of the whole cluster and their ports; with --on, those of one node", Args: cli.Exactly(0), RunE: cli.OnNode(listNetworks)},
 		pingCommand(),
 		&cobra.Command{Use: "show NAME", Short: "show a network with its bond and the state of each uplink", Args: cli.Exactly(1), RunE: cli.OnNode(showNetwork)}),
 		cli.Names{"NAME": cli.Networks, "create NAME": cli.Fixed(), "HOST": cli.Fixed()})
 }
 
+func listNetworks(cmd *cobra.Command, c *client.Client, _ []string) error {
+	all, err := c.Node().ClusterNetworks(cmd.Context())
+	if err != nil {
+		return err
+	}
+	inCluster := slices.ContainsFunc(all, func(n v1.Network) bool { return n.Node != "" })
+	return cli.Show(cmd, all, func(write func(...any)) {
+		row := func(node string, cells ...any) {
+			if inCluster {
+				cells = append(cells, node)
+			}
+			write(cells...)
+		}
+		row("NODE", "NETWORK", "PORT", "LINK", "SENT", "RECEIVED", "DROPPED", "ON", "VLAN", "MTU", "ROLES")
+		for _, n := range all {
+			node := n.Node
+			if n.Cluster {
+				node = "(all)"
+			}
+			row(node, n.Name, "uplinks: "+strings.Join(n.Uplinks, ", "), "", n.Outside.Sent, n.Outside.Received, n.Outside.Dropped,
+				n.On, facts.VLANOf(&n), n.MTU, strings.Join(n.Roles, ","))
+			for _, p := range n.Ports {
+				row(p.Node, n.Name, p.Name, cli.UpDown(p.Up), p.Traffic.Sent, p.Traffic.Received, p.Traffic.Dropped, "", "", "", "")
+			}
+		}
+	})
+}
+
+// showNetwork shows the first network of a name. That is the connected node's, if it has one.
 func showNetwork(cmd *cobra.Command, c *client.Client, args []string) error {
-	all, err := c.Node().Networks(cmd.Context())
+	all, err := c.Node().ClusterNetworks(cmd.Context())
 	if err != nil {
 		return err
 	}

@@ -21,9 +21,9 @@ func New() *cobra.Command {
 	}
 	var format imageFormat
 	group := cli.Complete(cli.Group("volume", "create, upload, download and delete volumes",
-		cli.TableOf((*client.Client).Volumes, client.Volumes.List, []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND"}, func(v *v1.Volume) []any {
-			return []any{v.Name, cli.Size(v.Size), cli.Size(v.Used), cli.YesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v)}
-		}).List("list", "list the volumes"),
+		cli.TableOf((*client.Client).Volumes, client.Volumes.ListCluster, []any{"VOLUME", "SIZE", "TAKES", "IN USE", "USED BY", "COPIES", "KIND", "NODE"}, func(v *v1.Volume) []any {
+			return []any{v.Name, cli.Size(v.Size), cli.Size(v.Used), cli.YesNo(v.InUse), strings.Join(v.UsedBy.List(), ","), facts.Copies(v), facts.Kind(v), v.Node}
+		}).List("list", "list the volumes of the whole cluster; with --on, those that one node reaches"),
 		createVolumeCommand(), cloneVolumeCommand(), setCommand(),
 		change("show POOL/NAME", "show a volume with its copies, snapshots and linked clones", 1, showVolume),
 		change("copies POOL/NAME N", "set how many copies a volume of a local or cluster pool has", 2, setCopies),

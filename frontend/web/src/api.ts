@@ -26,6 +26,7 @@ export type Options<R extends Route> = PathOf<Operations[R]> &
 	BodyOf<Operations[R]> & {
 		version?: string // of what is changed
 		node?: string // the node of the cluster that answers; the default is the one that the page shows
+		onMissing?: (nodes: string[]) => void // gets the members that have not answered for a list of the cluster
 	}
 export type Arguments<R extends Route> = Record<never, never> extends Options<R> ? [Options<R>?] : [Options<R>]
 export type Answer<R extends Route> = Operations[R] extends {responses: infer A}
@@ -79,6 +80,7 @@ interface Parts extends Record<string, unknown> {
 	query?: Record<string, unknown>
 	version?: string
 	node?: string
+	onMissing?: (nodes: string[]) => void
 }
 
 function pathOf(route: Route, parts: Parts): string {
@@ -147,6 +149,7 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 		})
 	}
 	if (route === "GET /v1/cluster") target.stale = answer.headers.has("Ringo-Stale")
+	parts.onMissing?.(answer.headers.get("Ringo-Missing")?.split(", ") ?? [])
 	let data = null
 	try {
 		data = text ? JSON.parse(text) : null

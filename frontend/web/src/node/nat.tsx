@@ -1,6 +1,7 @@
 // The NAT of a network: its part of the form, and its leases and forwards.
 import type {Schema} from "../api"
 import {to} from "../format"
+import {state} from "../state"
 import type {Form} from "../ui/form"
 import {Facts, Table, Wrong} from "../ui/parts"
 
@@ -33,7 +34,15 @@ export function natFields(f: Form<typeof noNAT>, networks: Schema["Network"][]) 
 	)
 }
 
-export const NAT = ({nat: n}: {nat: Schema["NAT"]}) => (
+// forwardRow describes a forward. If its VM is not on this node, whole may know on which other node it is.
+function forwardRow(f: Schema["NATForward"], whole?: Schema["NAT"]) {
+	if (f.target) return [f.forward, f.target, f.accepted]
+	const there = whole?.forwards.find(x => x.forward === f.forward && x.target && x.node !== state.node?.name)
+	if (there) return [f.forward, `${there.target} on ${there.node}`, there.accepted]
+	return [f.forward, "the network has no such VM on this node", f.accepted]
+}
+
+export const NAT = ({nat: n, whole}: {nat: Schema["NAT"]; whole?: Schema["NAT"]}) => (
 	<>
 		<Wrong>{!n.addresses && "Its VMs have no way out: the node has no IPv4 address for them."}</Wrong>
 		<Facts
@@ -68,7 +77,7 @@ export const NAT = ({nat: n}: {nat: Schema["NAT"]}) => (
 		{n.forwards.length > 0 && (
 			<Table
 				head={["Port forward", "Target", "Connections so far"]}
-				rows={n.forwards.map(f => [f.forward, f.target ?? "the network has no such VM on this node", f.accepted])}
+				rows={n.forwards.map(f => forwardRow(f, whole))}
 			/>
 		)}
 	</>

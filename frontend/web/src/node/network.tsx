@@ -1,5 +1,6 @@
 // Networks with what is plugged into them, and the node's NICs.
 import {api, type Schema} from "../api"
+import {OtherNetworks, useClusterNetworks} from "../cluster/elsewhere"
 import {dropped, size, to} from "../format"
 import {state} from "../state"
 import type {Form} from "../ui/form"
@@ -157,7 +158,13 @@ const Bond = ({bond: b}: {bond: Schema["Bond"]}) => (
 	</>
 )
 
-const Ports = ({network: n, entry}: {network: Schema["Network"]; entry?: Entry}) => (
+interface PortsProps {
+	network: Schema["Network"]
+	entry?: Entry
+	whole?: Schema["Network"] // with the parts of all members, if the cluster defines it
+}
+
+const Ports = ({network: n, entry, whole}: PortsProps) => (
 	<>
 		<Hint>
 			{n["guest-vlan"] && `VLAN ${n["guest-vlan"]}${n.on ? ` on ${n.on}` : ""}. `}MTU {n.mtu}.{" "}
@@ -181,7 +188,7 @@ const Ports = ({network: n, entry}: {network: Schema["Network"]; entry?: Entry})
 				]}
 			/>
 		)}
-		{n.nat && <NAT nat={n.nat} />}
+		{n.nat && <NAT nat={n.nat} whole={whole?.nat} />}
 		<Table
 			head={["Port", "Link", ...trafficHead]}
 			none="Nothing is plugged in."
@@ -201,6 +208,7 @@ export function NetworkView() {
 	const changes = useEvents("settings")
 	const now = useLoad(() => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")]), [changes], 5000)
 	const defined = useLoad(() => entries("networks"), [changes]).data
+	const everywhere = useClusterNetworks(changes)
 	return (
 		<>
 			<Head title="Network">
@@ -253,7 +261,7 @@ export function NetworkView() {
 										)
 									}
 								>
-									<Ports network={n} entry={entry} />
+									<Ports network={n} entry={entry} whole={everywhere.data?.all.find(x => x.cluster && x.name === n.name)} />
 								</Section>
 							)
 						})}
@@ -274,6 +282,7 @@ export function NetworkView() {
 								])}
 							/>
 						</Section>
+						<OtherNetworks {...everywhere} />
 					</>
 				)}
 			</Await>

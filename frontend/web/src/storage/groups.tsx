@@ -42,7 +42,8 @@ function rowsOf(volumes: Volume[], isos: Set<string>, vms: Map<string, Listed>):
 			origin = rows.get(of),
 			isCheckpoint = /\+v\w$/.test(snapshot)
 		if (!isCheckpoint && origin?.vms.length) origin.snapshots++
-		else if (!isCheckpoint || !vms.has(inPool(of).volume))
+		// An older node of the cluster does not say whose a checkpoint is.
+		else if (!isCheckpoint || !(volume["snapshot-of"] || vms.has(inPool(of).volume)))
 			rows.set(volume.name, {volume, kind: "Snapshots without a VM", vms: [], snapshots: 0})
 	}
 	return [...rows.values()].sort((a, b) => byName(a.vms.join(), b.vms.join()) || byName(a.volume.name, b.volume.name))

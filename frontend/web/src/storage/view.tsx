@@ -1,6 +1,7 @@
 // Pools with their volumes, SANs, shares, and the node's disks.
 import {useState} from "preact/hooks"
 import {api, hasStatus, type Schema} from "../api"
+import {OtherVolumes} from "../cluster/elsewhere"
 import {join, percent, size, to} from "../format"
 import {entries, removeEntry} from "../node/settings"
 import {may, state} from "../state"
@@ -152,6 +153,7 @@ function Pools({wanted}: {wanted: string}) {
 					)
 				}
 			</Await>
+			<OtherVolumes wanted={wanted} changes={changes} />
 		</>
 	)
 }
