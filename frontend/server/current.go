@@ -63,5 +63,5 @@ func (s *Server) awaitReport(q *http.Request, op *huma.Operation) {
 
 // definingOperations change the definitions of VMs without a task.
 var definingOperations = []string{
-	"create-vm", "create-vm-text", "change-vm", "change-vm-text", "patch-vm", "delete-vm", "delete-vm-with-disks", "unprotect-vm", "apply-settings",
+	"create-vm", "create-vm-text", "change-vm", "change-vm-text", "patch-vm", "delete-vm", "delete-vm-with-disks", "unprotect-vm", "convert-vm", "apply-settings",
 }

@@ -7,6 +7,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control"
 	"ringo/control/fault"
+	"ringo/frontend/server/auth"
 )
 
 func provisionRoutes(r *routes, c *control.Control) {
@@ -30,15 +31,15 @@ func provisionRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, onTemplate(operation(http.MethodPost, "/v1/vms/{name}/provision/check", "check-provision-from", "Show the definition of a new VM from this template or VM, or say why it would be refused")),
 		func(ctx context.Context, in *namedBody[v1.Provision]) (*body[v1.ProvisionPlan], error) {
-			n, err := provisionFrom(in)
+			n, err := provisionFrom(ctx, in)
 			if err != nil {
 				return nil, err
 			}
 			return bodyOf(c.Owners.CheckProvision(ctx, userOf(ctx), n))
 		})
-	add(r, v1.RoleOwn, onTemplate(accepted(operation(http.MethodPost, "/v1/vms/{name}/provision", "provision-vm-from", "Create a VM as a full or linked clone of this template or VM, on its node"))),
+	add(r, v1.RoleOwn, onTemplate(accepted(operation(http.MethodPost, "/v1/vms/{name}/provision", "provision-vm-from", "Create a VM as a full or linked clone of this template or VM, on its node. A template whose disks are in cluster pools is also cloned on the node that the path names, and while its own is down"))),
 		func(ctx context.Context, in *namedBody[v1.Provision]) (*body[v1.Task], error) {
-			n, err := provisionFrom(in)
+			n, err := provisionFrom(ctx, in)
 			if err != nil {
 				return nil, err
 			}
@@ -64,11 +65,14 @@ func provisionRoutes(r *routes, c *control.Control) {
 
 // provisionFrom returns the request's body, with From set to the VM that the
 // path names.
-func provisionFrom(in *namedBody[v1.Provision]) (v1.Provision, error) {
+func provisionFrom(ctx context.Context, in *namedBody[v1.Provision]) (v1.Provision, error) {
 	n := in.Body
 	if n.From != "" && n.From != in.Name {
 		return n, fault.Field("from", "found %s, and the path has %s", n.From, in.Name)
 	}
 	n.From = in.Name
+	if remote := auth.From(ctx).Lost; remote != nil { // the user's rights were checked on this one, and it may have a namesake
+		n.From = remote.Ref().Selector()
+	}
 	return n, nil
 }

@@ -30,6 +30,11 @@ func (s *Server) resolve(op *huma.Operation, q *http.Request) {
 	if err != nil {
 		ref = vmid.Ref{Name: name}
 	}
+	if err != nil && op.Extensions[onTemplateKey] != nil { // any member clones a template whose disks it reaches
+		if who.Lost = s.remoteVM(who, name); who.Lost != nil {
+			ref = who.Lost.Ref()
+		}
+	}
 	who.VM = ref
 	q.SetPathValue("name", ref.Name)
 }

@@ -47,16 +47,30 @@ func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, er
 }
 
 // standsInFor reports whether this node answers a request about a VM whose node is lost. It shows the VM from that node's
-// inventory, and it recovers the VM.
+// inventory, recovers the VM, and clones a template.
 func (s *Server) standsInFor(r *http.Request, who *auth.Identity, name string) bool {
 	operation := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/v1/vms/"+name)
 	if operation == "POST /recover" {
 		return true
 	}
-	found := slices.DeleteFunc(s.control.Locator.Remote(name), func(v locate.Remote) bool { return !who.Sees(v.Tags) })
-	if len(found) != 1 || operation != "GET " && (operation != "GET /text" || found[0].Partial) {
+	found := s.remoteVM(who, name)
+	switch {
+	case found == nil:
 		return false
+	case operation == "POST /provision", operation == "POST /provision/check":
+		return found.Template
+	case operation == "GET ", operation == "GET /text" && !found.Partial:
+		who.Lost = found
+		return true
 	}
-	who.Lost = &found[0]
-	return true
+	return false
+}
+
+// remoteVM returns the VM of another member that a name means to a user. It returns nil if there is none, or several.
+func (s *Server) remoteVM(who *auth.Identity, name string) *locate.Remote {
+	found := slices.DeleteFunc(s.control.Locator.Remote(name), func(v locate.Remote) bool { return !who.Sees(v.Tags) })
+	if len(found) != 1 {
+		return nil
+	}
+	return &found[0]
 }

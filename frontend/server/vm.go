@@ -50,9 +50,8 @@ func vmRoutes(r *routes, c *control.Control) {
 				return bodyOf(vms.WithoutCounters(visible(ctx, c.Locator.Describe(*lost))), nil)
 			}
 			d, err := c.VMs.Details(in.Name)
-			if owner := auth.From(ctx).Unheard; d.Protected && len(owner) == 1 {
-				markPartial(ctx, owner)
-				c.Locator.MarkOwnerLost(&d.VM, owner[0])
+			if silent := auth.From(ctx).Unheard; c.Locator.MarkOwnerLost(&d.VM, silent) {
+				markPartial(ctx, silent)
 			}
 			d.VM = visible(ctx, d.VM)
 			return bodyOf(d, err)

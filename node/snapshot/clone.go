@@ -45,7 +45,10 @@ type Clone struct {
 	live       bool              // the VM runs, so the clone takes a snapshot of it
 	leftOut    []int             // disks that the snapshot lacks
 	notes      []string
-	of         *vm.VM
+	original   string // its name
+	of         *vm.VM // nil if remote is set
+	remote     *RemoteTemplate
+	marks      map[string]volumeMark // of the remote template's volumes, when the clone was planned
 	release    func()
 	end        func() error // of the visit
 	name       string
@@ -80,7 +83,7 @@ func (cl *Clones) Clone(of, name string, o CloneOptions) (*Clone, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Clone{clones: cl, snapshots: cl.snapshots, env: cl.env, options: o, of: v, end: sync.OnceValue(end), name: name}
+	c := &Clone{clones: cl, snapshots: cl.snapshots, env: cl.env, options: o, original: v.Name(), of: v, end: sync.OnceValue(end), name: name}
 	if c.live = o.Snapshot == "" && v.Machine().State() == hv.StateRunning; c.live || o.Snapshot != "" {
 		c.release = cl.snapshots.jobs.begin(of) // the snapshot does not expire meanwhile
 	} else if c.release, err = v.Hold(); err != nil {
@@ -167,7 +170,10 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 			}
 		}
 	}()
-	state := c.of.Machine().State()
+	state := hv.StateCreated
+	if c.remote == nil {
+		state = c.of.Machine().State()
+	}
 	if c.live && len(c.volumes) > 0 {
 		name, err := c.snapshot(ctx)
 		if err != nil {
@@ -181,10 +187,14 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 		if c.about, err = c.snapshots.about(c.of.Name(), name); err != nil {
 			return err
 		}
-	} else if c.about == nil && (vm.IsOn(state) || c.of.IsHibernated()) && len(c.volumes) > 0 {
+	} else if c.remote == nil && c.about == nil && (vm.IsOn(state) || c.of.IsHibernated()) && len(c.volumes) > 0 {
 		c.notes = append(c.notes, CrashConsistent)
 	}
-	if err := c.clones.seal(c.of.Name(), c.volumes); err != nil {
+	// Both checks are needed: the first keeps the seal off a VM's disk, and the second covers the time of the copy.
+	if err := c.confirmRemote(ctx); err != nil {
+		return err
+	}
+	if err := c.seal(); err != nil {
 		return err
 	}
 	done := uint64(0)
@@ -200,6 +210,9 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 		}
 		made = append(made, x)
 	}
+	if err := c.confirmRemote(ctx); err != nil {
+		return err
+	}
 	content, err := c.nvram()
 	if err = errors.Join(err, c.end()); err != nil {
 		return err
@@ -210,7 +223,7 @@ func (c *Clone) Run(ctx context.Context, progress func(done uint64)) (err error)
 	if err := c.setNVRAM(content); err != nil {
 		return errors.Join(err, c.env.Editor.Delete(c.name, store.Any))
 	}
-	c.env.Log.Infof("VM %s: cloned from %s", c.name, c.of.Name())
+	c.env.Log.Infof("VM %s: cloned from %s", c.name, c.original)
 	return nil
 }
 
@@ -232,6 +245,9 @@ func (c *Clone) snapshot(ctx context.Context) (name string, err error) {
 func (c *Clone) nvram() ([]byte, error) {
 	if c.about != nil {
 		return c.about.NVRAM, nil
+	}
+	if c.remote != nil {
+		return c.env.Pools.OpenNVRAM(c.remote.NVRAM)
 	}
 	return c.of.NVRAM().Get()
 }

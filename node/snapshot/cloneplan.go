@@ -46,6 +46,10 @@ func (c *Clone) plan() error {
 
 // readSource sets the definition that is cloned, and returns its text.
 func (c *Clone) readSource() (text []byte, err error) {
+	if c.remote != nil {
+		c.source = c.remote.Definition
+		return c.remote.Text, nil
+	}
 	if c.live {
 		c.source = c.of.Definition() // as TextInEffect has it
 		text, err = c.env.VMs.TextInEffect(c.of)
@@ -112,7 +116,7 @@ func (c *Clone) copyName(in, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	rest, ok := strings.CutPrefix(name, c.of.Name())
+	rest, ok := strings.CutPrefix(name, c.original)
 	if !ok {
 		rest = "-" + name
 	}
@@ -177,7 +181,7 @@ func (c *Clone) adapt(path string, value *yaml.Node) {
 
 // copies reports whether the clone gets a key of the original.
 func (c *Clone) copies(path string, value *yaml.Node) bool {
-	if path == "cloud-init.hostname" && value.Value == bundle.HostName(c.of.Name()) {
+	if path == "cloud-init.hostname" && value.Value == bundle.HostName(c.original) {
 		return false // the default then names the clone's guest after the clone
 	}
 	return bundle.SettingAt(path).Clone.Copies(c.source.Template)

@@ -15,30 +15,39 @@ import (
 // clone seals that volume.
 
 // seal seals the cluster volumes of a template that get linked clones.
-func (cl *Clones) seal(template string, volumes []copied) error {
-	cl.sealing.Lock()
-	defer cl.sealing.Unlock()
-	for _, x := range volumes {
-		p := cl.env.Pools.SlabPool(x.from)
-		if x.kind != storage.Linked || p == nil || cl.env.Pools.IsSealed(x.from) {
+func (c *Clone) seal() error {
+	c.clones.sealing.Lock()
+	defer c.clones.sealing.Unlock()
+	for _, x := range c.volumes {
+		p := c.env.Pools.SlabPool(x.from)
+		if x.kind != storage.Linked || p == nil || c.env.Pools.IsSealed(x.from) {
 			continue
 		}
 		// A sealed volume gets no new base of a backup, and cannot lose the last one while it has readers.
-		all, err := cl.snapshots.List(template)
-		for i := 0; i < len(all) && err == nil; i++ {
-			if all[i].Backup {
-				err = cl.snapshots.Delete(template, all[i].Name)
-			}
-		}
+		err := c.deleteBases()
 		_, name, _ := strings.Cut(x.from, "/")
 		if err == nil {
 			err = p.Seal(name)
 		}
-		if err != nil {
-			return fmt.Errorf("template %s: %w", template, err)
+		if err != nil && !c.env.Pools.IsSealed(x.from) { // another node may have sealed it meanwhile
+			return fmt.Errorf("template %s: %w", c.original, err)
 		}
 	}
 	return nil
+}
+
+// deleteBases deletes the snapshots that backups have left of a template.
+func (c *Clone) deleteBases() error {
+	if c.remote != nil {
+		return c.deleteRemoteBases()
+	}
+	all, err := c.snapshots.List(c.original)
+	for i := 0; i < len(all) && err == nil; i++ {
+		if all[i].Backup {
+			err = c.snapshots.Delete(c.original, all[i].Name)
+		}
+	}
+	return err
 }
 
 // CheckTemplate returns why a VM with this definition cannot become a template, or nil.

@@ -14,6 +14,8 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/user/users"
+	"ringo/control/vm/vms"
+	"ringo/internal/vmid"
 )
 
 // Usage returns an owner's quota, and how much of it the owner's VMs use. VMs count whether they are on or off.
@@ -41,6 +43,9 @@ func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error
 		if v.Protected { // its volumes are in cluster pools
 			at = ""
 		} else if sizes[at] == nil || v.State == v1.StateUnknown {
+			at, d = "", m.sharedDefinition(&v)
+		}
+		if d == nil {
 			return q, errcode.PeerFailed.New("the quota cannot be counted while the node "+v.Node+" does not answer", "try again later")
 		}
 		q.Used.VCPUs += d.VCPUs
@@ -50,6 +55,23 @@ func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error
 		}
 	}
 	return q, nil
+}
+
+// sharedDefinition returns the definition of a VM whose node does not answer. It returns nil if that is not known, or if
+// the VM has a volume whose size only its node knows.
+func (m *Manager) sharedDefinition(v *v1.VM) *v1.Definition {
+	if v.ID == "" {
+		return nil
+	}
+	found := m.Locator.Remote(vmid.ID(v.ID).Selector())
+	if len(found) != 1 {
+		return nil
+	}
+	d, err := m.Node.VMs.Validate(found[0].Name, []byte(found[0].Definition))
+	if err != nil || m.Node.VMs.CheckPortable(d) != nil {
+		return nil
+	}
+	return new(vms.Definition(d))
 }
 
 // memoryOf returns the memory that a VM counts for, including hot-added memory.
@@ -136,17 +158,17 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 	if t := m.creating[u.Name]; t != nil && t.Status().State == v1.TaskRunning { // the quota does not count that VM yet
 		return plan, errcode.Conflict.New("another VM of "+u.Name+" is being created", "wait for that task")
 	}
-	template, err := m.VMs.Find(n.From)
+	template, err := m.Editor.Original(n.From)
 	if err != nil {
 		return plan, err
 	}
-	if !template.Latest().Template {
-		return plan, forbid("an owner creates VMs only from templates, and " + n.From + " is none")
+	if !template.Template {
+		return plan, forbid("an owner creates VMs only from templates, and " + template.Name + " is none")
 	}
 	if err := restrict(u, n); err != nil {
 		return plan, err
 	}
-	if err := m.keepFirewall(u, n, m.Node.VMs.Stored(n.From)); err != nil {
+	if err := m.keepFirewall(u, n, template); err != nil {
 		return plan, err
 	}
 	q, err := m.Usage(ctx, u)
@@ -172,7 +194,7 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 		}
 	}
 	more, sizes, first := v1.Resources{VCPUs: d.VCPUs, Memory: d.Memory}, sizesOf(m.Volumes.List()), n.Disk
-	for _, k := range template.Latest().Disks {
+	for _, k := range template.Disks {
 		if k.Volume != "" {
 			more.Space, first = more.Space+max(sizes[k.Volume], first), 0
 		}

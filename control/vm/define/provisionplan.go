@@ -16,7 +16,6 @@ import (
 	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/internal/lazyregexp"
-	"ringo/node/snapshot"
 )
 
 // Defaults of a v1.Provision.
@@ -148,7 +147,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 				return nil, nil, err
 			}
 		}
-		if p.clone, err = p.Node.Clones.Clone(p.From, p.Name, snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt}); err != nil {
+		if p.clone, err = p.planClone(); err != nil {
 			return nil, nil, fault.Field("from", "%s", fault.Summary(err))
 		}
 		if p.fromTemplate() {
@@ -316,7 +315,7 @@ func (p *provisioning) checkVolumes(uploaded bool) error {
 	}
 	if p.clone != nil {
 		if source = p.clone.Original(p.disk); source == "" && p.Disk != 0 {
-			return fault.Field("disk", "the VM %s has no volume", p.From)
+			return fault.Field("disk", "the VM %s has no volume", p.clone.Source().Name)
 		}
 	} else if p.Upload == v1.UploadImage {
 		source = p.upload

@@ -93,7 +93,12 @@ func (l *Locator) nodeOfOwner(ctx context.Context, owner string) (node string, s
 }
 
 // MarkOwnerLost completes the description of an HA VM that NodeOf has left to this node because its owner is lost.
-func (l *Locator) MarkOwnerLost(x *v1.VM, owner string) {
+// silent is the result of NodeOf. It reports whether x is such a VM.
+func (l *Locator) MarkOwnerLost(x *v1.VM, silent []string) bool {
+	if !x.Protected || len(silent) != 1 {
+		return false
+	}
+	owner := silent[0]
 	x.Node = owner
 	x.State = v1.StateUnknown
 	x.Reason = reasonSilent
@@ -102,6 +107,7 @@ func (l *Locator) MarkOwnerLost(x *v1.VM, owner string) {
 	if why != "" {
 		x.Status.Reason += "; it " + why
 	}
+	return true
 }
 
 // List returns the VMs on all members that the user may see. Each member is asked in that user's name.

@@ -36,7 +36,7 @@ type Identity struct {
 	Unheard []string // the members that were asked for the request's VM, but did not answer
 	// VM is the VM in the path of the request, as it was resolved when the request arrived.
 	VM vmid.Ref
-	// Lost is set if that VM's node does not answer, and this node shows the VM in its place.
+	// Lost is set if this node answers from another member's inventory: it shows the VM of a lost node, or clones a template.
 	Lost  *locate.Remote
 	Token string // the name of the token, or its ID
 	TOTP  bool   // a login needs a one-time code

@@ -144,7 +144,8 @@ const words: Record<string, string | null> = {
 	"protect-fault-tolerant": "first choose Protect (HA) in the VM's menu More",
 	"readd-disk":
 		"to reuse it, remove it from the pool under Storage, choose Add a disk, and confirm that its data is lost",
-	"recover-before-removal": "first open each of these VMs and choose Start on another node, or confirm the loss in the dialog",
+	"recover-before-removal":
+		"first open each of these VMs and choose Start on another node, or confirm the loss in the dialog",
 	"recover-unfenced": "make sure that its node is off, and then confirm that in the dialog",
 	"recover-vm": "if that node stays away, open the VM and choose Start on another node",
 	"reduce-failover-capacity": "make room, or turn Admission control off under Cluster",

@@ -89,7 +89,9 @@ export async function remove({name}: Member): Promise<void> {
 						["Volumes without another copy", lost.volumes?.join(", ")],
 					]}
 				/>
-				{lost.recoverable && <Hint>To keep a VM with shared disks, first open it and choose Start on another node.</Hint>}
+				{lost.recoverable && (
+					<Hint>To keep a VM with shared disks, first open it and choose Start on another node.</Hint>
+				)}
 				{lost["needs-force"] && f.check("force", "Give these up")}
 			</>
 		),

@@ -16,20 +16,17 @@ type Ask<T> = (options: {query: {cluster: true}; onMissing: (nodes: string[]) =>
 // when a member comes or goes.
 function useCluster<T>(ask: Ask<T>, changes: unknown) {
 	const others = state.cluster?.members.filter(m => !m.witness && m.name !== state.node?.name) ?? []
-	return useLoad(
-		async (): Promise<Listed<T> | undefined> => {
-			if (!others.length) return undefined
-			let missing: string[] = []
-			try {
-				const all = await ask({query: {cluster: true}, onMissing: nodes => (missing = nodes)})
-				return {all, missing}
-			} catch (e) {
-				if (hasStatus(e, 422)) return undefined // an older node of the cluster lists only its own
-				throw e
-			}
-		},
-		[changes, others.map(m => `${m.name} ${!m.problem}`).join()],
-	)
+	return useLoad(async (): Promise<Listed<T> | undefined> => {
+		if (!others.length) return undefined
+		let missing: string[] = []
+		try {
+			const all = await ask({query: {cluster: true}, onMissing: nodes => (missing = nodes)})
+			return {all, missing}
+		} catch (e) {
+			if (hasStatus(e, 422)) return undefined // an older node of the cluster lists only its own
+			throw e
+		}
+	}, [changes, others.map(m => `${m.name} ${!m.problem}`).join()])
 }
 
 export const useClusterNetworks = (changes: unknown) =>

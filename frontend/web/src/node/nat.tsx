@@ -75,10 +75,7 @@ export const NAT = ({nat: n, whole}: {nat: Schema["NAT"]; whole?: Schema["NAT"]}
 			])}
 		/>
 		{n.forwards.length > 0 && (
-			<Table
-				head={["Port forward", "Target", "Connections so far"]}
-				rows={n.forwards.map(f => forwardRow(f, whole))}
-			/>
+			<Table head={["Port forward", "Target", "Connections so far"]} rows={n.forwards.map(f => forwardRow(f, whole))} />
 		)}
 	</>
 )

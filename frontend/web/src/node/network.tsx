@@ -261,7 +261,11 @@ export function NetworkView() {
 										)
 									}
 								>
-									<Ports network={n} entry={entry} whole={everywhere.data?.all.find(x => x.cluster && x.name === n.name)} />
+									<Ports
+										network={n}
+										entry={entry}
+										whole={everywhere.data?.all.find(x => x.cluster && x.name === n.name)}
+									/>
 								</Section>
 							)
 						})}

@@ -1,6 +1,6 @@
 // The dialog that creates a VM with its disk.
 
-import {any, api, finished, hasStatus, inPool, Refused, type Schema} from "../api"
+import {any, api, finished, hasStatus, inPool, Refused, type Schema, serving} from "../api"
 import {GiB, isTemplate, lines, MiB, size, to, words} from "../format"
 import {poll, state, visit} from "../state"
 import {choicesOf, gapsOf, type Library, library, offers, sharePrefix} from "../storage/library"
@@ -114,16 +114,18 @@ const isClone = (v: Values): boolean => v.source === "from" || v.source === "fro
 const mayUnattend = (v: Values): boolean =>
 	isClone(v) ? v.source === "from-template" && v.windowsTemplate : v.os === "windows"
 
-// originals are the templates, or the VMs, of the whole cluster.
-const originals = (templates: boolean) => allVMs().filter(vm => vm.state !== "unknown" && isTemplate(vm) === templates)
+// originals are the templates, or the VMs, of the whole cluster. A template does not need its node.
+const originals = (templates: boolean) =>
+	allVMs().filter(vm => isTemplate(vm) === templates && (templates || vm.state !== "unknown"))
 
-// nodeOfOriginal returns the node that has the VM to clone. The new VM is
-// created there.
+// nodeOfOriginal returns the node that has the original, unless that is the shown node or does not answer.
 const nodeOfOriginal = (v: Values): string | undefined =>
-	state.vms.has(v.from) ? undefined : allVMs().find(vm => vm.name === v.from)?.node || undefined
+	state.vms.has(v.from)
+		? undefined
+		: allVMs().find(vm => vm.name === v.from && vm.state !== "unknown")?.node || undefined
 
 const nodeOfNew = (v: Values): string | undefined =>
-	isClone(v) ? nodeOfOriginal(v) : v.node === state.node?.name ? undefined : v.node
+	v.source === "from" ? nodeOfOriginal(v) : v.node === state.node?.name ? undefined : v.node
 
 const guestFields = (f: Form<Values>, unchanged: string) => (
 	<>
@@ -150,11 +152,18 @@ const guestOf = (v: Values) => ({
 })
 
 // valuesFromTemplate returns the form's values that depend on the template,
-// such as whether it uses cloud-init.
+// such as whether it uses cloud-init. The new VM's node is the template's, unless the user has chosen another.
 async function valuesFromTemplate(v: Values): Promise<Partial<Values>> {
-	const {definition} = await api("GET /v1/vms/{name}", {name: v.from, node: nodeOfOriginal(v)})
+	const own = nodeOfOriginal(v)
+	// A request that names no node is also answered while the template's node is down.
+	const {definition} = await api("GET /v1/vms/{name}", {
+		name: v.from,
+		node: state.vms.has(v.from) ? undefined : (own ?? serving),
+	})
 	const init = definition["cloud-init"]
+	const follows = own && v.node === state.node?.name
 	return {
+		...(follows && {node: own, place: await placeOf(own), clonePool: "", cloneNetwork: ""}),
 		windowsTemplate: definition.os === "windows",
 		autostart: !!definition.autostart,
 		cloudInit: !!init && !init["user-data"] && !init["user-data-file"],
@@ -242,6 +251,8 @@ function nodeField(f: Form<Values>) {
 							place,
 							iso: "",
 							template: "",
+							clonePool: "",
+							cloneNetwork: "",
 							pool: keep(pool, place.r.pools, ""),
 							network: keep(network, place.r.networks, "none"),
 						}),
@@ -279,7 +290,7 @@ function fields(f: Form<Values>) {
 			<fieldset>
 				<legend>General</legend>
 				{f.text("name", "Name", asName)}
-				{!isClone(v) && nodeField(f)}
+				{v.source !== "from" && nodeField(f)}
 				{source}
 				{v.source.startsWith("upload") &&
 					f.files("files", "File", {
@@ -314,7 +325,7 @@ function fields(f: Form<Values>) {
 							required: true,
 							onChange: from => void valuesFromTemplate({...v, from}).then(f.set, say),
 							help: originals(true).length
-								? nodeOfOriginal(v) && `The VM is made on the template's node, ${nodeOfOriginal(v)}.`
+								? state.cluster && "Another node than the template's own needs the template's disks in a cluster pool."
 								: "There is none yet. Convert a stopped VM under More.",
 						},
 					)}

@@ -1,8 +1,8 @@
 // What the owner of some VMs does without seeing pools, networks and backup targets.
 
-import {any, api, finished, type Schema} from "../api"
+import {any, api, finished, type Schema, serving} from "../api"
 import {isTemplate, lines, moment, size, to, words} from "../format"
-import {changed, poll, state} from "../state"
+import {changed, poll, state, visit} from "../state"
 import {sharePrefix} from "../storage/library"
 import {dialog} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -32,17 +32,20 @@ export async function createOwn(from?: string): Promise<void> {
 		tags = state.session?.tags ?? []
 	if (!usage.quota.vcpus) throw new Error("You have no quota for new VMs. Ask an administrator.")
 	if (!templates[0]) throw new Error("No template has one of your tags. Ask an administrator.")
-	const sizeOf = (name: string) => {
+	const nodes = state.cluster?.members.filter(m => !m.witness && !m.problem && !m.away).map(m => m.name) ?? []
+	const valuesOf = (name: string) => {
 		const template = templates.find(t => t.name === name)!
-		return {from: name, vcpus: String(template.vcpus), memory: template.memory}
+		const node = [template.node, state.node?.name ?? ""].find(n => nodes.includes(n)) ?? nodes[0] ?? ""
+		return {from: name, node, vcpus: String(template.vcpus), memory: template.memory}
 	}
-	let name = ""
+	let name = "",
+		node = serving
 	const done = await dialog({
 		title: "New VM",
 		yes: "Create",
 		values: {
 			name: "",
-			...sizeOf(from ?? templates[0].name),
+			...valuesOf(from ?? templates[0].name),
 			disk: 0,
 			network: networks[0] ?? "none",
 			tag: tags[0] ?? "",
@@ -61,8 +64,9 @@ export async function createOwn(from?: string): Promise<void> {
 					"from",
 					"Template",
 					templates.map(t => t.name),
-					{onChange: name => f.set(sizeOf(name))},
+					{onChange: name => f.set(valuesOf(name))},
 				)}
+				{nodes.length > 1 && f.select("node", "Node", nodes)}
 				<div class="pair">
 					{f.number("vcpus", "vCPUs", ...ranges.vcpus, {required: true})}
 					{f.size("memory", "Memory", memoryStep, {required: true})}
@@ -90,7 +94,8 @@ export async function createOwn(from?: string): Promise<void> {
 			</>
 		),
 		async submit(v) {
-			const node = templates.find(t => t.name === v.from)?.node || undefined
+			// Without a choice, the node that serves the page finds the template.
+			node = nodes.length > 1 ? v.node : serving
 			name = v.name
 			const {id} = await api("POST /v1/vms/{name}/provision", {
 				name: v.from,
@@ -114,7 +119,8 @@ export async function createOwn(from?: string): Promise<void> {
 	})
 	if (!done) return
 	await poll()
-	location.hash = to("vms", name)
+	if (node) visit(node, to("vms", name))
+	else location.hash = to("vms", name)
 }
 
 export async function insertOwn({name}: VM, drive: number): Promise<void> {
