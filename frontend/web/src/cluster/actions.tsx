@@ -2,7 +2,7 @@
 import {api, finished, hasStatus, type Schema} from "../api"
 import {percent, size} from "../format"
 import {state} from "../state"
-import {ask, dialog, warn} from "../ui/dialog"
+import {ask, dialog} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {Facts, Hint, Table} from "../ui/parts"
