@@ -173,7 +173,7 @@ func New(c Config) *Control {
 		Scheduler: scheduler,
 	}
 	x.Exports = &exports.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, VMs: x.VMs}
-	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables}
+	x.Locator = &locate.Locator{Node: n, Cluster: cluster, VMs: x.VMs, Tables: x.Tables, HasReplica: replicas.Has}
 	x.Audit = &auditlog.Reader{Node: n, Cluster: cluster, Tasks: l.Tasks, Locator: x.Locator}
 	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs, Locator: x.Locator}
 	x.Host = &host.Host{

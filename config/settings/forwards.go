@@ -7,8 +7,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// RenameForwardTarget changes the port forwards that lead to the VM from, so that they lead to the VM to. It changes
-// only the networks that wanted accepts, including their values for single nodes. It returns the changed networks.
+// RenameForwardTarget changes the port forwards that lead to the VM from, so that they lead to the VM to. If to is
+// empty, it removes them. It changes only the networks that wanted accepts, including their values for single nodes. It
+// returns the changed networks.
 func (t *Tree) RenameForwardTarget(from, to string, wanted func(network string) bool) (changed []string) {
 	for _, network := range content(value(t.top, "networks")) {
 		lists := []*yaml.Node{value(network, "forwards")}
@@ -17,26 +18,46 @@ func (t *Tree) RenameForwardTarget(from, to string, wanted func(network string) 
 			lists = append(lists, value(value(nodes, node.Value), "forwards"))
 		}
 		name := nameOf(network)
-		for _, scalar := range scalarsOf(lists) {
-			if text := withTarget(scalar.Value, from, to); text != scalar.Value && wanted(name) {
-				scalar.Value = text
-				changed = append(changed, name)
+		for _, list := range lists {
+			if !slices.ContainsFunc(scalarsOf(list), func(n *yaml.Node) bool { return leadsTo(n.Value, from) }) || !wanted(name) {
+				continue
+			}
+			changed = append(changed, name)
+			if to == "" {
+				removeTarget(list, from)
+				continue
+			}
+			for _, scalar := range scalarsOf(list) {
+				scalar.Value = withTarget(scalar.Value, from, to)
 			}
 		}
 	}
 	return slices.Compact(changed)
 }
 
-// scalarsOf returns the scalars of values that are each a scalar, a list of scalars, or nil.
-func scalarsOf(values []*yaml.Node) (all []*yaml.Node) {
-	for _, v := range values {
-		if v != nil && v.Kind == yaml.ScalarNode {
-			all = append(all, v)
-		} else if v != nil {
-			all = append(all, v.Content...)
-		}
+// scalarsOf returns the scalars of a value that is a scalar, a list of scalars, or nil.
+func scalarsOf(v *yaml.Node) []*yaml.Node {
+	switch {
+	case v == nil:
+		return nil
+	case v.Kind == yaml.ScalarNode:
+		return []*yaml.Node{v}
 	}
-	return all
+	return v.Content
+}
+
+func leadsTo(forwards, vm string) bool { return withTarget(forwards, vm, "") != forwards }
+
+// removeTarget removes the forwards to a VM from a list. An empty list stays, since for a single node it replaces the
+// network's.
+func removeTarget(list *yaml.Node, vm string) {
+	if list.Kind == yaml.ScalarNode {
+		for _, forward := range strings.Split(list.Value, ",") {
+			list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(forward)})
+		}
+		list.Kind, list.Style, list.Tag, list.Value = yaml.SequenceNode, yaml.FlowStyle, "", ""
+	}
+	list.Content = slices.DeleteFunc(list.Content, func(n *yaml.Node) bool { return leadsTo(n.Value, vm) })
 }
 
 // withTarget replaces a target in a text of forwards such as "tcp/80=web, tcp/2222=web:22". The rest keeps its spelling.

@@ -27,3 +27,19 @@ func TestForwardsFollowARename(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, strings.ReplaceAll(text, "NAME", "shop"), string(got))
 }
+
+func TestForwardsAreRemoved(t *testing.T) {
+	tree, err := Read([]byte(`networks:
+- name: web
+  forwards: tcp/80=web, tcp/81=web2
+  nodes:
+    a:
+      forwards: [udp/53=web:53]
+`))
+	require.NoError(t, err)
+	require.Equal(t, []string{"web"}, tree.RenameForwardTarget("web", "", func(string) bool { return true }))
+	got, err := tree.Text()
+	require.NoError(t, err)
+	require.Contains(t, string(got), "forwards: [tcp/81=web2]\n")
+	require.Contains(t, string(got), "forwards: []\n")
+}

@@ -11,7 +11,7 @@ import (
 )
 
 // RenameForwardTarget lets the port forwards to a VM follow its rename, in the cluster's settings and in this node's own
-// networks. It returns the networks that it has changed. It writes nothing unless a forward has the old name.
+// networks. If to is empty, it removes them. It returns the networks that it has changed. It writes nothing unless a forward has the old name.
 //
 // hasNamesake says that another VM still has the old name. The cluster's forwards may mean either, so they stay.
 func (d *Definitions) RenameForwardTarget(ctx context.Context, u users.User, from, to string, hasNamesake bool) (changed []string, err error) {

@@ -67,3 +67,9 @@ func (c *Catalog) Using(secret string) (users []string) {
 	}
 	return users
 }
+
+// Has reports whether a replica has a name.
+func (c *Catalog) Has(name string) bool {
+	_, ok := c.definitions.Get(name)
+	return ok
+}

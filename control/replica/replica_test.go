@@ -84,6 +84,8 @@ func TestReplicaFollowsItsSource(t *testing.T) {
 		}
 		_, err := standby.c.VMs().Define(ctx, v1.NewDefinition{Text: "name: x\nmemory: 8M\nkernel: talk\ndisks: [{volume: " + all[0] + "}]"})
 		require.ErrorContains(t, err, "belongs to the replica db")
+		_, err = standby.c.VMs().Define(ctx, v1.NewDefinition{Text: "name: db\nmemory: 8M\nkernel: talk\n"})
+		require.ErrorContains(t, err, "there is a replica db")
 		_, err = standby.c.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
 		require.Error(t, err)
 		_, err = standby.c.Secrets().Delete(ctx, "far")

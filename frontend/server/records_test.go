@@ -152,6 +152,14 @@ func TestTheForwardsOfAClusterFollowARename(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, shared.Text, "tcp/8000=shop:80")
 	require.Contains(t, shared.Text, "tcp/8001=web2:80")
+
+	_, err = ann.VMs().Act(ctx, "shop", client.Any, v1.ActionStop)
+	require.NoError(t, err)
+	require.NoError(t, ann.VMs().Delete(ctx, "shop", client.Any))
+	shared, err = ann.Settings().Shared(ctx)
+	require.NoError(t, err)
+	require.NotContains(t, shared.Text, "tcp/8000", "the next VM of that name must not get it")
+	require.Contains(t, shared.Text, "tcp/8001=web2:80")
 }
 
 func TestTheForwardsOfASingleNodeFollowARename(t *testing.T) {

@@ -53,6 +53,7 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 	if err := s.deleteVM(ctx, v); err != nil {
 		return nil, err
 	}
+	s.removeForwards(ctx, v)
 	for i := range all {
 		if v := &all[i]; v.Kept == "" {
 			v.Kept = fault.Summary(s.Volumes.Delete(v.Name, nil))

@@ -71,7 +71,7 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 // checkRestoredName checks that the name of a restored VM is free, or that of the same VM on a lost node. In that case
 // it returns the lost VM.
 func (s *Editor) checkRestoredName(ctx context.Context, r v1.RestoreVM) (*locate.Remote, error) {
-	taken := s.Locator.CheckNameFree(ctx, r.Name)
+	taken := s.Locator.CheckNoVM(ctx, r.Name)
 	same := func(v locate.Remote) bool { return string(v.Identity.ID()) == r.Identity.ID }
 	if taken == nil || !slices.ContainsFunc(s.Locator.Remote(r.Name), same) {
 		return nil, taken

@@ -9,6 +9,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/configuration"
 	"ringo/control/event"
+	"ringo/control/fault"
 	"ringo/control/node/host"
 	"ringo/control/snapshots"
 	"ringo/control/task"
@@ -92,7 +93,11 @@ func (s *Editor) DeleteVM(ctx context.Context, name string, discardTPM bool, pre
 	if err := checkNoTPM(v, discardTPM); err != nil {
 		return err
 	}
-	return s.deleteVM(ctx, v)
+	if err := s.deleteVM(ctx, v); err != nil {
+		return err
+	}
+	s.removeForwards(ctx, v)
+	return nil
 }
 
 // Remove deletes a stopped VM that the node itself created, even if it has a TPM.
@@ -113,6 +118,22 @@ func (s *Editor) deleteVM(ctx context.Context, v *vms.Stored) error {
 	s.Node.Snapshots.DeleteBackups(v.Name, identity)
 	s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: v.Name}.Key())
 	return nil
+}
+
+// removeForwards removes the port forwards to a deleted VM, which would otherwise lead to the next VM of its name.
+func (s *Editor) removeForwards(ctx context.Context, deleted *vms.Stored) {
+	if deleted.ID == "" { // below level 0.5 a VM is its name
+		return
+	}
+	other, found := s.Locator.Resolve(deleted.Name)
+	hasNamesake := found && string(other.ID) != deleted.ID
+	networks, err := s.Definitions.RenameForwardTarget(context.WithoutCancel(ctx), s.Cluster.SystemUser(), deleted.Name, "", hasNamesake)
+	for _, network := range networks {
+		s.Node.Log.Infof("VM %s: the port forwards of network %s to it are removed", deleted.Name, network)
+	}
+	if err != nil {
+		s.Node.Log.Warnf("VM %s: port forwards still lead to its name, so remove them by hand: %s", deleted.Name, fault.Summary(err))
+	}
 }
 
 // lookupStopped returns a VM that is off and in no other operation.

@@ -24,6 +24,8 @@ type Locator struct {
 	Cluster *peers.Cluster
 	VMs     *vms.Manager
 	Tables  *replicated.Tables
+	// HasReplica reports whether a replica has a name.
+	HasReplica func(name string) bool
 }
 
 // NodeOf returns the other member that has a VM. It returns "" if this node should handle the request: because it

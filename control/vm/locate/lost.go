@@ -85,11 +85,19 @@ func outlineOf(node string, v *state.LocalVM) v1.VM {
 	return x
 }
 
-// CheckNameFree fails if a VM of any member or an HA VM has a name. Every way of making or renaming a VM
-// calls it.
+// CheckNameFree fails if an HA VM, a VM of any member or a replica has a name. Every way of making or renaming a VM
+// calls it, except that a restore and a promotion may take a replica's name.
 //
 // A member that is cut off may still give the name to a VM of its own. The two are then namesakes.
 func (l *Locator) CheckNameFree(ctx context.Context, name string) error {
+	if err := l.CheckNoVM(ctx, name); err != nil || !l.HasReplica(name) {
+		return err
+	}
+	return errcode.Exists.New("there is a replica "+name+", whose promotion needs that name", "choose another name")
+}
+
+// CheckNoVM fails if an HA VM or a VM of any member has a name.
+func (l *Locator) CheckNoVM(ctx context.Context, name string) error {
 	if _, absent := l.Node.VMs.Identity(name); absent == nil {
 		return fmt.Errorf("VM %s: %w", name, vm.ErrExists)
 	}
