@@ -7,7 +7,7 @@ import "time"
 type HealthProblem struct {
 	Kind     string `json:"kind"`
 	Object   string `json:"object,omitempty" doc:"a type and a name, such as vm web; none: the node"`
-	VMID string `json:"vm-id,omitempty" doc:"the ID of the VM that object names"`
+	VMID     string `json:"vm-id,omitempty" doc:"the ID of the VM that object names"`
 	Severity string `json:"severity" enum:"warning,critical"`
 	Cluster  bool   `json:"cluster,omitempty" doc:"the object is the cluster's, so other nodes may report the same"`
 	Text     string `json:"text"`
@@ -19,7 +19,7 @@ type Alert struct {
 	ID       string    `json:"id" doc:"the same from the raise to the clear"`
 	Kind     string    `json:"kind"`
 	Object   string    `json:"object" doc:"a type and a name, such as vm web"`
-	VMID string `json:"vm-id,omitempty" doc:"the ID of the VM that object names"`
+	VMID     string    `json:"vm-id,omitempty" doc:"the ID of the VM that object names"`
 	Node     string    `json:"node,omitempty" doc:"the node that has the problem; none: the cluster"`
 	Severity string    `json:"severity" enum:"warning,critical"`
 	Text     string    `json:"text"`
@@ -122,7 +122,7 @@ type Silence struct {
 	ID      string    `json:"id"`
 	Kind    string    `json:"kind,omitempty"`
 	Object  string    `json:"object,omitempty"`
-	VMID string `json:"vm-id,omitempty" doc:"the ID of the VM that object names; the silence follows that VM through renames"`
+	VMID    string    `json:"vm-id,omitempty" doc:"the ID of the VM that object names; the silence follows that VM through renames"`
 	Node    string    `json:"node,omitempty"`
 	Until   time.Time `json:"until"`
 	Comment string    `json:"comment,omitempty"`

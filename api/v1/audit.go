@@ -32,7 +32,7 @@ type AuditEntry struct {
 	Action  string    `json:"action" doc:"the operation's ID in this description, a command of the console, or task"`
 	Object  string    `json:"object,omitempty"`
 	VM      string    `json:"vm,omitempty" doc:"the present name of the VM that it concerns; object has the name at the time"`
-	VMID string `json:"vm-id,omitempty" doc:"that VM's ID"`
+	VMID    string    `json:"vm-id,omitempty" doc:"that VM's ID"`
 	Detail  string    `json:"detail,omitempty" doc:"arguments, or the result of a task"`
 	Result  string    `json:"result" enum:"done,started,refused,failed,canceled"`
 	Error   string    `json:"error,omitempty"`

@@ -18,7 +18,7 @@ type Task struct {
 	ID      string     `json:"id"`
 	What    string     `json:"what" doc:"such as: import main/web"`
 	VM      string     `json:"vm,omitempty" doc:"the present name of the VM that it concerns"`
-	VMID string `json:"vm-id,omitempty" doc:"that VM's ID; a task that creates the VM has it once it is done"`
+	VMID    string     `json:"vm-id,omitempty" doc:"that VM's ID; a task that creates the VM has it once it is done"`
 	Node    string     `json:"node,omitempty" doc:"in the list of a cluster: the node that runs it"`
 	User    string     `json:"user" doc:"the user who started the task"`
 	UserID  string     `json:"user-id,omitempty" doc:"distinguishes the user from earlier ones of the same name"`

@@ -45,7 +45,7 @@ type guest struct {
 	toLocal    limiter
 
 	nextWarning time.Duration // the earliest time for the next warning about a conflict
-	formerVM string // the name of its VM before the last rename
+	formerVM    string        // the name of its VM before the last rename
 }
 
 // addressTable says which guest has which address of a subnet. It is never stored: leases follow from the MAC

@@ -59,6 +59,3 @@ func statusHere(x *v1.VM, here *vm.Status, plain v1.VMStatus) v1.VMStatus {
 	}
 	return plain
 }
-
-
-
