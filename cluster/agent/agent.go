@@ -127,13 +127,13 @@ func (a *Agent) Receive(m *core.Message) {
 
 // View is a node's view of its cluster.
 type View struct {
-	*state.State // nil until the node has a state
-	Leader       string
-	Voters       []string
-	VotersSettled bool // no quorum needs the vote of a removed member
-	Index        uint64   // of the last log entry in State
-	Lost         []string // the members whose leases have expired, if this node is the leader
-	Leased       bool     // this node may run VMs now
+	*state.State  // nil until the node has a state
+	Leader        string
+	Voters        []string
+	VotersSettled bool     // no quorum needs the vote of a removed member
+	Index         uint64   // of the last log entry in State
+	Lost          []string // the members whose leases have expired, if this node is the leader
+	Leased        bool     // this node may run VMs now
 	// Disarmed says that the node is one of a pair whose quorum disk would let neither continue
 	// alone now.
 	Disarmed  bool
