@@ -325,7 +325,7 @@ function fields(f: Form<Values>) {
 							required: true,
 							onChange: from => void valuesFromTemplate({...v, from}).then(f.set, say),
 							help: originals(true).length
-								? state.cluster && "Another node than the template's own needs the template's disks in a cluster pool."
+								? "Any node can clone a template whose disks are in a cluster pool."
 								: "There is none yet. Convert a stopped VM under More.",
 						},
 					)}
