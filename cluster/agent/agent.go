@@ -31,7 +31,9 @@ type Config struct {
 	// there is no quorum disk.
 	Record func(*core.Swap) (core.Record, error)
 	Notice func(core.Notice)
-	Site   string // where this node stands; may be empty
+	// Changed, unless it is nil, is called whenever Watch fires. It must not block.
+	Changed func()
+	Site    string // where this node stands; may be empty
 	// ImageOnTrial reports whether the node's next boot uses another image; nil if it never does.
 	ImageOnTrial func() bool
 	// Drift is the fraction by which the clock of leases runs faster than Go's. Simulations set
@@ -67,11 +69,12 @@ type Agent struct {
 	core       *core.Core
 	waiters    map[uint64]chan<- error
 	vms        map[string]*vmQueue
-	notified   uint64 // the log index at which changed last fired
-	describing uint64 // the request that announces this node's features, while it has no result
+	notified   watched // when changed last fired
+	describing uint64  // the request that announces this node's features, while it has no result
 }
 
-// New starts an agent from the content of its journal.
+// New makes an agent from the content of its journal. Until Start, it calls neither the host nor Send, and requests
+// to it wait.
 func New(c Config) *Agent {
 	a := &Agent{
 		c: c, start: time.Now(), inputs: make(chan func(core.Time), 256), toWrite: make(chan struct{}, 1),
@@ -87,9 +90,13 @@ func New(c Config) *Agent {
 	a.storage.init(a, o.Boot)
 	stored := *c.Journal.Stored()
 	a.core = core.New(a.now(), o, &stored)
+	return a
+}
+
+// Start lets the agent take part in its cluster.
+func (a *Agent) Start() {
 	a.work.Go(a.writeLoop)
 	a.work.Go(a.run)
-	return a
 }
 
 // Close stops the agent. The VMs stop when the lease expires.
@@ -125,64 +132,8 @@ func (a *Agent) Receive(m *core.Message) {
 	_ = a.post(func(now core.Time) { a.core.Receive(now, m) })
 }
 
-// View is a node's view of its cluster.
-type View struct {
-	*state.State  // nil until the node has a state
-	Leader        string
-	Voters        []string
-	VotersSettled bool     // no quorum needs the vote of a removed member
-	Index         uint64   // of the last log entry in State
-	Lost          []string // the members whose leases have expired, if this node is the leader
-	Leased        bool     // this node may run VMs now
-	// Disarmed says that the node is one of a pair whose quorum disk would let neither continue
-	// alone now.
-	Disarmed  bool
-	Failovers []core.Failover // the latest ones
-	// SuspensionAge has passed of the durations in State.Suspension.
-	SuspensionAge time.Duration
-	MayRun        bool // running VMs continue, by the lease or the suspension
-}
-
 // Boot identifies this start of the member.
 func (a *Agent) Boot() uint64 { return a.boot }
-
-// Watch fires when the state may have changed.
-func (a *Agent) Watch() *wait.Watch { return a.changed.Watch() }
-
-// View calls f with the current view, which f must not keep or change.
-func (a *Agent) View(f func(View)) error {
-	done := make(chan struct{})
-	if err := a.post(func(core.Time) {
-		defer close(done)
-		f(a.view())
-	}); err != nil {
-		return err
-	}
-	select {
-	case <-done:
-		return nil
-	case <-a.ctx.Done():
-		return ErrStopped
-	}
-}
-
-func (a *Agent) view() View {
-	v := View{State: a.core.State(), Leader: a.core.Leader()}
-	if v.State == nil {
-		return v
-	}
-	ids, joint := a.core.Voters()
-	v.Index, v.Lost, v.Failovers = a.core.Applied(), a.core.Lost(), a.core.Failovers()
-	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
-	v.SuspensionAge, v.MayRun = a.core.SuspensionAge(), a.core.MayRun()
-	for _, id := range ids {
-		if m := v.Member(id); m != nil {
-			v.Voters = append(v.Voters, m.Name)
-		}
-	}
-	v.VotersSettled = !joint && len(v.Voters) == len(ids)
-	return v
-}
 
 // Propose submits a change and waits until it is applied.
 func (a *Agent) Propose(ctx context.Context, change state.Change) error {
@@ -272,10 +223,7 @@ func (a *Agent) run() {
 func (a *Agent) dispatch() {
 	out := a.core.Take()
 	a.storage.publish() // before a command or a result lets anybody look
-	if index := a.core.Applied(); index != a.notified {
-		a.notified = index
-		a.changed.Notify()
-	}
+	a.notify()
 	if len(out.Writes) > 0 {
 		a.mu.Lock()
 		a.writes = append(a.writes, out.Writes...)

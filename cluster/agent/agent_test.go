@@ -79,6 +79,7 @@ func (r *rack) add(name string, j *journal.Journal) *machine {
 		Journal: j, Host: m, Send: m.links.Send,
 		Notice: func(n core.Notice) { r.t.Logf("%v %s: %v", time.Now().Format("05.000"), name, n) },
 	})
+	m.Agent.Start()
 	go func() { _ = m.links.Serve(listener) }()
 	r.machines = append(r.machines, m)
 	return m
@@ -134,7 +135,7 @@ func TestCluster(t *testing.T) {
 		}
 		from.RunUntil("vm0", time.Time{}) // it stands still
 		var epoch uint64
-		require.NoError(t, from.View(func(v View) { epoch = v.VMs["vm0"].Epoch }))
+		require.NoError(t, from.visit(func(v View) { epoch = v.VMs["vm0"].Epoch }))
 		require.NoError(t, from.CommitMigration(ctx, "vm0", epoch, to.name))
 		time.Sleep(time.Second)
 		require.Same(t, to, r.owner("vm0"))
@@ -174,10 +175,10 @@ func TestTheLeaderLeaves(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		require.NoError(t, a.Propose(t.Context(), state.Change{AddMember: &state.Member{Name: "b"}}))
 		time.Sleep(5 * time.Second)
-		require.NoError(t, a.View(func(v View) { require.Equal(t, []string{"a"}, v.Voters) }))
+		require.NoError(t, a.visit(func(v View) { require.Equal(t, []string{"a"}, v.Voters) }))
 		require.NoError(t, b.Propose(t.Context(), state.Change{RemoveMember: &state.RemoveMember{Name: "a"}}))
 		time.Sleep(10 * time.Second)
-		require.NoError(t, b.View(func(v View) {
+		require.NoError(t, b.visit(func(v View) {
 			require.Equal(t, "b", v.Leader)
 			require.Equal(t, []string{"b"}, v.Voters)
 			require.Len(t, v.Members, 1)

@@ -37,11 +37,10 @@ func (s *session) reportAllocatable(sessionCtx context.Context, r *allocatableRe
 		return
 	}
 	known, boots := now, bootIDs{}
-	_ = s.agent.View(func(v agent.View) {
-		if v.State != nil && v.Members[now.Name] != nil {
-			known.Memory, known.Overcommit, boots = v.Members[now.Name].Memory, v.Members[now.Name].Overcommit, bootsOf(v.State)
-		}
-	})
+	if self, _ := agent.Read(s.agent, func(v agent.View) *state.Member { return clone(v.Members[now.Name]) }); self != nil {
+		known.Memory, known.Overcommit = self.Memory, self.Overcommit
+		boots, _ = agent.Read(s.agent, func(v agent.View) bootIDs { return bootsOf(v.State) })
+	}
 	wanted, was := n.Overcommit.Status().Wanted, known.Overcommit.Wanted
 	now.Overcommit.Wanted = was
 	if time.Since(r.at) >= demandInterval && max(wanted, was)-min(wanted, was) > c.RAM/demandSteps {

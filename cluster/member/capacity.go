@@ -14,6 +14,7 @@ import (
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/memory/backing"
 )
 
@@ -32,7 +33,7 @@ func (m *Member) SetFailover(ctx context.Context, nodes int) error {
 	case nodes < 0 || nodes > 1:
 		return fmt.Errorf("%w: failover: found %d, expected 0 or 1", state.ErrInvalid, nodes)
 	case nodes > 0:
-		if err := s.require(state.FeatureMemory, "cannot keep failover capacity"); err != nil {
+		if err := s.require(since(release.Level02), "cannot keep failover capacity"); err != nil {
 			return err
 		}
 	}
@@ -75,11 +76,11 @@ func (s *session) watchCapacity(leads bool) {
 
 // capacity copies the state, with the VM that change returns, if there is one. It is nil if the cluster
 // keeps no room for a failover, or change returns nil.
-func (s *session) capacity(change func(*state.State) *state.VM) (c *core.Capacity) {
+func (s *session) capacity(change func(*state.State) *state.VM) *core.Capacity {
 	up := s.upByHeartbeats()
-	_ = s.agent.View(func(v agent.View) {
+	c, _ := agent.Read(s.agent, func(v agent.View) (c *core.Capacity) {
 		switch {
-		case v.State == nil || v.Policy.Failover == 0:
+		case v.Policy.Failover == 0:
 		case change == nil:
 			c = core.CapacityOf(v.State, up, nil)
 		default:
@@ -87,6 +88,7 @@ func (s *session) capacity(change func(*state.State) *state.VM) (c *core.Capacit
 				c = core.CapacityOf(v.State, up, changed)
 			}
 		}
+		return c
 	})
 	return c
 }

@@ -13,6 +13,7 @@ import (
 
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/internal/release"
 	"ringo/node/health"
 	"ringo/node/store"
 )
@@ -122,7 +123,7 @@ func TestEarlierVersionKeepsNewKeysOff(t *testing.T) {
 	onThree(t, func(t *testing.T, all []*machine) {
 		a := all[0]
 		member.ForgetFeatures(a.Member, "c")
-		require.False(t, a.AllKnow(state.FeatureAgent))
+		require.False(t, a.Allows(release.Level02))
 		require.NoError(t, a.Node.Editor.Apply([]byte(a.config+"networks: [{name: lan}]\n"), store.Any))
 		for key, value := range map[string]string{"trunk": "5", "extra-macs": "any", "promiscuous": "true", "disconnected": "false"} {
 			text := sized("x", 8) + "nics: [{network: lan}, {network: lan, " + key + ": " + value + "}]\n"

@@ -17,7 +17,7 @@
 //   - A proposal that times out may still be committed (finish.go).
 //
 // The files by topic:
-//   - membership: member, session, logvolume, keys, rename, shutdown, settings, problems;
+//   - membership: member, session, read, logvolume, keys, rename, shutdown, settings, problems;
 //   - links and quorum: links, quorumdisk, sites, suspension;
 //   - upgrades: level, features, processor;
 //   - running HA VMs: host, fence, refuse, multipath, redefine, stamps, twins;

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"ringo/cluster/agent"
-	"ringo/cluster/core/state"
 	"ringo/machine/nvram"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/unlock"
@@ -13,11 +12,9 @@ import (
 // unlockSources lists who may exchange pool keys: the members, but no witness.
 func (s *session) unlockSources() unlock.Sources {
 	sources := s.m.c.Node.Pools.UnlockSources()
-	sources.Members = func() (names []string) {
-		_ = s.agent.View(func(v agent.View) { // an agent that has stopped knows none
-			if v.State != nil {
-				names = slices.DeleteFunc(v.Names(), func(name string) bool { return v.Members[name].Witness })
-			}
+	sources.Members = func() []string {
+		names, _ := agent.Read(s.agent, func(v agent.View) []string { // an agent that has stopped knows none
+			return slices.DeleteFunc(v.Names(), func(name string) bool { return v.Members[name].Witness })
 		})
 		return names
 	}
@@ -25,16 +22,15 @@ func (s *session) unlockSources() unlock.Sources {
 }
 
 // SealedWith names the HA VMs whose NVRAM in the cluster's state needs a key.
-func (m *Member) SealedWith(keyID string) (names []string) {
-	if s := m.session(); s != nil {
-		s.host.view(func(st *state.State) {
-			for _, v := range st.VMs {
-				if nvram.SealedWith(v.NVRAM.Content) == keyID {
-					names = append(names, v.Name)
-				}
+func (m *Member) SealedWith(keyID string) []string {
+	names, _ := Read(m, func(view agent.View) (names []string) {
+		for _, v := range view.VMs {
+			if nvram.SealedWith(v.NVRAM.Content) == keyID {
+				names = append(names, v.Name)
 			}
-		})
-	}
+		}
+		return names
+	})
 	slices.Sort(names)
 	return names
 }

@@ -24,7 +24,7 @@ func Host(n *node.Node, off func(vm string, epoch uint64, why error)) interface 
 	agent.Host
 	Close()
 } {
-	return closer{newHost(n, "self", off, func(func(*state.State)) {}, func(bool) *cpuid.Baseline { return nil })}
+	return closer{newHost(n, "self", off, func(bool) *cpuid.Baseline { return nil })}
 }
 
 type closer struct{ *host }
@@ -56,4 +56,13 @@ func SetLevel(ctx context.Context, m *Member, l release.Level) error {
 // WaitStopped waits for the end of a VM that nobody has asked to stop.
 func (m *Member) WaitStopped(ctx context.Context, name string) error {
 	return m.waitStopped(ctx, name, false)
+}
+
+// View lets a test assert on a member's view, or falsify it.
+func (m *Member) View(f func(agent.View)) error {
+	_, err := Read(m, func(v agent.View) bool {
+		f(v)
+		return true
+	})
+	return err
 }

@@ -28,14 +28,21 @@ func (m *Member) checkFaultTolerant(d *bundle.VM) error {
 
 // PlanSecondary calls core.PlanSecondary with this node's copy of the state, and the members whose heartbeats it gets.
 func (m *Member) PlanSecondary(v *state.VM, leaving string, except []string) (change state.SecondaryChange, why string) {
-	why = ErrNoCluster.Error()
-	if s := m.session(); s != nil {
-		up := s.upByHeartbeats()
-		_ = s.agent.View(func(view agent.View) {
-			if view.State != nil {
-				change, why = core.PlanSecondary(view.State, v, up, leaving, except)
-			}
-		})
+	s := m.session()
+	if s == nil {
+		return change, ErrNoCluster.Error()
 	}
-	return change, why
+	type plan struct {
+		change state.SecondaryChange
+		why    string
+	}
+	up := s.upByHeartbeats()
+	p, err := agent.Read(s.agent, func(view agent.View) plan {
+		change, why := core.PlanSecondary(view.State, v, up, leaving, except)
+		return plan{change, why}
+	})
+	if err != nil {
+		return change, ErrNoCluster.Error()
+	}
+	return p.change, p.why
 }

@@ -2,13 +2,16 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/config/levels"
+	"ringo/internal/release"
 	"ringo/machine/nvram"
 	"ringo/node"
 )
@@ -16,48 +19,53 @@ import (
 // announceTime is how long a member that has just joined or started may take to announce its features.
 const announceTime = 3 * time.Second
 
-// requireKnown fails unless all members have announced some features. lack completes the error's text with what an
-// earlier version cannot do.
-func (s *session) requireKnown(lack string, features ...string) error {
-	for end := time.Now().Add(announceTime); ; time.Sleep(20 * time.Millisecond) {
-		var old []string
-		s.host.view(func(st *state.State) {
-			for _, f := range features {
-				old = append(old, st.Lacking(f)...)
-			}
-		})
-		if old = slices.Compact(slices.Sorted(slices.Values(old))); len(old) == 0 {
-			return nil
-		}
-		if time.Now().After(end) {
-			return fmt.Errorf("%w runs on %s, or did when that was last up, and %s", ErrEarlierVersion, strings.Join(old, ", "), lack)
+// membersBelow names the members that have joined, and have not announced all features that came with a level.
+func membersBelow(st *state.State, level release.Level) (names []string) {
+	for _, m := range st.Members {
+		lacks := func(feature string) bool { return !slices.Contains(m.Features, feature) }
+		if m.ID != 0 && slices.ContainsFunc(state.FeaturesOf(level), lacks) {
+			names = append(names, m.Name)
 		}
 	}
+	slices.Sort(names)
+	return names
 }
 
-// require fails unless all members have announced a feature, and the cluster's level allows it.
-func (s *session) require(feature, lack string) error {
-	if err := s.requireKnown(lack, feature); err != nil {
+// checkMembers fails if a member runs a release below a level. lack says what that release cannot do.
+func (m *Member) checkMembers(level release.Level, lack string) error {
+	old, _ := Read(m, func(v agent.View) []string { return membersBelow(v.State, level) })
+	if len(old) > 0 {
+		return fmt.Errorf("%w runs on %s, or did when that was last up, and %s", ErrEarlierVersion, strings.Join(old, ", "), lack)
+	}
+	return nil
+}
+
+// awaitMembers is checkMembers, but gives the members announceTime.
+func (s *session) awaitMembers(level release.Level, lack string) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), announceTime)
+	defer cancel()
+	_ = s.agent.AwaitFunc(ctx, nil, func() bool {
+		err = s.m.checkMembers(level, lack)
+		return err == nil
+	})
+	return err
+}
+
+// require fails unless the cluster may use something that came with a level: all members run a release that knows
+// it, and the upgrade to that release is final. lack says what an earlier release cannot do.
+func (s *session) require(need levels.Need, lack string) error {
+	if err := s.awaitMembers(need.Level, lack); err != nil {
 		return err
 	}
-	return s.m.level().Require(state.LevelOf(feature), "that")
+	return need.Check(s.m.level())
 }
 
-// requireNeed fails unless all members know a key or a value of ringo.yaml, and the cluster's level allows it.
-func (s *session) requireNeed(n levels.Need) error {
-	if err := s.requireKnown("does not know "+n.What, state.FeaturesOf(n.Level)...); err != nil {
-		return err
-	}
-	return n.Check(s.m.level())
-}
+// since returns the need of a request that came with a level. The refusal calls the request "that".
+func since(level release.Level) levels.Need { return levels.Need{Level: level, What: "that"} }
 
-// AllKnow reports whether a feature can be used: the level allows it, and all members have announced it.
-func (m *Member) AllKnow(feature string) bool {
-	known := m.level() >= state.LevelOf(feature)
-	if s := m.session(); s != nil && known {
-		s.host.view(func(st *state.State) { known = len(st.Lacking(feature)) == 0 })
-	}
-	return known
+// Allows reports whether require would pass now. It does not wait. Outside a cluster, only the node's level counts.
+func (m *Member) Allows(level release.Level) bool {
+	return m.level() >= level && m.checkMembers(level, "") == nil
 }
 
 // requireTPM fails if a VM's NVRAM holds a TPM and some member would drop that. The NVRAM may hold one although the
@@ -66,7 +74,7 @@ func (s *session) requireTPM(name string, content []byte) error {
 	if !nvram.HasTPM(content) {
 		return nil
 	}
-	if err := s.require(state.FeatureTPM, "does not know the key tpm, and keeps no TPM"); err != nil {
+	if err := s.require(since(release.Level03), "does not know the key tpm, and keeps no TPM"); err != nil {
 		return fmt.Errorf("VM %s: %w", name, err)
 	}
 	return nil
@@ -74,7 +82,8 @@ func (s *session) requireTPM(name string, content []byte) error {
 
 // requireKeys checks the keys and values that a VM's definition adds to its last one, which may be nil.
 func (s *session) requireKeys(name string, last *state.VM, definition []byte) error {
-	if err := s.requireNeed(levels.AddedToVM([]byte(cmp.Or(last, new(state.VM)).Definition), definition)); err != nil {
+	need := levels.AddedToVM([]byte(cmp.Or(last, new(state.VM)).Definition), definition)
+	if err := s.require(need, "does not know "+need.What); err != nil {
 		return fmt.Errorf("VM %s: %w", name, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/agent/shared"
 	"ringo/cluster/core/state"
 	"ringo/node/storage/san"
@@ -88,13 +89,14 @@ func (h *host) fenceLUN(ctx context.Context, vm string, d block.Shared, epoch ui
 }
 
 // keyHolder names a VM, other than the one with the key except, whose current epoch is one of the reservation keys.
-func (h *host) keyHolder(keys []uint64, except string) (name string) {
-	h.view(func(s *state.State) {
-		for _, v := range s.VMs {
+func (h *host) keyHolder(keys []uint64, except string) string {
+	name, _ := agent.Read(h.cluster, func(view agent.View) (name string) {
+		for _, v := range view.VMs {
 			if v.Key() != except && v.Owner != "" && slices.Contains(keys, v.Epoch) {
 				name = v.Name
 			}
 		}
+		return name
 	})
 	return name
 }
@@ -133,8 +135,9 @@ func (h *host) Lost(vm string, why error) { h.evict(vm, why) }
 // Release implements san.Guard. If the VM has another owner, that one is about to take the
 // reservation, which keeps this node's late writes out until then.
 func (h *host) Release(ctx context.Context, vm string, d block.Shared) {
-	mine := false
-	h.view(func(s *state.State) { mine = s.VMs[vm] != nil && s.VMs[vm].Owner == h.self })
+	mine, _ := agent.Read(h.cluster, func(view agent.View) bool {
+		return view.VMs[vm] != nil && view.VMs[vm].Owner == h.self
+	})
 	if mine {
 		_ = d.Unfence(ctx) // the next owner preempts it in any case
 	}

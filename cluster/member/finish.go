@@ -34,8 +34,8 @@ func noAnswer(ctx context.Context) error {
 func (s *session) Self() string { return s.m.Self() }
 
 // Leads implements vm.Cluster.
-func (s *session) Leads() (leads bool) {
-	_ = s.agent.View(func(v agent.View) { leads = v.State != nil && v.Leader == s.m.Self() })
+func (s *session) Leads() bool {
+	leads, _ := agent.Read(s.agent, func(v agent.View) bool { return v.Leader == s.m.Self() })
 	return leads
 }
 
@@ -59,10 +59,10 @@ func (s *session) finishChanges(sessionCtx context.Context) {
 // leaderChanges returns what the leader proposes on behalf of other nodes: it finishes their renames, ends the
 // reads of lost nodes, and gives IDs to VMs that were proposed while the upgrade became final.
 // A leader of an earlier release finishes no renames, so then every member does.
-func (s *session) leaderChanges() (changes []state.Change) {
-	_ = s.agent.View(func(v agent.View) {
-		if v.State == nil || v.Leader != s.m.Self() && !slices.Contains(v.Lacking(state.FeatureReaderTokens), v.Leader) {
-			return
+func (s *session) leaderChanges() []state.Change {
+	changes, _ := agent.Read(s.agent, func(v agent.View) (changes []state.Change) {
+		if v.Leader != s.m.Self() && !slices.Contains(v.Lacking(state.FeatureReaderTokens), v.Leader) {
+			return changes
 		}
 		for _, name := range v.Lost { // which only the leader knows
 			if m := v.Members[name]; slices.Contains(m.Features, state.FeatureReaderTokens) {
@@ -84,6 +84,7 @@ func (s *session) leaderChanges() (changes []state.Change) {
 		if awaitsID && v.HasIDs() {
 			changes = append(changes, state.Change{AssignIDs: assignIDs(v.State)})
 		}
+		return changes
 	})
 	return changes
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv"
 	"ringo/hv/cpuid"
@@ -52,7 +53,8 @@ func onLoneHost(t *testing.T, test func(*testing.T, *loneHost)) {
 		require.NoError(t, err)
 		h := &loneHost{state: state.State{VMs: map[string]*state.VM{}}}
 		h.host = newHost(n, "self", func(_ string, epoch uint64, _ error) { h.released = append(h.released, epoch) },
-			func(f func(*state.State)) { f(&h.state) }, func(bool) *cpuid.Baseline { return nil })
+			func(bool) *cpuid.Baseline { return nil })
+		h.cluster = agent.Fixed{State: &h.state}
 		defer func() {
 			h.close()
 			require.NoError(t, n.Close())

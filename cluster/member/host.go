@@ -24,7 +24,7 @@ const (
 type host struct {
 	node    *node.Node
 	release func(key string, epoch uint64, why error) // the guest has powered off, or cannot be started
-	view    func(func(*state.State))                  // skips the function if the node has no cluster state
+	cluster agent.Source
 	self    string
 	cpu     func(nested bool) *cpuid.Baseline
 
@@ -60,8 +60,8 @@ type haVM struct {
 	definition string // the last one passed to the node
 }
 
-func newHost(n *node.Node, self string, off func(string, uint64, error), view func(func(*state.State)), cpu func(nested bool) *cpuid.Baseline) *host {
-	h := &host{node: n, self: self, release: off, view: view, cpu: cpu, vms: map[string]*haVM{}, refused: map[string]*refusal{}}
+func newHost(n *node.Node, self string, off func(string, uint64, error), cpu func(nested bool) *cpuid.Baseline) *host {
+	h := &host{node: n, self: self, release: off, cluster: agent.Fixed{}, cpu: cpu, vms: map[string]*haVM{}, refused: map[string]*refusal{}}
 	n.SAN.SetGuard(h)
 	return h
 }
@@ -245,15 +245,18 @@ func (h *host) redefine(v *state.VM) {
 	}
 }
 
+// record returns a copy of the cluster's record of a VM, or nil.
+func (h *host) record(key string) *state.VM {
+	v, _ := agent.Read(h.cluster, func(v agent.View) *state.VM { return clone(v.VMs[key]) })
+	return v
+}
+
 // nameOf returns the name of the VM with a key, for a message. It returns the key of a VM that is gone.
 func (h *host) nameOf(key string) string {
-	name := key
-	h.view(func(st *state.State) {
-		if v := st.VMs[key]; v != nil {
-			name = v.Name
-		}
-	})
-	return name
+	if v := h.record(key); v != nil {
+		return v.Name
+	}
+	return key
 }
 
 // RunUntil implements agent.Host.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/internal/vmid"
 	"ringo/internal/yamltext"
@@ -13,10 +14,8 @@ import (
 )
 
 // HasIDs reports whether the cluster gives its VMs IDs. A node's own level follows a moment later.
-func (m *Member) HasIDs() (has bool) {
-	if s := m.session(); s != nil {
-		s.host.view(func(st *state.State) { has = st.HasIDs() })
-	}
+func (m *Member) HasIDs() bool {
+	has, _ := Read(m, agent.View.HasIDs)
 	return has
 }
 
@@ -57,20 +56,21 @@ func assignIDs(st *state.State) *state.AssignIDs {
 }
 
 // Renamed implements vm.Cluster.
-func (s *session) Renamed() (all []vm.Renamed) {
-	s.host.view(func(st *state.State) {
-		for _, v := range st.VMs {
+func (s *session) Renamed() []vm.Renamed {
+	all, _ := agent.Read(s.agent, func(view agent.View) (all []vm.Renamed) {
+		for _, v := range view.VMs {
 			if len(v.Identity.Former()) > 0 {
 				all = append(all, vm.Renamed{Name: v.Name, Identity: v.Identity})
 			}
 		}
-		for node, inventory := range st.Inventories {
+		for node, inventory := range view.Inventories {
 			for _, v := range inventory {
 				if node != s.m.Self() && !v.Taken.Done && len(v.Identity.Former()) > 0 {
 					all = append(all, vm.Renamed{Name: v.Name, Identity: v.Identity})
 				}
 			}
 		}
+		return all
 	})
 	return all
 }

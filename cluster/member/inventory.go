@@ -101,21 +101,24 @@ func (m *Member) AwaitReport(ctx context.Context) {
 }
 
 // ownInventory returns this node's inventory. ok is false unless the node can change that now.
-func (s *session) ownInventory() (x ownInventory, ok bool) {
+func (s *session) ownInventory() (ownInventory, bool) {
 	self := s.m.Self()
-	_ = s.agent.View(func(v agent.View) {
-		ok = v.State != nil && v.Leased && v.HasIDs() && v.Members[self] != nil
-		if !ok {
-			return
+	x, _ := agent.Read(s.agent, func(v agent.View) *ownInventory {
+		if !v.Leased || !v.HasIDs() || v.Members[self] == nil {
+			return nil
 		}
-		x = ownInventory{boot: v.Members[self].Boot, vms: v.Inventories[self], elsewhere: map[vmid.ID]bool{}}
+		x := &ownInventory{boot: v.Members[self].Boot, vms: v.Inventories[self], elsewhere: map[vmid.ID]bool{}}
 		for id, entry := range x.vms {
 			if entry.Taken.By != "" {
 				x.elsewhere[id] = v.HasElsewhere(id, self)
 			}
 		}
+		return x
 	})
-	return x, ok
+	if x == nil {
+		return ownInventory{}, false
+	}
+	return *x, true
 }
 
 // report proposes the differences between the node's VMs and its inventory. The caller holds the reporter's lock.
@@ -210,16 +213,14 @@ func (s *session) entryOf(v reportedVM) (entry state.LocalVM, ok bool) {
 
 // Inventories returns the VMs without HA of each other member that has reported them, sorted by name.
 func (m *Member) Inventories() map[string][]*state.LocalVM {
-	all := map[string][]*state.LocalVM{}
-	_ = m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	all, _ := Read(m, func(v agent.View) map[string][]*state.LocalVM {
+		all := map[string][]*state.LocalVM{}
 		for node := range v.Inventories {
 			if node != m.Self() {
 				all[node] = v.LocalVMs(node)
 			}
 		}
+		return all
 	})
 	return all
 }
@@ -253,16 +254,17 @@ func (s *session) inventoryProblems() []health.Problem {
 }
 
 // namesakeProblems reports each VM of this node whose name another VM of the cluster has too.
-func (s *session) namesakeProblems() (all []health.Problem) {
+func (s *session) namesakeProblems() []health.Problem {
 	self := s.m.Self()
-	s.host.view(func(st *state.State) {
-		for _, n := range st.Namesakes(self) {
+	all, _ := agent.Read(s.agent, func(view agent.View) (all []health.Problem) {
+		for _, n := range view.Namesakes(self) {
 			other := "an HA VM"
 			if n.Node != "" {
 				other = "a VM of the node " + n.Node
 			}
 			all = append(all, health.Warningf(health.Namesake, "vm "+n.Name, "the VM %s has the same name as %s; rename one of the two", n.Name, other))
 		}
+		return all
 	})
 	return all
 }

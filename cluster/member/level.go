@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/internal/release"
 	"ringo/internal/wait"
@@ -22,15 +23,14 @@ func (m *Member) level() release.Level { return m.c.Node.Level() }
 func (s *session) followLevel(ctx context.Context) {
 	formats := settling{feature: state.FeaturePartialExtents}
 	for wait.Sleep(ctx, levelReview) {
-		var p state.Policy
-		var settled, allKeep bool
 		level := s.takeLevel()
-		s.host.view(func(st *state.State) {
-			p, allKeep = st.Policy, len(st.Lacking(state.FeatureLevels)) == 0
-			_, settled = formats.observe(st)
+		settled, _ := agent.Read(s.agent, func(v agent.View) bool {
+			_, settled := formats.observe(v.State)
+			return settled
 		})
 		s.partialExtents.Store(settled)
-		if p.Level == 0 && level != 0 && allKeep && s.Leads() {
+		p, err := s.m.policy()
+		if err == nil && p.Level == 0 && level != 0 && s.m.checkMembers(release.Level04, "") == nil && s.Leads() {
 			p.Level = level
 			_ = s.m.propose(ctx, state.Change{Policy: &p}) // else the next review does
 		}
@@ -44,10 +44,11 @@ func (s *session) takeLevel() (level release.Level) {
 	if !known {
 		own = release.Newest // it sets no bound
 	}
-	s.host.view(func(st *state.State) {
-		if len(st.Members) > 0 {
-			level = st.LevelFor(own)
+	level, _ = agent.Read(s.agent, func(view agent.View) (level release.Level) {
+		if len(view.Members) > 0 {
+			level = view.LevelFor(own)
 		}
+		return level
 	})
 	if level != 0 && (level != own || !known) {
 		store.FollowLevel(level)
@@ -61,11 +62,10 @@ func (m *Member) CheckFinalize() error {
 	if s == nil {
 		return ErrNoCluster
 	}
-	if err := s.requireKnown("would be locked out", state.FeaturesOf(release.Newest)...); err != nil {
+	if err := s.awaitMembers(release.Newest, "would be locked out"); err != nil {
 		return err
 	}
-	var onTrial []string
-	s.host.view(func(st *state.State) { onTrial = st.Lacking(state.FeatureDefaultImage) })
+	onTrial, _ := agent.Read(s.agent, func(view agent.View) []string { return view.Lacking(state.FeatureDefaultImage) })
 	if len(onTrial) > 0 {
 		return fmt.Errorf("%w may return on %s, whose image is on trial, or was when that was last up", ErrEarlierVersion, strings.Join(onTrial, ", "))
 	}
@@ -78,12 +78,15 @@ func (m *Member) Finalize(ctx context.Context) error {
 	if err := m.CheckFinalize(); err != nil || s == nil {
 		return err
 	}
-	var p state.Policy
-	var ids *state.AssignIDs
-	s.host.view(func(st *state.State) { p, ids = st.Policy, assignIDs(st) })
-	if p.Level != release.Newest {
-		p.Level = release.Newest
-		if err := m.propose(ctx, state.Change{Policy: &p, AssignIDs: ids}); err != nil {
+	change, err := agent.Read(s.agent, func(v agent.View) state.Change {
+		return state.Change{Policy: new(v.Policy), AssignIDs: assignIDs(v.State)}
+	})
+	if err != nil {
+		return err
+	}
+	if change.Policy.Level != release.Newest {
+		change.Policy.Level = release.Newest
+		if err := m.propose(ctx, change); err != nil {
 			return err
 		}
 	}

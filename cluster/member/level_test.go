@@ -58,7 +58,7 @@ func TestLaterKeysWaitForTheFinalization(t *testing.T) {
 		vm := state.VM{Name: "web", Definition: "{name: web, memory: 8M, kernel: talk, machine: ringo-4}"}
 		require.ErrorIs(t, b.SetSettings(t.Context(), "", job), release.ErrNotFinal)
 		require.ErrorIs(t, b.Define(t.Context(), vm), release.ErrNotFinal)
-		require.False(t, b.AllKnow(state.FeatureShutdown))
+		require.False(t, b.Allows(release.Level03))
 
 		member.ForgetFeatures(a.Member, "c")
 		require.ErrorIs(t, a.Finalize(t.Context()), member.ErrEarlierVersion)

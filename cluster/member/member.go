@@ -66,9 +66,10 @@ var (
 
 // Member is a node's membership in a cluster, if it has one. Any goroutine may use it.
 type Member struct {
-	c    Config
-	end  context.CancelFunc // ends resumeLater
-	dial atomic.Pointer[func(node string) migration.Dialer]
+	c       Config
+	end     context.CancelFunc // ends resumeLater
+	changed wait.Signal
+	dial    atomic.Pointer[func(node string) migration.Dialer]
 
 	change  oplock.Mutex // serializes Create, Join, Leave, Close and SetKeys; protects keys
 	keys    *keys.Node   // after the last rotation
@@ -178,6 +179,7 @@ func (m *Member) startSession(x *logVolume, k *bootstrap, j *journal.Journal) er
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.current, m.failed = s, nil
+	m.changed.Notify()
 	return nil
 }
 
@@ -206,6 +208,7 @@ func (m *Member) takeSession() *session {
 	defer m.mu.Unlock()
 	s := m.current
 	m.current = nil
+	m.changed.Notify()
 	return s
 }
 
@@ -269,14 +272,9 @@ func (m *Member) Invite(ctx context.Context, who state.Member) (*Invitation, err
 	if err != nil {
 		return nil, err
 	}
-	i := &Invitation{Members: map[string][]string{}}
-	err = s.agent.View(func(v agent.View) {
-		i.Cluster, i.Name = v.ID, v.Name
-		for _, m := range v.Members {
-			i.Members[m.Name] = m.Addresses
-		}
+	return agent.Read(s.agent, func(v agent.View) *Invitation {
+		return &Invitation{Cluster: v.ID, Name: v.Name, Members: v.Addresses()}
 	})
-	return i, err
 }
 
 // joinTimeout is how long a joining node waits for its Raft ID. The lease of a lost node of the

@@ -35,8 +35,9 @@ func (m *Member) Migrate(ctx context.Context, name, to string, open migration.Di
 		return ErrNoCluster
 	}
 	self, v := m.Self(), m.VM(name)
-	member := false
-	_ = m.View(func(v agent.View) { member = v.State != nil && v.Members[to] != nil && !v.Members[to].Witness })
+	member, _ := Read(m, func(v agent.View) bool {
+		return v.Members[to] != nil && !v.Members[to].Witness
+	})
 	switch {
 	case v == nil || v.Owner != self:
 		return fmt.Errorf("%w: VM %q on this node", state.ErrNotFound, name)
@@ -98,17 +99,19 @@ func (s *session) abortMigration(v *state.VM) error {
 // cancelStaleIncoming cancels the live migrations to this node that the cluster has overtaken. The
 // core halts only VMs that it has begun to start, which it does not without a lease.
 func (s *session) cancelStaleIncoming() {
-	n, before := s.m.c.Node, map[string]uint64{}
+	n := s.m.c.Node
 	vms := slices.Clone(n.VMs.HAVMs())
-	s.host.view(func(st *state.State) {
+	before, _ := agent.Read(s.agent, func(view agent.View) map[string]uint64 {
+		before := map[string]uint64{}
 		for _, v := range vms {
-			switch x := st.VMs[v.Key()]; {
+			switch x := view.VMs[v.Key()]; {
 			case x == nil: // deleted, or this node does not know it yet
-				before[v.Key()] = st.LastEpoch
+				before[v.Key()] = view.LastEpoch
 			case !x.On || x.Owner != s.m.Self():
 				before[v.Key()] = x.Epoch
 			}
 		}
+		return before
 	})
 	for key, epoch := range before {
 		n.HA.CancelIncoming(key, epoch)
@@ -117,19 +120,18 @@ func (s *session) cancelStaleIncoming() {
 
 // Decided waits until a VM has left an epoch, and reports whether it went from there to this node.
 func (s *session) Decided(key string, epoch uint64) bool {
-	for {
-		known, here := false, false
-		err := s.agent.View(func(v agent.View) {
-			if v.State == nil {
-				return
-			}
-			x := v.VMs[key]
-			known = x == nil || x.Epoch > epoch
-			here = x != nil && x.On && x.Owner == s.m.Self() && x.Previous == epoch
-		})
-		if known || err != nil {
-			return here && err == nil
+	// Only the view in which the epoch has ended tells, because the VM may move on at once.
+	here := make(chan bool, 1)
+	err := s.agent.Await(context.Background(), func(v agent.View) bool {
+		x := v.VMs[key]
+		if x != nil && x.Epoch <= epoch {
+			return false
 		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		select {
+		case here <- x != nil && x.On && x.Owner == s.m.Self() && x.Previous == epoch:
+		default:
+		}
+		return true
+	})
+	return err == nil && <-here
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core"
-	"ringo/cluster/core/state"
 )
 
 const (
@@ -88,13 +88,13 @@ func (s *session) checkPaths() {
 // probe asks some of the members that could run a VM whether they reach its LUN. While HA is suspended
 // it asks none, so the VM stays.
 func (s *session) probe(lun, key string) {
-	var peers []string
-	s.host.view(func(st *state.State) {
-		v := st.VMs[key]
-		if v == nil || st.Suspension.Left > 0 {
-			return
+	peers, _ := agent.Read(s.agent, func(view agent.View) (peers []string) {
+		v := view.VMs[key]
+		if v == nil || view.Suspension.Left > 0 {
+			return peers
 		}
-		peers = slices.DeleteFunc(core.NodesWithRoom(st, v), func(name string) bool { return name == s.m.Self() })
+		peers = slices.DeleteFunc(core.NodesWithRoom(view.State, v), func(name string) bool { return name == s.m.Self() })
+		return peers
 	})
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
 	for _, name := range peers[:min(len(peers), probedPeers)] {

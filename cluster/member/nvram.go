@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/errcode"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/node/vm"
 )
@@ -27,8 +28,7 @@ var ErrEarlierVersion = errcode.EarlierVersion.New("an earlier version of Ringo"
 // checkUpgraded fails while a member is known that would drop NVRAM from its state, and let it
 // fill its log.
 func (s *session) checkUpgraded() error {
-	var names []string
-	s.host.view(func(st *state.State) { names = st.Names() })
+	names, _ := agent.Read(s.agent, func(view agent.View) []string { return view.Names() })
 	names = slices.DeleteFunc(names, func(name string) bool { return !s.links.DropsNVRAM(name) })
 	if len(names) > 0 {
 		return fmt.Errorf("%w runs on %s, and does not keep the NVRAM of HA VMs", ErrEarlierVersion, strings.Join(names, ", "))
@@ -45,11 +45,9 @@ func (s *session) proposeNVRAM(ctx context.Context, key string, content []byte, 
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	err := cmp.Or(vm.CheckNVRAM(content), s.checkUpgraded())
-	s.host.view(func(st *state.State) {
-		err = cmp.Or(err, st.CheckNVRAMRoom(key, len(content), int(s.volume.log.Info().Size/nvramShare)))
-	})
-	if err != nil {
+	room := int(s.volume.log.Info().Size / nvramShare)
+	full, _ := agent.Read(s.agent, func(v agent.View) error { return v.CheckNVRAMRoom(key, len(content), room) })
+	if err := cmp.Or(vm.CheckNVRAM(content), s.checkUpgraded(), full); err != nil {
 		return err
 	}
 	return s.agent.Propose(ctx, c)
@@ -68,12 +66,9 @@ func (h *host) storeNVRAM(key string, g *haVM, content []byte) error {
 
 // turnedOff reports whether a VM is to be halted because a user has turned it off. This node then
 // owns it until it is halted. The caller holds op.
-func (h *host) turnedOff(key string, g *haVM) (off bool) {
-	h.view(func(st *state.State) {
-		v := st.VMs[key]
-		off = v != nil && !v.On && v.Epoch == g.epoch
-	})
-	return off
+func (h *host) turnedOff(key string, g *haVM) bool {
+	v := h.record(key)
+	return v != nil && !v.On && v.Epoch == g.epoch
 }
 
 // flushNVRAM stores the last changes of a guest that runs no more, while this node still owns it. It

@@ -3,6 +3,7 @@ package member
 import (
 	"strings"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/machine/nvram"
 	"ringo/storage/catalog"
@@ -12,23 +13,25 @@ import (
 // UnclaimedNVRAM returns the NVRAM volumes of a pool that no VM has, by the names of their former VMs.
 // Only the adoption of a pool brings such volumes.
 func (m *Member) UnclaimedNVRAM(pool string) map[string]catalog.ID {
-	s, unclaimed := m.session(), map[string]catalog.ID{}
+	s := m.session()
 	if s == nil {
 		return nil
 	}
-	s.host.view(func(st *state.State) {
-		if st.Storage == nil {
-			return
+	unclaimed, _ := agent.Read(s.agent, func(view agent.View) map[string]catalog.ID {
+		unclaimed := map[string]catalog.ID{}
+		if view.Storage == nil {
+			return unclaimed
 		}
 		claimed := map[catalog.ID]bool{}
-		for _, v := range st.VMs {
+		for _, v := range view.VMs {
 			claimed[v.NVRAM.Volume] = true
 		}
-		for id, v := range st.Storage.Volumes {
+		for id, v := range view.Storage.Volumes {
 			if vm, ok := clusterpool.NVRAMOwner(v.Name); ok && v.Pool == pool && v.Listed() && !v.Incomplete && !claimed[id] {
 				unclaimed[vm] = id
 			}
 		}
+		return unclaimed
 	})
 	return unclaimed
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/internal/release"
 	"ringo/internal/wait"
@@ -35,17 +36,23 @@ const (
 func (s *session) placeNVRAMs(ctx context.Context) {
 	feature, failed := settling{feature: state.FeatureNVRAMVolumes}, map[string]time.Time{}
 	for wait.Sleep(ctx, nvramReview) {
-		var vms []*state.VM
-		var begun, known, settled bool
-		s.host.view(func(st *state.State) {
-			known, settled = feature.observe(st)
-			for _, v := range st.VMs {
-				if onVolume := v.NVRAM.Volume != 0; v.Replaces.VM == "" && (onVolume || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
-					vms, begun = append(vms, new(*v)), begun || onVolume
+		type review struct {
+			known   bool
+			settled bool
+			vms     []*state.VM
+		}
+		now, _ := agent.Read(s.agent, func(view agent.View) (r review) {
+			r.known, r.settled = feature.observe(view.State)
+			for _, v := range view.VMs {
+				if v.Replaces.VM == "" && (v.NVRAM.Volume != 0 || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
+					r.vms = append(r.vms, new(*v))
 				}
 			}
+			return r
 		})
-		if !known || len(vms) == 0 {
+		vms := now.vms
+		begun := slices.ContainsFunc(vms, func(v *state.VM) bool { return v.NVRAM.Volume != 0 })
+		if !now.known || len(vms) == 0 {
 			continue
 		}
 		slices.SortFunc(vms, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) })
@@ -55,7 +62,7 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 		if leads {
 			s.renameUnclaimedNVRAM(vms, disks)
 		}
-		if !begun && (!settled || s.m.level() < release.Level03) {
+		if !begun && (!now.settled || s.m.level() < release.Level03) {
 			continue
 		}
 		for _, v := range vms {

@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -104,14 +105,10 @@ func (n *nvramStore) load() ([]byte, error) {
 // locate opens the VM's volume, or returns the content that the state has. The caller holds mu.
 func (n *nvramStore) locate() (content []byte, onVolume bool, err error) {
 	err = whileMoving(func() error {
-		var now state.NVRAM
-		mine := false
 		epoch, _ := n.host.lease(n.key)
-		n.host.view(func(st *state.State) {
-			if v := st.VMs[n.key]; v != nil {
-				now, mine = v.NVRAM, v.Epoch == epoch
-			}
-		})
+		record := n.host.record(n.key)
+		mine := record != nil && record.Epoch == epoch
+		now := cmp.Or(record, &state.VM{}).NVRAM
 		content, onVolume = now.Content, now.Volume != 0
 		switch {
 		case !mine || n.closed.Load():

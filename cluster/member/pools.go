@@ -29,7 +29,7 @@ func (s *session) startPools(cluster uint64) {
 		Node: s.m.Self(), Site: n.Config.Node().Site, Cluster: cluster, Log: poolLog{s.agent.Storage(), s},
 		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty,
 		ResyncRate:          func() uint64 { return n.Config.Node().ResyncBytes() },
-		KnowsBadRanges:      func() bool { return s.m.AllKnow(state.FeatureBadRanges) },
+		KnowsBadRanges:      func() bool { return s.m.Allows(release.Level03) },
 		KnowsPartialExtents: func() bool { return s.partialExtents.Load() && s.m.level() >= release.Level03 },
 		Level:               s.m.level,
 		Unlock:              s.unlockSources(),
@@ -63,7 +63,7 @@ type poolLog struct {
 // Propose implements catalog.Log.
 func (l poolLog) Propose(ctx context.Context, c *catalog.Change) error {
 	if c.CreatePool != nil {
-		if err := l.session.require(state.FeatureClusterPools, "knows no cluster pools"); err != nil {
+		if err := l.session.require(since(release.Level02), "knows no cluster pools"); err != nil {
 			return err
 		}
 	}

@@ -43,12 +43,8 @@ func (m *Member) Processors() Processors {
 }
 
 func (s *session) processors() Processors {
-	p := Processors{Offers: map[string]cpuid.Baseline{}}
-	var all []cpuid.Baseline
-	_ = s.agent.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	p, err := agent.Read(s.agent, func(v agent.View) Processors {
+		p := Processors{Offers: map[string]cpuid.Baseline{}}
 		for _, name := range v.Names() {
 			m := v.Members[name]
 			switch x := m.Processor; {
@@ -57,10 +53,17 @@ func (s *session) processors() Processors {
 				p.Unreported = append(p.Unreported, name)
 			default:
 				p.Offers[name] = cpuid.Baseline{Vendor: cpuid.Vendor(x.Vendor), PhysAddrBits: x.PhysAddrBits, Features: x.Features, Nested: x.Nested}
-				all = append(all, p.Offers[name])
 			}
 		}
+		return p
 	})
+	if err != nil {
+		return Processors{Offers: map[string]cpuid.Baseline{}}
+	}
+	var all []cpuid.Baseline
+	for _, name := range slices.Sorted(maps.Keys(p.Offers)) {
+		all = append(all, p.Offers[name])
+	}
 	if len(all) > 0 && len(p.Unreported) == 0 {
 		c := cpuid.Common(all)
 		p.Common = &c
@@ -96,24 +99,25 @@ func bootsOf(s *state.State) bootIDs {
 // start of a member, where an earlier version may have dropped it. It returns the boot IDs at the
 // last successful report.
 func (s *session) reportProcessor(sessionCtx context.Context, reported bootIDs) bootIDs {
-	var now bootIDs
-	var own, known *state.Processor
-	_ = s.agent.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
-		now, own = bootsOf(v.State), s.cpu.At(v.Policy.Level)
+	type report struct {
+		boots bootIDs
+		own   *state.Processor
+		known *state.Processor
+	}
+	r, _ := agent.Read(s.agent, func(v agent.View) report {
+		r := report{boots: bootsOf(v.State), own: s.cpu.At(v.Policy.Level)}
 		if m := v.Members[s.m.Self()]; m != nil {
-			known = m.Processor
+			r.known = m.Processor
 		}
+		return r
 	})
-	if own == nil || len(now) == 0 || reflect.DeepEqual(own, known) && maps.Equal(now, reported) {
+	if r.own == nil || len(r.boots) == 0 || reflect.DeepEqual(r.own, r.known) && maps.Equal(r.boots, reported) {
 		return reported
 	}
 	ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
 	defer cancel()
-	if s.agent.Propose(ctx, state.Change{SetProcessor: &state.SetProcessor{Name: s.m.Self(), Processor: *own}}) != nil {
+	if s.agent.Propose(ctx, state.Change{SetProcessor: &state.SetProcessor{Name: s.m.Self(), Processor: *r.own}}) != nil {
 		return reported // it is tried again
 	}
-	return now
+	return r.boots
 }

@@ -144,15 +144,11 @@ func checkCompareAndWrite(d block.Shared) error {
 // SetQuorumDisk makes a dedicated LUN the quorum disk of a two-node cluster. Both nodes must reach it,
 // so check it on each first.
 func (m *Member) SetQuorumDisk(ctx context.Context, lun string) error {
-	var p state.Policy
-	members := 0
-	if err := m.View(func(v agent.View) {
-		if v.State != nil {
-			p, members = v.Policy, len(v.Members)
-		}
-	}); err != nil {
+	p, err := m.policy()
+	if agent.IgnoreNoState(err) != nil {
 		return err
 	}
+	members, _ := Read(m, func(v agent.View) int { return len(v.Members) })
 	if members != 2 {
 		return fmt.Errorf("%w, and this one has %d", ErrNotTwoNodes, members)
 	}

@@ -12,6 +12,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
+	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
 	"ringo/internal/vmid"
@@ -149,11 +150,12 @@ func (m *Member) receive(v *state.LocalVM) error {
 }
 
 // TakenBy implements vm.Cluster.
-func (s *session) TakenBy(id vmid.ID) (node string) {
-	s.host.view(func(st *state.State) {
-		if v := st.Inventories[s.m.Self()][id]; v != nil {
+func (s *session) TakenBy(id vmid.ID) string {
+	node, _ := agent.Read(s.agent, func(view agent.View) (node string) {
+		if v := view.Inventories[s.m.Self()][id]; v != nil {
 			node = v.Taken.By
 		}
+		return node
 	})
 	return node
 }

@@ -10,16 +10,13 @@ func (s *session) syncDefinitions() {
 	s.redefining.Lock()
 	defer s.redefining.Unlock()
 	s.stampDefinitions()
-	var mine []state.VM
-	_ = s.agent.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	mine, _ := agent.Read(s.agent, func(v agent.View) (mine []state.VM) {
 		for _, x := range v.VMs {
 			if x.Owner == s.m.Self() {
 				mine = append(mine, *x)
 			}
 		}
+		return mine
 	})
 	for i := range mine {
 		s.host.redefine(&mine[i])

@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/advice"
 	"ringo/api/errcode"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/hv/migrate"
 	"ringo/node/migration"
@@ -57,7 +58,7 @@ func (s *session) switchOver(ctx context.Context, v *state.VM, open migration.Di
 	case o.Limit != 0 || len(o.Pools)+len(o.Networks) > 0:
 		return errSwitchoverOptions
 	case v.SecondaryOn(o.To).ID == 0:
-		s.host.view(func(st *state.State) { err = st.CheckSecondary(v, o.To) })
+		err, _ = agent.Read(s.agent, func(view agent.View) error { return view.CheckSecondary(v, o.To) })
 		if err != nil {
 			return migrate.PrecheckError{advice.Text(err)}
 		}

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -20,7 +21,6 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/keyupdate"
 	"ringo/cluster/member/ftvm"
-	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
 	"ringo/node/health"
@@ -81,36 +81,9 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		return nil, err
 	}
 	s := &session{m: m, volume: x, bootstrap: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewAddressBook(strconv.Itoa(Port), k.Members)}
-	ready := make(chan struct{}) // closed when there is an agent
-	defer close(ready)
 	log := m.c.Node.Log
-	s.host = newHost(m.c.Node, m.Self(), func(vm string, epoch uint64, why error) {
-		<-ready
-		if why != nil {
-			s.agent.Refuse(vm, epoch, shortReason(why))
-			return
-		}
-		s.agent.Ended(vm, epoch)
-	}, func(f func(*state.State)) {
-		<-ready
-		_ = s.agent.View(func(v agent.View) {
-			if v.State != nil {
-				f(v.State)
-			}
-		})
-	}, func(nested bool) *cpuid.Baseline {
-		<-ready
-		return s.baseline(nested)
-	})
 	s.nvramTurn = make(chan struct{}, 1)
-	s.host.proposeNVRAM = func(ctx context.Context, n *state.SetNVRAM) error {
-		<-ready
-		return s.proposeNVRAM(ctx, n.VM, n.Content, state.Change{SetNVRAM: n})
-	}
-	s.host.takeOver = func(v *state.VM) {
-		<-ready
-		s.ft.TakeOver(v)
-	}
+	s.host = newHost(m.c.Node, m.Self(), s.releaseVM, s.baseline)
 	var sessionCtx context.Context
 	sessionCtx, s.cancel = context.WithCancel(context.Background())
 	s.startHeartbeats()
@@ -144,12 +117,20 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.agent = agent.New(agent.Config{
 		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
 		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
-		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial,
+		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial, Changed: m.changed.Notify,
 	})
 	s.startPools(k.Cluster)
 	s.ft = ftvm.New(sessionCtx, ftvm.Env{Node: m.c.Node, Self: m.Self(), Agent: s.agent, Dial: m.dialer, Owned: s.host.owned, Timeout: m.c.CheckpointTimeout})
+	s.host.cluster = s.agent
+	s.host.takeOver = s.ft.TakeOver
+	s.host.proposeNVRAM = func(ctx context.Context, n *state.SetNVRAM) error {
+		return s.proposeNVRAM(ctx, n.VM, n.Content, state.Change{SetNVRAM: n})
+	}
 	m.c.Node.HA.SetCluster(s)
 	m.c.Node.Migrations.SetSecondaries(s.ft)
+
+	// The agent starts last, because it may run a VM at once. Nothing above may wait for it.
+	s.agent.Start()
 	s.work.Go(s.ft.Run)
 	s.work.Go(func() { _ = s.links.Serve(listener) })
 	s.work.Go(func() { s.syncLoop(sessionCtx) })
@@ -160,6 +141,15 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	s.work.Go(func() { s.watchStanding(sessionCtx) })
 	return s, nil
+}
+
+// releaseVM tells the cluster that a guest has powered off, or why this node cannot run it.
+func (s *session) releaseVM(key string, epoch uint64, why error) {
+	if why != nil {
+		s.agent.Refuse(key, epoch, shortReason(why))
+		return
+	}
+	s.agent.Ended(key, epoch)
 }
 
 // close stops the session and halts its HA VMs. The log volume stays open.
@@ -202,6 +192,32 @@ func (s *session) logNotice(n core.Notice) {
 	}
 }
 
+// standing is what syncLoop reads of the cluster's state.
+type standing struct {
+	member       bool
+	endpoints    state.Endpoints     // of this node
+	addresses    map[string][]string // by member
+	quorumDisk   string
+	leased       bool
+	disarmed     bool
+	leads        bool
+	mayRun       bool
+	suspension   health.Problem
+	siteProblems []string
+}
+
+func standingOf(v agent.View, self string, links []Link) standing {
+	x := standing{
+		addresses: v.Addresses(), quorumDisk: v.Policy.QuorumDisk,
+		leased: v.Leased, disarmed: v.Disarmed, leads: v.Leader == self, mayRun: v.MayRun,
+		suspension: describeSuspension(v), siteProblems: siteProblems(v, self, links),
+	}
+	if m := v.Members[self]; m != nil {
+		x.member, x.endpoints = true, m.Endpoints
+	}
+	return x
+}
+
 // syncLoop runs every second: it saves the other members' addresses, reports this node's addresses,
 // CPU and memory, and applies the cluster state to the quorum disk and the VMs.
 func (s *session) syncLoop(sessionCtx context.Context) {
@@ -216,51 +232,31 @@ func (s *session) syncLoop(sessionCtx context.Context) {
 		case <-sessionCtx.Done():
 			return
 		}
-		now := map[string][]string{}
-		own := state.Endpoints{}
-		member := false
-		lun := ""
-		leased, disarmed, leads := false, false, false
-		suspension, mayRun := health.Problem{}, false
-		links, sites := s.m.Links(), []string(nil)
-		err := s.agent.View(func(v agent.View) {
-			if v.State == nil {
-				return
-			}
-			lun, leased, disarmed = v.Policy.QuorumDisk, v.Leased, v.Disarmed
-			suspension, mayRun = describeSuspension(v), v.MayRun
-			leads = v.Leader == s.m.Self()
-			sites = siteProblems(v, s.m.Self(), links)
-			for _, m := range v.Members {
-				now[m.Name] = m.Addresses
-			}
-			if m := v.Members[s.m.c.Keys.Name]; m != nil {
-				own, member = m.Endpoints, true
-			}
-		})
-		if err != nil {
+		links := s.m.Links()
+		now, err := agent.Read(s.agent, func(v agent.View) standing { return standingOf(v, s.m.Self(), links) })
+		if agent.IgnoreNoState(err) != nil {
 			return
 		}
-		s.observe(leased, lun, disarmed)
-		s.observeSuspension(suspension, mayRun)
+		s.observe(now.leased, now.quorumDisk, now.disarmed)
+		s.observeSuspension(now.suspension, now.mayRun)
 		s.mu.Lock()
-		s.siteProblems = sites
+		s.siteProblems = now.siteProblems
 		s.mu.Unlock()
-		if !member {
+		if !now.member {
 			continue
 		}
-		s.saveMembers(now)
+		s.saveMembers(now.addresses)
 		s.updateHeartbeatPeers()
-		s.openQuorumDisk(lun)
+		s.openQuorumDisk(now.quorumDisk)
 		reported = s.reportProcessor(sessionCtx, reported)
 		s.reportAllocatable(sessionCtx, &allocatable)
 		if time.Since(watched) >= capacityInterval {
-			s.watchCapacity(leads)
+			s.watchCapacity(now.leads)
 			watched = time.Now()
 		}
 		s.syncDefinitions()
 		s.cancelStaleIncoming()
-		if at := s.m.c.Endpoints(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, own) {
+		if at := s.m.c.Endpoints(); len(at.Addresses) > 0 && !reflect.DeepEqual(at, now.endpoints) {
 			ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)
 			_ = s.agent.Propose(ctx, state.Change{SetEndpoints: &state.SetEndpoints{Name: s.m.c.Keys.Name, Endpoints: at}}) // retried on the next tick
 			cancel()
@@ -284,25 +280,24 @@ func (s *session) saveMembers(members map[string][]string) {
 
 // waitJoined waits until the cluster has assigned this node a Raft ID.
 func (s *session) waitJoined(ctx context.Context) error {
-	for {
-		in := false
-		err := s.agent.View(func(v agent.View) {
-			in = v.State != nil && v.Members[s.m.c.Keys.Name] != nil && v.Members[s.m.c.Keys.Name].ID != 0
-		})
-		if in || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			if s.refused != "" {
-				return fmt.Errorf("%w this node its place: it %s", ErrNoAnswer, s.refused)
-			}
-			return fmt.Errorf("%w on port %d of any member", ErrNoAnswer, Port)
-		case <-time.After(50 * time.Millisecond):
-		}
+	err := s.agent.Await(ctx, func(v agent.View) bool {
+		self := v.Members[s.m.Self()]
+		return self != nil && self.ID != 0
+	})
+	if err == nil || errors.Is(err, agent.ErrStopped) {
+		return err
 	}
+	if why := s.refusal(); why != "" {
+		return fmt.Errorf("%w this node its place: it %s", ErrNoAnswer, why)
+	}
+	return fmt.Errorf("%w on port %d of any member", ErrNoAnswer, Port)
+}
+
+// refusal returns why the cluster does not admit this node, or "".
+func (s *session) refusal() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.refused
 }
 
 // leaveTimeout is how long a node waits for the leader to confirm that it has left.
@@ -310,27 +305,24 @@ const leaveTimeout = 10 * time.Second
 
 // leave removes this node from the cluster, and waits until the quorum no longer needs it.
 func (s *session) leave(ctx context.Context) error {
-	self, alone, used := s.m.c.Keys.Name, false, 0
-	dismissed, out := false, false
-	err := s.agent.View(func(v agent.View) {
-		if v.State != nil {
-			alone, used = len(v.Members) == 1, len(v.VMs)
-			dismissed = v.Members[self] == nil
-			return
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		out = s.refused != ""
+	type cluster struct {
+		alone     bool
+		dismissed bool
+		vms       int
+	}
+	self := s.m.Self()
+	c, err := agent.Read(s.agent, func(v agent.View) cluster {
+		return cluster{alone: len(v.Members) == 1, dismissed: v.Members[self] == nil, vms: len(v.VMs)}
 	})
-	switch needed := s.checkNoStorage(alone); {
-	case err != nil || out || s.isRemoved():
+	switch needed := s.checkNoStorage(c.alone); {
+	case errors.Is(err, agent.ErrStopped), err != nil && s.refusal() != "", s.isRemoved():
 		return nil // it is out of the cluster already
-	case dismissed:
+	case c.dismissed:
 	case needed != nil:
 		return needed
-	case alone && used > 0:
-		return fmt.Errorf("%w: this is the last node, and the cluster has %s; make its VMs the node's own first", state.ErrInUse, plural.Of(used, "VM"))
-	case alone:
+	case c.alone && c.vms > 0:
+		return fmt.Errorf("%w: this is the last node, and the cluster has %s; make its VMs the node's own first", state.ErrInUse, plural.Of(c.vms, "VM"))
+	case c.alone:
 		return nil
 	default:
 		if err := s.removeMember(ctx, self); err != nil {
@@ -341,28 +333,25 @@ func (s *session) leave(ctx context.Context) error {
 	// Before that, erasing the log could take the quorum from those that stay.
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	for {
-		gone := false
-		if err := s.agent.View(func(v agent.View) { gone = v.State == nil }); gone || err != nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the cluster has not confirmed that it keeps its quorum without this node; try again: %w", ctx.Err())
-		case <-time.After(50 * time.Millisecond):
-		}
+	err = s.agent.AwaitFunc(ctx, nil, func() bool {
+		_, err := agent.Read(s.agent, func(agent.View) bool { return true })
+		return err != nil
+	})
+	if err != nil && !errors.Is(err, agent.ErrStopped) {
+		return fmt.Errorf("the cluster has not confirmed that it keeps its quorum without this node; try again: %w", err)
 	}
+	return nil
 }
 
 // removeMember proposes the removal of a member.
 func (s *session) removeMember(ctx context.Context, name string) error {
-	var version uint64
-	err := s.agent.View(func(v agent.View) {
-		if v.State != nil && v.Members[name] != nil {
+	version, err := agent.Read(s.agent, func(v agent.View) (version uint64) {
+		if v.Members[name] != nil {
 			version = v.Members[name].Version
 		}
+		return version
 	})
-	if err != nil {
+	if agent.IgnoreNoState(err) != nil {
 		return err
 	}
 	return s.agent.Propose(ctx, state.Change{RemoveMember: &state.RemoveMember{Name: name, Version: version}})

@@ -7,16 +7,13 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/config/levels"
+	"ringo/internal/release"
 )
 
 // Settings returns the cluster's networks, SANs and pools as text; empty if it has never had any.
-func (m *Member) Settings() (text string, err error) {
-	err = m.View(func(v agent.View) {
-		if v.State != nil {
-			text = v.Policy.Settings
-		}
-	})
-	return text, err
+func (m *Member) Settings() (string, error) {
+	p, err := m.policy()
+	return p.Settings, agent.IgnoreNoState(err)
 }
 
 // SetSettings replaces that text, if it is still last.
@@ -25,14 +22,14 @@ func (m *Member) SetSettings(ctx context.Context, last, next string) error {
 	if s == nil {
 		return ErrNoCluster
 	}
-	if err := s.require(state.FeatureSettings, "cannot take networks, SANs and pools from the cluster"); err != nil {
+	if err := s.require(since(release.Level02), "cannot take networks, SANs and pools from the cluster"); err != nil {
 		return err
 	}
-	if err := s.requireNeed(levels.Added([]byte(last), []byte(next))); err != nil {
+	need := levels.Added([]byte(last), []byte(next))
+	if err := s.require(need, "does not know "+need.What); err != nil {
 		return err
 	}
-	var p state.Policy
-	s.host.view(func(st *state.State) { p = st.Policy })
+	p, _ := m.policy()
 	if p.Settings != last {
 		return fmt.Errorf("%w: the cluster's settings were changed meanwhile", state.ErrStale)
 	}

@@ -16,7 +16,7 @@ import (
 func TestEarlierVersionGetsNoUnknownKey(t *testing.T) {
 	onThree(t, func(t *testing.T, all []*machine) {
 		a := all[0]
-		require.NoError(t, a.View(func(v agent.View) { v.Members["c"].Features = []string{state.FeatureSettings} }))
+		require.NoError(t, a.View(func(v agent.View) { v.Members["c"].Features = state.FeaturesOf(release.Level02) }))
 		const iSCSI = "san: [{name: array, portals: [10.0.0.9], target: iqn.2026-01.org.example:disks"
 		for key, text := range map[string]string{
 			"wwpns":    "san: [{name: array, wwpns: [5006016000000000]}]",

@@ -7,7 +7,9 @@ import (
 	"math"
 	"slices"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 )
 
 // ErrShuttingDown refuses what cannot be done between a shutdown of the cluster and the return of its nodes.
@@ -19,7 +21,7 @@ func (m *Member) BeginShutdown(ctx context.Context, plan state.Shutdown, nodes [
 	if s == nil {
 		return ErrNoCluster
 	}
-	if err := s.require(state.FeatureShutdown, "cannot shut down with the cluster"); err != nil {
+	if err := s.require(since(release.Level03), "cannot shut down with the cluster"); err != nil {
 		return err
 	}
 	return s.changeShutdown(ctx, func(st *state.State) (*state.Shutdown, error) {
@@ -55,8 +57,8 @@ func (m *Member) Shutdown() (plan *state.Shutdown, stops bool) {
 	if s == nil {
 		return nil, false
 	}
-	s.host.view(func(st *state.State) { plan = st.Policy.Shutdown })
-	return plan, plan.Stops(m.Self(), s.agent.Boot())
+	p, _ := m.policy()
+	return p.Shutdown, p.Shutdown.Stops(m.Self(), s.agent.Boot())
 }
 
 // ReportStages publishes this node's progress in the shutdown.
@@ -76,14 +78,21 @@ func (m *Member) ReportStages(ctx context.Context, stages int) error {
 // changeShutdown proposes until no other change of the policy comes between.
 func (s *session) changeShutdown(ctx context.Context, change func(*state.State) (*state.Shutdown, error)) error {
 	for {
-		var p state.Policy
-		err := ErrNoAnswer
-		s.host.view(func(st *state.State) {
-			p = st.Policy
-			p.Shutdown, err = change(st)
+		type outcome struct {
+			policy  state.Policy
+			refusal error
+		}
+		next, err := agent.Read(s.agent, func(v agent.View) outcome {
+			o := outcome{policy: v.Policy}
+			o.policy.Shutdown, o.refusal = change(v.State)
+			return o
 		})
+		if err != nil {
+			return ErrNoAnswer
+		}
+		err = next.refusal
 		if err == nil {
-			err = s.agent.Propose(ctx, state.Change{Policy: &p})
+			err = s.agent.Propose(ctx, state.Change{Policy: &next.policy})
 		}
 		if !errors.Is(err, state.ErrStale) {
 			return err
@@ -92,7 +101,7 @@ func (s *session) changeShutdown(ctx context.Context, change func(*state.State) 
 }
 
 // AwaitsNodes implements vm.Cluster.
-func (s *session) AwaitsNodes() (yes bool) {
-	s.host.view(func(st *state.State) { yes = st.Policy.Shutdown != nil })
+func (s *session) AwaitsNodes() bool {
+	yes, _ := agent.Read(s.agent, func(view agent.View) bool { return view.Policy.Shutdown != nil })
 	return yes
 }

@@ -3,6 +3,7 @@ package member
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,12 +32,8 @@ func (m *Member) PreferSite(ctx context.Context, site string) error {
 }
 
 func (m *Member) changePolicy(ctx context.Context, change func(*state.Policy)) error {
-	var p state.Policy
-	if err := m.View(func(v agent.View) {
-		if v.State != nil {
-			p = v.Policy
-		}
-	}); err != nil {
+	p, err := m.policy()
+	if err != nil {
 		return err
 	}
 	change(&p)
@@ -44,18 +41,18 @@ func (m *Member) changePolicy(ctx context.Context, change func(*state.Policy)) e
 }
 
 // checkSite checks that a site has a node, and that all members would keep a preference for it.
-func (m *Member) checkSite(site string) (refusal error) {
+func (m *Member) checkSite(site string) error {
 	if site == "" {
 		return nil
 	}
-	err := m.View(func(v agent.View) { refusal = refuseSite(v.State, site) })
+	refusal, err := Read(m, func(v agent.View) error { return refuseSite(v.State, site) })
+	if errors.Is(err, agent.ErrNoState) {
+		return ErrNoAnswer
+	}
 	return cmp.Or(err, refusal)
 }
 
 func refuseSite(s *state.State, site string) error {
-	if s == nil {
-		return ErrNoAnswer
-	}
 	if old := s.Lacking(state.FeatureSites); len(old) > 0 {
 		return fmt.Errorf("%w %q: these members are starting, or run a version without sites: %s", ErrSite, site, strings.Join(old, ", "))
 	}
@@ -67,7 +64,7 @@ func refuseSite(s *state.State, site string) error {
 
 // siteProblems lists what is wrong with the cluster's sites, as the node self with these links sees it.
 func siteProblems(v agent.View, self string, links []Link) (all []string) {
-	if v.State == nil || v.Members[self] == nil || v.Sites() == nil {
+	if v.Members[self] == nil || v.Sites() == nil {
 		return nil
 	}
 	if site := core.CriticalSite(v.State, v.Voters); site != "" {

@@ -21,21 +21,24 @@ type writerIndex struct {
 // stampDefinitions has the headers of the cluster volumes follow the definitions of their VMs. The caller
 // holds redefining.
 func (s *session) stampDefinitions() {
-	var vms map[string]clusterpool.Definition
-	var index uint64
-	_ = s.agent.View(func(v agent.View) {
-		if v.State == nil || v.Storage == nil {
-			return
+	type definitions struct {
+		index uint64
+		vms   map[string]clusterpool.Definition
+	}
+	now, _ := agent.Read(s.agent, func(v agent.View) *definitions {
+		if v.Storage == nil {
+			return nil
 		}
-		vms, index = map[string]clusterpool.Definition{}, v.Index
+		vms := map[string]clusterpool.Definition{}
 		for key, x := range v.VMs {
 			if len(x.Volumes) > 0 && x.Replaces.VM == "" {
 				vms[key] = clusterpool.Definition{Text: x.Definition, Identity: string(x.Identity.Shortened(slab.MaxIdentity))}
 			}
 		}
+		return &definitions{v.Index, vms}
 	})
-	if vms != nil {
-		s.pools.SetDefinitions(index, s.writers.update(vms))
+	if now != nil {
+		s.pools.SetDefinitions(now.index, s.writers.update(now.vms))
 	}
 }
 

@@ -37,10 +37,9 @@ func (s *session) handleStanding(from string, x *core.Standing) {
 		s.noteRemoval(from)
 		return
 	}
-	removed := false
-	_ = s.agent.View(func(v agent.View) {
+	removed, _ := agent.Read(s.agent, func(v agent.View) bool {
 		// A node that leaves votes for a little longer, and must keep its log until then.
-		removed = v.State != nil && v.Leased && v.Members[from] == nil && v.VotersSettled
+		return v.Leased && v.Members[from] == nil && v.VotersSettled
 	})
 	if removed {
 		s.links.Send(&core.Message{To: from, Standing: &core.Standing{Removed: true}})

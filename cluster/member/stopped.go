@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/internal/vmid"
 	"ringo/node/vm"
 )
@@ -27,14 +29,18 @@ func clusterVM(v *state.VM) (x vm.ClusterVM, ok bool) {
 
 // VolumeUsers implements vm.Cluster.
 func (s *session) VolumeUsers() map[string][]string {
-	users := map[string][]string{}
-	s.host.view(func(st *state.State) {
-		for _, v := range st.VMs {
+	users, err := agent.Read(s.agent, func(view agent.View) map[string][]string {
+		users := map[string][]string{}
+		for _, v := range view.VMs {
 			for _, volume := range v.Volumes {
 				users[volume] = append(users[volume], v.Name)
 			}
 		}
+		return users
 	})
+	if err != nil {
+		return map[string][]string{}
+	}
 	return users
 }
 
@@ -62,7 +68,7 @@ func (s *session) Claim(key string, epoch uint64) error {
 	if s.AwaitsNodes() {
 		return ErrShuttingDown
 	}
-	if err := s.require(state.FeatureClusterPools, "cannot revert an HA VM that is off; start it first"); err != nil {
+	if err := s.require(since(release.Level02), "cannot revert an HA VM that is off; start it first"); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), amendTimeout)

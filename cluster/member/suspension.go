@@ -10,8 +10,8 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/config/levels"
 	"ringo/internal/release"
-	"ringo/internal/wait"
 	"ringo/node/health"
 )
 
@@ -21,15 +21,13 @@ func (m *Member) SuspendHA(ctx context.Context, d time.Duration) error {
 	if s == nil {
 		return ErrNoCluster
 	}
-	if err := s.requireKnown("cannot suspend HA", state.FeatureLevels); err != nil {
-		return err
-	}
-	if err := m.level().Require(release.Level04, "the suspension of HA"); err != nil {
+	need := levels.Need{Level: release.Level04, What: "the suspension of HA"}
+	if err := s.require(need, "cannot suspend HA"); err != nil {
 		return err
 	}
 	for {
-		change := &state.Suspend{For: d}
-		s.host.view(func(st *state.State) { change.Serial = st.Suspension.Serial })
+		serial, _ := agent.Read(s.agent, func(v agent.View) uint64 { return v.Suspension.Serial })
+		change := &state.Suspend{For: d, Serial: serial}
 		if err := m.propose(ctx, state.Change{Suspend: change}); err == nil {
 			s.awaitConfirmations(ctx)
 			return nil
@@ -43,9 +41,7 @@ func (m *Member) SuspendHA(ctx context.Context, d time.Duration) error {
 func (s *session) awaitConfirmations(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, core.DefaultLease)
 	defer cancel()
-	for awaited := true; awaited && wait.Sleep(ctx, 100*time.Millisecond); {
-		s.host.view(func(st *state.State) { awaited = len(st.Suspension.Awaited) > 0 })
-	}
+	_ = s.agent.Await(ctx, func(v agent.View) bool { return len(v.Suspension.Awaited) == 0 })
 }
 
 // SuspensionEnd returns when a view's active suspension of HA ends.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/internal/release"
 	"ringo/node/store"
@@ -159,19 +160,20 @@ func (s *session) defineLocal(ctx context.Context, t store.Transfer, change stat
 
 // wasCommitted reports whether this node's state has the cluster's part of a transfer. If the receipts
 // do not reach back that far, it errs on the side on which no definition is lost.
-func (s *session) wasCommitted(t store.Transfer) (done bool) {
+func (s *session) wasCommitted(t store.Transfer) bool {
 	text, _, _ := s.m.c.Node.VMs.Text(t.VM)
-	s.host.view(func(st *state.State) {
-		x := st.Named(t.VM)
+	done, _ := agent.Read(s.agent, func(view agent.View) (done bool) {
+		x := view.Named(t.VM)
 		switch {
-		case slices.Contains(st.Receipts, t.Receipt+1):
+		case slices.Contains(view.Receipts, t.Receipt+1):
 			done = true
-		case slices.Contains(st.Receipts, t.Receipt):
+		case slices.Contains(view.Receipts, t.Receipt):
 		case t.Stage == store.Protecting:
 			done = x != nil && x.Definition == string(text)
 		default:
 			done = x == nil
 		}
+		return done
 	})
 	return done
 }
@@ -221,12 +223,7 @@ func (h *host) readopt(name string) {
 		return
 	}
 	key := v.Key()
-	var record *state.VM
-	h.view(func(st *state.State) {
-		if x := st.VMs[key]; x != nil {
-			record = new(*x)
-		}
-	})
+	record := h.record(key)
 	g := h.find(key)
 	if g == nil || record == nil {
 		return

@@ -15,12 +15,10 @@ type twinWatch struct {
 }
 
 func (w *twinWatch) review(ctx context.Context, s *session) {
-	local, leased := s.m.c.Node.VMs.Local(), false
+	local := s.m.c.Node.VMs.Local()
 	now := map[*vm.VM]bool{}
-	_ = s.agent.View(func(v agent.View) {
-		leased = v.Leased // a lease is granted only to a node that has caught up
-	})
-	if !leased {
+	leased, _ := agent.Read(s.agent, func(v agent.View) bool { return v.Leased })
+	if !leased { // a lease is granted only to a node that has caught up
 		w.behind = true
 		return
 	}

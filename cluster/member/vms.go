@@ -19,19 +19,10 @@ import (
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/config/settings"
+	"ringo/internal/release"
 	"ringo/internal/vmid"
 	"ringo/node/vm"
 )
-
-// View calls f with this node's view of its cluster, which f must not keep or change. It fails if
-// the node is in no cluster.
-func (m *Member) View(f func(agent.View)) error {
-	s := m.session()
-	if s == nil {
-		return ErrNoCluster
-	}
-	return s.agent.View(f)
-}
 
 // Endpoints returns this node's addresses.
 func (m *Member) Endpoints() state.Endpoints { return m.c.Endpoints() }
@@ -49,16 +40,17 @@ func (m *Member) record(key string) *state.VM {
 	return m.copyOf(func(st *state.State) *state.VM { return st.VMs[key] })
 }
 
-func (m *Member) copyOf(find func(*state.State) *state.VM) (vm *state.VM) {
-	_ = m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
-		if found := find(v.State); found != nil {
-			vm = new(*found)
-		}
-	})
+func (m *Member) copyOf(find func(*state.State) *state.VM) *state.VM {
+	vm, _ := Read(m, func(v agent.View) *state.VM { return clone(find(v.State)) })
 	return vm
+}
+
+// clone returns a shallow copy of a record of the cluster's state, which may be nil.
+func clone[T any](record *T) *T {
+	if record == nil {
+		return nil
+	}
+	return new(*record)
 }
 
 // catchUpTimeout is how long a read waits for the leader.
@@ -140,7 +132,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 		return fmt.Errorf("VM %s: %w", v.Name, err)
 	}
 	if v.NVRAM.Volume != 0 {
-		if err := s.require(state.FeatureNVRAMVolumes, "keeps no NVRAM on volumes"); err != nil {
+		if err := s.require(since(release.Level03), "keeps no NVRAM on volumes"); err != nil {
 			return fmt.Errorf("VM %s: %w", v.Name, err)
 		}
 	}
@@ -192,7 +184,7 @@ func (s *session) Check(name string, definition []byte) error {
 
 // CheckDiskMove implements vm.Cluster.
 func (s *session) CheckDiskMove() error {
-	return s.require(state.FeatureInEpoch, "cannot move the disk of an HA VM")
+	return s.require(since(release.Level02), "cannot move the disk of an HA VM")
 }
 
 // WriterOf implements vm.Cluster.
@@ -289,13 +281,7 @@ func (m *Member) writerOf(lun, except string) string {
 		return "pool " + pool
 	}
 	same := func(other string) bool { return b.SameUnit(lun, other) }
-	quorumDisk := ""
-	_ = m.View(func(v agent.View) {
-		if v.State != nil {
-			quorumDisk = v.Policy.QuorumDisk
-		}
-	})
-	if same(quorumDisk) {
+	if p, _ := m.policy(); same(p.QuorumDisk) {
 		return "the cluster as its quorum disk"
 	}
 	mentions := regexp.MustCompile(fmt.Sprintf(`/0*%d\b`, number))
@@ -305,16 +291,14 @@ func (m *Member) writerOf(lun, except string) string {
 // firstWriter names the first of some HA VMs that is defined to write to a disk. mentions, unless it is
 // nil, saves parsing thousands of definitions.
 func (m *Member) firstWriter(among func(*state.VM) bool, mentions *regexp.Regexp, is func(bundle.Disk) bool) string {
-	candidates := map[string]string{}
-	_ = m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	candidates, _ := Read(m, func(v agent.View) map[string]string {
+		candidates := map[string]string{}
 		for _, x := range v.VMs {
 			if among(x) {
 				candidates[x.Name] = x.Definition
 			}
 		}
+		return candidates
 	})
 	for _, name := range slices.Sorted(maps.Keys(candidates)) {
 		if mentions != nil && !mentions.MatchString(candidates[name]) {
@@ -380,18 +364,17 @@ func (m *Member) SetPower(ctx context.Context, name string, on bool) error {
 
 // waitStopped waits until a VM that should be off has no owner.
 func (m *Member) waitStopped(ctx context.Context, name string, on bool) error {
+	if on {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
-	for !on {
-		v := m.VM(name)
-		if v == nil || v.Owner == "" {
-			return nil
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			return errcode.Timeout.Errorf("VM %s: shall be off, and node %s has not said yet that it is", v.Name, v.Owner)
-		}
+	_ = m.Await(ctx, func(view agent.View) bool {
+		v := view.Named(name)
+		return v == nil || v.Owner == ""
+	})
+	if v := m.VM(name); ctx.Err() != nil && v != nil && v.Owner != "" {
+		return errcode.Timeout.Errorf("VM %s: shall be off, and node %s has not said yet that it is", v.Name, v.Owner)
 	}
 	return nil
 }
@@ -399,22 +382,16 @@ func (m *Member) waitStopped(ctx context.Context, name string, on bool) error {
 // SetMaintenance begins or ends the maintenance mode of a member, in which it gets no VMs.
 func (m *Member) SetMaintenance(ctx context.Context, name string, away bool) error {
 	for {
-		var version uint64
-		found, same := false, false
-		err := m.View(func(v agent.View) {
-			if v.State != nil && v.Members[name] != nil {
-				found, same, version = true, v.Members[name].Maintenance == away, v.Members[name].Version
-			}
-		})
+		x, err := Read(m, func(v agent.View) *state.Member { return clone(v.Members[name]) })
 		switch {
-		case err != nil:
+		case agent.IgnoreNoState(err) != nil:
 			return err
-		case !found:
+		case x == nil:
 			return fmt.Errorf("%w: node %q", state.ErrNotFound, name)
-		case same:
+		case x.Maintenance == away:
 			return nil
 		}
-		err = m.propose(ctx, state.Change{SetMaintenance: &state.SetMaintenance{Name: name, Maintenance: away, Version: version}})
+		err = m.propose(ctx, state.Change{SetMaintenance: &state.SetMaintenance{Name: name, Maintenance: away, Version: x.Version}})
 		if err != nil && !errors.Is(err, state.ErrStale) {
 			return err
 		}

@@ -141,6 +141,7 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 		Core:    core.Options{Name: c.Keys.Name, Peers: slices.Sorted(maps.Keys(k.Members))},
 		Journal: j, Host: host{}, Site: k.Site, Send: links.Send, Notice: func(n core.Notice) { c.Log("%v", n) },
 	})
+	a.Start()
 	defer a.Close()
 	go func() { _ = links.Serve(c.Listen) }() // it ends with links
 	return trackMembers(ctx, c, k, a, book)
@@ -173,19 +174,11 @@ func trackMembers(ctx context.Context, c Config, k *Bootstrap, a *agent.Agent, b
 		case <-ctx.Done():
 			return nil
 		}
-		now, member := map[string][]string{}, false
-		err := a.View(func(v agent.View) {
-			if v.State == nil {
-				return
-			}
-			for _, m := range v.Members {
-				now[m.Name] = m.Addresses
-			}
-			member = v.Members[c.Keys.Name] != nil
-		})
-		if err != nil {
+		now, err := agent.Read(a, agent.View.Addresses)
+		if agent.IgnoreNoState(err) != nil {
 			return err
 		}
+		_, member := now[c.Keys.Name]
 		if member && !in {
 			c.Log("votes in the cluster %s", k.Name)
 		}

@@ -14,6 +14,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/internal/wait"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
@@ -161,8 +162,8 @@ func TestSaturatedLinksKeepTheLeases(t *testing.T) {
 
 	for end := time.Now().Add(15 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) { // five leases
 		for i, m := range l.members {
-			leased := false
-			require.NoError(t, m.View(func(v agent.View) { leased = v.Leased }))
+			leased, err := member.Read(m, func(v agent.View) bool { return v.Leased })
+			require.NoError(t, err)
 			require.True(t, leased, "node %d has lost its lease, %v before the end", i+1, time.Until(end))
 		}
 	}

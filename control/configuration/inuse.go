@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/config/settings"
 )
 
@@ -56,8 +57,8 @@ func (s *Shared) checkHANICs(changes []settings.Change, text []byte) error {
 // checkSANs refuses to delete a SAN or share that holds the quorum disk or a LUN of a cluster pool. The check uses
 // the cluster's state, because a node knows only the LUNs that it has open.
 func (s *Shared) checkSANs(changes []settings.Change) error {
-	users := map[string]string{} // by LUN
-	s.Cluster.View(func(v agent.View) {
+	users, _ := member.Read(s.Cluster.Member, func(v agent.View) map[string]string {
+		users := map[string]string{} // by LUN
 		if v.Policy.TieBreak {
 			users[v.Policy.QuorumDisk] = "is the quorum disk"
 		}
@@ -66,6 +67,7 @@ func (s *Shared) checkSANs(changes []settings.Change) error {
 				users[l.String()] = "is in the pool " + l.Pool
 			}
 		}
+		return users
 	})
 	for _, c := range changes {
 		for _, lun := range slices.Sorted(maps.Keys(users)) {

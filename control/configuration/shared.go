@@ -35,8 +35,8 @@ import (
 )
 
 const (
-	// followInterval is how often the cluster's settings are polled.
-	followInterval = 250 * time.Millisecond
+	// confirmInterval is how often the other nodes are asked about a network change that is on trial here.
+	confirmInterval = 250 * time.Millisecond
 	// retryInterval is between two attempts to follow, after an obstacle that may pass.
 	retryInterval = 5 * time.Second
 	// tryAgain follows the reason for a rollback.
@@ -55,6 +55,7 @@ type Shared struct {
 	problem atomic.Pointer[health.Problem] // why this node's ringo.yaml does not follow
 	asked   atomic.Pointer[string]         // the last text that a user has given this node
 	trial   atomic.Pointer[time.Time]      // the deadline of the last network change that has come from another node
+	trials  wait.Signal                    // fires when trial changes
 }
 
 // Problems reports why this node's ringo.yaml differs from the cluster's settings, if it does.
@@ -278,7 +279,14 @@ func (s *Shared) Run(ctx context.Context) {
 	again := false
 	tried := time.Time{}
 	s.trial.Store(new(s.Node.Rollback.Status().Deadline)) // of a trial that a restart has interrupted
-	for ok := s.Cluster.Member != nil; ok; ok = wait.Sleep(ctx, followInterval) {
+	if s.Cluster.Member == nil {
+		return
+	}
+	cluster, config, trials := s.Cluster.Member.Watch(), s.Node.Config.Watch(), s.trials.Watch()
+	defer cluster.Close()
+	defer config.Close()
+	defer trials.Close()
+	for {
 		current := s.Cluster.Leased()
 		text, _ := s.Cluster.Member.Settings()
 		if text == "" {
@@ -290,6 +298,21 @@ func (s *Shared) Run(ctx context.Context) {
 			followed, own, tried = text, s.Node.Config.Bundle(), time.Now()
 		}
 		s.confirmByPeers(ctx)
+
+		var due <-chan time.Time // an idle node has no timer
+		if trial := s.Node.Rollback.Status(); trial.Unreached || time.Now().Before(trial.Deadline) {
+			due = time.After(confirmInterval)
+		} else if again && current && text != "" {
+			due = time.After(retryInterval - time.Since(tried))
+		}
+		select {
+		case <-cluster.C:
+		case <-config.C:
+		case <-trials.C:
+		case <-due:
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 
@@ -334,6 +357,7 @@ func (s *Shared) takeOver(defined string, shared settings.Shared) (rendering, er
 	err = s.Node.Editor.Apply(r.text, r.seen)
 	if now, asked := s.Node.Rollback.Status().Deadline, s.asked.Load(); !now.Equal(before) && (asked == nil || *asked != defined) {
 		s.trial.Store(&now)
+		s.trials.Notify()
 	}
 	return r, err
 }

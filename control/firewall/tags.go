@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/replicated"
 	"ringo/internal/wait"
@@ -136,11 +137,13 @@ func (t *Tags) haVMs() []*bundle.VM {
 // parseHA returns the definitions of the HA VMs, and parses only the ones that have changed. The caller holds
 // t.mu.
 func (t *Tags) parseHA() (all []*bundle.VM) {
-	b, next := t.Node.Config.Bundle(), make(map[string]parsedVM, len(t.ha))
-	t.Cluster.View(func(v agent.View) {
+	b := t.Node.Config.Bundle()
+	next, _ := member.Read(t.Cluster.Member, func(v agent.View) map[string]parsedVM {
+		next := make(map[string]parsedVM, len(v.VMs))
 		for name, x := range v.VMs {
 			next[name] = parsedVM{text: x.Definition}
 		}
+		return next
 	})
 	for name, x := range next {
 		if last := t.ha[name]; last.text == x.text {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/internal/wait"
 	"ringo/node/network"
@@ -23,15 +24,15 @@ type Members struct {
 // Run follows the members until ctx ends.
 func (m *Members) Run(ctx context.Context) {
 	for ok := m.Cluster.Member != nil; ok; ok = wait.Sleep(ctx, memberInterval) {
-		var all []netip.Addr
-		m.Cluster.View(func(v agent.View) {
-			for _, member := range v.Members {
-				for _, text := range member.API {
+		all, _ := member.Read(m.Cluster.Member, func(v agent.View) (all []netip.Addr) {
+			for _, x := range v.Members {
+				for _, text := range x.API {
 					if a, err := netip.ParseAddr(text); err == nil {
 						all = append(all, a)
 					}
 				}
 			}
+			return all
 		})
 		m.Networks.AllowMembers(all)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
+	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/volume"
 )
@@ -13,13 +14,14 @@ import (
 type Members struct{ *peers.Cluster }
 
 // Nodes implements volume.Cluster.
-func (c Members) Nodes() (all []volume.Node) {
-	c.View(func(v agent.View) {
+func (c Members) Nodes() []volume.Node {
+	all, _ := member.Read(c.Member, func(v agent.View) (all []volume.Node) {
 		for _, name := range v.Names() {
 			if m := v.Members[name]; !m.Witness {
 				all = append(all, volume.Node{Name: name, Site: m.Site, Self: name == c.Self})
 			}
 		}
+		return all
 	})
 	heard := map[string]bool{} // lacks the nodes whose links are not measured
 	for _, l := range c.Member.Links() {

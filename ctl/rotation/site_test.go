@@ -16,6 +16,7 @@ import (
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/ctl/rotation"
 	"ringo/frontend/server/servertest"
 	"ringo/hv"
@@ -118,7 +119,7 @@ func (s *site) requireAllAnswer(when string, nodes ...*servertest.Site) {
 }
 
 func leased(n *servertest.Site) (is bool) {
-	_ = n.Member().View(func(v agent.View) { is = v.Leased })
+	is, _ = member.Read(n.Member(), func(v agent.View) bool { return v.Leased })
 	return is
 }
 

@@ -10,6 +10,7 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/internal/release"
 	"ringo/testkit/nodeseeds"
 )
@@ -113,7 +114,8 @@ func (w *world) powerCut(m *machine) func() {
 // committed returns the last log entry that any node has applied.
 func (w *world) committed() (index uint64) {
 	for _, m := range w.current() {
-		_ = m.up.Load().member.View(func(v agent.View) { index = max(index, v.Index) })
+		applied, _ := member.Read(m.up.Load().member, func(v agent.View) uint64 { return v.Index })
+		index = max(index, applied)
 	}
 	return index
 }
@@ -239,8 +241,7 @@ func (c *changer) settle() {
 	for end, calm := time.Now().Add(recoveryTime), 0; calm < 6; time.Sleep(time.Second) {
 		calm++
 		for _, m := range c.current() {
-			leased := false
-			_ = m.up.Load().member.View(func(v agent.View) { leased = v.Leased })
+			leased, _ := member.Read(m.up.Load().member, func(v agent.View) bool { return v.Leased })
 			busy := slices.ContainsFunc(c.tasks(m), func(t v1.Task) bool {
 				over, _ := t.End()
 				return !over

@@ -15,6 +15,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/node/health"
 	"ringo/storage/block"
 )
@@ -89,11 +90,9 @@ func (m *machine) diskOf(name string, i int) guestDisk {
 // clusterState returns a copy of the machine's; nil if it has none, or runs the released version.
 func (m *machine) clusterState() (s *state.State) {
 	if b := m.up.Load(); b != nil {
-		_ = b.member.View(func(v agent.View) {
-			if v.State != nil {
-				s, _ = state.Decode(v.State.Encode()) // it is this version's
-			}
-		})
+		if encoded, err := member.Read(b.member, agent.View.Encode); err == nil {
+			s, _ = state.Decode(encoded) // it is this version's
+		}
 	}
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 )
 
 const (
@@ -99,7 +100,7 @@ func (a *admin) settled() bool {
 		for _, m := range a.machines {
 			b, sound := m.up.Load(), false
 			if b != nil {
-				_ = b.member.View(func(v agent.View) { sound = v.Leased && !v.Disarmed && len(v.Voters) >= min(a.members(), 3) })
+				sound, _ = member.Read(b.member, func(v agent.View) bool { return v.Leased && !v.Disarmed && len(v.Voters) >= min(a.members(), 3) })
 			}
 			if !sound {
 				return false

@@ -11,6 +11,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/config/settings"
 	"ringo/internal/oplock"
+	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/log"
 )
@@ -40,6 +41,7 @@ type Config struct {
 
 	store   Store
 	current atomic.Pointer[bundle.Bundle] // nil before Load
+	changed wait.Signal
 
 	mu      oplock.Mutex // held by a Tx; guards what follows, and changes of current
 	tree    *settings.Tree
@@ -71,6 +73,9 @@ func (c *Config) Store() *Store { return &c.store }
 
 // Bundle is the configuration in effect, with the files of the node's bundle; nil before Load.
 func (c *Config) Bundle() *bundle.Bundle { return c.current.Load() }
+
+// Watch fires when Bundle has changed.
+func (c *Config) Watch() *wait.Watch { return c.changed.Watch() }
 
 // Node is the section node of ringo.yaml.
 func (c *Config) Node() bundle.Node {

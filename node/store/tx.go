@@ -240,6 +240,7 @@ func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
 	}
 	tx.c.tree, tx.c.index = d.Tree, d.index
 	tx.c.current.Store(d.Bundle)
+	tx.c.changed.Notify()
 	return nil
 }
 

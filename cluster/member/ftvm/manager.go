@@ -8,7 +8,6 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/advice"
@@ -59,7 +58,7 @@ func (m *Manager) Run() {
 	w := m.env.Agent.Watch()
 	defer w.Close()
 	for {
-		_ = m.env.Agent.View(m.seedNew)
+		_, _ = agent.Read(m.env.Agent, m.seedNew)
 		select {
 		case <-w.C:
 		case <-m.life.Done():
@@ -69,10 +68,8 @@ func (m *Manager) Run() {
 	}
 }
 
-func (m *Manager) seedNew(view agent.View) {
-	if view.State == nil {
-		return
-	}
+// seedNew starts the missing streams. It runs inside Read, because later a secondary could be protected or dropped.
+func (m *Manager) seedNew(view agent.View) struct{} {
 	for _, v := range view.VMs {
 		for _, x := range v.Secondaries {
 			if v.Owner == m.env.Self && !x.Protected {
@@ -80,6 +77,7 @@ func (m *Manager) seedNew(view agent.View) {
 			}
 		}
 	}
+	return struct{}{}
 }
 
 // start runs a stream, unless its secondary already has one.
@@ -150,25 +148,19 @@ func (m *Manager) awaitLeader(ctx context.Context) bool {
 }
 
 func (m *Manager) mayRun() bool {
-	var may atomic.Bool
-	_ = m.env.Agent.View(func(v agent.View) { may.Store(v.MayRun) })
-	return may.Load()
+	may, _ := agent.Read(m.env.Agent, func(v agent.View) bool { return v.MayRun })
+	return may
 }
 
 // record returns a copy of a VM's record, which is empty if this node knows none.
 func (m *Manager) record(key string) *state.VM {
-	found := make(chan state.VM, 1) // View may return early when the agent stops
-	_ = m.env.Agent.View(func(v agent.View) {
-		if v.State != nil && v.VMs[key] != nil {
-			found <- *v.VMs[key]
+	record, _ := agent.Read(m.env.Agent, func(view agent.View) state.VM {
+		if v := view.VMs[key]; v != nil {
+			return *v
 		}
+		return state.VM{}
 	})
-	select {
-	case v := <-found:
-		return &v
-	default:
-		return &state.VM{}
-	}
+	return &record
 }
 
 // while returns a context that ends as soon as holds is false for the VM's record.
@@ -176,14 +168,7 @@ func (m *Manager) while(ctx context.Context, key string, holds func(*state.VM) b
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()
-		w := m.env.Agent.Watch()
-		defer w.Close()
-		for ctx.Err() == nil && holds(m.record(key)) {
-			select {
-			case <-w.C:
-			case <-ctx.Done():
-			}
-		}
+		_ = m.env.Agent.AwaitFunc(ctx, nil, func() bool { return !holds(m.record(key)) })
 	}()
 	return ctx, cancel
 }

@@ -67,14 +67,12 @@ func (a *Manager) describeCluster() *alert.Cluster {
 	if m == nil {
 		return nil
 	}
-	c, heard := new(alert.Cluster), map[string]bool{m.Self(): true}
+	heard := map[string]bool{m.Self(): true}
 	for _, l := range m.Links() {
 		heard[l.Peer] = heard[l.Peer] || l.State == heartbeat.Up
 	}
-	err := m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	c, err := member.Read(m, func(v agent.View) *alert.Cluster {
+		c := new(alert.Cluster)
 		c.ID = v.ID
 		c.Name = v.Name
 		c.Leader = v.Leader
@@ -97,7 +95,11 @@ func (a *Manager) describeCluster() *alert.Cluster {
 		for _, f := range v.Failovers {
 			c.Failovers = append(c.Failovers, alert.Failover{FailedOverVM: v1.FailedOverVM{Name: f.VM, From: f.From, To: f.To}, Epoch: f.Epoch, Takeover: f.Takeover})
 		}
+		return c
 	})
+	if err != nil {
+		c = new(alert.Cluster)
+	}
 	for i := range c.Members {
 		for _, v := range a.Locator.Recorded(c.Members[i].Name) {
 			c.Members[i].LocalVMs = append(c.Members[i].LocalVMs, v.Name)

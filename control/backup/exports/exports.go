@@ -12,6 +12,7 @@ import (
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/control/backup"
 	"ringo/control/cluster/peers"
 	"ringo/control/event"
@@ -140,7 +141,7 @@ func (s *Manager) resolve(name string) vmid.Ref {
 
 // describe adds what the node's snapshots do not know.
 func (s *Manager) describe(x *snapshot.Export) {
-	x.ID, x.Origin, x.Definition = version.NewID(), s.Cluster.Self, vms.Definition(x.VM)
+	x.ID, x.Definition = version.NewID(), vms.Definition(x.VM)
 	if x.Disks == nil {
 		x.Disks = []v1.ExportDisk{}
 	}
@@ -152,12 +153,15 @@ func (s *Manager) describe(x *snapshot.Export) {
 	x.Firewall = s.Node.Config.Bundle().TagGroupsOf(x.VM)
 	own, err := s.Node.VMs.Find(x.VM.Name)
 	isHA := err != nil || own.IsHA()
-	s.Cluster.View(func(v agent.View) {
-		x.Origin = v.State.Name
-		if ha := v.Named(x.VM.Name); ha != nil && isHA {
-			x.Protection = new(vms.Protection(ha))
-		}
-	})
+	x.Origin = s.Cluster.Origin()
+	if isHA {
+		x.Protection, _ = member.Read(s.Cluster.Member, func(v agent.View) *v1.Protect {
+			if ha := v.Named(x.VM.Name); ha != nil {
+				return new(vms.Protection(ha))
+			}
+			return nil
+		})
+	}
 }
 
 func (s *Manager) find(is func(*export) bool) *export {

@@ -10,6 +10,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/control/backup"
 	"ringo/control/backup/catalog"
 	"ringo/control/backup/exports"
@@ -49,25 +50,11 @@ type Host struct {
 // Share implements schedule.Host. A node backs up its local VMs and the HA VMs that it runs. The leader
 // also takes the HA VMs that are on no node, and the settings.
 func (h *Host) Share() schedule.Share {
-	var members []string
-	var own []schedule.VM
-	leads, protected := !h.Cluster.Joined(), map[string]bool{}
-	share := schedule.Share{Unsure: !leads}
-	if !leads {
-		h.Cluster.View(func(v agent.View) {
-			if share.Unsure = !v.Leased; share.Unsure {
-				return
-			}
-			leads, members = v.Leader == h.Cluster.Self, v.Names()
-			for _, x := range v.VMs {
-				protected[x.Ref().Key()] = true
-				if x.Owner == h.Cluster.Self || x.Owner == "" && leads {
-					own = append(own, schedule.VM{Name: x.Name, Identity: backup.IdentityOf(x.Identity)})
-				}
-			}
-		})
-	}
-	for _, v := range own {
+	joined := h.Cluster.Joined()
+	d, _ := member.Read(h.Cluster.Member, h.duties)
+	leads := d.leads || !joined
+	share := schedule.Share{Unsure: joined && !d.leased}
+	for _, v := range d.own {
 		v.Tags = h.VMs.Tags(v.Subject().Ref().Selector())
 		share.VMs = append(share.VMs, v)
 	}
@@ -79,10 +66,33 @@ func (h *Host) Share() schedule.Share {
 	if leads {
 		share.VMs = append(share.VMs, schedule.VM{Name: backup.SettingsName})
 	}
-	share.Departed = func(node string) bool { return leads && !slices.Contains(members, node) }
+	share.Departed = func(node string) bool { return leads && !slices.Contains(d.members, node) }
 	share.Disks = h.disksOf
-	share.Elsewhere = func(key string) bool { return protected[key] }
+	share.Elsewhere = func(key string) bool { return d.protected[key] }
 	return share
+}
+
+// duties is what the cluster's state says about this node's backups. It is empty without a lease.
+type duties struct {
+	leased    bool
+	leads     bool
+	members   []string
+	own       []schedule.VM   // the HA VMs that this node backs up
+	protected map[string]bool // the keys of all HA VMs
+}
+
+func (h *Host) duties(v agent.View) duties {
+	if !v.Leased {
+		return duties{}
+	}
+	d := duties{leased: true, leads: v.Leader == h.Cluster.Self, members: v.Names(), protected: map[string]bool{}}
+	for _, x := range v.VMs {
+		d.protected[x.Ref().Key()] = true
+		if x.Owner == h.Cluster.Self || x.Owner == "" && d.leads {
+			d.own = append(d.own, schedule.VM{Name: x.Name, Identity: backup.IdentityOf(x.Identity)})
+		}
+	}
+	return d
 }
 
 // disksOf returns the names of a VM's disks, from the definition that an export would use now.

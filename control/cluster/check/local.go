@@ -12,6 +12,7 @@ import (
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
 	netprobe "ringo/network/probe"
@@ -66,9 +67,8 @@ func (c *Checker) Facts(ctx context.Context) (v1.CheckFacts, error) {
 			}
 		}
 	}
-	var witnesses []string
-	c.Cluster.View(func(v agent.View) {
-		witnesses = slices.DeleteFunc(slices.Clone(v.Names()), func(name string) bool { return !v.Members[name].Witness })
+	witnesses, _ := member.Read(c.Cluster.Member, func(v agent.View) []string {
+		return slices.DeleteFunc(slices.Clone(v.Names()), func(name string) bool { return !v.Members[name].Witness })
 	})
 	for _, name := range witnesses {
 		f.Witnesses[name] = fault.Summary(peers.PingWitness(ctx, c.Cluster.Member, name))

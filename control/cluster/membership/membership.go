@@ -54,7 +54,7 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 	if err != nil {
 		return err
 	}
-	if m.View(func(agent.View) {}) == nil {
+	if m.TakesPart() {
 		return member.ErrAlreadyMember
 	}
 	if err := c.Shared.OwnDefinitions(); err != nil {
@@ -165,12 +165,10 @@ func (c *Manager) SetQuorumDisk(ctx context.Context, u users.User, t v1.TieBreak
 	if t.Check {
 		return nil
 	}
-	var others []string
-	if err := m.View(func(v agent.View) {
-		if v.State != nil {
-			others = slices.DeleteFunc(v.Names(), func(name string) bool { return name == m.Self() })
-		}
-	}); err != nil {
+	others, err := member.Read(m, func(v agent.View) []string {
+		return slices.DeleteFunc(v.Names(), func(name string) bool { return name == m.Self() })
+	})
+	if agent.IgnoreNoState(err) != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
@@ -197,20 +195,14 @@ func (c *Manager) Configuration() (x v1.ClusterConfiguration, err error) {
 	if err != nil {
 		return x, err
 	}
-	err = m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
-		x = v1.ClusterConfiguration{Name: v.State.Name, QuorumDisk: v.Policy.QuorumDisk, PreferredSite: v.Policy.PreferredSite, Failover: v.Policy.Failover, AutoBalance: v.Policy.Balance, VMs: []v1.ProtectedVM{}}
+	return member.Read(m, func(v agent.View) v1.ClusterConfiguration {
+		x := v1.ClusterConfiguration{Name: v.State.Name, QuorumDisk: v.Policy.QuorumDisk, PreferredSite: v.Policy.PreferredSite, Failover: v.Policy.Failover, AutoBalance: v.Policy.Balance, VMs: []v1.ProtectedVM{}}
 		for _, vm := range v.VMs {
 			x.VMs = append(x.VMs, v1.ProtectedVM{Name: vm.Name, Text: vm.Definition, Protection: vms.Protection(vm)})
 		}
 		slices.SortFunc(x.VMs, func(a, b v1.ProtectedVM) int { return cmp.Compare(a.Name, b.Name) })
+		return x
 	})
-	if err == nil && x.VMs == nil {
-		err = errcode.Unavailable.New("this node does not know the state of its cluster yet", "try again, or ask another node")
-	}
-	return x, err
 }
 
 // AdoptNode gives a blank machine this node's keys and users, with a certificate of its own. No node

@@ -95,21 +95,19 @@ type holdings struct {
 	onlyCopies []string     // the volumes whose current copies are all on such disks
 }
 
-func holdingsOf(m *member.Member, name string) (has holdings, err error) {
-	found := false
-	err = m.View(func(v agent.View) {
-		if v.State == nil || v.Members[name] == nil {
-			return
+func holdingsOf(m *member.Member, name string) (holdings, error) {
+	has, err := member.Read(m, func(v agent.View) *holdings {
+		if v.Members[name] == nil {
+			return nil
 		}
-		found = true
-		has.witness = v.Members[name].Witness
+		has := &holdings{witness: v.Members[name].Witness}
 		for _, x := range v.VMs {
 			if x.Owner == name {
 				has.haVMs = append(has.haVMs, x.Name)
 			}
 		}
 		if v.Storage == nil {
-			return
+			return has
 		}
 		for _, l := range v.Storage.LUNs {
 			if l.Node == name && (has.disk == nil || l.Name < has.disk.Name) {
@@ -122,13 +120,17 @@ func holdingsOf(m *member.Member, name string) (has holdings, err error) {
 				has.onlyCopies = append(has.onlyCopies, volume.FullName())
 			}
 		}
+		return has
 	})
-	if err == nil && !found {
-		err = fmt.Errorf("%w: node %q", state.ErrNotFound, name)
+	if agent.IgnoreNoState(err) != nil {
+		return holdings{}, err
+	}
+	if has == nil {
+		return holdings{}, fmt.Errorf("%w: node %q", state.ErrNotFound, name)
 	}
 	slices.Sort(has.haVMs)
 	slices.Sort(has.onlyCopies)
-	return has, err
+	return *has, nil
 }
 
 // checkMayLeave refuses a member that is up if it could not leave by itself.

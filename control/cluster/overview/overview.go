@@ -54,20 +54,19 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	versions := map[string]uint64{}
-	o.Cluster.View(func(v agent.View) {
+	versions, _ := member.Read(o.Cluster.Member, func(v agent.View) map[string]uint64 {
+		versions := map[string]uint64{}
 		for key, x := range v.VMs {
 			versions[key] = x.Version
 		}
+		return versions
 	})
 	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL && maps.Equal(versions, o.versions) {
 		return o.last, nil
 	}
-	c := v1.Cluster{Self: m.Self(), CanUpdate: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
-	err = m.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	empty := v1.Cluster{Self: m.Self(), CanUpdate: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
+	c, err := member.Read(m, func(v agent.View) v1.Cluster {
+		c := empty
 		c.Name = v.Name
 		c.PreferredSite = v.Policy.PreferredSite
 		c.Failover = v.Policy.Failover
@@ -82,8 +81,12 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 				Site: x.Site, Away: x.Maintenance, Witness: x.Witness, CPUs: x.CPUs, Memory: v1.Memory{Total: x.Memory}, Health: v1.Health{Problems: []string{}},
 			})
 		}
+		return c
 	})
 	if err != nil {
+		c = empty
+	}
+	if agent.IgnoreNoState(err) != nil {
 		return c, err
 	}
 	ctx = context.WithoutCancel(ctx) // other callers share the result; peers.Timeout still applies

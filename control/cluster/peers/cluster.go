@@ -25,17 +25,6 @@ type Cluster struct {
 	Users  *users.Registry
 }
 
-// View calls f with the cluster's state, if the node has one. f must not keep or change it.
-func (c *Cluster) View(f func(agent.View)) {
-	if c.Member != nil {
-		_ = c.Member.View(func(v agent.View) { // it fails outside a cluster
-			if v.State != nil {
-				f(v)
-			}
-		})
-	}
-}
-
 // CommitTimeout bounds the wait for the cluster to commit a change.
 const CommitTimeout = 15 * time.Second
 
@@ -68,33 +57,36 @@ func (c *Cluster) SystemUser() users.User {
 }
 
 // OtherNodes returns the names of the other members, excluding witnesses.
-func (c *Cluster) OtherNodes() (names []string) {
-	c.View(func(v agent.View) {
+func (c *Cluster) OtherNodes() []string {
+	names, _ := member.Read(c.Member, func(v agent.View) (names []string) {
 		for _, name := range v.Names() {
 			if name != c.Self && !v.Members[name].Witness {
 				names = append(names, name)
 			}
 		}
+		return names
 	})
 	return names
 }
 
 // Joined reports whether the node is a member of a cluster.
 func (c *Cluster) Joined() bool {
-	return c.Member != nil && !errors.Is(c.Member.View(func(agent.View) {}), member.ErrNoCluster)
+	return c.Member.Joined()
 }
 
 // Leased reports whether the node holds a lease. Without one, its copy of the cluster's settings may be out of
 // date.
-func (c *Cluster) Leased() (yes bool) {
-	c.View(func(v agent.View) { yes = v.Leased })
+func (c *Cluster) Leased() bool {
+	yes, _ := member.Read(c.Member, func(v agent.View) bool { return v.Leased })
 	return yes
 }
 
 // Origin returns the cluster's name, or the node's name if it is in no cluster.
 func (c *Cluster) Origin() string {
-	name := c.Self
-	c.View(func(v agent.View) { name = v.State.Name })
+	name, err := member.Read(c.Member, func(v agent.View) string { return v.Name })
+	if err != nil {
+		return c.Self
+	}
 	return name
 }
 
@@ -123,11 +115,11 @@ func (c *Cluster) Contacts() (all []string) {
 // NodesWithTables returns the other nodes that support replicated tables. A node of an earlier release would log
 // each exchange as a refused request.
 func (c *Cluster) NodesWithTables() []string {
-	names := c.OtherNodes()
-	c.View(func(v agent.View) {
-		names = slices.DeleteFunc(names, func(name string) bool {
+	names, _ := member.Read(c.Member, func(v agent.View) []string {
+		return slices.DeleteFunc(v.Names(), func(name string) bool {
 			m := v.Members[name]
-			return m != nil && len(m.Features) > 0 && !slices.Contains(m.Features, state.FeatureBackupJobs) // a node that is starting has not announced any features yet
+			earlier := len(m.Features) > 0 && !slices.Contains(m.Features, state.FeatureBackupJobs) // a node that is starting has not announced any features yet
+			return name == c.Self || m.Witness || earlier
 		})
 	})
 	return names

@@ -15,24 +15,23 @@ import (
 
 // HAVMs returns a copy of the HA VMs in the cluster's state, by name.
 func (c *Cluster) HAVMs() (map[string]state.VM, error) {
-	known := map[string]state.VM{}
-	if c.Member == nil {
-		return known, member.ErrNoCluster
-	}
-	err := c.Member.View(func(v agent.View) {
-		if v.State != nil {
-			for _, x := range v.VMs {
-				known[x.Name] = *x
-			}
+	known, err := member.Read(c.Member, func(v agent.View) map[string]state.VM {
+		known := map[string]state.VM{}
+		for _, x := range v.VMs {
+			known[x.Name] = *x
 		}
+		return known
 	})
-	return known, err
+	if err != nil {
+		return map[string]state.VM{}, agent.IgnoreNoState(err)
+	}
+	return known, nil
 }
 
 // WhyUnplaced explains why an HA VM that should run cannot be placed on any reachable node. It returns "" if the
 // VM has a node, or is about to get one.
-func (c *Cluster) WhyUnplaced(name string, members []v1.Member) (why string) {
-	c.View(func(v agent.View) { why = whyUnplaced(v.State, name, members) })
+func (c *Cluster) WhyUnplaced(name string, members []v1.Member) string {
+	why, _ := member.Read(c.Member, func(v agent.View) string { return whyUnplaced(v.State, name, members) })
 	if why != "" {
 		why = "finds no node: " + log.Printable(why)
 	}

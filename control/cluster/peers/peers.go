@@ -8,6 +8,7 @@ import (
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/control/replicated"
 	"ringo/control/user/users"
@@ -44,18 +45,13 @@ const Timeout = 2 * time.Second
 // FindMember returns the name and the API addresses of a member, ignoring letter case; "" if there is
 // none, or if cluster is nil.
 func FindMember(cluster *member.Member, name string) (exact string, api []string) {
-	if cluster == nil {
-		return "", nil
-	}
-	_ = cluster.View(func(v agent.View) {
-		if v.State == nil {
-			return
-		}
+	found, _ := member.Read(cluster, func(v agent.View) (found state.Member) {
 		for _, m := range v.Members {
-			if m.Name == name || exact == "" && strings.EqualFold(m.Name, name) {
-				exact, api = m.Name, m.API
+			if m.Name == name || found.Name == "" && strings.EqualFold(m.Name, name) {
+				found = *m
 			}
 		}
+		return found
 	})
-	return exact, api
+	return found.Name, found.API
 }

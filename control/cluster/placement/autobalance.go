@@ -41,9 +41,9 @@ func (s *Balancer) Run(ctx context.Context) {
 }
 
 // inCharge reports whether this node is to balance now.
-func (s *Balancer) inCharge() (yes bool) {
-	s.Cluster.View(func(v agent.View) {
-		yes = v.Policy.Balance && v.Policy.Shutdown == nil && v.Leased && v.Leader == s.Cluster.Self
+func (s *Balancer) inCharge() bool {
+	yes, _ := member.Read(s.Cluster.Member, func(v agent.View) bool {
+		return v.Policy.Balance && v.Policy.Shutdown == nil && v.Leased && v.Leader == s.Cluster.Self
 	})
 	return yes
 }

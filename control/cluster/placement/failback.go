@@ -15,6 +15,7 @@ import (
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/control/replicated"
 	"ringo/control/user/users"
 	"ringo/internal/vmid"
@@ -73,8 +74,9 @@ func (m *Drainer) Forget() {
 // Begin must be called before a drain or a restart. It starts a new record, unless the node is already in
 // maintenance mode, so repeated drains add to one record.
 func (m *Drainer) Begin() {
-	away := false
-	m.Cluster.View(func(v agent.View) { away = v.Members[m.Cluster.Self] != nil && v.Members[m.Cluster.Self].Maintenance })
+	away, _ := member.Read(m.Cluster.Member, func(v agent.View) bool {
+		return v.Members[m.Cluster.Self] != nil && v.Members[m.Cluster.Self].Maintenance
+	})
 	if !away {
 		m.Forget()
 	}

@@ -14,6 +14,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
 	"ringo/cluster/agent/link"
+	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
 	"ringo/control/user/users"
@@ -57,13 +58,14 @@ func (k *Manager) own() v1.NodeKeys {
 }
 
 // otherMembers have only their names, and whether they are witnesses.
-func (k *Manager) otherMembers() (all []v1.NodeKeys) {
-	k.Cluster.View(func(v agent.View) {
+func (k *Manager) otherMembers() []v1.NodeKeys {
+	all, _ := member.Read(k.Cluster.Member, func(v agent.View) (all []v1.NodeKeys) {
 		for _, m := range v.Members {
 			if m.Name != k.Cluster.Self {
 				all = append(all, v1.NodeKeys{Node: m.Name, Witness: m.Witness})
 			}
 		}
+		return all
 	})
 	slices.SortFunc(all, func(a, b v1.NodeKeys) int { return strings.Compare(a.Node, b.Node) })
 	return all

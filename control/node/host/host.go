@@ -2,17 +2,14 @@ package host
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/rolling"
 	v1 "ringo/api/v1"
-	"ringo/cluster/agent"
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core/state"
-	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
 	"ringo/control/networks"
@@ -100,9 +97,7 @@ func (h *Host) notReady() bool {
 	if h.Cluster.Member == nil {
 		return false
 	}
-	leased := false
-	err := h.Cluster.Member.View(func(v agent.View) { leased = v.Leased })
-	return !leased && !errors.Is(err, member.ErrNoCluster) || !h.Cluster.Member.Healthy()
+	return !h.Cluster.Leased() && h.Cluster.Joined() || !h.Cluster.Member.Healthy()
 }
 
 // Problems returns all problems of the node.
@@ -232,7 +227,7 @@ func (h *Host) Nested() []string {
 // NewVMMachine returns the machine version for new VMs with firmware. It returns "" if the node's level is too low
 // for that version, or a member does not support it.
 func (h *Host) NewVMMachine() string {
-	if h.Node.Level() < release.Level03 || h.Cluster.Member != nil && !h.Cluster.Member.AllKnow(state.FeatureRingo4) {
+	if h.Node.Level() < release.Level03 || h.Cluster.Member != nil && !h.Cluster.Member.Allows(release.Level03) {
 		return ""
 	}
 	return state.FeatureRingo4

@@ -11,11 +11,10 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
-	"ringo/cluster/agent"
-	"ringo/cluster/core/state"
 	"ringo/config/settings"
 	"ringo/control/fault"
 	"ringo/internal/lazyregexp"
+	"ringo/internal/release"
 )
 
 // Defaults of a v1.Provision.
@@ -47,7 +46,7 @@ func (p *provisioning) plan(uploaded bool) error {
 	if err := p.Locator.CheckNameFree(context.Background(), p.Name); err != nil {
 		return err
 	}
-	if p.Protect && (p.Cluster.Member == nil || p.Cluster.Member.View(func(agent.View) {}) != nil) {
+	if p.Protect && !p.Cluster.Member.TakesPart() {
 		return fault.Field("protect", "the node is in no cluster")
 	}
 	open := p.Firmware == ""
@@ -114,7 +113,7 @@ func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 	if has("agent") && !d.vm.Agent {
 		edits = append(edits, v1.Edit{Op: v1.EditRemove, Key: "agent"})
 	}
-	if p.clone == nil && (p.Cluster.Member == nil || p.Cluster.Member.AllKnow(state.FeatureAgent)) {
+	if p.clone == nil && (p.Cluster.Member == nil || p.Cluster.Member.Allows(release.Level02)) {
 		if open("agent") && d.vm.HasCards() {
 			edits = append(edits, setKey("agent", "true"))
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -19,7 +18,6 @@ import (
 	"ringo/control/version"
 	"ringo/control/vm/vms"
 	"ringo/internal/limits"
-	"ringo/internal/wait"
 	"ringo/node"
 )
 
@@ -64,8 +62,7 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if err != nil {
 		return v1.VM{}, err
 	}
-	for x.Here.IsSwitching() && wait.Sleep(ctx, 5*time.Millisecond) { // wait until the cluster has resumed it
-	}
+	_ = m.AwaitVMs(ctx, func() bool { return !x.Here.IsSwitching() }) // until the cluster has resumed it
 	return h.VMs.Find(name)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/api/v1"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
@@ -37,15 +38,17 @@ func (s *Manager) setRunning(ctx context.Context, u users.User, name string, on 
 	if before != nil && before.IsRefused() {
 		return s.awaitRetry(ctx, u, before)
 	}
-	for end := time.Now().Add(placementTimeout); ; time.Sleep(20 * time.Millisecond) {
-		v := s.Cluster.Member.VM(name)
-		if v == nil || v.Owner != "" {
-			return nil
-		}
-		if time.Now().After(end) {
-			return s.errUnplaced(ctx, u, v)
-		}
+	// The wait outlasts ctx, because its end must not read as a lack of room.
+	placing, cancel := context.WithTimeout(context.WithoutCancel(ctx), placementTimeout)
+	defer cancel()
+	err := s.Cluster.Member.Await(placing, func(view agent.View) bool {
+		v := view.Named(name)
+		return v == nil || v.Owner != ""
+	})
+	if v := s.Cluster.Member.VM(name); err != nil && v != nil && v.Owner == "" {
+		return s.errUnplaced(ctx, u, v)
 	}
+	return nil
 }
 
 // awaitRetry waits for the outcome of another try of a VM that nodes have refused. That the VM gets a node is not
@@ -109,13 +112,16 @@ func (s *Manager) turnOff(ctx context.Context, v *vm.VM, off func() error) error
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
 	defer cancel()
-	for name := v.Name(); ; {
+	name := v.Name()
+	err = s.Cluster.Member.AwaitVMs(ctx, func() bool {
 		now, absent := s.Node.VMs.Find(name)
-		if ha := s.Cluster.Member.VM(name); ha == nil || !ha.On && ha.Owner == "" && absent != nil || absent == nil && vm.IsOn(now.Status().State) {
-			return nil // the VM is recorded as off, or has been started again
-		}
-		if !wait.Sleep(ctx, 20*time.Millisecond) {
-			return errcode.Timeout.New(fmt.Sprintf("the VM %s is off on this node, but the cluster has not recorded that, or has started it again", name), "look at its state")
-		}
+		ha := s.Cluster.Member.VM(name)
+		recorded := ha == nil || !ha.On && ha.Owner == "" && absent != nil
+		restarted := absent == nil && vm.IsOn(now.Status().State)
+		return recorded || restarted
+	})
+	if err != nil && ctx.Err() != nil {
+		return errcode.Timeout.New(fmt.Sprintf("the VM %s is off on this node, but the cluster has not recorded that, or has started it again", name), "look at its state")
 	}
+	return nil
 }

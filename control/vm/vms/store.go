@@ -116,11 +116,11 @@ func (s *clusterStore) NVRAM() ([]byte, error) {
 func (s *clusterStore) Confirm(ctx context.Context) error { return s.manager.Node.HA.Confirm(ctx) }
 
 func (s *clusterStore) MaxMemory() uint64 {
-	most := s.manager.MaxMemory()
-	s.manager.Cluster.View(func(v agent.View) {
+	most, _ := member.Read(s.manager.Cluster.Member, func(v agent.View) (most uint64) {
 		for _, m := range v.Members {
 			most = max(most, m.Memory)
 		}
+		return most
 	})
-	return most
+	return max(most, s.manager.MaxMemory())
 }
