@@ -52,10 +52,11 @@ func leadsTo(forwards, vm string) bool { return withTarget(forwards, vm, "") != 
 // network's.
 func removeTarget(list *yaml.Node, vm string) {
 	if list.Kind == yaml.ScalarNode {
-		for _, forward := range strings.Split(list.Value, ",") {
+		forwards := strings.Split(list.Value, ",")
+		*list = yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, LineComment: list.LineComment}
+		for _, forward := range forwards {
 			list.Content = append(list.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(forward)})
 		}
-		list.Kind, list.Style, list.Tag, list.Value = yaml.SequenceNode, yaml.FlowStyle, "", ""
 	}
 	list.Content = slices.DeleteFunc(list.Content, func(n *yaml.Node) bool { return leadsTo(n.Value, vm) })
 }
