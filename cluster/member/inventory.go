@@ -181,7 +181,7 @@ func (s *session) nextReport(known ownInventory) *state.Report {
 	s.reporter.sums = sums
 	for _, id := range slices.Sorted(maps.Keys(known.vms)) {
 		// A VM that the node could not load keeps its entry, and thereby its volumes.
-		if !present[id] && n.Config.Store().IdentityByID(id) == "" && !s.mayTakeBack(known.vms[id]) {
+		if !present[id] && n.Config.Store().IdentityByID(id) == "" && !s.mayTakeBack(known.vms[id]) && !s.wouldReturn(known.vms[id]) {
 			r.Drop = append(r.Drop, id)
 		}
 	}

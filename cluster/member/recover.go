@@ -112,7 +112,7 @@ func (m *Member) Recover(ctx context.Context, from string, v *state.LocalVM, for
 	if err != nil {
 		return err
 	}
-	return m.TakeOver(ctx, from, v, false, func() error {
+	err = m.TakeOver(ctx, from, v, false, func() error {
 		for _, k := range d.Disks {
 			if k.SAN == "" || k.ReadOnly || k.MultiWriter {
 				continue
@@ -127,6 +127,10 @@ func (m *Member) Recover(ctx context.Context, from string, v *state.LocalVM, for
 		}
 		return m.receive(v)
 	})
+	if id := v.Identity.ID(); err == nil && (m.c.Node.VMs.TakenBy(id) != "" || m.c.Node.Config.Store().IdentityByID(id) == "") {
+		return errcode.Stale.New("another node has recovered the VM "+v.Name+" at the same time", "look at it again")
+	}
+	return err
 }
 
 // receive stores the VM of an inventory's entry on this node.
@@ -160,6 +164,19 @@ func (s *session) TakenBy(id vmid.ID) string {
 	return node
 }
 
+// HasLostCopy implements vm.Cluster.
+func (s *session) HasLostCopy(id vmid.ID) bool {
+	has, _ := agent.Read(s.agent, func(view agent.View) bool {
+		for node, inventory := range view.Inventories {
+			if v := inventory[id]; v != nil && v.Taken.By != "" && !v.Taken.Restored && node != s.m.Self() {
+				return true
+			}
+		}
+		return false
+	})
+	return has
+}
+
 // settleTaken deletes this node's copy of each VM that another node has recovered. It returns the taken VMs that are
 // this node's again. The caller holds the reporter's lock.
 func (s *session) settleTaken(known ownInventory) (reclaimed []vmid.ID) {
@@ -168,19 +185,25 @@ func (s *session) settleTaken(known ownInventory) (reclaimed []vmid.ID) {
 		entry := known.vms[id]
 		v, absent := s.m.c.Node.VMs.Find(id.Selector())
 		switch {
-		case absent != nil || v.IsHA():
-		case entry.Taken.Done && !entry.Taken.Restored && s.isAsReported(v, entry):
+		case absent != nil && !s.wouldReturn(entry), absent == nil && v.IsHA():
+		case absent == nil && entry.Taken.Done && !entry.Taken.Restored && s.isAsReported(v, entry):
 			s.deleteRecovered(v, entry.Taken.By)
 		case !known.elsewhere[id]:
 			alone[id] = cmp.Or(s.reporter.alone[id], time.Now())
 			if time.Since(alone[id]) >= reclaimTime {
-				s.m.c.Node.Log.Infof("VM %s: is this node's again, since the cluster has no other copy of it", v.Name())
+				s.m.c.Node.Log.Infof("VM %s: is this node's again, since the cluster has no other copy of it", entry.Name)
 				reclaimed = append(reclaimed, id)
 			}
 		}
 	}
 	s.reporter.alone = alone
 	return reclaimed
+}
+
+// wouldReturn reports whether the bundle defines a taken VM again at the node's next start. Its entry then has to stay,
+// since nothing else marks that copy as a twin.
+func (s *session) wouldReturn(v *state.LocalVM) bool {
+	return v.Taken.By != "" && s.m.c.Node.Config.WouldReturn(v.Name) != ""
 }
 
 // isAsReported reports whether a VM still has the definition with which another node has recovered it.

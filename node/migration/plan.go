@@ -76,6 +76,9 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 	}
 	if !v.IsHA() {
 		p.manifest.Stored = o.KeepStored && p.Config.Store().Device() != ""
+		if err := v.CheckNotTaken(); err != nil {
+			return nil, migrate.PrecheckError(problemsOf(err))
+		}
 		if why := p.Config.WouldReturn(v.Name()); why != "" {
 			p.found.add("%s", why)
 		}

@@ -53,6 +53,7 @@ type layout struct {
 	latency   time.Duration // of a read or write at an array
 	nas       bool          // the first array is an NFS server
 	lan       bool          // the nodes have an uplink to world.lan, and the kernel ledger
+	stateless bool          // the first node has no node.state
 	released  release.Level // the last node runs this release, and the cluster has its level; 0 if all are current
 
 	unlock catalog.UnlockKind // of an encrypted pool
@@ -121,6 +122,9 @@ func (w *world) build(l layout) {
 	for i := range l.nodes {
 		site := l.site(i, l.nodes)
 		m := w.newMachine(i, strings.NewReplacer("state: sdb", "state: sdb"+siteKey(site), "san:\n", shares+"san:\n"+sans).Replace(settings))
+		if l.stateless && i == 0 {
+			m.config = strings.Replace(m.config, ", state: sdb", "", 1)
+		}
 		if l.released != 0 { // the others have been updated
 			m.released, m.level = i == l.nodes-1, l.released
 		}

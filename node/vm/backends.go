@@ -42,7 +42,7 @@ type Backends struct {
 }
 
 func (s *Backends) init(v *VM, name string) {
-	s.vm, s.env, s.owner = v, &v.manager.env, san.Owner{VM: name, HA: v.IsHA()}
+	s.vm, s.env, s.owner = v, &v.manager.env, san.Owner{VM: name, HA: v.IsHA(), StaysReserved: v.hasLostCopy}
 }
 
 // open opens all backends for one run. During an incoming live migration, the NICs have no link and

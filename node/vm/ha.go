@@ -52,6 +52,8 @@ type Cluster interface {
 	SetIdentity(vm string, x vmid.Identity) error
 	// TakenBy returns the node that has taken a local VM over while this node was lost, or "".
 	TakenBy(id vmid.ID) string
+	// HasLostCopy reports whether a VM was recovered from another member that may still have its own copy.
+	HasLostCopy(id vmid.ID) bool
 	// Remote returns the VMs without HA of the other members, as they have last reported them.
 	Remote() []RemoteVM
 	// Renamed returns the HA VMs and the other members' VMs that have former names.

@@ -33,6 +33,12 @@ func (m *Manager) TakenBy(id vmid.ID) string {
 	return ""
 }
 
+// hasLostCopy reports whether the VM was recovered from a node that may still run it.
+func (v *VM) hasLostCopy() bool {
+	c := v.manager.ha.member()
+	return c != nil && c.HasLostCopy(v.ID())
+}
+
 // CheckPortable returns why another node cannot run a VM with the disks and devices of a definition, or nil.
 func (m *Manager) CheckPortable(d *bundle.VM) error {
 	bound := func(format string, args ...any) error {

@@ -62,6 +62,15 @@ func (v *VM) IsTwin() bool {
 	return false
 }
 
+// CheckNotTaken fails for a local VM that another node has taken over. Only this node's inventory marks it as a twin, so
+// it must not pass to another node or to the cluster.
+func (v *VM) CheckNotTaken() error {
+	if node := v.manager.TakenBy(v.ID()); node != "" {
+		return fmt.Errorf("%w: the node %s has taken it over, so it would run twice; delete one of the two copies", ErrExists, node)
+	}
+	return nil
+}
+
 // checkName refuses to start a local VM that is a twin, or may be one.
 func (h *HA) checkName(v *VM) error {
 	if v.IsHA() {
@@ -70,8 +79,8 @@ func (h *HA) checkName(v *VM) error {
 	if err := h.manager.checkTransfer(v.Name()); err != nil {
 		return err
 	}
-	if node := h.manager.TakenBy(v.ID()); node != "" {
-		return fmt.Errorf("VM %s: cannot start: %w: the node %s has taken it over, so it would run twice; delete one of the two copies", v.Name(), ErrExists, node)
+	if err := v.CheckNotTaken(); err != nil {
+		return fmt.Errorf("VM %s: cannot start: %w", v.Name(), err)
 	}
 	if v.ID() != "" {
 		if x, ok := h.Lookup(v.ID().Selector()); ok {

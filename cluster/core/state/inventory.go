@@ -187,6 +187,22 @@ func (s *State) LocalVMs(node string) (all []*LocalVM) {
 	return all
 }
 
+// FindLocal returns the VMs without HA of a member that have a name or a selector.
+func (s *State) FindLocal(node, name string) (all []*LocalVM) {
+	if id, ok := vmid.Selected(name); ok {
+		if v := s.Inventories[node][id]; v != nil && s.isLocal(v) {
+			all = append(all, v)
+		}
+		return all
+	}
+	for _, v := range s.Inventories[node] {
+		if v.Name == name && s.isLocal(v) {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
 // Namesake is a name that a VM of one member shares with another VM.
 type Namesake struct {
 	Name string
@@ -241,7 +257,23 @@ func (s *State) takeOver(t *TakeOver) error {
 	}
 	s.editLocalVM(t.From, t.ID, func(v *LocalVM) { v.Taken = Taken{By: t.By, Restored: t.Restored} })
 	s.Storage.Seize(t.From, string(t.ID), v.Volumes)
+	if t.After != "" && t.After != t.By && s.Members[t.After] != nil {
+		s.supersede(v, t)
+	}
 	return nil
+}
+
+// supersede marks the copy that the node of an unfinished attempt may have stored, or may be about to store. v is the
+// entry as that attempt has left it. The node drops the mark if it has no copy.
+func (s *State) supersede(v *LocalVM, t *TakeOver) {
+	mark := *v
+	mark.NVRAM, mark.Forgotten = nil, false
+	mark.Taken = Taken{By: t.By, Restored: v.Taken.Restored || t.Restored, Done: true}
+	inventory := Inventory{}
+	maps.Copy(inventory, s.Inventories[t.After])
+	inventory[t.ID] = &mark
+	s.setInventory(t.After, inventory)
+	s.Storage.Seize(t.After, string(t.ID), nil)
 }
 
 // checkNotTaken refuses a volume to a VM that another node has taken over. The member's own check may have seen an

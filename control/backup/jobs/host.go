@@ -59,7 +59,8 @@ func (h *Host) Share() schedule.Share {
 		share.VMs = append(share.VMs, v)
 	}
 	for _, v := range h.Node.VMs.Local() {
-		if !v.IsIncoming() && !h.Tester.IsCopy(v.Name()) {
+		// The backups of a taken copy would pass for those of the VM that has taken its place.
+		if !v.IsIncoming() && !h.Tester.IsCopy(v.Name()) && v.CheckNotTaken() == nil {
 			share.VMs = append(share.VMs, schedule.VM{Name: v.Name(), Identity: backup.IdentityOf(v.Identity()), Tags: v.Latest().Tags})
 		}
 	}

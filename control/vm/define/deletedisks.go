@@ -14,7 +14,9 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
 	"ringo/control/version"
+	"ringo/control/vm/vms"
 	"ringo/internal/plural"
+	"ringo/internal/vmid"
 )
 
 // DeleteWithDisks deletes a stopped VM, and moves the volumes that only it writes to into the trash.
@@ -32,7 +34,9 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 	if err != nil {
 		return nil, err
 	}
-	if n := s.Node.Snapshots.Count(name); n > 0 && !o.Snapshots {
+	if s.sharesSnapshots(v) {
+		snapshots = nil
+	} else if n := s.Node.Snapshots.Count(name); n > 0 && !o.Snapshots {
 		return nil, errcode.Conflict.Suggest(fmt.Sprintf("the VM %s has %s, which the trash does not keep", name, plural.Of(n, "snapshot")),
 			remedy.DeleteSnapshotsFirst)
 	}
@@ -60,6 +64,15 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 		}
 	}
 	return all, nil
+}
+
+// sharesSnapshots reports whether another node has taken a VM over, and may have its disks. The snapshots have the ID of
+// both copies, and stay with the other one.
+func (s *Editor) sharesSnapshots(v *vms.Stored) bool {
+	if s.Node.VMs.TakenBy(vmid.ID(v.ID)) == "" || v.Parsed == nil {
+		return false
+	}
+	return slices.ContainsFunc(v.Parsed.Disks, func(k bundle.Disk) bool { return !k.ReadOnly && s.Node.VMs.InClusterPool(k) })
 }
 
 // whyKept returns why a volume outlives its VM; empty if it does not.

@@ -112,11 +112,16 @@ func (s *Editor) Remove(ctx context.Context, name string) error {
 
 func (s *Editor) deleteVM(ctx context.Context, v *vms.Stored) error {
 	identity, _ := s.Node.VMs.Identity(v.Name) // the deletion reports a missing VM
+	taken, shared := s.Node.VMs.TakenBy(identity.ID()) != "", s.sharesSnapshots(v)
 	if err := v.Store.Delete(ctx); err != nil {
 		return err
 	}
-	s.Node.Snapshots.DeleteBackups(v.Name, identity)
-	s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: v.Name}.Key())
+	if !shared {
+		s.Node.Snapshots.DeleteBackups(v.Name, identity)
+	}
+	if !taken { // else the records of its backup jobs are the other copy's
+		s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: v.Name}.Key())
+	}
 	return nil
 }
 

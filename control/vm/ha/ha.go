@@ -44,6 +44,9 @@ func (h *Manager) Protect(ctx context.Context, name string, p v1.Protect, pre ve
 	if x.Protected {
 		return v1.VM{}, errcode.Conflict.New("the cluster has the VM "+name+" already", "")
 	}
+	if err := x.Here.CheckNotTaken(); err != nil {
+		return v1.VM{}, fmt.Errorf("the VM %s cannot be protected: %w", name, err)
+	}
 	if why := h.Node.Config.WouldReturn(name); why != "" {
 		return v1.VM{}, errcode.Conflict.New("the VM "+name+" cannot be protected: "+why, "")
 	}

@@ -9,7 +9,9 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/vm/vms"
 	"ringo/internal/vmid"
@@ -35,15 +37,18 @@ type Remote struct {
 }
 
 // Remote returns the VMs without HA of other members that have a name or a selector. It asks no member.
-func (l *Locator) Remote(name string) (all []Remote) {
-	inventories := l.Cluster.Inventories()
-	for _, node := range slices.Sorted(maps.Keys(inventories)) {
-		for _, v := range inventories[node] {
-			if v.Name == name || v.Identity.ID().Selector() == name {
+func (l *Locator) Remote(name string) []Remote {
+	all, _ := member.Read(l.Cluster.Member, func(view agent.View) (all []Remote) {
+		for _, node := range slices.Sorted(maps.Keys(view.Inventories)) {
+			if node == l.Cluster.Self {
+				continue
+			}
+			for _, v := range view.FindLocal(node, name) {
 				all = append(all, Remote{v, node})
 			}
 		}
-	}
+		return all
+	})
 	return all
 }
 

@@ -64,6 +64,9 @@ type Owner struct {
 	VM  string
 	Key string // by which the guard knows the VM, if that is not its name
 	HA  bool
+	// StaysReserved, if set, reports whether a VM without HA keeps its reservations when it stops. A node that has been
+	// preempted takes a LUN without a reservation for one whose target has restarted, and writes to it again.
+	StaysReserved func() bool
 }
 
 func (o *Owner) key() string { return cmp.Or(o.Key, o.VM) }

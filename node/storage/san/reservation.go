@@ -76,6 +76,7 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 		return block.NewHandle(u.disk, d.ReadOnly, func() error { return m.close(u) }), nil
 	}
 	r := m.newReservation(u, key, m.guardOf(v, u))
+	r.stays = v.StaysReserved
 	if !arriving {
 		if err := r.take(m.env.Life); err != nil {
 			return nil, err
@@ -187,6 +188,7 @@ type reservation struct {
 	guard   atomic.Pointer[Guard] // changes under op
 	life    context.Context       // ends when the VM closes the LUN
 	end     context.CancelFunc
+	stays   func() bool  // see Owner.StaysReserved
 	op      oplock.Mutex // held during Restore and Release, so that none follows the release
 }
 
@@ -250,8 +252,18 @@ func (r *reservation) close() error {
 	if usablePaths(r.lun.disk.Paths()) == 0 {
 		cancel() // the VM's end does not wait for a path
 	}
-	r.keeper().Release(ctx, r.vm, r.lun.disk)
+	if r.isKept() {
+		r.manager.env.Log.Infof("LUN %s: stays reserved for this node, since a lost node may still run its VM", r.lun.name)
+	} else {
+		r.keeper().Release(ctx, r.vm, r.lun.disk)
+	}
 	return r.manager.close(r.lun)
+}
+
+// isKept reports whether the reservation outlasts its VM's run.
+func (r *reservation) isKept() bool {
+	_, own := r.keeper().(ownGuard)
+	return own && r.stays != nil && r.stays()
 }
 
 // ownGuard reserves the LUNs of a node's own VMs and swap. It never preempts: nothing says that
