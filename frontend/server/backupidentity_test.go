@@ -23,6 +23,8 @@ type backupLab struct {
 	t            *testing.T
 	nodes        []*servertest.Site
 	admin, owner *client.Client
+	// add starts another node that reaches the target. It is in no cluster.
+	add func(name string) *servertest.Site
 }
 
 // onBackupLab runs a test at a level, on one node or on a cluster of several.
@@ -32,8 +34,9 @@ func onBackupLab(t *testing.T, level release.Level, nodes []string, test func(*t
 		i.Memory, i.Level = 256*mib, level
 		l := &backupLab{t: t}
 		target := servertest.WithTarget(targettest.NewMemory())
+		l.add = func(name string) *servertest.Site { return i.AddMember(name, target) }
 		if len(nodes) == 1 {
-			l.nodes = []*servertest.Site{i.AddMember(nodes[0], target)}
+			l.nodes = []*servertest.Site{l.add(nodes[0])}
 		} else {
 			r := i.NewRack()
 			r.Serve = target
