@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"ringo/api/v1"
+	"ringo/internal/vmid"
 )
 
 // byConsole is how the audit log names this way in.
@@ -13,12 +14,22 @@ const byConsole = "console"
 // reading are the last words of the commands that change nothing. All others are audited.
 var reading = []string{"help", "list", "show", "neighbours", "trash", "stats", "log", "report"}
 
-// audit records a command that has ended.
-func (k *Console) audit(c *command, args []string, err error) {
+// vmOf returns the VM that a command is about, if it is about one.
+func (k *Console) vmOf(c *command, args []string) vmid.Ref {
+	if len(args) == 0 || len(c.args) == 0 || c.args[0].kind != argVM {
+		return vmid.Ref{}
+	}
+	identity, _ := k.cfg.Node.VMs.Identity(args[0]) // the command reports a missing VM
+	return vmid.Ref{ID: identity.ID(), Name: args[0]}
+}
+
+// audit records a command that has ended. vm is what its name meant when it began.
+func (k *Console) audit(c *command, args []string, vm vmid.Ref, err error) {
 	if slices.Contains(reading, c.name[strings.LastIndex(c.name, " ")+1:]) {
 		return
 	}
 	e := v1.AuditEntry{User: k.cfg.user, By: byConsole, Action: c.name, Result: v1.AuditDone}
+	e.VM, e.VMID = vm.Name, string(vm.ID)
 	if len(args) > 0 {
 		e.Object, e.Detail = args[0], strings.Join(args[1:], " ")
 	}

@@ -69,8 +69,9 @@ func (k *Console) start(ctx context.Context, words []string) {
 	j := &job{line: strings.Join(words, " "), cancel: cancel, long: c.note != "", attach: attach}
 	k.job = j
 	go func() {
+		vm := k.vmOf(c, args)
 		r, err := c.call(ctx, k, args)
-		k.audit(c, args, err)
+		k.audit(c, args, vm, err)
 		k.done <- finished{j, r, err}
 	}()
 }

@@ -15,6 +15,7 @@ import (
 
 	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/control"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/proxy"
 	"ringo/internal/lazyregexp"
@@ -193,6 +194,14 @@ func withEntry(q *http.Request, e *v1.AuditEntry) *http.Request {
 func noteAudit(ctx context.Context, object, detail string) {
 	if e, ok := ctx.Value(entryKey{}).(*v1.AuditEntry); ok {
 		e.Object, e.Detail = object, detail
+	}
+}
+
+// noteNewVM names the VM that a request has defined. Its path names none, so the VM was not resolved beforehand.
+func noteNewVM(ctx context.Context, c *control.Control, name string) {
+	e, audited := ctx.Value(entryKey{}).(*v1.AuditEntry)
+	if vm, err := c.VMs.Resolve(name); audited && err == nil {
+		e.VM, e.VMID = vm.Name, string(vm.ID)
 	}
 }
 

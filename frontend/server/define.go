@@ -15,12 +15,15 @@ import (
 
 func defineRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, "/v1/vms", "create-vm", "Define a VM; it is not started")),
-		func(_ context.Context, in *newDefinition) (*body[v1.VM], error) {
+		func(ctx context.Context, in *newDefinition) (*body[v1.VM], error) {
 			text, err := c.Editor.TextOf(&in.Body, in.RawBody)
 			if err != nil {
 				return nil, err
 			}
 			v, err := c.Editor.CreateVM(text)
+			if err == nil {
+				noteNewVM(ctx, c, v.Name)
+			}
 			return bodyOf(v, fault.WithoutLines(err, nil))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/vms/{name}", "change-vm", "Change a VM's definition; a running VM gets at once what it can, and lists the rest as pending"),

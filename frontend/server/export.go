@@ -53,6 +53,9 @@ func restoreRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/restores", "restore-vm", "Define a VM from a backup, with its UEFI variables, once its volumes are uploaded"),
 		func(ctx context.Context, in *body[v1.RestoreVM]) (*nothing, error) {
 			_, err := c.Editor.RestoreVM(ctx, in.Body)
+			if err == nil {
+				noteNewVM(ctx, c, in.Body.Name)
+			}
 			return nil, err
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/cluster/configuration", "download-cluster-configuration", "Export the cluster's policy and its HA VMs"),

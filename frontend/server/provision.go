@@ -15,6 +15,9 @@ func provisionRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *body[v1.NewDefinition]) (*body[v1.Defined], error) {
 			d, err := c.Editor.Define(in.Body)
 			noteAudit(ctx, d.Name, "")
+			if err == nil {
+				noteNewVM(ctx, c, d.Name)
+			}
 			return bodyOf(d, err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, "/v1/vms/{name}", "patch-vm", "Change keys of a VM's definition and keep the rest of its text, or only check that"),

@@ -106,6 +106,10 @@ func TestRecordsFollowARename(t *testing.T) {
 		require.NoError(t, err)
 		e := audit.Entries[0]
 		require.Equal(t, []string{"db", "orders", id}, []string{e.Object, e.VM, e.VMID})
+		audit, err = p.Access().Audit(ctx, v1.AuditQuery{Action: "create-vm-text"})
+		require.NoError(t, err)
+		e = audit.Entries[0]
+		require.Equal(t, []string{"db", "db", p.get().ID}, []string{e.Object, e.VM, e.VMID}, "of the namesake")
 	})
 }
 
