@@ -2,10 +2,10 @@ package main
 
 const (
 	lz4MinMatch = 4 // the shortest match that LZ4 can encode
-	// shortestMatch is the length of the shortest match that is kept. Half of
-	// an image's matches are shorter. They save a tenth of its size, but cost a
+	// shortestMatch is the length of the shortest match that is kept. Most of
+	// an image's matches are shorter. They save a seventh of its size, but cost over a
 	// third of the time to unpack it.
-	shortestMatch = 6
+	shortestMatch = 7
 )
 
 // dropShortMatches rewrites block, the LZ4 compression of data, and replaces
