@@ -12,6 +12,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/config/levels"
 	"ringo/internal/release"
+	"ringo/internal/wait"
 	"ringo/node/health"
 )
 
@@ -29,19 +30,26 @@ func (m *Member) SuspendHA(ctx context.Context, d time.Duration) error {
 		serial, _ := agent.Read(s.agent, func(v agent.View) uint64 { return v.Suspension.Serial })
 		change := &state.Suspend{For: d, Serial: serial}
 		if err := m.propose(ctx, state.Change{Suspend: change}); err == nil {
-			s.awaitConfirmations(ctx)
-			return nil
+			return s.awaitEffect(ctx, d)
 		} else if !errors.Is(err, state.ErrStale) {
 			return err
 		}
 	}
 }
 
-// awaitConfirmations waits up to one lease time for the nodes to confirm the end of a suspension.
-func (s *session) awaitConfirmations(ctx context.Context) {
+// awaitEffect waits until the other nodes have followed the begin or the end of a suspension, for one lease time at most.
+//
+// Nodes confirm only the end. But a lease that is granted after the commit can be used only by a node that has applied
+// it. So after one lease time, each node that still runs its VMs knows of the suspension.
+func (s *session) awaitEffect(ctx context.Context, d time.Duration) error {
+	if d > 0 {
+		wait.Sleep(ctx, core.DefaultLease)
+		return ctx.Err()
+	}
 	ctx, cancel := context.WithTimeout(ctx, core.DefaultLease)
 	defer cancel()
-	_ = s.agent.Await(ctx, func(v agent.View) bool { return len(v.Suspension.Awaited) == 0 })
+	_ = s.agent.Await(ctx, func(v agent.View) bool { return len(v.Suspension.Awaited) == 0 }) // the alert names the others
+	return nil
 }
 
 // SuspensionEnd returns when a view's active suspension of HA ends.

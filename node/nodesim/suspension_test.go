@@ -101,3 +101,17 @@ func TestSuspensionEndsWhileTheOwnerIsCutOff(t *testing.T) {
 		w.mustWrite(failoverTime, g)
 	})
 }
+
+func TestSuspensionHasReachedADistantOwnerWhenItIsDone(t *testing.T) {
+	scenario(t, layout{kind: oneArray, nodes: 3}, func(t *testing.T, w *world) {
+		a, b := w.machines[0], w.machines[1]
+		g := w.protectedGuest(b, mirroredVM, 1)
+		for _, other := range w.machines {
+			w.net.SetDelay(b.address.String(), other.address.String(), 50*time.Millisecond)
+		}
+		w.must(a, http.MethodPut, "/v1/cluster/ha", v1.SetHA{For: 60})
+		defer w.unplug(b)()
+		time.Sleep(30 * time.Second)
+		require.Len(t, g.running(), 1)
+	})
+}
