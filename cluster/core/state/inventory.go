@@ -96,6 +96,7 @@ func (s *State) report(r *Report) error {
 	}
 	for _, id := range r.Reclaim {
 		if v := inventory[id]; v != nil {
+			s.supersede(v, r.Node, false)
 			inventory[id] = new(*v)
 			inventory[id].Taken = Taken{}
 		}
@@ -257,23 +258,25 @@ func (s *State) takeOver(t *TakeOver) error {
 	}
 	s.editLocalVM(t.From, t.ID, func(v *LocalVM) { v.Taken = Taken{By: t.By, Restored: t.Restored} })
 	s.Storage.Seize(t.From, string(t.ID), v.Volumes)
-	if t.After != "" && t.After != t.By && s.Members[t.After] != nil {
-		s.supersede(v, t)
-	}
+	s.supersede(v, t.By, t.Restored)
 	return nil
 }
 
-// supersede marks the copy that the node of an unfinished attempt may have stored, or may be about to store. v is the
-// entry as that attempt has left it. The node drops the mark if it has no copy.
-func (s *State) supersede(v *LocalVM, t *TakeOver) {
+// supersede ends the unfinished takeover of an entry, if it has one, because the VM goes to the node by. It marks the
+// copy that the node of that attempt may have stored, or may be about to store. That node drops the mark if it has no copy.
+func (s *State) supersede(v *LocalVM, by string, restored bool) {
+	id, loser := v.Identity.ID(), v.Taken.By
+	if v.Taken.Done || loser == by || s.Members[loser] == nil {
+		return
+	}
 	mark := *v
 	mark.NVRAM, mark.Forgotten = nil, false
-	mark.Taken = Taken{By: t.By, Restored: v.Taken.Restored || t.Restored, Done: true}
+	mark.Taken = Taken{By: by, Restored: v.Taken.Restored || restored, Done: true}
 	inventory := Inventory{}
-	maps.Copy(inventory, s.Inventories[t.After])
-	inventory[t.ID] = &mark
-	s.setInventory(t.After, inventory)
-	s.Storage.Seize(t.After, string(t.ID), nil)
+	maps.Copy(inventory, s.Inventories[loser])
+	inventory[id] = &mark
+	s.setInventory(loser, inventory)
+	s.Storage.Seize(loser, string(id), nil)
 }
 
 // checkNotTaken refuses a volume to a VM that another node has taken over. The member's own check may have seen an

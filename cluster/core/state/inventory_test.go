@@ -86,6 +86,18 @@ func TestOnlyOneTakeoverCompletes(t *testing.T) {
 	require.Len(t, s.LocalVMs("a"), 1)
 }
 
+func TestAReclaimMarksTheCopyOfAnUnfinishedTakeover(t *testing.T) {
+	s, db := withInventory(t)
+	require.NoError(t, throughLog(t, s, takeOverOf(db, "b", "")))
+	reclaim := reportOf(s, "a")
+	reclaim.Report.Reclaim = []vmid.ID{db.Identity.ID()}
+	require.NoError(t, throughLog(t, s, reclaim))
+
+	require.NoError(t, throughLog(t, s, reportOf(s, "b", db)), "b had stored the VM before it was lost")
+	require.Len(t, s.LocalVMs("a"), 1)
+	require.Empty(t, s.LocalVMs("b"))
+}
+
 func TestNamesakes(t *testing.T) {
 	s, db := withInventory(t)
 	require.NoError(t, throughLog(t, s, reportOf(s, "b", db)))
