@@ -94,6 +94,15 @@ func TestRecoveredVMKeepsWhatItHad(t *testing.T) {
 	})
 }
 
+func TestARenameEndsWhenTheClusterKnowsIt(t *testing.T) {
+	scenario(t, layout{kind: twoArrays, nodes: 3, roundTrip: 150 * time.Millisecond}, func(t *testing.T, w *world) {
+		a := w.machines[0]
+		w.must(a, http.MethodPost, "/v1/vms", definition("web"))
+		w.must(a, http.MethodPost, "/v1/vms/web/rename", v1.Rename{Name: "shop"})
+		require.Len(t, a.clusterState().FindLocal(a.name, "shop"), 1)
+	})
+}
+
 // The lost node is alive, reaches the array, and still runs the VM.
 func TestRecoveryFencesANodeThatIsOnlyCutOff(t *testing.T) {
 	for name, disks := range map[string]func(*v1.Definition){"cluster volume": withAutostart, "LUN": onLUN} {

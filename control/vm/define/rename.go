@@ -41,6 +41,9 @@ func (s *Editor) StartRename(u users.User, name string, r v1.Rename, pre version
 		if err := work(ctx, t); err != nil {
 			return err
 		}
+		if m := s.Cluster.Member; m != nil { // another node recovers the VM under the name in the inventory
+			m.AwaitReport(ctx)
+		}
 		s.renameInForwards(context.WithoutCancel(ctx), u, t, name, to)
 		return nil
 	})
