@@ -133,6 +133,14 @@ func (c *changer) strayParts() (left []string) {
 			parts[s.Name] = strings.Contains(s.Name, "+") // its name is unique
 		}
 	}
+	for _, v := range c.deleted {
+		for name, then := range v.taken {
+			checkpoints[name]++
+			for _, volume := range then.disks {
+				parts[volume+"@"+name] = true
+			}
+		}
+	}
 	for _, v := range c.current()[0].pools().State().VolumesOf(poolName) {
 		if i := strings.LastIndex(v.Name, "+v"); i >= 0 && v.Listed() {
 			_, snapshot, _ := strings.Cut(v.Name[:i], "@")

@@ -43,7 +43,7 @@ func (c *changer) randomChange(v *modelVM) change {
 		c.changeProtection, c.changeProtection, c.changeProtection, c.rename, c.rename, c.edit, c.addDisk, c.removeDisk, c.moveVolume,
 		c.snapshot, c.snapshot, c.snapshot, c.revert, c.revert, c.deleteSnapshot, c.backUp, c.backUp, c.backUp, c.deletePart,
 		c.migrate, c.migrate, c.migrate, c.renameVolume, c.cloneTemplate,
-		c.reboot, c.hibernate, c.hibernate,
+		c.reboot, c.hibernate, c.hibernate, c.recreate, c.recreate,
 	})(v)
 	if x.send == nil {
 		return c.randomChange(v)
@@ -112,8 +112,9 @@ func (c *changer) rename(v *modelVM) change {
 		}
 		c.renames[to] = v.id
 	}
+	runs := !c.layout.below(release.Level05) && c.rand.IntN(2) == 0
 	return change{
-		what: "rename", refused: refused, again: c.rename, send: c.request(http.MethodPost, v.path()+"/rename", v1.Rename{Name: to}),
+		what: "rename", runs: runs, refused: refused, again: c.rename, send: c.request(http.MethodPost, v.path()+"/rename", v1.Rename{Name: to}),
 		apply: func(v *modelVM, _ *machine) { v.name = to },
 	}
 }

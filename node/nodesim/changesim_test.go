@@ -23,8 +23,9 @@ const (
 // changer is an administrator who makes one change at a time, each under one fault, and looks afterwards.
 type changer struct {
 	*world
-	vms   []*modelVM
-	count int
+	vms     []*modelVM
+	deleted []*modelVM // their snapshots stay
+	count   int
 	// renames has the ID of an HA VM for each name that it was to get.
 	renames map[string]string
 	later   func() // follows the present change, when all is well again
@@ -277,7 +278,7 @@ func (c *changer) deleteDamaged(v *modelVM) (n int) {
 
 // look requires that each VM exists exactly once: the changed one as one of some results, and the others as they were.
 func (c *changer) look(v *modelVM, results []*modelVM, err error) {
-	if found := c.survey()[v.id]; len(found) == 1 { // its next owner finds what the last one has not reported
+	if found := c.survey()[results[0].id]; len(found) == 1 { // its next owner finds what the last one has not reported
 		now := &modelVM{record: found[0]}
 		c.stop(now)
 		c.start(now, c.through(now))
@@ -292,12 +293,17 @@ func (c *changer) look(v *modelVM, results []*modelVM, err error) {
 		if o == v {
 			may = results
 		}
-		i := slices.IndexFunc(may, func(r *modelVM) bool { return len(found[o.id]) == 1 && r.equal(found[o.id][0]) })
+		i := slices.IndexFunc(may, func(r *modelVM) bool { return len(found[r.id]) == 1 && r.equal(found[r.id][0]) })
 		if i < 0 {
-			c.failf("the VM %v is now %v, after: %v", may[0].record, found[o.id], err)
+			c.failf("the VM %v is now %v, after: %v", may[0].record, found[may[0].id], err)
 			return
 		}
 		*o = *may[i]
+	}
+	for _, o := range c.deleted {
+		if len(found[o.id]) > 0 {
+			c.failf("the deleted VM %v is now %v", o.record, found[o.id])
+		}
 	}
 	c.verifyAndWrite(v, c.hostOfVM(v))
 	for _, m := range c.machines {

@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/hv"
+	"ringo/internal/vmid"
 	"ringo/node/vm"
 	"ringo/storage/block"
 )
@@ -39,10 +40,13 @@ func opposite(slot uint64) uint64 { return (slot + slots/2) % slots }
 type guest struct {
 	w    *world
 	name string
+	id   vmid.ID        // if set, the guest follows its VM through renames
 	disk v1.DefinedDisk // the first, as it was defined
 	seen []instance     // at the last change
 	// flushAfter is the time between every other write and its flush, in which a cache can be lost.
 	flushAfter time.Duration
+	// recoverable says that its VM may start on a node while another still runs it.
+	recoverable bool
 
 	mu        sync.Mutex
 	content   content
@@ -68,7 +72,7 @@ type instance struct {
 }
 
 // runner is the guest in one instance.
-type runner struct{ busy, checked bool }
+type runner struct{ busy, checked, deposed bool }
 
 func (w *world) newGuest(name string) *guest {
 	g := &guest{w: w, name: name, runs: map[instance]*runner{}}
@@ -79,14 +83,27 @@ func (w *world) newGuest(name string) *guest {
 	return g
 }
 
+// selector names the VM in a request.
+func (g *guest) selector() string {
+	if g.id != "" {
+		return g.id.Selector()
+	}
+	return g.name
+}
+
+func (g *guest) path() string { return "/v1/vms/" + g.selector() }
+
 // running gives the instances of the VM that run now.
-func (g *guest) running() (all []instance) {
+func (g *guest) running() []instance {
+	return slices.DeleteFunc(g.copies(), func(i instance) bool { return !i.runs() })
+}
+
+// copies gives the VM on each node that has it, whether it runs there or not.
+func (g *guest) copies() (all []instance) {
 	for _, m := range g.w.machines {
 		if b := m.up.Load(); b != nil {
-			if v, err := b.node.VMs.Find(g.name); err == nil {
-				if i := (instance{v, v.Status().Starts, b, m}); i.runs() {
-					all = append(all, i)
-				}
+			if v, err := b.node.VMs.Find(g.selector()); err == nil {
+				all = append(all, instance{v, v.Status().Starts, b, m})
 			}
 		}
 	}
@@ -105,7 +122,7 @@ func (i instance) runs() bool {
 func (w *world) checkInstances() {
 	for _, g := range w.guests {
 		all := g.running()
-		if len(all) > 1 {
+		if len(all) > 1 && !g.recoverable {
 			w.failf("%s runs on %s and on %s", g.name, all[0].on.name, all[1].on.name)
 		}
 		if !slices.Equal(all, g.seen) {
@@ -123,6 +140,9 @@ func (g *guest) tick() {
 	for _, i := range all {
 		if g.runs[i] == nil {
 			g.w.logf("%s runs on %s", g.name, i.on.name)
+			if g.recoverable {
+				g.depose()
+			}
 			g.runs[i] = &runner{}
 		}
 		if r := g.runs[i]; !r.busy && !g.resting {
@@ -148,6 +168,10 @@ func (g *guest) step(i instance, r *runner) {
 	}
 	disk, memory := i.vm.Backends().Disk(0), i.vm.Backends().Disk(1)
 	if disk == nil || !g.checkMemory(i, memory) {
+		return
+	}
+	if g.isDeposed(i) {
+		g.intrude(i, disk)
 		return
 	}
 	for slot := 0; slot < slots && !r.checked; slot++ {
@@ -188,6 +212,10 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	stored := memory != nil && block.WriteAt(memory, g.encode(n), 0) == nil && i.runs()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if r := g.runs[i]; r != nil && r.deposed {
+		g.checkLateFlush(i, n)
+		return 0, false
+	}
 	g.content[slot], g.flushed = []uint64{n}, n
 	if stored {
 		g.stored = n
@@ -230,7 +258,7 @@ func (g *guest) checkMemory(i instance, memory block.Disk) bool {
 // write of an earlier one may land.
 func (g *guest) checkSlot(i instance, disk block.Disk, slot int) bool {
 	data := make([]byte, blockSize)
-	if block.ReadAt(disk, data, slotOffset(uint64(slot))) != nil || !i.runs() {
+	if block.ReadAt(disk, data, slotOffset(uint64(slot))) != nil || !i.runs() || g.isDeposed(i) {
 		return false
 	}
 	g.mu.Lock()

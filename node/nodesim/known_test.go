@@ -90,6 +90,14 @@ var knownFaults = []struct {
 	{"LUNs are not fenced", 0, []deterministic.Edit{
 		without("cluster/member/fence.go", "range 1 + fenceTries", "range 0 * fenceTries"),
 	}},
+	{"a recovery leaves the LUN open to the lost node", nodeseeds.Recovery, []deterministic.Edit{
+		without("node/storage/san/handover.go", "return true, u.preempt(ctx)", "return true, errors.Join(u.preempt(ctx), u.disk.Unfence(ctx))"),
+		without("node/storage/san/reservation.go", "_ string, d block.Shared) error {\n\terr := d.Fence(ctx, g.key)\n\tif errors.Is(err, block.ErrMedium)",
+			"_ string, d block.Shared) error {\n\tvar err error\n\tif errors.Is(err, block.ErrMedium)"),
+	}},
+	{"a reclaim leaves the copy of an unfinished recovery", nodeseeds.Recovery, []deterministic.Edit{
+		without("cluster/core/state/inventory.go", "\t\t\ts.supersede(v, r.Node, false)\n", ""),
+	}},
 	{"a lease has no margin for clock drift", 0, []deterministic.Edit{
 		without("cluster/core/core.go", "o.Margin = o.Lease / 30", "o.Margin = 1"),
 	}},

@@ -16,6 +16,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/internal/vmid"
 	"ringo/node/health"
 	"ringo/storage/block"
 )
@@ -123,7 +124,7 @@ func (w *world) hostOfVM(v *modelVM) (host *machine) {
 // survey returns all copies of the VMs that the nodes and the cluster have, by id.
 func (w *world) survey() map[string][]record {
 	found := map[string][]record{}
-	add := func(m *machine, node, name string, text []byte) {
+	add := func(m *machine, node, name string, id vmid.ID, text []byte) {
 		n := m.up.Load().node
 		d, err := n.VMs.Validate(name, text)
 		if err != nil {
@@ -133,6 +134,7 @@ func (w *world) survey() map[string][]record {
 		if d.Notes == "" {
 			return
 		}
+		w.checkID(d.Notes, id, n.Level())
 		r := record{name: name, node: node, revision: d.Cmdline}
 		for _, k := range d.Disks {
 			r.disks = append(r.disks, k.Volume+k.SAN)
@@ -149,26 +151,37 @@ func (w *world) survey() map[string][]record {
 	for _, m := range w.current() {
 		for _, v := range m.up.Load().node.VMs.Local() {
 			text, _, _ := m.up.Load().node.VMs.Text(v.Name())
-			add(m, m.name, v.Name(), text)
+			add(m, m.name, v.Name(), v.ID(), text)
 		}
 	}
 	first := w.current()[0]
 	for _, v := range first.clusterState().VMs {
-		add(first, "", v.Name, []byte(v.Definition))
+		add(first, "", v.Name, v.Identity.ID(), []byte(v.Definition))
 	}
 	return found
 }
 
-// define creates a VM with one volume on a machine, and protects it unless it is to stay local.
-func (c *changer) define(m *machine, name string, local bool, change func(*v1.Definition)) {
-	volume := c.newVolume()
-	d := definition(name, v1.DefinedDisk{Volume: volume})
+// newDefinition returns the definition of a model VM with one new volume.
+func (c *changer) newDefinition(name string) v1.Definition {
+	d := definition(name, v1.DefinedDisk{Volume: c.newVolume()})
 	d.Notes, d.Cmdline, d.Autostart = c.unique("vm"), "r0", false
-	change(&d)
-	v := &modelVM{record: record{name: name, node: m.name, revision: d.Cmdline}, id: d.Notes, hotplug: d.Machine != "", taken: map[string]*modelVM{}}
+	return d
+}
+
+// modelOf returns the model of a VM that was just created on a machine.
+func modelOf(d v1.Definition, m *machine) *modelVM {
+	v := &modelVM{record: record{name: d.Name, node: m.name, revision: d.Cmdline}, id: d.Notes, hotplug: d.Machine != "", taken: map[string]*modelVM{}}
 	for _, k := range d.Disks {
 		v.disks, v.data = append(v.disks, k.Volume+k.SAN), append(v.data, 0)
 	}
+	return v
+}
+
+// define creates a VM with one volume on a machine, and protects it unless it is to stay local.
+func (c *changer) define(m *machine, name string, local bool, change func(*v1.Definition)) {
+	d := c.newDefinition(name)
+	change(&d)
+	v := modelOf(d, m)
 	if slices.ContainsFunc(c.vms, func(other *modelVM) bool { return other.name == name }) {
 		c.defineNamesake(m, d)
 	} else {

@@ -56,6 +56,8 @@ func TestSeeds(t *testing.T) {
 				runWithPool(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.NVRAM:
 				runWithNVRAM(newRoom(t, seed, medium), seed)
+			case seed > nodeseeds.Recovery:
+				runWithRecoveries(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.Pool:
 				runWithPool(newRoom(t, seed, medium), seed)
 			default:

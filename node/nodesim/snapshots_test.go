@@ -40,7 +40,7 @@ func (s *snapshots) alone(action func()) func() {
 // act asks a machine to take, revert to or delete a snapshot.
 func (s *snapshots) act(kind int, at *machine, name string) (err error) {
 	g := s.guest
-	w, path := g.w, "/v1/vms/"+g.name+"/snapshots"
+	w, path := g.w, g.path()+"/snapshots"
 	switch then, ok := s.taken[name]; {
 	case kind == takeSnapshot:
 		g.rest(func(c *content) {

@@ -19,6 +19,7 @@ import (
 	"ringo/api/keys"
 	v1 "ringo/api/v1"
 	"ringo/control/backup/target/targettest"
+	"ringo/internal/vmid"
 	vswitch "ringo/network/switch"
 	"ringo/storage/iscsi/memtarget"
 	"ringo/storage/nfs/memserver"
@@ -76,6 +77,7 @@ type world struct {
 	guests   []*guest
 	image    *guest // in a world with a cluster pool, the one on a mirrored volume
 	own      *guest
+	ids      map[string]vmid.ID // of the model VMs, also of deleted ones
 
 	recoveryKey string // of an encrypted pool
 
@@ -95,6 +97,7 @@ func newRoom(t *testing.T, seed uint64, medium []byte) *world {
 
 func newRoomWithKeys(t *testing.T, seed uint64, medium []byte, folder string) *world {
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), start: time.Now(), net: newNetwork(), medium: medium}
+	w.ids = map[string]vmid.ID{}
 	w.target.bucket = targettest.NewMemory()
 	var err error
 	w.keys, err = keys.Create(folder)

@@ -5,6 +5,7 @@ package nodeseeds
 const (
 	LUNs          = 0
 	Pool          = 1_000_000
+	Recovery      = 1_400_000
 	NVRAM         = 1_500_000
 	NAS           = 1_600_000
 	LocalPools    = 1_700_000
@@ -38,6 +39,7 @@ type Kind struct {
 var Kinds = []Kind{
 	{"node", "whole nodes with LUNs", LUNs, 4, 400, 80_000},
 	{"node-pool", "whole nodes with a cluster pool", Pool, 2, 150, 20_000},
+	{"node-recovery", "VMs without HA are recovered from lost nodes", Recovery, 1, 100, 10_000},
 	{"node-nvram", "the same with UEFI variables", NVRAM, 0, 30, 3_000},
 	{"node-nas", "a cluster pool on an NFS server", NAS, 1, 50, 5_000},
 	{"node-local", "nodes on two disks, with local pools", LocalPools, 2, 100, 10_000},
