@@ -103,6 +103,20 @@ func TestARenameEndsWhenTheClusterKnowsIt(t *testing.T) {
 	})
 }
 
+func TestAVMIsNotRecoveredWhileItsMigrationMayComplete(t *testing.T) {
+	withLocalVM(t, onLUN, func(t *testing.T, c *changer, v *modelVM) {
+		a, b, third := c.machines[0], c.machines[1], c.machines[2]
+		c.background(func() { _ = c.ask(a, http.MethodPost, v.path()+"/move", v1.Move{To: b.name}) })
+		for b.up.Load().node.Config.Store().Identity(v.name) == "" {
+			time.Sleep(latency / 2)
+		}
+		defer c.cutOff(a)()
+		require.ErrorContains(t, c.ask(third, http.MethodPost, v.path()+"/recover", v1.Recover{}), "migrating to the node b")
+		time.Sleep(time.Minute)
+		c.must(third, http.MethodPost, v.path()+"/recover", v1.Recover{Start: true})
+	})
+}
+
 // The lost node is alive, reaches the array, and still runs the VM.
 func TestRecoveryFencesANodeThatIsOnlyCutOff(t *testing.T) {
 	for name, disks := range map[string]func(*v1.Definition){"cluster volume": withAutostart, "LUN": onLUN} {

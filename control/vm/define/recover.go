@@ -39,6 +39,10 @@ func (s *Editor) FindLost(ctx context.Context, name string) (locate.Remote, erro
 	case s.Locator.Answers(ctx, found[0].Node):
 		return locate.Remote{}, errcode.Conflict.New("the VM "+name+" is on the node "+found[0].Node+", which answers", "start or migrate it as usual")
 	}
+	// A node that is only cut off may still complete that migration, and its destination would take the disks back.
+	if to := s.Locator.Receiver(ctx, found[0].Identity.ID()); to != "" {
+		return locate.Remote{}, errcode.Conflict.New("the VM "+name+" was migrating to the node "+to+", which still waits for it", "try again when that node has given up")
+	}
 	return found[0], m.CheckLost(found[0].Node)
 }
 

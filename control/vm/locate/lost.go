@@ -58,6 +58,17 @@ func (l *Locator) Answers(ctx context.Context, node string) bool {
 	return err == nil
 }
 
+// Receiver returns another member to which a VM is migrating, or "" if none of those that answer says so.
+func (l *Locator) Receiver(ctx context.Context, id vmid.ID) string {
+	get := func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VMs().Get(ctx, id.Selector()) }
+	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), get) {
+		if a.Err == nil && a.Value.Incoming {
+			return a.Node
+		}
+	}
+	return ""
+}
+
 // ask asks a member whether it has a VM.
 func (l *Locator) ask(ctx context.Context, node string, id vmid.ID) (v *v1.VM, err error) {
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
