@@ -132,3 +132,12 @@ func TestSlabsAndLabelsDoNotOverlap(t *testing.T) {
 		}
 	})
 }
+
+// Release 0.4 wrote the file, which never changes. It is the header of example, for an HA VM with a mark.
+func TestHeaderOfRelease6a4c0055HasTheMark(t *testing.T) {
+	data, rebuild, l, h := example(t)
+	h.Identity, h.Defined = "K4ZQ7M2XW5TBN3HJ6RDLVCYAEP", LogPosition{Era: 1, Index: 41}
+	require.NoError(t, l.WriteHeader(h))
+	disktest.Golden(t, "leg-header-6a4c0055", data[8<<20+32<<10:][:unit], false)
+	require.Equal(t, h.Identity, rebuild()[0].Identity)
+}
