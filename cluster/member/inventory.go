@@ -47,6 +47,7 @@ type reportedVM struct {
 	identity    vmid.Identity
 	at          time.Time
 	sum         uint64
+	bytes       int // of the definition and the NVRAM
 }
 
 // ownInventory is what a report needs of the cluster's state.
@@ -55,6 +56,7 @@ type ownInventory struct {
 	vms  state.Inventory // nil before the first report
 	// elsewhere has the taken VMs of which the cluster has another copy.
 	elsewhere map[vmid.ID]bool
+	used      int // see state.InventoryBytes; set only if an entry is partial
 }
 
 // keepInventory reports each change of the node's VMs until ctx ends.
@@ -112,6 +114,9 @@ func (s *session) ownInventory() (ownInventory, bool) {
 			if entry.Taken.By != "" {
 				x.elsewhere[id] = v.HasElsewhere(id, self)
 			}
+			if entry.Partial && x.used == 0 {
+				x.used = v.InventoryBytes()
+			}
 		}
 		return x
 	})
@@ -163,7 +168,11 @@ func (s *session) nextReport(known ownInventory) *state.Report {
 		last, stored := s.reporter.sums[v], known.vms[id]
 		sums[v] = last
 		current := last.now == v.Definition() && last.latest == v.Latest() && last.identity == v.Identity() && time.Since(last.at) < nvramReport
-		if size > maxReport || stored != nil && stored.Taken.By != "" || current && stored != nil && stored.Sum == last.sum && !stored.Forgotten {
+		// A partial entry is outdated as soon as the whole one fits.
+		matches := func(x reportedVM) bool {
+			return stored != nil && stored.Sum == x.sum && !stored.Forgotten && (!stored.Partial || known.used+size+x.bytes > r.Room)
+		}
+		if size > maxReport || stored != nil && stored.Taken.By != "" || current && matches(last) {
 			continue
 		}
 		next := reportedVM{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), at: time.Now()}
@@ -171,11 +180,11 @@ func (s *session) nextReport(known ownInventory) *state.Report {
 		if !ok { // it is being renamed or deleted, and the node's VMs change again in a moment
 			continue
 		}
-		next.sum = entry.Sum
+		next.sum, next.bytes = entry.Sum, len(entry.Definition)+len(entry.NVRAM)
 		sums[v] = next
-		if stored == nil || stored.Sum != entry.Sum || stored.Forgotten {
+		if !matches(next) {
 			r.Put = append(r.Put, entry)
-			size += len(entry.Definition) + len(entry.NVRAM) + 256
+			size += next.bytes + 256
 		}
 	}
 	s.reporter.sums = sums
@@ -225,6 +234,9 @@ func (m *Member) Inventories() map[string][]*state.LocalVM {
 	return all
 }
 
+// HasLocal reports whether this node's settings have the VM with an ID.
+func (m *Member) HasLocal(id vmid.ID) bool { return m.c.Node.Config.Store().IdentityByID(id) != "" }
+
 // Remote implements vm.Cluster.
 func (s *session) Remote() (all []vm.RemoteVM) {
 	inventories := s.m.Inventories()
@@ -249,7 +261,7 @@ func (s *session) inventoryProblems() []health.Problem {
 		return nil
 	}
 	return []health.Problem{health.Warningf(health.Settings, "inventory",
-		"the cluster has no room for the definitions of %s, such as %s, which cannot be recovered on another node; shorten long user data and notes, and then change those VMs",
+		"the cluster has no room for the definitions of %s, such as %s, which cannot be recovered on another node; shorten long user data and notes",
 		plural.Of(len(names), "VM"), slices.Min(names))}
 }
 

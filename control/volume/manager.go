@@ -3,6 +3,7 @@ package volume
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -145,24 +146,54 @@ func (m *Manager) Delete(full string, pre version.Precondition) error {
 		return err
 	}
 	return m.change(full, pre, func(p storage.Store, name string) error {
-		if err := m.checkUnused(full); err != nil {
+		if _, absent := m.Find(full); absent != nil {
+			return p.MoveToTrash(name) // it reports that
+		}
+		users, err := m.users(full)
+		if len(users) > 0 {
+			return errInUse(full, users)
+		}
+		if err != nil {
 			return err
 		}
-		return p.MoveToTrash(name)
+		return m.trashUnlessTaken(p, full, name)
 	})
 }
 
-// checkUnused refuses to delete a volume that a VM on any node has, whether that is on or off. Below level 0.5 it does
-// not know the VMs of a node that does not answer, and refuses for that reason.
-func (m *Manager) checkUnused(full string) error {
-	if _, absent := m.Find(full); absent != nil {
-		return nil // the deletion reports it
+// trashUnlessTaken moves a volume to the trash, and restores it if a VM has got it since the check of its users. No lock
+// could prevent that, since a node changes its own VMs without the cluster.
+func (m *Manager) trashUnlessTaken(p storage.Store, full, name string) error {
+	before := p.Trash()
+	if err := p.MoveToTrash(name); err != nil {
+		return err
 	}
+	all := p.Trash()
+	i := slices.IndexFunc(all, func(x pool.Trashed) bool {
+		return x.Name == name && !slices.ContainsFunc(before, func(old pool.Trashed) bool { return old.ID == x.ID })
+	})
+	if i < 0 { // a snapshot is deleted for good
+		return nil
+	}
+	users, _ := m.users(full) // all nodes have just answered, or have an inventory
+	if len(users) == 0 {
+		return nil
+	}
+	defer m.changed(full)
+	if err := p.Restore(all[i].ID, name); err != nil {
+		return fmt.Errorf("the VM %s has just got the volume %s, which stays in the trash: %w", strings.Join(users, ", "), full, err)
+	}
+	return errInUse(full, users)
+}
+
+// users returns the VMs on any node that have a volume, whether they are on or off. Below level 0.5 it does not know
+// the VMs of a node that does not answer, and returns an error too.
+func (m *Manager) users(full string) ([]string, error) {
 	users, err := m.node.VMs.OtherUsers(context.Background(), "", []string{full})
-	if names := users[full]; len(names) > 0 {
-		return errcode.InUse.New("the volume "+full+" is in use by the VM "+strings.Join(names, ", "), "remove it from that VM first, or delete the VM with its disks")
-	}
-	return err
+	return users[full], err
+}
+
+func errInUse(full string, vms []string) error {
+	return errcode.InUse.New("the volume "+full+" is in use by the VM "+strings.Join(vms, ", "), "remove it from that VM first, or delete the VM with its disks")
 }
 
 // SetCopies sets how many copies a volume of a cluster pool has.

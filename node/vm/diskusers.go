@@ -45,10 +45,13 @@ type RemoteUsers func(ctx context.Context, volumes []string) (map[string][]strin
 // OtherUsers returns, for each of some volumes, the VMs on any node that name it, except one VM of this
 // node or of the cluster. After an error it lacks the local VMs of nodes that did not answer.
 func (m *Manager) OtherUsers(ctx context.Context, except string, volumes []string) (map[string][]string, error) {
-	known, others := m.VolumeUsers(), map[string][]string{}
+	before := m.VolumeUsers()
 	remote, err := m.RemoteUsers(ctx, volumes)
+	after := m.VolumeUsers() // a VM may have come here or become an HA VM before its node answered
+	others := map[string][]string{}
 	for _, volume := range volumes {
-		here := slices.DeleteFunc(slices.Clone(known[volume]), func(name string) bool { return name == except })
+		here := slices.Concat(before[volume], slices.DeleteFunc(slices.Clone(after[volume]), func(name string) bool { return slices.Contains(before[volume], name) }))
+		here = slices.DeleteFunc(here, func(name string) bool { return name == except })
 		others[volume] = append(here, remote[volume]...)
 	}
 	return others, err

@@ -3,6 +3,7 @@ package peers
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"ringo/api/bundle"
@@ -10,6 +11,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
 	"ringo/control/fault"
+	"ringo/internal/vmid"
 )
 
 // Inventories returns the VMs without HA of each other member that has reported them. Below level 0.5 none has.
@@ -50,8 +52,8 @@ func errSilent(a Answer[[]v1.VM]) error {
 	return errcode.PeerFailed.Errorf("the node %s cannot be asked whether one of its VMs uses it: %s", a.Node, fault.Summary(a.Err))
 }
 
-// RemoteUsers implements vm.RemoteUsers. It asks the members, since a report may be on its way, and takes the inventory
-// of a member that does not answer. It fails only if such a member has none.
+// RemoteUsers implements vm.RemoteUsers. It asks the members, since a report may be on its way. The inventories add the
+// VMs that no answer has: their node is silent, or could not load them. It fails only if a silent member has no inventory.
 func (c *Cluster) RemoteUsers(ctx context.Context, volumes []string) (byVolume map[string][]string, err error) {
 	vms, silent := c.askForVMs(ctx)
 	byVolume = map[string][]string{}
@@ -62,18 +64,26 @@ func (c *Cluster) RemoteUsers(ctx context.Context, volumes []string) (byVolume m
 			}
 		}
 	}
+	inventories, isSilent := c.Inventories(), map[string]bool{}
 	for _, a := range silent {
-		inventory, reported := c.Inventories()[a.Node]
-		if !reported {
+		isSilent[a.Node] = true
+		if _, reported := inventories[a.Node]; !reported {
 			err = errSilent(a)
 		}
-		for _, v := range inventory {
-			if slices.ContainsFunc(vms, func(other v1.VM) bool { return other.ID == string(v.Identity.ID()) }) {
-				continue // it has migrated since
+	}
+	answered := map[vmid.ID]bool{}
+	for _, v := range vms {
+		answered[vmid.ID(v.ID)] = true
+	}
+	for _, node := range slices.Sorted(maps.Keys(inventories)) {
+		for _, v := range inventories[node] {
+			// The VM may have migrated here. But a silent node may also have its twin.
+			if id := v.Identity.ID(); answered[id] || !isSilent[node] && c.Member.HasLocal(id) {
+				continue
 			}
 			for _, volume := range v.Volumes {
 				if slices.Contains(volumes, volume) {
-					byVolume[volume] = append(byVolume[volume], v.Name+" on "+a.Node)
+					byVolume[volume] = append(byVolume[volume], v.Name+" on "+node)
 				}
 			}
 		}

@@ -2,6 +2,7 @@ package define
 
 import (
 	"context"
+	"slices"
 
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
@@ -23,7 +24,9 @@ type change struct {
 	proven bool
 	// sameDisks says that disks only change their names, which delete protection allows.
 	sameDisks bool
-	dryRun    bool
+	// storeRefuses leaves it to the store to refuse what the node cannot run. The error then has the store's code.
+	storeRefuses bool
+	dryRun       bool
 
 	// prepare, if set, runs between the checks and the write.
 	prepare func() error
@@ -68,10 +71,25 @@ func (s *Editor) save(ctx context.Context, c change) (result v1.Defined, err err
 	if err != nil {
 		return result, d.locate(err)
 	}
+	result.Warnings = append(result.Warnings, s.unreportedVolumes(d, c.last)...)
 	if v, absent := s.Node.VMs.Find(c.name); absent == nil {
 		s.Node.VMs.AwaitHotplug(ctx, v)
 	}
 	return result, nil
+}
+
+// unreportedVolumes warns of the cluster volumes that a VM has got on a node without quorum. last is nil for a new VM.
+func (s *Editor) unreportedVolumes(d *draft, last *vms.Stored) (warnings []v1.Problem) {
+	if !s.Node.VMs.HasIDs() { // then nobody deletes a volume while a node is silent
+		return nil
+	}
+	for _, volume := range d.vm.Volumes() {
+		had := last != nil && last.Parsed != nil && slices.Contains(last.Parsed.Volumes(), volume)
+		if !had && s.Node.Pools.ClusterPool(volume) != nil && s.Cluster.Joined() && !s.Cluster.Leased() {
+			warnings = append(warnings, v1.Problem{Field: "disks", Message: "this node has no quorum, so the other nodes may delete " + volume + " as unused until it is back"})
+		}
+	}
+	return warnings
 }
 
 // check returns the obstacles of a change, and fails if it is refused.
@@ -85,8 +103,10 @@ func (s *Editor) check(d *draft, c change) (obstacles []v1.Problem, err error) {
 			return obstacles, err
 		}
 	}
-	if err := s.checkRuns(d); err != nil {
-		return obstacles, err
+	if !c.storeRefuses {
+		if err := s.checkRuns(d); err != nil {
+			return obstacles, err
+		}
 	}
 	if c.last != nil && c.last.Parsed != nil && !c.sameDisks {
 		err = vm.CheckKeepsDisks(c.last.Parsed, d.vm)

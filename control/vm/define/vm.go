@@ -65,7 +65,7 @@ func (s *Editor) ChangeVM(ctx context.Context, name string, text []byte, pre ver
 	if err != nil {
 		return v1.VM{}, err
 	}
-	return s.withWarnings(s.save(ctx, change{name: name, text: text, last: last, force: true}))
+	return s.withWarnings(s.save(ctx, change{name: name, text: text, last: last, force: true, storeRefuses: true}))
 }
 
 // withWarnings describes a VM that has just been saved.
