@@ -212,7 +212,7 @@ func New(c Config) *Control {
 
 	x.Settings = &configuration.Settings{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, VMs: x.VMs, Shared: x.Shared}
 	x.Shares = &nas.Manager{Shares: n.Shares, LUNs: n.SAN, Cluster: cluster, Definitions: definitions}
-	x.Cluster = &membership.Manager{Config: n.Config, Networks: n.Networks, Cluster: cluster, Users: c.Users, Shared: x.Shared}
+	x.Cluster = &membership.Manager{Config: n.Config, Networks: n.Networks, Snapshots: n.Snapshots, Cluster: cluster, Users: c.Users, Shared: x.Shared}
 	x.Remover = &membership.Remover{Node: n, Cluster: cluster, Locator: x.Locator}
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
 	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)

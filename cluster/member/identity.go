@@ -34,7 +34,7 @@ func (m *Member) identify(v *state.VM, d *bundle.VM) error {
 	case v.Key() != v.Name:
 		return fmt.Errorf("VM %s: %w runs in this cluster, and the VM has been running since before its node joined; restart it first", v.Name, ErrEarlierVersion)
 	default:
-		v.FixedKey, v.Identity = "", v.Identity.Mark()
+		v.FixedKey, v.Identity = "", v.Identity.Mark(v.Name)
 	}
 	return nil
 }

@@ -44,13 +44,17 @@ func (s *session) takeLevel() (level release.Level) {
 	if !known {
 		own = release.Newest // it sets no bound
 	}
+	remembers := known && store.Device() != ""
+	leased := false
 	level, _ = agent.Read(s.agent, func(view agent.View) (level release.Level) {
+		leased = view.Leased
 		if len(view.Members) > 0 {
 			level = view.LevelFor(own)
 		}
 		return level
 	})
-	if level != 0 && (level != own || !known) {
+	mayLag := level < own && remembers && !leased // after a start, the state may be from before the finalization
+	if level != 0 && (level != own || !known) && !mayLag {
 		store.FollowLevel(level)
 	}
 	return level

@@ -58,12 +58,29 @@ func (x Identity) Assign(id ID, name, uuid string, now time.Time) Identity {
 }
 
 // WithClaim returns the identity of a VM that has existed without an ID.
-func (id ID) WithClaim(c Claim) Identity {
-	x := id.Identity().with(keyClaimName, c.Name)
+func (id ID) WithClaim(c Claim) Identity { return id.Identity().withClaim(c) }
+
+func (x Identity) withClaim(c Claim) Identity {
+	x = x.with(keyClaimName, c.Name)
 	x = x.with(keyClaimMark, c.Mark)
 	x = x.with(keyClaimUUID, strings.ToLower(c.UUID))
 	return x.with(keyClaimTime, strconv.FormatInt(c.Time.Unix(), 10))
 }
+
+// Resume returns the identity of a VM that gets its ID back, after it has gone by a mark. now describes the VM. It
+// becomes the claim, unless the VM has one that covers the snapshots which were taken meanwhile.
+func (x Identity) Resume(now Claim) Identity {
+	switch {
+	case x.Claim().Name == "" || string(x.Mark(now.Name)) != now.Mark:
+		return x.withClaim(now)
+	case now.Mark != "": // another VM may have had the name in the claim meanwhile
+		return x.Narrowed()
+	}
+	return x
+}
+
+// Narrowed returns an identity whose claim covers no snapshots, but still the backups and the replicas.
+func (x Identity) Narrowed() Identity { return x.with(keyClaimMark, string(x.ID())) }
 
 // Claim returns the VM's claim. Its Name is empty if there is none.
 func (x Identity) Claim() Claim {
@@ -75,15 +92,23 @@ func (x Identity) Claim() Claim {
 	return Claim{Name: name, Mark: x.value(keyClaimMark), UUID: x.value(keyClaimUUID), Time: time.Unix(seconds, 0)}
 }
 
-// Mark returns the identity in the form that release 0.4 reads.
-func (x Identity) Mark() Identity {
+// Mark returns the identity that a VM of this name has below level 0.5. With it, the VM owns the snapshots with its
+// ID, and those that it claims under that name.
+func (x Identity) Mark(name string) Identity {
 	switch claim := x.Claim(); {
 	case x.ID() == "":
 		return x
-	case claim.Name != "":
-		return Identity(claim.Mark)
+	case claim.Name == name && claim.Mark == "":
+		return ""
 	}
 	return Identity(x.ID())
+}
+
+// IsUnmarked reports whether the VM has an empty mark, or had one when it got its ID. Such a VM owns all snapshots
+// without an ID that were taken under that name.
+func (x Identity) IsUnmarked() bool {
+	claim := x.Claim()
+	return x == "" || claim.Name != "" && claim.Mark == ""
 }
 
 // Former returns the VM's former names, the oldest first.

@@ -30,7 +30,7 @@ func TestTheStoredForm(t *testing.T) {
 func TestAMarkBecomesTheID(t *testing.T) {
 	x := vmid.Identity(second).Assign(first, "web", "", then)
 	require.Equal(t, second, x.ID())
-	require.Equal(t, vmid.Identity(second), x.Mark())
+	require.Equal(t, vmid.Identity(second), x.Mark("web"))
 	require.Equal(t, x, x.Assign(first, "other", "", then), "an ID never changes")
 	require.True(t, vmid.New().Valid())
 	require.True(t, vmid.Derive("a", "b").Valid())

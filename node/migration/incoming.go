@@ -10,6 +10,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/hv/migrate"
+	"ringo/internal/vmid"
 	"ringo/node/snapshot"
 	"ringo/node/storage/chain"
 	"ringo/node/store"
@@ -85,6 +86,10 @@ func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming,
 		return err
 	}
 	d.addDisks(m, h, def)
+	identity, obstacles := d.identify(m, def)
+	if len(obstacles) > 0 {
+		return errcode.Conflict.Errorf("VM %s: %s has got the volume %s meanwhile; try again", h.VM, d.Name(), obstacles[0])
+	}
 	r, checkpoints := store.Migration{ID: h.ID, VM: h.VM, Stage: store.Receiving, Node: h.From}, make([]string, len(m.Snapshots))
 	for _, v := range m.Volumes {
 		for _, l := range v.Layers() {
@@ -94,6 +99,9 @@ func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming,
 	for i, s := range m.Snapshots {
 		if s.Stays {
 			continue
+		}
+		if identity != nil && d.VMs.HasIDs() {
+			m.Snapshots[i].ID = identity.ID()
 		}
 		if checkpoints[i], err = d.Snapshots.NameOf(h.VM, &s.Copy); err != nil {
 			return err
@@ -114,7 +122,7 @@ func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming,
 	if err := d.receiveParts(m, checkpoints, in, next); err != nil {
 		return err
 	}
-	if err := d.define(h, m, in); err != nil {
+	if err := d.define(h, identity, in); err != nil {
 		return err
 	}
 	if h.Stopped {
@@ -162,17 +170,11 @@ func (d *destination) receiveParts(m *manifest, checkpoints []string, in *incomi
 }
 
 // define creates the VM as the owner of its snapshots.
-func (d *destination) define(h *migrate.Hello, m *manifest, in *incoming) (err error) {
-	text := []byte(h.Definition)
-	switch {
-	case m.Identity != "":
-		err = d.Editor.Receive(h.VM, text, m.Identity)
-	case m.Mark == nil:
-		err = d.Editor.Restore(h.VM, text, "")
-	case *m.Mark == "" && len(m.Snapshots) == 0 && len(d.Snapshots.Strangers(h.VM, nil)) > 0:
-		err = d.Editor.Restore(h.VM, text, "") // it loses the bases of its backups
-	default:
-		err = d.Editor.Receive(h.VM, text, *m.Mark)
+func (d *destination) define(h *migrate.Hello, identity *vmid.Identity, in *incoming) (err error) {
+	if identity == nil {
+		err = d.Editor.Restore(h.VM, []byte(h.Definition), "")
+	} else {
+		err = d.Editor.Receive(h.VM, []byte(h.Definition), *identity)
 	}
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/hv"
 	"ringo/hv/migrate"
+	"ringo/internal/vmid"
 	"ringo/node/snapshot"
 	"ringo/node/storage/chain"
 	"ringo/node/vm"
@@ -31,7 +32,8 @@ type plan struct {
 
 	hello       migrate.Hello
 	manifest    manifest
-	checkpoints []snapshot.Checkpoint
+	checkpoints []snapshot.Checkpoint // of manifest.Snapshots
+	mark        vmid.Identity
 	found       findings
 	open        map[string]block.Disk // the volumes that the VM does not write to
 }
@@ -132,11 +134,12 @@ func (p *plan) describeSnapshots() error {
 		return err
 	}
 	identity := p.vm.Identity()
+	p.mark = identity.Mark(name)
 	if p.vm.ID() != "" {
 		p.manifest.Identity = identity
 	}
 	if withBases, _ := p.Snapshots.List(name); len(withBases) > 0 {
-		p.manifest.Mark = new(identity.Mark())
+		p.manifest.Mark = &p.mark
 	}
 	for _, c := range all {
 		if err := c.Check(name); err != nil {
@@ -145,7 +148,7 @@ func (p *plan) describeSnapshots() error {
 		}
 		a := c.About
 		s := movingSnapshot{
-			Copy: snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{}, VM: name, ID: p.vm.ID()},
+			Copy: snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{}},
 			From: c.Volume, Bytes: c.Used,
 		}
 		var invalid error
@@ -329,10 +332,10 @@ func (p *plan) checkSizes() (err error) {
 // parts returns the unchanging data in the manifest's order, and an estimate of its size.
 func (p *plan) parts() (all []migrate.Part, bytes uint64) {
 	add := func(n uint64, part migrate.Part) { all, bytes = append(all, part), bytes+n }
-	for _, s := range p.manifest.Snapshots {
+	for i, s := range p.manifest.Snapshots {
 		if !s.Stays {
 			add(s.Bytes, func(ctx context.Context, to migrate.Sink) error {
-				return p.Snapshots.SendCheckpoint(ctx, s.From, s.Size, to)
+				return p.Snapshots.SendWithMark(ctx, &p.checkpoints[i], p.mark, to)
 			})
 		}
 	}

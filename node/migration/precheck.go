@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"ringo/api/advice"
@@ -79,7 +78,7 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 			found.add("its volumes of cluster pools cannot be handed over: %v", err)
 		}
 	}
-	return slices.Compact(slices.Concat(found, d.checkDisks(h, m, def), d.checkEncryption(m, def), d.checkLater(h, m), d.checkMedia(h, def)))
+	return slices.Compact(slices.Concat(found, d.checkDisks(h, m, def), d.checkEncryption(m, def), d.checkLater(h, m, def), d.checkMedia(h, def)))
 }
 
 // staleTime is how long a migration waits for an earlier instance of its HA VM to go: a node that
@@ -192,7 +191,7 @@ func (d *destination) checkVolumes(h *migrate.Hello, m *manifest) (found finding
 }
 
 // checkLater checks that the VM's pending definition and its snapshots would be usable here.
-func (d *destination) checkLater(h *migrate.Hello, m *manifest) (found findings) {
+func (d *destination) checkLater(h *migrate.Hello, m *manifest, def *bundle.VM) (found findings) {
 	check := func(what, definition string) {
 		_, err := d.VMs.Validate(h.VM, []byte(definition))
 		for _, problem := range problemsOf(err) {
@@ -212,13 +211,9 @@ func (d *destination) checkLater(h *migrate.Hello, m *manifest) (found findings)
 			}
 		}
 	}
-	for _, volume := range d.Snapshots.Strangers(h.VM, m.checkpointsIn(d.Pools)) {
-		if slices.ContainsFunc(m.Snapshots, func(s movingSnapshot) bool {
-			ownsAll := m.Identity == "" && (m.Mark == nil || *m.Mark == "")
-			return ownsAll || strings.Contains(volume, "@"+s.Snapshot+"+")
-		}) {
-			found.add("this node has the volume %s, of a snapshot of an earlier VM %s; delete it first", volume, h.VM)
-		}
+	_, obstacles := d.identify(m, def)
+	for _, volume := range obstacles {
+		found.add("this node has the volume %s, of a snapshot of an earlier VM %s; delete it first", volume, h.VM)
 	}
 	return found
 }

@@ -55,6 +55,7 @@ type layout struct {
 	lan       bool          // the nodes have an uplink to world.lan, and the kernel ledger
 	stateless bool          // the first node has no node.state
 	released  release.Level // the last node runs this release, and the cluster has its level; 0 if all are current
+	level     release.Level // of a cluster whose nodes all run this version; 0 is the newest
 
 	unlock catalog.UnlockKind // of an encrypted pool
 }
@@ -125,6 +126,7 @@ func (w *world) build(l layout) {
 		if l.stateless && i == 0 {
 			m.config = strings.Replace(m.config, ", state: sdb", "", 1)
 		}
+		m.level = l.level
 		if l.released != 0 { // the others have been updated
 			m.released, m.level = i == l.nodes-1, l.released
 		}

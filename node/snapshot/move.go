@@ -101,6 +101,21 @@ func (m *Manager) SendCheckpoint(ctx context.Context, full string, size uint64, 
 	return errors.Join(relocate.Send(ctx, d, 0, size, to), d.Close())
 }
 
+// SendWithMark is SendCheckpoint for a VM that migrates. The header gets the VM's present name and its mark, since a
+// destination below level 0.5 goes by those.
+func (m *Manager) SendWithMark(ctx context.Context, c *Checkpoint, mark vmid.Identity, to relocate.Sink) error {
+	about := *c.About
+	about.Identity, about.IsID = string(mark), false
+	header, err := about.Header()
+	if err != nil {
+		return err
+	}
+	if err := m.SendCheckpoint(ctx, c.Volume, c.Size, to); err != nil {
+		return err
+	}
+	return to.Write(0, header)
+}
+
 // Copy describes the copy of a checkpoint.
 type Copy struct {
 	Snapshot   string            `json:"snapshot"`
@@ -108,9 +123,9 @@ type Copy struct {
 	Size       uint64            `json:"size"`
 	Definition string            `json:"definition"`
 	Volumes    map[string]string `json:"volumes,omitempty"`
-	// VM is the name in Definition, and ID the VM's ID. A source of an earlier release sets neither.
-	VM string  `json:"vm,omitempty"`
-	ID vmid.ID `json:"id,omitempty"`
+	// VM and ID, if set, replace the name and the identity in the header. The node that writes the copy sets them.
+	VM string  `json:"-"`
+	ID vmid.ID `json:"-"`
 }
 
 // NameOf returns an unused POOL/NAME for the copy.
@@ -159,6 +174,8 @@ func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(rel
 		f.VM = cmp.Or(c.VM, f.VM)
 		if c.ID != "" {
 			f.Identity, f.IsID = string(c.ID), true
+		} else if !m.env.VMs.HasIDs() { // the VM may become an HA VM, which has no dormant ID
+			f.IsID = false
 		}
 		f.Definition = c.Definition
 		f.Volumes = c.Volumes
@@ -180,17 +197,40 @@ func (m *Manager) WriteCopy(full string, c *Copy, why Destination, fill func(rel
 // the ones in except.
 func (m *Manager) Strangers(vm string, except []string) (all []string) {
 	for _, c := range m.checkpoints() {
-		if c.vm != vm || isBackup(c.name) || slices.Contains(except, c.full()) {
-			continue
+		if c.vm == vm && !isBackup(c.name) && !slices.Contains(except, c.full()) && m.isOfThisNode(c) {
+			all = append(all, c.full())
 		}
-		if m.env.Pools.ClusterPool(c.pool.Name) != nil {
-			if a, err := m.header(c.pool, c.full(), c.Name); err != nil || a.Node != m.env.VMs.HA().Self() || a.Moved.To != "" {
-				continue
-			}
-		}
-		all = append(all, c.full())
 	}
 	return all
+}
+
+// Claimed returns the checkpoints on this node that an arriving VM would own by its claim alone, apart from the ones in
+// except. They are those of a deleted VM, or of a VM that had the same name when the two got their IDs.
+func (m *Manager) Claimed(x vmid.Identity, except []string) (all []string) {
+	if !x.IsUnmarked() {
+		return nil
+	}
+	for _, c := range m.checkpoints() {
+		if _, named := nameIn(x.Claim().Name, c.Info); !named || slices.Contains(except, c.full()) || !m.isOfThisNode(c) {
+			continue
+		}
+		if isBackup(c.name) && m.env.Pools.ClusterPool(c.pool.Name) != nil { // it may be the VM's own, from an earlier stay
+			continue
+		}
+		if a, err := m.header(c.pool, c.full(), c.Name); err == nil && !a.IsID {
+			all = append(all, c.full())
+		}
+	}
+	return all
+}
+
+// isOfThisNode reports whether a checkpoint lies in a pool of this node, or was taken of a local VM of this node.
+func (m *Manager) isOfThisNode(c listed) bool {
+	if m.env.Pools.ClusterPool(c.pool.Name) == nil {
+		return true
+	}
+	a, err := m.header(c.pool, c.full(), c.Name)
+	return err == nil && a.Node == m.env.VMs.HA().Self() && a.Moved.To == ""
 }
 
 // DeleteBases deletes some bases of a VM's backups. lost gets the volumes and the checkpoint of each base, and returns

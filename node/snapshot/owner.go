@@ -58,6 +58,30 @@ func labelOf(a *checkpoint.About) vmid.Label {
 // owns reports whether a checkpoint under one of the VM's names is its own.
 func (o *owner) owns(a *checkpoint.About) bool { return o.identity.Owns(labelOf(a)) }
 
+// hasIdentityOf reports whether a checkpoint has the VM's ID or its mark, which may be empty.
+func (o *owner) hasIdentityOf(a *checkpoint.About) bool {
+	if id := o.identity.ID(); id != "" {
+		return a.Identity == string(id) || a.Identity == "" && o.identity.IsUnmarked()
+	}
+	return a.Identity == string(o.identity)
+}
+
+// NeedingIDs describes the snapshots that the node's own VMs would lose below level 0.5. There a VM looks only under
+// its present name, and has adopted nothing.
+func (m *Manager) NeedingIDs() (all []string) {
+	for _, v := range m.env.VMs.Local() {
+		name := v.Name()
+		mark := v.Identity().Mark(name)
+		snapshots, _ := m.List(name) // a VM that is gone has none
+		for _, s := range snapshots {
+			if s.about != nil && (s.about.VM != name || !mark.Owns(labelOf(s.about))) {
+				all = append(all, s.Name+" of VM "+name)
+			}
+		}
+	}
+	return all
+}
+
 // nameIn returns the name of the snapshot whose checkpoint a volume is, if it is filed under one of the VM's names.
 // present says that this is the VM's present name.
 func (o *owner) nameIn(v pool.Info) (name string, present, ok bool) {
@@ -71,7 +95,7 @@ func (o *owner) nameIn(v pool.Info) (name string, present, ok bool) {
 
 // mayOwn guesses whether a checkpoint that cannot be read is the VM's. has reports whether a volume exists.
 func (o *owner) mayOwn(snapshot string, has func(volume string) bool) bool {
-	if o.identity.Mark() == "" {
+	if o.identity.IsUnmarked() {
 		return true
 	}
 	if o.identity.ID() == "" {

@@ -29,7 +29,7 @@ func (m *Manager) CheckRename(vm, to string) error {
 	if err != nil {
 		return err
 	}
-	if identity.ID() == "" || !m.env.VMs.HasIDs() {
+	if identity.ID() == "" {
 		if err := m.checkCopyTo(vm, to); err != nil {
 			return err
 		}
@@ -80,10 +80,13 @@ func (m *Manager) Rename(ctx context.Context, vm, to string, rename func() error
 		err = rename()
 	}
 	unused := originals
-	if _, absent := m.env.VMs.Identity(to); err != nil && absent != nil && !errors.Is(err, nodevm.ErrInDoubt) {
+	switch identity, absent := m.env.VMs.Identity(to); {
+	case err != nil && absent != nil && !errors.Is(err, nodevm.ErrInDoubt):
 		unused = copies
-	} else if err != nil {
+	case err != nil:
 		return err // it is not certain which name stays; Tidy deletes the other's
+	case identity.Claim().Name == vm && slices.Contains(identity.Former(), vm): // it has got its ID meanwhile, and claims the originals
+		unused = copies
 	}
 	for _, volume := range append(originals, copies...) {
 		m.forgetHeader(volume)
@@ -197,7 +200,7 @@ func (m *Manager) deleteCopies(full string, about *checkpoint.About) error {
 // isLeftover reports whether an interrupted Rename has left a checkpoint behind: no VM of its name has
 // its volumes, and one under another VM's name has the same snapshots of disks, which therefore must stay.
 func (m *Manager) isLeftover(p storage.Store, full string, about *checkpoint.About) bool {
-	if o, err := m.owner(about.VM); err == nil && (string(o.identity.Mark()) == about.Identity || string(o.identity.ID()) == about.Identity) && o.hasVolumeOf(about) {
+	if o, err := m.owner(about.VM); err == nil && o.hasIdentityOf(about) && o.hasVolumeOf(about) {
 		return false
 	}
 	poolName, volume, _ := strings.Cut(full, "/")

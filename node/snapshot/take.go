@@ -116,10 +116,10 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 		return nil, err
 	}
 	t.about = checkpoint.About{
-		VM: d.Name, Identity: string(identity.Mark()), Made: time.Now(), Definition: string(text), Notes: t.options.Notes,
+		VM: d.Name, Identity: string(identity), Made: time.Now(), Definition: string(text), Notes: t.options.Notes,
 		Files: map[string]string{}, Volumes: map[string]string{}, Disks: map[int]uint64{},
 	}
-	if id := identity.ID(); id != "" && env.VMs.HasIDs() {
+	if id := identity.ID(); id != "" {
 		t.about.Identity, t.about.IsID = string(id), true
 	}
 	if t.options.Keep > 0 {

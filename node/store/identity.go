@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"crypto/rand"
 	"maps"
 	"sync"
@@ -29,57 +30,71 @@ func (ids Identities) Renew(vms []string, hasSnapshots func(vm string) bool) {
 	}
 }
 
-// withIDs returns the identities that have an ID.
-func (ids Identities) withIDs() Identities {
-	some := maps.Clone(ids)
-	maps.DeleteFunc(some, func(_ string, x vmid.Identity) bool { return x.ID() == "" })
-	return some
-}
-
-// marks returns what a release up to 0.4 reads of the identities.
-func (ids Identities) marks() Identities {
-	marks := Identities{}
-	for name, x := range ids {
-		if mark := x.Mark(); mark != "" {
-			marks[name] = mark
-		}
-	}
-	return marks
-}
-
 // identityTable is a set of identities that is never changed, so that a reader waits for no disk.
 type identityTable struct {
 	byName Identities
 	byID   func() map[vmid.ID]vmid.Identity
+	// dormant has the identities with an ID that VMs have brought to a level below 0.5. Nothing uses them until that
+	// level is raised, so the node behaves as the release of its level does.
+	dormant Identities
 }
 
-func newIdentityTable(ids Identities) *identityTable {
-	return &identityTable{ids, sync.OnceValue(func() map[vmid.ID]vmid.Identity {
-		byID := make(map[vmid.ID]vmid.Identity, len(ids))
-		for _, x := range ids {
+// newIdentityTable returns the table for a level. Below level 0.5, an identity with an ID becomes dormant, and its mark
+// takes its place.
+func newIdentityTable(level release.Level, ids, dormant Identities) *identityTable {
+	t := &identityTable{byName: ids}
+	if level < release.Level05 {
+		t.byName, t.dormant = Identities{}, Identities{}
+		maps.Copy(t.dormant, dormant)
+		for name, x := range ids {
+			if x.ID() != "" {
+				t.dormant[name] = x
+			}
+			if mark := x.Mark(name); mark != "" {
+				t.byName[name] = mark
+			}
+		}
+	}
+	t.byID = sync.OnceValue(func() map[vmid.ID]vmid.Identity {
+		byID := make(map[vmid.ID]vmid.Identity, len(t.byName))
+		for _, x := range t.byName {
 			byID[x.ID()] = x
 		}
 		return byID
-	})}
+	})
+	return t
 }
 
-// Identities returns the identities of all VMs. The result must not be changed.
-func (s *Store) Identities() Identities {
-	if t := s.identities.Load(); t != nil {
-		return t.byName
+// dormantAfter returns the dormant identities that outlast a change of ringo.yaml.
+func (t *identityTable) dormantAfter(stays func(vm string) bool, r Rename) Identities {
+	next := Identities{}
+	for name, x := range t.dormant {
+		if name == r.From {
+			next[r.To] = x.Renamed(r.From, r.To)
+		} else if stays(name) {
+			next[name] = x
+		}
 	}
-	return nil
+	return next
 }
+
+// noIdentities is the table of a store that has not been loaded.
+var noIdentities = newIdentityTable(release.Newest, nil, nil)
+
+func (s *Store) identityTable() *identityTable { return cmp.Or(s.identities.Load(), noIdentities) }
+
+// Identities returns the identities of all VMs. The result must not be changed.
+func (s *Store) Identities() Identities { return s.identityTable().byName }
 
 // Identity returns the identity of a VM, which may be empty.
 func (s *Store) Identity(vm string) vmid.Identity { return s.Identities()[vm] }
 
 // IdentityByID returns the identity with an ID; "" if no VM of ringo.yaml has it.
 func (s *Store) IdentityByID(id vmid.ID) vmid.Identity {
-	if t := s.identities.Load(); t != nil && id != "" {
-		return t.byID()[id]
+	if id == "" {
+		return ""
 	}
-	return ""
+	return s.identityTable().byID()[id]
 }
 
 // HasIDs reports whether the node's level gives VMs IDs.
@@ -99,8 +114,11 @@ func (tx Tx) assignIDs(assign func(v *bundle.VM, mark vmid.Identity) vmid.Identi
 	return next
 }
 
-// claimingID gives an ID to a VM that has existed without one.
-func claimingID(v *bundle.VM, mark vmid.Identity) vmid.Identity {
+// claimingID gives an ID to a VM that has existed without one. That is its dormant ID, if it has one.
+func (s *Store) claimingID(v *bundle.VM, mark vmid.Identity) vmid.Identity {
+	if x := s.identityTable().dormant[v.Name]; x != "" {
+		return x.Resume(vmid.Claim{Name: v.Name, Mark: string(mark), UUID: v.UUID, Time: time.Now()})
+	}
 	return mark.Assign(vmid.New(), v.Name, v.UUID, time.Now())
 }
 
@@ -122,7 +140,7 @@ func (c *Config) identifyAtStart(stored *record) {
 			if stored.Level == release.Newest && stored.Node == stored.Bundle { // as an installation has written it
 				return derivedID(v, mark)
 			}
-			return claimingID(v, mark)
+			return s.claimingID(v, mark)
 		}
 	}
 	next := Tx{c}.assignIDs(assign)
@@ -131,7 +149,7 @@ func (c *Config) identifyAtStart(stored *record) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.identities.Store(newIdentityTable(next))
+	s.identities.Store(newIdentityTable(s.Level(), next, nil))
 	if err := s.write(s.text, s.migrations); err != nil {
 		s.log.Errorf("node.state: the IDs of the VMs are stored only with the next change: %v", err)
 	}

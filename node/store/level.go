@@ -22,6 +22,7 @@ func (s *Store) Level() release.Level {
 func (s *Store) KnowsLevel() bool { return s.level.Load() != unknownLevel }
 
 // SetLevel stores another level. The write that raises it to 0.5 also gives each VM of ringo.yaml its ID.
+// A write that lowers it makes the IDs dormant.
 func (s *Store) SetLevel(l release.Level) error { return s.setLevel(l, false) }
 
 // FollowLevel sets the level of the node's cluster. It takes effect even if it cannot be stored, since the cluster
@@ -33,20 +34,21 @@ func (s *Store) setLevel(l release.Level, evenUnstored bool) error {
 	defer tx.Unlock()
 	ids := s.Identities()
 	if l >= release.Level05 {
-		ids = tx.assignIDs(claimingID)
+		ids = tx.assignIDs(s.claimingID)
 	}
+	table := newIdentityTable(l, ids, s.identityTable().dormant)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err := s.err
 	if err == nil {
-		err = s.writeWith(s.text, s.migrations, l, ids)
+		err = s.writeWith(s.text, s.migrations, l, table)
 	}
 	if err != nil && !evenUnstored {
 		return err
 	}
 	// A node that cannot read its settings has fallen back to its bundle, and does not know which VMs those are.
 	if s.err == nil {
-		s.identities.Store(newIdentityTable(ids))
+		s.identities.Store(table)
 	}
 	s.level.Store(int32(l))
 	return err

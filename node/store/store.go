@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -38,7 +37,7 @@ type record struct {
 	Seal        string              `yaml:"seal,omitempty"` // see sealOf
 	Inventory   inventory.Inventory `yaml:"inventory,omitempty"`
 	Identities  Identities          `yaml:"identities,omitempty"` // the marks, below level 0.5
-	IDs         Identities          `yaml:"ids,omitempty"`
+	IDs         Identities          `yaml:"ids,omitempty"`        // dormant below level 0.5
 	NVRAM       nvrams              `yaml:"nvram,omitempty"`
 	Access      string              `yaml:"access,omitempty"`       // an accessRecord in JSON
 	Keys        string              `yaml:"keys,omitempty"`         // ringo.keys without users, since the last key rotation
@@ -55,6 +54,14 @@ type record struct {
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
 func (r *record) decode(text []byte) error {
 	return yamltext.Decode(text, yamltext.ConfigValues(text), r)
+}
+
+// identityTable returns the identities in a record. Only a record with a level has IDs.
+func (r *record) identityTable() *identityTable {
+	if r.Level < release.Level05 {
+		return newIdentityTable(r.Level, r.Identities, r.IDs)
+	}
+	return newIdentityTable(r.Level, r.IDs, nil)
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -127,12 +134,13 @@ func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, 
 	if r.From != "" {
 		s.follow(r)
 	}
-	if err := s.writeWith(text, migrations, s.Level(), ids); err != nil {
+	table := newIdentityTable(s.Level(), ids, s.identityTable().dormantAfter(stays, r))
+	if err := s.writeWith(text, migrations, s.Level(), table); err != nil {
 		s.nvram, s.running = lastNVRAM, lastRunning
 		return err
 	}
 	s.text, s.migrations = text, migrations
-	s.identities.Store(newIdentityTable(ids))
+	s.identities.Store(table)
 	return nil
 }
 
@@ -150,18 +158,18 @@ func (s *Store) follow(r Rename) {
 
 // write puts the record on the disk, if there is one. The caller holds mu.
 func (s *Store) write(text []byte, migrations []Migration) error {
-	return s.writeWith(text, migrations, s.Level(), s.Identities())
+	return s.writeWith(text, migrations, s.Level(), s.identityTable())
 }
 
 // writeWith writes a level and identities that are not in effect yet. Their readers take no lock, so they must not see
 // a change that may still fail.
-func (s *Store) writeWith(text []byte, migrations []Migration, level release.Level, ids Identities) error {
+func (s *Store) writeWith(text []byte, migrations []Migration, level release.Level, table *identityTable) error {
 	if s.disk == nil {
 		return nil
 	}
-	var marks Identities
+	marks, ids := Identities(nil), table.byName
 	if level < release.Level05 {
-		marks, ids = ids.marks(), ids.withIDs()
+		marks, ids = table.byName, table.dormant
 	}
 	rotated := s.storedKeys()
 	e := encoders.Get().(*encoder)
@@ -227,10 +235,7 @@ func (s *Store) read() (*record, error) {
 		return nil, fmt.Errorf("%w: they have format %d, and this version of Ringo knows %d; start a later version", ErrUnusable, r.Format, formatVersion)
 	}
 	s.migrations = r.Migrations
-	ids := Identities{}
-	maps.Copy(ids, r.Identities)
-	maps.Copy(ids, r.IDs)
-	s.identities.Store(newIdentityTable(ids))
+	s.identities.Store(r.identityTable())
 	s.nvram = r.NVRAM
 	s.trial = r.Trial
 	s.running, s.tables.sealed = r.Running, []byte(r.Tables)

@@ -73,10 +73,15 @@ type nodeKeeper struct{ *VM }
 func (v nodeKeeper) settings() *store.Store { return v.manager.env.Config.Store() }
 
 func (v nodeKeeper) identity() vmid.Identity {
-	if id := v.id.Load(); id != nil { // the store has a new name a moment before the VM
-		return v.settings().IdentityByID(*id)
+	named := v.settings().Identity(v.Name())
+	id := v.id.Load()
+	if id == nil {
+		return named
 	}
-	return v.settings().Identity(v.Name())
+	if x := v.settings().IdentityByID(*id); x != "" || named.ID() != "" { // the store has a new name a moment before the VM
+		return x
+	}
+	return named // the level has fallen, and the ID is dormant
 }
 
 func (v nodeKeeper) text(tx store.Tx) ([]byte, error) {

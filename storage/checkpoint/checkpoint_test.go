@@ -110,13 +110,13 @@ func TestRAMDiskOn4Kn(t *testing.T) {
 }
 
 func TestHotAddedMemory(t *testing.T) {
-	plain, err := about.format()
+	plain, err := about.Header()
 	require.NoError(t, err)
 	require.EqualValues(t, 1, plain[12], "older versions read it")
 
 	a := about
 	a.MemoryEnd = 6 << 30
-	b, err := a.format()
+	b, err := a.Header()
 	require.NoError(t, err)
 	golden, err := os.ReadFile("testdata/header-2")
 	require.NoError(t, err)
@@ -153,7 +153,7 @@ func TestDamaged(t *testing.T) {
 }
 
 func FuzzOpen(f *testing.F) {
-	b, err := about.format()
+	b, err := about.Header()
 	require.NoError(f, err)
 	f.Add(b[head:])
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -104,7 +104,7 @@ func (f *File) Finish(state []byte) error {
 
 // WriteHeader flushes the content, and then writes the header with About.
 func (f *File) WriteHeader() error {
-	b, err := f.format()
+	b, err := f.Header()
 	if err == nil {
 		err = block.Sync(f.disk)
 	}

@@ -114,8 +114,8 @@ func (a *About) diskOffsets() (at map[int]uint64, end uint64) {
 	return at, end
 }
 
-// format makes all that lies before the state.
-func (a *About) format() ([]byte, error) {
+// Header returns the bytes with which a checkpoint of this description begins.
+func (a *About) Header() ([]byte, error) {
 	text, err := json.Marshal(a)
 	if err != nil {
 		return nil, err

@@ -24,16 +24,18 @@ import (
 	"ringo/control/vm/vms"
 	"ringo/internal/release"
 	"ringo/node/network"
+	"ringo/node/snapshot"
 	"ringo/node/store"
 )
 
 // Manager changes the membership of the cluster, and its quorum disk.
 type Manager struct {
-	Config   *store.Config
-	Networks *network.Manager
-	Cluster  *peers.Cluster
-	Users    *users.Registry
-	Shared   *configuration.Shared
+	Config    *store.Config
+	Networks  *network.Manager
+	Snapshots *snapshot.Manager
+	Cluster   *peers.Cluster
+	Users     *users.Registry
+	Shared    *configuration.Shared
 }
 
 // Create makes a cluster of this node alone.
@@ -75,6 +77,9 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 			fmt.Sprintf("the cluster has the level of release %v, which does not know what this node's ringo.yaml has: %s", level, strings.Join(later, ", ")),
 			remedy.FinalizeBeforeJoin)
 	}
+	if err := c.checkSnapshots(level); err != nil {
+		return err
+	}
 	i, err := peer.Cluster().Invite(ctx, self)
 	if v1.CodeOf(err).Status() == errcode.Invalid.Status() {
 		self.Processor = nil // an earlier version does not know of it
@@ -88,6 +93,20 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 		return err
 	}
 	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members, Level: level})
+}
+
+// checkSnapshots refuses a level at which this node's VMs would lose snapshots.
+func (c *Manager) checkSnapshots(level release.Level) error {
+	if level >= release.Level05 || !c.Config.Store().HasIDs() {
+		return nil
+	}
+	lost := c.Snapshots.NeedingIDs()
+	if len(lost) == 0 {
+		return nil
+	}
+	return errcode.EarlierVersion.Suggest(
+		fmt.Sprintf("the cluster has the level of release %v, at which a VM does not find a snapshot that it has adopted or has from before a rename: %s", level, strings.Join(lost, ", ")),
+		remedy.FinalizeBeforeJoin)
 }
 
 // errCannotJoin explains why the node at the address to has not invited this one. It omits that node's advice, which
