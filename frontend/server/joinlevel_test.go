@@ -68,7 +68,9 @@ func TestADefinitionThatCannotRunHasTheStatusOfRelease04(t *testing.T) {
 			body := v1.NewSettings{Text: "{name: web, memory: 8M, kernel: talk, cpuid: {baseline: x86-64-v3}}"}
 			return r.a.Do(ctx, http.MethodPut, "/v1/vms/web/text", client.Any, body, nil)
 		}
-		refused(t, http.StatusUnprocessableEntity, change())
+		refused(t, http.StatusConflict, change())
+		db := map[string]any{"name": "db", "memory": 8 * mib, "kernel": "talk", "cpuid": map[string]string{"baseline": "x86-64-v3"}}
+		refused(t, http.StatusConflict, r.a.Do(ctx, http.MethodPost, "/v1/vms", "", db, nil))
 		require.NoError(t, r.a.VMs().Protect(ctx, "web", client.Any, v1.Protect{}))
 		refused(t, http.StatusConflict, change())
 	})

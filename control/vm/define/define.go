@@ -137,19 +137,24 @@ func (s *Editor) whyNotVolume(name string, k *bundle.Disk) string {
 
 // Define creates a VM from a user's text. With n.DryRun it only checks the text.
 func (s *Editor) Define(n v1.NewDefinition) (v1.Defined, error) {
-	d, err := s.parse([]byte(n.Text))
+	return s.define(change{text: []byte(n.Text), force: n.Force, dryRun: n.DryRun})
+}
+
+// define saves a new VM under the name in its text.
+func (s *Editor) define(c change) (v1.Defined, error) {
+	d, err := s.parse(c.text)
 	if err != nil {
 		return v1.Defined{}, err
 	}
 	defer s.Locks.VM(d.Name)()
-	c := change{name: d.Name, text: []byte(n.Text), force: n.Force, dryRun: n.DryRun}
+	c.name = d.Name
 	if text, err := withTPM(d.Text, d.vm, nil); err != nil {
 		return v1.Defined{}, err
 	} else if !bytes.Equal(text, d.Text) { // otherwise errors name the lines of the user's own text
 		c.text = text
 	}
 	result, err := s.save(context.Background(), c)
-	if err != nil || n.DryRun {
+	if err != nil || c.dryRun {
 		return result, err
 	}
 	return s.stored(result)

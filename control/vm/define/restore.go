@@ -48,7 +48,7 @@ func (s *Editor) RestoreVM(ctx context.Context, r v1.RestoreVM) (notes []string,
 	case r.Check:
 		return nil, s.checkRestore(r)
 	}
-	_, err = s.save(ctx, change{name: r.Name, text: []byte(r.Text), proven: true, create: func(text []byte) (err error) {
+	_, err = s.save(ctx, change{name: r.Name, text: []byte(r.Text), proven: true, storeRefuses: lost == nil, create: func(text []byte) (err error) {
 		if lost == nil {
 			notes, err = s.defineRestored(ctx, r)
 			return err

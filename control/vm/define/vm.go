@@ -55,7 +55,7 @@ func (s *Editor) VMText(name string) (v1.Settings, error) {
 
 // CreateVM defines a VM on this node. Obstacles are only warnings, as they always were for this request.
 func (s *Editor) CreateVM(text []byte) (v1.VM, error) {
-	return s.withWarnings(s.Define(v1.NewDefinition{Text: string(text), Force: true}))
+	return s.withWarnings(s.define(change{text: text, force: true, storeRefuses: true}))
 }
 
 // ChangeVM replaces a VM's definition. Obstacles are only warnings, as they always were for this request.
