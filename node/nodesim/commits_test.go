@@ -7,7 +7,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-// TestFaultAtEachCommit aims a power cut and a partition at every commit of each change that takes several.
+// TestFaultAtEachCommit aims a power cut and a partition at every commit of a change.
 func TestFaultAtEachCommit(t *testing.T) {
 	type maker func(*changer, *modelVM) change
 	for name, x := range map[string]struct {
@@ -63,7 +63,11 @@ func TestFaultAtEachCommit(t *testing.T) {
 						hits++
 					}
 				}
-				if hits < 4 {
+				least := 4
+				if name == "rename" { // it takes one commit, which each of the two faults hits
+					least = 2
+				}
+				if hits < least {
 					w.failf("only %d faults have hit the change", hits)
 				}
 				w.inTurn(c.checkSnapshots)
