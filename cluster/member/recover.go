@@ -164,6 +164,26 @@ func (s *session) TakenBy(id vmid.ID) string {
 	return node
 }
 
+// GuardArrival implements vm.Cluster. A source that is cut off can lose its VM to a third node, and still complete the
+// migration afterwards. Only a node with a lease knows whether that has happened. A migration that has begun without a
+// lease goes on all the same, since local VMs need no quorum.
+func (s *session) GuardArrival(id vmid.ID, from string) func() error {
+	began, _ := agent.Read(s.agent, func(view agent.View) bool { return view.Leased })
+	return func() error {
+		refusal, _ := agent.Read(s.agent, func(view agent.View) error {
+			switch v := view.Inventories[from][id]; {
+			case v == nil:
+			case v.Taken.By != "":
+				return errcode.Conflict.New("the node "+v.Taken.By+" has taken the VM "+v.Name+" over meanwhile", "")
+			case began && !view.Leased:
+				return errcode.Unavailable.New("the destination has lost its quorum, so another node may have taken the VM "+v.Name+" over", "try again")
+			}
+			return nil
+		})
+		return refusal
+	}
+}
+
 // HasLostCopy implements vm.Cluster.
 func (s *session) HasLostCopy(id vmid.ID) bool {
 	has, _ := agent.Read(s.agent, func(view agent.View) bool {

@@ -39,7 +39,7 @@ func (d *destination) Prepare(h *migrate.Hello, next migrate.NextPart) (_ migrat
 			return nil, fmt.Errorf("%w: %w", migrate.ErrProtocol, err)
 		}
 	}
-	in := &incoming{records: d.records, id: h.ID}
+	in := &incoming{records: d.records, id: h.ID, mayRun: func() error { return nil }}
 	what := "live migration"
 	bootedAt := time.Now().Add(-h.Uptime) // before the volumes are received, which takes long
 	switch {

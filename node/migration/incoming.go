@@ -28,6 +28,7 @@ type incoming struct {
 	volumes  []string                  // that were created for it
 	updaters map[int]*relocate.Updater // for the disks that have snapshots
 	endMove  func()                    // of its snapshots
+	mayRun   func() error              // see vm.VM.GuardArrival
 }
 
 // Disk implements hv.Content.
@@ -48,6 +49,9 @@ func (in *incoming) ZeroDisk(i int, at, n uint64) error {
 
 // Activate commits the migration of a local VM, and lets the VM run.
 func (in *incoming) Activate(run bool) error {
+	if err := in.mayRun(); err != nil {
+		return err
+	}
 	_, err := in.records.SetStage(in.id, store.Received)
 	if err == nil {
 		err = in.Incoming.Activate(run)
@@ -183,6 +187,7 @@ func (d *destination) define(h *migrate.Hello, identity *vmid.Identity, in *inco
 		return err
 	}
 	in.vm.SetKey(h.VMKey())
+	in.mayRun = in.vm.GuardArrival(h.From)
 	return nil
 }
 

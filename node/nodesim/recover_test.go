@@ -117,6 +117,26 @@ func TestAVMIsNotRecoveredWhileItsMigrationMayComplete(t *testing.T) {
 	})
 }
 
+// The node that recovers the VM has not reached the destination.
+func TestAMigrationDoesNotCompleteAfterItsVMWasTaken(t *testing.T) {
+	withLocalVM(t, onLUN, func(t *testing.T, c *changer, v *modelVM) {
+		a, b, third := c.machines[0], c.machines[1], c.machines[2]
+		ended := make(chan error, 1)
+		c.background(func() { ended <- c.ask(a, http.MethodPost, v.path()+"/move", v1.Move{To: b.name}) })
+		for b.up.Load().node.Config.Store().Identity(v.name) == "" {
+			time.Sleep(latency / 2)
+		}
+		heal := c.cutOff(a)
+		entry := third.clusterState().FindLocal(a.name, v.name)[0]
+		require.NoError(t, third.up.Load().member.Recover(t.Context(), a.name, entry, false))
+		heal()
+		require.ErrorContains(t, <-ended, "has taken the VM")
+		v.node = third.name
+		time.Sleep(time.Minute)
+		require.Equal(t, []record{v.record}, c.survey()[v.id])
+	})
+}
+
 // The lost node is alive, reaches the array, and still runs the VM.
 func TestRecoveryFencesANodeThatIsOnlyCutOff(t *testing.T) {
 	for name, disks := range map[string]func(*v1.Definition){"cluster volume": withAutostart, "LUN": onLUN} {

@@ -52,6 +52,9 @@ type Cluster interface {
 	SetIdentity(vm string, x vmid.Identity) error
 	// TakenBy returns the node that has taken a local VM over while this node was lost, or "".
 	TakenBy(id vmid.ID) string
+	// GuardArrival begins the migration of a local VM from another node. The function that it returns says why the VM
+	// must not run here after all.
+	GuardArrival(id vmid.ID, from string) (check func() error)
 	// HasLostCopy reports whether a VM was recovered from another member that may still have its own copy.
 	HasLostCopy(id vmid.ID) bool
 	// Remote returns the VMs without HA of the other members, as they have last reported them.

@@ -33,6 +33,14 @@ func (m *Manager) TakenBy(id vmid.ID) string {
 	return ""
 }
 
+// GuardArrival returns the check that precedes the first run of a local VM which is migrating to this node.
+func (v *VM) GuardArrival(from string) (check func() error) {
+	if c := v.manager.ha.member(); c != nil && v.ID() != "" {
+		return c.GuardArrival(v.ID(), from)
+	}
+	return func() error { return nil }
+}
+
 // hasLostCopy reports whether the VM was recovered from a node that may still run it.
 func (v *VM) hasLostCopy() bool {
 	c := v.manager.ha.member()
