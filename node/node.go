@@ -136,6 +136,7 @@ func New(h Host) (*Node, error) {
 		RemoteUsers: n.management.remoteUsers,
 		USB:         n.USB, Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
+	n.Log.IdentifyVMs(n.VMs.KnownID)
 	n.HA = n.VMs.HA()
 	n.Editor = &vm.Editor{VMs: n.VMs, Check: n.check, Extend: n.extend, Applied: n.applied}
 	n.Rollback = rollback.New(rollback.Env{

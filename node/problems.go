@@ -9,6 +9,7 @@ import (
 	"ringo/internal/wait"
 	"ringo/node/health"
 	"ringo/node/storage"
+	"ringo/node/vm"
 )
 
 // checkTime is between two looks for problems.
@@ -46,7 +47,7 @@ func (n *Node) Problems() (all []health.Problem) {
 			all = append(all, health.Criticalf(health.Autostart, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
 		}
 		if node := n.VMs.TakenBy(v.ID()); node != "" {
-			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the node %s has taken the VM %s over while this node was lost, so this node's copy does not start; delete one of the two", node, v.Name()))
+			all = append(all, takenProblem(v, node))
 		} else if v.IsTwin() {
 			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the local VM %s is, or may be, a second copy of a protected VM; delete it, or rename it if it only has the same name", v.Name()))
 		}
@@ -55,6 +56,18 @@ func (n *Node) Problems() (all []health.Problem) {
 		}
 	}
 	return all
+}
+
+// takenProblem describes this node's copy of a VM that another node has taken over.
+func takenProblem(v *vm.VM, by string) health.Problem {
+	outcome := "does not start"
+	switch v.Fate() {
+	case vm.Superseded:
+		outcome = "is being deleted"
+	case vm.Duplicate:
+		outcome = "does not start; delete one of the two"
+	}
+	return health.Warningf(health.Twin, "vm "+v.Name(), "the node %s has taken the VM %s over while this node was lost, so this node's copy %s", by, v.Name(), outcome)
 }
 
 // withStarvedVMs adds a problem of its pool for each VM whose requests lack space there. The pool itself may show free

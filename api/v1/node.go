@@ -151,6 +151,7 @@ type LogEntry struct {
 	Level   string    `json:"level" enum:"debug,info,warn,error"`
 	Text    string    `json:"text" doc:"plain text; line feeds are its only control characters"`
 	Audit   bool      `json:"audit,omitempty" doc:"it repeats an entry of the audit log"`
+	VMID    string    `json:"vm-id,omitempty" doc:"the ID of the VM that it is about; absent once the entry is only in the stored log"`
 	Repeats int       `json:"repeats,omitempty" doc:"how often the entry was repeated"`
 	Boot    int       `json:"boot,omitempty" doc:"-1 for the boot before the current one, and so on"`
 }

@@ -85,6 +85,9 @@ type VMDetails struct {
 	Guest  *Guest        `json:"guest,omitempty" doc:"what its guest agent reports, once a minute"`
 
 	MissingCertificates []string `json:"missing-certificates,omitempty" doc:"Microsoft's certificates of 2023 that its Secure Boot lacks"`
+
+	AlsoOn        []string `json:"also-on,omitempty" doc:"other nodes that have a VM of this name: a twin, or a namesake"`
+	Unrecoverable string   `json:"unrecoverable,omitempty" doc:"of a VM without HA whose node does not answer: why no other node can take it over"`
 }
 
 // EnrollCertificates is the body of POST /v1/vms/NAME/enroll-certificates.

@@ -120,7 +120,7 @@ func (h *host) run(g *haVM, v *state.VM) {
 			func(added *vm.VM) error { return h.attachNVRAM(g, v, added) })
 		if err != nil {
 			g.closeNVRAM()
-			h.node.Log.Errorf("VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
+			h.node.Log.VMErrorf(v.Identity.ID(), "VM %s: the cluster wants it to run here, and this node cannot have it: %v", v.Name, err)
 			time.AfterFunc(runRetryInterval, func() { h.retryRun(g, v) })
 			h.refuse(v.Key(), g, err)
 			return

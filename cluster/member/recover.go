@@ -206,7 +206,7 @@ func (s *session) settleTaken(known ownInventory) (reclaimed []vmid.ID) {
 		v, absent := s.m.c.Node.VMs.Find(id.Selector())
 		switch {
 		case absent != nil && !s.wouldReturn(entry), absent == nil && v.IsHA():
-		case absent == nil && entry.Taken.Done && !entry.Taken.Restored && s.isAsReported(v, entry):
+		case absent == nil && s.isSuperseded(v, entry):
 			s.deleteRecovered(v, entry.Taken.By)
 		case !known.elsewhere[id]:
 			alone[id] = cmp.Or(s.reporter.alone[id], time.Now())

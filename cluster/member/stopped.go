@@ -14,6 +14,17 @@ import (
 // Lookup implements vm.Cluster.
 func (s *session) Lookup(name string) (vm.ClusterVM, bool) { return clusterVM(s.m.VM(name)) }
 
+// HANames implements vm.Cluster.
+func (s *session) HANames() []string {
+	all, _ := agent.Read(s.agent, func(view agent.View) (all []string) {
+		for _, v := range view.VMs {
+			all = append(all, v.Name)
+		}
+		return all
+	})
+	return all
+}
+
 // LookupKey implements vm.Cluster.
 func (s *session) LookupKey(key string) (vm.ClusterVM, bool) { return clusterVM(s.m.record(key)) }
 

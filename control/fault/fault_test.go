@@ -79,7 +79,7 @@ func TestAttachedRemedyReplacesGeneralAdvice(t *testing.T) {
 }
 
 func TestOnlyTheFullDescriptionNamesOtherVMs(t *testing.T) {
-	err := fmt.Errorf("clone: %w", errdefs.WithOtherVMs(errdefs.ErrNoVM, []string{"db", "mail"}))
+	err := fmt.Errorf("clone: %w", errdefs.WithOtherVMs(errdefs.ErrNoVM, func() string { return "there are: db, mail" }))
 	require.Equal(t, "clone: no such VM", Describe("", err).Found)
 	require.Equal(t, "clone: no such VM", Summary(err))
 	require.Equal(t, "clone: no such VM; there are: db, mail", DescribeFully("", err).Found)

@@ -137,7 +137,7 @@ func (s *Manager) StartRevert(u users.User, vmName, name string) (*task.Task, er
 	if _, err := s.Node.VMs.Identity(vmName); err != nil {
 		return nil, err
 	}
-	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("VM %s revert to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
+	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("revert VM %s to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
 		err := s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
 		if err == nil {
 			t.SetResult(s.leftOut(vmName, name, "not reverted, since the snapshot leaves it out: ", false))

@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"ringo/api/errcode"
-	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/version"
 	"ringo/storage/catalog"
@@ -40,7 +39,7 @@ func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 	all := p.Volumes()
 	i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == name })
 	if i < 0 {
-		return v1.VolumeDetails{}, errcode.NotFound.Suggest(pool.ErrAbsent.Error()+": "+full, remedy.ListVolumes)
+		return v1.VolumeDetails{}, errcode.Restate(pool.ErrAbsent, pool.ErrAbsent.Error()+": "+full)
 	}
 	return m.newIndex().details(full, all[i], all), nil
 }

@@ -161,7 +161,7 @@ func TestCommandThatHangs(t *testing.T) {
 		defer func() { commands = all }()
 		commands = append(slices.Clone(all), command{name: "hang", run: func(context.Context, *Console, []string) (result, error) {
 			<-hold
-			return result{}, errdefs.WithOtherVMs(errors.New("it was stuck"), []string{"demo"})
+			return result{}, errdefs.WithOtherVMs(errors.New("it was stuck"), func() string { return "there are: demo" })
 		}})
 		r := newStuckRig(t, talker)
 		for range maxBackground {

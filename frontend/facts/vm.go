@@ -34,12 +34,13 @@ func (s Style) pick(ringoctl, console string) string {
 type vmWriter struct {
 	Writer
 	style Style
+	lost  bool // the VM's node does not answer, so there are no counters
 }
 
 // VM describes the state, the definition and the devices of a VM.
 func (w Writer) VM(v *v1.VMDetails, style Style) {
-	x := vmWriter{w, style}
-	x.state(&v.VM)
+	x := vmWriter{w, style, v.State == v1.StateUnknown}
+	x.state(v)
 	x.faultTolerance(&v.VM)
 	x.guest(v.Guest)
 	x.resources(&v.VM)
@@ -68,8 +69,18 @@ func (w vmWriter) value(label string, value any) { w.Row(label, cmp.Or(fmt.Sprin
 // size formats a configured size, which the console does not round.
 func (w vmWriter) size(n uint64) string { return w.style.pick(w.Size(n), bundle.FormatSize(n)) }
 
-func (w vmWriter) state(v *v1.VM) {
+// counted returns a text that has counters, unless they are not known.
+func (w vmWriter) counted(text string) string {
+	if w.lost {
+		return ""
+	}
+	return text
+}
+
+func (w vmWriter) state(details *v1.VMDetails) {
+	v := &details.VM
 	w.value("name", v.Name)
+	w.row("id", w.style.pick(v.ID, ""))
 	w.row("tags", strings.Join(v.Latest().Tags, ", "))
 	for line := range strings.Lines(v.Latest().Notes) {
 		w.value("notes", strings.TrimSpace(line))
@@ -81,10 +92,14 @@ func (w vmWriter) state(v *v1.VM) {
 	}
 	w.value("state", state)
 	w.row("node", v.Node)
+	if len(details.AlsoOn) > 0 {
+		w.value("also on", strings.Join(details.AlsoOn, ", ")+": another VM of this name; choose a node with --on")
+	}
+	w.row("unrecoverable", details.Unrecoverable)
 	w.value("ha", yesOrNo(v.Protected))
 	w.value("uptime", Uptime(v))
 	w.value("last end", join("; ", end, afterEnd(v, w.style, w.size)))
-	w.value("starts", v.Starts)
+	w.value("starts", w.counted(fmt.Sprint(v.Starts)))
 	if !v.LastBackup.IsZero() {
 		const format = "2006-01-02 15:04:05 MST"
 		made, verified := v.LastBackup.UTC().Format(format), "never"
@@ -108,7 +123,7 @@ func (w vmWriter) state(v *v1.VM) {
 func (w vmWriter) resources(v *v1.VM) {
 	d := &v.Definition
 	w.value("machine", d.Machine)
-	w.value("memory", w.size(d.Memory)+w.style.pick(", "+w.Size(v.Load.Memory)+" in use", ""))
+	w.value("memory", w.size(d.Memory)+w.style.pick(w.counted(", "+w.Size(v.Load.Memory)+" in use"), ""))
 	if least, most := cmp.Or(d.MemoryMin, d.Memory), cmp.Or(d.MemoryMax, d.Memory); least < most {
 		w.value("memory-min", w.size(least))
 		w.value("memory-max", w.size(most))
@@ -185,7 +200,7 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	d := &v.Definition
 	for i, k := range d.Disks {
 		t := v.Disks[i]
-		w.value(fmt.Sprint("disk ", i), fmt.Sprintf("%s; %d reads, %d writes", w.disk(&k), t.Reads, t.Writes))
+		w.value(fmt.Sprint("disk ", i), w.disk(&k)+w.counted(fmt.Sprintf("; %d reads, %d writes", t.Reads, t.Writes)))
 		if t.Failed+t.Retried > 0 {
 			w.row("  errors", fmt.Sprintf("%d failed requests, %d retries of held ones; last: %s", t.Failed, t.Retried, t.LastError))
 		}
@@ -201,7 +216,8 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	}
 	for i, n := range d.NICs {
 		t := v.NICs[i]
-		w.value(fmt.Sprint("nic ", i), fmt.Sprintf("%s; %d frames sent, %d received, %d dropped%s", w.nic(&n, t.MAC), t.Sent, t.Received, t.Dropped, reasons(t.Drops)))
+		traffic := fmt.Sprintf("; %d frames sent, %d received, %d dropped%s", t.Sent, t.Received, t.Dropped, reasons(t.Drops))
+		w.value(fmt.Sprint("nic ", i), w.nic(&n, cmp.Or(t.MAC, n.MAC))+w.counted(traffic))
 		if f := t.Firewall; f != nil {
 			w.row("  firewall", fmt.Sprintf("%s; %d of %d connections; dropped: %d denied, %d without a connection, %d invalid, %d by a full table",
 				strings.Join(f.Groups, ", "), f.Connections, f.Limit, f.Denied, f.NoConnection, f.Invalid, f.TableFull))

@@ -66,3 +66,15 @@ func TestCheckpointRateBelowOne(t *testing.T) {
 	facts.Writer{Row: func(label, text string) { rows[label] = text }, Size: func(n uint64) string { return fmt.Sprint(n) }}.VM(&v, facts.Ringoctl)
 	require.Contains(t, rows["checkpoints"], "0.5/s")
 }
+
+func TestVMOfALostNodeHasNoCounters(t *testing.T) {
+	d := v1.Definition{Memory: 8, Disks: []v1.DefinedDisk{{Volume: "main/web"}}, NICs: []v1.DefinedNIC{{Network: "lan"}}}
+	v := v1.VMDetails{
+		VM:    v1.VM{ID: "K4", State: v1.StateUnknown, Definition: d},
+		Disks: make([]v1.DiskTraffic, 1), NICs: make([]v1.NICTraffic, 1), AlsoOn: []string{"b"},
+	}
+	rows := map[string]string{}
+	facts.Writer{Row: func(label, text string) { rows[label] = text }, Size: func(n uint64) string { return fmt.Sprint(n) }}.VM(&v, facts.Ringoctl)
+	require.Equal(t, []string{"K4", "-", "8", "volume main/web", "network lan"}, []string{rows["id"], rows["starts"], rows["memory"], rows["disk 0"], rows["nic 0"]})
+	require.Contains(t, rows["also on"], "b: another VM of this name")
+}

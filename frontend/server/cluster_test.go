@@ -88,7 +88,7 @@ func testCluster(t *testing.T) {
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms", giant, nil))
 	require.NoError(t, a.do(http.MethodPost, "/v1/vms/giant/protect", v1.Protect{}, nil))
 	e = refused(t, http.StatusConflict, a.do(http.MethodPost, "/v1/vms/giant/start", nil, nil))
-	require.Contains(t, e.Found, "no node that is up has room for the VM giant; it finds no node: it needs 1024 MiB of memory, and the most that a node has left is ")
+	require.Contains(t, e.Found, "the VM giant finds no node: it needs 1024 MiB of memory, and the most that a node has left is ")
 	require.Contains(t, b.vm("giant").Reason, "it needs 1024 MiB of memory")
 	a.act("giant", "stop")
 	require.NoError(t, a.do(http.MethodDelete, "/v1/vms/giant", nil, nil))

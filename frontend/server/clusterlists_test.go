@@ -63,3 +63,46 @@ func TestSnapshotsOfAnotherNodesVMAreNoOrphans(t *testing.T) {
 		check()
 	}, "east/1")
 }
+
+func TestErrorsAboutAVolumeNameItsNode(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx := t.Context()
+		require.NoError(t, r.c.Volumes().Create(ctx, "main/data", mib))
+		require.Contains(t, refused(t, http.StatusNotFound, r.b.Volumes().Delete(ctx, "main/data", client.Any)).Do, "--on c")
+		require.Contains(t, refused(t, http.StatusNotFound, r.b.Do(ctx, http.MethodGet, "/v1/volumes/main/data", "", nil, nil)).Do, "--on c")
+		require.Contains(t, refused(t, http.StatusNotFound, r.b.Volumes().Delete(ctx, "main/none", client.Any)).Do, "volume list")
+
+		r.defineOn("tank", "web")
+		err := r.b.Do(ctx, http.MethodPost, "/v1/volumes/tank/web/rename", client.Any, v1.VolumeRename{Name: "shop"}, nil)
+		require.Contains(t, refused(t, http.StatusConflict, err).Do, "--on a")
+	}, "east/1")
+}
+
+func TestErrorsAboutAVMKnowTheCluster(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx := t.Context()
+		r.defineOn("tank", "web")
+		r.defineOn("tank", "guarded")
+		r.defineOn("main", "bound")
+		require.NoError(t, r.a.VMs().Protect(ctx, "guarded", client.Any, v1.Protect{}))
+		time.Sleep(3 * time.Second)
+		_, err := r.b.VMs().Get(ctx, "none")
+		require.Regexp(t, "there are: bound, .*guarded, .*web", refused(t, http.StatusNotFound, err).Found)
+		_, err = r.a.VMs().Recover(ctx, "guarded", v1.Recover{})
+		require.ErrorContains(t, err, "is an HA VM, which")
+		_, err = r.a.VMs().Recover(ctx, "web", v1.Recover{})
+		require.ErrorContains(t, err, "is on the node a, which answers")
+		_, err = r.a.VMs().Rename(ctx, "web", client.Any, "web")
+		require.Contains(t, refused(t, http.StatusConflict, err).Found, "has that name already")
+
+		r.Nodes[0].Fail()
+		time.Sleep(30 * time.Second)
+		web, err := r.b.VMs().Details(ctx, "web")
+		require.NoError(t, err)
+		require.Empty(t, web.Unrecoverable)
+		bound, err := r.b.VMs().Details(ctx, "bound")
+		require.NoError(t, err)
+		require.Contains(t, bound.Unrecoverable, "main/bound, which only its own node reaches")
+		require.Empty(t, r.b.Missing(), "one VM is no list")
+	}, "east/1")
+}

@@ -95,7 +95,7 @@ func TestTheVMsOfALostNodeStayListed(t *testing.T) {
 		require.Less(t, time.Since(began), time.Second, "the lost node does not delay it")
 		lost, err := ann.VMs().Get(ctx, "db")
 		require.NoError(t, err)
-		require.Equal(t, []string{v1.StateUnknown, "b", "talk"}, []string{lost.State, ann.Missing(), lost.Definition.Kernel})
+		require.Equal(t, []string{v1.StateUnknown, "b", "talk"}, []string{lost.State, lost.Node, lost.Definition.Kernel})
 		_, err = ann.VMs().Act(ctx, "db", client.Any, v1.ActionStart)
 		refused(t, http.StatusBadGateway, err)
 		require.ErrorContains(t, err, "is on node b, which does not answer")

@@ -81,6 +81,7 @@ func (p *powered) requireRecordsFollowed() {
 	t := p.t
 	require.Contains(t, p.tasksOf("orders"), "snapshot early of VM db")
 	require.Contains(t, p.tasksOf("id:"+p.named("orders").ID), "rename VM db to orders")
+	require.Contains(t, p.tasksOf("orders"), "revert VM db to snapshot early")
 	require.Empty(t, p.tasksOf("db"))
 	require.Equal(t, "early", p.parentOf("orders"))
 	require.GreaterOrEqual(t, p.plotted()["orders"], 11)
@@ -111,6 +112,35 @@ func TestRecordsFollowARename(t *testing.T) {
 		e = audit.Entries[0]
 		require.Equal(t, []string{"db", "db", p.get().ID}, []string{e.Object, e.VM, e.VMID}, "of the namesake")
 	})
+}
+
+func TestLogEntriesStayWithARenamedVM(t *testing.T) {
+	withAndWithoutHA(t, "kernel: talk", func(t *testing.T, p *powered) {
+		old := p.get().ID
+		p.done(p.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "secret"}))
+		p.renameAndReplace()
+		p.done(p.Snapshots().Take(t.Context(), "db", v1.NewSnapshot{Name: "fresh"}))
+		entries, err := p.onNodeOf("orders").Node().Log(t.Context(), "info")
+		require.NoError(t, err)
+		texts := map[string]string{}
+		for _, e := range entries {
+			texts[e.VMID] += e.Text + "\n"
+		}
+		require.Regexp(t, "VM db: .*secret", texts[old])
+		require.Contains(t, texts[old], "VM orders: was renamed from db")
+		require.NotContains(t, texts[old], "fresh")
+		require.Regexp(t, "VM db: .*fresh", texts[p.get().ID])
+		require.NotRegexp(t, "secret|renamed", texts[p.get().ID])
+	})
+}
+
+func TestAUserWithTagsReadsNoLog(t *testing.T) {
+	s := newSite(t)
+	_, err := s.As("ann").Access().ChangeUser(t.Context(), "oli", v1.UserChange{Tags: "shop"})
+	require.NoError(t, err)
+	for _, path := range []string{"/v1/log", "/v1/log/history"} {
+		refused(t, http.StatusForbidden, s.As("oli").Do(t.Context(), http.MethodGet, path, "", nil, nil))
+	}
 }
 
 func TestRecordsFromBeforeTheIDFollowARename(t *testing.T) {

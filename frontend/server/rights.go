@@ -147,7 +147,7 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 // errorFor describes the error of a user's request. Only one who sees all VMs gets their names.
 func errorFor(who *auth.Identity, err error) *v1.Error {
 	describe := fault.DescribeFully
-	if len(who.Tags) > 0 {
+	if len(who.Tags) > 0 || who.Forwarded { // members ask all others for each VM, and need no list
 		describe = fault.Describe
 	}
 	e := describe(who.Request, err)

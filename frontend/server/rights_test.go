@@ -34,7 +34,7 @@ func TestFiltersLeaveOutTheVMsOfOtherTags(t *testing.T) {
 }
 
 func TestErrorListsNoVMsForAUserWithTags(t *testing.T) {
-	err := errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, "web"), []string{"mail"})
+	err := errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, "web"), func() string { return "there are: mail" })
 	require.Equal(t, `no such VM: "web"`, errorFor(&auth.Identity{User: shopUser}, err).Found)
 }
 

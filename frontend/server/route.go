@@ -16,7 +16,8 @@ import (
 // on that member. to is "" if this node answers. If the path names this node,
 // route rewrites it in r.
 func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, err error) {
-	if s.cfg.Cluster == nil || proxy.IsForwarded(r) {
+	who.Forwarded = proxy.IsForwarded(r)
+	if s.cfg.Cluster == nil || who.Forwarded {
 		return "", "", nil
 	}
 	resource, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/v1/"), "/")

@@ -180,7 +180,7 @@ func (r *routes) register(api huma.API, op *huma.Operation, handler any) {
 			err, _ = out[1].Interface().(error)
 		}
 		if err != nil {
-			return nil, errorFor(auth.From(ctx), err)
+			return nil, errorFor(auth.From(ctx), r.locateVolume(ctx, op.Path, in.Interface(), err))
 		}
 		if empty {
 			return nil, nil

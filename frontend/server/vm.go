@@ -7,7 +7,6 @@ import (
 
 	v1 "ringo/api/v1"
 	"ringo/control"
-	"ringo/control/vm/vms"
 	"ringo/frontend/server/auth"
 )
 
@@ -45,16 +44,13 @@ func vmRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}", "get-vm", "Show a VM with its counters"),
 		func(ctx context.Context, in *Named) (*body[v1.VMDetails], error) {
-			if lost := auth.From(ctx).Lost; lost != nil {
-				markPartial(ctx, []string{lost.Node})
-				return bodyOf(vms.WithoutCounters(visible(ctx, c.Locator.Describe(*lost))), nil)
-			}
-			d, err := c.VMs.Details(in.Name)
-			if silent := auth.From(ctx).Unheard; c.Locator.MarkOwnerLost(&d.VM, silent) {
-				markPartial(ctx, silent)
+			d, err := detailsOf(auth.From(ctx), c, in.Name)
+			if err != nil {
+				return nil, err
 			}
 			d.VM = visible(ctx, d.VM)
-			return bodyOf(d, err)
+			d.AlsoOn = c.Locator.AlsoOn(userOf(ctx), &d.VM)
+			return bodyOf(d, nil)
 		})
 	for _, a := range actions {
 		add(r, v1.RoleOperate, operation(http.MethodPost, "/v1/vms/{name}/"+a.name, a.name+"-vm", a.summary),
@@ -108,4 +104,14 @@ func vmRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *namedChange[v1.StorageMove]) (*body[v1.Task], error) {
 			return taskBody(c.VMs.StartStorageMove(userOf(ctx), in.Name, in.Body, in.check))
 		})
+}
+
+// detailsOf describes a VM with its counters. The state is unknown if the VM's node does not answer.
+func detailsOf(who *auth.Identity, c *control.Control, name string) (v1.VMDetails, error) {
+	if who.Lost != nil {
+		return c.Locator.Describe(*who.Lost), nil
+	}
+	d, err := c.VMs.Details(name)
+	c.Locator.MarkOwnerLost(&d.VM, who.Unheard)
+	return d, err
 }

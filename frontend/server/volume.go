@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/frontend/server/auth"
 )
 
 // VolumeName is the input of operations on one volume.
@@ -29,6 +31,15 @@ type volumeChange[T any] struct {
 }
 
 const volumePath = "/v1/volumes/{pool}/{volume}"
+
+// locateVolume adds to the error of an operation on a volume which node has that volume. It returns other errors as they are.
+func (r *routes) locateVolume(ctx context.Context, path string, in any, err error) error {
+	v, ok := in.(interface{ full() string })
+	if !ok || !strings.HasPrefix(path, volumePath) || auth.From(ctx).Forwarded {
+		return err
+	}
+	return r.server.control.Lists.ExplainAbsence(ctx, userOf(ctx), v.full(), err)
+}
 
 func volumeRoutes(r *routes, c *control.Control) {
 	// after answers with a volume, unless its change has failed.

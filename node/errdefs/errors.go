@@ -2,7 +2,6 @@ package errdefs
 
 import (
 	"errors"
-	"strings"
 
 	"ringo/api/errcode"
 )
@@ -14,7 +13,7 @@ var (
 	ErrClosing = errcode.Unavailable.New("the node is powering off", "")
 	// ErrNoSettings says that the node has no bundle, so that nothing can be defined.
 	ErrNoSettings = errcode.Unavailable.New("the node has no settings, because it was started without a bundle or with a broken one", "start the node with a valid bundle")
-	// ErrNoVM says that no VM has the name. The message lists those that exist.
+	// ErrNoVM says that no VM has the name. See WithOtherVMs.
 	ErrNoVM = errcode.NoVM.New("no such VM", "")
 	// ErrNoDevice says that the node has no disk, LUN or NIC of that name.
 	ErrNoDevice = errcode.NotFound.New("no such device", "")
@@ -25,22 +24,24 @@ var (
 // ErrCutOff says that a change of the networks would leave the node without a way in.
 var ErrCutOff = errcode.Conflict.New("the node would be cut off", "")
 
-// WithOtherVMs attaches the names of the node's VMs to an error. They are not part of its text, because its reader may
-// not be allowed to see them.
-func WithOtherVMs(err error, names []string) error { return &withOtherVMs{err, names} }
+// WithOtherVMs attaches a function to an error that says which VMs there are, or returns "". That is not part of the
+// error's text, because its reader may not be allowed to see them.
+func WithOtherVMs(err error, list func() string) error { return &withOtherVMs{err, list} }
 
 type withOtherVMs struct {
 	error
-	names []string
+	list func() string
 }
 
 func (w *withOtherVMs) Unwrap() error { return w.error }
 
-// OtherVMs returns the names that WithOtherVMs has attached to err, as a suffix for its text. Only a reader who may
-// see all VMs must get it.
+// OtherVMs returns what WithOtherVMs has attached to err, as a suffix for its text. Only a reader who may see all VMs
+// must get it.
 func OtherVMs(err error) string {
 	if w, ok := errors.AsType[*withOtherVMs](err); ok {
-		return "; there are: " + strings.Join(w.names, ", ")
+		if list := w.list(); list != "" {
+			return "; " + list
+		}
 	}
 	return ""
 }

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/advice"
 	"ringo/api/bundle"
+	"ringo/internal/vmid"
 	"ringo/internal/wait"
 )
 
@@ -56,6 +58,7 @@ type Entry struct {
 	Repeats int       // how often it came again soon after,
 	Until   time.Time // and when it last did
 	Audit   bool      // it repeats an entry of the audit log
+	VM      vmid.ID   // the VM that it is about, if that has an ID
 }
 
 // Log has the newest entries. The node and each VM have a share of it, so that one that writes much
@@ -63,6 +66,7 @@ type Entry struct {
 type Log struct {
 	changed wait.Signal
 	own     share
+	idOf    atomic.Pointer[func(name string) vmid.ID]
 
 	mu     sync.Mutex
 	least  Level
@@ -83,6 +87,7 @@ func New() *Log { return &Log{least: LevelInfo} }
 type Source struct {
 	log *Log
 	own share
+	vm  func() vmid.ID // nil unless it is a VM's source
 }
 
 // Source makes a share for lines that a guest or a client can cause.
@@ -90,7 +95,11 @@ func (l *Log) Source() *Source { return &Source{log: l} }
 
 // Logf logs a line in the source's share.
 func (s *Source) Logf(level Level, format string, args ...any) {
-	s.log.add(&s.own, level, format, args)
+	var vm vmid.ID
+	if s.vm != nil {
+		vm = s.vm()
+	}
+	s.log.add(&s.own, vm, level, format, args)
 }
 
 // Audit logs an entry of the audit log, at every level and even if it repeats another.
@@ -103,16 +112,16 @@ func (s *Source) Audit(level Level, text string) {
 }
 
 // Debugf logs details for troubleshooting.
-func (l *Log) Debugf(format string, args ...any) { l.add(&l.own, LevelDebug, format, args) }
+func (l *Log) Debugf(format string, args ...any) { l.add(&l.own, "", LevelDebug, format, args) }
 
 // Infof logs what happened.
-func (l *Log) Infof(format string, args ...any) { l.add(&l.own, LevelInfo, format, args) }
+func (l *Log) Infof(format string, args ...any) { l.add(&l.own, "", LevelInfo, format, args) }
 
 // Warnf logs a problem that the node works around.
-func (l *Log) Warnf(format string, args ...any) { l.add(&l.own, LevelWarn, format, args) }
+func (l *Log) Warnf(format string, args ...any) { l.add(&l.own, "", LevelWarn, format, args) }
 
 // Errorf logs what failed.
-func (l *Log) Errorf(format string, args ...any) { l.add(&l.own, LevelError, format, args) }
+func (l *Log) Errorf(format string, args ...any) { l.add(&l.own, "", LevelError, format, args) }
 
 // SetLevel sets the least important level that is still logged.
 func (l *Log) SetLevel(least Level) {
@@ -144,8 +153,13 @@ func (l *Log) end() uint64 {
 // Watch fires when an entry was added.
 func (l *Log) Watch() *wait.Watch { return l.changed.Watch() }
 
-func (l *Log) add(s *share, level Level, format string, args []any) {
-	if l.put(s, level, printable(advice.Sprintf(format, args...))) {
+// add logs a line. If vm is empty, the line is about the VM that it names.
+func (l *Log) add(s *share, vm vmid.ID, level Level, format string, args []any) {
+	text := printable(advice.Sprintf(format, args...))
+	if vm == "" {
+		vm = l.vmNamedIn(text)
+	}
+	if l.put(s, Entry{Level: level, Text: text, VM: vm}) {
 		l.changed.Notify()
 	}
 }
@@ -158,14 +172,14 @@ func (l *Log) Recover(where string) {
 }
 
 // put adds an entry. It returns false if the entry is below the level, or only repeats one.
-func (l *Log) put(s *share, level Level, text string) bool {
+func (l *Log) put(s *share, e Entry) bool {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if level < l.least || s.repeats(level, text, now) {
+	if e.Level < l.least || s.repeats(e, now) {
 		return false
 	}
-	l.append(s, Entry{Level: level, Text: text}, now)
+	l.append(s, e, now)
 	return true
 }
 
@@ -182,10 +196,10 @@ func (l *Log) append(s *share, e Entry, now time.Time) {
 }
 
 // repeats counts a line that repeats one of the share's last lines.
-func (s *share) repeats(level Level, text string, now time.Time) bool {
+func (s *share) repeats(next Entry, now time.Time) bool {
 	for i := len(s.entries) - 1; i >= max(0, len(s.entries)-repeatDepth); i-- {
 		e := &s.entries[i]
-		if e.Level == level && e.Text == text && now.Sub(e.Until) < repeatWindow {
+		if e.Level == next.Level && e.Text == next.Text && e.VM == next.VM && now.Sub(e.Until) < repeatWindow {
 			e.Repeats++
 			e.Until = now
 			return true

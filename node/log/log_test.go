@@ -61,10 +61,10 @@ func TestLogKeepsAShareForEach(t *testing.T) {
 	var l Log
 	var quiet, loud, long share
 	l.Errorf("of the node")
-	l.add(&quiet, LevelError, "of a VM", nil)
+	l.add(&quiet, "", LevelError, "of a VM", nil)
 	for i := range 5000 {
-		l.add(&loud, LevelInfo, "line %d", []any{i})
-		l.add(&long, LevelInfo, "report %d %s", []any{i, strings.Repeat("x", 4000)})
+		l.add(&loud, "", LevelInfo, "line %d", []any{i})
+		l.add(&long, "", LevelInfo, "report %d %s", []any{i, strings.Repeat("x", 4000)})
 	}
 	all := l.Since(0)
 	require.Equal(t, "of the node", all[0].Text)
@@ -83,9 +83,9 @@ func TestLogCountsAlternatingLines(t *testing.T) {
 		var l Log
 		var a, b share
 		for range 100 {
-			l.add(&a, LevelInfo, "reset", nil)
-			l.add(&b, LevelInfo, "reset", nil)
-			l.add(&a, LevelInfo, "started", nil)
+			l.add(&a, "", LevelInfo, "reset", nil)
+			l.add(&b, "", LevelInfo, "reset", nil)
+			l.add(&a, "", LevelInfo, "started", nil)
 			time.Sleep(repeatWindow / 10)
 		}
 		all := l.Since(0)

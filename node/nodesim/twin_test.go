@@ -1,6 +1,7 @@
 package nodesim
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -36,6 +37,48 @@ func withChangedCopy(t *testing.T, test func(*testing.T, *changer, *modelVM)) {
 		time.Sleep(time.Minute)
 		require.True(t, a.hasProblem(health.Twin))
 		test(t, c, v)
+	})
+}
+
+// advisesDeletion reports whether a machine's problems or its log tell the user to delete a copy.
+func (m *machine) advisesDeletion() bool {
+	n := m.up.Load().node
+	return strings.Contains(fmt.Sprint(n.Problems(), n.Log.Since(0)), "delete one")
+}
+
+func TestNoDeletionIsAdvisedOfACopyThatGoesByItself(t *testing.T) {
+	withLocalVM(t, withAutostart, func(t *testing.T, c *changer, v *modelVM) {
+		a, b := c.machines[0], c.machines[1]
+		a.cutPower()
+		time.Sleep(silenceTime)
+		c.recoverOn(b, v)
+		a.start()
+		time.Sleep(time.Minute)
+		require.False(t, a.advisesDeletion())
+		require.NotContains(t, fmt.Sprint(a.up.Load().node.Log.Since(0)), "cannot start")
+	})
+}
+
+func TestEachTwinNamesTheOther(t *testing.T) {
+	withChangedCopy(t, func(t *testing.T, c *changer, v *modelVM) {
+		a, b, third := c.machines[0], c.machines[1], c.machines[2]
+		require.True(t, a.advisesDeletion())
+		require.Error(t, c.ask(a, http.MethodPost, v.path()+"/start", nil))
+		old, err := a.api.VMs().Details(t.Context(), "web")
+		require.NoError(t, err)
+		require.Equal(t, []string{"b"}, old.AlsoOn)
+		require.Equal(t, "the node b has taken it over", old.Status.Reason)
+		recovered, err := b.api.VMs().Details(t.Context(), "web")
+		require.NoError(t, err)
+		require.Equal(t, []string{"a"}, recovered.AlsoOn)
+		for range 10 {
+			_, err = third.api.VMs().Details(t.Context(), "web")
+			require.ErrorContains(t, err, "the nodes a and b each have a VM web")
+		}
+
+		c.must(b, http.MethodDelete, v.path(), nil)
+		time.Sleep(5 * time.Second)
+		require.NotContains(t, fmt.Sprint(a.up.Load().node.Problems()), "delete one", "it is the only copy now")
 	})
 }
 

@@ -15,7 +15,7 @@ func (v *VM) AutostartFailure() error {
 	if why == nil || v.state().starts > 0 || !v.Latest().StartsWithNode() {
 		return nil
 	}
-	return fmt.Errorf("did not start with the node: %w", withoutLine(*why))
+	return fmt.Errorf("did not start with the node: %w", briefly(*why))
 }
 
 // StartFailure returns why the last start of a VM that is off has failed, or nil.
@@ -27,11 +27,14 @@ func (v *VM) StartFailure() error {
 	case why == nil:
 		return v.AutostartFailure() // which can fail before it tries
 	}
-	return withoutLine(*why)
+	return briefly(*why)
 }
 
-// withoutLine leaves out where in ringo.yaml the cause of an error is.
-func withoutLine(err error) error {
+// briefly shortens the error of a start for a list of VMs. It leaves out where in ringo.yaml the cause is.
+func briefly(err error) error {
+	if taken, ok := errors.AsType[takenError](err); ok {
+		return taken
+	}
 	if p, ok := errors.AsType[*bundle.Problem](err); ok {
 		return advice.KeepRemedy(errors.New(p.Msg), err)
 	}

@@ -59,6 +59,10 @@ type Cluster interface {
 	HasLostCopy(id vmid.ID) bool
 	// Remote returns the VMs without HA of the other members, as they have last reported them.
 	Remote() []RemoteVM
+	// FateOf returns what becomes of a local VM that another node has taken over.
+	FateOf(v *VM) Fate
+	// HANames returns the names of the HA VMs.
+	HANames() []string
 	// Renamed returns the HA VMs and the other members' VMs that have former names.
 	Renamed() []Renamed
 	// ReadNVRAM returns the NVRAM of a VM that no node owns.

@@ -20,6 +20,36 @@ func (v *VM) ID() vmid.ID {
 	return v.Identity().ID()
 }
 
+// knownID is ID for a caller that must not wait for the cluster's state. It is "" if only a store has the ID yet.
+func (v *VM) knownID() vmid.ID {
+	if !v.manager.HasIDs() {
+		return ""
+	}
+	if id := v.id.Load(); id != nil {
+		return *id
+	}
+	if key := v.key.Load(); key != nil && vmid.ID(*key).Valid() {
+		return vmid.ID(*key)
+	}
+	return ""
+}
+
+// KnownID returns the ID of this node's VM with a name, or "". It does not wait for the settings or the cluster.
+func (m *Manager) KnownID(name string) vmid.ID {
+	if !m.HasIDs() {
+		return ""
+	}
+	if id := m.env.Config.Store().Identity(name).ID(); id != "" {
+		return id
+	}
+	for _, v := range m.HAVMs() {
+		if v.Name() == name {
+			return v.knownID()
+		}
+	}
+	return ""
+}
+
 // Ref returns the VM's ID and its present name.
 func (v *VM) Ref() vmid.Ref { return vmid.Ref{ID: v.ID(), Name: v.Name()} }
 

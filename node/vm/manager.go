@@ -134,14 +134,7 @@ func (m *Manager) Find(name string) (*VM, error) {
 	if v := m.lookup(name); v != nil {
 		return v, nil
 	}
-	var names []string
-	for _, v := range m.List() {
-		names = append(names, v.Name())
-	}
-	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: %q; this node has none", errdefs.ErrNoVM, name)
-	}
-	return nil, errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, name), names)
+	return nil, errdefs.WithOtherVMs(fmt.Errorf("%w: %q", errdefs.ErrNoVM, name), func() string { return m.otherVMs(name) })
 }
 
 // lookup returns the VM with a name or a selector, or nil.
@@ -196,6 +189,7 @@ func (m *Manager) Autostart() {
 		switch {
 		case errors.Is(err, errdefs.ErrClosing):
 			return
+		case err != nil && v.CheckNotTaken() != nil && v.Fate() == Superseded: // its deletion is logged
 		case err != nil && !v.state().deleted:
 			v.policy.autostartErr.Store(&err)
 			m.changed.Notify()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
@@ -66,9 +67,37 @@ func (v *VM) IsTwin() bool {
 // it must not pass to another node or to the cluster.
 func (v *VM) CheckNotTaken() error {
 	if node := v.manager.TakenBy(v.ID()); node != "" {
-		return fmt.Errorf("%w: the node %s has taken it over, so it would run twice; delete one of the two copies", ErrExists, node)
+		return takenError{errcode.Exists.New("the node "+node+" has taken it over", "use the VM on that node")}
 	}
 	return nil
+}
+
+// takenError is the error of CheckNotTaken. It is kept as the reason of a failed start, so it must not advise a
+// deletion: by then one of the two copies may be gone.
+type takenError struct{ error }
+
+func (e takenError) Unwrap() error { return e.error }
+
+// Fate says what becomes of this node's copy of a VM that another node has taken over.
+type Fate int
+
+// The fates.
+const (
+	// Undecided means that the takeover is not complete, or that the cluster has no other copy.
+	Undecided Fate = iota
+	// Superseded means that this node deletes its copy.
+	Superseded
+	// Duplicate means that both copies stay until an administrator deletes one.
+	Duplicate
+)
+
+// Fate returns what becomes of a VM that another node has taken over. The caller holds neither op nor the config store's
+// lock.
+func (v *VM) Fate() Fate {
+	if c := v.manager.ha.member(); c != nil {
+		return c.FateOf(v)
+	}
+	return Undecided
 }
 
 // checkName refuses to start a local VM that is a twin, or may be one.
@@ -80,7 +109,7 @@ func (h *HA) checkName(v *VM) error {
 		return err
 	}
 	if err := v.CheckNotTaken(); err != nil {
-		return fmt.Errorf("VM %s: cannot start: %w", v.Name(), err)
+		return fmt.Errorf("VM %s: cannot start, since it would run twice: %w", v.Name(), err)
 	}
 	if v.ID() != "" {
 		if x, ok := h.Lookup(v.ID().Selector()); ok {

@@ -53,7 +53,8 @@ type VM struct {
 
 // newVM makes a stopped VM. ha is nil for one of ringo.yaml.
 func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error) {
-	v := &VM{manager: m, heap: m.env.Memory.Account(admission.VMs), log: m.env.Log.Source()}
+	v := &VM{manager: m, heap: m.env.Memory.Account(admission.VMs)}
+	v.log = m.env.Log.VMSource(v.knownID)
 	v.ha.Store(ha)
 	if ha != nil {
 		ha.vm, v.cpu = v, ha.cpu

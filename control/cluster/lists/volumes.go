@@ -3,8 +3,11 @@ package lists
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
+	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/api/v1"
 	"ringo/control/cluster/peers"
 	"ringo/control/configuration"
@@ -13,6 +16,8 @@ import (
 	"ringo/control/volume"
 	"ringo/internal/release"
 	"ringo/node"
+	"ringo/node/storage"
+	"ringo/storage/pool"
 )
 
 // Lister makes the lists. It is safe for concurrent use.
@@ -74,4 +79,23 @@ func (l *Lister) askForVolumes(ctx context.Context, api peers.API) ([]v1.Volume,
 
 func union(a, b v1.Names) v1.Names {
 	return v1.NamesOf(slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.List(), b.List()))))...)
+}
+
+// ExplainAbsence names the member whose own pool has a volume, if err says that this node lacks the volume. It returns any
+// other error as it is.
+func (l *Lister) ExplainAbsence(ctx context.Context, u users.User, full string, err error) error {
+	absent := errors.Is(err, pool.ErrAbsent) || errors.Is(err, storage.ErrNoPool)
+	if !absent || !l.Cluster.Joined() || l.Node.Pools.ClusterPool(full) != nil {
+		return err
+	}
+	if _, missing := l.Manager.Find(full); missing == nil { // err is about another volume
+		return err
+	}
+	for a := range peers.AskAll(ctx, l.Cluster, u, l.askForVolumes) {
+		if slices.ContainsFunc(a.Value, func(v v1.Volume) bool { return v.Name == full }) {
+			elsewhere := errcode.Restate(err, "this node has no volume "+full+", but the node "+a.Node+" has one")
+			return errcode.WithRemedy(elsewhere, remedy.NameNode.For(a.Node))
+		}
+	}
+	return err
 }

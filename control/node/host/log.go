@@ -25,7 +25,7 @@ const (
 
 // DescribeEntry converts a log entry to its API form.
 func DescribeEntry(e log.Entry) v1.LogEntry {
-	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Audit: e.Audit, Repeats: e.Repeats}
+	return v1.LogEntry{Seq: e.Seq, Time: e.Time, Level: e.Level.String(), Text: e.Text, Audit: e.Audit, VMID: string(e.VM), Repeats: e.Repeats}
 }
 
 // Boots lists the boots for which the node has stored logs.

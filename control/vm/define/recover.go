@@ -29,21 +29,27 @@ func (s *Editor) FindLost(ctx context.Context, name string) (locate.Remote, erro
 	found := s.Locator.Remote(name)
 	_, absent := s.Node.VMs.Identity(name)
 	switch {
+	case len(found) == 0 && m.VM(name) != nil:
+		return locate.Remote{}, errcode.Conflict.New("the VM "+name+" is an HA VM, which the cluster restarts by itself", "start or migrate it as usual")
 	case len(found) == 0 && absent == nil:
-		return locate.Remote{}, errcode.Conflict.New("the VM "+name+" is an HA VM, or its node answers", "start or migrate it as usual")
+		return locate.Remote{}, errNodeAnswers(name, s.Cluster.Self)
 	case len(found) == 0:
 		return locate.Remote{}, fmt.Errorf("%w: %q", errdefs.ErrNoVM, name)
 	case len(found) > 1:
 		return locate.Remote{}, errcode.Conflict.New(fmt.Sprintf("the nodes %s and %s each have a VM %s", found[0].Node, found[1].Node, name),
 			fmt.Sprintf("name it by its ID: %s or %s", found[0].Ref().Selector(), found[1].Ref().Selector()))
 	case s.Locator.Answers(ctx, found[0].Node):
-		return locate.Remote{}, errcode.Conflict.New("the VM "+name+" is on the node "+found[0].Node+", which answers", "start or migrate it as usual")
+		return locate.Remote{}, errNodeAnswers(name, found[0].Node)
 	}
 	// A node that is only cut off may still complete that migration, and its destination would take the disks back.
 	if to := s.Locator.Receiver(ctx, found[0].Identity.ID()); to != "" {
 		return locate.Remote{}, errcode.Conflict.New("the VM "+name+" was migrating to the node "+to+", which still waits for it", "try again when that node has given up")
 	}
 	return found[0], m.CheckLost(found[0].Node)
+}
+
+func errNodeAnswers(name, node string) error {
+	return errcode.Conflict.New("the VM "+name+" is on the node "+node+", which answers", "start or migrate it as usual")
 }
 
 // StartRecover starts a task that moves a VM without HA from its lost node to this one, with the disks that it has.

@@ -152,6 +152,9 @@ func (s *Editor) planRename(name string, text []byte, to string) ([]byte, error)
 	if !bundle.IsName(to) {
 		return nil, fault.Field("name", "found %q, expected letters, digits, '.', '_' and '-', beginning with a letter or digit", to)
 	}
+	if to == name {
+		return nil, errcode.Exists.New("the VM "+name+" has that name already", "choose another name")
+	}
 	if err := s.Locator.CheckNameFree(context.Background(), to); err != nil {
 		return nil, err
 	}

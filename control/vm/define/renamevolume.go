@@ -33,7 +33,8 @@ func (s *Editor) RenameVolume(ctx context.Context, full, to string, pre version.
 	}
 	remote, err := s.Node.VMs.RemoteUsers(ctx, []string{full})
 	if len(remote[full]) > 0 {
-		return r, errcode.Conflict.Suggest("the VM "+strings.Join(remote[full], ", ")+" names the volume "+full, remedy.RenameOnOtherNode)
+		_, node, _ := strings.Cut(remote[full][0], " on ")
+		return r, errcode.Conflict.Suggest("the VM "+strings.Join(remote[full], ", ")+" names the volume "+full, remedy.RenameOnOtherNode.For(node))
 	} else if err != nil {
 		return r, err
 	}

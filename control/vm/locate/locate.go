@@ -44,6 +44,7 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 		return node, silent, nil
 	}
 	awaited := l.recordedOn(u, name)
+	twins := l.returnedWith(u, name) // the order of the answers must not choose between twins
 	for a := range peers.AskAll(ctx, l.Cluster, l.Cluster.SystemUser(), func(ctx context.Context, api peers.API) (v1.VM, error) { return api.VMs().Get(ctx, name) }) {
 		if a.Err == nil && !a.Value.Protected && u.Sees(a.Value.Latest().Tags) {
 			found[a.Node] = []v1.VM{a.Value}
@@ -53,7 +54,8 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 		} else {
 			silent = append(silent, a.Node)
 		}
-		if at := localVMs(found); len(awaited) == 0 && len(at) > 0 && at[0].MigratingTo == "" {
+		twins = slices.DeleteFunc(twins, func(node string) bool { return node == a.Node })
+		if at := localVMs(found); len(awaited)+len(twins) == 0 && len(at) > 0 && at[0].MigratingTo == "" {
 			break // found: do not wait for an unreachable node that is not involved
 		}
 	}
@@ -95,10 +97,10 @@ func (l *Locator) nodeOfOwner(ctx context.Context, owner string) (node string, s
 }
 
 // MarkOwnerLost completes the description of an HA VM that NodeOf has left to this node because its owner is lost.
-// silent is the result of NodeOf. It reports whether x is such a VM.
-func (l *Locator) MarkOwnerLost(x *v1.VM, silent []string) bool {
+// silent is the result of NodeOf. Other VMs stay as they are.
+func (l *Locator) MarkOwnerLost(x *v1.VM, silent []string) {
 	if !x.Protected || len(silent) != 1 {
-		return false
+		return
 	}
 	owner := silent[0]
 	x.Node = owner
@@ -109,7 +111,6 @@ func (l *Locator) MarkOwnerLost(x *v1.VM, silent []string) bool {
 	if why != "" {
 		x.Status.Reason += "; it " + why
 	}
-	return true
 }
 
 // List returns the VMs on all members that the user may see. Each member is asked in that user's name.

@@ -13,6 +13,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
+	"ringo/control/fault"
 	"ringo/control/vm/vms"
 	"ringo/internal/vmid"
 	"ringo/node/vm"
@@ -84,13 +85,22 @@ func (l *Locator) ask(ctx context.Context, node string, id vmid.ID) (v *v1.VM, e
 }
 
 // Describe describes a VM whose node does not answer, with its whole definition if this node can read that.
-func (l *Locator) Describe(r Remote) v1.VM {
+func (l *Locator) Describe(r Remote) v1.VMDetails {
 	x := outlineOf(r.Node, r.LocalVM)
-	if d, err := l.Node.Config.Bundle().ParseVM([]byte(r.Definition)); err == nil {
+	d, invalid := l.Node.Config.Bundle().ParseVM([]byte(r.Definition))
+	if invalid == nil {
 		x.Definition = vms.Definition(d)
+	} else { // it may name a pool of the lost node
+		d = l.Node.Config.Bundle().SkimVM([]byte(r.Definition))
 	}
 	x.Status = x.CurrentStatus()
-	return x
+	details := vms.WithoutCounters(x)
+	if r.Partial {
+		details.Unrecoverable = "the cluster had no room for its definition"
+	} else if d != nil {
+		details.Unrecoverable = fault.Summary(l.Node.VMs.CheckPortable(d))
+	}
+	return details
 }
 
 // outlineOf describes an entry of an inventory without parsing its definition.

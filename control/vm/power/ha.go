@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -94,13 +95,13 @@ func (s *Manager) askOwner(ctx context.Context, v *state.VM) (v1.VM, error) {
 func (s *Manager) errUnplaced(ctx context.Context, u users.User, v *state.VM) error {
 	c, _ := s.Overview.Get(ctx, u) // without it, all nodes count as up
 	why := s.Cluster.WhyUnplaced(v.Name, c.Members)
-	if why != "" {
-		why = "; it " + why
+	switch {
+	case v.IsRefused() && why != "":
+		return errcode.Conflict.New("the VM "+v.Name+" does not start; it "+why, keepsTrying)
+	case v.IsRefused():
+		return errcode.Conflict.New("the VM "+v.Name+" does not start", keepsTrying)
 	}
-	if v.IsRefused() {
-		return errcode.Conflict.New("the VM "+v.Name+" does not start"+why, keepsTrying)
-	}
-	return errcode.Conflict.New("no node that is up has room for the VM "+v.Name+why, "it starts as soon as one has; to give that up, stop it")
+	return errcode.Conflict.New("the VM "+v.Name+" "+cmp.Or(why, "finds no node"), "it starts as soon as a node has room; to give that up, stop it")
 }
 
 // turnOff calls off, which turns a VM off. For an HA VM it then waits until the cluster has recorded that, because

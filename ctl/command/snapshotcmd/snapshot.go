@@ -11,6 +11,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
+	"ringo/internal/plural"
 )
 
 // New returns ringoctl snapshot.
@@ -89,9 +90,7 @@ func New() *cobra.Command {
 			return c.Snapshots().Delete(cmd.Context(), args[0], args[1])
 		})})
 	adopt := &cobra.Command{Use: "adopt VM", Args: cli.Exactly(1), Short: "adopt the snapshots of deleted VMs of the same name",
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			return c.Snapshots().Adopt(cmd.Context(), args[0])
-		})}
+		RunE: cli.OnNode(adoptOrphans)}
 	return cli.Complete(cli.Group("snapshot", "take snapshots of VMs, and revert to them", list, show, create, revert, remove, adopt), cli.Names{"NAME": table.Names, "create NAME": cli.Fixed()})
 }
 
@@ -140,4 +139,24 @@ func age(d time.Duration) string {
 		return fmt.Sprintf("%dh", int(d.Hours()))
 	}
 	return fmt.Sprintf("%dm", max(int(d.Minutes()), 0))
+}
+
+// adoptOrphans gives a VM the snapshots of deleted namesakes, and says how many that were.
+func adoptOrphans(cmd *cobra.Command, c *client.Client, args []string) error {
+	ctx, vm := cmd.Context(), args[0]
+	before, err := c.Snapshots().List(ctx, vm)
+	if err != nil {
+		return err
+	}
+	if err := c.Snapshots().Adopt(ctx, vm); err != nil {
+		return err
+	}
+	after, err := c.Snapshots().List(ctx, vm)
+	if err != nil {
+		return err
+	}
+	if len(after) <= len(before) {
+		return cli.Say(cmd, "%s: no deleted VM of this name has left snapshots", vm)
+	}
+	return cli.Say(cmd, "%s: has adopted %s", vm, plural.Of(len(after)-len(before), "snapshot"))
 }

@@ -61,7 +61,9 @@ func showVM(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 	err = cli.Show(cmd, v, func(row func(...any)) {
 		cli.FactRows(row).VM(&v, facts.Ringoctl)
-		cli.FactRows(row).CPUTime(&v.CPU)
+		if v.State != v1.StateUnknown {
+			cli.FactRows(row).CPUTime(&v.CPU)
+		}
 	})
 	if err != nil || cli.Structured(cmd) || v.Report == "" {
 		return err

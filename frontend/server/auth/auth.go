@@ -34,6 +34,8 @@ type Identity struct {
 	Request string   // method and path, for errors
 	Stale   bool     // the node could not confirm that its copy of the cluster state is current
 	Unheard []string // the members that were asked for the request's VM, but did not answer
+	// Forwarded is set if another member has sent the request.
+	Forwarded bool
 	// VM is the VM in the path of the request, as it was resolved when the request arrived.
 	VM vmid.Ref
 	// Lost is set if this node answers from another member's inventory: it shows the VM of a lost node, or clones a template.

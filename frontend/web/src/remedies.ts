@@ -131,7 +131,7 @@ const words: Record<string, string | null> = {
 	"move-disk-to-cluster-pool":
 		"choose Move at disk {item} in the tab Hardware of {subject}, and give it a volume of a cluster pool",
 	"move-disks-to-cluster-pool": "choose Move storage in the menu More of {subject}, and pick a cluster pool",
-	"name-node": "open one of these nodes first, such as {subject}",
+	"name-node": "first open the node that you mean, such as {subject}",
 	"name-successor-or-remove-lun": "name the successor, or first remove {item} from the pool {subject}",
 	"otherwise-replace-or-rebuild":
 		"otherwise choose Replace at {item}, or Rebuild now, in the pool {subject} under Storage",
@@ -162,7 +162,7 @@ const words: Record<string, string | null> = {
 	"remove-unknown-key":
 		"the destination runs an earlier version, which lacks a key of the definition, such as tags or notes; update it, or remove the key in the VM's tab YAML",
 	"rename-imported-vm": "enter another name, or rename the VM later",
-	"rename-on-other-node": "open the node of that VM, and rename the volume there",
+	"rename-on-other-node": "open the node {subject}, and rename the volume there",
 	"rename-or-reverse-replica": "give the replica another name; for the way back from a promotion, choose Reverse",
 	"rename-vm": "Rename, in the VM's menu More, gives it another name",
 	"renew-certificate": "renew it with Upload a certificate under Node",

@@ -1,6 +1,6 @@
 // Starting and stopping VMs.
-import {any, api, finished} from "../api"
-import {isTemplate, type Marked, sentence, to} from "../format"
+import {any, api, finished, serving} from "../api"
+import {isTemplate, type Marked, sentence, statusOf, to} from "../format"
 import {isOn, may, poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -10,8 +10,13 @@ export interface Target extends Marked {
 	name: string
 	node?: string
 	reason?: string
+	protected?: boolean
 	"restart-at"?: string
 }
+
+// awaitsStart is true for an HA VM that is off while the cluster wants it to run.
+const awaitsStart = (vm: Target): boolean =>
+	!!vm.protected && !isOn(vm) && ["waiting", "starting", "start-failed"].includes(statusOf(vm).state)
 
 const table = {
 	start: {
@@ -41,7 +46,7 @@ const table = {
 	stop: {
 		label: "Stop",
 		route: "POST /v1/vms/{name}/stop",
-		can: (vm: Target) => isOn(vm) || vm.state === "crashed",
+		can: (vm: Target) => isOn(vm) || vm.state === "crashed" || awaitsStart(vm),
 		risk: "It is as if the power cable were pulled: the guest may lose data.",
 	},
 	reset: {
@@ -121,9 +126,21 @@ export async function start(vm: Target): Promise<void> {
 	}
 }
 
+// stopWaiting stops an HA VM that has no node, or a lost one. Any member can do that.
+export async function stopWaiting({name}: {name: string}): Promise<void> {
+	await warn(
+		`Stop ${name}?`,
+		"The cluster no longer tries to start it. If it runs by now, it is powered off, and the guest may lose data.",
+		"Stop",
+		() => api("POST /v1/vms/{name}/stop", {name, node: serving, version: any}),
+	)
+	await poll()
+}
+
 async function confirmAndAct(vm: Target, action: Action): Promise<void> {
 	const {label, risk} = actions[action]
 	if (action === "start") return start(vm)
+	if (action === "stop" && awaitsStart(vm)) return stopWaiting(vm)
 	if (action === "shutdown" || action === "reboot") return void (await shutDown(vm, action))
 	await (risk
 		? warn(`${label}${action === "nmi" ? " to" : action === "discard" ? " of" : ""} ${vm.name}?`, risk, label, () =>

@@ -15,12 +15,12 @@ import {terminal} from "./console"
 import {createVM} from "./create"
 import {GuestActions} from "./guest"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
+import {LostVM} from "./lost"
 import {canMigrate, migrate, moveStorage, offHA} from "./migrate"
 import {Overview} from "./overview"
 import {createOwn, restoreInPlace} from "./owner"
 import {bootOnce, Power} from "./power"
 import {Placement, protect, unprotect} from "./protection"
-import {recover} from "./recover"
 import {hasScreen, Screen} from "./screen"
 import {Snapshots} from "./snapshots"
 
@@ -116,28 +116,7 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 	const absent = hasStatus(details.error, 404) || hasStatus(details.error, 403)
 	const vm = live ?? (absent && tab !== "screen" ? undefined : details.data)
 	const lost = !live && state.cluster?.vms.find(vm => vm.name === name && vm.state === "unknown")
-	if (lost)
-		return (
-			<>
-				<Head title={name}>
-					<Status vm={lost} />
-					<span>
-						<Tags tags={lost.tags} />
-					</span>
-				</Head>
-				<p class="failure" role="alert">
-					Its node {lost.node} does not answer, so it is not known whether the VM runs.{" "}
-					{lost.protected
-						? "If the node stays away, the cluster restarts the VM on another."
-						: "It has no HA, so it stays down until the node is back, or until you start it on another node."}
-				</p>
-				{!lost.protected && (
-					<Buttons>
-						<Admin run={() => recover(lost)}>Start on another node</Admin>
-					</Buttons>
-				)}
-			</>
-		)
+	if (lost) return <LostVM key={name} vm={lost} />
 	if (!vm)
 		return (
 			<>
@@ -200,7 +179,7 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 			) : tab === "tasks" ? (
 				<VMTasks vm={vm} />
 			) : tab === "log" ? (
-				<VMLog name={name} />
+				<VMLog vm={vm} />
 			) : (
 				<>
 					<Pending vm={vm} />
