@@ -155,7 +155,7 @@ func (h *lockedReplica) load() (damaged error) {
 // has reports whether a volume or snapshot exists.
 func (m *Manager) has(full string) bool {
 	p, name, err := m.env.Node.Pools.Volume(full)
-	return err == nil && slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == name })
+	return err == nil && slices.ContainsFunc(p.WithPrefix(name), func(v pool.Info) bool { return v.Name == name })
 }
 
 func (m *Manager) isIntact(k *disk) bool { return m.has(k.Volume) && m.has(k.Snapshot) }

@@ -36,7 +36,7 @@ func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 	if err != nil {
 		return v1.VolumeDetails{}, err
 	}
-	all := p.Volumes()
+	all := p.WithPrefix(name)
 	i := slices.IndexFunc(all, func(v pool.Info) bool { return v.Name == name })
 	if i < 0 {
 		return v1.VolumeDetails{}, errcode.Restate(pool.ErrAbsent, pool.ErrAbsent.Error()+": "+full)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/advice"
@@ -14,7 +15,6 @@ import (
 	"ringo/internal/limits"
 	"ringo/node/snapshot"
 	"ringo/node/vm"
-	"ringo/storage/pool"
 )
 
 // findings are the result of the destination's precheck.
@@ -170,7 +170,7 @@ func (d *destination) checkVolumes(h *migrate.Hello, m *manifest) (found finding
 			found.add("its volume %s has sectors of %d bytes and the pool %s of %d, which its guest would not understand", v.From, v.Sector, name, p.Sector())
 		}
 		for _, l := range v.Layers() {
-			if slices.ContainsFunc(p.Volumes(), func(x pool.Info) bool { return name+"/"+x.Name == l.To }) {
+			if _, exists := p.Stat(strings.TrimPrefix(l.To, name+"/")); exists {
 				found.add("this node has a volume %s already", l.To)
 			}
 		}

@@ -164,11 +164,12 @@ func (s *Pools) problemsOf(m *clusterpool.Manager) (all []health.Problem) {
 		for _, l := range state.LUNsOf(name) {
 			all = append(all, lunProblems(m, state, l)...)
 		}
-		all = append(all, damageProblems(state, name)...)
+		irregular := m.Irregular(state, name)
+		all = append(all, damageProblems(state, name, irregular)...)
 		if degraded := Degraded(m, name); len(degraded) > 0 {
 			add(health.Criticalf(health.MirrorDegraded, "pool "+name, "%d volumes of pool %s have fewer current copies than they should, such as %s", len(degraded), name, degraded[0].Name).OfCluster())
 		}
-		for _, v := range state.VolumesOf(name) {
+		for _, v := range irregular {
 			if len(v.Unreadable) > 0 && v.Listed() {
 				add(health.Criticalf(health.MirrorDegraded, "volume "+v.FullName(), "the volume %s has sectors that could not be read for its copies; restore the files that fail, or the disk", v.FullName()).OfCluster())
 			}
@@ -182,7 +183,12 @@ func Degraded(m *clusterpool.Manager, pool string) []*catalog.Volume {
 	if m == nil {
 		return nil
 	}
-	return slices.DeleteFunc(m.State().VolumesOf(pool), func(v *catalog.Volume) bool {
+	s := m.State()
+	suspects := m.Irregular(s, pool)
+	if m.HasFailedLUN(s) {
+		suspects = s.VolumesOf(pool)
+	}
+	return slices.DeleteFunc(suspects, func(v *catalog.Volume) bool {
 		return !v.Listed() || v.Incomplete || v.Copies == 1 || m.AvailableCopies(v) >= v.Copies
 	})
 }

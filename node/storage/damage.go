@@ -30,8 +30,8 @@ func (s *Pools) BadBlocks() map[string]uint64 {
 	return byDisk
 }
 
-// damageProblems reports what reads and scrubs have found in a pool.
-func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
+// damageProblems reports what reads and scrubs have found in the LUNs of a pool, and in some of its volumes.
+func damageProblems(s *catalog.State, pool string, volumes []*catalog.Volume) (all []health.Problem) {
 	for _, l := range s.LUNsOf(pool) {
 		kind := map[bool]string{true: "LUN", false: "disk"}[l.Node == ""]
 		object := map[bool]string{true: "lun ", false: "disk "}[l.Node == ""] + l.String()
@@ -40,7 +40,7 @@ func damageProblems(s *catalog.State, pool string) (all []health.Problem) {
 				kind, l, pool, plural.Of(int(e.Checksum), "checksum error"), plural.Of(int(e.Read), "read error")).OfCluster())
 		}
 	}
-	for _, v := range s.VolumesOf(pool) {
+	for _, v := range volumes {
 		object := "volume " + v.FullName()
 		switch {
 		case !v.Listed():

@@ -3,11 +3,16 @@ package storage
 import (
 	"context"
 	"io"
+	"slices"
+	"strings"
 
 	"ringo/storage/block"
 	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 )
+
+// LogVolume is the name of the volume that has the cluster's log, in one of the node's own pools.
+const LogVolume = "cluster-log"
 
 // Store has the volumes of a pool: one of this node's own, or a cluster pool. pool.Pool describes the
 // methods.
@@ -15,6 +20,9 @@ type Store interface {
 	Sector() uint32
 	Space() (all, free uint64)
 	Volumes() []pool.Info
+	// WithPrefix and Stat return some of Volumes. In a cluster pool they take no time for the others.
+	WithPrefix(prefix string) []pool.Info
+	Stat(name string) (v pool.Info, ok bool)
 	// Has reports whether a volume exists. Unlike Volumes it waits for no disk.
 	Has(name string) bool
 	Volume(name string) (block.Disk, error)
@@ -54,6 +62,17 @@ type NamedStore struct {
 }
 
 type localStore struct{ *pool.Pool }
+
+func (s localStore) WithPrefix(prefix string) []pool.Info {
+	return slices.DeleteFunc(s.Volumes(), func(v pool.Info) bool { return !strings.HasPrefix(v.Name, prefix) })
+}
+
+func (s localStore) Stat(name string) (pool.Info, bool) {
+	if all := s.WithPrefix(name); len(all) > 0 && all[0].Name == name {
+		return all[0], true
+	}
+	return pool.Info{}, false
+}
 
 func (s localStore) Volume(name string) (block.Disk, error) {
 	d, err := s.Pool.Volume(name)

@@ -53,6 +53,7 @@ var (
 // Apply applies a change. After an error the state is unchanged.
 func (s *State) Apply(c *Change) error {
 	s.Clock++
+	s.byName = s.index()
 	err := s.apply(c)
 	if err != nil {
 		s.Clock--
@@ -119,6 +120,27 @@ func (s *State) enroll(node string) error {
 		return fmt.Errorf("%w: %d nodes have used the cluster pools", ErrInvalid, len(s.Nodes))
 	default:
 		s.Nodes[node] = uint16(len(s.Nodes) + 1)
+	}
+	return nil
+}
+
+// Volumes returns the volumes whose records the change makes, deletes or enlarges.
+func (c *Change) Volumes() []ID {
+	switch {
+	case c.Create != nil:
+		return []ID{c.Create.ID}
+	case c.Edit != nil:
+		return []ID{c.Edit.Volume}
+	case c.Acquire != nil:
+		return []ID{c.Acquire.Volume}
+	case c.Update != nil:
+		return []ID{c.Update.Volume}
+	case c.Adopt != nil:
+		ids := make([]ID, len(c.Adopt.Volumes))
+		for i, v := range c.Adopt.Volumes {
+			ids[i] = v.ID
+		}
+		return ids
 	}
 	return nil
 }

@@ -175,7 +175,7 @@ func (s *State) update(from string, u *Update) error {
 	}
 	s.Volumes[v.ID] = v
 	if v.Deleting && len(v.Legs) == 0 {
-		delete(s.Volumes, v.ID)
+		s.forgetVolume(v.ID)
 	}
 	return nil
 }

@@ -91,6 +91,7 @@ func (s *State) deletePool(p *Pool) error {
 	for _, v := range volumes {
 		delete(s.Volumes, v.ID)
 	}
+	s.byName = s.index()
 	for _, l := range s.LUNsOf(p.Name) {
 		delete(s.LUNs, l.ID)
 	}
@@ -200,6 +201,7 @@ func (s *State) adopt(a *Adopt) error {
 		v.Pool, v.Epoch = p.Name, s.Clock
 		s.Volumes[v.ID] = &v
 	}
+	s.byName = s.index()
 	next := *p
 	next.Adopting, next.Era = false, max(p.Era, a.Pool.Era)
 	s.Pools[p.Name] = &next

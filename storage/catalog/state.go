@@ -18,6 +18,8 @@ type State struct {
 	Pools   map[string]*Pool  `json:"pools"`
 	LUNs    map[ID]*LUN       `json:"luns"`
 	Volumes map[ID]*Volume    `json:"volumes"`
+
+	byName nameIndex
 }
 
 // New returns a state without pools.
@@ -30,7 +32,7 @@ func (s *State) Snapshot() *State {
 	if s == nil {
 		return New()
 	}
-	return &State{s.Clock, maps.Clone(s.Nodes), maps.Clone(s.Pools), maps.Clone(s.LUNs), maps.Clone(s.Volumes)}
+	return &State{s.Clock, maps.Clone(s.Nodes), maps.Clone(s.Pools), maps.Clone(s.LUNs), maps.Clone(s.Volumes), s.index()}
 }
 
 // Log is a node's access to the replicated State.
@@ -62,27 +64,6 @@ type Pool struct {
 
 // MaxCopies is the most current legs that a volume is asked to have.
 const MaxCopies = 3
-
-// Find returns the volume of a name; nil if there is none outside the trash.
-func (s *State) Find(pool, name string) *Volume {
-	for _, v := range s.Volumes {
-		if v.Name == name && v.Pool == pool && v.Listed() {
-			return v
-		}
-	}
-	return nil
-}
-
-// VolumesOf returns all volumes of a pool, by name.
-func (s *State) VolumesOf(pool string) (all []*Volume) {
-	for _, v := range s.Volumes {
-		if v.Pool == pool {
-			all = append(all, v)
-		}
-	}
-	slices.SortFunc(all, func(a, b *Volume) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
-	return all
-}
 
 // LUNsOf returns the LUNs of a pool, by name.
 func (s *State) LUNsOf(pool string) []*LUN {

@@ -196,7 +196,7 @@ func (s *State) create(from string, c *Create) error {
 	if len(v.Legs) == 0 {
 		return fmt.Errorf("volume %s: %w", v.FullName(), ErrNoSpace)
 	}
-	s.Volumes[v.ID] = v
+	s.addVolume(v)
 	s.raiseBase(v)
 	return nil
 }
@@ -267,7 +267,7 @@ func (s *State) edit(e *Edit) error {
 	case e.Rename != "": // linked clones name their template by its ID
 		v = s.editVolume(v.ID)
 		s.takeOver(v, "", Holder{})
-		v.Name = e.Rename
+		s.rename(v, e.Rename)
 		return nil
 	}
 	if e.Restore == "" {
@@ -281,7 +281,8 @@ func (s *State) edit(e *Edit) error {
 	s.takeOver(v, "", Holder{})
 	switch {
 	case e.Restore != "":
-		v.Name, v.Trashed = e.Restore, 0
+		s.rename(v, e.Restore)
+		v.Trashed = 0
 		s.raiseBase(v)
 	case e.Unseal:
 		v.Sealed = false

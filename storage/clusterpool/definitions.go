@@ -16,6 +16,7 @@ type Definition struct{ Text, Identity string }
 // definitions holds the cluster's VM definitions as of one index of its log.
 type definitions struct {
 	index    uint64
+	version  uint64 // rises when byVolume changes
 	byVolume map[string]Definition
 	sums     map[string]uint64 // by volume, of those that fit into a header
 }
@@ -23,11 +24,13 @@ type definitions struct {
 // SetDefinitions says which HA VM writes to each POOL/NAME, at an index of the cluster's log. The headers of
 // the volumes follow. The map is not changed afterwards, and calls do not overlap.
 func (m *Manager) SetDefinitions(index uint64, byVolume map[string]Definition) {
-	last, next := m.definitions.Load(), &definitions{index, byVolume, map[string]uint64{}}
+	last, next := m.definitions.Load(), &definitions{index: index, version: 1, byVolume: byVolume, sums: map[string]uint64{}}
 	if last != nil && maps.Equal(last.byVolume, byVolume) {
-		next.sums = last.sums
-		m.definitions.Store(next)
+		m.ConfirmDefinitions(index)
 		return
+	}
+	if last != nil {
+		next.version += last.version
 	}
 	for volume, d := range byVolume {
 		if last != nil && last.byVolume[volume] == d {
@@ -38,6 +41,15 @@ func (m *Manager) SetDefinitions(index uint64, byVolume map[string]Definition) {
 	}
 	m.definitions.Store(next)
 	m.redefined.Notify()
+}
+
+// ConfirmDefinitions says that those of the last SetDefinitions still hold at a later index.
+func (m *Manager) ConfirmDefinitions(index uint64) {
+	if last := m.definitions.Load(); last != nil && last.index != index {
+		next := *last
+		next.index = index
+		m.definitions.Store(&next)
+	}
 }
 
 // of returns what belongs into the headers of a volume.
@@ -77,8 +89,16 @@ func descriptionSum(d catalog.Description, trashed bool) uint64 {
 // write them.
 func (m *Manager) needsStamp(v *catalog.Volume) bool {
 	all := m.definitions.Load()
-	outdated := v.Stamped.Volume != descriptionSum(v.Description, v.Trashed != 0) || all != nil && v.Stamped.VM != all.sumOf(v) && !m.Locked(v.Pool)
-	return outdated && !v.Deleting && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
+	if m.Locked(v.Pool) { // the definition cannot be sealed
+		all = nil
+	}
+	return all.outdate(v) && slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
+}
+
+// outdate reports whether the headers of a volume without an owner may differ from its record, or from these
+// definitions. all may be nil.
+func (all *definitions) outdate(v *catalog.Volume) bool {
+	return !v.Deleting && (v.Stamped.Volume != descriptionSum(v.Description, v.Trashed != 0) || all != nil && v.Stamped.VM != all.sumOf(v))
 }
 
 // followDefinition takes the cluster's definition for the next header. The caller holds mu.

@@ -82,11 +82,15 @@ func (h *housekeeper) growLUNs(s *catalog.State) {
 // tidy gives up what the catalog has for this node although it is not open, and empties the trash.
 func (h *housekeeper) tidy(s *catalog.State) {
 	orphans := map[catalog.ID]time.Time{}
-	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool {
-		return v.Owner == h.env.Node || v.Readers[h.env.Node] != 0 || v.Trashed != 0
-	}) {
+	found := h.surveyOf(s)
+	for _, v := range found.irregular {
 		if v.Trashed != 0 && !v.Deleting && time.Since(time.Unix(v.Trashed, 0)) >= pool.Retention {
 			_ = h.propose(h.life, &catalog.Change{Edit: &catalog.Edit{Volume: v.ID, Epoch: v.Epoch, Delete: true}}) // it may have clones
+		}
+	}
+	for _, v := range found.held {
+		if h.lookup(v.ID) != nil && v.Readers[h.env.Node] == 0 {
+			continue // it is open, as nearly all are
 		}
 		h.ifIdle(v.ID, func(v *catalog.Volume, owned, shared bool) {
 			if v.Readers[h.env.Node] != 0 && !shared {
@@ -142,8 +146,11 @@ func (m *Manager) ifIdle(id catalog.ID, f func(v *catalog.Volume, owned, shared 
 func (h *housekeeper) repairIdle() {
 	maps.DeleteFunc(h.failed, func(_ catalog.ID, at time.Time) bool { return time.Since(at) > time.Minute })
 	s := h.State()
-	anyLost := slices.ContainsFunc(slices.Collect(maps.Keys(s.LUNs)), func(id catalog.ID) bool { return h.Route(id).Failed })
-	for _, v := range selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" && (anyLost || !settled(s, v) || h.needsStamp(v)) }) {
+	volumes := h.surveyOf(s).toRepair
+	if h.HasFailedLUN(s) {
+		volumes = selectVolumes(s, func(v *catalog.Volume) bool { return v.Owner == "" })
+	}
+	for _, v := range volumes {
 		s := h.State()
 		if v = s.Volumes[v.ID]; v == nil || v.Owner != "" || !h.failed[v.ID].IsZero() || !h.needsRepair(s, v) && !h.needsStamp(v) {
 			continue

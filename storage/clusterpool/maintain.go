@@ -32,8 +32,9 @@ func (o *owned) maintain() {
 func (o *owned) followCatalog(ctx context.Context) {
 	redefined := o.manager.redefined.Watch()
 	defer redefined.Close()
+	changed, stop := o.manager.watchVolume(o.legs.id)
+	defer stop()
 	for last := (*catalog.Volume)(nil); ; {
-		_, newer := o.manager.env.Log.State()
 		_, v, err := o.legs.owner()
 		if err != nil {
 			o.sever()
@@ -50,7 +51,7 @@ func (o *owned) followCatalog(ctx context.Context) {
 			}
 		}
 		select {
-		case <-newer:
+		case <-changed:
 		case <-retry:
 		case <-redefined.C:
 			last = nil
@@ -154,8 +155,10 @@ func (o *owned) keepSpace(ctx context.Context) {
 // keepRepaired takes each step of repair that becomes possible.
 func (o *owned) keepRepaired(ctx context.Context) {
 	r := repairer{owned: o}
+	changed, stop := o.manager.watchVolume(o.legs.id)
+	defer stop()
 	for {
-		s, newer := o.manager.env.Log.State()
+		s, newer := o.manager.env.Log.State() // a step may wait for the slabs that another volume frees
 		var later <-chan time.Time
 		if v := s.Volumes[o.legs.id]; v != nil && (!settled(s, v) || o.legs.mirror.Unequal()) {
 			if r.step(ctx) == nil {
@@ -163,9 +166,10 @@ func (o *owned) keepRepaired(ctx context.Context) {
 			}
 			later = time.After(time.Second)
 		} else {
-			later = time.After(sweepInterval)
+			later, newer = time.After(sweepInterval), nil
 		}
 		select {
+		case <-changed:
 		case <-newer:
 		case <-later:
 		case <-ctx.Done():

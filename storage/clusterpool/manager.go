@@ -88,6 +88,8 @@ type Manager struct {
 	retries     retries
 	definitions atomic.Pointer[definitions] // nil until SetDefinitions
 	redefined   wait.Signal
+	surveyed    atomic.Pointer[survey] // the latest
+	watches     volumeWatches
 
 	failures wait.Signal // a leg may have failed, so the monitor must look
 	chores   wait.Signal // somebody waits for the housekeeping
@@ -118,6 +120,7 @@ func NewManager(env Env) *Manager {
 		spent: map[catalog.ID]uint64{}, pacer: pacer{rate: env.ResyncRate, turns: make(chan struct{}, parallelResyncs)},
 	}
 	m.scrubbing = make(turn, 1)
+	m.watches.signals = map[catalog.ID]*volumeSignal{}
 	m.life, m.end = context.WithCancel(context.Background())
 	m.routes = route.NewManager(route.Env{
 		Node: env.Node, Site: env.Site, Cluster: env.Cluster, Log: env.Log, Account: env.Account,
@@ -131,6 +134,7 @@ func NewManager(env Env) *Manager {
 		Sources: env.Unlock, Node: env.Node, Catalog: env.Cluster, Log: env.Log, Dial: env.Dial, Infof: env.Infof, Warnf: env.Warnf,
 	})
 	m.work.Go(func() { m.keys.Run(m.life) })
+	m.work.Go(m.fireWatches)
 	m.work.Go(m.monitor)
 	m.work.Go((&housekeeper{Manager: m}).run)
 	return m

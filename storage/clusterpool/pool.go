@@ -46,7 +46,7 @@ func (p *Pool) Sector() uint32 { return cmp.Or(p.record().Sector, 512) }
 func (p *Pool) Space() (all, free uint64) {
 	s, record := p.manager.State(), p.record()
 	trash := map[string]uint32{}
-	for _, v := range s.Volumes {
+	for _, v := range p.manager.surveyOf(s).irregular {
 		for _, g := range v.Legs {
 			if v.Pool == p.name && !v.Listed() {
 				trash[g.Domain] += g.Length()
@@ -78,18 +78,46 @@ func mirrored(domains []uint64, copies int) uint64 {
 }
 
 // Volumes lists the volumes and their snapshots by name.
-func (p *Pool) Volumes() (all []pool.Info) {
-	for _, v := range p.manager.State().VolumesOf(p.name) {
+func (p *Pool) Volumes() []pool.Info { return p.WithPrefix("") }
+
+// WithPrefix returns those of Volumes whose names begin with a prefix. Its work does not depend on the others.
+func (p *Pool) WithPrefix(prefix string) (all []pool.Info) {
+	volume, _, _ := strings.Cut(prefix, "@")
+	for v := range p.manager.State().WithPrefix(p.name, volume) {
 		if !v.Listed() || v.Incomplete || isNVRAM(v.Name) {
 			continue
 		}
-		all = append(all, pool.Info{Name: v.Name, Size: v.Size, Used: v.Used, InUse: v.User() != "", Snapshot: strings.Contains(v.Name, "@")})
+		if strings.HasPrefix(v.Name, prefix) {
+			all = append(all, infoOf(v))
+		}
 		for _, x := range v.Snapshots {
-			all = append(all, pool.Info{Name: v.Name + "@" + x.Name, Size: x.Size, Used: x.Used, Snapshot: true})
+			if info := infoOfSnapshot(v, x); strings.HasPrefix(info.Name, prefix) {
+				all = append(all, info)
+			}
 		}
 	}
 	slices.SortFunc(all, func(a, b pool.Info) int { return strings.Compare(a.Name, b.Name) })
 	return all
+}
+
+// Stat returns the entry of Volumes that has a name.
+func (p *Pool) Stat(name string) (pool.Info, bool) {
+	v, snapshot, err := p.Find(name)
+	if err != nil {
+		return pool.Info{}, false
+	}
+	if i := slices.IndexFunc(v.Snapshots, func(x catalog.Snapshot) bool { return x.Name == snapshot }); i >= 0 {
+		return infoOfSnapshot(v, v.Snapshots[i]), true
+	}
+	return infoOf(v), true
+}
+
+func infoOf(v *catalog.Volume) pool.Info {
+	return pool.Info{Name: v.Name, Size: v.Size, Used: v.Used, InUse: v.User() != "", Snapshot: strings.Contains(v.Name, "@")}
+}
+
+func infoOfSnapshot(v *catalog.Volume, x catalog.Snapshot) pool.Info {
+	return pool.Info{Name: v.Name + "@" + x.Name, Size: x.Size, Used: x.Used, Snapshot: true}
 }
 
 // Find returns the record of a volume. If name is VOLUME@SNAPSHOT, it also returns the snapshot.

@@ -99,7 +99,10 @@ func (h *housekeeper) scrubIdle() {
 		return v != nil && v.Owner == "" && h.scrubFailed[v.ID].IsZero() && h.needsScrub(s, v)
 	}
 	before := h.State()
-	for _, v := range selectVolumes(before, func(v *catalog.Volume) bool { return due(before, v) }) {
+	for _, v := range h.surveyOf(before).toScrub {
+		if !due(before, v) {
+			continue
+		}
 		if !h.scrubbing.take(h.life) {
 			return
 		}
@@ -116,8 +119,9 @@ func (h *housekeeper) scrubIdle() {
 // keepScrubbed scrubs an open volume whenever that is due.
 func (o *owned) keepScrubbed(ctx context.Context) {
 	m := o.manager
+	changed, stop := m.watchVolume(o.legs.id)
+	defer stop()
 	for {
-		_, newer := m.env.Log.State()
 		if s, v, err := o.legs.owner(); err == nil && m.needsScrub(s, v) && m.scrubbing.take(ctx) {
 			err := o.scrub(ctx)
 			m.scrubbing.give()
@@ -126,7 +130,7 @@ func (o *owned) keepScrubbed(ctx context.Context) {
 			}
 		}
 		select {
-		case <-newer:
+		case <-changed:
 		case <-time.After(scrubRetry): // poll, since changes of the level and the routes do not show in the catalog
 		case <-ctx.Done():
 			return

@@ -147,15 +147,16 @@ func (r *shared) open(ctx context.Context, v *catalog.Volume) (err error) {
 
 // follow follows the changes of the legs until the reader is closed or revoked.
 func (r *shared) follow() {
+	changed, stop := r.manager.watchVolume(r.legs.id)
+	defer stop()
 	for {
-		_, newer := r.manager.env.Log.State()
 		if r.revocable.Load() && !r.listed() {
 			r.legs.close()
 			return
 		}
 		r.legs.followAsReader()
 		select {
-		case <-newer:
+		case <-changed:
 		case <-r.legs.life.Done():
 			return
 		}

@@ -72,14 +72,25 @@ func (b *bitmap) load(size uint64) error {
 		p := b.page(i)
 		b.decode(&p.storedPage, marks, i, firstChunkOf(i))
 		p.changed = p.marked
-		p.active = pageOfBits{}
-		for bit := range uint64(pageBits) {
-			if p.marked.has(bit) && b.activity.marked.has(b.activityBit(uint64(i)*pageBits+bit)) {
-				p.active.set(bit)
-			}
-		}
+		p.active = b.activeAmong(&p.marked, i)
 	}
 	return nil
+}
+
+// activeAmong returns the marks of a page that lie in active groups. Nearly always all groups are active, or none.
+func (b *bitmap) activeAmong(marked *pageOfBits, page int) (active pageOfBits) {
+	switch b.activity.marked {
+	case allBits:
+		return *marked
+	case pageOfBits{}:
+		return active
+	}
+	for bit := range uint64(pageBits) {
+		if marked.has(bit) && b.activity.marked.has(b.activityBit(uint64(page)*pageBits+bit)) {
+			active.set(bit)
+		}
+	}
+	return active
 }
 
 // readPages reads n pages of a leg's bitmap. After an error the result is nil.
