@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/errcode"
@@ -24,6 +23,8 @@ import (
 type Config struct {
 	Core    core.Options // without Boot and Rand
 	Journal *journal.Journal
+	// Enlarge lets the journal grow with the state; nil if it cannot.
+	Enlarge journal.Enlarge
 	Host    Host
 	// Send queues a message for another node and does not block. Incoming messages go to Receive.
 	Send func(*core.Message)
@@ -56,14 +57,10 @@ type Agent struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
-	inputs   chan func(core.Time)
-	logFails atomic.Bool
-	storage  storageLog
-	changed  wait.Signal
-
-	mu      sync.Mutex    // protects writes
-	writes  []*core.Write // not yet passed to the journal
-	toWrite chan struct{} // signals that writes is not empty
+	inputs  chan func(core.Time)
+	writer  writer
+	storage storageLog
+	changed wait.Signal
 
 	// The remaining fields belong to the goroutine that owns the core.
 	core       *core.Core
@@ -77,7 +74,7 @@ type Agent struct {
 // to it wait.
 func New(c Config) *Agent {
 	a := &Agent{
-		c: c, start: time.Now(), inputs: make(chan func(core.Time), 256), toWrite: make(chan struct{}, 1),
+		c: c, start: time.Now(), inputs: make(chan func(core.Time), 256),
 		waiters: map[uint64]chan<- error{}, vms: map[string]*vmQueue{},
 	}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
@@ -86,7 +83,9 @@ func New(c Config) *Agent {
 	o := c.Core
 	o.Boot = binary.LittleEndian.Uint64(seed[:]) | 1
 	o.Rand = rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[8:]), binary.LittleEndian.Uint64(seed[16:])))
+	o.LogSize = c.Journal.Size()
 	a.boot = o.Boot
+	a.writer.init(a)
 	a.storage.init(a, o.Boot)
 	stored := *c.Journal.Stored()
 	a.core = core.New(a.now(), o, &stored)
@@ -95,7 +94,7 @@ func New(c Config) *Agent {
 
 // Start lets the agent take part in its cluster.
 func (a *Agent) Start() {
-	a.work.Go(a.writeLoop)
+	a.work.Go(a.writer.run)
 	a.work.Go(a.run)
 }
 
@@ -225,13 +224,7 @@ func (a *Agent) dispatch() {
 	a.storage.publish() // before a command or a result lets anybody look
 	a.notify()
 	if len(out.Writes) > 0 {
-		a.mu.Lock()
-		a.writes = append(a.writes, out.Writes...)
-		a.mu.Unlock()
-		select {
-		case a.toWrite <- struct{}{}:
-		default:
-		}
+		a.writer.enqueue(out.Writes, a.core.Room().Used)
 	}
 	for _, c := range out.Commands {
 		a.command(c)
@@ -254,9 +247,15 @@ func (a *Agent) dispatch() {
 	if s := out.Record; s != nil {
 		a.work.Go(func() { a.swapRecord(s) })
 	}
+	if x := out.Compaction; x != nil {
+		a.work.Go(func() {
+			encoded := x.State.Encode()
+			_ = a.post(func(now core.Time) { a.core.Compacted(now, x, encoded) })
+		})
+	}
 }
 
-// describe announces this node's features and site, unless the cluster knows them. A snapshot from
+// describe announces this node's features, site and log, unless the cluster knows them. A snapshot from
 // a member of an earlier version lacks them.
 func (a *Agent) describe(now core.Time) {
 	m := a.core.Registered()
@@ -267,10 +266,10 @@ func (a *Agent) describe(now core.Time) {
 	if a.c.ImageOnTrial != nil && a.c.ImageOnTrial() {
 		features = slices.DeleteFunc(features, func(f string) bool { return f == state.FeatureDefaultImage })
 	}
-	if m.Site == a.c.Site && slices.Equal(m.Features, features) {
-		return
+	d := state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: features, LogSize: a.core.LogSize()}
+	if m.Site != d.Site || m.LogSize != d.LogSize || !slices.Equal(m.Features, d.Features) {
+		a.describing, _ = a.core.Propose(now, state.Change{Describe: &d})
 	}
-	a.describing, _ = a.core.Propose(now, state.Change{Describe: &state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: features}})
 }
 
 func (a *Agent) swapRecord(s *core.Swap) {
@@ -281,66 +280,3 @@ func (a *Agent) swapRecord(s *core.Swap) {
 	}
 	_ = a.post(func(now core.Time) { a.core.Recorded(now, r, err == nil) })
 }
-
-// writeLoop writes to the journal. Writes that queue up meanwhile form one batch.
-func (a *Agent) writeLoop() {
-	for {
-		select {
-		case <-a.toWrite:
-		case <-a.ctx.Done():
-			return
-		}
-		a.mu.Lock()
-		batch := a.writes
-		a.writes = nil
-		a.mu.Unlock()
-		if len(batch) == 0 {
-			continue
-		}
-		if err := a.persist(batch); errors.Is(err, ErrStopped) {
-			return
-		} else if err != nil {
-			a.c.Notice(core.Notice{Kind: core.Halted, Node: a.c.Core.Name, Text: fmt.Sprintf("takes no part in the cluster any more: %v", err)})
-			a.cancel()
-			return
-		}
-		_ = a.post(func(now core.Time) {
-			for _, w := range batch {
-				a.core.Written(now, w)
-			}
-		})
-	}
-}
-
-// Pauses between two attempts to write the journal.
-const (
-	firstRetry = tickInterval
-	lastRetry  = 10 * time.Second
-)
-
-// persist writes a batch to the journal, and retries for as long as the disk fails. To
-// the core that is a slow disk: it neither votes nor acknowledges meanwhile.
-func (a *Agent) persist(batch []*core.Write) error {
-	err := a.c.Journal.Append(batch...)
-	if err == nil || errors.Is(err, journal.ErrFull) {
-		return err
-	}
-	a.logFails.Store(true)
-	defer a.logFails.Store(false)
-	a.c.Notice(core.Notice{Kind: core.Suspect, Node: a.c.Core.Name, Text: fmt.Sprintf("cannot write the cluster's log, and keeps trying: %v", err)})
-	for pause := firstRetry; err != nil && !errors.Is(err, journal.ErrFull); pause = min(2*pause, lastRetry) {
-		select {
-		case <-time.After(pause):
-		case <-a.ctx.Done():
-			return ErrStopped
-		}
-		err = a.c.Journal.Retry()
-	}
-	if err == nil {
-		a.c.Notice(core.Notice{Kind: core.Recovered, Node: a.c.Core.Name, Text: "writes the cluster's log again"})
-	}
-	return err
-}
-
-// LogFails reports whether the disk refuses the journal's writes at the moment.
-func (a *Agent) LogFails() bool { return a.logFails.Load() }

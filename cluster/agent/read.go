@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"ringo/api/errcode"
@@ -38,6 +39,10 @@ type View struct {
 	// SuspensionAge has passed of the durations in State.Suspension.
 	SuspensionAge time.Duration
 	MayRun        bool // running VMs continue, by the lease or the suspension
+	Room          core.Room
+	VMVersion     uint64 // see core.Core.VMVersion
+	// Owned yields the VMs that State gives to this node.
+	Owned iter.Seq[*state.VM]
 }
 
 // Addresses returns the addresses of each member.
@@ -47,6 +52,22 @@ func (v View) Addresses() map[string][]string {
 		all[m.Name] = m.Addresses
 	}
 	return all
+}
+
+// Derived caches what a periodic job derives from the cluster's VMs, so that the job does no work for the VMs of other
+// nodes while nothing changes. Only the functions that are passed to Read may use it, and all with the same agent.
+type Derived[T any] struct {
+	version uint64
+	value   T
+}
+
+// Of returns the last result of derive, which is called again if the VMs or the inventories have changed. derive must not
+// depend on anything else, nor on secondaries.
+func (d *Derived[T]) Of(v View, derive func(View) T) T {
+	if d.version != v.VMVersion || v.VMVersion == 0 {
+		d.version, d.value = v.VMVersion, derive(v)
+	}
+	return d.value
 }
 
 // Source is what Read reads: an Agent, or a Fixed view.
@@ -103,6 +124,7 @@ func (a *Agent) view() View {
 	v.Index, v.Lost, v.Failovers = a.core.Applied(), a.core.Lost(), a.core.Failovers()
 	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
 	v.SuspensionAge, v.MayRun = a.core.SuspensionAge(), a.core.MayRun()
+	v.Room, v.VMVersion, v.Owned = a.core.Room(), a.core.VMVersion(), a.core.Owned
 	for _, id := range ids {
 		if m := v.Member(id); m != nil {
 			v.Voters = append(v.Voters, m.Name)

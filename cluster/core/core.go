@@ -26,6 +26,8 @@ type Options struct {
 	Margin time.Duration // the most that clocks may drift apart during a lease
 	// Keep is how many log entries compaction leaves for followers that lag.
 	Keep uint64
+	// LogSize is how many bytes of a snapshot and entries the node's journal holds.
+	LogSize int
 }
 
 // Defaults fills in the options that are zero.
@@ -38,6 +40,9 @@ func (o Options) Defaults() Options {
 	}
 	if o.Keep == 0 {
 		o.Keep = 1000
+	}
+	if o.LogSize == 0 {
+		o.LogSize = DefaultLogSize
 	}
 	return o
 }
@@ -59,6 +64,8 @@ type Core struct {
 	self    []*Message // messages to this node itself
 	names   map[uint64]string
 	changed bool // the leader has to reconcile
+	// vmVersion rises with each change for which AffectsVMs is true, and with each snapshot that replaces the state.
+	vmVersion uint64
 
 	raftState
 	lease      leaseState
@@ -80,6 +87,8 @@ type Output struct {
 	Done     []Done
 	Notices  []Notice
 	Record   *Swap
+
+	Compaction *Compaction
 }
 
 // New returns the core of a node that has started. stored is the content of its disk, nil if the
@@ -87,7 +96,7 @@ type Output struct {
 func New(now Time, o Options, stored *Stored) *Core {
 	c := &Core{
 		o: o.Defaults(), now: now, names: map[uint64]string{}, requests: requests{},
-		vms: localVMs{byKey: map[string]*localVM{}, due: map[string]bool{}, endedEpoch: map[string]uint64{}},
+		vms: localVMs{byKey: map[string]*localVM{}, owned: map[string]bool{}, due: map[string]bool{}, endedEpoch: map[string]uint64{}},
 	}
 	if stored != nil && stored.ID != 0 {
 		c.open(stored)
@@ -154,6 +163,10 @@ func (c *Core) State() *state.State { return c.state }
 
 // Applied returns the index of the last applied log entry.
 func (c *Core) Applied() uint64 { return c.applied }
+
+// VMVersion returns a number that rises whenever the VMs or the inventories of State may have changed, apart from
+// secondaries. It is never 0 while there is a state.
+func (c *Core) VMVersion() uint64 { return c.vmVersion }
 
 // Leader is the name of the leader, or "".
 func (c *Core) Leader() string { return c.nameOf(c.leader) }

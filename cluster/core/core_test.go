@@ -47,8 +47,11 @@ func (a *alone) drain() {
 				a.Halted(a.now, c.VM)
 			}
 		}
+		if x := out.Compaction; x != nil {
+			a.Compacted(a.now, x, x.State.Encode())
+		}
 		a.done = append(a.done, out.Done...)
-		if len(out.Writes)+len(out.Commands) == 0 {
+		if len(out.Writes)+len(out.Commands) == 0 && out.Compaction == nil {
 			return
 		}
 	}

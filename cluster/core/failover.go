@@ -12,7 +12,7 @@ import (
 // assignVMs places the VMs that should run and have no owner, and fails over the VMs of lost nodes.
 // All assignments go into one log entry.
 func (l *leaderState) assignVMs(c *Core) {
-	if l.assigning {
+	if l.assigning || l.lastReview.holds(c, l) {
 		return
 	}
 	var unplaced []*state.VM
@@ -37,6 +37,7 @@ func (l *leaderState) assignVMs(c *Core) {
 	}
 	lost := slices.DeleteFunc(c.state.Names(), func(name string) bool { return !l.failsOver(c, name) || !c.state.Storage.Awaits(name) })
 	if len(moves) == 0 && len(lost) == 0 {
+		l.lastReview = newReview(c, l, len(unplaced) > 0)
 		return
 	}
 	slices.SortFunc(moves, func(a, b state.Move) int { return cmp.Compare(a.VM, b.VM) })

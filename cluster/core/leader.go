@@ -21,6 +21,11 @@ type leaderState struct {
 	assigning bool
 	losingVMs map[string]bool
 
+	lastReview review
+
+	// admitted has the demand for room of each request that is proposed, and not yet applied.
+	admitted map[uint64]int
+
 	// Lease requests wait until a quorum has confirmed that this node still leads.
 	round              uint64
 	confirming, queued []renewal
@@ -64,7 +69,11 @@ type renewal struct {
 }
 
 func newLeaderState(c *Core) *leaderState {
-	return &leaderState{term: c.term, since: c.now, returns: returnWatch{lastOn: c.now, lastMissing: c.now}, peers: map[string]*peer{}, losingVMs: map[string]bool{}, unschedulable: map[string]bool{}, refusals: map[string]*refusals{}}
+	return &leaderState{
+		term: c.term, since: c.now, returns: returnWatch{lastOn: c.now, lastMissing: c.now},
+		peers: map[string]*peer{}, losingVMs: map[string]bool{}, admitted: map[uint64]int{},
+		unschedulable: map[string]bool{}, refusals: map[string]*refusals{},
+	}
 }
 
 func (l *leaderState) peer(name string) *peer {
@@ -181,6 +190,7 @@ func (l *leaderState) grant(c *Core, r renewal) {
 // applied updates the leader's state for an applied change.
 func (l *leaderState) applied(c *Core, change *state.Change) {
 	l.secondaries.applied(change)
+	delete(l.admitted, change.Request)
 	switch {
 	case change.Assign != nil && change.Assign.Term == l.term:
 		l.assigning = false

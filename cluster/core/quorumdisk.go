@@ -186,7 +186,8 @@ func (c *Core) becomeSoleVoter(generation uint64) {
 	c.notice(Notice{Kind: WonTieBreak, Text: "goes on alone: it has won the quorum disk"})
 	last, err := c.log.LastIndex()
 	must(err)
-	s := &Stored{ID: c.id, Generation: generation, Skip: last, Hard: c.hard(), Snapshot: c.snapshot()}
+	s := &Stored{ID: c.id, Generation: generation, Skip: last, Hard: c.hard()}
+	s.Snapshot = &raftpb.Snapshot{Data: c.state.Encode(), Metadata: c.snapshotMetadata()}
 	s.Snapshot.Metadata.ConfState = &raftpb.ConfState{Voters: []uint64{c.id}}
 	if last > c.applied {
 		s.Entries, err = c.log.Entries(c.applied+1, last+1, 1<<62)

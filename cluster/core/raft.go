@@ -22,11 +22,8 @@ type raftState struct {
 	conf        *raftpb.ConfState
 	applied     uint64
 	appliedTerm uint64
-	compacted   uint64
 	applying    bool
-
-	// Bytes of the changes with NVRAM or inventories since the last compaction, and of both in the state then.
-	largeLogged, largeAllowed int
+	compaction  compaction
 
 	pendingReady *raft.Ready // waits for pendingWrite
 	pendingWrite *Write      // not yet durable
@@ -37,7 +34,8 @@ type raftState struct {
 	leaderLostAt Time   // when leader became 0
 	nextTick     Time   // by the core's clock
 	campaignAt   Time   // when to start an election, unless a leader is heard
-	snapshots    map[uint64]Time
+
+	snapshots map[uint64]Time // when the snapshot on its way to each follower counts as lost
 }
 
 // open starts Raft from the stored state.
@@ -54,7 +52,7 @@ func (c *Core) open(s *Stored) {
 		must(c.log.SetHardState(&raftpb.HardState{Term: h.Term, Vote: h.Vote, Commit: new(max(h.GetCommit(), applied))}))
 		c.term = h.GetTerm()
 	}
-	c.compacted, c.snapshots = applied, map[uint64]Time{}
+	c.compaction, c.snapshots = compaction{}, map[uint64]Time{}
 	c.node = c.newNode(applied)
 	c.leader, c.leaderLostAt, c.nextTick = 0, c.now, c.now
 	if s.Snapshot != nil {
@@ -67,10 +65,11 @@ func (c *Core) open(s *Stored) {
 }
 
 func (c *Core) newNode(applied uint64) *raft.RawNode {
+	inFlight := uint64(roomInFlight(c.o.LogSize))
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: c.id, Storage: c.log, Applied: applied, Logger: panicLogger{},
 		ElectionTick: electionTicks, HeartbeatTick: 1,
-		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 64,
+		MaxSizePerMsg: inFlight, MaxInflightMsgs: 64, MaxInflightBytes: inFlight, MaxUncommittedEntriesSize: inFlight,
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true,
 		// Only the leader may decide that a lease has expired, so proposals are never forwarded.
 		DisableProposalForwarding: true,
@@ -116,11 +115,12 @@ func (c *Core) tickRaft() {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.snapshots)) {
-		if c.now-c.snapshots[id] > 10*tickInterval { // lost, or the node is busy with it: sent again either way
+		if c.now > c.snapshots[id] { // lost, or the node is busy with it: sent again either way
 			delete(c.snapshots, id)
 			c.node.ReportSnapshot(id, raft.SnapshotFailure)
 		}
 	}
+	c.compact()
 }
 
 // step passes a message to Raft.
@@ -193,7 +193,6 @@ func (c *Core) written(w *Write) {
 func (c *Core) finishReady(r *raft.Ready) {
 	if !raft.IsEmptySnap(r.Snapshot) {
 		must(c.log.ApplySnapshot(r.Snapshot))
-		c.compacted, c.largeLogged = r.Snapshot.GetMetadata().GetIndex(), 0
 		c.restore(r.Snapshot)
 		if c.node == nil {
 			return // a snapshot of another version
@@ -220,7 +219,7 @@ func (c *Core) finishReady(r *raft.Ready) {
 func (c *Core) sendRaft(m *raftpb.Message) {
 	switch m.GetType() {
 	case raftpb.MsgSnap:
-		c.snapshots[m.GetTo()] = c.now
+		c.snapshots[m.GetTo()] = c.now + snapshotTimeout(m.GetSnapshot())
 	case raftpb.MsgVoteResp:
 		if !m.GetReject() {
 			c.resetElectionTimer()
@@ -278,6 +277,7 @@ func (c *Core) apply(e *raftpb.Entry) {
 		c.lease.newLeader = true
 	}
 	c.applied, c.appliedTerm, c.changed = e.GetIndex(), e.GetTerm(), true
+	c.compaction.logged += len(e.GetData())
 	switch {
 	case e.GetType() == raftpb.EntryConfChangeV2 || e.GetType() == raftpb.EntryConfChange:
 		c.reconfigure(e)
@@ -311,11 +311,12 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 		return
 	}
 	c.state.AddToSum(e.GetData())
-	if change.Report != nil || change.SetNVRAM != nil || change.MoveNVRAM != nil || change.Define != nil && len(change.Define.NVRAM.Content) > 0 {
-		c.largeLogged += len(e.GetData())
+	if change.AffectsVMs() {
+		c.vmVersion++
 	}
-	owners := c.ownersBefore(change)
+	owners, size := c.ownersBefore(change), c.state.SizeOf(change)
 	names, err := c.state.Apply(change, e.GetTerm())
+	c.compaction.stateSize += c.state.SizeOf(change) - size
 	c.noteFailovers(owners, names)
 	c.suspension.follow(c)
 	if h := change.Handover; err == nil && h != nil && h.From == h.To {
@@ -328,28 +329,6 @@ func (c *Core) applyChange(e *raftpb.Entry) {
 		c.lead.applied(c, change)
 	}
 	c.requests.complete(c, change.Request, err)
-}
-
-// leastLargeLogged is how many bytes of changes with NVRAM or inventories the log may always have.
-const leastLargeLogged = 16 << 10
-
-// compact keeps the log short. Guests cause large changes, by their NVRAM, and these never take
-// much more room than the state has for it.
-func (c *Core) compact() {
-	if c.node == nil || c.state == nil {
-		return
-	}
-	large := c.largeLogged > leastLargeLogged && c.largeLogged > c.largeAllowed
-	if !large && c.applied < c.compacted+2*c.o.Keep {
-		return
-	}
-	c.write(&Write{Snapshot: c.snapshot()})
-	c.compacted = c.applied
-	if !large {
-		c.compacted -= c.o.Keep
-	}
-	c.largeLogged, c.largeAllowed = 0, c.state.NVRAMBytes()+c.state.InventoryBytes()
-	must(c.log.Compact(c.compacted))
 }
 
 // halt takes this node out of Raft until an operator intervenes: it has read an entry or a snapshot

@@ -93,7 +93,7 @@ func (l *leaderState) handleProposal(c *Core, data []byte) {
 	if d := change.RemoveMember; d != nil && d.Name == c.o.Name && !l.hasSuccessor(c) {
 		return // a member that has yet to join again could not reach a leader that has left
 	}
-	_ = c.node.Propose(data) // if it is dropped, the member resends it
+	l.admit(c, change, data)
 }
 
 // hasSuccessor reports whether the leader is the last member, or another one is heard and has a

@@ -27,6 +27,9 @@ type secondaryScheduler struct {
 	next     Time
 	pending  []state.SecondaryChange       // proposed, and not yet applied
 	failures map[string]*secondaryFailures // by VM
+
+	vms      []*state.VM // the fault-tolerant ones
+	listedAt uint64      // the Core's vmVersion of vms
 }
 
 // secondaryFailures records the recent failures of one VM's secondaries.
@@ -42,7 +45,10 @@ func (l *leaderState) assignSecondaries(c *Core) {
 		return
 	}
 	q.next = c.now + secondaryInterval
-	for _, x := range q.plan(c.state, l.schedulable, c.now) {
+	if q.listedAt != c.vmVersion {
+		q.vms, q.listedAt = faultTolerantVMs(c.state), c.vmVersion
+	}
+	for _, x := range q.plan(c.state, q.vms, l.schedulable, c.now) {
 		if c.node.Propose((&state.Change{Secondary: &x}).Encode()) == nil {
 			q.pending = append(q.pending, x)
 		}
@@ -66,22 +72,29 @@ func (q *secondaryScheduler) applied(change *state.Change) {
 	}
 }
 
-// plan returns the next change for each VM that needs one.
-func (q *secondaryScheduler) plan(s *state.State, up func(node string) bool, now Time) (all []state.SecondaryChange) {
-	if s.Policy.Shutdown != nil || s.Suspension.Active() {
-		return nil
-	}
-	var vms []*state.VM
+// faultTolerantVMs returns the VMs that ask for a secondary, in the order in which they get room.
+func faultTolerantVMs(s *state.State) (vms []*state.VM) {
 	for _, v := range s.VMs {
-		if v.FaultTolerant && v.On && v.Owner != "" && up(v.Owner) {
+		if v.FaultTolerant {
 			vms = append(vms, v)
 		}
 	}
 	slices.SortFunc(vms, func(a, b *state.VM) int {
 		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(a.Name, b.Name))
 	})
+	return vms
+}
+
+// plan returns the next change for each of the fault-tolerant VMs that needs one.
+func (q *secondaryScheduler) plan(s *state.State, vms []*state.VM, up func(node string) bool, now Time) (all []state.SecondaryChange) {
+	if s.Policy.Shutdown != nil || s.Suspension.Active() {
+		return nil
+	}
 	planner := secondaryPlanner{state: s, up: up}
 	for _, v := range vms {
+		if !v.On || v.Owner == "" || !up(v.Owner) {
+			continue
+		}
 		failed := q.failuresOf(v, now)
 		inBackoff := func(node string) bool { return failed.order[node] != 0 && now < failed.next }
 		if change, _ := planner.next(v, inBackoff, failed.order); change.Op != "" {

@@ -51,7 +51,7 @@ func (p *pairs) report(op state.SecondaryOp, node, why string) {
 // round runs the scheduler, and checks the nodes of db's secondaries.
 func (p *pairs) round(want string) {
 	p.t.Helper()
-	for _, c := range p.q.plan(p.State, p.up, p.now) {
+	for _, c := range p.q.plan(p.State, faultTolerantVMs(p.State), p.up, p.now) {
 		p.apply(c)
 	}
 	var nodes []string
@@ -108,7 +108,7 @@ func TestADrainDropsTheSameSecondaryAsTheLeader(t *testing.T) {
 		p.db.Secondaries = []state.Secondary{{ID: 1, Node: "b", Protected: true}, {ID: 2, Node: "c", Protected: true}}
 		byDrain, _ := PlanSecondary(p.State, p.db, p.up, leaving, nil)
 		require.Equal(t, state.DropSecondary, byDrain.Op)
-		require.Equal(t, p.q.plan(p.State, p.up, p.now), []state.SecondaryChange{byDrain}, "%s is drained", leaving)
+		require.Equal(t, p.q.plan(p.State, faultTolerantVMs(p.State), p.up, p.now), []state.SecondaryChange{byDrain}, "%s is drained", leaving)
 	}
 }
 

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"ringo/cluster/core/state"
@@ -56,29 +55,11 @@ func (s *Stored) Apply(w *Write) {
 		for keep > 0 && s.Entries[keep-1].GetIndex() >= w.Entries[0].GetIndex() {
 			keep--
 		}
-		s.Entries = append(s.Entries[:keep:keep], w.Entries...)
+		if keep < len(s.Entries) { // a copy of s may still have the replaced entries
+			s.Entries = s.Entries[:keep:keep]
+		}
+		s.Entries = append(s.Entries, w.Entries...)
 	}
-}
-
-// raftStorage is the log as Raft reads it: in memory, with a snapshot of the current state for
-// followers that are far behind.
-type raftStorage struct {
-	*raft.MemoryStorage
-	c *Core
-}
-
-// Snapshot implements raft.Storage.
-func (l *raftStorage) Snapshot() (*raftpb.Snapshot, error) {
-	if l.c.applying || l.c.state == nil {
-		return nil, raft.ErrSnapshotTemporarilyUnavailable
-	}
-	return l.c.snapshot(), nil
-}
-
-func (c *Core) snapshot() *raftpb.Snapshot {
-	return &raftpb.Snapshot{Data: c.state.Encode(), Metadata: &raftpb.SnapshotMetadata{
-		ConfState: c.conf, Index: new(c.applied), Term: new(c.appliedTerm),
-	}}
 }
 
 func (c *Core) write(w *Write) {
@@ -98,6 +79,8 @@ func (c *Core) restore(s *raftpb.Snapshot) {
 		return
 	}
 	c.state = read
+	c.vmVersion++
+	c.compaction.restart(s)
 	c.conf = meta.GetConfState()
 	c.applied = meta.GetIndex()
 	c.appliedTerm = meta.GetTerm()

@@ -52,11 +52,21 @@ type localVM struct {
 // localVMs starts and stops the VMs of this node as the cluster state and the lease demand.
 type localVMs struct {
 	byKey      map[string]*localVM
+	owned      map[string]bool   // the keys of the VMs that the state gives to this node
 	due        map[string]bool   // VMs that have yet to be reconciled
 	endedEpoch map[string]uint64 // the last epoch in which each VM was halted or released here
 }
 
 func (c *Core) command(d Command) { c.out.Commands = append(c.out.Commands, d) }
+
+// Owned yields the VMs that State gives to this node, in no order.
+func (c *Core) Owned(yield func(*state.VM) bool) {
+	for key := range c.vms.owned {
+		if c.state != nil && !yield(c.state.VMs[key]) {
+			return
+		}
+	}
+}
 
 // shouldRun reports whether this node should run a VM.
 func (c *Core) shouldRun(v *state.VM) bool { return v != nil && v.On && v.Owner == c.o.Name }
@@ -73,6 +83,11 @@ func (l *localVMs) reconcile(c *Core, key string) {
 		return
 	}
 	v, g := c.state.VMs[key], l.byKey[key]
+	if v != nil && v.Owner == c.o.Name {
+		l.owned[key] = true
+	} else {
+		delete(l.owned, key)
+	}
 	switch {
 	case g == nil && c.shouldRun(v):
 		if !c.Leased() || l.endedEpoch[key] == v.Epoch || c.awaitsReturn() {
@@ -102,12 +117,13 @@ func (l *localVMs) reconcile(c *Core, key string) {
 
 // reconcileAll reconciles every VM, after a snapshot was restored.
 func (l *localVMs) reconcileAll(c *Core) {
+	clear(l.owned)
 	for _, key := range slices.Sorted(maps.Keys(l.byKey)) {
 		l.reconcile(c, key)
 	}
 	for key, v := range c.state.VMs {
 		if v.Owner == c.o.Name {
-			l.due[key] = true
+			l.owned[key], l.due[key] = true, true
 		}
 	}
 }

@@ -21,23 +21,24 @@ import (
 // laterFields are the fields of the log and the state that release 0.3 drops, by what keeps them unset until the
 // upgrade is final. A field stands for all below it.
 var laterFields = map[string]string{
-	"nothing: no change depends on it":     "state.Policy.level",
-	"VMs get no IDs":                       "state.Change.assign-ids state.VM.key catalog.Holder.label",
-	"members report no inventories":        "state.State.inventories state.Change.report state.Change.take-over",
-	"state.Processor.At":                   "state.Processor.nested",
-	"their keys in config/levels":          "state.VM.nested state.VM.faultTolerant state.VM.secondarySite",
-	"only fault-tolerant VMs have them":    "state.Change.secondary state.VM.secondaries state.VM.dropped state.VM.promoted",
-	"suspending HA is refused":             "state.Change.suspend state.State.suspension state.Register.former",
-	"a running VM cannot change its HA":    "state.Change.runs-on",
-	"migration.Options.SharesStorage":      "catalog.Acquire.frozen",
-	"only local pools have them":           "catalog.Grant.Avoid catalog.Update.holder",
-	"encrypted pools are refused":          "catalog.Change.editUnlock catalog.Pool.encryption catalog.Description.key",
-	"evacuations are refused":              "catalog.Change.mark catalog.Change.replaced catalog.LUN.state catalog.LUN.successor catalog.LUN.toMove",
-	"renaming and unsealing are refused":   "catalog.Edit.rename catalog.Edit.unseal",
-	"repairs check the level":              "catalog.Update.placeLeg catalog.Update.keepCopies",
-	"volumes get no checksums":             "catalog.Description.checksums catalog.Update.checksums",
-	"pools are not scrubbed":               "catalog.Change.integrity catalog.Pool.integrity catalog.Update.scrub catalog.Volume.scrub",
-	"damage is not reported to the others": "catalog.Change.damage catalog.LUN.errors catalog.Volume.damaged",
+	"nothing: no change depends on it":       "state.Policy.level state.Member.logSize state.Describe.logSize",
+	"nothing: it is an empty change to them": "state.Change.no-room",
+	"VMs get no IDs":                         "state.Change.assign-ids state.VM.key catalog.Holder.label",
+	"members report no inventories":          "state.State.inventories state.Change.report state.Change.take-over",
+	"state.Processor.At":                     "state.Processor.nested",
+	"their keys in config/levels":            "state.VM.nested state.VM.faultTolerant state.VM.secondarySite",
+	"only fault-tolerant VMs have them":      "state.Change.secondary state.VM.secondaries state.VM.dropped state.VM.promoted",
+	"suspending HA is refused":               "state.Change.suspend state.State.suspension state.Register.former",
+	"a running VM cannot change its HA":      "state.Change.runs-on",
+	"migration.Options.SharesStorage":        "catalog.Acquire.frozen",
+	"only local pools have them":             "catalog.Grant.Avoid catalog.Update.holder",
+	"encrypted pools are refused":            "catalog.Change.editUnlock catalog.Pool.encryption catalog.Description.key",
+	"evacuations are refused":                "catalog.Change.mark catalog.Change.replaced catalog.LUN.state catalog.LUN.successor catalog.LUN.toMove",
+	"renaming and unsealing are refused":     "catalog.Edit.rename catalog.Edit.unseal",
+	"repairs check the level":                "catalog.Update.placeLeg catalog.Update.keepCopies",
+	"volumes get no checksums":               "catalog.Description.checksums catalog.Update.checksums",
+	"pools are not scrubbed":                 "catalog.Change.integrity catalog.Pool.integrity catalog.Update.scrub catalog.Volume.scrub",
+	"damage is not reported to the others":   "catalog.Change.damage catalog.LUN.errors catalog.Volume.damaged",
 }
 
 // fieldSet has names of the form package.Type.jsonName.
@@ -103,6 +104,7 @@ func TestLaterFieldsWaitForTheFinalization(t *testing.T) {
 			found := fieldSet{}
 			require.NoError(t, a.View(func(v agent.View) { found.addUnknown(reflect.ValueOf(v.State), known) }))
 			maps.DeleteFunc(found, func(_ string, set bool) bool { return !set })
+			delete(found, "state.Member.logSize")
 			require.Equal(t, fieldSet{"state.Policy.level": true}, found, when)
 		}
 		a.Node.Config.Store().FollowLevel(release.Level03)

@@ -71,20 +71,25 @@ func (s *session) leaderChanges() []state.Change {
 				}
 			}
 		}
-		renames, awaitsID := map[string]*state.Delete{}, false
-		for name, x := range v.VMs {
-			awaitsID = awaitsID || x.AwaitsID()
-			if d := endOfRename(x, v.VMs[x.Replaces.VM]); d != nil {
-				renames[name] = d
-			}
-		}
-		for _, name := range slices.Sorted(maps.Keys(renames)) {
-			changes = append(changes, state.Change{Delete: renames[name]})
-		}
-		if awaitsID && v.HasIDs() {
-			changes = append(changes, state.Change{AssignIDs: assignIDs(v.State)})
-		}
-		return changes
+		return append(changes, s.derived.unfinished.Of(v, unfinishedChanges)...)
 	})
+	return changes
+}
+
+// unfinishedChanges returns the changes that end renames, and that give IDs to the VMs without one.
+func unfinishedChanges(v agent.View) (changes []state.Change) {
+	renames, awaitsID := map[string]*state.Delete{}, false
+	for name, x := range v.VMs {
+		awaitsID = awaitsID || x.AwaitsID()
+		if d := endOfRename(x, v.VMs[x.Replaces.VM]); d != nil {
+			renames[name] = d
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(renames)) {
+		changes = append(changes, state.Change{Delete: renames[name]})
+	}
+	if awaitsID && v.HasIDs() {
+		changes = append(changes, state.Change{AssignIDs: assignIDs(v.State)})
+	}
 	return changes
 }

@@ -57,7 +57,7 @@ func assignIDs(st *state.State) *state.AssignIDs {
 
 // Renamed implements vm.Cluster.
 func (s *session) Renamed() []vm.Renamed {
-	all, _ := agent.Read(s.agent, func(view agent.View) (all []vm.Renamed) {
+	return derive(s, &s.derived.renamed, func(view agent.View) (all []vm.Renamed) {
 		for _, v := range view.VMs {
 			if len(v.Identity.Former()) > 0 {
 				all = append(all, vm.Renamed{Name: v.Name, Identity: v.Identity})
@@ -72,5 +72,4 @@ func (s *session) Renamed() []vm.Renamed {
 		}
 		return all
 	})
-	return all
 }

@@ -26,8 +26,6 @@ const (
 	nvramReport = time.Minute
 	// maxReport is the size at which a report is sent, and the rest left to the next one.
 	maxReport = 128 << 10
-	// maxInventories bounds the definitions and the NVRAM in all inventories. A smaller log has less room.
-	maxInventories = 4 << 20
 	// reportTimeout is how long a request waits for the report of its change. Without quorum it does not wait at all.
 	reportTimeout = 2 * time.Second
 )
@@ -47,7 +45,6 @@ type reportedVM struct {
 	identity    vmid.Identity
 	at          time.Time
 	sum         uint64
-	bytes       int // of the definition and the NVRAM
 }
 
 // ownInventory is what a report needs of the cluster's state.
@@ -56,7 +53,7 @@ type ownInventory struct {
 	vms  state.Inventory // nil before the first report
 	// elsewhere has the taken VMs of which the cluster has another copy.
 	elsewhere map[vmid.ID]bool
-	used      int // see state.InventoryBytes; set only if an entry is partial
+	room      int // the bytes by which the state may grow
 }
 
 // keepInventory reports each change of the node's VMs until ctx ends.
@@ -109,13 +106,10 @@ func (s *session) ownInventory() (ownInventory, bool) {
 		if !v.Leased || !v.HasIDs() || v.Members[self] == nil {
 			return nil
 		}
-		x := &ownInventory{boot: v.Members[self].Boot, vms: v.Inventories[self], elsewhere: map[vmid.ID]bool{}}
+		x := &ownInventory{boot: v.Members[self].Boot, vms: v.Inventories[self], elsewhere: map[vmid.ID]bool{}, room: v.Room.Free()}
 		for id, entry := range x.vms {
 			if entry.Taken.By != "" {
 				x.elsewhere[id] = v.HasElsewhere(id, self)
-			}
-			if entry.Partial && x.used == 0 {
-				x.used = v.InventoryBytes()
 			}
 		}
 		return x
@@ -157,7 +151,7 @@ func (s *session) report(ctx context.Context) error {
 // nextReport returns the differences between the node's VMs and its inventory, up to about maxReport bytes.
 func (s *session) nextReport(known ownInventory) *state.Report {
 	n := s.m.c.Node
-	r := &state.Report{Node: s.m.Self(), Boot: known.boot, Room: min(maxInventories, int(s.volume.log.Info().Size/nvramShare))}
+	r := &state.Report{Node: s.m.Self(), Boot: known.boot}
 	sums, present, size := map[*vm.VM]reportedVM{}, map[vmid.ID]bool{}, 0
 	for _, v := range n.VMs.Local() {
 		id := v.ID()
@@ -168,10 +162,7 @@ func (s *session) nextReport(known ownInventory) *state.Report {
 		last, stored := s.reporter.sums[v], known.vms[id]
 		sums[v] = last
 		current := last.now == v.Definition() && last.latest == v.Latest() && last.identity == v.Identity() && time.Since(last.at) < nvramReport
-		// A partial entry is outdated as soon as the whole one fits.
-		matches := func(x reportedVM) bool {
-			return stored != nil && stored.Sum == x.sum && !stored.Forgotten && (!stored.Partial || known.used+size+x.bytes > r.Room)
-		}
+		matches := func(x reportedVM) bool { return stored != nil && stored.Sum == x.sum && !stored.Forgotten }
 		if size > maxReport || stored != nil && stored.Taken.By != "" || current && matches(last) {
 			continue
 		}
@@ -180,11 +171,13 @@ func (s *session) nextReport(known ownInventory) *state.Report {
 		if !ok { // it is being renamed or deleted, and the node's VMs change again in a moment
 			continue
 		}
-		next.sum, next.bytes = entry.Sum, len(entry.Definition)+len(entry.NVRAM)
+		next.sum = entry.Sum
 		sums[v] = next
-		if !matches(next) {
+		// The leader has the last word on the room, so a partial entry is tried again only once in nvramReport.
+		bytes := len(entry.Definition) + len(entry.NVRAM) + 256
+		if !matches(next) || stored.Partial && size+bytes <= known.room {
 			r.Put = append(r.Put, entry)
-			size += next.bytes + 256
+			size += bytes
 		}
 	}
 	s.reporter.sums = sums
@@ -220,18 +213,25 @@ func (s *session) entryOf(v reportedVM) (entry state.LocalVM, ok bool) {
 	return entry, true
 }
 
-// Inventories returns the VMs without HA of each other member that has reported them, sorted by name.
+// Inventories returns the VMs without HA of each other member that has reported them, sorted by name. The caller must
+// not change the result.
 func (m *Member) Inventories() map[string][]*state.LocalVM {
-	all, _ := Read(m, func(v agent.View) map[string][]*state.LocalVM {
+	if s := m.session(); s != nil {
+		return s.inventories()
+	}
+	return nil
+}
+
+func (s *session) inventories() map[string][]*state.LocalVM {
+	return derive(s, &s.derived.inventories, func(v agent.View) map[string][]*state.LocalVM {
 		all := map[string][]*state.LocalVM{}
 		for node := range v.Inventories {
-			if node != m.Self() {
+			if node != s.m.Self() {
 				all[node] = v.LocalVMs(node)
 			}
 		}
 		return all
 	})
-	return all
 }
 
 // HasLocal reports whether this node's settings have the VM with an ID.
@@ -267,9 +267,9 @@ func (s *session) inventoryProblems() []health.Problem {
 
 // namesakeProblems reports each VM of this node whose name another VM of the cluster has too.
 func (s *session) namesakeProblems() []health.Problem {
-	self := s.m.Self()
+	find := func(view agent.View) []state.Namesake { return view.Namesakes(s.m.Self()) }
 	all, _ := agent.Read(s.agent, func(view agent.View) (all []health.Problem) {
-		for _, n := range view.Namesakes(self) {
+		for _, n := range s.derived.namesakes.Of(view, find) {
 			other := "an HA VM"
 			if n.Node != "" {
 				other = "a VM of the node " + n.Node

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
+	"ringo/cluster/agent/journal"
 	"ringo/node"
 	"ringo/node/storage"
 	"ringo/storage/block"
@@ -20,12 +22,14 @@ import (
 
 const (
 	// Volume is the name of the log volume, in one of the node's pools.
-	Volume = "cluster-log"
+	Volume = storage.LogVolume
 	// bootstrapSize is the part of the volume for the bootstrap config; the Raft log has the rest.
 	bootstrapSize = 64 << 10
-	// In a small pool the volume takes a share of the free space.
+	// The volume's size at its creation. In a small pool it takes a share of the free space, and so does its growth.
 	maxSize, minSize = 32 << 20, 512 << 10
 	shareOfPool      = 4
+	// resizeTimeout is how long a local pool may take to give the open volume its new size.
+	resizeTimeout = 5 * time.Second
 )
 
 var (
@@ -61,18 +65,46 @@ func openLogVolume(p storage.Store, store func(block.Disk) (*state.Store, error)
 		return nil, err
 	}
 	x := &logVolume{pool: p, volume: v}
-	ahead := qos.Priority(v) // of guest I/O on the same disk
-	head, err := part.New(ahead, 0, bootstrapSize)
+	head, err := x.part(0, bootstrapSize)
 	if err == nil {
 		x.store, err = store(head)
 	}
 	if err == nil {
-		x.log, err = part.New(ahead, bootstrapSize, v.Info().Size-bootstrapSize)
+		x.log, err = x.logPart()
 	}
 	if err != nil {
 		return nil, errors.Join(err, v.Close())
 	}
 	return x, nil
+}
+
+// part returns a part of the volume. Its requests go ahead of the guests' on the same disk.
+func (x *logVolume) part(start, size uint64) (block.Disk, error) {
+	return part.New(qos.Priority(x.volume), start, size)
+}
+
+func (x *logVolume) logPart() (block.Disk, error) {
+	return x.part(bootstrapSize, x.volume.Info().Size-bootstrapSize)
+}
+
+// enlarge implements journal.Enlarge.
+func (x *logVolume) enlarge(size uint64) (block.Disk, error) {
+	was, size := x.volume.Info().Size, size+bootstrapSize
+	if _, free := x.pool.Space(); size > was && size-was > free/shareOfPool {
+		return nil, fmt.Errorf("%w: its pool has %d MiB free", journal.ErrFull, free>>20)
+	}
+	if err := x.pool.ResizeKeeping(Volume, size); err != nil {
+		return nil, err
+	}
+	for began := time.Now(); x.volume.Info().Size < size; time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > resizeTimeout {
+			return nil, fmt.Errorf("volume %s has not got its new size", Volume)
+		}
+	}
+	if err := allocate(x.volume, was); err != nil {
+		return nil, err
+	}
+	return x.logPart()
 }
 
 // ownPools lists the pools of ringo.yaml that can be used, in its order. The node has logged why the others cannot.
@@ -157,17 +189,21 @@ func preallocate(p storage.Store, size uint64) error {
 	if err != nil {
 		return err
 	}
-	zeros := make([]byte, minSize)
-	for at := uint64(0); at < size && err == nil; at += minSize {
-		err = block.WriteAt(v, zeros, at)
-	}
-	if err == nil {
-		err = block.Sync(v)
-	}
-	if err = errors.Join(err, v.Close()); err != nil {
+	if err = errors.Join(allocate(v, 0), v.Close()); err != nil {
 		err = errors.Join(err, p.Delete(Volume))
 	}
 	return err
+}
+
+// allocate writes zeros to a volume from an offset on.
+func allocate(v block.Disk, from uint64) error {
+	zeros, size := make([]byte, minSize), v.Info().Size
+	for at := from; at < size; at += minSize {
+		if err := block.WriteAt(v, zeros[:min(size-at, minSize)], at); err != nil {
+			return err
+		}
+	}
+	return block.Sync(v)
 }
 
 // read loads the bootstrap config.

@@ -14,13 +14,8 @@ import (
 	"ringo/node/vm"
 )
 
-const (
-	// nvramTimeout is how long the cluster may take to store a VM's NVRAM.
-	nvramTimeout = 5 * time.Second
-	// nvramShare is the part of the log volume that all NVRAM may take. Each half of the log has it
-	// in the state, in changes since, and in changes under way, all in base64.
-	nvramShare = 10
-)
+// nvramTimeout is how long the cluster may take to store a VM's NVRAM.
+const nvramTimeout = 5 * time.Second
 
 // ErrEarlierVersion says that a member has to be updated first.
 var ErrEarlierVersion = errcode.EarlierVersion.New("an earlier version of Ringo", "update all nodes and witnesses first")
@@ -36,18 +31,9 @@ func (s *session) checkUpgraded() error {
 	return nil
 }
 
-// proposeNVRAM proposes a change that gives a VM this NVRAM, if the members can keep it. The check
-// is no part of the change, since their logs differ in size.
-func (s *session) proposeNVRAM(ctx context.Context, key string, content []byte, c state.Change) error {
-	select {
-	case s.nvramTurn <- struct{}{}:
-		defer func() { <-s.nvramTurn }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	room := int(s.volume.log.Info().Size / nvramShare)
-	full, _ := agent.Read(s.agent, func(v agent.View) error { return v.CheckNVRAMRoom(key, len(content), room) })
-	if err := cmp.Or(vm.CheckNVRAM(content), s.checkUpgraded(), full); err != nil {
+// proposeNVRAM proposes a change that gives a VM this NVRAM, if the members can keep it.
+func (s *session) proposeNVRAM(ctx context.Context, content []byte, c state.Change) error {
+	if err := cmp.Or(vm.CheckNVRAM(content), s.checkUpgraded()); err != nil {
 		return err
 	}
 	return s.agent.Propose(ctx, c)

@@ -54,11 +54,14 @@ func (m *Member) claimNVRAM(v *state.VM) {
 // renameUnclaimedNVRAM renames unclaimed NVRAM volumes whose name belongs to an HA VM that already has its own NVRAM.
 // It searches the pools of that VM's disks. Otherwise the VM could not create its volume, and the next adoption would
 // give it the stale one.
-func (s *session) renameUnclaimedNVRAM(vms []*state.VM, disks map[string][]*catalog.Volume) {
+func (s *session) renameUnclaimedNVRAM(pools *catalog.State, vms []*state.VM, disks map[string][]*catalog.Volume) {
 	unclaimed := map[string]map[string]catalog.ID{}
 	for _, v := range vms {
 		name := v.Name
 		for _, disk := range disks[v.Key()] {
+			if named := pools.Find(disk.Pool, clusterpool.NVRAMName(name)); named == nil || named.ID == v.NVRAM.Volume {
+				continue
+			}
 			if unclaimed[disk.Pool] == nil {
 				unclaimed[disk.Pool] = s.m.UnclaimedNVRAM(disk.Pool)
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/cluster/agent"
@@ -39,37 +40,32 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 		type review struct {
 			known   bool
 			settled bool
-			vms     []*state.VM
+			leads   bool
+			vms     nvramVMs
 		}
 		now, _ := agent.Read(s.agent, func(view agent.View) (r review) {
 			r.known, r.settled = feature.observe(view.State)
-			for _, v := range view.VMs {
-				if v.Replaces.VM == "" && (v.NVRAM.Volume != 0 || len(v.Volumes) > 0 && len(v.NVRAM.Content) > 0) {
-					r.vms = append(r.vms, new(*v))
-				}
-			}
+			r.leads, r.vms = view.Leader == s.m.Self(), s.derived.nvrams.Of(view, s.nvramVMsOf)
 			return r
 		})
-		vms := now.vms
-		begun := slices.ContainsFunc(vms, func(v *state.VM) bool { return v.NVRAM.Volume != 0 })
+		vms := now.vms.own
+		if now.leads {
+			vms = slices.Concat(vms, now.vms.ownerless)
+		}
 		if !now.known || len(vms) == 0 {
 			continue
 		}
-		slices.SortFunc(vms, func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) })
 		maps.DeleteFunc(failed, func(_ string, at time.Time) bool { return time.Since(at) > nvramRetry })
-		volumes, leads := s.pools.State().Volumes, s.Leads()
-		disks := s.disksOfVMs(volumes)
-		if leads {
-			s.renameUnclaimedNVRAM(vms, disks)
-		}
-		if !begun && (!now.settled || s.m.level() < release.Level03) {
+		pools := s.pools.State()
+		volumes, disks := pools.Volumes, s.disksOfVMs(pools, vms)
+		s.renameUnclaimedNVRAM(pools, vms, disks)
+		if !now.vms.begun && (!now.settled || s.m.level() < release.Level03) {
 			continue
 		}
 		for _, v := range vms {
 			var err error
 			key, owns := v.Key(), v.Owner == s.m.Self()
 			switch volume := volumes[v.NVRAM.Volume]; {
-			case !owns && (v.Owner != "" || !leads):
 			case !failed[key].IsZero() || ctx.Err() != nil:
 			case v.NVRAM.Volume == 0:
 				if len(disks[key]) > 0 && nvram.HasFirmwareState(v.NVRAM.Content) {
@@ -87,26 +83,49 @@ func (s *session) placeNVRAMs(ctx context.Context) {
 	}
 }
 
-// disksOfVMs returns the cluster volumes that each HA VM writes to, by its key, those with the most copies first.
-func (s *session) disksOfVMs(volumes map[catalog.ID]*catalog.Volume) map[string][]*catalog.Volume {
+// nvramVMs has copies of the VMs whose NVRAM is on a volume or may move to one, sorted by name.
+type nvramVMs struct {
+	own, ownerless []*state.VM
+	begun          bool // some VM of the cluster has its NVRAM on a volume
+}
+
+func (s *session) nvramVMsOf(view agent.View) (all nvramVMs) {
+	for _, v := range view.VMs {
+		if v.Replaces.VM != "" || v.NVRAM.Volume == 0 && (len(v.Volumes) == 0 || len(v.NVRAM.Content) == 0) {
+			continue
+		}
+		all.begun = all.begun || v.NVRAM.Volume != 0
+		switch v.Owner {
+		case s.m.Self():
+			all.own = append(all.own, new(*v))
+		case "":
+			all.ownerless = append(all.ownerless, new(*v))
+		}
+	}
+	byName := func(a, b *state.VM) int { return cmp.Compare(a.Name, b.Name) }
+	slices.SortFunc(all.own, byName)
+	slices.SortFunc(all.ownerless, byName)
+	return all
+}
+
+// disksOfVMs returns the cluster volumes that some HA VMs write to, by the VM's key, those with the most copies first.
+func (s *session) disksOfVMs(pools *catalog.State, vms []*state.VM) map[string][]*catalog.Volume {
 	s.redefining.Lock()
 	s.stampDefinitions()
 	written := s.writers.written
 	s.redefining.Unlock()
-	byName, disks := map[string]*catalog.Volume{}, map[string][]*catalog.Volume{}
-	for _, v := range volumes {
-		if v.Listed() && !v.Incomplete {
-			byName[v.FullName()] = v
-		}
-	}
-	for vm, names := range written {
-		for _, name := range names {
-			if v := byName[name]; v != nil {
-				disks[vm] = append(disks[vm], v)
+	disks := map[string][]*catalog.Volume{}
+	for _, vm := range vms {
+		var found []*catalog.Volume
+		for _, full := range written[vm.Key()] {
+			pool, name, _ := strings.Cut(full, "/")
+			if v := pools.Find(pool, name); v != nil && !v.Incomplete {
+				found = append(found, v)
 			}
 		}
-		disks[vm] = preferEncrypted(disks[vm])
-		slices.SortStableFunc(disks[vm], func(a, b *catalog.Volume) int { return b.Copies - a.Copies })
+		found = preferEncrypted(found)
+		slices.SortStableFunc(found, func(a, b *catalog.Volume) int { return b.Copies - a.Copies })
+		disks[vm.Key()] = found
 	}
 	return disks
 }
@@ -200,5 +219,5 @@ func (s *session) replaceVolume(ctx context.Context, key string, v *catalog.Volu
 	}
 	ctx, cancel := context.WithTimeout(ctx, nvramTimeout)
 	defer cancel()
-	return s.proposeNVRAM(ctx, key, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: key, From: v.ID, Starts: v.Starts, Content: content}})
+	return s.proposeNVRAM(ctx, content, state.Change{MoveNVRAM: &state.MoveNVRAM{VM: key, From: v.ID, Starts: v.Starts, Content: content}})
 }

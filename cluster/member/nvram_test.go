@@ -154,15 +154,15 @@ func TestProtectedVMsCannotFillTheLog(t *testing.T) {
 			})
 		}
 		require.ErrorContains(t, define("large", 65<<10), "at most 64")
+		startDesk(t, a)
 		var err error
-		for i := 0; i < 10 && err == nil; i++ {
+		for i := 0; err == nil; i++ {
 			err = define(fmt.Sprint("vm", i), 40<<10)
 		}
 		require.ErrorIs(t, err, state.ErrFull)
-		startDesk(t, a)
 		program(t, a, 50<<10)
 		time.Sleep(2 * time.Second)
-		require.Contains(t, a.Node.Problems()[0].Text, "the NVRAM of all HA VMs may take")
+		require.Contains(t, a.Node.Problems()[0].Text, "the cluster's state takes")
 		for range 30 { // an edit does not repeat the NVRAM
 			require.NoError(t, a.Define(t.Context(), *a.VM("vm0")))
 		}

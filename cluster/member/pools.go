@@ -27,7 +27,7 @@ func (s *session) startPools(cluster uint64) {
 	n := s.m.c.Node
 	s.pools = clusterpool.NewManager(clusterpool.Env{
 		Node: s.m.Self(), Site: n.Config.Node().Site, Cluster: cluster, Log: poolLog{s.agent.Storage(), s},
-		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty,
+		Open: s.openPoolLUN, Dial: s.links.OpenStream, CheckEmpty: hostdisk.CheckEmpty, CheckRoom: s.checkRoomForVolume,
 		ResyncRate:          func() uint64 { return n.Config.Node().ResyncBytes() },
 		KnowsBadRanges:      func() bool { return s.m.Allows(release.Level03) },
 		KnowsPartialExtents: func() bool { return s.partialExtents.Load() && s.m.level() >= release.Level03 },

@@ -27,7 +27,7 @@ func (m *Member) Problems() (all []health.Problem) {
 	case s.agent.LogFails():
 		all = append(all, health.Criticalf(health.Membership, "", "the cluster's log cannot be written on this node, which takes no part until it can"))
 	}
-	all = slices.Concat(all, s.inventoryProblems(), s.namesakeProblems())
+	all = slices.Concat(all, s.roomProblems(), s.inventoryProblems(), s.namesakeProblems())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, text := range s.siteProblems {

@@ -11,10 +11,8 @@ func (s *session) syncDefinitions() {
 	defer s.redefining.Unlock()
 	s.stampDefinitions()
 	mine, _ := agent.Read(s.agent, func(v agent.View) (mine []state.VM) {
-		for _, x := range v.VMs {
-			if x.Owner == s.m.Self() {
-				mine = append(mine, *x)
-			}
+		for x := range v.Owned {
+			mine = append(mine, *x)
 		}
 		return mine
 	})

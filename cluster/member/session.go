@@ -45,10 +45,11 @@ type session struct {
 	work       sync.WaitGroup
 	joining    atomic.Bool // from Join until twinWatch has seen a lease
 
-	redefining   oplock.Mutex  // so that a VM does not get an older definition after a newer one
-	writers      writerIndex   // redefining protects it
-	nvramTurn    chan struct{} // holds a token while NVRAM is proposed
+	redefining   oplock.Mutex // so that a VM does not get an older definition after a newer one
+	writers      writerIndex  // redefining protects it
 	peeks        nvramPeeks
+	derived      derived
+	labels       labelCache
 	reporter     reporter
 	transferring oplock.Mutex // held while a store.Transfer is worked on
 	admitting    oplock.Mutex // so that the changes of this node do not overtake each other; see admit
@@ -82,7 +83,6 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	}
 	s := &session{m: m, volume: x, bootstrap: k, leasedAt: time.Now(), armedAt: time.Now(), cpu: m.Offer(), book: link.NewAddressBook(strconv.Itoa(Port), k.Members)}
 	log := m.c.Node.Log
-	s.nvramTurn = make(chan struct{}, 1)
 	s.host = newHost(m.c.Node, m.Self(), s.releaseVM, s.baseline)
 	var sessionCtx context.Context
 	sessionCtx, s.cancel = context.WithCancel(context.Background())
@@ -116,7 +116,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.links = link.New(c)
 	s.agent = agent.New(agent.Config{
 		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
-		Journal: j, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
+		Journal: j, Enlarge: x.enlarge, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
 		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial, Changed: m.changed.Notify,
 	})
 	s.startPools(k.Cluster)
@@ -124,7 +124,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.host.cluster = s.agent
 	s.host.takeOver = s.ft.TakeOver
 	s.host.proposeNVRAM = func(ctx context.Context, n *state.SetNVRAM) error {
-		return s.proposeNVRAM(ctx, n.VM, n.Content, state.Change{SetNVRAM: n})
+		return s.proposeNVRAM(ctx, n.Content, state.Change{SetNVRAM: n})
 	}
 	m.c.Node.HA.SetCluster(s)
 	m.c.Node.Migrations.SetSecondaries(s.ft)

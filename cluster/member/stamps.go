@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
 	"ringo/internal/yamltext"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/slab"
@@ -16,30 +17,46 @@ type writerIndex struct {
 	vms      map[string]clusterpool.Definition
 	written  map[string][]string // by the VM's key
 	byVolume map[string]clusterpool.Definition
+	version  uint64 // the agent.View.VMVersion of vms
 }
 
 // stampDefinitions has the headers of the cluster volumes follow the definitions of their VMs. The caller
 // holds redefining.
 func (s *session) stampDefinitions() {
 	type definitions struct {
-		index uint64
-		vms   map[string]clusterpool.Definition
+		index   uint64
+		version uint64
+		vms     map[string]clusterpool.Definition // nil if no VM has changed
 	}
+	stamped := s.writers.version
 	now, _ := agent.Read(s.agent, func(v agent.View) *definitions {
-		if v.Storage == nil {
+		switch {
+		case v.Storage == nil:
 			return nil
+		case v.VMVersion == stamped:
+			return &definitions{index: v.Index}
 		}
-		vms := map[string]clusterpool.Definition{}
-		for key, x := range v.VMs {
-			if len(x.Volumes) > 0 && x.Replaces.VM == "" {
-				vms[key] = clusterpool.Definition{Text: x.Definition, Identity: string(x.Identity.Shortened(slab.MaxIdentity))}
-			}
-		}
-		return &definitions{v.Index, vms}
+		return &definitions{v.Index, v.VMVersion, definitionsOf(v.State)}
 	})
-	if now != nil {
+	switch {
+	case now == nil:
+	case now.vms == nil:
+		s.pools.ConfirmDefinitions(now.index)
+	default:
 		s.pools.SetDefinitions(now.index, s.writers.update(now.vms))
+		s.writers.version = now.version
 	}
+}
+
+// definitionsOf returns the definitions of the VMs that have cluster volumes, by key.
+func definitionsOf(st *state.State) map[string]clusterpool.Definition {
+	vms := make(map[string]clusterpool.Definition, len(st.VMs))
+	for key, x := range st.VMs {
+		if len(x.Volumes) > 0 && x.Replaces.VM == "" {
+			vms[key] = clusterpool.Definition{Text: x.Definition, Identity: string(x.Identity.Shortened(slab.MaxIdentity))}
+		}
+	}
+	return vms
 }
 
 // update returns the definitions by volume.
@@ -47,7 +64,7 @@ func (w *writerIndex) update(vms map[string]clusterpool.Definition) map[string]c
 	if w.byVolume != nil && maps.Equal(w.vms, vms) {
 		return w.byVolume
 	}
-	next := writerIndex{vms, map[string][]string{}, map[string]clusterpool.Definition{}}
+	next := writerIndex{vms: vms, written: map[string][]string{}, byVolume: map[string]clusterpool.Definition{}}
 	for _, name := range slices.Sorted(maps.Keys(vms)) {
 		next.written[name] = w.written[name]
 		if w.vms[name] != vms[name] {

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -145,7 +144,7 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 		if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); !gains && len(v.NVRAM.Content) == 0 {
 			return s.agent.Propose(ctx, change)
 		}
-		if err := s.proposeNVRAM(ctx, v.Key(), v.NVRAM.Content, change); err != nil {
+		if err := s.proposeNVRAM(ctx, v.NVRAM.Content, change); err != nil {
 			return fmt.Errorf("VM %s, which has UEFI variables or other NVRAM: %w", v.Name, err)
 		}
 		return nil
@@ -404,13 +403,4 @@ func (m *Member) propose(ctx context.Context, c state.Change) error {
 		return ErrNoCluster
 	}
 	return s.agent.Propose(ctx, c)
-}
-
-// IsTemplate reports whether an HA VM is a template. v may be nil.
-func (m *Member) IsTemplate(v *state.VM) bool {
-	if v == nil || !strings.Contains(v.Definition, "template") { // saves parsing most
-		return false
-	}
-	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
-	return err == nil && d.Template
 }

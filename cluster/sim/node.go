@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -214,7 +215,21 @@ func (n *node) dispatch() {
 	if r := out.Record; r != nil {
 		s.swap(n, r)
 	}
+	if x := out.Compaction; x != nil {
+		n.encode(x)
+	}
 	s.check.checkAgreement(n)
+}
+
+// encode answers a compaction after a while, in which the state goes on changing.
+func (n *node) encode(x *core.Compaction) {
+	s, boot, then := n.sim, n.boot, x.State.Encode()
+	s.after(s.between(50*time.Microsecond, 200*time.Millisecond), func() {
+		if !bytes.Equal(x.State.Encode(), then) {
+			s.fail("a later change has altered the copy of the state that %s compacts", n.name)
+		}
+		n.post(boot, func(now core.Time) { n.core.Compacted(now, x, then) })
+	})
 }
 
 // flush writes to the disk, one after the other.

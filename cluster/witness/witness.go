@@ -24,6 +24,7 @@ import (
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
 	"ringo/cluster/keyupdate"
+	"ringo/storage/block"
 	"ringo/storage/file"
 )
 
@@ -96,7 +97,7 @@ func (k *Bootstrap) Save(folder string) error {
 
 // Run votes until ctx ends.
 func Run(ctx context.Context, c Config, k *Bootstrap) error {
-	disk, err := file.Open(filepath.Join(c.Folder, logFile), logSize)
+	disk, err := openLog(filepath.Join(c.Folder, logFile))
 	if err != nil {
 		return err
 	}
@@ -140,11 +141,21 @@ func Run(ctx context.Context, c Config, k *Bootstrap) error {
 	a = agent.New(agent.Config{
 		Core:    core.Options{Name: c.Keys.Name, Peers: slices.Sorted(maps.Keys(k.Members))},
 		Journal: j, Host: host{}, Site: k.Site, Send: links.Send, Notice: func(n core.Notice) { c.Log("%v", n) },
+		Enlarge: func(size uint64) (block.Disk, error) { return disk.Resized(size) },
 	})
 	a.Start()
 	defer a.Close()
 	go func() { _ = links.Serve(c.Listen) }() // it ends with links
 	return trackMembers(ctx, c, k, a, book)
+}
+
+// openLog opens the journal's file, which keeps the size to which it has grown.
+func openLog(name string) (*file.Disk, error) {
+	size := uint64(logSize)
+	if info, err := os.Stat(name); err == nil {
+		size = max(size, uint64(info.Size()))
+	}
+	return file.Open(name, size)
 }
 
 // dialFrom connects from the address at which the witness listens. Members take a connection's source for

@@ -80,7 +80,7 @@ func (m *Manager) Create(full string, size uint64, copies int) error {
 
 // Resize changes a volume's size. Only a plain pool keeps a copy in the trash before a shrink.
 func (m *Manager) Resize(full string, size uint64, pre version.Precondition) error {
-	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full)); err != nil {
+	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full), m.checkNotLog(full)); err != nil {
 		return err
 	}
 	if err := m.node.Hibernation.CheckNotSaved(full, "resize the volume "+full); err != nil {
@@ -106,6 +106,14 @@ func (m *Manager) ReplicaOf(full string) string {
 func (m *Manager) checkNoReplica(full string) error {
 	if replica := m.ReplicaOf(full); replica != "" {
 		return errcode.Conflict.Suggest("the volume "+full+" belongs to the replica "+replica, remedy.DeleteReplica)
+	}
+	return nil
+}
+
+// checkNotLog refuses to resize the cluster's log. Its format depends on its size, so the node would lose it.
+func (m *Manager) checkNotLog(full string) error {
+	if _, name, _ := strings.Cut(full, "/"); name == storage.LogVolume && m.node.Pools.Cluster() != nil && m.node.Pools.ClusterPool(full) == nil {
+		return errcode.Conflict.New("the volume "+full+" has the cluster's log, which grows by itself while its pool has room", "")
 	}
 	return nil
 }
@@ -266,7 +274,7 @@ func (m *Manager) Vacant(full string) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == name }) {
+	if _, exists := p.Stat(name); exists {
 		return errcode.Conflict.New(pool.ErrExists.Error()+": "+log.Printable(full), "choose another name, or delete the volume first")
 	}
 	return nil

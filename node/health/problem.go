@@ -55,6 +55,9 @@ func (p Problem) OfCluster() Problem {
 	return p
 }
 
+// NearLimit reports whether so much of a limit is in use that a problem of the kind Limit is due.
+func NearLimit[N ~int | ~uint64](used, limit N) bool { return used > limit-limit/5 }
+
 // Kind is the label of a problem in metrics and alerts.
 type Kind string
 
@@ -85,6 +88,7 @@ const (
 	Sites           Kind = "sites"             // the cluster would not survive the loss of a site
 	Threshold       Kind = "threshold"         // a load exceeds an alert rule
 	GuestFileSystem Kind = "guest-file-system" // a file system in a guest is more than 95 % full
+	Limit           Kind = "limit"             // over 80 % of a limit is in use, such as the room for the cluster's state
 	HostMemory      Kind = "host-memory"       // Ringo's own memory is near its limit
 	NVRAM           Kind = "nvram"             // a VM's UEFI variables cannot be stored
 	MemoryShort     Kind = "memory-short"      // dynamic VMs need nearly all memory of the node, or more

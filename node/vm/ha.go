@@ -55,6 +55,8 @@ type Cluster interface {
 	// GuardArrival begins the migration of a local VM from another node. The function that it returns says why the VM
 	// must not run here after all.
 	GuardArrival(id vmid.ID, from string) (check func() error)
+	// Unowned names the HA VMs that are on no node.
+	Unowned() []string
 	// HasLostCopy reports whether a VM was recovered from another member that may still have its own copy.
 	HasLostCopy(id vmid.ID) bool
 	// Remote returns the VMs without HA of the other members, as they have last reported them.

@@ -46,6 +46,14 @@ func (h *HA) Leads() bool {
 	return c != nil && c.Leads()
 }
 
+// Unowned names the HA VMs that are on no node, if this node is responsible for them.
+func (h *HA) Unowned() []string {
+	if c := h.member(); c != nil && c.Leads() {
+		return slices.Clone(c.Unowned())
+	}
+	return nil
+}
+
 // IsTwin reports whether a local VM is a twin, outside a transfer.
 func (v *VM) IsTwin() bool {
 	if v.IsHA() || v.manager.ha.member() == nil || v.manager.checkTransfer(v.Name()) != nil {

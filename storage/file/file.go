@@ -29,6 +29,14 @@ func Open(name string, size uint64) (*Disk, error) {
 	return New(f, size), nil
 }
 
+// Resized gives the file another size, durably, and returns a disk of that size. Both disks share the open file.
+func (d *Disk) Resized(size uint64) (*Disk, error) {
+	if err := d.f.Truncate(int64(size)); err != nil {
+		return nil, err
+	}
+	return New(d.f, size), d.f.Sync()
+}
+
 // Info implements block.Disk.
 func (d *Disk) Info() block.Info { return block.Info{Size: d.size, Sector: 512} }
 

@@ -38,13 +38,15 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Journal is an open journal. Any goroutine may use it.
 type Journal struct {
-	disk block.Disk
 	salt uint64 // in all records, so that user data in a definition is never taken for a record
 
 	mu     oplock.Mutex // protects the fields below; held during disk I/O
+	disk   block.Disk
 	stored core.Stored
 	position
 	failed error
+	// growing repeats an enlargement whose outcome is unknown. Until then, nobody knows where the second half lies.
+	growing func() error
 }
 
 // position is where the next record goes.
@@ -199,29 +201,55 @@ func (j *Journal) Stored() *core.Stored {
 	return &j.stored
 }
 
-// Append makes writes durable. After an error the content of the disk is unknown, so the journal
-// refuses writes until Retry has succeeded.
+// Append makes writes durable. After ErrFull the journal is unchanged. After any other error the content of the disk is
+// unknown, and the writes are durable once Retry or a later Append has succeeded.
 func (j *Journal) Append(writes ...*core.Write) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.failed != nil {
-		return j.failed
-	}
-	var e encoder
+	next := j.stored
 	for _, w := range writes {
-		e.write(w)
-		j.stored.Apply(w)
+		next.Apply(w)
 	}
-	r := j.record(j.generation, j.sequence, e)
-	if j.at+uint64(len(r)) > j.halfSize() {
-		j.failed = j.switchHalf()
-		return j.failed
+	r := j.recordOf(writes)
+	if r == nil || j.failed != nil {
+		return j.rewrite(next)
 	}
+	j.stored = next
 	if j.failed = j.writeSync(r, j.start(j.generation)+j.at); j.failed == nil {
 		j.sequence++
 		j.at += uint64(len(r))
 	}
 	return j.failed
+}
+
+// recordOf returns the record for some writes, or nil if they should begin the other half. A large snapshot does so even
+// if it would fit, since it would have to be copied there soon.
+func (j *Journal) recordOf(writes []*core.Write) []byte {
+	var e encoder
+	for _, w := range writes {
+		if uint64(len(w.Snapshot.GetData())) > j.halfSize()/8 {
+			return nil
+		}
+		e.write(w)
+	}
+	r := j.record(j.generation, j.sequence, e)
+	if j.at+uint64(len(r)) > j.halfSize() {
+		return nil
+	}
+	return r
+}
+
+// rewrite replaces the content, unless the new one does not fit.
+func (j *Journal) rewrite(content core.Stored) error {
+	last := j.stored
+	j.stored = content
+	err := j.switchHalf()
+	if errors.Is(err, ErrFull) {
+		j.stored = last
+		return err
+	}
+	j.failed = err
+	return err
 }
 
 // Retry writes the whole content to the other half, including the writes of the failed Append. When
@@ -250,7 +278,12 @@ func (j *Journal) switchHalf() error {
 	e.write(j.stored.Write())
 	r := j.record(next, 0, e)
 	if uint64(len(r)) > j.halfSize() {
-		return fmt.Errorf("%w: it has %d bytes, and the disk takes %d; give it a bigger one", ErrFull, len(r), j.halfSize())
+		return fmt.Errorf("%w: it has %d bytes, and its volume takes %d", ErrFull, len(r), j.halfSize())
+	}
+	if j.growing != nil {
+		if err := j.growing(); j.growing != nil {
+			return err
+		}
 	}
 	if err := j.writeSync(r, j.start(next)); err != nil {
 		return err

@@ -173,7 +173,9 @@ func TestFull(t *testing.T) {
 	require.NoError(t, err)
 	big := &core.Write{ID: 1, Entries: []*raftpb.Entry{entry(1, strings.Repeat("x", MinSize))}}
 	require.ErrorIs(t, j.Append(big), ErrFull)
-	require.ErrorIs(t, j.Append(life()[0]), ErrFull, "it does not go on with a hole")
+	require.Empty(t, j.Stored().Entries, "it is unchanged")
+	compacted := &core.Write{ID: 1, Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: new(uint64(1))}}}
+	require.NoError(t, j.Append(big, compacted), "a later snapshot makes room")
 }
 
 // TestGolden reads journals of all versions. Their files never change.

@@ -23,6 +23,9 @@ type Change struct {
 	// Receipt, if not 0, is added to State.Receipts if the change succeeds, so that a proposer that has had
 	// no answer can find out later. A change may consist of it alone.
 	Receipt uint64 `json:"receipt,omitempty"`
+	// NoRoom is the leader's answer to a request that does not fit. It changes nothing, and so earlier versions may
+	// take it for an empty change.
+	NoRoom string `json:"no-room,omitempty"`
 
 	AddMember      *Member         `json:"admit,omitempty"` // a new member, which has not joined yet
 	RemoveMember   *RemoveMember   `json:"dismiss,omitempty"`
@@ -224,6 +227,8 @@ const maxReceipts = 512
 
 func (s *State) apply(c *Change, term uint64) ([]string, error) {
 	switch {
+	case c.NoRoom != "":
+		return nil, fmt.Errorf("%w: %s", ErrFull, c.NoRoom)
 	case c.Among != 0 && c.Among != s.Running():
 		return nil, ErrOvertaken
 	case c.AddMember != nil:
@@ -403,4 +408,9 @@ func (s *State) register(e *Register) ([]string, error) {
 	m.Memory = e.Memory
 	m.CPUs = e.CPUs
 	return owned, nil
+}
+
+// AffectsVMs reports whether a change may alter an inventory, or anything of an HA VM but its secondaries.
+func (c *Change) AffectsVMs() bool {
+	return c.Storage == nil && c.SetAllocatable == nil && c.Describe == nil && c.SetProcessor == nil && c.SetEndpoints == nil
 }

@@ -147,7 +147,7 @@ func (s *State) LevelFor(own release.Level) release.Level {
 	return min(own, release.Level03)
 }
 
-// Describe announces the features and the site of a member's current start. Earlier versions skip
+// Describe announces the features, the site and the log of a member's current start. Earlier versions skip
 // this change and drop its result from their snapshots, so Apply never depends on either: whoever
 // proposes a change that needs a feature asks Lacking first.
 type Describe struct {
@@ -155,12 +155,13 @@ type Describe struct {
 	Boot     uint64   `json:"boot"`
 	Site     string   `json:"site,omitempty"`
 	Features []string `json:"features"`
+	LogSize  int      `json:"logSize,omitempty"`
 }
 
 func (s *State) describe(d *Describe) error {
 	m, err := s.started(d.Name, d.Boot)
 	if err == nil {
-		m.Site, m.Features = d.Site, d.Features
+		m.Site, m.Features, m.LogSize = d.Site, d.Features, d.LogSize
 	}
 	return err
 }

@@ -54,16 +54,6 @@ func (v *LocalVM) Ref() vmid.Ref { return vmid.Ref{ID: v.Identity.ID(), Name: v.
 
 func (v *LocalVM) bytes() int { return len(v.Definition) + len(v.NVRAM) }
 
-// InventoryBytes is the size of the definitions and the NVRAM in all inventories.
-func (s *State) InventoryBytes() (n int) {
-	for _, inventory := range s.Inventories {
-		for _, v := range inventory {
-			n += v.bytes()
-		}
-	}
-	return n
-}
-
 // Report changes the inventory of the member that proposes it.
 type Report struct {
 	Node string    `json:"node"`
@@ -72,9 +62,8 @@ type Report struct {
 	Drop []vmid.ID `json:"drop,omitempty"`
 	// Reclaim lists taken VMs of which no other copy is left. It fails if there is one.
 	Reclaim []vmid.ID `json:"reclaim,omitempty"`
-	// Room bounds InventoryBytes. A VM that does not fit is stored as Partial. The proposer sets it, since the state does
-	// not know the size of the log.
-	Room int `json:"room"`
+	// Brief stores each VM whose entry would grow as Partial. The leader sets it if the state has no room.
+	Brief bool `json:"brief,omitempty"`
 }
 
 func (s *State) report(r *Report) error {
@@ -86,13 +75,10 @@ func (s *State) report(r *Report) error {
 			return fmt.Errorf("%w: the copies of a VM of node %q", ErrStale, r.Node)
 		}
 	}
-	used, inventory := s.InventoryBytes(), Inventory{}
+	inventory := Inventory{}
 	maps.Copy(inventory, s.Inventories[r.Node])
 	for _, id := range r.Drop {
-		if v := inventory[id]; v != nil {
-			used -= v.bytes()
-			delete(inventory, id)
-		}
+		delete(inventory, id)
 	}
 	for _, id := range r.Reclaim {
 		if v := inventory[id]; v != nil {
@@ -104,16 +90,13 @@ func (s *State) report(r *Report) error {
 	for _, v := range r.Put {
 		id := v.Identity.ID()
 		v.Taken, v.Forgotten = Taken{}, false
-		if last := inventory[id]; last != nil {
-			if last.Taken.By != "" { // it stays as it was taken
-				continue
-			}
-			used -= last.bytes()
+		last := cmp.Or(inventory[id], &LocalVM{})
+		if last.Taken.By != "" { // it stays as it was taken
+			continue
 		}
-		if used+v.bytes() > r.Room {
+		if r.Brief && v.bytes() > last.bytes() {
 			v.Definition, v.NVRAM, v.Partial = "", nil, true
 		}
-		used += v.bytes()
 		inventory[id] = &v
 		s.completeTakeover(id, r.Node)
 	}

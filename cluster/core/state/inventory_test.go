@@ -15,7 +15,7 @@ func localVM(name string) LocalVM {
 }
 
 func reportOf(s *State, node string, put ...LocalVM) Change {
-	return Change{Report: &Report{Node: node, Boot: s.Members[node].Boot, Put: put, Room: 1 << 10}}
+	return Change{Report: &Report{Node: node, Boot: s.Members[node].Boot, Put: put}}
 }
 
 func takeOverOf(v LocalVM, by, after string) Change {
@@ -41,11 +41,13 @@ func TestAVMThatDoesNotFitKeepsItsNameAndVolumes(t *testing.T) {
 	s, db := withInventory(t)
 	large := localVM("large")
 	large.Definition, large.Volumes = strings.Repeat("x", 1<<10), []string{"shared/large"}
-	require.NoError(t, throughLog(t, s, reportOf(s, "a", large)))
+	report := reportOf(s, "a", large, db)
+	require.Greater(t, s.Demand(&report), 1<<10)
+	require.NoError(t, throughLog(t, s, *report.Declined("it is full")))
 	stored := s.Inventories["a"][large.Identity.ID()]
 	require.True(t, stored.Partial)
 	require.Equal(t, large.Volumes, stored.Volumes)
-	require.Equal(t, len(db.Definition), s.InventoryBytes())
+	require.Equal(t, db.Definition, s.Inventories["a"][db.Identity.ID()].Definition, "an entry that has not grown")
 }
 
 func TestATakeoverFencesTheLostMember(t *testing.T) {

@@ -3,7 +3,7 @@ package state
 import (
 	"fmt"
 
-	"ringo/api/errcode"
+	"ringo/internal/release"
 	"ringo/storage/catalog"
 )
 
@@ -24,12 +24,8 @@ type SetNVRAM struct {
 	NVRAM
 }
 
-// maxNVRAMs bounds the bytes of all VMs' NVRAM. Guests decide on these, and the state must fit
-// into the log's volume.
+// maxNVRAMs bounds the bytes of all VMs' NVRAM below level 0.5, since earlier releases refuse a change beyond it.
 const maxNVRAMs = 4 << 20
-
-// ErrFull says that the state has no room for a change.
-var ErrFull = errcode.Conflict.New("the cluster has no room for it", "")
 
 func (s *State) setNVRAM(n *SetNVRAM) error {
 	v := s.VMs[n.VM]
@@ -41,28 +37,24 @@ func (s *State) setNVRAM(n *SetNVRAM) error {
 	case n.Epoch != v.Epoch || n.Epoch == v.NVRAM.Epoch && n.Serial <= v.NVRAM.Serial:
 		return fmt.Errorf("%w: VM %q is in epoch %d", ErrStale, v.Name, v.Epoch)
 	}
-	if err := s.CheckNVRAMRoom(n.VM, len(n.Content), maxNVRAMs); err != nil {
+	if err := s.checkNVRAMRoom(v, len(n.Content)); err != nil {
 		return err
 	}
 	v.NVRAM = n.NVRAM
 	return nil
 }
 
-// NVRAMBytes is the size of all VMs' NVRAM.
-func (s *State) NVRAMBytes() (n int) {
-	for _, v := range s.VMs {
-		n += len(v.NVRAM.Content)
+// checkNVRAMRoom refuses a size for a VM's NVRAM by which all NVRAM would grow beyond maxNVRAMs.
+func (s *State) checkNVRAMRoom(v *VM, size int) error {
+	total := size - len(v.NVRAM.Content)
+	if total <= 0 || s.Policy.Level >= release.Level05 {
+		return nil
 	}
-	return n
-}
-
-// CheckNVRAMRoom refuses a size for a VM's NVRAM by which NVRAMBytes would grow beyond limit.
-func (s *State) CheckNVRAMRoom(key string, size, limit int) error {
-	if v := s.VMs[key]; v != nil {
-		size -= len(v.NVRAM.Content)
+	for _, other := range s.VMs {
+		total += len(other.NVRAM.Content)
 	}
-	if size > 0 && s.NVRAMBytes()+size > limit {
-		return fmt.Errorf("%w: the NVRAM of all HA VMs may take %d KiB", ErrFull, limit>>10)
+	if total > maxNVRAMs {
+		return fmt.Errorf("%w: until the upgrade is final, the NVRAM of all HA VMs may take %d KiB", ErrFull, maxNVRAMs>>10)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (s *State) moveNVRAM(m *MoveNVRAM) error {
 	if from == nil || v.NVRAM.Volume != m.From || from.Starts != m.Starts || from.User() != "" || s.sharesNVRAM(v) {
 		return stale
 	}
-	if err := s.CheckNVRAMRoom(m.VM, len(m.Content), maxNVRAMs); err != nil {
+	if err := s.checkNVRAMRoom(v, len(m.Content)); err != nil {
 		return err
 	}
 	s.Storage.Condemn(m.From)

@@ -25,7 +25,7 @@ func TestMoveNVRAM(t *testing.T) {
 	require.ErrorIs(t, move(MoveNVRAM{VM: "db", To: 8, Sum: read}), ErrStale, "the volume was given up")
 	require.NoError(t, move(MoveNVRAM{VM: "db", To: 7, Sum: read}))
 	require.False(t, s.Storage.Volumes[7].Incomplete)
-	require.Zero(t, s.NVRAMBytes())
+	require.Empty(t, s.VMs["db"].NVRAM.Content)
 	require.ErrorIs(t, apply(Change{SetNVRAM: &SetNVRAM{"db", NVRAM{Content: []byte("late"), Serial: 2}}}), ErrStale)
 
 	back := MoveNVRAM{VM: "new", From: 7, Content: []byte("third")}

@@ -84,6 +84,8 @@ type Member struct {
 	Features   []string   `json:"features,omitempty"`
 	Site       string     `json:"site,omitempty"`
 	Overcommit Overcommit `json:"overcommit,omitzero"`
+	// LogSize is how many bytes its journal holds; 0 if it has not announced that.
+	LogSize int `json:"logSize,omitempty"`
 	Endpoints
 }
 

@@ -70,9 +70,9 @@ func (m *Manager) Run() {
 
 // seedNew starts the missing streams. It runs inside Read, because later a secondary could be protected or dropped.
 func (m *Manager) seedNew(view agent.View) struct{} {
-	for _, v := range view.VMs {
+	for v := range view.Owned {
 		for _, x := range v.Secondaries {
-			if v.Owner == m.env.Self && !x.Protected {
+			if !x.Protected {
 				m.start(m.newStream(v, x))
 			}
 		}

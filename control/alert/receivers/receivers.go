@@ -71,6 +71,7 @@ func (a *Manager) describeCluster() *alert.Cluster {
 	for _, l := range m.Links() {
 		heard[l.Peer] = heard[l.Peer] || l.State == heartbeat.Up
 	}
+	vms := m.CountVMs()
 	c, err := member.Read(m, func(v agent.View) *alert.Cluster {
 		c := new(alert.Cluster)
 		c.ID = v.ID
@@ -78,12 +79,6 @@ func (a *Manager) describeCluster() *alert.Cluster {
 		c.Leader = v.Leader
 		c.Ready = v.Leased
 		c.Epoch = v.LastEpoch
-		vms := map[string]int{}
-		for _, x := range v.VMs {
-			if x.On {
-				vms[x.Owner]++
-			}
-		}
 		for _, name := range v.Names() {
 			if x := v.Members[name]; x.ID != 0 { // it has joined
 				c.Members = append(c.Members, alert.Member{

@@ -12,7 +12,6 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/control/replicated"
 	"ringo/control/user/users"
-	"ringo/internal/vmid"
 	"ringo/internal/wait"
 )
 
@@ -91,15 +90,16 @@ func (l *Locator) recorded(node string, inventories map[string][]*state.LocalVM)
 // recordedOn returns the other members that are known to have a VM with a name or a selector which the user may see.
 func (l *Locator) recordedOn(u users.User, name string) map[string]bool {
 	nodes, inventories := map[string]bool{}, l.Cluster.Inventories()
+	for _, r := range l.Remote(name) {
+		if u.Sees(r.Tags) {
+			nodes[r.Node] = true
+		}
+	}
+	isIt := func(v v1.VM) bool { return v.Name == name && u.Sees(v.Definition.Tags) }
 	for _, node := range l.Cluster.OtherNodes() {
-		if slices.ContainsFunc(l.recorded(node, inventories), func(v v1.VM) bool { return isCalled(&v, name) && u.Sees(v.Definition.Tags) }) {
+		if _, reported := inventories[node]; !reported && slices.ContainsFunc(l.recorded(node, nil), isIt) {
 			nodes[node] = true
 		}
 	}
 	return nodes
-}
-
-// isCalled reports whether a name or a selector means a VM.
-func isCalled(v *v1.VM, name string) bool {
-	return v.Name == name || v.ID != "" && vmid.ID(v.ID).Selector() == name
 }

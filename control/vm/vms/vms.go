@@ -53,9 +53,7 @@ func (s *Manager) ClusterTags(name string) []string {
 		return nil
 	}
 	if v := s.Cluster.Member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // avoids parsing most definitions
-		if d, err := s.Node.VMs.Validate(v.Name, []byte(v.Definition)); err == nil {
-			return d.Tags
-		}
+		return s.Cluster.Member.LabelsOf(v).Tags
 	}
 	return nil
 }
