@@ -248,12 +248,10 @@ func (h *Hibernation) differs(full, snapshot string) (changed bool, err error) {
 		return false, err
 	}
 	defer changes.Close()
-	sizes := map[string]uint64{}
-	for _, v := range p.Volumes() {
-		sizes[v.Name] = v.Size
-	}
+	was, _ := p.Stat(base)
+	is, _ := p.Stat(now)
 	_, n := changes.Next(0)
-	return n != 0 || sizes[base] != sizes[now], nil
+	return n != 0 || was.Size != is.Size, nil
 }
 
 // CheckNotSaved refuses an operation on a volume that the saved state of a hibernated VM depends on.

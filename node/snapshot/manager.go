@@ -108,7 +108,7 @@ func (m *Manager) IsOrphan(vm, name string) bool {
 // MayExist reports whether any VM of a name has snapshots, or a pool cannot tell.
 func (m *Manager) MayExist(vm string) bool {
 	return m.hasUnusablePool() || slices.ContainsFunc(m.env.Pools.Stores(), func(p storage.NamedStore) bool {
-		return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool {
+		return slices.ContainsFunc(filedUnder(p, vm), func(v pool.Info) bool {
 			_, ok := nameIn(vm, v)
 			return ok
 		})
@@ -156,11 +156,9 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 		return nil, nil, err
 	}
 	var all []Snapshot
-	used := map[string]uint64{}
 	former := sync.OnceValue(func() formerNames { return m.env.VMs.FormerNames() })
 	for _, p := range m.env.Pools.Stores() {
-		for _, v := range p.Volumes() {
-			used[p.Name+"/"+v.Name] = v.Used
+		for _, v := range filedUnder(p, o.names...) {
 			name, present, ok := o.nameIn(v)
 			if !ok {
 				continue
@@ -189,7 +187,7 @@ func (m *Manager) listCheckpoints(vm string) ([]Snapshot, []superseded, error) {
 		}
 	}
 	for i := range all {
-		all[i].findParts(used)
+		all[i].findParts(m.stat)
 	}
 	slices.SortStableFunc(all, func(a, b Snapshot) int { return a.Made.Compare(b.Made) })
 	all, others := o.split(all)
@@ -201,19 +199,27 @@ func (m *Manager) hasVolume(full string) bool {
 	return err == nil && p.Has(volume)
 }
 
+func (m *Manager) stat(full string) (pool.Info, bool) {
+	p, volume, err := m.env.Pools.Volume(full)
+	if err != nil {
+		return pool.Info{}, false
+	}
+	return p.Stat(volume)
+}
+
 // findParts adds up the sizes of the disks' snapshots, and records one that is missing.
-func (s *Snapshot) findParts(used map[string]uint64) {
+func (s *Snapshot) findParts(stat func(full string) (pool.Info, bool)) {
 	if s.about == nil {
 		return
 	}
 	for _, volume := range slices.Sorted(maps.Keys(s.about.Volumes)) {
 		part := volume
-		_, hasVolume := used[volume]
+		_, hasVolume := stat(volume)
 		if hasVolume {
 			part = s.about.Volumes[volume]
 		}
-		n, hasPart := used[part]
-		s.DiskData += n
+		info, hasPart := stat(part)
+		s.DiskData += info.Used
 		if !hasPart {
 			s.Problem, s.partial = fmt.Sprintf("the volume %s is not there any more", part), s.partial || hasVolume
 		}
@@ -346,7 +352,7 @@ func (m *Manager) remove(full string) error {
 	}
 	about, err := m.header(p, full, volume)
 	if err == nil && !m.isLeftover(p, full, about) {
-		if len(about.Volumes) > 0 {
+		if len(about.Volumes) > 0 && (!about.IsID || !m.env.VMs.HasIDs()) { // the rename of a VM with an ID copies nothing
 			if err := m.deleteCopies(full, about); err != nil {
 				return err
 			}

@@ -210,7 +210,7 @@ func (m *Manager) Claimed(x vmid.Identity, except []string) (all []string) {
 	if !x.IsUnmarked() {
 		return nil
 	}
-	for _, c := range m.checkpoints() {
+	for _, c := range m.checkpointsUnder(x.Claim().Name) {
 		if _, named := nameIn(x.Claim().Name, c.Info); !named || slices.Contains(except, c.full()) || !m.isOfThisNode(c) {
 			continue
 		}

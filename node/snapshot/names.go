@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringo/node/storage"
 	"ringo/storage/pool"
 )
 
@@ -50,4 +51,13 @@ func cutCheckpoint(volume string) (vm, name string, ok bool) {
 func nameIn(vm string, v pool.Info) (string, bool) {
 	_, name, ok := cutCheckpoint(v.Name)
 	return name, ok && v.Snapshot && checkpointName(vm, name) == v.Name[:len(v.Name)-1]+lastLetters[:1]
+}
+
+// filedUnder returns the volumes of a pool that may be checkpoints which are filed under some names of VMs.
+func filedUnder(p storage.Store, vms ...string) (all []pool.Info) {
+	for _, vm := range vms {
+		all = append(all, p.WithPrefix(vm+"@")...)
+		all = append(all, p.WithPrefix(abbreviate(vm)+"@")...)
+	}
+	return all
 }

@@ -211,10 +211,19 @@ type listed struct {
 func (c *listed) full() string { return c.pool.Name + "/" + c.Name }
 
 // checkpoints lists the checkpoints of all VMs.
-func (m *Manager) checkpoints() (all []listed) {
+func (m *Manager) checkpoints() []listed {
+	return m.checkpointsAmong(func(p storage.NamedStore) []pool.Info { return p.Volumes() })
+}
+
+// checkpointsUnder lists the checkpoints that are filed under some names.
+func (m *Manager) checkpointsUnder(names ...string) []listed {
+	return m.checkpointsAmong(func(p storage.NamedStore) []pool.Info { return filedUnder(p, names...) })
+}
+
+func (m *Manager) checkpointsAmong(volumesOf func(storage.NamedStore) []pool.Info) (all []listed) {
 	former := formerNames(m.env.VMs.FormerNames())
 	for _, p := range m.env.Pools.Stores() {
-		for _, v := range p.Volumes() {
+		for _, v := range volumesOf(p) {
 			if vm, name, ok := cutCheckpoint(v.Name); ok && v.Snapshot {
 				c := listed{v, p, vm, name}
 				c.vm = m.presentName(c, former)
@@ -289,7 +298,7 @@ func (m *Manager) unreachable(c listed) bool {
 // DeleteBackups deletes the snapshots that exports have taken of a VM that was deleted, and its saved state.
 func (m *Manager) DeleteBackups(vm string, identity vmid.Identity) {
 	deleted := owner{names: identity.Names(vm), identity: identity}
-	for _, c := range m.checkpoints() {
+	for _, c := range m.checkpointsUnder(deleted.names...) {
 		if _, _, ok := deleted.nameIn(c.Info); !ok || !isBackup(c.name) && c.name != v1.SavedState {
 			continue
 		}

@@ -97,7 +97,7 @@ func (h *Housekeeper) followSchedule(ctx context.Context, v *vm.VM) error {
 
 // expire deletes the expired snapshots of the VMs for which this node is responsible.
 func (h *Housekeeper) expire() (problems []health.Problem) {
-	for _, c := range h.snapshots.checkpoints() {
+	for _, c := range h.duty().checkpoints() {
 		if !h.looksAfter(c.vm) || h.snapshots.unreachable(c) {
 			continue
 		}

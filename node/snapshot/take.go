@@ -144,7 +144,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 			if env.Pools.SlabPool(in) != nil { // it keeps the two names apart
 				snapshot = volume + "@" + name
 			}
-			if slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == snapshot }) {
+			if _, exists := p.Stat(snapshot); exists {
 				return nil, fmt.Errorf("VM %s: snapshot %s: volume %s/%s: %w", d.Name, name, in, snapshot, pool.ErrExists)
 			}
 			t.pairs[p] = append(t.pairs[p], pool.Pair{Volume: volume, Snapshot: snapshot})

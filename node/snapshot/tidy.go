@@ -15,7 +15,12 @@ import (
 func (h *Housekeeper) Tidy() {
 	seen, suspects := h.suspects.Load(), map[string]bool{}
 	defer h.suspects.Store(&suspects)
-	for _, c := range slices.DeleteFunc(h.snapshots.checkpoints(), h.snapshots.unreachable) {
+	d := h.duty()
+	checkpoints := d.checkpoints
+	if !h.env.VMs.HasIDs() || seen == nil || len(*seen) > 0 { // a rename below level 0.5 may leave some under any name
+		checkpoints = h.snapshots.checkpoints
+	}
+	for _, c := range slices.DeleteFunc(checkpoints(), h.snapshots.unreachable) {
 		if len(c.vm) == abbreviated || c.name == v1.SavedState { // it may stand for a longer name, or be a namesake's
 			if _, err := h.snapshots.header(c.pool, c.full(), c.Name); err != nil {
 				continue
@@ -37,8 +42,8 @@ func (h *Housekeeper) Tidy() {
 			}
 		})
 	}
-	h.tidyMoves()
-	h.deleteOrphans()
+	h.tidyMoves(d)
+	h.deleteOrphans(d)
 }
 
 // obsolete reports whether the snapshot of an export has no use. It keeps to this node's own pools and VMs.
@@ -83,8 +88,8 @@ func (h *Housekeeper) raiseCopies(c listed) {
 
 // deleteOrphans deletes the snapshots of disks that backups, schedules and hibernations have taken, and that have no checkpoint.
 // Earlier versions wrote the checkpoint last, so a failure left such snapshots behind.
-func (h *Housekeeper) deleteOrphans() {
-	for _, full := range h.orphans() {
+func (h *Housekeeper) deleteOrphans(d *duty) {
+	for _, full := range h.orphans(d) {
 		if h.env.VMs.HA().Confirm(context.Background()) != nil || !h.seesAllPools() {
 			return
 		}
@@ -93,33 +98,45 @@ func (h *Housekeeper) deleteOrphans() {
 		if remote, err := h.env.VMs.RemoteUsers(context.Background(), []string{volume}); err != nil || len(remote) > 0 {
 			continue
 		}
-		if slices.Contains(h.orphans(), full) && h.env.Pools.DeleteVolumes([]string{full}) == nil {
+		if slices.Contains(h.orphans(d), full) && h.env.Pools.DeleteVolumes([]string{full}) == nil {
 			h.env.Log.Infof("volume %s belonged to no snapshot of a VM, and was deleted", full)
 		}
 	}
 }
 
-func (h *Housekeeper) orphans() (all []string) {
+func (h *Housekeeper) orphans(d *duty) (all []string) {
 	var parts []string
 	for _, p := range h.env.Pools.Stores() {
-		for _, v := range p.Volumes() {
+		for _, v := range d.parts(p) {
 			_, name, _ := strings.Cut(v.Name, "@")
 			if _, _, is := cutCheckpoint(v.Name); v.Snapshot && !is && (isBackup(name) || strings.HasPrefix(name, scheduled) || name == v1.SavedState || name == probe) {
 				parts = append(parts, p.Name+"/"+v.Name)
 			}
 		}
 	}
-	names := map[string]bool{}
-	for _, c := range h.snapshots.checkpoints() { // afterwards, since a checkpoint is older than its parts
-		names[c.name] = true
+	// Checkpoints are listed afterwards, since each is older than its parts. Those of other VMs are rarely needed.
+	if parts = withoutCheckpoint(parts, d.checkpoints()); len(parts) > 0 {
+		parts = withoutCheckpoint(parts, h.snapshots.checkpoints())
 	}
-	names[probe] = names[v1.SavedState] // only a VM that resumes has one
 	for _, full := range parts {
-		if volume, name, _ := strings.Cut(full, "@"); !names[name] && h.wouldSeeCheckpoint(volume, name) {
+		if volume, name, _ := strings.Cut(full, "@"); h.wouldSeeCheckpoint(volume, name) {
 			all = append(all, full)
 		}
 	}
 	return all
+}
+
+// withoutCheckpoint returns those snapshots of disks whose name none of some checkpoints has.
+func withoutCheckpoint(parts []string, checkpoints []listed) []string {
+	names := map[string]bool{}
+	for _, c := range checkpoints {
+		names[c.name] = true
+	}
+	names[probe] = names[v1.SavedState] // only a VM that resumes has one
+	return slices.DeleteFunc(parts, func(full string) bool {
+		_, name, _ := strings.Cut(full, "@")
+		return names[name]
+	})
 }
 
 // wouldSeeCheckpoint reports whether this node would list the checkpoint of a volume's snapshot. A local VM's
@@ -145,10 +162,10 @@ func (h *Housekeeper) seesAllPools() bool {
 }
 
 // tidyMoves deletes the superseded checkpoints of the VMs that this node looks after.
-func (h *Housekeeper) tidyMoves() {
+func (h *Housekeeper) tidyMoves(d *duty) {
 	type snapshot struct{ vm, name string }
 	seen := map[snapshot]bool{}
-	for _, c := range slices.DeleteFunc(h.snapshots.checkpoints(), h.snapshots.unreachable) {
+	for _, c := range slices.DeleteFunc(d.checkpoints(), h.snapshots.unreachable) {
 		if s := (snapshot{c.vm, c.name}); !seen[s] {
 			seen[s] = true
 		} else if h.looksAfter(c.vm) {
