@@ -61,7 +61,7 @@ func TestChoose(t *testing.T) {
 
 	all, err := choose(emulators["qemu"], false, "")
 	require.NoError(t, err)
-	require.Len(t, all, len(parts)-1, "without density")
+	require.Len(t, all, len(parts)-2, "without density and site")
 
 	_, err = choose(emulators["bochs"], false, "disks")
 	require.ErrorContains(t, err, `no part "disks"`)

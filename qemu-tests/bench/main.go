@@ -105,7 +105,7 @@ func (l *lab) report(ctx context.Context, chosen []part) (*Report, error) {
 	if err != nil {
 		r.Rows = append(r.Rows, failed(err, "the peer")...)
 	}
-	hold(r.Rows, slices.Concat(l.budgets, peer.controllerBudgets()), peer)
+	hold(r.Rows, slices.Concat(l.budgets, siteBudgets, peer.controllerBudgets()), peer)
 	return r, nil
 }
 
@@ -164,6 +164,7 @@ var parts = []part{
 	{"footprint", always, (*lab).footprint},
 	{"managed", always, (*lab).managed},
 	{"start", always, (*lab).start},
+	{siteRows, neverSVM, (*lab).site},
 	{"density", neverSVM, (*lab).density},
 }
 

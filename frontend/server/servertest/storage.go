@@ -3,6 +3,7 @@ package servertest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -109,4 +110,14 @@ func (r *Rack) AddNAS(t *testing.T, o memserver.Options) *memserver.Server {
 		nas.Serve(wire.Listen(NASAddress + ":2049"))
 	}
 	return nas
+}
+
+// DelaySANs sets the one-way delay between the rack's current nodes and the SANs.
+func (r *Rack) DelaySANs(d time.Duration) {
+	for _, wire := range r.wires {
+		for _, san := range sans {
+			host, _, _ := strings.Cut(portalOf(san), ":")
+			wire.SetDelay("anonymous", host, d)
+		}
+	}
 }

@@ -226,11 +226,12 @@ func (c *conn) advance(h *pdu.Header, w *command) error {
 		a.Set(pdu.AtLength, uint32(min(rest, maxBurst)))
 		return c.send(a, nil)
 	}
-	if op := w.cdb[0]; c.t.Latency == 0 || op != 0x88 && op != 0x8a {
+	takes := c.t.timeFor(w.cdb[:])
+	if takes == 0 {
 		return c.complete(h, w)
 	}
 	to := *h
-	time.AfterFunc(c.t.Latency, func() {
+	time.AfterFunc(takes, func() {
 		c.inTurn(func() {
 			if c.writes[w.tag] == w && c.complete(&to, w) != nil {
 				_ = c.Close()
@@ -238,6 +239,20 @@ func (c *conn) advance(h *pdu.Header, w *command) error {
 		})
 	})
 	return nil
+}
+
+// timeFor returns how long a command stays in the task set.
+func (t *Target) timeFor(cdb []byte) time.Duration {
+	const read, write, synchronize10, synchronize16, fua = 0x88, 0x8a, 0x35, 0x91, 0x08
+	switch op := cdb[0]; {
+	case op == write && cdb[1]&fua != 0:
+		return t.Latency + t.FlushTime
+	case op == read || op == write:
+		return t.Latency
+	case op == synchronize10 || op == synchronize16:
+		return t.FlushTime
+	}
+	return 0
 }
 
 // complete carries a command out and answers it.

@@ -61,6 +61,8 @@ type Target struct {
 	Initiator string
 	// Latency is how long a READ or WRITE stays in the task set before it is carried out.
 	Latency time.Duration
+	// FlushTime is how long a SYNCHRONIZE CACHE stays there, and what FUA adds to a WRITE.
+	FlushTime time.Duration
 	// Depth is how many commands of a session the task set holds; more get TASK SET FULL.
 	// 0: no limit.
 	Depth int

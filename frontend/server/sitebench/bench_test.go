@@ -1,0 +1,104 @@
+package sitebench
+
+import (
+	"flag"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+)
+
+var (
+	measure = flag.Bool("site", false, "run the benchmark")
+	nodes   = flag.Int("nodes", 16, "the site's nodes")
+	perNode = flag.Int("vms", 125, "the VMs of each node")
+)
+
+const mostVMs = 10_000
+
+// row prints a figure for qemu-tests/bench.
+func row[N ~int | ~int64 | ~uint64 | ~float64](name, unit string, value, per N) {
+	fmt.Printf("site-row %s %s %.4g\n", name, unit, float64(value)/float64(per))
+}
+
+func rowInMillis(name string, d time.Duration) { row(name, "ms", d, time.Millisecond) }
+
+func needBenchmark(t *testing.T) {
+	if !*measure {
+		t.Skip("make bench runs it")
+	}
+}
+
+func TestSite(t *testing.T) {
+	needBenchmark(t)
+	onSite(t, *nodes, func(s *site) {
+		s.addVMs(*perNode)
+		s.addJob()
+		s.backUp()
+		time.Sleep(2 * time.Minute)
+		row("state", "MiB", s.stateBytes(), 1<<20)
+		idle := s.idleMinute().cpu
+		rowInMillis("idle-cpu", idle/time.Duration(*nodes))
+		s.measureRequests()
+
+		s.measurePages(func() {
+			s.measureChanges()
+			rowInMillis("failover", s.loseNode())
+		})
+		rowInMillis("power-cut", s.cutPower())
+
+		s.copyRecords(mostVMs)
+		row("state-most", "MiB", s.stateBytes(), 1<<20)
+		row("idle-cpu-most", "%", 100*s.idleMinute().cpu, idle)
+	})
+}
+
+func (s *site) measureRequests() {
+	rowInMillis("list-vms-cpu", s.request("/v1/vms?cluster=true").cpu)
+	rowInMillis("list-snapshots-cpu", s.request("/v1/snapshots?cluster=true").cpu)
+	rowInMillis("show-vm-cpu", s.request("/v1/vms/"+s.vms[len(s.vms)-1]).cpu)
+}
+
+// measurePages measures five idle pages, and leaves them open during some other work.
+func (s *site) measurePages(during func()) {
+	const pages = 5
+	var loaded atomic.Int64
+	for i := range pages {
+		defer s.openPage(s.admins[i%(len(s.admins)-1)], &loaded)() // the last node gets lost
+	}
+	time.Sleep(2 * pagePoll)
+	loaded.Store(0)
+	rowInMillis("idle-cpu-with-pages", s.idleMinute().cpu/time.Duration(len(s.admins)))
+	row("idle-page", "kB/s", loaded.Load(), pages*60*1000)
+	during()
+}
+
+func (s *site) measureChanges() {
+	ctx, c, vm := s.t.Context(), s.admins[0], s.vms[0]
+	rowInMillis("change", simulated(func() { s.edit(c, vm) }))
+	rowInMillis("snapshot", simulated(func() {
+		s.await(c)(c.Snapshots().Take(ctx, vm, v1.NewSnapshot{Name: "timed", DisksOnly: true}))
+	}))
+	rowInMillis("check-migration", simulated(func() {
+		s.await(c)(c.VMs().Migrate(ctx, vm, client.Any, v1.Move{To: s.rack.Nodes[1].Name, Check: true}))
+	}))
+	row("snapshot-room", "KiB", s.roomOfSnapshot(vm), 1<<10)
+	log, state := s.written(1, func() { s.backUp(vm) })
+	row("backup-stored", "KiB", state, 1<<10)
+	row("backup-logged", "KiB", log, 1<<10)
+
+	s.act(c, vm, v1.ActionStop)
+	time.Sleep(5 * time.Second)
+	rowInMillis("start", simulated(func() { s.act(c, vm, v1.ActionStart) }))
+}
+
+func TestDefining(t *testing.T) {
+	needBenchmark(t)
+	onSite(t, 3, func(s *site) {
+		few := s.define(100)
+		row("define-1000-against-100", "times", s.define(1000), few)
+	})
+}

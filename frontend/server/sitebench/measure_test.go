@@ -1,0 +1,178 @@
+package sitebench
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/client"
+	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/member"
+	"ringo/frontend/server/servertest"
+	"ringo/hv"
+	"ringo/testkit/cputime"
+)
+
+// cost is what some work takes of the whole process: all nodes, the SANs and the clients.
+type cost struct {
+	cpu       time.Duration
+	allocated uint64 // bytes; unlike CPU time, that nearly repeats
+}
+
+func costOf(f func()) (c cost) {
+	var before, after runtime.MemStats
+	runtime.GC() // else the garbage of earlier work would be charged
+	runtime.ReadMemStats(&before)
+	c.cpu = cputime.Of(f)
+	runtime.ReadMemStats(&after)
+	c.allocated = after.TotalAlloc - before.TotalAlloc
+	return c
+}
+
+// idleMinute returns the cost of a minute in which nobody asks for anything.
+func (s *site) idleMinute() cost { return costOf(func() { time.Sleep(time.Minute) }) }
+
+// request returns the cost of a GET, the least of three. The pauses outlast the nodes' caches of answers.
+func (s *site) request(path string) cost {
+	var all []cost
+	for range 3 {
+		time.Sleep(2 * time.Second)
+		all = append(all, costOf(func() { s.get(s.admins[0], path) }))
+	}
+	return slices.MinFunc(all, func(a, b cost) int { return int(a.cpu - b.cpu) })
+}
+
+// simulated returns the simulated time that f takes.
+func simulated(f func()) time.Duration {
+	began := time.Now()
+	f()
+	return time.Since(began)
+}
+
+// await polls a task more often than clients do, so that its time is the node's.
+func (s *site) await(c *client.Client) func(v1.Task, error) {
+	return func(task v1.Task, err error) {
+		for ; err == nil && task.State == v1.TaskRunning; time.Sleep(time.Millisecond) {
+			task, err = c.Tasks().Get(s.t.Context(), task.ID)
+		}
+		require.NoError(s.t, err)
+		_, err = task.End()
+		require.NoError(s.t, err)
+	}
+}
+
+// running counts the VMs that run on some nodes.
+func running(nodes []*servertest.Site) (n int) {
+	for _, node := range nodes {
+		for _, v := range node.Node.VMs.List() {
+			if v.IsHA() && v.Status().State == hv.StateRunning {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// awaitRunning waits until all of the site's VMs run on some nodes.
+func (s *site) awaitRunning(nodes []*servertest.Site) {
+	for began := time.Now(); running(nodes) < len(s.vms); time.Sleep(100 * time.Millisecond) {
+		require.Less(s.t, time.Since(began), 10*time.Minute, "%d of %d VMs run", running(nodes), len(s.vms))
+	}
+}
+
+// loseNode returns the simulated time until the VMs of the last node run on the others. That node then returns.
+func (s *site) loseNode() time.Duration {
+	nodes := s.rack.Nodes
+	lost := nodes[len(nodes)-1]
+	var failing sync.WaitGroup
+	failing.Go(lost.Fail)
+	took := simulated(func() { s.awaitRunning(nodes[:len(nodes)-1]) })
+	failing.Wait()
+	lost.Boot(nil)
+	time.Sleep(time.Minute)
+	return took
+}
+
+// cutPower returns the simulated time from the return of the power until all VMs run.
+func (s *site) cutPower() time.Duration {
+	s.onEachNode(func(node int, _ *client.Client) { s.rack.Nodes[node].Fail() })
+	time.Sleep(time.Minute)
+	return simulated(func() {
+		s.onEachNode(func(node int, _ *client.Client) { s.rack.Nodes[node].Boot(nil) })
+		s.awaitRunning(s.rack.Nodes)
+	})
+}
+
+// written returns the bytes that a node writes to its pool, which has the cluster's log, and to node.state.
+func (s *site) written(node int, during func()) (log, state uint64) {
+	pool, settings := &s.disks[2*node].written, &s.disks[2*node+1].written
+	log, state = pool.Load(), settings.Load()
+	during()
+	return pool.Load() - log, settings.Load() - state
+}
+
+// roomOfSnapshot returns the bytes of the LUNs that another snapshot of a VM takes.
+func (s *site) roomOfSnapshot(vm string) uint64 {
+	free := func() uint64 {
+		p, err := s.admins[0].Pools().Get(s.t.Context(), "tank")
+		require.NoError(s.t, err)
+		return p.LUNs[0].Free + p.LUNs[1].Free
+	}
+	before := free()
+	s.snapshot(s.admins[0], vm, "one-more")
+	time.Sleep(2 * time.Minute)
+	return before - min(free(), before)
+}
+
+func (s *site) stateBytes() int {
+	n, err := member.Read(s.rack.Nodes[0].Member(), func(v agent.View) int { return len(v.Encode()) })
+	require.NoError(s.t, err)
+	return n
+}
+
+// pagePoll is how often the page asks for the node and the cluster.
+const pagePoll = 5 * time.Second
+
+// openPage makes the requests of an open list of VMs, and counts the bytes of their answers.
+func (s *site) openPage(c *client.Client, loaded *atomic.Int64) (closePage func()) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var open sync.WaitGroup
+	open.Go(func() {
+		_ = c.Events(ctx, 200, func(e client.Event) error { // it ends with ctx
+			loaded.Add(int64(len(e.Data)))
+			return nil
+		})
+	})
+	open.Go(func() {
+		for ctx.Err() == nil {
+			loaded.Add(int64(s.get(c, "/v1/node") + s.get(c, "/v1/cluster")))
+			time.Sleep(pagePoll)
+		}
+	})
+	return func() {
+		cancel()
+		open.Wait()
+	}
+}
+
+// define returns the CPU time of defining VMs without HA on the first node, one after the other. It deletes them again.
+func (s *site) define(count int) time.Duration {
+	c, ctx := s.admins[0], s.t.Context()
+	took := costOf(func() {
+		for i := range count {
+			_, err := c.VMs().Create(ctx, definitionOf(fmt.Sprint("defined-", i)))
+			require.NoError(s.t, err)
+		}
+	})
+	for i := range count {
+		require.NoError(s.t, c.VMs().Delete(ctx, fmt.Sprint("defined-", i), client.Any))
+	}
+	return took.cpu
+}

@@ -1,0 +1,30 @@
+package sitebench
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The benchmark's small form compares counts at two sizes. Allocated bytes stand in for CPU time.
+func TestIdleWorkDoesNotGrowWithTheVMsOfOtherNodes(t *testing.T) {
+	onSite(t, 2, func(s *site) {
+		s.addVMs(1)
+		s.addJob()
+		s.backUp()
+		type counts struct{ idle, written, showVM uint64 }
+		count := func(vms int) (c counts) {
+			s.copyRecords(vms)
+			log, state := s.written(1, func() { c.idle = s.idleMinute().allocated })
+			c.written, c.showVM = log+state, s.request("/v1/vms/"+s.vms[0]).allocated
+			t.Logf("%d VMs: %+v", vms, c)
+			return c
+		}
+		few, many := count(20), count(400)
+		require.Less(t, many.idle, few.idle*5/4)
+		require.LessOrEqual(t, many.written, few.written+16<<10)
+		require.Less(t, many.showVM, few.showVM*2)
+		require.Less(t, s.loseNode(), 8*time.Second)
+	})
+}
