@@ -281,7 +281,8 @@ func (j *Journal) switchHalf() error {
 		return fmt.Errorf("%w: it has %d bytes, and its volume takes %d", ErrFull, len(r), j.halfSize())
 	}
 	if j.growing != nil {
-		if err := j.growing(); j.growing != nil {
+		err := j.growing()
+		if j.growing != nil { // it clears that field once it has succeeded
 			return err
 		}
 	}
