@@ -1,7 +1,9 @@
 package store
 
 import (
+	"bytes"
 	"maps"
+	"math/bits"
 	"slices"
 	"strconv"
 	"sync"
@@ -11,8 +13,8 @@ import (
 
 // encoder keeps the buffers and encoded texts of one write of the record for the next.
 type encoder struct {
-	out                  []byte
-	bundle, node, tables literal
+	out          []byte
+	bundle, node literal
 }
 
 // encoders is a sync.Pool so that an idle node frees the encoders' buffers.
@@ -29,11 +31,14 @@ func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
 func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) {
 	const line = 80 // of nvram, without the base64
 	texts := len(bundle) + len(node)
-	out := slices.Grow(e.out[:0], int(r.NVRAM.size())+line*len(r.NVRAM)+texts+texts/4+len(tables)+4096)
+	size := int(r.NVRAM.size()) + line*len(r.NVRAM) + texts + texts/4 + len(tables) + 4096
+	step := 1 << bits.Len(uint(size/16))
+	out := slices.Grow(e.out[:0], size+step)
 	if r.PoolSecrets != "" {
 		out = append(strconv.AppendQuote(append(out, "pool-secrets: "...), r.PoolSecrets), '\n')
 		r.PoolSecrets = ""
 	}
+	out = appendTables(out, tables, step)
 	if len(r.NVRAM) > 0 {
 		out = append(out, "nvram:\n"...)
 	}
@@ -53,8 +58,19 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 	r.IDs = nil
 	out, r.Bundle = e.bundle.appendTo(out, "bundle", bundle)
 	out, r.Node = e.node.appendTo(out, "node", node)
-	out, r.Tables = e.tables.appendTo(out, "tables", tables)
 	rest, err := yaml.Dump(r, yaml.WithLineWidth(-1))
 	e.out = append(out, rest...)
 	return e.out, err
+}
+
+// appendTables appends the key of the sealed tables, padded with spaces to a multiple of step. The disk writes only
+// the units that have changed. The tables come early, so that a change of the settings does not move them. The padding
+// lets them grow without moving the settings.
+func appendTables(out, tables []byte, step int) []byte {
+	if len(tables) == 0 {
+		return out
+	}
+	out = append(append(append(out, `tables: "`...), tables...), '"')
+	out = append(out, bytes.Repeat([]byte(" "), step-len(tables)%step)...)
+	return append(out, '\n')
 }

@@ -17,8 +17,8 @@ import (
 	"ringo/storage/state"
 )
 
-// maxRecord bounds the stored settings, which hold two copies of ringo.yaml, indented.
-const maxRecord = 16 * bundle.MaxConfigSize
+// maxRecord bounds the stored settings: two copies of ringo.yaml, the NVRAM, the users and the replicated tables.
+const maxRecord = 24 * bundle.MaxConfigSize
 
 // sealOf is the value by which a node knows the settings that it has stored under the name in
 // node.state. It is keyed by the installation's secret or, without keys, by ringo.yaml.

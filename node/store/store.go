@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"ringo/api/bundle"
@@ -238,7 +239,8 @@ func (s *Store) read() (*record, error) {
 	s.identities.Store(r.identityTable())
 	s.nvram = r.NVRAM
 	s.trial = r.Trial
-	s.running, s.tables.sealed = r.Running, []byte(r.Tables)
+	s.running = r.Running
+	s.tables.sealed = []byte(strings.TrimSpace(r.Tables))
 	s.access.Store(&r.Access)
 	s.poolSecrets.Store(&r.PoolSecrets)
 	s.transfers.Store(&r.Transfers)

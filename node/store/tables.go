@@ -15,12 +15,16 @@ import (
 
 // sealedTables is the text of the replicated tables, encrypted with the installation's secret. It is
 // sealed again in the write that stores a new secret, so that no crash separates the two.
+//
+// When the text grows at its end, only the new part is sealed, as a further piece. So the stored bytes of the earlier
+// pieces stay the same, and need not be written again. Release 0.4 reads only one piece. Its text is a JSON array,
+// which never begins with another.
 type sealedTables struct {
 	plain atomic.Pointer[[]byte] // nil until it is opened or set
 
 	// Store.mu guards the rest.
 	secret       []byte // in effect
-	sealed       []byte // in base64
+	sealed       []byte // the pieces in base64, with a space between two
 	sealedPlain  *[]byte
 	sealedSecret []byte
 }
@@ -38,9 +42,8 @@ func (s *Store) OpenTables(k *keys.Node) ([]byte, error) {
 	if last, err := keys.Parse([]byte(s.storedKeys().text)); err == nil && last.Installation() == k.Installation() {
 		secrets = append(secrets, last.Secret) // the bundle may be newer
 	}
-	sealed, _ := base64.StdEncoding.AppendDecode(nil, t.sealed) // Open finds any damage
 	for _, secret := range secrets {
-		if plain, err := tableCipher(secret).Open(nil, nil, sealed, nil); err == nil && secret != nil {
+		if plain, err := openPieces(secret, t.sealed); err == nil && secret != nil {
 			t.plain.Store(&plain)
 			return plain, nil
 		}
@@ -49,16 +52,45 @@ func (s *Store) OpenTables(k *keys.Node) ([]byte, error) {
 }
 
 // SetTables replaces the text of the replicated tables, without waiting for the disk. The next write of the record
-// stores it.
+// stores it. The text must not change afterwards.
 func (s *Store) SetTables(text []byte) { s.tables.plain.Store(&text) }
 
 // text returns what the record holds.
 func (t *sealedTables) text() []byte {
-	if plain := t.plain.Load(); plain != nil && (plain != t.sealedPlain || !bytes.Equal(t.secret, t.sealedSecret)) {
-		t.sealed = base64.StdEncoding.AppendEncode(nil, tableCipher(t.secret).Seal(nil, nil, *plain, nil))
-		t.sealedPlain, t.sealedSecret = plain, t.secret
+	plain := t.plain.Load()
+	if plain == nil {
+		return t.sealed
 	}
+	var done []byte
+	if t.sealedPlain != nil && bytes.Equal(t.secret, t.sealedSecret) && bytes.HasPrefix(*plain, *t.sealedPlain) {
+		done = *t.sealedPlain
+	}
+	switch {
+	case len(done) == 0:
+		t.sealed = t.appendPiece(nil, *plain)
+	case len(done) < len(*plain):
+		t.sealed = t.appendPiece(append(t.sealed, ' '), (*plain)[len(done):])
+	}
+	t.sealedPlain, t.sealedSecret = plain, t.secret
 	return t.sealed
+}
+
+func (t *sealedTables) appendPiece(out, plain []byte) []byte {
+	return base64.StdEncoding.AppendEncode(out, tableCipher(t.secret).Seal(nil, nil, plain, nil))
+}
+
+// openPieces decrypts the pieces of a text, and joins them.
+func openPieces(secret, pieces []byte) (plain []byte, err error) {
+	aead := tableCipher(secret)
+	for piece := range bytes.SplitSeq(pieces, []byte(" ")) {
+		sealed, _ := base64.StdEncoding.AppendDecode(nil, piece) // Open finds any damage
+		opened, err := aead.Open(nil, nil, sealed, nil)
+		if err != nil {
+			return nil, err
+		}
+		plain = append(plain, opened...)
+	}
+	return plain, nil
 }
 
 func tableCipher(secret []byte) cipher.AEAD {

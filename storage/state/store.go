@@ -38,6 +38,9 @@ type Store struct {
 	slot slot
 	// lengths has, for each slot, the length of the longest text that it may hold.
 	lengths [2]uint64
+	// written has, for each slot, the text that this Store has last written there. It is empty if the slot's content is
+	// in doubt.
+	written [2]unitSums
 }
 
 // Create makes a store with an empty text, overwriting the disk.
@@ -148,7 +151,8 @@ func (s *Store) Save(text []byte) error {
 	return s.save(text, s.slot.generation+1, s.slot.history)
 }
 
-// save writes a text to the slot that does not hold the newest. The caller holds mu.
+// save writes a text to the slot that does not hold the newest. It skips the units that the slot already has. The
+// caller holds mu.
 func (s *Store) save(text []byte, generation uint64, h history) error {
 	size := slotSize(s.disk)
 	if uint64(len(text)) > size-unit {
@@ -159,8 +163,11 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	start := uint64(to) * size
 	s.lengths[to] = max(s.lengths[to], next.length)
 	whole := bufferFor(len(text))
-	if copy(whole, text) > 0 {
-		if err := block.WriteAt(s.disk, whole, start+unit); err != nil {
+	copy(whole, text)
+	old, sums := s.written[to], sumUnits(whole)
+	s.written[to] = nil // until the save has succeeded
+	for from, end := range sums.differences(old) {
+		if err := block.WriteAt(s.disk, whole[from:end], start+unit+uint64(from)); err != nil {
 			return err
 		}
 	}
@@ -175,7 +182,7 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	}
 	buffers.Put(new(s.text))
 	s.text, s.at, s.slot = whole[:len(text)], to, next
-	s.lengths[to] = next.length
+	s.lengths[to], s.written[to] = next.length, sums
 	return nil
 }
 
