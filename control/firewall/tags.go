@@ -2,6 +2,7 @@ package firewall
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -47,6 +48,8 @@ type Tags struct {
 	bundle    *bundle.Bundle
 	wanted    []string // the tags that the rules in bundle name
 	ha        map[string]parsedVM
+	haIndex   uint64 // of the cluster's state from which ha was parsed
+	listIndex uint64 // of the cluster's state whose VMs protected lists; 0 if it lists none
 	local     recent
 	protected recent
 	own       []byte            // this node's record
@@ -75,20 +78,24 @@ func (t *Tags) Refresh() {
 		wanted := PeerTags(b.FirewallGroups...)
 		t.bundle, t.wanted, changed = b, wanted, !slices.Equal(wanted, t.wanted)
 	}
-	var local, ha []*bundle.VM
+	var local []*bundle.VM
+	var index uint64
 	records := map[string][]byte{}
 	if len(t.wanted) > 0 && t.Cluster.Joined() {
 		for _, v := range t.Node.VMs.Local() {
 			local = append(local, v.Latest())
 		}
-		ha, records = t.parseHA(), t.othersRecords()
+		t.parseHA()
+		index, records = t.haIndex, t.othersRecords()
 	}
 	now := time.Now()
-	if t.local.update(local, now) || changed {
+	changed = t.local.set(local) || changed
+	if t.local.expire(now) || changed {
 		t.own, changed = encode(t.local.tagged(t.wanted)), true
 	}
 	t.publish()
-	if t.protected.update(ha, now) || changed || !maps.EqualFunc(records, t.records, bytes.Equal) {
+	changed = t.listHA(index) || changed
+	if t.protected.expire(now) || changed || !maps.EqualFunc(records, t.records, bytes.Equal) {
 		all := t.protected.tagged(t.wanted)
 		for _, record := range append(slices.Collect(maps.Values(records)), t.own) {
 			decode(record, all)
@@ -129,65 +136,115 @@ func (t *Tags) publish() {
 func (t *Tags) haVMs() []*bundle.VM {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := t.parseHA()
+	t.parseHA()
+	all := t.parsedHA()
 	slices.SortFunc(all, func(a, b *bundle.VM) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 
-// parseHA returns the definitions of the HA VMs, and parses only the ones that have changed. The caller holds
-// t.mu.
-func (t *Tags) parseHA() (all []*bundle.VM) {
-	b := t.Node.Config.Bundle()
-	next, _ := member.Read(t.Cluster.Member, func(v agent.View) map[string]parsedVM {
-		next := make(map[string]parsedVM, len(v.VMs))
-		for name, x := range v.VMs {
-			next[name] = parsedVM{text: x.Definition}
+// parseHA brings t.ha up to date. It does nothing while the cluster's state stays the same, and otherwise parses only
+// the definitions that have changed. The caller holds t.mu.
+func (t *Tags) parseHA() {
+	type definitions struct {
+		index  uint64
+		byName map[string]parsedVM
+	}
+	next, _ := member.Read(t.Cluster.Member, func(v agent.View) definitions {
+		if v.Index == t.haIndex {
+			return definitions{index: v.Index}
 		}
-		return next
+		all := make(map[string]parsedVM, len(v.VMs))
+		for name, x := range v.VMs {
+			all[name] = parsedVM{text: x.Definition}
+		}
+		return definitions{v.Index, all}
 	})
-	for name, x := range next {
+	b := t.Node.Config.Bundle()
+	if next.index == t.haIndex || b == nil {
+		return
+	}
+	for name, x := range next.byName {
 		if last := t.ha[name]; last.text == x.text {
 			x = last
-		} else if b != nil {
+		} else {
 			x.def = b.SkimVM([]byte(x.text))
 		}
-		next[name] = x
+		next.byName[name] = x
+	}
+	t.ha, t.haIndex = next.byName, next.index
+}
+
+// parsedHA returns the definitions in t.ha that could be parsed. The caller holds t.mu.
+func (t *Tags) parsedHA() (all []*bundle.VM) {
+	for _, x := range t.ha {
 		if x.def != nil {
 			all = append(all, x.def)
 		}
 	}
-	t.ha = next
 	return all
 }
 
+// listHA gives t.protected the VMs of t.ha, or none if index is 0. It reports whether any tags or addresses have
+// changed. The caller holds t.mu.
+func (t *Tags) listHA(index uint64) (changed bool) {
+	if index == t.listIndex {
+		return false
+	}
+	t.listIndex = index
+	if index == 0 {
+		return t.protected.set(nil)
+	}
+	return t.protected.set(t.parsedHA())
+}
+
 // recent remembers the VMs in a list, including VMs that left the list less than Linger ago.
-type recent struct{ byName map[string]sighting }
+type recent struct {
+	listed  map[string]*bundle.VM
+	left    map[string]sighting
+	checked time.Time // the last call of expire, when the list was still valid
+}
 
 type sighting struct {
 	def  *bundle.VM
 	last time.Time
 }
 
-// update records the current list, and reports whether any tags or addresses
-// have changed.
-func (r *recent) update(all []*bundle.VM, now time.Time) (changed bool) {
-	if r.byName == nil {
-		r.byName = map[string]sighting{}
+// set replaces the list, and reports whether any tags or addresses have changed.
+func (r *recent) set(all []*bundle.VM) (changed bool) {
+	if r.left == nil {
+		r.left = map[string]sighting{}
 	}
+	listed := make(map[string]*bundle.VM, len(all))
 	for _, d := range all {
-		was := r.byName[d.Name].def
+		was := cmp.Or(r.listed[d.Name], r.left[d.Name].def)
 		changed = changed || was != d && (was == nil || !slices.Equal(was.Tags, d.Tags) || !reflect.DeepEqual(addressesOf(was), addressesOf(d)))
-		r.byName[d.Name] = sighting{d, now}
+		listed[d.Name] = d
+		delete(r.left, d.Name)
 	}
-	before := len(r.byName)
-	maps.DeleteFunc(r.byName, func(_ string, s sighting) bool { return now.Sub(s.last) > Linger })
-	return changed || len(r.byName) != before
+	for name, d := range r.listed {
+		if listed[name] == nil {
+			r.left[name] = sighting{d, r.checked}
+		}
+	}
+	r.listed = listed
+	return changed
+}
+
+// expire forgets the VMs that left the list more than Linger ago, and reports whether there was any.
+func (r *recent) expire(now time.Time) (changed bool) {
+	r.checked = now
+	before := len(r.left)
+	maps.DeleteFunc(r.left, func(_ string, s sighting) bool { return now.Sub(s.last) > Linger })
+	return len(r.left) != before
 }
 
 // tagged returns the addresses of the remembered VMs, for each of the given tags.
 func (r *recent) tagged(tags []string) network.Tagged {
 	all := network.Tagged{}
-	for _, s := range r.byName {
+	for _, d := range r.listed {
+		all.Add(d)
+	}
+	for _, s := range r.left {
 		all.Add(s.def)
 	}
 	maps.DeleteFunc(all, func(tag string, _ []netip.Prefix) bool { return !slices.Contains(tags, tag) })
