@@ -254,7 +254,7 @@ func New(c Config) *Control {
 	}
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
-	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems)
+	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems, x.Tables.Problems)
 	x.attach(cluster, c.Dial)
 	return x
 }

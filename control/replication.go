@@ -34,7 +34,9 @@ func (c *Control) newReplicas(cluster *peers.Cluster, dial outbound.Dialer) *rep
 func openTables(l *Local, cluster *peers.Cluster) *replicated.Tables {
 	store := l.Node.Config.Store()
 	text, unsealing := store.OpenTables(cluster.Users.Keys())
-	t, err := replicated.Open(replicated.Config{Node: cluster.Self, Storage: store, Members: cluster.NodesWithTables, Send: cluster.Peers.ExchangeTables}, text)
+	t, err := replicated.Open(replicated.Config{
+		Node: cluster.Self, Storage: store, Level: store.Level, Members: cluster.NodesWithTables, Send: cluster.Peers.ExchangeTables,
+	}, text)
 	if unsealing != nil {
 		err = unsealing
 	}

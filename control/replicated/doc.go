@@ -1,6 +1,6 @@
 // Package replicated provides small tables that all members of a cluster share, such as secrets and silences of
 // alerts. The tables need no quorum, so a single node has them too. A witness never gets them. Each node keeps its
-// copy encrypted on node.state.
+// copy encrypted on node.state. docs/internals/replicated-state.md has the formats and the limits.
 //
 // # Conflicts
 //
@@ -9,20 +9,18 @@
 // stamped later than the entry that it replaces, even if the node's clock is behind. Two concurrent changes of one
 // name lose one of them, so most tables give each name a single writer.
 //
-// A deletion is an entry without a value, which is kept for tombstoneTime. A node that was off for longer brings
-// the deleted value back.
+// # Invariants
 //
-// # Exchanges
+//  1. A node sends only its own changes, once to each member (exchange.go).
+//  2. Whatever that leaves out is found by a comparison of digests (compare.go).
+//  3. A change is appended to the stored text. Only its writer stores an amendment at once (save.go).
+//  4. A deletion is an entry without a value. It is forgotten only after every member has had it (deletions.go).
+//  5. A node checks only its own changes against the limits, and never refuses a deletion (limits.go).
 //
-// Each node numbers the entries that it accepts, and remembers up to which number each other member has them. It
-// sends the rest, and retries until the member answers. Since that includes entries from other nodes, a change
-// also spreads indirectly. After its start, a node asks each member for all entries; until one has answered,
-// Tables.Current is false.
+// # Classic tables
 //
-// Peers, which drives these exchanges, does the same for package users.
+// Below level 0.5 the tables are classic: they behave as in release 0.4. A node passes every change on to all others,
+// stores all entries as JSON at each change, and forgets a deletion after 90 days.
 //
-// # Space
-//
-// The tables may use a quarter of node.state. A node refuses its own changes beyond half of that, or beyond
-// MaxBytes, which leaves room for what other nodes add meanwhile. Deletions are never refused.
+// Peers, which drives the exchanges, does the same for package users.
 package replicated

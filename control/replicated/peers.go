@@ -44,6 +44,7 @@ type Peers struct {
 type Progress struct {
 	Version  uint64
 	Answered bool // the node has answered since this node started
+	Recheck  bool // the node may lack more than Version says
 }
 
 type peer struct {
@@ -89,22 +90,54 @@ func (s *Peers) heard() (yes bool) {
 	return yes
 }
 
+// heardAll reports whether all other members have answered.
+func (s *Peers) heardAll() (yes bool) {
+	all := slices.Collect(maps.Values(s.current()))
+	s.update(func() { yes = !slices.ContainsFunc(all, func(p *peer) bool { return !p.Answered }) })
+	return yes
+}
+
+// recheck has Run exchange with some nodes, with Progress.Recheck set, even if nothing has changed.
+func (s *Peers) recheck(nodes ...string) {
+	s.update(func() {
+		for _, node := range nodes {
+			if p := s.all[node]; p != nil {
+				p.Recheck = true
+			}
+		}
+	})
+}
+
+func (s *Peers) recheckAll() {
+	s.update(func() {
+		for _, p := range s.all {
+			p.Recheck = true
+		}
+	})
+}
+
 func (s *Peers) exchange(ctx context.Context, node string, p *peer) (warnings []string) {
 	var known Progress
-	s.update(func() { known = p.Progress })
-	if known.Answered && known.Version >= s.Version() {
+	s.update(func() {
+		known = p.Progress
+		p.Recheck = false // a later reason needs another exchange
+	})
+	if known.Answered && !known.Recheck && known.Version >= s.Version() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	version, warnings, err := s.Exchange(ctx, node, known)
+	if err != nil && known.Recheck {
+		s.recheck(node)
+	}
 	if e, ok := errors.AsType[*v1.Error](err); ok && e.Status < errcode.Internal.Status() {
 		s.update(func() { p.refused = time.Now() })
 		return []string{s.Refusal(node)}
 	} else if err != nil {
 		return []string{fmt.Sprintf("node %s gets the change as soon as it answers: %s", node, fault.Summary(err))}
 	}
-	s.update(func() { p.Progress = Progress{max(p.Version, version), true} })
+	s.update(func() { p.Version, p.Answered = max(p.Version, version), true })
 	return warnings
 }
 

@@ -2,28 +2,21 @@ package replicated
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"maps"
+	"errors"
+	"iter"
+	"slices"
 	"sync"
 	"time"
 
-	"ringo/api/errcode"
+	"ringo/internal/release"
 	"ringo/internal/wait"
-)
-
-const (
-	// MaxBytes bounds all tables together, in JSON.
-	MaxBytes = 1 << 20
-	// tombstoneTime is how long a deletion is remembered. A node that was off for longer brings the value back.
-	tombstoneTime = 90 * 24 * time.Hour
 )
 
 // Storage is node.state.
 type Storage interface {
-	// SetTables replaces the text in memory, and Flush waits until it is stored.
+	// SetTables replaces the text in memory, and Flush waits until it is stored. A text that extends the last one
+	// costs only its new part.
 	SetTables(text []byte)
 	Flush() error
 	Capacity() uint64
@@ -33,117 +26,125 @@ type Storage interface {
 type Config struct {
 	Node    string
 	Storage Storage
+	// Level returns the node's level. nil stands for the newest.
+	Level func() release.Level
 	// Members names the other nodes of the cluster, and Send delivers an exchange to one's Receive.
 	Members func() []string
 	Send    func(ctx context.Context, node string, x Exchange) (Exchange, error)
 }
-
-// Entry is the latest change of a name.
-type Entry struct {
-	Table string `json:"table"`
-	Name  string `json:"name"`
-	Value []byte `json:"value"` // nil: deleted
-	// Stamp is the time of the change in Unix milliseconds. It is always greater than the Stamp of the entry that
-	// it replaces.
-	Stamp int64  `json:"stamp"`
-	Node  string `json:"node"`
-
-	sequence uint64 // of this node's changes
-}
-
-// size estimates the entry's size in JSON.
-func (e *Entry) size() int { return 64 + len(e.Table) + len(e.Name) + len(e.Node) + len(e.Value)*4/3 }
-
-func (e *Entry) replaces(o *Entry) bool {
-	return o == nil || cmp.Or(cmp.Compare(e.Stamp, o.Stamp), cmp.Compare(e.Node, o.Node), bytes.Compare(e.Value, o.Value)) > 0
-}
-
-func (e *Entry) expired() bool {
-	return e.Value == nil && time.Since(time.UnixMilli(e.Stamp)) > tombstoneTime
-}
-
-type key struct{ table, name string }
 
 // Tables are this node's copy. Any goroutine may use them.
 type Tables struct {
 	cfg     Config
 	changed wait.Signal
 	peers   Peers
-	saving  sync.Mutex // held while the text is made and handed to the storage
+	turn    chan struct{} // holds a token while a comparison moves entries
 
-	mu       sync.Mutex
-	entries  map[key]*Entry // which are not changed in place
-	size     int
-	sequence uint64
-	saved    uint64 // the sequence that is known to be stored
+	saving sync.Mutex // held while the text is made and handed to the storage; guards text
+	text   storedText
+
+	mu        sync.Mutex
+	classic   bool                         // the level is below 0.5
+	values    map[string]map[string]*Entry // by table and name. An entry is never changed in place
+	deletions map[key]*Entry
+	used      [kinds]int // the sizes of the entries
+	sequence  uint64     // grows with each change
+	horizon   int64      // the deletions up to this stamp are forgotten
+	followers map[string][]*Follower
+
+	unsaved map[key]*Entry // what the next save appends
+	due     uint64         // the sequence that must be stored
+	saved   uint64         // the sequence that is known to be stored
+
+	own      map[key]*Entry // the entries that this node has made since its start
+	outgoing uint64         // the sequence at which this node last had something to tell the members
+	// failing has the members whose last exchange has failed. The value says that the member lacks entries of own.
+	failing map[string]bool
+
+	summarized *Summary          // nil if the entries have changed since
+	agreed     map[string]uint64 // for each member, the last sequence at which it had the same entries
+	lagging    []string          // the members that keep deletions from being forgotten
+	complete   bool              // see Complete
 }
 
 // Open returns the tables that a stored text has. With an error they are empty. It starts no goroutine.
-func Open(c Config, text []byte) (t *Tables, err error) {
-	t = &Tables{cfg: c, entries: map[key]*Entry{}}
+func Open(c Config, text []byte) (*Tables, error) {
+	t := &Tables{
+		cfg: c, turn: make(chan struct{}, 1), values: map[string]map[string]*Entry{}, deletions: map[key]*Entry{},
+		followers: map[string][]*Follower{}, unsaved: map[key]*Entry{}, own: map[key]*Entry{}, failing: map[string]bool{},
+		agreed: map[string]uint64{},
+	}
 	t.peers = Peers{Members: c.Members, Version: t.version, Exchange: t.exchange, Refusal: refusal}
-	var all []Entry
-	if len(text) > 0 {
-		err = json.Unmarshal(text, &all)
+	t.classic = t.levelIsClassic()
+	all, horizon, err := decodeText(text)
+	if err != nil {
+		return t, err
 	}
-	if err == nil {
-		t.merge(all)
-	}
+	t.horizon = horizon
+	t.merge(all)
+	clear(t.unsaved)
 	t.saved = t.sequence
-	return t, err
+	if t.classic && isPacked(text) {
+		t.requireSave()
+	}
+	return t, nil
 }
 
 // Watch fires after a change, also one that another node has made.
 func (t *Tables) Watch() *wait.Watch { return t.changed.Watch() }
 
-// merge takes the entries that are newer, and reports whether there was any.
-func (t *Tables) merge(all []Entry) (news bool) {
+func (t *Tables) locked(f func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, e := range all {
-		if old := t.entries[key{e.Table, e.Name}]; e.replaces(old) && (old != nil || !e.expired()) {
-			t.put(&e)
-			news = true
+	f()
+}
+
+func (t *Tables) levelIsClassic() bool { return t.cfg.Level != nil && t.cfg.Level() < release.Level05 }
+
+func (t *Tables) isClassic() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.classic
+}
+
+// followLevel switches to the formats of the node's present level. The caller holds t.mu.
+func (t *Tables) followLevel() {
+	classic := t.levelIsClassic()
+	if classic == t.classic {
+		return
+	}
+	t.classic = classic
+	t.peers.recheckAll() // what a member is known to have means something else now
+	if classic {
+		t.requireSave()
+	}
+}
+
+// find returns the entry of a name, or nil. The caller holds t.mu.
+func (t *Tables) find(k key) *Entry {
+	if e := t.values[k.table][k.name]; e != nil {
+		return e
+	}
+	return t.deletions[k]
+}
+
+// entries yields the values and the deletions. The caller holds t.mu.
+func (t *Tables) entries() iter.Seq[*Entry] {
+	return func(yield func(*Entry) bool) {
+		for _, table := range t.values {
+			for _, e := range table {
+				if !yield(e) {
+					return
+				}
+			}
+		}
+		for _, e := range t.deletions {
+			if !yield(e) {
+				return
+			}
 		}
 	}
-	return news
 }
-
-// put stores an entry under the next sequence number. The caller holds t.mu.
-func (t *Tables) put(e *Entry) {
-	k := key{e.Table, e.Name}
-	if old := t.entries[k]; old != nil {
-		t.size -= old.size()
-	}
-	t.sequence++
-	e.sequence, t.entries[k], t.size = t.sequence, e, t.size+e.size()
-	t.changed.Notify()
-}
-
-// change sets a value in memory, or deletes it if it is nil.
-func (t *Tables) change(k key, value []byte, routine bool) error {
-	e := &Entry{Table: k.table, Name: k.name, Value: bytes.Clone(value), Stamp: time.Now().UnixMilli(), Node: t.cfg.Node}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	growth := e.size()
-	if old := t.entries[k]; old != nil {
-		e.Stamp, growth = max(e.Stamp, old.Stamp+1), growth-old.size()
-	}
-	// Half of the room is for what other nodes add meanwhile.
-	limit, needed := min(MaxBytes, t.room()/2), uint64(t.size+growth)
-	if routine {
-		needed += limit / 4
-	}
-	if value != nil && growth > 0 && needed > limit {
-		return errcode.Conflict.New(fmt.Sprintf("secrets, silences and the records of backups and replicas may take %d KiB on this node", limit>>10),
-			"delete some, or give node.state a larger disk")
-	}
-	t.put(e)
-	return nil
-}
-
-// room is the tables' share of node.state, which leaves enough for the settings.
-func (t *Tables) room() uint64 { return t.cfg.Storage.Capacity() / 4 }
 
 // since returns the entries that have changed after a sequence number, and the present one.
 func (t *Tables) since(sequence uint64) (all []Entry, now uint64) {
@@ -152,51 +153,163 @@ func (t *Tables) since(sequence uint64) (all []Entry, now uint64) {
 	if sequence == t.sequence {
 		return nil, sequence
 	}
-	maps.DeleteFunc(t.entries, func(_ key, e *Entry) bool {
-		if e.expired() {
-			t.size -= e.size()
-			return true
-		}
-		if e.sequence > sequence {
+	for e := range t.entries() {
+		if t.isForgotten(e) {
+			t.remove(e)
+		} else if e.sequence > sequence {
 			all = append(all, *e)
 		}
-		return false
-	})
+	}
 	return all, t.sequence
 }
 
-// save stores the tables if they have changed. The result is a warning if they will not outlast a restart.
-func (t *Tables) save() (warnings []string) {
-	t.mu.Lock()
-	done := t.saved == t.sequence
-	t.mu.Unlock()
-	if done {
-		return nil
-	}
-	sequence, err := t.hand()
-	if err == nil {
-		err = t.cfg.Storage.Flush()
-	}
-	if err != nil {
-		return []string{fmt.Sprintf("node %s forgets the change when it restarts, until another node tells it again: %v", t.cfg.Node, err)}
-	}
+// merge takes the entries that are newer, and reports whether there was any.
+func (t *Tables) merge(all []Entry) (news bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.saved = max(t.saved, sequence)
+	for _, e := range all {
+		if old := t.find(e.key()); e.replaces(old) && (old != nil || !t.isForgotten(&e)) {
+			t.put(new(e))
+			news = true
+		}
+	}
+	return news
+}
+
+// put takes an entry under the next sequence number. The caller holds t.mu.
+func (t *Tables) put(e *Entry) {
+	k := e.key()
+	old := t.find(k)
+	if old != nil {
+		t.remove(old)
+	}
+	t.sequence++
+	e.sequence, e.sum = t.sequence, e.checksum()
+	if t.classic || e.Node == t.cfg.Node || e.Amends == 0 || old == nil || old.base() != e.Amends {
+		t.unsaved[k], t.due = e, t.sequence
+	}
+	if e.Value != nil || e.Stamp > t.horizon {
+		t.add(e)
+	}
+	for _, f := range t.followers[e.Table] {
+		f.changed[e.Name] = true
+	}
+	t.changed.Notify()
+}
+
+// add files an entry whose name has none. The caller holds t.mu.
+func (t *Tables) add(e *Entry) {
+	switch {
+	case e.Value == nil:
+		t.deletions[e.key()] = e
+	case t.values[e.Table] == nil:
+		t.values[e.Table] = map[string]*Entry{e.Name: e}
+	default:
+		t.values[e.Table][e.Name] = e
+	}
+	t.used[e.kind()] += e.size()
+	t.summarized = nil
+}
+
+// remove undoes add. The caller holds t.mu.
+func (t *Tables) remove(e *Entry) {
+	delete(t.values[e.Table], e.Name)
+	delete(t.deletions, e.key())
+	delete(t.own, e.key())
+	t.used[e.kind()] -= e.size()
+	t.summarized = nil
+}
+
+// manner says how a change is made.
+type manner int
+
+const (
+	asDefinition manner = iota
+	asRecord
+	asAmendment
+)
+
+// change sets a value in memory, or deletes it if it is nil.
+func (t *Tables) change(k key, value []byte, how manner) error {
+	err := t.tryChange(k, value, how)
+	if errors.As(err, new(deletionsFullError)) {
+		t.forget()
+		err = t.tryChange(k, value, how)
+	}
+	return err
+}
+
+func (t *Tables) tryChange(k key, value []byte, how manner) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.followLevel()
+	e := &Entry{Table: k.table, Name: k.name, Value: bytes.Clone(value), Node: t.cfg.Node}
+	e.Stamp = max(time.Now().UnixMilli(), t.horizon+1)
+	old := t.find(k)
+	if old != nil {
+		e.Stamp = max(e.Stamp, old.Stamp+1)
+	}
+	if !t.classic && value != nil {
+		e.Record = how != asDefinition
+		if how == asAmendment && old != nil && old.Value != nil {
+			e.Amends = old.base()
+		}
+	}
+	if err := t.checkRoom(e, old, how); err != nil {
+		return err
+	}
+	t.put(e)
+	t.own[k], t.outgoing = e, t.sequence
 	return nil
 }
 
-// hand gives the present text to the storage.
-func (t *Tables) hand() (sequence uint64, err error) {
-	t.saving.Lock()
-	defer t.saving.Unlock()
-	all, sequence := t.since(0)
-	text, err := json.Marshal(all)
-	if uint64(len(text)) > t.room() {
-		err = errcode.NoSpace.Errorf("node.state has no room for %d KiB of replicated tables", len(text)>>10)
+// Run stores and sends changes, and catches up with the nodes that were not reached, until ctx ends.
+func (t *Tables) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		for wait.Sleep(ctx, retryTime) {
+			t.locked(t.followLevel)
+			if t.save() != nil {
+				wait.Sleep(ctx, refusedTime) // the next change tries at once
+			}
+		}
+	})
+	running.Go(func() { t.patrol(ctx) })
+	t.peers.Run(ctx)
+}
+
+// Current reports whether this node has heard since its start from another member, if there is any.
+// Until then its tables may lack what was changed while it was off.
+func (t *Tables) Current() bool { return t.peers.heard() }
+
+// Complete is Current for a reader of amendments, which only their writers have stored. It reports whether this node
+// has heard from all members or from one whose tables are complete, or has waited long enough for that.
+func (t *Tables) Complete() bool {
+	var classic, complete bool
+	t.locked(func() { classic, complete = t.classic, t.complete })
+	if classic {
+		return t.Current()
 	}
-	if err == nil {
-		t.cfg.Storage.SetTables(text)
+	return complete || t.peers.heardAll()
+}
+
+// patrol compares the tables with one member after the other, and forgets old deletions, until ctx ends.
+func (t *Tables) patrol(ctx context.Context) {
+	began, last := time.Now(), t.cfg.Node
+	for wait.Sleep(ctx, patrolTime) {
+		members := slices.Sorted(slices.Values(t.cfg.Members()))
+		t.locked(func() {
+			t.complete = t.complete || time.Since(began) >= startPatience
+			t.dropFormerMembers(members)
+		})
+		if t.isClassic() {
+			continue
+		}
+		t.forget()
+		if len(members) > 0 {
+			last = members[max(slices.IndexFunc(members, func(m string) bool { return m > last }), 0)]
+			t.peers.recheck(last)
+		}
 	}
-	return sequence, err
 }

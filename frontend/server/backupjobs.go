@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"net/http"
-	"slices"
 	"time"
 
 	"ringo/api/v1"
@@ -121,7 +120,7 @@ func backupJobRoutes(r *routes, c *control.Control) {
 
 // backupMetrics adds the VMs that this node backs up. One without a backup has no age.
 func (s *Server) backupMetrics(e *exposition) {
-	all := slices.DeleteFunc(s.control.BackupJobs.Status(), func(x v1.BackupStatus) bool { return x.Node != s.cfg.Keys.Name })
+	all := s.control.BackupJobs.OwnStatus()
 	gauge := func(name, help string, value func(v1.BackupStatus) (float64, bool)) {
 		e.metric(name, "gauge", help, "vm", "backup_job")
 		for _, x := range all {

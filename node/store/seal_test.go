@@ -20,11 +20,11 @@ import (
 
 func TestSettingsOfAnyLengthAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &nodetest.Disk{Disk: ram.NewBytes(make([]byte, 40*mib), false)}
+		d := &nodetest.Disk{Disk: ram.NewBytes(make([]byte, 64*mib), false)}
 		h := make([]byte, 512)
 		copy(h, "RINGOSET")
 		h[12], h[16] = 1, 1
-		binary.LittleEndian.PutUint64(h[24:], 19*mib)
+		binary.LittleEndian.PutUint64(h[24:], 25*mib)
 		binary.LittleEndian.PutUint32(h[8:], crc32.Checksum(h[12:], crc32.MakeTable(crc32.Castagnoli)))
 		require.NoError(t, block.WriteAt(d, h, 0))
 		r := nodetest.NewRack(t)

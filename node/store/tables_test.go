@@ -36,7 +36,7 @@ func TestTablesAndSettingsDoNotRewriteEachOther(t *testing.T) {
 		meter := &meteredDisk{Disk: disk.Disk}
 		disk.Disk = meter
 		r := nodetest.NewRack(t).WithKeys("../../api/keys/testdata/ringo-1.keys")
-		config := "node: {state: sda}\n" + strings.Repeat("# a long ringo.yaml\n", 2000)
+		config := "node: {state: sda}\nvms: [{name: demo, memory: 8M, kernel: talk, autostart: false}]\n" + strings.Repeat("# a long ringo.yaml\n", 2000)
 		require.NoError(t, r.Boot(config, disk))
 		k, err := keys.Parse(r.Config.Bundle().Keys())
 		require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
@@ -69,7 +70,11 @@ func (h *Host) Share() schedule.Share {
 	}
 	share.Departed = func(node string) bool { return leads && !slices.Contains(d.members, node) }
 	share.Disks = h.disksOf
-	share.Elsewhere = func(key string) bool { return d.protected[key] }
+	protected := sync.OnceValue(func() []string { return slices.Sorted(slices.Values(d.protected)) }) // few calls need it
+	share.Elsewhere = func(key string) bool {
+		_, found := slices.BinarySearch(protected(), key)
+		return found
+	}
 	return share
 }
 
@@ -78,17 +83,17 @@ type duties struct {
 	leased    bool
 	leads     bool
 	members   []string
-	own       []schedule.VM   // the HA VMs that this node backs up
-	protected map[string]bool // the keys of all HA VMs
+	own       []schedule.VM // the HA VMs that this node backs up
+	protected []string      // the keys of all HA VMs
 }
 
 func (h *Host) duties(v agent.View) duties {
 	if !v.Leased {
 		return duties{}
 	}
-	d := duties{leased: true, leads: v.Leader == h.Cluster.Self, members: v.Names(), protected: map[string]bool{}}
+	d := duties{leased: true, leads: v.Leader == h.Cluster.Self, members: v.Names(), protected: make([]string, 0, len(v.VMs))}
 	for _, x := range v.VMs {
-		d.protected[x.Ref().Key()] = true
+		d.protected = append(d.protected, x.Ref().Key())
 		if x.Owner == h.Cluster.Self || x.Owner == "" && d.leads {
 			d.own = append(d.own, schedule.VM{Name: x.Name, Identity: backup.IdentityOf(x.Identity)})
 		}

@@ -16,8 +16,10 @@
 //
 // The node that has a VM backs it up, and writes its records. When the VM moves, the new node adopts them. A
 // record whose job or VM is gone is deleted only after departureTime, since the VM may be about to appear
-// elsewhere. A node without a lease deletes none. After its start, a node waits up to startPatience for another
-// member's tables, so that it does not act on stale records.
+// elsewhere. A node without a lease deletes none.
+//
+// The progress of a backup is an amendment of its record: all nodes know it, but only the VM's node stores it. After
+// its start, a node therefore waits up to startPatience for complete tables, so that it does not act on stale records.
 //
 // # A run
 //

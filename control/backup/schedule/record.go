@@ -1,15 +1,11 @@
 package schedule
 
 import (
-	"encoding/json"
-	"maps"
 	"strings"
-	"sync"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/control/replicated"
 	"ringo/internal/vmid"
 )
 
@@ -65,6 +61,12 @@ type record struct {
 	TestTried int64  `json:"xt,omitempty"` // when the last test began
 	Tested    int64  `json:"x,omitempty"`  // when a test last passed
 	TestError string `json:"xe,omitempty"`
+}
+
+// amends reports whether a record differs from an earlier one only in its progress. If such a change is lost, the
+// next backup comes early. Losing any other would separate the VM from its earlier backups, or from its skipped disks.
+func (r record) amends(before record) bool {
+	return r.Node == before.Node && r.Target == before.Target && r.Name == before.Name && r.Series == before.Series && r.Skipped == before.Skipped
 }
 
 // ref returns the VM of a record.
@@ -142,70 +144,4 @@ func (r record) describe(j *bundle.BackupJob, of subject, requested bool) v1.Bac
 		x.State = v1.BackupOK
 	}
 	return x
-}
-
-// records is the table of records. Those that it has no room for are kept in memory, so that the jobs
-// still run when they are due and not more often.
-type records struct {
-	table replicated.Table
-
-	mu       sync.Mutex
-	overflow map[subject]record
-}
-
-func (t *records) get(s subject) (record, bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.read(s)
-}
-
-func (t *records) read(s subject) (record, bool) {
-	if r, ok := t.overflow[s]; ok {
-		return r, true
-	}
-	return replicated.Decode[record](t.table, s.String())
-}
-
-func (t *records) all() map[subject]record {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	all := map[subject]record{}
-	for name, text := range t.table.All() {
-		if r := (record{}); json.Unmarshal(text, &r) == nil {
-			all[subjectOf(name)] = r
-		}
-	}
-	maps.Copy(all, t.overflow)
-	return all
-}
-
-// update changes or adds a record.
-func (t *records) update(s subject, change func(*record)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	before, _ := t.read(s)
-	r := before
-	change(&r)
-	if r == before {
-		return
-	}
-	text, _ := json.Marshal(r) // it cannot fail
-	delete(t.overflow, s)
-	if t.table.SetLater(s.String(), text) != nil {
-		t.overflow[s] = r
-	}
-}
-
-func (t *records) delete(s subject) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.overflow, s)
-	t.table.DeleteLater(s.String())
-}
-
-// unstored counts the records that are only in memory.
-func (t *records) unstored() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.overflow)
 }

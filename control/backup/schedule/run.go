@@ -113,11 +113,19 @@ func (r *run) do(ctx context.Context) {
 }
 
 func (r *run) connect(ctx context.Context) (Session, error) {
-	hasBackups := false
-	for _, c := range r.records.all() {
-		hasBackups = hasBackups || c.Target == r.job.Target && c.Last != ""
+	return r.host.Connect(ctx, r.job.Target, r.hasBackups(r.job.Target))
+}
+
+// hasBackups reports whether any record knows of a backup on a target. This node's own records usually answer that.
+func (s *Scheduler) hasBackups(target string) bool {
+	for _, node := range append([]string{s.cfg.Node}, s.records.nodes()...) {
+		for _, c := range s.records.of(node) {
+			if c.Target == target && c.Last != "" {
+				return true
+			}
+		}
 	}
-	return r.host.Connect(ctx, r.job.Target, hasBackups)
+	return false
 }
 
 func (s *Scheduler) locked(f func()) {

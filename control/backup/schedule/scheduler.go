@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -92,7 +93,7 @@ type Config struct {
 type Scheduler struct {
 	cfg      Config
 	host     Host // set by Run
-	records  records
+	records  *records
 	requests replicated.Table // users' requests for a backup, by subject; each request has a distinct value
 	bindings replicated.Table
 	wake     chan struct{}
@@ -116,7 +117,7 @@ type Scheduler struct {
 // New makes a scheduler. It starts no goroutine.
 func New(c Config) *Scheduler {
 	return &Scheduler{
-		cfg: c, records: records{table: c.Tables.Table("backup"), overflow: map[subject]record{}}, requests: c.Tables.Table("backup-request"),
+		cfg: c, records: newRecords(c.Tables.Table("backup")), requests: c.Tables.Table("backup-request"),
 		bindings: c.Tables.Table("backup-binding"),
 		wake:     make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
 		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
@@ -131,7 +132,7 @@ func (s *Scheduler) Run(ctx context.Context, h Host) {
 	ticker, began := time.NewTicker(s.interval), time.Now()
 	defer ticker.Stop()
 	for ready := false; ctx.Err() == nil; {
-		if ready = ready || s.cfg.Tables.Current() || time.Since(began) >= startPatience; ready {
+		if ready = ready || s.cfg.Tables.Complete() || time.Since(began) >= startPatience; ready {
 			s.reconcile(ctx, &running)
 		}
 		select {
@@ -152,11 +153,12 @@ func (s *Scheduler) Wake() {
 
 // reconcile brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
 func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
-	jobs, known := s.cfg.Jobs(), s.records.all()
+	jobs, nodes := s.cfg.Jobs(), s.records.nodes()
 	var share Share
-	if len(jobs)+len(known)+len(s.bindings.All()) > 0 {
+	if len(jobs)+len(nodes)+len(s.bindings.All()) > 0 {
 		share = s.host.Share()
 	}
+	known := s.recordsFor(jobs, share, nodes)
 	vms := map[string]VM{}
 	for _, v := range share.VMs {
 		vms[v.key()] = v
@@ -168,9 +170,10 @@ func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
 	s.mu.Lock()
 	s.selected, s.disks = selected, disks
 	s.vms, s.bound = vms, bound
+	s.records.retry(func(x subject) bool { return selected[x] != nil })
 	s.convert(known)
 	s.forget(jobs)
-	s.noteUnserved(known, jobs, share)
+	s.noteUnserved(jobs, share)
 	unused := s.adopt(known)
 	unused = append(unused, s.retire(known, jobs, share)...)
 	s.bindSkipped(known)
@@ -188,5 +191,39 @@ func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
 	s.mu.Unlock()
 	for _, b := range unused {
 		running.Go(func() { s.host.DropBase(b.vm, b.owner) }) // its pool may hang
+	}
+}
+
+// recordsFor returns the records that concern this node: its own, the ones of its VMs, and the ones of departed nodes.
+// nodes are all nodes that have records.
+func (s *Scheduler) recordsFor(jobs []bundle.BackupJob, share Share, nodes []string) map[subject]record {
+	known := s.records.of(slices.DeleteFunc(nodes, func(node string) bool { return node != s.cfg.Node && !share.Departed(node) })...)
+	for _, v := range share.VMs {
+		s.addRecords(known, subjectsOf(jobs, v.key(), v.Identity.Claim.Name))
+	}
+	return known
+}
+
+// subjectsOf returns the subjects under which the jobs may have filed a VM. claimed is the name that the VM had before
+// it got its ID, or "".
+func subjectsOf(jobs []bundle.BackupJob, key, claimed string) (all []subject) {
+	for i := range jobs {
+		all = append(all, subject{jobs[i].Name, key})
+		if claimed != "" {
+			all = append(all, subject{jobs[i].Name, claimed})
+		}
+	}
+	return all
+}
+
+// addRecords adds the records of some subjects to known.
+func (s *Scheduler) addRecords(known map[subject]record, subjects []subject) {
+	for _, x := range subjects {
+		if _, ok := known[x]; ok {
+			continue
+		}
+		if r, ok := s.records.get(x); ok {
+			known[x] = r
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,9 +31,9 @@ type site struct {
 	t      *testing.T
 	tables *replicated.Tables
 	tick   time.Duration
+	room   atomic.Uint64
 
 	mu         sync.Mutex
-	room       uint64
 	jobs       []bundle.BackupJob
 	identities map[string]v1.VMIdentity // by name; none below level 0.5
 	placed     map[string]string        // the node of each VM
@@ -50,7 +51,7 @@ type site struct {
 
 func (s *site) SetTables([]byte) {}
 func (s *site) Flush() error     { return nil }
-func (s *site) Capacity() uint64 { return s.room }
+func (s *site) Capacity() uint64 { return s.room.Load() }
 
 func (s *site) with(f func()) {
 	s.mu.Lock()
@@ -59,7 +60,8 @@ func (s *site) with(f func()) {
 }
 
 func newSite(t *testing.T, placed map[string]string, jobs ...bundle.BackupJob) *site {
-	s := &site{t: t, tick: tick, room: 8 << 20, jobs: jobs, placed: placed, down: map[string]error{}, failing: map[string]error{}, takes: time.Minute}
+	s := &site{t: t, tick: tick, jobs: jobs, placed: placed, down: map[string]error{}, failing: map[string]error{}, takes: time.Minute}
+	s.room.Store(8 << 20)
 	s.tables, _ = replicated.Open(replicated.Config{Storage: s, Members: func() []string { return nil }}, nil)
 	return s
 }
@@ -333,9 +335,12 @@ func TestAClockThatWasAheadStopsNoBackups(t *testing.T) {
 func TestJobsRunWithoutRoomForRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, map[string]string{"db": "a"}, nightly("night", "s3"))
-		s.room = 0
+		s.room.Store(0)
 		a := s.start("a")
 		require.Equal(t, []string{"02:00 a night/db"}, s.after(20*time.Hour))
 		require.Equal(t, []string{" warning"}, a.problems())
+		s.room.Store(1 << 20)
+		s.after(time.Minute)
+		require.Empty(t, a.problems(), "the record is stored once there is room")
 	})
 }

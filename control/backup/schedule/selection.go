@@ -112,7 +112,7 @@ func (s *Scheduler) retire(known map[subject]record, jobs []bundle.BackupJob, sh
 }
 
 // noteUnserved finds the VMs that a job names and no node has a record of. The node with the settings does that.
-func (s *Scheduler) noteUnserved(known map[subject]record, jobs []bundle.BackupJob, share Share) {
+func (s *Scheduler) noteUnserved(jobs []bundle.BackupJob, share Share) {
 	before := s.unserved
 	s.unserved = map[mention]time.Time{}
 	if !slices.ContainsFunc(share.VMs, func(v VM) bool { return v.Name == backup.SettingsName }) {
@@ -121,7 +121,7 @@ func (s *Scheduler) noteUnserved(known map[subject]record, jobs []bundle.BackupJ
 	for _, j := range jobs {
 		served := func(vm vmid.Ref) bool {
 			x := subject{j.Name, vm.Key()}
-			return known[x] != (record{}) || s.selected[x] != nil
+			return s.records.has(x) || s.selected[x] != nil
 		}
 		for _, name := range j.VMs {
 			vms := s.bound.VMs(j.Name, name)

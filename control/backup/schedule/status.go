@@ -16,8 +16,27 @@ import (
 )
 
 // Status describes each VM of each job, on all nodes, by VM and job.
-func (s *Scheduler) Status() (all []v1.BackupStatus) {
-	known, requests := s.records.all(), s.requests.All()
+func (s *Scheduler) Status() []v1.BackupStatus { return s.rows(s.records.all(), s.requests.All()) }
+
+// OwnStatus returns the rows of Status that are about the VMs that this node backs up.
+func (s *Scheduler) OwnStatus() []v1.BackupStatus {
+	known := s.records.of(s.cfg.Node)
+	return s.rows(known, s.requestsOf(slices.Collect(maps.Keys(known))))
+}
+
+// requestsOf returns the pending requests of some subjects, by their names in the table.
+func (s *Scheduler) requestsOf(subjects []subject) map[string][]byte {
+	requests := map[string][]byte{}
+	for _, x := range subjects {
+		if value := s.request(x); value != nil {
+			requests[x.String()] = value
+		}
+	}
+	return requests
+}
+
+// rows describes some records and requests, by VM and job. It changes known.
+func (s *Scheduler) rows(known map[subject]record, requests map[string][]byte) (all []v1.BackupStatus) {
 	dropConverted(known)
 	for name, value := range requests { // the VM's node may not have seen the job yet
 		x := subjectOf(name)
@@ -49,7 +68,10 @@ func (s *Scheduler) Status() (all []v1.BackupStatus) {
 
 // StatusOf returns the rows of Status that are about one VM.
 func (s *Scheduler) StatusOf(v *v1.VM) (own []v1.BackupStatus) {
-	for _, x := range s.Status() {
+	subjects := subjectsOf(s.cfg.Jobs(), cmp.Or(v.ID, v.Name), v.Claim.Name)
+	known := map[subject]record{}
+	s.addRecords(known, subjects)
+	for _, x := range s.rows(known, s.requestsOf(subjects)) {
 		unconverted := x.VMID == "" && x.VM == v.Claim.Name
 		if unconverted || cmp.Or(x.VMID, x.VM) == cmp.Or(v.ID, v.Name) {
 			x.VM = v.Name // the record may not have heard of a rename yet
