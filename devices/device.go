@@ -49,7 +49,7 @@ type Clock interface {
 	// Now is the time since an arbitrary start; it never runs backwards and
 	// stands still while the VM is paused.
 	Now() time.Duration
-	// Wall is the time of day in UTC.
+	// Wall is the time of day in UTC. It may jump either way, so it measures no duration.
 	Wall() time.Time
 	// NewTimer makes a stopped timer that calls f, on a goroutine of its own,
 	// once for each Reset that is not undone. No f runs while the VM is paused.

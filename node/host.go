@@ -59,6 +59,8 @@ type Host struct {
 	// SteerClock moves the machine's clock by step, and lets it run faster by so many
 	// billionths. Without it no time server is asked.
 	SteerClock func(step time.Duration, perBillion int64)
+	// SetRTC sets the battery-backed clock, from which the next boot takes its time. It may be nil.
+	SetRTC func(time.Time)
 	// Slot is the slot of the running image, on a disk with two slots (package medium); empty if the node was booted in
 	// another way.
 	Slot string

@@ -195,7 +195,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	n.Rollback.Resume()
 	n.Migrations.Recover()
 	if n.host.SteerClock != nil {
-		go n.Networks.KeepTime(n.host.SteerClock)
+		n.Networks.KeepTime(n.host.SteerClock, n.host.SetRTC)
 	}
 	n.startSyslog()
 	go n.watchProblems()
@@ -233,11 +233,18 @@ func (n *Node) NoBackend() error { return n.host.HV.NoBackend }
 // Autostart starts the VMs that have autostart, and returns when it is through.
 func (n *Node) Autostart() {
 	defer n.Log.Recover("the start of the VMs")
+	if n.VMs.First() == nil {
+		return
+	}
 	// Two records tell of VMs that the node has given away: its store, and its cluster log, which
 	// may lie in any pool.
-	if n.VMs.First() != nil && n.Config.Store().Err() != nil && n.Pools.AnyUnreadable() {
+	if n.Config.Store().Err() != nil && n.Pools.AnyUnreadable() {
 		n.Log.Errorf("no VM starts by itself: neither the settings nor a pool can be read, so the node cannot tell which VMs of its bundle run elsewhere by now; start by hand those that do not")
 		return
+	}
+	// Most guests read the time of day only when they boot.
+	if err := n.Networks.AwaitTime(); err != nil {
+		n.Log.Warnf("the VMs start although the node's clock may be wrong: %v", err)
 	}
 	n.VMs.Autostart()
 }

@@ -87,3 +87,21 @@ func TestSleepTypes(t *testing.T) {
 	_, _, ok := sleepTypes()
 	require.False(t, ok)
 }
+
+func TestWriteRTC(t *testing.T) {
+	for hour := range 24 {
+		d := time.Date(2027, 12, 31, hour, 59, 48, 0, time.UTC)
+		for mode := range uint64(8) {
+			r := [12]uint64{0x0b: mode}
+			writeRTC(d.In(time.FixedZone("", 3600)), uint8(mode), func(at, v uint8) {
+				require.True(t, at == 0x0b || r[0x0b]&rtcSet != 0, "register %d is written while the clock counts", at)
+				r[at] = uint64(v)
+			})
+			require.Equal(t, cmosForm(d, mode), [6]uint64{r[0], r[2], r[4], r[7], r[8], r[9]}, "%v, mode %d", d, mode)
+			require.Equal(t, mode, r[0x0b])
+		}
+	}
+	for _, year := range []int{1999, 2100} {
+		writeRTC(time.Date(year, 6, 1, 0, 0, 0, 0, time.UTC), rtcHours24, func(_, _ uint8) { t.Errorf("the year %d is written", year) })
+	}
+}

@@ -2,8 +2,12 @@ package nucleus
 
 import "ringo/nucleus/reg"
 
-// RTC reads the CMOS clock. Only one goroutine may call it.
-func RTC() uint64 { return readRTC() }
+// Bits of the CMOS clock's register B.
+const (
+	rtcHours24 = 1 << 1
+	rtcBinary  = 1 << 2
+	rtcSet     = 1 << 7 // the clock does not count
+)
 
 // readRTC reads the time of day from the CMOS clock, in seconds of the epoch,
 // UTC assumed (MC146818 data sheet). It reads until two readings agree.
@@ -35,15 +39,14 @@ func readRTCOnce() uint64 {
 // this century, in the form that register B says: binary or BCD, 24 hours or
 // 12 with the top bit for the afternoon.
 func rtcSeconds(r [6]uint64, mode uint64) uint64 {
-	const hours24, binary = 2, 4
 	pm := r[2] & 0x80
 	r[2] &= 0x7f
-	if mode&binary == 0 {
+	if mode&rtcBinary == 0 {
 		for i := range r {
 			r[i] = r[i]>>4*10 + r[i]&15
 		}
 	}
-	if mode&hours24 == 0 {
+	if mode&rtcHours24 == 0 {
 		r[2] %= 12 // 12 is the first hour of either half
 		if pm != 0 {
 			r[2] += 12

@@ -158,6 +158,7 @@ func newHost(r *report, opt options) (node.Host, error) {
 		BootBundle:    bootBundle(),
 		BIOS:          !nucleus.BootedByUEFI(),
 		SteerClock:    nucleus.SteerWall,
+		SetRTC:        nucleus.SetRTC,
 		NICs:          machine.hostNICs(),
 		PowerOff:      func() { machine.powerOff(r.power.pm) },
 		Restart:       machine.restart,

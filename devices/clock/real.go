@@ -13,7 +13,6 @@ import (
 type Real struct {
 	after   AfterFunc
 	onPanic func(any)
-	made    time.Time
 
 	mu      sync.Mutex
 	paused  bool
@@ -43,8 +42,7 @@ func NewReal(onPanic func(any)) *Real {
 
 // NewRealOver is NewReal over other timers than Go's.
 func NewRealOver(after AfterFunc, onPanic func(any)) *Real {
-	now := time.Now()
-	return &Real{after: after, onPanic: onPanic, made: now, since: now, timers: map[*realTimer]struct{}{}, calls: devices.NewCalls()}
+	return &Real{after: after, onPanic: onPanic, since: time.Now(), timers: map[*realTimer]struct{}{}, calls: devices.NewCalls()}
 }
 
 // Now is the time since NewReal, less the pauses.
@@ -61,9 +59,9 @@ func (c *Real) now() time.Duration {
 	return c.at + time.Since(c.since)
 }
 
-// Wall is the time of day in UTC: the host's when the clock was made, and what has passed
-// since. It goes on during a pause, and does not jump when the host's time is corrected.
-func (c *Real) Wall() time.Time { return c.made.Add(time.Since(c.made)).UTC() }
+// Wall is the host's present time of day in UTC. It goes on during a pause, and follows each correction of the host's
+// clock. Now and the timers use monotonic time, which no correction changes.
+func (c *Real) Wall() time.Time { return time.Now().UTC() }
 
 // Pause stops the clock and waits until no timer's function runs; none begins
 // before Resume. It fails if ctx ends first: the clock stands still then too,

@@ -170,6 +170,10 @@ func (r *RTC) sync() {
 	s.second = now // also where the wall time has gone back
 }
 
+// alarmRecheck is the longest wait for an alarm. The timer counts monotonic time, so it misses a correction of the wall
+// time that brings the alarm closer.
+const alarmRecheck = time.Minute
+
 // update does sync, drives the interrupt, and sets the timer for the next
 // event that the guest waits for. A flag that is set already needs no timer,
 // so a guest that does not read register C costs nothing.
@@ -195,7 +199,7 @@ func (r *RTC) update() {
 		}
 		if waiting&cAF != 0 {
 			if at, ok := r.nextAlarm(s.second); ok {
-				sooner(left + time.Duration(at-s.second-1)*time.Second)
+				sooner(min(left+time.Duration(at-s.second-1)*time.Second, alarmRecheck))
 			}
 		}
 	}

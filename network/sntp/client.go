@@ -19,6 +19,12 @@ const (
 	samples       = 4 // questions at a time; the fastest answer counts
 	// outage is how long all servers may be silent before Problem reports it.
 	outage = time.Minute
+	// During startup a question without an answer is repeated after startupInterval: links and leases come up only then.
+	startup         = 16 * time.Second
+	startupInterval = time.Second
+	// rtcInterval is the least time between two settings of the battery-backed clock, unless the clock was stepped. It is
+	// the same as in Linux.
+	rtcInterval = 11 * time.Minute
 
 	// maxSlew is how much faster or slower the clock runs to make up for an error, in
 	// billionths: Linux's bound.
@@ -39,7 +45,9 @@ type Config struct {
 	Now func() time.Time
 	// Steer moves the clock by step, and lets it run faster by so many billionths.
 	Steer func(step time.Duration, perBillion int64)
-	Log   func(format string, args ...any)
+	// SetRTC, unless it is nil, sets the battery-backed clock. It is called only after a server has answered.
+	SetRTC func(time.Time)
+	Log    func(format string, args ...any)
 }
 
 // Client keeps a clock right.
@@ -47,10 +55,12 @@ type Client struct {
 	Config
 	steady   int64 // what the clock is too slow by, in billionths
 	interval time.Duration
-	set      bool // there was an answer, and the clock has been right since
-	silent   bool // the log knows that nobody answers
+	set      bool      // there was an answer, and the clock has been right since
+	silent   bool      // the log knows that nobody answers
+	rtcSet   time.Time // when SetRTC was last called
 
-	failing atomic.Pointer[failure] // nil while a server answers
+	answered chan struct{}           // see Answered
+	failing  atomic.Pointer[failure] // nil while a server answers
 }
 
 // failure records since when none of a list of servers has answered.
@@ -68,10 +78,16 @@ func (c *Client) Problem() error {
 }
 
 // New makes a client; Run lets it work.
-func New(c Config) *Client { return &Client{Config: c, interval: firstInterval} }
+func New(c Config) *Client {
+	return &Client{Config: c, interval: firstInterval, answered: make(chan struct{})}
+}
+
+// Answered returns a channel that is closed when the clock has been corrected by the first answer.
+func (c *Client) Answered() <-chan struct{} { return c.answered }
 
 // Run works until the context ends.
 func (c *Client) Run(ctx context.Context) {
+	began := time.Now()
 	for ctx.Err() == nil {
 		servers := c.Servers()
 		behind, from, err := c.ask(ctx, servers)
@@ -79,8 +95,10 @@ func (c *Client) Run(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case err == nil:
-			c.failing.Store(nil)
-			c.correct(behind, from)
+			c.accept(behind, from)
+		case !c.set && time.Since(began) < startup:
+			wait(ctx, startupInterval)
+			continue
 		case len(servers) > 0:
 			c.Steer(0, c.steady) // whatever was to be run off is by now
 			if !c.silent {
@@ -92,6 +110,20 @@ func (c *Client) Run(ctx context.Context) {
 			}
 		}
 		c.pause(ctx, servers, err != nil)
+	}
+}
+
+// accept acts on a server's answer.
+func (c *Client) accept(behind time.Duration, from string) {
+	first := !c.set
+	c.failing.Store(nil)
+	c.correct(behind, from)
+	if c.SetRTC != nil && (first || behind.Abs() >= jump || time.Since(c.rtcSet) >= rtcInterval) {
+		c.SetRTC(c.Now())
+		c.rtcSet = time.Now()
+	}
+	if first {
+		close(c.answered)
 	}
 }
 
@@ -111,8 +143,8 @@ func (c *Client) pause(ctx context.Context, servers []string, failed bool) {
 func (c *Client) correct(behind time.Duration, from string) {
 	c.silent = false
 	if behind.Abs() >= jump {
-		c.Log("the clock was %v off the time server %s and is set", behind.Abs(), from)
 		c.Steer(behind, c.steady)
+		c.Log("the clock was %v off the time server %s and is set", behind.Abs(), from)
 		c.interval, c.set = firstInterval, true
 		return
 	}

@@ -23,6 +23,7 @@ type world struct {
 	lowest time.Duration // most that the clock was ever moved back
 	silent bool
 	log    []string
+	rtc    []time.Duration // the error of each time that the battery-backed clock got
 	client *Client
 }
 
@@ -77,8 +78,9 @@ func run(t *testing.T, w *world, f func()) {
 		ctx, end := context.WithCancel(t.Context())
 		c := New(Config{
 			Servers: func() []string { return []string{"ntp.example"} }, Dial: w.dial, Steer: w.steer,
-			Now: func() time.Time { return time.Now().Add(w.off()) },
-			Log: func(format string, args ...any) { w.log = append(w.log, fmt.Sprintf(format, args...)) },
+			Now:    func() time.Time { return time.Now().Add(w.off()) },
+			SetRTC: func(t time.Time) { w.rtc = append(w.rtc, time.Until(t)) },
+			Log:    func(format string, args ...any) { w.log = append(w.log, fmt.Sprintf(format, args...)) },
 		})
 		w.client = c
 		done := make(chan struct{})
@@ -162,5 +164,51 @@ func TestProblem(t *testing.T) {
 		alive.client.failing.Store(&failure{[]string{"ntp.example"}, time.Now()})
 		time.Sleep(time.Hour)
 		require.NoError(t, alive.client.Problem())
+	})
+}
+
+func answered(c *Client) bool {
+	synctest.Wait()
+	select {
+	case <-c.Answered():
+		return true
+	default:
+		return false
+	}
+}
+
+func TestFirstAnswerComesSoonAfterTheLink(t *testing.T) {
+	w := &world{error: -time.Hour, silent: true}
+	run(t, w, func() {
+		time.Sleep(3500 * time.Millisecond)
+		require.False(t, answered(w.client))
+		require.Empty(t, w.log, "a link that is still coming up is no outage")
+		w.silent = false
+		synctest.Wait()
+		time.Sleep(time.Second)
+		require.True(t, answered(w.client))
+		require.Less(t, w.off().Abs(), 10*time.Millisecond)
+	})
+}
+
+func TestRTCGetsTheCorrectedTime(t *testing.T) {
+	w := &world{error: -7 * 365 * 24 * time.Hour}
+	run(t, w, func() {
+		after := func(d time.Duration) int {
+			time.Sleep(d)
+			synctest.Wait()
+			return len(w.rtc)
+		}
+		require.Equal(t, 1, after(time.Second))
+		require.Equal(t, 1, after(time.Minute), "a slew does not set it each time")
+		w.error += time.Hour
+		require.Equal(t, 2, after(2*time.Minute), "a step does")
+		require.Greater(t, after(time.Hour), 3, "the battery-backed clock drifts too")
+		for _, off := range w.rtc {
+			require.Less(t, off.Abs(), 10*time.Millisecond)
+		}
+		w.silent = true
+		before := after(0)
+		require.Equal(t, before, after(time.Hour), "it is not set without an answer")
 	})
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringo/api/bundle"
-	"ringo/network/sntp"
 	vswitch "ringo/network/switch"
 	"ringo/node/admission"
 	"ringo/node/inventory"
@@ -30,7 +29,7 @@ type Manager struct {
 	env  Env
 	nics atomic.Pointer[[]NIC] // replaced, never changed
 
-	clock atomic.Pointer[sntp.Client] // nil before KeepTime
+	clock atomic.Pointer[timeKeeper] // nil before KeepTime
 
 	coarse  coarseClock
 	members atomic.Pointer[[]netip.Addr] // see AllowMembers

@@ -2,8 +2,10 @@ package network
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -11,18 +13,51 @@ import (
 	"ringo/node/health"
 )
 
-// KeepTime steers the node's clock by NTP until the node powers off.
-func (m *Manager) KeepTime(steer func(step time.Duration, perBillion int64)) {
-	defer m.env.Log.Recover("the clock's correction")
+// firstAnswerTime is how long after the boot AwaitTime gives up. A NIC takes up to 5 s to get its link.
+const firstAnswerTime = 10 * time.Second
+
+// timeKeeper is the node's NTP client.
+type timeKeeper struct {
+	*sntp.Client
+	started time.Time
+}
+
+// KeepTime begins to steer the node's clock by NTP, until the node powers off. setRTC may be nil.
+func (m *Manager) KeepTime(steer func(step time.Duration, perBillion int64), setRTC func(time.Time)) {
 	c := sntp.New(sntp.Config{
 		Servers: m.timeServers,
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			return m.Dial(ctx, bundle.RoleManagement, network, address)
 		},
-		Now: time.Now, Steer: steer, Log: m.env.Log.Infof,
+		Now: time.Now, Steer: steer, SetRTC: setRTC, Log: m.env.Log.Infof,
 	})
-	m.clock.Store(c)
-	c.Run(m.env.Life)
+	m.clock.Store(&timeKeeper{c, time.Now()})
+	go func() {
+		defer m.env.Log.Recover("the clock's correction")
+		c.Run(m.env.Life)
+	}()
+}
+
+// AwaitTime waits until a time server has corrected the clock, and fails if none does so soon after the boot. It returns
+// at once if the node knows no time server, or is powering off.
+func (m *Manager) AwaitTime() error {
+	c, servers := m.clock.Load(), m.timeServers()
+	if c == nil || len(servers) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithDeadline(m.env.Life, c.started.Add(firstAnswerTime))
+	defer cancel()
+	select {
+	case <-c.Answered():
+	case <-ctx.Done():
+	}
+	select {
+	case <-c.Answered():
+	case <-m.env.Life.Done():
+	default:
+		return fmt.Errorf("no time server has answered within %v: %s", firstAnswerTime, strings.Join(servers, ", "))
+	}
+	return nil
 }
 
 func (m *Manager) timeProblems() []health.Problem {
