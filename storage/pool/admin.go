@@ -2,6 +2,7 @@ package pool
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"ringo/storage/block"
@@ -23,8 +24,8 @@ func (p *Pool) Volumes() []Info {
 	defer p.admin.Unlock()
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
-	var list []Info
-	for _, v := range p.meta.state.sorted() {
+	list := slices.Grow([]Info(nil), len(p.meta.state.named))
+	for _, v := range p.meta.state.named {
 		list = append(list, Info{v.name, v.size, uint64(v.used-v.zeroes) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
 	}
 	return list
@@ -81,7 +82,7 @@ func (p *Pool) Rename(name, next string) error {
 		return fmt.Errorf("rename volume %q: %w", name, err)
 	}
 	p.meta.record(v, func(*pendingChanges) {
-		v.name = next
+		p.meta.state.rename(v, next)
 		p.meta.recordVolume(v)
 	})
 	return p.commits.commit()
@@ -111,7 +112,7 @@ func (p *Pool) RenameWithSnapshots(name, next string) error {
 	}
 	p.meta.record(nil, func(*pendingChanges) {
 		for _, v := range all {
-			v.name = next + v.name[len(name):]
+			p.meta.state.rename(v, next+v.name[len(name):])
 			p.meta.recordVolume(v)
 		}
 	})
@@ -219,8 +220,14 @@ func (p *Pool) add(name string, size uint64, flags uint8) (v *volume, err error)
 	if err := p.checkSize(size); err != nil {
 		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
+	if err := p.CheckRoom(1); err != nil {
+		return nil, fmt.Errorf("create volume %q: %w", name, err)
+	}
 	if !p.admission.admits(1, p.markRuns(size)) {
 		return nil, fragmented(fmt.Sprintf("create volume %q", name))
+	}
+	if err := p.prepareFormat(1); err != nil {
+		return nil, fmt.Errorf("create volume %q: %w", name, err)
 	}
 	p.meta.record(nil, func(*pendingChanges) {
 		id := p.meta.state.freeID()

@@ -3,6 +3,7 @@ package pool
 import (
 	"cmp"
 	"fmt"
+	"sync/atomic"
 
 	"ringo/storage/block"
 )
@@ -22,6 +23,8 @@ type admission struct {
 	grower  *grower
 	merger  *merger
 	repeats int // at least demand.repeats
+
+	allowMany atomic.Pointer[func() bool]
 }
 
 // demand is what the worst case depends on, besides the size of the pool.
@@ -102,7 +105,8 @@ func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
 	if restored != nil {
 		d.volumes++
 	}
-	if repeats > 0 && !ad.holds(d) {
+	// Without repeats, the snapshots that fitsPlain has admitted leave room for baseVolumes, but not for more.
+	if (repeats > 0 || restored != nil && d.volumes > baseVolumes) && !ad.holds(d) {
 		return false
 	}
 	ad.repeats = repeats
@@ -112,10 +116,10 @@ func (ad *admission) admitsRepeats(repeats, runs int, restored *volume) bool {
 // makeRoom evicts from the trash until the rest of it fits beside a demand, which includes
 // restored, and lowers the number of partial extents likewise.
 func (ad *admission) makeRoom(d demand, restored *volume) (ok bool) {
-	t := &ad.meta.state.partials
+	t, limit := &ad.meta.state.partials, ad.limit()
 	ad.meta.locked(func() {
 		all := ad.withTrash(d, restored)
-		for (all.volumes > maxVolumes || !ad.holds(all)) && ad.meta.evictOldest(restored) {
+		for (all.volumes > limit || !ad.holds(all)) && ad.meta.evictOldest(restored) {
 			all = ad.withTrash(d, restored)
 		}
 		t.limit = ad.partialLimit(all)
@@ -132,7 +136,7 @@ func (ad *admission) demand(repeats int) demand {
 	ad.meta.mu.Lock()
 	defer ad.meta.mu.Unlock()
 	d := demand{volumes: len(ad.meta.state.volumes), repeats: repeats, added: ad.meta.state.addedRuns}
-	for _, v := range ad.meta.state.volumes {
+	for _, v := range ad.meta.state.named {
 		if v.flags&flagSnapshot != 0 {
 			d.runs += v.packedRuns()
 		}
@@ -156,7 +160,7 @@ func (ad *admission) countRepeats(reverted map[*volume]*volume, restored *volume
 			seen[e/64] |= 1 << (e % 64)
 		})
 	}
-	for _, v := range ad.meta.state.volumes {
+	for _, v := range ad.meta.state.named {
 		if v.flags == 0 { // no snapshot, and no import, which shares nothing
 			count(cmp.Or(reverted[v], v))
 		}
@@ -167,14 +171,19 @@ func (ad *admission) countRepeats(reverted map[*volume]*volume, restored *volume
 	return n
 }
 
+// plainRuns is how many runs fit beside some volumes without packed records.
+func (l *layout) plainRuns(volumes int) int {
+	return (l.stateBlocks() - volumes/volumesPerBlock - 1) * mapsPerBlock
+}
+
 // fitsPlain reports whether the state would fit without packed records if it had more runs. No
 // snapshot is made otherwise, so that a pool seldom needs version 3. The trash is evicted if that
 // makes it fit.
 func (ad *admission) fitsPlain(more int) bool {
 	ad.meta.mu.Lock()
 	defer ad.meta.mu.Unlock()
-	most := (ad.stateBlocks() - len(ad.meta.state.volumes)/volumesPerBlock - 1) * mapsPerBlock
-	for _, v := range ad.meta.state.volumes {
+	most := ad.plainRuns(len(ad.meta.state.volumes))
+	for _, v := range ad.meta.state.named {
 		more += v.runs()
 	}
 	if more > most {
@@ -195,7 +204,7 @@ func fragmented(what string) error {
 func (ad *admission) growJournal(volumes, runs, repeats int) bool {
 	var size uint64
 	ad.meta.locked(func() {
-		for len(ad.meta.state.volumes)+len(ad.meta.state.trash)+volumes > maxVolumes && ad.meta.evictOldest(nil) {
+		for len(ad.meta.state.volumes)+len(ad.meta.state.trash)+volumes > baseVolumes && ad.meta.evictOldest(nil) {
 		}
 		ad.meta.admitted, ad.grower.repeats = runs, max(repeats, ad.repeats)
 		size = ad.grower.worstCase(volumes, 0)

@@ -162,17 +162,17 @@ func TestWorstCaseFits(t *testing.T) {
 	for _, size := range []uint64{small, 64 << 20} {
 		l, err := plan(size, minExtent, [16]byte{})
 		require.NoError(t, err)
-		d := demand{volumes: maxVolumes}
+		d := demand{volumes: baseVolumes}
 		require.True(t, l.holds(d), "a pool without snapshots refuses no volume")
 		for l.holds(d) {
 			d.runs++
 		}
 		s := emptyState(&l)
-		for id := range uint32(maxVolumes) {
+		for id := range uint32(baseVolumes) {
 			require.NoError(t, s.define(nil, id, 1<<20, 0, fmt.Sprintf("%0*d", maxName, id)))
 		}
 		for i := range l.extents + uint32(d.runs) - 1 {
-			require.NoError(t, s.claim(s.volumes[i%maxVolumes], i/maxVolumes*2, i%l.extents, 1, true))
+			require.NoError(t, s.claim(s.volumes[i%baseVolumes], i/baseVolumes*2, i%l.extents, 1, true))
 		}
 		require.LessOrEqual(t, len(s.pack().blocks), l.stateBlocks())
 	}
@@ -184,9 +184,9 @@ func TestPlainStatesLeaveRoom(t *testing.T) {
 	for size := uint64(1 << 30); size <= 32<<40; size *= 2 {
 		l, err := plan(size, DefaultExtent(size), [16]byte{})
 		require.NoError(t, err)
-		plain := (l.stateBlocks() - maxVolumes/volumesPerBlock) * mapsPerBlock
-		long := int(l.extents) / maxRun * maxVolumes // runs that packing cuts
-		require.True(t, l.holds(demand{volumes: maxVolumes, runs: plain + long}), "%d bytes", size)
+		plain := (l.stateBlocks() - baseVolumes/volumesPerBlock) * mapsPerBlock
+		long := int(l.extents) / maxRun * baseVolumes // runs that packing cuts
+		require.True(t, l.holds(demand{volumes: baseVolumes, runs: plain + long}), "%d bytes", size)
 	}
 }
 

@@ -26,7 +26,7 @@ func (cm *committer) checkLayout() (found []string) {
 		if err := block.ReadAt(cm.below, b, at); err != nil {
 			found = append(found, fmt.Sprintf("copy %d of the layout is unreadable: %v", side+1, err))
 		} else {
-			l.partial = hasPartialFlag(b)
+			l.partial, l.many = hasPartialFlag(b), hasManyFlag(b)
 			if !bytes.Equal(b, l.format()) { // a power cut may have come between the copies
 				found = append(found, fmt.Sprintf("copy %d of the layout is damaged", side+1))
 			}

@@ -178,7 +178,8 @@ func (s *state) seal() {
 	st.volume, st.used, st.end = nil, 0, 0
 }
 
-// findTwin finds a volume that has a leaf like the staged one.
+// findTwin finds a volume that has a leaf like the staged one. It searches only among similar names, where snapshots and
+// their origin are, so that opening a pool does not take the square of its volumes. A twin that it misses costs a leaf.
 func (s *state) findTwin() *volume {
 	st := &s.staged
 	if !st.known {
@@ -191,9 +192,12 @@ func (s *state) findTwin() *volume {
 	if v := st.twin; v != nil && s.volumes[v.id] == v && has(v) {
 		return v
 	}
-	for _, v := range s.volumes {
-		if has(v) {
-			return v
+	at, _ := s.position(st.volume.name)
+	for distance := 1; distance < min(baseVolumes, len(s.named)); distance++ {
+		for _, i := range [2]int{at - distance, at + distance} {
+			if i >= 0 && i < len(s.named) && has(s.named[i]) {
+				return s.named[i]
+			}
 		}
 	}
 	return nil

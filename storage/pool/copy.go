@@ -100,8 +100,8 @@ func (p *Pool) Link(from, to string) error {
 	if err := p.meta.checkNameFree(to); err != nil {
 		return fmt.Errorf("clone volume %q: %w", from, err)
 	}
-	if len(p.meta.state.volumes) >= maxVolumes {
-		return fmt.Errorf("clone volume %q: there would be more than %d volumes", from, maxVolumes)
+	if err := p.CheckRoom(1); err != nil {
+		return fmt.Errorf("clone volume %q: %w", from, err)
 	}
 	v, err := p.capture(from, false)
 	if err != nil {
@@ -112,7 +112,7 @@ func (p *Pool) Link(from, to string) error {
 	if !p.admission.admitsRepeats(p.admission.countRepeats(nil, v), v.packedRuns(), v) {
 		return fragmented(fmt.Sprintf("clone volume %q", from))
 	}
-	if err := p.commits.upgrade(); err != nil {
+	if err := p.prepareSharing(1); err != nil {
 		return err
 	}
 	c.volumes = nil

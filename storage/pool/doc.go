@@ -14,8 +14,8 @@
 // shared extent allocates a new one (copy-on-write), of which it may fill only a part (partial.go,
 // merge.go, mergedown.go).
 //
-// A journal area always holds the whole state (capacity.go). Deleted volumes can wait in a trash,
-// which is evicted whenever its space is needed (trash.go).
+// A journal area always holds the whole state (capacity.go), which limits the number of volumes (limit.go).
+// Deleted volumes can wait in a trash, which is evicted whenever its space is needed (trash.go).
 //
 // An elastic pool lies on a disk that grows (groups.go, grow.go). It writes its journal with FUA,
 // which saves the second flush. It can have a base (base.go), give the end of its disk back

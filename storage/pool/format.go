@@ -27,6 +27,9 @@ const emulatedFlag = 1 << 16
 // partialFlag, in the same field, says that the journal may have partial extents.
 const partialFlag = 1 << 17
 
+// manyFlag, in the same field, says that the journal may have more than baseVolumes volumes.
+const manyFlag = 1 << 18
+
 const (
 	unit      = 4096 // the size and alignment of all metadata
 	minExtent = 4096
@@ -49,6 +52,7 @@ type layout struct {
 	version  uint32
 	emulated bool // see emulatedFlag
 	partial  bool // see partialFlag
+	many     bool // see manyFlag
 	id       [16]byte
 	size     uint64 // bytes of the disk
 	extent   uint64 // bytes
@@ -69,7 +73,7 @@ func plan(size, extent uint64, id [16]byte) (layout, error) {
 	if count >= maxExtents {
 		return l, fmt.Errorf("%d bytes have more than %d extents of %d; choose larger ones", size, uint64(maxExtents), extent)
 	}
-	worst := (count+mapsPerBlock-1)/mapsPerBlock + (maxVolumes+volumesPerBlock-1)/volumesPerBlock
+	worst := (count+mapsPerBlock-1)/mapsPerBlock + (baseVolumes+volumesPerBlock-1)/volumesPerBlock
 	l.area = uint32(worst + max(worst/4, 16))
 	head := unit + 2*uint64(l.area)*unit
 	l.first = (head + extent - 1) / extent * extent
@@ -114,6 +118,9 @@ func (l *layout) format() []byte {
 	if l.partial {
 		version |= partialFlag
 	}
+	if l.many {
+		version |= manyFlag
+	}
 	binary.LittleEndian.PutUint32(b[12:], version)
 	copy(b[16:], l.id[:])
 	binary.LittleEndian.PutUint64(b[32:], l.size)
@@ -134,7 +141,7 @@ func parseVersion(b []byte, newest uint32) (uint32, error) {
 	if sum := crc32.Checksum(b[12:], castagnoli); sum != binary.LittleEndian.Uint32(b[8:]) {
 		return 0, fmt.Errorf("%w: the checksum of its first block is %08x, not %08x", ErrDamaged, sum, binary.LittleEndian.Uint32(b[8:]))
 	}
-	v := binary.LittleEndian.Uint32(b[12:]) &^ (emulatedFlag | partialFlag)
+	v := binary.LittleEndian.Uint32(b[12:]) &^ (emulatedFlag | partialFlag | manyFlag)
 	if v == 0 || v > newest {
 		return 0, fmt.Errorf("%w: its format has version %d, this Ringo knows %d; start the newer Ringo", ErrNewer, v, newest)
 	}
@@ -142,6 +149,7 @@ func parseVersion(b []byte, newest uint32) (uint32, error) {
 }
 
 func hasPartialFlag(b []byte) bool { return binary.LittleEndian.Uint32(b[12:])&partialFlag != 0 }
+func hasManyFlag(b []byte) bool    { return binary.LittleEndian.Uint32(b[12:])&manyFlag != 0 }
 
 // parse reads the layout of a disk of the given size.
 func parse(b []byte, size uint64) (layout, error) {
@@ -152,7 +160,7 @@ func parse(b []byte, size uint64) (layout, error) {
 	l := layout{
 		version: v, id: [16]byte(b[16:32]), size: binary.LittleEndian.Uint64(b[32:]), extent: binary.LittleEndian.Uint64(b[40:]),
 		extents: binary.LittleEndian.Uint32(b[48:]), area: binary.LittleEndian.Uint32(b[52:]), first: binary.LittleEndian.Uint64(b[56:]),
-		emulated: binary.LittleEndian.Uint32(b[12:])&emulatedFlag != 0, partial: hasPartialFlag(b),
+		emulated: binary.LittleEndian.Uint32(b[12:])&emulatedFlag != 0, partial: hasPartialFlag(b), many: hasManyFlag(b),
 	}
 	if l.size > size {
 		return l, fmt.Errorf("%w: it was made on %d bytes, but the disk has %d", ErrDamaged, l.size, size)

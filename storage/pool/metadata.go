@@ -80,7 +80,7 @@ func (m *metadata) freeExtents(list []uint32) {
 // remove deletes a volume. The caller holds metadata.mu or has exclusive use of the pool.
 func (m *metadata) remove(v *volume) {
 	m.pending.deleted(v.id)
-	delete(m.state.volumes, v.id)
+	m.state.leave(v)
 	m.state.forget(v, &m.pendingFree)
 }
 

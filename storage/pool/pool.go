@@ -122,6 +122,9 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 		p.meta.state.refund()
 		return nil, err
 	}
+	if p.hasNeedlessManyFlag() {
+		_ = p.commits.setMany(false) // the pool is right with the flag too
+	}
 	return p, nil
 }
 
@@ -181,13 +184,17 @@ func (p *Pool) close() error {
 	}
 	p.merger.stop()
 	p.expire()
+	dropsMany := p.hasNeedlessManyFlag()
 	p.commits.mu.Lock()
-	p.commits.rewriteJournal = p.commits.rewriteJournal || p.version == versionPacked || p.partial && p.PartialExtents() == 0
+	p.commits.rewriteJournal = p.commits.rewriteJournal || dropsMany || p.version == versionPacked || p.partial && p.PartialExtents() == 0
 	p.commits.mu.Unlock()
 	err := p.commits.commit()
 	p.commits.mu.Lock()
 	p.commits.endRewrite(err == nil)
 	p.commits.mu.Unlock()
+	if dropsMany && err == nil {
+		err = p.commits.setMany(false)
+	}
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
 	p.trimmer.stop()

@@ -236,13 +236,12 @@ func TestWorstState(t *testing.T) {
 	l, err := plan(4<<20, minExtent, [16]byte{})
 	require.NoError(t, err)
 	s := emptyState(&l)
-	for id := range uint32(maxVolumes) {
+	for id := range uint32(baseVolumes) {
 		name := strings.Repeat("n", maxName-4) + string([]byte{'0' + byte(id>>9), '0' + byte(id>>6&7), '0' + byte(id>>3&7), '0' + byte(id&7)})
 		require.NoError(t, s.define(nil, id, 1<<30, 0, name))
 	}
 	for e := range l.extents {
-		require.NoError(t, s.claim(s.volumes[e%maxVolumes], 2*e, e, 1, false))
+		require.NoError(t, s.claim(s.volumes[e%baseVolumes], 2*e, e, 1, false))
 	}
 	require.Less(t, len(s.dump().blocks), int(l.area)-8)
-	require.Error(t, s.define(nil, maxVolumes, 512, 0, "more"))
 }

@@ -223,7 +223,7 @@ func (s *state) apply(kind byte, b []byte) error {
 	switch kind {
 	case recordDelete:
 		s.forget(v, &gone)
-		delete(s.volumes, v.id)
+		s.leave(v)
 	case recordMap, recordShare:
 		return s.claim(v, number(1), number(2), number(3), kind == recordShare)
 	case recordRuns:

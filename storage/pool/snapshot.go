@@ -106,13 +106,13 @@ func (c *Capture) Commit() error {
 		names[x.Snapshot] = true
 		runs += c.volumes[i].packedRuns()
 	}
-	if len(p.meta.state.volumes)+len(c.list) > maxVolumes { // before the trash is evicted in vain
-		return fmt.Errorf("snapshot: there would be more than %d volumes", maxVolumes)
+	if err := p.CheckRoom(len(c.list)); err != nil { // before the trash is evicted in vain
+		return fmt.Errorf("snapshot: %w", err)
 	}
 	if !p.admission.admitsSnapshots(len(c.list), runs) {
 		return fragmented("snapshot")
 	}
-	if err := p.commits.upgrade(); err != nil {
+	if err := p.prepareSharing(len(c.list)); err != nil {
 		return err
 	}
 	p.meta.record(nil, func(*pendingChanges) {
@@ -127,10 +127,18 @@ func (c *Capture) Commit() error {
 	return nil
 }
 
+// prepareSharing raises the format for more volumes that share extents. The caller holds Pool.admin.
+func (p *Pool) prepareSharing(more int) error {
+	if err := p.commits.upgrade(); err != nil {
+		return err
+	}
+	return p.prepareFormat(more)
+}
+
 // addCopy makes a copy a volume of the pool. The caller holds Pool.admin and metadata.mu.
 func (m *metadata) addCopy(s *volume, name string, flags uint8) {
 	s.id, s.name, s.flags = m.state.freeID(), name, flags
-	m.state.volumes[s.id] = s
+	m.state.enter(s)
 	m.recordVolume(s)
 	m.pending.shared(s)
 }

@@ -2,9 +2,9 @@ package pool
 
 import (
 	"fmt"
-	"maps"
 	"math/bits"
 	"slices"
+	"strings"
 
 	"ringo/memory/budget"
 )
@@ -16,7 +16,9 @@ type state struct {
 	count   uint32 // extents of the pool
 	elastic bool   // count is only a limit, and the bitmaps grow with the extents in use
 	volumes map[uint32]*volume
+	named   []*volume // the same, in the order of their names
 	trash   []*volume // the oldest first; they are not in volumes
+	idHint  uint32    // no ID below it is free
 
 	all  refs   // by leaves, pending frees and requests
 	kept refs   // the same without the references of the trash
@@ -58,24 +60,42 @@ func newState(l *layout, account *budget.Account) (*state, error) {
 	return s, nil
 }
 
+// position returns where a name is in named, or would be.
+func (s *state) position(name string) (int, bool) {
+	return slices.BinarySearchFunc(s.named, name, func(v *volume, name string) int { return strings.Compare(v.name, name) })
+}
+
 // byName finds a volume.
 func (s *state) byName(name string) *volume {
-	for _, v := range s.volumes {
-		if v.name == name {
-			return v
-		}
+	if i, ok := s.position(name); ok {
+		return s.named[i]
 	}
 	return nil
 }
 
 // sorted gives the volumes in the order of their names.
-func (s *state) sorted() []*volume {
-	return slices.SortedFunc(maps.Values(s.volumes), func(a, b *volume) int {
-		if a.name < b.name {
-			return -1
-		}
-		return 1
-	})
+func (s *state) sorted() []*volume { return slices.Clone(s.named) }
+
+// enter lists a volume whose ID and name are free.
+func (s *state) enter(v *volume) {
+	i, _ := s.position(v.name)
+	s.named = slices.Insert(s.named, i, v)
+	s.volumes[v.id] = v
+}
+
+// leave undoes enter.
+func (s *state) leave(v *volume) {
+	if i, ok := s.position(v.name); ok && s.named[i] == v {
+		s.named = slices.Delete(s.named, i, i+1)
+		delete(s.volumes, v.id)
+	}
+}
+
+// rename gives a listed volume a name that is free.
+func (s *state) rename(v *volume, name string) {
+	s.leave(v)
+	v.name = name
+	s.enter(v)
 }
 
 // define makes a volume or changes v.
@@ -99,11 +119,13 @@ func (s *state) define(v *volume, id uint32, size uint64, flags uint8, name stri
 		return err
 	}
 	if v == nil {
-		v = &volume{id: id}
-		s.volumes[id] = v
+		v = &volume{id: id, name: name}
+		s.enter(v)
 		s.heap += volumeBytes
+	} else if v.name != name {
+		s.rename(v, name)
 	}
-	v.name, v.flags = name, flags
+	v.flags = flags
 	var gone pendingFree // only a replay makes a volume smaller here
 	s.resize(v, size, &gone)
 	s.releaseAll(&gone)
@@ -116,10 +138,11 @@ func (s *state) freeID() uint32 {
 	for _, v := range s.trash {
 		trashed[v.id] = true
 	}
-	id := uint32(1)
+	id := max(s.idHint, 1)
 	for s.volumes[id] != nil || trashed[id] {
 		id++
 	}
+	s.idHint = id
 	return id
 }
 
@@ -129,6 +152,7 @@ func (s *state) forget(v *volume, gone *pendingFree) {
 	s.untrack(v)
 	s.heap -= volumeBytes
 	v.forgotten = true
+	s.idHint = min(s.idHint, v.id)
 }
 
 // isLargest reports whether a volume has a size that versions 1 and 2 do not allow.

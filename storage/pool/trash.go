@@ -71,7 +71,8 @@ func (p *Pool) MoveToTrash(name string) error {
 	}
 	p.meta.keepLeaves(v, -1)
 	p.meta.record(v, func(*pendingChanges) {
-		v.name, v.flags = p.meta.trashName(name, markDeleted), flagTrash
+		p.meta.state.rename(v, p.meta.trashName(name, markDeleted))
+		v.flags = flagTrash
 		p.meta.recordVolume(v)
 		p.meta.state.toTrash(v)
 	})
@@ -94,7 +95,7 @@ func (m *metadata) keepLeaves(v *volume, delta int32) {
 func (p *Pool) trashCopy(d *Disk) error {
 	v := d.volume
 	p.expire()
-	if len(p.meta.state.volumes) == maxVolumes {
+	if p.CheckRoom(1) != nil {
 		return nil
 	}
 	s, err := p.capture(v.name, false)
@@ -106,7 +107,7 @@ func (p *Pool) trashCopy(d *Disk) error {
 	if !p.admission.admits(1, s.packedRuns()) {
 		return nil
 	}
-	if err := p.commits.upgrade(); err != nil {
+	if err := p.prepareSharing(1); err != nil {
 		return err
 	}
 	c.volumes = nil
@@ -147,7 +148,7 @@ func (p *Pool) Restore(id, name string) error {
 		}
 		p.meta.state.fromTrash(v)
 		v.name, v.flags, v.trashed = name, 0, false
-		p.meta.state.volumes[v.id] = v
+		p.meta.state.enter(v)
 		p.meta.recordVolume(v)
 	})
 	if err != nil {
@@ -231,7 +232,7 @@ func (s *state) inTrash(name string) *volume {
 
 // toTrash moves a volume to the trash, after keepLeaves.
 func (s *state) toTrash(v *volume) {
-	delete(s.volumes, v.id)
+	s.leave(v)
 	s.untrack(v)
 	s.trash = append(s.trash, v)
 	v.trashed = true

@@ -108,7 +108,7 @@ func TestNewVolumesEvictTheTrash(t *testing.T) {
 	p := create(t, ram.NewBytes(make([]byte, small), false))
 	require.NoError(t, p.Create("old", 512))
 	require.NoError(t, p.MoveToTrash("old"))
-	for i := range maxVolumes {
+	for i := range baseVolumes {
 		require.Len(t, p.meta.state.trash, 1)
 		require.NoError(t, p.Create(fmt.Sprint("v", i), 1024))
 	}
@@ -188,10 +188,10 @@ func TestShrinkKeepsAFragmentedVolume(t *testing.T) {
 
 func TestRefusedSnapshotsLeaveTheTrash(t *testing.T) {
 	p := create(t, ram.NewBytes(make([]byte, small), false))
-	for i := range maxVolumes {
+	for i := range baseVolumes {
 		require.NoError(t, p.Create(fmt.Sprint("v", i), 512))
 	}
 	require.NoError(t, p.MoveToTrash("v0"))
-	require.ErrorContains(t, p.Snapshot(Pair{"v1", "v1@s"}, Pair{"v2", "v2@s"}), "more than 1024 volumes")
+	require.ErrorIs(t, p.Snapshot(Pair{"v1", "v1@s"}, Pair{"v2", "v2@s"}), ErrVolumeLimit)
 	require.Equal(t, []string{"v0"}, trashNames(reopened(t, p)))
 }

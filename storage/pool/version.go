@@ -52,11 +52,33 @@ func (cm *committer) restart(state change) error {
 
 func (cm *committer) setVersion(version uint32) error { return cm.setFormat(version, cm.partial) }
 
-// setFormat writes both copies of the layout. Either one does, and this version reads both.
-// The caller holds committer.mu.
+// setFormat stores a version and partialFlag. The caller holds committer.mu.
 func (cm *committer) setFormat(version uint32, partial bool) error {
+	if err := cm.writeLayout(func(l *layout) { l.version, l.partial = version, partial }); err != nil {
+		return err
+	}
+	cm.version, cm.partial = version, partial
+	return nil
+}
+
+// setMany stores manyFlag. After an error one copy may lack the flag, so it counts as not set. The caller holds Pool.admin
+// or has exclusive use of the pool.
+func (cm *committer) setMany(many bool) error {
+	cm.mu.Lock()
+	defer cm.mu.Unlock()
+	if cm.many == many {
+		return nil
+	}
+	err := cm.writeLayout(func(l *layout) { l.many = many })
+	cm.many = many && err == nil
+	return err
+}
+
+// writeLayout writes both copies of the layout, with a change. Either one does, and this version reads both.
+// The caller holds committer.mu.
+func (cm *committer) writeLayout(change func(*layout)) error {
 	next, places := cm.superblock()
-	next.version, next.partial = version, partial
+	change(&next)
 	for _, at := range []uint64{places[1], places[0]} {
 		err := block.WriteAt(cm.below, next.format(), at)
 		if err == nil {
@@ -66,7 +88,6 @@ func (cm *committer) setFormat(version uint32, partial bool) error {
 			return fmt.Errorf("layout of the storage pool: %w", err)
 		}
 	}
-	cm.version, cm.partial = version, partial
 	return nil
 }
 

@@ -7,10 +7,7 @@ import (
 	"ringo/internal/lazyregexp"
 )
 
-const (
-	maxExtents = 1 << 26 // of the pool, and of one volume
-	maxVolumes = 1024
-)
+const maxExtents = 1 << 26 // of the pool, and of one volume
 
 // volume is a name, a size, and where its extents lie.
 type volume struct {
