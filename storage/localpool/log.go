@@ -34,7 +34,7 @@ type log struct {
 
 	mu     sync.Mutex // protects the fields below
 	record record
-	size   int // of the encoded record
+	size   int // of the record, as weigh counts it
 	newer  chan struct{}
 	// waiting has the proposals for the next save. The goroutine of the first one makes that save.
 	waiting []proposal
@@ -80,6 +80,9 @@ func (l *log) apply(r *record, c *catalog.Change) error {
 		r.nameDisks(map[catalog.ID]Disk{a.LUN.ID: {Name: a.LUN.Name}}, false)
 	}
 	if u := c.Update; u != nil && u.Grant != nil {
+		if err := l.checkGrowth(); err != nil {
+			return err
+		}
 		u.Grant.Avoid = l.pool.unreachable()
 	}
 	if lun := r.Catalog.LUNs[c.RemoveLUN]; lun != nil {
@@ -209,40 +212,29 @@ func (l *log) edited(r record, p proposal) (record, error) {
 
 // store writes a record to the disks, and publishes it. The caller holds writing.
 func (l *log) store(next record) error {
-	text, err := l.encoder.encode(&next)
+	text, inflated, err := l.encoder.encode(&next)
 	if err != nil {
 		return err
+	}
+	if inflated > maxInflated { // it could not be read again
+		return l.errFull(catalog.ErrInvalid)
 	}
 	l.mirror.SetCount(len(next.disks()))
 	switch err := l.mirror.Save(text); {
 	case errors.Is(err, state.ErrTooMuch):
-		return l.errFull()
+		return l.errFull(catalog.ErrInvalid)
 	case err != nil:
 		return fmt.Errorf("%w: pool %s: %w", clusterpool.ErrUnavailable, l.pool.name, err)
 	}
 	l.mu.Lock()
 	close(l.newer)
-	l.record, l.size, l.newer = next, len(text), make(chan struct{})
+	l.record, l.size, l.newer = next, weigh(len(text), inflated), make(chan struct{})
 	l.mu.Unlock()
 	if branch := l.mirror.Branch(); branch != l.branch && l.pool.env.Branched != nil {
 		l.branch = branch
 		l.pool.env.Branched(l.pool)
 	}
 	return nil
-}
-
-// checkRoom implements clusterpool.Env.CheckRoom.
-func (l *log) checkRoom() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.size > createLimit {
-		return l.errFull()
-	}
-	return nil
-}
-
-func (l *log) errFull() error {
-	return fmt.Errorf("%w: the catalog of pool %s has no room for more; delete volumes or snapshots", catalog.ErrInvalid, l.pool.name)
 }
 
 // settleTime is how long Close waits for a change that is being stored.

@@ -23,7 +23,7 @@ func (s *server) storeText(disk int, text []byte) {
 }
 
 func encoded(t *testing.T, r record) []byte {
-	text, err := new(encoder).encode(&r)
+	text, _, err := new(encoder).encode(&r)
 	require.NoError(t, err)
 	return text
 }

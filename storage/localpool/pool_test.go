@@ -302,7 +302,7 @@ func TestMalformedCatalogIsRefused(t *testing.T) {
 	} {
 		r := &record{Catalog: catalog.New()}
 		change(r.Catalog)
-		text, err := new(encoder).encode(r)
+		text, _, err := new(encoder).encode(r)
 		require.NoError(t, err)
 		_, err = decode(text)
 		require.ErrorContains(t, err, "inconsistent", name)

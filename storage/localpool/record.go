@@ -21,9 +21,6 @@ const (
 	// The catalog lies between 128 KiB and 1 MiB, behind the disk's header.
 	catalogOffset = 128 << 10
 	catalogSize   = 1<<20 - catalogOffset
-	// createLimit is the size of a record above which no volume or snapshot is created. The remaining room is kept for
-	// opening, growing, repairing and deleting volumes.
-	createLimit = catalogSize / 2 * 2 / 3
 	// maxInflated limits the size of a decompressed record, since an adopted disk may hold anything.
 	maxInflated = 16 << 20
 
@@ -59,14 +56,25 @@ type record struct {
 // encoder encodes records. It reuses its compressor, which is expensive to allocate.
 type encoder struct{ w *flate.Writer }
 
-func (e *encoder) encode(r *record) ([]byte, error) {
+func (e *encoder) encode(r *record) (text []byte, inflated int, err error) {
 	var b bytes.Buffer
 	if e.w == nil {
 		e.w, _ = flate.NewWriter(nil, flate.BestSpeed) // the level is valid
 	}
 	e.w.Reset(&b)
-	err := errors.Join(json.NewEncoder(e.w).Encode(r), e.w.Close())
-	return b.Bytes(), err
+	counter := countingWriter{w: e.w}
+	err = errors.Join(json.NewEncoder(&counter).Encode(r), e.w.Close())
+	return b.Bytes(), counter.n, err
+}
+
+type countingWriter struct {
+	w io.Writer
+	n int
+}
+
+func (c *countingWriter) Write(p []byte) (int, error) {
+	c.n += len(p)
+	return c.w.Write(p)
 }
 
 func decode(text []byte) (*record, error) {
