@@ -53,7 +53,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 			all = append(all, stopped.Suggest(remedy.PromoteOrResync.For(r.Name)))
 		}
 		if r.PoolCrowded {
-			add(health.Warning, "/retention", "gets no more recovery points, since the pool %s has %d volumes and snapshots or more; lower the retention of some replicas", r.Settings.Pool, crowdedPool)
+			add(health.Warning, "/retention", "gets no more recovery points, since the pool %s has over %d %% of the volumes and snapshots that it can hold; lower the retention of some replicas", r.Settings.Pool, crowdedPool)
 		}
 		for _, p := range r.Points {
 			if p.Reason != "" {

@@ -8,9 +8,9 @@ import (
 	"ringo/internal/release"
 )
 
-// crowdedPool is the number of volumes and snapshots at which a plain pool gets no additional recovery points. The
-// remainder of its limit of 1,024 is left for syncs, promotions and VMs.
-const crowdedPool = 850
+// crowdedPool is the percentage of its limit of volumes above which a plain pool gets no additional recovery points. The
+// remainder is left for syncs, promotions and VMs.
+const crowdedPool = 83
 
 // retention says which recovery points a replica keeps.
 type retention struct{ last, hourly, daily int }
@@ -70,7 +70,8 @@ func (r retention) dropOne(others []point, now time.Time) []point {
 
 // isCrowded reports whether the replica's pool is near its limit of volumes.
 func (h *lockedReplica) isCrowded() bool {
-	return !h.hasSlabs(h.Pool) && len(h.home.Volumes()) >= crowdedPool
+	used, limit, isPlain := h.env.Node.Pools.VolumeUsage(h.Pool)
+	return isPlain && used*100 > limit*crowdedPool
 }
 
 // checkEarlierPoints fails while the node can still go back to release 0.3, which would delete all points but the

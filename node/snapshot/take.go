@@ -75,6 +75,9 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 	if err != nil {
 		return err
 	}
+	if err := m.env.Pools.CheckRoom(append(slices.Collect(maps.Keys(t.about.Volumes)), home.Name)); err != nil {
+		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
+	}
 	t.home = m.homeFor(*home, slices.Collect(maps.Keys(t.about.Volumes)))
 	if o.hibernate {
 		if err := t.checkHibernation(); err != nil {

@@ -75,7 +75,7 @@ func (s *Pools) applyPlain(list []bundle.Pool) (err error) {
 			kept = slices.Delete(kept, i, i+1)
 			continue
 		}
-		p := &Pool{Name: d.Name, Device: d.Device, disks: s.disks, heap: s.memory.Account(admission.Pools), allowPartial: s.AllowsPartialExtents}
+		p := &Pool{Name: d.Name, Device: d.Device, disks: s.disks, heap: s.memory.Account(admission.Pools), allowPartial: s.AllowsPartialExtents, allowMany: s.allowsManyVolumes}
 		err = errors.Join(err, p.open(func(block.Disk) error { return nil }))
 		all = append(all, p)
 	}
@@ -107,7 +107,7 @@ func (p *Pool) named(device string) *Pool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.disks.NotePool(p.Name, device, p.at, p.device)
-	return &Pool{Name: p.Name, Device: device, disks: p.disks, heap: p.heap, allowPartial: p.allowPartial, pool: p.pool, device: p.device, at: p.at, on: p.on}
+	return &Pool{Name: p.Name, Device: device, disks: p.disks, heap: p.heap, allowPartial: p.allowPartial, allowMany: p.allowMany, pool: p.pool, device: p.device, at: p.at, on: p.on}
 }
 
 // release closes the pool and gives its device back.

@@ -26,6 +26,7 @@ type Pool struct {
 	disks        *hostdisk.Disks
 	heap         *budget.Account
 	allowPartial func() bool
+	allowMany    func() bool
 	sector512    atomic.Bool // what ringo.yaml asks of Create
 
 	mu      oplock.Mutex
@@ -61,6 +62,7 @@ func (p *Pool) open(prepare func(block.Disk) error) error {
 			err = errors.Join(err, d.Close())
 		} else {
 			p.pool.AllowPartialExtents(p.allowPartial)
+			p.pool.AllowManyVolumes(p.allowMany)
 			p.on, p.device, p.at = at.Host().Disk, d, at
 			p.disks.NotePool(p.Name, p.Device, at, d)
 		}

@@ -30,6 +30,33 @@ func (ids Identities) Renew(vms []string, hasSnapshots func(vm string) bool) {
 	}
 }
 
+// pruneBatch is how many marks one call of Prune examines. Each takes a search of all pools. It is more than the one mark
+// that a deletion adds, so marks that are left over become fewer.
+const pruneBatch = 8
+
+// Prune drops some of the marks that protect nothing any more, since their name has neither a VM nor a snapshot. That
+// happens after each migration, which deletes the VM before its snapshots. The random order of a map lets each mark have
+// its turn.
+func (ids Identities) Prune(vms []string, hasSnapshots func(vm string) bool) {
+	exists := make(map[string]bool, len(vms))
+	for _, vm := range vms {
+		exists[vm] = true
+	}
+	left := pruneBatch
+	for name := range ids {
+		if exists[name] {
+			continue
+		}
+		if !hasSnapshots(name) {
+			delete(ids, name)
+		}
+		left--
+		if left == 0 {
+			return
+		}
+	}
+}
+
 // identityTable is a set of identities that is never changed, so that a reader waits for no disk.
 type identityTable struct {
 	byName Identities

@@ -185,6 +185,13 @@ func (e *Editor) identitiesAfter(tx store.Tx, d *store.Draft, deleted []string, 
 			ids[name] = vmid.New().Identity()
 		}
 	case mode&transferring == 0:
+		if len(deleted) > 0 {
+			var names []string
+			for _, v := range tx.DiskUsers() {
+				names = append(names, v.Name)
+			}
+			ids.Prune(names, e.HasSnapshots)
+		}
 		ids.Renew(slices.Concat(deleted, added), e.HasSnapshots)
 	}
 	if d.Identity == nil || len(added) != 1 {

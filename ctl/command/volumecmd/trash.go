@@ -26,7 +26,7 @@ func afterShrink(v *v1.Volume) string {
 	if v.Copies > 0 {
 		return final + " Take a snapshot first if you may need that part."
 	}
-	return restorable + "\nBut a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone."
+	return restorable + "\nBut a pool at its limit of volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone."
 }
 
 // confirmLoss tells a person at a terminal what a volume is about to lose and how that is undone, and asks.

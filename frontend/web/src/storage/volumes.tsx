@@ -94,7 +94,7 @@ const afterShrink = (v: Volume): string =>
 	users(v) +
 	(v.copies || v.snapshot
 		? "This cannot be undone. Take a snapshot first if you may need that part."
-		: `${restorable} But a pool with 1,024 volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone.`)
+		: `${restorable} But a pool at its limit of volumes, or whose journal is full of snapshots, keeps no copy: then this cannot be undone.`)
 
 export const resize = (v: Volume) =>
 	dialog({
