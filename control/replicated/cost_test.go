@@ -61,6 +61,28 @@ func TestAChangeCostsItsOwnSize(t *testing.T) {
 	})
 }
 
+func TestOnlyTheInvolvedNodesStoreAFleetingValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "asks", "serves", "other")
+		for node := range c {
+			c.table(node).Fleeting()
+		}
+		for range 2 {
+			_, err := c.table("asks").Set(t.Context(), "request", []byte("v"))
+			require.NoError(t, err)
+			require.Len(t, c.table("other").All(), 1)
+			time.Sleep(time.Second)
+			c.table("serves").Delete(t.Context(), "request")
+		}
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		require.Zero(t, c["other"].written)
+		stored, err := Open(Config{Storage: c["asks"]}, c["asks"].saved)
+		require.NoError(t, err)
+		require.Empty(t, stored.Table("t").All(), "the node that has stored the value also stores its deletion")
+	})
+}
+
 func TestAChangeGoesRoundACutLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a", "b", "c")

@@ -26,6 +26,7 @@ type Entry struct {
 
 	sequence uint64 // of this node's changes
 	sum      uint64 // see checksum
+	stored   bool   // it was appended to the stored text, or is about to be
 }
 
 type key struct{ table, name string }

@@ -18,6 +18,18 @@ type storedText struct {
 	packed int // the length without the appended changes
 }
 
+// mustStore reports whether this node stores an entry at once. old is the one that it replaces, or nil. The caller holds
+// t.mu.
+func (t *Tables) mustStore(e, old *Entry) bool {
+	switch {
+	case t.classic || e.Node == t.cfg.Node:
+		return true
+	case t.fleeting[e.Table]: // a stored value would come back once its deletion is forgotten
+		return old != nil && old.Value != nil && (old.stored || old.sequence <= t.packed)
+	}
+	return e.Amends == 0 || old == nil || old.base() != e.Amends
+}
+
 // requireSave has the next save write the text, although no entry has changed. The caller holds t.mu.
 func (t *Tables) requireSave() {
 	t.sequence++
@@ -99,7 +111,10 @@ func (t *Tables) packedText(room uint64) (text []byte, sequence uint64) {
 		}
 	}
 	var horizon int64
-	t.locked(func() { all, horizon = slices.Collect(t.entries()), t.horizon })
+	t.locked(func() {
+		all, horizon = slices.Collect(t.entries()), t.horizon
+		t.packed = t.sequence
+	})
 	slices.SortFunc(all, byWriter) // similar neighbours compress well
 	text = pack(all, horizon)
 	t.text = storedText{text, len(text)}

@@ -17,6 +17,13 @@ type Table struct {
 // does not know.
 func (t *Tables) Table(name string) Table { return Table{t, name} }
 
+// Fleeting marks a table of short-lived values, such as requests, and returns it. All nodes get its changes, but only
+// the writer stores one at once. A value is lost if all nodes restart and its writer stays away.
+func (t Table) Fleeting() Table {
+	t.tables.locked(func() { t.tables.fleeting[t.name] = true })
+	return t
+}
+
 // Get returns a value.
 func (t Table) Get(name string) (value []byte, ok bool) {
 	t.tables.mu.Lock()

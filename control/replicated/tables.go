@@ -52,9 +52,11 @@ type Tables struct {
 	horizon   int64      // the deletions up to this stamp are forgotten
 	followers map[string][]*Follower
 
-	unsaved map[key]*Entry // what the next save appends
-	due     uint64         // the sequence that must be stored
-	saved   uint64         // the sequence that is known to be stored
+	unsaved  map[key]*Entry  // what the next save appends
+	packed   uint64          // the sequence up to which all entries may be in the stored text
+	fleeting map[string]bool // the tables of Table.Fleeting
+	due      uint64          // the sequence that must be stored
+	saved    uint64          // the sequence that is known to be stored
 
 	own      map[key]*Entry // the entries that this node has made since its start
 	outgoing uint64         // the sequence at which this node last had something to tell the members
@@ -72,7 +74,7 @@ func Open(c Config, text []byte) (*Tables, error) {
 	t := &Tables{
 		cfg: c, turn: make(chan struct{}, 1), values: map[string]map[string]*Entry{}, deletions: map[key]*Entry{},
 		followers: map[string][]*Follower{}, unsaved: map[key]*Entry{}, own: map[key]*Entry{}, failing: map[string]bool{},
-		agreed: map[string]uint64{},
+		agreed: map[string]uint64{}, fleeting: map[string]bool{},
 	}
 	t.peers = Peers{Members: c.Members, Version: t.version, Exchange: t.exchange, Refusal: refusal}
 	t.classic = t.levelIsClassic()
@@ -83,7 +85,7 @@ func Open(c Config, text []byte) (*Tables, error) {
 	t.horizon = horizon
 	t.merge(all)
 	clear(t.unsaved)
-	t.saved = t.sequence
+	t.saved, t.packed = t.sequence, t.sequence
 	if t.classic && isPacked(text) {
 		t.requireSave()
 	}
@@ -185,7 +187,7 @@ func (t *Tables) put(e *Entry) {
 	}
 	t.sequence++
 	e.sequence, e.sum = t.sequence, e.checksum()
-	if t.classic || e.Node == t.cfg.Node || e.Amends == 0 || old == nil || old.base() != e.Amends {
+	if e.stored = t.mustStore(e, old); e.stored {
 		t.unsaved[k], t.due = e, t.sequence
 	}
 	if e.Value != nil || e.Stamp > t.horizon {

@@ -117,7 +117,7 @@ type Scheduler struct {
 // New makes a scheduler. It starts no goroutine.
 func New(c Config) *Scheduler {
 	return &Scheduler{
-		cfg: c, records: newRecords(c.Tables.Table("backup")), requests: c.Tables.Table("backup-request"),
+		cfg: c, records: newRecords(c.Tables.Table("backup")), requests: c.Tables.Table("backup-request").Fleeting(),
 		bindings: c.Tables.Table("backup-binding"),
 		wake:     make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
 		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
