@@ -58,7 +58,7 @@ func (m *Drainer) setDrained(all map[string]drainedVM) {
 		m.Forget()
 		return
 	}
-	text, _ := json.Marshal(all) // it cannot fail
+	text, _ := json.Marshal(all)                                  // it cannot fail
 	if err := m.Drained.Amend(m.Cluster.Self, text); err != nil { // only this node reads it
 		m.Node.Log.Warnf("a failback will not bring back all VMs that have left this node: %v", err)
 	}
