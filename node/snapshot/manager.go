@@ -352,7 +352,7 @@ func (m *Manager) remove(full string) error {
 	}
 	about, err := m.header(p, full, volume)
 	if err == nil && !m.isLeftover(p, full, about) {
-		if len(about.Volumes) > 0 && (!about.IsID || !m.env.VMs.HasIDs()) { // the rename of a VM with an ID copies nothing
+		if len(about.Volumes) > 0 {
 			if err := m.deleteCopies(full, about); err != nil {
 				return err
 			}
