@@ -67,7 +67,7 @@ func TestForwardingNodeEndsWhatARemovedUserHasBegun(t *testing.T) {
 				all := threeMembers(t, install(t), failDials(&cut))
 				b, c := all["b"], all["c"] // not the leader, which keeps connections for alerts
 				browser, _ := b.login("oli", b.Passwords["oli"])
-				time.Sleep(100 * time.Second) // the idle connections are closed
+				time.Sleep(untilDisconnected)
 				remove := func() {
 					cut.Store(true)
 					done, err := b.As("ann").Access().RemoveUser(t.Context(), "oli")

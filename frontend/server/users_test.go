@@ -87,6 +87,10 @@ func TestRemovedUserIsOutOnAllNodes(t *testing.T) {
 	})
 }
 
+// untilDisconnected is a time after their start at which followers have no connection to each other's API. They compare
+// their tables each minute, and close a connection that was idle for 30 s.
+const untilDisconnected = 100 * time.Second
+
 // failDials lets no node open a connection to another's API while cut is set. The leader a keeps its
 // connections, by which it asks for problems.
 func failDials(cut *atomic.Bool) func(*server.Config) {
@@ -106,7 +110,7 @@ func TestNodeThatWasCutOffCatchesUp(t *testing.T) {
 		var cut atomic.Bool
 		all := threeMembers(t, install(t), failDials(&cut))
 		token := all["c"].token("oli", v1.NewToken{})
-		time.Sleep(time.Minute) // the idle connections are closed
+		time.Sleep(untilDisconnected)
 		cut.Store(true)
 		done, err := all["b"].As("ann").Access().RemoveUser(t.Context(), "oli")
 		require.NoError(t, err)
@@ -129,7 +133,7 @@ func TestForwardedConsoleOfRemovedUserEnds(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		var cut atomic.Bool
 		all := threeMembers(t, install(t), failDials(&cut))
-		time.Sleep(time.Minute) // the idle connections are closed
+		time.Sleep(untilDisconnected)
 		ends(t, all["b"].As("oli").On("c"), "other", func() {
 			cut.Store(true)
 			_, err := all["b"].As("ann").Access().RemoveUser(t.Context(), "oli")

@@ -66,7 +66,7 @@ var knownFaults = []struct {
 		without("hv/migrate/network.go", "\tfor p := range s.Connections() {\n", "\tfor _, p := range [][]byte{} {\n"),
 	}},
 	{"an adoption finds an old definition", nodeseeds.Changes, []deterministic.Edit{
-		without("cluster/member/stamps.go", "if now != nil {", "if now != nil && now.index == 0 {"),
+		without("cluster/member/stamps.go", "case now == nil:", "case now == nil || now.index != 0:"),
 	}},
 	{"an interrupted unprotect loses the VM", nodeseeds.Changes, []deterministic.Edit{
 		without("cluster/member/transfer.go", "case absent != nil ||", "case v != nil || absent != nil ||"),
