@@ -26,6 +26,7 @@ var notFileReaders = map[string]string{
 	"control/backup/restore":     "passes the entries of a tar stream on; package backup reads them",
 	"testkit/nucleusrules":       "checks the compiled nucleus",
 	"control/alert":              "reads what a node has compressed",
+	"control/replicated":         "reads what this node has compressed and sealed",
 	"control/backup/repository":  "unpacks only what the recovery key authenticates; its own tests damage that",
 	"ctl/try":                    "unpacks the template of the release",
 	"ctl/try/emulator":           "prepares an emulator's disks",
