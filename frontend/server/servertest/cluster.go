@@ -152,7 +152,11 @@ func (s *Site) FormCluster(others ...*Site) {
 // owner. The node can then list the VM even if owner is lost.
 func (s *Site) AwaitRecord(owner *Site, vm string) {
 	s.t.Helper()
-	for _, holder := range []*Site{owner, s} { // the owner first, since the other node's record may be outdated
+	holders := []*Site{s}
+	if !owner.Node.VMs.HasIDs() { // otherwise the request that changed the VM has waited for its report
+		holders = []*Site{owner, s} // the owner first, since the other node's record may be outdated
+	}
+	for _, holder := range holders {
 		require.Eventually(s.t, func() bool {
 			return slices.ContainsFunc(holder.server.Locator().Recorded(owner.Name), func(v v1.VM) bool { return v.Name == vm })
 		}, time.Minute, 20*time.Millisecond)
