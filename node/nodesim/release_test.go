@@ -122,6 +122,11 @@ func (w *world) checkSameState(old *releasedBoot, now *state.State) {
 	if w.layout.below(release.Level04) {
 		theirs.Policy.Level = now.Policy.Level // such a release drops it, and no change depends on it
 	}
+	for name, m := range theirs.Members {
+		if ours := now.Members[name]; ours != nil {
+			m.LogSize = ours.LogSize // all releases drop it, and no change depends on it
+		}
+	}
 	if a, b := theirs.Encode(), now.Encode(); !bytes.Equal(a, b) {
 		w.failf("the released version has the state\n%s\nand this one\n%s", a, b)
 	}
