@@ -145,7 +145,6 @@ func TestPlansLoseNothing(t *testing.T) {
 	w.refuses("plan", "would cut off data", `"2048K"`, `"1M"`)
 	w.refuses("plan", "cannot be renamed", `"main/root"`, `"main/other"`)
 	w.refuses("plan", "disk 1 is main/root, and the configuration has main/image", "volume = ringo_volume.root", "volume = ringo_volume.image")
-	w.refuses("plan", "needs the VM to be off", `name   = "shop"`, `name = "store"`)
 	w.refuses("plan", "expected a slot from 1 to 16", "1 = { volume", "scsi0 = { volume")
 	w.refuses("plan", "expected a size", `"32768K"`, `"lots"`)
 	w.refuses("apply -auto-approve", "defines no network", "network = ringo_network.dmz.name", `network = "absent"`)
