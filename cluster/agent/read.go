@@ -138,7 +138,7 @@ func (a *Agent) view() View {
 // The rules of Read apply to holds.
 //
 // holds is called again only when Watch fires. So it must not depend on the time, on heartbeats, or on other fields of
-// the view than State, Index and Leased.
+// the view than State, Index, Leased and the voters.
 func (a *Agent) Await(ctx context.Context, holds func(View) bool) error {
 	return a.AwaitFunc(ctx, nil, func() bool {
 		ok, _ := Read(a, holds)

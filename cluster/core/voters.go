@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
+
+	"ringo/cluster/core/state"
 )
 
 const (
@@ -26,6 +28,23 @@ func voterCount(members int, tie bool) int {
 		members--
 	}
 	return min(members, maxVoters)
+}
+
+// Seats returns how many members vote once all of them are up and have caught up with the log.
+func Seats(s *state.State) (seats int) {
+	if perSite := siteVotes(s); perSite != nil {
+		for _, votes := range perSite {
+			seats += votes
+		}
+		return seats
+	}
+	members := 0
+	for _, m := range s.Members {
+		if m.ID != 0 {
+			members++
+		}
+	}
+	return voterCount(members, s.Policy.TieBreak)
 }
 
 // isVoter reports whether a node votes, in either half of a joint configuration.

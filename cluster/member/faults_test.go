@@ -348,3 +348,19 @@ func TestTurnedOffBeforeItLands(t *testing.T) {
 		require.ErrorIs(t, err, errdefs.ErrNoVM)
 	})
 }
+
+func TestAClusterOutlivesItsFirstNodeOnceTheThirdHasJoined(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRack(t)
+		a, b, c := r.add("a"), r.add("b"), r.add("c")
+		defer cutAll(b, c)
+		gather(t, a, b)
+		c.join(t, a)
+		a.cut()
+
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		time.Sleep(10 * time.Second)
+		require.NoError(t, b.Define(ctx, state.VM{Name: "web", Definition: sized("web", 8)}))
+	})
+}

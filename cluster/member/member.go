@@ -322,6 +322,7 @@ func (m *Member) Join(ctx context.Context, i *Invitation) (err error) {
 	}
 	s.takeLevel()
 	s.reportProcessor(ctx, nil) // syncLoop retries
+	s.awaitVoters(ctx)
 	m.c.Node.Log.Infof("cluster %s: this node has joined", i.Name)
 	return nil
 }

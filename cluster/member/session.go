@@ -293,6 +293,21 @@ func (s *session) waitJoined(ctx context.Context) error {
 	return fmt.Errorf("%w on port %d of any member", ErrNoAnswer, Port)
 }
 
+// votersTimeout is how long a node that has joined waits for the new voters. They take less than a second, unless
+// members are down.
+const votersTimeout = 3 * time.Second
+
+// awaitVoters waits until as many members vote as the cluster's size allows. Until then, a cluster that has just got
+// its third node does not outlive its first.
+func (s *session) awaitVoters(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, votersTimeout)
+	defer cancel()
+	err := s.agent.Await(ctx, func(v agent.View) bool { return v.VotersSettled && len(v.Voters) >= core.Seats(v.State) })
+	if err != nil {
+		s.m.c.Node.Log.Warnf("cluster %s: fewer members vote than could, until the others have caught up", s.name())
+	}
+}
+
 // refusal returns why the cluster does not admit this node, or "".
 func (s *session) refusal() string {
 	s.mu.Lock()

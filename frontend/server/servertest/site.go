@@ -184,7 +184,20 @@ func (i *Installation) add(name string, stateful bool, change []func(*server.Con
 		s.start(cmp.Or(k, own), change)
 	}
 	s.start(own, change)
+	t.Cleanup(s.printLogOnFailure)
 	return s
+}
+
+// printLogOnFailure prints the end of the node's log. A rare failure may not come again for a second look.
+func (s *Site) printLogOnFailure() {
+	const lines = 25
+	if !s.t.Failed() {
+		return
+	}
+	entries := s.Node.Log.Since(0)
+	for _, e := range entries[max(0, len(entries)-lines):] {
+		s.t.Logf("%s %s: %s", e.Time.Format("15:04:05.000"), s.Name, e.Text)
+	}
 }
 
 func (s *Site) start(own *keys.Node, change []func(*server.Config)) {
