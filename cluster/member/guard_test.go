@@ -47,9 +47,12 @@ type loneHost struct {
 	released []uint64 // the epochs in which it has given a VM back
 }
 
-func onLoneHost(t *testing.T, test func(*testing.T, *loneHost)) {
+// onLoneHost runs a test on a node that has just booted. more is appended to its ringo.yaml.
+func onLoneHost(t *testing.T, test func(*testing.T, *loneHost), more ...string) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := nodetest.NewMachine(t, 64<<20).NewNode(t, "vms: [{name: own, memory: 8M, kernel: talk, autostart: false}]\n")
+		m := nodetest.NewMachine(t, 64<<20)
+		m.Host.SteerClock = func(time.Duration, int64) {}
+		n, err := m.NewNode(t, "vms: [{name: own, memory: 8M, kernel: talk, autostart: false}]\n"+strings.Join(more, "\n"))
 		require.NoError(t, err)
 		h := &loneHost{state: state.State{VMs: map[string]*state.VM{}}}
 		h.host = newHost(n, "self", func(_ string, epoch uint64, _ error) { h.released = append(h.released, epoch) },
@@ -227,4 +230,14 @@ func TestNVRAMIsStoredBeforeAVMIsGivenBack(t *testing.T) {
 		h.ended("web", g, nil)
 		require.Equal(t, content, stored)
 	})
+}
+
+func TestAnHAVMWaitsForTheTimeServerAfterABoot(t *testing.T) {
+	onLoneHost(t, func(t *testing.T, h *loneHost) {
+		h.Run(h.assign(1, time.Minute))
+		time.Sleep(9 * time.Second)
+		require.False(t, h.runs())
+		time.Sleep(2 * time.Second)
+		require.True(t, h.runs())
+	}, "node: {ntp: [192.0.2.1]}")
 }

@@ -107,6 +107,15 @@ func (h *host) run(g *haVM, v *state.VM) {
 	if g.halted || g.releasedEpoch == v.Epoch {
 		return
 	}
+	if g.vm == nil && v.Promoted == 0 && h.node.Networks.AwaitsTime() { // most guests read the time of day only when they boot
+		go func() {
+			if err := h.node.Networks.AwaitTime(); err != nil {
+				h.node.Log.Warnf("VM %s starts although the node's clock may be wrong: %v", v.Name, err)
+			}
+			h.retryRun(g, v)
+		}()
+		return
+	}
 	g.ranEpoch = v.Epoch
 	if g.evicted != nil {
 		h.destroyAndRelease(v.Key(), g, g.evicted)

@@ -60,6 +60,20 @@ func (m *Manager) AwaitTime() error {
 	return nil
 }
 
+// AwaitsTime reports whether AwaitTime would wait.
+func (m *Manager) AwaitsTime() bool {
+	c := m.clock.Load()
+	if c == nil || time.Since(c.started) >= firstAnswerTime || m.env.Life.Err() != nil {
+		return false
+	}
+	select {
+	case <-c.Answered():
+		return false
+	default:
+		return len(m.timeServers()) > 0
+	}
+}
+
 func (m *Manager) timeProblems() []health.Problem {
 	if c := m.clock.Load(); c != nil {
 		if err := c.Problem(); err != nil {
