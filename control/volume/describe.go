@@ -49,9 +49,10 @@ type index struct {
 	manager  *Manager
 	catalogs map[string]*catalog.State // by pool
 	records  map[string]*catalog.Volume
-	users    map[string][]string // VMs, in any order and with repeats
-	names    map[string]string   // of the VMs without HA, by key
-	starts   map[string][]any    // the name and start count of each VM on this node that uses the volume
+	hosts    map[string]*catalog.Volume // of the embedded volumes
+	users    map[string][]string        // VMs, in any order and with repeats
+	names    map[string]string          // of the VMs without HA, by key
+	starts   map[string][]any           // the name and start count of each VM on this node that uses the volume
 	// owners returns the VMs of the checkpoints. Only the description of a snapshot needs them.
 	owners func() map[string]string
 }
@@ -59,6 +60,7 @@ type index struct {
 func (m *Manager) newIndex() *index {
 	x := &index{manager: m, catalogs: map[string]*catalog.State{}, records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
 	x.names = map[string]string{}
+	x.hosts = map[string]*catalog.Volume{}
 	x.owners = sync.OnceValue(m.node.Snapshots.Owners)
 	for _, vm := range m.node.VMs.Remote() {
 		x.names[string(vm.ID)] = vm.Name
@@ -85,6 +87,11 @@ func (m *Manager) newIndex() *index {
 
 func (x *index) addRecords(pool string) {
 	for _, v := range x.catalogs[pool].Volumes {
+		if v.Pool == pool && !v.Deleting {
+			for _, e := range v.Embedded {
+				x.hosts[pool+"/"+e.Name] = v
+			}
+		}
 		if v.Pool == pool && v.Listed() && !v.Incomplete {
 			x.records[v.FullName()] = v
 			if v.Holder.Name != "" {
@@ -100,7 +107,7 @@ func (x *index) describe(full string, v pool.Info) v1.Volume {
 	users := slices.Compact(slices.Sorted(slices.Values(x.users[full])))
 	d := v1.Volume{Name: full, Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
 	origin, _, _ := strings.Cut(full, "@")
-	r := cmp.Or(x.records[full], x.records[origin])
+	r := cmp.Or(x.records[full], x.hosts[full], x.records[origin])
 	if v.Snapshot {
 		d.SnapshotOf = x.owners()[full]
 	}

@@ -28,17 +28,18 @@ type rack struct {
 
 // onRack runs a test on a fake clock. With LUNs, the cluster has the pool "tank" of them.
 func onRack(t *testing.T, test func(*testing.T, *rack), luns ...string) {
-	onFakeClock(t, func(t *testing.T) {
-		i := install(t)
-		r := &rack{Rack: i.NewRack(), t: t}
-		all := r.AddCluster(i, "a", "b", "c")
-		r.a, r.b, r.c = all[0].As("ann"), all[1].As("ann"), all[2].As("ann")
-		if len(luns) > 0 {
-			_, err := r.a.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: luns})
-			require.NoError(t, err)
-		}
-		test(t, r)
-	})
+	onFakeClock(t, func(t *testing.T) { test(t, newRack(t, install(t), luns...)) })
+}
+
+func newRack(t *testing.T, i *servertest.Installation, luns ...string) *rack {
+	r := &rack{Rack: i.NewRack(), t: t}
+	all := r.AddCluster(i, "a", "b", "c")
+	r.a, r.b, r.c = all[0].As("ann"), all[1].As("ann"), all[2].As("ann")
+	if len(luns) > 0 {
+		_, err := r.a.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: luns})
+		require.NoError(t, err)
+	}
+	return r
 }
 
 func (r *rack) pool(c *client.Client) v1.PoolDetails {

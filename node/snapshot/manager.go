@@ -20,7 +20,6 @@ import (
 	"ringo/node/storage"
 	"ringo/node/store"
 	"ringo/node/vm"
-	"ringo/storage/catalog"
 	"ringo/storage/checkpoint"
 	"ringo/storage/pool"
 )
@@ -64,18 +63,12 @@ type Env struct {
 type Manager struct {
 	env Env
 
-	mu      oplock.Mutex // held while headers changes
+	mu      oplock.Mutex // held while a checkpoint that is a volume of its own is read into headers, or removed from it
 	headers sync.Map     // a cache of header values by POOL/NAME
 
 	jobs      jobs
 	moving    sync.Map // its values are the names of the VMs of BeginMove
 	exporting sync.Map // the names of the temporary snapshots of open exports
-}
-
-// header is the description in a checkpoint, with the ID of its volume if that is in a cluster pool.
-type header struct {
-	volume catalog.ID
-	about  *checkpoint.About
 }
 
 // New makes the manager of a node.
@@ -226,48 +219,6 @@ func (s *Snapshot) findParts(stat func(full string) (pool.Info, bool)) {
 	}
 }
 
-// header reads the description in a checkpoint, once.
-func (m *Manager) header(p storage.Store, full, volume string) (*checkpoint.About, error) {
-	id := catalog.ID(0) // another node may have replaced a cluster volume
-	if shared := m.env.Pools.SlabPool(full); shared != nil {
-		v, _, err := shared.Find(volume)
-		if err != nil {
-			return nil, err
-		}
-		id = v.ID
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if a := m.cachedHeader(full, id); a != nil {
-		return a, nil
-	}
-	d, err := p.Volume(volume)
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	f, err := checkpoint.Open(d)
-	if err != nil {
-		return nil, fmt.Errorf("volume %s: %w", full, err)
-	}
-	m.headers.Store(full, header{id, &f.About})
-	return &f.About, nil
-}
-
-// cachedHeader is nil unless header has read the checkpoint. It waits for no disk.
-func (m *Manager) cachedHeader(full string, id catalog.ID) *checkpoint.About {
-	if h, ok := m.headers.Load(full); ok && h.(header).volume == id {
-		return h.(header).about
-	}
-	return nil
-}
-
-func (m *Manager) forgetHeader(full string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.headers.Delete(full)
-}
-
 // find gives a snapshot of a VM, or of an earlier VM of its name.
 func (m *Manager) find(vm, name string) (*Snapshot, error) {
 	all, err := m.listByName(vm)
@@ -359,7 +310,7 @@ func (m *Manager) remove(full string) error {
 		}
 		err = m.env.Pools.DeleteVolumes(slices.Collect(maps.Values(about.Volumes)))
 	}
-	if err != nil && !errors.Is(err, checkpoint.ErrDamaged) {
+	if err != nil && !errors.Is(err, checkpoint.ErrDamaged) && !errors.Is(err, pool.ErrAbsent) {
 		return err
 	}
 	m.forgetHeader(full)

@@ -131,14 +131,12 @@ type Copy struct {
 // NameOf returns an unused POOL/NAME for the copy.
 func (m *Manager) NameOf(vm string, c *Copy) (string, error) {
 	usual := c.Pool + "/" + checkpointName(vm, c.Snapshot)
-	p, _, err := m.env.Pools.Volume(usual)
-	if err != nil {
+	if _, _, err := m.env.Pools.Volume(usual); err != nil {
 		return "", err
 	}
-	all := p.Volumes()
 	for _, letter := range lastLetters {
 		full := usual[:len(usual)-1] + string(letter)
-		if !slices.ContainsFunc(all, func(v pool.Info) bool { return c.Pool+"/"+v.Name == full }) {
+		if _, taken := m.stat(full); !taken {
 			return full, nil
 		}
 	}

@@ -67,14 +67,14 @@ func (o *owner) hasIdentityOf(a *checkpoint.About) bool {
 }
 
 // NeedingIDs describes the snapshots that the node's own VMs would lose below level 0.5. There a VM looks only under
-// its present name, and has adopted nothing.
+// its present name, has adopted nothing, and finds no embedded checkpoint.
 func (m *Manager) NeedingIDs() (all []string) {
 	for _, v := range m.env.VMs.Local() {
 		name := v.Name()
 		mark := v.Identity().Mark(name)
 		snapshots, _ := m.List(name) // a VM that is gone has none
 		for _, s := range snapshots {
-			if s.about != nil && (s.about.VM != name || !mark.Owns(labelOf(s.about))) {
+			if m.isEmbedded(s.volume) || s.about != nil && (s.about.VM != name || !mark.Owns(labelOf(s.about))) {
 				all = append(all, s.Name+" of VM "+name)
 			}
 		}
@@ -181,6 +181,9 @@ func (m *Manager) CheckDeleteVolume(full string) error {
 			continue
 		}
 		a, err := m.header(c.pool, c.full(), c.Name)
+		if undecided := m.errUndecided(c, err); undecided != nil {
+			return undecided
+		}
 		if err != nil || c.full() != full && !slices.Contains(slices.Collect(maps.Values(a.Volumes)), full) {
 			continue
 		}
@@ -258,6 +261,9 @@ func (m *Manager) ReleaseVolume(full string) (vms []string, err error) {
 	var bases []string
 	for _, c := range slices.DeleteFunc(m.checkpoints(), m.unreachable) {
 		a, err := m.header(c.pool, c.full(), c.Name)
+		if undecided := m.errUndecided(c, err); undecided != nil && m.hasVolume(full+"@"+c.name) {
+			return nil, fmt.Errorf("volume %s: %w", full, undecided)
+		}
 		if err != nil {
 			continue // no VM can be reverted to it
 		}

@@ -127,10 +127,7 @@ func (m *Manager) hasOutlivedItsParts(about *checkpoint.About) bool {
 			return false
 		}
 		_, snapshot, _ := strings.Cut(part, "/")
-		has := func(name string) bool {
-			return slices.ContainsFunc(p.Volumes(), func(v pool.Info) bool { return v.Name == name })
-		}
-		if !has(name) || has(snapshot) { // a volume may return from the trash, with its snapshots
+		if !p.Has(name) || p.Has(snapshot) { // a volume may return from the trash, with its snapshots
 			return false
 		}
 	}
@@ -175,6 +172,9 @@ func (m *Manager) renamedTo(c listed, about *checkpoint.About) (vms []string) {
 // if the cluster does not answer, since nothing would identify a copy afterwards. A copy that cannot be deleted
 // for another reason stays in the list of volumes.
 func (m *Manager) deleteCopies(full string, about *checkpoint.About) error {
+	if about.IsID && m.env.VMs.HasIDs() { // its VM is renamed without copies
+		return nil
+	}
 	_, name, _ := cutCheckpoint(full)
 	for _, c := range m.checkpoints() {
 		if c.name != name || c.full() == full {

@@ -3,7 +3,6 @@ package snapshot
 import (
 	"ringo/api/v1"
 	"ringo/node/storage"
-	"ringo/storage/catalog"
 )
 
 // savedStatesUnder returns the pools that have a saved state under a name.
@@ -36,15 +35,12 @@ func (m *Manager) isSavedByOther(in, filedAs, vm string) bool {
 	if err != nil {
 		return false
 	}
-	volume, id := checkpointName(filedAs, v1.SavedState), catalog.ID(0)
-	if p := m.env.Pools.SlabPool(in); p != nil {
-		v, _, err := p.Find(volume)
-		if err != nil {
-			return false
-		}
-		id = v.ID
+	full := in + "/" + checkpointName(filedAs, v1.SavedState)
+	generation, err := m.generation(full)
+	if err != nil {
+		return false
 	}
-	a := m.cachedHeader(in+"/"+volume, id)
+	a := m.cachedHeader(full, generation)
 	switch {
 	case a == nil:
 		return o.identity.ID() != "" && !o.mayOwn(v1.SavedState, m.hasVolume)

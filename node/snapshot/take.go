@@ -79,6 +79,7 @@ func (m *Manager) take(ctx context.Context, v *vm.VM, name string, o Options) er
 		return fmt.Errorf("snapshot %s of VM %s: %w", name, vmName, err)
 	}
 	t.home = m.homeFor(*home, slices.Collect(maps.Keys(t.about.Volumes)))
+	t.home = m.embedding(t.home, t.planned, &t.about)
 	if o.hibernate {
 		if err := t.checkHibernation(); err != nil {
 			return err

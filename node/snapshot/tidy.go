@@ -10,8 +10,8 @@ import (
 )
 
 // Tidy deletes what the node has made for itself and is of no more use: the snapshots of exports of VMs that
-// were deleted or have left, and what a failure has left of a snapshot or a rename. It also gives checkpoints
-// the copies of their VMs' volumes. What cannot be done now is tried again the next time.
+// were deleted or have left, and what a failure has left of a snapshot or a rename. It also embeds small
+// checkpoints, and gives the others the copies of their VMs' volumes. What cannot be done now is tried again the next time.
 func (h *Housekeeper) Tidy() {
 	seen, suspects := h.suspects.Load(), map[string]bool{}
 	defer h.suspects.Store(&suspects)
@@ -20,7 +20,10 @@ func (h *Housekeeper) Tidy() {
 	if !h.env.VMs.HasIDs() || seen == nil || len(*seen) > 0 { // a rename below level 0.5 may leave some under any name
 		checkpoints = h.snapshots.checkpoints
 	}
-	for _, c := range slices.DeleteFunc(checkpoints(), h.snapshots.unreachable) {
+	embeddings := 0
+	// An embedded checkpoint has its host's copies, and no rename has left it: a VM with an ID is renamed without copies.
+	needsNoCare := func(c listed) bool { return !isBackup(c.name) && h.snapshots.isEmbedded(c.full()) }
+	for _, c := range slices.DeleteFunc(slices.DeleteFunc(checkpoints(), needsNoCare), h.snapshots.unreachable) {
 		if len(c.vm) == abbreviated || c.name == v1.SavedState { // it may stand for a longer name, or be a namesake's
 			if _, err := h.snapshots.header(c.pool, c.full(), c.Name); err != nil {
 				continue
@@ -37,6 +40,8 @@ func (h *Housekeeper) Tidy() {
 				if seen != nil && (*seen)[c.full()] {
 					h.snapshots.deleteLeftover(c)
 				}
+			case embeddings < maxEmbeddings && h.embed(c):
+				embeddings++
 			default:
 				h.raiseCopies(c)
 			}
@@ -77,7 +82,7 @@ func (h *Housekeeper) looksAfter(vm string) bool {
 // copies since.
 func (h *Housekeeper) raiseCopies(c listed) {
 	p := h.env.Pools.SlabPool(c.pool.Name)
-	if p == nil || !h.looksAfter(c.vm) {
+	if p == nil || p.HostOf(c.Name) != "" || !h.looksAfter(c.vm) {
 		return
 	}
 	o, _ := h.snapshots.owner(c.vm)
@@ -142,10 +147,14 @@ func withoutCheckpoint(parts []string, checkpoints []listed) []string {
 // wouldSeeCheckpoint reports whether this node would list the checkpoint of a volume's snapshot. A local VM's
 // checkpoint may lie in a pool of its own node, and a member of an earlier version may be writing one.
 func (h *Housekeeper) wouldSeeCheckpoint(volume, name string) bool {
+	users := h.env.VMs.VolumeUsers()[volume]
+	if slices.ContainsFunc(users, func(vm string) bool { return h.snapshots.mayHideCheckpoints(vm, volume) }) {
+		return false
+	}
 	if h.env.Pools.ClusterPool(volume) == nil {
 		return true
 	}
-	return slices.ContainsFunc(h.env.VMs.VolumeUsers()[volume], h.looksAfter) && !slices.ContainsFunc(h.env.Pools.Stores(), func(p storage.NamedStore) bool {
+	return slices.ContainsFunc(users, h.looksAfter) && !slices.ContainsFunc(h.env.Pools.Stores(), func(p storage.NamedStore) bool {
 		shared := h.env.Pools.ClusterPool(p.Name)
 		return shared != nil && shared.MakesVolume(func(other string) bool { return strings.Contains(other, "@"+name) })
 	})

@@ -5,6 +5,7 @@ import (
 
 	"ringo/internal/release"
 	"ringo/node/health"
+	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 )
 
@@ -49,7 +50,8 @@ func (s *Pools) CheckRoom(more []string) error {
 	return nil
 }
 
-// LimitProblems lists the plain and local pools that will soon refuse volumes or snapshots, whatever space they have.
+// LimitProblems lists the plain and local pools that will soon refuse volumes or snapshots, whatever space they have. It
+// also lists the volumes in use on this node that will soon refuse snapshots.
 func (s *Pools) LimitProblems() (all []health.Problem) {
 	warn := func(name, limit, do string) {
 		all = append(all, health.Warningf(health.Limit, "pool "+name, "the pool %s uses over 80 %% of %s; %s", name, limit, do))
@@ -70,6 +72,14 @@ func (s *Pools) LimitProblems() (all []health.Problem) {
 	for _, p := range s.Locals() {
 		if open, err := p.Use(); err == nil && health.NearLimit(open.CatalogUsage()) {
 			warn(p.Name, "its catalog of volumes and snapshots", deleteOrMove)
+		}
+	}
+	for _, m := range s.Managers() {
+		for _, v := range m.Held() {
+			if health.NearLimit(len(v.Snapshots)+len(v.Embedded), clusterpool.MaxEntries) {
+				const text = "the volume %s uses over 80 %% of its %d places for snapshots; delete some of them"
+				all = append(all, health.Warningf(health.Limit, "volume "+v.FullName(), text, v.FullName(), clusterpool.MaxEntries))
+			}
 		}
 	}
 	return all

@@ -139,6 +139,16 @@ func (s *Pools) Volume(full string) (Store, string, error) {
 	return localStore{open}, volume, nil
 }
 
+// SizeOf returns the sum of the sizes of some volumes. It leaves out those that this node does not find.
+func (s *Pools) SizeOf(volumes []string) (sum uint64) {
+	for _, full := range volumes {
+		if p, name, err := s.Volume(full); err == nil {
+			sum += p.SizeOf(name)
+		}
+	}
+	return sum
+}
+
 // DeleteVolumes deletes volumes for good. Some may be gone already.
 func (s *Pools) DeleteVolumes(names []string) (err error) {
 	for _, full := range names {

@@ -3,8 +3,6 @@ package storage
 import (
 	"context"
 	"io"
-	"slices"
-	"strings"
 
 	"ringo/storage/block"
 	"ringo/storage/clusterpool"
@@ -20,11 +18,13 @@ type Store interface {
 	Sector() uint32
 	Space() (all, free uint64)
 	Volumes() []pool.Info
-	// WithPrefix and Stat return some of Volumes. In a cluster pool they take no time for the others.
+	// WithPrefix and Stat return some of Volumes. They take no time for the others.
 	WithPrefix(prefix string) []pool.Info
 	Stat(name string) (v pool.Info, ok bool)
 	// Has reports whether a volume exists. Unlike Volumes it waits for no disk.
 	Has(name string) bool
+	// SizeOf returns the size of a volume that Has finds, or 0. It waits for no disk either.
+	SizeOf(name string) uint64
 	Volume(name string) (block.Disk, error)
 	OpenResting(name string) (block.Disk, error)
 	Thick(ctx context.Context, name string, size uint64) (block.Disk, error)
@@ -63,10 +63,6 @@ type NamedStore struct {
 
 type localStore struct{ *pool.Pool }
 
-func (s localStore) WithPrefix(prefix string) []pool.Info {
-	return slices.DeleteFunc(s.Volumes(), func(v pool.Info) bool { return !strings.HasPrefix(v.Name, prefix) })
-}
-
 func (s localStore) Stat(name string) (pool.Info, bool) {
 	if all := s.WithPrefix(name); len(all) > 0 && all[0].Name == name {
 		return all[0], true
@@ -103,6 +99,11 @@ type clusterStore struct{ *clusterpool.Pool }
 func (s clusterStore) Has(name string) bool {
 	_, _, err := s.Find(name)
 	return err == nil
+}
+
+func (s clusterStore) SizeOf(name string) uint64 {
+	v, _ := s.Stat(name)
+	return v.Size
 }
 
 func (s clusterStore) Capture(list ...pool.Pair) (Capture, error) {

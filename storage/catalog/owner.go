@@ -20,7 +20,7 @@ type Acquire struct {
 func (s *State) acquire(from string, a *Acquire) error {
 	v, repair := s.Volumes[a.Volume], a.Holder.Kind == Repair
 	switch {
-	case v == nil || !repair && !v.Listed():
+	case v == nil || !repair && !v.Listed() && !v.hostsInTrash(a.Holder):
 		return fmt.Errorf("the volume: %w", ErrNotFound)
 	case v.Epoch != a.Epoch || repair && v.Owner != "":
 		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
@@ -38,6 +38,11 @@ func (s *State) acquire(from string, a *Acquire) error {
 	}
 	s.takeOver(v, from, a.Holder)
 	return nil
+}
+
+// hostsInTrash reports whether a holder may have a volume that is in the trash, to delete one of its embedded volumes.
+func (v *Volume) hostsInTrash(h Holder) bool {
+	return h.Kind == Task && !v.Deleting && len(v.Embedded) > 0
 }
 
 // takeOver gives a volume a new owner, or none, without the consent of the last one.
@@ -109,6 +114,9 @@ type Update struct {
 	Checksums *Checksums `json:"checksums,omitempty"`
 	Scrub     *Scrub     `json:"scrub,omitempty"`
 
+	// Replaces deletes an unused, sealed volume, so that an embedded copy in Content gets its name. It needs level 0.5.
+	Replaces ID `json:"replaces,omitempty"`
+
 	Content *Content `json:"content,omitempty"` // also completes the volume
 	Seal    bool     `json:"seal,omitempty"`
 	Equal   bool     `json:"equal,omitempty"` // ends Unequal
@@ -130,6 +138,9 @@ type Content struct {
 	Was       uint64     `json:"was"`
 	Used      uint64     `json:"used"`
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
+	Embedded  []Snapshot `json:"embedded,omitempty"`
+	// SameLists says that Snapshots and Embedded are left out, since they are as last reported. It needs level 0.5.
+	SameLists bool `json:"sameLists,omitempty"`
 }
 
 // Release is the way in which an owner gives a volume up.
@@ -146,6 +157,11 @@ func (s *State) update(from string, u *Update) error {
 	if !v.OwnedBy(from, u.Epoch) || u.Serial <= v.Serial {
 		return fmt.Errorf("%w: node %s does not have the volume in epoch %d", ErrStale, from, u.Epoch)
 	}
+	if u.Replaces != 0 {
+		if err := s.checkReplaceable(u.Replaces); err != nil {
+			return err
+		}
+	}
 	v = v.clone()
 	v.Labelled = min(max(v.Labelled, u.Labelled), v.Length)
 	if err := s.updateLegs(v, u); err != nil {
@@ -159,11 +175,18 @@ func (s *State) update(from string, u *Update) error {
 	if u.Holder != nil {
 		v.Holder, v.Starts = *u.Holder, v.Starts+1
 	}
+	if u.Replaces != 0 {
+		s.condemn(u.Replaces)
+	}
 	if c := u.Content; c != nil {
+		if !c.SameLists {
+			v.Snapshots = c.Snapshots
+			s.setEmbedded(v, c.Embedded)
+		}
 		if v.Size == c.Was || v.Size < c.Size {
 			v.Size = c.Size
 		}
-		v.Used, v.Snapshots, v.Incomplete = c.Used, c.Snapshots, false
+		v.Used, v.Incomplete = c.Used, false
 	}
 	v.Sealed, v.Unequal = v.Sealed || u.Seal, v.Unequal && !u.Equal
 	switch u.Release {

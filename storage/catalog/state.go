@@ -19,7 +19,7 @@ type State struct {
 	LUNs    map[ID]*LUN       `json:"luns"`
 	Volumes map[ID]*Volume    `json:"volumes"`
 
-	byName nameIndex
+	byName indexes
 }
 
 // New returns a state without pools.

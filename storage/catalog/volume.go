@@ -15,6 +15,7 @@ type Volume struct {
 	Description
 	Used      uint64     `json:"used,omitempty"` // bytes, when its owner last said so
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
+	Embedded  []Embedded `json:"embedded,omitempty"`
 
 	Incomplete bool  `json:"incomplete,omitempty"` // it is being made, and is deleted if that fails
 	Trashed    int64 `json:"trashed,omitempty"`    // when it was moved to the trash, in Unix time
@@ -174,7 +175,7 @@ func (s *State) create(from string, c *Create) error {
 		return fmt.Errorf("pool %s: %w", c.Pool, ErrNotFound)
 	case p.Adopting:
 		return fmt.Errorf("pool %s: %w: its adoption is not complete", p.Name, ErrInUse)
-	case c.ID == 0 || s.Volumes[c.ID] != nil || s.Find(c.Pool, c.Name) != nil:
+	case c.ID == 0 || s.Volumes[c.ID] != nil || s.IsTaken(c.Pool, c.Name):
 		return fmt.Errorf("volume %s/%s: %w", c.Pool, c.Name, ErrExists)
 	case (c.Key == "") != (p.Encryption == nil):
 		return fmt.Errorf("%w: a volume has a key if and only if its pool is encrypted", ErrInvalid)
@@ -342,6 +343,10 @@ func (s *State) Complete(id ID) bool {
 // Condemn deletes a volume without readers for good, and fences its owner.
 func (s *State) Condemn(id ID) {
 	s.Clock++
+	s.condemn(id)
+}
+
+func (s *State) condemn(id ID) {
 	v := s.editVolume(id)
 	s.takeOver(v, "", Holder{})
 	v.condemn()

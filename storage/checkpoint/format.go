@@ -93,10 +93,13 @@ func (a *About) version() uint32 {
 	return Version
 }
 
+// SizeWithoutMemory is the Size of a checkpoint that has only its description.
+const SizeWithoutMemory = stateAt
+
 // Size is the disk size that the checkpoint needs. A thin volume allocates less.
 func (a *About) Size() uint64 {
 	if a.Memory == 0 {
-		return stateAt
+		return SizeWithoutMemory
 	}
 	_, end := a.diskOffsets()
 	return end

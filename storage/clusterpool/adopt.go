@@ -268,5 +268,8 @@ func (m *Manager) opens(data block.Disk) (bool, error) {
 	case err != nil:
 		return false, err
 	}
-	return true, inner.Close()
+	if hasEmbedded(inner) && !m.State().IsLocal() { // a member of 0.4 would not know that their names are taken
+		err = m.Level().Require(release.Level05, "a pool with snapshots of release 0.5")
+	}
+	return true, errors.Join(err, inner.Close())
 }

@@ -17,6 +17,9 @@ type content struct {
 	disk block.Disk    // holds the private pool: the mirror, or its decrypted view
 	base *block.Handle // the template of a linked clone; nil for any other volume
 
+	// reading is held while an embedded volume is read or deleted, since a pool deletes no volume that is open.
+	reading oplock.Mutex
+
 	mu     oplock.Mutex // protects the fields below
 	disks  map[string]*innerDisk
 	closed bool
@@ -62,8 +65,13 @@ func (c *content) baseDisk() block.Disk {
 	return c.base
 }
 
-// innerName is the name in the private pool of a volume, or of one of its snapshots.
-func innerName(snapshot string) string { return strings.TrimSuffix(mainName+"@"+snapshot, "@") }
+// innerName is the name in the private pool of a volume, of one of its snapshots, or of a volume that is embedded in it.
+func innerName(snapshot string) string {
+	if isEmbedded(snapshot) {
+		return snapshot
+	}
+	return strings.TrimSuffix(mainName+"@"+snapshot, "@")
+}
 
 // open opens the volume, or one of its snapshots. Closing the handle also calls release.
 func (c *content) open(snapshot string, how access, release func()) (*block.Handle, error) {
@@ -107,6 +115,8 @@ func (c *content) describe() (now catalog.Content) {
 			now.Snapshots = append(now.Snapshots, catalog.Snapshot{Name: snapshot, Size: v.Size, Used: v.Used})
 		} else if v.Name == mainName {
 			now.Size, now.Used = v.Size, v.Used
+		} else if isEmbedded(v.Name) {
+			now.Embedded = append(now.Embedded, catalog.Snapshot{Name: v.Name, Size: v.Size, Used: v.Used})
 		}
 	}
 	return now

@@ -31,6 +31,8 @@
 // A live migration replaces steps 6 and 1. The source freezes the volume (freeze.go), the catalog hands it over without
 // a fence, and the destination, which has followed the journal, takes it up (vmdisk.go).
 //
+// A private pool may also hold small volumes of other names, which then need no slab (embed.go, embedread.go).
+//
 // A volume that nobody uses gets a temporary owner for its repair or its scrub (housekeeping.go).
 //
 // # Invariants
@@ -59,6 +61,6 @@
 //
 // Imports allowed: internal/background, internal/lazyregexp, internal/limits, internal/oplock, internal/release, internal/wait, memory/budget, storage/block, storage/catalog,
 // storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
-// storage/clusterpool/route, storage/clusterpool/slab, storage/clusterpool/unlock, storage/crypt, storage/crypt/poolkey,
+// storage/clusterpool/remote, storage/clusterpool/route, storage/clusterpool/slab, storage/clusterpool/unlock, storage/crypt, storage/crypt/poolkey,
 // storage/crypt/xts, storage/label, storage/state.
 package clusterpool

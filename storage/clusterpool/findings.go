@@ -16,6 +16,9 @@ const logInterval = 10 * time.Second
 
 // findings collects the damage that reads and scrubs have found in an open volume, until it is reported.
 type findings struct {
+	// ignored is set before the first read of a peek, for which a writer's changes look like damage.
+	ignored bool
+
 	mu     sync.Mutex
 	damage *catalog.Damage      // nil if there is none
 	logged map[uint32]time.Time // the last warning, by leg number; key 0 is for blocks that no leg has
@@ -55,7 +58,7 @@ func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 	l, owner := s.find(func(x *leg) bool { return &x.mirror == of }), s.epoch.Load() != 0
 	metadata := errors.Is(cause, mirror.ErrDamaged)
 	// An owner's write reaches the legs one after the other, so a reader may see metadata differ without any damage.
-	if l == nil || !owner && s.hasOwner() && metadata {
+	if l == nil || s.findings.ignored || !owner && s.hasOwner() && metadata {
 		return false
 	}
 	if s.findings.mayLog(l.number) {
@@ -74,6 +77,9 @@ func (s *legSet) damaged(of *mirror.Leg, cause error) (repair bool) {
 
 // lost implements mirror.Config.Lost.
 func (s *legSet) lost(cause error) {
+	if s.findings.ignored {
+		return
+	}
 	if s.findings.mayLog(0) {
 		s.manager.env.Warnf("volume %s: a block has no sound copy, so reads of it fail: %v", s.name, cause)
 	}

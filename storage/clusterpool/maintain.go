@@ -10,7 +10,7 @@ import (
 const (
 	// sweepInterval is the least time for which a region is idle before its bit is cleared.
 	sweepInterval = 30 * time.Second
-	// reportInterval is how often a volume that is written tells the catalog how much it uses.
+	// reportInterval is how often an owner looks whether a report is due; see reportIfDue.
 	reportInterval = time.Minute
 )
 
@@ -124,7 +124,9 @@ func (o *owned) keepChecksums(ctx context.Context) {
 
 // keepSpace refills and returns the reserve, and reports the volume's use and the failures of its merges.
 func (o *owned) keepSpace(ctx context.Context) {
-	review, merges, report := time.NewTicker(time.Second), time.NewTicker(sweepInterval), time.NewTimer(0)
+	shortage := o.manager.shortage.Watch()
+	defer shortage.Close()
+	review, merges, report := time.NewTimer(time.Second), time.NewTicker(sweepInterval), time.NewTimer(0)
 	defer review.Stop()
 	defer merges.Stop()
 	defer report.Stop()
@@ -132,9 +134,13 @@ func (o *owned) keepSpace(ctx context.Context) {
 		select {
 		case <-o.space.due:
 			o.space.refill()
+		case <-shortage.C:
+			review.Reset(0)
 		case <-review.C:
 			o.space.giveBack(ctx)
-			review.Reset(time.Second) // others get their turn after one that has timed out
+			if o.manager.isShort.Load() {
+				review.Reset(time.Second) // others get their turn after one that has timed out
+			}
 		case <-merges.C:
 			err := o.content.pool.MergeError()
 			if err != nil && !mergeFails {
@@ -143,7 +149,9 @@ func (o *owned) keepSpace(ctx context.Context) {
 			mergeFails = err != nil
 		case <-report.C:
 			if _, v, err := o.legs.owner(); err == nil && !v.Incomplete {
-				_ = o.report(catalog.Update{}) // it is repeated
+				if o.reportIfDue() == nil { // else it is repeated
+					o.deleteUnlisted()
+				}
 			}
 			report.Reset(reportInterval)
 		case <-ctx.Done():

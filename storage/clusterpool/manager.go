@@ -93,6 +93,8 @@ type Manager struct {
 
 	failures wait.Signal // a leg may have failed, so the monitor must look
 	chores   wait.Signal // somebody waits for the housekeeping
+	shortage wait.Signal // isShort has become true
+	isShort  atomic.Bool // a domain of some pool is short of space
 
 	releases releases
 
@@ -105,6 +107,7 @@ type Manager struct {
 	spent map[catalog.ID]uint64
 
 	creating sync.Map // the IDs of the volumes for which Pool.make runs
+	silent   silence  // of the owners of embedded volumes
 }
 
 // volumeLock serializes the opening and closing of one volume.
@@ -149,7 +152,13 @@ func (m *Manager) Close() {
 
 // Serve forwards the requests of a peer until its connection ends.
 func (m *Manager) Serve(peer string, conn net.Conn) error {
-	return m.routes.Serve(peer, conn, func(question json.RawMessage) (any, error) { return m.keys.Answer(peer, question) })
+	return m.routes.Serve(peer, conn, func(question json.RawMessage) (any, error) {
+		var q embeddedQuestion
+		if json.Unmarshal(question, &q) == nil && q.Host != 0 {
+			return m.answerEmbedded(peer, q)
+		}
+		return m.keys.Answer(peer, question)
+	})
 }
 
 // State returns the latest catalog.

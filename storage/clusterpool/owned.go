@@ -3,7 +3,6 @@ package clusterpool
 import (
 	"context"
 	"errors"
-	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,7 +14,8 @@ import (
 	"ringo/storage/pool"
 )
 
-// mainName is the volume's name in its private pool. Its snapshots are mainName@SNAPSHOT.
+// mainName is the volume's name in its private pool. Its snapshots are mainName@SNAPSHOT, and its embedded volumes
+// have their own names.
 const mainName = "disk"
 
 // closeTimeout is how long one step of closing a volume may take, before the volume is given up undrained. Each step
@@ -36,11 +36,15 @@ type owned struct {
 	// updating is held during each update of the catalog and what has to go with it. A write that needs
 	// space waits for it, so its holder must not wait for the private pool.
 	updating oplock.Mutex
+	// embedding is held while an embedded volume is made, and while unlisted ones are deleted. It is taken before reporting.
+	embedding oplock.Mutex
 	// resizing orders a shrink and a growth that the catalog asks for. It is taken before reporting.
 	resizing oplock.Mutex
-	// reporting protects reported, and keeps the reports in order. It is taken before updating.
-	reporting oplock.Mutex
-	reported  catalog.Content
+	// reporting protects the next three fields, and keeps the reports in order. It is taken before updating.
+	reporting  oplock.Mutex
+	reported   catalog.Content
+	reportedAt time.Time // zero before this owner's first report
+	inDoubt    bool      // the catalog may have other lists than reported
 	// equal says that the catalog may count the legs as equal.
 	equal atomic.Bool
 	// hurried says that a live migration has begun, so checksums are stored without delay. hurry wakes the goroutine
@@ -97,7 +101,7 @@ func (o *owned) elastic() pool.Elastic {
 
 // begin ends the opening, once the private pool is open.
 func (o *owned) begin(v *catalog.Volume) error {
-	o.reported = catalog.Content{Size: v.Size, Used: v.Used, Snapshots: v.Snapshots}
+	o.reported = v.Content()
 	if err := o.space.begin(o.content.pool.Needs()); err != nil || v.Incomplete {
 		return err
 	}
@@ -148,34 +152,6 @@ func (o *owned) commit(u catalog.Update) error {
 	o.updating.Lock()
 	defer o.updating.Unlock()
 	return o.update(u)
-}
-
-// report tells the catalog the volume's size, use and snapshots if they have changed, with more changes.
-func (o *owned) report(u catalog.Update) error {
-	o.reporting.Lock()
-	defer o.reporting.Unlock()
-	now := o.content.describe()
-	if reflect.DeepEqual(now, o.reported) && u == (catalog.Update{}) {
-		return nil
-	}
-	u.Content = new(now)
-	u.Content.Was = o.reported.Size
-	err := o.commit(u)
-	if err == nil {
-		o.reported = now
-	}
-	return err
-}
-
-// change runs an operation on the private pool, and reports its result.
-func (o *owned) change(u catalog.Update, f func(*pool.Pool) error) error {
-	if err := f(o.content.pool); err != nil {
-		return o.rename(err)
-	}
-	if err := o.report(u); err != nil {
-		return err
-	}
-	return o.legs.stamper.stamp()
 }
 
 // sever ends all I/O at once. Requests in flight may still land, until the next owner has fenced them.

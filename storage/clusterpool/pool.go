@@ -83,7 +83,11 @@ func (p *Pool) Volumes() []pool.Info { return p.WithPrefix("") }
 // WithPrefix returns those of Volumes whose names begin with a prefix. Its work does not depend on the others.
 func (p *Pool) WithPrefix(prefix string) (all []pool.Info) {
 	volume, _, _ := strings.Cut(prefix, "@")
-	for v := range p.manager.State().WithPrefix(p.name, volume) {
+	s := p.manager.State()
+	for _, e := range s.EmbeddedWithPrefix(p.name, prefix) {
+		all = append(all, infoOfEmbedded(e))
+	}
+	for v := range s.WithPrefix(p.name, volume) {
 		if !v.Listed() || v.Incomplete || isNVRAM(v.Name) {
 			continue
 		}
@@ -106,6 +110,9 @@ func (p *Pool) Stat(name string) (pool.Info, bool) {
 	if err != nil {
 		return pool.Info{}, false
 	}
+	if i := slices.IndexFunc(v.Embedded, func(e catalog.Embedded) bool { return e.Name == snapshot }); i >= 0 {
+		return infoOfEmbedded(v.Embedded[i]), true
+	}
 	if i := slices.IndexFunc(v.Snapshots, func(x catalog.Snapshot) bool { return x.Name == snapshot }); i >= 0 {
 		return infoOfSnapshot(v, v.Snapshots[i]), true
 	}
@@ -120,9 +127,13 @@ func infoOfSnapshot(v *catalog.Volume, x catalog.Snapshot) pool.Info {
 	return pool.Info{Name: v.Name + "@" + x.Name, Size: x.Size, Used: x.Used, Snapshot: true}
 }
 
-// Find returns the record of a volume. If name is VOLUME@SNAPSHOT, it also returns the snapshot.
+// Find returns the record of a volume. If name is VOLUME@SNAPSHOT, it also returns the snapshot. An embedded
+// volume counts as a snapshot of its host, under its whole name.
 func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error) {
 	s := p.manager.State()
+	if host, _ := s.FindEmbedded(p.name, name); host != nil {
+		return host, name, nil
+	}
 	if v = s.Find(p.name, name); v == nil {
 		volume, rest, _ := strings.Cut(name, "@")
 		v, snapshot = s.Find(p.name, volume), rest
@@ -154,6 +165,9 @@ func (p *Pool) findWritable(name string) (*catalog.Volume, error) {
 }
 
 func checkWritable(v *catalog.Volume) error {
+	if !v.Listed() {
+		return fmt.Errorf("%w: %s", pool.ErrAbsent, v.FullName())
+	}
 	if v.Sealed {
 		return fmt.Errorf("volume %s: %w: it is a template; use a linked clone of it", v.FullName(), block.ErrReadOnly)
 	}
@@ -186,6 +200,9 @@ func (p *Pool) Volume(name string) (block.Disk, error) {
 	v, snapshot, err := p.Find(name)
 	if err != nil {
 		return nil, err
+	}
+	if isEmbedded(snapshot) {
+		return p.openEmbedded(name)
 	}
 	how := writing
 	if snapshot != "" || v.Sealed || len(v.Readers) > 0 {
@@ -342,6 +359,8 @@ func (p *Pool) Delete(name string) error {
 		return err
 	case snapshot == "":
 		return p.manager.purge(v)
+	case isEmbedded(snapshot):
+		return p.deleteEmbedded(v, snapshot)
 	}
 	return p.withFreeing(v, briefCompaction, func(inner *pool.Pool) error { return inner.Delete(innerName(snapshot)) })
 }

@@ -78,8 +78,14 @@ var rules = []struct {
 	// The simulation has found these two.
 	{"a resync labels all that the catalog counts", without("clusterpool/repair.go", "max(r.space.labels(), v.Labelled)", "r.space.labels()"),
 		[]string{"clusterpool/TestResyncAfterReturnOfSlabsWasLost"}},
-	{"a report does not keep slabs from a write", without("clusterpool/owned.go", "now := o.content.describe()\n", "o.updating.Lock()\nnow := o.content.describe()\no.updating.Unlock()\n"),
+	{"a report does not keep slabs from a write", without("clusterpool/report.go", "now := o.content.describe()\n", "o.updating.Lock()\nnow := o.content.describe()\no.updating.Unlock()\n"),
 		[]string{"clusterpool/TestResizeWhileWriteWaitsForSlabs"}},
+	{"an embedded volume in a linked clone is blank", without("clusterpool/embed.go", "fillBlank(d, v.Base != 0, fill)", "fillBlank(d, false, fill)"),
+		[]string{"clusterpool/TestAVolumeInALinkedCloneHasNoDataOfTheTemplate"}},
+	{"a read keeps an embedded volume from no deletion", without("clusterpool/embed.go", "c.reading.Lock()\n\tdefer c.reading.Unlock()\n", ""),
+		[]string{"clusterpool/TestAnEmbeddedReadDoesNotFailADeletion"}},
+	{"a copy that the catalog has left out is deleted", without("clusterpool/embed.go", "o.withdraw(name, isListed)\n\t}\n\treturn", "}\n\treturn"),
+		[]string{"clusterpool/TestAVolumeStaysDeletedAfterItsMoveHasFailed"}},
 }
 
 func TestRulesFitTheSource(t *testing.T) {

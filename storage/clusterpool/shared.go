@@ -23,6 +23,8 @@ type shared struct {
 	// revocable says that only tasks have used it. The cluster ends such a reader when the node's lease has
 	// expired, so that a dead node keeps no writer out.
 	revocable atomic.Bool
+	// isPeek says that the catalog does not list the reader, so the volume may change under it; see Manager.peek.
+	isPeek bool
 }
 
 // openShared opens a volume, or one of its snapshots, for reading. If that is revocable, what was read
@@ -134,6 +136,10 @@ func (r *shared) open(ctx context.Context, v *catalog.Volume) (err error) {
 		return fmt.Errorf("%w: %s", err, r.legs.whyUnusable())
 	}
 	go r.follow()
+	if r.isPeek { // an embedded volume has no data of the template
+		v = new(*v)
+		v.Base = 0
+	}
 	if r.content, err = m.newContent(v, r.legs.mirror, r.revocable.Load()); err != nil {
 		return err
 	}

@@ -242,13 +242,15 @@ func (p *space) reserve() uint32 {
 func short(s *catalog.State, v *catalog.Volume) bool {
 	for _, d := range s.Domains(v.Pool) {
 		for _, g := range v.Legs {
-			if g.Domain == d.Name && g.State == catalog.Current && d.Free <= d.Slabs/16 {
+			if g.Domain == d.Name && g.State == catalog.Current && isShortDomain(d) {
 				return true
 			}
 		}
 	}
 	return false
 }
+
+func isShortDomain(d catalog.Domain) bool { return d.Free <= d.Slabs/16 }
 
 // refill asks for slabs when half of the reserve is used.
 func (p *space) refill() {

@@ -64,6 +64,9 @@ func (m *Manager) Irregular(s *catalog.State, pool string) (some []*catalog.Volu
 	return some
 }
 
+// Held returns the volumes that the catalog gives to this node, as their owner or as a reader. The list must not be changed.
+func (m *Manager) Held() []*catalog.Volume { return m.surveyOf(m.State()).held }
+
 // HasFailedLUN reports whether this node has found a LUN of the catalog unreachable.
 func (m *Manager) HasFailedLUN(s *catalog.State) bool {
 	for id := range s.LUNs {

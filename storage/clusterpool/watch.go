@@ -3,6 +3,7 @@ package clusterpool
 import (
 	"maps"
 	"reflect"
+	"slices"
 	"sync"
 
 	"ringo/internal/wait"
@@ -51,12 +52,26 @@ func (m *Manager) fireWatches() {
 	for {
 		now, newer := m.env.Log.State()
 		m.watches.fire(last, now)
+		if !maps.Equal(last.LUNs, now.LUNs) {
+			m.noteShortage(now)
+		}
 		last = now
 		select {
 		case <-newer:
 		case <-m.life.Done():
 			return
 		}
+	}
+}
+
+// noteShortage tells the open volumes when a domain of any pool gets short of space. Until then they need not look.
+func (m *Manager) noteShortage(s *catalog.State) {
+	isShort := false
+	for pool := range s.Pools {
+		isShort = isShort || slices.ContainsFunc(s.Domains(pool), isShortDomain)
+	}
+	if was := m.isShort.Swap(isShort); isShort && !was {
+		m.shortage.Notify()
 	}
 }
 

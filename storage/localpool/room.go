@@ -69,7 +69,7 @@ func (p *Pool) CatalogUsage() (used, limit int) {
 	for _, v := range volumes {
 		// About so many snapshots take the room of a volume.
 		const volumeWeight = 16
-		weight := volumeWeight + len(v.Snapshots)
+		weight := volumeWeight + len(v.Snapshots) + len(v.Embedded)
 		all += weight
 		if v.Trashed != 0 || v.Deleting {
 			trashed += weight

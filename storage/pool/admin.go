@@ -2,7 +2,6 @@ package pool
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"ringo/storage/block"
@@ -19,13 +18,19 @@ type Info struct {
 }
 
 // Volumes lists the volumes by name.
-func (p *Pool) Volumes() []Info {
+func (p *Pool) Volumes() []Info { return p.WithPrefix("") }
+
+// WithPrefix returns those of Volumes whose names begin with a prefix. Its work does not depend on the others.
+func (p *Pool) WithPrefix(prefix string) (list []Info) {
 	p.admin.Lock()
 	defer p.admin.Unlock()
 	p.meta.mu.Lock()
 	defer p.meta.mu.Unlock()
-	list := slices.Grow([]Info(nil), len(p.meta.state.named))
-	for _, v := range p.meta.state.named {
+	first, _ := p.meta.state.position(prefix)
+	for _, v := range p.meta.state.named[first:] {
+		if !strings.HasPrefix(v.name, prefix) {
+			break
+		}
 		list = append(list, Info{v.name, v.size, uint64(v.used-v.zeroes) * p.extent, v.disk != nil, v.flags&flagSnapshot != 0})
 	}
 	return list
@@ -38,6 +43,16 @@ func (p *Pool) Has(name string) (has bool) {
 		has = v != nil && v.flags&flagImport == 0
 	})
 	return has
+}
+
+// SizeOf returns the size of a volume that Has finds, or 0. It waits for no disk.
+func (p *Pool) SizeOf(name string) (size uint64) {
+	p.meta.locked(func() {
+		if v := p.meta.state.byName(name); v != nil && v.flags&flagImport == 0 {
+			size = v.size
+		}
+	})
+	return size
 }
 
 // Create makes an empty volume.

@@ -74,7 +74,7 @@ func (p *Pool) CheckRoom(more int) error {
 		return nil
 	}
 	if p.elastic != nil {
-		return errcode.NoSpace.Errorf("%w: a volume holds at most %d snapshots; delete some of them", ErrVolumeLimit, limit-1)
+		return errcode.NoSpace.Errorf("%w: a volume holds at most %d snapshots and checkpoints; delete some snapshots", ErrVolumeLimit, limit-1)
 	}
 	do := "delete snapshots or volumes, or move volumes to another pool"
 	if later := p.volumeLimit(); later > limit {

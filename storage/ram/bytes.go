@@ -27,6 +27,11 @@ func NewBytes(data []byte, readOnly bool) *Bytes {
 	return &Bytes{data: data, info: info(size, "RAM disk", readOnly)}
 }
 
+// NewPadded makes a read-only disk of a size, in which zeroes follow data.
+func NewPadded(data []byte, size uint64) *Bytes {
+	return &Bytes{data: data, info: info(size, "RAM disk", true)}
+}
+
 func info(size uint64, model string, readOnly bool) block.Info {
 	return block.Info{
 		Size: size, Sector: sector, Physical: sector, Queues: 64,

@@ -105,7 +105,7 @@ func (c *Manager) checkSnapshots(level release.Level) error {
 		return nil
 	}
 	return errcode.EarlierVersion.Suggest(
-		fmt.Sprintf("the cluster has the level of release %v, at which a VM does not find a snapshot that it has adopted or has from before a rename: %s", level, strings.Join(lost, ", ")),
+		fmt.Sprintf("the cluster has the level of release %v, at which a VM does not find a snapshot that it has adopted or has from before a rename, nor one without memory in a local pool: %s", level, strings.Join(lost, ", ")),
 		remedy.FinalizeBeforeJoin)
 }
 

@@ -23,7 +23,7 @@ func Ask(ctx context.Context, conn net.Conn, question, answer any) (err error) {
 		return err
 	}
 	var r reply
-	if err := readGreeting(conn, &r); err != nil {
+	if err := readJSON(conn, &r, maxReply); err != nil {
 		return err
 	}
 	if r.Refused != "" {

@@ -21,6 +21,8 @@ const (
 	maxParts  = 256
 	// maxGreeting bounds the JSON with which each side begins.
 	maxGreeting = 4096
+	// maxReply bounds the JSON that answers a question.
+	maxReply = 4 << 20
 )
 
 // ping is the operation of a frame that only asks for an answer, which has the size of the disk.
@@ -113,12 +115,14 @@ func writeGreeting(w io.Writer, v any) error {
 	return err
 }
 
-func readGreeting(r io.Reader, v any) error {
+func readGreeting(r io.Reader, v any) error { return readJSON(r, v, maxGreeting) }
+
+func readJSON(r io.Reader, v any, maxLength uint32) error {
 	var length uint32
 	if err := binary.Read(r, binary.LittleEndian, &length); err != nil {
 		return err
 	}
-	if length > maxGreeting {
+	if length > maxLength {
 		return errProtocol
 	}
 	text := make([]byte, length)
