@@ -29,6 +29,31 @@ type Cluster struct {
 
 	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
+
+	Revision string          `json:"revision,omitempty" doc:"for since in the next request to the same node; absent for a role that is limited to some VMs"`
+	Changes  *ClusterChanges `json:"changes,omitempty" doc:"present if the node knows the revision in since. Then vms has only the VMs that are new, or have changed in more than their load and uptime. Links and CPU features are left out"`
+}
+
+// ClusterChanges completes an answer that has only what has changed. It names a VM as NODE/NAME, and as /NAME if that is
+// on no node.
+type ClusterChanges struct {
+	Gone  []string        `json:"gone,omitempty" doc:"the VMs that are no longer in the list, as NODE/NAME"`
+	Loads map[string]Load `json:"loads,omitempty" doc:"of the VMs that the request has named, as NODE/NAME"`
+}
+
+// VMChanges lists a node's VMs for another node, which has an earlier revision of that list.
+type VMChanges struct {
+	Revision string     `json:"revision" doc:"for since in the next request"`
+	VMs      []VMChange `json:"vms" doc:"all VMs of the node"`
+}
+
+// VMChange has what always changes about a VM, and the rest only if that has changed.
+type VMChange struct {
+	Key    string  `json:"key" doc:"tells the VM from the node's others"`
+	Uptime float64 `json:"uptime,omitempty" doc:"as in the VM's description"`
+	Usual  float64 `json:"usual,omitempty" doc:"as in the VM's description"`
+	Load   Load    `json:"load,omitzero" required:"false"`
+	VM     *VM     `json:"vm,omitempty" doc:"absent if it is as in the earlier revision, apart from the fields above"`
 }
 
 // HASuspension describes a period in which HA VMs keep running without quorum,
@@ -102,8 +127,10 @@ type ClusterVM struct {
 	Failure   string   `json:"failure,omitempty" doc:"why its last start has failed"`
 	Waiting   string   `json:"waiting,omitempty" doc:"what the VM is waiting for"`
 	Uptime    float64  `json:"uptime" doc:"seconds since it was started"`
+	Starts    uint64   `json:"starts,omitempty" doc:"as in the VM's own description"`
 	VCPUs     int      `json:"vcpus"`
 	Memory    uint64   `json:"memory" doc:"RAM in bytes"`
+	Storage   uint64   `json:"storage,omitempty" doc:"bytes of the volumes that its disks write to"`
 	Load      Load     `json:"load"`
 	Usual     float64  `json:"usual,omitempty" doc:"percent of one CPU that it used over the last ten minutes"`
 	// Addresses and Pending mean the same as in VM.

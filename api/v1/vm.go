@@ -39,6 +39,7 @@ type VM struct {
 	Uptime      float64         `json:"uptime" doc:"seconds since it was started, also if that was on another node; 0 while it is off"`
 	Starts      uint64          `json:"starts" doc:"number of starts"`
 	RestartAt   *time.Time      `json:"restart-at,omitempty" doc:"time of the next automatic restart"`
+	Storage     uint64          `json:"storage,omitempty" doc:"bytes of the volumes that its disks write to"`
 	Held        uint64          `json:"held,omitempty" doc:"bytes of memory still held by earlier runs that did not stop in time"`
 	Definition  Definition      `json:"definition"`
 	Next        *Definition     `json:"next,omitempty" doc:"a changed definition that is not fully in effect; it applies at the next start"`

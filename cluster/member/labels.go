@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 
+	"ringo/api/bundle"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 )
@@ -25,28 +26,39 @@ type labelCache struct {
 type parsedLabels struct {
 	Labels
 	definition string
+	// parsed is kept only once DefinitionOf has asked for it. Most VMs run, and their own nodes describe them.
+	parsed *bundle.VM
 }
 
 // LabelsOf returns the labels of an HA VM. They are empty if v is nil, or if this node cannot use its definition.
-func (m *Member) LabelsOf(v *state.VM) Labels {
+func (m *Member) LabelsOf(v *state.VM) Labels { return m.parse(v, false).Labels }
+
+// DefinitionOf returns the definition of an HA VM, for a description. It is nil if v is, or if this node cannot use the
+// definition. It must not be changed.
+func (m *Member) DefinitionOf(v *state.VM) *bundle.VM { return m.parse(v, true).parsed }
+
+func (m *Member) parse(v *state.VM, keep bool) parsedLabels {
 	s := m.session()
 	if s == nil || v == nil {
-		return Labels{}
+		return parsedLabels{}
 	}
 	c := &s.labels
 	c.mu.Lock()
 	known := c.byKey[v.Key()]
 	c.mu.Unlock()
-	if known.definition == v.Definition {
-		return known.Labels
+	if known.definition == v.Definition && (!keep || known.parsed != nil) {
+		return known
 	}
 	d, err := m.c.Node.VMs.Validate(v.Name, []byte(v.Definition))
 	if err != nil { // it may be valid after a change of the node's settings
-		return Labels{}
+		return parsedLabels{}
 	}
-	known = parsedLabels{Labels{d.Tags, d.Template}, v.Definition}
+	known = parsedLabels{Labels: Labels{d.Tags, d.Template}, definition: v.Definition}
+	if keep {
+		known.parsed = d
+	}
 	c.put(s, v.Key(), known)
-	return known.Labels
+	return known
 }
 
 // put adds an entry. It drops those of deleted VMs whenever the cache has doubled.

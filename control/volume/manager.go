@@ -262,10 +262,11 @@ func (m *Manager) change(full string, pre version.Precondition, do func(p storag
 	return nil
 }
 
-// changed advances a volume's version, and publishes the event.
+// changed advances a volume's version, and publishes the events.
 func (m *Manager) changed(full string) {
 	m.advance(full)
 	m.events.Changed("volumes")
+	m.node.VMs.Notify() // a VM's description has the size of its volumes
 }
 
 // Vacant fails if the name of a new volume is taken, or its pool is unusable.

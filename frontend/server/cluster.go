@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"ringo/api/v1"
 	"ringo/control"
@@ -10,9 +11,16 @@ import (
 
 func clusterRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/cluster", "get-cluster", "Show the cluster: its nodes and all their VMs")),
-		func(ctx context.Context, _ *nothing) (*body[v1.Cluster], error) {
-			all, err := c.Overview.Get(ctx, userOf(ctx))
-			return bodyOf(clusterFor(userOf(ctx), all), err)
+		func(ctx context.Context, in *struct {
+			Since string `query:"since" doc:"the revision of an earlier answer of this node; see changes in the answer"`
+			Loads string `query:"loads" doc:"with since: the VMs whose load is wanted, as NODE/NAME with commas between them"`
+		}) (*body[v1.Cluster], error) {
+			u := userOf(ctx)
+			all, err := c.Overview.Get(ctx, u)
+			if err == nil && len(u.Tags) == 0 { // else the changes would name VMs that the user must not see
+				all = c.Overview.Since(all, in.Since, strings.Split(in.Loads, ","))
+			}
+			return bodyOf(clusterFor(u, all), err)
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/cluster", "create-cluster", "Create a cluster with this node as its only member"),
 		func(_ context.Context, in *body[v1.NewCluster]) (*nothing, error) {

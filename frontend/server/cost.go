@@ -89,7 +89,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 		bytes += s.auditCost(q)
 	case id == "list-tasks" && q.URL.Query().Has("all"):
 		bytes += listCost + logCost
-	case id == "list-vms" || id == "list-firewall" || id == "get-vm-text":
+	case id == "list-vms" || id == "list-vm-changes" || id == "list-firewall" || id == "get-vm-text":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*len(s.config())
 	case id == "get-metrics" || id == "get-cluster":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List())

@@ -190,7 +190,8 @@ func (r rebooting) RoundTrip(request *http.Request) (*http.Response, error) {
 	case "/v1/cluster":
 		r.cluster.note("rejoin " + r.name)
 		answer = v1.Cluster{Members: []v1.Member{{Votes: true}, {Votes: true}, {Votes: true}}}
-	case "/v1/vms":
+	case "/v1/vm-changes":
+		answer = v1.VMChanges{}
 	default:
 		return nil, fmt.Errorf("an update does not need %s", request.URL.Path)
 	}

@@ -30,17 +30,31 @@ type clusterWide struct {
 
 func vmRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/vms", "list-vms", "List the VMs of the node, or of its cluster")),
-		func(ctx context.Context, in *clusterWide) (*body[[]v1.VM], error) {
+		func(ctx context.Context, in *struct {
+			Cluster   bool `query:"cluster" doc:"include the other members of the cluster"`
+			WithoutHA bool `query:"without-ha" doc:"leave out the HA VMs"`
+		}) (*body[[]v1.VM], error) {
 			var all []v1.VM
-			if in.Cluster {
-				all = c.Locator.List(ctx, userOf(ctx))
-			} else {
-				all = slices.DeleteFunc(c.VMs.List(), func(v v1.VM) bool { return !userOf(ctx).Sees(v.Latest().Tags) })
+			u := userOf(ctx)
+			switch {
+			case in.Cluster:
+				all = c.Locator.List(ctx, u)
+			case in.WithoutHA:
+				all = c.VMs.ListWithoutHA()
+			default:
+				all = c.VMs.List()
 			}
+			all = slices.DeleteFunc(all, func(v v1.VM) bool { return in.WithoutHA && v.Protected || !u.Sees(v.Latest().Tags) })
 			for i := range all {
 				all[i] = visible(ctx, all[i])
 			}
 			return list(all), nil
+		})
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/vm-changes", "list-vm-changes", "For other nodes: list this node's VMs, and describe those that have changed"),
+		func(_ context.Context, in *struct {
+			Since string `query:"since" doc:"the revision of an earlier answer"`
+		}) (*body[v1.VMChanges], error) {
+			return bodyOf(c.Locator.Lists.Changes(c.VMs.List(), in.Since), nil)
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/vms/{name}", "get-vm", "Show a VM with its counters"),
 		func(ctx context.Context, in *Named) (*body[v1.VMDetails], error) {

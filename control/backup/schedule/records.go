@@ -1,11 +1,13 @@
 package schedule
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
 	"sync"
 
+	"ringo/api/bundle"
 	"ringo/control/replicated"
 )
 
@@ -19,7 +21,17 @@ type records struct {
 	overflow map[subject]record
 	// byNode indexes the table by record.Node, so that a node's periodic work does not grow with the cluster.
 	byNode map[string]map[subject]bool
+	// decoded saves decoding the records of the node's VMs for each list and each look at the schedules.
+	decoded map[subject]decodedRecord
 }
+
+type decodedRecord struct {
+	text []byte
+	record
+}
+
+// maxDecoded is the size at which decoded starts afresh. It is enough for two jobs of a node with the most VMs.
+const maxDecoded = 2 * bundle.MaxVMs
 
 func newRecords(table replicated.Table) *records {
 	return &records{table: table, changes: table.Follow(), overflow: map[subject]record{}, byNode: map[string]map[subject]bool{}}
@@ -35,7 +47,22 @@ func (t *records) read(s subject) (record, bool) {
 	if r, ok := t.overflow[s]; ok {
 		return r, true
 	}
-	return replicated.Decode[record](t.table, s.String())
+	text, ok := t.table.Get(s.String())
+	if !ok {
+		return record{}, false
+	}
+	if known, ok := t.decoded[s]; ok && bytes.Equal(known.text, text) {
+		return known.record, true
+	}
+	var r record
+	if json.Unmarshal(text, &r) != nil {
+		return record{}, false
+	}
+	if t.decoded == nil || len(t.decoded) >= maxDecoded {
+		t.decoded = map[subject]decodedRecord{}
+	}
+	t.decoded[s] = decodedRecord{text, r}
+	return r, true
 }
 
 // has reports whether a subject has a record, without decoding it.

@@ -33,6 +33,7 @@ type Collector struct {
 	Host    *host.Host
 	Locator *locate.Locator
 
+	rows     rows
 	stale    atomic.Bool
 	mu       oplock.Mutex // guards what follows
 	at       time.Time
@@ -131,9 +132,8 @@ func (o *Collector) status(ctx context.Context, u users.User, name string) (n v1
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	peer := o.Cluster.Peers.API(u, name)
-	if n, err = peer.Node().Get(ctx); err == nil {
-		vms, err = peer.VMs().List(ctx)
+	if n, err = o.Cluster.Peers.API(u, name).Node().Get(ctx); err == nil {
+		vms, err = o.Locator.Lists.Fetch(ctx, o.Cluster.Peers.API(o.Cluster.SystemUser(), name), name)
 	}
 	return n, vms, err
 }
@@ -146,14 +146,16 @@ func (o *Collector) summarize(members []v1.Member, reported [][]v1.VM) []v1.Clus
 			found[m.Name] = reported[i]
 		}
 	}
-	merged, all := o.Locator.Merge(found), []v1.ClusterVM{}
+	merged := o.Locator.Merge(found)
+	all := make([]v1.ClusterVM, 0, len(merged))
 	ha, _ := o.Cluster.HAVMs()
-	for _, v := range merged {
+	for i := range merged {
+		v := &merged[i]
 		x := v1.ClusterVM{
 			Name: v.Name, ID: v.ID, Node: v.Node, Protected: v.Protected, State: v.State, Reason: v.Reason, Waiting: v.Waiting, Uptime: v.Uptime,
 			VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
 			Addresses: v.Addresses, Pending: len(v.Pending), Failure: v.Failure, Template: v.Definition.Template, Reverting: v.Reverting,
-			FaultTolerance: v.FaultTolerance, Status: v.Status,
+			FaultTolerance: v.FaultTolerance, Status: v.Status, Storage: v.Storage, Starts: v.Starts,
 		}
 		if p, ok := ha[v.Name]; ok && v.Protected {
 			x.Site, x.Protection = p.Site, new(vms.Protection(&p))

@@ -19,6 +19,16 @@ func (a API) OwnTasks(ctx context.Context, query string) ([]v1.Task, error) {
 	return client.Get[[]v1.Task](ctx, a.Client, "/v1/tasks?"+query)
 }
 
+// VMChanges lists the node's VMs, and describes those that have changed since a revision. Release 0.4 lacks the route.
+func (a API) VMChanges(ctx context.Context, since string) (v1.VMChanges, error) {
+	return client.Get[v1.VMChanges](ctx, a.Client, "/v1/vm-changes?since="+url.QueryEscape(since))
+}
+
+// VMsWithoutHA lists the node's VMs that are no HA VMs. Release 0.4 refuses the request.
+func (a API) VMsWithoutHA(ctx context.Context) ([]v1.VM, error) {
+	return client.Get[[]v1.VM](ctx, a.Client, "/v1/vms?without-ha=true")
+}
+
 // LocalVolumes lists the node's volumes outside cluster pools. Release 0.4 refuses the request.
 func (a API) LocalVolumes(ctx context.Context) ([]v1.Volume, error) {
 	return client.Get[[]v1.Volume](ctx, a.Client, "/v1/volumes?local=true")

@@ -17,6 +17,11 @@ type Answer[T any] struct {
 // AskAll calls ask for all other members concurrently, each with a limit of Timeout, and yields the answers as
 // they arrive.
 func AskAll[T any](ctx context.Context, c *Cluster, u users.User, ask func(context.Context, API) (T, error)) iter.Seq[Answer[T]] {
+	return AskEach(ctx, c, u, func(ctx context.Context, api API, _ string) (T, error) { return ask(ctx, api) })
+}
+
+// AskEach is AskAll for a function that needs the member's name.
+func AskEach[T any](ctx context.Context, c *Cluster, u users.User, ask func(context.Context, API, string) (T, error)) iter.Seq[Answer[T]] {
 	return func(yield func(Answer[T]) bool) {
 		nodes := c.OtherNodes()
 		answers := make(chan Answer[T], len(nodes))
@@ -26,7 +31,7 @@ func AskAll[T any](ctx context.Context, c *Cluster, u users.User, ask func(conte
 				// needs the answer.
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
 				defer cancel()
-				value, err := ask(ctx, c.Peers.API(u, node))
+				value, err := ask(ctx, c.Peers.API(u, node), node)
 				answers <- Answer[T]{node, value, err}
 			}()
 		}

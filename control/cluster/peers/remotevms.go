@@ -9,8 +9,11 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
 	"ringo/control/fault"
+	"ringo/internal/release"
 	"ringo/internal/vmid"
 )
 
@@ -33,7 +36,14 @@ func (c *Cluster) RemoteVMs(ctx context.Context) ([]v1.VM, error) {
 }
 
 func (c *Cluster) askForVMs(ctx context.Context) (all []v1.VM, silent []Answer[[]v1.VM]) {
-	for a := range AskAll(ctx, c, c.SystemUser(), func(ctx context.Context, api API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
+	level, _ := member.Read(c.Member, func(v agent.View) release.Level { return v.Policy.Level })
+	list := func(ctx context.Context, api API) ([]v1.VM, error) {
+		if level < release.Level05 {
+			return api.VMs().List(ctx)
+		}
+		return api.VMsWithoutHA(ctx)
+	}
+	for a := range AskAll(ctx, c, c.SystemUser(), list) {
 		if a.Err != nil {
 			silent = append(silent, a)
 		}

@@ -130,7 +130,7 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 func byName(bySelector map[string]v1.Load, selectors map[string]string) map[string]v1.Load {
 	all := make(map[string]v1.Load, len(selectors))
 	for name, selector := range selectors {
-		all[name] = bySelector[selector]
+		all[name] = Rounded(bySelector[selector])
 	}
 	return all
 }

@@ -26,6 +26,8 @@ type Locator struct {
 	Tables  *replicated.Tables
 	// HasReplica reports whether a replica has a name.
 	HasReplica func(name string) bool
+
+	Lists Lists
 }
 
 // NodeOf returns the other member that has a VM. It returns "" if this node should handle the request: because it
@@ -113,10 +115,10 @@ func (l *Locator) MarkOwnerLost(x *v1.VM, silent []string) {
 	}
 }
 
-// List returns the VMs on all members that the user may see. Each member is asked in that user's name.
+// List returns the VMs on all members that the user may see.
 func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 	found := map[string][]v1.VM{l.Cluster.Self: l.VMs.List()}
-	for a := range peers.AskAll(ctx, l.Cluster, u, func(ctx context.Context, api peers.API) ([]v1.VM, error) { return api.VMs().List(ctx) }) {
+	for a := range peers.AskEach(ctx, l.Cluster, l.Cluster.SystemUser(), l.Lists.Fetch) {
 		if a.Err == nil {
 			found[a.Node] = a.Value
 		}
@@ -135,7 +137,11 @@ func (l *Locator) List(ctx context.Context, u users.User) []v1.VM {
 // Merge builds the list of the cluster's VMs from the lists of the members that answered. The result has each VM
 // once, and is sorted by name and node. A VM that no member described has only its size and tags.
 func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
-	all := localVMs(found)
+	count := 0
+	for _, list := range found {
+		count += len(list)
+	}
+	all := slices.Grow(localVMs(found), count)
 	ha, _ := l.Cluster.HAVMs()   // read after the answers: a migration's destination lists the VM before it owns it
 	names := map[string]string{} // by ID
 	for name, v := range ha {
@@ -154,8 +160,8 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 		}
 	}
 	for name, p := range ha {
-		v := outline(name, p.Owner, p.CPUs, p.Memory, l.VMs.ClusterTags(name))
-		v.Protected = true
+		v := outline(name, p.Owner, p.CPUs, p.Memory, l.VMs.TagsOfRecord(&p))
+		v.Protected, v.Storage = true, l.VMs.StorageOfRecord(&p)
 		vms.Identify(&v, p.Identity)
 		if _, answered := found[p.Owner]; answered || p.Owner == "" {
 			v.State, v.Reason = v1.StateStopped, ""
@@ -164,7 +170,7 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 			} else if v.Hibernated = l.Node.VMs.IsHibernated(name); v.Hibernated {
 				v.Reason = v1.ReasonHibernated
 			}
-			v.Definition.Template = l.VMs.IsHATemplate(name)
+			v.Definition.Template = l.Cluster.Member.IsTemplate(&p)
 		}
 		all = append(all, v)
 	}
@@ -179,8 +185,21 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 		}
 	}
 	l.VMs.CompleteStatus(all, found)
-	slices.SortFunc(all, func(a, b v1.VM) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
-	return all
+	return sorted(all)
+}
+
+// sorted returns VMs by name and node. It sorts pointers, since a VM's description is too large to be swapped.
+func sorted(all []v1.VM) []v1.VM {
+	order := make([]*v1.VM, len(all))
+	for i := range all {
+		order[i] = &all[i]
+	}
+	slices.SortFunc(order, func(a, b *v1.VM) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Node, b.Node)) })
+	result := slices.Grow([]v1.VM(nil), len(all))
+	for _, v := range order {
+		result = append(result, *v)
+	}
+	return result
 }
 
 // localVMs returns the non-HA VMs in found, with Node set. During a migration both nodes list the VM. It counts

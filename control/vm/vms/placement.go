@@ -2,6 +2,7 @@ package vms
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	"ringo/api/v1"
@@ -11,20 +12,48 @@ import (
 	"ringo/node/vm"
 )
 
-// incompatibleNodes are the nodes that lack a CPU feature which a running HA VM has seen.
-func (s *Manager) incompatibleNodes(v *vm.VM, offers map[string]cpuid.Baseline) (names []string) {
+// incompatibilities compares the processors that guests have seen with the members' offers. Most VMs of a list have seen
+// the same, so it remembers the results.
+type incompatibilities struct {
+	self   string
+	offers map[string]cpuid.Baseline
+	known  []incompatibility
+}
+
+type incompatibility struct {
+	seen   *cpuid.Baseline // nil: the host's processor
+	nested []string
+	nodes  []string
+}
+
+func (s *Manager) incompatibilities() *incompatibilities {
+	return &incompatibilities{self: s.Cluster.Self, offers: s.Cluster.Processors().Offers}
+}
+
+// nodesFor returns the members to which a running HA VM cannot migrate, because they lack CPU features that it has seen.
+func (x *incompatibilities) nodesFor(v *vm.VM) []string {
 	if st := v.Status().State; !v.IsHA() || st != hv.StateRunning && st != hv.StatePaused {
 		return nil
 	}
-	self := s.Cluster.Self
-	here, known := offers[self]
 	seen, nested := v.CPU(), v.Machine().Nested()
-	for _, name := range slices.Sorted(maps.Keys(offers)) {
-		switch offer := offers[name]; {
-		case name == self:
+	for _, k := range x.known {
+		if slices.Equal(k.nested, nested) && reflect.DeepEqual(k.seen, seen) {
+			return k.nodes
+		}
+	}
+	nodes := x.compare(seen, nested)
+	x.known = append(x.known, incompatibility{seen, nested, nodes})
+	return nodes
+}
+
+func (x *incompatibilities) compare(seen *cpuid.Baseline, nested []string) (names []string) {
+	here, known := x.offers[x.self]
+	for _, name := range slices.Sorted(maps.Keys(x.offers)) {
+		switch offer := x.offers[name]; {
+		case name == x.self:
 		case cpuid.NestingLacks(offer.Nested, nested) != "",
 			seen != nil && offer.Takes(*seen) != "",
-			seen == nil && known && !offer.SameProcessor(here): // it sees the host's processor
+			seen == nil && known && !offer.SameProcessor(here):
 			names = append(names, name)
 		}
 	}

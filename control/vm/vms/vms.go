@@ -3,7 +3,9 @@ package vms
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
+	"time"
 
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
@@ -14,6 +16,8 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
+	"ringo/internal/wait"
+	"ringo/node/vm"
 )
 
 // Manager describes the node's VMs, and the HA VMs that no node has.
@@ -26,14 +30,24 @@ type Manager struct {
 	Snapshots *snapshots.Manager
 	Meter     *load.Meter
 	Scheduler *schedule.Scheduler
+
+	versions versions
 }
 
 // List returns the VMs on this node.
-func (s *Manager) List() (all []v1.VM) {
-	offers := s.Cluster.Processors().Offers
-	for _, v := range s.Node.VMs.List() {
+func (s *Manager) List() []v1.VM { return s.describeAll(s.Node.VMs.List()) }
+
+// ListWithoutHA is List without the HA VMs.
+func (s *Manager) ListWithoutHA() []v1.VM {
+	return s.describeAll(slices.DeleteFunc(s.Node.VMs.List(), (*vm.VM).IsHA))
+}
+
+func (s *Manager) describeAll(vms []*vm.VM) []v1.VM {
+	incompatible := s.incompatibilities()
+	all := slices.Grow([]v1.VM(nil), len(vms))
+	for _, v := range vms {
 		x := s.withoutLoad(v)
-		x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), s.incompatibleNodes(v, offers)
+		x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), incompatible.nodesFor(v)
 		all = append(all, x)
 	}
 	return all
@@ -52,16 +66,27 @@ func (s *Manager) ClusterTags(name string) []string {
 	if s.Cluster.Member == nil {
 		return nil
 	}
-	if v := s.Cluster.Member.VM(name); v != nil && strings.Contains(v.Definition, "tags") { // avoids parsing most definitions
+	return s.TagsOfRecord(s.Cluster.Member.VM(name))
+}
+
+// TagsOfRecord returns the tags of an HA VM, which may be nil.
+func (s *Manager) TagsOfRecord(v *state.VM) []string {
+	if v != nil && strings.Contains(v.Definition, "tags") { // avoids parsing most definitions
 		return s.Cluster.Member.LabelsOf(v).Tags
 	}
 	return nil
 }
 
-// IsHATemplate reports whether the named VM is a template in the cluster's
-// state.
-func (s *Manager) IsHATemplate(name string) bool {
-	return s.Cluster.Member != nil && s.Cluster.Member.IsTemplate(s.Cluster.Member.VM(name))
+// StorageOfRecord returns the bytes of the volumes that an HA VM's disks write to.
+func (s *Manager) StorageOfRecord(v *state.VM) uint64 {
+	if len(v.Volumes) == 0 {
+		return 0
+	}
+	d := s.Cluster.Member.DefinitionOf(v)
+	if d == nil {
+		return 0
+	}
+	return s.storageOf(new(Definition(d)))
 }
 
 // Details returns a VM like Find, together with its counters.
@@ -101,8 +126,9 @@ func (s *Manager) DescribeRecord(name string) (x v1.VM, ok bool) {
 func (s *Manager) describeRecord(v *state.VM) v1.VM {
 	name := v.Name
 	x := v1.VM{Name: name, State: v1.StateStopped, Protected: true, Definition: v1.Definition{Name: name, Memory: v.Memory, VCPUs: v.CPUs, Disks: []v1.DefinedDisk{}, NICs: []v1.DefinedNIC{}}}
-	if d, err := s.Node.VMs.Validate(name, []byte(v.Definition)); err == nil {
+	if d := s.Cluster.Member.DefinitionOf(v); d != nil {
 		x.Definition = Definition(d)
+		x.Storage = s.storageOf(&x.Definition)
 	}
 	if x.Hibernated = s.Node.VMs.IsHibernated(name); x.Hibernated {
 		x.Reason = v1.ReasonHibernated
@@ -119,6 +145,13 @@ func (s *Manager) describeRecord(v *state.VM) v1.VM {
 	return x
 }
 
+// Any change makes Watch describe all VMs of the node. With more than fewVMs it then pauses for pausePerVM each, which is about
+// ten times that work. So a burst of changes takes a bounded share of a CPU.
+const (
+	fewVMs     = 32
+	pausePerVM = 400 * time.Microsecond
+)
+
 // Watch publishes the changes of VMs until ctx ends.
 func (s *Manager) Watch(ctx context.Context) {
 	w := s.Node.VMs.Watch()
@@ -126,6 +159,9 @@ func (s *Manager) Watch(ctx context.Context) {
 	published := map[string]publishedVM{} // by name
 	for {
 		s.publishChanges(published)
+		if len(published) > fewVMs && !wait.Sleep(ctx, time.Duration(len(published))*pausePerVM) {
+			return
+		}
 		select {
 		case <-w.C:
 		case <-ctx.Done():
@@ -135,7 +171,10 @@ func (s *Manager) Watch(ctx context.Context) {
 }
 
 // publishedVM is what the last event about a name has said.
-type publishedVM struct{ id, version string }
+type publishedVM struct {
+	id, version string
+	storage     uint64
+}
 
 func (s *Manager) publishChanges(published map[string]publishedVM) {
 	defer s.Node.Log.Recover("the watch over the VMs")
@@ -143,7 +182,7 @@ func (s *Manager) publishChanges(published map[string]publishedVM) {
 	for _, v := range s.List() {
 		names[v.Name], ids[v.ID] = true, true
 		f := cmp.Or(v.FaultTolerance, &v1.FaultTolerance{})
-		now := publishedVM{v.ID, v.Version + v.Waiting + v.Status.State + v.Status.Reason + f.State + f.Secondary}
+		now := publishedVM{v.ID, v.Version + v.Waiting + v.Status.State + v.Status.Reason + f.State + f.Secondary, v.Storage}
 		if published[v.Name] != now {
 			published[v.Name] = now
 			s.publish(v)

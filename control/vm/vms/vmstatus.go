@@ -9,7 +9,6 @@ import (
 	"ringo/control/fault"
 	"ringo/control/networks"
 	"ringo/control/node/load"
-	"ringo/control/version"
 	"ringo/hv"
 	"ringo/node/log"
 	"ringo/node/vm"
@@ -20,18 +19,33 @@ import (
 // Describe converts a VM for the API.
 func (s *Manager) Describe(v *vm.VM) v1.VM {
 	x := s.withoutLoad(v)
-	x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), s.incompatibleNodes(v, s.Cluster.Processors().Offers)
+	x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), s.incompatibilities().nodesFor(v)
 	return x
 }
 
 // withoutLoad converts a VM for the API, leaving out its load and the list of incompatible nodes.
 func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
-	st := v.Status()
+	st, from := v.Status(), definitionsOf(v)
 	x := s.convert(v, st)
+	if definitionsOf(v) != from {
+		from = definitions{}
+	}
 	s.Scheduler.Describe(&x)
+	x.Storage = s.storageOf(&x.Definition)
 	x.FaultTolerance, _ = s.faultTolerance(v)
-	x.Version = s.Users.Keyed(version.Of(s.Boot, x.ID, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting))
+	x.Version = s.Users.Keyed(s.versions.of(s.Boot, &x, &st, from))
 	return x
+}
+
+// storageOf returns the bytes of the volumes that a VM's disks write to.
+func (s *Manager) storageOf(d *v1.Definition) uint64 {
+	var volumes []string
+	for _, disk := range d.Disks {
+		if disk.Volume != "" && !disk.ReadOnly {
+			volumes = append(volumes, disk.Volume)
+		}
+	}
+	return s.Node.Pools.SizeOf(volumes)
 }
 
 // convert converts a VM's state and definition.

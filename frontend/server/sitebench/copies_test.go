@@ -2,6 +2,7 @@ package sitebench
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +61,10 @@ func addCopies(s *state.State, name string, vms int) error {
 			v.ID, v.Name = catalog.ID(1<<62+i<<8+k), strings.Replace(v.Name, name, vm.Name, 1)
 			// Without an owner, a node would write the new name into the headers of the original.
 			v.Owner, v.Holder = elsewhere, catalog.VMHolder(catalog.HAVM, vm.FixedKey, vm.Name)
+			v.Embedded = slices.Clone(v.Embedded)
+			for e := range v.Embedded {
+				v.Embedded[e].Name = strings.Replace(v.Embedded[e].Name, name, vm.Name, 1)
+			}
 			s.Storage.Volumes[v.ID] = &v
 		}
 	}

@@ -2,9 +2,13 @@ package sitebench
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/url"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -151,8 +155,11 @@ func (s *site) openPage(c *client.Client, loaded *atomic.Int64) (closePage func(
 		})
 	})
 	open.Go(func() {
+		var query string
 		for ctx.Err() == nil {
-			loaded.Add(int64(s.get(c, "/v1/node") + s.get(c, "/v1/cluster")))
+			var size int
+			size, query = s.pollCluster(c, query)
+			loaded.Add(int64(size + s.get(c, "/v1/node")))
 			time.Sleep(pagePoll)
 		}
 	})
@@ -160,6 +167,30 @@ func (s *site) openPage(c *client.Client, loaded *atomic.Int64) (closePage func(
 		cancel()
 		open.Wait()
 	}
+}
+
+// rowsInSight is how many rows of the list a page asks the loads for, on a screen of 1,440 lines.
+const rowsInSight = 50
+
+// pollCluster fetches the cluster as the page does. It returns the answer's size, and the query of the next poll.
+func (s *site) pollCluster(c *client.Client, query string) (size int, next string) {
+	var text json.RawMessage
+	require.NoError(s.t, c.Do(s.t.Context(), http.MethodGet, "/v1/cluster?"+query, "", nil, &text))
+	var answer struct {
+		Revision string
+		VMs      []struct{ Node, Name string }
+	}
+	require.NoError(s.t, json.Unmarshal(text, &answer))
+	values, _ := url.ParseQuery(query)
+	if query == "" {
+		var keys []string
+		for _, v := range answer.VMs[:min(rowsInSight, len(answer.VMs))] {
+			keys = append(keys, v.Node+"/"+v.Name)
+		}
+		values.Set("loads", strings.Join(keys, ","))
+	}
+	values.Set("since", answer.Revision)
+	return len(text), values.Encode()
 }
 
 // define returns the CPU time of defining VMs without HA on the first node, one after the other. It deletes them again.

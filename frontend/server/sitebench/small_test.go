@@ -13,18 +13,26 @@ func TestIdleWorkDoesNotGrowWithTheVMsOfOtherNodes(t *testing.T) {
 		s.addVMs(1)
 		s.addJob()
 		s.backUp()
-		type counts struct{ idle, written, showVM uint64 }
+		type counts struct {
+			idle, written, showVM uint64
+			poll                  int
+		}
 		count := func(vms int) (c counts) {
 			s.copyRecords(vms)
 			log, state := s.written(1, func() { c.idle = s.idleMinute().allocated })
 			c.written, c.showVM = log+state, s.request("/v1/vms/"+s.vms[0]).allocated
+			_, query := s.pollCluster(s.admins[0], "")
+			time.Sleep(pagePoll)
+			c.poll, _ = s.pollCluster(s.admins[0], query)
 			t.Logf("%d VMs: %+v", vms, c)
 			return c
 		}
-		few, many := count(20), count(400)
+		few, many := count(rowsInSight), count(400)
 		require.Less(t, many.idle, few.idle*5/4)
 		require.LessOrEqual(t, many.written, few.written+16<<10)
 		require.Less(t, many.showVM, few.showVM*2)
+		require.Less(t, many.poll, few.poll*5/4)
+		require.Zero(t, s.roomOfSnapshot(s.vms[0]))
 		require.Less(t, s.loseNode(), 8*time.Second)
 	})
 }

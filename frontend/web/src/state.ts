@@ -1,5 +1,6 @@
 // What the node is doing now. Its event stream keeps this up to date; only the cluster is polled.
 import {api, hasStatus, type Schema, serving, target, url} from "./api"
+import {type Cluster, fetchCluster} from "./overview"
 
 export type VM = Schema["VM"] & {since: number} // when it was started, by the browser's clock
 export type Task = Schema["Task"] & {old?: boolean; endSeen?: number}
@@ -7,7 +8,7 @@ export type Task = Schema["Task"] & {old?: boolean; endSeen?: number}
 export const state = {
 	session: null as Schema["Session"] | null,
 	node: null as Schema["Node"] | null,
-	cluster: null as Schema["Cluster"] | null,
+	cluster: null as Cluster | null,
 	vms: new Map<string, VM>(),
 	tasks: new Map<string, Task>(),
 	loads: null as Schema["Loads"] | null,
@@ -122,7 +123,7 @@ export async function poll(): Promise<void> {
 	// If the shown node has failed, the serving one tells what has become of its VMs.
 	const [node, cluster] = await Promise.all([
 		api("GET /v1/node").catch(e => state.node ?? Promise.reject(e)),
-		api("GET /v1/cluster", {node: state.lost ? serving : asked}).catch(e => (hasStatus(e, 404) ? null : state.cluster)),
+		fetchCluster(state.lost ? serving : asked, state.cluster).catch(e => (hasStatus(e, 404) ? null : state.cluster)),
 	])
 	if (asked !== target.node || number < newestPoll) return
 	newestPoll = number

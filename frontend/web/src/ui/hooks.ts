@@ -1,6 +1,7 @@
 // What keeps views up to date.
 import {useEffect, useLayoutEffect, useRef, useState} from "preact/hooks"
-import {type Kind, listen} from "../state"
+import {needs} from "../overview"
+import {type Kind, listen, poll} from "../state"
 
 const batch = 40 // ms in which events are collected, since a connection begins with one for each VM
 
@@ -36,6 +37,32 @@ export function useInterval(f: () => void, every: number): void {
 			}, every)
 		return () => clearInterval(timer)
 	}, [every])
+}
+
+const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
+
+// useWholeCluster makes the polls fetch the links and the loads of all VMs, while wanted is true.
+export function useWholeCluster(wanted = true): void {
+	useLayoutEffect(() => {
+		if (!wanted) return
+		needs.everything++
+		refresh()
+		return () => void needs.everything--
+	}, [wanted])
+}
+
+const settle = 300 // ms for which a list must stand still before its loads are fetched
+
+// useLoads makes the polls fetch the loads of some VMs of other nodes, by their keys.
+export function useLoads(keys: string[]): void {
+	useLayoutEffect(() => {
+		needs.loads = keys
+		const timer = keys.length && setTimeout(refresh, settle)
+		return () => {
+			clearTimeout(timer)
+			needs.loads = []
+		}
+	}, [keys.join()])
 }
 
 export interface Loaded<T> {

@@ -2,6 +2,7 @@
 // other VMs are as last polled.
 import type {Schema} from "../api"
 import {stateOf, to} from "../format"
+import {type ClusterVM, keyOf} from "../overview"
 import {isOn, latest, state, visit} from "../state"
 
 export type Listed = Schema["ClusterVM"] & {
@@ -17,6 +18,8 @@ export const byName = new Intl.Collator("en", {numeric: true}).compare
 export function allVMs(): Listed[] {
 	const node = state.node?.name ?? ""
 	const live = !state.lost || !state.cluster
+	// A volume that has grown through another node causes no event here.
+	const polled = new Map(state.cluster?.vms.filter(vm => vm.node === node).map(vm => [vm.name, vm.storage]))
 	const own = [...(live ? state.vms.values() : [])].map(
 		(vm): Listed => ({
 			...vm,
@@ -30,6 +33,7 @@ export function allVMs(): Listed[] {
 			uptime: (Date.now() - vm.since) / 1000,
 			hasFirmware: !!vm.definition.firmware,
 			pending: vm.pending?.length,
+			storage: polled.get(vm.name) ?? vm.storage,
 		}),
 	)
 	const isMissing = (vm: Schema["ClusterVM"]): boolean => {
@@ -38,9 +42,14 @@ export function allVMs(): Listed[] {
 		return vm.protected && !isOn(vm) && !state.vms.has(vm.name)
 	}
 	const others = (state.cluster?.vms ?? []).filter(vm => !live || isMissing(vm))
-	return [...own, ...others.map(vm => ({...vm, id: `${vm.node}/${vm.name}`, vmID: vm.id, node: vm.node ?? ""}))].sort(
-		(a, b) => byName(a.name, b.name),
-	)
+	const listed = (vm: ClusterVM): Listed => ({
+		...vm,
+		id: keyOf(vm),
+		vmID: vm.id,
+		node: vm.node ?? "",
+		uptime: vm.uptime && (Date.now() - vm.since) / 1000,
+	})
+	return [...own, ...others.map(listed)].sort((a, b) => byName(a.name, b.name))
 }
 
 // matches finds the VMs that have each word in their name, node, state, tags or addresses.

@@ -1,18 +1,15 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
-import {api} from "../api"
 import {percent, rate, size, span, stateOf, to} from "../format"
-import {isOn, may, seesNode, state} from "../state"
-import {useEvents, useLoad, useWindow} from "../ui/hooks"
+import {isOn, may, state} from "../state"
+import {useEvents, useLoads, useWholeCluster, useWindow} from "../ui/hooks"
 import {Admin, Buttons, type Content, Head, Search, Status, Tags} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
 import {importOVA} from "./import"
-import {allVMs, byName, type Listed as Inventoried, matches, show, VMLink} from "./inventory"
+import {allVMs, byName, type Listed, matches, show, VMLink} from "./inventory"
 import {importVMs} from "./movein"
 import {Power} from "./power"
-
-type Listed = Inventoried & {storage?: number}
 
 const rowHeight = 42
 
@@ -20,12 +17,14 @@ interface Column {
 	name: string
 	order(vm: Listed): string | number // numbers sort with the largest first
 	cell(vm: Listed): Content
+	isLoad?: boolean // its order needs the loads of all VMs
 }
 
 const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number) => string): Column => ({
 	name,
 	order: vm => (isOn(vm) ? value(vm) : -1),
 	cell: vm => isOn(vm) && write(value(vm)),
+	isLoad: true,
 })
 
 function memory(vm: Listed, withDemand: boolean): string {
@@ -34,25 +33,6 @@ function memory(vm: Listed, withDemand: boolean): string {
 	return isOn(vm)
 		? `${size(memory)} of ${size(dynamic?.size ?? vm.memory)}${dynamic && withDemand ? `, needs ${size(dynamic.demand)}` : ""}`
 		: size(vm.memory)
-}
-
-// useStorage returns the size of each VM's volumes, as far as the shown node has their pools.
-function useStorage(): (vm: Listed) => number | undefined {
-	const volumes =
-		useLoad(async () => (seesNode() ? api("GET /v1/volumes") : []), [useEvents("changed", "edited")]).data ?? []
-	const local = new Map<string, number>(),
-		shared = new Map<string, number>()
-	for (const v of volumes)
-		for (const vm of v["used-by"]?.length === 1 ? v["used-by"] : []) {
-			const sums = v.copies ? shared : local
-			sums.set(vm, (sums.get(vm) ?? 0) + v.size)
-		}
-	return vm =>
-		vm.node === state.node?.name || !vm.node
-			? (local.get(vm.name) ?? 0) + (shared.get(vm.name) ?? 0)
-			: vm.protected
-				? shared.get(vm.name)
-				: undefined
 }
 
 const columns: Column[] = [
@@ -84,7 +64,7 @@ const columns: Column[] = [
 	{name: "Disks", order: vm => vm.storage ?? -1, cell: vm => !!vm.storage && size(vm.storage)},
 	whileOn("Disk I/O", vm => vm.load.read + vm.load.written, rate),
 	whileOn("Traffic", vm => vm.load.received + vm.load.sent, rate),
-	whileOn("Uptime", vm => vm.uptime, span),
+	{...whileOn("Uptime", vm => vm.uptime, span), isLoad: false},
 ]
 
 // An HA VM stays selected when it goes to another node.
@@ -95,14 +75,15 @@ export function VMList() {
 	const [wanted, setWanted] = useState("")
 	const [{column, sign}, setOrder] = useState({column: columns[0]!, sign: 1})
 	const [chosen, setChosen] = useState(new Set<string>())
-	const storageOf = useStorage(),
-		all = allVMs().map(vm => ({...vm, storage: storageOf(vm)}))
+	const all = allVMs()
 	const found = all.filter(matches(wanted)).sort((a, b) => {
 		const [x, y] = [column.order(a), column.order(b)]
 		return sign * (typeof x === "string" ? byName(x, String(y)) : +y - x)
 	})
 	const selected = found.filter(vm => chosen.has(choice(vm)))
 	const {rows, padding, onScroll} = useWindow(found, rowHeight)
+	useWholeCluster(!!column.isLoad)
+	useLoads(rows.filter(vm => isOn(vm) && vm.node !== state.node?.name).map(vm => vm.id))
 	const shown = columns.filter(c => c.name !== "Node" || state.cluster)
 	const toggle = (vm: Listed) => setChosen(new Set(chosen.delete(choice(vm)) ? chosen : chosen.add(choice(vm))))
 	return (

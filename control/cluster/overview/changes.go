@@ -1,0 +1,63 @@
+package overview
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+
+	v1 "ringo/api/v1"
+	"ringo/control/node/load"
+	"ringo/control/revision"
+)
+
+// rows tracks the VMs of the overviews that clients have got. The zero value is ready for use.
+type rows struct {
+	once    sync.Once
+	tracker *revision.Tracker[v1.ClusterVM]
+}
+
+func (r *rows) compare(all []v1.ClusterVM, since string) revision.Changes {
+	r.once.Do(func() { r.tracker = revision.New(keyOf, sameApartFromLoad) })
+	return r.tracker.Compare(all, since)
+}
+
+func keyOf(v *v1.ClusterVM) string { return v.Node + "/" + v.Name }
+
+// sameApartFromLoad ignores what changes all the time. A client counts the uptime on by itself, so it must learn of a restart.
+func sameApartFromLoad(before, now *v1.ClusterVM) bool {
+	other := *now
+	other.Uptime, other.Usual, other.Load = before.Uptime, before.Usual, before.Load
+	return now.Uptime >= before.Uptime && reflect.DeepEqual(before, &other)
+}
+
+// Since gives a result of Get its revision. If the client has an earlier one, it leaves out what v1.Cluster.Changes says, and
+// adds the loads of some VMs.
+func (o *Collector) Since(c v1.Cluster, since string, loads []string) v1.Cluster {
+	found := o.rows.compare(c.VMs, since)
+	c.Revision = found.Revision
+	if !found.Known {
+		return c
+	}
+	slices.Sort(found.Gone)
+	c.Changes = &v1.ClusterChanges{Gone: found.Gone, Loads: map[string]v1.Load{}}
+	wanted := map[string]bool{}
+	for _, key := range loads {
+		wanted[key] = true
+	}
+	changed := []v1.ClusterVM{}
+	for i := range c.VMs {
+		v := &c.VMs[i]
+		if found.Changed[i] {
+			changed = append(changed, *v)
+		} else if key := keyOf(v); wanted[key] {
+			c.Changes.Loads[key] = v.Load
+		}
+	}
+	c.VMs, c.Links, c.Processor = changed, []v1.Link{}, nil
+	c.Members = slices.Clone(c.Members)
+	for i := range c.Members {
+		m := &c.Members[i]
+		m.Processor, m.Load = nil, load.Rounded(m.Load)
+	}
+	return c
+}
