@@ -127,6 +127,7 @@ func TestAMigrationDoesNotCompleteAfterItsVMWasTaken(t *testing.T) {
 			time.Sleep(latency / 2)
 		}
 		heal := c.cutOff(a)
+		time.Sleep(5 * time.Second) // a may have been the leader
 		entry := third.clusterState().FindLocal(a.name, v.name)[0]
 		require.NoError(t, third.up.Load().member.Recover(t.Context(), a.name, entry, false))
 		heal()
