@@ -38,6 +38,8 @@ var laterFields = map[string]string{
 	"repairs check the level":                "catalog.Update.placeLeg catalog.Update.keepCopies",
 	"volumes get no checksums":               "catalog.Description.checksums catalog.Update.checksums",
 	"pools are not scrubbed":                 "catalog.Change.integrity catalog.Pool.integrity catalog.Update.scrub catalog.Volume.scrub",
+	"no volume is embedded":                  "catalog.Volume.embedded catalog.Content.embedded catalog.Update.replaces catalog.Acquire.inTrash",
+	"owners send whole reports":              "catalog.Content.sameLists",
 	"damage is not reported to the others":   "catalog.Change.damage catalog.LUN.errors catalog.Volume.damaged",
 }
 

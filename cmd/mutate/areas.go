@@ -178,6 +178,7 @@ var areas = []area{
 		"storage/clusterpool/hold.go",
 		"storage/clusterpool/plan.go needless surplus",
 		"storage/clusterpool/owned.go",
+		"storage/clusterpool/report.go",
 		"storage/clusterpool/stamp.go",
 		"storage/clusterpool/freeze.go",
 		"storage/clusterpool/vmdisk.go OpenForVM OpenArriving follow takeOver activate assigned",

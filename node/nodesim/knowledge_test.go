@@ -155,10 +155,13 @@ func TestProtectRefusesTheNameOfAVMThatRunsElsewhere(t *testing.T) {
 func TestCheckpointsHaveTheCopiesOfTheirVolumes(t *testing.T) {
 	withChanger(t, ownDisks, asDefined, func(t *testing.T, c *changer, v *modelVM) {
 		a := c.machines[0]
-		c.takeSnapshot(v, "before")
+		take := func(name string) { // with memory, so that it is a volume of its own
+			c.must(c.through(v), http.MethodPost, v.path()+"/snapshots", v1.NewSnapshot{Name: name})
+		}
+		take("before")
 		require.NoError(t, a.pool().SetCopies(strings.TrimPrefix(v.disks[0], poolName+"/"), 3))
 		time.Sleep(time.Second)
-		c.takeSnapshot(v, "after")
+		take("after")
 		require.Equal(t, 3, a.volume("web@after+vm").Copies)
 		time.Sleep(time.Minute)
 		require.Equal(t, 3, a.volume("web@before+vm").Copies)

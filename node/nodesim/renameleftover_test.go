@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/release"
 	"ringo/node/snapshot"
 	nodevm "ringo/node/vm"
 )
@@ -16,7 +17,7 @@ import (
 func TestRenameLeftoverGoesWithItsSnapshotAfterAPartition(t *testing.T) {
 	for commits := range uint64(3) {
 		t.Run(fmt.Sprint("cut after ", commits, " commits"), func(t *testing.T) {
-			scenario(t, layout{kind: oneArray, nodes: 3, lunSize: 16 * mib}, func(t *testing.T, w *world) {
+			scenario(t, layout{kind: oneArray, nodes: 3, lunSize: 16 * mib, level: release.Level04}, func(t *testing.T, w *world) {
 				a := w.machines[0]
 				require.NoError(t, a.pool().Create("data", mib))
 				w.must(a, http.MethodPost, "/v1/vms", definition("db", onPool("data")))

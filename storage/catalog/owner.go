@@ -15,12 +15,14 @@ type Acquire struct {
 	// Frozen says that the volume's local VM has migrated to the proposer. The owner still holds the volume for that
 	// VM, but has no write in flight, so it need not be fenced. It needs level 0.4.
 	Frozen bool `json:"frozen,omitempty"`
+	// InTrash lets a task have a volume that is in the trash, for the sake of its embedded volumes. It needs level 0.5.
+	InTrash bool `json:"inTrash,omitempty"`
 }
 
 func (s *State) acquire(from string, a *Acquire) error {
 	v, repair := s.Volumes[a.Volume], a.Holder.Kind == Repair
 	switch {
-	case v == nil || !repair && !v.Listed() && !v.hostsInTrash(a.Holder):
+	case v == nil || !repair && !v.Listed() && (!a.InTrash || v.Deleting):
 		return fmt.Errorf("the volume: %w", ErrNotFound)
 	case v.Epoch != a.Epoch || repair && v.Owner != "":
 		return fmt.Errorf("volume %s: %w", v.FullName(), ErrStale)
@@ -38,11 +40,6 @@ func (s *State) acquire(from string, a *Acquire) error {
 	}
 	s.takeOver(v, from, a.Holder)
 	return nil
-}
-
-// hostsInTrash reports whether a holder may have a volume that is in the trash, to delete one of its embedded volumes.
-func (v *Volume) hostsInTrash(h Holder) bool {
-	return h.Kind == Task && !v.Deleting && len(v.Embedded) > 0
 }
 
 // takeOver gives a volume a new owner, or none, without the consent of the last one.

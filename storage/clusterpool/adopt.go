@@ -196,11 +196,11 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if err := m.propose(ctx, &catalog.Change{Adopt: change}); err != nil {
 		return nil, err
 	}
-	for _, v := range change.Volumes { // the catalog learns their use and their snapshots
-		if !v.Listed() {
+	for _, v := range change.Volumes { // the catalog learns their use, their snapshots and their embedded volumes
+		if !v.Listed() && !m.isFinal() {
 			continue
 		}
-		if !isNVRAM(v.Name) {
+		if v.Listed() && !isNVRAM(v.Name) {
 			a.Volumes++
 		}
 		if err := (&Pool{m, name}).withVolume(&v, catalog.Update{}, func(*pool.Pool) error { return nil }); err != nil {

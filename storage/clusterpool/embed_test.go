@@ -207,11 +207,17 @@ func TestAnAdoptionFindsEmbeddedVolumes(t *testing.T) {
 	inMirroredBed(t, func(old *bed) {
 		require.NoError(old, old.pool("a").Create("v", volumeSize))
 		old.embed("a", "v", "web@1+vm", 7)
+		require.NoError(old, old.pool("a").Create("deleted", volumeSize))
+		old.embed("a", "deleted", "web@2+vm", 8)
+		require.NoError(old, old.pool("a").MoveToTrash("deleted"))
+		time.Sleep(time.Minute)
 		old.Close()
 
 		b := newBed(old.T, pooltest.Config{ID: 0xc4, Open: old.luns.Open}, "n")
 		_, err := b.tryAdoption("p", false, "x/1", "y/1")
 		require.NoError(b, err)
 		b.expectSmall("n", "web@1+vm", 7)
+		b.expectSmall("n", "web@2+vm", 8)
+		require.Len(b, b.pool("n").Trash(), 1)
 	})
 }

@@ -82,7 +82,8 @@ func (m *Manager) acquire(ctx context.Context, id catalog.ID, holder catalog.Hol
 		case mine && v.Holder.Kind != catalog.Repair:
 			err = m.abandon(ctx, v)
 		default:
-			err = m.propose(ctx, &catalog.Change{Acquire: &catalog.Acquire{Volume: id, Epoch: v.Epoch, Holder: holder}})
+			inTrash := v.Trashed != 0 && holder == task && m.isFinal()
+			err = m.propose(ctx, &catalog.Change{Acquire: &catalog.Acquire{Volume: id, Epoch: v.Epoch, Holder: holder, InTrash: inTrash}})
 		}
 		// The catalog has changed meanwhile, or it is the HA VM that this node does not have.
 		if err != nil && (!errors.Is(err, catalog.ErrStale) || m.State().Volumes[id] == v) {

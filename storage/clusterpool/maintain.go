@@ -130,15 +130,19 @@ func (o *owned) keepSpace(ctx context.Context) {
 	defer review.Stop()
 	defer merges.Stop()
 	defer report.Stop()
-	for mergeFails := false; ; {
+	for mergeFails, reviewing := false, true; ; {
 		select {
 		case <-o.space.due:
 			o.space.refill()
 		case <-shortage.C:
-			review.Reset(0)
+			if !reviewing {
+				reviewing = true
+				review.Reset(time.Second)
+			}
 		case <-review.C:
 			o.space.giveBack(ctx)
-			if o.manager.isShort.Load() {
+			reviewing = o.manager.isShort.Load()
+			if reviewing {
 				review.Reset(time.Second) // others get their turn after one that has timed out
 			}
 		case <-merges.C:
