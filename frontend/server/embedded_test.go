@@ -101,6 +101,7 @@ func TestCheckpointsAreEmbeddedOnlyOnceTheUpgradeIsFinal(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		require.Equal(t, []string{"system"}, r.hostsOfCheckpoints())
 		require.Equal(t, []string{"of old"}, r.snapshotsOfDB())
+		require.Equal(t, []string{"old of VM db"}, r.Nodes[0].Node.Snapshots.NeedingIDs(), "release 0.4 would not find it")
 		completes(t, r.a)(r.a.Snapshots().Revert(t.Context(), "db", "old"))
 	})
 }

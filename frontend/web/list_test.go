@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
@@ -95,5 +96,32 @@ func TestCloneOfATemplateKeepsItsAutostart(t *testing.T) {
 	submit(p)
 	p.Wait(`location.hash === "#/vms/copy"`)
 	require.False(t, s.FindVM("copy").Latest().Autostart)
+	require.Empty(t, p.Errors())
+}
+
+// TestTheListFollowsOtherNodesByTheirChanges, and fetches no volumes for its column Disks.
+func TestTheListFollowsOtherNodesByTheirChanges(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	r, _, p := rackWithPage(t, servertest.Install(t))
+	ctx, b := t.Context(), r.Nodes[1].As("ann")
+	p.Click("VMs")
+	p.Eval(`performance.clearResourceTimings()`)
+	const row = `[...document.querySelectorAll(".vms tbody tr")].find(r => r.textContent.includes("shop"))`
+
+	require.NoError(t, b.Volumes().Create(ctx, "main/shop", 3<<20))
+	_, err := b.VMs().Create(ctx, v1.Definition{Name: "shop", Memory: 8 << 20, Kernel: "talk", Disks: []v1.DefinedDisk{{Volume: "main/shop"}}})
+	require.NoError(t, err)
+	p.Wait(row + `?.querySelector("[data-head=Disks]").textContent.startsWith("3")`)
+	_, err = b.VMs().Act(ctx, "shop", client.Any, v1.ActionStart)
+	require.NoError(t, err)
+	p.Wait(row + `?.querySelector(".state.running")`)
+	_, err = b.VMs().Act(ctx, "shop", client.Any, v1.ActionStop)
+	require.NoError(t, err)
+	require.NoError(t, b.VMs().Delete(ctx, "shop", client.Any))
+	p.Wait(`!` + row)
+
+	const asked = `performance.getEntriesByType("resource").map(e => e.name).filter(url => /v1\/(volumes|cluster)/.test(url))`
+	require.Equal(t, true, p.Eval(asked+`.every(url => url.includes("/v1/cluster?since="))`), p.Eval(asked+`.join()`))
 	require.Empty(t, p.Errors())
 }
