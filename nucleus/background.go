@@ -18,9 +18,9 @@ import (
 const (
 	reservedMicros = 100
 	// Reserved turns take at most 1/reservedParts of a CPU.
-	reservedParts = 3
+	reservedParts = 8
 	// A reserved turn is due at most maxGapSlices slices after the last background turn.
-	maxGapSlices = 20
+	maxGapSlices = 64
 )
 
 // reservedSlice is the length of a reserved turn, in ticks.
@@ -39,11 +39,15 @@ var background struct {
 	waiting    atomic.Uint32
 	// spare has the CPUs that are in a spare turn.
 	spare cpuSet
+	// lockWaiters counts the ordinary threads that sleep for a lock of the runtime (inheritance.go).
+	lockWaiters atomic.Uint32
 }
 
 // inBackground reports whether t is in the background class now. No thread is while the runtime stops the world, since
 // everything then waits for every thread.
-func (t *Thread) inBackground() bool { return (t.background != 0 || t.collects()) && !worldStops() }
+func (t *Thread) inBackground() bool { return t.hasBackgroundWork() && !worldStops() && !t.inherits() }
+
+func (t *Thread) hasBackgroundWork() bool { return t.background != 0 || t.collects() }
 
 func pushBackground(t *Thread) {
 	b := &background
@@ -135,13 +139,25 @@ func (c *CPU) beginBackgroundTurn(t *Thread) {
 	c.turn, t.turn, c.turnStart = t.turn, turnOrdinary, t.started
 	if c.turn == turnSpare {
 		background.spare[c.number/64].Or(1 << (c.number % 64))
-		c.sliceEnd = t.started + sliceMicros*ticksPerUs
+		c.sliceEnd = t.started + c.spareSlice(t.started)
 	} else {
 		c.reservedAt = t.started
 		c.sliceEnd = t.started + reservedSlice()
 		c.noteDisplacement(t.started)
 	}
 	c.armBy(c.sliceEnd)
+}
+
+// spareSlice returns the length of a spare turn that begins now.
+//
+// If a vCPU's thread has just blocked here, c may only be spare because the vCPU waits for a background thread: for a
+// worker that scans its stack, or for the holder of a lock. Short turns let that thread come up soon.
+func (c *CPU) spareSlice(now uint64) uint64 {
+	slice := sliceMicros * ticksPerUs
+	if now-c.vcpuBlocked < slice {
+		return reservedSlice()
+	}
+	return slice
 }
 
 // endBackgroundTurn postpones the next reserved turn. Spare time counts towards the share, but builds up no debt.

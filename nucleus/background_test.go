@@ -97,6 +97,14 @@ func TestCollectorIsInBackground(t *testing.T) {
 	require.False(t, th.inBackground())
 }
 
+func TestSpareTurnsAreShortWhileAVCPUMayWaitForOne(t *testing.T) {
+	c, _ := backgroundCPU(t, 1)
+	slice := sliceMicros * ticksPerUs
+	c.vcpuBlocked = testNow
+	require.EqualValues(t, testSlice, c.spareSlice(testNow+slice-1))
+	require.Equal(t, slice, c.spareSlice(testNow+slice))
+}
+
 func TestInterleaving(t *testing.T) {
 	c, _ := backgroundCPU(t, 2)
 	first, second := mustThread(t), mustThread(t)

@@ -21,6 +21,7 @@ var collector = struct {
 	idle      uintptr    // gcController.idleMarkWorkers: the maximum in the upper half, those that run in the lower
 	stopping  uintptr    // sched.gcwaiting, a bool
 	curg      uintptr    // the offset of m.curg from a thread's FS.base
+	locks     uintptr    // the offset of m.locks, an int32, from there
 	startPC   uintptr    // the offset of g.startpc
 	workers   [3]uintptr // where the goroutines start that mark, sweep and scavenge
 }{marking: unknownAddress}
@@ -39,6 +40,18 @@ func (t *Thread) collects() bool {
 	}
 	pc, w := uintptr(load64(g+collector.startPC)), &collector.workers
 	return pc == w[0] || pc == w[1] || pc == w[2]
+}
+
+// holdsRuntimeLock reports whether t, which is in the nucleus, holds a lock of the runtime. That includes the short
+// stretches in which the runtime must not preempt t's goroutine.
+func (t *Thread) holdsRuntimeLock() bool {
+	return collector.locks != 0 && t.fsBase != 0 && *(*int32)(unsafe.Pointer(uintptr(t.fsBase) + collector.locks)) != 0
+}
+
+// collectorMarks reports whether the garbage collector is marking. A goroutine that allocates may then have to help it,
+// or to wait for it.
+func collectorMarks() bool {
+	return collector.marking != unknownAddress && atomic.LoadUint32((*uint32)(unsafe.Pointer(collector.marking))) != 0
 }
 
 // worldStops reports whether the runtime is stopping all goroutines, or has stopped them.

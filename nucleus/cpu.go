@@ -94,6 +94,7 @@ type CPU struct {
 	turn         uint32 // its thread's kind of turn
 	turnStart    uint64 // TSC when that began, unless it is ordinary
 	reservedAt   uint64 // TSC from which a reserved turn is due
+	vcpuBlocked  uint64 // TSC when a vCPU's thread last blocked in the runtime
 	reviewAt     uint64 // TSC at which its thread's class is looked at again, or 0
 	reviewAfter  uint64 // ticks until the review after that; 0 for a guest's thread
 	interleaving interleaving

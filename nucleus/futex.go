@@ -48,6 +48,7 @@ func (b *futexBucket) remove(t *Thread) {
 		b.tail = t.prevWait
 	}
 	t.next, t.prevWait, t.futexAddr = 0, 0, 0
+	t.endLockWait()
 }
 
 // futexWait blocks t while the word at addr holds val. It returns the thread
@@ -69,14 +70,21 @@ func futexWait(t *Thread, addr uintptr, val uint32, timeout uintptr) *Thread {
 	}
 	c := thisCPU()
 	c.account(t)
+	if t.lends != 0 {
+		c.vcpuBlocked = t.started
+	}
 	t.Regs.RAX = 0
 	t.wait, t.futexAddr, t.lends = waitFutex, addr, 0
 	b.push(t)
+	lendsPriority := t.beginLockWait()
 	if when != 0 {
 		c.sleepUntil(t, when)
 	}
 	t.state.Store(threadBlocked)
 	b.lock.unlock()
+	if lendsPriority {
+		readyLockHolders()
+	}
 	return c.block()
 }
 
@@ -127,6 +135,7 @@ func sysFutex(t *Thread) *Thread {
 	case linux.FUTEX_WAIT:
 		return futexWait(t, addr, uint32(r.RDX), uintptr(r.R10))
 	case linux.FUTEX_WAKE:
+		t.giveWayToWaiter()
 		return t.ret(futexWake(addr, uint32(r.RDX)))
 	}
 	return t.ret(errno(syscall.ENOSYS))

@@ -7,8 +7,9 @@ package nucleus
 // Guests are also interleaved with a long run of host threads. The threads keep three quarters of the CPU, and wait for
 // half a slice at most.
 
-// Interleaving applies for activeSlices slices after a background turn.
-const activeSlices = 100
+// Interleaving applies for activeSlices slices after a background turn. That outlasts the wait for the next turn, which
+// waiting host threads stretch to twice maxGapSlices.
+const activeSlices = 3 * maxGapSlices
 
 // interleaving is the per-CPU state of interleaving.
 type interleaving struct {

@@ -131,3 +131,14 @@ func TestSoftirqsEndOnGuestsThread(t *testing.T) {
 	require.True(t, s.serve(true))
 	require.Equal(t, softRounds, calls)
 }
+
+// A handler may allocate. On a guest's thread, the guest would then wait for the collector.
+func TestGuestsThreadServesNoInterruptWhileTheCollectorMarks(t *testing.T) {
+	was := collector
+	defer func() { collector, fakeCollector.marking = was, 0 }()
+	collector.marking, fakeCollector.marking = uintptr(unsafe.Pointer(&fakeCollector.marking)), 1
+	c, _, fd := softCPU(t)
+	c.deviceInterrupt(vectorDevice)
+	require.Zero(t, softDue[0].Load())
+	require.EqualValues(t, 1, fdTable[fd].count)
+}

@@ -83,6 +83,7 @@ type Thread struct {
 
 	background uint32 // 1 after SetBackground
 	turn       uint32 // the kind that it is queued for
+	awaitsLock uint32 // 1 while it counts in background.lockWaiters
 }
 
 // threadBase is the address of the records. It is a variable so that tests can put them where a program

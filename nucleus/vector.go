@@ -157,7 +157,7 @@ func (c *CPU) deviceInterrupt(vector uint32) {
 func (c *CPU) deliverInterrupt(b *irqBinding) {
 	switch {
 	case b == nil:
-	case b.soft != 0 && c.lends() && c.interleaving.until == 0:
+	case b.soft != 0 && c.lends() && c.interleaving.until == 0 && !collectorMarks(): // a handler may allocate
 		c.raiseSoftirq(uint32(b.soft) - 1)
 	default:
 		c.signal(b.fd)

@@ -28,12 +28,14 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	const fsBaseInTLS = 8 // the runtime's settls points FS.base just past the slot of g
 	controller := r.symbol("runtime.gcController").Value
 	target, marking := r.symbol(collectorSymbol), r.symbol("runtime.gcBlackenEnabled")
+	fsBase := r.offset("runtime.m0", "tls", 48) + fsBaseInTLS
 	words := []uint64{
 		marking.Value,
 		controller + r.offset("runtime.gcController", "dedicatedMarkWorkersNeeded", 8),
 		controller + r.offset("runtime.gcController", "idleMarkWorkers", 8),
 		r.symbol("runtime.sched").Value + r.offset("runtime.sched", "gcwaiting", 1),
-		r.offset("runtime.m0", "curg", 8) - r.offset("runtime.m0", "tls", 48) - fsBaseInTLS,
+		r.offset("runtime.m0", "curg", 8) - fsBase,
+		r.offset("runtime.m0", "locks", 4) - fsBase,
 		r.offset("runtime.g0", "startpc", 8),
 		r.symbol("runtime.gcBgMarkStartWorkers.gowrap1").Value,
 		r.symbol("runtime.gcenable.gowrap1").Value,

@@ -25,7 +25,7 @@ func imageGuests() []qt.Case {
 		run("conformance-1", "the conformance suite on svm, 1 CPU", "conformance", 1, false),
 		run("conformance-2", "the conformance suite on svm, 2 CPUs", "conformance", 2, false),
 		run("latency", "wake-up and stop-the-world beside guests that spin, and requests to guests that rest, by the emulator's clock", "latency,pauses,ports,sleeper,capped,button", 1, true),
-		run("background", "background work takes a third of a guest's CPU, and delays no other goroutine, by the emulator's clock", "background", 1, true),
+		run("background", "background work takes an eighth of a guest's CPU, and delays no other goroutine, by the emulator's clock", "background", 1, true),
 		run("shares", "shares and weights of guests, also beside one that keeps the host busy, by the emulator's clock", "shares,weights,greedy", 1, true),
 		run("cap-changes", "a busy guest gets its share at once after a change of its cap, and under auto-converge, by the emulator's clock", "first-cap,auto-converge", 1, true),
 		run("cap-total", "all that the machine does for a guest stays within its cap, by the emulator's clock", "whole-cap", 1, true),

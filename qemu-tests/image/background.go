@@ -49,8 +49,8 @@ func testBackground(*rand.Rand, int) error {
 	own := rate() / alone
 	guest := float64(ticksOf(vms)[0]-before) / float64(nucleus.TSC()-start)
 	fmt.Printf("  the guest has %.2f of the CPU, background work %.2f\n", guest, own)
-	if guest < 0.6 || own < 0.2 {
-		return errors.New("want two thirds and one")
+	if guest < 0.8 || own < 0.08 {
+		return errors.New("want seven eighths and one")
 	}
 	late, err := wakeUps(200)
 	if err != nil {
