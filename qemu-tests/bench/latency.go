@@ -51,12 +51,15 @@ func (l *lab) latency(ctx context.Context) (rows []Row) {
 			continue
 		}
 		row := newRow(name, unitMicros, t.loaded.p999/1e3)
+		longest := newRow(name+": longest", unitMicros, t.loaded.longest/1e3)
+		lost := newRow(name+": reads lost", unitPercent, 100-100*t.quiet.mean/t.loaded.mean)
 		if cpus == 1 {
 			row.hold(budget{must: 1000, aim: 250})
+			longest.hold(budget{must: 1000, aim: 250})
+			lost.hold(budget{must: 25, aim: 10})
 		}
-		rows = append(rows, row,
-			newRow(name+": longest", unitMicros, t.loaded.longest/1e3), newRow(name+": median", unitMicros, t.loaded.median/1e3),
-			newRow(name+": quiet", unitMicros, t.quiet.p999/1e3), newRow(name+": reads lost", unitPercent, 100-100*t.quiet.mean/t.loaded.mean),
+		rows = append(rows, row, longest, lost,
+			newRow(name+": median", unitMicros, t.loaded.median/1e3), newRow(name+": quiet", unitMicros, t.quiet.p999/1e3),
 			newRow(name+": lists", unitCount, float64(t.work.lists)), newRow(name+": scrubs", unitCount, float64(t.work.scrubs)),
 			newRow(name+": collections", unitCount, t.collections))
 	}
@@ -64,6 +67,13 @@ func (l *lab) latency(ctx context.Context) (rows []Row) {
 }
 
 func (t *tail) run(cpus int) qemutests.Case {
+	c := managedNode(fmt.Sprint("bench-latency-", cpus), cpus)
+	c.Icount, c.Manage = cpus == 1, t.measure
+	return c
+}
+
+// managedNode is a node with disks for a mirror, a guest that times its reads, and many other VMs. No VM runs yet.
+func managedNode(name string, cpus int) qemutests.Case {
 	var config strings.Builder
 	fmt.Fprintf(&config, `node: {name: "{node}", state: nvme0n1}
 networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24}]
@@ -78,10 +88,10 @@ vms:
 		disks = append(disks, "-drive", fmt.Sprintf("if=none,driver=null-co,size=%s,read-zeroes=on,snapshot=on,id=d%d", size, i), "-device", fmt.Sprintf("nvme,drive=d%[1]d,serial=%[1]d", i))
 	}
 	return qemutests.Case{
-		Name: fmt.Sprint("bench-latency-", cpus), About: "a guest's slowest reads beside an administrator", Timeout: 8 * time.Minute,
-		SMP: cpus, Icount: cpus == 1, RealIdle: true, Append: "attach=no", Config: config.String(), Args: disks,
-		Files:  map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},
-		Manage: t.measure, Exit: qemutests.Killed,
+		Name: name, About: "a node and its administrator", Timeout: 20 * time.Minute,
+		SMP: cpus, RealIdle: true, Append: "attach=no", Config: config.String(), Args: disks,
+		Files: map[string]qemutests.Source{"vmlinuz": {Build: kernelFile}, "initramfs": {Build: guestInitrd}},
+		Exit:  qemutests.Killed,
 	}
 }
 

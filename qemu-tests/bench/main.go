@@ -140,6 +140,7 @@ var parts = []part{
 	{"many-cpus", unlessQuickSVM, (*lab).manyCPUs},
 	{"apps", unlessQuickSVM, (*lab).applications},
 	{"latency", unlessQuickSVM, (*lab).latency},
+	{"unloaded", unlessQuickSVM, (*lab).unloaded},
 	{"disks", unlessQuickSVM, (*lab).disks},
 	{"assigned", unlessQuickSVM, (*lab).assigned},
 	{"controllers", unlessQuickSVM, (*lab).controllers},

@@ -27,15 +27,22 @@ type management struct {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-// prepare makes the mirror, a stopped VM with random data on it, and its backup job.
-func (m *management) prepare(ctx context.Context, server *sftpServer) error {
+// makePool makes the mirror, and a volume with random data on it.
+func (m *management) makePool(ctx context.Context) error {
 	n, data := m.node, make([]byte, backupBytes)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	return errors.Join(
+		errorOf(n.Pools().Create(ctx, v1.NewClusterPool{Name: "main", LUNs: []string{"nvme1n1", "nvme2n1"}})),
+		n.Upload(ctx, "main/data", bytes.NewReader(data), backupBytes, nil))
+}
+
+// prepare makes the pool, a stopped VM that has the volume, and its backup job.
+func (m *management) prepare(ctx context.Context, server *sftpServer) error {
+	n := m.node
 	key, err := repository.NewKey()
 	later := time.Now().UTC().Add(12 * time.Hour).Format("15:04")
 	return errors.Join(err,
-		errorOf(n.Pools().Create(ctx, v1.NewClusterPool{Name: "main", LUNs: []string{"nvme1n1", "nvme2n1"}})),
-		n.Upload(ctx, "main/data", bytes.NewReader(data), backupBytes, nil),
+		m.makePool(ctx),
 		errorOf(n.VMs().Create(ctx, v1.Definition{Name: "data", Memory: 64 << 20, VCPUs: 1, Firmware: "bios", Disks: []v1.DefinedDisk{{Volume: "main/data"}}})),
 		errorOf(n.Secrets().Set(ctx, "recovery-key", key)),
 		errorOf(n.Secrets().Set(ctx, "sftp", server.password)),
