@@ -1,43 +1,9 @@
 package catalog
 
 import (
-	"cmp"
 	"iter"
 	"slices"
-	"strings"
 )
-
-// nameIndex lists names in order, each with the ID of a volume. Like a record it is never modified, only replaced.
-type nameIndex []indexEntry
-
-type indexEntry struct {
-	name string
-	id   ID
-}
-
-func compareEntries(a, b indexEntry) int {
-	return cmp.Or(strings.Compare(a.name, b.name), cmp.Compare(a.id, b.id))
-}
-
-func (x nameIndex) with(e indexEntry) nameIndex {
-	at, _ := slices.BinarySearchFunc(x, e, compareEntries)
-	return slices.Concat(x[:at], nameIndex{e}, x[at:])
-}
-
-// without returns a copy that lacks one of the index's entries.
-func (x nameIndex) without(e indexEntry) nameIndex {
-	at, _ := slices.BinarySearchFunc(x, e, compareEntries)
-	return slices.Concat(x[:at], x[at+1:])
-}
-
-func (x nameIndex) withPrefix(prefix string) iter.Seq[indexEntry] {
-	return func(yield func(indexEntry) bool) {
-		at, _ := slices.BinarySearchFunc(x, indexEntry{name: prefix}, compareEntries)
-		for at < len(x) && strings.HasPrefix(x[at].name, prefix) && yield(x[at]) {
-			at++
-		}
-	}
-}
 
 // indexes finds the records by name.
 type indexes struct {
@@ -47,19 +13,17 @@ type indexes struct {
 
 // index returns the state's indexes. It makes new ones after volumes were decoded, adopted or dropped in bulk.
 func (s *State) index() indexes {
-	if len(s.byName.volumes) == len(s.Volumes) {
+	if s.byName.volumes.size == len(s.Volumes) {
 		return s.byName
 	}
-	x := indexes{volumes: make(nameIndex, 0, len(s.Volumes))}
+	var volumes, embedded []indexEntry
 	for id, v := range s.Volumes {
-		x.volumes = append(x.volumes, indexEntry{v.Name, id})
+		volumes = append(volumes, indexEntry{v.Name, id})
 		for _, e := range v.Embedded {
-			x.embedded = append(x.embedded, indexEntry{e.Name, id})
+			embedded = append(embedded, indexEntry{e.Name, id})
 		}
 	}
-	slices.SortFunc(x.volumes, compareEntries)
-	slices.SortFunc(x.embedded, compareEntries)
-	return x
+	return indexes{newNameIndex(volumes), newNameIndex(embedded)}
 }
 
 // addVolume enters a new volume.
@@ -72,8 +36,8 @@ func (s *State) addVolume(v *Volume) {
 // forgetVolume removes a volume's record.
 func (s *State) forgetVolume(id ID) {
 	s.byName = s.index()
-	if v := s.Volumes[id]; len(v.Embedded) > 0 {
-		s.byName.embedded = slices.DeleteFunc(slices.Clone(s.byName.embedded), func(e indexEntry) bool { return e.id == id })
+	for _, e := range s.Volumes[id].Embedded {
+		s.byName.embedded = s.byName.embedded.without(indexEntry{e.Name, id})
 	}
 	s.byName.volumes = s.byName.volumes.without(indexEntry{s.Volumes[id].Name, id})
 	delete(s.Volumes, id)
