@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/internal/release"
+	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/mirror"
@@ -33,6 +34,7 @@ type legSet struct {
 	end       context.CancelFunc
 	stamper   stamper
 	findings  findings
+	unstored  wait.Signal // fires when the mirror begins to have checksums to store
 	// storeBadRanges stores the bad ranges through the owner. It is nil for a reader, which never writes.
 	storeBadRanges func() error
 
@@ -60,7 +62,7 @@ func (m *Manager) newLegSet(s *catalog.State, v *catalog.Volume) *legSet {
 		Drop: func(l *mirror.Leg, cause error) error {
 			return set.drop(set.find(func(x *leg) bool { return &x.mirror == l }), cause)
 		},
-		Repair: set.damaged, Lost: set.lost, Account: m.env.Account,
+		Repair: set.damaged, Lost: set.lost, Unstored: set.unstored.Notify, Account: m.env.Account,
 		StoreBadRanges: func() error { return set.storeBadRanges() },
 		Judge:          pool.NewJudge(v.Extent),
 		Absent:         func(l *mirror.Leg) bool { return set.absent(set.find(func(x *leg) bool { return &x.mirror == l })) },

@@ -97,10 +97,12 @@ func (o *owned) noteSize(v *catalog.Volume) {
 	o.reported.Size = v.Size
 }
 
-// keepChecksums stores the checksums of new writes, and clears the bitmap.
+// keepChecksums stores the checksums of new writes, and clears the bitmap. An idle volume wakes it only for sweeps.
 func (o *owned) keepChecksums(ctx context.Context) {
 	hurry := o.hurry.Watch()
 	defer hurry.Close()
+	unstored := o.legs.unstored.Watch()
+	defer unstored.Close()
 	for swept := time.Now(); ; {
 		pause, m := time.Second, o.legs.mirror
 		switch { // after an error the checksums stay in memory, and their bits stay set
@@ -112,6 +114,17 @@ func (o *owned) keepChecksums(ctx context.Context) {
 			pause = busyReview
 		default:
 			_ = m.StoreSomeChecksums(storesPerSecond)
+		}
+		if !o.hurried.Load() && !m.HasUnstoredChecksums() {
+			select {
+			case <-unstored.C: // the pause lets more writes join this one
+			case <-time.After(time.Until(swept.Add(sweepInterval))):
+				continue
+			case <-hurry.C:
+				continue
+			case <-ctx.Done():
+				return
+			}
 		}
 		select {
 		case <-time.After(pause):

@@ -131,8 +131,10 @@ func infoOfSnapshot(v *catalog.Volume, x catalog.Snapshot) pool.Info {
 // volume counts as a snapshot of its host, under its whole name.
 func (p *Pool) Find(name string) (v *catalog.Volume, snapshot string, err error) {
 	s := p.manager.State()
-	if host, _ := s.FindEmbedded(p.name, name); host != nil {
-		return host, name, nil
+	if isEmbedded(name) {
+		if host, _ := s.FindEmbedded(p.name, name); host != nil {
+			return host, name, nil
+		}
 	}
 	if v = s.Find(p.name, name); v == nil {
 		volume, rest, _ := strings.Cut(name, "@")

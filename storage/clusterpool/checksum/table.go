@@ -20,6 +20,8 @@ const (
 // goroutine may use it. The caller serializes Load, Seal and Stored for each segment.
 type Table struct {
 	Salt
+	// OnDirty, unless it is nil, is called when a clean table gets a dirty segment. It must not use the table.
+	OnDirty func()
 	account *budget.Account
 
 	mu       sync.Mutex // protects the fields below, and the segments
@@ -145,6 +147,9 @@ func (t *Table) Record(first uint64, sums []Sum) {
 func (t *Table) setDirty(s *segment, dirty bool) {
 	if dirty && !s.dirty {
 		t.dirty++
+		if t.dirty == 1 && t.OnDirty != nil {
+			t.OnDirty()
+		}
 	} else if s.dirty && !dirty {
 		t.dirty--
 	}

@@ -43,6 +43,8 @@ type Config struct {
 	// Absent. Judge may be nil.
 	Judge  Judge
 	Absent func(*Leg) bool
+	// Unstored, unless it is nil, is called when HasUnstoredChecksums becomes true. It must not use the mirror.
+	Unstored func()
 	// Account is charged for the memory of the checksums. It may be nil.
 	Account *budget.Account
 }

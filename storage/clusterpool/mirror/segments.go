@@ -29,6 +29,7 @@ type checksums struct {
 // has not stored.
 func (m *Mirror) UseChecksums(salt uint64, complete bool) {
 	c := &checksums{Table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
+	c.OnDirty = m.c.Unstored
 	c.complete.Store(complete)
 	c.UseIdleMemory()
 	last := m.checksums.Swap(c)
@@ -216,6 +217,12 @@ func (m *Mirror) seal(c *checksums, number uint64, s *checksum.Segment) error {
 
 func segmentWrite(number uint64, s *checksum.Segment) block.Request {
 	return block.Request{Op: block.Write, Offset: number * checksum.SegmentSize, Length: checksum.SegmentSize, Pieces: [][]byte{s[:]}}
+}
+
+// HasUnstoredChecksums reports whether a segment is dirty.
+func (m *Mirror) HasUnstoredChecksums() bool {
+	c := m.checksums.Load()
+	return c != nil && c.Dirty() > 0
 }
 
 // StoreChecksums makes all answered writes stable, with their checksums.
