@@ -48,19 +48,16 @@ func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
 type index struct {
 	manager  *Manager
 	catalogs map[string]*catalog.State // by pool
-	records  map[string]*catalog.Volume
-	hosts    map[string]*catalog.Volume // of the embedded volumes
-	users    map[string][]string        // VMs, in any order and with repeats
-	names    map[string]string          // of the VMs without HA, by key
-	starts   map[string][]any           // the name and start count of each VM on this node that uses the volume
+	users    map[string][]string       // VMs, in any order and with repeats
+	names    map[string]string         // of the VMs without HA, by key
+	starts   map[string][]any          // the name and start count of each VM on this node that uses the volume
 	// owners returns the VMs of the checkpoints. Only the description of a snapshot needs them.
 	owners func() map[string]string
 }
 
 func (m *Manager) newIndex() *index {
-	x := &index{manager: m, catalogs: map[string]*catalog.State{}, records: map[string]*catalog.Volume{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
+	x := &index{manager: m, catalogs: map[string]*catalog.State{}, users: m.node.VMs.VolumeUsers(), starts: map[string][]any{}}
 	x.names = map[string]string{}
-	x.hosts = map[string]*catalog.Volume{}
 	x.owners = sync.OnceValue(m.node.Snapshots.Owners)
 	for _, vm := range m.node.VMs.Remote() {
 		x.names[string(vm.ID)] = vm.Name
@@ -80,34 +77,47 @@ func (m *Manager) newIndex() *index {
 	}
 	for _, name := range m.node.Pools.SlabPools() {
 		x.catalogs[name] = m.catalogOf(name)
-		x.addRecords(name)
 	}
 	return x
 }
 
-func (x *index) addRecords(pool string) {
-	for _, v := range x.catalogs[pool].Volumes {
-		if v.Pool == pool && !v.Deleting {
-			for _, e := range v.Embedded {
-				x.hosts[pool+"/"+e.Name] = v
-			}
-		}
-		if v.Pool == pool && v.Listed() && !v.Incomplete {
-			x.records[v.FullName()] = v
-			if v.Holder.Name != "" {
-				x.users[v.FullName()] = append(x.users[v.FullName()], x.holderName(v.Holder))
-			}
+// record returns the catalog's record of a volume, or nil.
+func (x *index) record(full string) *catalog.Volume {
+	in, name, _ := strings.Cut(full, "/")
+	if s := x.catalogs[in]; s != nil {
+		if v := s.Find(in, name); v != nil && !v.Incomplete {
+			return v
 		}
 	}
+	return nil
+}
+
+// host returns the record of the volume in which another is embedded, or nil.
+func (x *index) host(full string) (host *catalog.Volume) {
+	in, name, _ := strings.Cut(full, "/")
+	if s := x.catalogs[in]; s != nil {
+		host, _ = s.FindEmbedded(in, name)
+	}
+	return host
+}
+
+// usersOf returns the sorted names of the VMs that use a volume.
+func (x *index) usersOf(full string) []string {
+	users := slices.Clone(x.users[full])
+	if r := x.record(full); r != nil && r.Holder.Name != "" {
+		users = append(users, x.holderName(r.Holder))
+	}
+	slices.Sort(users)
+	return slices.Compact(users)
 }
 
 // describe returns a volume's version too. That changes with the volume, and whenever a VM that uses it
 // is started. In a cluster pool it depends only on the catalog, so all nodes agree on it.
 func (x *index) describe(full string, v pool.Info) v1.Volume {
-	users := slices.Compact(slices.Sorted(slices.Values(x.users[full])))
+	users := x.usersOf(full)
 	d := v1.Volume{Name: full, Size: v.Size, Used: v.Used, InUse: v.InUse, Snapshot: v.Snapshot, UsedBy: v1.NamesOf(users...)}
 	origin, _, _ := strings.Cut(full, "@")
-	r := cmp.Or(x.records[full], x.hosts[full], x.records[origin])
+	r := cmp.Or(x.record(full), x.host(full), x.record(origin))
 	if v.Snapshot {
 		d.SnapshotOf = x.owners()[full]
 	}
@@ -143,7 +153,7 @@ func (x *index) details(full string, v pool.Info, siblings []pool.Info) v1.Volum
 			d.Snapshots = append(d.Snapshots, prefix+s.Name)
 		}
 	}
-	r := x.records[full]
+	r := x.record(full)
 	if r == nil {
 		return d
 	}
