@@ -67,6 +67,7 @@ type Agent struct {
 	waiters    map[uint64]chan<- error
 	vms        map[string]*vmQueue
 	notified   watched // when changed last fired
+	voters     voters  // of the last view
 	describing uint64  // the request that announces this node's features, while it has no result
 }
 

@@ -120,18 +120,34 @@ func (a *Agent) view() View {
 		return View{}
 	}
 	v := View{State: a.core.State(), Leader: a.core.Leader()}
-	ids, joint := a.core.Voters()
 	v.Index, v.Lost, v.Failovers = a.core.Applied(), a.core.Lost(), a.core.Failovers()
 	v.Leased, v.Disarmed = a.core.Leased(), a.core.Disarmed()
 	v.SuspensionAge, v.MayRun = a.core.SuspensionAge(), a.core.MayRun()
 	v.Room, v.VMVersion, v.Owned = a.core.Room(), a.core.VMVersion(), a.core.Owned
+	if a.voters.names == nil || a.voters.index != v.Index {
+		a.voters = a.currentVoters()
+	}
+	v.Voters, v.VotersSettled = a.voters.names, a.voters.settled
+	return v
+}
+
+// voters names the voters at one index of the log. Only an entry or a snapshot changes them.
+type voters struct {
+	index   uint64
+	names   []string
+	settled bool
+}
+
+func (a *Agent) currentVoters() voters {
+	now := voters{index: a.core.Applied()}
+	ids, joint := a.core.Voters()
 	for _, id := range ids {
-		if m := v.Member(id); m != nil {
-			v.Voters = append(v.Voters, m.Name)
+		if m := a.core.State().Member(id); m != nil {
+			now.names = append(now.names, m.Name)
 		}
 	}
-	v.VotersSettled = !joint && len(v.Voters) == len(ids)
-	return v
+	now.settled = !joint && len(now.names) == len(ids)
+	return now
 }
 
 // Await waits until the node has a state for which holds is true. It fails with ErrStopped or with the error of ctx.

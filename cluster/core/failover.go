@@ -122,7 +122,14 @@ func (c *Core) Lost() []string {
 	if c.lead == nil {
 		return nil
 	}
-	return slices.DeleteFunc(c.state.Names(), func(name string) bool { return c.lead.peers[name] == nil || !c.lead.peers[name].lost })
+	lost := []string{}
+	for name, p := range c.lead.peers {
+		if p.lost && c.state.Members[name] != nil {
+			lost = append(lost, name)
+		}
+	}
+	slices.Sort(lost)
+	return lost
 }
 
 // Failover is the move of a VM away from a lost node, in an epoch.

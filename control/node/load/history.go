@@ -62,6 +62,8 @@ func lists(s *v1.Series) [len(point{})]*[]float32 {
 // fractions.
 const microseconds = 1e6
 
+func (p *point) cpu() float64 { return float64(p[0].value()) }
+
 func (p *point) load() v1.Load {
 	f := func(i int) float64 { return float64(p[i].value()) }
 	return v1.Load{CPU: f(0), Memory: uint64(f(1)), Read: f(2), Written: f(3), Received: f(4), Sent: f(5), IOPS: f(6), Latency: f(7) / microseconds}
@@ -199,8 +201,14 @@ const averageWindow = 10 * time.Minute
 
 // Average is a VM's mean CPU load over averageWindow, as v1.Load.CPU; 0 if it is new.
 func (m *Meter) Average(name string) float64 {
-	mean, _ := m.Mean(name, averageWindow)
-	return mean.CPU
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	t, n := m.recent(name, samplesIn(averageWindow))
+	var total float64
+	for i := range n {
+		total += t.values[(t.last-i)%historySize].cpu()
+	}
+	return total / float64(max(n, 1))
 }
 
 // Mean returns the mean load of a VM over a window of up to two hours. The name "" selects the node. whole is
@@ -208,20 +216,32 @@ func (m *Meter) Average(name string) float64 {
 func (m *Meter) Mean(name string, window time.Duration) (mean v1.Load, whole bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h := &m.history
-	t := h.vms[cmp.Or(m.selectors[name], name)]
-	if name == "" {
-		t = h.node
-	}
-	if t == nil || t.last != h.samples {
+	wanted := samplesIn(window)
+	t, n := m.recent(name, wanted)
+	if n == 0 {
 		return mean, false
 	}
-	wanted := min(max(int(window/historyInterval), 1), historySize)
-	n := min(t.last-max(t.first, 1)+1, wanted)
 	for i := range n {
 		mean = sum(mean, t.values[(t.last-i)%historySize].load())
 	}
 	return divided(mean, n), n == wanted
+}
+
+func samplesIn(window time.Duration) int {
+	return min(max(int(window/historyInterval), 1), historySize)
+}
+
+// recent returns a VM's track, and how many of the newest samples it has without a gap, up to most. The caller holds mu.
+func (m *Meter) recent(name string, most int) (t *track, n int) {
+	h := &m.history
+	t = h.vms[cmp.Or(m.selectors[name], name)]
+	if name == "" {
+		t = h.node
+	}
+	if t == nil || t.last != h.samples {
+		return nil, 0
+	}
+	return t, min(t.last-max(t.first, 1)+1, most)
 }
 
 // series fills s with the samples of a track up to the one numbered newest. Those that the ring

@@ -28,7 +28,10 @@ func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (al
 	}
 	ha, _ := l.Cluster.HAVMs()
 	for name, v := range ha {
-		if _, absent := l.Node.VMs.Find(name); v.Owner == "" && absent != nil {
+		if v.Owner != "" {
+			continue
+		}
+		if _, absent := l.Node.VMs.Find(name); absent != nil {
 			add(name, "")
 		}
 	}
@@ -43,9 +46,17 @@ func (l *Locator) Snapshots(ctx context.Context, u users.User, cluster bool) (al
 		}
 	}
 	order := func(a, b v1.Snapshot) int {
-		return cmp.Or(a.Made.Compare(b.Made), cmp.Compare(a.VM, b.VM), cmp.Compare(a.Name, b.Name))
+		if o := a.Made.Compare(b.Made); o != 0 {
+			return o
+		}
+		return cmp.Or(cmp.Compare(a.VM, b.VM), cmp.Compare(a.Name, b.Name))
 	}
-	slices.SortStableFunc(all, order)
+	slices.SortFunc(all, func(a, b v1.Snapshot) int {
+		if o := order(a, b); o != 0 {
+			return o
+		}
+		return cmp.Compare(b.Node, a.Node) // of a VM that has just started, the entry with its node stays
+	})
 	slices.Sort(missing)
 	return slices.CompactFunc(all, func(a, b v1.Snapshot) bool { return order(a, b) == 0 }), missing // every member lists the snapshots of an HA VM that is off
 }

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/keys"
 	v1 "ringo/api/v1"
+	"ringo/control/user/users"
 	"ringo/control/version"
 	"ringo/node/vm"
 )
@@ -30,6 +32,7 @@ func definitionsOf(v *vm.VM) definitions { return definitions{v.Definition(), v.
 // versioned has all that a VM's version depends on.
 type versioned struct {
 	definitions
+	keys    *keys.Node
 	memory  uint64 // hot-add changes it in the description
 	pending bool
 
@@ -41,9 +44,9 @@ type versioned struct {
 
 // of returns the version of a VM's description, in one run of the node. from is what the description was made of, or zero
 // if that is not certain.
-func (c *versions) of(boot string, x *v1.VM, st *vm.Status, from definitions) string {
+func (c *versions) of(boot string, registry *users.Registry, x *v1.VM, st *vm.Status, from definitions) string {
 	now := versioned{
-		definitions: from, memory: x.Definition.Memory, pending: x.Next != nil,
+		definitions: from, keys: registry.Keys(), memory: x.Definition.Memory, pending: x.Next != nil,
 		id: x.ID, state: x.State, reason: x.Reason, failure: x.Failure,
 		starts: st.Starts, ends: st.Ends, held: st.Held, restartAt: st.RestartAt, reverting: x.Reverting,
 	}
@@ -56,6 +59,7 @@ func (c *versions) of(boot string, x *v1.VM, st *vm.Status, from definitions) st
 		c.byName = map[string]knownVersion{}
 	}
 	result := version.Of(boot, x.ID, x.Definition, x.Next, x.State, st.Starts, st.Ends, x.Reason, x.Failure, st.Held, x.RestartAt, x.Reverting)
+	result = registry.Keyed(result)
 	c.byName[x.Name] = knownVersion{now, result}
 	return result
 }

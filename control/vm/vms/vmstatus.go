@@ -33,7 +33,7 @@ func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 	s.Scheduler.Describe(&x)
 	x.Storage = s.storageOf(&x.Definition)
 	x.FaultTolerance, _ = s.faultTolerance(v)
-	x.Version = s.Users.Keyed(s.versions.of(s.Boot, &x, &st, from))
+	x.Version = s.versions.of(s.Boot, s.Users, &x, &st, from)
 	return x
 }
 
