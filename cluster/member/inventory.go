@@ -15,6 +15,7 @@ import (
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
 	"ringo/internal/vmid"
+	"ringo/internal/wait"
 	"ringo/node/health"
 	"ringo/node/vm"
 )
@@ -28,6 +29,8 @@ const (
 	maxReport = 128 << 10
 	// reportTimeout is how long a request waits for the report of its change. Without quorum it does not wait at all.
 	reportTimeout = 2 * time.Second
+	// pausePerVM is the pause after a comparison, for each VM. So a burst of changes takes a bounded share of a CPU.
+	pausePerVM = 200 * time.Microsecond
 )
 
 // reporter keeps this node's inventory in the cluster's state equal to its VMs without HA.
@@ -53,7 +56,8 @@ type ownInventory struct {
 	vms  state.Inventory // nil before the first report
 	// elsewhere has the taken VMs of which the cluster has another copy.
 	elsewhere map[vmid.ID]bool
-	room      int // the bytes by which the state may grow
+	forgotten []vmid.ID // sorted
+	room      int       // the bytes by which the state may grow
 }
 
 // keepInventory reports each change of the node's VMs until ctx ends.
@@ -71,7 +75,9 @@ func (s *session) keepInventory(ctx context.Context) {
 		}
 		s.reporter.mu.Lock()
 		_ = s.report(ctx) // the next review tries again
+		compared := len(s.reporter.sums)
 		s.reporter.mu.Unlock()
+		wait.Sleep(ctx, time.Duration(compared)*pausePerVM)
 	}
 }
 
@@ -91,7 +97,7 @@ func (m *Member) AwaitReport(ctx context.Context) {
 		defer s.reporter.mu.Unlock()
 		_ = s.report(ctx) // keepInventory tries again
 	}()
-	if _, leased := s.ownInventory(); leased {
+	if leased, _ := agent.Read(s.agent, s.mayReport); leased {
 		select {
 		case <-done:
 		case <-ctx.Done():
@@ -99,11 +105,15 @@ func (m *Member) AwaitReport(ctx context.Context) {
 	}
 }
 
+func (s *session) mayReport(v agent.View) bool {
+	return v.Leased && v.HasIDs() && v.Members[s.m.Self()] != nil
+}
+
 // ownInventory returns this node's inventory. ok is false unless the node can change that now.
 func (s *session) ownInventory() (ownInventory, bool) {
 	self := s.m.Self()
 	x, _ := agent.Read(s.agent, func(v agent.View) *ownInventory {
-		if !v.Leased || !v.HasIDs() || v.Members[self] == nil {
+		if !s.mayReport(v) {
 			return nil
 		}
 		x := &ownInventory{boot: v.Members[self].Boot, vms: v.Inventories[self], elsewhere: map[vmid.ID]bool{}, room: v.Room.Free()}
@@ -111,7 +121,11 @@ func (s *session) ownInventory() (ownInventory, bool) {
 			if entry.Taken.By != "" {
 				x.elsewhere[id] = v.HasElsewhere(id, self)
 			}
+			if entry.Forgotten {
+				x.forgotten = append(x.forgotten, id)
+			}
 		}
+		slices.Sort(x.forgotten)
 		return x
 	})
 	if x == nil {
@@ -134,7 +148,7 @@ func (s *session) report(ctx context.Context) error {
 		s.reporter.since = cmp.Or(s.reporter.since, time.Now())
 		s.takeBackForgotten(known)
 		reclaimed := s.settleTaken(known)
-		r := s.nextReport(known)
+		r, whole := s.nextReport(known)
 		r.Reclaim = reclaimed
 		if known.vms != nil && len(r.Put)+len(r.Drop)+len(r.Reclaim) == 0 {
 			return nil
@@ -142,31 +156,36 @@ func (s *session) report(ctx context.Context) error {
 		short, cancel := context.WithTimeout(ctx, amendTimeout)
 		err := s.agent.Propose(short, state.Change{Report: r})
 		cancel()
-		if err != nil {
+		if err != nil || whole && len(reclaimed) == 0 { // a reclaimed VM is compared only in the next round
 			return err
 		}
 	}
 }
 
-// nextReport returns the differences between the node's VMs and its inventory, up to about maxReport bytes.
-func (s *session) nextReport(known ownInventory) *state.Report {
-	n := s.m.c.Node
-	r := &state.Report{Node: s.m.Self(), Boot: known.boot}
-	sums, present, size := map[*vm.VM]reportedVM{}, map[vmid.ID]bool{}, 0
-	for _, v := range n.VMs.Local() {
+// nextReport returns the differences between the node's VMs and its inventory, up to about maxReport bytes. whole is false if
+// there may be more.
+func (s *session) nextReport(known ownInventory) (r *state.Report, whole bool) {
+	n, now := s.m.c.Node, time.Now()
+	r = &state.Report{Node: s.m.Self(), Boot: known.boot}
+	local, identities := n.VMs.Local(), n.Config.Store().Identities()
+	sums := s.reporter.sumsOf(local)
+	var present []vmid.ID // in the inventory too
+	size := 0
+	for _, v := range local {
 		id := v.ID()
 		if id == "" || n.Config.Store().IsReceiving(v.Name()) {
 			continue
 		}
-		present[id] = true
-		last, stored := s.reporter.sums[v], known.vms[id]
-		sums[v] = last
-		current := last.now == v.Definition() && last.latest == v.Latest() && last.identity == v.Identity() && time.Since(last.at) < nvramReport
+		last, stored := sums[v], known.vms[id]
+		if stored != nil {
+			present = append(present, id)
+		}
+		current := last.now == v.Definition() && last.latest == v.Latest() && last.identity == identities[v.Name()] && now.Sub(last.at) < nvramReport
 		matches := func(x reportedVM) bool { return stored != nil && stored.Sum == x.sum && !stored.Forgotten }
 		if size > maxReport || stored != nil && stored.Taken.By != "" || current && matches(last) {
 			continue
 		}
-		next := reportedVM{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), at: time.Now()}
+		next := reportedVM{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), at: now}
 		entry, ok := s.entryOf(next)
 		if !ok { // it is being renamed or deleted, and the node's VMs change again in a moment
 			continue
@@ -180,14 +199,38 @@ func (s *session) nextReport(known ownInventory) *state.Report {
 			size += bytes
 		}
 	}
-	s.reporter.sums = sums
-	for _, id := range slices.Sorted(maps.Keys(known.vms)) {
+	r.Drop = s.obsoleteEntries(known.vms, present)
+	return r, size <= maxReport
+}
+
+// sumsOf returns the checksums. It forgets those of deleted VMs once there are more than the node has VMs.
+func (r *reporter) sumsOf(local []*vm.VM) map[*vm.VM]reportedVM {
+	if r.sums == nil || len(r.sums) > len(local) {
+		kept := make(map[*vm.VM]reportedVM, len(local))
+		for _, v := range local {
+			kept[v] = r.sums[v]
+		}
+		r.sums = kept
+	}
+	return r.sums
+}
+
+// obsoleteEntries returns the entries to drop from the inventory. present has those whose VMs the node has.
+func (s *session) obsoleteEntries(inventory state.Inventory, present []vmid.ID) (ids []vmid.ID) {
+	if len(present) == len(inventory) {
+		return nil
+	}
+	absent := maps.Clone(inventory)
+	for _, id := range present {
+		delete(absent, id)
+	}
+	for _, id := range slices.Sorted(maps.Keys(absent)) {
 		// A VM that the node could not load keeps its entry, and thereby its volumes.
-		if !present[id] && n.Config.Store().IdentityByID(id) == "" && !s.mayTakeBack(known.vms[id]) && !s.wouldReturn(known.vms[id]) {
-			r.Drop = append(r.Drop, id)
+		if s.m.c.Node.Config.Store().IdentityByID(id) == "" && !s.mayTakeBack(absent[id]) && !s.wouldReturn(absent[id]) {
+			ids = append(ids, id)
 		}
 	}
-	return r
+	return ids
 }
 
 // entryOf returns the inventory's entry for a VM. ok is false if the node's settings no longer have it by that name.

@@ -246,9 +246,9 @@ func (s *session) deleteRecovered(v *vm.VM, by string) {
 // shared. They stay off. The caller holds the reporter's lock.
 func (s *session) takeBackForgotten(known ownInventory) {
 	n := s.m.c.Node
-	for _, id := range slices.Sorted(maps.Keys(known.vms)) {
+	for _, id := range known.forgotten {
 		v := known.vms[id]
-		if !v.Forgotten || v.Taken.By != "" || n.Config.Store().IdentityByID(id) != "" {
+		if v.Taken.By != "" || n.Config.Store().IdentityByID(id) != "" {
 			continue
 		}
 		_, err := s.m.CheckRecover(v, true)

@@ -24,6 +24,7 @@ type Index struct {
 	// inner is the part of text with all entries but the first and the last; nil if there is none.
 	inner  []byte
 	values int // of all entries
+	total  int // the values of text
 }
 
 // indexed is a serialized definition.
@@ -134,6 +135,7 @@ func (x *Index) join(known []byte, rest []*indexed) bool {
 		return false
 	}
 	x.text = text
+	x.total = yamltext.Count(text, limits.ConfigBytes)
 	if n <= 2 {
 		return true
 	}
@@ -144,8 +146,8 @@ func (x *Index) join(known []byte, rest []*indexed) bool {
 	}
 	x.text = bytes.Join(append(pieces, tail), nil)
 	x.inner = x.text[len(head) : len(x.text)-len(tail)]
-	values := yamltext.Count(text, limits.ConfigBytes) + x.values - x.entries[0].values - x.entries[n-1].values
-	return values <= yamltext.ConfigValues(x.text)
+	x.total += x.values - x.entries[0].values - x.entries[n-1].values
+	return x.total <= yamltext.ConfigValues(x.text)
 }
 
 // sameValues compares two nodes without their tags, which the library removes from a node that it serializes.
@@ -158,6 +160,9 @@ func (x *Index) Tree() *Tree { return x.tree }
 
 // Text returns the text of an index that With has made. It must not be changed.
 func (x *Index) Text() []byte { return x.text }
+
+// Values returns an upper bound of the values in Text.
+func (x *Index) Values() int { return x.total }
 
 // Get returns the text of the named definition in the indexed list, or nil if
 // there is none.

@@ -75,8 +75,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 	bytes := baseCost + byteCost*len(body) + valueCost*(values+inYAML)
 	switch id := op.OperationID; {
 	case hasYAML || slices.Contains(settingsUsers, id) || slices.Contains(firewallEdits, id):
-		config := s.config()
-		bytes += byteCost*len(config) + storedCost*parsedValues(config, yamltext.ConfigValues)
+		bytes += byteCost*len(s.config()) + storedCost*s.configValues()
 	case id == "restore-backup" || id == "restore-vm": // their definitions may be refused only after the parse
 		bytes += valueCost*min(len(body), limits.DefinitionValues) + byteCost*len(body)
 	case id == applianceOperation:
@@ -122,6 +121,14 @@ func (s *Server) config() []byte {
 		return b.Config()
 	}
 	return nil
+}
+
+// configValues returns the values of the node's ringo.yaml. Counting them costs more than changing one VM.
+func (s *Server) configValues() int {
+	if n, known := s.cfg.Node.Config.Values(); known {
+		return n
+	}
+	return parsedValues(s.config(), yamltext.ConfigValues)
 }
 
 // auditCost estimates the memory for an audit query, in which all nodes send

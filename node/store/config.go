@@ -41,6 +41,7 @@ type Config struct {
 
 	store   Store
 	current atomic.Pointer[bundle.Bundle] // nil before Load
+	values  atomic.Int64                  // in the YAML of current; 0 if they were not counted
 	changed wait.Signal
 
 	mu      oplock.Mutex // held by a Tx; guards what follows, and changes of current
@@ -54,6 +55,12 @@ func New(l *log.Log) *Config {
 	c := &Config{store: Store{log: l}}
 	c.store.config = c
 	return c
+}
+
+// Values returns an upper bound of the values in ringo.yaml, if its last change has counted them.
+func (c *Config) Values() (n int, known bool) {
+	n = int(c.values.Load())
+	return n, n != 0
 }
 
 // knowsPool reports whether VMs may name a pool that ringo.yaml does not define. Those that were stored

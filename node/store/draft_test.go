@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/settings"
+	"ringo/internal/yamltext"
 	"ringo/node/network"
 	"ringo/node/nodetest"
 	"ringo/node/store"
@@ -93,6 +95,11 @@ func TestDraftVMAgreesWithDraft(t *testing.T) {
 			droppedWant, droppedGot = want.Bundle, got.Bundle
 		} else {
 			require.NoError(t, tx.Commit(got, nil, tx.Identities()))
+			values, known := n.Config.Values()
+			require.True(t, known)
+			counted := yamltext.Count(got.Bundle.Config(), math.MaxInt)
+			require.GreaterOrEqual(t, values, counted)
+			require.Less(t, values, 2*counted)
 		}
 	}
 	require.Greater(t, made, rounds/3)

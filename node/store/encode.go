@@ -43,7 +43,7 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 		out = append(out, "nvram:\n"...)
 	}
 	for _, vm := range slices.Sorted(maps.Keys(r.NVRAM)) {
-		out = strconv.AppendQuote(append(out, "  "...), vm)
+		out = appendQuoted(append(out, "  "...), vm)
 		out = append(append(append(out, `: "`...), r.NVRAM[vm]...), "\"\n"...)
 	}
 	r.NVRAM = nil
@@ -51,8 +51,8 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 		out = append(out, "ids:\n"...)
 	}
 	for _, vm := range slices.Sorted(maps.Keys(r.IDs)) {
-		out = strconv.AppendQuote(append(out, "  "...), vm)
-		out = strconv.AppendQuote(append(out, ": "...), string(r.IDs[vm]))
+		out = appendQuoted(append(out, "  "...), vm)
+		out = appendQuoted(append(out, ": "...), string(r.IDs[vm]))
 		out = append(out, '\n')
 	}
 	r.IDs = nil
@@ -61,6 +61,16 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 	rest, err := yaml.Dump(r, yaml.WithLineWidth(-1))
 	e.out = append(out, rest...)
 	return e.out, err
+}
+
+// appendQuoted is strconv.AppendQuote, but several times as fast for a text that needs no escape.
+func appendQuoted(out []byte, text string) []byte {
+	for _, b := range []byte(text) {
+		if b < ' ' || b > '~' || b == '"' || b == '\\' {
+			return strconv.AppendQuote(out, text)
+		}
+	}
+	return append(append(append(out, '"'), text...), '"')
 }
 
 // appendTables appends the key of the sealed tables, padded with spaces to a multiple of step. The disk writes only

@@ -119,6 +119,14 @@ type Draft struct {
 	index *settings.Index // only from DraftVM
 }
 
+// values is for Config.Values. It returns 0 if they were not counted.
+func (d *Draft) values() int {
+	if d.index == nil {
+		return 0
+	}
+	return d.index.Values()
+}
+
 // Rename has the names of a VM before and after a change.
 type Rename struct{ From, To string }
 
@@ -219,9 +227,10 @@ func (tx Tx) Diff(d *Draft) []settings.Change { return settings.Diff(tx.c.tree, 
 
 // Identities is a copy for Commit.
 func (tx Tx) Identities() Identities {
-	ids := Identities{}
-	maps.Copy(ids, tx.c.store.Identities())
-	return ids
+	if ids := tx.c.store.Identities(); ids != nil {
+		return maps.Clone(ids)
+	}
+	return Identities{}
 }
 
 // Commit stores a draft and puts it into effect. deleted are the VMs that it removes.
@@ -240,6 +249,7 @@ func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {
 	}
 	tx.c.tree, tx.c.index = d.Tree, d.index
 	tx.c.current.Store(d.Bundle)
+	tx.c.values.Store(int64(d.values()))
 	tx.c.changed.Notify()
 	return nil
 }

@@ -75,7 +75,7 @@ func (v nodeKeeper) settings() *store.Store { return v.manager.env.Config.Store(
 func (v nodeKeeper) identity() vmid.Identity {
 	named := v.settings().Identity(v.Name())
 	id := v.id.Load()
-	if id == nil {
+	if id == nil || named.ID() == *id {
 		return named
 	}
 	if x := v.settings().IdentityByID(*id); x != "" || named.ID() != "" { // the store has a new name a moment before the VM

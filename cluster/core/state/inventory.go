@@ -75,8 +75,10 @@ func (s *State) report(r *Report) error {
 			return fmt.Errorf("%w: the copies of a VM of node %q", ErrStale, r.Node)
 		}
 	}
-	inventory := Inventory{}
-	maps.Copy(inventory, s.Inventories[r.Node])
+	inventory := maps.Clone(s.Inventories[r.Node])
+	if inventory == nil {
+		inventory = Inventory{}
+	}
 	for _, id := range r.Drop {
 		delete(inventory, id)
 	}
