@@ -34,15 +34,20 @@ func needBenchmark(t *testing.T) {
 
 func TestSite(t *testing.T) {
 	needBenchmark(t)
+	p := startProfiler(t)
 	onSite(t, *nodes, func(s *site) {
-		s.addVMs(*perNode)
+		p.profile("making", func() { s.addVMs(*perNode) })
 		s.addJob()
-		s.backUp()
+		p.profile("backup", func() { s.backUp() })
 		time.Sleep(2 * time.Minute)
 		row("state", "MiB", s.stateBytes(), 1<<20)
-		idle := s.idleMinute().cpu
+		var idle time.Duration
+		p.profile("idle", func() { idle = s.idleMinute().cpu })
 		rowInMillis("idle-cpu", idle/time.Duration(*nodes))
 		s.measureRequests()
+		if p != nil {
+			s.profileRequests(p)
+		}
 
 		s.measurePages(func() {
 			s.measureChanges()
@@ -50,9 +55,9 @@ func TestSite(t *testing.T) {
 		})
 		rowInMillis("power-cut", s.cutPower())
 
-		s.copyRecords(mostVMs)
+		p.profile("copying", func() { s.copyRecords(mostVMs) })
 		row("state-most", "MiB", s.stateBytes(), 1<<20)
-		row("idle-cpu-most", "%", 100*s.idleMinute().cpu, idle)
+		p.profile("idle-most", func() { row("idle-cpu-most", "%", 100*s.idleMinute().cpu, idle) })
 	})
 }
 
@@ -60,6 +65,18 @@ func (s *site) measureRequests() {
 	rowInMillis("list-vms-cpu", s.request("/v1/vms?cluster=true").cpu)
 	rowInMillis("list-snapshots-cpu", s.request("/v1/snapshots?cluster=true").cpu)
 	rowInMillis("show-vm-cpu", s.request("/v1/vms/"+s.vms[len(s.vms)-1]).cpu)
+}
+
+// profileRequests repeats the lists, which are too short for a profile.
+func (s *site) profileRequests(p *profiler) {
+	for _, list := range []string{"vms", "snapshots"} {
+		p.profile("list-"+list, func() {
+			for range 10 {
+				time.Sleep(2 * time.Second)
+				s.get(s.admins[0], "/v1/"+list+"?cluster=true")
+			}
+		})
+	}
 }
 
 // measurePages measures five idle pages, and leaves them open during some other work.

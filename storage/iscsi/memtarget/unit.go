@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"sync"
 )
 
@@ -225,15 +226,27 @@ func (u *Unit) transfer(w *command) ([]byte, byte, []byte) {
 	case w.cdb[0] == 0x88:
 		return append([]byte(nil), part...), good, nil
 	case w.cdb[0] == 0x8a && len(w.data) == len(part):
-		copy(part, w.data)
+		overwrite(part, w.data)
 	case w.cdb[0] == 0x93 && len(w.data) == u.Sector:
 		for len(part) > 0 {
-			part = part[copy(part, w.data):]
+			overwrite(part[:u.Sector], w.data)
+			part = part[u.Sector:]
 		}
 	default:
 		return nil, check, sense(5, 0x2400)
 	}
 	return nil, good, nil
+}
+
+// overwrite copies only the pages that differ. So zeroes take no memory in a unit that is mapped on demand.
+func overwrite(to, from []byte) {
+	const pageSize = 4096
+	for page := range slices.Chunk(from, pageSize) {
+		if !bytes.Equal(to[:len(page)], page) {
+			copy(to, page)
+		}
+		to = to[len(page):]
+	}
 }
 
 // compare writes a sector if it is as it should be.
