@@ -54,6 +54,7 @@ type beat struct {
 // link is a Link that is being measured.
 type link struct {
 	Link
+	peer         *peer
 	next         time.Time // of the next heartbeat
 	heard        time.Time // the last reply, or the start of the measurement
 	declaredLost time.Time // when its state became Lost

@@ -21,6 +21,7 @@ type Monitor struct {
 	changed func(Link)
 	now     time.Time
 	peers   map[string]*peer
+	links   []*link // of all peers; a large cluster goes through them 100 times a second
 	keys    map[keyID]*key
 }
 
@@ -53,6 +54,7 @@ func (m *Monitor) SetPeers(now time.Time, addresses map[string][]string) {
 	for name := range addresses {
 		m.peer(name).seen = now
 	}
+	m.links = nil
 	for name, p := range m.peers {
 		if now.Sub(p.seen) > peerExpiry {
 			m.dropKeys(p, 0)
@@ -67,9 +69,11 @@ func (m *Monitor) SetPeers(now time.Time, addresses map[string][]string) {
 		}
 		for _, a := range addresses[name] {
 			if p.links[a] == nil {
-				p.links[a] = &link{Link: Link{Peer: name, Address: a, Since: now}, heard: now, next: now.Add(time.Duration(m.rand.Int64N(int64(Interval))))}
+				phase := time.Duration(m.rand.Int64N(int64(Interval)))
+				p.links[a] = &link{Link: Link{Peer: name, Address: a, Since: now}, peer: p, heard: now, next: now.Add(phase)}
 			}
 		}
+		m.links = slices.AppendSeq(m.links, maps.Values(p.links))
 	}
 }
 
@@ -157,11 +161,9 @@ func (m *Monitor) advance(now time.Time) {
 // Next is when Tick has something to do again.
 func (m *Monitor) Next() time.Time {
 	next := m.now.Add(Interval)
-	for _, p := range m.peers {
-		for _, l := range p.links {
-			if l.next.Before(next) {
-				next = l.next
-			}
+	for _, l := range m.links {
+		if l.next.Before(next) {
+			next = l.next
 		}
 	}
 	return next
@@ -171,29 +173,28 @@ func (m *Monitor) Next() time.Time {
 // every Interval.
 func (m *Monitor) Tick(now time.Time) (out []Packet) {
 	m.advance(now)
-	for _, p := range m.peers {
-		for _, l := range p.links {
-			if l.next.After(now) {
-				continue
+	for _, l := range m.links {
+		if l.next.After(now) {
+			continue
+		}
+		p := l.peer
+		l.next = l.next.Add(Interval)
+		if l.next.Before(now) {
+			l.next = now.Add(Interval)
+		}
+		if p.unsupported {
+			continue
+		}
+		if len(p.keys) > 0 {
+			number := p.nextRequest(l, now)
+			for _, k := range p.sendKeys() {
+				out = append(out, Packet{l.Address, k.packet(kindRequest, number)})
 			}
-			l.next = l.next.Add(Interval)
-			if l.next.Before(now) {
-				l.next = now.Add(Interval)
-			}
-			if p.unsupported {
-				continue
-			}
-			if len(p.keys) > 0 {
-				number := p.nextRequest(l, now)
-				for _, k := range p.sendKeys() {
-					out = append(out, Packet{l.Address, k.packet(kindRequest, number)})
-				}
-			}
-			if l.State != Lost && now.Sub(l.heard) > l.timeout() {
-				l.declaredLost = now
-				l.setState(Lost, l.heard)
-				m.changed(l.Link)
-			}
+		}
+		if l.State != Lost && now.Sub(l.heard) > l.timeout() {
+			l.declaredLost = now
+			l.setState(Lost, l.heard)
+			m.changed(l.Link)
 		}
 	}
 	return out
@@ -271,10 +272,8 @@ func (l *link) setState(s State, since time.Time) {
 
 // Links returns all links, sorted by peer and address.
 func (m *Monitor) Links() (all []Link) {
-	for _, p := range m.peers {
-		for _, l := range p.links {
-			all = append(all, l.measured())
-		}
+	for _, l := range m.links {
+		all = append(all, l.measured())
 	}
 	slices.SortFunc(all, func(a, b Link) int { return cmp.Or(cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Address, b.Address)) })
 	return all
