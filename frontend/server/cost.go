@@ -10,6 +10,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"ringo/api/bundle"
+	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/frontend/server/quota"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
@@ -28,7 +30,8 @@ const (
 	listCost   = 512 << 10 // a list of what the node has
 	vmCost     = 16 << 10  // a VM in such a list, or in the metrics
 	logCost    = 1 << 20   // the log's text
-	entryCost  = 1 << 10   // an entry of the audit log
+	entryCost  = 1 << 10   // an entry of the audit log, or of a list of volumes or snapshots
+	remoteCost = 4 << 10   // a VM that another node has described
 
 	directoryValueCost = 128 // a value of the users and keys, which are decoded without a tree
 )
@@ -97,6 +100,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 	case strings.HasPrefix(id, "list-"):
 		bytes += listCost
 	}
+	bytes += s.clusterListCost(op.OperationID, q)
 	if bytes > smallCost {
 		return quota.Large, uint64(bytes), err
 	}
@@ -121,6 +125,42 @@ func (s *Server) config() []byte {
 		return b.Config()
 	}
 	return nil
+}
+
+// clusterListCost estimates the part of a list's memory that grows with the cluster.
+func (s *Server) clusterListCost(operation string, q *http.Request) int {
+	wide, _ := strconv.ParseBool(q.URL.Query().Get("cluster"))
+	var cost func(agent.View) int
+	switch {
+	case operation == "list-vms" && wide, operation == "get-cluster":
+		cost = func(v agent.View) int { return remoteCost * countVMs(v) }
+	case operation == "list-backup-status":
+		cost = func(v agent.View) int { return entryCost * countVMs(v) }
+	case operation == "list-all-snapshots" && wide, operation == "list-volumes":
+		cost = func(v agent.View) int { return entryCost * countVolumes(v) }
+	default:
+		return 0
+	}
+	bytes, _ := member.Read(s.cfg.Cluster, cost) // 0 outside a cluster
+	return bytes
+}
+
+func countVMs(v agent.View) int {
+	n := len(v.VMs)
+	for _, inventory := range v.Inventories {
+		n += len(inventory)
+	}
+	return n
+}
+
+// countVolumes includes the snapshots.
+func countVolumes(v agent.View) (n int) {
+	if v.Storage != nil {
+		for _, volume := range v.Storage.Volumes {
+			n += 1 + len(volume.Snapshots) + len(volume.Embedded)
+		}
+	}
+	return n
 }
 
 // configValues returns the values of the node's ringo.yaml. Counting them costs more than changing one VM.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/node/admission"
 )
 
 // The benchmark's small form compares counts at two sizes. Allocated bytes stand in for CPU time.
@@ -34,5 +36,23 @@ func TestIdleWorkDoesNotGrowWithTheVMsOfOtherNodes(t *testing.T) {
 		require.Less(t, many.poll, few.poll*5/4)
 		require.Zero(t, s.roomOfSnapshot(s.vms[0]))
 		require.Less(t, s.loseNode(), 8*time.Second)
+	})
+}
+
+// A node that is short of memory still answers small lists.
+func TestListsOfTheClusterAreChargedByItsSize(t *testing.T) {
+	onSite(t, 2, func(s *site) {
+		s.addVMs(1)
+		listWhileShort := func() error {
+			memory := s.rack.Nodes[0].Node.Memory
+			heap := memory.Usage().Heap
+			memory.Account(admission.Pools).Force(heap.Limit - heap.Used)
+			defer memory.Account(admission.Pools).Give(heap.Limit - heap.Used)
+			_, err := s.admins[0].Snapshots().ListAll(s.t.Context(), true)
+			return err
+		}
+		require.NoError(t, listWhileShort())
+		s.copyRecords(400)
+		require.ErrorContains(t, listWhileShort(), "not enough memory")
 	})
 }
