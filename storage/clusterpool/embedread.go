@@ -105,22 +105,32 @@ func (m *Manager) readFrom(host *catalog.Volume, names []string) (contents, erro
 	if err := m.checkUnlocked(host.ID); err != nil {
 		return nil, err
 	}
+	if m.AvailableCopies(host) == 0 { // a list would wait for each host in turn
+		return nil, fmt.Errorf("%w: no copy of that volume is reachable", ErrUnavailable)
+	}
+	volume := silentSource{volume: host.ID, epoch: host.Epoch}
 	read, source := m.askOwner, silentSource{node: host.Owner}
 	switch {
 	case host.Owner == "" || host.Holder.Kind == catalog.Repair:
-		read, source = m.peek, silentSource{volume: host.ID, epoch: host.Epoch}
+		read, source = m.peek, volume
 	case host.Owner == m.env.Node:
-		read, source = m.readOwned, silentSource{volume: host.ID, epoch: host.Epoch}
+		read, source = m.readOwned, volume
 	}
-	if m.silent.has(source) {
-		return nil, fmt.Errorf("%w: %s", ErrUnavailable, source)
+	for _, x := range []silentSource{source, volume} {
+		if m.silent.has(x) {
+			return nil, fmt.Errorf("%w: %s", ErrUnavailable, x)
+		}
 	}
 	ctx, cancel := context.WithTimeout(m.life, readTimeout)
 	defer cancel()
+	began := time.Now()
 	all, err := read(ctx, host, names)
 	if err != nil && ctx.Err() != nil {
 		m.silent.add(source)
 		return nil, fmt.Errorf("%w: %s", ErrUnavailable, source)
+	}
+	if errors.Is(err, ErrUnavailable) && time.Since(began) >= answerTimeout { // the owner has given up, and may still read its other volumes
+		m.silent.add(volume)
 	}
 	return all, err
 }

@@ -220,3 +220,51 @@ func TestAPeekThatAWriterOvertakesIsRepeatedAndReportsNoDamage(t *testing.T) {
 		require.NotContains(b, fmt.Sprint(b.logged()), "checksum")
 	})
 }
+
+func TestEmbeddedReadsWaitOnceForAHostThatItsOwnerReadsTooSlowly(t *testing.T) {
+	inMirroredBed(t, func(b *bed) {
+		b.create("a", "v")
+		for i := range 10 {
+			b.embed("a", "v", fmt.Sprintf("web@%d+vm", i), 7)
+		}
+		slow := func(c *pooltest.Command) (pooltest.Timing, bool) {
+			return pooltest.Timing{Run: 3 * time.Second}, c.Step == "" && c.Op == block.Read
+		}
+		b.setRules("x/1", slow)
+		b.setRules("y/1", slow)
+		began := time.Now()
+		for i := range 10 {
+			require.ErrorIs(b, <-b.startReading("c", fmt.Sprintf("web@%d+vm", i)), clusterpool.ErrUnavailable)
+		}
+		took := time.Since(began)
+		b.setRules("x/1")
+		b.setRules("y/1")
+		time.Sleep(time.Minute)
+		require.Less(b, took, 5*time.Second)
+		b.expectSmall("c", "web@0+vm", 7)
+	})
+}
+
+func TestEmbeddedReadsWaitForNoHostWhoseArraysAreGone(t *testing.T) {
+	inMirroredBed(t, func(b *bed) {
+		for i := range 4 {
+			b.create("a", fmt.Sprint("v", i))
+			b.embed("a", fmt.Sprint("v", i), fmt.Sprintf("vm%d@1+vm", i), 7)
+		}
+		for _, l := range b.luns {
+			l.SetPower(false)
+		}
+		time.Sleep(30 * time.Second)
+		began := time.Now()
+		for i := range 4 {
+			require.ErrorIs(b, <-b.startReading("a", fmt.Sprintf("vm%d@1+vm", i)), clusterpool.ErrUnavailable)
+		}
+		took := time.Since(began)
+		for _, l := range b.luns {
+			l.SetPower(true)
+		}
+		time.Sleep(time.Minute)
+		require.Less(b, took, time.Second)
+		b.expectSmall("a", "vm0@1+vm", 7)
+	})
+}
