@@ -84,3 +84,26 @@ func TestIdentitiesOfDeletedVMsAreDropped(t *testing.T) {
 		})
 	}
 }
+
+func TestNearlyFullSettingsRaiseAnAlert(t *testing.T) {
+	for _, c := range []struct {
+		vms, notes int
+		want       string
+	}{
+		{830, 1, "830 of at most 1024 VMs"},
+		{430, 2000, "of at most 1024 KiB"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var config strings.Builder
+			config.WriteString("vms:\n")
+			for i := range c.vms {
+				fmt.Fprintf(&config, "  - {name: vm%d, memory: 8M, kernel: talk, notes: %s}\n", i, strings.Repeat("x", c.notes))
+			}
+			n, err := nodetest.NewMachine(t, 64*mib).NewNode(t, config.String())
+			require.NoError(t, err)
+			require.Len(t, n.Problems(), 1)
+			require.Equal(t, health.Limit, n.Problems()[0].Kind)
+			require.Contains(t, n.Problems()[0].Text, c.want)
+		})
+	}
+}

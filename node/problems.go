@@ -29,7 +29,7 @@ func (n *Node) Problems() (all []health.Problem) {
 		}
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Shares.Problems(), n.Networks.Problems(), n.Housekeeper.Problems(), n.DriverVMs.Problems(),
-		n.Pools.LimitProblems(), n.Disks.Problems(), n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
+		n.Pools.LimitProblems(), n.settingsLimitProblems(), n.Disks.Problems(), n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
 	all = n.withStarvedVMs(all)
 	if s := n.syslog.Load(); s != nil {
 		if err := s.Problem(); err != nil {
@@ -141,6 +141,22 @@ func (n *Node) logMemoryProblems(last, now []health.Problem) {
 			n.Log.Warnf("%s", p.Text)
 		}
 	}
+}
+
+// settingsLimitProblems warns before ringo.yaml refuses more VMs or longer definitions.
+func (n *Node) settingsLimitProblems() (all []health.Problem) {
+	b := n.Config.Bundle()
+	if b == nil {
+		return nil
+	}
+	const remedy = "delete VMs, or move some to another node"
+	if vms := len(b.VMs); health.NearLimit(vms, bundle.MaxVMs) {
+		all = append(all, health.Warningf(health.Limit, "number of VMs", "ringo.yaml has %d of at most %d VMs; %s", vms, bundle.MaxVMs, remedy))
+	}
+	if size := len(b.Config()); health.NearLimit(size, bundle.MaxConfigSize) {
+		all = append(all, health.Warningf(health.Limit, "size of ringo.yaml", "ringo.yaml takes %d of at most %d KiB; %s", size>>10, bundle.MaxConfigSize>>10, remedy))
+	}
+	return all
 }
 
 func (n *Node) logDrops() {
