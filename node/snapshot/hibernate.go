@@ -18,16 +18,11 @@ import (
 	"ringo/node/storage"
 	"ringo/node/vm"
 	"ringo/storage/checkpoint"
-	"ringo/storage/pool"
 )
 
 // A hibernated VM has the snapshot v1.SavedState, with memory. That snapshot is deleted before the guest runs on, so a
 // state is never resumed twice. Its snapshots of the disks show whether something else has written to the disks
 // meanwhile. docs/internals/hibernation.md has the steps and the failure cases.
-
-// probe is the name of the temporary snapshots that are compared with the saved state's. It is not longer than
-// v1.SavedState, so it fits wherever that name does.
-const probe = "saved+probe"
 
 // Hibernation hibernates VMs and resumes them. Any goroutine may use it.
 type Hibernation struct {
@@ -223,33 +218,20 @@ func (h *Hibernation) checkUnchanged(a *checkpoint.About) error {
 	return nil
 }
 
-// differs compares a volume with a snapshot of it, without reading their data.
-func (h *Hibernation) differs(full, snapshot string) (changed bool, err error) {
+// differs compares a volume with a snapshot of it, without reading their data. It stores nothing, so it works in a full pool.
+func (h *Hibernation) differs(full, snapshot string) (bool, error) {
 	p, volume, err := h.env.Pools.Volume(full)
 	if err != nil {
 		return false, err
 	}
 	_, base, _ := strings.Cut(snapshot, "/")
-	now := volume + "@" + probe
-	remove := func() error { return h.env.Pools.DeleteVolumes([]string{full + "@" + probe}) }
-	if err := remove(); err != nil { // a failure may have left one
-		return false, err
-	}
-	c, err := p.Capture(pool.Pair{Volume: volume, Snapshot: now})
-	if err == nil {
-		err = c.Commit()
-	}
-	if err != nil {
-		return false, err
-	}
-	defer func() { err = errors.Join(err, remove()) }()
-	changes, err := p.Compare(base, now)
+	changes, err := p.Compare(base, volume)
 	if err != nil {
 		return false, err
 	}
 	defer changes.Close()
 	was, _ := p.Stat(base)
-	is, _ := p.Stat(now)
+	is, _ := p.Stat(volume)
 	_, n := changes.Next(0)
 	return n != 0 || was.Size != is.Size, nil
 }

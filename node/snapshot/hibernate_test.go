@@ -1,6 +1,7 @@
 package snapshot_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"ringo/node/nodetest"
 	"ringo/node/snapshot"
 	"ringo/node/vm"
+	"ringo/storage/pool"
 )
 
 const sleeper = `
@@ -118,5 +120,17 @@ func TestAStrayPartDoesNotPreventHibernation(t *testing.T) {
 		v := n.VMs.List()[0]
 		require.NoError(t, v.Start())
 		require.NoError(t, n.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
+	})
+}
+
+func TestAHibernatedVMResumesAtItsPoolsLimitOfVolumes(t *testing.T) {
+	withHibernated(t, func(t *testing.T, _ *nodetest.Machine, n *node.Node) {
+		p, _, err := n.Pools.Volume("main/")
+		require.NoError(t, err)
+		for i := 0; err == nil; i++ {
+			err = p.Create(fmt.Sprint("filler", i), 4096)
+		}
+		require.ErrorIs(t, err, pool.ErrVolumeLimit)
+		require.NoError(t, n.VMs.List()[0].Start())
 	})
 }

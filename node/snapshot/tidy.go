@@ -9,6 +9,9 @@ import (
 	"ringo/node/storage"
 )
 
+// probe names the temporary snapshots with which release 0.4 resumes a hibernated VM. A failure may have left one.
+const probe = "saved+probe"
+
 // Tidy deletes what the node has made for itself and is of no more use: the snapshots of exports of VMs that
 // were deleted or have left, and what a failure has left of a snapshot or a rename. It also embeds small
 // checkpoints, and gives the others the copies of their VMs' volumes. What cannot be done now is tried again the next time.

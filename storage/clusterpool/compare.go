@@ -6,7 +6,7 @@ import (
 	"ringo/storage/pool"
 )
 
-// Compare is pool.Pool.Compare for two snapshots of one volume.
+// Compare is pool.Pool.Compare within one volume and its snapshots.
 func (p *Pool) Compare(base, name string) (*pool.Changes, error) {
 	of, from, err := p.Find(base)
 	if err != nil {

@@ -26,13 +26,15 @@ const changesPageBytes = 8192
 // that both read from the same extent has never been written since, whatever became of their volumes;
 // nor has one that changed-block tracking knows to be unwritten. If the sizes differ, all from the last
 // extent of the smaller one on counts as changed. The caller closes the result.
+//
+// name may also be a volume, if nobody writes to it meanwhile.
 func (p *Pool) Compare(base, name string) (*Changes, error) {
 	p.admin.Lock() // so that neither is deleted, and their epochs stay
 	defer p.admin.Unlock()
 	var pair [2]*volume
 	for i, n := range []string{base, name} {
 		p.meta.locked(func() { pair[i] = p.meta.state.byName(n) })
-		if pair[i] == nil || pair[i].flags&(flagSnapshot|flagImport) != flagSnapshot {
+		if pair[i] == nil || pair[i].flags&flagImport != 0 || n == base && pair[i].flags&flagSnapshot == 0 {
 			return nil, fmt.Errorf("compare snapshot %q: %w", n, ErrAbsent)
 		}
 	}
