@@ -10,14 +10,16 @@ import (
 // DefaultLogSize is how many bytes the journal of an installed node holds at first.
 const DefaultLogSize = 16<<20 - 36<<10
 
-// The smallest journal of the cluster is shared out as follows. What is left, nearly a tenth, takes the growth that is
+// The smallest journal of the cluster is shared out as follows. What is left, a sixteenth at least, takes the growth that is
 // never refused, and the entries that arrive during a compaction.
 //
 //	3/4   the state
+//	1/32  the NVRAM that running VMs write while the state is full
 //	1/16  the entries since the last compaction
 //	1/32  the entries that are not committed
 //	1/32  the entries on their way to a follower
 func roomForState(logSize int) int   { return logSize / 4 * 3 }
+func roomForNVRAM(logSize int) int   { return logSize / 32 }
 func roomForEntries(logSize int) int { return logSize / 16 }
 func roomInFlight(logSize int) int   { return max(logSize/32, 64<<10) }
 
@@ -80,6 +82,10 @@ func (l *leaderState) admit(c *Core, change *state.Change, data []byte) {
 		room := c.Room()
 		for _, bytes := range l.admitted {
 			room.Used += bytes
+		}
+		if change.SetNVRAM != nil { // a guest that cannot store its NVRAM hangs, but what guests store must have a bound
+			logSize, _ := c.smallestLog()
+			room.Limit += roomForNVRAM(logSize)
 		}
 		if demand > room.Free() {
 			data, demand = change.Declined(room.String()).Encode(), 0

@@ -73,6 +73,18 @@ func TestAFullStateRefusesOnlyWhatEnlargesIt(t *testing.T) {
 	require.Equal(t, Run, a.last("web").Kind)
 }
 
+func TestNVRAMHasABoundedReserveInAFullState(t *testing.T) {
+	a := withSmallLog(t)
+	a.fill()
+	store := func(bytes int) error {
+		content := state.NVRAM{Content: make([]byte, bytes), Epoch: a.State().VMs["web"].Epoch, Serial: uint64(bytes)}
+		return a.ask(state.Change{SetNVRAM: &state.SetNVRAM{VM: "web", NVRAM: content}})
+	}
+	require.NoError(t, store(6000))
+	require.Greater(t, a.Room().Used, a.Room().Limit)
+	require.ErrorIs(t, store(16_000), state.ErrFull)
+}
+
 func TestRequestsThatAreUnderWayShareTheRoom(t *testing.T) {
 	a := withSmallLog(t)
 	a.fill()

@@ -160,9 +160,8 @@ func TestProtectedVMsCannotFillTheLog(t *testing.T) {
 			err = define(fmt.Sprint("vm", i), 40<<10)
 		}
 		require.ErrorIs(t, err, state.ErrFull)
-		program(t, a, 50<<10)
 		time.Sleep(2 * time.Second)
-		require.Contains(t, a.Node.Problems()[0].Text, "the cluster's state takes")
+		require.Contains(t, a.Problems()[0].Text, "the cluster's state takes")
 		for range 30 { // an edit does not repeat the NVRAM
 			require.NoError(t, a.Define(t.Context(), *a.VM("vm0")))
 		}

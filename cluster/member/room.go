@@ -3,6 +3,7 @@ package member
 import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core"
+	"ringo/cluster/core/state"
 	"ringo/node/health"
 )
 
@@ -22,6 +23,19 @@ func (s *session) checkRoomForVolume() error {
 		return room.Check(volumeBytes)
 	}
 	return nil
+}
+
+// makeRoomFor evicts volumes from the trash until a change fits. It evicts none if all of them would not be enough.
+func (s *session) makeRoomFor(c *state.Change) {
+	evictionHelps := func(v agent.View) bool {
+		demand := v.Demand(c)
+		return demand > v.Room.Free() && v.Room.Used+demand-v.SizeOfTrash() <= v.Room.Limit
+	}
+	for {
+		if helps, _ := agent.Read(s.agent, evictionHelps); !helps || !s.pools.EvictFromTrash() {
+			return
+		}
+	}
 }
 
 // roomProblems reports a state that has nearly used up its budget.

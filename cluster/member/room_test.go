@@ -12,7 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/cluster/core/state"
+	"ringo/devices/tpm/tpmtest"
 	"ringo/node/health"
+	"ringo/node/nodetest"
+	"ringo/node/snapshot"
 )
 
 func (m *machine) defineLarge(t *testing.T, name string) error {
@@ -90,5 +93,75 @@ func TestANewMemberGrowsItsLogForTheState(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		require.NotNil(t, b.VM("vm9"))
 		require.Empty(t, b.Problems())
+	})
+}
+
+// fillToTheBrim defines ever smaller VMs until none fits.
+func (m *machine) fillToTheBrim(t *testing.T) {
+	for i, size := 0, 60<<10; size > 0; i++ {
+		name := fmt.Sprint("filler", i)
+		text := "{name: " + name + ", memory: 8M, kernel: talk}\n#" + strings.Repeat("x", size)
+		if err := m.Define(t.Context(), state.VM{Name: name, Definition: text}); err != nil {
+			require.ErrorIs(t, err, state.ErrFull)
+			size /= 2
+		}
+		time.Sleep(time.Second)
+	}
+}
+
+func TestAVMWithATPMStartsInAFullCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		a.occupy(t, mib)
+		require.NoError(t, a.Define(t.Context(), state.VM{Name: "desk", Definition: "{name: desk, memory: 8M, firmware: uefi, tpm: true}"}))
+		a.fillToTheBrim(t)
+		require.NoError(t, a.SetPower(t.Context(), "desk", true))
+		time.Sleep(10 * time.Second)
+		owner(t, "desk", a)
+		nodetest.AskTPM(t, a.Node, "desk", tpmtest.Write, "secret")
+		require.Equal(t, "secret", writtenTo(t, a.VM("desk").NVRAM.Content))
+	})
+}
+
+func TestARunningVMStoresItsVariablesInAFullCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		a.occupy(t, mib)
+		startDesk(t, a)
+		a.fillToTheBrim(t)
+		content := program(t, a, 2048)
+		time.Sleep(time.Minute)
+		require.NoError(t, a.SetPower(t.Context(), "desk", false))
+		time.Sleep(time.Minute)
+		require.Empty(t, a.VM("desk").Owner)
+		require.True(t, bytes.Equal(content, a.VM("desk").NVRAM.Content), "the variables are lost")
+	})
+}
+
+func TestDeletingAVolumeMakesRoomForAVM(t *testing.T) {
+	onPool(t, func(t *testing.T, x *array) {
+		for i := range 4 {
+			require.NoError(t, x.a.pool().Create(fmt.Sprint("old", i), mib))
+		}
+		x.a.occupy(t, mib)
+		x.a.fillToTheBrim(t)
+		for i := range 4 {
+			require.NoError(t, x.a.pool().MoveToTrash(fmt.Sprint("old", i)))
+		}
+		time.Sleep(time.Minute)
+		require.ErrorIs(t, x.a.defineLarge(t, "large"), state.ErrFull)
+		require.Len(t, x.a.pool().Trash(), 4, "their room would not have been enough")
+		require.NoError(t, x.a.Define(t.Context(), state.VM{Name: "web", Definition: web}))
+		require.NotEmpty(t, x.a.pool().Trash())
+	})
+}
+
+func TestAHibernatedVMResumesInAFullCluster(t *testing.T) {
+	onPool(t, func(t *testing.T, x *array) {
+		require.NoError(t, x.a.startOwn("web", onVolume))
+		require.NoError(t, x.a.Node.Hibernation.Hibernate(t.Context(), x.a.vm("web"), snapshot.Options{Progress: func(uint64) {}}))
+		x.a.occupy(t, mib)
+		x.a.fillToTheBrim(t)
+		require.NoError(t, x.a.vm("web").Start())
 	})
 }

@@ -237,6 +237,16 @@ func (m *Manager) purge(v *catalog.Volume) error {
 	return nil
 }
 
+// EvictFromTrash purges one volume in the trash of any pool, and reports whether there was one.
+func (m *Manager) EvictFromTrash() bool {
+	for _, pool := range slices.Sorted(maps.Keys(m.State().Pools)) {
+		if m.evictTrash(pool, func(string) bool { return true }) {
+			return true
+		}
+	}
+	return false
+}
+
 // evictTrash purges the oldest volume in the trash of a pool that frees slabs now in a domain that
 // needs them, and reports whether there was one.
 func (m *Manager) evictTrash(pool string, needs func(domain string) bool) bool {

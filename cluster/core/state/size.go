@@ -18,7 +18,8 @@ const addedBytes = 512
 
 // Demand estimates by how many bytes a change would enlarge the encoded state.
 //
-// It is 0 for every change that running VMs need, and for every deletion. These are never refused for lack of room.
+// It is 0 for every deletion, and for every change that running VMs need apart from NVRAM. These are
+// never refused for lack of room.
 func (s *State) Demand(c *Change) int {
 	grows := 0
 	switch {
@@ -90,6 +91,19 @@ func (s *State) sizeOfReported(r *Report) (n int) {
 	}
 	for _, id := range r.Drop {
 		n += sizeOfEntry(s.Inventories[r.Node], id)
+	}
+	return n
+}
+
+// SizeOfTrash returns the encoded size of the volumes in the trash.
+func (s *State) SizeOfTrash() (n int) {
+	if s.Storage == nil {
+		return 0
+	}
+	for id, v := range s.Storage.Volumes {
+		if v.Trashed != 0 {
+			n += sizeOfEntry(s.Storage.Volumes, id)
+		}
 	}
 	return n
 }
