@@ -24,7 +24,8 @@ func withLocks(th *Thread, n int, held int32) *Thread {
 
 func futexCall(th *Thread, op, value uint64) *Thread {
 	r := &th.Regs
-	r.RDI, r.RSI, r.RDX, r.R10 = uint64(uintptr(unsafe.Pointer(&fakeLocks.futex))), op, value, 0
+	r.RDI = uint64(uintptr(unsafe.Pointer(&fakeLocks.futex)))
+	r.RSI, r.RDX, r.R10 = op, value, 0
 	return sysFutex(th)
 }
 
