@@ -12,7 +12,7 @@ const siteRows = "site"
 
 var siteRow = regexp.MustCompile(`(?m)^site-row (\S+) (\S+) (\S+)$`)
 
-// siteBudgets hold the rows of frontend/server/sitebench.
+// siteBudgets hold the rows of frontend/server/sitebench and frontend/web.
 var siteBudgets = []budget{
 	{"site-state", unitMiB, 8, 6},
 	{"site-idle-cpu", unitMillis, 1000, 300},
@@ -21,6 +21,8 @@ var siteBudgets = []budget{
 	{"site-list-snapshots-cpu", unitMillis, 500, 150},
 	{"site-show-vm-cpu", unitMillis, 10, 3},
 	{"site-idle-page", unitKBPerSecond, 10, 1},
+	{"site-page-list", unitMillis, 1000, 300},
+	{"site-page-idle", unitKBPerSecond, 10, 1},
 	{"site-backup-stored", unitKiB, 8, 0},
 	{"site-snapshot-room", unitKiB, 1024, 64},
 	{"site-change", unitMillis, 200, 50},
@@ -32,10 +34,11 @@ var siteBudgets = []budget{
 	{"site-define-1000-against-100", "times", 11, 10},
 }
 
-// site measures 16 nodes with 2,000 VMs. They run natively, in simulated time, which only a test has.
+// site measures 16 nodes with 2,000 VMs. They run natively, in simulated time, which only a test has. The page
+// is measured after that, in real time, so the two must not run side by side.
 func (l *lab) site(ctx context.Context) []Row {
-	out, err := exec.CommandContext(ctx, "go", "test", "-count", "1", "-v", "-timeout", "3h", "-run", "^Test(Site|Defining)$",
-		"ringo/frontend/server/sitebench", "-site").CombinedOutput()
+	out, err := exec.CommandContext(ctx, "go", "test", "-p", "1", "-count", "1", "-v", "-timeout", "3h", "-run", "^Test(Site|Defining)$",
+		"ringo/frontend/server/sitebench", "ringo/frontend/web", "-site").CombinedOutput()
 	return siteRowsOf(out, err)
 }
 

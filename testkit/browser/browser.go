@@ -10,6 +10,7 @@ import (
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/performance"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
@@ -118,6 +119,22 @@ func (p *Page) Errors() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.errors)
+}
+
+// CPUTime returns what the page's process has used so far. It counts on through a reload.
+func (p *Page) CPUTime() time.Duration {
+	p.t.Helper()
+	var seconds float64
+	p.do(command(performance.Enable, performance.EnableParams{}), chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		found, err := cdp.Call(ctx, t, performance.GetMetrics, cdp.Empty{})
+		for _, m := range found.Metrics {
+			if m.Name == "ProcessTime" {
+				seconds = m.Value
+			}
+		}
+		return err
+	}))
+	return time.Duration(seconds * float64(time.Second))
 }
 
 // run runs an action within the timeout.
