@@ -31,7 +31,7 @@ type Cluster struct {
 	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
 
 	Revision string          `json:"revision,omitempty" doc:"for since in the next request to the same node; absent for a role that is limited to some VMs"`
-	Changes  *ClusterChanges `json:"changes,omitempty" doc:"present if the node knows the revision in since. Then vms has only the VMs that are new, or have changed in more than their load and uptime. Links and CPU features are left out"`
+	Changes  *ClusterChanges `json:"changes,omitempty" doc:"present if the node knows the revision in since. Then vms has only the VMs that are new, or have changed in more than their load and uptime. CPU features are left out, and so are the links unless the request asks for them"`
 }
 
 // ClusterChanges completes an answer that has only what has changed. It names a VM as NODE/NAME, and as /NAME if that is

@@ -25,6 +25,7 @@ type Loads struct {
 	VMs  map[string]Load `json:"vms" doc:"running and paused VMs, by name"`
 
 	Warnings []string `json:"warnings,omitempty" doc:"the node's problems that concern memory shortage or swap"`
+	Partial  bool     `json:"partial,omitempty" doc:"vms may lack some that are on, as the request has asked"`
 }
 
 // Changed is the event for a list that should be fetched again.

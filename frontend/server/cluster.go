@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/cluster/overview"
 )
 
 func clusterRoutes(r *routes, c *control.Control) {
@@ -14,11 +15,12 @@ func clusterRoutes(r *routes, c *control.Control) {
 		func(ctx context.Context, in *struct {
 			Since string `query:"since" doc:"the revision of an earlier answer of this node; see changes in the answer"`
 			Loads string `query:"loads" doc:"with since: the VMs whose load is wanted, as NODE/NAME with commas between them"`
+			Links bool   `query:"links" doc:"with since: the links are wanted too"`
 		}) (*body[v1.Cluster], error) {
 			u := userOf(ctx)
 			all, err := c.Overview.Get(ctx, u)
 			if err == nil && len(u.Tags) == 0 { // else the changes would name VMs that the user must not see
-				all = c.Overview.Since(all, in.Since, strings.Split(in.Loads, ","))
+				all = c.Overview.Since(all, in.Since, overview.Wanted{Loads: strings.Split(in.Loads, ","), Links: in.Links})
 			}
 			return bodyOf(clusterFor(u, all), err)
 		})

@@ -40,6 +40,10 @@ func TestAPollOfTheClusterGetsWhatHasChanged(t *testing.T) {
 		require.Empty(t, quiet.VMs, "only the uptime has changed")
 		require.NotZero(t, quiet.Changes.Loads["a/db"].Memory)
 		require.Len(t, quiet.Members, 3)
+		require.Empty(t, quiet.Links)
+		withLinks := fetch[v1.Cluster](t, r.b, "/v1/cluster?links=true&since="+quiet.Revision)
+		require.Empty(t, withLinks.VMs)
+		require.Len(t, withLinks.Links, 6)
 
 		require.NoError(t, r.c.VMs().Delete(ctx, "idle", client.Any))
 		require.NoError(t, r.c.Volumes().Resize(ctx, "tank/system", client.Any, 3*mib))

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"strconv"
 	"time"
@@ -16,9 +17,17 @@ import (
 	"ringo/node/log"
 )
 
+// noLimit is the default of most-loads.
+const noLimit = math.MaxUint64
+
 // events answers GET /v1/events.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	last, err := number(r, "log", 0)
+	if err != nil {
+		fail(w, r, err)
+		return
+	}
+	mostLoads, err := number(r, "most-loads", noLimit)
 	if err != nil {
 		fail(w, r, err)
 		return
@@ -34,7 +43,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	}
 	leaveBackground(r)
 	w.Header().Set("Content-Type", "text/event-stream")
-	st := eventStream{server: s, request: r, to: w, log: next, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
+	st := eventStream{server: s, request: r, to: w, log: next, mostLoads: mostLoads, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
 	if u := userOf(r.Context()); len(u.Tags) > 0 {
 		st.filter = &eventFilter{user: u, sent: map[string]bool{}, tagsOf: s.control.Locator.TagsOfTask}
 	}
@@ -67,6 +76,8 @@ type eventStream struct {
 	secrets  bool         // the client may read the secrets of guests
 	audit    bool         // and the audit log
 	filter   *eventFilter // nil unless its role is limited to some VMs
+
+	mostLoads uint64 // VMs in a load event
 }
 
 // flush sends what the client has not seen.
@@ -109,9 +120,22 @@ func (st *eventStream) event(e *event.Event) error {
 		if name, data = st.filter.apply(name, data); name == "" {
 			return nil
 		}
+	} else if name == v1.EventLoad && st.mostLoads != noLimit { // a role with a filter may not ask /v1/loads for the rest
+		data = limitLoads(data, st.mostLoads)
 	}
 	_, err := fmt.Fprintf(st.to, "event: %s\ndata: %s\n\n", name, data)
 	return err
+}
+
+// limitLoads takes the VMs out of a load event that has too many.
+func limitLoads(data []byte, most uint64) []byte {
+	l := decoded[v1.Loads](data)
+	if uint64(len(l.VMs)) <= most {
+		return data
+	}
+	clear(l.VMs)
+	l.Partial = true
+	return encoded(l)
 }
 
 // entry sends a log entry. A client resumes from its id after a reconnect.

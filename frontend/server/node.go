@@ -25,6 +25,12 @@ func (s *Server) nodeRoutes(r *routes) {
 		func(_ context.Context, _ *nothing) (*body[v1.Health], error) {
 			return bodyOf(c.Host.Status().Health, nil)
 		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/loads", "get-loads", "Show the newest sample of the load of the node and its VMs"),
+		func(_ context.Context, in *struct {
+			VMs []string `query:"vms" doc:"the names of the VMs whose load is wanted, with commas between them. Default: all"`
+		}) (*body[v1.Loads], error) {
+			return bodyOf(c.Load.LatestOf(in.VMs), nil)
+		})
 	s.historyRoute(r)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log", "list-log", "List the entries of the log that are kept"), s.entries)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/log/boots", "list-boots", "List the boots whose logs the node has"),

@@ -267,6 +267,7 @@ func (r *routes) serveWhole(w http.ResponseWriter, q *http.Request, op *huma.Ope
 		s.awaitReport(q, op)
 		s.control.Overview.Invalidate()
 	}
+	s.shrink(b, q, op)
 	awaitReader(q, share, b.body.Bytes())
 	w.Header().Set("Content-Length", strconv.Itoa(b.body.Len()))
 	w.WriteHeader(b.status)

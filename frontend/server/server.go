@@ -76,6 +76,8 @@ type Server struct {
 	viewers screen.Limiter
 	api     func() *routes // made on first use
 	apiText func() []byte  // the OpenAPI description, made on first use
+
+	compressor compressor
 }
 
 // New makes a server. It does nothing before Serve.

@@ -17,7 +17,10 @@ import (
 
 func (s *Server) streamRoutes(r *routes) {
 	events := filtered(operation(http.MethodGet, "/v1/events", "watch-events", "Watch the node's events, as server-sent events"))
-	events.Parameters = []*huma.Param{query("log", "how many of the last entries of the log come first", huma.TypeInteger)}
+	events.Parameters = []*huma.Param{
+		query("log", "how many of the last entries of the log come first", huma.TypeInteger),
+		query("most-loads", "while more VMs than this are on, load events have none of them; /v1/loads has them. Default: no limit. A role that is limited to some VMs gets all of those", huma.TypeInteger),
+	}
 	var kinds []*huma.Schema
 	for _, e := range []struct {
 		name string

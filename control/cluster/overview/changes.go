@@ -30,9 +30,15 @@ func sameApartFromLoad(before, now *v1.ClusterVM) bool {
 	return now.Uptime >= before.Uptime && reflect.DeepEqual(before, &other)
 }
 
+// Wanted names the measurements that a client wants with the changes.
+type Wanted struct {
+	Loads []string // of these VMs, as NODE/NAME
+	Links bool
+}
+
 // Since gives a result of Get its revision. If the client has an earlier one, it leaves out what v1.Cluster.Changes says, and
-// adds the loads of some VMs.
-func (o *Collector) Since(c v1.Cluster, since string, loads []string) v1.Cluster {
+// adds what is wanted.
+func (o *Collector) Since(c v1.Cluster, since string, w Wanted) v1.Cluster {
 	found := o.rows.compare(c.VMs, since)
 	c.Revision = found.Revision
 	if !found.Known {
@@ -41,7 +47,7 @@ func (o *Collector) Since(c v1.Cluster, since string, loads []string) v1.Cluster
 	slices.Sort(found.Gone)
 	c.Changes = &v1.ClusterChanges{Gone: found.Gone, Loads: map[string]v1.Load{}}
 	wanted := map[string]bool{}
-	for _, key := range loads {
+	for _, key := range w.Loads {
 		wanted[key] = true
 	}
 	changed := []v1.ClusterVM{}
@@ -53,7 +59,10 @@ func (o *Collector) Since(c v1.Cluster, since string, loads []string) v1.Cluster
 			c.Changes.Loads[key] = v.Load
 		}
 	}
-	c.VMs, c.Links, c.Processor = changed, []v1.Link{}, nil
+	c.VMs, c.Processor = changed, nil
+	if !w.Links {
+		c.Links = []v1.Link{}
+	}
 	c.Members = slices.Clone(c.Members)
 	for i := range c.Members {
 		m := &c.Members[i]

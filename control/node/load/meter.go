@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -183,6 +184,22 @@ func (m *Meter) Latest() v1.Loads {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.loads
+}
+
+// LatestOf is the newest sample with only some of its VMs, or with all if none is named.
+func (m *Meter) LatestOf(names []string) v1.Loads {
+	all := m.Latest()
+	some := all
+	some.VMs, some.Partial = map[string]v1.Load{}, len(names) > 0
+	if !some.Partial {
+		maps.Copy(some.VMs, all.VMs)
+	}
+	for _, name := range names {
+		if l, isOn := all.VMs[name]; isOn {
+			some.VMs[name] = l
+		}
+	}
+	return some
 }
 
 // Of is a VM's newest sample, with its dynamic memory of this moment: placement needs that as soon
