@@ -302,7 +302,7 @@ func shows(p *browser.Page, c v1.Cluster) {
 		window.interval ??= window.setInterval.bind(window)
 		window.setInterval = (f, ms) => window.interval(f, window.cluster.members.length <= 3 ? ms / 10 : ms)
 		window.cluster = ` + string(text) + `
-		window.fetch = (path, ...rest) => String(path).endsWith("/cluster") ? Promise.resolve(new Response(JSON.stringify(window.cluster))) : window.original(path, ...rest)
+		window.fetch = (path, ...rest) => String(path).split("?")[0].endsWith("/cluster") ? Promise.resolve(new Response(JSON.stringify(window.cluster))) : window.original(path, ...rest)
 		location.hash = "#/vms"
 	})()`)
 	p.Wait(`document.querySelector("h1").textContent === "VMs"`)

@@ -82,6 +82,7 @@ var notInTheClient = map[string]string{
 	"get-health":               "get-node has it; this is for the role monitor",
 	"get-metrics":              "it is for Prometheus",
 	"get-history":              "it is for the page's plots; ringoctl top follows the events",
+	"get-loads":                "it is for the page; ringoctl top follows the events",
 	"get-obstacles":            "move-vm with check does the same",
 	"list-luns":                "get-pool has them",
 	"list-vm-changes":          "only nodes call it",

@@ -32,7 +32,7 @@ var (
 	siteViews     = flag.String("views", "cluster,storage,backups,snapshots", "the views that are measured after the list")
 )
 
-// idleTime is a multiple of the intervals of the list's polls.
+// idleTime is how long the open list is watched.
 const idleTime = 20 * time.Second
 
 // TestSite measures the page at a large site, in real time. The nodes are whole, and their VMs run on the fake hypervisor.
@@ -48,8 +48,10 @@ func TestSite(t *testing.T) {
 	m := openMetered(t, first)
 	vms := *siteNodes * *sitePerNode
 
-	m.measureOpening("list", "vms", 5, fmt.Sprintf(`document.querySelector(".vms tbody tr") &&
-		document.querySelector("main .sum").textContent === "%d of %[1]d running"`, vms))
+	listed := fmt.Sprintf(`document.querySelector(".vms tbody tr") &&
+		document.querySelector("main .sum").textContent === "%d of %[1]d running"`, vms)
+	m.measureOpening("list-first", "vms", 1, listed) // the node does not have the lists of the others yet
+	m.measureOpening("list", "vms", 5, listed)
 	m.measureIdle("idle", idleTime)
 
 	shown := map[string]string{
@@ -79,7 +81,7 @@ func largeSite(t *testing.T) *servertest.Site {
 				"disks: [{volume: main/app-server-%04[1]d}], nics: [{network: lan}]}\n", k**siteNodes+n, k%10)
 		}
 		s := i.AddMember(fmt.Sprintf("node%02d", n+1), withPage(t))
-		startVMs(t, s.Node)
+		startVMs(t, s.Node, *siteSnapshots)
 		all = append(all, s)
 	}
 	all[0].FormCluster(all[1:]...)
@@ -87,7 +89,7 @@ func largeSite(t *testing.T) *servertest.Site {
 }
 
 // startVMs gives a node's VMs their volumes and snapshots, and starts them.
-func startVMs(t *testing.T, n *node.Node) {
+func startVMs(t *testing.T, n *node.Node, snapshots int) {
 	for _, name := range []string{"demo", "other"} { // of servertest
 		require.NoError(t, n.Editor.Delete(name, store.Any))
 	}
@@ -98,7 +100,7 @@ func startVMs(t *testing.T, n *node.Node) {
 	for _, v := range n.VMs.List() {
 		require.NoError(t, pool.Create(v.Name(), 50<<30))
 		require.NoError(t, v.Start())
-		for day := range *siteSnapshots {
+		for day := range snapshots {
 			name := fmt.Sprintf("daily-2701%02d-0000", day+1)
 			require.NoError(t, n.Snapshots.Take(t.Context(), v.Name(), name, snapshot.Options{DisksOnly: true}))
 		}
@@ -112,6 +114,7 @@ type meteredPage struct {
 	received atomic.Int64 // bytes to the browser, with those of HTTP and TLS
 }
 
+// openMetered logs in behind the back of the page, which asks for nothing until it is loaded again.
 func openMetered(t *testing.T, s *servertest.Site) *meteredPage {
 	m := &meteredPage{t: t}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -126,9 +129,11 @@ func openMetered(t *testing.T, s *servertest.Site) *meteredPage {
 			go m.relay(c, s.Address)
 		}
 	}()
-	relayed := *s
-	relayed.Address = l.Addr().String()
-	m.page = logIn(t, &relayed)
+	m.page = browser.Open(t, "https://"+l.Addr().String())
+	m.page.See("Log in")
+	require.Equal(t, true, m.page.Eval(fmt.Sprintf(`fetch("/v1/login", {
+		method: "POST", headers: {"Content-Type": "application/json"}, body: JSON.stringify({user: "ann", password: %q}),
+	}).then(answer => answer.ok)`, s.Passwords["ann"])))
 	return m
 }
 

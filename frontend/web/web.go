@@ -23,6 +23,8 @@ type file struct {
 	tag    string // ETag
 	data   []byte
 	packed bool // data is compressed
+
+	preloads []string // values of the header Link
 }
 
 var kinds = map[string]string{
@@ -47,10 +49,11 @@ func Handler() (http.Handler, error) {
 		}
 		sum := sha256.Sum256(data)
 		name, packed := strings.CutSuffix(strings.TrimPrefix(name, "static"), ".gz")
-		files[name] = &file{kinds[path.Ext(name)], `"` + hex.EncodeToString(sum[:8]) + `"`, data, packed}
+		files[name] = &file{kind: kinds[path.Ext(name)], tag: `"` + hex.EncodeToString(sum[:8]) + `"`, data: data, packed: packed}
 		return nil
 	})
 	files["/"] = files["/index.html"]
+	files["/"].preloads = chunksOf(files)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f := files[r.URL.Path]
 		if f == nil {
@@ -61,11 +64,25 @@ func Handler() (http.Handler, error) {
 	}), err
 }
 
+// chunksOf announces the modules that main.js imports, so that the browser fetches them together with it. index.html
+// cannot name them, because the bundler puts a hash into their names.
+func chunksOf(files map[string]*file) (links []string) {
+	for name := range files {
+		if strings.HasPrefix(name, "/app/chunk-") {
+			links = append(links, "<."+name+">; rel=modulepreload")
+		}
+	}
+	return links
+}
+
 func (f *file) serve(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Type", f.kind)
 	h.Set("ETag", f.tag)
 	h.Set("Cache-Control", "no-cache") // ask each time: the node may have been updated
+	for _, link := range f.preloads {
+		h.Add("Link", link)
+	}
 	data := f.data
 	if f.packed {
 		h.Set("Vary", "Accept-Encoding")

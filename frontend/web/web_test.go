@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -41,6 +42,17 @@ func TestServe(t *testing.T) {
 	require.Equal(t, 304, get(t, h, "/", "If-None-Match", w.Header().Get("ETag")).Code)
 	require.Equal(t, 404, get(t, h, "/../web.go").Code)
 	require.Equal(t, 404, get(t, h, "/none.js").Code)
+}
+
+func TestTheImportsOfTheFirstModuleAreAnnounced(t *testing.T) {
+	h, err := Handler()
+	require.NoError(t, err)
+	var imported []string
+	for _, m := range regexp.MustCompile(`(?:from|import)"\./([^"]+)"`).FindAllStringSubmatch(get(t, h, "/app/main.js").Body.String(), -1) {
+		imported = append(imported, "<./app/"+m[1]+">; rel=modulepreload")
+	}
+	require.NotEmpty(t, imported)
+	require.ElementsMatch(t, imported, get(t, h, "/").Header().Values("Link"))
 }
 
 func TestPacked(t *testing.T) {

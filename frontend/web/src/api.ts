@@ -126,17 +126,30 @@ export async function api<R extends Route>(route: R, ...[options]: Arguments<R>)
 // latest login says nothing about the current session.
 let logins = 0
 
+// The node answers 304 for a long list that is as the page has it. The browser's own cache would put it on the disk.
+const polledLists: Route[] = [
+	"GET /v1/alerts",
+	"GET /v1/backup-status",
+	"GET /v1/pools/{name}",
+	"GET /v1/snapshots",
+	"GET /v1/volumes",
+]
+const lastAnswers = new Map<string, {tag: string; text: string}>() // by URL
+
 async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {
 	const {body, version} = parts
 	const headers: Record<string, string> = {}
 	if (body)
 		headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
 	if (version) headers["If-Match"] = version === any ? any : `"${version}"`
+	const path = pathOf(route, parts)
+	const last = lastAnswers.get(path)
+	if (last && polledLists.includes(route)) headers["If-None-Match"] = last.tag
 	const isLogin = route.endsWith("/login"),
 		loginsBefore = logins
 	let answer: Response, text: string
 	try {
-		answer = await fetch(pathOf(route, parts), {
+		answer = await fetch(path, {
 			method: route.split(" ")[0],
 			headers,
 			body: body instanceof Blob ? body : JSON.stringify(body),
@@ -150,6 +163,9 @@ async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>>
 	}
 	if (route === "GET /v1/cluster") target.stale = answer.headers.has("Ringo-Stale")
 	parts.onMissing?.(answer.headers.get("Ringo-Missing")?.split(", ") ?? [])
+	if (last && answer.status === 304) return JSON.parse(last.text)
+	const tag = answer.headers.get("ETag")
+	if (answer.ok && tag && polledLists.includes(route)) lastAnswers.set(path, {tag, text})
 	let data = null
 	try {
 		data = text ? JSON.parse(text) : null

@@ -38,6 +38,14 @@ async function logout(): Promise<void> {
 	leave(<LoginPage then={start} />)
 }
 
+// follow opens the stream when something is ready, unless a later start has begun by then.
+async function follow(number: number, ready: unknown): Promise<void> {
+	const [tasks] = await Promise.all([api("GET /v1/tasks"), ready])
+	if (number !== starts) return
+	state.tasks = new Map(tasks.map(t => [t.id, t])) // so that tasks which have already ended are not reported again
+	connect()
+}
+
 // start asks who the user is, and shows the node.
 async function start(): Promise<void> {
 	const number = ++starts
@@ -47,15 +55,18 @@ async function start(): Promise<void> {
 		if (shown && session.user !== state.session?.user) leave(null)
 		state.session = session
 		if (may("view")) {
-			const [tasks] = await Promise.all([api("GET /v1/tasks"), poll()])
+			// At first the stream opens during the poll, so that the first frame has the node's own VMs. Views that are shown
+			// already must not get its events before they know the node.
+			const polled = poll()
+			await Promise.all([polled, follow(number, shown && polled)])
 			if (number !== starts) return
-			state.tasks = new Map(tasks.map(t => [t.id, t])) // so that tasks which have already ended are not reported again
-			connect()
 		}
 		if (shown?.expired) changed("login")
 		showShell(false)
 	} catch (e) {
 		if (number !== starts) return
+		starts++ // so that follow opens no stream any more
+		disconnect()
 		if (!hasStatus(e, 401))
 			leave(
 				<main class="login">

@@ -4,11 +4,16 @@ import {api, type Schema} from "./api"
 export type ClusterVM = Schema["ClusterVM"] & {since: number} // when it was started, by the browser's clock
 export type Cluster = Omit<Schema["Cluster"], "vms"> & {vms: ClusterVM[]}
 
-// What the views that are shown need. Links, CPU features and the loads of other VMs are as of the last whole answer.
+// What the views that are shown need. What none needs is as of the last answer that had it.
 export const needs = {
 	everything: 0, // how many views
-	loads: [] as string[], // the keys of some VMs
+	links: 0, // how many views
+	loads: [] as string[], // the keys of some VMs of other nodes
+	ownLoads: {names: [] as string[], pause: 0, due: 0}, // of some VMs of the shown node; pause is in ms, and due its end
 }
+
+// pollInterval is the ms between the polls of the cluster.
+export const pollInterval = 5000
 
 export const keyOf = (vm: {node?: string; name: string}): string => `${vm.node ?? ""}/${vm.name}`
 
@@ -21,7 +26,8 @@ let askedLast: string | undefined // the node that has answered last
 export async function fetchCluster(node: string, last: Cluster | null): Promise<Cluster> {
 	// A node of release 0.4 refuses since, and its answers have no revision.
 	const since = !needs.everything && askedLast === node && last?.revision
-	const query = since ? {since, loads: needs.loads.join().slice(0, maxLoads)} : {}
+	const links = needs.links > 0 || undefined
+	const query = since ? {since, loads: needs.loads.join().slice(0, maxLoads), links} : {}
 	const answer = await api("GET /v1/cluster", {node, query}).catch(e => {
 		askedLast = undefined // it may have gone back to an earlier release
 		throw e
@@ -42,10 +48,19 @@ export async function fetchCluster(node: string, last: Cluster | null): Promise<
 	return {
 		...answer,
 		vms: vms.length ? [...kept, ...vms].sort(order) : kept,
-		links: last.links,
+		links: links ? answer.links : last.links,
 		processor: last.processor,
 		members: answer.members.map(m => ({...m, processor: last.members.find(o => o.name === m.name)?.processor})),
 	}
+}
+
+// fetchOwnLoads completes a load event that has no VMs, as far as the views need it.
+export async function fetchOwnLoads(event: Schema["Loads"]): Promise<Schema["Loads"]> {
+	const own = needs.ownLoads
+	const isAll = needs.everything > 0 || own.names.join().length > maxLoads
+	if ((!isAll && !own.names.length) || performance.now() < own.due) return event
+	own.due = performance.now() + own.pause
+	return api("GET /v1/loads", {query: isAll ? {} : {vms: own.names}}).catch(() => event) // the next one comes soon
 }
 
 const compare = (a: string, b: string): number => +(a > b) - +(a < b)

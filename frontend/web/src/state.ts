@@ -1,6 +1,6 @@
 // What the node is doing now. Its event stream keeps this up to date; only the cluster is polled.
 import {api, hasStatus, type Schema, serving, target, url} from "./api"
-import {type Cluster, fetchCluster} from "./overview"
+import {type Cluster, fetchCluster, fetchOwnLoads} from "./overview"
 
 export type VM = Schema["VM"] & {since: number} // when it was started, by the browser's clock
 export type Task = Schema["Task"] & {old?: boolean; endSeen?: number}
@@ -52,13 +52,22 @@ export function changed<K extends Kind>(kind: K, data?: Events[K]): void {
 
 export const idleLoad: Schema["Load"] = {cpu: 0, memory: 0, read: 0, written: 0, received: 0, sent: 0}
 
+// mostLoads is the number of running VMs up to which the stream has their loads. Beyond it, only those in sight are fetched.
+const mostLoads = 8
+
+function setLoads(loads: Schema["Loads"]): void {
+	state.loads = loads
+	for (const vm of state.vms.values()) vm.load = loads.vms[vm.name] ?? (loads.partial && isOn(vm) ? vm.load : idleLoad)
+	changed("load", loads)
+}
+
 let stream: EventSource | null = null
 let retry = 0
 
 // connect opens the stream, which reopens by itself when it breaks.
 export function connect(): void {
 	disconnect()
-	const source = new EventSource(url("GET /v1/events", {query: {log: 200}}))
+	const source = new EventSource(url("GET /v1/events", {query: {log: 200, "most-loads": mostLoads}}))
 	stream = source
 	const on = <K extends Kind>(kind: K, f: (data: Events[K]) => void) =>
 		source.addEventListener(kind, e => {
@@ -76,9 +85,15 @@ export function connect(): void {
 		if (task.state !== "running") task.endSeen = Date.now()
 		state.tasks.set(task.id, task)
 	})
-	on("load", loads => {
-		state.loads = loads
-		for (const vm of state.vms.values()) vm.load = loads.vms[vm.name] ?? idleLoad
+	let fetching = false // so that requests to a slow node do not pile up
+	source.addEventListener("load", async e => {
+		const event: Schema["Loads"] = JSON.parse(e.data)
+		if (!event.partial || document.hidden) return setLoads(event)
+		if (fetching) return
+		fetching = true
+		const loads = await fetchOwnLoads(event)
+		fetching = false
+		if (stream === source) setLoads(loads)
 	})
 	on("log", entry => {
 		// A node numbers its entries anew at each boot.

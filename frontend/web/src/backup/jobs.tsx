@@ -8,7 +8,7 @@ import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import type {Loaded} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Await, Buttons, Hint, Section, Table} from "../ui/parts"
+import {Admin, Await, Buttons, Hint, LongTable, Section, Table} from "../ui/parts"
 import {allVMs} from "../vm/inventory"
 import type {Target} from "./targets"
 
@@ -215,10 +215,11 @@ export const verified = (time?: string, percent?: number): string =>
 const stateNames: Record<string, string> = {none: "not due yet", uncovered: "no job takes it"}
 
 export const StatusTable = ({all, none, changed}: {all: Status[]; none: string; changed(): void}) => (
-	<Table
+	<LongTable
 		head={["VM", "Job", "Last backup", "Verified", "Next", "State", ""]}
 		none={none}
-		rows={all.map(s => [
+		all={all}
+		row={s => [
 			s.vm === settings ? "Host configuration" : <a href={to("vms", s.vm, "backups")}>{s.vm}</a>,
 			s.job,
 			s.made ? (
@@ -269,6 +270,6 @@ export const StatusTable = ({all, none, changed}: {all: Status[]; none: string; 
 					Back up now
 				</Admin>
 			),
-		])}
+		]}
 	/>
 )

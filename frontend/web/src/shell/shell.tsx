@@ -14,6 +14,7 @@ import {installShown} from "../node/install"
 import {LogView} from "../node/log"
 import {NetworkView} from "../node/network"
 import {HealthView, NodeView} from "../node/view"
+import {pollInterval} from "../overview"
 import {ReplicasView} from "../replica/view"
 import {may, poll, seesNode, state} from "../state"
 import {StorageView} from "../storage/view"
@@ -69,7 +70,7 @@ export function Shell({logout}: {logout(): void}) {
 	useEvents("visit")
 	useInterval(() => {
 		if (state.connected || state.lost) poll().catch(() => {})
-	}, 5000) // a lost connection has its own message
+	}, pollInterval) // a lost connection has its own message
 	useLayoutEffect(() => {
 		const follow = () => {
 			closeDialogs()

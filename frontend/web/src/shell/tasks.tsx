@@ -66,6 +66,7 @@ export function Tray() {
 			}),
 		[],
 	)
+	useLayoutEffect(() => void setTimeout(() => changed("tray"), shownAfterEnd), []) // for tasks that ended while the page started
 	const all = [...state.tasks.values()].sort((a, b) => byTime(a.started, b.started))
 	const running = all.filter(t => t.state === "running"),
 		ended = all.filter(t => t.state !== "running" && inTray(t))

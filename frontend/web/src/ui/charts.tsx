@@ -2,7 +2,7 @@
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {api, hasStatus, type Schema} from "../api"
 import {count, percent, rate, size} from "../format"
-import {idleLoad, listen, state} from "../state"
+import {idleLoad, isOn, listen, state} from "../state"
 import {useLoad} from "./hooks"
 import {Plot, type Series} from "./plot"
 
@@ -99,8 +99,10 @@ export function Charts({
 			() => {},
 		) // the plots then begin now
 		return listen((kind, loads) => {
-			if (kind === "load")
-				setSamples(last => extend(last, Date.parse(loads.time) / 1000, (vm ? loads.vms[vm] : loads.node) ?? idleLoad))
+			if (kind !== "load") return
+			const load = vm ? loads.vms[vm] : loads.node
+			const isUnknown = !load && loads.partial && !!vm && isOn(state.vms.get(vm) ?? {state: ""})
+			if (!isUnknown) setSamples(last => extend(last, Date.parse(loads.time) / 1000, load ?? idleLoad))
 		})
 	}, [])
 	const of = (name: Figure, colour = "one", look?: Series["look"]): Series => ({

@@ -41,13 +41,13 @@ export function useInterval(f: () => void, every: number): void {
 
 const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
 
-// useWholeCluster makes the polls fetch the links and the loads of all VMs, while wanted is true.
-export function useWholeCluster(wanted = true): void {
+// usePolled makes the polls fetch the links, or everything with the loads of all VMs, while wanted is true.
+export function usePolled(what: "links" | "everything", wanted = true): void {
 	useLayoutEffect(() => {
 		if (!wanted) return
-		needs.everything++
+		needs[what]++
 		refresh()
-		return () => void needs.everything--
+		return () => void needs[what]--
 	}, [wanted])
 }
 
@@ -63,6 +63,16 @@ export function useLoads(keys: string[]): void {
 			needs.loads = []
 		}
 	}, [keys.join()])
+}
+
+// useOwnLoads keeps the loads of some VMs of the shown node current, however many it has. pause is the least ms between two.
+export function useOwnLoads(names: string[], pause = 0): void {
+	useLayoutEffect(() => {
+		needs.ownLoads = {names, pause, due: 0}
+		return () => {
+			needs.ownLoads = {names: [], pause: 0, due: 0}
+		}
+	}, [names.join()])
 }
 
 export interface Loaded<T> {

@@ -1,7 +1,7 @@
 // The parts of views. Preact makes text nodes of all strings, so what users or guests wrote stays text.
 import type {ComponentChildren as Content} from "preact"
-import {useLayoutEffect, useRef} from "preact/hooks"
-import {lookOf, type Marked, stateOf, statusOf} from "../format"
+import {useLayoutEffect, useRef, useState} from "preact/hooks"
+import {count, lookOf, type Marked, stateOf, statusOf} from "../format"
 import {may} from "../state"
 import type {Loaded} from "./hooks"
 import {say} from "./notes"
@@ -102,6 +102,23 @@ export function Table(p: {head: string[]; rows: Content[][]; none?: string}) {
 				</tbody>
 			</table>
 		</div>
+	)
+}
+
+const firstRows = 100
+
+// LongTable has rows for the start of a list, until the user asks for more.
+export function LongTable<T>(p: {head: string[]; all: T[]; row(x: T): Content[]; none?: string}) {
+	const [most, setMost] = useState(firstRows)
+	return (
+		<>
+			<Table head={p.head} none={p.none} rows={p.all.slice(0, most).map(p.row)} />
+			{p.all.length > most && (
+				<Button look="quiet" run={() => setMost(4 * most)}>
+					Show more of the {count(p.all.length)}
+				</Button>
+			)}
+		</>
 	)
 }
 

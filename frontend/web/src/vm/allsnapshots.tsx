@@ -1,9 +1,10 @@
 // The snapshots of all VMs of the cluster, the oldest first.
+import {useState} from "preact/hooks"
 import {api} from "../api"
 import {moment, size, span} from "../format"
 import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Head, Table, Wrong} from "../ui/parts"
+import {Admin, Await, Head, LongTable, Search, Wrong} from "../ui/parts"
 import {byName, VMLink} from "./inventory"
 import {removeSnapshot} from "./snapshots"
 
@@ -25,20 +26,26 @@ async function everywhere() {
 }
 
 export function AllSnapshots() {
+	const [wanted, setWanted] = useState("")
 	const all = useLoad(everywhere, [useEvents("task", "changed"), state.cluster?.members.length], 30_000)
 	return (
 		<>
-			<Head title="Snapshots" />
+			<Head title="Snapshots">
+				<Search label="VM, snapshot or node" value={wanted} set={setWanted} />
+			</Head>
 			<Await from={all}>
 				{({snapshots, missing}) => (
 					<>
 						<Wrong>
 							{missing.length > 0 && `The snapshots on ${missing.sort(byName).join(", ")} are missing: no answer.`}
 						</Wrong>
-						<Table
+						<LongTable
 							head={["VM", "Name", "Description", "Age", "Used", "Disk data", "Expires", "Node", ""]}
-							none="No snapshots"
-							rows={snapshots.map(s => [
+							none={snapshots.length ? "No snapshot matches." : "No snapshots"}
+							all={snapshots.filter(s =>
+								`${s.vm} ${s.name} ${s.node}`.toLowerCase().includes(wanted.trim().toLowerCase()),
+							)}
+							row={s => [
 								<VMLink vm={{name: s.vm!, node: s.node, state: ""}} tab="snapshots" />,
 								s.name,
 								<span class="long">{s.backup ? "The base of the next incremental backup or sync." : s.notes}</span>,
@@ -53,7 +60,7 @@ export function AllSnapshots() {
 								>
 									Delete
 								</Admin>,
-							])}
+							]}
 						/>
 					</>
 				)}

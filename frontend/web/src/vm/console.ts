@@ -1,6 +1,4 @@
 // A VM's serial console, in xterm.js.
-import {FitAddon} from "/xterm/addon-fit.mjs"
-import {Terminal} from "/xterm/xterm.mjs"
 import {type Schema, url} from "../api"
 import {button, fill, h, releasesKeyboard, text} from "../dom"
 import {statusOf} from "../format"
@@ -11,7 +9,10 @@ import type {Widget} from "../ui/parts"
 const quiet = 1000 // ms to wait before the line is tried again, then twice as long, up to
 const most = 15000
 
-export function terminal(name: string): Widget {
+// loadXterm is not part of the page's start, which would wait for it.
+export const loadXterm = () => Promise.all([import("/xterm/xterm.mjs"), import("/xterm/addon-fit.mjs")])
+
+export function terminal(name: string, [{Terminal}, {FitAddon}]: Awaited<ReturnType<typeof loadXterm>>): Widget {
 	const place = h("div", {class: "screen"})
 	const line = h("p", {class: "hint", role: "status"})
 	const term = new Terminal({

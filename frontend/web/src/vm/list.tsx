@@ -1,8 +1,9 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
 import {percent, rate, size, span, stateOf, to} from "../format"
+import {pollInterval} from "../overview"
 import {isOn, may, state} from "../state"
-import {useEvents, useLoads, useWholeCluster, useWindow} from "../ui/hooks"
+import {useEvents, useLoads, useOwnLoads, usePolled, useWindow} from "../ui/hooks"
 import {Admin, Buttons, type Content, Head, Search, Status, Tags} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
@@ -82,8 +83,12 @@ export function VMList() {
 	})
 	const selected = found.filter(vm => chosen.has(choice(vm)))
 	const {rows, padding, onScroll} = useWindow(found, rowHeight)
-	useWholeCluster(!!column.isLoad)
+	usePolled("everything", !!column.isLoad)
 	useLoads(rows.filter(vm => isOn(vm) && vm.node !== state.node?.name).map(vm => vm.id))
+	useOwnLoads(
+		rows.filter(vm => isOn(vm) && vm.node === state.node?.name).map(vm => vm.name),
+		pollInterval,
+	) // as the other rows
 	const shown = columns.filter(c => c.name !== "Node" || state.cluster)
 	const toggle = (vm: Listed) => setChosen(new Set(chosen.delete(choice(vm)) ? chosen : chosen.add(choice(vm))))
 	return (

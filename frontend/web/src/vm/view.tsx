@@ -6,12 +6,12 @@ import {isTemplate, sentence, span, statusOf, to} from "../format"
 import {VMLog} from "../node/log"
 import {VMTasks} from "../shell/tasks"
 import {isOn, latest, may, seesNode, state, visit} from "../state"
-import {useEvents, useLoad} from "../ui/hooks"
+import {useEvents, useLoad, useOwnLoads} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Button, Buttons, Head, Menu, Mount, Owner, Status, Tags, Wrong} from "../ui/parts"
+import {Admin, Await, Button, Buttons, Head, Menu, Mount, Owner, Status, Tags, Wrong} from "../ui/parts"
 import {clone, convert, remove, rename} from "./actions"
 import {backUp} from "./backup"
-import {terminal} from "./console"
+import {loadXterm, terminal} from "./console"
 import {createVM} from "./create"
 import {GuestActions} from "./guest"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
@@ -94,8 +94,13 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 	)
 }
 
+const Console = ({name}: {name: string}) => (
+	<Await from={useLoad(loadXterm)}>{xterm => <Mount look="fills" make={() => terminal(name, xterm)} />}</Await>
+)
+
 export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 	useEvents("vm", "gone", "load", "polled")
+	useOwnLoads([name])
 	const live = state.vms.get(name)
 	// An HA VM that is on no node has no events.
 	const details = useLoad(
@@ -175,7 +180,7 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 			{tab === "screen" ? (
 				<Mount key={tab} look="fills" make={() => new Screen(name, deleted)} />
 			) : tab === "console" ? (
-				<Mount key={tab} look="fills" make={() => terminal(name)} />
+				<Console name={name} />
 			) : tab === "tasks" ? (
 				<VMTasks vm={vm} />
 			) : tab === "log" ? (
