@@ -84,7 +84,7 @@ func (s *site) measurePages(during func()) {
 	const pages = 5
 	var loaded atomic.Int64
 	for i := range pages {
-		defer s.openPage(s.admins[i%(len(s.admins)-1)], &loaded)() // the last node gets lost
+		defer s.openPage(s.rack.Nodes[i%(len(s.admins)-1)], &loaded)() // the last node gets lost
 	}
 	time.Sleep(2 * pagePoll)
 	loaded.Store(0)

@@ -2,9 +2,14 @@ package sitebench
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"runtime"
 	"slices"
@@ -141,31 +146,81 @@ func (s *site) stateBytes() int {
 	return n
 }
 
-// pagePoll is how often the page asks for the node and the cluster.
-const pagePoll = 5 * time.Second
+// How often the page asks for the node and the cluster, for the loads of the node's own VMs, and for the alerts.
+const (
+	pagePoll   = 5 * time.Second
+	loadsPoll  = 6 * time.Second // at every third load event
+	alertsPoll = 10 * time.Second
+)
 
-// openPage makes the requests of an open list of VMs, and counts the bytes of their answers.
-func (s *site) openPage(c *client.Client, loaded *atomic.Int64) (closePage func()) {
+// countedConn counts the bytes that are read.
+type countedConn struct {
+	net.Conn
+	count *atomic.Int64
+}
+
+// Read implements net.Conn.
+func (c countedConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.count.Add(int64(n))
+	return n, err
+}
+
+// browser keeps its session's cookie, and accepts compressed answers.
+type browser struct{ *http.Client }
+
+// RoundTrip implements http.RoundTripper.
+func (b browser) RoundTrip(r *http.Request) (*http.Response, error) { return b.Do(r) }
+
+// newBrowser returns one that reaches a node, and counts all bytes from there.
+func (s *site) newBrowser(node *servertest.Site, loaded *atomic.Int64) browser {
+	own, err := s.Keys.Node(node.Name)
+	require.NoError(s.t, err)
+	roots := x509.NewCertPool()
+	roots.AddCert(own.Authority)
+	jar, err := cookiejar.New(nil)
+	require.NoError(s.t, err)
+	dial := func(ctx context.Context, network, _ string) (net.Conn, error) {
+		c, err := s.Network.Dial(ctx, network, node.Address)
+		return countedConn{c, loaded}, err
+	}
+	return browser{&http.Client{Jar: jar, Transport: &http.Transport{DialContext: dial, TLSClientConfig: &tls.Config{RootCAs: roots}}}}
+}
+
+// openPage makes the requests of an open list of VMs, and counts the bytes of their answers, with those of HTTP and TLS.
+// Unlike the page, it gets the alerts also when they have not changed.
+func (s *site) openPage(node *servertest.Site, loaded *atomic.Int64) (closePage func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
+	b := s.newBrowser(node, loaded)
+	c := client.Over(b, node.Name)
+	require.NoError(s.t, c.Do(ctx, http.MethodPost, "/v1/login", "", v1.Login{User: "ann", Password: s.Passwords["ann"]}, nil))
+	events, err := b.Get("https://" + node.Name + "/v1/events?log=200&most-loads=8")
+	require.NoError(s.t, err)
 	var open sync.WaitGroup
-	open.Go(func() {
-		_ = c.Events(ctx, 200, func(e client.Event) error { // it ends with ctx
-			loaded.Add(int64(len(e.Data)))
-			return nil
+	open.Go(func() { _, _ = io.Copy(io.Discard, events.Body) }) // it ends with the page
+	every := func(interval time.Duration, poll func()) {
+		open.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(interval) {
+				poll()
+			}
 		})
+	}
+	var query string
+	every(pagePoll, func() {
+		_, query = s.pollCluster(c, query)
+		s.get(c, "/v1/node")
 	})
-	open.Go(func() {
-		var query string
-		for ctx.Err() == nil {
-			var size int
-			size, query = s.pollCluster(c, query)
-			loaded.Add(int64(size + s.get(c, "/v1/node")))
-			time.Sleep(pagePoll)
-		}
+	own := slices.DeleteFunc(slices.Clone(s.vms[:min(rowsInSight, len(s.vms))]), func(name string) bool {
+		_, err := node.Node.VMs.Find(name)
+		return err != nil
 	})
+	every(loadsPoll, func() { s.get(c, "/v1/loads?vms="+strings.Join(own, ",")) })
+	every(alertsPoll, func() { s.get(c, "/v1/alerts") })
 	return func() {
 		cancel()
+		_ = events.Body.Close()
 		open.Wait()
+		b.CloseIdleConnections()
 	}
 }
 
