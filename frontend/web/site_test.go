@@ -28,7 +28,7 @@ var (
 	measureSite   = flag.Bool("site", false, "run the benchmark")
 	siteNodes     = flag.Int("nodes", 16, "the site's nodes")
 	sitePerNode   = flag.Int("vms", 125, "the VMs of each node")
-	siteSnapshots = flag.Int("snapshots", 1, "the snapshots of each VM")
+	siteSnapshots = flag.Int("snapshots", 10, "the snapshots of each VM")
 	siteViews     = flag.String("views", "cluster,storage,backups,snapshots", "the views that are measured after the list")
 )
 
