@@ -58,6 +58,7 @@ func TestSite(t *testing.T) {
 		p.profile("copying", func() { s.copyRecords(mostVMs) })
 		row("state-most", "MiB", s.stateBytes(), 1<<20)
 		p.profile("idle-most", func() { row("idle-cpu-most", "%", 100*s.idleMinute().cpu, idle) })
+		s.powerOff() // an orderly shutdown of all nodes takes minutes of CPU time
 	})
 }
 

@@ -49,11 +49,29 @@ func costOf(f func()) (c cost) {
 func (s *site) idleMinute() cost { return costOf(func() { time.Sleep(time.Minute) }) }
 
 // request returns the cost of a GET, the least of three. The pauses outlast the nodes' caches of answers.
+// The client reads the answer, but does not parse it.
 func (s *site) request(path string) cost {
+	node := s.rack.Nodes[0]
+	token, err := s.admins[0].Node().NewToken(s.t.Context(), v1.NewToken{})
+	require.NoError(s.t, err)
+	c := s.newBrowser(node, new(atomic.Int64))
+	defer c.CloseIdleConnections()
+	q, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "https://"+node.Name+path, nil)
+	require.NoError(s.t, err)
+	q.Header.Set("Authorization", "Bearer "+token.Token)
+	fetch := func() {
+		answer, err := c.Do(q)
+		require.NoError(s.t, err)
+		defer answer.Body.Close()
+		require.Equal(s.t, http.StatusOK, answer.StatusCode)
+		require.Empty(s.t, answer.Header.Get(v1.MissingHeader), "nodes that %s lacks", path)
+		_, err = io.Copy(io.Discard, answer.Body)
+		require.NoError(s.t, err)
+	}
 	var all []cost
 	for range 3 {
 		time.Sleep(2 * time.Second)
-		all = append(all, costOf(func() { s.get(s.admins[0], path) }))
+		all = append(all, costOf(fetch))
 	}
 	return slices.MinFunc(all, func(a, b cost) int { return int(a.cpu - b.cpu) })
 }
@@ -109,9 +127,13 @@ func (s *site) loseNode() time.Duration {
 	return took
 }
 
+func (s *site) powerOff() {
+	s.onEachNode(func(node int, _ *client.Client) { s.rack.Nodes[node].Fail() })
+}
+
 // cutPower returns the simulated time from the return of the power until all VMs run.
 func (s *site) cutPower() time.Duration {
-	s.onEachNode(func(node int, _ *client.Client) { s.rack.Nodes[node].Fail() })
+	s.powerOff()
 	time.Sleep(time.Minute)
 	return simulated(func() {
 		s.onEachNode(func(node int, _ *client.Client) { s.rack.Nodes[node].Boot(nil) })
