@@ -65,7 +65,7 @@ type Engine struct {
 // New starts no goroutine.
 func New(c Config) *Engine {
 	return &Engine{
-		cfg: c, store: newStore(c.Tables.Table("alert")), Silences: Silences{c.Tables.Table("silence"), c.FindVM},
+		cfg: c, store: newStore(c.Tables.Table("alert").Reserved()), Silences: Silences{c.Tables.Table("silence"), c.FindVM},
 		own: newTracker(), duties: map[string]time.Time{}, outlets: map[string]*outlet{},
 	}
 }

@@ -95,6 +95,20 @@ func TestChangeOfLeader(t *testing.T) {
 	})
 }
 
+func TestEveryNodeListsAlertsWhileSecretsFillTheTables(t *testing.T) {
+	inBed(t, three, func(b *bed) {
+		secrets := b.nodes["a"].tables.Table("secret")
+		for i, size := 0, 16_000; size > 0; i++ {
+			if _, err := secrets.Set(b.Context(), fmt.Sprint(i), make([]byte, size)); err != nil {
+				size /= 2
+			}
+		}
+		b.report("a", mirror)
+		b.expect(2*time.Minute, "raised mirror-degraded pool tank")
+		require.Len(b, b.nodes["b"].engine.List().Open, 1)
+	})
+}
+
 func TestAlertOfLostNodeFollowsTheFailover(t *testing.T) {
 	failover := []Failover{{FailedOverVM: v1.FailedOverVM{Name: "web", From: "c", To: "b"}, Epoch: 1}}
 	text := func(b *bed) string {

@@ -116,6 +116,9 @@ func (t *Tables) checkRoom(e, old *Entry, how manner) error {
 			return deletionsFullError{d.error()}
 		}
 		b = t.budget(e.kind())
+		if t.reserved[e.Table] {
+			b.limit += b.limit / 4
+		}
 	}
 	if growth > 0 && b.used+growth > b.limit {
 		return b.error()

@@ -24,6 +24,13 @@ func (t Table) Fleeting() Table {
 	return t
 }
 
+// Reserved lets Set exceed the room of the definitions by a quarter, and returns the table. It is for a table of
+// bounded size that must work while users have filled that room.
+func (t Table) Reserved() Table {
+	t.tables.locked(func() { t.tables.reserved[t.name] = true })
+	return t
+}
+
 // Get returns a value.
 func (t Table) Get(name string) (value []byte, ok bool) {
 	t.tables.mu.Lock()

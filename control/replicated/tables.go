@@ -55,6 +55,7 @@ type Tables struct {
 	unsaved  map[key]*Entry  // what the next save appends
 	packed   uint64          // the sequence up to which all entries may be in the stored text
 	fleeting map[string]bool // the tables of Table.Fleeting
+	reserved map[string]bool // the tables of Table.Reserved
 	due      uint64          // the sequence that must be stored
 	saved    uint64          // the sequence that is known to be stored
 
@@ -74,7 +75,7 @@ func Open(c Config, text []byte) (*Tables, error) {
 	t := &Tables{
 		cfg: c, turn: make(chan struct{}, 1), values: map[string]map[string]*Entry{}, deletions: map[key]*Entry{},
 		followers: map[string][]*Follower{}, unsaved: map[key]*Entry{}, own: map[key]*Entry{}, failing: map[string]bool{},
-		agreed: map[string]uint64{}, fleeting: map[string]bool{},
+		agreed: map[string]uint64{}, fleeting: map[string]bool{}, reserved: map[string]bool{},
 	}
 	t.peers = Peers{Members: c.Members, Version: t.version, Exchange: t.exchange, Refusal: refusal}
 	t.classic = t.levelIsClassic()
