@@ -86,7 +86,8 @@ func (b *Bundle) With(config []byte) (*Bundle, error) { return valid(b.with(conf
 
 func (b *Bundle) with(config []byte) (*Bundle, Problems) {
 	if len(config) > MaxConfigSize {
-		return &Bundle{}, Problems{{Err: ErrTooMuch, Msg: fmt.Sprintf("it has %d bytes, at most %d are allowed", len(config), MaxConfigSize)}}
+		const text = "ringo.yaml has %d bytes with all its VMs, at most %d are allowed; delete VMs, shorten their user data, or move some to another node"
+		return &Bundle{}, Problems{{Err: ErrTooMuch, Msg: fmt.Sprintf(text, len(config), MaxConfigSize)}}
 	}
 	return b.files.bundle(config)
 }
