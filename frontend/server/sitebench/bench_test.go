@@ -115,8 +115,15 @@ func (s *site) measureChanges() {
 
 func TestDefining(t *testing.T) {
 	needBenchmark(t)
+	p := startProfiler(t)
 	onSite(t, 3, func(s *site) {
-		few := s.define(100)
-		row("define-1000-against-100", "times", s.define(1000), few)
+		const rounds = 10 // so that both sizes take about as long, and see as many collections
+		var few, many time.Duration
+		for round := range rounds {
+			p.profile(fmt.Sprint("defining-100-", round), func() { few += s.define(100) })
+			s.undefine(100)
+		}
+		p.profile("defining-1000", func() { many = s.define(1000) })
+		row("define-1000-against-100", "times", many, few/rounds)
 	})
 }

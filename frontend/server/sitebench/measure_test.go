@@ -270,17 +270,19 @@ func (s *site) pollCluster(c *client.Client, query string) (size int, next strin
 	return len(text), values.Encode()
 }
 
-// define returns the CPU time of defining VMs without HA on the first node, one after the other. It deletes them again.
+// define returns the CPU time of defining VMs without HA on the first node, one after the other.
 func (s *site) define(count int) time.Duration {
-	c, ctx := s.admins[0], s.t.Context()
-	took := costOf(func() {
+	return costOf(func() {
 		for i := range count {
-			_, err := c.VMs().Create(ctx, definitionOf(fmt.Sprint("defined-", i)))
+			_, err := s.admins[0].VMs().Create(s.t.Context(), definitionOf(fmt.Sprint("defined-", i)))
 			require.NoError(s.t, err)
 		}
-	})
+	}).cpu
+}
+
+// undefine deletes the VMs of define.
+func (s *site) undefine(count int) {
 	for i := range count {
-		require.NoError(s.t, c.VMs().Delete(ctx, fmt.Sprint("defined-", i), client.Any))
+		require.NoError(s.t, s.admins[0].VMs().Delete(s.t.Context(), fmt.Sprint("defined-", i), client.Any))
 	}
-	return took.cpu
 }
