@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"ringo/cluster/agent"
+	"ringo/internal/vmid"
 	"ringo/node/vm"
 )
 
@@ -15,23 +16,44 @@ type twinWatch struct {
 }
 
 func (w *twinWatch) review(ctx context.Context, s *session) {
-	local := s.m.c.Node.VMs.Local()
 	now := map[*vm.VM]bool{}
 	leased, _ := agent.Read(s.agent, func(v agent.View) bool { return v.Leased })
 	if !leased { // a lease is granted only to a node that has caught up
 		w.behind = true
 		return
 	}
-	for _, own := range local {
+	suspects := s.possibleTwins()
+	for _, own := range suspects {
 		now[own] = own.IsTwin()
 	}
 	if s.joining.Swap(false) { // it was no member before, so its twins are mere namesakes
 		w.known = now
 	}
-	for _, v := range local {
+	for _, v := range suspects {
 		if w.behind && now[v] && !w.known[v] && v.PauseTwin(ctx) != nil {
 			return
 		}
 	}
 	w.behind, w.known = false, now
+}
+
+// possibleTwins returns the local VMs that are taken, or have the name or the ID of an HA VM. It reads the state once,
+// where VM.IsTwin would read it three times for each VM.
+func (s *session) possibleTwins() []*vm.VM {
+	local := s.m.c.Node.VMs.Local()
+	refs := make([]vmid.Ref, len(local))
+	for i, v := range local {
+		refs[i] = v.Ref()
+	}
+	suspects, _ := agent.Read(s.agent, func(view agent.View) (suspects []*vm.VM) {
+		inventory := view.Inventories[s.m.Self()]
+		for i, ref := range refs {
+			taken := inventory[ref.ID] != nil && inventory[ref.ID].Taken.By != ""
+			if taken || view.Named(ref.Name) != nil || view.Named(ref.ID.Selector()) != nil {
+				suspects = append(suspects, local[i])
+			}
+		}
+		return suspects
+	})
+	return suspects
 }

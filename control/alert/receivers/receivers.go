@@ -96,9 +96,7 @@ func (a *Manager) describeCluster() *alert.Cluster {
 		c = new(alert.Cluster)
 	}
 	for i := range c.Members {
-		for _, v := range a.Locator.Recorded(c.Members[i].Name) {
-			c.Members[i].LocalVMs = append(c.Members[i].LocalVMs, v.Name)
-		}
+		c.Members[i].LocalVMs = a.Locator.RecordedNames(c.Members[i].Name)
 	}
 	healthy := m.Healthy()
 	if errors.Is(err, member.ErrNoCluster) && healthy {

@@ -68,6 +68,20 @@ func (l *Locator) record() error {
 // Recorded returns the non-HA VMs of a member that does not answer. Their state is unknown.
 func (l *Locator) Recorded(node string) []v1.VM { return l.recorded(node, l.Cluster.Inventories()) }
 
+// RecordedNames returns the names of the VMs of Recorded.
+func (l *Locator) RecordedNames(node string) (names []string) {
+	inventory, reported := l.Cluster.Inventories()[node]
+	for _, v := range inventory {
+		names = append(names, v.Name)
+	}
+	if !reported {
+		for _, v := range l.recorded(node, nil) {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
 func (l *Locator) recorded(node string, inventories map[string][]*state.LocalVM) (all []v1.VM) {
 	if inventory, reported := inventories[node]; reported {
 		for _, v := range inventory {

@@ -125,5 +125,8 @@ func TestDefining(t *testing.T) {
 		}
 		p.profile("defining-1000", func() { many = s.define(1000) })
 		row("define-1000-against-100", "times", many, few/rounds)
+		rowInMillis("define-cpu", many/1000)
+		time.Sleep(2 * time.Minute)
+		p.profile("idle-1000", func() { rowInMillis("idle-cpu-1000", s.idleMinute().cpu) })
 	})
 }
