@@ -15,6 +15,7 @@ import (
 type encoder struct {
 	out          []byte
 	bundle, node literal
+	ids          idLines
 }
 
 // encoders is a sync.Pool so that an idle node frees the encoders' buffers.
@@ -29,11 +30,11 @@ func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
 // library, which is slow for them: each change of a VM, and each TPM command that changes NV memory, rewrites
 // the record. The result is valid until the next call.
 func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) {
-	const line = 80 // of nvram, without the base64
+	const line = 80 // of ids, or of nvram without the base64
 	texts := len(bundle) + len(node)
-	size := int(r.NVRAM.size()) + line*len(r.NVRAM) + texts + texts/4 + len(tables) + 4096
+	size := int(r.NVRAM.size()) + line*(len(r.NVRAM)+len(r.IDs)) + texts + texts/4 + len(tables) + 4096
 	step := 1 << bits.Len(uint(size/16))
-	out := slices.Grow(e.out[:0], size+step)
+	out := slices.Grow(e.out[:0], size+2*step)
 	if r.PoolSecrets != "" {
 		out = append(strconv.AppendQuote(append(out, "pool-secrets: "...), r.PoolSecrets), '\n')
 		r.PoolSecrets = ""
@@ -47,14 +48,7 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 		out = append(append(append(out, `: "`...), r.NVRAM[vm]...), "\"\n"...)
 	}
 	r.NVRAM = nil
-	if len(r.IDs) > 0 {
-		out = append(out, "ids:\n"...)
-	}
-	for _, vm := range slices.Sorted(maps.Keys(r.IDs)) {
-		out = appendQuoted(append(out, "  "...), vm)
-		out = appendQuoted(append(out, ": "...), string(r.IDs[vm]))
-		out = append(out, '\n')
-	}
+	out = e.ids.appendTo(out, r.IDs, step)
 	r.IDs = nil
 	out, r.Bundle = e.bundle.appendTo(out, "bundle", bundle)
 	out, r.Node = e.node.appendTo(out, "node", node)
@@ -81,6 +75,11 @@ func appendTables(out, tables []byte, step int) []byte {
 		return out
 	}
 	out = append(append(append(out, `tables: "`...), tables...), '"')
-	out = append(out, bytes.Repeat([]byte(" "), step-len(tables)%step)...)
+	return endPaddedLine(out, len(tables), step)
+}
+
+// endPaddedLine ends a line with as many spaces as round a length up to a multiple of step.
+func endPaddedLine(out []byte, length, step int) []byte {
+	out = append(out, bytes.Repeat([]byte(" "), step-length%step)...)
 	return append(out, '\n')
 }
