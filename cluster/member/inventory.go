@@ -38,9 +38,26 @@ type reporter struct {
 	mu    oplock.Mutex // one report or takeover at a time; guards the fields below
 	since time.Time    // when the node could first report
 	sums  map[*vm.VM]reportedVM
+	// settled has the VMs as they were at the last report that left nothing out; nil if there is none.
+	settled []definedVM
 	// alone has the taken VMs of which the cluster has no other copy, and since when.
 	alone map[vmid.ID]time.Time
 }
+
+// definedVM is a VM with its definitions at one time. A definition is replaced when it changes.
+type definedVM struct {
+	vm          *vm.VM
+	now, latest *bundle.VM
+}
+
+// scope says which VMs a report compares.
+type scope int
+
+const (
+	allVMs scope = iota
+	// redefinedVMs is for a request that waits. The next review finds all other differences.
+	redefinedVMs
+)
 
 // reportedVM is the checksum of a VM's entry, with what that was computed from.
 type reportedVM struct {
@@ -74,7 +91,7 @@ func (s *session) keepInventory(ctx context.Context) {
 			return
 		}
 		s.reporter.mu.Lock()
-		_ = s.report(ctx) // the next review tries again
+		_ = s.report(ctx, allVMs) // the next review tries again
 		compared := len(s.reporter.sums)
 		s.reporter.mu.Unlock()
 		wait.Sleep(ctx, time.Duration(compared)*pausePerVM)
@@ -95,7 +112,7 @@ func (m *Member) AwaitReport(ctx context.Context) {
 		defer close(done)
 		s.reporter.mu.Lock()
 		defer s.reporter.mu.Unlock()
-		_ = s.report(ctx) // keepInventory tries again
+		_ = s.report(ctx, redefinedVMs) // keepInventory tries again
 	}()
 	if leased, _ := agent.Read(s.agent, s.mayReport); leased {
 		select {
@@ -135,7 +152,7 @@ func (s *session) ownInventory() (ownInventory, bool) {
 }
 
 // report proposes the differences between the node's VMs and its inventory. The caller holds the reporter's lock.
-func (s *session) report(ctx context.Context) error {
+func (s *session) report(ctx context.Context, which scope) error {
 	store := s.m.c.Node.Config.Store()
 	if !store.HasIDs() || !store.IsUsable() { // then it has only the VMs of its bundle
 		return nil
@@ -148,32 +165,61 @@ func (s *session) report(ctx context.Context) error {
 		s.reporter.since = cmp.Or(s.reporter.since, time.Now())
 		s.takeBackForgotten(known)
 		reclaimed := s.settleTaken(known)
-		r, whole := s.nextReport(known)
+		local, settled := s.definedVMs(), s.reporter.settled
+		s.reporter.settled = nil
+		if which == allVMs || known.vms == nil || len(known.forgotten) > 0 || !extends(local, settled) {
+			settled = nil
+		}
+		r, whole := s.nextReport(known, local, settled)
 		r.Reclaim = reclaimed
 		if known.vms != nil && len(r.Put)+len(r.Drop)+len(r.Reclaim) == 0 {
+			s.reporter.settled = local
 			return nil
 		}
 		short, cancel := context.WithTimeout(ctx, amendTimeout)
 		err := s.agent.Propose(short, state.Change{Report: r})
 		cancel()
-		if err != nil || whole && len(reclaimed) == 0 { // a reclaimed VM is compared only in the next round
+		if err != nil {
 			return err
+		}
+		if whole && len(reclaimed) == 0 { // a reclaimed VM is compared only in the next round
+			s.reporter.settled = local
+			return nil
 		}
 	}
 }
 
+func (s *session) definedVMs() []definedVM {
+	local := s.m.c.Node.VMs.Local()
+	all := make([]definedVM, len(local))
+	for i, v := range local {
+		all[i] = definedVM{v, v.Definition(), v.Latest()}
+	}
+	return all
+}
+
+// extends reports whether a list of VMs begins with all VMs of an earlier one.
+func extends(now, before []definedVM) bool {
+	return len(now) >= len(before) && slices.EqualFunc(now[:len(before)], before, func(a, b definedVM) bool { return a.vm == b.vm })
+}
+
 // nextReport returns the differences between the node's VMs and its inventory, up to about maxReport bytes. whole is false if
-// there may be more.
-func (s *session) nextReport(known ownInventory) (r *state.Report, whole bool) {
+// there may be more. Unless settled is nil, it looks only at the VMs that are not as they are there, and drops nothing.
+func (s *session) nextReport(known ownInventory, local, settled []definedVM) (r *state.Report, whole bool) {
 	n, now := s.m.c.Node, time.Now()
 	r = &state.Report{Node: s.m.Self(), Boot: known.boot}
-	local, identities := n.VMs.Local(), n.Config.Store().Identities()
+	identities := n.Config.Store().Identities()
 	sums := s.reporter.sumsOf(local)
 	var present []vmid.ID // in the inventory too
 	size := 0
-	for _, v := range local {
+	for i, defined := range local {
+		if i < len(settled) && settled[i] == defined {
+			continue
+		}
+		v := defined.vm
 		id := v.ID()
 		if id == "" || n.Config.Store().IsReceiving(v.Name()) {
+			local[i].now = nil // so that it does not count as settled
 			continue
 		}
 		last, stored := sums[v], known.vms[id]
@@ -188,6 +234,7 @@ func (s *session) nextReport(known ownInventory) (r *state.Report, whole bool) {
 		next := reportedVM{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), at: now}
 		entry, ok := s.entryOf(next)
 		if !ok { // it is being renamed or deleted, and the node's VMs change again in a moment
+			local[i].now = nil // so that it does not count as settled
 			continue
 		}
 		next.sum = entry.Sum
@@ -199,16 +246,18 @@ func (s *session) nextReport(known ownInventory) (r *state.Report, whole bool) {
 			size += bytes
 		}
 	}
-	r.Drop = s.obsoleteEntries(known.vms, present)
+	if settled == nil {
+		r.Drop = s.obsoleteEntries(known.vms, present)
+	}
 	return r, size <= maxReport
 }
 
 // sumsOf returns the checksums. It forgets those of deleted VMs once there are more than the node has VMs.
-func (r *reporter) sumsOf(local []*vm.VM) map[*vm.VM]reportedVM {
+func (r *reporter) sumsOf(local []definedVM) map[*vm.VM]reportedVM {
 	if r.sums == nil || len(r.sums) > len(local) {
 		kept := make(map[*vm.VM]reportedVM, len(local))
 		for _, v := range local {
-			kept[v] = r.sums[v]
+			kept[v.vm] = r.sums[v.vm]
 		}
 		r.sums = kept
 	}
