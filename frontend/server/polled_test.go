@@ -57,6 +57,7 @@ func (s *site) firstLoads(b *http.Client, query string) (l v1.Loads) {
 		require.True(s.t, lines.Scan())
 	}
 	require.True(s.t, lines.Scan())
+	require.NoError(s.t, lines.Err())
 	require.NoError(s.t, json.Unmarshal([]byte(strings.TrimPrefix(lines.Text(), "data: ")), &l))
 	return l
 }
