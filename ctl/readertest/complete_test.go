@@ -33,6 +33,7 @@ var notFileReaders = map[string]string{
 	"config/vmimport":            "writes the OVF environment",
 	"control/imports/vsphere":    "speaks SOAP; its own tests bound the answers",
 	"ctl/vmexport":               "writes images",
+	"frontend/server":            "compresses answers",
 	"memory/zpool":               "reads what it has compressed",
 	"storage/iscsi":              "speaks iSCSI",
 	"storage/iscsi/pdu":          "speaks iSCSI",
