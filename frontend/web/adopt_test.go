@@ -83,6 +83,7 @@ func TestAddNode(t *testing.T) {
 
 	p.Click("Cancel") // the same dialog takes it up again
 	p.See("node2 is adopted, but is not in the cluster")
+	p.See("leader") // until then a banner about the quorum moves the buttons
 	open(signer)
 	p.Click("Adopt")
 	p.See("Install node2")
