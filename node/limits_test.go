@@ -79,8 +79,8 @@ func TestIdentitiesOfDeletedVMsAreDropped(t *testing.T) {
 				}
 			}
 			ids := n.Config.Store().Identities()
-			require.LessOrEqual(t, len(ids), 3, "level %v", level)
-			require.Equal(t, level == release.Level04, ids["vm0"] != "", "a mark stays as long as its snapshots")
+			require.LessOrEqual(t, ids.Len(), 3, "level %v", level)
+			require.Equal(t, level == release.Level04, ids.Get("vm0") != "", "a mark stays as long as its snapshots")
 		})
 	}
 }

@@ -137,7 +137,7 @@ func TestDraftVMKeepsTheLimitsOfTheWholeText(t *testing.T) {
 				if d == nil {
 					break
 				}
-				require.NoError(t, tx.Commit(d, nil, nil))
+				require.NoError(t, tx.Commit(d, nil, store.Identities{}))
 			}
 			require.Greater(t, len(tx.Bundle().VMs), 10)
 			_, err := tx.Bundle().With(tx.Bundle().Config())

@@ -15,7 +15,6 @@ import (
 type encoder struct {
 	out          []byte
 	bundle, node literal
-	ids          idLines
 }
 
 // encoders is a sync.Pool so that an idle node frees the encoders' buffers.
@@ -32,7 +31,7 @@ func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
 func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) {
 	const line = 80 // of ids, or of nvram without the base64
 	texts := len(bundle) + len(node)
-	size := int(r.NVRAM.size()) + line*(len(r.NVRAM)+len(r.IDs)) + texts + texts/4 + len(tables) + 4096
+	size := int(r.NVRAM.size()) + line*(len(r.NVRAM)+r.IDs.Len()) + texts + texts/4 + len(tables) + 4096
 	step := 1 << bits.Len(uint(size/16))
 	out := slices.Grow(e.out[:0], size+2*step)
 	if r.PoolSecrets != "" {
@@ -44,27 +43,17 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 		out = append(out, "nvram:\n"...)
 	}
 	for _, vm := range slices.Sorted(maps.Keys(r.NVRAM)) {
-		out = appendQuoted(append(out, "  "...), vm)
+		out = strconv.AppendQuote(append(out, "  "...), vm)
 		out = append(append(append(out, `: "`...), r.NVRAM[vm]...), "\"\n"...)
 	}
 	r.NVRAM = nil
-	out = e.ids.appendTo(out, r.IDs, step)
-	r.IDs = nil
+	out = r.IDs.appendTo(out, step)
+	r.IDs = Identities{}
 	out, r.Bundle = e.bundle.appendTo(out, "bundle", bundle)
 	out, r.Node = e.node.appendTo(out, "node", node)
 	rest, err := yaml.Dump(r, yaml.WithLineWidth(-1))
 	e.out = append(out, rest...)
 	return e.out, err
-}
-
-// appendQuoted is strconv.AppendQuote, but several times as fast for a text that needs no escape.
-func appendQuoted(out []byte, text string) []byte {
-	for _, b := range []byte(text) {
-		if b < ' ' || b > '~' || b == '"' || b == '\\' {
-			return strconv.AppendQuote(out, text)
-		}
-	}
-	return append(append(append(out, '"'), text...), '"')
 }
 
 // appendTables appends the key of the sealed tables, padded with spaces to a multiple of step. The disk writes only

@@ -2,8 +2,6 @@ package store
 
 import (
 	"cmp"
-	"crypto/rand"
-	"maps"
 	"sync"
 	"time"
 
@@ -14,53 +12,10 @@ import (
 	"ringo/internal/vmid"
 )
 
-// Identities are the identities of the VMs of ringo.yaml, by name.
-//
-// From level 0.5 on, each VM has one with an ID. Below that level, a name gets a random mark whenever a VM is created
-// or deleted while snapshots of that name may exist.
-type Identities map[string]vmid.Identity
-
-// Renew is for VMs that are created or deleted below level 0.5.
-func (ids Identities) Renew(vms []string, hasSnapshots func(vm string) bool) {
-	for _, vm := range vms {
-		delete(ids, vm)
-		if hasSnapshots(vm) {
-			ids[vm] = vmid.Identity(rand.Text())
-		}
-	}
-}
-
-// pruneBatch is how many marks one call of Prune examines. Each takes a search of all pools. It is more than the one mark
-// that a deletion adds, so marks that are left over become fewer.
-const pruneBatch = 8
-
-// Prune drops some of the marks that protect nothing any more, since their name has neither a VM nor a snapshot. That
-// happens after each migration, which deletes the VM before its snapshots. The random order of a map lets each mark have
-// its turn.
-func (ids Identities) Prune(vms []string, hasSnapshots func(vm string) bool) {
-	exists := make(map[string]bool, len(vms))
-	for _, vm := range vms {
-		exists[vm] = true
-	}
-	left := pruneBatch
-	for name := range ids {
-		if exists[name] {
-			continue
-		}
-		if !hasSnapshots(name) {
-			delete(ids, name)
-		}
-		left--
-		if left == 0 {
-			return
-		}
-	}
-}
-
 // identityTable is a set of identities that is never changed, so that a reader waits for no disk.
 type identityTable struct {
 	byName Identities
-	byID   func() map[vmid.ID]vmid.Identity
+	nameOf func() map[vmid.ID]string
 	// dormant has the identities with an ID that VMs have brought to a level below 0.5. Nothing uses them until that
 	// level is raised, so the node behaves as the release of its level does.
 	dormant Identities
@@ -71,23 +26,22 @@ type identityTable struct {
 func newIdentityTable(level release.Level, ids, dormant Identities) *identityTable {
 	t := &identityTable{byName: ids}
 	if level < release.Level05 {
-		t.byName, t.dormant = Identities{}, Identities{}
-		maps.Copy(t.dormant, dormant)
-		for name, x := range ids {
+		t.byName, t.dormant = Identities{}, dormant.Clone()
+		for name, x := range ids.All() {
 			if x.ID() != "" {
-				t.dormant[name] = x
+				t.dormant.Set(name, x)
 			}
-			if mark := x.Mark(name); mark != "" {
-				t.byName[name] = mark
-			}
+			t.byName.Set(name, x.Mark(name))
 		}
 	}
-	t.byID = sync.OnceValue(func() map[vmid.ID]vmid.Identity {
-		byID := make(map[vmid.ID]vmid.Identity, len(t.byName))
-		for _, x := range t.byName {
-			byID[x.ID()] = x
+	t.nameOf = sync.OnceValue(func() map[vmid.ID]string {
+		names := make(map[vmid.ID]string, t.byName.Len())
+		for name, x := range t.byName.All() {
+			if id := x.ID(); id != "" {
+				names[id] = name
+			}
 		}
-		return byID
+		return names
 	})
 	return t
 }
@@ -95,18 +49,18 @@ func newIdentityTable(level release.Level, ids, dormant Identities) *identityTab
 // dormantAfter returns the dormant identities that outlast a change of ringo.yaml.
 func (t *identityTable) dormantAfter(stays func(vm string) bool, r Rename) Identities {
 	next := Identities{}
-	for name, x := range t.dormant {
+	for name, x := range t.dormant.All() {
 		if name == r.From {
-			next[r.To] = x.Renamed(r.From, r.To)
+			next.Set(r.To, x.Renamed(r.From, r.To))
 		} else if stays(name) {
-			next[name] = x
+			next.Set(name, x)
 		}
 	}
 	return next
 }
 
 // noIdentities is the table of a store that has not been loaded.
-var noIdentities = newIdentityTable(release.Newest, nil, nil)
+var noIdentities = newIdentityTable(release.Newest, Identities{}, Identities{})
 
 func (s *Store) identityTable() *identityTable { return cmp.Or(s.identities.Load(), noIdentities) }
 
@@ -114,15 +68,16 @@ func (s *Store) identityTable() *identityTable { return cmp.Or(s.identities.Load
 func (s *Store) Identities() Identities { return s.identityTable().byName }
 
 // Identity returns the identity of a VM, which may be empty.
-func (s *Store) Identity(vm string) vmid.Identity { return s.Identities()[vm] }
+func (s *Store) Identity(vm string) vmid.Identity { return s.Identities().Get(vm) }
 
 // IdentityByID returns the identity with an ID; "" if no VM of ringo.yaml has it.
 func (s *Store) IdentityByID(id vmid.ID) vmid.Identity {
-	if id == "" {
-		return ""
-	}
-	return s.identityTable().byID()[id]
+	t := s.identityTable()
+	return t.byName.Get(t.nameOf()[id])
 }
+
+// NameByID returns the name of the VM of ringo.yaml that has an ID; "" if there is none.
+func (s *Store) NameByID(id vmid.ID) string { return s.identityTable().nameOf()[id] }
 
 // HasIDs reports whether the node's level gives VMs IDs.
 func (s *Store) HasIDs() bool { return s.Level() >= release.Level05 }
@@ -136,14 +91,14 @@ func (tx Tx) assignIDs(assign func(v *bundle.VM, mark vmid.Identity) vmid.Identi
 		if x.ID() == "" {
 			x = assign(v, x)
 		}
-		next[v.Name] = x
+		next.Set(v.Name, x)
 	}
 	return next
 }
 
 // claimingID gives an ID to a VM that has existed without one. That is its dormant ID, if it has one.
 func (s *Store) claimingID(v *bundle.VM, mark vmid.Identity) vmid.Identity {
-	if x := s.identityTable().dormant[v.Name]; x != "" {
+	if x := s.identityTable().dormant.Get(v.Name); x != "" {
 		return x.Resume(vmid.Claim{Name: v.Name, Mark: string(mark), UUID: v.UUID, Time: time.Now()})
 	}
 	return mark.Assign(vmid.New(), v.Name, v.UUID, time.Now())
@@ -171,12 +126,12 @@ func (c *Config) identifyAtStart(stored *record) {
 		}
 	}
 	next := Tx{c}.assignIDs(assign)
-	if maps.Equal(next, s.Identities()) {
+	if next.equal(s.Identities()) {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.identities.Store(newIdentityTable(s.Level(), next, nil))
+	s.identities.Store(newIdentityTable(s.Level(), next, Identities{}))
 	if err := s.write(s.text, s.migrations); err != nil {
 		s.log.Errorf("node.state: the IDs of the VMs are stored only with the next change: %v", err)
 	}

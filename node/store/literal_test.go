@@ -2,7 +2,6 @@ package store
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -24,12 +23,5 @@ func TestLiteralDoesNotDependOnEarlierTexts(t *testing.T) {
 			got, _ := l.appendTo(nil, "node", text)
 			require.Equal(t, want, got)
 		}
-	})
-}
-
-func TestAppendQuotedIsLikeStrconv(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		text := rapid.StringOf(rapid.RuneFrom([]rune("a ~\"\\\n\x7f\u0085é"))).Draw(t, "text")
-		require.Equal(t, "x"+strconv.Quote(text), string(appendQuoted([]byte("x"), text)))
 	})
 }

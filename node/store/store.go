@@ -62,7 +62,7 @@ func (r *record) identityTable() *identityTable {
 	if r.Level < release.Level05 {
 		return newIdentityTable(r.Level, r.Identities, r.IDs)
 	}
-	return newIdentityTable(r.Level, r.IDs, nil)
+	return newIdentityTable(r.Level, r.IDs, Identities{})
 }
 
 // Store writes the record. On a node without node.state it lasts until the node is powered off.
@@ -168,7 +168,7 @@ func (s *Store) writeWith(text []byte, migrations []Migration, level release.Lev
 	if s.disk == nil {
 		return nil
 	}
-	marks, ids := Identities(nil), table.byName
+	marks, ids := Identities{}, table.byName
 	if level < release.Level05 {
 		marks, ids = table.byName, table.dormant
 	}

@@ -2,7 +2,6 @@ package store
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -226,12 +225,7 @@ func (tx Tx) ParseVM(name string, definition []byte) (*bundle.Bundle, *bundle.VM
 func (tx Tx) Diff(d *Draft) []settings.Change { return settings.Diff(tx.c.tree, d.Tree) }
 
 // Identities is a copy for Commit.
-func (tx Tx) Identities() Identities {
-	if ids := tx.c.store.Identities(); ids != nil {
-		return maps.Clone(ids)
-	}
-	return Identities{}
-}
+func (tx Tx) Identities() Identities { return tx.c.store.Identities().Clone() }
 
 // Commit stores a draft and puts it into effect. deleted are the VMs that it removes.
 func (tx Tx) Commit(d *Draft, deleted []string, ids Identities) error {

@@ -82,8 +82,17 @@ func (m *Manager) lookupID(id vmid.ID) *VM {
 	if x, ok := m.ha.Lookup(id.Selector()); ok && m.env.Config.Store().IdentityByID(id) == "" {
 		return m.lookupKey(x.Key)
 	}
-	for _, v := range m.Local() {
-		if id != "" && v.ID() == id {
+	if id == "" {
+		return nil
+	}
+	m.mu.Lock()
+	named, local := m.named[m.env.Config.Store().NameByID(id)], m.local
+	m.mu.Unlock()
+	if named != nil && named.ID() == id {
+		return named
+	}
+	for _, v := range local { // the store learns of a rename or a deletion a moment before the VM
+		if v.ID() == id {
 			return v
 		}
 	}
@@ -126,16 +135,13 @@ func (m *Manager) SetIdentity(name string, x vmid.Identity) error {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
 	ids := tx.Identities()
-	switch last := ids[name]; {
+	switch last := ids.Get(name); {
 	case last == x:
 		return nil
 	case last.ID() != x.ID():
 		return fmt.Errorf("VM %s: %w", name, store.ErrChanged)
-	case x == "":
-		delete(ids, name)
-	default:
-		ids[name] = x
 	}
+	ids.Set(name, x)
 	return tx.SetIdentities(ids)
 }
 
@@ -148,7 +154,7 @@ type Renamed struct {
 // FormerNames returns, for each former name, the VMs of this node and of its cluster that have had it.
 func (m *Manager) FormerNames() map[string][]Renamed {
 	var all []Renamed
-	for name, x := range m.env.Config.Store().Identities() {
+	for name, x := range m.env.Config.Store().Identities().All() {
 		all = append(all, Renamed{name, x})
 	}
 	if c := m.ha.member(); c != nil {
@@ -167,22 +173,19 @@ func (m *Manager) FormerNames() map[string][]Renamed {
 func (e *Editor) identitiesAfter(tx store.Tx, d *store.Draft, deleted []string, mode editMode) (store.Identities, error) {
 	ids := tx.Identities()
 	if r := d.Rename; r.From != "" {
-		x := ids[r.From].Renamed(r.From, r.To)
-		delete(ids, r.From)
-		delete(ids, r.To)
-		if x != "" {
-			ids[r.To] = x
-		}
+		x := ids.Get(r.From).Renamed(r.From, r.To)
+		ids.Set(r.From, "")
+		ids.Set(r.To, x)
 		return ids, nil
 	}
 	added := created(tx.Bundle(), d)
 	switch {
 	case e.VMs.HasIDs():
 		for _, name := range deleted {
-			delete(ids, name)
+			ids.Set(name, "")
 		}
 		for _, name := range added {
-			ids[name] = vmid.New().Identity()
+			ids.Set(name, vmid.New().Identity())
 		}
 	case mode&transferring == 0:
 		if len(deleted) > 0 {
@@ -199,14 +202,11 @@ func (e *Editor) identitiesAfter(tx store.Tx, d *store.Draft, deleted []string, 
 	}
 	name, x := added[0], *d.Identity
 	if e.VMs.HasIDs() {
-		x = x.Assign(ids[name].ID(), name, d.Bundle.VMs[d.Bundle.VMIndex(name)].UUID, time.Now())
+		x = x.Assign(ids.Get(name).ID(), name, d.Bundle.VMs[d.Bundle.VMIndex(name)].UUID, time.Now())
 	}
 	if e.VMs.env.Config.Store().IdentityByID(x.ID()) != "" {
-		return nil, fmt.Errorf("VM %s: %w: another VM of this node has its ID", name, ErrExists)
+		return store.Identities{}, fmt.Errorf("VM %s: %w: another VM of this node has its ID", name, ErrExists)
 	}
-	ids[name] = x
-	if x == "" {
-		delete(ids, name)
-	}
+	ids.Set(name, x)
 	return ids, nil
 }
