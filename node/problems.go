@@ -46,13 +46,15 @@ func (n *Node) Problems() (all []health.Problem) {
 		if why := v.AutostartFailure(); why != nil {
 			all = append(all, health.Criticalf(health.Autostart, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
 		}
+		if why := v.NVRAM().Problem(); why != nil {
+			all = append(all, health.Warningf(health.NVRAM, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
+		}
+	}
+	for _, v := range n.VMs.PossibleTwins() {
 		if node := n.VMs.TakenBy(v.ID()); node != "" {
 			all = append(all, takenProblem(v, node))
 		} else if v.IsTwin() {
 			all = append(all, health.Warningf(health.Twin, "vm "+v.Name(), "the local VM %s is, or may be, a second copy of a protected VM; delete it, or rename it if it only has the same name", v.Name()))
-		}
-		if why := v.NVRAM().Problem(); why != nil {
-			all = append(all, health.Warningf(health.NVRAM, "vm "+v.Name(), "the VM %s %v", v.Name(), why))
 		}
 	}
 	return all

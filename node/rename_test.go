@@ -113,6 +113,7 @@ func TestANamesakeLeavesTheSavedStateOfARenamedVM(t *testing.T) {
 		r := newRenameRack(t)
 		v := r.define("web")
 		require.NoError(t, v.Start())
+		time.Sleep(time.Second) // until the guest has greeted
 		require.NoError(t, r.Hibernation.Hibernate(t.Context(), v, snapshot.Options{Progress: func(uint64) {}}))
 		require.NoError(t, r.Editor.Rename(v, "shop"))
 		r.define("web")

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/cluster/core/state"
+	"ringo/node/store"
 )
 
 func TestAPartialEntryIsCompletedWhenThereIsRoom(t *testing.T) {
@@ -33,5 +34,32 @@ func TestAPartialEntryIsCompletedWhenThereIsRoom(t *testing.T) {
 		}
 		time.Sleep(time.Minute + 2*time.Second)
 		require.False(t, hasPartial())
+	})
+}
+
+func TestAwaitReportCoversEachEdit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRack(t)
+		a, b := r.add("a"), r.add("b")
+		defer cutAll(a, b)
+		gather(t, a, b)
+		time.Sleep(time.Minute)
+		reported := func(edit error) map[string]uint64 {
+			require.NoError(t, edit)
+			b.AwaitReport(t.Context())
+			require.NoError(t, a.CatchUp(t.Context()))
+			memory := map[string]uint64{}
+			for _, v := range a.Inventories()["b"] {
+				memory[v.Name] = v.Memory
+			}
+			return memory
+		}
+		editor := b.Node.Editor
+		require.EqualValues(t, 8*mib, reported(editor.Define("web", []byte(sized("web", 8)), ""))["web"])
+		require.EqualValues(t, 4*mib, reported(editor.Define("web", []byte(sized("web", 4)), store.Any))["web"])
+		renamed := reported(editor.Rename(b.vm("web"), "www"))
+		require.Contains(t, renamed, "www")
+		require.NotContains(t, renamed, "web")
+		require.NotContains(t, reported(editor.Delete("www", store.Any)), "www")
 	})
 }

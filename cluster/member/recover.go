@@ -59,7 +59,7 @@ func (m *Member) TakeOver(ctx context.Context, from string, v *state.LocalVM, re
 		return err
 	}
 	m.c.Node.Log.Warnf("VM %s: this node has taken it over from the lost node %s", v.Name, from)
-	_ = s.report(ctx, allVMs) // keepInventory tries again
+	_ = s.reviewInventory(ctx) // keepInventory tries again
 	return nil
 }
 

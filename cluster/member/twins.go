@@ -22,7 +22,7 @@ func (w *twinWatch) review(ctx context.Context, s *session) {
 		w.behind = true
 		return
 	}
-	suspects := s.possibleTwins()
+	suspects := s.PossibleTwins()
 	for _, own := range suspects {
 		now[own] = own.IsTwin()
 	}
@@ -37,9 +37,8 @@ func (w *twinWatch) review(ctx context.Context, s *session) {
 	w.behind, w.known = false, now
 }
 
-// possibleTwins returns the local VMs that are taken, or have the name or the ID of an HA VM. It reads the state once,
-// where VM.IsTwin would read it three times for each VM.
-func (s *session) possibleTwins() []*vm.VM {
+// PossibleTwins implements vm.Cluster.
+func (s *session) PossibleTwins() []*vm.VM {
 	local := s.m.c.Node.VMs.Local()
 	refs := make([]vmid.Ref, len(local))
 	for i, v := range local {

@@ -154,7 +154,7 @@ func (g *Agent) Client() (*guestagent.Client, error) {
 
 func (a *agentRun) setAddresses(now []netip.Addr) {
 	if was := a.addresses.Swap(&now); was == nil && now != nil || was != nil && !slices.Equal(*was, now) {
-		a.vm.manager.changed.Notify()
+		a.vm.notify()
 	}
 }
 

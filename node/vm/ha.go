@@ -52,6 +52,8 @@ type Cluster interface {
 	SetIdentity(vm string, x vmid.Identity) error
 	// TakenBy returns the node that has taken a local VM over while this node was lost, or "".
 	TakenBy(id vmid.ID) string
+	// PossibleTwins returns the local VMs that are taken, or have the name or the ID of an HA VM.
+	PossibleTwins() []*VM
 	// GuardArrival begins the migration of a local VM from another node. The function that it returns says why the VM
 	// must not run here after all.
 	GuardArrival(id vmid.ID, from string) (check func() error)
@@ -171,7 +173,7 @@ func (h *HA) publish(v *VM) {
 	m.mu.Lock()
 	m.clustered = append(slices.Clip(m.clustered), v)
 	m.mu.Unlock()
-	m.changed.Notify()
+	v.notify()
 }
 
 // create returns a VM that cannot be found before publish.
@@ -293,7 +295,7 @@ func (h *HA) Destroy(v *VM) {
 	m.mu.Lock()
 	m.clustered, m.standbys = without(m.clustered, v), without(m.standbys, v)
 	m.mu.Unlock()
-	m.changed.Notify()
+	m.Notify()
 }
 
 // without returns a copy of all without v.

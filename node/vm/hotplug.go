@@ -40,7 +40,7 @@ func (h *Hotplug) start() {
 
 func (h *Hotplug) run() {
 	v := h.vm
-	defer v.manager.changed.Notify()
+	defer v.notify()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for h.again {

@@ -291,7 +291,7 @@ func (v *VM) IsIncoming() bool { return v.state().job == incoming }
 // SetReverting marks the VM for the time of a revert.
 func (v *VM) SetReverting(on bool) {
 	v.update(func(l *lifecycle) { l.reverting = on })
-	v.manager.changed.Notify()
+	v.notify()
 }
 
 // IsReverting reports whether the VM is being reverted to a snapshot.

@@ -53,7 +53,7 @@ type Manager struct {
 	env      Env
 	ha       HA
 	saved    SavedStates
-	changed  wait.Signal
+	changes  changeLog
 	stopping atomic.Bool // since BeginStopping
 	keepsHA  atomic.Bool // the cluster is not told of HA VMs that stop
 	anyHeld  atomic.Bool // some VM has failed to stop in time
@@ -101,12 +101,6 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 	}
 	return err
 }
-
-// Watch fires when a VM, or the list of VMs, may have changed.
-func (m *Manager) Watch() *wait.Watch { return m.changed.Watch() }
-
-// Notify fires the watches for another change of the node.
-func (m *Manager) Notify() { m.changed.Notify() }
 
 // List returns the VMs of ringo.yaml in its order, and then the HA VMs on this node.
 func (m *Manager) List() []*VM {
@@ -192,7 +186,7 @@ func (m *Manager) Autostart() {
 		case err != nil && v.CheckNotTaken() != nil && v.Fate() == Superseded: // its deletion is logged
 		case err != nil && !v.state().deleted:
 			v.policy.autostartErr.Store(&err)
-			m.changed.Notify()
+			v.notify()
 			v.log.Logf(log.LevelError, "%v", err)
 		}
 	}

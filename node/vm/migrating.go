@@ -14,10 +14,10 @@ func (v *VM) MarkMigrating(to string) (end func()) {
 	if !first {
 		return func() {}
 	}
-	v.manager.changed.Notify()
+	v.notify()
 	return func() {
 		v.update(func(l *lifecycle) { l.migratingTo = "" })
-		v.manager.changed.Notify()
+		v.notify()
 	}
 }
 

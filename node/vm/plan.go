@@ -21,12 +21,13 @@ type plan struct {
 	switched *VM
 	renamed  *VM
 	mode     editMode
+	onlyVM   bool // see store.Draft.OnlyVM
 }
 
 // prepare compares a new ringo.yaml with the VMs, and does the part of the change that can fail.
 // remove is called for the VMs that it lacks.
 func prepare(m *Manager, d *store.Draft, mode editMode, remove func(*VM) error) (*plan, error) {
-	p := &plan{manager: m, mode: mode, changed: map[*VM]*instance{}}
+	p := &plan{manager: m, mode: mode, onlyVM: d.OnlyVM != "", changed: map[*VM]*instance{}}
 	b, last := d.Bundle, m.env.Config.Bundle()
 	local, defined := m.Local(), b.VMs
 	var behind []*VM
@@ -165,7 +166,17 @@ func (p *plan) apply() {
 	for v, next := range p.changed {
 		v.redefine(next)
 	}
-	m.changed.Notify()
+	for _, v := range p.added {
+		v.notify()
+	}
+	if !p.onlyPutsOneVM() {
+		m.Notify()
+	}
+}
+
+// onlyPutsOneVM reports whether the change adds or redefines one VM, and leaves all else in ringo.yaml as it is.
+func (p *plan) onlyPutsOneVM() bool {
+	return p.onlyVM && len(p.gone) == 0 && p.switched == nil
 }
 
 // markDeleted keeps a stopped VM from starting, since it is about to be deleted.

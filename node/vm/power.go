@@ -66,7 +66,7 @@ func (v *VM) noteStart(err error) {
 		v.policy.startErr.Store(nil)
 	} else {
 		v.policy.startErr.Store(&err)
-		v.manager.changed.Notify()
+		v.notify()
 	}
 }
 

@@ -121,6 +121,7 @@ func (v *VM) applyName(from string) {
 	if to == from {
 		return
 	}
+	defer v.manager.Notify()
 	if last := v.instances.current.Load(); last.def.Name != to {
 		now := *last
 		var err error

@@ -60,7 +60,7 @@ func (s *stoppedJob) closeDisks() (err error) {
 }
 
 func (s *stoppedJob) end() error {
-	defer s.vm.manager.changed.Notify()
+	defer s.vm.notify()
 	defer s.vm.endJob(s.job)
 	return s.closeDisks()
 }

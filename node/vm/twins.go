@@ -71,6 +71,15 @@ func (v *VM) IsTwin() bool {
 	return false
 }
 
+// PossibleTwins returns some local VMs, among which are all twins and all that are taken. It reads the cluster's state
+// once, where IsTwin reads it three times for each VM.
+func (m *Manager) PossibleTwins() []*VM {
+	if c := m.ha.member(); c != nil {
+		return c.PossibleTwins()
+	}
+	return nil
+}
+
 // CheckNotTaken fails for a local VM that another node has taken over. Only this node's inventory marks it as a twin, so
 // it must not pass to another node or to the cluster.
 func (v *VM) CheckNotTaken() error {

@@ -49,6 +49,8 @@ type VM struct {
 
 	mu   sync.Mutex // guards life
 	life lifecycle
+
+	lastChange Change
 }
 
 // newVM makes a stopped VM. ha is nil for one of ringo.yaml.
@@ -205,7 +207,7 @@ func (v *VM) request(name string, f func() error) error {
 // it applies the definition's policy. Then it notifies the watchers.
 func (v *VM) operate(f func() error) error {
 	v.op.Lock()
-	defer v.manager.changed.Notify()
+	defer v.notify()
 	defer v.op.Unlock()
 	err := errors.Join(v.guard(f), v.guard(v.policy.handleEnd), v.guard(v.button.settle))
 	if ha := v.ha.Load(); ha != nil {

@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"ringo/internal/vmid"
@@ -75,18 +74,14 @@ func (s *State) report(r *Report) error {
 			return fmt.Errorf("%w: the copies of a VM of node %q", ErrStale, r.Node)
 		}
 	}
-	inventory := maps.Clone(s.Inventories[r.Node])
-	if inventory == nil {
-		inventory = Inventory{}
-	}
+	inventory := s.inventoryOf(r.Node)
 	for _, id := range r.Drop {
 		delete(inventory, id)
 	}
 	for _, id := range r.Reclaim {
 		if v := inventory[id]; v != nil {
 			s.supersede(v, r.Node, false)
-			inventory[id] = new(*v)
-			inventory[id].Taken = Taken{}
+			s.editLocalVM(r.Node, id, func(v *LocalVM) { v.Taken = Taken{} })
 		}
 	}
 	for _, v := range r.Put {
@@ -102,23 +97,25 @@ func (s *State) report(r *Report) error {
 		inventory[id] = &v
 		s.completeTakeover(id, r.Node)
 	}
-	s.setInventory(r.Node, inventory)
 	return nil
 }
 
-func (s *State) setInventory(node string, inventory Inventory) {
+// inventoryOf returns a member's inventory, which it creates if there is none.
+func (s *State) inventoryOf(node string) Inventory {
 	if s.Inventories == nil {
 		s.Inventories = map[string]Inventory{}
 	}
-	s.Inventories[node] = inventory
+	if s.Inventories[node] == nil {
+		s.Inventories[node] = Inventory{}
+	}
+	return s.Inventories[node]
 }
 
 // editLocalVM replaces an entry of a member's inventory by a changed copy.
 func (s *State) editLocalVM(node string, id vmid.ID, edit func(*LocalVM)) {
-	inventory := maps.Clone(s.Inventories[node])
+	inventory := s.Inventories[node]
 	inventory[id] = new(*inventory[id])
 	edit(inventory[id])
-	s.setInventory(node, inventory)
 }
 
 // completeTakeover notes that a node has the VM which it has taken from another.
@@ -132,15 +129,9 @@ func (s *State) completeTakeover(id vmid.ID, by string) {
 
 // markForgotten notes that a member has come back without its log.
 func (s *State) markForgotten(node string) {
-	if s.Inventories[node] == nil {
-		return
+	for id := range s.Inventories[node] {
+		s.editLocalVM(node, id, func(v *LocalVM) { v.Forgotten = true })
 	}
-	inventory := Inventory{}
-	for id, v := range s.Inventories[node] {
-		inventory[id] = new(*v)
-		inventory[id].Forgotten = true
-	}
-	s.setInventory(node, inventory)
 }
 
 // HasElsewhere reports whether a VM is an HA VM, or a VM of another member than node.
@@ -257,10 +248,7 @@ func (s *State) supersede(v *LocalVM, by string, restored bool) {
 	mark := *v
 	mark.NVRAM, mark.Forgotten = nil, false
 	mark.Taken = Taken{By: by, Restored: v.Taken.Restored || restored, Done: true}
-	inventory := Inventory{}
-	maps.Copy(inventory, s.Inventories[loser])
-	inventory[id] = &mark
-	s.setInventory(loser, inventory)
+	s.inventoryOf(loser)[id] = &mark
 	s.Storage.Seize(loser, string(id), nil)
 }
 

@@ -37,6 +37,14 @@ func TestAReportOfAnEarlierBootIsRefused(t *testing.T) {
 	require.Len(t, s.LocalVMs("a"), 1)
 }
 
+func TestACopyKeepsItsInventories(t *testing.T) {
+	s, db := withInventory(t)
+	copied, want := s.Copy(), s.Encode()
+	require.NoError(t, throughLog(t, s, reportOf(s, "a", localVM("web"))))
+	require.NoError(t, throughLog(t, s, takeOverOf(db, "b", "")))
+	require.Equal(t, want, copied.Encode())
+}
+
 func TestAVMThatDoesNotFitKeepsItsNameAndVolumes(t *testing.T) {
 	s, db := withInventory(t)
 	large := localVM("large")

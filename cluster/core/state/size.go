@@ -137,12 +137,15 @@ func (n *byteCounter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Copy returns a copy that later changes do not affect, for another goroutine to encode. Only members and VMs change in
-// place; all other records are replaced.
+// Copy returns a copy that later changes do not affect, for another goroutine to encode. Only members, VMs and the maps
+// of inventories change in place; all other records are replaced.
 func (s *State) Copy() *State {
 	c := *s
 	c.Members, c.VMs = copyRecords(s.Members), copyRecords(s.VMs)
 	c.Inventories, c.keys = maps.Clone(s.Inventories), nil
+	for node, inventory := range s.Inventories {
+		c.Inventories[node] = maps.Clone(inventory)
+	}
 	if s.Storage != nil {
 		c.Storage = s.Storage.Snapshot()
 	}

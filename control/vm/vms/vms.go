@@ -2,10 +2,8 @@ package vms
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
-	"time"
 
 	v1 "ringo/api/v1"
 	"ringo/cluster/core/state"
@@ -16,7 +14,6 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
-	"ringo/internal/wait"
 	"ringo/node/vm"
 )
 
@@ -47,7 +44,7 @@ func (s *Manager) describeAll(vms []*vm.VM) []v1.VM {
 	all := slices.Grow([]v1.VM(nil), len(vms))
 	for _, v := range vms {
 		x := s.withoutLoad(v)
-		x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), incompatible.nodesFor(v)
+		s.addLoad(&x, v, incompatible)
 		all = append(all, x)
 	}
 	return all
@@ -143,68 +140,4 @@ func (s *Manager) describeRecord(v *state.VM) v1.VM {
 	x.Version = s.Users.Keyed(version.Of("cluster", x.ID, x.Definition, v.On, v.Version))
 	s.Scheduler.Describe(&x)
 	return x
-}
-
-// Any change makes Watch describe all VMs of the node. With more than fewVMs it then pauses for pausePerVM each, which is about
-// ten times that work. So a burst of changes takes a bounded share of a CPU.
-const (
-	fewVMs     = 32
-	pausePerVM = 400 * time.Microsecond
-)
-
-// Watch publishes the changes of VMs until ctx ends.
-func (s *Manager) Watch(ctx context.Context) {
-	w := s.Node.VMs.Watch()
-	defer w.Close()
-	published := map[string]publishedVM{} // by name
-	for {
-		s.publishChanges(published)
-		if len(published) > fewVMs && !wait.Sleep(ctx, time.Duration(len(published))*pausePerVM) {
-			return
-		}
-		select {
-		case <-w.C:
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
-// publishedVM is what the last event about a name has said.
-type publishedVM struct {
-	id, version string
-	storage     uint64
-}
-
-func (s *Manager) publishChanges(published map[string]publishedVM) {
-	defer s.Node.Log.Recover("the watch over the VMs")
-	names, ids := map[string]bool{}, map[string]bool{}
-	for _, v := range s.List() {
-		names[v.Name], ids[v.ID] = true, true
-		f := cmp.Or(v.FaultTolerance, &v1.FaultTolerance{})
-		now := publishedVM{v.ID, v.Version + v.Waiting + v.Status.State + v.Status.Reason + f.State + f.Secondary, v.Storage}
-		if published[v.Name] != now {
-			published[v.Name] = now
-			s.publish(v)
-		}
-	}
-	for name, last := range published {
-		if names[name] {
-			continue
-		}
-		gone := v1.Gone{VM: name}
-		if !ids[last.id] {
-			gone.ID = last.id
-		}
-		delete(published, name)
-		s.Events.Publish("vm "+name, v1.EventGone, gone)
-	}
-}
-
-func (s *Manager) publish(v v1.VM) {
-	if v.Definition.CloudInit == nil && v.Definition.Unattend == "" && v.Next == nil {
-		s.Events.Publish("vm "+v.Name, v1.EventVM, v)
-		return
-	}
-	s.Events.PublishSecret("vm "+v.Name, v1.EventVM, v, Redact(v))
 }

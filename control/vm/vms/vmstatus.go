@@ -19,8 +19,15 @@ import (
 // Describe converts a VM for the API.
 func (s *Manager) Describe(v *vm.VM) v1.VM {
 	x := s.withoutLoad(v)
-	x.Load, x.Usual, x.Barred = s.Meter.Of(v), s.Meter.Average(x.Name), s.incompatibilities().nodesFor(v)
+	s.addLoad(&x, v, s.incompatibilities())
 	return x
+}
+
+// addLoad adds what withoutLoad leaves out.
+func (s *Manager) addLoad(x *v1.VM, v *vm.VM, incompatible *incompatibilities) {
+	x.Load = s.Meter.Of(v)
+	x.Usual = s.Meter.Average(x.Name)
+	x.Barred = incompatible.nodesFor(v)
 }
 
 // withoutLoad converts a VM for the API, leaving out its load and the list of incompatible nodes.
