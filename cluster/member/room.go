@@ -25,11 +25,15 @@ func (s *session) checkRoomForVolume() error {
 	return nil
 }
 
-// makeRoomFor evicts volumes from the trash until a change fits. It evicts none if all of them would not be enough.
+// makeRoomFor evicts volumes from the trash until a change that defines a VM fits. It evicts none if all of them would
+// not be enough, or if the definition would be refused anyway.
 func (s *session) makeRoomFor(c *state.Change) {
 	evictionHelps := func(v agent.View) bool {
 		demand := v.Demand(c)
-		return demand > v.Room.Free() && v.Room.Used+demand-v.SizeOfTrash() <= v.Room.Limit
+		if demand <= v.Room.Free() || v.CheckDefine(c.Define, c.InEpoch) != nil {
+			return false
+		}
+		return v.Room.Used+demand-v.SizeOfTrash() <= v.Room.Limit
 	}
 	for {
 		if helps, _ := agent.Read(s.agent, evictionHelps); !helps || !s.pools.EvictFromTrash() {

@@ -151,6 +151,8 @@ func TestDeletingAVolumeMakesRoomForAVM(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.ErrorIs(t, x.a.defineLarge(t, "large"), state.ErrFull)
 		require.Len(t, x.a.pool().Trash(), 4, "their room would not have been enough")
+		require.ErrorIs(t, x.a.Define(t.Context(), state.VM{Name: "web", Definition: web, Version: 7}), state.ErrFull)
+		require.Len(t, x.a.pool().Trash(), 4, "the definition is stale")
 		require.NoError(t, x.a.Define(t.Context(), state.VM{Name: "web", Definition: web}))
 		require.NotEmpty(t, x.a.pool().Trash())
 	})

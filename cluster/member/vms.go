@@ -138,10 +138,10 @@ func (m *Member) define(ctx context.Context, v state.VM, change state.Change, re
 	if err := cmp.Or(s.requireTPM(v.Name, v.NVRAM.Content), s.requireKeys(v.Name, cmp.Or(last, m.VM(replaces)), []byte(v.Definition))); err != nil {
 		return err
 	}
-	s.makeRoomFor(&state.Change{Define: &v})
 	err = s.admit(v.Key(), v.Name, redefined(&v), func(among uint64) error {
 		change := change
 		change.Define, change.Among = &v, among
+		s.makeRoomFor(&change)
 		if gains := d.HasChipset() && (last == nil || last.DeviceMemory == 0); !gains && len(v.NVRAM.Content) == 0 {
 			return s.agent.Propose(ctx, change)
 		}

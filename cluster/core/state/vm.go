@@ -1,20 +1,19 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
 
 	"ringo/storage/catalog"
 )
 
-func (s *State) define(v VM, epoch uint64) error {
+// CheckDefine returns why the state would refuse a definition. epoch is that of Change.InEpoch.
+func (s *State) CheckDefine(v *VM, epoch uint64) error {
 	if v.Name == "" {
 		return fmt.Errorf("%w: a VM without a name", ErrInvalid)
 	}
-	old := s.VMs[v.Key()]
-	if old == nil {
-		old = &VM{}
-	}
-	if err := s.checkUnique(&v, old); err != nil {
+	old := cmp.Or(s.VMs[v.Key()], &VM{})
+	if err := s.checkUnique(v, old); err != nil {
 		return err
 	}
 	if err := checkVersion(fmt.Sprintf("VM %q", v.Name), v.Version, old.Version); err != nil {
@@ -29,6 +28,14 @@ func (s *State) define(v VM, epoch uint64) error {
 	if old.Owner != "" && !v.MayRunOn(old.Owner) {
 		return fmt.Errorf("%w: VM %q runs on %s; migrate it to one of its nodes first, or stop it", ErrInUse, v.Name, old.Owner)
 	}
+	return nil
+}
+
+func (s *State) define(v VM, epoch uint64) error {
+	if err := s.CheckDefine(&v, epoch); err != nil {
+		return err
+	}
+	old := cmp.Or(s.VMs[v.Key()], &VM{})
 	v.Version++
 	if old.Version > 0 {
 		v.On, v.NVRAM, v.Replaces = old.On, old.NVRAM, old.Replaces
