@@ -39,6 +39,8 @@ type Cluster struct {
 type ClusterChanges struct {
 	Gone  []string        `json:"gone,omitempty" doc:"the VMs that are no longer in the list, as NODE/NAME"`
 	Loads map[string]Load `json:"loads,omitempty" doc:"of the VMs that the request has named, as NODE/NAME"`
+
+	Measures map[string]map[string]float64 `json:"measures,omitempty" doc:"for each measure that the request has named, its value for each VM, by NODE/NAME. A value has three digits, and is left out if it is 0"`
 }
 
 // VMChanges lists a node's VMs for another node, which has an earlier revision of that list.

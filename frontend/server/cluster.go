@@ -13,14 +13,15 @@ import (
 func clusterRoutes(r *routes, c *control.Control) {
 	add(r, v1.RoleView, filtered(operation(http.MethodGet, "/v1/cluster", "get-cluster", "Show the cluster: its nodes and all their VMs")),
 		func(ctx context.Context, in *struct {
-			Since string `query:"since" doc:"the revision of an earlier answer of this node; see changes in the answer"`
-			Loads string `query:"loads" doc:"with since: the VMs whose load is wanted, as NODE/NAME with commas between them"`
-			Links bool   `query:"links" doc:"with since: the links are wanted too"`
+			Since    string   `query:"since" doc:"the revision of an earlier answer of this node; see changes in the answer"`
+			Loads    string   `query:"loads" doc:"with since: the VMs whose load is wanted, as NODE/NAME with commas between them"`
+			Measures []string `query:"measures" enum:"cpu,read,written,received,sent" doc:"with since: the fields of the load that are wanted of all VMs"`
+			Links    bool     `query:"links" doc:"with since: the links are wanted too"`
 		}) (*body[v1.Cluster], error) {
 			u := userOf(ctx)
 			all, err := c.Overview.Get(ctx, u)
 			if err == nil && len(u.Tags) == 0 { // else the changes would name VMs that the user must not see
-				all = c.Overview.Since(all, in.Since, overview.Wanted{Loads: strings.Split(in.Loads, ","), Links: in.Links})
+				all = c.Overview.Since(all, in.Since, overview.Wanted{Loads: strings.Split(in.Loads, ","), Measures: in.Measures, Links: in.Links})
 			}
 			return bodyOf(clusterFor(u, all), err)
 		})

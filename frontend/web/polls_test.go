@@ -67,3 +67,30 @@ func TestManySnapshotsAreShownInPartsAndSentOnce(t *testing.T) {
 	p.See("Show more of the 102")
 	require.Empty(t, p.Errors())
 }
+
+func TestAListThatIsSortedByLoadPollsOnlyThatColumn(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	i := servertest.Install(t)
+	a, b := i.AddMember("a", withPage(t)), i.AddMember("b")
+	a.FormCluster(b)
+	busy, err := b.Node.VMs.Find("other")
+	require.NoError(t, err)
+	require.NoError(t, busy.Start())
+	p := logIn(t, a)
+	p.Wait(`document.querySelectorAll(".vms tbody tr").length === 4`)
+	// The guests are idle, so the test supplies a load.
+	p.Eval(`{
+		const ask = fetch
+		window.fetch = async (url, options) => {
+			const answer = await ask(url, options)
+			if (!/since=.*measures=cpu/.test(url)) return answer
+			const cluster = await answer.json()
+			cluster.changes.measures.cpu["b/other"] = 77
+			return Response.json(cluster)
+		}
+	}`)
+	p.Click("Sort by CPU")
+	p.Wait(`document.querySelector(".vms tbody tr td[data-head=CPU]").textContent.startsWith("77")`)
+	require.Empty(t, p.Errors())
+}

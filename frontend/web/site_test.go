@@ -53,6 +53,8 @@ func TestSite(t *testing.T) {
 	m.measureOpening("list-first", "vms", 1, listed) // the node does not have the lists of the others yet
 	m.measureOpening("list", "vms", 5, listed)
 	m.measureIdle("idle", idleTime)
+	m.page.Click("Sort by CPU")
+	m.measureIdle("sorted-idle", idleTime)
 
 	shown := map[string]string{
 		"cluster":   fmt.Sprintf(`document.querySelectorAll("[data-node]").length === %d`, *siteNodes),

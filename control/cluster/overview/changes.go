@@ -3,6 +3,7 @@ package overview
 import (
 	"reflect"
 	"slices"
+	"strconv"
 	"sync"
 
 	v1 "ringo/api/v1"
@@ -32,8 +33,9 @@ func sameApartFromLoad(before, now *v1.ClusterVM) bool {
 
 // Wanted names the measurements that a client wants with the changes.
 type Wanted struct {
-	Loads []string // of these VMs, as NODE/NAME
-	Links bool
+	Loads    []string // of these VMs, as NODE/NAME
+	Measures []string // these fields of the loads of all VMs, by their names in JSON
+	Links    bool
 }
 
 // Since gives a result of Get its revision. If the client has an earlier one, it leaves out what v1.Cluster.Changes says, and
@@ -59,6 +61,7 @@ func (o *Collector) Since(c v1.Cluster, since string, w Wanted) v1.Cluster {
 			c.Changes.Loads[key] = v.Load
 		}
 	}
+	c.Changes.Measures = measuresOf(c.VMs, w.Measures)
 	c.VMs, c.Processor = changed, nil
 	if !w.Links {
 		c.Links = []v1.Link{}
@@ -69,4 +72,36 @@ func (o *Collector) Since(c v1.Cluster, since string, w Wanted) v1.Cluster {
 		m.Processor, m.Load = nil, load.Rounded(m.Load)
 	}
 	return c
+}
+
+// measures are the fields of a load by which a list can be sorted.
+var measures = map[string]func(*v1.Load) float64{
+	"cpu":      func(l *v1.Load) float64 { return l.CPU },
+	"read":     func(l *v1.Load) float64 { return l.Read },
+	"written":  func(l *v1.Load) float64 { return l.Written },
+	"received": func(l *v1.Load) float64 { return l.Received },
+	"sent":     func(l *v1.Load) float64 { return l.Sent },
+}
+
+// measuresOf returns v1.ClusterChanges.Measures.
+func measuresOf(vms []v1.ClusterVM, names []string) map[string]map[string]float64 {
+	all := map[string]map[string]float64{}
+	for name, measure := range measures {
+		if !slices.Contains(names, name) {
+			continue
+		}
+		all[name] = map[string]float64{}
+		for i := range vms {
+			if value := measure(&vms[i].Load); value > 0 {
+				all[name][keyOf(&vms[i])] = withThreeDigits(value)
+			}
+		}
+	}
+	return all
+}
+
+// withThreeDigits rounds a number. Further digits are noise, which does not compress.
+func withThreeDigits(x float64) float64 {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(x, 'e', 2, 64), 64) // it parses its own format
+	return rounded
 }

@@ -4,9 +4,12 @@ import {api, type Schema} from "./api"
 export type ClusterVM = Schema["ClusterVM"] & {since: number} // when it was started, by the browser's clock
 export type Cluster = Omit<Schema["Cluster"], "vms"> & {vms: ClusterVM[]}
 
+// A field of a load by which a list can be sorted.
+export type Measure = "cpu" | "read" | "written" | "received" | "sent"
+
 // What the views that are shown need. What none needs is as of the last answer that had it.
 export const needs = {
-	everything: 0, // how many views
+	measures: {names: [] as Measure[], due: 0}, // of all VMs; they are fetched again when performance.now() is due
 	links: 0, // how many views
 	loads: [] as string[], // the keys of some VMs of other nodes
 	ownLoads: {names: [] as string[], pause: 0, due: 0}, // of some VMs of the shown node; pause is in ms, and due its end
@@ -25,9 +28,9 @@ let askedLast: string | undefined // the node that has answered last
 // fetchCluster asks a node. last is an earlier result, of any node.
 export async function fetchCluster(node: string, last: Cluster | null): Promise<Cluster> {
 	// A node of release 0.4 refuses since, and its answers have no revision.
-	const since = !needs.everything && askedLast === node && last?.revision
+	const since = askedLast === node && last?.revision
 	const links = needs.links > 0 || undefined
-	const query = since ? {since, loads: needs.loads.join().slice(0, maxLoads), links} : {}
+	const query = since ? {since, loads: needs.loads.join().slice(0, maxLoads), measures: dueMeasures(), links} : {}
 	const answer = await api("GET /v1/cluster", {node, query}).catch(e => {
 		askedLast = undefined // it may have gone back to an earlier release
 		throw e
@@ -36,14 +39,9 @@ export async function fetchCluster(node: string, last: Cluster | null): Promise<
 	const vms = answer.vms.map(vm => ({...vm, since: Date.now() - 1000 * vm.uptime}))
 	if (!answer.changes || !last) return {...answer, vms}
 
-	const {gone = [], loads = {}} = answer.changes
-	const replaced = new Set([...gone, ...vms.map(keyOf)])
-	const kept = last.vms
-		.filter(vm => !replaced.has(keyOf(vm)))
-		.map(vm => {
-			const load = loads[keyOf(vm)]
-			return load ? {...vm, load} : vm
-		})
+	const {changes} = answer
+	const replaced = new Set([...(changes.gone ?? []), ...vms.map(keyOf)])
+	const kept = last.vms.filter(vm => !replaced.has(keyOf(vm))).map(vm => withNewLoad(vm, changes))
 	const order = (a: ClusterVM, b: ClusterVM) => compare(a.name, b.name) || compare(a.node ?? "", b.node ?? "")
 	return {
 		...answer,
@@ -54,10 +52,28 @@ export async function fetchCluster(node: string, last: Cluster | null): Promise<
 	}
 }
 
+// dueMeasures returns the measures that a poll should ask for. The extra polls of a scrolling list ask for none.
+function dueMeasures(): Measure[] | undefined {
+	const wanted = needs.measures
+	if (!wanted.names.length || performance.now() < wanted.due) return undefined
+	wanted.due = performance.now() + 0.8 * pollInterval // a timer may fire early
+	return wanted.names
+}
+
+// withNewLoad updates the load of a VM that has not changed otherwise. The measures by which a list is sorted change
+// for all VMs at once. Else the rows in sight would leave it, and their successors would cause another poll.
+function withNewLoad(vm: ClusterVM, {loads, measures}: Schema["ClusterChanges"]): ClusterVM {
+	const key = keyOf(vm)
+	if (!loads?.[key] && !measures) return vm
+	const load = {...(loads?.[key] ?? vm.load)}
+	for (const name of needs.measures.names) load[name] = measures?.[name] ? (measures[name][key] ?? 0) : vm.load[name]
+	return {...vm, load}
+}
+
 // fetchOwnLoads completes a load event that has no VMs, as far as the views need it.
 export async function fetchOwnLoads(event: Schema["Loads"]): Promise<Schema["Loads"]> {
 	const own = needs.ownLoads
-	const isAll = needs.everything > 0 || own.names.join().length > maxLoads
+	const isAll = needs.measures.names.length > 0 || own.names.join().length > maxLoads
 	if ((!isAll && !own.names.length) || performance.now() < own.due) return event
 	own.due = performance.now() + own.pause
 	return api("GET /v1/loads", {query: isAll ? {} : {vms: own.names}}).catch(() => event) // the next one comes soon

@@ -8,7 +8,7 @@ import {editSharedSettings} from "../node/settings"
 import {Upgrade} from "../node/upgrade"
 import {problemsOf} from "../remedies"
 import {may, poll, state, visit} from "../state"
-import {useEvents, useInterval, usePolled} from "../ui/hooks"
+import {useEvents, useInterval, useLinks} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
 import {VMLink} from "../vm/inventory"
@@ -257,7 +257,7 @@ function totals(c: Schema["Cluster"]): string {
 
 export function ClusterView() {
 	useEvents("polled")
-	usePolled("links")
+	useLinks()
 	useInterval(refresh, 3000)
 	const c = state.cluster
 	if (!c)

@@ -1,6 +1,6 @@
 // What keeps views up to date.
 import {useEffect, useLayoutEffect, useRef, useState} from "preact/hooks"
-import {needs} from "../overview"
+import {type Measure, needs} from "../overview"
 import {type Kind, listen, poll} from "../state"
 
 const batch = 40 // ms in which events are collected, since a connection begins with one for each VM
@@ -41,14 +41,25 @@ export function useInterval(f: () => void, every: number): void {
 
 const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
 
-// usePolled makes the polls fetch the links, or everything with the loads of all VMs, while wanted is true.
-export function usePolled(what: "links" | "everything", wanted = true): void {
+// useLinks makes the polls fetch the links.
+export function useLinks(): void {
 	useLayoutEffect(() => {
-		if (!wanted) return
-		needs[what]++
+		needs.links++
 		refresh()
-		return () => void needs[what]--
-	}, [wanted])
+		return () => void needs.links--
+	}, [])
+}
+
+// useMeasures makes the polls fetch some measures of all VMs.
+export function useMeasures(names: Measure[]): void {
+	useLayoutEffect(() => {
+		if (!names.length) return
+		needs.measures = {names, due: 0}
+		refresh()
+		return () => {
+			needs.measures = {names: [], due: 0}
+		}
+	}, [names.join()])
 }
 
 const settle = 300 // ms for which a list must stand still before its loads are fetched

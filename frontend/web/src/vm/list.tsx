@@ -1,9 +1,9 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
 import {percent, rate, size, span, stateOf, to} from "../format"
-import {pollInterval} from "../overview"
+import {type Measure, pollInterval} from "../overview"
 import {isOn, may, state} from "../state"
-import {useEvents, useLoads, useOwnLoads, usePolled, useWindow} from "../ui/hooks"
+import {useEvents, useLoads, useMeasures, useOwnLoads, useWindow} from "../ui/hooks"
 import {Admin, Buttons, type Content, Head, Search, Status, Tags} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
@@ -18,15 +18,19 @@ interface Column {
 	name: string
 	order(vm: Listed): string | number // numbers sort with the largest first
 	cell(vm: Listed): Content
-	isLoad?: boolean // its order needs the loads of all VMs
+	measures?: Measure[] // its order needs them of all VMs
 }
 
 const whileOn = (name: string, value: (vm: Listed) => number, write: (n: number) => string): Column => ({
 	name,
 	order: vm => (isOn(vm) ? value(vm) : -1),
 	cell: vm => isOn(vm) && write(value(vm)),
-	isLoad: true,
 })
+
+function sumOf(name: string, measures: Measure[], write: (n: number) => string): Column {
+	const value = (vm: Listed) => measures.reduce((sum, measure) => sum + vm.load[measure], 0)
+	return {...whileOn(name, value, write), measures}
+}
 
 function memory(vm: Listed, withDemand: boolean): string {
 	if (!vm.memory) return ""
@@ -60,12 +64,12 @@ const columns: Column[] = [
 		order: vm => vm.addresses?.[0] ?? "",
 		cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>,
 	},
-	whileOn("CPU", vm => vm.load.cpu, percent),
+	sumOf("CPU", ["cpu"], percent),
 	{name: "Memory", order: vm => vm.memory, cell: vm => <span title={memory(vm, true)}>{memory(vm, false)}</span>},
 	{name: "Disks", order: vm => vm.storage ?? -1, cell: vm => !!vm.storage && size(vm.storage)},
-	whileOn("Disk I/O", vm => vm.load.read + vm.load.written, rate),
-	whileOn("Traffic", vm => vm.load.received + vm.load.sent, rate),
-	{...whileOn("Uptime", vm => vm.uptime, span), isLoad: false},
+	sumOf("Disk I/O", ["read", "written"], rate),
+	sumOf("Traffic", ["received", "sent"], rate),
+	whileOn("Uptime", vm => vm.uptime, span),
 ]
 
 // An HA VM stays selected when it goes to another node.
@@ -83,7 +87,7 @@ export function VMList() {
 	})
 	const selected = found.filter(vm => chosen.has(choice(vm)))
 	const {rows, padding, onScroll} = useWindow(found, rowHeight)
-	usePolled("everything", !!column.isLoad)
+	useMeasures(column.measures ?? [])
 	useLoads(rows.filter(vm => isOn(vm) && vm.node !== state.node?.name).map(vm => vm.id))
 	useOwnLoads(
 		rows.filter(vm => isOn(vm) && vm.node === state.node?.name).map(vm => vm.name),
