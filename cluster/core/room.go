@@ -55,10 +55,28 @@ func (c *Core) Room() Room {
 
 // smallestLog returns the size of the smallest journal of the cluster, and its member.
 func (c *Core) smallestLog() (size int, member string) {
-	size, member = c.o.LogSize, c.o.Name
 	if c.state == nil {
-		return size, member
+		return c.o.LogSize, c.o.Name
 	}
+	if k := &c.smallest; k.state != c.state || k.applied != c.applied || k.own != c.o.LogSize {
+		*k = smallestJournal{state: c.state, applied: c.applied, own: c.o.LogSize}
+		k.size, k.member = c.findSmallestLog()
+	}
+	return c.smallest.size, c.smallest.member
+}
+
+// smallestJournal caches the result of smallestLog, which each read of the state needs.
+type smallestJournal struct {
+	state   *state.State
+	applied uint64
+	own     int
+
+	size   int
+	member string
+}
+
+func (c *Core) findSmallestLog() (size int, member string) {
+	size, member = c.o.LogSize, c.o.Name
 	for name, m := range c.state.Members {
 		other := cmp.Or(m.LogSize, DefaultLogSize) // a member of an earlier release announces none
 		if name != c.o.Name && m.ID != 0 && (other < size || other == size && name < member) {

@@ -38,7 +38,7 @@ var siteBudgets = []budget{
 // site measures 16 nodes with 2,000 VMs. They run natively, in simulated time, which only a test has. The page
 // is measured after that, in real time, so the two must not run side by side.
 func (l *lab) site(ctx context.Context) []Row {
-	out, err := exec.CommandContext(ctx, "go", "test", "-p", "1", "-count", "1", "-v", "-timeout", "3h", "-run", "^Test(Site|Defining)$",
+	out, err := exec.CommandContext(ctx, "go", "test", "-p", "1", "-count", "1", "-v", "-timeout", "3h", "-run", "^Test(Site|Maxima|Defining)$",
 		"ringo/frontend/server/sitebench", "ringo/frontend/web", "-site").CombinedOutput()
 	return siteRowsOf(out, err)
 }

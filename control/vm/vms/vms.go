@@ -40,6 +40,9 @@ func (s *Manager) ListWithoutHA() []v1.VM {
 }
 
 func (s *Manager) describeAll(vms []*vm.VM) []v1.VM {
+	if len(vms) == 0 {
+		return nil
+	}
 	incompatible := s.incompatibilities()
 	all := slices.Grow([]v1.VM(nil), len(vms))
 	for _, v := range vms {

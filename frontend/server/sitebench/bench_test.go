@@ -17,7 +17,12 @@ var (
 	perNode = flag.Int("vms", 125, "the VMs of each node")
 )
 
-const mostVMs = 10_000
+// The maxima.
+const (
+	mostNodes      = 64
+	mostVMs        = 10_000
+	mostVMsOfANode = 1000
+)
 
 // row prints a figure for qemu-tests/bench.
 func row[N ~int | ~int64 | ~uint64 | ~float64](name, unit string, value, per N) {
@@ -111,6 +116,31 @@ func (s *site) measureChanges() {
 	s.act(c, vm, v1.ActionStop)
 	time.Sleep(5 * time.Second)
 	rowInMillis("start", simulated(func() { s.act(c, vm, v1.ActionStart) }))
+}
+
+// TestMaxima measures the largest cluster. Its first node runs as many VMs as a node can, and the rest are copied records.
+// The process's CPU time has no shares by node, so that of the full node is what its VMs add to the mean of the others.
+func TestMaxima(t *testing.T) {
+	needBenchmark(t)
+	p := startProfiler(t)
+	onSite(t, mostNodes, func(s *site) {
+		s.addVMsOn(0, 1, snapshotsPerVM)
+		time.Sleep(time.Minute)
+		var without, with time.Duration
+		p.profile("maxima-idle-without", func() { without = s.idleMinute().cpu })
+		rowInMillis("maxima-idle-cpu-empty-node", without/mostNodes)
+
+		p.profile("maxima-making", func() { s.addVMsOn(0, mostVMsOfANode-1, 0) })
+		p.profile("maxima-copying", func() { s.copyRecords(mostVMs) })
+		row("maxima-state", "MiB", s.stateBytes(), 1<<20)
+		p.profile("maxima-idle", func() { with = s.idleMinute().cpu })
+		rowInMillis("maxima-idle-cpu-full-node", without/mostNodes+with-without)
+
+		c, vm := s.admins[0], s.vms[0]
+		rowInMillis("maxima-change", simulated(func() { s.edit(c, vm) }))
+		rowInMillis("maxima-snapshot", simulated(func() { s.snapshot(c, vm, "timed") }))
+		s.powerOff()
+	})
 }
 
 func TestDefining(t *testing.T) {

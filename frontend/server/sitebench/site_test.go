@@ -124,12 +124,37 @@ func (s *site) addVMs(perNode int) {
 	}
 	s.onEachNode(func(node int, c *client.Client) {
 		for i := first + node; i < len(s.vms); i += len(s.admins) {
-			s.addVM(c, s.vms[i])
-			for day := range snapshotsPerVM {
-				s.snapshot(c, s.vms[i], fmt.Sprintf("daily-2701%02d-0000", day+1))
-			}
+			s.addVMWithSnapshots(c, s.vms[i], snapshotsPerVM)
 		}
 	})
+}
+
+// addVMsOn makes running HA VMs on one node, several at a time.
+func (s *site) addVMsOn(node, count, snapshots int) {
+	const atOnce = 8
+	first, c := len(s.vms), s.admins[node]
+	for i := range count {
+		s.vms = append(s.vms, fmt.Sprintf("app-server-%04d", first+i))
+	}
+	var all sync.WaitGroup
+	for worker := range atOnce {
+		all.Go(func() {
+			for i := first + worker; i < len(s.vms); i += atOnce {
+				s.addVMWithSnapshots(c, s.vms[i], snapshots)
+			}
+		})
+	}
+	all.Wait()
+	if s.t.Failed() {
+		s.t.FailNow()
+	}
+}
+
+func (s *site) addVMWithSnapshots(c *client.Client, name string, snapshots int) {
+	s.addVM(c, name)
+	for day := range snapshots {
+		s.snapshot(c, name, fmt.Sprintf("daily-2701%02d-0000", day+1))
+	}
 }
 
 func (s *site) onEachNode(f func(node int, c *client.Client)) {
