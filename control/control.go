@@ -144,6 +144,7 @@ func New(c Config) *Control {
 	keyed := withKeys{userID: c.Users.UserID, replicaOf: replicas.Owner, reverts: new(tables.Table("revert"))}
 	if c.Member != nil {
 		keyed.cluster = pools.Members{Cluster: cluster}
+		keyed.settle = c.Member.AwaitReport // the task may have defined a VM, and its client may ask any member next
 	}
 	l := newLocal(c.Local.shared, keyed)
 

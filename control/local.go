@@ -1,6 +1,8 @@
 package control
 
 import (
+	"context"
+
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/auditlog"
@@ -47,7 +49,8 @@ type withKeys struct {
 	userID    func(name string) string
 	replicaOf func(volume string) string
 	reverts   *replicated.Table
-	cluster   volume.Cluster // also nil if the node cannot be in a cluster
+	settle    func(context.Context) // see task.Env.Settle
+	cluster   volume.Cluster        // also nil if the node cannot be in a cluster
 }
 
 // NewLocal makes the control layer of a node that has no keys yet. It starts no goroutine.
@@ -64,7 +67,7 @@ func newLocal(s *shared, k withKeys) *Local {
 	n := s.Node
 	l := &Local{shared: s}
 	l.Tasks = task.NewManager(task.Env{
-		Events: s.Events, Heap: s.Heap, Log: s.Log, UserID: k.userID, FindVM: s.Resolve,
+		Events: s.Events, Heap: s.Heap, Log: s.Log, UserID: k.userID, FindVM: s.Resolve, Settle: k.settle,
 		Ended: func(t v1.Task) { n.Audit.Record(auditlog.TaskEntry(t)) },
 	})
 	l.Volumes = volume.NewManager(volume.Env{

@@ -38,6 +38,7 @@ type Manager struct {
 	log    *log.Source
 	userID func(name string) string
 	ended  func(v1.Task)
+	settle func(context.Context)
 	findVM func(name string) (vmid.Ref, error)
 
 	mu  sync.Mutex // guards what follows, and the status of each task
@@ -51,6 +52,8 @@ type Env struct {
 	Log    *log.Source
 	// UserID returns the ID of a task's user. It may be nil, and must not wait.
 	UserID func(name string) string
+	// Settle is called before a task that concerns a VM is done. It may be nil.
+	Settle func(context.Context)
 	// Ended is called at the end of each task. It may be nil, and must not wait.
 	Ended func(v1.Task)
 	// FindVM looks up a VM by its name or its selector. It may be nil.
@@ -59,7 +62,7 @@ type Env struct {
 
 // NewManager makes a manager without tasks.
 func NewManager(env Env) *Manager {
-	m := &Manager{events: env.Events, heap: env.Heap, log: env.Log, userID: env.UserID, ended: env.Ended, findVM: env.FindVM}
+	m := &Manager{events: env.Events, heap: env.Heap, log: env.Log, userID: env.UserID, settle: env.Settle, ended: env.Ended, findVM: env.FindVM}
 	m.Starter = m.OfVM("")
 	return m
 }

@@ -92,6 +92,9 @@ func (t *Task) run(ctx context.Context, do Func) {
 	if err == nil {
 		vm = t.manager.resolve(vm) // the task may have created or renamed it
 	}
+	if err == nil && vm.Name != "" && t.manager.settle != nil {
+		t.manager.settle(ctx)
+	}
 	t.manager.mu.Lock()
 	defer t.manager.mu.Unlock()
 	t.v.VM, t.v.VMID = vm.Name, string(vm.ID)
