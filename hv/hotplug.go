@@ -63,6 +63,9 @@ func (vm *VM) hotplug(change func(b *board) error) error {
 // SetCPUs hot-adds vCPUs, and changes their share of the host's CPUs. The change also applies to
 // later starts.
 func (vm *VM) SetCPUs(c CPUs) error {
+	if c.Count == vm.cpus().Count {
+		return vm.setCPUShare(c)
+	}
 	return vm.hotplug(func(b *board) error {
 		had := vm.cpus().Count
 		if c.Count < had || int(c.Count) > len(b.cpus) {
@@ -83,6 +86,28 @@ func (vm *VM) SetCPUs(c CPUs) error {
 		}
 		if len(added) > 0 {
 			b.machine.PlugVCPUs(int(c.Count))
+		}
+		return nil
+	})
+}
+
+// setCPUShare changes nothing that the guest sees, so it needs no pause, and leaves a secondary valid.
+func (vm *VM) setCPUShare(c CPUs) error {
+	const op = "change the CPU share of"
+	return vm.operate(op, func() error {
+		if err := vm.in(op, StateRunning, StatePaused); err != nil {
+			return err
+		}
+		b := vm.board
+		if b.migration.Load().isActive() && b.checkUnprotected(op) == nil { // it may be throttling the VM
+			return fmt.Errorf("VM %s: %w", vm.Name(), ErrMoving)
+		}
+		vm.changedCPUs.Store(&c)
+		b.setShare(c.share())
+		if vm.State() == StatePaused {
+			b.applyShare()
+		} else {
+			b.kickAll()
 		}
 		return nil
 	})

@@ -12,7 +12,7 @@
 // The Folder rotates node certificates, and the authority with the secret, in Steps. It gives each node
 // its keys of each step in an update that the authority has signed (docs/internals/keys.md).
 //
-// Imports allowed: api/v1, internal/limits.
+// Imports allowed: api/v1, internal/certtime, internal/limits.
 //
 // Sources: RFC 5280 sections 4.2.1.9 "Basic Constraints", 4.2.1.10 "Name
 // Constraints" and 4.2.1.12 "Extended Key Usage"; RFC 8018 section 5.2 "PBKDF2";

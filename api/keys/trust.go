@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"ringo/internal/certtime"
 )
 
 // Trust says whose certificates are accepted.
@@ -69,7 +71,8 @@ func (n *Node) VerifyNode(name string, shown []*x509.Certificate) error {
 		intermediates.AddCert(c)
 	}
 	_, err := shown[0].Verify(x509.VerifyOptions{
-		Roots: t.Pool(), Intermediates: intermediates, CurrentTime: n.Now(), DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		Roots: t.Pool(), Intermediates: intermediates, CurrentTime: certtime.NotBefore(n.Now(), shown),
+		DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	})
 	if err != nil {
 		return err

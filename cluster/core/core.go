@@ -66,6 +66,7 @@ type Core struct {
 	changed bool // the leader has to reconcile
 	// vmVersion rises with each change for which AffectsVMs is true, and with each snapshot that replaces the state.
 	vmVersion uint64
+	smallest  smallestJournal
 
 	raftState
 	lease      leaseState

@@ -21,6 +21,9 @@ type Message struct {
 	Ask      []byte // an encoded change for the leader to propose
 	Probe    *Probe
 	Standing *Standing
+	// Moved has the addresses, by member, from which the sender has got connections although the state has others. It
+	// is for the node too.
+	Moved map[string]string
 }
 
 // Standing asks another member whether the sender is still a member, or answers that the receiver is not. Like a

@@ -89,7 +89,7 @@ func (p *secondaryPlanner) next(v *state.VM, excluded func(node string) bool, fa
 	switch {
 	case v.Successor().ID != 0: // the switchover changes the list itself
 	case len(v.Secondaries) > 1:
-		if change.ID = p.replaced(v); change.ID != 0 {
+		if change.ID, change.Why = p.replaced(v); change.ID != 0 {
 			change.Op = state.DropSecondary
 		}
 	case len(v.Secondaries) == 0 || v.Secondaries[0].Node == p.leaving || !p.isWellPlaced(v, v.Secondaries[0]):
@@ -101,25 +101,28 @@ func (p *secondaryPlanner) next(v *state.VM, excluded func(node string) bool, fa
 }
 
 // replaced returns the ID of the one of two secondaries that is no longer needed. It returns 0 while the other is
-// not protected yet.
+// not protected yet. why is set if that is a replacement which has turned out unfit, so that its node is not tried again
+// at once.
 //
 // The choice must not depend on leaving, which the leader does not know. Otherwise a drain could drop one secondary
 // while the leader drops the other.
-func (p *secondaryPlanner) replaced(v *state.VM) uint64 {
+func (p *secondaryPlanner) replaced(v *state.VM) (id uint64, why string) {
 	drop, keep := v.Secondaries[0], v.Secondaries[1]
+	if keep.Unfit != "" && drop.Protected {
+		return keep.ID, keep.Unfit
+	}
 	if p.isWellPlaced(v, drop) && !p.isWellPlaced(v, keep) {
 		drop, keep = keep, drop
 	}
 	if !keep.Protected {
-		return 0
+		return 0, ""
 	}
-	return drop.ID
+	return drop.ID, ""
 }
 
 // isWellPlaced reports whether a secondary can stay. Any other secondary stays only while there is no better node.
 func (p *secondaryPlanner) isWellPlaced(v *state.VM, x state.Secondary) bool {
-	m := p.state.Members[x.Node]
-	return m != nil && !m.Maintenance && SitesSuit(v, p.siteOfPrimary(v), m.Site)
+	return p.state.WhyNodeIsUnfit(x) == "" && SitesSuit(v, p.siteOfPrimary(v), p.state.Members[x.Node].Site)
 }
 
 func (p *secondaryPlanner) siteOfPrimary(v *state.VM) string {

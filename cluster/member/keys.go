@@ -1,6 +1,8 @@
 package member
 
 import (
+	"time"
+
 	"context"
 
 	"ringo/api/keys"
@@ -30,4 +32,13 @@ func (m *Member) WitnessKeys(ctx context.Context, name string, u *v1.KeyUpdate) 
 		return v1.NodeKeys{}, ErrNoCluster
 	}
 	return keyupdate.Ask(ctx, s.links, name, u)
+}
+
+// NewestKeys returns when the youngest keys of the members became valid, as far as this node has seen them. The true time
+// is later, whatever this node's clock says.
+func (m *Member) NewestKeys() time.Time {
+	if s := m.session(); s != nil {
+		return s.links.NewestKeys()
+	}
+	return time.Time{}
 }

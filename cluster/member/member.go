@@ -336,8 +336,10 @@ func (m *Member) Leave(ctx context.Context, force bool) error {
 	if s == nil {
 		return ErrNoCluster
 	}
-	if err := s.leave(ctx); err != nil && !(force && errors.Is(err, context.DeadlineExceeded)) {
-		return err
+	if !force || s.hasLeader(ctx) {
+		if err := s.leave(ctx); err != nil && !(force && errors.Is(err, context.DeadlineExceeded)) {
+			return err
+		}
 	}
 	m.takeSession()
 	s.close()

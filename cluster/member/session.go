@@ -23,6 +23,7 @@ import (
 	"ringo/cluster/member/ftvm"
 	"ringo/internal/oplock"
 	"ringo/internal/plural"
+	"ringo/internal/wait"
 	"ringo/node/health"
 	"ringo/storage/clusterpool"
 )
@@ -105,6 +106,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 				s.handleStanding(x.From, x.Standing)
 				return
 			}
+			if x.Moved != nil {
+				s.learnMoves(x.Moved)
+				return
+			}
 			s.agent.Receive(x)
 		},
 		Stream: s.servePeer,
@@ -140,6 +145,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.work.Go(func() { s.keepInventory(sessionCtx) })
 	s.work.Go(func() { s.watchPaths(sessionCtx) })
 	s.work.Go(func() { s.watchStanding(sessionCtx) })
+	s.work.Go(func() { s.tellOfMoves(sessionCtx) })
 	return s, nil
 }
 
@@ -317,6 +323,19 @@ func (s *session) refusal() string {
 
 // leaveTimeout is how long a node waits for the leader to confirm that it has left.
 const leaveTimeout = 10 * time.Second
+
+// hasLeader reports whether a leader answers within leaveTimeout. Without one, nothing that keeps a node from leaving can
+// be mended.
+func (s *session) hasLeader(ctx context.Context) bool {
+	limited, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	for s.agent.CatchUp(limited) != nil {
+		if !wait.Sleep(limited, 100*time.Millisecond) {
+			return errors.Is(ctx.Err(), context.Canceled) // a client that has given up must not decide it
+		}
+	}
+	return true
+}
 
 // leave removes this node from the cluster, and waits until the quorum no longer needs it.
 func (s *session) leave(ctx context.Context) error {

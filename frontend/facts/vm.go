@@ -276,6 +276,9 @@ func (w vmWriter) nic(n *v1.DefinedNIC, mac string) string {
 	if n.Promiscuous {
 		text += ", promiscuous"
 	}
+	if n.NetworkControl {
+		text += ", network control"
+	}
 	if n.Disconnected {
 		text += ", disconnected"
 	}

@@ -31,10 +31,20 @@ func (s *Server) tlsConfig() *tls.Config {
 				ClientCAs:              k.Trust().Pool(),
 				GetCertificate:         s.certs.get,
 				SessionTicketsDisabled: true, // one thing less to parse
-				Time:                   k.Now,
+				Time:                   func() time.Time { return s.timeForClients(k) },
 			}, nil
 		},
 	}
+}
+
+// timeForClients returns the time at which clients' certificates are checked. A node whose clock was reset would otherwise
+// refuse the requests of younger members.
+func (s *Server) timeForClients(k *keys.Node) time.Time {
+	now := k.Now()
+	if m := s.cfg.Cluster; m != nil && m.NewestKeys().After(now) {
+		return m.NewestKeys()
+	}
+	return now
 }
 
 // certificates caches the certificates that the node has signed for its own addresses.

@@ -17,6 +17,8 @@ type AddressBook struct {
 	mu    sync.Mutex // protects the maps
 	known map[string][]string
 	seen  map[string]string
+	// told holds the addresses at which another member or an administrator has found a member.
+	told map[string][]string
 	// former holds the addresses of removed members. A member that leaves votes for a little
 	// longer, and waits to be told that it is gone.
 	former map[string][]string
@@ -24,7 +26,7 @@ type AddressBook struct {
 
 // NewAddressBook starts from saved addresses. port is the default for addresses without one.
 func NewAddressBook(port string, known map[string][]string) *AddressBook {
-	return &AddressBook{port: port, known: known, seen: map[string]string{}, former: map[string][]string{}}
+	return &AddressBook{port: port, known: known, seen: map[string]string{}, told: map[string][]string{}, former: map[string][]string{}}
 }
 
 // Dialable is an address with its port.
@@ -52,14 +54,55 @@ func (b *AddressBook) Addresses(member string) []string {
 	if !ok {
 		all = b.former[member]
 	}
-	from, ok := b.seen[member]
-	if !ok || slices.ContainsFunc(all, func(a string) bool {
-		host, _, _ := net.SplitHostPort(b.Dialable(a))
-		return host == from
-	}) {
-		return all
+	if from, ok := b.seen[member]; ok && !b.lists(all, from) {
+		all = append(slices.Clip(all), from)
 	}
-	return append(slices.Clip(all), from)
+	for _, address := range b.told[member] {
+		if !b.lists(all, address) {
+			all = append(slices.Clip(all), address)
+		}
+	}
+	return all
+}
+
+// lists reports whether some addresses include a host.
+func (b *AddressBook) lists(addresses []string, host string) bool {
+	return slices.ContainsFunc(addresses, func(a string) bool {
+		listed, _, _ := net.SplitHostPort(b.Dialable(a))
+		return listed == host
+	})
+}
+
+// Moved returns the source addresses of the members that have connected from other addresses than the state has.
+func (b *AddressBook) Moved() map[string]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	moved := map[string]string{}
+	for member, from := range b.seen {
+		if known, ok := b.known[member]; ok && !b.lists(known, from) {
+			moved[member] = from
+		}
+	}
+	return moved
+}
+
+// maxTold is how many addresses of a member the book takes on somebody's word.
+const maxTold = 4
+
+// Tell adds an IP address of a member, until the state has new ones for it. It reports whether the address is new. A
+// wrong address does no harm, since each connection is authenticated.
+func (b *AddressBook) Tell(member, host string) bool {
+	if _, err := netip.ParseAddr(host); err != nil || b.lists(b.Addresses(member), host) {
+		return false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, ok := b.known[member]; !ok {
+		return false
+	}
+	told := append(b.told[member], host)
+	b.told[member] = told[max(len(told)-maxTold, 0):]
+	return true
 }
 
 // Others returns the addresses of all members but self.
@@ -94,6 +137,7 @@ func (b *AddressBook) Update(known map[string][]string) bool {
 	if reflect.DeepEqual(b.known, known) {
 		return false
 	}
+	maps.DeleteFunc(b.told, func(member string, _ []string) bool { return !slices.Equal(b.known[member], known[member]) })
 	maps.Copy(b.former, b.known)
 	b.known = known
 	return true

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringo/cluster/core"
+	"ringo/internal/certtime"
 )
 
 // Config says with whom messages are exchanged, and how.
@@ -76,6 +77,8 @@ type Links struct {
 	handshakesByHost map[string]int           // unauthenticated connections
 	handshakes       int                      // their total
 	dropsNVRAM       map[string]bool          // by member, from its last connection
+	outbound         map[string]int           // the open connections to each member
+	newestKeys       time.Time
 }
 
 // endpoint is an address of a member.
@@ -97,7 +100,7 @@ func New(c Config) *Links {
 		c.SawAddress = func(string, net.Addr) {}
 	}
 	l := &Links{c: c, peers: map[endpoint]chan []byte{}, handshakesByHost: map[string]int{}, inbound: map[path]*inboundConn{}, reconnects: map[string]chan struct{}{}}
-	l.dropsNVRAM = map[string]bool{}
+	l.dropsNVRAM, l.outbound = map[string]bool{}, map[string]int{}
 	l.trust.keys.Store(&c.Keys)
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
@@ -130,10 +133,31 @@ func (l *Links) DropsNVRAM(member string) bool {
 	return l.dropsNVRAM[member]
 }
 
+// Reaches reports whether a connection to a member is open.
+func (l *Links) Reaches(member string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.outbound[member] > 0
+}
+
+func (l *Links) countOutbound(member string, n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.outbound[member] += n
+}
+
+// NewestKeys returns when the youngest keys of any member that has had a connection became valid.
+func (l *Links) NewestKeys() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.newestKeys
+}
+
 // connected takes note of a connection for messages, whose handshake has used the keys k.
 func (l *Links) connected(k *Keys, conn *tls.Conn, member string, opened bool) error {
 	l.mu.Lock()
 	l.dropsNVRAM[member] = !strings.HasSuffix(conn.ConnectionState().NegotiatedProtocol, keepsNVRAM)
+	l.newestKeys = certtime.NotBefore(l.newestKeys, conn.ConnectionState().PeerCertificates[1:])
 	l.mu.Unlock()
 	return l.admit(k, conn, member, opened)
 }
@@ -234,6 +258,8 @@ func (l *Links) dialAndSend(k *Keys, to endpoint, b []byte, queue <-chan []byte)
 	if err := l.connected(k, conn, to.to, true); err != nil {
 		return err
 	}
+	l.countOutbound(to.to, 1)
+	defer l.countOutbound(to.to, -1)
 	// The peer never writes. The read detects a close before the next send.
 	gone := make(chan error, 1)
 	l.work.Go(func() {

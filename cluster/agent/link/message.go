@@ -35,13 +35,14 @@ var (
 
 // jsonMessage is the body of every message that is not Raft's.
 type jsonMessage struct {
-	Renew    *core.Renew    `json:"renew,omitempty"`
-	Grant    *core.Grant    `json:"grant,omitempty"`
-	Join     *core.Join     `json:"join,omitempty"`
-	Welcome  *core.Welcome  `json:"welcome,omitempty"`
-	Ask      []byte         `json:"ask,omitempty"`
-	Probe    *core.Probe    `json:"probe,omitempty"`
-	Standing *core.Standing `json:"standing,omitempty"`
+	Renew    *core.Renew       `json:"renew,omitempty"`
+	Grant    *core.Grant       `json:"grant,omitempty"`
+	Join     *core.Join        `json:"join,omitempty"`
+	Welcome  *core.Welcome     `json:"welcome,omitempty"`
+	Ask      []byte            `json:"ask,omitempty"`
+	Probe    *core.Probe       `json:"probe,omitempty"`
+	Standing *core.Standing    `json:"standing,omitempty"`
+	Moved    map[string]string `json:"moved,omitempty"`
 }
 
 // encode gives a message with its length before it.
@@ -54,10 +55,10 @@ func encode(cluster uint64, m *core.Message) ([]byte, error) {
 	case m.Raft != nil:
 		b[lengthSize+headerSize-1] = kindRaft
 		b, err = proto.MarshalOptions{}.MarshalAppend(b, m.Raft)
-	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil || m.Probe != nil || m.Standing != nil:
+	case m.Renew != nil || m.Grant != nil || m.Join != nil || m.Welcome != nil || m.Ask != nil || m.Probe != nil || m.Standing != nil || m.Moved != nil:
 		b[lengthSize+headerSize-1] = kindOther
 		var text []byte
-		text, err = json.Marshal(jsonMessage{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe, m.Standing})
+		text, err = json.Marshal(jsonMessage{m.Renew, m.Grant, m.Join, m.Welcome, m.Ask, m.Probe, m.Standing, m.Moved})
 		b = append(b, text...)
 	}
 	if len(b)-lengthSize > maxMessage {
@@ -110,6 +111,7 @@ func decode(b []byte) (*core.Message, error) {
 		m.Ask = o.Ask
 		m.Probe = o.Probe
 		m.Standing = o.Standing
+		m.Moved = o.Moved
 	default:
 		return nil, fmt.Errorf("%w: kind %q", ErrMessage, kind)
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ringo/internal/certtime"
 )
 
 // ALPN protocols. Both sides must agree on one, so that no browser or other program connects by
@@ -109,9 +111,11 @@ func (k *Keys) verifyPeer(shown []*x509.Certificate) (string, error) {
 	// The node's own authority may sign no other name, and none of a user: see api/keys.
 	name := shown[0].DNSNames[0]
 	o := x509.VerifyOptions{Roots: roots, Intermediates: between, DNSName: name, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
+	now := time.Now
 	if k.Time != nil {
-		o.CurrentTime = k.Time()
+		now = k.Time
 	}
+	o.CurrentTime = certtime.NotBefore(now(), shown)
 	if _, err := shown[0].Verify(o); err != nil {
 		return "", fmt.Errorf("%w: %w", ErrUntrusted, err)
 	}

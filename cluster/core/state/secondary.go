@@ -18,6 +18,8 @@ type Secondary struct {
 	Protected bool `json:"protected,omitempty"`
 	// Successor asks the primary for a switchover to it.
 	Successor bool `json:"successor,omitempty"`
+	// Unfit is why its node could not run the VM now, as far as only that node knows. It needs level 0.5.
+	Unfit string `json:"unfit,omitempty"`
 }
 
 // Dropped is a secondary that has failed.
@@ -36,6 +38,7 @@ const (
 	CancelSwitchover  SecondaryOp = "cancel"
 	MarkProtected     SecondaryOp = "protected"
 	DropSecondary     SecondaryOp = "drop"
+	SetUnfit          SecondaryOp = "unfit" // to Why; it needs level 0.5
 	// Promote is a takeover. The VM's disks are fenced as in a failover, and no lease is waited for.
 	Promote SecondaryOp = "promote"
 	// CommitSwitchover promotes a secondary at the request of a primary that has frozen the VM and its volumes. So
@@ -133,6 +136,9 @@ func (s *State) changeSecondary(c *SecondaryChange) error {
 		v.putSecondary(x)
 	case MarkProtected:
 		x.Protected, v.Dropped = true, Dropped{}
+		v.putSecondary(x)
+	case SetUnfit:
+		x.Unfit = c.Why
 		v.putSecondary(x)
 	case DropSecondary:
 		v.dropSecondaries(c.Why, func(o Secondary) bool { return o == x })

@@ -10,6 +10,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/hv/ft"
 	"ringo/hv/migrate"
+	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/migration"
 	"ringo/node/vm"
@@ -85,6 +86,7 @@ func (m *Manager) Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteClo
 	}()
 	listed, cancel := m.while(m.life, s.key, func(v *state.VM) bool { return v.Secondary(id).ID != 0 })
 	defer cancel()
+	go s.reportFitness(listed)
 	s.suspect(listed, s.receive(listed, conn))
 	return s.awaitTakeover()
 }
@@ -135,16 +137,23 @@ func (s *secondary) receive(ctx context.Context, conn io.ReadWriteCloser) error 
 }
 
 // suspect proposes the secondary's promotion, or its drop if it cannot take over. It repeats that until the log no
-// longer lists the secondary.
+// longer lists the secondary. While it is unfit it proposes nothing: it is dropped by a living primary, and promoted by
+// the leader otherwise.
 func (s *secondary) suspect(listed context.Context, why error) {
 	n := s.m.env.Node
 	able := s.receiver.Ready() && vm.IsOn(s.in.VM().Machine().State()) && n.VMs.Open() == nil
+	if able && errors.Is(why, ft.ErrSilent) {
+		wait.Sleep(listed, s.m.graceOfSecondary())
+	}
 	for listed.Err() == nil && s.m.awaitLeader(listed) {
 		v := s.m.record(s.key)
 		c := state.SecondaryChange{Op: state.DropSecondary, VM: s.key, Epoch: v.Epoch, ID: s.id}
 		switch {
 		case v.Secondary(s.id).ID == 0:
 			return
+		case able && v.Secondary(s.id).Protected && s.whyUnfit() != "":
+			wait.Sleep(listed, s.m.env.Timeout)
+			continue
 		case able: // the log refuses it unless it is protected by then
 			n.Log.Warnf("VM %s: its secondary asks to take over from %s: %s", s.m.record(s.key).Name, v.Owner, reason(why))
 			c.Op = state.Promote

@@ -61,6 +61,9 @@ func (s *stream) run() {
 	if !s.eligible { // it cannot be promoted, so the output need not wait for the drop
 		s.release()
 	}
+	if err != nil && s.eligible && s.vm != nil && s.m.whyUnfitHere(s.vm) != "" {
+		wait.Sleep(ctx, s.m.graceOfUnfitPrimary())
+	}
 	s.switching.Lock()
 	s.drop(err)
 	s.switching.Unlock()

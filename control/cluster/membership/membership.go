@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 
+	"ringo/api/bundle"
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	"ringo/api/keys"
@@ -57,7 +59,7 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 		return err
 	}
 	if m.TakesPart() {
-		return member.ErrAlreadyMember
+		return c.findMember(ctx, u, m, to)
 	}
 	if err := c.Shared.OwnDefinitions(); err != nil {
 		return err
@@ -93,6 +95,33 @@ func (c *Manager) Join(ctx context.Context, u users.User, to string) error {
 		return err
 	}
 	return m.Join(ctx, &member.Invitation{Cluster: id, Name: i.Name, Members: i.Members, Level: level})
+}
+
+// findMember tells this member where another one is now, whose API is at the address to.
+func (c *Manager) findMember(ctx context.Context, u users.User, m *member.Member, to string) error {
+	peer := c.Cluster.Peers.API(u, to).Node()
+	other, err := peer.Get(ctx)
+	var networks []v1.Network
+	if err == nil {
+		networks, err = peer.Networks(ctx)
+	}
+	if err != nil && c.Cluster.Leased() {
+		return member.ErrAlreadyMember
+	} else if err != nil {
+		return errCannotJoin(to, err)
+	}
+	var addresses []string
+	for _, w := range networks {
+		for _, a := range w.Addresses {
+			if p, err := netip.ParsePrefix(a); err == nil && slices.Contains(w.Roles, string(bundle.RoleHeartbeat)) {
+				addresses = append(addresses, p.Addr().String())
+			}
+		}
+	}
+	if len(addresses) == 0 {
+		addresses = []string{to}
+	}
+	return m.FindAt(ctx, other.Name, addresses)
 }
 
 // checkSnapshots refuses a level at which this node's VMs would lose snapshots.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	v1 "ringo/api/v1"
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
 	"ringo/hv/ft"
@@ -29,7 +30,10 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	}
 	f = describeSecondaries(k.Secondaries, v.Checkpoints())
 	if f.State == v1.FTProtected {
-		return f, ""
+		if lost = s.whyNoneIsFit(k); lost != "" {
+			f.State, f.Reason = v1.FTUnprotected, lost
+		}
+		return f, lost
 	}
 	if k.Dropped.ID != 0 {
 		lost = fmt.Sprintf("the secondary on %s has failed: %s", k.Dropped.Node, log.Printable(k.Dropped.Why))
@@ -46,6 +50,24 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 		f.Reason = cmp.Or(lost, "a secondary is being chosen")
 	}
 	return f, lost
+}
+
+// whyNoneIsFit returns why a VM's first protected secondary is unfit, unless another is fit. It returns "" while a
+// secondary in maintenance mode is being replaced, which is routine.
+func (s *Manager) whyNoneIsFit(k *state.VM) string {
+	why, _ := member.Read(s.Cluster.Member, func(view agent.View) (first string) {
+		for _, x := range k.Secondaries {
+			unfit := view.WhyUnfit(k, x)
+			if m := view.Members[x.Node]; m != nil && m.Maintenance && len(k.Secondaries) > 1 || x.Protected && unfit == "" {
+				return ""
+			}
+			if x.Protected {
+				first = cmp.Or(first, unfit)
+			}
+		}
+		return first
+	})
+	return log.Printable(why)
 }
 
 // describeSecondaries describes the oldest secondary that can take over, or else the oldest one.

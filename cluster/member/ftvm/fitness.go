@@ -1,0 +1,58 @@
+package ftvm
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/core/state"
+	"ringo/internal/release"
+	"ringo/internal/wait"
+	"ringo/node/vm"
+)
+
+// fitnessInterval is how often a secondary looks at its node.
+const fitnessInterval = time.Second
+
+// When only the pair's link fails, both sides suspect each other at about the same time. They wait for different times, so
+// that the log takes the proposal of the side that should have the VM.
+func (m *Manager) graceOfSecondary() time.Duration    { return m.env.Timeout / 4 }
+func (m *Manager) graceOfUnfitPrimary() time.Duration { return 2 * m.env.Timeout }
+
+// whyUnfitHere returns why this node could not run a VM now, as far as the cluster's state does not tell; "" if it could.
+func (m *Manager) whyUnfitHere(v *vm.VM) string {
+	if network := m.env.Node.Networks.LinklessOf(v.Definition()); network != "" {
+		return m.env.Self + " has no link to the network " + network
+	}
+	return ""
+}
+
+// whyUnfit returns why the secondary must not ask to take over, or "".
+func (s *secondary) whyUnfit() string {
+	known, _ := agent.Read(s.m.env.Agent, func(view agent.View) string {
+		v := view.VMs[s.key]
+		if v == nil {
+			return ""
+		}
+		return view.WhyUnfit(v, state.Secondary{Node: s.m.env.Self})
+	})
+	return cmp.Or(s.m.whyUnfitHere(s.in.VM()), known)
+}
+
+// reportFitness keeps the secondary's record in line with its node, until ctx ends. So the leader can replace it.
+func (s *secondary) reportFitness(ctx context.Context) {
+	for wait.Sleep(ctx, fitnessInterval) {
+		why := s.m.whyUnfitHere(s.in.VM())
+		change, _ := agent.Read(s.m.env.Agent, func(view agent.View) *state.SecondaryChange {
+			v := view.VMs[s.key]
+			if x := v.Secondary(s.id); x.ID == 0 || x.Unfit == why || view.Policy.Level < release.Level05 {
+				return nil
+			}
+			return &state.SecondaryChange{Op: state.SetUnfit, VM: s.key, Epoch: v.Epoch, ID: s.id, Why: why}
+		})
+		if change != nil {
+			_ = s.m.propose(ctx, *change) // the next round tries again
+		}
+	}
+}
