@@ -16,7 +16,9 @@ type Own struct {
 	Gateways  []netip.Addr // at most one for IPv4 and one for IPv6
 	DNS       []netip.Addr
 	VLAN      int // tags the node's own frames (see also Network.On); 0: untagged
-	Routes    []Route
+	// VLANOfNode says that VLAN comes from the key node-vlan.
+	VLANOfNode bool
+	Routes     []Route
 	// AllowedSources lists the subnets that may connect to the management port.
 	// The cluster's members always may. An empty list allows everybody.
 	AllowedSources []netip.Prefix
@@ -95,9 +97,13 @@ var ownKeys = []key[Network]{
 	}},
 	// The node's name servers. Default: from DHCP or routers.
 	{"dns", func(f field, n *Network) { n.Own.DNS = f.unicastAddresses(maxOwn) }},
-	// The network's VLAN. If the network has both `addresses` and uplinks of
-	// its own, only the node's traffic is tagged. Default: untagged.
+	// The VLAN of the network, for the node and the VMs alike. Beside both
+	// `addresses` and uplinks of its own, it is read as `node-vlan`. Default:
+	// untagged.
 	{"vlan", func(f field, n *Network) { n.Own.VLAN = f.integer(1, MaxVLAN) }},
+	// The VLAN of the node's own addresses, on a network whose VMs are
+	// untagged. Excludes `vlan` and `on`. Default: untagged.
+	{"node-vlan", func(f field, n *Network) { n.Own.VLAN, n.Own.VLANOfNode = f.integer(1, MaxVLAN), true }},
 	// The node serves the API on networks with `management`. VMs may have NICs
 	// on networks with `guests`. Default: `guests`; with `addresses` all.
 	{"roles", func(f field, n *Network) {
@@ -200,8 +206,11 @@ func (f field) unicastAddresses(limit int) (all []netip.Addr) {
 // checkOwn reports conflicts among a network's keys. lines has the keys that are present.
 func (f field) checkOwn(n *Network, lines map[string]int) {
 	say := func(key string, format string, args ...any) { f.badKey(lines, key, format, args...) }
+	if lines["vlan"]+lines["on"] != 0 {
+		f.refuse(lines, "the network is one VLAN, for the node and the VMs alike; give only vlan", "node-vlan")
+	}
 	if !n.Own.Any() && lines["addresses"] == 0 {
-		for _, k := range []string{"gateway", "dns", "vlan", "routes", "allowed-sources"} {
+		for _, k := range []string{"gateway", "dns", "vlan", "node-vlan", "routes", "allowed-sources"} {
 			if lines[k] != 0 && (k != "vlan" || n.On == "" && len(n.Uplinks) == 0) {
 				say(k, "it is for the node's own addresses, and there are none; add addresses")
 			}

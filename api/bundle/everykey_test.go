@@ -57,6 +57,10 @@ networks:
     dns: [192.168.1.1, 192.168.1.2]
     vlan: 5
     roles: [management, guests]
+  - name: office
+    uplinks: [eth2]
+    addresses: [192.168.2.5/24]
+    node-vlan: 6
   - name: lab
     nat: 192.168.50.0/24
     nat-via: lan
@@ -178,6 +182,7 @@ vms:
         trunk: [10, 20-29]
         extra-macs: [00:00:5e:00:01:07]
         promiscuous: true
+        network-control: true
         disconnected: true
         rate: 10M
     cloud-init:
@@ -266,6 +271,7 @@ firewall-groups:
   - name: web
     tags: [web]
     log: true
+    priority: 10
     in:
       - allow: [tcp/443, ping]
         from: [admins, tag:proxy, 10.0.10.0/24]

@@ -13,6 +13,7 @@ import (
 const (
 	MaxFirewallGroups  = 256
 	MaxFirewallRules   = 1024 // per group and direction
+	MaxGroupPriority   = 1000
 	MaxAddressSets     = 256
 	MaxSetAddresses    = 1024
 	MaxConnections     = 1 << 20 // of a NIC
@@ -25,10 +26,11 @@ const (
 // FirewallGroup is a named list of rules. It applies to each NIC that names it,
 // and to all NICs of a VM that has one of its tags.
 type FirewallGroup struct {
-	Name    string
-	Tags    []string
-	In, Out []FirewallRule
-	Log     bool
+	Name     string
+	Tags     []string
+	In, Out  []FirewallRule
+	Log      bool
+	Priority int // groups with a higher one come first
 }
 
 // FirewallRule allows or denies connections to some services.
@@ -85,6 +87,9 @@ var firewallGroupKeys = []key[FirewallGroup]{
 	// The node logs some of the packets that are dropped at the group's NICs.
 	// Default: `false`.
 	{"log", func(f field, g *FirewallGroup) { g.Log = f.boolean() }},
+	// Of a NIC's groups, those with a higher priority come first, from 0 to
+	// 1000. A quarantine needs one. Default: 0.
+	{"priority", func(f field, g *FirewallGroup) { g.Priority = f.integer(0, MaxGroupPriority) }},
 }
 
 var firewallRuleKeys = []key[FirewallRule]{

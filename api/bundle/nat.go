@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -31,25 +32,42 @@ type Forward struct {
 	VM       string     // the target, unless Address is valid
 	Address  netip.Addr // in the subnet
 	To       uint16     // the guest's port
+	More     uint16     // so many ports after Port lead to those after To
 }
 
-// Service returns the protocol and port on the node's side, such as tcp/2222.
+// Service returns the protocol and the ports on the node's side, such as tcp/2222 or udp/5000-5099.
 func (f Forward) Service() string {
 	if f.Protocol == protocolUDP {
-		return fmt.Sprint("udp/", f.Port)
+		return "udp/" + f.portsFrom(f.Port)
 	}
-	return fmt.Sprint("tcp/", f.Port)
+	return "tcp/" + f.portsFrom(f.Port)
+}
+
+func (f Forward) portsFrom(first uint16) string {
+	if f.More == 0 {
+		return fmt.Sprint(first)
+	}
+	return fmt.Sprint(first, "-", first+f.More)
 }
 
 // String returns the forward in the syntax of ringo.yaml.
 func (f Forward) String() string {
+	target := f.VM
 	if f.Address.IsValid() {
-		return fmt.Sprintf("%s=%v:%d", f.Service(), f.Address, f.To)
+		target = f.Address.String()
 	}
-	return fmt.Sprintf("%s=%s:%d", f.Service(), f.VM, f.To)
+	return f.Service() + "=" + target + ":" + f.portsFrom(f.To)
 }
 
-// Ports that the node uses itself, and that cannot be forwarded.
+// covers reports whether the forward takes any of some ports of the node.
+func (f Forward) covers(protocol uint8, first, last uint16) bool {
+	return f.Protocol == protocol && f.Port <= last && first <= f.Port+f.More
+}
+
+// Overlaps reports whether two forwards take the same port of the node.
+func (f Forward) Overlaps(o Forward) bool { return f.covers(o.Protocol, o.Port, o.Port+o.More) }
+
+// Ports that the node uses itself.
 const (
 	ManagementPort = 443
 	ClusterPort    = 7443
@@ -60,7 +78,10 @@ const (
 )
 
 const (
-	maxForwards            = 256 // per network
+	maxForwards = 256 // per network
+	// maxRangePorts is how many ports the ranges of all networks may add. It leaves the guests' own connections more ports
+	// than the node tracks connections.
+	maxRangePorts          = 8000
 	minNATBits, maxNATBits = 16, 30
 )
 
@@ -75,7 +96,8 @@ var natKeys = []key[Network]{
 	// gateway.
 	{"nat-via", func(f field, n *Network) { n.NAT.Via = f.word(63) }},
 	// Ports of the node's address on `nat-via` that are forwarded to a guest,
-	// given by VM name or address: `tcp/2222=web:22`.
+	// given by VM name or address: `tcp/2222=web:22`, or a range such as
+	// `udp/5000-5099=pbx`.
 	{"forwards", func(f field, n *Network) {
 		for _, e := range f.words(maxForwards) {
 			e.forward(&n.NAT)
@@ -101,38 +123,49 @@ func (f field) natSubnet() netip.Prefix {
 	return netip.Prefix{}
 }
 
-// ParseForward reads PROTOCOL/PORT=TARGET:PORT. The second port defaults to the first.
+// parsePorts reads PORT or FIRST-LAST.
+func parsePorts(s string) (first, more uint16, ok bool) {
+	from, to, isRange := strings.Cut(s, "-")
+	if !isRange {
+		to = from
+	}
+	a, badFirst := strconv.ParseUint(from, 10, 16)
+	b, badLast := strconv.ParseUint(to, 10, 16)
+	return uint16(a), uint16(b - a), badFirst == nil && badLast == nil && a > 0 && b >= a
+}
+
+// ParseForward reads PROTOCOL/PORTS=TARGET:PORTS. The target's ports default to the node's. For a range, their first is enough.
 func ParseForward(s string) (x Forward, ok bool) {
 	service, target, _ := strings.Cut(s, "=")
-	protocol, port, _ := strings.Cut(strings.TrimSpace(service), "/")
-	host, to, hasPort := strings.Cut(strings.TrimSpace(target), ":")
+	protocol, outer, _ := strings.Cut(strings.TrimSpace(service), "/")
+	host, inner, hasPort := strings.Cut(strings.TrimSpace(target), ":")
 	if !hasPort {
-		to = port
+		inner = outer
 	}
-	outer, badOuter := strconv.ParseUint(port, 10, 16)
-	inner, badInner := strconv.ParseUint(to, 10, 16)
-	x = Forward{Protocol: protocols[strings.ToLower(protocol)], Port: uint16(outer), To: uint16(inner)}
+	port, more, outerOK := parsePorts(outer)
+	to, innerMore, innerOK := parsePorts(inner)
+	x = Forward{Protocol: protocols[strings.ToLower(protocol)], Port: port, To: to, More: more}
 	if strings.Contains(host, ".") && strings.Trim(host, "0123456789.") == "" {
 		x.Address, _ = netip.ParseAddr(host)
 	} else if isWord(host) && len(host) <= 63 {
 		x.VM = host
 	}
-	ports := badOuter == nil && badInner == nil && outer > 0 && inner > 0
+	ports := outerOK && innerOK && (innerMore == 0 || innerMore == more) && int(to)+int(more) <= math.MaxUint16
 	return x, ports && (x.Protocol == protocolTCP || x.Protocol == protocolUDP) && (x.VM != "" || x.Address.IsValid())
 }
 
 func (f field) forward(n *NAT) {
-	const what = "the node's port and a guest's, such as tcp/2222=web:22 or udp/5353=192.168.50.10:53"
+	const what = "the node's port and a guest's, such as tcp/2222=web:22, udp/5353=192.168.50.10:53 or udp/5000-5099=pbx"
 	s, isScalar := f.scalar(what)
 	switch x, ok := ParseForward(s); {
 	case !isScalar:
 	case !ok:
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
-	case x.Port >= FirstSourcePort && x.Port <= LastSourcePort:
+	case x.covers(x.Protocol, FirstSourcePort, LastSourcePort):
 		f.problem(ErrValue, "found %s; the node's own connections come from the ports %d to %d, so choose another", quote(s), FirstSourcePort, LastSourcePort)
-	case x.Port == ClusterPort, x.Service() == fmt.Sprint("tcp/", ManagementPort), x.Service() == fmt.Sprint("udp/", dhcpClientPort):
-		f.problem(ErrValue, "found %s; the node uses %s itself, so choose another port", quote(s), x.Service())
-	case slices.ContainsFunc(n.Forwards, x.samePort):
+	case x.covers(protocolUDP, dhcpClientPort, dhcpClientPort):
+		f.problem(ErrValue, "found %s; the node uses udp/%d itself, so choose another port", quote(s), dhcpClientPort)
+	case slices.ContainsFunc(n.Forwards, x.Overlaps):
 		f.problem(ErrDuplicate, "%s has two forwards", x.Service())
 	default:
 		n.Forwards = append(n.Forwards, x)
@@ -144,7 +177,39 @@ func (f field) forward(n *NAT) {
 	}
 }
 
-func (f Forward) samePort(o Forward) bool { return f.Protocol == o.Protocol && f.Port == o.Port }
+// NodeServices returns the ports on which the node listens on the network. Only their Protocol and Port are set.
+func (n *Network) NodeServices() (all []Forward) {
+	if n.Has(RoleManagement) || n.Has(RoleMigration) {
+		all = append(all, Forward{Protocol: protocolTCP, Port: ManagementPort})
+	}
+	if n.Has(RoleHeartbeat) {
+		all = append(all, Forward{Protocol: protocolTCP, Port: ClusterPort}, Forward{Protocol: protocolUDP, Port: ClusterPort})
+	}
+	return all
+}
+
+// checkForwards refuses the ports on which the node listens on the egress network, and too many ports.
+func (f field) checkForwards(b *Bundle, n *Network, lines map[string]int) {
+	egress := &Network{Roles: Roles()} // if there is none yet, it may get any role
+	ports := 0
+	for i := range b.Networks {
+		if b.Networks[i].Name == n.NAT.WayOut(b.Networks) {
+			egress = &b.Networks[i]
+		}
+		for _, x := range b.Networks[i].NAT.Forwards {
+			ports += int(x.More)
+		}
+	}
+	for _, x := range n.NAT.Forwards {
+		if i := slices.IndexFunc(egress.NodeServices(), x.Overlaps); i >= 0 {
+			f.badKey(lines, "forwards", "found %s; the node uses %s itself, so choose another port, or a nat-via whose only role is %s",
+				quote(x.String()), egress.NodeServices()[i].Service(), RoleGuests)
+		}
+	}
+	if ports > maxRangePorts && slices.ContainsFunc(n.NAT.Forwards, func(x Forward) bool { return x.More > 0 }) {
+		f.badKey(lines, "forwards", "the ranges of all networks have over %d ports; make them smaller", maxRangePorts)
+	}
+}
 
 // IsForGuests reports whether a guest may use the address a. It must be in the
 // subnet, and not be the network, gateway or broadcast address.
@@ -187,6 +252,7 @@ func (f field) checkNAT(b *Bundle, n Network, lines map[string]int) {
 	lines["gateway"], lines["dns"] = 0, 0 // checkOwn would ask for addresses
 	f.d.later = append(f.d.later, func() {
 		f.checkVia(b, &n, lines)
+		f.checkForwards(b, &n, lines)
 		earlier := true
 		for i := range b.Networks {
 			o := &b.Networks[i]
@@ -218,7 +284,7 @@ func (f field) checkOtherNAT(b *Bundle, n, o *Network, lines map[string]int) {
 		f.badKey(lines, "nat", "%v overlaps %v of network %s; choose another subnet", n.NAT.Subnet, o.NAT.Subnet, o.Name)
 	}
 	for _, x := range n.NAT.Forwards {
-		if slices.ContainsFunc(o.NAT.Forwards, x.samePort) && n.NAT.WayOut(b.Networks) == o.NAT.WayOut(b.Networks) {
+		if slices.ContainsFunc(o.NAT.Forwards, x.Overlaps) && n.NAT.WayOut(b.Networks) == o.NAT.WayOut(b.Networks) {
 			f.badKey(lines, "forwards", "network %s forwards %s already", o.Name, x.Service())
 		}
 	}

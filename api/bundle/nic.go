@@ -28,6 +28,8 @@ type NIC struct {
 	ExtraMACs    []string
 	Promiscuous  bool // it gets copies of other NICs' frames in its VLANs
 	Disconnected bool // its link is down
+	// NetworkControl lets its frames leave the node with the priority of heartbeats.
+	NetworkControl bool
 
 	Firewall    []string // its firewall groups; they come before the groups that apply by tag
 	Connections int      // the most connections that its firewall tracks; 0: DefaultConnections
@@ -104,6 +106,14 @@ var nicKeys = table[NIC]{
 	{
 		name: "promiscuous", since: release.Level03,
 		read: func(f field, n *NIC) { n.Promiscuous = f.boolean() },
+	},
+	// The guest's frames may leave the node with the 802.1p priorities 6 and 7,
+	// and the DSCPs from CS6 on, as a router's do. They then compete with the
+	// cluster's heartbeats. Default: `false`, which lowers them to 5 and CS5.
+	// API: its frames may leave the node with the priority of network control
+	{
+		name: "network-control", since: release.Level05,
+		read: func(f field, n *NIC) { n.NetworkControl = f.boolean() },
 	},
 	// Its link is down. Default: `false`.
 	{

@@ -81,17 +81,18 @@ const NoNetwork = "none"
 // describes a new VM with its disk. At most one of Upload, ISO, Template and
 // From is set.
 type Provision struct {
-	Name     string `json:"name" maxLength:"63"`
-	Upload   string `json:"upload,omitempty" enum:"image,iso" doc:"a file that the client uploads to the volume that the check names, before it creates the VM"`
-	FileName string `json:"file-name,omitempty" maxLength:"255" doc:"of an uploaded ISO. The check names the volume after it; the creation takes that volume's name here. Default: NAME-iso"`
-	ISO      string `json:"iso,omitempty" maxLength:"1030" doc:"an installation medium, as POOL/NAME or share:SHARE/PATH"`
-	Image    string `json:"image,omitempty" maxLength:"1030" doc:"a cloud image as share:SHARE/PATH, which the node copies to the disk"`
-	Template string `json:"template,omitempty" maxLength:"127" doc:"POOL/NAME of a cloud image, of which the disk is a copy or a linked clone"`
-	From     string `json:"from,omitempty" maxLength:"63" doc:"a VM or a template to clone; omitted fields keep its values"`
-	Snapshot string `json:"snapshot,omitempty" maxLength:"63" doc:"with from: clone this snapshot, without its memory"`
-	Linked   bool   `json:"linked,omitempty" doc:"with from, of a template: share its data instead of copying it"`
-	KeepTPM  bool   `json:"keep-tpm,omitempty" doc:"with from: copy the TPM with its identity and keys. Default: the clone gets a new TPM"`
-	Decrypt  bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
+	Name          string `json:"name" maxLength:"63"`
+	Upload        string `json:"upload,omitempty" enum:"image,iso" doc:"a file that the client uploads to the volume that the check names, before it creates the VM"`
+	FileName      string `json:"file-name,omitempty" maxLength:"255" doc:"of an uploaded ISO. The check names the volume after it; the creation takes that volume's name here. Default: NAME-iso"`
+	ISO           string `json:"iso,omitempty" maxLength:"1030" doc:"an installation medium, as POOL/NAME or share:SHARE/PATH"`
+	Image         string `json:"image,omitempty" maxLength:"1030" doc:"a cloud image as share:SHARE/PATH, which the node copies to the disk"`
+	Template      string `json:"template,omitempty" maxLength:"127" doc:"POOL/NAME of a cloud image, of which the disk is a copy or a linked clone"`
+	From          string `json:"from,omitempty" maxLength:"63" doc:"a VM or a template to clone; omitted fields keep its values"`
+	Snapshot      string `json:"snapshot,omitempty" maxLength:"63" doc:"with from: clone this snapshot, without its memory"`
+	Linked        bool   `json:"linked,omitempty" doc:"with from, of a template: share its data instead of copying it"`
+	ShareReadOnly bool   `json:"share-read-only,omitempty" doc:"with from: the clone uses the volumes that the original only reads, and gets no copies of them"`
+	KeepTPM       bool   `json:"keep-tpm,omitempty" doc:"with from: copy the TPM with its identity and keys. Default: the clone gets a new TPM"`
+	Decrypt       bool   `json:"decrypt,omitempty" doc:"allow data of an encrypted pool to be stored in plaintext"`
 
 	Memory   uint64   `json:"memory,omitempty" doc:"bytes. Default: 2 GiB"`
 	VCPUs    int      `json:"vcpus,omitempty"`

@@ -140,20 +140,21 @@ type DefinedCDROM struct {
 
 // DefinedNIC is a NIC of a definition.
 type DefinedNIC struct {
-	Network      string   `json:"network" doc:"One of networks"`
-	Slot         int      `json:"slot,omitempty" doc:"PCI slot, 17 to 24. Default: by its position in the list"`
-	Model        string   `json:"model,omitempty" enum:"virtio,e1000e" doc:"The device that the guest sees; virtio is the fastest. Default: virtio"`
-	MAC          string   `json:"mac,omitempty" doc:"Default: derived from the VM's name"`
-	VLAN         int      `json:"vlan,omitempty" doc:"VLAN that the NIC is in; the guest sees no tags"`
-	Trunk        string   `json:"trunk,omitempty" doc:"the VLANs that the guest uses with tags, such as 10,20-29; vlan is the native one"`
-	ExtraMACs    []string `json:"extra-macs,omitempty" doc:"MAC addresses that the guest may use besides mac, or the one entry any"`
-	Promiscuous  bool     `json:"promiscuous,omitempty" doc:"it gets copies of other NICs' frames in its VLANs"`
-	Disconnected bool     `json:"disconnected,omitempty" doc:"Its link is down. Default: false"`
-	Addresses    []string `json:"addresses,omitempty" doc:"the only IP addresses or ranges that the guest may use"`
-	Isolated     bool     `json:"isolated,omitempty" doc:"The guest reaches uplinks and NICs that are not isolated, but no other isolated one. Default: false"`
-	Rate         uint64   `json:"rate,omitempty" doc:"bytes a second each way; 0: no limit"`
-	Firewall     []string `json:"firewall,omitempty" doc:"its firewall groups, besides those that have a tag of the VM"`
-	Connections  int      `json:"connections,omitempty" doc:"how many its firewall tracks. Default: 16384"`
+	Network        string   `json:"network" doc:"One of networks"`
+	Slot           int      `json:"slot,omitempty" doc:"PCI slot, 17 to 24. Default: by its position in the list"`
+	Model          string   `json:"model,omitempty" enum:"virtio,e1000e" doc:"The device that the guest sees; virtio is the fastest. Default: virtio"`
+	MAC            string   `json:"mac,omitempty" doc:"Default: derived from the VM's name"`
+	VLAN           int      `json:"vlan,omitempty" doc:"VLAN that the NIC is in; the guest sees no tags"`
+	Trunk          string   `json:"trunk,omitempty" doc:"the VLANs that the guest uses with tags, such as 10,20-29; vlan is the native one"`
+	ExtraMACs      []string `json:"extra-macs,omitempty" doc:"MAC addresses that the guest may use besides mac, or the one entry any"`
+	Promiscuous    bool     `json:"promiscuous,omitempty" doc:"it gets copies of other NICs' frames in its VLANs"`
+	NetworkControl bool     `json:"network-control,omitempty" doc:"its frames may leave the node with the priority of network control"`
+	Disconnected   bool     `json:"disconnected,omitempty" doc:"Its link is down. Default: false"`
+	Addresses      []string `json:"addresses,omitempty" doc:"the only IP addresses or ranges that the guest may use"`
+	Isolated       bool     `json:"isolated,omitempty" doc:"The guest reaches uplinks and NICs that are not isolated, but no other isolated one. Default: false"`
+	Rate           uint64   `json:"rate,omitempty" doc:"bytes a second each way; 0: no limit"`
+	Firewall       []string `json:"firewall,omitempty" doc:"its firewall groups, besides those that have a tag of the VM"`
+	Connections    int      `json:"connections,omitempty" doc:"how many its firewall tracks. Default: 16384"`
 }
 
 // DefinedPCI is an assigned PCI device of a definition.

@@ -2,7 +2,7 @@ package v1
 
 // Firewall is the answer of GET /v1/firewall.
 type Firewall struct {
-	Groups      []FirewallGroupStatus `json:"groups" doc:"in the order in which they apply by tags"`
+	Groups      []FirewallGroupStatus `json:"groups" doc:"in the order in which those of one priority apply by tags"`
 	AddressSets []AddressSetStatus    `json:"address-sets"`
 	Missing     []string              `json:"missing,omitempty" doc:"the nodes that do not answer, whose hits and VMs are left out"`
 }
@@ -15,6 +15,8 @@ type FirewallGroup struct {
 	In   []FirewallRule `json:"in,omitempty" doc:"for connections to the guest; without rules all are allowed"`
 	Out  []FirewallRule `json:"out,omitempty" doc:"for connections from the guest; without rules all are allowed"`
 	Log  bool           `json:"log,omitempty" doc:"the node logs some of the dropped packets"`
+
+	Priority int `json:"priority,omitempty" minimum:"0" maximum:"1000" doc:"of a NIC's groups, those with a higher priority come first"`
 }
 
 // FirewallRule allows or denies services: either Allow or Deny is set. Each

@@ -15,6 +15,7 @@ var firewallGroupFields = []field{
 	{name: "in", kind: kindObjects, fields: ruleFields("from"), indirect: true, about: "Rules for connections to the guest, in order. Default: all are allowed."},
 	{name: "out", kind: kindObjects, fields: ruleFields("to"), indirect: true, about: "Rules for connections from the guest, in order. Default: all are allowed."},
 	{name: "log", kind: kindBool},
+	{name: "priority", kind: kindNumber, about: "Of a NIC's groups, those with a higher priority come first."},
 	{name: "node", mode: output, indirect: true, about: "A node that has the group."},
 }
 
@@ -105,7 +106,10 @@ func groupOf(config object) v1.FirewallGroup {
 		}
 		return all
 	}
-	return v1.FirewallGroup{Name: config.text("name"), Tags: config.texts("tags"), In: rules("in"), Out: rules("out"), Log: config.flag("log")}
+	return v1.FirewallGroup{
+		Name: config.text("name"), Tags: config.texts("tags"), In: rules("in"), Out: rules("out"),
+		Log: config.flag("log"), Priority: int(config.number("priority")),
+	}
 }
 
 func (firewallGroups) create(o *operation, config object) (object, error) {

@@ -24,6 +24,7 @@ var networkFields = []field{
 	{name: "uplinks", kind: kindList, about: "NICs of each node. Several form a bond."},
 	{name: "on", about: "In the place of uplinks: the network whose uplinks it shares. It needs vlan."},
 	{name: "vlan", kind: kindNumber, mode: unmanaged},
+	{name: "node_vlan", kind: kindNumber, mode: unmanaged, about: "The VLAN of the nodes' own addresses, on a network whose VMs are untagged."},
 	{name: "routes", kind: kindList, mode: unmanaged, canonical: canonicalRoute, about: "Static routes of each node, as SUBNET via ROUTER."},
 	{name: "allowed_sources", kind: kindList, canonical: canonicalSubnet, mode: unmanaged, about: "Who may connect to the page and the API; [] is anybody."},
 	{name: "nat", canonical: canonicalAddress, about: "In the place of uplinks: a subnet in which VMs get DHCP, DNS and a way out through their node's address."},

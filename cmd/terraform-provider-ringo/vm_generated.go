@@ -58,6 +58,7 @@ var plainKeys = []field{
 	{key: "nics.model", kind: kindText, canonical: canonicalChoice, implied: "virtio", about: "The device that the guest sees; virtio is the fastest. Default: virtio."},
 	{key: "nics.vlan", kind: kindNumber, least: 1, most: 4094, about: "VLAN that the NIC is in; the guest sees no tags."},
 	{key: "nics.promiscuous", kind: kindBool, about: "The guest gets copies of other NICs' frames in its VLANs. Default: false."},
+	{key: "nics.network-control", kind: kindBool, about: "The guest's frames may leave the node with the 802.1p priorities 6 and 7, and the DSCPs from CS6 on, as a router's do. They then compete with the cluster's heartbeats. Default: false, which lowers them to 5 and CS5."},
 	{key: "nics.disconnected", kind: kindBool, about: "Its link is down. Default: false."},
 	{key: "nics.isolated", kind: kindBool, about: "The guest reaches uplinks and NICs that are not isolated, but no other isolated one. Default: false."},
 	{key: "nics.rate", kind: kindSize, about: "Bytes a second, each way. Default: no limit."},

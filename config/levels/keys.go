@@ -22,6 +22,7 @@ var keys = map[release.Level][]string{
 		"shares", "pools.id", "networks.nat", "networks.nat-via", "networks.forwards",
 		"networks.on", "networks.routes", "networks.allowed-sources", "firewall-groups", "address-sets",
 	},
+	release.Level05: {"networks.node-vlan", "firewall-groups.priority"},
 }
 
 // values lists the values that were added in a later release than their key.
@@ -41,9 +42,14 @@ var values = []struct {
 	{release.Level04, "networks.bond", "bond: static", lazyregexp.New(`(?i)static`)},
 	{release.Level04, "logins.groups.role", "the role own", lazyregexp.New(`(?i)^own$`)},
 	{release.Level04, "alerts.template", "a template with the fields of an event", lazyregexp.New(`\{\{(id|event|action|kind|object)\}\}`)},
+	{release.Level05, "networks.forwards", newForward, isNewForward},
 	{release.Level05, "shares.url", unescapedURL, needsEscapes},
 	{release.Level05, "backup-targets.url", unescapedURL, needsEscapes},
 }
+
+const newForward = "a forward of a range of ports, of tcp/443 or of port 7443"
+
+var isNewForward = lazyregexp.New(`(?i)/\d+-|:\d+-|tcp/0*443\b|/0*7443\b`)
 
 const unescapedURL = "a share's URL with a character that 0.4 takes only as an escape, such as %23 for #, or %5C for \\,"
 

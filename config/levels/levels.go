@@ -82,6 +82,10 @@ func (all needs) walk(path string, n *yaml.Node) {
 	switch n.Kind {
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
+			if list, ok := strings.CutSuffix(path, ".nodes"); ok { // the values of one node in the cluster's settings
+				all.walk(list, n.Content[i+1])
+				continue
+			}
 			key := path
 			for part := range strings.SplitSeq(n.Content[i].Value, ".") { // a dot nests keys
 				key = strings.TrimPrefix(key+"."+part, ".")

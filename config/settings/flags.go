@@ -20,7 +20,8 @@ type Flag struct {
 var (
 	NetworkFlags = []Flag{
 		{"uplink", "uplinks", "a NIC, or NODE=NIC; several form a bond", true, true},
-		{"on", "on", "the network whose uplinks it shares; a node's name forwards the request to that node", false, false},
+		{"parent", "on", "the network whose uplinks it shares, in a VLAN of its own", false, false},
+		{"on", "on", "the node that gets the request; a network's name is read as --parent", false, false},
 		{"bond", "bond", "active-backup, lacp or static", false, true},
 		{"lacp-rate", "lacp-rate", "slow or fast", false, true},
 		{"bond-hash", "bond-hash", "layer2, layer2+3 or layer3+4", false, true},
@@ -29,11 +30,12 @@ var (
 		{"gateway", "gateway", "for those addresses", true, true},
 		{"route", "routes", "a static route, as SUBNET=ROUTER or NODE=SUBNET=ROUTER", true, true},
 		{"dns", "dns", "the node's name servers", true, true},
-		{"vlan", "vlan", "the network's VLAN; with both addresses and uplinks, only that of the nodes' own traffic", false, false},
+		{"vlan", "vlan", "the network's VLAN, for nodes and VMs alike", false, false},
+		{"node-vlan", "node-vlan", "the VLAN of the nodes' own addresses, on a network whose VMs are untagged", false, false},
 		{"allowed-source", "allowed-sources", "an address or subnet that may connect to the page and the API", true, false},
 		{"nat", "nat", "a subnet such as 192.168.50.0/24, in which VMs get DHCP, DNS and a way out through the node's address", false, false},
 		{"nat-via", "nat-via", "the network that is that way out (default: management)", false, false},
-		{"forward", "forwards", "a port of the node that leads to a VM, as tcp/2222=VM:22 or NODE=tcp/2222=VM:22", true, true},
+		{"forward", "forwards", "ports of the node that lead to a VM, as tcp/2222=VM:22, udp/5000-5099=VM or NODE=tcp/2222=VM:22", true, true},
 		{"role", "roles", "management, migration, storage, heartbeat or guests", true, false},
 	}
 	SanFlags = []Flag{

@@ -35,6 +35,26 @@ func (t *Tree) RenameForwardTarget(from, to string, wanted func(network string) 
 	return slices.Compact(changed)
 }
 
+// Forwards returns the forwards of a network. Those for all nodes have the key "". A node with a key has only its own.
+func (t *Tree) Forwards(network string) map[string][]string {
+	listOf := func(v *yaml.Node) (all []string) {
+		for _, scalar := range scalarsOf(nonEmpty(v)) {
+			for forward := range strings.SplitSeq(scalar.Value, ",") {
+				all = append(all, strings.TrimSpace(forward))
+			}
+		}
+		return all
+	}
+	_, d := findByName(value(t.top, "networks"), network)
+	byNode := map[string][]string{"": listOf(value(d, "forwards"))}
+	for _, node := range keys(nonEmpty(value(d, perNode))) {
+		if own := value(forNode(d, node.Value), "forwards"); own != nil {
+			byNode[node.Value] = listOf(own)
+		}
+	}
+	return byNode
+}
+
 // scalarsOf returns the scalars of a value that is a scalar, a list of scalars, or nil.
 func scalarsOf(v *yaml.Node) []*yaml.Node {
 	switch {

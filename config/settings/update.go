@@ -19,10 +19,21 @@ func (t *Tree) Update(list, name string, changes []byte) error {
 		case nonEmpty(v) == nil:
 			unset(d, k.Value)
 		default:
+			if other := replacedKey(list, k.Value); other != "" && value(from, other) == nil {
+				unset(d, other)
+			}
 			set(d, k.Value, v)
 		}
 	}
 	return nil
+}
+
+// replacedKey returns the key that a definition loses when it gets another one, or "".
+func replacedKey(list, key string) string {
+	if list != "networks" {
+		return ""
+	}
+	return map[string]string{"vlan": "node-vlan", "node-vlan": "vlan"}[key]
 }
 
 // UpdateCommon changes the keys that apply to all nodes. Unlike Update, it keeps the per-node values of those

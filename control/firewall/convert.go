@@ -63,7 +63,7 @@ func groupsNaming(b *bundle.Bundle, set string) (names []string) {
 }
 
 func describeGroup(g *bundle.FirewallGroup) v1.FirewallGroup {
-	x := v1.FirewallGroup{Name: g.Name, Tags: g.Tags, Log: g.Log}
+	x := v1.FirewallGroup{Name: g.Name, Tags: g.Tags, Log: g.Log, Priority: g.Priority}
 	for _, r := range g.In {
 		rule, peers := describeRule(r)
 		rule.From = peers
@@ -101,10 +101,11 @@ func describeSet(s *bundle.AddressSet) v1.AddressSet {
 
 // storedGroup is the compact form in which a group is written into the settings, whose size is limited.
 type storedGroup struct {
-	Tags []string     `json:"tags,omitempty"`
-	In   []storedRule `json:"in,omitempty"`
-	Out  []storedRule `json:"out,omitempty"`
-	Log  bool         `json:"log,omitempty"`
+	Tags     []string     `json:"tags,omitempty"`
+	In       []storedRule `json:"in,omitempty"`
+	Out      []storedRule `json:"out,omitempty"`
+	Log      bool         `json:"log,omitempty"`
+	Priority int          `json:"priority,omitempty"`
 }
 
 // storedRule is the stored form of a rule. It omits nil lists but keeps empty ones, so that validation rejects
@@ -135,5 +136,5 @@ func store(g v1.FirewallGroup) storedGroup {
 		}
 		return all
 	}
-	return storedGroup{g.Tags, rules(g.In), rules(g.Out), g.Log}
+	return storedGroup{g.Tags, rules(g.In), rules(g.Out), g.Log, g.Priority}
 }

@@ -80,7 +80,8 @@ func (m *Manager) putGroup(ctx context.Context, u users.User, g v1.FirewallGroup
 		lagging := m.awaitNodes(ctx, u, func(x v1.Firewall) bool {
 			return slices.ContainsFunc(x.Groups, func(g v1.FirewallGroupStatus) bool { return g.Version == want })
 		})
-		done.Warnings = slices.Concat(done.Warnings, lagging, m.emptyTagWarnings(now), undeclaredWarnings(now, m.vms()))
+		vms := m.vms()
+		done.Warnings = slices.Concat(done.Warnings, lagging, m.warningsOf(now, vms, m.overridden(vms)))
 	}
 	return done, err
 }

@@ -84,9 +84,10 @@ func (m *Manager) Local() v1.Firewall {
 			members[name] = append(members[name], d.Name)
 		}
 	}
+	overridden := m.overridden(vms)
 	for _, g := range groups {
 		s := v1.FirewallGroupStatus{FirewallGroup: describeGroup(&g.FirewallGroup), InHits: g.InHits, OutHits: g.OutHits, VMs: members[g.Name]}
-		s.Version, s.Warnings = version.Of(s.FirewallGroup), slices.Concat(m.emptyTagWarnings(&g.FirewallGroup), undeclaredWarnings(&g.FirewallGroup, vms))
+		s.Version, s.Warnings = version.Of(s.FirewallGroup), m.warningsOf(&g.FirewallGroup, vms, overridden)
 		if m.Cluster.Joined() && !m.isShared(g.Name) {
 			warning := advice.Compose(m.notShared(g.Name))
 			s.Warnings = append(s.Warnings, warning.Text)
@@ -104,31 +105,6 @@ func (m *Manager) vms() []*bundle.VM {
 		all = append(all, v.Latest())
 	}
 	return all
-}
-
-// emptyTagWarnings returns a warning for each tag in a group's rules that matches no
-// address.
-func (m *Manager) emptyTagWarnings(g *bundle.FirewallGroup) (warnings []string) {
-	for _, tag := range PeerTags(*g) {
-		if len(m.Node.Networks.PeerAddresses(bundle.Peer{Tag: tag})) == 0 {
-			warnings = append(warnings, "tag:"+tag+" matches nothing, since no VM with that tag has addresses in a NIC")
-		}
-	}
-	return warnings
-}
-
-// undeclaredWarnings returns a warning for each VM that has a tag used in a group's rules, but declares no
-// addresses. The rules cannot match such a VM.
-func undeclaredWarnings(g *bundle.FirewallGroup, vms []*bundle.VM) (warnings []string) {
-	tags := PeerTags(*g)
-	for _, d := range vms {
-		for _, tag := range d.Tags {
-			if _, named := slices.BinarySearch(tags, tag); named && len(d.NICs) > 0 && len(addressesOf(d)) == 0 {
-				warnings = append(warnings, fmt.Sprintf("tag:%s does not match the VM %s, whose NICs have no addresses", tag, d.Name))
-			}
-		}
-	}
-	return warnings
 }
 
 // isShared reports whether the cluster defines a group.

@@ -9,6 +9,7 @@ import (
 	"ringo/control"
 	"ringo/control/fault"
 	"ringo/control/networks"
+	"ringo/internal/limits"
 )
 
 // firewallEdits are the operations whose body may have thousands of rules.
@@ -29,6 +30,7 @@ func firewallRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, groups, "create-firewall-group", "Add a firewall group, on all nodes")),
 		func(ctx context.Context, in *body[v1.FirewallGroup]) (*body[v1.Applied], error) {
+			noteDifference(ctx, in.Body.Name, c.Firewall.GroupDifference(in.Body))
 			return bodyOf(c.Firewall.CreateGroup(ctx, userOf(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, groups+"/{name}", "change-firewall-group", "Replace a firewall group; connections that it no longer allows are cut"),
@@ -36,6 +38,7 @@ func firewallRoutes(r *routes, c *control.Control) {
 			if in.Body.Name != in.Name {
 				return nil, errNoRename
 			}
+			noteDifference(ctx, in.Body.Name, c.Firewall.GroupDifference(in.Body))
 			return bodyOf(c.Firewall.ChangeGroup(ctx, userOf(ctx), in.Body, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, groups+"/{name}", "delete-firewall-group", "Remove a firewall group that no NIC names"),
@@ -44,6 +47,7 @@ func firewallRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, created(operation(http.MethodPost, sets, "create-address-set", "Add an address set, on all nodes")),
 		func(ctx context.Context, in *body[v1.AddressSet]) (*body[v1.Applied], error) {
+			noteDifference(ctx, in.Body.Name, c.Firewall.SetDifference(in.Body))
 			return bodyOf(c.Firewall.CreateSet(ctx, userOf(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPut, sets+"/{name}", "change-address-set", "Replace an address set"),
@@ -51,6 +55,7 @@ func firewallRoutes(r *routes, c *control.Control) {
 			if in.Body.Name != in.Name {
 				return nil, errNoRename
 			}
+			noteDifference(ctx, in.Body.Name, c.Firewall.SetDifference(in.Body))
 			return bodyOf(c.Firewall.ChangeSet(ctx, userOf(ctx), in.Body, in.check))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, sets+"/{name}", "delete-address-set", "Remove an address set that no rule names"),
@@ -64,6 +69,12 @@ func firewallRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.FirewallVerdict], error) {
 			return bodyOf(c.Firewall.Test(in.Name, in.FirewallProbe))
 		})
+}
+
+// noteDifference records in the audit log what a request changes.
+func noteDifference(ctx context.Context, name, difference string) {
+	const longest = 2 << 10
+	noteAudit(ctx, limits.Cut(name, limits.ProblemText), limits.Cut(difference, longest))
 }
 
 var errNoRename = fault.Field("name", "it differs from the name in the path, and cannot be changed")

@@ -7,7 +7,7 @@
 // tuple.
 //
 // A Table has a fixed size, and allocates nothing after New. An established connection is never evicted.
-// A single source can fill at most three quarters of a table.
+// A single source can keep at most three quarters of a table.
 //
 // Fragments are not reassembled: the verdict on the first fragment holds for the rest of its datagram. TCP's
 // windows are not tracked, except that an RST or a FIN must be near the last acknowledgement.

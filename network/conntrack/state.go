@@ -16,6 +16,7 @@ const (
 	finIn
 	wasReset
 	blocked
+	pickedUp // TCP: the table has missed the handshake, so Original is only the direction of the first packet that it saw
 )
 
 // A state follows from an entry's status. It decides how long an idle entry is kept, and whether it may be evicted.
@@ -23,13 +24,14 @@ type state uint8
 
 const (
 	free state = iota
-	// Spare entries. A new entry evicts them first, in this order.
+	// Ended connections. A new entry evicts them first.
 	reset
 	closed
+	// A new entry evicts these if no connection has ended.
 	fragment
 	answered // one exchange of datagrams, such as a DNS query
 	denied
-	// Pending entries. A new entry evicts them if there is no spare one.
+	// The same holds for these, which wait for an answer.
 	unanswered
 	opening
 	// These are never evicted.
@@ -82,6 +84,9 @@ func (t *Table) Update(id ID, h *Headers, now time.Duration) {
 	default:
 		c.advance(h, at)
 		next = c.status.state(h.Protocol)
+		if next >= firstKept && c.state < firstKept && t.exceeds(c.share) {
+			next = c.state // it was admitted when its share had room, and stays evictable until that has room again
+		}
 	}
 	if next != c.state || at != c.seen {
 		t.move(id, next, at)
@@ -183,3 +188,6 @@ func (t *Table) Block(id ID, now time.Duration) {
 // Ended reports whether a connection was closed, reset or blocked. An opening packet with its tuple then starts a new
 // connection.
 func (c *Conn) Ended() bool { return c.state == reset || c.state == closed || c.state == denied }
+
+// IsPickedUp reports whether the table has missed the handshake of a TCP connection.
+func (c *Conn) IsPickedUp() bool { return c.status&pickedUp != 0 }

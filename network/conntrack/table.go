@@ -34,8 +34,15 @@ type Share uint16
 
 const shares = 1024
 
-// A list has the entries of one state. They are ordered by their last packets, and therefore by their expiry.
-type list struct{ oldest, newest ID }
+// A list has the entries of one state. They are ordered by their last packets, and therefore by their expiry. Only an
+// entry that a flood has passed over is out of order, and may expire late.
+type list struct {
+	oldest, newest ID
+	length         int32
+}
+
+// usage counts the entries of a share.
+type usage struct{ pending, kept int32 }
 
 // Config describes a table.
 type Config struct {
@@ -46,7 +53,7 @@ type Config struct {
 
 // Cost is the memory of such a table, in bytes.
 func (c Config) Cost() uint64 {
-	const conn, slot, head, fixed = 32, 48, 4, 8 << 10
+	const conn, slot, head, fixed = 32, 48, 4, 12 << 10
 	index := (c.Size+1)*slot + buckets(c.Size)*head
 	if c.NAT {
 		index *= 2
@@ -59,10 +66,9 @@ type Table struct {
 	conns              []Conn // by ID
 	tuples, translated index
 	lists              [states]list
-	used               int           // entries that are not free
-	active             int           // entries that are neither free nor spare
-	shares             [shares]int32 // the active entries of each share
-	swept              int32         // the last second in which all expired entries were removed
+	used               int // entries that are not free
+	shares             [shares]usage
+	swept              int32 // the last second in which all expired entries were removed
 }
 
 // New makes an empty table.
@@ -128,9 +134,10 @@ func (t *Table) ShareOf(a Addr) Share {
 func (t *Table) Add(h *Headers, s Share, now time.Duration) ID {
 	c := Conn{Original: h.Direction, share: s % shares}
 	if h.Protocol == packet.ProtocolTCP && h.Kind == Data { // picked up in mid-stream: the table has missed the handshake
-		c.status, c.acks[h.Direction&1] = assured, h.Ack
+		c.status, c.acks[h.Direction&1] = assured|pickedUp, h.Ack
 	}
-	if t.exceeds(c.share, seconds(now)) {
+	t.expireSome(seconds(now))
+	if t.exceeds(c.share) {
 		return None
 	}
 	return t.insert(&h.Tuple, c, c.status.state(h.Protocol), seconds(now))
@@ -145,9 +152,7 @@ func (t *Table) AddDatagram(h *Headers, s Share, now time.Duration) ID {
 		t.Remove(id)
 	}
 	c.acks[0] = max(c.acks[0], uint32(h.End))
-	if t.exceeds(c.share, seconds(now)) {
-		return None
-	}
+	t.expireSome(seconds(now))
 	return t.insert(&k, c, fragment, seconds(now))
 }
 
@@ -162,18 +167,8 @@ func (t *Table) FindDatagram(h *Headers, now time.Duration) ID {
 	return id
 }
 
-// exceeds reports whether a share is refused another entry. The last quarter of the table is kept for shares that hold
-// at most a sixteenth of it.
-func (t *Table) exceeds(s Share, now int32) bool {
-	if now != t.swept {
-		t.expire(now, expireAtOnce)
-	}
-	size := t.Size()
-	return t.active >= size-size/4 && int(t.shares[s]) > size/16
-}
-
 func (t *Table) insert(k *Tuple, c Conn, s state, seen int32) ID {
-	id := t.vacate()
+	id := t.vacate(c.share, seen)
 	if id == None {
 		return None
 	}
@@ -189,6 +184,12 @@ func (t *Table) insert(k *Tuple, c Conn, s state, seen int32) ID {
 // expireAtOnce is the most entries that one packet removes, which limits its latency.
 const expireAtOnce = 8
 
+func (t *Table) expireSome(now int32) {
+	if now != t.swept {
+		t.expire(now, expireAtOnce)
+	}
+}
+
 // expire removes up to n entries that are too old.
 func (t *Table) expire(now int32, n int) {
 	for s := free + 1; s < states; s++ {
@@ -201,19 +202,6 @@ func (t *Table) expire(now int32, n int) {
 		}
 	}
 	t.swept = now
-}
-
-// vacate returns a free entry, and evicts one if necessary. It returns None if no entry may be evicted.
-func (t *Table) vacate() ID {
-	for s := free; s < firstKept; s++ {
-		if id := t.lists[s].oldest; id != None {
-			if s != free {
-				t.Remove(id)
-			}
-			return id
-		}
-	}
-	return None
 }
 
 // Remove frees an entry.
@@ -244,10 +232,7 @@ func (t *Table) unlink(id ID) {
 	} else {
 		t.conns[c.newer].older = c.older
 	}
-	if c.state >= firstPending {
-		t.active--
-		t.shares[c.share]--
-	}
+	t.count(c, -1)
 }
 
 func (t *Table) push(id ID, s state) {
@@ -259,8 +244,21 @@ func (t *Table) push(id ID, s state) {
 		t.conns[l.newest].newer = id
 	}
 	l.newest = id
-	if s >= firstPending {
-		t.active++
-		t.shares[c.share]++
+	t.count(c, 1)
+}
+
+func (t *Table) count(c *Conn, n int32) {
+	t.lists[c.state].length += n
+	switch {
+	case c.state >= firstKept:
+		t.shares[c.share].kept += n
+	case c.state >= firstPending:
+		t.shares[c.share].pending += n
 	}
+}
+
+// IsLive reports whether an ID that was valid once stands for a connection, which may be a later one.
+func (t *Table) IsLive(id ID, now time.Duration) bool {
+	c := &t.conns[id]
+	return c.state != free && c.state != fragment && !c.expired(seconds(now))
 }

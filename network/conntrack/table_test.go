@@ -24,26 +24,31 @@ func TestCostIsWhatATableTakes(t *testing.T) {
 
 // check recounts what the table keeps track of.
 func (t *Table) check(test *testing.T) {
-	var all, used, active int
-	var parts [shares]int32
+	var all, used int
+	var parts [shares]usage
 	for s, l := range t.lists {
-		last := None
+		last, length := None, int32(0)
 		for id := l.oldest; id != None; last, id = id, t.conns[id].newer {
 			c := &t.conns[id]
-			require.True(test, c.state == state(s) && c.older == last && (last == None || t.conns[last].seen <= c.seen))
+			require.True(test, c.state == state(s) && c.older == last)
+			mayBePassedOver := c.state == unanswered || c.state == opening
+			require.True(test, last == None || t.conns[last].seen <= c.seen || mayBePassedOver)
 			all++
+			length++
 			if c.state != free {
 				used++
 				require.True(test, t.tuples.find(t.Tuple(id)) == id && t.translated.find(t.Translated(id)) == id)
 			}
-			if c.state >= firstPending {
-				active++
-				parts[c.share]++
+			if c.state >= firstKept {
+				parts[c.share].kept++
+			} else if c.state >= firstPending {
+				parts[c.share].pending++
 			}
 		}
 		require.Equal(test, last, l.newest)
+		require.Equal(test, length, l.length)
 	}
-	require.Equal(test, []any{t.Size(), t.used, t.active, t.shares}, []any{all, used, active, parts})
+	require.Equal(test, []any{t.Size(), t.used, t.shares}, []any{all, used, parts})
 }
 
 func TestRandomTraffic(t *testing.T) {

@@ -25,16 +25,27 @@ type Upstream struct {
 }
 
 // forward sends a query to the upstream servers, by "udp" or "tcp". It begins with the server that has answered last.
+// A server's own failure reaches the guest only if no other server does better, since the guest knows no other.
 func (s *Server) forward(ctx context.Context, network string, q *query) []byte {
 	list, first := s.Upstreams(), int(s.preferred.Load())
 	q.limitSize()
+	var failure []byte
 	for i := range min(len(list), maxUpstreams) {
 		at := (first + i) % len(list)
-		if answer, err := list[at].ask(ctx, network, q); err == nil {
-			s.preferred.Store(uint32(at))
-			copy(answer, q.message[:2])
-			return answer
+		answer, err := list[at].ask(ctx, network, q)
+		if err != nil {
+			continue
 		}
+		copy(answer, q.message[:2])
+		if c := codeOf(answer); c == serverFailure || c == refused || c == notImplemented {
+			failure = answer
+			continue
+		}
+		s.preferred.Store(uint32(at))
+		return answer
+	}
+	if failure != nil {
+		return failure
 	}
 	s.counts.failed.Add(1)
 	return q.answer(serverFailure, 0)

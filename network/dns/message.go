@@ -31,6 +31,7 @@ const (
 	nameError
 	notImplemented
 	refused
+	badVersion code = 16 // of EDNS; its upper bits go into the OPT record
 )
 
 var be = binary.BigEndian
@@ -65,6 +66,9 @@ func readQuery(b []byte) (*query, code) {
 	if q.kind == typeAXFR || q.kind == typeIXFR {
 		return q, refused
 	}
+	if opt := q.opt(); opt != nil && opt[atVersion] != 0 {
+		return q, badVersion
+	}
 	return q, noError
 }
 
@@ -79,12 +83,34 @@ func lower(b []byte) []byte {
 	return b
 }
 
+// Places in an OPT record, whose name is the root.
+const (
+	atSize    = 3
+	atVersion = 6
+	atFlags   = 7
+	optSize   = 11
+
+	flagDNSSECOK = 0x8000
+)
+
+// opt returns the query from its OPT record on, or nil if it does not use EDNS.
+func (q *query) opt() []byte {
+	opt := q.message[q.end:]
+	if q.end == headerSize || len(opt) < optSize || opt[0] != 0 || be.Uint16(opt[1:]) != typeOPT {
+		return nil
+	}
+	return opt
+}
+
 // limitSize lowers the size of the answer that the query's OPT record allows.
 func (q *query) limitSize() {
-	if opt := q.message[q.end:]; len(opt) >= 5 && opt[0] == 0 && be.Uint16(opt[1:]) == typeOPT {
-		be.PutUint16(opt[3:], min(be.Uint16(opt[3:]), maxDatagram))
+	if opt := q.opt(); opt != nil {
+		be.PutUint16(opt[atSize:], min(be.Uint16(opt[atSize:]), maxDatagram))
 	}
 }
+
+// codeOf returns the RCODE in the header of an answer.
+func codeOf(answer []byte) code { return code(answer[3] & 0xF) }
 
 // isAnsweredBy reports whether b answers the query. It compares the ID and the question; an error answer may omit the
 // question.
@@ -96,9 +122,26 @@ func (q *query) isAnsweredBy(b []byte, id uint16) bool {
 }
 
 // answer builds an answer without records.
-func (q *query) answer(c code, flags uint16) []byte {
+func (q *query) answer(c code, flags uint16) []byte { return q.appendOPT(q.begin(c, flags), c) }
+
+// appendOPT ends an answer with an OPT record, if the query has one (RFC 6891, section 7).
+func (q *query) appendOPT(b []byte, c code) []byte {
+	opt := q.opt()
+	if opt == nil {
+		return b
+	}
+	be.PutUint16(b[10:], 1)
+	b = append(b, 0)
+	for _, word := range []uint16{typeOPT, maxDatagram, uint16(c>>4) << 8, be.Uint16(opt[atFlags:]) & flagDNSSECOK, 0} {
+		b = be.AppendUint16(b, word)
+	}
+	return b
+}
+
+// begin builds the header and the question of an answer.
+func (q *query) begin(c code, flags uint16) []byte {
 	b := slices.Clone(q.message[:q.end])
-	be.PutUint16(b[2:], be.Uint16(b[2:])&(opcodeBits|flagRecursionDesired)|flagAnswer|flagRecursionAvailable|flags|uint16(c))
+	be.PutUint16(b[2:], be.Uint16(b[2:])&(opcodeBits|flagRecursionDesired)|flagAnswer|flagRecursionAvailable|flags|uint16(c&0xF))
 	clear(b[4:headerSize])
 	if q.end > headerSize {
 		be.PutUint16(b[4:], 1)
@@ -109,13 +152,13 @@ func (q *query) answer(c code, flags uint16) []byte {
 // record builds an authoritative answer. It contains the record only if the query asks for this type.
 func (q *query) record(kind uint16, data []byte) []byte {
 	const questionName = 0xC000 | headerSize
-	b := q.answer(noError, flagAuthoritative)
 	if len(data) == 0 || q.class != classInternet || q.kind != kind && q.kind != typeAny {
-		return b
+		return q.answer(noError, flagAuthoritative)
 	}
+	b := q.begin(noError, flagAuthoritative)
 	be.PutUint16(b[6:], 1)
 	for _, word := range []uint16{questionName, kind, classInternet, 0, ttl, uint16(len(data))} {
 		b = be.AppendUint16(b, word)
 	}
-	return append(b, data...)
+	return q.appendOPT(append(b, data...), noError)
 }

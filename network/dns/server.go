@@ -6,19 +6,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 )
 
-const (
-	// The limits on forwarded queries in flight, for each VM and in total. A TCP connection counts as connectionWeight
-	// queries.
-	maxOfVM, maxInAll = 32, 512
-	connectionWeight  = 8
-
-	idleTime = 10 * time.Second // of a guest's connection
-)
+const idleTime = 10 * time.Second // of a guest's connection
 
 // Server is the name server of one network. Its fields are set before it serves.
 type Server struct {
@@ -31,11 +23,8 @@ type Server struct {
 	Go func(func())
 
 	preferred atomic.Uint32 // the index of the upstream that has answered last
-	counts    struct{ queries, failed, dropped atomic.Uint64 }
-
-	mu    sync.Mutex
-	load  map[string]int // by VM
-	total int
+	counts    struct{ queries, failed atomic.Uint64 }
+	limits    limits
 }
 
 // Stats count queries.
@@ -47,32 +36,13 @@ type Stats struct {
 
 // Stats returns the counters.
 func (s *Server) Stats() Stats {
-	return Stats{s.counts.queries.Load(), s.counts.failed.Load(), s.counts.dropped.Load()}
+	return Stats{s.counts.queries.Load(), s.counts.failed.Load(), s.limits.dropped.Load()}
 }
 
-// admit charges a query or a connection to the VM that has the address from, until done is called. It returns nil if a
-// limit is reached. The last quarter of the total is kept for VMs that have nothing open.
-func (s *Server) admit(from net.Addr, weight int) (done func()) {
+// vmAt returns the VM that a query comes from.
+func (s *Server) vmAt(from net.Addr) string {
 	source, _ := netip.ParseAddrPort(from.String()) // an unparsable address belongs to no VM
-	vm := s.Hosts.VMAt(source.Addr().Unmap())
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.load[vm]+weight > maxOfVM || s.total+weight > maxInAll || s.load[vm] > 0 && s.total >= maxInAll-maxInAll/4 {
-		s.counts.dropped.Add(1)
-		return nil
-	}
-	if s.load == nil {
-		s.load = map[string]int{}
-	}
-	s.load[vm], s.total = s.load[vm]+weight, s.total+weight
-	return func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.load[vm], s.total = s.load[vm]-weight, s.total-weight
-		if s.load[vm] == 0 {
-			delete(s.load, vm)
-		}
-	}
+	return s.Hosts.VMAt(source.Addr().Unmap())
 }
 
 // resolve handles a guest's message as far as it can without an upstream server. It returns either the answer or the
@@ -106,12 +76,12 @@ func (s *Server) ServeUDP(ctx context.Context, c net.PacketConn) {
 		if q == nil {
 			continue
 		}
-		if done := s.admit(from, 1); done != nil {
+		s.limits.schedule(s.vmAt(from), func(done func()) {
 			s.Go(func() {
 				defer done()
 				_, _ = c.WriteTo(s.forward(ctx, "udp", q), from)
 			})
-		}
+		})
 	}
 }
 
@@ -122,7 +92,7 @@ func (s *Server) ServeTCP(ctx context.Context, l net.Listener) {
 		if err != nil {
 			return
 		}
-		done := s.admit(c.RemoteAddr(), connectionWeight)
+		done := s.limits.admitConnection(s.vmAt(c.RemoteAddr()))
 		if done == nil {
 			abort(c)
 			continue

@@ -164,13 +164,15 @@ func TestFloodCostsNoOtherGuestAnAnswer(t *testing.T) {
 		c.from = append(c.from, db)
 		s.ServeUDP(t.Context(), c)
 		got := map[string]int{}
-		for range maxOfVM + 1 {
+		// One round of queries times out within maxWait, so a second one begins.
+		const answered = 2 * 32
+		for range answered + 1 {
 			got[(<-c.answers).String()]++
 		}
 		synctest.Wait()
-		require.Equal(t, map[string]int{"192.168.50.10:9": maxOfVM, "192.168.50.11:9": 1}, got)
-		require.Equal(t, Stats{Queries: 1001, Failed: maxOfVM + 1, Dropped: 1000 - maxOfVM}, s.Stats())
-		require.Zero(t, s.total)
+		require.Equal(t, map[string]int{"192.168.50.10:9": answered, "192.168.50.11:9": 1}, got)
+		require.Equal(t, Stats{Queries: 1001, Failed: answered + 1, Dropped: 1000 - answered}, s.Stats())
+		require.Zero(t, s.limits.inFlight.total+s.limits.queued.total)
 	})
 }
 
@@ -189,4 +191,61 @@ func FuzzQuery(f *testing.F) {
 			require.LessOrEqual(t, len(answer), 512)
 		}
 	})
+}
+
+// answering is a server that gives each query a code, after a delay.
+func answering(t *testing.T, code dnsmessage.RCode, delay time.Duration) Upstream {
+	return upstream(func(_ string, c net.Conn) {
+		b := make([]byte, 512)
+		n, _ := c.Read(b)
+		m := unpack(t, b[:n])
+		m.Response, m.RCode = true, code
+		time.Sleep(delay)
+		_, _ = c.Write(pack(t, m))
+	})
+}
+
+func TestABurstWaitsForItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const burst = 300
+		s := newServer(answering(t, dnsmessage.RCodeSuccess, 20*time.Millisecond))
+		c := &socket{query: pack(t, question("example.org.", dnsmessage.TypeA)), answers: make(chan net.Addr, burst)}
+		for range burst {
+			c.from = append(c.from, web)
+		}
+		s.ServeUDP(t.Context(), c)
+		time.Sleep(time.Second)
+		require.Len(t, c.answers, burst)
+	})
+}
+
+func TestTheNextServerIsAskedAfterAFailure(t *testing.T) {
+	const ok, absent = dnsmessage.RCodeSuccess, dnsmessage.RCodeNameError
+	const failed, refused = dnsmessage.RCodeServerFailure, dnsmessage.RCodeRefused
+	for _, c := range []struct{ first, second, want dnsmessage.RCode }{
+		{failed, ok, ok}, {refused, absent, absent}, {absent, ok, absent}, {refused, refused, refused},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newServer(answering(t, c.first, 0), answering(t, c.second, 0))
+			_, q := s.resolve(pack(t, question("example.org.", dnsmessage.TypeA)))
+			require.Equal(t, c.want, unpack(t, s.forward(t.Context(), "udp", q)).RCode, "%v", c)
+		})
+	}
+}
+
+func TestOwnAnswersKeepEDNS(t *testing.T) {
+	ask := func(name string, version uint32) dnsmessage.Message {
+		m := question(name, dnsmessage.TypeA)
+		m.Additionals = []dnsmessage.Resource{{Body: &dnsmessage.OPTResource{}}}
+		require.NoError(t, m.Additionals[0].Header.SetEDNS0(4096, 0, false))
+		m.Additionals[0].Header.TTL |= version << 16
+		answer, _ := newServer().resolve(pack(t, m))
+		got := unpack(t, answer)
+		require.Len(t, got.Additionals, 1)
+		got.RCode = got.Additionals[0].Header.ExtendedRCode(got.RCode)
+		return got
+	}
+	require.Len(t, ask("web.lab.internal.", 0).Answers, 1)
+	require.Equal(t, dnsmessage.RCodeNameError, ask("nobody.lab.internal.", 0).RCode)
+	require.EqualValues(t, badVersion, ask("web.lab.internal.", 1).RCode)
 }

@@ -2,6 +2,7 @@ package firewall
 
 import (
 	"slices"
+	"time"
 
 	"ringo/network/conntrack"
 )
@@ -31,14 +32,33 @@ type Drop struct {
 type dropLog struct {
 	drops [8]Drop
 	count int // includes the drops that did not fit in the list
+
+	// listedGroups has the protocols of which a packet for a group was listed in the hour groupsHour.
+	listedGroups [256]bool
+	groupsHour   time.Duration
 }
 
-// dropped counts a drop, and lists it if the policy has Log. Broadcasts of neighbours are not listed, since they would
-// crowd out the rest. The caller holds the lock.
-func (f *Filter) dropped(why Reason, h *conntrack.Headers, broadcast bool) {
+func (l *dropLog) forgetGroups() { clear(l.listedGroups[:]) }
+
+// listsGroup reports whether a packet for a group is the first of its protocol in this hour, and fits in the list.
+func (l *dropLog) listsGroup(protocol uint8, now time.Duration) bool {
+	if hour := now / time.Hour; hour != l.groupsHour {
+		l.groupsHour = hour
+		l.forgetGroups()
+	}
+	if l.listedGroups[protocol] || l.count >= len(l.drops) {
+		return false
+	}
+	l.listedGroups[protocol] = true
+	return true
+}
+
+// dropped counts a drop, and lists it if the policy has Log. toGroup says that it is a neighbour's broadcast or multicast.
+// Few of these are listed, since they would crowd out the rest. The caller holds the lock.
+func (f *Filter) dropped(why Reason, h *conntrack.Headers, toGroup bool) {
 	f.drops[why]++
 	l := &f.log
-	if f.policy.Log && !broadcast {
+	if f.policy.Log && (!toGroup || h.Kind != conntrack.NotIP && l.listsGroup(h.Protocol, f.now)) {
 		if l.count < len(l.drops) {
 			l.drops[l.count] = Drop{h.Tuple, h.Direction, h.Kind, why}
 		}

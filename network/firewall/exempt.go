@@ -39,14 +39,39 @@ func isDiscovery(h *conntrack.Headers) bool {
 	return false
 }
 
-// isDHCPClient reports whether a packet is from or to the guest's DHCP or DHCPv6 client. Such an exchange cannot be
-// tracked, since the answer does not come from the address that was asked.
-func isDHCPClient(h *conntrack.Headers) bool {
-	if h.IPv6 {
-		return h.Protocol == packet.ProtocolUDP && h.LocalPort == 546 && h.RemotePort == 547
+const protocolIGMP = 2
+
+// Types of IGMP.
+const (
+	membershipQuery   = 0x11
+	membershipReport1 = 0x12
+	membershipReport2 = 0x16
+	leaveGroup        = 0x17
+	membershipReport3 = 0x22
+)
+
+// isIGMP reports whether a packet is one that a host needs to stay in an IPv4 multicast group, as MLD is for IPv6.
+func isIGMP(p *packet.Packet, h *conntrack.Headers) bool {
+	const size = 8
+	if h.Protocol != protocolIGMP || h.IPv6 || h.Fragment || h.HopLimit != 1 || len(p.Head) < h.At+size {
+		return false
 	}
-	return h.Protocol == packet.ProtocolUDP && h.LocalPort == 68 && h.RemotePort == 67
+	if !h.Source(h.Direction ^ 1).IP(false).IsMulticast() {
+		return false
+	}
+	switch p.Head[h.At] {
+	case membershipQuery:
+		return h.Direction == conntrack.In
+	case membershipReport1, membershipReport2, membershipReport3, leaveGroup:
+		return h.Direction == conntrack.Out
+	}
+	return false
 }
 
-// Exempt reports whether packets with a tuple pass whatever the rules say.
-func Exempt(k *conntrack.Tuple) bool { return isDHCPClient(&conntrack.Headers{Tuple: *k}) }
+// Exempt reports whether the guest's DHCP client may send packets with a tuple, whatever the rules say.
+func Exempt(k *conntrack.Tuple, d conntrack.Direction) bool {
+	if d == conntrack.In {
+		return false
+	}
+	return hasDHCPPorts(k) && k.Remote == everyHost || hasDHCPv6Ports(k) && k.Remote == allDHCPAgents
+}

@@ -19,11 +19,17 @@ type Filter struct {
 	now        time.Duration // when the lock was taken
 	drops      [reasons]uint64
 	log        dropLog
+	dhcp       dhcpClient
+	// Until this time, a datagram may belong to a stream that is older than the filter.
+	picksUpUntil time.Duration
 }
 
 // New returns a filter that tracks up to the given number of connections. clock must never go back, and may be coarse.
 func New(p Policy, connections int, clock func() time.Duration) *Filter {
-	return &Filter{clock: clock, policy: p, generation: 1, table: conntrack.New(conntrack.Config{Size: connections})}
+	return &Filter{
+		clock: clock, policy: p, generation: 1, table: conntrack.New(conntrack.Config{Size: connections}),
+		picksUpUntil: clock() + pickUpTime,
+	}
 }
 
 // Cost is the memory of such a filter, in bytes.
@@ -40,6 +46,7 @@ func (f *Filter) SetPolicy(p Policy) {
 	defer f.mu.Unlock()
 	f.policy = p
 	f.generation++
+	f.log.forgetGroups()
 }
 
 // Passes decides whether a frame may pass. inbound says that it goes to the guest. vlan is 0 unless the guest sees a
@@ -65,7 +72,7 @@ func (f *Filter) check(p *packet.Packet, h *conntrack.Headers) Reason {
 	var why Reason
 	switch h.Kind {
 	case conntrack.Opening, conntrack.Data, conntrack.Answer:
-		why = f.tracked(h)
+		why = f.tracked(p, h)
 	case conntrack.Untracked:
 		if !isDiscovery(h) && !f.meetsRules(h) {
 			why = Denied
@@ -101,11 +108,11 @@ func (f *Filter) ifRules(h *conntrack.Headers, why Reason) Reason {
 }
 
 // tracked decides on a packet that may belong to a connection.
-func (f *Filter) tracked(h *conntrack.Headers) Reason {
+func (f *Filter) tracked(p *packet.Packet, h *conntrack.Headers) Reason {
 	t := f.table
 	id := t.Find(&h.Tuple, f.now)
 	if id == conntrack.None {
-		return f.open(h)
+		return f.open(p, h)
 	}
 	c := t.Conn(id)
 	if h.Kind == conntrack.Opening && (c.Ended() || c.Original != h.Direction) { // a new connection, whatever its ports
@@ -127,13 +134,13 @@ func (f *Filter) tracked(h *conntrack.Headers) Reason {
 }
 
 // open decides on a packet that belongs to no tracked connection.
-func (f *Filter) open(h *conntrack.Headers) Reason {
+func (f *Filter) open(p *packet.Packet, h *conntrack.Headers) Reason {
 	switch {
 	case h.Kind == conntrack.Answer:
 		return f.ifRules(h, NoConnection)
-	case isDHCPClient(h):
+	case isIGMP(p, h), isDHCPv6Client(p, h), f.dhcp.exempts(p, h, f.now):
 		return passed
-	case !f.meetsRules(h):
+	case f.deniesOlderSession(h), !f.meetsRules(h):
 		return Denied
 	}
 	return f.add(h)
@@ -151,19 +158,22 @@ func (f *Filter) add(h *conntrack.Headers) Reason {
 // meetsRules reports whether the rules allow a packet, and counts the hit.
 func (f *Filter) meetsRules(h *conntrack.Headers) bool {
 	v := f.policy.Decide(&h.Tuple, h.Direction)
-	if v.Chain != nil {
-		v.Chain.hits[v.Rule].Add(1)
-	}
+	v.countHit()
 	return v.Allow
 }
 
 // stillAllowed reports whether the current rules allow a connection. It evaluates them only once after each change.
 func (f *Filter) stillAllowed(id conntrack.ID) bool {
 	c := f.table.Conn(id)
-	if c.Generation != f.generation && f.policy.Decide(f.table.Tuple(id), c.Original).Allow {
-		c.Generation = f.generation
+	if c.Generation == f.generation {
+		return true
 	}
-	return c.Generation == f.generation
+	k := f.table.Tuple(id)
+	if !f.policy.Decide(k, c.Original).Allow || c.IsPickedUp() && !f.policy.decideReversed(k, c.Original).Allow {
+		return false
+	}
+	c.Generation = f.generation
+	return true
 }
 
 // Export encodes the connections as records of conntrack.RecordSize.

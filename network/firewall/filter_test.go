@@ -96,9 +96,8 @@ func TestWhatAHostNeedsPasses(t *testing.T) {
 	discovery := func(d conntrack.Direction, kind, hops byte) sent {
 		return limited(f.icmp(d, 0, kind, 0, make([]byte, 16)), hops)
 	}
-	n.pass(discovery(out, 135, 255), discovery(in, 136, 255), discovery(out, 133, 255), discovery(in, 134, 255), discovery(out, 143, 1), f.udp(out), f.udp(in))
+	n.pass(discovery(out, 135, 255), discovery(in, 136, 255), discovery(out, 133, 255), discovery(in, 134, 255), discovery(out, 143, 1))
 	n.drop(discovery(in, 135, 64), discovery(out, 134, 255), discovery(in, 137, 255), flowOf("[fe80::2]:547", "[fe80::1]:546").udp(out))
-	n.pass(flowOf("0.0.0.0:68", "255.255.255.255:67").udp(out), flowOf("10.0.0.2:68", "10.0.0.1:67").udp(in))
 	n.drop(flowOf("10.0.0.2:67", "10.0.0.1:68").udp(out), flowOf("10.0.0.2:53", "10.0.0.1:67").udp(in))
 	for kind, want := range map[uint16]bool{packet.TypeARP: true, 0x88B5: false, 46: false} { // the last is 802.3, whose SNAP can carry IP
 		require.Equal(t, want, n.passesFrame(in, nettest.Ethernet(ether.Broadcast, ether.MAC{2}, kind, make([]byte, 46))))
@@ -151,9 +150,7 @@ func TestSegmentationOffload(t *testing.T) {
 }
 
 func TestAFloodCostsOthersNoConnection(t *testing.T) {
-	from := func(host uint32, port uint16) flow {
-		return flow{out: netip.MustParseAddrPort("10.0.0.2:443"), in: netip.AddrPortFrom(netip.AddrFrom4([4]byte(be.AppendUint32(nil, 11<<24|host))), port)}
-	}
+	from := fromClient
 	n, old := newNIC(t, allow(tcp, 443), nothing), from(1, 40000)
 	n.connect(old, in)
 	other := uint32(3)
@@ -294,4 +291,41 @@ func TestAFullTableMovesWhole(t *testing.T) {
 	lost, err := destination.Import(source.Export())
 	require.NoError(t, err)
 	require.Zero(t, lost)
+}
+
+func fromClient(host uint32, port uint16) flow {
+	client := netip.AddrFrom4([4]byte(be.AppendUint32(nil, 11<<24|host)))
+	return flow{out: netip.MustParseAddrPort("10.0.0.2:443"), in: netip.AddrPortFrom(client, port)}
+}
+
+func TestAFloodEvictsItsOwnKind(t *testing.T) {
+	query, client := flowOf("10.0.0.2:40000", "10.0.0.53:53"), fromClient(1, 40000)
+	n := newNIC(t, allow(tcp, 443), nil)
+	n.pass(query.udp(out))
+	for host := range uint32(2000) {
+		n.pass(fromClient(1000+host, 1).tcp(in, syn))
+	}
+	n.pass(query.udp(in))
+
+	n = newNIC(t, append(allow(tcp, 443), allow(udp, 443)...), nothing)
+	n.pass(client.tcp(in, syn))
+	for host := range uint32(2000) {
+		n.pass(fromClient(1000+host, 1).udp(in))
+	}
+	n.pass(client.tcp(out, syn|ack))
+}
+
+func TestHandshakesThatCompleteLateExceedNoShare(t *testing.T) {
+	n := newNIC(t, allow(tcp, 443), nothing)
+	for port := range uint16(256) {
+		n.pass(fromClient(2, port).tcp(in, syn), fromClient(2, port).tcp(out, syn|ack))
+	}
+	for port := range uint16(256) {
+		n.pass(fromClient(2, port).tcp(in, ack))
+	}
+	other := uint32(3)
+	for n.table.ShareOf(conntrack.Addr{Lo: uint64(11<<24 | other)}) == n.table.ShareOf(conntrack.Addr{Lo: 11<<24 | 2}) {
+		other++
+	}
+	n.connect(fromClient(other, 40000), in)
 }

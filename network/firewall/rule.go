@@ -34,6 +34,7 @@ type Chain struct {
 	Name string
 
 	allow          []bool
+	anyPeer        []bool
 	hits           []atomic.Uint64
 	services       ranges
 	peers4, peers6 ranges
@@ -60,6 +61,7 @@ func Compile(name string, rules []Rule, last *Chain) *Chain {
 	places := map[*Set]int{}
 	for i, r := range rules {
 		c.allow = append(c.allow, r.Allow)
+		c.anyPeer = append(c.anyPeer, r.AnyPeer)
 		all := span{i, number{}, number{Hi: math.MaxUint64, Lo: math.MaxUint64}}
 		if r.AnyService {
 			services = append(services, all)
@@ -125,6 +127,15 @@ type Verdict struct {
 	Allow bool
 	Chain *Chain // nil if no rule matches
 	Rule  int
+}
+
+// deniesPeer reports whether the verdict comes from a rule that denies certain peers.
+func (v Verdict) deniesPeer() bool { return !v.Allow && v.Chain != nil && !v.Chain.anyPeer[v.Rule] }
+
+func (v Verdict) countHit() {
+	if v.Chain != nil {
+		v.Chain.hits[v.Rule].Add(1)
+	}
 }
 
 // Decide returns the verdict on a new connection whose original direction is d. It counts no hit.

@@ -97,16 +97,6 @@ func (pc *packetContext) isPlain() bool {
 	return pc.packet.Type == packet.TypeIPv4 && h.Kind != conntrack.Invalid && h.At == atTransport && h.End <= maxPayload
 }
 
-// copyTo copies as much of the packet as fits in b.
-func (pc *packetContext) copyTo(b []byte) []byte {
-	p := &pc.packet
-	n, skip := copy(b, p.Head), p.Skip
-	for _, piece := range p.Body {
-		n, skip = n+copy(b[n:], piece[skip:]), 0
-	}
-	return b[:n]
-}
-
 // forward addresses the packet to a neighbour on a link.
 func (pc *packetContext) forward(to *link, neighbour ether.MAC) {
 	head := pc.packet.Head[:12]

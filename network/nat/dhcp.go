@@ -23,7 +23,7 @@ func (in *Inside) serveDHCP(pc *packetContext) {
 	if g == nil || !g.limiter.allows(pc.now) {
 		return
 	}
-	q, ok := dhcp.ReadRequest(pc.copyTo(make([]byte, min(pc.packet.Len, heldSize))))
+	q, ok := dhcp.ReadRequest(pc.packet.CopyTo(make([]byte, min(pc.packet.Len, heldSize))))
 	if !ok || q.Server.IsValid() && q.Server != in.gateway.ip() {
 		return
 	}

@@ -21,7 +21,7 @@ const (
 	quoteSize = 64
 )
 
-// A returnPath leads back to a packet's sender, for an ICMP error.
+// A returnPath leads back to a packet's sender, for an ICMP error. The zero value leads nowhere.
 type returnPath struct {
 	link    *link
 	router  addr // the source of the error
@@ -41,7 +41,10 @@ func (pc *packetContext) beginReply(l *link, to ether.MAC, etherType uint16, siz
 
 // refuse answers the packet, which is not translated yet, with an ICMP error.
 func (pc *packetContext) refuse(s returnPath, e icmpError, mtu int) {
-	if k := pc.headers.Kind; k == conntrack.Error || k == conntrack.Untracked || k == conntrack.LaterFragment || !s.limiter.allows(pc.now) {
+	if k := pc.headers.Kind; k == conntrack.Error || k == conntrack.Untracked || k == conntrack.LaterFragment {
+		return
+	}
+	if s.link == nil || !s.limiter.allows(pc.now) {
 		return
 	}
 	head := pc.packet.Head

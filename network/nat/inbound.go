@@ -1,6 +1,7 @@
 package nat
 
 import (
+	"net/netip"
 	"slices"
 
 	"ringo/network/conntrack"
@@ -12,6 +13,27 @@ import (
 // and FirstPort.
 const FirstOwnPort = 10000
 
+// Sockets may be implemented by the host of Input. Its sockets then come before the forwards.
+type Sockets interface {
+	// HasSocket reports whether a connection or a listener takes the packets between two ends. It must not send.
+	HasSocket(protocol uint8, local, remote netip.AddrPort) bool
+}
+
+// origin says where a packet for the node's address comes from.
+type origin struct {
+	hairpin bool    // from a guest
+	sockets Sockets // may be nil
+}
+
+// isForSocket reports whether the node itself takes a packet.
+func (from origin) isForSocket(k *conntrack.Tuple) bool {
+	if from.sockets == nil {
+		return false
+	}
+	local := netip.AddrPortFrom(k.Local.IP(false), k.LocalPort)
+	return from.sockets.HasSocket(k.Protocol, local, netip.AddrPortFrom(k.Remote.IP(false), k.RemotePort))
+}
+
 // Input receives all frames for the node's port. It routes the frames that are for guests, and passes the others on to
 // host.
 func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
@@ -22,6 +44,7 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 	if first == len(frames) {
 		return host.Send(frames)
 	}
+	sockets, _ := host.(Sockets)
 	pc := o.router.begin()
 	defer o.router.end(pc)
 	rest := 0 // the first frame that is neither routed nor passed on yet
@@ -31,7 +54,7 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 		}
 		if pc.packet.Type == packet.TypeARP {
 			o.readARP(pc)
-		} else if o.decide(pc) {
+		} else if o.decide(pc, sockets) {
 			pc.send(i == len(frames)-1)
 			if rest < i {
 				taken += host.Send(frames[rest:i])
@@ -60,7 +83,7 @@ func (o *Outside) isForNode(f *ether.Frame) bool {
 	if to.Port >= FirstPort || to.Protocol != packet.ProtocolTCP && to.Protocol != packet.ProtocolUDP || be.Uint16(b[atFragment:])&^dontFragment != 0 {
 		return false
 	}
-	return to.Port >= FirstOwnPort || slices.Contains(o.listening, to)
+	return to.Port >= FirstOwnPort || slices.Contains(*o.listening.Load(), to)
 }
 
 func (o *Outside) readARP(pc *packetContext) {
@@ -77,16 +100,26 @@ func (o *Outside) readARP(pc *packetContext) {
 }
 
 // decide reports whether a packet is meant for a guest. If so, it has either forwarded or dropped the packet.
-func (o *Outside) decide(pc *packetContext) bool {
+func (o *Outside) decide(pc *packetContext, sockets Sockets) bool {
 	if !pc.isPlain() || pc.packet.Destination() != o.link.mac || pc.headers.Kind == conntrack.Untracked {
 		return false
 	}
-	r, h := o.router, &pc.headers
+	r := o.router
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.now = max(r.now, pc.now)
+	return o.toGuest(pc, origin{sockets: sockets})
+}
+
+// toGuest does the work of decide. The lock is held.
+func (o *Outside) toGuest(pc *packetContext, from origin) bool {
+	r, h := o.router, &pc.headers
+	back := returnPath{&o.link, addrAt(pc.packet.Head[atDestination:]), &o.limiter}
+	if from.hairpin { // an error would have to be translated back
+		back = returnPath{}
+	}
 	if h.Kind == conntrack.LaterFragment {
-		return o.laterFragment(pc)
+		return o.laterFragment(pc, back)
 	}
 	if id := r.table.FindTranslated(&h.Tuple, r.now); id != conntrack.None {
 		to, c := addrOf(r.table.Tuple(id).Local), r.table.Conn(id)
@@ -95,24 +128,28 @@ func (o *Outside) decide(pc *packetContext) bool {
 			if h.Kind != conntrack.Error {
 				r.table.Update(id, h, r.now)
 			}
-			in.drops[o.translateInbound(pc, in, g, id)]++
+			in.drops[o.translateInbound(pc, back, in, g, id)]++
 			return true
 		}
 		r.table.Remove(id)
 	}
-	in, f := o.forwardOf(&h.Tuple)
-	if f == nil || !o.owns(addrOf(h.Local)) {
+	in, f := o.forwardOf(h.Protocol, h.LocalPort)
+	if f == nil || !o.owns(addrOf(h.Local)) || from.isForSocket(&h.Tuple) {
 		return false
 	}
-	in.drops[o.openForwarded(pc, in, f)]++
+	if client := addrOf(h.Remote); !client.isUnicast() || o.owns(client) != from.hairpin || insideOf(r.insides, client) != nil {
+		in.drops[Spoofed]++
+		return true
+	}
+	in.drops[o.openForwarded(pc, back, in, f)]++
 	return true
 }
 
-// forwardOf finds the forward for a tuple's local port, and the network to which it leads.
-func (o *Outside) forwardOf(k *conntrack.Tuple) (*Inside, *forward) {
+// forwardOf finds the forward for a port of the node, and the network to which it leads.
+func (o *Outside) forwardOf(protocol uint8, port uint16) (*Inside, *forward) {
 	for _, in := range o.router.insides {
 		if in.via == o && len(in.forwards) > 0 {
-			if f := in.forwards[Service{uint16(k.Protocol), k.LocalPort}]; f != nil {
+			if f := in.forwards[Service{uint16(protocol), port}]; f != nil {
 				return in, f
 			}
 		}
@@ -120,17 +157,10 @@ func (o *Outside) forwardOf(k *conntrack.Tuple) (*Inside, *forward) {
 	return nil, nil
 }
 
-func (o *Outside) returnPath(pc *packetContext) returnPath {
-	return returnPath{&o.link, addrAt(pc.packet.Head[atDestination:]), &o.limiter}
-}
-
 // openForwarded opens a connection from outside through a forward, and translates its first packet.
-func (o *Outside) openForwarded(pc *packetContext, in *Inside, f *forward) Drop {
+func (o *Outside) openForwarded(pc *packetContext, back returnPath, in *Inside, f *forward) Drop {
 	r, h := o.router, pc.headers
-	t, from, to := r.table, addrOf(h.Remote), in.target(&f.Forward)
-	if !from.isUnicast() || o.owns(from) || insideOf(r.insides, from) != nil {
-		return Spoofed
-	}
+	t, to := r.table, in.target(&f.Forward)
 	if h.Kind != conntrack.Opening && (h.Kind != conntrack.Data || h.Protocol == packet.ProtocolTCP) {
 		return NoConnection
 	}
@@ -142,10 +172,10 @@ func (o *Outside) openForwarded(pc *packetContext, in *Inside, f *forward) Drop 
 		return Unresolved
 	}
 	if g == nil || !g.Running {
-		pc.refuse(o.returnPath(pc), portUnreachable, 0)
+		pc.refuse(back, portUnreachable, 0)
 		return Unresolved
 	}
-	h.Local, h.LocalPort, h.VLAN = to.key(), f.To, 0
+	h.Local, h.LocalPort, h.VLAN = to.key(), f.guestPort(h.LocalPort), 0
 	if id := t.Find(&h.Tuple, r.now); id != conntrack.None { // the same peer reaches this guest port through another port of the node
 		if c := t.Conn(id); h.Protocol == packet.ProtocolTCP && !c.Ended() && c.Generation == g.generation {
 			return NoConnection
@@ -159,13 +189,13 @@ func (o *Outside) openForwarded(pc *packetContext, in *Inside, f *forward) Drop 
 	t.Conn(id).Generation = g.generation
 	t.SetTranslated(id, &pc.headers.Tuple)
 	f.accepted++
-	return o.translateInbound(pc, in, g, id)
+	return o.translateInbound(pc, back, in, g, id)
 }
 
 // translateInbound translates the destination of a packet from outside, and forwards it to its guest. For a first
 // fragment it adds an entry for the later fragments, whose translated tuple has the guest's address.
-func (o *Outside) translateInbound(pc *packetContext, in *Inside, g *guest, id conntrack.ID) Drop {
-	if why := pc.checkHop(o.returnPath(pc), &in.link); why != passed {
+func (o *Outside) translateInbound(pc *packetContext, back returnPath, in *Inside, g *guest, id conntrack.ID) Drop {
+	if why := pc.checkHop(back, &in.link); why != passed {
 		return why
 	}
 	r := o.router
@@ -187,7 +217,7 @@ func (o *Outside) translateInbound(pc *packetContext, in *Inside, g *guest, id c
 
 // laterFragment forwards a fragment to the guest that has got the first fragment of its datagram. It reports false if
 // no guest has.
-func (o *Outside) laterFragment(pc *packetContext) bool {
+func (o *Outside) laterFragment(pc *packetContext, back returnPath) bool {
 	r := o.router
 	id := r.table.FindDatagram(&pc.headers, r.now)
 	if id == conntrack.None {
@@ -198,7 +228,7 @@ func (o *Outside) laterFragment(pc *packetContext) bool {
 	if in == nil || in.guestAt(to) == nil {
 		return false
 	}
-	why := pc.checkHop(o.returnPath(pc), &in.link)
+	why := pc.checkHop(back, &in.link)
 	in.drops[why]++
 	if why == passed {
 		setAddress(pc.packet.Head[atIP:], destination, to)

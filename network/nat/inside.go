@@ -19,8 +19,8 @@ type Settings struct {
 	// NICs lists all NICs on the network. If two would get the same address, the earlier one gets it.
 	NICs     []NIC
 	Forwards []Forward
-	// Guests may open no connection to these targets. The node's addresses on Via and the router's other networks are
-	// always forbidden.
+	// Guests may open no connection to these targets. The router's other networks are always forbidden.
+	// Of the node's addresses on Via, guests reach the forwarded ports and no others.
 	Forbidden []Target
 }
 
@@ -42,7 +42,11 @@ type Forward struct {
 	VM       string     // the target, unless Address is valid
 	Address  netip.Addr // in the subnet
 	To       uint16     // the guest's port
+	More     uint16     // so many ports after Port lead to those after To
 }
+
+// guestPort returns the port to which one of the forward's ports leads.
+func (f *Forward) guestPort(port uint16) uint16 { return f.To + (port - f.Port) }
 
 type forward struct {
 	Forward
@@ -112,10 +116,12 @@ func (in *Inside) Configure(s Settings) {
 	last := in.forwards
 	in.forwards = map[Service]*forward{}
 	for _, f := range s.Forwards {
-		at := Service{uint16(f.Protocol), f.Port}
-		in.forwards[at] = last[at]
-		if last[at] == nil || last[at].Forward != f {
-			in.forwards[at] = &forward{Forward: f}
+		counted := last[Service{uint16(f.Protocol), f.Port}]
+		if counted == nil || counted.Forward != f {
+			counted = &forward{Forward: f}
+		}
+		for n := range int(f.More) + 1 {
+			in.forwards[Service{uint16(f.Protocol), f.Port + uint16(n)}] = counted
 		}
 	}
 	in.setNICs(s.NICs)
@@ -156,7 +162,11 @@ func insideOf(list []*Inside, a addr) *Inside {
 // allows reports whether a guest may open a connection. The lock is held.
 func (in *Inside) allows(k *conntrack.Tuple) bool {
 	to := addrOf(k.Remote)
-	if !to.isUnicast() || insideOf(in.router.insides, to) != nil || in.via.owns(to) || slices.Contains(in.via.broadcasts, to) {
+	if in.via.owns(to) {
+		_, f := in.via.forwardOf(k.Protocol, k.RemotePort)
+		return f != nil
+	}
+	if !to.isUnicast() || insideOf(in.router.insides, to) != nil || slices.Contains(in.via.broadcasts, to) {
 		return false
 	}
 	if k.RemotePort == dhcpPort && k.Protocol == packet.ProtocolUDP { // a DHCP server outside would take the guest for the node
@@ -193,7 +203,7 @@ func (in *Inside) stillAllows(id conntrack.ID) bool {
 		return in.allows(k)
 	}
 	f := in.forwards[Service{uint16(k.Protocol), translated.LocalPort}]
-	return f != nil && f.To == k.LocalPort && (addrFrom(f.Address) == addrOf(k.Local) || in.byName[f.VM] == g || in.awaitsRename(f, g))
+	return f != nil && f.guestPort(translated.LocalPort) == k.LocalPort && (addrFrom(f.Address) == addrOf(k.Local) || in.byName[f.VM] == g || in.awaitsRename(f, g))
 }
 
 // awaitsRename reports whether a forward still has the name that its guest had until a rename. The settings change a

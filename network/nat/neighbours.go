@@ -136,7 +136,7 @@ func (r *Router) hold(pc *packetContext, in *Inside, g *guest, hop addr) (kept, 
 	slot.asked = ask
 	slot.frames[0] = ether.Frame{}
 	if p := &pc.packet; p.Len <= heldSize {
-		slot.pieces[0] = pc.copyTo(slot.data[:])
+		slot.pieces[0] = pc.packet.CopyTo(slot.data[:])
 		slot.frames[0] = ether.Frame{Pieces: slot.pieces[:], Len: p.Len, Offload: p.Offload, Flow: p.Flow}
 	}
 	return slot.frames[0].Len != 0, ask

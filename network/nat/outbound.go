@@ -2,8 +2,6 @@ package nat
 
 import (
 	"cmp"
-	"math/rand/v2"
-	"slices"
 
 	"ringo/network/conntrack"
 	"ringo/network/ether"
@@ -86,7 +84,7 @@ func (in *Inside) fromGuest(pc *packetContext) Drop {
 
 // translateOutbound routes a guest's packet to the outside, and translates its source.
 func (in *Inside) translateOutbound(pc *packetContext, g *guest, back returnPath, to addr) Drop {
-	r, o, h := in.router, in.via, &pc.headers
+	o := in.via
 	route := o.routeTo(to)
 	if route == nil {
 		pc.refuse(back, netUnreachable, 0)
@@ -99,34 +97,68 @@ func (in *Inside) translateOutbound(pc *packetContext, g *guest, back returnPath
 	if why != passed {
 		return why
 	}
+	if o.owns(to) {
+		return in.hairpin(pc, g, back, id)
+	}
 	mac, ok := o.resolve(pc, in, g, route.own, cmp.Or(route.via, to))
 	if !ok {
 		return passed // resolve holds the packet, or has counted the drop
 	}
+	if why := in.translateSource(pc, g, id, route.own); why != passed {
+		return why
+	}
+	pc.countHop()
+	pc.forward(&o.link, mac)
+	return passed
+}
+
+// translateSource gives a guest's packet the node's address own, or the one that its connection has. id is the result
+// of findOutbound.
+func (in *Inside) translateSource(pc *packetContext, g *guest, id conntrack.ID, own addr) Drop {
+	r, o, h := in.router, in.via, &pc.headers
 	switch {
 	case id == conntrack.None:
-		if id = in.open(h, g, route.own); id == conntrack.None {
+		if id = in.open(h, g, own); id == conntrack.None {
 			return TableFull
 		}
 	case h.Kind == conntrack.LaterFragment:
 		first := r.table.Translated(id) // see renumber
 		pc.setID(first.LocalPort)
 		setAddress(pc.packet.Head[atIP:], source, addrOf(first.Local))
-		pc.countHop()
-		pc.forward(&o.link, mac)
 		return passed
 	case h.Kind != conntrack.Error:
 		r.table.Update(id, h, r.now)
 	}
 	translated := r.table.Translated(id)
+	r.mappings.note(translated, id)
 	pc.translate(source, translated, min(in.link.mtu, o.link.mtu))
 	if h.Fragment || pc.packet.Largest() > o.link.mtu {
 		if !r.renumber(pc, g, translated.Local) {
 			return TableFull
 		}
 	}
-	pc.countHop()
-	pc.forward(&o.link, mac)
+	return passed
+}
+
+// hairpin passes a guest's packet for the node's own address on to a guest, as if it had left and come back
+// (RFC 4787, REQ-9). So each end has an entry, and sees the other at the node's address. The packet never reaches the
+// node's stack.
+func (in *Inside) hairpin(pc *packetContext, g *guest, back returnPath, id conntrack.ID) Drop {
+	o, h := in.via, &pc.headers
+	if id == conntrack.None {
+		other, f := o.forwardOf(h.Protocol, h.RemotePort) // allows has found it
+		if to := other.target(&f.Forward); to == 0 || other.guestAt(to) != nil && !other.guestAt(to).Running {
+			pc.refuse(back, portUnreachable, 0)
+			return Unresolved
+		}
+	}
+	if why := in.translateSource(pc, g, id, addrOf(h.Remote)); why != passed {
+		return why
+	}
+	h.Parse(&pc.packet, conntrack.In, o.id)
+	if !o.toGuest(pc, origin{hairpin: true}) {
+		return NoConnection
+	}
 	return passed
 }
 
@@ -164,19 +196,13 @@ func (in *Inside) findOutbound(pc *packetContext, g *guest, back returnPath) (co
 	return conntrack.None, passed
 }
 
-// portTries is how many random source ports open tries. At least a fifth of all ports are free, so that is plenty.
-const portTries = 128
-
-// open adds a connection that a guest opens. It keeps the guest's source port if it can, which helps NAT traversal.
+// open adds a connection that a guest opens.
 func (in *Inside) open(h *conntrack.Headers, g *guest, own addr) conntrack.ID {
-	r, o := in.router, in.via
+	r := in.router
 	translated := h.Tuple
-	translated.Local, translated.VLAN = own.key(), o.id
-	for try := 0; translated.LocalPort < FirstPort || !in.mayUse(&translated, &h.Tuple); try++ {
-		if try == portTries {
-			return conntrack.None
-		}
-		translated.LocalPort = uint16(FirstPort + rand.Uint32N(1<<16-FirstPort))
+	translated.Local, translated.VLAN = own.key(), in.via.id
+	if !in.mapPort(&translated, &h.Tuple) {
+		return conntrack.None
 	}
 	id := r.table.Add(h, g.share, r.now)
 	if id != conntrack.None {
@@ -184,18 +210,6 @@ func (in *Inside) open(h *conntrack.Headers, g *guest, own addr) conntrack.ID {
 		r.table.SetTranslated(id, &translated)
 	}
 	return id
-}
-
-// mayUse reports whether the connection k may use a translated tuple. The tuple must be unused. Its port must not be
-// the node's own, nor be forwarded to anything but the local end of k.
-func (in *Inside) mayUse(translated, k *conntrack.Tuple) bool {
-	if _, ofNode := slices.BinarySearch(in.via.reserved, translated.LocalPort); ofNode {
-		return false
-	}
-	if other, f := in.via.forwardOf(translated); f != nil && (f.To != k.LocalPort || other.target(&f.Forward) != addrOf(k.Local)) {
-		return false
-	}
-	return in.router.table.FindTranslated(translated, in.router.now) == conntrack.None
 }
 
 // renumber gives a new IP identification to a datagram that leaves in fragments, since two guests may have chosen the

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 
 	"ringo/network/dhcp"
 	"ringo/network/ether"
@@ -23,7 +24,7 @@ type Outside struct {
 	router    *Router
 	id        uint16
 	link      link
-	listening []Service
+	listening atomic.Pointer[[]Service]
 
 	// Under the router's lock.
 	addresses  []addr
@@ -41,17 +42,21 @@ type route struct {
 }
 
 // AddOutside adds the node's own port on a network. From then on, frames for that port must go through Input. listening
-// lists the node's own services, whose ports no forward uses.
+// is as for SetListening.
 func (r *Router) AddOutside(port ether.Port, mac ether.MAC, listening ...Service) *Outside {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	o := &Outside{router: r, id: 1, link: link{port: port, mac: mac}, listening: listening}
+	o := &Outside{router: r, id: 1, link: link{port: port, mac: mac}}
+	o.SetListening(listening)
 	for slices.ContainsFunc(r.outsides, func(other *Outside) bool { return other.id == o.id }) {
 		o.id++
 	}
 	r.outsides = append(r.outsides, o)
 	return o
 }
+
+// SetListening lists the node's own services, whose ports no forward uses. Their frames do not wait for the router.
+func (o *Outside) SetListening(all []Service) { o.listening.Store(&all) }
 
 // Close forgets an Outside that no Inside uses.
 func (o *Outside) Close() {

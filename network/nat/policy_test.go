@@ -73,7 +73,10 @@ func TestFloodCostsNoOtherGuestAConnection(t *testing.T) {
 	r.change(func(s *Settings) { s.Forwards = []Forward{{Protocol: udp, Port: 53, VM: "db", To: 53}} })
 	kept := r.connect(db, port(db, 1), server)
 	for p := range uint16(MaxConnections) {
-		r.send(web, segment(port(web, p), server, syn))
+		if left := r.send(web, segment(port(web, p), server, syn)); left != nil {
+			r.receive(web, segment(server, sourceOf(left), syn|ack))
+			r.send(web, segment(port(web, p), server, ack))
+		}
 	}
 	require.Greater(t, r.dropped(TableFull), MaxConnections/5)
 	for p := range uint16(4000) {

@@ -2,6 +2,7 @@ package nat
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 	"net/netip"
 	"slices"
 	"sync"
@@ -37,6 +38,7 @@ type Router struct {
 	mu         sync.Mutex
 	now        time.Duration // the latest time of any frame; senders read the clock before they lock
 	table      *conntrack.Table
+	mappings   mappings
 	insides    []*Inside
 	outsides   []*Outside
 	shares     map[string]conntrack.Share // by the names of running VMs
@@ -46,11 +48,12 @@ type Router struct {
 }
 
 // Cost is the memory of a router, in bytes.
-func Cost() uint64 { return tableConfig.Cost() + maxHeld*(heldSize+256) }
+func Cost() uint64 { return tableConfig.Cost() + 2*4*guestPorts + maxHeld*(heldSize+256) }
 
 // New returns a router without networks. If routing panics, the frames of that call are lost, and failed is called.
 func New(clock func() time.Duration, failed func(reason any, stack []byte)) *Router {
 	r := &Router{clock: clock, failed: failed, table: conntrack.New(tableConfig)}
+	r.mappings.seed = maphash.MakeSeed()
 	r.contexts.New = func() any { return new(packetContext) }
 	return r
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func TestPacketsAreTranslatedBothWays(t *testing.T) {
-	r := newRig(t)
+	r, taken := newRig(t), map[uint16]bool{}
 	for i := range 500 {
 		own, payload := port(web, uint16(1+rand.N(0xFFFF))), bytes.Repeat([]byte{byte(rand.Uint32())}, i)
 		remotePort := dhcpPort + 1 + rand.N[uint16](0xFFFF) // any but DHCP's, to which the router lets no guest send
@@ -28,7 +28,8 @@ func TestPacketsAreTranslatedBothWays(t *testing.T) {
 			seen := node(sourceOf(got).Port())
 			require.Equal(t, routed(build(seen, to)), got)
 			require.GreaterOrEqual(t, int(seen.Port()), FirstPort)
-			require.True(t, own.Port() < FirstPort || own.Port() == seen.Port(), "a free port is kept")
+			require.True(t, own.Port() < FirstPort || own.Port() == seen.Port() || taken[own.Port()], "a free port is kept")
+			taken[seen.Port()] = true
 			require.Equal(t, routed(build(to, own)), r.receive(web, build(to, seen)))
 		}
 		got := r.send(web, message(own.Addr(), to.Addr(), 8<<8, own.Port(), 7, payload))

@@ -104,6 +104,16 @@ func (p *Packet) copyHead(pieces [][]byte) bool {
 	return total == p.Len
 }
 
+// CopyTo copies as much of the frame as fits in b, and returns that part of b.
+func (p *Packet) CopyTo(b []byte) []byte {
+	n, skip := copy(b, p.Head), p.Skip
+	for _, piece := range p.Body {
+		n += copy(b[n:], piece[skip:])
+		skip = 0
+	}
+	return b[:n]
+}
+
 // Destination and Source are the frame's addresses.
 func (p *Packet) Destination() ether.MAC { return ether.MAC(p.Head[0:6]) }
 func (p *Packet) Source() ether.MAC      { return ether.MAC(p.Head[6:12]) }

@@ -111,3 +111,19 @@ func (p *Packet) DSCP() uint8 {
 	}
 	return 0
 }
+
+// SetDSCP changes the code point of an IP packet, and keeps its ECN bits.
+func (p *Packet) SetDSCP(dscp uint8) {
+	switch ip := p.Head[p.Network:]; {
+	case p.Type == TypeIPv4 && len(ip) >= IPv4Size:
+		before := binary.BigEndian.Uint16(ip)
+		ip[1] = dscp<<2 | ip[1]&3
+		// RFC 1624, equation 3.
+		sum := uint32(^binary.BigEndian.Uint16(ip[10:])) + uint32(^before) + uint32(binary.BigEndian.Uint16(ip))
+		sum = sum>>16 + sum&0xFFFF
+		binary.BigEndian.PutUint16(ip[10:], ^uint16(sum>>16+sum))
+	case p.Type == TypeIPv6 && len(ip) >= IPv6Size:
+		ip[0] = ip[0]&0xF0 | dscp>>2
+		ip[1] = dscp<<6 | ip[1]&0x3F
+	}
+}

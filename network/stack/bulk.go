@@ -25,10 +25,11 @@ const dialedBudget = 128 << 20
 // demux is the port that the network sends to. Bulk connections get their frames in the sender's call,
 // and the others wait for netstack.
 type demux struct {
-	bulk    *tcp.Host
-	intake  *intake
-	counts  *counts
-	cutters sync.Pool // of *cutter
+	netstack *stack.Stack
+	bulk     *tcp.Host
+	intake   *intake
+	counts   *counts
+	cutters  sync.Pool // of *cutter
 }
 
 // cutter cuts frames to the size that netstack takes.

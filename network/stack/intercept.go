@@ -5,8 +5,11 @@ import (
 	"slices"
 
 	"gvisor.dev/gvisor/pkg/tcpip"
+	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
+	"gvisor.dev/gvisor/pkg/tcpip/stack"
 
 	"ringo/network/ether"
+	"ringo/network/packet"
 	"ringo/network/tcp"
 )
 
@@ -16,7 +19,7 @@ const LastSharedPort = 23999
 // Interceptor shares the addresses of a stack, as NAT does.
 type Interceptor interface {
 	// Input gets all arriving frames first, and passes on the ones that are meant for the stack. It returns how many
-	// frames were taken, as Send does.
+	// frames were taken, as Send does. stack also has the method HasSocket of nat.Sockets.
 	Input(frames []ether.Frame, stack ether.Port) int
 }
 
@@ -32,6 +35,18 @@ func (p *intercepted) Features() ether.Features { return p.takes }
 
 // Send implements ether.Port.
 func (p *intercepted) Send(frames []ether.Frame) int { return p.by.Input(frames, p.stack) }
+
+// HasSocket reports whether a connection or a listener takes the IPv4 packets between two ends.
+func (d *demux) HasSocket(protocol uint8, local, remote netip.AddrPort) bool {
+	if protocol == packet.ProtocolTCP && d.bulk.HasConn(local, remote) {
+		return true
+	}
+	id := stack.TransportEndpointID{
+		LocalAddress: addressOf(local.Addr()), LocalPort: local.Port(),
+		RemoteAddress: addressOf(remote.Addr()), RemotePort: remote.Port(),
+	}
+	return d.netstack.FindTransportEndpoint(ipv4.ProtocolNumber, tcpip.TransportProtocolNumber(protocol), id, nic) != nil
+}
 
 // Intercept sets the stack's Interceptor. nil removes it.
 func (s *Stack) Intercept(by Interceptor) {
@@ -62,7 +77,7 @@ func (s *Stack) HighPorts() (ports []uint16) {
 // connect makes the link deliver its frames to the current core. The caller holds the lock.
 func (s *Stack) connect() {
 	k, last := s.core, uint16(0xFFFF)
-	var to ether.Port = &demux{bulk: k.bulk, intake: k.intake, counts: &s.counts}
+	var to ether.Port = &demux{netstack: k.Stack, bulk: k.bulk, intake: k.intake, counts: &s.counts}
 	if s.interceptor != nil {
 		to, last = &intercepted{to, to.Features(), s.interceptor}, LastSharedPort
 	}

@@ -44,6 +44,8 @@ type PortConfig struct {
 	AnyMAC    bool
 	// Promiscuous ports also get the unicast frames of others in their VLANs.
 	Promiscuous bool
+	// NetworkControl lets frames leave by the uplinks with the priority of heartbeats. Priority implies it.
+	NetworkControl bool
 	// Private: no promiscuous port gets copies of this port's unicast frames.
 	Private bool
 	// Disconnected: the link is down, but the port keeps its MAC.

@@ -92,11 +92,28 @@ func (w *sendContext) frame(f *ether.Frame, last bool) Drop {
 
 // prioritize lets a packet of the node go ahead of bulk data, here and in the switches outside.
 func (w *sendContext) prioritize(p *packet.Packet, whole bool) {
-	const networkControl, itsPriority = 48, 6 << 13
-	if p.DSCP() == networkControl {
-		p.Priority, w.priority = true, itsPriority
+	if p.DSCP() == networkControlDSCP {
+		p.Priority, w.priority = true, networkControlPCP
 	} else if whole {
 		p.Priority = true
+	}
+}
+
+// The class of network control, which the node's heartbeats have, and the one below it. A PCP is in its place in a tag.
+const (
+	networkControlDSCP = 48
+	networkControlPCP  = 6 << 13
+	highestGuestDSCP   = 40
+	highestGuestPCP    = 5 << 13
+)
+
+// capPriority keeps a guest's packet behind the heartbeats in the switches outside.
+func (w *sendContext) capPriority() {
+	if w.priority >= networkControlPCP {
+		w.priority = highestGuestPCP | w.priority&dropEligible
+	}
+	if w.packet.DSCP() >= networkControlDSCP {
+		w.packet.SetDSCP(highestGuestDSCP)
 	}
 }
 
@@ -291,6 +308,9 @@ func (w *sendContext) giveOutside(r *policy) {
 	if len(w.bond.members) == 0 {
 		outside.received.drops[NoReceiver].Add(1)
 		return
+	}
+	if !w.policy.networkControl && !w.from.priority {
+		w.capPriority()
 	}
 	i := w.bond.member(ether.Layers(w.sw.hash.Load()), w.packet.Head)
 	u, l := w.bond.members[i], w.lanes[i]

@@ -22,6 +22,7 @@ type policy struct {
 	mayLearn int64
 
 	isolated, promiscuous, disconnected bool
+	networkControl                      bool
 
 	send, receive bucket
 }
@@ -30,7 +31,7 @@ func newPolicy(s *Switch, c PortConfig) *policy {
 	r := &policy{
 		sw: s, group: c.Group, mtu: &s.mtu, filter: c.Filter,
 		vlans: newVLANs(c.VLAN, c.Tagged), guard: newGuard(c), mayLearn: int64(cmp.Or(c.Learned, portLearns)),
-		isolated: c.Isolated, promiscuous: c.Promiscuous, disconnected: c.Disconnected,
+		isolated: c.Isolated, promiscuous: c.Promiscuous, disconnected: c.Disconnected, networkControl: c.NetworkControl,
 	}
 	if c.MTU != 0 {
 		r.mtu = new(atomic.Int64)

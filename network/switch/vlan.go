@@ -5,6 +5,7 @@ import "ringo/network/packet"
 const (
 	vlanBits     = 0x0FFF
 	priorityBits = 0xF000 // with the drop-eligible bit
+	dropEligible = 0x1000
 )
 
 // vlans is the set of VLANs that a port carries.

@@ -97,6 +97,12 @@ func random() uint64 {
 
 func (h *Host) now() time.Duration { return time.Since(h.began) }
 
+// HasConn reports whether the host has a connection between two ends.
+func (h *Host) HasConn(local, remote netip.AddrPort) bool {
+	k := keyOf(local, remote)
+	return h.find(&k) != nil
+}
+
 // Stats returns the counters.
 func (h *Host) Stats() Stats {
 	c := &h.counts

@@ -89,6 +89,9 @@ func (g *guests) updateFirewall(n *guestNIC, force bool) error {
 			n.heap.Force(firewall.Cost(size))
 		}
 		f := firewall.New(p, size, g.manager.coarse.now)
+		if n.firewall != nil || g.nics[n.config.Name] != n { // it has had a filter, or is being plugged in
+			f.KnowsAllSessions()
+		}
 		if n.firewall != nil {
 			_, _ = f.Import(n.firewall.Export()) // connections that do not fit a smaller table are dropped
 		}

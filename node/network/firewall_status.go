@@ -54,7 +54,7 @@ func (m *Manager) GroupsOf(v *bundle.VM, i int) (names []string) {
 
 // Decide returns the verdict of NIC i of a VM, on or off, on a connection that is opened in a direction.
 func (m *Manager) Decide(v *bundle.VM, i int, k *conntrack.Tuple, d conntrack.Direction) firewall.Verdict {
-	if firewall.Exempt(k) {
+	if firewall.Exempt(k, d) {
 		return firewall.Verdict{Allow: true}
 	}
 	m.guests.mu.Lock()

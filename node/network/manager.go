@@ -85,6 +85,17 @@ func (m *Manager) List() []*Network {
 // NICs returns the host's NICs, used or not.
 func (m *Manager) NICs() []NIC { return *m.nics.Load() }
 
+// LinklessOf names a network of a VM that has lost all its uplinks' links; "" if there is none.
+func (m *Manager) LinklessOf(v *bundle.VM) string {
+	all := m.List()
+	for _, nic := range v.NICs {
+		if w := byName(all, nic.Network); w != nil && !nic.Disconnected && w.Carrier().linkless() {
+			return w.Name
+		}
+	}
+	return ""
+}
+
 // Linkless names the networks that have uplinks, but none with a link.
 func (m *Manager) Linkless() (names []string) {
 	for _, w := range m.List() {

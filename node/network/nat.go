@@ -9,7 +9,6 @@ import (
 	"ringo/api/bundle"
 	"ringo/memory/budget"
 	"ringo/network/nat"
-	"ringo/network/packet"
 	"ringo/node/admission"
 )
 
@@ -124,10 +123,12 @@ func outsideNetwork(w *Network, all []*Network) *Network {
 	return nil
 }
 
-var nodeServices = []nat.Service{
-	{Protocol: packet.ProtocolTCP, Port: bundle.ManagementPort},
-	{Protocol: packet.ProtocolTCP, Port: bundle.ClusterPort},
-	{Protocol: packet.ProtocolUDP, Port: bundle.ClusterPort},
+// nodeServices lists the ports on which the node listens on a network.
+func nodeServices(w *Network) (all []nat.Service) {
+	for _, s := range w.def.NodeServices() {
+		all = append(all, nat.Service{Protocol: uint16(s.Protocol), Port: s.Port})
+	}
+	return all
 }
 
 // outsideOf puts the router in front of the node's stack on a network. The lock is held.
@@ -135,11 +136,12 @@ func (m *Manager) outsideOf(via *Network) *nat.Outside {
 	s := &m.gateways
 	o := s.outsides[via.own]
 	if o == nil {
-		o = s.router.AddOutside(via.own.port, via.own.mac, nodeServices...)
+		o = s.router.AddOutside(via.own.port, via.own.mac)
 		s.outsides[via.own] = o
 		via.own.Intercept(o)
 		o.Reserve(via.own.HighPorts())
 	}
+	o.SetListening(nodeServices(via))
 	o.Configure(via.own.Routing())
 	return o
 }

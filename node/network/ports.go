@@ -71,7 +71,7 @@ func portConfig(v *bundle.VM, i int) (vswitch.PortConfig, error) {
 	mac, err := MACOf(v, i)
 	c := vswitch.PortConfig{
 		Name: portName(v, i), MAC: mac, VLAN: uint16(d.VLAN), Learned: maxLearned, Promiscuous: d.Promiscuous, Disconnected: d.Disconnected,
-		Addresses: d.Addresses, Isolated: d.Isolated, Send: rate(d.Rate), Receive: rate(d.Rate),
+		Addresses: d.Addresses, Isolated: d.Isolated, Send: rate(d.Rate), Receive: rate(d.Rate), NetworkControl: d.NetworkControl,
 	}
 	for id := 1; id <= bundle.MaxVLAN && len(d.Trunk) > 0; id++ {
 		if id != d.VLAN && d.Trunk.Has(id) {

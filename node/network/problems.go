@@ -37,7 +37,7 @@ func (m *Manager) Problems() (all []health.Problem) {
 			}
 		}
 	}
-	return slices.Concat(all, m.uplinkProblems(), m.timeProblems(), m.natProblems(), m.guests.problems())
+	return slices.Concat(all, m.uplinkProblems(), m.timeProblems(), m.natProblems(), m.sharedVLANProblems(), m.guests.problems())
 }
 
 // CheckBonds looks for problems and logs them. One goroutine calls it every few seconds; what two

@@ -6,21 +6,41 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/network/conntrack"
+	"ringo/network/ether"
 	"ringo/network/firewall"
 )
 
 // Tagged has the declared addresses of VMs by their tags.
 type Tagged map[string][]netip.Prefix
 
-// Add notes the addresses of a VM's NICs.
+// Add notes the addresses that the switch lets a VM's NICs use, for the NICs that it limits to some.
 func (t Tagged) Add(v *bundle.VM) {
 	for _, tag := range v.Tags {
 		for i := range v.NICs {
 			if addresses := v.NICs[i].Addresses; len(addresses) > 0 {
-				t[tag] = append(t[tag], addresses...)
+				mac, _ := MACOf(v, i) // the definition was checked
+				t[tag] = append(append(t[tag], addresses...), single(linkLocalOf(mac)))
 			}
 		}
 	}
+}
+
+// linkLocalOf returns the IPv6 address that follows from a MAC address (RFC 4291, appendix A).
+func linkLocalOf(m ether.MAC) netip.Addr {
+	return netip.AddrFrom16([16]byte{0xFE, 0x80, 8: m[0] ^ 2, m[1], m[2], 0xFF, 0xFE, m[3], m[4], m[5]})
+}
+
+// IsLinkLocalRange reports whether a prefix is a range of link-local addresses, of which every machine on a link has one.
+func IsLinkLocalRange(p netip.Prefix) bool { return !p.IsSingleIP() && p.Addr().IsLinkLocalUnicast() }
+
+// reference is a peer as a rule uses it. A rule that allows a tag must admit no machine without that tag.
+type reference struct {
+	bundle.Peer
+	allows bool
+}
+
+func referenceOf(p bundle.Peer, d *bundle.FirewallRule) reference {
+	return reference{p, d.Allow && p.Tag != ""}
 }
 
 // rules are the compiled groups of the firewall.
@@ -30,7 +50,8 @@ type rules struct {
 	// local describes the VMs in the node's ringo.yaml, and others describes the cluster's other VMs.
 	local, others Tagged
 	groups        []*group
-	named         map[bundle.Peer]*firewall.Set // the address sets and tags that rules name
+	named         map[reference]*firewall.Set // the address sets and tags that rules name
+	overridden    map[[2]*group]bool          // the results of overrides since the last compile
 }
 
 // group is a compiled definition, with a chain for each direction that has rules.
@@ -48,7 +69,7 @@ func rulesOf(d *bundle.FirewallGroup) [2][]bundle.FirewallRule {
 func (r *rules) compile() (changed bool) {
 	var all []*group
 	lastSets := r.named
-	r.named = map[bundle.Peer]*firewall.Set{}
+	r.named = map[reference]*firewall.Set{}
 	for _, d := range r.definitions {
 		g, last := &group{def: d}, r.group(d.Name)
 		for direction, list := range rulesOf(&d) {
@@ -65,9 +86,10 @@ func (r *rules) compile() (changed bool) {
 		all = append(all, g)
 	}
 	changed = !slices.EqualFunc(all, r.groups, func(a, b *group) bool {
-		return a.chains == b.chains && a.def.Name == b.def.Name && a.def.Log == b.def.Log && slices.Equal(a.def.Tags, b.def.Tags)
+		return a.chains == b.chains && a.def.Name == b.def.Name && a.def.Log == b.def.Log && a.def.Priority == b.def.Priority &&
+			slices.Equal(a.def.Tags, b.def.Tags)
 	})
-	r.groups = all
+	r.groups, r.overridden = all, map[[2]*group]bool{}
 	return changed
 }
 
@@ -78,12 +100,16 @@ func sameRule(a, b bundle.FirewallRule) bool {
 
 // resolveSets adds the address sets and tags that the rules refer to into named, and reports whether all are unchanged
 // from last.
-func (r *rules) resolveSets(list []bundle.FirewallRule, last map[bundle.Peer]*firewall.Set) (same bool) {
+func (r *rules) resolveSets(list []bundle.FirewallRule, last map[reference]*firewall.Set) (same bool) {
 	same = true
 	for _, d := range list {
-		for _, p := range d.Peers {
+		for _, peer := range d.Peers {
+			p := referenceOf(peer, &d)
 			if !p.Prefix.IsValid() && r.named[p] == nil {
-				s, peers := last[p], r.addresses(p)
+				s, peers := last[p], r.addresses(peer)
+				if p.allows {
+					peers = slices.DeleteFunc(peers, IsLinkLocalRange)
+				}
 				if s == nil || !slices.Equal(s.Peers, peers) {
 					s = &firewall.Set{Peers: peers}
 				}
@@ -116,7 +142,7 @@ func (r *rules) resolve(list []bundle.FirewallRule) (all []firewall.Rule) {
 			if p.Prefix.IsValid() {
 				rule.Peers = append(rule.Peers, p.Prefix)
 			} else {
-				rule.Sets = append(rule.Sets, r.named[p])
+				rule.Sets = append(rule.Sets, r.named[referenceOf(p, &d)])
 			}
 		}
 		all = append(all, rule)
@@ -152,6 +178,7 @@ func (r *rules) groupsOf(d *bundle.NIC, tags []string) (all []*group, missing []
 			all = append(all, g)
 		}
 	}
+	slices.SortStableFunc(all, func(a, b *group) int { return b.def.Priority - a.def.Priority })
 	return all, missing
 }
 

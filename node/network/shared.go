@@ -29,7 +29,7 @@ func (w *Network) GuestVLAN() int {
 // none. Only earlier networks count, since they get their NICs first after a restart. A missing NIC is matched by its
 // name.
 func holderOfUplinks(earlier []*Network, w *Network, nics []NIC) *Network {
-	if w.def.Own.VLAN == 0 || len(w.def.Uplinks) == 0 {
+	if w.def.Own.VLAN == 0 || w.def.Own.VLANOfNode || len(w.def.Uplinks) == 0 {
 		return nil
 	}
 	for _, other := range earlier {

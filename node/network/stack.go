@@ -176,10 +176,6 @@ const Bulk = stack.Bulk
 // Dial connects to HOST:PORT over the networks of a role. TCP connections for storage and migration are Bulk. Heartbeat
 // connections are marked as network control.
 func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address string) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
 	list := m.withRole(role)
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role %s", ErrNoAddress, role)
@@ -189,17 +185,13 @@ func (m *Manager) Dial(ctx context.Context, role bundle.Role, network, address s
 	} else if network == "tcp" && role == bundle.RoleHeartbeat {
 		network = stack.Control
 	}
-	return route(list, host).own.Dial(ctx, network, address)
+	return m.dialOn(ctx, list, network, address)
 }
 
 // DialNAS connects to a NAS through a network with the role storage or management. A NAS for ISOs and backups is often
 // only on a management network. If no such network has the host's subnet or a route to it, a storage network's gateway
 // is preferred.
 func (m *Manager) DialNAS(ctx context.Context, network, address string) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
 	list := append(m.withRole(bundle.RoleStorage), m.withRole(bundle.RoleManagement)...)
 	if len(list) == 0 {
 		return nil, fmt.Errorf("%w: give a network of ringo.yaml addresses and the role storage or management", ErrNoAddress)
@@ -207,31 +199,5 @@ func (m *Manager) DialNAS(ctx context.Context, network, address string) (net.Con
 	if network == "tcp" {
 		network = Bulk
 	}
-	return route(list, host).own.Dial(ctx, network, address)
-}
-
-// route chooses the network for a host: the one with its subnet, else the one with the narrowest route to
-// it, else the first with a gateway.
-func route(list []*Network, host string) *Network {
-	to, err := netip.ParseAddr(host)
-	near := func(w *Network) bool {
-		return slices.ContainsFunc(w.Addresses(), func(p netip.Prefix) bool { return p.Contains(to) })
-	}
-	far := func(w *Network) bool { return len(w.def.Own.Gateways) > 0 || w.def.Own.DHCP || w.def.Own.SLAAC }
-	if i := slices.IndexFunc(list, near); err == nil && i >= 0 {
-		return list[i]
-	}
-	var best *Network
-	bits := 0
-	for _, w := range list {
-		for _, r := range w.def.Own.Routes {
-			if r.To.Contains(to) && r.To.Bits() > bits {
-				best, bits = w, r.To.Bits()
-			}
-		}
-	}
-	if best != nil {
-		return best
-	}
-	return list[max(0, slices.IndexFunc(list, far))]
+	return m.dialOn(ctx, list, network, address)
 }

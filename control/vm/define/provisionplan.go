@@ -38,6 +38,8 @@ func (p *provisioning) plan(uploaded bool) error {
 	case p.From != "":
 	case p.KeepTPM:
 		return fault.Field("keep-tpm", "it needs a VM to clone")
+	case p.ShareReadOnly:
+		return fault.Field("share-read-only", "it needs a VM to clone")
 	case p.Snapshot != "":
 		return fault.Field("snapshot", "it needs a VM to clone")
 	case p.Linked:
@@ -81,6 +83,9 @@ func (p *provisioning) plan(uploaded bool) error {
 	if p.clone != nil {
 		p.clone.SetDefinition(p.text)
 		p.clone.KeepTPM = p.KeepTPM
+		for _, w := range p.firewallWarnings(p.clone.Source(), d.vm) {
+			p.clone.Note(w.Message)
+		}
 		if planned = p.clone.Volumes(); len(planned) > 0 {
 			p.disk = planned[0]
 		}

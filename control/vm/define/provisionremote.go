@@ -30,7 +30,7 @@ func (s *Editor) Original(from string) (*bundle.VM, error) {
 
 // planClone plans the clone of a VM on this node, of an HA VM, or of another member's template.
 func (p *provisioning) planClone() (*snapshot.Clone, error) {
-	o := snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt}
+	o := snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt, ShareReadOnly: p.ShareReadOnly}
 	t, err := p.remoteTemplate(p.From)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package define
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -47,8 +48,12 @@ func (s *Editor) save(ctx context.Context, c change) (result v1.Defined, err err
 		}
 	}
 	result = v1.Defined{Name: c.name, Text: string(d.Text)}
-	if result.Warnings, err = s.check(d, c); err != nil || c.dryRun {
+	if result.Warnings, err = s.check(d, c); err != nil {
 		return result, err
+	}
+	result.Warnings = append(result.Warnings, s.firewallWarnings(cmp.Or(c.last, &vms.Stored{}).Parsed, d.vm)...)
+	if c.dryRun {
+		return result, nil
 	}
 	if c.last != nil && d.vm.Template != c.last.Latest().Template {
 		if err := s.prepareConversion(d.vm); err != nil {

@@ -149,20 +149,21 @@ func convertCDROM(d *bundle.CDROM) v1.DefinedCDROM {
 
 func convertNIC(d *bundle.NIC) v1.DefinedNIC {
 	return v1.DefinedNIC{
-		Network:      d.Network,
-		Slot:         d.Slot,
-		Model:        string(d.Model),
-		MAC:          d.MAC,
-		VLAN:         d.VLAN,
-		Trunk:        d.Trunk.String(),
-		ExtraMACs:    d.ExtraMACs,
-		Promiscuous:  d.Promiscuous,
-		Disconnected: d.Disconnected,
-		Addresses:    texts(d.Addresses),
-		Isolated:     d.Isolated,
-		Rate:         d.Rate,
-		Firewall:     d.Firewall,
-		Connections:  d.Connections,
+		Network:        d.Network,
+		Slot:           d.Slot,
+		Model:          string(d.Model),
+		MAC:            d.MAC,
+		VLAN:           d.VLAN,
+		Trunk:          d.Trunk.String(),
+		ExtraMACs:      d.ExtraMACs,
+		Promiscuous:    d.Promiscuous,
+		NetworkControl: d.NetworkControl,
+		Disconnected:   d.Disconnected,
+		Addresses:      texts(d.Addresses),
+		Isolated:       d.Isolated,
+		Rate:           d.Rate,
+		Firewall:       d.Firewall,
+		Connections:    d.Connections,
 	}
 }
 

@@ -60,6 +60,9 @@ func show(cmd *cobra.Command, args []string) error {
 	err = cli.Show(cmd, g, func(row func(...any)) {
 		row("name", g.Name)
 		row("tags", strings.Join(g.Tags, ", "))
+		if g.Priority != 0 {
+			row("priority", g.Priority)
+		}
 		row("log", cli.YesNo(g.Log))
 		row("vms", strings.Join(g.VMs, ", "))
 	})
@@ -98,6 +101,7 @@ func ruleRows(row func(...any), direction string, rules []v1.FirewallRule, hits 
 func groupFlags(cmd *cobra.Command, g *v1.FirewallGroup) {
 	cmd.Flags().StringSliceVar(&g.Tags, "tag", nil, "the group applies to all NICs of the VMs with this tag")
 	cmd.Flags().BoolVar(&g.Log, "log", false, "log some of the dropped packets")
+	cmd.Flags().IntVar(&g.Priority, "priority", 0, "of a NIC's groups, those with a higher priority come first; 0 to 1000")
 }
 
 func createCommand() *cobra.Command {
@@ -113,7 +117,7 @@ func createCommand() *cobra.Command {
 
 func setCommand() *cobra.Command {
 	var given v1.FirewallGroup
-	cmd := &cobra.Command{Use: "set NAME", Short: "change a group's tags or its logging", Args: cli.Exactly(1),
+	cmd := &cobra.Command{Use: "set NAME", Short: "change a group's tags, priority or logging", Args: cli.Exactly(1),
 		Long: "Changes what the flags say. In a cluster, a group that only this node defines becomes one of all nodes.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return change(cmd, args, func(g *v1.FirewallGroup) error {
@@ -122,6 +126,9 @@ func setCommand() *cobra.Command {
 				}
 				if cmd.Flags().Changed("log") {
 					g.Log = given.Log
+				}
+				if cmd.Flags().Changed("priority") {
+					g.Priority = given.Priority
 				}
 				return nil
 			})
@@ -158,6 +165,7 @@ var fieldsAsFlags = []struct {
 	{regexp.MustCompile(`(?m)^(in|out)\[\d+\]\.(allow|deny)(\[\d+\])?:`), "--$1:"},
 	{regexp.MustCompile(`(?m)^(in|out)\[\d+\]\.(from|to|comment)(\[\d+\])?:`), "--$2:"},
 	{regexp.MustCompile(`(?m)^tags(\[\d+\])?:`), "--tag:"},
+	{regexp.MustCompile(`(?m)^priority:`), "--priority:"},
 }
 
 // byFlags rewrites a node's validation error so that it names flags instead of

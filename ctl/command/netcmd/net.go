@@ -19,8 +19,8 @@ import (
 
 func New() *cobra.Command {
 	return cli.Complete(cli.Group("net", "create, change, list and show the networks",
-		warnOfRoles(settingscmd.CreateEntry("create NAME", "add a network, on all nodes of the cluster", "networks", settings.NetworkFlags)),
-		warnOfRoles(settingscmd.SetEntry("change a network at once; what cuts the node off is rolled back", "networks", settings.NetworkFlags)),
+		warnOfVLANs(warnOfTargets(settingscmd.CreateEntry("create NAME", "add a network, on all nodes of the cluster", "networks", settings.NetworkFlags))),
+		warnOfVLANs(setCommand()),
 		cli.Irreversible("The network $1 is deleted, with the addresses that nodes have on it.", settingscmd.DeleteEntry("delete NAME", "delete a network that no VM uses", "networks")),
 		&cobra.Command{Use: "list", Short: "list the networks of the whole cluster and their ports; with --on, those of one node", Args: cli.Exactly(0), RunE: cli.OnNode(listNetworks)},
 		pingCommand(),

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"ringo/api/client"
 	"ringo/api/v1"
@@ -59,14 +59,24 @@ func CreateEntry(use, about, list string, flags []settings.Flag) *cobra.Command 
 }
 
 func SetEntry(about, list string, flags []settings.Flag) *cobra.Command {
+	return SetEntryAfter(about, list, flags, func(*cobra.Command, *SettingsText, string) error { return nil })
+}
+
+// SetEntryAfter is SetEntry with a first step, which sees the present text and may set flags.
+func SetEntryAfter(about, list string, flags []settings.Flag, prepare func(cmd *cobra.Command, s *SettingsText, name string) error) *cobra.Command {
 	c := entryCommand("set NAME [flags]", about, flags)
 	c.Long = "Changes the cluster's definition, on all nodes, or else the node's own. A flag replaces all values\n" +
 		"of its key, and an empty one removes the key."
 	c.RunE = onChosenNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		if !slices.ContainsFunc(flags, func(f settings.Flag) bool { return cmd.Flags().Changed(f.Name) }) {
+		given := false
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { given = given || f.Changed })
+		if !given {
 			return fmt.Errorf("%w: no flag says what to change", cli.ErrUsage)
 		}
 		s, err := textWith(cmd, c, list, args[0])
+		if err == nil {
+			err = prepare(cmd, s, args[0])
+		}
 		if err != nil {
 			return err
 		}

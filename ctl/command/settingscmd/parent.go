@@ -79,7 +79,9 @@ func checkParent(cmd *cobra.Command, c *client.Client, _ []string) error {
 // dropUplinks removes a network's own uplinks and bond settings when --on puts
 // it on another network.
 func dropUplinks(cmd *cobra.Command) {
-	if parent, _ := cmd.Flags().GetStringSlice("on"); len(parent) > 0 {
+	parent, _ := cmd.Flags().GetStringSlice("parent")
+	on, _ := cmd.Flags().GetStringSlice("on")
+	if len(parent)+len(on) > 0 {
 		for _, name := range []string{"uplink", "bond", "lacp-rate", "bond-hash"} {
 			cmd.Flags().Lookup(name).Changed = true // a changed flag without a value removes its key
 		}

@@ -20,16 +20,23 @@ function stored({warnings}: Schema["Applied"]): void {
 
 // save stores a change of a group. It fails if somebody else has changed the
 // group since the page loaded it.
-const save = ({name, version, tags, log, in: inbound, out}: Group, change: Partial<Group>) =>
-	api("PUT /v1/firewall/groups/{name}", {name, version, body: {name, tags, log, in: inbound, out, ...change}}).then(
-		stored,
-	)
+const save = ({name, version, tags, priority, log, in: inbound, out}: Group, change: Partial<Group>) =>
+	api("PUT /v1/firewall/groups/{name}", {
+		name,
+		version,
+		body: {name, tags, priority, log, in: inbound, out, ...change},
+	}).then(stored)
 
 export const editGroup = (old?: Group) =>
 	dialog({
 		title: old ? `Edit the firewall group ${old.name}` : "New firewall group",
 		yes: old ? "Save" : "Create",
-		values: {name: old?.name ?? "", tags: old?.tags?.join(", ") ?? "", log: !!old?.log},
+		values: {
+			name: old?.name ?? "",
+			tags: old?.tags?.join(", ") ?? "",
+			priority: String(old?.priority ?? ""),
+			log: !!old?.log,
+		},
 		body: f => (
 			<>
 				{!old && f.text("name", "Name", asName)}
@@ -37,12 +44,17 @@ export const editGroup = (old?: Group) =>
 					placeholder: "none",
 					help: "It applies to all NICs of the VMs with one of them, and to the NICs that name it.",
 				})}
+				{f.number("priority", "Priority", 0, 1000, {
+					placeholder: "0",
+					help: "Of a NIC's groups, those with a higher one come first.",
+				})}
 				{f.check("log", "Log some of the dropped packets")}
 			</>
 		),
-		async submit({name, tags, log}) {
-			if (old) return save(old, {tags: words(tags), log})
-			stored(await api("POST /v1/firewall/groups", {body: {name, tags: words(tags), log}}))
+		async submit({name, tags, priority, log}) {
+			const keys = {tags: words(tags), priority: Number(priority) || undefined, log}
+			if (old) return save(old, keys)
+			stored(await api("POST /v1/firewall/groups", {body: {name, ...keys}}))
 			location.hash = to("firewall", name)
 		},
 	})

@@ -110,6 +110,7 @@ const OneGroup = ({group: g}: {group: Group}) => (
 							</>
 						)) ?? "none",
 					],
+					["Priority", g.priority],
 					["Logs dropped packets", g.log ? "yes" : "no"],
 				]}
 			/>

@@ -21,6 +21,7 @@ const blank = {
 	routes: "",
 	dns: "",
 	vlan: "",
+	"node-vlan": "",
 	roles: "",
 	"allowed-sources": "",
 	...noNAT,
@@ -58,6 +59,7 @@ const notWithNAT = [
 	"on",
 	"uplinks",
 	"vlan",
+	"node-vlan",
 	"addresses",
 	"gateway",
 	"dns",
@@ -93,7 +95,7 @@ const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry)
 						"on",
 						"Parent network",
 						[["", "None: a switch of its own"], ...parents.map(n => [n.name, `A VLAN on ${n.name}`] as const)],
-						{onChange: () => f.set(noUplinks)},
+						{onChange: () => f.set({...noUplinks, "node-vlan": ""})},
 					)}
 				{!onlyNAT &&
 					!f.values.on &&
@@ -106,7 +108,7 @@ const edit = (networks: Schema["Network"][], nics: Schema["NIC"][], old?: Entry)
 				<div class="pair">
 					{!onlyNAT &&
 						f.number(
-							"vlan",
+							f.values["node-vlan"] || (old?.["node-vlan"] && !f.values.on) ? "node-vlan" : "vlan",
 							!f.values.on && f.values.addresses ? "VLAN of the node" : "VLAN",
 							1,
 							4094,
@@ -180,7 +182,7 @@ const Ports = ({network: n, entry, whole}: PortsProps) => (
 			<Facts
 				list={[
 					["Roles", entry.roles || (entry.addresses ? "all" : "guests")],
-					["VLAN of the node", !n["guest-vlan"] && entry.vlan],
+					["VLAN of the node", !n["guest-vlan"] && (entry["node-vlan"] || entry.vlan)],
 					["Gateway", n.gateways?.join(", ") ?? entry.gateway],
 					["Static routes", n.routes?.join(", ")],
 					["DNS servers", n.dns?.join(", ") ?? entry.dns],

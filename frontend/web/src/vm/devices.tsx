@@ -300,6 +300,7 @@ export const nicPort = (n: NIC): string =>
 		n.trunk && `trunk ${n.trunk}`,
 		n["extra-macs"] && `extra MACs ${n["extra-macs"].join(" ")}`,
 		n.promiscuous && "promiscuous",
+		n["network-control"] && "network control",
 		n.disconnected && "disconnected",
 	)
 
@@ -314,6 +315,7 @@ const nicValues = (n: NIC) => ({
 	trunk: n.trunk ?? "",
 	"extra-macs": n["extra-macs"]?.join(", ") ?? "",
 	promiscuous: !!n.promiscuous,
+	"network-control": !!n["network-control"],
 	connected: !n.disconnected,
 	firewall: n.firewall?.join(", ") ?? "",
 	connections: String(n.connections ?? ""),
@@ -386,6 +388,7 @@ const nicFields =
 			})}
 			{f.check("isolated", "Isolated from other isolated NICs")}
 			{f.check("promiscuous", "Promiscuous: sees the traffic of other VMs")}
+			{f.check("network-control", "Network control: may use the priority of heartbeats")}
 		</>
 	)
 
