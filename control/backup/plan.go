@@ -57,6 +57,9 @@ func (e *TargetError) Error() string { return e.Problem + ", with " + e.Flag }
 
 // Plan is a VM to restore.
 type Plan struct {
+	// KeepsDefinition makes Fit put the restored volumes into the present definition, as DisksOnly does.
+	KeepsDefinition bool
+
 	v1.RestoreVM // Volumes is parallel to Disks; if Text is empty, only the volumes are created
 	Disks        []Disk
 	Notes        []string

@@ -26,7 +26,7 @@ func (p *Plan) Fit(present string) (notes []string, err error) {
 			notes = append(notes, "the volume "+word(disks[n], "volume")+" is replaced; it goes to the trash, unless the VM only reads it or another uses it")
 		}
 	}
-	if p.DisksOnly {
+	if p.DisksOnly || p.KeepsDefinition {
 		for i, n := range counterparts {
 			d := p.Disks[i]
 			if n < 0 {

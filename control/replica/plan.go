@@ -129,6 +129,10 @@ func (p *plan) connect(top *yaml.Node, macs []string, mapped map[string]string, 
 			remove(nic, "promiscuous")
 			p.note("NIC %d is not promiscuous", i)
 		}
+		if get(nic, "network-control").Value != "" {
+			remove(nic, "network-control")
+			p.note("NIC %d does not have network-control", i)
+		}
 		if i < len(macs) {
 			set(nic, "mac", macs[i])
 		}
@@ -172,7 +176,7 @@ func (h *lockedReplica) verify(p *plan, x *instant, volumes, networks []string) 
 		}
 	}
 	for i, nic := range d.NICs {
-		if i >= len(networks) || nic.Promiscuous || !nic.Disconnected && nic.Network != networks[i] {
+		if i >= len(networks) || nic.Promiscuous || nic.NetworkControl || !nic.Disconnected && nic.Network != networks[i] {
 			return refuse(fmt.Sprintf("has a NIC %d that cannot be mapped", i))
 		}
 	}

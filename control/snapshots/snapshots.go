@@ -124,21 +124,25 @@ func (s *Manager) leftOut(vmName, name, prefix string, wanted bool) string {
 
 // Revert returns a VM to a snapshot.
 func (s *Manager) Revert(ctx context.Context, vmName, name string, progress func(done uint64)) error {
+	return s.revert(ctx, vmName, name, nil, progress)
+}
+
+func (s *Manager) revert(ctx context.Context, vmName, name string, keys []string, progress func(done uint64)) error {
 	defer s.Events.Changed("volumes")
-	err := s.Node.Snapshots.Revert(ctx, vmName, name, progress)
+	err := s.Node.Snapshots.RevertKeys(ctx, vmName, name, keys, progress)
 	if err == nil {
 		s.reverts.note(s.revertKeys(vmName), name)
 	}
 	return err
 }
 
-// StartRevert starts a task that reverts a VM to a snapshot.
-func (s *Manager) StartRevert(u users.User, vmName, name string) (*task.Task, error) {
+// StartRevert starts a task that reverts a VM to a snapshot. keys is as for snapshot.Manager.RevertKeys.
+func (s *Manager) StartRevert(u users.User, vmName, name string, keys []string) (*task.Task, error) {
 	if _, err := s.Node.VMs.Identity(vmName); err != nil {
 		return nil, err
 	}
 	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("revert VM %s to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
-		err := s.Revert(ctx, vmName, name, func(done uint64) { t.Progress(done, done) })
+		err := s.revert(ctx, vmName, name, keys, func(done uint64) { t.Progress(done, done) })
 		if err == nil {
 			t.SetResult(s.leftOut(vmName, name, "not reverted, since the snapshot leaves it out: ", false))
 		}

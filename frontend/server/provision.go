@@ -62,7 +62,11 @@ func provisionRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, operation(http.MethodPost, "/v1/vms/{name}/delete-with-disks", "delete-vm-with-disks", "Delete a stopped VM, and move the volumes that only it uses to the trash"),
 		func(ctx context.Context, in *namedChange[v1.DeleteWithDisks]) (*body[[]v1.DeletedVolume], error) {
-			return listOf(c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check))
+			volumes, err := c.Editor.DeleteWithDisks(ctx, in.Name, in.Body, in.check)
+			for i, v := range volumes {
+				volumes[i].Kept = r.server.hideVMs(userOf(ctx), v.Kept)
+			}
+			return listOf(volumes, err)
 		})
 }
 

@@ -180,7 +180,9 @@ func (r *routes) register(api huma.API, op *huma.Operation, handler any) {
 			err, _ = out[1].Interface().(error)
 		}
 		if err != nil {
-			return nil, errorFor(auth.From(ctx), r.locateVolume(ctx, op.Path, in.Interface(), err))
+			e := errorFor(auth.From(ctx), r.locateVolume(ctx, op.Path, in.Interface(), err))
+			r.server.hideInError(userOf(ctx), e)
+			return nil, e
 		}
 		if empty {
 			return nil, nil

@@ -37,10 +37,11 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
-			if err := c.Owners.CheckRevert(ctx, userOf(ctx), in.Name, in.Snapshot); err != nil {
+			keys, err := c.Owners.CheckRevert(ctx, userOf(ctx), in.Name, in.Snapshot)
+			if err != nil {
 				return nil, err
 			}
-			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot))
+			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot, keys))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Adopt the snapshots of deleted VMs of the same name"),
 		func(_ context.Context, in *Named) (*nothing, error) {

@@ -37,6 +37,7 @@ func taskRoutes(r *routes, c *control.Control) {
 			}
 			nameOf := c.Locator.Namer()
 			for i, t := range tasks {
+				tasks[i] = r.server.taskFor(userOf(ctx), t)
 				tasks[i].VM = nameOf(t.VMID, t.VM)
 			}
 			if in.VM != "" {
@@ -53,7 +54,7 @@ func taskRoutes(r *routes, c *control.Control) {
 			if err != nil {
 				return nil, err
 			}
-			status := t.Status()
+			status := r.server.taskFor(userOf(ctx), t.Status())
 			status.VM = c.Locator.Namer()(status.VMID, status.VM)
 			return bodyOf(status, nil)
 		})

@@ -69,6 +69,8 @@ type CloneOptions struct {
 	Pool     string // of the new volumes; "": each stays in its original's pool
 	Linked   bool   // share the data of a template
 	Decrypt  bool   // volumes of an encrypted pool may go to a plain one
+	// ShareReadOnly gives the clone the volumes that the original only reads, instead of copies.
+	ShareReadOnly bool
 }
 
 // CrashConsistent is among the Notes of a clone whose original was on, and had not frozen its file systems.
@@ -108,6 +110,9 @@ func (c *Clone) Source() *bundle.VM { return c.source }
 
 // Notes returns remarks for the user. It is called after Run.
 func (c *Clone) Notes() []string { return c.notes }
+
+// Note adds to Notes.
+func (c *Clone) Note(text string) { c.notes = append(c.notes, text) }
 
 // Definition returns the clone's definition.
 func (c *Clone) Definition() []byte { return c.definition }

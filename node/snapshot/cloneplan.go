@@ -78,7 +78,7 @@ func (c *Clone) planDisk(i int) error {
 		return d.Problem(key, bundle.ErrValue, "%s is a LUN, which only one VM can have; VM %s can be cloned when the disk is a volume", k.SAN, d.Name)
 	case k.Device != "":
 		return d.Problem(key, bundle.ErrValue, "%s is a disk of the machine, which only one VM can have; VM %s can be cloned when the disk is a volume", k.Device, d.Name)
-	case k.Volume == "":
+	case k.Volume == "", k.ReadOnly && c.options.ShareReadOnly:
 		return nil
 	}
 	home, name, _ := strings.Cut(k.Volume, "/")

@@ -35,6 +35,12 @@ const ordinaryState = 2 << 20
 // Revert gives a VM the definition, the disks and, if it has that, the memory of a snapshot. The
 // VM's current state is lost, and the snapshot stays.
 func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func(n uint64)) error {
+	return m.RevertKeys(ctx, vmName, name, nil, progress)
+}
+
+// RevertKeys is Revert, but takes only some keys of the definition from the snapshot, unless keys is nil. The caller has
+// made sure that the VM has the snapshot's devices.
+func (m *Manager) RevertKeys(ctx context.Context, vmName, name string, keys []string, progress func(n uint64)) error {
 	defer m.jobs.begin(vmName)()
 	s, err := m.find(vmName, name)
 	if err != nil {
@@ -61,6 +67,9 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	f, err := checkpoint.Open(d)
 	if err == nil {
 		f.About = *m.as(vmName, &f.About)
+		err = m.limitToKeys(&f.About, keys)
+	}
+	if err == nil {
 		err = m.checkRevert(ctx, s, &f.About)
 	}
 	release := func() {}
@@ -92,14 +101,40 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 	return nil
 }
 
-// Preview returns the definition that a revert would give a VM, and the snapshot of each volume that it would revert.
-func (m *Manager) Preview(vmName, name string) (*bundle.VM, map[string]string, error) {
+// limitToKeys replaces a checkpoint's definition by the VM's present one, except for some keys. nil stands for all keys.
+func (m *Manager) limitToKeys(a *checkpoint.About, keys []string) error {
+	if keys == nil {
+		return nil
+	}
+	var text []byte
+	v, err := m.env.VMs.Find(a.VM)
+	if err == nil {
+		text, err = v.StoredText()
+	} else if x, ok := m.env.VMs.HA().Lookup(a.VM); ok {
+		text, err = x.Definition, nil
+	}
+	if err == nil {
+		text, err = settings.CopyKeys(text, []byte(a.Definition), keys...)
+	}
+	a.Definition = string(text)
+	return err
+}
+
+// Preview describes what a revert would give a VM.
+type Preview struct {
+	Definition *bundle.VM
+	Volumes    map[string]string // the snapshot of each volume
+	HasMemory  bool
+}
+
+// Preview returns what a revert would give a VM.
+func (m *Manager) Preview(vmName, name string) (Preview, error) {
 	a, err := m.usable(vmName, name)
 	if err != nil {
-		return nil, nil, err
+		return Preview{}, err
 	}
 	d, err := m.env.VMs.Validate(vmName, []byte(a.Definition))
-	return d, a.Volumes, err
+	return Preview{Definition: d, Volumes: a.Volumes, HasMemory: a.Memory > 0}, err
 }
 
 // chargeState takes host memory for a large state of a checkpoint. release is never nil.

@@ -59,6 +59,8 @@ type restoring struct {
 	protect  *v1.Protect // nil for a local VM
 	effects  []string    // notes on what happens to a replaced VM's volumes
 	keepTags bool        // keep the tags of the VM that is replaced
+	// onlyKeys, unless it is nil, lists all that the definition of the VM that is replaced gets from the backup.
+	onlyKeys []string
 }
 
 // diskCopier passes the data of a backup's disk to write, in ascending order.
@@ -195,9 +197,16 @@ func (r *restoring) fit() error {
 	if !r.plan.Replace {
 		return nil
 	}
+	backedUp := r.plan.Text
+	r.plan.KeepsDefinition = r.onlyKeys != nil
 	present, err := r.Editor.VMText(r.plan.Name)
 	if err == nil {
 		r.effects, err = r.plan.Fit(present.Text)
+	}
+	if err == nil && r.plan.KeepsDefinition {
+		var text []byte
+		text, err = settings.CopyKeys([]byte(r.plan.Text), []byte(backedUp), r.onlyKeys...)
+		r.plan.Text = string(text)
 	}
 	if err == nil && r.keepTags {
 		var text []byte
@@ -336,7 +345,12 @@ const restoreBuffer = 1 << 20
 
 // FromTarget checks the restore of a backup on a target, and begins its task.
 func (s *Manager) FromTarget(ctx context.Context, u users.User, target string, q v1.TargetRestore) (*task.Task, error) {
-	r, err := s.prepareFromTarget(ctx, u, target, q)
+	return s.KeysFromTarget(ctx, u, target, q, nil)
+}
+
+// KeysFromTarget is FromTarget, but a VM that is replaced keeps its definition except for some keys, unless keys is nil.
+func (s *Manager) KeysFromTarget(ctx context.Context, u users.User, target string, q v1.TargetRestore, keys []string) (*task.Task, error) {
+	r, err := s.prepareFromTarget(ctx, u, target, q, keys)
 	if err != nil {
 		return nil, err
 	}
@@ -351,7 +365,7 @@ func (s *Manager) FromTarget(ctx context.Context, u users.User, target string, q
 
 // Plan checks a restore as FromTarget does, and describes its result without starting it.
 func (s *Manager) Plan(ctx context.Context, u users.User, target string, q v1.TargetRestore) (v1.RestorePlan, error) {
-	r, err := s.prepareFromTarget(ctx, u, target, q)
+	r, err := s.prepareFromTarget(ctx, u, target, q, nil)
 	if err != nil {
 		return v1.RestorePlan{}, err
 	}
@@ -362,7 +376,7 @@ func (s *Manager) Plan(ctx context.Context, u users.User, target string, q v1.Ta
 	return p, nil
 }
 
-func (s *Manager) prepareFromTarget(ctx context.Context, u users.User, target string, q v1.TargetRestore) (*restoring, error) {
+func (s *Manager) prepareFromTarget(ctx context.Context, u users.User, target string, q v1.TargetRestore, keys []string) (*restoring, error) {
 	if len(q.Disks) > 0 && (q.NewIdentity != nil || q.Local) {
 		return nil, fault.Field("disks", "single disks make no VM, so new-identity and local have no effect")
 	}
@@ -376,7 +390,7 @@ func (s *Manager) prepareFromTarget(ctx context.Context, u users.User, target st
 	if q.KeepTags && !q.Replace {
 		return nil, fault.Field("keep-tags", "it needs replace")
 	}
-	r := &restoring{Manager: s, backup: b, keepTags: q.KeepTags}
+	r := &restoring{Manager: s, backup: b, keepTags: q.KeepTags, onlyKeys: keys}
 	if err := r.prepare(ctx, u, to, b.VM.Protection != nil && !q.Local && r.Cluster.Joined()); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package owners
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"ringo/control/firewall"
 	"ringo/control/user/users"
 	"ringo/control/vm/define"
+	"ringo/control/vm/vms"
 )
 
 // keepFirewall adjusts an owner's request so that the owner cannot change the new VM's firewall by choosing its
@@ -24,12 +26,8 @@ func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.V
 	if n.Network == v1.NoNetwork {
 		nics = nil
 	} else if n.Network != "" {
-		nics = []bundle.NIC{define.ReplacedNIC(template, n.Network)}
-		var addresses []string
-		for _, a := range nics[0].Addresses {
-			addresses = append(addresses, a.String())
-		}
-		n.Edits = define.ListEdits("nics[0].addresses", addresses)
+		nics = []bundle.NIC{movedNIC(b, template, n.Network)}
+		n.Edits = []v1.Edit{nicEdit(nics[0])}
 	}
 	groups := b.GroupsByTags(m.decidingTags(b, u, template))
 	peerTags := firewall.PeerTags(b.FirewallGroups...)
@@ -52,6 +50,24 @@ func (m *Manager) keepFirewall(u users.User, n *v1.Provision, template *bundle.V
 		n.Edits = append(n.Edits, define.ListEdits(fmt.Sprintf("nics[%d].firewall", i), slices.Concat(nic.Firewall, rest))...)
 	}
 	return nil
+}
+
+// movedNIC returns the NIC of an owner's clone in a network. It keeps all that the template's NIC has, as far as that network
+// allows.
+func movedNIC(b *bundle.Bundle, template *bundle.VM, network string) bundle.NIC {
+	nic := define.ReplacedNIC(template, network)
+	nic.Network, nic.MAC, nic.Slot = network, "", 0
+	isOneVLAN := func(w bundle.Network) bool { return w.Name == network && (w.On != "" || w.NAT.Enabled()) }
+	if slices.ContainsFunc(b.Networks, isOneVLAN) {
+		nic.VLAN, nic.Trunk = 0, nil
+	}
+	return nic
+}
+
+// nicEdit returns the edit that makes a NIC the only one of a definition.
+func nicEdit(nic bundle.NIC) v1.Edit {
+	list, _ := json.Marshal(vms.Definition(&bundle.VM{NICs: []bundle.NIC{nic}}).NICs) // these types always marshal
+	return v1.Edit{Op: v1.EditSet, Key: "nics", Value: string(list), YAML: true}
 }
 
 // decidingTags returns the tags that determine the firewall groups of an owner's new VM. These are the template's

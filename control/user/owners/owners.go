@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"ringo/api/bundle"
@@ -56,9 +57,14 @@ func (m *Manager) CheckChange(u users.User, name string) error {
 	return nil
 }
 
-// CheckDeleteSnapshot prevents an owner from deleting a snapshot left by an earlier VM of the same name.
+// CheckDeleteSnapshot prevents an owner from deleting a snapshot that is not the owner's: the base of a backup or a replica,
+// or one that an earlier VM of the same name has left.
 func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error {
-	if isOwner(u) && m.Node.Snapshots.IsOrphan(name, snapshot) {
+	switch {
+	case !isOwner(u):
+	case strings.HasPrefix(snapshot, v1.BackupSnapshot):
+		return forbid("the snapshot " + snapshot + " is the base of a backup or a replica")
+	case m.Node.Snapshots.IsOrphan(name, snapshot):
 		return forbid("the snapshot " + snapshot + " belongs to an earlier VM " + name)
 	}
 	return nil
@@ -140,5 +146,5 @@ func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q
 	if err := m.checkRestore(ctx, u, all[i].Target, r); err != nil {
 		return nil, err
 	}
-	return m.Restores.FromTarget(ctx, u, all[i].Target, r)
+	return m.Restores.KeysFromTarget(ctx, u, all[i].Target, r, rollbackKeys(u))
 }

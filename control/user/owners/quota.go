@@ -168,6 +168,7 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 	if err := restrict(u, n); err != nil {
 		return plan, err
 	}
+	n.ShareReadOnly = true // a copy would outlive the VM, and no quota would count it
 	if err := m.keepFirewall(u, n, template); err != nil {
 		return plan, err
 	}

@@ -10,25 +10,80 @@ import (
 	"ringo/control/user/users"
 )
 
-// A revert or a restore gives a VM an earlier definition. Since then, an administrator may have removed a disk,
-// device or network from the VM, and given it to another. The checks in this file keep an owner from getting it
-// back that way.
+// An administrator's revert or restore gives a VM an earlier definition. An owner's does not, or it would undo whatever
+// an administrator has changed since. It brings back the data under the present definition, which must have the devices
+// that the data needs.
 
-// CheckRevert prevents an owner from reverting to a snapshot that would give the VM resources which the owner may
-// not have.
-func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot string) error {
+// rollbackKeys returns the keys that a user's revert or restore takes from the earlier definition; nil for all. An owner
+// gets those that owners can change anyway.
+func rollbackKeys(u users.User) []string {
 	if !isOwner(u) {
 		return nil
 	}
-	then, parts, err := m.Node.Snapshots.Preview(name, snapshot)
+	return []string{"memory", "cdroms"}
+}
+
+// CheckRevert checks an owner's revert to a snapshot. It returns the keys that the revert takes from the snapshot.
+func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot string) (keys []string, err error) {
+	if !isOwner(u) {
+		return nil, nil
+	}
+	then, err := m.Node.Snapshots.Preview(name, snapshot)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	sizes, replaced := sizesOf(m.Volumes.List()), map[string]uint64{}
-	for volume, part := range parts {
+	for volume, part := range then.Volumes {
 		replaced[volume] = sizes[part]
 	}
-	return m.checkRollback(ctx, u, then, replaced)
+	if err := m.checkRollback(ctx, u, then.Definition, replaced); err != nil {
+		return nil, err
+	}
+	now := m.Node.VMs.Stored(name)
+	for volume := range then.Volumes {
+		if now == nil || !slices.ContainsFunc(now.Disks, func(k bundle.Disk) bool { return k.Volume == volume && !k.ReadOnly }) {
+			return nil, errRegained(name, "volume "+volume)
+		}
+	}
+	if then.HasMemory && (now == nil || !hardwareOf(now).Same(hardwareOf(then.Definition))) {
+		return nil, forbid("the VM " + name + " has other hardware than the memory of the snapshot needs")
+	}
+	return rollbackKeys(u), nil
+}
+
+func errRegained(vm, what string) error {
+	return forbid("that would give the VM " + vm + " the " + what + ", which it no longer has in that way")
+}
+
+// hardwareOf returns the part of a definition that a running guest depends on, apart from rollbackKeys.
+func hardwareOf(d *bundle.VM) *bundle.VM {
+	h := &bundle.VM{
+		Machine: d.Machine, OS: d.OS, Firmware: d.Firmware, SecureBoot: d.SecureBoot, TPM: d.TPM,
+		VCPUs: d.VCPUs, VCPUsMax: d.VCPUsMax, CPUID: d.CPUID, HyperV: d.HyperV, Nested: d.Nested,
+		MemoryMax: d.MemoryMax, MemoryHotAdd: d.MemoryHotAdd,
+		Kernel: d.Kernel, Initrd: d.Initrd, Modules: d.Modules, BootProtocol: d.BootProtocol,
+		Agent: d.Agent, Vsock: d.Vsock, DebugExit: d.DebugExit, Console: bundle.VMConsole{Device: d.Console.Device},
+		Unattend: d.Unattend, PCI: d.PCI, USB: d.USB,
+	}
+	if d.MemoryMin != 0 { // it has a balloon
+		h.MemoryMin = 1
+	}
+	if d.Watchdog != "" {
+		h.Watchdog = "any"
+	}
+	if d.CloudInit != nil {
+		h.CloudInitSlot = d.SlotOfCloudInit()
+	}
+	for i, k := range d.Disks {
+		k.Slot = d.DiskSlot(i)
+		k.IOPS, k.Rate, k.Burst = 0, 0, 0
+		k.OnError, k.NoSnapshot = "", false
+		h.Disks = append(h.Disks, k)
+	}
+	for i, n := range d.NICs {
+		h.NICs = append(h.NICs, bundle.NIC{Slot: d.NICSlot(i), Model: n.Model})
+	}
+	return h
 }
 
 // checkRestore prevents an owner from restoring a backup that would give the VM resources which the owner may not
@@ -67,12 +122,12 @@ func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.
 	if account := m.Users.Keys().User(u.Name); account != nil {
 		quota = account.Quota
 	}
-	if what := m.regained(now, then, replaced, quota); what != "" {
-		return forbid("that would give the VM " + then.Name + " the " + what + ", which it no longer has in that way")
+	if what := m.lackedDevice(now, then, replaced); what != "" {
+		return errRegained(then.Name, what)
 	}
 	sizes := sizesOf(m.Volumes.List())
-	had, gets := resourcesOf(now, sizes, nil), resourcesOf(then, sizes, replaced)
-	more := v1.Resources{VCPUs: max(gets.VCPUs-had.VCPUs, 0), Memory: gets.Memory - min(had.Memory, gets.Memory), Space: gets.Space - min(had.Space, gets.Space)}
+	had, gets := spaceOf(now, sizes, nil), spaceOf(then, sizes, replaced)
+	more := v1.Resources{Memory: then.Memory - min(now.Memory, then.Memory), Space: gets - min(had, gets)}
 	if quota == (v1.Quota{}) || more == (v1.Resources{}) {
 		return nil
 	}
@@ -83,9 +138,9 @@ func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.
 	return admit(q, more)
 }
 
-// regained names a disk, device or network to which the definition then has access and now does not. It returns ""
-// if there is none.
-func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quota v1.Quota) string {
+// lackedDevice names a disk, medium, firmware or network that the definition then has and now does not. It returns "" if
+// there is none.
+func (m *Manager) lackedDevice(now, then *bundle.VM, replaced map[string]uint64) string {
 	for _, k := range then.DisksAndMedia() {
 		_, own := replaced[k.Volume]
 		has := slices.ContainsFunc(now.DisksAndMedia(), func(o bundle.Disk) bool { return o.Source() == k.Source() && (k.ReadOnly || !o.ReadOnly) })
@@ -96,35 +151,16 @@ func (m *Manager) regained(now, then *bundle.VM, replaced map[string]uint64, quo
 			return k.Source()
 		}
 	}
-	for _, volume := range then.BootVolumes() {
-		if !slices.Contains(now.BootVolumes(), volume) {
-			return "volume " + volume
-		}
-	}
-	for _, a := range then.USB {
-		if !slices.Contains(now.USB, a) {
-			return "USB device " + a.String()
-		}
-	}
-	for _, a := range then.PCI {
-		if !slices.Contains(now.PCI, a) {
-			return "PCI device " + a.Device
-		}
+	if then.Firmware != now.Firmware || then.TPM != now.TPM || then.SecureBoot != now.SecureBoot { // its NVRAM comes back
+		return "firmware"
 	}
 	for _, nic := range then.NICs {
-		allowed := slices.Clone(now.NICs)
-		if checkNetwork(quota, nic.Network) == nil && !slices.ContainsFunc(now.NICs, isRestricted) {
-			allowed = append(allowed, bundle.NIC{Network: nic.Network})
-		}
-		if !slices.ContainsFunc(allowed, func(o bundle.NIC) bool { return sameAccess(o, nic) }) {
+		if !slices.ContainsFunc(now.NICs, func(o bundle.NIC) bool { return sameAccess(o, nic) }) {
 			return "network " + nic.Network
 		}
 	}
 	return ""
 }
-
-// isRestricted reports whether an administrator has limited what a NIC may send or receive.
-func isRestricted(n bundle.NIC) bool { return len(n.Firewall)+len(n.Addresses) > 0 }
 
 // sameAccess reports whether two NICs reach the same peers.
 func sameAccess(a, b bundle.NIC) bool {
@@ -135,14 +171,14 @@ func sameAccess(a, b bundle.NIC) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-func resourcesOf(d *bundle.VM, sizes, replaced map[string]uint64) v1.Resources {
-	r := v1.Resources{VCPUs: d.VCPUs, Memory: d.Memory}
+// spaceOf returns the size of a VM's volumes. replaced has those whose sizes change.
+func spaceOf(d *bundle.VM, sizes, replaced map[string]uint64) (space uint64) {
 	for _, k := range d.Disks {
 		size, ok := replaced[k.Volume]
 		if !ok {
 			size = sizes[k.Volume]
 		}
-		r.Space += size
+		space += size
 	}
-	return r
+	return space
 }
