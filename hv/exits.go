@@ -108,8 +108,11 @@ func (c *cpu) unknown(e *vcpu.Exit) bool {
 }
 
 // unreadable handles an exit whose instruction the processor has executed but the host cannot fetch.
-// It repeats the fetch to get the cause.
+// It repeats the fetch to get the cause. An inner guest gets #UD, so that it cannot end its hypervisor.
 func (c *cpu) unreadable(e *vcpu.Exit) bool {
+	if c.emul.InL2() {
+		return c.survives(c.emul.RaiseUD(e))
+	}
 	s := c.store(emulate.GroupsUsed)
 	why := "it changes all the time"
 	if err := c.emul.FetchError(s); err != nil {

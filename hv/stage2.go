@@ -26,10 +26,8 @@ func (c *cpu) stage2(e *vcpu.Exit) bool {
 	case err == nil:
 		return true
 	case err == memory.ErrNotRAM, err == memory.ErrReadOnly:
-		if e.Control {
-			return c.crash(CauseGuest, fmt.Sprintf("its hypervisor has a control structure or a page table at %#x: %v", uint64(e.GPA), err))
-		}
-		return c.survives(c.emul.Device(e))
+		// A control structure gets here only if its RAM has just gone. The backend finds that out when it tries again.
+		return e.Control || c.survives(c.emul.Device(e))
 	case errors.Is(err, memory.ErrNoFrames):
 		return c.board.gate.pass() // a vCPU never fails for lack of memory: it faults again
 	}

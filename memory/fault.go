@@ -7,13 +7,20 @@ import "errors"
 // the caller waits and tries again, and nothing is lost. Fault itself never waits. The same page may be
 // faulted by several vCPUs at once. A Movable is present in its aperture only.
 func (s *Space) Fault(g GPA, access Prot) error {
-	sl := s.slots.find(g)
-	if sl == nil {
-		sl, g = s.slots.aperture(g)
-	} else if sl.movable() {
-		sl = nil
-	}
+	sl, g := s.visibleSlot(g)
 	return s.fault(sl, g, access)
+}
+
+// visibleSlot returns the slot that the guest sees at g, or nil, and the slot's own address of that byte.
+func (s *Space) visibleSlot(g GPA) (*slot, GPA) {
+	sl := s.slots.find(g)
+	switch {
+	case sl == nil:
+		return s.slots.aperture(g)
+	case sl.movable():
+		return nil, g
+	}
+	return sl, g
 }
 
 // fault serves a stage-2 fault in a slot, which may be nil. g is one of the slot's own addresses.

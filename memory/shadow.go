@@ -22,9 +22,10 @@ type Shadow struct {
 	table  *Table
 	format GuestFormat
 	state  *ShadowState
-	// logWrite marks a page in the dirty logs, and isROM reports whether it must not be written.
+	// logWrite marks a page in the dirty logs.
 	logWrite func(GPA)
-	isROM    func(GPA) bool
+	// slotKind tells from the VM's slots what is behind an address.
+	slotKind func(GPA) PageKind
 
 	// flushing serializes Sync and recycling, which release Table.change while they flush.
 	flushing sync.Mutex
@@ -67,7 +68,7 @@ func (t *Table) NewShadow(f GuestFormat, budget uint64, state *ShadowState) (*Sh
 	}
 	state.Empty = empty
 	s := &Shadow{
-		table: t, format: f, state: state, logWrite: func(GPA) {}, isROM: func(GPA) bool { return false },
+		table: t, format: f, state: state, logWrite: func(GPA) {}, slotKind: func(GPA) PageKind { return RAM },
 		roots: map[uint64]*shadowTable{}, sources: map[GPA]map[*shadowTable]struct{}{},
 	}
 	s.pool.init(t, budget)
@@ -102,11 +103,39 @@ func (s *Space) AttachShadow(shadow *Shadow) {
 			s.logs.markLogs(s.slots.home(g), uint64(Page4K))
 		}
 	}
-	shadow.isROM = func(g GPA) bool {
-		sl := s.slots.find(g)
-		return sl != nil && sl.ReadOnly
+	shadow.slotKind = func(g GPA) PageKind {
+		switch sl, _ := s.visibleSlot(g); {
+		case sl == nil:
+			return NoMemory
+		case sl.ReadOnly:
+			return ROM
+		}
+		return RAM
 	}
 	s.logs.attach(shadow)
+}
+
+// PageKind is what L1 finds behind an address that it has given for a table or a control structure.
+type PageKind uint8
+
+const (
+	RAM      PageKind = iota
+	ROM               // drops writes
+	NoMemory          // reads as all ones, and drops writes. Devices count as that.
+)
+
+// PageKind returns what is behind g, whether or not it is mapped.
+func (s *Shadow) PageKind(g GPA) PageKind {
+	s.table.change.Lock()
+	defer s.table.change.Unlock()
+	return s.kind(g)
+}
+
+func (s *Shadow) kind(g GPA) PageKind {
+	if p := s.table.walker.leaf(g); p.slot != nil && !s.table.walker.isRAM(p) {
+		return NoMemory
+	}
+	return s.slotKind(g)
 }
 
 // Touch sets the accessed and dirty flags of a page of RAM, as the processor would at an access, so that Walker.Page

@@ -161,7 +161,7 @@ func TestCleanRevokesWritesOfL2AndTheLoop(t *testing.T) {
 func TestShadowUsesNoDeviceMemoryAsTable(t *testing.T) {
 	m := newNestedMachine(t)
 	require.NoError(t, m.table.Map(gib, 1<<40, memory.Page4K, memory.Read|memory.Write, memory.Uncacheable))
-	require.Equal(t, memory.Translation{Outcome: memory.MissingTable, GPA: gib}, m.shadow.Translate(gib, 0, memory.Read))
+	require.Equal(t, memory.Translation{Outcome: memory.Reserved}, m.shadow.Translate(gib, 0, memory.Read))
 	require.False(t, m.shadow.Touch(gib, memory.Read))
 }
 

@@ -85,6 +85,9 @@ func (s *Shadow) descend(w *guestWalk, key uint64, g GPA, access Prot) {
 		table := s.table.walker.ram(at)
 		if table == nil {
 			w.Translation = Translation{Outcome: MissingTable, GPA: at}
+			if s.kind(at) == NoMemory { // an entry of all ones has reserved bits in every format
+				w.Translation = Translation{Outcome: Reserved}
+			}
 			return
 		}
 		slot := &table[index(g, l)]
@@ -111,7 +114,7 @@ func (s *Shadow) setFlags(w *guestWalk, access Prot) bool {
 		if l == w.level && access&Write != 0 {
 			e |= w.dirty
 		}
-		if e != w.entries[l] && !s.isROM(w.tables[l]) {
+		if e != w.entries[l] && s.slotKind(w.tables[l]) != ROM {
 			if !w.slots[l].CompareAndSwap(w.entries[l], e) {
 				return false
 			}

@@ -6,6 +6,7 @@ package svm
 
 import (
 	"ringo/memory/npt"
+	"ringo/vcpu"
 	"ringo/x86"
 )
 
@@ -45,8 +46,14 @@ func (k *nestedControls) sanitize(o *nestedOffer, l1EFER uint64) bool {
 	k.ncr3 &^= x86.PageOffset4K
 	k.paging = k.paging && o.npt
 	end := uint64(1) << o.physBits
-	return k.asid != 0 && k.intercepts.has(ExitVMRUN) && k.iopm <= end-IOPMSize && k.msrpm <= end-MSRPMSize &&
-		(!k.paging || k.ncr3 < end && l1EFER&x86.EFERLMA != 0)
+	switch {
+	case k.asid == 0, k.asid >= vcpu.NestedASIDs, !k.intercepts.has(ExitVMRUN):
+		return false
+	case k.iopm > end-IOPMSize, k.msrpm >= end-MSRPMSize:
+		// A map's last byte must lie below the highest address. Of its third page, the IOPM uses only the first byte.
+		return false
+	}
+	return !k.paging || k.ncr3 < end && l1EFER&x86.EFERLMA != 0
 }
 
 // masksInterrupts reports whether L1 has set V_INTR_MASKING. L2's IF and CR8 then apply to virtual interrupts only.

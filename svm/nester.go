@@ -94,14 +94,14 @@ func (v *VCPU) resolveNested(e *vcpu.Exit) bool {
 	t := v.memory.Fault(c.nested().key(), e)
 	if t.Refused() {
 		c.area.Exits[vcpu.KindStage2]++
-		c.vmcb.Control.ExitInfo1 = faultCode(e.Access(), e.Walk, t)
+		c.vmcb.Control.ExitInfo1 = c.nested().faultCode(e.Access(), e.Walk, t)
 		c.reflect()
 	}
 	return t.Outcome == memory.MissingTable || t.Outcome == memory.MissingPage
 }
 
 // faultCode returns the EXITINFO1 with which L1 gets a nested page fault (APM volume 2, section 15.25.6).
-func faultCode(access memory.Prot, walk bool, t memory.Translation) uint64 {
+func (n *nestedState) faultCode(access memory.Prot, walk bool, t memory.Translation) uint64 {
 	code := uint64(x86.PFUser | npfFinal)
 	if walk {
 		code = x86.PFUser | npfTable
@@ -112,10 +112,10 @@ func faultCode(access memory.Prot, walk bool, t memory.Translation) uint64 {
 	if t.Outcome == memory.Reserved {
 		code |= x86.PFReserved
 	}
-	if access&memory.Write != 0 {
+	if walk || access&memory.Write != 0 { // the processor treats each access to L2's page tables as a write
 		code |= x86.PFWrite
 	}
-	if access&memory.Exec != 0 {
+	if !walk && access&memory.Exec != 0 && n.l1.efer&x86.EFERNXE != 0 { // only NX defines that bit (section 8.4.2)
 		code |= x86.PFFetch
 	}
 	return code
@@ -133,9 +133,12 @@ func (v *VCPU) Translate(gpa memory.GPA, access memory.Prot) memory.Translation 
 }
 
 // ReflectFault implements vcpu.Nester.
-func (v *VCPU) ReflectFault(gpa memory.GPA, access memory.Prot, walk bool, t memory.Translation) {
-	v.c.leaveL2(ExitNPF, faultCode(access, walk, t), uint64(gpa))
+func (v *VCPU) ReflectFault(f vcpu.L2Fault) {
+	v.c.leaveL2(ExitNPF, v.c.nested().faultCode(f.Access, f.Walk, f.Result), uint64(f.GPA))
 }
+
+// ReflectDebug implements vcpu.Nester. AMD-V intercepts #DB only after DR6 and DR7 have changed (section 15.12.2).
+func (v *VCPU) ReflectDebug(uint64) bool { return false }
 
 // ReadMSR implements vcpu.Nester. VM_CR is as firmware leaves it: SVM is enabled, and that is locked.
 func (v *VCPU) ReadMSR(number uint32) (uint64, vcpu.MSRResult) {
@@ -149,10 +152,13 @@ func (v *VCPU) ReadMSR(number uint32) (uint64, vcpu.MSRResult) {
 }
 
 // WriteMSR implements vcpu.Nester. VM_CR's other bits concern the debug port, INIT and A20, and stay clear.
+// SVMDIS is locked, but setting it under EFER.SVME still faults (section 15.30.1).
 func (v *VCPU) WriteMSR(number uint32, value uint64) vcpu.MSRResult {
 	switch n := v.c.nested(); {
 	case number != x86.MSRVMCR && number != x86.MSRVMHSavePA:
 		return vcpu.MSRUnknown
+	case number == x86.MSRVMCR && value&x86.VMCRSVMDIS != 0 && v.c.hiddenEFER == 0:
+		return vcpu.MSRFault
 	case number == x86.MSRVMCR && value < 2*x86.VMCRSVMDIS:
 	case number == x86.MSRVMHSavePA && n.offer.isPage(value):
 		n.hsave = value

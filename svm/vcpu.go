@@ -96,6 +96,9 @@ func (v *VCPU) begin(e *vcpu.Exit) {
 	}
 	if !e.Emulated || !e.Quiet || e.Cancel {
 		c.busy = 1 // whoever served the exit may have changed anything
+		if c.nesting {
+			v.memory.ForgetHoles()
+		}
 		if c.shadowed() {
 			v.memory.Refill(c.nested().key(), e)
 		}

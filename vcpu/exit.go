@@ -88,7 +88,7 @@ type Exit struct {
 	// L2Offset, added to GPA, gives the address by which an inner guest has made the access.
 	L2Offset memory.GPA
 	// Control says that the stage-2 fault is for a control structure or a table of an inner hypervisor.
-	// No instruction can be emulated for it: the page must be RAM.
+	// No instruction can be emulated for it.
 	Control bool
 
 	// CR: number and the general register that takes part.

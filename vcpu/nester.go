@@ -36,6 +36,9 @@ const (
 	MSRFault
 )
 
+// NestedASIDs is the number of ASIDs that L1 has on AMD-V. They never reach the processor, so it is free.
+const NestedASIDs = 32768
+
 // Nester is a vCPU with two levels. Load, Store, Inject, Pending and the Area's registers refer to the running level,
 // which only Run, ResetNesting and RestoreNesting change.
 //
@@ -46,8 +49,10 @@ type Nester interface {
 	// Translate maps a physical address of the running level to one of the VM.
 	Translate(gpa memory.GPA, access memory.Prot) memory.Translation
 	// ReflectFault gives L1 the exit for an access that Translate has refused, at the next Run.
-	// walk says that it was to one of L2's page tables.
-	ReflectFault(gpa memory.GPA, access memory.Prot, walk bool, t memory.Translation)
+	ReflectFault(L2Fault)
+	// ReflectDebug is called before a debug trap changes the debug registers; cause has its bits in DR6. It reports
+	// true if L1 gets an exit at that point. Otherwise the owner changes the registers, and injects #DB.
+	ReflectDebug(cause uint64) bool
 
 	ReadMSR(number uint32) (uint64, MSRResult)
 	WriteMSR(number uint32, v uint64) MSRResult
@@ -60,4 +65,13 @@ type Nester interface {
 	// RestoreNesting is called after ResetNesting, and after the Load of the level that was running. It checks the
 	// state as an entry would, and reads no guest memory.
 	RestoreNesting(*snapshot.Decoder) error
+}
+
+// L2Fault is an access of L2 that L1's stage-2 table refuses.
+type L2Fault struct {
+	Linear uint64     // the address that L2 has used
+	GPA    memory.GPA // L2's
+	Access memory.Prot
+	Walk   bool // the access was to one of L2's page tables
+	Result memory.Translation
 }

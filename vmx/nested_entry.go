@@ -5,6 +5,7 @@ package vmx
 import (
 	"sync/atomic"
 
+	"ringo/nucleus"
 	"ringo/vcpu"
 	"ringo/vmx/vmcs12"
 	"ringo/x86"
@@ -40,7 +41,7 @@ func (n *nestedMem) vmEntry(launch bool) {
 		}
 	}
 	*n.l2TPR() = n.enteredTPR
-	valid, pdptes := n.caps.ValidGuest(v), &v.PDPTE
+	valid, pdptes := n.caps.ValidGuest(v) && v.AdmitsEvent(), &v.PDPTE
 	if valid && !v.UsesEPT() && v.CR4&x86.CR4PAE != 0 && v.EntryControls&vmcs.EntryIA32eGuest == 0 {
 		if pdptes = l1Memory[[4]uint64](n, v.CR3&x86.CR3MaskPAE, false); pdptes == nil {
 			return
@@ -48,7 +49,7 @@ func (n *nestedMem) vmEntry(launch bool) {
 	}
 	n.fetch(partPAT)
 	n.l1EFER, n.l1PAT, n.l1NMIBlocked = n.regs[regEFER], n.regs[regPAT], n.nmiBlocked()
-	n.switchLevel(phaseEntryLoad)
+	n.switchLevel(phaseEntering)
 	switch {
 	case !valid:
 		n.failEntry(vmcs.ExitReasonInvalidGuestState, 0)
@@ -56,9 +57,7 @@ func (n *nestedMem) vmEntry(launch bool) {
 		n.failEntry(vmcs.ExitReasonInvalidGuestState, invalidLink)
 	default:
 		n.loadGuestState(pdptes)
-		if v.ListCount[vmcs12.EntryLoad] == 0 {
-			n.phase = phaseEntering
-		}
+		n.listDue = v.ListCount[vmcs12.EntryLoad] != 0
 		n.followEPTP()
 	}
 }
@@ -114,9 +113,22 @@ func (n *nestedMem) checkEntry(launch bool) vmcs.InstructionError {
 	return 0
 }
 
+// afterTrial handles the exit of an entry that the processor has accepted, and that has run nothing. Such a trial precedes
+// an MSR list, since an entry that fails its checks loads no MSR (sections 27.3 and 27.4).
+func (n *nestedMem) afterTrial() (v nucleus.Verdict, stop bool) {
+	if !n.afterExit() && n.basic() == vmcs.ExitReasonExceptionNMI && eventVector(n.exit.interruption) != x86.VectorDB {
+		v, stop = n.handle() // an NMI or a machine check of the host
+	}
+	n.changed(partAll) // the copies are still those of v12; a pending #DB comes again with the real entry
+	n.listDue = false
+	n.setPhase(phaseEntryLoad)
+	return v, stop
+}
+
 // failEntry begins the exit of an entry that fails after its controls were accepted (section 27.8).
 func (n *nestedMem) failEntry(r vmcs.ExitReason, qualification uint64) {
 	n.v12.ExitReason, n.v12.Qualification = vmcs.EntryFailure|uint32(r), qualification
+	n.listDue = false
 	n.setPhase(phaseExiting)
 }
 

@@ -42,7 +42,7 @@ func (n *nestedMem) prepareL2() (v nucleus.Verdict, stop bool) {
 	}
 	if n.phase == phaseEntering || n.event != 0 {
 		// The entry and its event come before anything new.
-		n.exitAtOnce = requested || external || n.nmi != 0 || n.initHeld || n.missesNMIWindow() ||
+		n.exitAtOnce = n.listDue || requested || external || n.nmi != 0 || n.initHeld || n.missesNMIWindow() ||
 			a.Activity != uint32(x86.ActivityRunning)
 		return v, false
 	}

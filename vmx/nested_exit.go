@@ -87,6 +87,12 @@ func (n *nestedMem) saveGuestState() {
 	v.CR0, v.CR3, v.CR4 = r[regCR0Shadow], r[regCR3], r[regCR4Shadow]
 	v.SysenterCS, v.SysenterESP, v.SysenterEIP = uint32(r[regSysenterCS]), r[regSysenterESP], r[regSysenterEIP]
 	v.Interruptibility, v.PendingDebug = uint32(r[regInterruptibility]), r[regPendingDebug]
+	if eventType(v.ExitEvent) == vmcs.EventTypeException && eventVector(v.ExitEvent) == x86.VectorDB {
+		// The exit reports all pending conditions, and leaves none (sections 28.2.1 and 28.3.4). The field still has
+		// those of an earlier exit if Ringo has completed the instruction.
+		v.Qualification |= v.PendingDebug & dr6Set
+		v.PendingDebug = 0
+	}
 	v.Activity = vmcs.ActivityActive
 	if n.area.Activity == uint32(x86.ActivityHalted) {
 		v.Activity = vmcs.ActivityHLT

@@ -16,6 +16,8 @@ func (n *nestedMem) exitL2(p *perCPU, limited bool) (v nucleus.Verdict, stop boo
 	switch {
 	case n.exitReason&vmcs.EntryFailure != 0:
 		return n.refusedL2()
+	case n.listDue:
+		return n.afterTrial()
 	case n.exitReason&exitBusLock != 0:
 		n.lockedBus(p)
 	case r == vmcs.ExitReasonIO, r == vmcs.ExitReasonEPTViolation:

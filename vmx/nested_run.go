@@ -187,7 +187,7 @@ func (n *nestedMem) runL2(p *perCPU) (v nucleus.Verdict, stop bool) {
 func (n *nestedMem) writeL2State() {
 	v := &n.v12
 	if n.phase == phaseEntering {
-		if v.EntryEvent&vmcs.EventValid != 0 {
+		if v.EntryEvent&vmcs.EventValid != 0 && !n.listDue {
 			n.injectForL1()
 		}
 		n.regs[regPendingDebug] = v.PendingDebug

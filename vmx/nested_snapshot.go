@@ -25,7 +25,11 @@ func (v *nestedVCPU) SaveNesting(e *snapshot.Encoder) {
 			panic(fmt.Sprintf("vCPU %d: reading the shadow VMCS: %v", n.area.ID, err)) // as vcpu.Registers.Store does
 		}
 	}
-	e.Uint8("phase", uint8(n.phase))
+	saved := n.phase
+	if n.listDue { // the format has no phase for the trial, which a restore repeats before the list's first entry
+		saved = phaseEntryLoad
+	}
+	e.Uint8("phase", uint8(saved))
 	e.Bool("vmx-operation", n.vmxOn)
 	e.Uint64("vmxon-pointer", n.vmxonAt)
 	e.Bool("has-vmcs", n.hasCurrent)
@@ -76,6 +80,9 @@ func (v *nestedVCPU) RestoreNesting(d *snapshot.Decoder) error {
 	s.check(d, &n.caps, tpr)
 	if d.Err() != nil {
 		return d.Err()
+	}
+	if s.phase == phaseEntryLoad && s.listIndex == 0 && s.answer == vcpu.MSRUnknown {
+		s.phase, s.listDue = phaseEntering, true
 	}
 	n.switchLevel(s.phase)
 	n.nestedState, *n.l2TPR() = s, tpr

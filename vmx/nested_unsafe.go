@@ -50,6 +50,8 @@ type nestedState struct {
 	enlightened bool // the current VMCS is an enlightened one, which lives in L1's memory between entries
 	initHeld    bool // an INIT waits for L2 or for VMXOFF
 	monitorTrap bool // an emulated instruction of L2 has ended under the monitor trap flag
+	// listDue says that the entry has an MSR list, which must wait until the processor has accepted L2's state.
+	listDue bool
 
 	vmxonAt, currentAt uint64
 	// v12 is the private copy of the current VMCS. No instruction of L1 reaches it from the checks of an
@@ -75,8 +77,8 @@ type phase uint8
 const (
 	phaseL1        phase = iota
 	phaseExitLoad        // L1's host state is loaded; its MSR list follows
-	phaseEntryLoad       // L2's state is loaded; its MSR list follows
-	phaseEntering        // the processor has yet to check that state, and to inject L1's event
+	phaseEntryLoad       // the processor has accepted L2's state; the MSR list follows
+	phaseEntering        // the processor has yet to check L2's state, or to inject L1's event
 	phaseL2
 	phaseExiting // v12 has the exit information; L2's MSRs and state have yet to be stored
 )

@@ -23,6 +23,7 @@ func (v *nestedVCPU) Run(e *vcpu.Exit) error {
 		return vcpu.ErrClosed
 	}
 	v.complete(e)
+	v.memory.ForgetHoles()
 	for {
 		var err error
 		if v.poll == nil {
@@ -75,7 +76,8 @@ func (v *nestedVCPU) serve(e *vcpu.Exit) bool {
 		fill(v.c, e)
 		t := v.memory.Fault(n.v12.EPTP, e)
 		if t.Refused() {
-			n.exitForEPT(e.GPA, n.exit.qualification&(eptRead|eptWrite|eptFetch|eptLinearValid|eptFinal), t)
+			access := n.exit.qualification & (eptRead | eptWrite | eptFetch | eptLinearValid | eptFinal)
+			n.exitForEPT(n.v12.LinearAddress, e.GPA, access, t)
 		}
 		return t.Refused() || t.Outcome == memory.Translated
 	case reasonListedMSR:
@@ -105,8 +107,8 @@ func eptBits(p memory.Prot) (bits uint64) {
 }
 
 // exitForEPT begins the exit for an access that L1's tables refuse.
-func (n *nestedMem) exitForEPT(gpa memory.GPA, access uint64, t memory.Translation) {
-	n.v12.PhysicalAddress = uint64(gpa)
+func (n *nestedMem) exitForEPT(linear uint64, gpa memory.GPA, access uint64, t memory.Translation) {
+	n.v12.LinearAddress, n.v12.PhysicalAddress = linear, uint64(gpa)
 	if t.Outcome == memory.Reserved {
 		n.beginExit(vmcs.ExitReasonEPTMisconfiguration, 0)
 	} else {
@@ -128,11 +130,8 @@ func (v *nestedVCPU) Inject(ev vcpu.Event) error {
 		return nil
 	case ev.Type == vcpu.EventException:
 		var qualification uint64
-		switch ev.Vector {
-		case x86.VectorPF:
+		if ev.Vector == x86.VectorPF {
 			qualification = ev.CR2
-		case x86.VectorDB: // the emulator finds no breakpoints
-			qualification = x86.DR6BS
 		}
 		if n.exceptionExits(ev.Vector, ev.ErrorCode, qualification) {
 			return nil
@@ -152,14 +151,24 @@ func (v *nestedVCPU) Translate(gpa memory.GPA, access memory.Prot) memory.Transl
 	return memory.Translation{Rights: memory.RWX, GPA: gpa}
 }
 
-// ReflectFault implements vcpu.Nester. The exit has no linear address, and so does not tell a walk apart.
-func (v *nestedVCPU) ReflectFault(gpa memory.GPA, access memory.Prot, _ bool, t memory.Translation) {
-	if access != memory.Read {
+// ReflectFault implements vcpu.Nester (SDM volume 3C, section 28.2.1).
+func (v *nestedVCPU) ReflectFault(f vcpu.L2Fault) {
+	access := f.Access
+	if access != memory.Read && !f.Walk { // a walk reads the entry that it writes
 		access &^= memory.Read
 	}
-	if v.n.phase == phaseL2 {
-		v.n.exitForEPT(gpa, eptBits(access), t)
+	bits := eptBits(access) | eptLinearValid
+	if !f.Walk {
+		bits |= eptFinal
 	}
+	if v.n.phase == phaseL2 {
+		v.n.exitForEPT(f.Linear, f.GPA, bits, f.Result)
+	}
+}
+
+// ReflectDebug implements vcpu.Nester. An intercepted #DB changes no debug register (section 28.1).
+func (v *nestedVCPU) ReflectDebug(cause uint64) bool {
+	return v.n.exceptionExits(x86.VectorDB, 0, cause)
 }
 
 // ReadMSR implements vcpu.Nester. IA32_FEATURE_CONTROL is as a firmware leaves it.

@@ -8,8 +8,8 @@ import (
 	"ringo/x86"
 )
 
-// Leaf 8000_000AH EAX and EBX. The guest's ASIDs never reach the processor, so their number is free.
-const svmRevision, svmASIDs = 1, 32768
+// svmRevision is EAX of leaf 8000_000AH.
+const svmRevision = 1
 
 // Nested lists the guest's features of nested virtualization: "svm" or "vmx", then the optional ones.
 // It is nil if the guest cannot run a hypervisor.

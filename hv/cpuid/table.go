@@ -119,7 +119,7 @@ func (p *Policy) extendedLeaves(t *table, id uint32) {
 		p.addressSizes(t)
 	}
 	if p.Has("svm") {
-		t.any(x86.CPUIDSVM, registers{svmRevision, svmASIDs, 0, p.features(x86.CPUIDSVM, 0, x86.EDX)})
+		t.any(x86.CPUIDSVM, registers{svmRevision, vcpu.NestedASIDs, 0, p.features(x86.CPUIDSVM, 0, x86.EDX)})
 	}
 	if p.Has("topoext") && last >= x86.CPUIDProcTopology {
 		p.cacheLeaves(t, x86.CPUIDCacheTopology)

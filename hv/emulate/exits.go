@@ -21,7 +21,7 @@ const (
 // Device emulates an access to guest-physical memory that is not RAM.
 func (c *Emulator) Device(e *vcpu.Exit) error {
 	if ev, ok := c.regs.VCPU.Pending(); ok {
-		if c.machine.second.inL2() {
+		if c.InL2() {
 			return c.RaiseGP(e) // ends in L2's triple fault, which need not end the VM
 		}
 		return GuestError(fmt.Sprintf(
@@ -93,7 +93,7 @@ func (c *Emulator) emulate(e *vcpu.Exit, changed x86.Groups) error {
 	c.regs.Load(groupsChanged | changed)
 	e.Emulated = true
 	if r.SingleStep {
-		return c.raiseSingleStep(e)
+		return c.raiseDebugTrap(e, x86.DR6BS)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (c *Emulator) emulate(e *vcpu.Exit, changed x86.Groups) error {
 // cannotEmulate handles an instruction that cannot be emulated. A user program or an inner guest gets #UD. An
 // instruction of the VM's kernel stops the VM.
 func (c *Emulator) cannotEmulate(e *vcpu.Exit, err error) error {
-	if c.machine.second.inL2() || errors.Is(err, insn.ErrUnsupported) && (e.Kind == vcpu.KindInsn || c.regs.State.CPL == 3) {
+	if c.InL2() || errors.Is(err, insn.ErrUnsupported) && (e.Kind == vcpu.KindInsn || c.regs.State.CPL == 3) {
 		return c.RaiseUD(e)
 	}
 	return GuestError(fmt.Sprintf("cannot emulate the instruction at %#x that accesses %#x: %v",
@@ -120,9 +120,13 @@ func (c *Emulator) raiseFault(e *vcpu.Exit, f *insn.Fault) error {
 	})
 }
 
-// raiseSingleStep is the trap after an instruction that began with RFLAGS.TF.
-func (c *Emulator) raiseSingleStep(e *vcpu.Exit) error {
-	c.regs.State.DR6 |= x86.DR6BS
+// raiseDebugTrap raises #DB after an instruction. cause has its bit in DR6.
+func (c *Emulator) raiseDebugTrap(e *vcpu.Exit, cause uint64) error {
+	if c.InL2() && c.machine.second.nester.ReflectDebug(cause) {
+		e.Emulated = true
+		return nil
+	}
+	c.regs.State.DR6 |= cause
 	c.regs.State.DR7 &^= x86.DR7GD // as the delivery of #DB does
 	c.regs.State.DebugCtl &^= x86.DebugCtlLBR | x86.DebugCtlBTF
 	c.regs.Load(x86.GroupDR)
@@ -150,7 +154,7 @@ func (c *Emulator) privileged(e *vcpu.Exit, r *insn.Result) error {
 	c.regs.Load(groupsChanged | x86.GroupInterrupt)
 	e.Emulated = true
 	if r.SingleStep {
-		return c.raiseSingleStep(e)
+		return c.raiseDebugTrap(e, x86.DR6BS)
 	}
 	return nil
 }

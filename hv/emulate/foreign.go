@@ -49,7 +49,7 @@ func (c *Emulator) InvalidOpcode(e *vcpu.Exit, p *cpuid.Policy, answer func(gpr 
 	e.Emulated = true
 	if flags&s.RFLAGS&x86.FlagTF != 0 {
 		c.regs.Store(x86.GroupDR)
-		return c.raiseSingleStep(e)
+		return c.raiseDebugTrap(e, x86.DR6BS)
 	}
 	return nil
 }

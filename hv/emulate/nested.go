@@ -19,15 +19,11 @@ type secondStage struct {
 	nester vcpu.Nester
 	space  *memory.Space // faults L1's tables in; nil where that must not wait
 
-	// The last access that was refused.
-	refused memory.Translation
-	gpa     memory.GPA
-	access  memory.Prot
-	table   bool
+	refused vcpu.L2Fault // the last access that was refused
 }
 
 // Translate implements insn.Stage2.
-func (s *secondStage) Translate(gpa uint64, access insn.Access, table bool) (uint64, error) {
+func (s *secondStage) Translate(linear, gpa uint64, access insn.Access, table bool) (uint64, error) {
 	e := vcpu.Exit{Write: access&insn.AccessWrite != 0, Fetch: access&insn.AccessFetch != 0}
 	const tries = 8 // each level may be missing, and be evicted again
 	for range tries {
@@ -36,10 +32,7 @@ func (s *secondStage) Translate(gpa uint64, access insn.Access, table bool) (uin
 		case t.Outcome == memory.Translated:
 			return uint64(t.GPA), nil
 		case t.Refused():
-			s.refused = t
-			s.gpa = memory.GPA(gpa)
-			s.access = e.Access()
-			s.table = table
+			s.refused = vcpu.L2Fault{Linear: linear, GPA: memory.GPA(gpa), Access: e.Access(), Walk: table, Result: t}
 			return 0, errRefused
 		case s.space == nil:
 			return 0, insn.ErrAgain
@@ -52,6 +45,9 @@ func (s *secondStage) Translate(gpa uint64, access insn.Access, table bool) (uin
 }
 
 func (s *secondStage) inL2() bool { return s.nester != nil && s.nester.InL2() }
+
+// InL2 reports whether the vCPU runs an inner guest.
+func (c *Emulator) InL2() bool { return c.machine.second.inL2() }
 
 // current returns the translation of the running level: nil for L1.
 func (s *secondStage) current() insn.Stage2 {
@@ -69,7 +65,7 @@ func (m *machine) useLevel(e *vcpu.Exit) {
 	if m.second.nester == nil {
 		return
 	}
-	m.second.refused = memory.Translation{}
+	m.second.refused.Result = memory.Translation{}
 	m.insn.Paging.Stage2, m.insn.Only = m.second.current(), nil
 	if m.insn.Paging.Stage2 == nil {
 		return
@@ -90,10 +86,10 @@ func (m *machine) useLevel(e *vcpu.Exit) {
 // reflectFault ends an instruction with L1's exit if L1's tables have refused one of its accesses.
 func (c *Emulator) reflectFault(e *vcpu.Exit) bool {
 	s := &c.machine.second
-	if !s.refused.Refused() {
+	if !s.refused.Result.Refused() {
 		return false
 	}
-	s.nester.ReflectFault(s.gpa, s.access, s.table, s.refused)
+	s.nester.ReflectFault(s.refused)
 	e.Emulated = true
 	return true
 }

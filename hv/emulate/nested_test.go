@@ -14,7 +14,10 @@ import (
 type innerGuest struct {
 	vcpu.Nester
 	moved     map[memory.GPA]memory.GPA
-	reflected []vcpu.Exit
+	reflected []vcpu.L2Fault
+	// interceptsDebug makes it a VT-x guest whose L1 intercepts #DB, and debugExit is the cause that L1 has got.
+	interceptsDebug bool
+	debugExit       uint64
 }
 
 func (*innerGuest) InL2() bool { return true }
@@ -30,8 +33,17 @@ func (g *innerGuest) Translate(gpa memory.GPA, _ memory.Prot) memory.Translation
 	}
 }
 
-func (g *innerGuest) ReflectFault(gpa memory.GPA, access memory.Prot, walk bool, _ memory.Translation) {
-	g.reflected = append(g.reflected, vcpu.Exit{GPA: gpa, Write: access&memory.Write != 0, Walk: walk})
+func (g *innerGuest) ReflectFault(f vcpu.L2Fault) {
+	f.Access &= memory.Write
+	f.Result = memory.Translation{}
+	g.reflected = append(g.reflected, f)
+}
+
+func (g *innerGuest) ReflectDebug(cause uint64) bool {
+	if g.interceptsDebug {
+		g.debugExit = cause
+	}
+	return g.interceptsDebug
 }
 
 const l2Code, l2Device, l2Data, l1Code = 0x50_0000, 0x51_0000, 0x52_0000, 0x60_0000
@@ -67,7 +79,21 @@ func TestL1GetsTheFaultOfAnEmulatedInstruction(t *testing.T) {
 	require.Len(t, b.probe.log, 2, "the device is not read for the byte that cannot be stored")
 	g.moved[pml4At] = 0
 	require.NoError(t, b.Device(&vcpu.Exit{GPA: probeAt}))
-	require.Equal(t, []vcpu.Exit{{GPA: l2Data, Write: true}, {GPA: pml4At, Walk: true}}, g.reflected)
+	require.Equal(t, []vcpu.L2Fault{
+		{Linear: l2Data, GPA: l2Data, Access: memory.Write},
+		{Linear: l2Code, GPA: pml4At, Walk: true},
+	}, g.reflected)
+}
+
+func TestInterceptedStepLeavesTheDebugRegisters(t *testing.T) {
+	for _, intercepted := range []bool{false, true} {
+		b, g := newInnerRig(t, 0x8B, 0x06) // MOV EAX, [RSI]
+		g.interceptsDebug = intercepted
+		b.area.RFLAGS |= x86.FlagTF
+		require.NoError(t, b.Device(&vcpu.Exit{GPA: probeAt}))
+		require.Equal(t, intercepted, g.debugExit == x86.DR6BS)
+		require.Equal(t, intercepted, b.regs.Store(x86.GroupDR).DR6&x86.DR6BS == 0)
+	}
 }
 
 func TestL2CannotExchangeTheInstructionOfItsExit(t *testing.T) {

@@ -26,7 +26,7 @@ func (m *machine) readPDPTEs(cr3 uint64) (pdpte [4]uint64, ok bool) {
 	table := cr3 & x86.CR3MaskPAE
 	if m.second.inL2() {
 		var err error
-		if table, err = m.second.Translate(table, 0, true); err != nil {
+		if table, err = m.second.Translate(0, table, 0, true); err != nil {
 			return pdpte, false
 		}
 	}

@@ -23,6 +23,9 @@ func (c *Emulator) switchTask(e *vcpu.Exit) error {
 	if c.reflectFault(e) {
 		return nil
 	}
+	if err != nil && c.InL2() {
+		return c.RaiseGP(e)
+	}
 	if err != nil {
 		return GuestError(fmt.Sprintf("cannot switch to task %#x at %#x: %v", t.Selector, s.RIP, err))
 	}
@@ -37,9 +40,7 @@ func (c *Emulator) switchTask(e *vcpu.Exit) error {
 	case r.Status == insn.StatusFault:
 		return c.raiseFault(e, &r.Fault)
 	case r.SingleStep:
-		s.DR6 |= x86.DR6BT
-		c.regs.Load(x86.GroupDR)
-		return c.Raise(e, vcpu.Event{Type: vcpu.EventException, Vector: x86.VectorDB})
+		return c.raiseDebugTrap(e, x86.DR6BT)
 	}
 	return nil
 }

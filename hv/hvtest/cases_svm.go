@@ -17,6 +17,7 @@ func svmCases() []Case {
 		both("injection", svmInjection), both("virtual-interrupt", svmVirtualInterrupt), both("cut-event", svmCutEvent),
 		both("nmi", svmNMIExit), both("init", svmINITExit), both("exception", svmRaised), both("shutdown", svmTripleFault),
 		[]Case{nestedCase("svm", "disabled", svmDisabled), nestedCase("svm", "deadline", svmDeadline), nestedCase("svm", "rewritten", svmRewritten)},
+		[]Case{nestedCase("svm", "holes", svmHoles)},
 	)
 }
 

@@ -24,6 +24,7 @@ func vmxCases() []Case {
 		both("tpr", vmxTaskPriority), both("cut-event", vmxCutEvent), both("nmi", vmxNMI), both("init", vmxINIT),
 		both("exception", vmxRaised), both("shutdown", vmxTripleFault), both("timer", vmxTimer),
 		plain("x2apic", vmxVirtualAPIC), plain("single-step", vmxSingleStep), plain("dirty", vmxDirty), plain("deadline", vmxDeadline), plain("random", vmxRandom), enlightened,
+		plain("holes", vmxHoles), both("refused-list", vmxRefusedList),
 	)
 }
 
@@ -185,6 +186,17 @@ func vmxLists(r *vmxRig) {
 	r.write64(entryLoad+8, 1<<63)
 	r.write64(exitLoad+8, 1<<63)
 	r.next(vcpu.KindShutdown)
+}
+
+// vmxRefusedList: an entry that only the processor refuses loads no MSR.
+func vmxRefusedList(r *vmxRig) {
+	r.startL2(func(*asm.Asm) {})
+	r.write64(vmxSpare, x86.MSRLSTAR, 2)
+	r.set(vmcs.FieldEntryMSRLoadAddr, vmxSpare)
+	r.set(vmcs.FieldEntryMSRLoadCount, 1)
+	r.set(vmcs.FieldGuestRFLAGS, 0)
+	r.wantReason(vmcs.EntryFailure | uint64(vmcs.ExitReasonInvalidGuestState))
+	want(r.rig, "LSTAR", r.registers().LSTAR, 0)
 }
 
 // vmxMasks: L2 reads L1's shadow, and its write of a bit that the host hides keeps those that L1 owns.

@@ -34,7 +34,8 @@ func (fakeNester) Translate(gpa memory.GPA, _ memory.Prot) memory.Translation {
 	return memory.Translation{GPA: gpa, Rights: memory.RWX}
 }
 
-func (fakeNester) ReflectFault(memory.GPA, memory.Prot, bool, memory.Translation) {}
+func (fakeNester) ReflectFault(vcpu.L2Fault) {}
+func (fakeNester) ReflectDebug(uint64) bool  { return false }
 
 func (n fakeNester) SaveNesting(e *snapshot.Encoder) {
 	e.String("features", strings.Join(n.vm.nested, " "))

@@ -31,6 +31,7 @@ const (
 // Fields of L1's VMCB.
 const (
 	vmcbIOPM      = svmVMCB + 0x40
+	vmcbMSRPM     = svmVMCB + 0x48
 	vmcbTSCOffset = svmVMCB + 0x50
 	vmcbASID      = svmVMCB + 0x58 // and TLB_CONTROL
 	vmcbVIntr     = svmVMCB + 0x60

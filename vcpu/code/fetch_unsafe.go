@@ -103,7 +103,7 @@ type Translator interface {
 }
 
 // Translate implements insn.Stage2. The processor has checked the rights.
-func (f *Fetcher) Translate(gpa uint64, _ insn.Access, _ bool) (uint64, error) {
+func (f *Fetcher) Translate(_, gpa uint64, _ insn.Access, _ bool) (uint64, error) {
 	t := f.nested.Translate(memory.GPA(gpa), memory.Read)
 	if t.Outcome != memory.Translated {
 		f.missing, f.missingAt = !t.Refused(), t.GPA

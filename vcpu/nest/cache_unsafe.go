@@ -18,6 +18,19 @@ type Cache struct {
 	missingAccess memory.Prot
 
 	roots [8]memory.ShadowRoot // the last one used comes first
+
+	// holes is a ring of the pages that Provide has found to be no RAM. It has room for all pages of one instruction.
+	holes     [16]hole
+	holeCount uint
+	// standIn takes the place of such a page. Each use fills it anew, which drops the writes.
+	standIn words
+}
+
+type words [x86.PageSize4K / 8]uint64
+
+type hole struct {
+	gpa  memory.GPA
+	kind memory.PageKind
 }
 
 type page struct {
@@ -27,7 +40,8 @@ type page struct {
 	writable   bool
 }
 
-// Page returns the start of the page of RAM that holds g. If that is nil, the loop leaves for Memory.Provide.
+// Page returns the start of the page that holds g. If that is nil, the loop leaves for Memory.Provide.
+// A page without RAM acts as it does for a processor: see memory.PageKind.
 //
 // The caller is in its run function, where a stage-2 flush waits for it. The pointer is valid until it
 // leaves that or acknowledges a generation. Other vCPUs may change the page at any moment.
@@ -37,13 +51,44 @@ func (c *Cache) Page(vm *vcpu.VMArea, g memory.GPA, write bool) unsafe.Pointer {
 	if p.gpa != g || p.generation != generation || p.address == 0 || write && !p.writable {
 		*p = page{g, generation, vm.Memory.Page(g, write), write}
 		if p.address == 0 {
-			c.missing, c.missingAccess = g, memory.Read
-			if write {
-				c.missingAccess |= memory.Write
-			}
+			return c.miss(vm, g, write)
 		}
 	}
 	return unsafe.Add(nil, p.address)
+}
+
+// miss returns the stand-in if g is a known hole. Otherwise it notes what Provide must do, and returns nil.
+func (c *Cache) miss(vm *vcpu.VMArea, g memory.GPA, write bool) unsafe.Pointer {
+	c.missing, c.missingAccess = g, memory.Read
+	switch c.kind(g) {
+	case memory.NoMemory:
+		for i := range &c.standIn {
+			c.standIn[i] = ^uint64(0)
+		}
+		return unsafe.Pointer(&c.standIn)
+	case memory.ROM:
+		rom := (*words)(unsafe.Add(nil, vm.Memory.Page(g, false)))
+		if rom == nil {
+			return nil
+		}
+		for i := range &c.standIn {
+			c.standIn[i] = rom[i]
+		}
+		return unsafe.Pointer(&c.standIn)
+	}
+	if write {
+		c.missingAccess |= memory.Write
+	}
+	return nil
+}
+
+func (c *Cache) kind(g memory.GPA) memory.PageKind {
+	for i := range min(c.holeCount, uint(len(c.holes))) {
+		if h := &c.holes[i]; h.gpa == g {
+			return h.kind
+		}
+	}
+	return memory.RAM
 }
 
 // Root returns the shadow for one of L1's tables. It is called before every entry into L2, after the

@@ -34,9 +34,20 @@ func (m *Memory) Provide(e *vcpu.Exit) bool {
 	if m.Shadow.Touch(c.missing, c.missingAccess) {
 		return true
 	}
+	switch kind := m.Shadow.PageKind(c.missing); {
+	case kind == memory.ROM && !m.Shadow.Touch(c.missing, memory.Read):
+		c.missingAccess = memory.Read
+	case kind != memory.RAM:
+		c.holes[c.holeCount%uint(len(c.holes))] = hole{c.missing, kind}
+		c.holeCount++
+		return true
+	}
 	*e = vcpu.Exit{Kind: vcpu.KindStage2, GPA: c.missing, Write: c.missingAccess&memory.Write != 0, Control: true, Raw: e.Raw}
 	return false
 }
+
+// ForgetHoles is called whenever the owner has had the vCPU, since the VM may have got more RAM meanwhile.
+func (m *Memory) ForgetHoles() { m.Cache.holeCount = 0 }
 
 // Fault serves e, a stage-2 fault of L2 under the table key. If the result is Refused, the caller reflects
 // the exit, and if it is Translated, L2 continues. Otherwise e has become an exit for the owner.

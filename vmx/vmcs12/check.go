@@ -131,6 +131,18 @@ func (c *Caps) ValidGuest(v *VMCS) bool {
 		v.AccessRights[x86.SS]&x86.AttrDPLMask == 0 && v.Interruptibility&^vmcs.BlockingNMI == 0
 }
 
+// AdmitsEvent reports whether the guest state allows the event that the entry injects (sections 27.3.1.4 and 27.3.1.5).
+func (v *VMCS) AdmitsEvent() bool {
+	switch v.EntryEvent & (vmcs.EventValid | vmcs.EventTypeMask) {
+	case vmcs.EventValid | vmcs.EventTypeExternal:
+		return v.RFLAGS&x86.FlagIF != 0 && v.Interruptibility&(vmcs.BlockingSTI|vmcs.BlockingMovSS) == 0
+	case vmcs.EventValid | vmcs.EventTypeNMI:
+		blocked := v.Pin&vmcs.PinVirtualNMIs != 0 && v.Interruptibility&vmcs.BlockingNMI != 0
+		return !blocked && v.Interruptibility&vmcs.BlockingMovSS == 0
+	}
+	return true
+}
+
 // ValidCR0 reports whether L1 may have that CR0 in VMX operation.
 func ValidCR0(cr0 uint64) bool { return cr0&fixedCR0 == fixedCR0 && cr0>>32 == 0 }
 

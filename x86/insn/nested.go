@@ -6,26 +6,28 @@ import "ringo/x86"
 
 // Stage2 maps the physical addresses of an inner guest to the addresses that Phys and Machine take.
 type Stage2 interface {
-	// Translate takes AccessWrite and AccessFetch. table says that the access is to a page table.
-	Translate(gpa uint64, access Access, table bool) (uint64, error)
+	// Translate takes AccessWrite and AccessFetch. linear is the address that is being translated, and table says
+	// that the access is to a page table on its way.
+	Translate(linear, gpa uint64, access Access, table bool) (uint64, error)
 }
 
 // nestedTables are page tables behind a Stage2.
 type nestedTables struct {
 	mem    Phys
 	stage2 Stage2
+	linear uint64
 	err    error // of the last translation
 }
 
 func (t *nestedTables) Load64(gpa uint64) (uint64, bool) {
-	if gpa, t.err = t.stage2.Translate(gpa, 0, true); t.err != nil {
+	if gpa, t.err = t.stage2.Translate(t.linear, gpa, 0, true); t.err != nil {
 		return 0, false
 	}
 	return t.mem.Load64(gpa)
 }
 
 func (t *nestedTables) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool) {
-	if gpa, t.err = t.stage2.Translate(gpa, AccessWrite, true); t.err != nil {
+	if gpa, t.err = t.stage2.Translate(t.linear, gpa, AccessWrite, true); t.err != nil {
 		return false, false
 	}
 	return t.mem.CompareAndSwap64(gpa, old, new)
@@ -34,7 +36,7 @@ func (t *nestedTables) CompareAndSwap64(gpa, old, new uint64) (swapped, ok bool)
 // nestedWalk translates an inner guest's address through its page tables and then through Stage2.
 func (p *PagingState) nestedWalk(mem Phys, gva uint64, access Access) (Translation, error) {
 	stage2 := p.Stage2
-	p.Stage2, p.tables = nil, nestedTables{mem: mem, stage2: stage2}
+	p.Stage2, p.tables = nil, nestedTables{mem: mem, stage2: stage2, linear: gva}
 	t, err := Walk(&p.tables, p, gva, access)
 	p.Stage2 = stage2
 	switch {
@@ -44,7 +46,7 @@ func (p *PagingState) nestedWalk(mem Phys, gva uint64, access Access) (Translati
 		return Translation{}, err
 	}
 	t.PageSize = x86.PageSize4K
-	t.GPA, err = stage2.Translate(t.GPA, access&(AccessWrite|AccessFetch), false)
+	t.GPA, err = stage2.Translate(gva, t.GPA, access&(AccessWrite|AccessFetch), false)
 	return t, err
 }
 
