@@ -17,6 +17,9 @@ import (
 // that they share: it is set whenever one of them runs a guest that wants it, and clear when
 // both are through.
 func TestSharedSSBD(t *testing.T) {
+	if runtime.NumCPU() < 2 {
+		t.Skip("the threads spin for each other, so each needs a CPU")
+	}
 	var core ssbdCore
 	var register atomic.Bool
 	change := func(want bool) {

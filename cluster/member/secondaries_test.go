@@ -46,6 +46,9 @@ func (c mutable) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
+// takeoverTime has room for split votes, since the lost node may have been the leader.
+const takeoverTime = 8 * time.Second
+
 func onPair(t *testing.T, test func(*testing.T, *pair)) { onPairWith(t, onVolume, test) }
 
 func onPairWith(t *testing.T, definition string, test func(*testing.T, *pair)) {
@@ -215,7 +218,7 @@ func TestPausedVMStaysPausedAndStoppedOneFreesItsSecondary(t *testing.T) {
 		require.NoError(t, p.a.vm("web").Pause(t.Context()))
 		time.Sleep(time.Second)
 		p.a.cut()
-		time.Sleep(3 * time.Second)
+		time.Sleep(takeoverTime)
 		require.Equal(t, hv.StatePaused, next.vm("web").Status().State)
 		standby := p.all[p.secondary().Node].Node.HA
 		require.Len(t, standby.Standbys(), 1)
