@@ -14,11 +14,12 @@ import (
 type decoder struct {
 	files    *archive // nil: whether files are there is not checked
 	problems Problems
-	omitted  int      // problems beyond keptProblems
-	notes    Problems // warnings
-	swapAt   Problem  // the line and key that name the backend of node.swap
-	later    []func() // checks that need the whole text
-	expected *Value   // set only while a row is asked what it accepts
+	omitted  int                // problems beyond keptProblems
+	notes    Problems           // warnings
+	swapAt   Problem            // the line and key that name the backend of node.swap
+	later    []func()           // checks that need the whole text
+	forwards map[Forward]string // as the user has written them
+	expected *Value             // set only while a row is asked what it accepts
 }
 
 // field is a YAML node and the key that leads to it.

@@ -169,6 +169,10 @@ func (f field) forward(n *NAT) {
 		f.problem(ErrDuplicate, "%s has two forwards", x.Service())
 	default:
 		n.Forwards = append(n.Forwards, x)
+		if f.d.forwards == nil {
+			f.d.forwards = map[Forward]string{}
+		}
+		f.d.forwards[x] = s
 		f.d.later = append(f.d.later, func() {
 			if a := x.Address; a.IsValid() && n.Enabled() && !n.IsForGuests(a) {
 				f.problem(ErrValue, "found %s; the guests of %v have the addresses from %v to %v", quote(s), n.Subnet, n.Gateway().Next(), last(n.Subnet).Prev())
@@ -203,7 +207,7 @@ func (f field) checkForwards(b *Bundle, n *Network, lines map[string]int) {
 	for _, x := range n.NAT.Forwards {
 		if i := slices.IndexFunc(egress.NodeServices(), x.Overlaps); i >= 0 {
 			f.badKey(lines, "forwards", "found %s; the node uses %s itself, so choose another port, or a nat-via whose only role is %s",
-				quote(x.String()), egress.NodeServices()[i].Service(), RoleGuests)
+				quote(f.d.forwards[x]), egress.NodeServices()[i].Service(), RoleGuests)
 		}
 	}
 	if ports > maxRangePorts && slices.ContainsFunc(n.NAT.Forwards, func(x Forward) bool { return x.More > 0 }) {

@@ -58,8 +58,9 @@ func (c *Core) smallestLog() (size int, member string) {
 	if c.state == nil {
 		return c.o.LogSize, c.o.Name
 	}
-	if k := &c.smallest; k.state != c.state || k.applied != c.applied || k.own != c.o.LogSize {
-		*k = smallestJournal{state: c.state, applied: c.applied, own: c.o.LogSize}
+	k, now := &c.smallest, journalsAt{c.state, c.applied, len(c.state.Members), c.o.LogSize}
+	if k.at != now {
+		k.at = now
 		k.size, k.member = c.findSmallestLog()
 	}
 	return c.smallest.size, c.smallest.member
@@ -67,12 +68,17 @@ func (c *Core) smallestLog() (size int, member string) {
 
 // smallestJournal caches the result of smallestLog, which each read of the state needs.
 type smallestJournal struct {
-	state   *state.State
-	applied uint64
-	own     int
-
+	at     journalsAt
 	size   int
 	member string
+}
+
+// journalsAt changes whenever the size of a journal may have changed.
+type journalsAt struct {
+	state   *state.State
+	applied uint64
+	members int
+	own     int
 }
 
 func (c *Core) findSmallestLog() (size int, member string) {

@@ -45,7 +45,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	st := eventStream{server: s, request: r, to: w, log: next, mostLoads: mostLoads, secrets: readsSecrets(r.Context()), audit: readsAudit(r.Context())}
 	if u := userOf(r.Context()); len(u.Tags) > 0 {
-		st.filter = &eventFilter{user: u, sent: map[string]bool{}, server: s}
+		st.filter = &eventFilter{user: u, sent: map[string]bool{}, tagsOf: s.control.Locator.TagsOfTask, server: s}
 	}
 	added := log.Watch()
 	defer added.Close()

@@ -211,6 +211,7 @@ func clusterFor(u users.User, c v1.Cluster) v1.Cluster {
 type eventFilter struct {
 	user   users.User
 	sent   map[string]bool // the VMs that the client knows
+	tagsOf func(v1.Task) []string
 	server *Server
 }
 
@@ -227,7 +228,7 @@ func (f *eventFilter) apply(name string, data []byte) (string, []byte) {
 	case v1.EventGone:
 		return f.gone(decoded[v1.Gone](data))
 	case v1.EventTask:
-		if t := decoded[v1.Task](data); seesTask(f.user, t, f.server.control.Locator.TagsOfTask) {
+		if t := decoded[v1.Task](data); seesTask(f.user, t, f.tagsOf) {
 			return name, encoded(f.server.taskFor(f.user, t))
 		}
 	case v1.EventLoad:

@@ -106,7 +106,8 @@ vms:
 	leaves := func(vm, address string, pcp, dscp byte) []byte {
 		a := netip.MustParseAddr(address)
 		ip := nettest.IP(a, a.Next(), 0, nettest.UDP, nil, nettest.Datagram(a, a.Next(), 5001, 5001, make([]byte, 1400)))
-		if class := dscp<<2 | ecn; a.Is6() {
+		class := dscp<<2 | ecn
+		if a.Is6() {
 			ip[0], ip[1] = 6<<4|class>>4, class<<4
 		} else {
 			ip[1], ip[10], ip[11] = class, 0, 0

@@ -16,6 +16,21 @@ func (s *State) WhyUnfit(v *VM, x Secondary) string {
 	return cmp.Or(s.WhyNodeIsUnfit(x), s.whyBoundToOwner(v))
 }
 
+// WhyNoneIsFit returns why a VM's first protected secondary is unfit, unless another is fit. It returns "" while a
+// secondary in maintenance mode is being replaced, which is routine.
+func (s *State) WhyNoneIsFit(v *VM) (first string) {
+	for _, x := range v.Secondaries {
+		m, unfit := s.Members[x.Node], s.WhyUnfit(v, x)
+		switch {
+		case m != nil && m.Maintenance && len(v.Secondaries) > 1, x.Protected && unfit == "":
+			return ""
+		case x.Protected:
+			first = cmp.Or(first, unfit)
+		}
+	}
+	return first
+}
+
 // WhyNodeIsUnfit returns the part of WhyUnfit that a secondary on another node may not have.
 func (s *State) WhyNodeIsUnfit(x Secondary) string {
 	switch m := s.Members[x.Node]; {

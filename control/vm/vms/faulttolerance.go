@@ -30,7 +30,8 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 	}
 	f = describeSecondaries(k.Secondaries, v.Checkpoints())
 	if f.State == v1.FTProtected {
-		if lost = s.whyNoneIsFit(k); lost != "" {
+		why, _ := member.Read(s.Cluster.Member, func(view agent.View) string { return view.WhyNoneIsFit(k) })
+		if lost = log.Printable(why); lost != "" {
 			f.State, f.Reason = v1.FTUnprotected, lost
 		}
 		return f, lost
@@ -50,24 +51,6 @@ func (s *Manager) faultTolerance(v *vm.VM) (f *v1.FaultTolerance, lost string) {
 		f.Reason = cmp.Or(lost, "a secondary is being chosen")
 	}
 	return f, lost
-}
-
-// whyNoneIsFit returns why a VM's first protected secondary is unfit, unless another is fit. It returns "" while a
-// secondary in maintenance mode is being replaced, which is routine.
-func (s *Manager) whyNoneIsFit(k *state.VM) string {
-	why, _ := member.Read(s.Cluster.Member, func(view agent.View) (first string) {
-		for _, x := range k.Secondaries {
-			unfit := view.WhyUnfit(k, x)
-			if m := view.Members[x.Node]; m != nil && m.Maintenance && len(k.Secondaries) > 1 || x.Protected && unfit == "" {
-				return ""
-			}
-			if x.Protected {
-				first = cmp.Or(first, unfit)
-			}
-		}
-		return first
-	})
-	return log.Printable(why)
 }
 
 // describeSecondaries describes the oldest secondary that can take over, or else the oldest one.
