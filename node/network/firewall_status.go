@@ -34,11 +34,15 @@ func (m *Manager) FirewallGroups() (all []GroupStatus) {
 	return all
 }
 
-// PeerAddresses returns the addresses that a rule's peer stands for now.
+// PeerAddresses returns the addresses that a rule's peer stands for now. For a tag it omits those that follow from MAC addresses.
 func (m *Manager) PeerAddresses(p bundle.Peer) []netip.Prefix {
 	m.guests.mu.Lock()
 	defer m.guests.mu.Unlock()
-	return slices.Clone(m.guests.rules.addresses(p))
+	implied := func(a netip.Prefix) bool {
+		b := a.Addr().As16()
+		return p.Tag != "" && a.IsSingleIP() && a.Addr().Is6() && a.Addr().IsLinkLocalUnicast() && b[11] == 0xFF && b[12] == 0xFE
+	}
+	return slices.DeleteFunc(slices.Clone(m.guests.rules.addresses(p)), implied)
 }
 
 // GroupsOf names the groups of NIC i of a VM, on or off, in the order of their rules.

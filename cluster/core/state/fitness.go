@@ -16,17 +16,18 @@ func (s *State) WhyUnfit(v *VM, x Secondary) string {
 	return cmp.Or(s.WhyNodeIsUnfit(x), s.whyBoundToOwner(v))
 }
 
-// WhyNoneIsFit returns why a VM's first protected secondary is unfit, unless another is fit. It returns "" while a
-// secondary in maintenance mode is being replaced, which is routine.
+// WhyNoneIsFit returns why a VM's first protected secondary is unfit, unless another is fit. Maintenance mode does not
+// count here: such a node can still run the VM, and its drain has warned of the restart that is to come.
 func (s *State) WhyNoneIsFit(v *VM) (first string) {
 	for _, x := range v.Secondaries {
-		m, unfit := s.Members[x.Node], s.WhyUnfit(v, x)
-		switch {
-		case m != nil && m.Maintenance && len(v.Secondaries) > 1, x.Protected && unfit == "":
-			return ""
-		case x.Protected:
-			first = cmp.Or(first, unfit)
+		if !x.Protected {
+			continue
 		}
+		unfit := cmp.Or(x.Unfit, s.whyBoundToOwner(v))
+		if unfit == "" {
+			return ""
+		}
+		first = cmp.Or(first, unfit)
 	}
 	return first
 }
