@@ -12,6 +12,7 @@ import (
 // closes it waits until the last one is out.
 type outlet struct {
 	to     ether.Port
+	taps   *taps
 	failed func(reason any, stack []byte)
 	broken atomic.Bool  // the receiver has panicked
 	inside atomic.Int64 // senders; far below 0 when closed
@@ -20,8 +21,8 @@ type outlet struct {
 
 const closed = math.MinInt64 / 2
 
-func newOutlet(to ether.Port, failed func(any, []byte)) *outlet {
-	return &outlet{to: to, failed: failed, empty: make(chan struct{}, 1)}
+func newOutlet(to ether.Port, taps *taps, failed func(any, []byte)) *outlet {
+	return &outlet{to: to, taps: taps, failed: failed, empty: make(chan struct{}, 1)}
 }
 
 // Features returns what the receiver takes.
@@ -38,6 +39,7 @@ func (o *outlet) Send(batch []ether.Frame) (taken int) {
 		}
 	}()
 	if o.inside.Add(1) > 0 && !o.broken.Load() {
+		o.taps.show(batch)
 		taken = o.to.Send(batch)
 	}
 	returned = true

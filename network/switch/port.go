@@ -8,6 +8,7 @@ import (
 
 // Port is a place at the switch. For who is plugged in it is an ether.Link.
 type Port struct {
+	taps
 	name              atomic.Pointer[string]
 	priority, private bool
 	failed            func(reason any, stack []byte)
@@ -60,6 +61,7 @@ func (p *Port) Features() ether.Features { return features(p.policy.Load().mtu) 
 // Send takes all frames: what cannot go on is dropped and counted, as on any
 // network.
 func (p *Port) Send(batch []ether.Frame) int {
+	p.show(batch)
 	if !p.up.Load() {
 		p.sent.drops[NoReceiver].Add(uint64(len(batch)))
 		return len(batch)
@@ -79,7 +81,7 @@ func (p *Port) Send(batch []ether.Frame) int {
 func (p *Port) Connect(to ether.Port) {
 	var next *outlet
 	if to != nil {
-		next = newOutlet(to, p.failed)
+		next = newOutlet(to, &p.taps, p.failed)
 	}
 	if last := p.outlet.Swap(next); last != nil {
 		last.close()
@@ -141,6 +143,7 @@ func (p *Port) Close() error {
 	s.removePort(p)
 	s.mu.Unlock()
 	p.Connect(nil)
+	p.unplug()
 	if !again && p.onClose != nil {
 		p.onClose()
 	}

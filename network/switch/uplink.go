@@ -11,6 +11,7 @@ import (
 
 // Uplink is a card of the machine by which the outside is reached.
 type Uplink struct {
+	taps
 	sw     *Switch
 	link   ether.Link
 	outlet *outlet
@@ -25,7 +26,8 @@ type Uplink struct {
 
 // AddUplink takes a card into use. The switch does not close it.
 func (s *Switch) AddUplink(link ether.Link) *Uplink {
-	u := &Uplink{sw: s, link: link, outlet: newOutlet(link, nil)}
+	u := &Uplink{sw: s, link: link}
+	u.outlet = newOutlet(link, &u.taps, nil)
 	s.choice.Lock()
 	if s.config.Aggregate {
 		u.use = Blocked
@@ -52,6 +54,7 @@ func (u *Uplink) Remove() {
 	u.link.OnChange(nil)
 	u.link.Connect(nil)
 	u.outlet.close()
+	u.unplug()
 	s.choice.Lock()
 	defer s.choice.Unlock()
 	s.uplinks = slices.DeleteFunc(s.uplinks, func(o *Uplink) bool { return o == u })
@@ -79,6 +82,7 @@ func (u *Uplink) Features() ether.Features { return features(&u.sw.mtu) }
 // Send takes frames from outside. Those that come by a card that waits are dropped:
 // broadcasts reach all cards, and guests want them once.
 func (u *Uplink) Send(batch []ether.Frame) int {
+	u.show(batch)
 	s, next := u.sw, u.next.Load()
 	active := slices.Contains(s.bond.Load().collectors, u)
 	for i := range batch {

@@ -6,6 +6,7 @@ import {state} from "../state"
 import type {Form} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
+import {capture, captureSources} from "./capture"
 import {ping} from "./check"
 import {NAT, natFields, noNAT} from "./nat"
 import {type Entry, editEntry, entries, removeEntry} from "./settings"
@@ -235,6 +236,11 @@ export function NetworkView() {
 												{n.addresses && (
 													<Admin label={`Ping on ${n.name}`} run={() => ping(n)}>
 														Ping
+													</Admin>
+												)}
+												{captureSources(n).length > 0 && (
+													<Admin label={`Capture on ${n.name}`} run={() => capture(n)}>
+														Capture
 													</Admin>
 												)}
 												<Admin label={`Edit ${n.name}`} run={() => edit(networks, nics, entry)}>
