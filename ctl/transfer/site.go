@@ -93,19 +93,24 @@ func (s *Site) on(node string) *client.Client {
 	return s.client.On(node)
 }
 
-// SaveSettings adds a backup of the configuration. A node that does not answer is noted in it. users may
-// be nil.
+// ReadSettings returns the configuration, without the users. A node that does not answer is noted in it.
+func (s *Site) ReadSettings(ctx context.Context) (*backup.Settings, error) {
+	x := &backup.Settings{Nodes: map[string]string{}}
+	if s.Cluster != nil {
+		return x, s.readCluster(ctx, x)
+	}
+	own, err := s.client.Settings().Get(ctx)
+	x.Nodes[s.Name] = own.Text
+	return x, err
+}
+
+// SaveSettings adds a backup of the configuration. users may be nil.
 func (s *Site) SaveSettings(ctx context.Context, to backup.Destination, users json.RawMessage) (*backup.Backup, error) {
-	x := &backup.Settings{Nodes: map[string]string{}, Users: users}
-	if s.Cluster == nil {
-		own, err := s.client.Settings().Get(ctx)
-		if err != nil {
-			return nil, err
-		}
-		x.Nodes[s.Name] = own.Text
-	} else if err := s.readCluster(ctx, x); err != nil {
+	x, err := s.ReadSettings(ctx)
+	if err != nil {
 		return nil, err
 	}
+	x.Users = users
 	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Name, Made: time.Now().UTC(), Settings: x}
 	return b, backup.AddSettings(ctx, to, b)
 }

@@ -11,6 +11,7 @@ import (
 	"ringo/api/v1"
 	"ringo/boot/driverpack"
 	"ringo/ctl/cli"
+	"ringo/ctl/command/recovercmd"
 	"ringo/ctl/command/settingscmd"
 	"ringo/internal/limits"
 )
@@ -49,7 +50,7 @@ func New() *cobra.Command {
 		}),
 	}
 	return cli.Complete(cli.Group("cluster", "manage the failover cluster", create, settingscmd.NewClusterExport(), settingscmd.NewClusterApply(),
-		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, AddDriversFlag(update), finalizeCommand(), checkCommand(),
+		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, AddDriversFlag(update), finalizeCommand(), checkCommand(), recovercmd.New(),
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: cli.Exactly(1),
 			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",

@@ -1,0 +1,239 @@
+package recovercmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/control/backup"
+	"ringo/ctl/cli"
+	"ringo/ctl/transfer"
+)
+
+// plan is what a recovery will do and lose. Making it changes nothing.
+type plan struct {
+	name      string
+	settings  *backup.Settings
+	survivors []survivor // the first creates the new cluster
+	gone      []string   // the other members
+	pools     []pool
+	vms       []vm
+
+	lostVMs, lostVolumes []string
+}
+
+// survivor is a node that answers, with a client that reaches it without the cluster.
+type survivor struct {
+	name, address string
+	*client.Client
+}
+
+type pool struct {
+	v1.Adopt
+	name      string
+	encrypted bool
+}
+
+// vm is a VM that is defined again.
+type vm struct {
+	Name, Text string
+	Protection *v1.Protect // nil without HA
+}
+
+func newPlan(cmd *cobra.Command, c *client.Client) (*plan, error) {
+	ctx := cmd.Context()
+	site, err := transfer.Survey(ctx, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case site.Cluster == nil:
+		return nil, errors.New("this node is in no cluster")
+	case hasMajority(site.Cluster.Members) || !c.Stale():
+		return nil, errors.New("the cluster has its majority, so it needs no recovery; remove a dead node with ringoctl cluster remove")
+	}
+	p := &plan{name: site.Name}
+	err = p.findSurvivors(cmd, site.Cluster)
+	if err == nil {
+		p.settings, err = site.ReadSettings(ctx)
+	}
+	if err == nil {
+		err = p.findPools(ctx, c)
+	}
+	if err != nil {
+		p.close()
+		return nil, err
+	}
+	p.findVMs(ctx, c, site.Cluster.VMs)
+	return p, nil
+}
+
+func hasMajority(members []v1.Member) bool {
+	lead := 0
+	for _, m := range members {
+		switch {
+		case !m.Votes:
+		case m.Problem == "":
+			lead++
+		default:
+			lead--
+		}
+	}
+	return lead > 0
+}
+
+func (p *plan) close() {
+	for _, s := range p.survivors {
+		s.Close()
+	}
+}
+
+func (p *plan) findSurvivors(cmd *cobra.Command, cluster *v1.Cluster) error {
+	for _, m := range cluster.Members {
+		if m.Witness || m.Problem != "" && m.Name != cluster.Self {
+			p.gone = append(p.gone, m.Name)
+			continue
+		}
+		s, err := reach(cmd, m)
+		if err != nil {
+			return fmt.Errorf("%s is up, but this computer does not reach it; name it with ringoctl context set %[1]s ADDRESS: %w", m.Name, err)
+		}
+		p.survivors = append(p.survivors, s)
+	}
+	return nil
+}
+
+// reach connects to a member by its context, or else by its own addresses.
+func reach(cmd *cobra.Command, m v1.Member) (survivor, error) {
+	chosen := cli.From(cmd)
+	defer func(node, via string) { chosen.Node, chosen.Via = node, via }(chosen.Node, chosen.Via)
+	known, err := cli.Addresses(cmd)
+	if err != nil {
+		return survivor{}, err
+	}
+	addresses := m.Addresses
+	if known[m.Name] != "" {
+		addresses = append([]string{known[m.Name]}, addresses...)
+	}
+	err = errors.New("it has no address")
+	for _, address := range addresses {
+		chosen.Node, chosen.Via = m.Name+"="+address, ""
+		var c *client.Client
+		if c, err = cli.Connect(cmd); err != nil {
+			return survivor{}, err
+		}
+		if _, err = c.Node().Get(cmd.Context()); err == nil {
+			// The others join by the address that the cluster has, since this computer's may be a forwarded port.
+			return survivor{m.Name, slices.Concat(m.Addresses, addresses)[0], c}, nil
+		}
+		c.Close()
+	}
+	return survivor{}, err
+}
+
+// isGone reports whether a LUN is a disk of a lost node, NODE:DISK.
+func (p *plan) isGone(lun string) bool {
+	node, _, isDisk := strings.Cut(lun, ":")
+	return isDisk && slices.Contains(p.gone, node)
+}
+
+func (p *plan) findPools(ctx context.Context, c *client.Client) error {
+	incomplete := map[string]bool{}
+	for _, saved := range p.settings.Pools {
+		left := slices.DeleteFunc(slices.Clone(saved.LUNs), p.isGone)
+		incomplete[saved.Name] = len(left) < len(saved.LUNs)
+		p.pools = append(p.pools, pool{v1.Adopt{LUNs: left, Force: incomplete[saved.Name]}, saved.Name, saved.Encrypted})
+	}
+	volumes, err := c.Volumes().List(ctx)
+	if err != nil {
+		return err
+	}
+	survives := func(leg v1.Copy) bool { return leg.State == "current" && !slices.ContainsFunc(leg.LUNs, p.isGone) }
+	for _, v := range volumes {
+		if pool, _, _ := strings.Cut(v.Name, "/"); !incomplete[pool] || v.Snapshot {
+			continue
+		}
+		details, err := c.Volumes().Details(ctx, v.Name)
+		if err != nil {
+			return fmt.Errorf("the copies of %s: %w", v.Name, err)
+		}
+		if !slices.ContainsFunc(details.Legs, survives) {
+			p.lostVolumes = append(p.lostVolumes, v.Name)
+		}
+	}
+	return nil
+}
+
+// findVMs lists the HA VMs, and those of the lost nodes whose disks are shared.
+func (p *plan) findVMs(ctx context.Context, c *client.Client, all []v1.ClusterVM) {
+	for _, v := range p.settings.Cluster.VMs {
+		p.vms = append(p.vms, vm{v.Name, v.Text, &v.Protection})
+	}
+	namesakes := map[string]int{}
+	for _, v := range all {
+		namesakes[v.Name]++
+	}
+	for _, v := range all {
+		if v.Protected || !slices.Contains(p.gone, v.Node) {
+			continue
+		}
+		// A name that several nodes have cannot be asked for, and must not be defined beside its namesake.
+		if text := p.sharedText(ctx, c, v.Name); text != "" && namesakes[v.Name] == 1 {
+			p.vms = append(p.vms, vm{Name: v.Name, Text: text})
+		} else {
+			p.lostVMs = append(p.lostVMs, v.Name+" of "+v.Node)
+		}
+	}
+}
+
+// sharedText returns the definition of a lost node's VM. It is empty if that is unknown, or if a disk was the node's own.
+func (p *plan) sharedText(ctx context.Context, c *client.Client, name string) string {
+	isLocal := func(d v1.DefinedDisk) bool {
+		in, _, _ := strings.Cut(d.Volume, "/")
+		return d.Device != "" || d.Volume != "" && !slices.ContainsFunc(p.pools, func(x pool) bool { return x.name == in })
+	}
+	v, err := c.VMs().Get(ctx, name)
+	if err != nil || slices.ContainsFunc(v.Definition.Disks, isLocal) {
+		return ""
+	}
+	text, _ := c.VMs().Text(ctx, name)
+	return text.Text
+}
+
+// describe returns the lines that the user reads before the question.
+func (p *plan) describe() (lines []string) {
+	add := func(what string, names []string) {
+		if len(names) > 0 {
+			lines = append(lines, what+": "+strings.Join(names, ", "))
+		}
+	}
+	var nodes, pools, lostPools, vms []string
+	for _, s := range p.survivors {
+		nodes = append(nodes, s.name)
+	}
+	for _, x := range p.pools {
+		if len(x.LUNs) > 0 {
+			pools = append(pools, x.name)
+		} else {
+			lostPools = append(lostPools, x.name)
+		}
+	}
+	for _, v := range p.vms {
+		vms = append(vms, v.Name)
+	}
+	add("the new cluster "+p.name+" gets the nodes", nodes)
+	add("it adopts the pools", pools)
+	add("it defines these VMs again, stopped", vms)
+	add("lost: the members", p.gone)
+	add("lost: the pools", lostPools)
+	add("lost: the last current copy of the volumes", p.lostVolumes)
+	add("lost: the VMs", p.lostVMs)
+	return append(lines,
+		"lost: the memory of the VMs that use cluster pools, and any change that only the lost members know of",
+		"if the lost members still run, they are fenced from the pools on shared storage; keep them off until they have left the old cluster")
+}

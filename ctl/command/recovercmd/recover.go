@@ -1,0 +1,113 @@
+package recovercmd
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"ringo/api/client"
+	"ringo/ctl/cli"
+	"ringo/ctl/command/backupcmd"
+)
+
+type options struct {
+	dryRun   bool
+	into     string
+	keyFiles map[string]string // by pool
+}
+
+// New returns the command.
+func New() *cobra.Command {
+	o := new(options)
+	c := &cobra.Command{
+		Use: "recover", Args: cli.Exactly(0), Short: "make a new cluster of the nodes that are left, when the majority is gone for good",
+		Long: `Makes a new cluster of the nodes that are left, when the majority is gone for good. It first says what
+will be lost, and saves the configuration in a folder. The pools and the VMs come back; the VMs stay stopped.`,
+		RunE: cli.OnNode(o.run),
+	}
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would be done and lost")
+	c.Flags().StringVar(&o.into, "into", "", "the new folder for the saved configuration (default CLUSTER-recovery)")
+	c.Flags().StringToStringVar(&o.keyFiles, "recovery-key-file", nil, "for each encrypted pool: POOL=FILE with its recovery key; - asks for it")
+	c.Flags().BoolP("yes", "y", false, "do not ask; needed without a terminal")
+	return cli.TextOutput(c)
+}
+
+func (o *options) run(cmd *cobra.Command, c *client.Client, _ []string) error {
+	p, err := newPlan(cmd, c)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	for _, line := range p.describe() {
+		fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(line))
+	}
+	if o.dryRun {
+		return nil
+	}
+	if err := o.readKeys(cmd, p); err != nil {
+		return err
+	}
+	if err := confirm(cmd); err != nil {
+		return err
+	}
+	commands, err := save(p, cmp.Or(o.into, filepath.Base(p.name)+"-recovery"))
+	if err != nil {
+		return err
+	}
+	r := &recovery{plan: p, cmd: cmd}
+	r.say("the configuration is saved; %s has the commands that make it again", commands)
+	if err := r.run(); err != nil {
+		return fmt.Errorf("%w; the recovery is not complete, and %s has its steps", err, commands)
+	}
+	return nil
+}
+
+func (o *options) readKeys(cmd *cobra.Command, p *plan) (err error) {
+	for i := range p.pools {
+		pool := &p.pools[i]
+		if !pool.encrypted || len(pool.LUNs) == 0 {
+			continue
+		}
+		file, given := o.keyFiles[pool.name]
+		if !given {
+			return fmt.Errorf("%w: the pool %s is encrypted; add --recovery-key-file %[2]s=FILE", cli.ErrUsage, pool.name)
+		}
+		if pool.RecoveryKey, err = cli.ReadSecret(cmd, file, "Recovery key of "+pool.name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirm never takes the lack of a terminal for a yes, because the losses are known only once they are printed.
+func confirm(cmd *cobra.Command) error {
+	if cli.Asks(cmd) {
+		return cli.Confirm(cmd)
+	}
+	if yes, _ := cmd.Flags().GetBool("yes"); !yes {
+		return fmt.Errorf("%w: without a terminal, add --yes", cli.ErrDeclined)
+	}
+	return nil
+}
+
+// save writes the configuration into a folder, and returns the name of the file with the commands.
+func save(p *plan, dir string) (string, error) {
+	var commands bytes.Buffer
+	if err := backupcmd.WriteSettings(&commands, p.settings, dir); err != nil {
+		return "", err
+	}
+	for _, v := range p.vms {
+		if v.Protection != nil {
+			continue
+		}
+		if err := os.WriteFile(filepath.Join(dir, "vm-"+filepath.Base(v.Name)+".yaml"), []byte(v.Text), 0o600); err != nil {
+			return "", err
+		}
+	}
+	name := filepath.Join(dir, "commands.txt")
+	return name, os.WriteFile(name, commands.Bytes(), 0o600)
+}
