@@ -119,7 +119,7 @@ vms:
 		frames := slices.DeleteFunc(wire.Take(), func(f nettest.Got) bool { return len(f.Data) < 1400 })
 		require.Len(t, frames, 1)
 		ip = frames[0].Data[18:]
-		class := ip[0]<<4 | ip[1]>>4
+		class = ip[0]<<4 | ip[1]>>4
 		if a.Is4() {
 			class = ip[1]
 			require.EqualValues(t, 0xFFFF, nettest.Sum(ip[:20]))
