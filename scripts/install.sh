@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, restic, thin, apps, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, tshark, restic, thin, apps, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -18,6 +18,7 @@
 #   thin         dmsetup and qemu-img, the benchmark's peers for thin volumes
 #   debian       what scripts/debian.sh needs to make a Debian for a VM
 #   ansible      ansible-core, which reads the inventory in a test
+#   tshark       reads a packet capture in a test
 #   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
 #
 # Into this tree, where git ignores it, and Go's module cache:
@@ -169,6 +170,7 @@ packages_of() {
 	seaweedfs | minio) ;;
 	opentofu | pebble) ;;
 	ansible) echo ansible-core ;;
+	tshark) echo tshark ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
 	slapd) echo libldap-2.5-0 libltdl7 libsasl2-2 libwrap0 ;;
@@ -193,7 +195,7 @@ program_of() {
 	bochs) echo bochs-bin ;;
 	dnsmasq-base) echo dnsmasq ;;
 	lld) echo wasm-ld ;;
-	make | git | cpio | gcc | clang | xorriso | debootstrap) echo "$1" ;;
+	make | git | cpio | gcc | clang | xorriso | debootstrap | tshark) echo "$1" ;;
 	esac
 }
 

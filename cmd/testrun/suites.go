@@ -54,7 +54,7 @@ func testAll(o options) suite {
 		{
 			name: "unit", about: "unit tests and simulations", needs: []string{"page", "need-firmware", "need-tpm"},
 			wants: slices.Concat([]string{"need-packages", "need-staticcheck", "need-swtpm", "need-openssh", "need-seaweedfs", "need-minio", "need-nut", "need-tang", "need-pebble", "need-opensmtpd", "need-slapd", "need-samba", "need-oidc", "need-tgt", "need-generator", "need-kernels", "need-qemu", "need-linux-headers", "need-linux-source"},
-				cache("initramfs-lio.cpio", "initramfs-nvmet.cpio", "initramfs-nas.cpio"), []string{"need-opentofu", "need-ansible", "image", "test-image", "guests", "dist"}),
+				cache("initramfs-lio.cpio", "initramfs-nvmet.cpio", "initramfs-nas.cpio"), []string{"need-opentofu", "need-ansible", "need-tshark", "image", "test-image", "guests", "dist"}),
 			work: eachPackage{goTest: goTest{packages: []string{"./..."}, flags: []string{"-p=4"}, timeout: 2 * time.Hour}, except: "ringo/qemu-tests/cases"},
 		},
 		{

@@ -144,7 +144,7 @@ func TestACaptureLeavesOutItsOwnDownload(t *testing.T) {
 func TestTsharkReadsTheFile(t *testing.T) {
 	tier.Long(t)
 	if _, err := exec.LookPath("tshark"); err != nil {
-		tier.Missing(t, "tshark; Debian has it")
+		tier.Missing(t, "tshark; scripts/install.sh tshark installs it")
 	}
 	config := unlimited
 	config.SnapLength = 80

@@ -171,7 +171,9 @@ func (p *plan) findPools(ctx context.Context, c *client.Client) error {
 
 // findVMs lists the HA VMs, and those of the lost nodes whose disks are shared.
 func (p *plan) findVMs(ctx context.Context, c *client.Client, all []v1.ClusterVM) {
+	listed := map[string]bool{}
 	for _, v := range p.settings.Cluster.VMs {
+		listed[v.Name] = true
 		p.vms = append(p.vms, vm{v.Name, v.Text, &v.Protection})
 	}
 	namesakes := map[string]int{}
@@ -179,7 +181,7 @@ func (p *plan) findVMs(ctx context.Context, c *client.Client, all []v1.ClusterVM
 		namesakes[v.Name]++
 	}
 	for _, v := range all {
-		if v.Protected || !slices.Contains(p.gone, v.Node) {
+		if listed[v.Name] || !slices.Contains(p.gone, v.Node) {
 			continue
 		}
 		// A name that several nodes have cannot be asked for, and must not be defined beside its namesake.

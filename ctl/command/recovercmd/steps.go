@@ -119,6 +119,7 @@ func (r *recovery) adopt(ctx context.Context, c *client.Client, p pool) error {
 func (r *recovery) define(ctx context.Context, c *client.Client, v vm) error {
 	vms := c.VMs()
 	found, err := vms.Get(ctx, v.Name)
+	adopted := err == nil
 	if v1.CodeOf(err) == errcode.NoVM {
 		if _, err = vms.Define(ctx, v1.NewDefinition{Text: v.Text, Force: true}); err != nil {
 			return err
@@ -147,7 +148,7 @@ func (r *recovery) define(ctx context.Context, c *client.Client, v vm) error {
 	for _, note := range notes {
 		cli.Warn(r.cmd, []string{"VM " + v.Name + ": " + note})
 	}
-	if found.Protected {
+	if adopted {
 		return vms.SetProtection(ctx, v.Name, rules)
 	}
 	return vms.Protect(ctx, v.Name, client.Any, rules)
