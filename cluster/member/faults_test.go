@@ -50,7 +50,7 @@ func TestSourceDiesDuringCopy(t *testing.T) {
 		var o migration.Options
 		o.BeforeFreeze = func(migrate.Target) error {
 			from.cut()
-			time.Sleep(6 * time.Second)
+			time.Sleep(failoverTime)
 			require.Same(t, to, owner(t, "web", all...), "the failover does not wait for the connection")
 			_ = there.Close()
 			return errors.New("no power")

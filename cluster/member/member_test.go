@@ -158,6 +158,10 @@ func owner(t *testing.T, vm string, all ...*machine) (o *machine) {
 	return o
 }
 
+// failoverTime has room for a lease, and for an election with split votes. The nodes' clocks tick in step here, so one
+// vote in six is split.
+const failoverTime = 10 * time.Second
+
 const web = "name: web\nmemory: 8M\nkernel: talk\n"
 
 func TestCluster(t *testing.T) {
@@ -237,7 +241,7 @@ func TestAnIsolatedNode(t *testing.T) {
 		_, err = first.Node.VMs.Find("web")
 		require.ErrorIs(t, err, errdefs.ErrNoVM)
 		require.NotEqual(t, hv.StateRunning, v.Status().State)
-		time.Sleep(5 * time.Second)
+		time.Sleep(failoverTime)
 		require.NotSame(t, first, owner(t, "web", all...))
 
 		// All but one are gone: it has no majority, and its VM stands still. Then they are back.

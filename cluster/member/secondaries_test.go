@@ -46,9 +46,6 @@ func (c mutable) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// takeoverTime has room for split votes, since the lost node may have been the leader.
-const takeoverTime = 8 * time.Second
-
 func onPair(t *testing.T, test func(*testing.T, *pair)) { onPairWith(t, onVolume, test) }
 
 func onPairWith(t *testing.T, definition string, test func(*testing.T, *pair)) {
@@ -109,7 +106,7 @@ func TestSecondaryTakesOverAndIsProtectedAgain(t *testing.T) {
 		require.NotZero(t, p.a.vm("web").Checkpoints()["b"].Checkpoints)
 		p.a.flushed("web", 0, 'a')
 		p.a.cut()
-		time.Sleep(2 * time.Second) // a was the leader
+		time.Sleep(failoverTime) // a was the leader
 		p.continues(first.Node)
 		require.Equal(t, "aaaa", next.read("web", 0))
 		require.NotEqual(t, first.Node, p.secondary().Node)
@@ -218,7 +215,7 @@ func TestPausedVMStaysPausedAndStoppedOneFreesItsSecondary(t *testing.T) {
 		require.NoError(t, p.a.vm("web").Pause(t.Context()))
 		time.Sleep(time.Second)
 		p.a.cut()
-		time.Sleep(takeoverTime)
+		time.Sleep(failoverTime)
 		require.Equal(t, hv.StatePaused, next.vm("web").Status().State)
 		standby := p.all[p.secondary().Node].Node.HA
 		require.Len(t, standby.Standbys(), 1)
