@@ -57,6 +57,7 @@ var liveSettings = []liveSetting{
 	{name: "NIC modes", effect: (*tunedVM).forwarded, values: nicsWith(
 		"", ", vlan: 7", ", trunk: 5-9", ", extra-macs: any", ", promiscuous: true", ", disconnected: true", ", isolated: true", ", rate: 64K", ", addresses: 192.0.2.7",
 	)},
+	{name: "network-control", effect: (*tunedVM).priorityOutside, values: nicsWith(", vlan: 7", ", vlan: 7, network-control: true")},
 	{name: "network", effect: (*tunedVM).networks, values: []string{"nics: [{network: lan}]", "nics: [{network: near}]"}},
 	{name: "firewall", effect: (*tunedVM).filtered, values: append(nicsWith("", ", firewall: [closed]", ", firewall: [closed], connections: 256"),
 		nicsWith(", connections: 512")[0]+"\ntags: [closed]")},

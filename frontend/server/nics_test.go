@@ -79,6 +79,21 @@ func (p *tunedVM) networks() any {
 	return all
 }
 
+// priorityOutside is the priority with which a frame leaves the node that the VM has sent with the highest.
+func (p *tunedVM) priorityOutside() any {
+	card, outside := nettest.Cable()
+	wire := &nettest.Sink{Takes: nettest.All}
+	outside.Connect(wire)
+	defer p.Node.Networks.List()[0].AddUplink(card).Remove()
+	time.Sleep(time.Second) // for the announcements
+	wire.Take()
+	sendFrame(portOf(p.t, p.Node, "hot"), guestMAC, ether.Broadcast, 7<<13)
+	time.Sleep(time.Millisecond)
+	frames := wire.Take()
+	require.Len(p.t, frames, 1)
+	return frames[0].Data[14] >> 5
+}
+
 // filtered is whether the firewall drops a frame of the VM, and the size of its table.
 func (p *tunedVM) filtered() any {
 	port := portOf(p.t, p.Node, "hot")
