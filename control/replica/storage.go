@@ -169,6 +169,9 @@ func (h *lockedReplica) capture(x *instant, ofVolumes bool) error {
 			return err
 		}
 		pair := pool.Pair{Volume: volume, Snapshot: volume + h.snapshotMark() + random(4)}
+		for len(p.WithPrefix(pair.Snapshot)) > 0 { // a site's many syncs do draw a name twice
+			pair.Snapshot = volume + h.snapshotMark() + random(4)
+		}
 		if !ofVolumes {
 			pair.Volume = nameOf(k.Snapshot)
 		}
