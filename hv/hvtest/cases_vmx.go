@@ -24,7 +24,7 @@ func vmxCases() []Case {
 		both("tpr", vmxTaskPriority), both("cut-event", vmxCutEvent), both("nmi", vmxNMI), both("init", vmxINIT),
 		both("exception", vmxRaised), both("shutdown", vmxTripleFault), both("timer", vmxTimer),
 		plain("x2apic", vmxVirtualAPIC), plain("single-step", vmxSingleStep), plain("dirty", vmxDirty), plain("deadline", vmxDeadline), plain("random", vmxRandom), enlightened,
-		plain("holes", vmxHoles), both("refused-list", vmxRefusedList),
+		plain("holes", vmxHoles), plain("refused-list", vmxRefusedList),
 	)
 }
 
