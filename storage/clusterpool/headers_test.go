@@ -13,6 +13,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/pooltest"
+	"ringo/storage/clusterpool/slab"
 )
 
 // writeFault fails the writes that begin with a text, on one LUN or on all.
@@ -167,5 +168,23 @@ func TestArrivalThatBecomesAFailoverReadsTheVolumeAnew(t *testing.T) {
 		b.move("b", false)
 		require.NoError(b, to.Arrived())
 		b.expect(to, 0, 2)
+	})
+}
+
+// A new volume's slabs may hold anything, such as the marks of a deleted volume on only one of its legs.
+func TestCreationReadsNoMarks(t *testing.T) {
+	inBed(t, pooltest.Standard, 2, []string{x, y}, func(b *bed) {
+		var reads atomic.Int32
+		size := slab.Size(b.state().Pools["p"].Slab)
+		for _, lun := range []string{x, y} {
+			b.setRules(lun, func(c *pooltest.Command) (pooltest.Timing, bool) {
+				if c.Op == block.Read && (c.Offset-size.Offset(0))%uint64(size) == slab.BitmapOffset {
+					reads.Add(1)
+				}
+				return pooltest.Timing{}, false
+			})
+		}
+		require.NoError(b, b.pool("a").Create("v", volumeSize))
+		require.Zero(b, reads.Load())
 	})
 }

@@ -103,3 +103,18 @@ func TestFlushLeavesALaterWriteInsideItsRange(t *testing.T) {
 	require.Len(t, slices.Collect(k.overlapping(0, span)), 1)
 	require.Len(t, slices.Collect(k.extentsOf(k.writes[0])), 1)
 }
+
+func TestAWriteInTheMiddleKeepsBothEndsOfAnEarlierOne(t *testing.T) {
+	k := keptWrites{account: budget.Fixed(MaxKept)}
+	write := func(offset uint64, text string) {
+		b := layer.NewBuffer(uint64(len(text)))
+		require.True(t, k.reserve(b.Size()))
+		k.add(nil, b, b.Bytes[:copy(b.Bytes, text)], offset)
+	}
+	write(0, "aaaaaa")
+	write(2, "bb")
+	write(5, "cc")
+	got := []byte("--------")
+	k.overlay(&block.Request{Length: uint64(len(got)), Pieces: [][]byte{got}})
+	require.Equal(t, "aabbacc-", string(got))
+}
