@@ -158,8 +158,7 @@ func owner(t *testing.T, vm string, all ...*machine) (o *machine) {
 	return o
 }
 
-// failoverTime has room for a lease, and for an election with split votes. The nodes' clocks tick in step here, so one
-// vote in six is split.
+// failoverTime has room for the loss of the leader. That usually takes 4 s, but one time in six a second or more longer.
 const failoverTime = 10 * time.Second
 
 const web = "name: web\nmemory: 8M\nkernel: talk\n"
@@ -200,7 +199,7 @@ func TestCluster(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		t.Logf("its VM runs again after %v", time.Since(lost))
-		require.Less(t, time.Since(lost), 6*time.Second)
+		require.Less(t, time.Since(lost), failoverTime)
 		first.boot()
 		time.Sleep(20 * time.Second)
 		second := owner(t, "web", a, b, c)

@@ -65,7 +65,7 @@ func TestHAVMOnMirroredVolume(t *testing.T) {
 		x.b.flushed("web", 3*mib, 'd')
 
 		x.b.cut()
-		time.Sleep(6 * time.Second)
+		time.Sleep(failoverTime)
 		next := owner(t, "web", x.a, x.c)
 		require.NotNil(t, next)
 		require.Equal(t, "aaaabbbbccccdddd", all(next))
