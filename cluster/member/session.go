@@ -325,7 +325,7 @@ func (s *session) refusal() string {
 const leaveTimeout = 10 * time.Second
 
 // hasLeader reports whether a leader answers within leaveTimeout. Without one, nothing that keeps a node from leaving can
-// be mended.
+// be resolved.
 func (s *session) hasLeader(ctx context.Context) bool {
 	limited, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()

@@ -58,6 +58,20 @@ func TestCaptureOfAVMEndsWithIt(t *testing.T) {
 	require.Equal(t, v1.CaptureResult{End: "unplugged"}, result)
 }
 
+// The summary is an HTTP trailer, which the forwarding node must pass on.
+func TestCaptureOnAnotherNodeGoesToAPipe(t *testing.T) {
+	i := servertest.Install(t)
+	near, far := i.AddMember(servertest.Name), i.AddMember("two")
+	near.FormCluster(far)
+	at(t, near, "ann")
+	ok(t, "vm", "create", "--on", "two", "-f", write(t, "name: db\nmemory: 8M\nkernel: talk\nnics: [{network: lan}]"))
+	ok(t, "vm", "start", "db")
+	code, out, said := call("net", "capture", "-", "--vm", "db", "--filter", "tcp port 9", "--for", "1s")
+	require.Equal(t, exitOK, code, said)
+	require.Contains(t, said, "the time of --for is over")
+	require.Equal(t, "\xD4\xC3\xB2\xA1", out[:4])
+}
+
 type writerFunc func([]byte) (int, error)
 
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
@@ -53,5 +54,9 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	require.Equal(t, []any{7, []string{"two"}}, []any{rules.Priority, rules.Nodes.List()})
 	for _, name := range []string{"db", "raw", "files"} {
 		succeeds(t, "vm", "start", name)
+		require.Eventually(t, func() bool {
+			v, err := nodes[0].As("ann").VMs().Get(t.Context(), name)
+			return err == nil && v.State == v1.StateRunning
+		}, 20*time.Second, 100*time.Millisecond, name)
 	}
 }

@@ -135,7 +135,7 @@ func TestACaptureLeavesOutItsOwnDownload(t *testing.T) {
 	x := New(config)
 	for _, ends := range [][2]string{{"10.0.0.1:443", "10.0.0.9:40000"}, {"10.0.0.9:40000", "10.0.0.1:443"}, {"10.0.0.9:40001", "10.0.0.1:443"}} {
 		frame := udp(ends[0], ends[1], 12)
-		frame[14+9] = protocolTCP
+		frame[14+9] = nettest.TCP
 		see(x, frame)
 	}
 	require.EqualValues(t, 1, x.result.Packets)

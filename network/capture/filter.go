@@ -105,11 +105,11 @@ func protocolFilter(name string) Filter {
 	case "icmp":
 		return isProtocol(protocolICMP)
 	case "icmp6":
-		return isProtocol(protocolICMPv6)
+		return isProtocol(packet.ProtocolICMPv6)
 	case "tcp":
-		return isProtocol(protocolTCP)
+		return isProtocol(packet.ProtocolTCP)
 	case "udp":
-		return isProtocol(protocolUDP)
+		return isProtocol(packet.ProtocolUDP)
 	}
 	return nil
 }

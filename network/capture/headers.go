@@ -8,13 +8,7 @@ import (
 	"ringo/network/packet"
 )
 
-// Numbers of IP protocols.
-const (
-	protocolICMP   = 1
-	protocolTCP    = 6
-	protocolUDP    = 17
-	protocolICMPv6 = 58
-)
+const protocolICMP = 1
 
 // Headers is what filters ask of a frame. Each pair has the source first.
 type Headers struct {
@@ -31,7 +25,7 @@ type Headers struct {
 
 // isOf reports whether the frame belongs to a TCP connection with that end.
 func (h *Headers) isOf(end netip.AddrPort) bool {
-	if !h.hasPorts || h.protocol != protocolTCP {
+	if !h.hasPorts || h.protocol != packet.ProtocolTCP {
 		return false
 	}
 	return netip.AddrPortFrom(h.addresses[0], h.ports[0]) == end || netip.AddrPortFrom(h.addresses[1], h.ports[1]) == end
@@ -65,7 +59,7 @@ func (p *parser) parse(pieces [][]byte) *Headers {
 	h.readAddresses(open.Head[open.Network:])
 	t, ok := open.Transport()
 	h.isIP, h.protocol = ok, t.Protocol
-	if ok && !t.Rest && (t.Protocol == protocolTCP || t.Protocol == protocolUDP) && len(open.Head) >= t.At+4 {
+	if ok && !t.Rest && (t.Protocol == packet.ProtocolTCP || t.Protocol == packet.ProtocolUDP) && len(open.Head) >= t.At+4 {
 		h.hasPorts = true
 		h.ports = [2]uint16{binary.BigEndian.Uint16(open.Head[t.At:]), binary.BigEndian.Uint16(open.Head[t.At+2:])}
 	}

@@ -61,7 +61,7 @@ func (o *options) run(cmd *cobra.Command, c *client.Client, _ []string) error {
 	r := &recovery{plan: p, cmd: cmd}
 	r.say("the configuration is saved; %s has the commands that make it again", commands)
 	if err := r.run(); err != nil {
-		return fmt.Errorf("%w; the recovery is not complete, and %s has its steps", err, commands)
+		return fmt.Errorf("%w; the recovery is not complete; finish it with ringoctl pool adopt and the other commands in %s", err, commands)
 	}
 	return nil
 }
