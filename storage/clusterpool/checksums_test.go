@@ -286,6 +286,10 @@ func TestOlderVolumesGetChecksumsWhileTheyRun(t *testing.T) {
 		ctx, stop := context.WithCancel(b.Context())
 		writing := start(func() (err error) { // sectors, while the volume grows
 			for at := uint64(blockSize); err == nil && at < volumeSize && ctx.Err() == nil; at += 63 * 512 {
+				// The owner notices the new level within a minute. The second half is written after that.
+				if at > volumeSize/2 && b.volume("v").Checksums.Salt == 0 {
+					at = blockSize
+				}
 				err = block.WriteAt(d, filled(1)[:512], at)
 				time.Sleep(50 * time.Millisecond)
 			}
