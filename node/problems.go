@@ -155,7 +155,7 @@ func (n *Node) settingsLimitProblems() (all []health.Problem) {
 	if vms := len(b.VMs); health.NearLimit(vms, bundle.MaxVMs) {
 		all = append(all, health.Warningf(health.Limit, "number of VMs", "ringo.yaml has %d of at most %d VMs; %s", vms, bundle.MaxVMs, remedy))
 	}
-	if size := len(b.Config()); health.NearLimit(size, bundle.MaxConfigSize) {
+	if size := b.ConfigSize(); health.NearLimit(size, bundle.MaxConfigSize) {
 		all = append(all, health.Warningf(health.Limit, "size of ringo.yaml", "ringo.yaml takes %d of at most %d KiB; %s", size>>10, bundle.MaxConfigSize>>10, remedy))
 	}
 	return all

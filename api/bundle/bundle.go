@@ -35,7 +35,7 @@ type Bundle struct {
 	Notes Problems
 
 	files  *archive
-	config []byte
+	config [][]byte  // in pieces, which a derived bundle may share
 	spare  *spareVMs // may be nil
 }
 
@@ -73,12 +73,25 @@ func (a *archive) bundle(config []byte) (*Bundle, Problems) {
 	if len(d.problems) > 0 {
 		return b, d.failure()
 	}
-	b.files, b.config, b.Notes = a, config, d.notes
+	b.files, b.config, b.Notes = a, [][]byte{config}, d.notes
 	return b, nil
 }
 
 // Config is the text of ringo.yaml, in UTF-8. It must not be written.
-func (b *Bundle) Config() []byte { return b.config }
+func (b *Bundle) Config() []byte {
+	if len(b.config) == 1 {
+		return b.config[0]
+	}
+	return slices.Concat(b.config...)
+}
+
+// ConfigSize is the length of Config, which it does not copy.
+func (b *Bundle) ConfigSize() (bytes int) {
+	for _, piece := range b.config {
+		bytes += len(piece)
+	}
+	return bytes
+}
 
 // With returns a bundle that has the same files as b, and config as its
 // ringo.yaml. It returns the same kinds of errors as Parse.

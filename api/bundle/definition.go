@@ -92,6 +92,13 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 	return &with.VMs[len(with.VMs)-1], nil
 }
 
+// WithoutVMs returns the bundle without its VMs. ParseVM on the result compares a definition with no other.
+func (b *Bundle) WithoutVMs() *Bundle {
+	rest := *b
+	rest.VMs, rest.spare = nil, nil
+	return &rest
+}
+
 // SkimVM parses a definition without checking it against the rest of the
 // bundle, which suits a VM of another node. It returns nil if text is not a
 // YAML mapping.

@@ -33,6 +33,11 @@ func (b *Bundle) WithGenerated(config []byte) (*Bundle, error) {
 //
 // It returns nil if there is a problem. Call WithGenerated to learn which.
 func (b *Bundle) WithGeneratedVM(config []byte, name string, definition []byte) *Bundle {
+	return b.WithGeneratedPieces([][]byte{config}, name, definition)
+}
+
+// WithGeneratedPieces is WithGeneratedVM for a config in pieces, which only Config joins.
+func (b *Bundle) WithGeneratedPieces(config [][]byte, name string, definition []byte) *Bundle {
 	start, end := len(b.VMs), len(b.VMs)
 	if i := b.VMIndex(name); i >= 0 {
 		start, end = i, i+1
@@ -59,7 +64,7 @@ func (b *Bundle) WithGeneratedVM(config []byte, name string, definition []byte) 
 	} else {
 		next.VMs, next.spare = slices.Concat(b.VMs[:start], changed, b.VMs[end:]), nil
 	}
-	if len(d.problems) > 0 || len(next.VMs) > MaxVMs || len(config) > MaxConfigSize {
+	if len(d.problems) > 0 || len(next.VMs) > MaxVMs || next.ConfigSize() > MaxConfigSize {
 		return nil
 	}
 	var behind Problems

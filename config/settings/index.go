@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"hash/maphash"
 	"slices"
+	"sync/atomic"
 
 	"go.yaml.in/yaml/v4"
 
@@ -19,12 +20,42 @@ type Index struct {
 	mark    placeholder
 	entries []*indexed
 	hashes  []uint32 // of the entries' names, so that find scans without a cache miss per entry
-	text    []byte
+	text    [][]byte // in pieces, which are cut at the ends of lines
 
-	// inner is the part of text with all entries but the first and the last; nil if there is none.
-	inner  []byte
+	// inner is the piece of text with all entries but the first and the last; nil if there is none.
+	inner  *growingText
 	values int // of all entries
 	total  int // the values of text
+}
+
+// growingText is a text with the unused end of its array. The first text that continues it takes that end, so that
+// adding many definitions does not copy the others each time.
+type growingText struct {
+	text  []byte
+	taken atomic.Bool
+}
+
+// with returns the text continued by entries. t may be nil, and stays as it is.
+func (t *growingText) with(entries []*indexed) *growingText {
+	if t != nil && len(entries) == 0 {
+		return t
+	}
+	var text []byte
+	if t != nil {
+		text = t.text
+		if t.taken.Swap(true) {
+			text = slices.Clip(text)
+		}
+	}
+	size := 0
+	for _, e := range entries {
+		size += len(e.text)
+	}
+	text = slices.Grow(text, size)
+	for _, e := range entries {
+		text = append(text, e.text...)
+	}
+	return &growingText{text: text}
 }
 
 // indexed is a serialized definition.
@@ -99,7 +130,7 @@ func (x *Index) With(name string, from *Tree) *Index {
 		hashes: slices.Concat(x.hashes[:start], hash, x.hashes[end:]),
 	}
 	next.values = x.values - valuesOf(x.entries[start:end]) + valuesOf(entry)
-	var known []byte
+	var known *growingText
 	rest := next.entries[min(1, len(next.entries)):]
 	if last := len(x.entries) - 1; x.inner != nil && start >= last && entry != nil {
 		known, rest = x.inner, next.entries[last:]
@@ -122,7 +153,7 @@ func valuesOf(entries []*indexed) (n int) {
 //
 // The outline carries the comments at both ends of the list. join parses it again, because the YAML library
 // misplaces some comments.
-func (x *Index) join(known []byte, rest []*indexed) bool {
+func (x *Index) join(known *growingText, rest []*indexed) bool {
 	outline, n := x.tree.top, len(x.entries)
 	if n > 2 {
 		outline = x.mark.outline(outline, x.at)
@@ -134,20 +165,16 @@ func (x *Index) join(known []byte, rest []*indexed) bool {
 	if back, err := Read(text); err != nil || !sameValues(back.top, outline) {
 		return false
 	}
-	x.text = text
+	x.text = [][]byte{text}
 	x.total = yamltext.Count(text, limits.ConfigBytes)
 	if n <= 2 {
 		return true
 	}
 	head, tail := x.mark.cut(text)
-	pieces := append(make([][]byte, 0, len(rest)+2), head, known)
-	for _, e := range rest[:len(rest)-1] {
-		pieces = append(pieces, e.text)
-	}
-	x.text = bytes.Join(append(pieces, tail), nil)
-	x.inner = x.text[len(head) : len(x.text)-len(tail)]
+	x.inner = known.with(rest[:len(rest)-1])
+	x.text = [][]byte{head, slices.Clip(x.inner.text), tail}
 	x.total += x.values - x.entries[0].values - x.entries[n-1].values
-	return x.total <= yamltext.ConfigValues(x.text)
+	return x.total <= yamltext.ConfigValuesOfSize(len(head)+len(x.inner.text)+len(tail))
 }
 
 // sameValues compares two nodes without their tags, which the library removes from a node that it serializes.
@@ -158,8 +185,9 @@ func sameValues(a, b *yaml.Node) bool {
 // Tree returns the tree, which must not be changed.
 func (x *Index) Tree() *Tree { return x.tree }
 
-// Text returns the text of an index that With has made. It must not be changed.
-func (x *Index) Text() []byte { return x.text }
+// Text returns the text of an index that With has made, in pieces that are cut at the ends of lines. They must not be
+// changed.
+func (x *Index) Text() [][]byte { return x.text }
 
 // Values returns an upper bound of the values in Text.
 func (x *Index) Values() int { return x.total }

@@ -78,7 +78,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 	bytes := baseCost + byteCost*len(body) + valueCost*(values+inYAML)
 	switch id := op.OperationID; {
 	case hasYAML || slices.Contains(settingsUsers, id) || slices.Contains(firewallEdits, id):
-		bytes += byteCost*len(s.config()) + storedCost*s.configValues()
+		bytes += byteCost*s.configSize() + storedCost*s.configValues()
 	case id == "restore-backup" || id == "restore-vm": // their definitions may be refused only after the parse
 		bytes += valueCost*min(len(body), limits.DefinitionValues) + byteCost*len(body)
 	case id == applianceOperation:
@@ -92,7 +92,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 	case id == "list-tasks" && q.URL.Query().Has("all"):
 		bytes += listCost + logCost
 	case id == "list-vms" || id == "list-vm-changes" || id == "list-firewall" || id == "get-vm-text":
-		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*len(s.config())
+		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*s.configSize()
 	case id == "get-metrics" || id == "get-cluster":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List())
 	case id == "list-library" || id == "list-media" || id == "list-share-files":
@@ -125,6 +125,13 @@ func (s *Server) config() []byte {
 		return b.Config()
 	}
 	return nil
+}
+
+func (s *Server) configSize() int {
+	if b := s.cfg.Node.Config.Bundle(); b != nil {
+		return b.ConfigSize()
+	}
+	return 0
 }
 
 // clusterListCost estimates the part of a list's memory that grows with the cluster.

@@ -30,8 +30,11 @@ type LimitError struct {
 func (e *LimitError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Msg) }
 
 // ConfigValues returns how many values a ringo.yaml of this length may have.
-func ConfigValues(text []byte) int {
-	return limits.ConfigValues + min(len(text), limits.ConfigBytes)/limits.ConfigBytesPerValue
+func ConfigValues(text []byte) int { return ConfigValuesOfSize(len(text)) }
+
+// ConfigValuesOfSize is ConfigValues for a text of so many bytes.
+func ConfigValuesOfSize(bytes int) int {
+	return limits.ConfigValues + min(bytes, limits.ConfigBytes)/limits.ConfigBytesPerValue
 }
 
 // Parse returns the top node of a text with one document of at most so many values. Aliases are not

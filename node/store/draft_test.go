@@ -60,6 +60,7 @@ func TestDraftVMAgreesWithDraft(t *testing.T) {
 	defer tx.Unlock()
 	r, rounds, made := rand.New(rand.NewPCG(1, 2)), tier.Pick(120, 1000, 20_000), 0
 	var droppedWant, droppedGot *bundle.Bundle
+	var droppedText string
 	for range rounds {
 		name := fmt.Sprint("v", r.IntN(8))
 		text, deletes := randomDefinition(r, name), r.IntN(4) == 0 && len(tx.Bundle().VMs) > 1
@@ -89,10 +90,12 @@ func TestDraftVMAgreesWithDraft(t *testing.T) {
 		require.Equal(t, strings.Fields(string(whole)), strings.Fields(string(got.Bundle.Config())), "with all comments")
 		if droppedGot != nil {
 			requireSameBundle(t, droppedWant, droppedGot)
+			require.Equal(t, droppedText, string(droppedGot.Config()))
 		}
 		made++
 		if r.IntN(3) == 0 {
 			droppedWant, droppedGot = want.Bundle, got.Bundle
+			droppedText = string(got.Bundle.Config())
 		} else {
 			require.NoError(t, tx.Commit(got, nil, tx.Identities()))
 			values, known := n.Config.Values()
@@ -103,6 +106,27 @@ func TestDraftVMAgreesWithDraft(t *testing.T) {
 		}
 	}
 	require.Greater(t, made, rounds/3)
+}
+
+// Drafts share the text of the other VMs, and extend it in place.
+func TestDraftsThatAddVMsKeepTheirOwnTexts(t *testing.T) {
+	_, n := nodetest.Load(t, 64*mib, commented)
+	tx := n.Config.Lock()
+	defer tx.Unlock()
+	draft := func(name, notes string) *store.Draft {
+		only := settings.Empty()
+		require.NoError(t, only.Put("vms", name, []byte("{name: "+name+", memory: 8M, kernel: talk, notes: "+notes+"}")))
+		return tx.DraftVM(name, only)
+	}
+	for i := range 20 {
+		name := fmt.Sprint("new", i)
+		require.NoError(t, tx.Commit(draft(name, "first"), nil, tx.Identities()))
+		dropped := draft("other", "none")
+		want := string(dropped.Bundle.Config())
+		require.NoError(t, tx.Commit(draft(name, "later"), nil, tx.Identities()))
+		require.Contains(t, string(draft("other", "none").Bundle.Config()), name+", memory: 8M, kernel: talk, notes: later")
+		require.Equal(t, want, string(dropped.Bundle.Config()))
+	}
 }
 
 func TestChangeOfOneVMParsesNoOther(t *testing.T) {

@@ -22,15 +22,15 @@ var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
 // encode serializes the record without reusing anything.
 func (r record) encode(bundle, node, tables []byte) ([]byte, error) {
-	return new(encoder).encode(r, bundle, node, tables)
+	return new(encoder).encode(r, bundle, pieces{node}, tables)
 }
 
 // encode serializes a record with the texts for Bundle, Node and Tables. The long values do not go through the YAML
 // library, which is slow for them: each change of a VM, and each TPM command that changes NV memory, rewrites
 // the record. The result is valid until the next call.
-func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) {
+func (e *encoder) encode(r record, bundle []byte, node pieces, tables []byte) ([]byte, error) {
 	const line = 80 // of ids, or of nvram without the base64
-	texts := len(bundle) + len(node)
+	texts := len(bundle) + node.size()
 	size := int(r.NVRAM.size()) + line*(len(r.NVRAM)+r.IDs.Len()) + texts + texts/4 + len(tables) + 4096
 	step := 1 << bits.Len(uint(size/16))
 	out := slices.Grow(e.out[:0], size+2*step)
@@ -49,7 +49,7 @@ func (e *encoder) encode(r record, bundle, node, tables []byte) ([]byte, error) 
 	r.NVRAM = nil
 	out = r.IDs.appendTo(out, step)
 	r.IDs = Identities{}
-	out, r.Bundle = e.bundle.appendTo(out, "bundle", bundle)
+	out, r.Bundle = e.bundle.appendTo(out, "bundle", pieces{bundle})
 	out, r.Node = e.node.appendTo(out, "node", node)
 	rest, err := yaml.Dump(r, yaml.WithLineWidth(-1))
 	e.out = append(out, rest...)

@@ -2,12 +2,31 @@ package store
 
 import (
 	"bytes"
+	"slices"
 	"unicode/utf8"
 )
 
-// literal encodes a text as a literal block scalar (YAML 1.2.2, section 8.1.2). It keeps the result, and
-// encodes the next text only from the first section that differs.
-type literal struct {
+// pieces is a text that is cut at the ends of lines. No piece is empty, unless it is the only one. A change of one VM
+// shares the long piece with the text before it.
+type pieces [][]byte
+
+func (p pieces) size() (n int) {
+	for _, piece := range p {
+		n += len(piece)
+	}
+	return n
+}
+
+func (p pieces) isBlank() bool {
+	return !slices.ContainsFunc(p, func(piece []byte) bool { return len(bytes.TrimSpace(piece)) > 0 })
+}
+
+// literal encodes a text as a literal block scalar (YAML 1.2.2, section 8.1.2). It keeps the result for the next text.
+type literal struct{ pieces []indented }
+
+// indented is the encoded form of one piece. The next piece in its place is encoded only from the first section that
+// differs.
+type indented struct {
 	text     []byte // the last one
 	lines    []byte // of its sections, indented
 	sections []sectionEnd
@@ -21,20 +40,36 @@ const sectionSize = 2048
 
 // appendTo appends a key and its text, which must not change afterwards. A text that a literal scalar cannot hold is
 // returned instead.
-func (l *literal) appendTo(out []byte, key string, text []byte) (_ []byte, unwritten string) {
-	if len(bytes.TrimSpace(text)) == 0 || !l.set(text) {
-		return out, string(text)
+func (l *literal) appendTo(out []byte, key string, text pieces) (_ []byte, unwritten string) {
+	if text.isBlank() || !l.set(text) {
+		return out, string(slices.Concat(text...))
 	}
 	header, end := ": |2+\n", ""
-	if text[len(text)-1] != '\n' {
+	if !bytes.HasSuffix(text[len(text)-1], []byte("\n")) {
 		header, end = ": |2-\n", "\n"
 	}
 	out = append(append(out, key...), header...)
-	return append(append(out, l.lines...), end...), ""
+	for i := range text {
+		out = append(out, l.pieces[i].lines...)
+	}
+	return append(out, end...), ""
+}
+
+// set encodes the pieces, and reports whether they all fit.
+func (l *literal) set(text pieces) bool {
+	for i, piece := range text {
+		if i == len(l.pieces) {
+			l.pieces = append(l.pieces, indented{})
+		}
+		if !l.pieces[i].set(piece) {
+			return false
+		}
+	}
+	return true
 }
 
 // set brings lines up to date, and reports whether the text fits.
-func (l *literal) set(text []byte) bool {
+func (l *indented) set(text []byte) bool {
 	var at sectionEnd
 	kept := 0
 	for _, end := range l.sections {

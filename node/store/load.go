@@ -28,7 +28,7 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 		c.identifyAtStart(old)
 	}()
 	created := s.open(b, disks)
-	s.text, s.inventory, inv.Save = b.Config(), inv.Get(), s.saveInventory
+	s.text, s.inventory, inv.Save = pieces{b.Config()}, inv.Get(), s.saveInventory
 	var err error
 	if c.tree, err = settings.Read(b.Config()); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	if valid == nil {
 		return s.fail(fmt.Errorf("%w: %w", ErrUnusable, err))
 	}
-	s.text = text
+	s.text = pieces{text}
 	c.tree = tree
 	c.invalid = invalid
 	merged = valid

@@ -91,7 +91,7 @@ type Store struct {
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
 	warned     bool         // that nothing is stored
-	text       []byte       // ringo.yaml as it was stored last
+	text       pieces       // ringo.yaml as it was stored last
 	migrations []Migration
 	trial      *Trial
 	running    []string
@@ -116,7 +116,7 @@ func (s *Store) Device() string { return s.bundle.Node.State }
 
 // save stores a new ringo.yaml. deleted names the VMs that it no longer has, and stays reports whether a VM was there
 // before and still is.
-func (s *Store) save(text []byte, deleted []string, stays func(vm string) bool, ids Identities, r Rename) error {
+func (s *Store) save(text pieces, deleted []string, stays func(vm string) bool, ids Identities, r Rename) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.err != nil {
@@ -158,13 +158,13 @@ func (s *Store) follow(r Rename) {
 }
 
 // write puts the record on the disk, if there is one. The caller holds mu.
-func (s *Store) write(text []byte, migrations []Migration) error {
+func (s *Store) write(text pieces, migrations []Migration) error {
 	return s.writeWith(text, migrations, s.Level(), s.identityTable())
 }
 
 // writeWith writes a level and identities that are not in effect yet. Their readers take no lock, so they must not see
 // a change that may still fail.
-func (s *Store) writeWith(text []byte, migrations []Migration, level release.Level, table *identityTable) error {
+func (s *Store) writeWith(text pieces, migrations []Migration, level release.Level, table *identityTable) error {
 	if s.disk == nil {
 		return nil
 	}

@@ -114,7 +114,7 @@ type Draft struct {
 	// OnlyVM names the VM of DraftVM. The draft changes nothing else, and its Tree must not be changed.
 	OnlyVM string
 
-	text  []byte
+	text  pieces
 	index *settings.Index // only from DraftVM
 }
 
@@ -167,7 +167,7 @@ func (tx Tx) DraftVM(name string, only *settings.Tree) *Draft {
 	if x == nil {
 		return nil
 	}
-	b := tx.Bundle().WithGeneratedVM(x.Text(), name, x.Only(name))
+	b := tx.Bundle().WithGeneratedPieces(x.Text(), name, x.Only(name))
 	if b == nil {
 		return nil
 	}
@@ -176,11 +176,13 @@ func (tx Tx) DraftVM(name string, only *settings.Tree) *Draft {
 
 // Reparse validates a draft whose Tree was changed. VMs that were invalid at the node's start stay
 // left out.
-func (tx Tx) Reparse(d *Draft) (err error) {
-	if d.text, err = d.Tree.Text(); err != nil {
+func (tx Tx) Reparse(d *Draft) error {
+	whole, err := d.Tree.Text()
+	if err != nil {
 		return err
 	}
-	text, err := without(d.text, tx.c.invalid)
+	d.text = pieces{whole}
+	text, err := without(whole, tx.c.invalid)
 	if err == nil {
 		d.Bundle, err = tx.Bundle().WithGenerated(text)
 	}
@@ -258,7 +260,7 @@ func (tx Tx) SetIdentities(ids Identities) error {
 	if err != nil {
 		return err
 	}
-	return tx.c.store.save(text, nil, all, ids, Rename{})
+	return tx.c.store.save(pieces{text}, nil, all, ids, Rename{})
 }
 
 // Level returns the node's level, which does not change during the transaction.

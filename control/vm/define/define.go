@@ -348,7 +348,8 @@ func (s *Editor) tidy(name string, text []byte) ([]byte, error) {
 	if absent != nil {
 		keep = append(keep, "machine") // its default follows the VM's devices
 	}
-	b := s.Node.Config.Bundle()
+	// Only a text that means the same as want is taken, and want has been checked against the other VMs.
+	b := s.Node.Config.Bundle().WithoutVMs()
 	return settings.Rewrite([]byte(last.Text), text, func(text []byte) bool {
 		d, err := b.ParseVM(text)
 		return err == nil && d.Same(want.vm)
