@@ -9,7 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/cluster/member"
+	"ringo/machine/nvram"
 	"ringo/node/store"
 )
 
@@ -61,5 +64,22 @@ func TestAwaitReportCoversEachEdit(t *testing.T) {
 		require.Contains(t, renamed, "www")
 		require.NotContains(t, renamed, "web")
 		require.NotContains(t, reported(editor.Delete("www", store.Any)), "www")
+	})
+}
+
+// A restore, a clone and a revert give a VM its NVRAM after its definition, which may have been reported by then.
+func TestReplacedNVRAMIsReportedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := single(t)
+		require.NoError(t, a.Node.Editor.Define("desk", []byte(desk), ""))
+		a.AwaitReport(t.Context())
+
+		content := must(nvram.NewGeneration(must((&nvram.Record{Variables: make([]byte, nvram.VariablesSize)}).Encode())))
+		v := a.vm("desk")
+		require.NoError(t, v.NVRAM().Set(content))
+		a.AwaitReport(t.Context())
+		id := v.ID()
+		reported := must(member.Read(a.Member, func(view agent.View) []byte { return view.Inventories["a"][id].NVRAM }))
+		require.Equal(t, content, reported)
 	})
 }

@@ -47,10 +47,20 @@ type reporter struct {
 
 // reportedVM is the checksum of a VM's entry, with what that was computed from.
 type reportedVM struct {
+	revision
+	at  time.Time
+	sum uint64
+}
+
+// revision changes whenever a VM's entry may, except by the guest's writes to its NVRAM.
+type revision struct {
 	now, latest *bundle.VM
 	identity    vmid.Identity
-	at          time.Time
-	sum         uint64
+	nvram       uint64
+}
+
+func revisionOf(v *vm.VM) revision {
+	return revision{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), nvram: v.NVRAM().Replacements()}
 }
 
 // ownInventory is what a report needs of the cluster's state.
@@ -250,11 +260,10 @@ func (s *session) changedEntries(known ownInventory, vms []*vm.VM) (put []state.
 		}
 		matches := func(x reportedVM) bool { return stored != nil && stored.Sum == x.sum && !stored.Forgotten }
 		last := s.reporter.sums[v]
-		unchanged := last.now == v.Definition() && last.latest == v.Latest() && last.identity == store.Identity(v.Name())
-		if unchanged && now.Sub(last.at) < nvramReport && matches(last) {
+		next := reportedVM{revision: revisionOf(v), at: now}
+		if last.revision == next.revision && now.Sub(last.at) < nvramReport && matches(last) {
 			continue
 		}
-		next := reportedVM{now: v.Definition(), latest: v.Latest(), identity: v.Identity(), at: now}
 		entry, ok := s.entryOf(next)
 		if !ok { // it is being renamed or deleted, which is another change
 			continue

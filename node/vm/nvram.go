@@ -47,6 +47,8 @@ type NVRAM struct {
 	key     atomic.Pointer[poolkey.Key] // nil unless it is sealed (nvramseal.go); replaced under mu
 	opener  atomic.Pointer[poolkey.Key] // of the sealed record that was read last
 
+	replacements atomic.Uint64
+
 	filing  oplock.Mutex // guards filedAs; taken after mu
 	filedAs string       // the name of a local VM's record in the config store
 
@@ -107,6 +109,7 @@ func (n *NVRAM) Set(content []byte) error {
 // retries of Flush are enough, if there are any.
 func (n *NVRAM) persist() error {
 	err := n.Sync()
+	n.replacements.Add(1)
 	if err == nil {
 		return nil
 	}
@@ -115,6 +118,10 @@ func (n *NVRAM) persist() error {
 	}
 	return fmt.Errorf("VM %s: its TPM or UEFI variables cannot be stored: %w", n.vm.Name(), err)
 }
+
+// Replacements counts how often the VM has been given content. The guest's own writes do not count. It grows only after
+// the attempt to store that content.
+func (n *NVRAM) Replacements() uint64 { return n.replacements.Load() }
 
 // SetCopy sets the content from a snapshot or from another VM, and begins a new generation.
 func (n *NVRAM) SetCopy(content []byte) error {

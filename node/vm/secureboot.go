@@ -74,6 +74,7 @@ func (n *NVRAM) EnrollCertificates() (added []string, err error) {
 			n.Flush() // the write may have taken effect
 			return err
 		}
+		n.replacements.Add(1)
 		v.log.Logf(log.LevelInfo, "VM %s: Secure Boot has Microsoft's certificates of 2023 now", v.Name())
 		return nil
 	})
