@@ -116,3 +116,44 @@ func TestANewMemberOfAClusterWithoutALevelHasThatOfItsInviter(t *testing.T) {
 		requireLevel(t, release.Level01, d)
 	})
 }
+
+// Such a VM opens no backends, and so has chosen no key at its start.
+func TestAVMWithoutDevicesThatWasProtectedWhileOnGetsItsID(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		require.NoError(t, member.SetLevel(t.Context(), a.Member, release.Level04))
+		time.Sleep(5 * time.Second)
+		require.NoError(t, a.startOwn("web", "memory: 8M\nkernel: talk\n"))
+		require.NoError(t, a.Protect(t.Context(), state.VM{Name: "web"}))
+		require.NoError(t, a.Finalize(t.Context()))
+		time.Sleep(5 * time.Second)
+		require.Equal(t, a.VM("web").Identity.ID(), a.vm("web").ID())
+		require.Equal(t, a.VM("web").Key(), a.vm("web").Key())
+		require.True(t, running(a, "web"))
+	})
+}
+
+// A VM of the bundle has an empty mark, so it loses its dormant ID when it becomes an HA VM.
+func TestARunningVMForgetsAnIDThatItHasLost(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a := all[0]
+		v := a.vm("own-a")
+		lost := v.ID()
+		require.NoError(t, member.SetLevel(t.Context(), a.Member, release.Level04))
+		time.Sleep(5 * time.Second)
+		require.NoError(t, v.Start())
+		require.NoError(t, a.Protect(t.Context(), state.VM{Name: "own-a"}))
+		require.NoError(t, a.Finalize(t.Context()))
+		time.Sleep(5 * time.Second)
+		id := a.VM("own-a").Identity.ID()
+		require.NotEqual(t, lost, id)
+		require.Equal(t, id, v.ID())
+
+		require.NoError(t, a.Unprotect(t.Context(), *a.VM("own-a")))
+		time.Sleep(5 * time.Second)
+		require.Same(t, v, a.vm("own-a"))
+		require.Len(t, all[1].Inventories()["a"], 1)
+		require.Equal(t, id, all[1].Inventories()["a"][0].Identity.ID())
+		require.NoError(t, v.Stop())
+	})
+}

@@ -184,6 +184,10 @@ func (m *Manager) switchSide(v *VM, local []*VM) {
 	} else {
 		v.nvram.Attach(nil, nil)
 		ha = &haState{vm: v, from: v.state().transfer.previous}
+		v.SetKey(v.Key()) // a VM without backends has none yet, and an HA VM finds its ID by its key
+	}
+	if !m.HasIDs() { // a dormant ID stays behind, and the finalization may give the VM another
+		v.id.Store(nil)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
