@@ -2,6 +2,7 @@ package vms
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,10 +53,14 @@ type publishedVM struct {
 	status               v1.VMStatus
 	tolerance, secondary string
 	storage              uint64
+	protected            bool
+	addresses            string
 }
 
 func summaryOf(x *v1.VM) publishedVM {
 	p := publishedVM{id: x.ID, version: x.Version, waiting: x.Waiting, status: x.Status, storage: x.Storage}
+	p.protected = x.Protected
+	p.addresses = strings.Join(x.Addresses, " ")
 	if f := x.FaultTolerance; f != nil {
 		p.tolerance, p.secondary = f.State, f.Secondary
 	}
