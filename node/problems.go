@@ -145,7 +145,7 @@ func (n *Node) logMemoryProblems(last, now []health.Problem) {
 	}
 }
 
-// settingsLimitProblems warns before ringo.yaml refuses more VMs or longer definitions.
+// settingsLimitProblems warns before ringo.yaml or node.state refuses more VMs, longer definitions or more NVRAM.
 func (n *Node) settingsLimitProblems() (all []health.Problem) {
 	b := n.Config.Bundle()
 	if b == nil {
@@ -157,6 +157,13 @@ func (n *Node) settingsLimitProblems() (all []health.Problem) {
 	}
 	if size := b.ConfigSize(); health.NearLimit(size, bundle.MaxConfigSize) {
 		all = append(all, health.Warningf(health.Limit, "size of ringo.yaml", "ringo.yaml takes %d of at most %d KiB; %s", size>>10, bundle.MaxConfigSize>>10, remedy))
+	}
+	u := n.Config.Store().Usage()
+	if health.NearLimit(u.NVRAM, u.NVRAMLimit) {
+		all = append(all, health.Warningf(health.Limit, "NVRAM", "the UEFI variables and TPMs of the local VMs take over 80 %% of their room; %s", remedy))
+	}
+	if health.NearLimit(u.Record, u.RecordLimit) {
+		all = append(all, health.Warningf(health.Limit, "node.state", "the node's settings take over 80 %% of their room in node.state; %s", remedy))
 	}
 	return all
 }

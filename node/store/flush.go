@@ -2,11 +2,13 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	"ringo/api/errcode"
 	"ringo/internal/oplock"
+	"ringo/storage/state"
 )
 
 // FlushTimeout is how long Flush waits for the disk.
@@ -70,5 +72,11 @@ func (s *Store) rewrite() error {
 	if s.err != nil {
 		return s.err
 	}
-	return s.write(s.text, s.migrations)
+	if err := s.write(s.text, s.migrations); err != nil {
+		return err
+	}
+	if u := s.Usage(); u.Record > u.RecordLimit {
+		return fmt.Errorf("%w: with the replicated tables they have %d bytes, and the disk takes %d", state.ErrTooMuch, u.Record, u.RecordLimit)
+	}
+	return nil
 }

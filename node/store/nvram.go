@@ -106,6 +106,14 @@ func (s *Store) SetNVRAM(vm string, content []byte) error {
 	return c.err
 }
 
+// nvramLimit returns how many bytes all records may take. The caller holds mu.
+func (s *Store) nvramLimit() uint64 {
+	if s.disk == nil {
+		return maxNVRAMs
+	}
+	return min(maxNVRAMs, s.disk.Capacity()/2)
+}
+
 // writeNVRAMs stores the changes that fit, and gives the others their error.
 func (s *Store) writeNVRAMs(changes []*nvramChange) error {
 	s.mu.Lock()
@@ -113,10 +121,7 @@ func (s *Store) writeNVRAMs(changes []*nvramChange) error {
 	if s.err != nil {
 		return s.err
 	}
-	limit := uint64(maxNVRAMs)
-	if s.disk != nil {
-		limit = min(limit, s.disk.Capacity()/2)
-	}
+	limit := s.nvramLimit()
 	last := s.nvram
 	next := nvrams{}
 	size := s.nvram.size()

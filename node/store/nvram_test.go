@@ -134,7 +134,8 @@ func TestGuestsCannotFillTheStore(t *testing.T) {
 			require.NoError(t, n.Editor.Define(name, []byte("{name: "+name+", memory: 8M, firmware: uefi}"), ""))
 			setVariables(t, find(t, n, name), noise[:size])
 		}
-		problems := n.Problems()
+		require.Len(t, limitAlerts(n), 1)
+		problems := n.Problems()[1:]
 		require.Len(t, problems, 2)
 		require.Equal(t, health.NVRAM, problems[0].Kind)
 		require.Contains(t, problems[0].Text, "the VM a has UEFI variables that are not stored: they take 10")
@@ -143,7 +144,7 @@ func TestGuestsCannotFillTheStore(t *testing.T) {
 		require.NoError(t, n.Editor.Delete("a", store.Any))
 		require.NoError(t, n.Editor.Delete("b", store.Any))
 		time.Sleep(20 * time.Second)
-		require.Empty(t, n.Problems())
+		require.NoError(t, find(t, n, "e").NVRAM().Problem())
 		require.NotEmpty(t, n.Config.Store().NVRAM("e"))
 	})
 }

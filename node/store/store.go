@@ -85,6 +85,7 @@ type Store struct {
 	transfers atomic.Pointer[[]Transfer]   // replaced under mu
 	usable    atomic.Pointer[state.Keeper] // disk, unless err is set
 
+	usage       atomic.Pointer[Usage]         // likewise; replaced under mu
 	poolSecrets atomic.Pointer[string]        // likewise; replaced under mu
 	identities  atomic.Pointer[identityTable] // likewise; replaced under mu, within a Tx
 
@@ -166,6 +167,7 @@ func (s *Store) write(text pieces, migrations []Migration) error {
 // a change that may still fail.
 func (s *Store) writeWith(text pieces, migrations []Migration, level release.Level, table *identityTable) error {
 	if s.disk == nil {
+		s.noteUsage(0)
 		return nil
 	}
 	marks, ids := Identities{}, table.byName
@@ -175,16 +177,29 @@ func (s *Store) writeWith(text pieces, migrations []Migration, level release.Lev
 	rotated := s.storedKeys()
 	e := encoders.Get().(*encoder)
 	defer encoders.Put(e)
-	data, err := e.encode(record{
+	r := record{
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram, PoolSecrets: s.poolSecretsText(),
 		Seal: s.seal, Inventory: s.inventory, Identities: marks, IDs: ids, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: level,
 		SingleDisk: s.singleDisk,
-	}, s.bundle.Config(), text, s.tables.text())
+	}
+	tables := s.tables.text()
+	data, err := e.encode(r, s.bundle.Config(), text, tables)
+	size := len(data)
+	// Other nodes make the tables grow, and have them too. That must not keep this node from deleting a VM or storing a TPM.
+	if err == nil && uint64(size) > s.disk.Capacity() && s.tables.canKeepStored() {
+		tables = s.tables.stored
+		data, err = e.encode(r, s.bundle.Config(), text, tables)
+	}
+	if err == nil {
+		err = s.disk.Save(data)
+	}
 	if err != nil {
 		return err
 	}
-	return s.disk.Save(data)
+	s.tables.stored, s.tables.storedSecret = tables, s.tables.secret
+	s.noteUsage(size)
+	return nil
 }
 
 // saveInventory stores the inventory. If that fails, it is stored with the next change.
@@ -241,6 +256,8 @@ func (s *Store) read() (*record, error) {
 	s.trial = r.Trial
 	s.running = r.Running
 	s.tables.sealed = []byte(strings.TrimSpace(r.Tables))
+	s.tables.stored = s.tables.sealed
+	s.noteUsage(len(s.disk.Text()))
 	s.access.Store(&r.Access)
 	s.poolSecrets.Store(&r.PoolSecrets)
 	s.transfers.Store(&r.Transfers)

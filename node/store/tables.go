@@ -27,6 +27,8 @@ type sealedTables struct {
 	sealed       []byte // the pieces in base64, with a space between two
 	sealedPlain  *[]byte
 	sealedSecret []byte
+	stored       []byte // what the disk has of sealed; an earlier text while there is no room for that
+	storedSecret []byte // was in effect when stored was last read or written
 }
 
 // OpenTables returns the stored text of the replicated tables. k are the keys in effect.
@@ -34,7 +36,7 @@ func (s *Store) OpenTables(k *keys.Node) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := &s.tables
-	t.secret = k.Secret
+	t.secret, t.storedSecret = k.Secret, k.Secret
 	if len(t.sealed) == 0 {
 		return nil, nil
 	}
@@ -74,6 +76,9 @@ func (t *sealedTables) text() []byte {
 	t.sealedPlain, t.sealedSecret = plain, t.secret
 	return t.sealed
 }
+
+// canKeepStored reports whether a write may keep the text that the disk has. A write of a new secret may not.
+func (t *sealedTables) canKeepStored() bool { return bytes.Equal(t.secret, t.storedSecret) }
 
 func (t *sealedTables) appendPiece(out, plain []byte) []byte {
 	return base64.StdEncoding.AppendEncode(out, tableCipher(t.secret).Seal(nil, nil, plain, nil))
