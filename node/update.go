@@ -19,6 +19,18 @@ func (n *Node) Slot() string { return n.host.Slot }
 // Level returns the release whose formats and features the node uses.
 func (n *Node) Level() release.Level { return n.Config.Store().Level() }
 
+// SetLevel is store.Store.SetLevel. It tells the watchers of VMs, since the level decides whether those have IDs.
+func (n *Node) SetLevel(l release.Level) error {
+	defer n.VMs.Notify()
+	return n.Config.Store().SetLevel(l)
+}
+
+// FollowLevel is store.Store.FollowLevel, and tells the watchers as SetLevel does.
+func (n *Node) FollowLevel(l release.Level) {
+	n.Config.Store().FollowLevel(l)
+	n.VMs.Notify()
+}
+
 // CanGoBack reports whether the node's upgrade is known not to be final.
 func (n *Node) CanGoBack() bool { return n.Level() < release.Newest && n.Config.Store().KnowsLevel() }
 

@@ -55,7 +55,7 @@ func (s *session) takeLevel() (level release.Level) {
 	})
 	mayLag := level < own && remembers && !leased // after a start, the state may be from before the finalization
 	if level != 0 && (level != own || !known) && !mayLag {
-		store.FollowLevel(level)
+		s.m.c.Node.FollowLevel(level)
 	}
 	return level
 }
@@ -94,6 +94,6 @@ func (m *Member) Finalize(ctx context.Context) error {
 			return err
 		}
 	}
-	m.c.Node.Config.Store().FollowLevel(release.Newest)
+	m.c.Node.FollowLevel(release.Newest)
 	return nil
 }

@@ -289,10 +289,10 @@ func (m *Member) Join(ctx context.Context, i *Invitation) (err error) {
 		return ErrAlreadyMember
 	}
 	if own := m.level(); i.Level != 0 && i.Level < own {
-		m.c.Node.Config.Store().FollowLevel(i.Level)
+		m.c.Node.FollowLevel(i.Level)
 		defer func() {
 			if err != nil {
-				m.c.Node.Config.Store().FollowLevel(own)
+				m.c.Node.FollowLevel(own)
 			}
 		}()
 	}

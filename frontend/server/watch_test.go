@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/internal/release"
 	"ringo/node/guestagent/agenttest"
 )
 
@@ -56,6 +57,21 @@ func TestEventsTellThatARunningVMIsProtected(t *testing.T) {
 			require.NoError(t, a.do(http.MethodPost, "/v1/vms/vm0/"+action, struct{}{}, nil))
 			time.Sleep(time.Second)
 			require.Equal(t, action == "protect", a.published("vm0").Protected)
+		}
+	})
+}
+
+func TestEventsTellTheIDsThatAFinalizationGives(t *testing.T) {
+	onBackupLab(t, release.Level04, []string{"a", "b", "c"}, func(t *testing.T, l *backupLab) {
+		b := &site{l.nodes[1], t}
+		l.define(1, "web", "web", "")
+		b.runHAVM("db", 8*mib, v1.Protect{Nodes: v1.NamesOf("b")})
+		time.Sleep(time.Minute)
+		_, err := l.admin.Cluster().Finalize(t.Context(), v1.Finalize{})
+		require.NoError(t, err)
+		time.Sleep(time.Minute)
+		for _, name := range []string{"web", "db"} {
+			require.NotEmpty(t, b.published(name).ID, name)
 		}
 	})
 }

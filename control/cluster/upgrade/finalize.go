@@ -68,7 +68,7 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 		return x, err
 	}
 	if alone {
-		err = f.Node.Config.Store().SetLevel(release.Newest)
+		err = f.Node.SetLevel(release.Newest)
 	} else if err = f.Member.Finalize(ctx); err == nil {
 		x.Behind = f.awaitMembers(ctx)
 	}
