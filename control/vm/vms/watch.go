@@ -53,13 +53,13 @@ type publishedVM struct {
 	status               v1.VMStatus
 	tolerance, secondary string
 	storage              uint64
-	protected            bool
+	home                 string // changes when HA is turned on or off
 	addresses            string
 }
 
-func summaryOf(x *v1.VM) publishedVM {
+func summaryOf(x *v1.VM, home string) publishedVM {
 	p := publishedVM{id: x.ID, version: x.Version, waiting: x.Waiting, status: x.Status, storage: x.Storage}
-	p.protected = x.Protected
+	p.home = home
 	p.addresses = strings.Join(x.Addresses, " ")
 	if f := x.FaultTolerance; f != nil {
 		p.tolerance, p.secondary = f.State, f.Secondary
@@ -89,9 +89,10 @@ func (p *publisher) publishChanged(vms []*vm.VM) map[string]bool {
 	names := make(map[string]bool, len(vms))
 	incompatible := sync.OnceValue(p.incompatibilities)
 	for _, v := range vms {
+		home := v.Home() // first, so that the summary is never newer than the event
 		x := p.withoutLoad(v)
 		names[x.Name] = true
-		if now := summaryOf(&x); p.published[x.Name] != now {
+		if now := summaryOf(&x, home); p.published[x.Name] != now {
 			p.published[x.Name] = now
 			p.addLoad(&x, v, incompatible())
 			p.publish(x)
