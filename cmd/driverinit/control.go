@@ -16,12 +16,11 @@ import (
 type control struct {
 	conn   *os.File
 	status chan *driverproto.Status
-	mtus   networkMTUs
+	mtus   toldMTUs
 }
 
-// networkMTUs holds the MTU of each port's network. An entry is 0 until Ringo
-// has sent it.
-type networkMTUs [driverproto.MaxPorts]atomic.Int32
+// toldMTUs holds the MTUs of each port and of its network. Each is 0 until Ringo has sent it.
+type toldMTUs [driverproto.MaxPorts]struct{ card, network atomic.Int32 }
 
 // acceptControl waits for Ringo, and starts the heartbeat.
 func acceptControl() (*control, error) {
@@ -86,14 +85,22 @@ func (c *control) receive() {
 		}
 		switch command[0] {
 		case driverproto.NetworkMTU:
-			port, mtu, err := driverproto.ReadNetworkMTU(c.conn)
-			if err != nil {
-				log.Fatal(err)
-			}
-			c.mtus[port].Store(int32(mtu))
+			port, mtu := c.readMTU()
+			c.mtus[port].network.Store(mtu)
+		case driverproto.CardMTU:
+			port, mtu := c.readMTU()
+			c.mtus[port].card.Store(mtu)
 		case driverproto.Shutdown:
 			// The kernel calls each driver's shutdown, in which RAID controllers flush their caches.
 			log.Fatal(unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF))
 		}
 	}
+}
+
+func (c *control) readMTU() (port int, mtu int32) {
+	port, n, err := driverproto.ReadMTU(c.conn)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return port, int32(n)
 }

@@ -31,6 +31,8 @@ type port struct {
 	ifindex int
 	carrier *os.File
 	groSize int // as it was last set
+
+	refusedMTU int // is not tried again, since each attempt may take the link down
 }
 
 type ports []*port
@@ -40,7 +42,7 @@ type ports []*port
 var refused = map[int]bool{}
 
 // servePorts joins the ports to their virtio-net devices, and reports each change.
-func servePorts(report func([]driverproto.Port), mtus *networkMTUs) error {
+func servePorts(report func([]driverproto.Port), mtus *toldMTUs) error {
 	var all ports
 	var last []driverproto.Port
 	events := make(chan netlink.LinkUpdate, 64)
@@ -54,12 +56,13 @@ func servePorts(report func([]driverproto.Port), mtus *networkMTUs) error {
 		return errors.New("no port works")
 	}
 	for poll := time.Tick(carrierPoll); ; {
+		for i, p := range all {
+			p.setMTU(int(mtus[i].card.Load()))
+			p.limitGRO(int(mtus[i].network.Load()))
+		}
 		if now := all.status(); last == nil || !slices.Equal(now, last) {
 			report(now)
 			last = now
-		}
-		for i, p := range all {
-			p.limitGRO(int(mtus[i].Load()))
 		}
 		select {
 		case <-poll:
@@ -145,6 +148,9 @@ func join(card, wire netlink.Link) (*port, error) {
 	if netlink.LinkSetMTU(card, driverproto.MaxMTU) == nil {
 		p.MTU = driverproto.MaxMTU
 	}
+	if p.MTU > standardMTU && !hasVFs(dir) {
+		p.CardMTU = p.MTU
+	}
 	if err := tune(a.Name); err != nil {
 		log.Printf("%s: %v", p.Driver, err)
 	}
@@ -161,6 +167,19 @@ func join(card, wire netlink.Link) (*port, error) {
 	var err error
 	p.carrier, err = os.Open(filepath.Join(dir, "carrier"))
 	return p, err
+}
+
+// setMTU gives the card an MTU, unless that is 0 or in force. A card with a large MTU gives each small frame a page.
+func (p *port) setMTU(mtu int) {
+	if mtu == 0 || p.CardMTU == 0 || mtu == p.CardMTU || mtu == p.refusedMTU {
+		return
+	}
+	if err := netlink.LinkSetMTU(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.ifindex}}, mtu); err != nil {
+		log.Printf("%s: the card refuses the MTU %d: %v", p.Driver, mtu, err)
+		p.refusedMTU = mtu
+		return
+	}
+	p.CardMTU, p.refusedMTU = mtu, 0
 }
 
 // redirect sends all that one device receives out of another. Unlike a bridge, it passes LACP and LLDP.

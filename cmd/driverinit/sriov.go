@@ -23,6 +23,13 @@ func enableVFs(devices string) {
 	}
 }
 
+// hasVFs reports whether the card of an interface gets virtual functions. Such a card keeps its largest MTU: that bounds
+// the MTU of its functions on some cards, and a change would reset them all.
+func hasVFs(interfaceDir string) bool {
+	n := attribute(filepath.Join(interfaceDir, "device"), "sriov_totalvfs")
+	return n != "" && n != "0"
+}
+
 // withVFs calls enableVFs before the first report. The ports are up by then, as bnxt_en requires.
 func withVFs(devices string, report func([]driverproto.Port)) func([]driverproto.Port) {
 	var once sync.Once

@@ -220,6 +220,11 @@ func (s *Shared) preview(shared settings.Shared) (v1.SharedChanges, error) {
 	if r.withheld != "" {
 		all.Warnings = []string{"node " + s.Cluster.Self + ": " + r.withheld + tryAgain}
 	}
+	if slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Key == "networks" }) {
+		for _, warning := range interruptions(s.Node, r.text) {
+			all.Warnings = append(all.Warnings, "node "+s.Cluster.Self+": "+warning)
+		}
+	}
 	for _, c := range changes {
 		all.Changes = append(all.Changes, v1.NodeChange{Node: s.Cluster.Self, SettingsChange: v1.SettingsChange(c)})
 	}

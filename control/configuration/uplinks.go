@@ -33,3 +33,12 @@ func checkUplinks(n *node.Node, text []byte) error {
 	}
 	return wrong
 }
+
+// interruptions warns of the links that a ringo.yaml would take down.
+func interruptions(n *node.Node, text []byte) []string {
+	next, err := n.Config.Parse(text)
+	if err != nil {
+		return nil
+	}
+	return n.Networks.Interruptions(next.Networks)
+}

@@ -23,18 +23,21 @@ const (
 	// Shutdown shuts the devices down and powers off.
 	Shutdown = 'S'
 	// NetworkMTU is followed by a port's index, and by the MTU of its network in two bytes. It is only a
-	// hint: a change of the card's own MTU would take its link down.
+	// hint, which leaves the link up.
 	NetworkMTU = 'M'
+	// CardMTU is followed by the same, and sets the port's own MTU. Most cards take their link down for that.
+	// It goes only to a port that reports its CardMTU: an init of release 0.4 would read the numbers as commands.
+	CardMTU = 'C'
 )
 
-// WriteNetworkMTU sends that command.
-func WriteNetworkMTU(w io.Writer, port, mtu int) error {
-	_, err := w.Write([]byte{NetworkMTU, byte(port), byte(mtu >> 8), byte(mtu)})
+// WriteMTU sends NetworkMTU or CardMTU.
+func WriteMTU(w io.Writer, command byte, port, mtu int) error {
+	_, err := w.Write([]byte{command, byte(port), byte(mtu >> 8), byte(mtu)})
 	return err
 }
 
-// ReadNetworkMTU reads what follows that command.
-func ReadNetworkMTU(r io.Reader) (port, mtu int, err error) {
+// ReadMTU reads what follows these commands.
+func ReadMTU(r io.Reader) (port, mtu int, err error) {
 	var b [3]byte
 	if _, err = io.ReadFull(r, b[:]); err == nil && b[0] >= MaxPorts {
 		err = fmt.Errorf("%w: there is no port %d", ErrProtocol, b[0])
@@ -68,8 +71,11 @@ type Port struct {
 	ID     string  `json:"id"`
 	Driver string  `json:"driver"`
 	MAC    [6]byte `json:"mac"`
-	MTU    int     `json:"mtu"`
-	Up     bool    `json:"up"`
+	// MTU is the largest that the port takes. It begins with that one.
+	MTU int `json:"mtu"`
+	// CardMTU is the one in force. It is 0 if it cannot be changed.
+	CardMTU int  `json:"card_mtu,omitempty"`
+	Up      bool `json:"up"`
 }
 
 // WireMAC returns the address of the virtio-net device for a port. No frame carries it.
@@ -122,6 +128,8 @@ func (s *Status) check() string {
 			return "a port has no unicast address"
 		case p.MTU < MinMTU || p.MTU > MaxMTU:
 			return fmt.Sprintf("a port has an MTU of %d", p.MTU)
+		case p.CardMTU != 0 && (p.CardMTU < MinMTU || p.CardMTU > p.MTU):
+			return fmt.Sprintf("a port is set to an MTU of %d", p.CardMTU)
 		}
 		seen[p.ID] = true
 	}

@@ -18,6 +18,8 @@ type Port struct {
 	id      string
 	mtu     atomic.Int32
 	inUse   atomic.Int32         // the MTU of its network
+	cardMTU atomic.Int32         // as the init has reported it
+	wanted  atomic.Int32         // the MTU that the card shall have; 0 leaves it
 	wire    atomic.Pointer[wire] // nil while the link is down
 	changed atomic.Pointer[func()]
 	out     receiver // of the frames from the cable
@@ -41,7 +43,19 @@ func features(mtu int) ether.Features {
 }
 
 // SetNetworkMTU says how large the frames of the port's network are, which decides how many Linux merges.
-func (p *Port) SetNetworkMTU(mtu int) { p.inUse.Store(int32(mtu)) }
+func (p *Port) SetNetworkMTU(mtu int) {
+	p.inUse.Store(int32(mtu))
+	p.VM.ports.changed.Notify()
+}
+
+// CardMTU returns the MTU to which the card is set. It is 0 if the card always has that of Features.
+func (p *Port) CardMTU() int { return int(p.cardMTU.Load()) }
+
+// SetCardMTU asks for an MTU of the card, in this run and in later ones. Most cards take their link down for the change.
+func (p *Port) SetCardMTU(mtu int) {
+	p.wanted.Store(int32(mtu))
+	p.VM.ports.changed.Notify()
+}
 
 // Connect implements ether.Link.
 func (p *Port) Connect(to ether.Port) { p.out.set(to) }

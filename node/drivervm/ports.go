@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"ringo/internal/driverproto"
+	"ringo/internal/wait"
 	"ringo/machine"
 )
 
@@ -16,6 +17,8 @@ type ports struct {
 	// some have two.
 	wires   int
 	current []*wire // of the run
+
+	changed wait.Signal // there may be an MTU to tell
 
 	mu  sync.Mutex
 	all []*Port
@@ -84,7 +87,11 @@ func (s *ports) update(reported []driverproto.Port) error {
 		} else if p != nil {
 			p.setWire(nil)
 		}
+		if p != nil { // after the link's state, so that whoever sees the new MTU also sees the link down
+			p.cardMTU.Store(int32(reported[i].CardMTU))
+		}
 	}
+	s.changed.Notify()
 	if len(all) > len(known) {
 		s.mu.Lock()
 		s.all = all

@@ -237,13 +237,35 @@ func TestEachRunHearsTheNetworksMTU(t *testing.T) {
 		for range 2 {
 			g := r.boot(port(0, true), port(1, true))
 			r.Ports()[1].SetNetworkMTU(9000)
-			command := make([]byte, 1)
-			_, err := g.conn.Read(command)
-			require.NoError(t, err)
-			index, mtu, err := driverproto.ReadNetworkMTU(g.conn)
-			require.NoError(t, err)
-			require.Equal(t, []int{driverproto.NetworkMTU, 1, 9000}, []int{int(command[0]), index, mtu})
+			g.expectMTU(driverproto.NetworkMTU, 1, 9000)
 			g.conn.Close()
 		}
 	})
+}
+
+// The first port is as an init of release 0.4 reports it, which does not know the command.
+func TestEachRunHearsTheCardsMTU(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, plenty, nic)
+		r.Start(r.plan)
+		adjustable := port(1, true)
+		adjustable.CardMTU = adjustable.MTU
+		g := r.boot(port(0, true), adjustable)
+		for _, p := range r.Ports() {
+			p.SetCardMTU(1500)
+		}
+		g.expectMTU(driverproto.CardMTU, 1, 1500)
+		require.Equal(t, 9000, r.Ports()[1].CardMTU(), "until the init reports the change")
+		g.conn.Close()
+
+		g = r.boot(port(0, true), adjustable)
+		g.expectMTU(driverproto.CardMTU, 1, 1500)
+	})
+}
+
+func (g *fakeGuest) expectMTU(command byte, index, mtu int) {
+	got := make([]byte, 4)
+	_, err := io.ReadFull(g.conn, got)
+	require.NoError(g.rig.t, err)
+	require.Equal(g.rig.t, []byte{command, byte(index), byte(mtu >> 8), byte(mtu)}, got)
 }

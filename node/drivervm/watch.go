@@ -94,22 +94,38 @@ func (r *Run) connect(life context.Context) (hv.Stream, error) {
 // write sends the commands. A VM that does not read them is cut off by a timeout.
 func (r *Run) write(conn io.Writer, wires []*wire, stop <-chan struct{}) {
 	_, _ = conn.Write([]byte{driverproto.Hello})
-	told := make([]int32, len(wires))
-	for tick := time.Tick(time.Second); ; {
+	changes := r.VM.ports.changed.Watch()
+	defer changes.Close()
+	told := make([]toldMTUs, len(wires))
+	for {
+		for i, w := range wires {
+			if p := w.port.Load(); p != nil {
+				told[i].update(conn, i, p)
+			}
+		}
 		select {
 		case <-r.ctx.Done():
 			return
 		case <-stop:
 			_, _ = conn.Write([]byte{driverproto.Shutdown})
 			return
-		case <-tick:
+		case <-changes.C:
 		}
-		for i, w := range wires {
-			if p := w.port.Load(); p != nil && p.inUse.Load() != told[i] {
-				told[i] = p.inUse.Load()
-				_ = driverproto.WriteNetworkMTU(conn, i, int(told[i]))
-			}
-		}
+	}
+}
+
+// toldMTUs is what a run has heard about one port.
+type toldMTUs struct{ network, card int32 }
+
+// update sends what has changed.
+func (t *toldMTUs) update(conn io.Writer, index int, p *Port) {
+	if mtu := p.inUse.Load(); mtu != t.network {
+		t.network = mtu
+		_ = driverproto.WriteMTU(conn, driverproto.NetworkMTU, index, int(mtu))
+	}
+	if mtu := p.wanted.Load(); mtu != t.card && p.CardMTU() != 0 {
+		t.card = mtu
+		_ = driverproto.WriteMTU(conn, driverproto.CardMTU, index, int(mtu))
 	}
 }
 

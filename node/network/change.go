@@ -55,6 +55,7 @@ func (m *Manager) replace(next []*Network) (err error) {
 	for _, w := range newBonds {
 		m.startLLDP(w)
 	}
+	m.cards.start(len(last) == 0)
 	return errors.Join(err, m.guests.updateAll(), m.updateListeners(), m.updateNAT())
 }
 

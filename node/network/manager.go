@@ -36,6 +36,7 @@ type Manager struct {
 	guests  guests
 
 	gateways gateways
+	cards    cardFitter
 
 	open  context.Context // ends by Close
 	close context.CancelFunc
@@ -53,6 +54,7 @@ type Manager struct {
 func NewManager(env Env) *Manager {
 	m := &Manager{env: env, coarse: coarseClock{started: time.Now()}}
 	m.guests.init(m)
+	m.cards.manager = m
 	m.nics.Store(&env.NICs)
 	m.open, m.close = context.WithCancel(context.Background())
 	return m
