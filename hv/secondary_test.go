@@ -29,6 +29,7 @@ type ftPair struct {
 	sender         *ft.Sender
 	follower       *ft.Receiver
 	heap           *budget.Account
+	options        ft.Options
 	sent, received chan error
 	left           atomic.Int64 // bytes until the link goes silent
 	delay          atomic.Int64 // of each KiB
@@ -47,23 +48,28 @@ func (p *ftPair) Write(b []byte) (int, error) {
 func (*ftPair) Rejoin(string) (func(io.ReadWriteCloser), error) { return nil, io.EOF }
 
 func (p *ftPair) Follow(_ *migrate.Hello, vm migrate.Incoming, conn io.ReadWriteCloser) bool {
-	p.follower = ft.NewReceiver(vm.(unconnected), ft.Options{Heap: p.heap})
+	p.follower = ft.NewReceiver(vm.(unconnected), p.options)
 	p.received <- p.follower.Run(p.t.Context(), conn)
 	return true
 }
 
 func inFTPair(t *testing.T, size uint64, test func(*testing.T, *ftPair), changes ...func(*hv.Config)) {
+	inFTPairThatReserves(t, size, 0, test, changes...)
+}
+
+func inFTPairThatReserves(t *testing.T, size, reserved uint64, test func(*testing.T, *ftPair), changes ...func(*hv.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		p := &ftPair{t: t, Conn: near, from: hv.NewIdleVM(t, size, false, changes...), heap: budget.Fixed(128 << 20)}
 		p.vm, p.sent, p.received = hv.NewIdleVM(t, size, false, changes...), make(chan error, 1), make(chan error, 1)
+		p.options = ft.Options{Heap: p.heap, Reserved: reserved}
 		p.left.Store(1 << 60)
 		require.NoError(t, p.from.Start())
 		go (&migrate.Destination{Host: p}).Serve(far)
 		primary, err := p.from.Protect()
 		require.NoError(t, err)
 		require.NoError(t, migrate.Seed(t.Context(), near, migrate.Hello{}, primary, migrate.Options{}))
-		p.sender = ft.NewSender(primary, ft.Options{Heap: p.heap})
+		p.sender = ft.NewSender(primary, p.options)
 		go func() { p.sent <- p.sender.Run(t.Context(), p) }()
 		<-p.sender.Protected()
 		time.Sleep(time.Millisecond)
@@ -130,6 +136,20 @@ func TestCacheYieldsToACheckpoint(t *testing.T) {
 		for i := range 12 {
 			p.fill(i%6<<20, 1<<20, byte(i+1))
 			time.Sleep(200 * time.Millisecond)
+		}
+		require.NoError(t, p.sender.Switchover(t.Context()))
+		require.ErrorIs(t, <-p.received, ft.ErrSwitchover)
+		require.True(t, bytes.Equal(p.memoryOf(p.from), p.memoryOf(p.vm)))
+	})
+}
+
+func TestReservedBuffersSufficeOnANodeWithoutMemory(t *testing.T) {
+	const size = 8 << 20
+	inFTPairThatReserves(t, size, ft.BufferMemory(size), func(t *testing.T, p *ftPair) {
+		p.heap.SetLimit(0)
+		for i := range 3 {
+			p.fill(0, size-dataStart, byte(i+1))
+			time.Sleep(3 * time.Second)
 		}
 		require.NoError(t, p.sender.Switchover(t.Context()))
 		require.ErrorIs(t, <-p.received, ft.ErrSwitchover)

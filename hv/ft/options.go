@@ -31,6 +31,8 @@ type Options struct {
 	Timeout time.Duration
 	// Heap is charged for the cache and for checkpoints during Run. It may be nil.
 	Heap *budget.Account
+	// Reserved is how many of those bytes the caller has charged beforehand; see BufferMemory.
+	Reserved uint64
 	// Network has the state of the primary's NICs in the node's switches. It may be nil.
 	Network migrate.NetworkSource
 }

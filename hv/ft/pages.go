@@ -41,7 +41,7 @@ type dirtyPage struct {
 
 // pages is a Sender's hv.PageSink. It copies the dirty pages during the pause, and sends their changes afterwards.
 type pages struct {
-	heap       *budget.Account
+	heap       *buffers
 	checkpoint uint64
 	dirty      []dirtyPage
 	zeros      []memory.Range // of the present checkpoint; none of them is cached
@@ -52,7 +52,7 @@ type pages struct {
 	hand  int
 }
 
-func newPages(heap *budget.Account) *pages {
+func newPages(heap *buffers) *pages {
 	return &pages{heap: heap, cache: map[memory.GPA]*cachedPage{}}
 }
 
@@ -94,7 +94,7 @@ func (s *pages) CopyPage(space *memory.Space, g memory.GPA) error {
 
 // addSpare allocates a buffer, or takes one from the cache if the node is short of memory.
 func (s *pages) addSpare() bool {
-	if s.heap.Take(pageSize) {
+	if s.heap.take(pageSize) {
 		s.spare = append(s.spare, new(page))
 	} else if last := len(s.clock) - 1; last >= 0 {
 		delete(s.cache, s.clock[last].gpa)
@@ -155,6 +155,6 @@ func (s *pages) trim(n int) {
 		keep := len(s.spare) - excess
 		clear(s.spare[keep:])
 		s.spare = s.spare[:keep]
-		s.heap.Give(uint64(excess) * pageSize)
+		s.heap.give(uint64(excess) * pageSize)
 	}
 }

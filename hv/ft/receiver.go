@@ -47,8 +47,8 @@ func (r *Receiver) Ready() bool { return r.ready.Load() }
 // Run receives checkpoints until an error, and closes conn. After ErrSwitchover it may be called again,
 // for the new primary.
 func (r *Receiver) Run(ctx context.Context, conn io.ReadWriteCloser) error {
-	heap := budget.From(r.options.Heap)
-	defer func() { heap.Give(heap.Used()) }()
+	heap := r.options.newBuffers()
+	defer heap.giveAll()
 	l := newLink(ctx, conn, r.options.timeout())
 	return l.close(r.run(l, &staging{heap: heap}))
 }
@@ -114,7 +114,7 @@ func (r *Receiver) Load() (running bool, err error) {
 
 // staging buffers the messages of one checkpoint, so that nothing is applied before the checkpoint is whole.
 type staging struct {
-	heap   *budget.Account
+	heap   *buffers
 	bodies [][]byte
 	used   int
 }
@@ -123,7 +123,7 @@ type staging struct {
 func (s *staging) receive(l *link) (end kind, began time.Time, err error) {
 	if len(s.bodies) > s.used+spareBodies {
 		s.bodies = resize(s.bodies, len(s.bodies)-1)
-		s.heap.Give(maxBody)
+		s.heap.give(maxBody)
 	}
 	for s.used = 0; end&kindEnd == 0; s.used++ {
 		var size int
@@ -137,7 +137,7 @@ func (s *staging) receive(l *link) (end kind, began time.Time, err error) {
 			began = time.Now()
 		}
 		if s.used == len(s.bodies) {
-			if !s.heap.Take(maxBody) {
+			if !s.heap.take(maxBody) {
 				return 0, began, fmt.Errorf("%w: the secondary has no memory for a checkpoint of over %d MiB", budget.ErrExceeded, s.used*maxBody>>20)
 			}
 			s.bodies = append(s.bodies, make([]byte, maxBody))

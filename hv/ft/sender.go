@@ -8,7 +8,6 @@ import (
 
 	"ringo/hv"
 	"ringo/hv/migrate"
-	"ringo/memory/budget"
 	"ringo/snapshot"
 )
 
@@ -66,8 +65,8 @@ func (s *Sender) Switchover(ctx context.Context) error {
 // hv.Primary.Abort. It is called once.
 func (s *Sender) Run(ctx context.Context, conn io.ReadWriteCloser) error {
 	defer close(s.ended)
-	heap := budget.From(s.options.Heap)
-	defer func() { heap.Give(heap.Used()) }()
+	heap := s.options.newBuffers()
+	defer heap.giveAll()
 	l := newLink(ctx, conn, s.options.timeout())
 	l.startHeartbeats(s.options.timeout())
 	t := transfer{Sender: s, link: l, pages: newPages(heap), writer: newWriter(l.send), acks: make(chan struct{}, 1)}

@@ -285,6 +285,7 @@ func (h *HA) Run(v *VM) {
 func (h *HA) Destroy(v *VM) {
 	m := h.manager
 	v.update(func(l *lifecycle) { l.deleted = true })
+	v.standbyBuffers.Load().release()
 	v.backends.sever() // a qcow2 image would wait minutes to write its tables
 	v.retire()
 	v.destroy()

@@ -38,7 +38,11 @@ type Primary struct {
 	secondary string // its node
 	stats     func() ft.Stats
 	ended     chan struct{}
+	buffers   *CheckpointBuffers
 }
+
+// Buffers returns the memory that is reserved for the checkpoints until End.
+func (p *Primary) Buffers() *CheckpointBuffers { return p.buffers }
 
 // Protect begins to track a VM for a secondary on a node, which is built from the described definition.
 func (v *VM) Protect(described *bundle.VM, node string, stats func() ft.Stats) (*Primary, error) {
@@ -57,7 +61,11 @@ func (v *VM) Protect(described *bundle.VM, node string, stats func() ft.Stats) (
 		}
 	}
 	var err error
+	if p.buffers, err = v.reserveCheckpoints(); err != nil {
+		return nil, err
+	}
 	if p.Primary, err = v.machine().Protect(); err != nil {
+		p.buffers.release()
 		return nil, err
 	}
 	v.update(func(l *lifecycle) { l.primaries = append(slices.Clip(l.primaries), p) })
@@ -69,6 +77,7 @@ func (p *Primary) End() {
 	p.vm.update(func(l *lifecycle) {
 		l.primaries = slices.DeleteFunc(slices.Clone(l.primaries), func(o *Primary) bool { return o == p })
 	})
+	p.buffers.release()
 	close(p.ended)
 }
 

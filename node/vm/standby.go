@@ -24,9 +24,21 @@ func (h *HA) ReceiveStandby(key, name string, definition []byte, t *hv.Traits) (
 	if err != nil {
 		return nil, nil, err
 	}
+	buffers, err := v.reserveCheckpoints()
+	if err != nil {
+		h.Destroy(v)
+		return nil, nil, err
+	}
+	v.standbyBuffers.Store(buffers)
+	if v.state().deleted { // Destroy has not seen them
+		buffers.release()
+	}
 	defer v.backends.volumes.each((*clusterpool.Disk).StandBy)
 	return h.arrive(v, t)
 }
+
+// Buffers returns the memory that is reserved for a standby's checkpoints, until it is promoted or destroyed.
+func (in *Incoming) Buffers() *CheckpointBuffers { return in.vm.standbyBuffers.Load() }
 
 // DiscardStandby destroys the secondary of a VM, if this node has one.
 func (h *HA) DiscardStandby(key string) {
@@ -65,6 +77,7 @@ func (in *Incoming) Promote(from uint64, run bool) error {
 	return m.ha.ifFree(v.Key(), name, func(store.Tx) error {
 		v.ha.Load().from, in.promoted = from, true
 		in.AwaitCluster(run)
+		in.Buffers().release()
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if !slices.Contains(m.standbys, v) {

@@ -28,11 +28,14 @@ type VM struct {
 	manager  *Manager
 	terminal *terminal.Terminal
 	heap     *budget.Account
-	log      *log.Source
-	ha       atomic.Pointer[haState] // nil for a VM of ringo.yaml; a transfer changes it
-	id       atomic.Pointer[vmid.ID] // nil until Identity has seen one
-	key      atomic.Pointer[string]  // nil until a local VM starts
-	cpu      *cpuid.Baseline         // for a definition without one; nil: the host's. The config store's lock guards it
+
+	standbyBuffers atomic.Pointer[CheckpointBuffers] // nil unless it is or was a secondary
+
+	log *log.Source
+	ha  atomic.Pointer[haState] // nil for a VM of ringo.yaml; a transfer changes it
+	id  atomic.Pointer[vmid.ID] // nil until Identity has seen one
+	key atomic.Pointer[string]  // nil until a local VM starts
+	cpu *cpuid.Baseline         // for a definition without one; nil: the host's. The config store's lock guards it
 
 	instances instances
 	backends  Backends

@@ -71,8 +71,9 @@ func (m *Manager) Follow(h *migrate.Hello, in *vm.Incoming, conn io.ReadWriteClo
 	if err != nil {
 		return false
 	}
+	options := ft.Options{Timeout: m.env.Timeout, Heap: in.VM().HostMemory(), Reserved: in.Buffers().Bytes()}
 	s := &secondary{
-		m: m, key: h.VMKey(), id: id, in: in, receiver: ft.NewReceiver(in, ft.Options{Timeout: m.env.Timeout, Heap: in.VM().HostMemory()}),
+		m: m, key: h.VMKey(), id: id, in: in, receiver: ft.NewReceiver(in, options),
 		rejoins: make(chan rejoin), deaf: make(chan struct{}), promoted: make(chan *state.VM), done: make(chan struct{}),
 	}
 	m.mu.Lock()

@@ -192,7 +192,9 @@ func (s *stream) seed(ctx context.Context, conn io.ReadWriteCloser) error {
 
 // send runs the checkpoints, and returns why they have ended.
 func (s *stream) send(ctx context.Context, conn io.ReadWriteCloser) error {
-	sender := ft.NewSender(s.primary.Primary, ft.Options{Timeout: s.m.env.Timeout, Network: s.primary, Heap: s.vm.HostMemory()})
+	sender := ft.NewSender(s.primary.Primary, ft.Options{
+		Timeout: s.m.env.Timeout, Network: s.primary, Heap: s.vm.HostMemory(), Reserved: s.primary.Buffers().Bytes(),
+	})
 	s.sender.Store(sender)
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan error, 1)
