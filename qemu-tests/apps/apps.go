@@ -32,6 +32,8 @@ const (
 	// Repeat is a Server that repeats the work that work= names: Postgres,
 	// Compute or none. It prints Mark when it is up, and after each round.
 	Repeat = "repeat"
+	// RepeatingClient is a Client that repeats the work Postgres on the server, and prints Mark as Repeat does.
+	RepeatingClient = "repeating-client"
 )
 
 // Compute is the work that rewrites 16 MiB with pseudorandom numbers.

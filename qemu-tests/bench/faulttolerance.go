@@ -29,6 +29,8 @@ type ftFigure struct{ name, unit string }
 var (
 	ftCheckpoints = []ftFigure{{"pause", unitMicros}, {"rate", unitPerSecond}, {"traffic", unitKBPerSecond}}
 	ftSlowdown    = []ftFigure{{"slowdown", unitPercent}}
+	// ftTransactions adds the time of a round with a secondary.
+	ftTransactions = []ftFigure{{"slowdown", unitPercent}, {"round", unitMicros}}
 
 	ftLoads = []ftLoad{
 		{"idle", "web", "", nil},
@@ -36,6 +38,9 @@ var (
 		{"request", "web", "loads=redis-1", []ftFigure{{"median", unitMicros}, {"p99", unitMicros}}},
 		{"compute", "web", "work=" + apps.Compute, ftSlowdown},
 		{"postgres", apps.Postgres, "loads=postgres-1 work=" + apps.Postgres, ftSlowdown},
+		{"remote-postgres", apps.Postgres, "loads=postgres-1", ftTransactions},
+		// No journal of the VM's writes could save more than commits that do not wait for the disk at all.
+		{"remote-postgres-async", apps.Postgres, "loads=postgres-1 commit=off", ftTransactions},
 	}
 )
 

@@ -36,6 +36,9 @@ var ftLoads = map[string]ftLoad{
 	"request":  {256 << 20, requestRounds, printAddedLatency},
 	"compute":  {256 << 20, guestRounds, printSlowdown},
 	"postgres": {512 << 20, guestRounds, printSlowdown},
+
+	"remote-postgres":       {512 << 20, clientRounds, printSlowdown},
+	"remote-postgres-async": {512 << 20, clientRounds, printSlowdown},
 }
 
 // testFaultTolerance measures a Linux guest before and after it gets a secondary.
@@ -107,11 +110,23 @@ func guestRounds(p *ftPair) (ftRound, error) {
 	}, nil
 }
 
+// clientRounds times the work that a client in another VM repeats on the guest.
+func clientRounds(p *ftPair) (ftRound, error) {
+	if err := p.startClient(); err != nil {
+		return nil, err
+	}
+	return guestRounds(p)
+}
+
 // requestRounds sends SET to the guest's Redis over one connection, after random think times.
 func requestRounds(p *ftPair) (ftRound, error) {
 	const requests, longestThink = 300, 4 * time.Millisecond
 	time.Sleep(time.Second) // lets Redis start
-	conn, err := p.client.Dial(p.life, "tcp", apps.ServerAddress+":6379")
+	client, err := p.newClientStack()
+	if err != nil {
+		return nil, err
+	}
+	conn, err := client.Dial(p.life, "tcp", apps.ServerAddress+":6379")
 	if err != nil {
 		return nil, err
 	}
@@ -145,5 +160,5 @@ func printSlowdown(alone, protected []time.Duration) {
 		mean += took / time.Duration(len(protected))
 	}
 	fmt.Printf("  a round takes %v, and %v with a secondary\n", alone[0], mean)
-	fmt.Printf("bench slowdown %d\n", 100_000*(mean-alone[0])/alone[0])
+	fmt.Printf("bench slowdown %d\nbench round %d\n", 100_000*(mean-alone[0])/alone[0], mean)
 }

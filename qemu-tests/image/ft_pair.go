@@ -29,8 +29,9 @@ import (
 // the CPU. The pair is never closed.
 type ftPair struct {
 	primary, secondary *hv.VM
-	cable              *end         // the primary's end
-	client             *stack.Stack // on the primary's network
+	cable              *end            // the primary's end
+	lan                *vswitch.Switch // the primary's network
+	host               *hv.Host
 	frames             *aliasedFrames
 	marks              chan time.Duration // for each apps.Mark, the time since the previous one
 
@@ -55,6 +56,7 @@ func newFTPair(size uint64) (*ftPair, error) {
 		return nil, err
 	}
 	h.Frames, h.NewClock = p.frames, func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) }
+	p.host = h
 	c := linux.config
 	c.Name = "guest"
 	c.Machine = hv.MachineRingo4
@@ -66,33 +68,66 @@ func newFTPair(size uint64) (*ftPair, error) {
 	if err := errors.Join(err, failure); err != nil {
 		return nil, err
 	}
-	p.watchConsole()
-	if err := p.primary.Start(); err != nil {
-		return nil, err
-	}
-	_, err = p.nextMark()
-	return p, err
+	return p, p.boot(p.primary)
 }
 
-// backends gives each VM a switch of its own, and connects the client to the first.
+// boot starts a VM, and waits for its first mark.
+func (p *ftPair) boot(vm *hv.VM) error {
+	p.watchConsole(vm)
+	if err := vm.Start(); err != nil {
+		return err
+	}
+	_, err := p.nextMark()
+	return err
+}
+
+var guestMAC, clientMAC = ether.MAC{2, 0, 0, 0, 0, 1}, ether.MAC{2, 0, 0, 0, 0, 2}
+
+// startClient boots the same Linux as an apps.RepeatingClient, on the primary's network.
+func (p *ftPair) startClient() error {
+	port, err := p.lan.Add(vswitch.PortConfig{Name: "client", MAC: clientMAC})
+	if err != nil {
+		return err
+	}
+	c := p.primary.Config()
+	c.Name = "client"
+	c.Cmdline = strings.Replace(c.Cmdline, "role="+apps.Repeat, "role="+apps.RepeatingClient, 1)
+	c.Backends = func() (*machine.Backends, error) {
+		return &machine.Backends{NICs: []machine.NIC{{Link: port, MAC: clientMAC}}}, nil
+	}
+	client, err := hv.New(p.host, c)
+	if err != nil {
+		return err
+	}
+	return p.boot(client)
+}
+
+// newClientStack puts the host on the primary's network.
+func (p *ftPair) newClientStack() (*stack.Stack, error) {
+	port, err := p.lan.Add(vswitch.PortConfig{Name: "client", MAC: clientMAC})
+	if err != nil {
+		return nil, err
+	}
+	address := netip.PrefixFrom(netip.MustParseAddr(apps.ServerAddress).Next(), 24)
+	return stack.New(stack.Config{Link: port, MAC: clientMAC, Addresses: []netip.Prefix{address}})
+}
+
+// backends gives each VM a switch of its own. The first is the primary's.
 func (p *ftPair) backends(disk block.Disk) (*machine.Backends, error) {
 	lan, err := vswitch.New(vswitch.Config{MTU: 1500})
 	if err != nil {
 		return nil, err
 	}
-	guest, client := ether.MAC{2, 0, 0, 0, 0, 1}, ether.MAC{2, 0, 0, 0, 0, 2}
-	near, err := lan.Add(vswitch.PortConfig{Name: "guest", MAC: guest})
-	far, failure := lan.Add(vswitch.PortConfig{Name: "client", MAC: client})
-	if err = errors.Join(err, failure); err == nil && p.client == nil {
-		address := netip.PrefixFrom(netip.MustParseAddr(apps.ServerAddress).Next(), 24)
-		p.client, err = stack.New(stack.Config{Link: far, MAC: client, Addresses: []netip.Prefix{address}})
+	if p.lan == nil {
+		p.lan = lan
 	}
-	return &machine.Backends{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: near, MAC: guest}}}, err
+	port, err := lan.Add(vswitch.PortConfig{Name: "guest", MAC: guestMAC})
+	return &machine.Backends{Disks: []machine.Disk{{Disk: disk}}, NICs: []machine.NIC{{Link: port, MAC: guestMAC}}}, err
 }
 
-func (p *ftPair) watchConsole() {
+func (p *ftPair) watchConsole(vm *hv.VM) {
 	out, seen, last := newConsole(""), 0, time.Now()
-	p.primary.Console().SetOutput(func(text []byte) {
+	vm.Console().SetOutput(func(text []byte) {
 		out.write(text)
 		if strings.Count(out.String(), apps.Mark) == seen {
 			return
@@ -122,7 +157,11 @@ func (p *ftPair) protect() (*ft.Sender, error) {
 		return nil, err
 	}
 	p.cable = near
-	return protect(p.primary, p.secondary, near, far, ft.Options{}, p.fail)
+	from, to, err := connectByTLS(p.life, near, far)
+	if err != nil {
+		return nil, err
+	}
+	return protect(p.primary, p.secondary, from, to, ft.Options{}, p.fail)
 }
 
 // compareMemory compares the first 512 MiB of the primary's and the secondary's

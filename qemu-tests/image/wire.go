@@ -129,3 +129,10 @@ func (w *way) written() int {
 	defer w.mu.Unlock()
 	return w.in
 }
+
+// room returns how many bytes a write takes without waiting.
+func (w *way) room() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return wireRoom - (w.in - w.out)
+}

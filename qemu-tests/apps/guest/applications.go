@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -21,9 +22,12 @@ type application struct {
 }
 
 var applications = map[string]application{
-	apps.Postgres: {"5432", startPostgres, func(l apps.Load, _ string) error {
+	apps.Postgres: {"5432", startPostgres, func(l apps.Load, server string) error {
+		if server != apps.ServerAddress {
+			server = "/tmp" // the folder of the socket
+		}
 		return expect(fmt.Sprintf(`actually processed: %d/`, l.Transactions),
-			command(apps.PostgresBin+"pgbench -h /tmp -n -M prepared -c %d -t %d postgres", l.Connections, l.Transactions/l.Connections))
+			command(apps.PostgresBin+"pgbench -h %s -n -M prepared -c %d -t %d postgres", server, l.Connections, l.Transactions/l.Connections))
 	}},
 	apps.Nginx: {"8080", startNginx, func(l apps.Load, server string) error {
 		return expect(fmt.Sprintf(`(?s)Length: +%d bytes.*Complete requests: +%d\nFailed requests: +0\n`, pageBytes, l.Transactions),
@@ -62,6 +66,7 @@ func serve(cmd *exec.Cmd) error {
 }
 
 // startPostgres makes a database of scale 1 on ext4. fsync and synchronous_commit are on by default.
+// commit=off on the kernel's command line turns the latter off.
 func startPostgres() error {
 	disk := "/dev/" + os.Getenv("disk")
 	if err := retry(func() error { return os.Chown(disk, nobody, nobody) }); err != nil {
@@ -71,7 +76,9 @@ func startPostgres() error {
 		expect("", command("/sbin/mke2fs -q -F -t ext4 -E nodiscard,assume_storage_prezeroed=1,root_owner %s", disk)),
 		os.Mkdir("/data", 0o755), syscall.Mount(disk, "/data", "ext4", 0, ""),
 		expect("", command(apps.PostgresBin+"initdb --no-sync --no-locale -A trust /data/db")),
-		serve(command(apps.PostgresBin+"postgres -D /data/db -k /tmp -c listen_addresses=127.0.0.1 -c autovacuum=off")),
+		os.WriteFile("/data/db/pg_hba.conf", []byte("local all all trust\nhost all all all trust\n"), 0),
+		serve(command(apps.PostgresBin+"postgres -D /data/db -k /tmp -c listen_addresses=0.0.0.0 -c autovacuum=off -c synchronous_commit=%s",
+			cmp.Or(os.Getenv("commit"), "on"))),
 	); err != nil {
 		return err
 	}

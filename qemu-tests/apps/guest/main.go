@@ -33,7 +33,14 @@ func run(role string, names []string) error {
 		if err := run(apps.Server, names); err != nil {
 			return err
 		}
-		return repeat(os.Getenv("work"))
+		return repeat(os.Getenv("work"), "")
+	}
+	if role == apps.RepeatingClient {
+		server, err := prepare(apps.Client)
+		if err != nil {
+			return err
+		}
+		return repeat(apps.Postgres, server)
 	}
 	server, err := prepare(role)
 	if err != nil {

@@ -7,12 +7,12 @@ import (
 )
 
 // repeat runs rounds of work until one fails.
-func repeat(work string) (err error) {
+func repeat(work, server string) (err error) {
 	for err == nil {
 		fmt.Println(apps.Mark)
 		switch work {
 		case apps.Postgres:
-			err = applications[work].client(apps.Load{Connections: 1, Transactions: 300}, "")
+			err = applications[work].client(apps.Load{Connections: 1, Transactions: 300}, server)
 		case apps.Compute:
 			compute()
 		default:
