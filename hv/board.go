@@ -105,6 +105,7 @@ func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 	config.Hide = slices.DeleteFunc(config.Hide, func(name string) bool { return name == HideKVM })
 	if c.Nested {
 		config.Nested = h.Nested()
+		config.StableTSC = version.StableTSC
 	}
 	var p *cpuid.Policy
 	var err error

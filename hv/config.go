@@ -19,6 +19,7 @@ const (
 	MachineRingo2 = machine.Ringo2
 	MachineRingo3 = machine.Ringo3
 	MachineRingo4 = machine.Ringo4
+	MachineRingo5 = machine.Ringo5
 )
 
 // HideKVM in Config.HideCPUID hides the leaves of KVM's paravirtual interface.

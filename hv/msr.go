@@ -3,7 +3,6 @@ package hv
 import (
 	"fmt"
 
-	"ringo/devices/hyperv"
 	"ringo/hv/cpuid"
 	"ringo/hv/msr"
 	"ringo/hv/state"
@@ -65,7 +64,7 @@ func (c *cpu) readRegister(number uint32) (uint64, msr.Result) {
 		v, ok := c.lapic.ReadMSR(number)
 		return v, okOrFault(ok)
 	}
-	if h := c.board.machine.HyperV(); h != nil && hyperv.Has(number) {
+	if h := c.board.machine.HyperV(); h != nil && h.Has(number) {
 		v, ok := h.ReadMSR(c.id, number)
 		return v, okOrFault(ok)
 	}
@@ -108,7 +107,7 @@ func (c *cpu) writeRegister(number uint32, v uint64) msr.Result {
 	if msr.IsX2APIC(number) || apic.IsSynthetic(c.area, number) {
 		return okOrFault(c.lapic.WriteMSR(number, v))
 	}
-	if h := c.board.machine.HyperV(); h != nil && hyperv.Has(number) {
+	if h := c.board.machine.HyperV(); h != nil && h.Has(number) {
 		return okOrFault(h.WriteMSR(c.id, number, v))
 	}
 	if r, known := c.writeNestedMSR(number, v); known {

@@ -19,6 +19,7 @@ func raises(t *testing.T, change func(*Config), code func(*asm.Asm)) (*testVM, b
 		a.Label("handler")
 		exit(a, 1)
 	})
+	v.host.fake.Nested = []string{"svm", "npt"} // for a VM that asks for it
 	require.NoError(t, v.Start())
 	r := v.wait(t)
 	t.Cleanup(func() { v.close(t) })

@@ -8,7 +8,7 @@ func (m *Machine) addHyperV() error {
 	c := &m.cfg
 	config := hyperv.Config{
 		Clock: c.Clock, Memory: c.Memory, Areas: c.Areas, TSC: c.TSC, TSCHz: c.TSCHz, APICHz: c.APICHz,
-		Uptime: m.pc.clock.Nanos, Deliver: c.Deliver, Log: c.Log,
+		Uptime: m.pc.clock.Nanos, Deliver: c.Deliver, Log: c.Log, StableTSC: c.StableTSC,
 	}
 	if c.Version.Hypercalls {
 		config.Enlightened = &hyperv.Enlightened{VMCALL: c.VMCALL, FlushTLBs: c.FlushTLBs}

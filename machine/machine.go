@@ -32,6 +32,8 @@ type Config struct {
 	Options
 	// HotAdd is how many bytes virtio-mem can add in Layout.Hotplug; 0 leaves the device out.
 	HotAdd uint64
+	// StableTSC is hyperv.Config.StableTSC.
+	StableTSC bool
 
 	// BootOnce changes how firmware boots, until the first reset.
 	BootOnce BootOnce

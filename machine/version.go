@@ -20,6 +20,7 @@ const (
 	Ringo2 = "ringo-2" // the same with PCI Express
 	Ringo3 = "ringo-3" // a Q35, with firmware and a screen
 	Ringo4 = "ringo-4" // the same with what Windows and the BSDs expect
+	Ringo5 = "ringo-5" // the same with what Hyper-V as a guest needs for a fast clock
 )
 
 // Version describes a machine version. A released descriptor never changes: saved and migrating
@@ -40,6 +41,8 @@ type Version struct {
 	Hypercalls bool
 	// FullSMBIOS is smbios.Config.Full.
 	FullSMBIOS bool
+	// StableTSC adds Hyper-V's re-enlightenment and its control of the invariant TSC, for a guest that may run a hypervisor.
+	StableTSC bool
 }
 
 // DeviceSet is a set of the devices that only some machine versions have.
@@ -70,6 +73,10 @@ var versions = []Version{
 	{
 		Name: Ringo4, Layout: layout.NewQ35, Devices: virtioDevices | Q35, Virtio: virtioV1, PVEOI: true,
 		ProbedMSRs: true, Hypercalls: true, FullSMBIOS: true,
+	},
+	{
+		Name: Ringo5, Layout: layout.NewQ35, Devices: virtioDevices | Q35, Virtio: virtioV1, PVEOI: true,
+		ProbedMSRs: true, Hypercalls: true, FullSMBIOS: true, StableTSC: true,
 	},
 }
 

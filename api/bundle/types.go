@@ -175,7 +175,7 @@ const (
 
 // Machines lists the machine versions that this Ringo can run.
 func Machines() []string {
-	return []string{"ringo-1", machineWithPCI, machineWithFirmware, machineForWindows}
+	return []string{"ringo-1", machineWithPCI, machineWithFirmware, machineForWindows, "ringo-5"}
 }
 
 // machineWithPCI is the first machine version with disks and NICs.

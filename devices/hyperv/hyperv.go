@@ -31,7 +31,9 @@ const (
 )
 
 // Has reports whether an MSR is in the interface's range.
-func Has(msr uint32) bool { return msr >= msrGuestID && msr <= msrCrashControl }
+func (h *Interface) Has(msr uint32) bool {
+	return msr >= msrGuestID && msr <= msrCrashControl || h.cfg.StableTSC && isStableTSC(msr)
+}
 
 // Bits of the MSRs.
 const (
@@ -57,6 +59,9 @@ type Config struct {
 	Log func(format string, args ...any)
 	// Enlightened adds hypercalls, the APIC's synthetic MSRs and the EOI assist. It may be nil.
 	Enlightened *Enlightened
+	// StableTSC adds re-enlightenment and the control of the invariant TSC. TSCHz must then stay the same for as long
+	// as the guest runs, also on another node.
+	StableTSC bool
 }
 
 // Interface is the Hyper-V interface of one VM.
@@ -75,6 +80,7 @@ type Interface struct {
 type partition struct {
 	guestID, hypercall uint64
 	crash              [5]uint64
+	tsc                stableTSC
 }
 
 // New makes the interface, which the guest has not enabled.
@@ -126,6 +132,10 @@ func (h *Interface) ReadMSR(cpu, msr uint32) (v uint64, ok bool) {
 		return h.cfg.APICHz, true
 	case msr == msrCrashControl:
 		return crashNotify, true
+	case h.cfg.StableTSC && isStableTSC(msr):
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.tsc.read(msr), true
 	}
 	if field := h.shared(msr); field != nil {
 		h.mu.Lock()
@@ -155,6 +165,10 @@ func (h *Interface) WriteMSR(cpu, msr uint32, v uint64) bool {
 	case msr == msrReferenceTSC:
 		h.reference.setPage(v)
 		return true
+	case h.cfg.StableTSC && isStableTSC(msr):
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.tsc.write(msr, v)
 	case field == nil && msr != msrCrashControl:
 		return h.cpus[cpu].writeMSR(msr, v)
 	}

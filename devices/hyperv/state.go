@@ -12,6 +12,7 @@ type state struct {
 	partition
 	time, page, sequence uint64
 	cpus                 []registers
+	hasStableTSC         bool // follows from the definition, and is not saved
 }
 
 // fields visits it in the order of the saved state. Any values are safe.
@@ -41,12 +42,17 @@ func (s *state) fields(visit func(name string, v *uint64)) {
 			visit("expired", &t.expired)
 		}
 	}
+	if s.hasStableTSC {
+		visit("reenlightenment", &s.tsc.reenlightenment)
+		visit("tsc-emulation", &s.tsc.emulation)
+		visit("invariant-tsc", &s.tsc.invariant)
+	}
 }
 
 // Save writes the MSRs and the reference time of a paused VM, in which nothing else uses them.
 func (h *Interface) Save(e *snapshot.Encoder) error {
 	r := &h.reference
-	s := state{partition: h.partition, time: r.now(), page: r.page, sequence: uint64(r.sequence)}
+	s := state{partition: h.partition, time: r.now(), page: r.page, sequence: uint64(r.sequence), hasStableTSC: h.cfg.StableTSC}
 	for _, p := range h.cpus {
 		s.cpus = append(s.cpus, p.registers)
 	}
@@ -59,7 +65,7 @@ func (h *Interface) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if err := from.Require(schema); err != nil {
 		return err
 	}
-	s := state{cpus: make([]registers, len(h.cpus))}
+	s := state{cpus: make([]registers, len(h.cpus)), hasStableTSC: h.cfg.StableTSC}
 	s.fields(func(name string, v *uint64) { *v = d.Uint64(name) })
 	if err := d.Done(); err != nil {
 		return err

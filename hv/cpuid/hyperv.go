@@ -24,7 +24,8 @@ func (p *Policy) hyperVLeaves(t *table) {
 	const (
 		features  = 1<<8 | 1<<10 | 1<<19 // frequencies, crash MSRs, timers in direct mode
 		apicMSRs  = 1 << 4
-		maskWidth = 64 // of a hypercall's set of vCPUs
+		stableTSC = 1<<13 | 1<<15 // re-enlightenment, control of the invariant TSC
+		maskWidth = 64            // of a hypercall's set of vCPUs
 	)
 	// Reference counter, SynIC, synthetic timers, hypercall page, VP index, TSC page, frequencies.
 	privileges := uint32(1<<1 | 1<<2 | 1<<3 | 1<<5 | 1<<6 | 1<<9 | 1<<11)
@@ -38,6 +39,9 @@ func (p *Policy) hyperVLeaves(t *table) {
 		if !p.cfg.VirtualAPIC {
 			advice |= adviseAPICMSRs
 		}
+	}
+	if p.HasStableTSC() {
+		privileges |= stableTSC
 	}
 	last := uint32(hyperVFirst + 5)
 	if p.cfg.Hypercalls && p.Has("vmx") { // it needs the VP assist page
@@ -57,6 +61,9 @@ func (p *Policy) hyperVLeaves(t *table) {
 		t.any(last, registers{1<<8 | 1}) // the highest and the lowest version of that VMCS
 	}
 }
+
+// HasStableTSC reports whether the guest has the MSRs of Config.StableTSC.
+func (p *Policy) HasStableTSC() bool { return p.cfg.HyperV && p.cfg.StableTSC }
 
 // withAdviceAsSeen keeps the advice about the APIC that the guest got from the host that it booted on.
 func (p *Policy) withAdviceAsSeen(seen []vcpu.CPUIDEntry) *Policy {

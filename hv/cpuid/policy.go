@@ -34,6 +34,9 @@ type Config struct {
 	// Hypercalls adds Hyper-V's enlightenments. Its APIC MSRs are not recommended with VirtualAPIC,
 	// where the processor ends interrupts without an exit.
 	Hypercalls, VirtualAPIC bool
+	// StableTSC adds Hyper-V's re-enlightenment and its control of the invariant TSC. The caller sees to it that the
+	// guest's TSC never changes its frequency.
+	StableTSC bool
 	// PVEOI adds the paravirtual end of interrupt to KVM's features.
 	PVEOI bool
 	// Nested lists the virtualization features that the backend offers, for a guest that may run a hypervisor. Hide

@@ -32,7 +32,7 @@ export const steps = {
 
 // choices has the values of the keys that take one of a few words.
 export const choices = {
-	"machine": ["ringo-1", "ringo-2", "ringo-3", "ringo-4"],
+	"machine": ["ringo-1", "ringo-2", "ringo-3", "ringo-4", "ringo-5"],
 	"os": ["linux", "windows"],
 	"memory-hot-add": ["auto", "manual"],
 	"firmware": ["uefi", "bios"],
