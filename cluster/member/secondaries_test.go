@@ -15,6 +15,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/devices/tpm/tpmtest"
 	"ringo/hv"
+	"ringo/hv/ft"
 	"ringo/node/diskmove"
 	"ringo/node/migration"
 	"ringo/node/nodetest"
@@ -284,4 +285,22 @@ func TestSecondaryTakesOverWhenQuorumReturns(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestBothSidesReserveTheirCheckpointsWhileTheVMIsProtected(t *testing.T) {
+	onPair(t, func(t *testing.T, p *pair) {
+		v := p.a.vm("web")
+		need := ft.BufferMemory(v.Definition().TotalMemory())
+		standby := p.all[p.secondary().Node].Node.VMs.HA().Standbys()[0]
+		onPrimary, onSecondary := v.HostMemory().Used(), standby.HostMemory().Used()
+		x := p.a.Member.VM("web")
+		x.Definition = strings.Replace(x.Definition, "fault-tolerant: true", "fault-tolerant: false", 1)
+		require.NoError(t, p.a.Define(t.Context(), *x))
+		time.Sleep(5 * time.Second)
+		require.Empty(t, p.record().Secondaries)
+		unprotected := v.HostMemory().Used()
+		require.GreaterOrEqual(t, onPrimary, unprotected+need)
+		require.GreaterOrEqual(t, onSecondary, unprotected+need)
+		require.Less(t, standby.HostMemory().Used(), need)
+	})
 }
