@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,7 @@ type raftState struct {
 	leaderLostAt Time   // when leader became 0
 	nextTick     Time   // by the core's clock
 	campaignAt   Time   // when to start an election, unless a leader is heard
+	yielded      bool   // it leaves its present campaign to a node that has begun one at the same time
 
 	snapshots map[uint64]Time // when the snapshot on its way to each follower counts as lost
 }
@@ -111,6 +113,7 @@ func (c *Core) tickRaft() {
 				c.notice(Notice{Kind: Suspect, Node: c.Leader(), Text: "is the leader and does not answer"})
 			}
 			c.resetElectionTimer()
+			c.yielded = false
 			_ = c.node.Campaign() // fails on a learner
 		}
 	}
@@ -143,10 +146,25 @@ func (c *Core) step(m *Message) {
 		if r.GetTerm() >= c.term {
 			c.resetElectionTimer()
 		}
+	case raftpb.MsgPreVote:
+		c.yielded = c.yielded || c.yieldsTo(r)
+	case raftpb.MsgPreVoteResp:
+		if c.yielded && !r.GetReject() {
+			return
+		}
 	case raftpb.MsgProp, raftpb.MsgReadIndex, raftpb.MsgReadIndexResp, raftpb.MsgTransferLeader, raftpb.MsgForgetLeader:
 		return // the core does not use these between nodes
 	}
 	_ = c.node.Step(r) // a rejected message counts as lost
+}
+
+// yieldsTo reports whether this node gives its campaign up for the sender of a pre-vote. Two nodes whose pre-votes cross
+// would both become candidates, and split the vote. So the lower ID goes on, if this node can vote for it.
+func (c *Core) yieldsTo(preVote *raftpb.Message) bool {
+	last, _ := c.log.LastIndex()
+	lastTerm, _ := c.log.Term(last)
+	upToDate := cmp.Or(cmp.Compare(preVote.GetLogTerm(), lastTerm), cmp.Compare(preVote.GetIndex(), last)) >= 0
+	return preVote.GetFrom() < c.id && preVote.GetTerm() > c.term && upToDate
 }
 
 // processReady handles Raft's Ready batches until one has to wait for the disk.

@@ -158,8 +158,8 @@ func owner(t *testing.T, vm string, all ...*machine) (o *machine) {
 	return o
 }
 
-// failoverTime has room for the loss of the leader. That usually takes 4 s, but one time in six a second or more longer.
-const failoverTime = 10 * time.Second
+// failoverTime has room for the loss of the leader, which takes up to 4.5 s.
+const failoverTime = 6 * time.Second
 
 const web = "name: web\nmemory: 8M\nkernel: talk\n"
 
@@ -214,6 +214,34 @@ func TestCluster(t *testing.T) {
 		require.ErrorIs(t, err, errdefs.ErrNoVM)
 		require.EqualValues(t, 64*mib, second.Node.Memory.Usage().Free)
 		for _, m := range []*machine{a, b, c} {
+			m.cut()
+		}
+	})
+}
+
+// The nodes' clocks tick in step here, so in one election of six both survivors begin to campaign at the same moment.
+func TestAnElectionTakesOneRound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRack(t)
+		all := map[string]*machine{"a": r.add("a"), "b": r.add("b"), "c": r.add("c")}
+		require.NoError(t, all["a"].Create("office"))
+		time.Sleep(5 * time.Second)
+		all["b"].join(t, all["a"])
+		all["c"].join(t, all["a"])
+		leaderSeenBy := func(name string) (leader string) {
+			require.NoError(t, all[name].View(func(v agent.View) { leader = v.Leader }))
+			return leader
+		}
+		for range 30 {
+			time.Sleep(5 * time.Second)
+			lost := leaderSeenBy("a")
+			all[lost].cut()
+			time.Sleep(1400 * time.Millisecond)
+			survivor := map[string]string{"a": "b", "b": "c", "c": "a"}[lost]
+			require.NotContains(t, []string{"", lost}, leaderSeenBy(survivor))
+			all[lost].boot()
+		}
+		for _, m := range all {
 			m.cut()
 		}
 	})
