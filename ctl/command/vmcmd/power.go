@@ -1,6 +1,7 @@
 package vmcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -14,6 +15,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
+	"ringo/internal/wait"
 )
 
 // powerFunc applies a power operation to one VM. It returns the VM's new state,
@@ -137,11 +139,7 @@ func startCommand() *cobra.Command {
 	var from string
 	c := forEachVM(v1.ActionStart, "start VMs, or resume hibernated ones", 1, func(cmd *cobra.Command, c *client.Client, name string) (v1.VM, string, error) {
 		if from == "" {
-			v, done, err := act(v1.ActionStart, "started")(cmd, c, name)
-			if v.Hibernated { // an HA VM, whose node has yet to read its memory
-				done = "is resuming; to wait for it: ringoctl vm wait " + name + " --for running"
-			}
-			return v, done, err
+			return start(cmd.Context(), c, name)
 		}
 		v, err := c.VMs().Boot(cmd.Context(), name, client.Any, from)
 		return v, "started from " + from, err
@@ -150,12 +148,45 @@ func startCommand() *cobra.Command {
 	return c
 }
 
+// How long, and how often, start looks at an HA VM that its node has yet to start.
+const (
+	startPatience = 10 * time.Second
+	startPoll     = 100 * time.Millisecond
+)
+
+// start says "started" only of a VM that has started. The request for an HA VM ends as soon as that has a node.
+func start(ctx context.Context, c *client.Client, name string) (v1.VM, string, error) {
+	toWait := "; to wait for it: ringoctl vm wait " + name + " --for running"
+	v, err := c.VMs().Act(ctx, name, client.Any, v1.ActionStart)
+	if err != nil {
+		return v, "", err
+	}
+	if v.Hibernated { // an HA VM, whose node has yet to read its memory
+		return v, "is resuming" + toWait, nil
+	}
+	isStarting := func() bool { return v.Status.State == v1.StatusStarting || v.Status.State == v1.StatusUnknown }
+	for end := time.Now().Add(startPatience); isStarting() && time.Now().Before(end) && wait.Sleep(ctx, startPoll); {
+		if now, err := c.VMs().Get(ctx, name); err == nil {
+			v = now
+		}
+	}
+	switch {
+	case isStarting():
+		return v, "is starting" + toWait, nil
+	case v.Status.State == v1.StatusStartFailed:
+		return v, "", fmt.Errorf("the VM %s does not start: %s", name, v.Status.Reason)
+	case v.Status.State == v1.StatusWaiting:
+		return v, "is waiting: " + v.Status.Reason, nil
+	}
+	return v, "started", nil
+}
+
 func shutdownCommand() *cobra.Command {
 	var o v1.GuestShutdown
-	var wait bool
+	var untilOff bool
 	c := forEachVM(v1.ActionShutdown, "ask guests to shut down, by their agent or the power button", tasksAtOnce,
 		func(cmd *cobra.Command, c *client.Client, name string) (v1.VM, string, error) {
-			if wait || o != (v1.GuestShutdown{}) {
+			if untilOff || o != (v1.GuestShutdown{}) {
 				return awaitTask(cmd, c, name, "is off")(c.VMs().ShutDown(cmd.Context(), name, client.Any, o))
 			}
 			v, done, err := act(v1.ActionShutdown, "the power button was pressed")(cmd, c, name)
@@ -164,7 +195,7 @@ func shutdownCommand() *cobra.Command {
 			}
 			return v, done, err
 		})
-	c.Flags().BoolVar(&wait, "wait", false, "wait until the VM is off, and fail if the guest ignores it; --timeout and --force imply this")
+	c.Flags().BoolVar(&untilOff, "wait", false, "wait until the VM is off, and fail if the guest ignores it; --timeout and --force imply this")
 	return withShutdownFlags(c, &o)
 }
 
