@@ -141,3 +141,22 @@ func TestANamedNodeSaysWhereAnHAVMIs(t *testing.T) {
 		require.ErrorContains(t, err, "the VM db is on node a")
 	})
 }
+
+func TestAListWaitsLittleForANodeWithoutHeartbeats(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i := install(t)
+		nodes := i.NewRack().AddCluster(i, "a", "b", "c")
+		time.Sleep(5 * time.Second)
+		nodes[1].Fail()
+		defer i.Network.Listen(nodes[1].Address).Close() // a dead machine does not refuse connections either
+		time.Sleep(10 * time.Second)
+		ann := nodes[0].As("ann")
+
+		began := time.Now()
+		_, err := ann.Tasks().ListCluster(t.Context(), true)
+		require.NoError(t, err)
+		require.Equal(t, "b", ann.Missing())
+		require.NotEmpty(t, nodes[0].Cluster(t).Members[1].Problem)
+		require.Less(t, time.Since(began), 2*time.Second)
+	})
+}

@@ -93,6 +93,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	ctx = context.WithoutCancel(ctx) // other callers share the result; peers.Timeout still applies
 	found, links, moves := make([][]v1.VM, len(c.Members)), make([][]v1.Link, len(c.Members)), make([][]v1.Moving, len(c.Members))
 	updates := make([]*v1.RollingUpdate, len(c.Members))
+	patience := o.Cluster.Patience()
 	var all sync.WaitGroup
 	for i := range c.Members {
 		x := &c.Members[i]
@@ -101,7 +102,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 			continue
 		}
 		all.Go(func() {
-			n, vms, err := o.status(ctx, u, x.Name)
+			n, vms, err := o.status(ctx, u, x.Name, patience(x.Name))
 			x.Problem = fault.Summary(err)
 			if err == nil {
 				x.Software = n.Software
@@ -126,11 +127,11 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 }
 
 // status asks one member.
-func (o *Collector) status(ctx context.Context, u users.User, name string) (n v1.Node, vms []v1.VM, err error) {
+func (o *Collector) status(ctx context.Context, u users.User, name string, timeout time.Duration) (n v1.Node, vms []v1.VM, err error) {
 	if name == o.Cluster.Self {
 		return o.Host.Status(), o.VMs.List(), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if n, err = o.Cluster.Peers.API(u, name).Node().Get(ctx); err == nil {
 		vms, err = o.Locator.Lists.Fetch(ctx, o.Cluster.Peers.API(o.Cluster.SystemUser(), name), name)

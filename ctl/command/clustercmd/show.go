@@ -37,11 +37,10 @@ func showCluster(cmd *cobra.Command, c *client.Client, _ []string) error {
 // row.
 var Nodes = cli.TableOf(func(c *client.Client) *client.Client { return c }, members,
 	[]any{"NODE", "STATE", "CPUS", "CPU", "FREE", "OF", "REMARK"}, func(m *v1.Member) []any {
-		state, load := "up", fmt.Sprintf("%.0f%%", m.Load.CPU)
 		if m.Problem != "" {
-			state, load = "silent", ""
+			return []any{m.Name, "silent", m.CPUs, "", "", "", memberRemark(m)}
 		}
-		return []any{m.Name, state, m.CPUs, load, cli.Size(m.Memory.Free), cli.Size(m.Memory.Total), memberRemark(m)}
+		return []any{m.Name, "up", m.CPUs, fmt.Sprintf("%.0f%%", m.Load.CPU), cli.Size(m.Memory.Free), cli.Size(m.Memory.Total), memberRemark(m)}
 	})
 
 func members(c *client.Client, ctx context.Context) ([]v1.Member, error) {
