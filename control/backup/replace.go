@@ -48,6 +48,18 @@ func (p *Plan) Fit(present string) (notes []string, err error) {
 	return notes, nil
 }
 
+// LeaveOut takes the disks out of the plan whose counterparts in the present definition shall stay as they are. It is
+// for a plan with KeepsDefinition, before Fit.
+func (p *Plan) LeaveOut(present string, stays func(disk int) bool) {
+	for i, n := range slices.Backward(p.counterparts(diskNames(present))) {
+		if n >= 0 && stays(n) {
+			p.Disks = slices.Delete(p.Disks, i, i+1)
+			p.Volumes = slices.Delete(p.Volumes, i, i+1)
+			p.stems = slices.Delete(p.stems, i, i+1)
+		}
+	}
+}
+
 // NotReplaced is the note for a volume in RestoreVM.Keep.
 func NotReplaced(volume string) string {
 	return "the volume " + volume + " stays, since the backup does not have it; it is no longer a disk of the VM"

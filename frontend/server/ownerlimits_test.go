@@ -178,3 +178,24 @@ func TestAChangeOfTagsWarnsOfItsEffectOnTheFirewall(t *testing.T) {
 		require.Contains(t, fmt.Sprint(log), "+tag lab; +in 1 allow tcp/443")
 	})
 }
+
+// A copy of a read-only volume outlives the VM, and no quota counts it.
+func TestAnOwnersRestoreCopiesNoReadOnlyVolume(t *testing.T) {
+	onOwnedLab(t, func(t *testing.T, l *ownedLab) {
+		ctx := t.Context()
+		require.NoError(t, l.ann.Volumes().Create(ctx, "main/tools", mib))
+		require.NoError(t, l.ann.Volumes().Create(ctx, "main/logs", mib))
+		l.defineOwned("web", ", {volume: main/tools, read-only: true}, {volume: main/logs}", "")
+		l.backUp("web")
+		completes(t, l.dana)(l.dana.VMs().RestoreInPlace(ctx, "web", v1.RestoreInPlace{}))
+		var names []string
+		for _, k := range l.definitionOf("web").Disks {
+			names = append(names, k.Volume)
+		}
+		require.Equal(t, []string{"main/web-2", "main/tools", "main/logs-2"}, names)
+		time.Sleep(2 * time.Second)
+		all, err := l.ann.Volumes().List(ctx)
+		require.NoError(t, err)
+		require.Len(t, all, len(names))
+	})
+}

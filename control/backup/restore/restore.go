@@ -121,6 +121,7 @@ func (r *restoring) prepare(ctx context.Context, u users.User, to backup.Target,
 	r.target = to
 	if r.plan, err = backup.NewPlan(r.backup, to); err == nil {
 		r.noteSilent(cluster.Members)
+		r.leaveOutReadOnly()
 		err = r.fit()
 	}
 	if e, ok := errors.AsType[*backup.TargetError](err); ok {
@@ -190,6 +191,21 @@ func (r *restoring) checkNoTwin(ctx context.Context) error {
 		return errcode.Conflict.New("the VM "+twin.Name+" has got the backup's identity meanwhile", "restore the backup again, which makes a copy")
 	}
 	return nil
+}
+
+// leaveOutReadOnly lets a VM that keeps its definition also keep the disks that it only reads. A copy would outlive the VM,
+// and no owner's quota would count it.
+func (r *restoring) leaveOutReadOnly() {
+	if r.onlyKeys == nil {
+		return
+	}
+	present, err := r.Editor.VMText(r.plan.Name)
+	if err != nil { // fit reports it
+		return
+	}
+	if now := r.Node.Config.Bundle().SkimVM([]byte(present.Text)); now != nil {
+		r.plan.LeaveOut(present.Text, func(n int) bool { return n < len(now.Disks) && now.Disks[n].ReadOnly })
+	}
 }
 
 // fit adapts the plan to the VM that it replaces, if any.
