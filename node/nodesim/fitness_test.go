@@ -143,3 +143,17 @@ func TestACPUCapAppliesToAProtectedVMAtOnce(t *testing.T) {
 		require.Equal(t, secondaries, f.vm().Secondaries)
 	})
 }
+
+func TestASecondaryThatReachesTheArrayOnlyThroughThePrimaryIsUnfit(t *testing.T) {
+	scenario(t, ftLayouts[1], func(_ *testing.T, w *world) {
+		f := w.newFTWorld(w.machines[0])
+		defer w.bothPaths(f.secondary)()
+		time.Sleep(time.Minute)
+		f.requireUnprotected(f.secondary.name + " does not reach the volume")
+		f.primary.up.Load().uplink.Pull(true) // so that the primary hesitates
+		defer f.cutPair(f.secondary)()
+		time.Sleep(5 * time.Second)
+		f.primary.up.Load().uplink.Pull(false)
+		f.requireWritesOn(f.primary)
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -244,6 +245,32 @@ func (m *Manager) AvailableCopies(v *catalog.Volume) int { return v.CountDomains
 // Available reports whether AvailableCopies counts a leg.
 func (m *Manager) Available(g *catalog.Leg) bool {
 	return g.State == catalog.Current && !slices.ContainsFunc(g.LUNs(), func(id catalog.ID) bool { return m.Route(id).Failed })
+}
+
+// IsCutOffWithout reports whether a volume, as POOL/NAME, has current legs outside a peer, but this node reaches each of
+// them only through that peer, or not at all. A route that is merely being changed does not count as lost.
+func (m *Manager) IsCutOffWithout(volume, peer string) (cutOff bool) {
+	s := m.State()
+	pool, name, _ := strings.Cut(volume, "/")
+	v := s.Find(pool, name)
+	if v == nil {
+		return false
+	}
+	isOnPeer := func(id catalog.ID) bool { return s.LUNs[id] != nil && s.LUNs[id].Node == peer }
+	isLost := func(id catalog.ID) bool {
+		r := m.Route(id)
+		return r.Failed || r.Via == peer
+	}
+	for _, g := range v.Legs {
+		if g.State != catalog.Current || slices.ContainsFunc(g.LUNs(), isOnPeer) {
+			continue
+		}
+		if !slices.ContainsFunc(g.LUNs(), isLost) {
+			return false
+		}
+		cutOff = true
+	}
+	return cutOff
 }
 
 // unreachableDomains lists the domains of a pool that have an active LUN without a route.

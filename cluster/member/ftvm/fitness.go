@@ -28,6 +28,23 @@ func (m *Manager) whyUnfitHere(v *vm.VM) string {
 	return ""
 }
 
+// whyNodeIsUnfit is whyUnfitHere for a secondary, which must also reach the VM's volumes without the primary's node.
+func (s *secondary) whyNodeIsUnfit() string {
+	if why := s.m.whyUnfitHere(s.in.VM()); why != "" {
+		return why
+	}
+	v, pools := s.m.record(s.key), s.m.env.Node.Pools.Cluster()
+	if pools == nil {
+		return ""
+	}
+	for _, volume := range v.Volumes {
+		if pools.IsCutOffWithout(volume, v.Owner) {
+			return s.m.env.Self + " does not reach the volume " + volume + " without " + v.Owner
+		}
+	}
+	return ""
+}
+
 // whyUnfit returns why the secondary must not ask to take over, or "".
 func (s *secondary) whyUnfit() string {
 	known, _ := agent.Read(s.m.env.Agent, func(view agent.View) string {
@@ -37,13 +54,13 @@ func (s *secondary) whyUnfit() string {
 		}
 		return view.WhyUnfit(v, state.Secondary{Node: s.m.env.Self})
 	})
-	return cmp.Or(s.m.whyUnfitHere(s.in.VM()), known)
+	return cmp.Or(s.whyNodeIsUnfit(), known)
 }
 
 // reportFitness keeps the secondary's record in line with its node, until ctx ends. So the leader can replace it.
 func (s *secondary) reportFitness(ctx context.Context) {
 	for wait.Sleep(ctx, fitnessInterval) {
-		why := s.m.whyUnfitHere(s.in.VM())
+		why := s.whyNodeIsUnfit()
 		change, _ := agent.Read(s.m.env.Agent, func(view agent.View) *state.SecondaryChange {
 			v := view.VMs[s.key]
 			if x := v.Secondary(s.id); x.ID == 0 || x.Unfit == why || view.Policy.Level < release.Level05 {
