@@ -58,6 +58,22 @@ func TestCaptureOfAVMEndsWithIt(t *testing.T) {
 	require.Equal(t, v1.CaptureResult{End: "unplugged"}, result)
 }
 
+func TestCaptureOfAVMEndsWithItsMigration(t *testing.T) {
+	i := servertest.Install(t)
+	near, far := i.AddMember(servertest.Name), i.AddMember("two")
+	near.FormCluster(far)
+	at(t, near, "ann")
+	ok(t, "vm", "create", "-f", write(t, "name: db\nmemory: 8M\nkernel: talk\nnics: [{network: lan}]"))
+	ok(t, "vm", "start", "db")
+	migrate := writerFunc(func(p []byte) (int, error) {
+		succeeds(t, "vm", "migrate", "db", "--to", "two")
+		return len(p), nil
+	})
+	result, err := near.As("ann").VMs().Capture(t.Context(), "db", 0, v1.Capture{Filter: "tcp port 9", Seconds: 30}, migrate)
+	require.NoError(t, err)
+	require.Equal(t, v1.CaptureResult{End: "unplugged"}, result)
+}
+
 // The summary is an HTTP trailer, which the forwarding node must pass on.
 func TestCaptureOnAnotherNodeGoesToAPipe(t *testing.T) {
 	i := servertest.Install(t)
