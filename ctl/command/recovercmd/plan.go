@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/control/backup"
@@ -26,11 +27,13 @@ type plan struct {
 	vms       []vm
 
 	lostVMs, lostVolumes []string
+	loosened             []string // the VMs whose strict rule names only lost nodes
 }
 
 // survivor is a node that answers, with a client that reaches it without the cluster.
 type survivor struct {
-	name, address string
+	name      string
+	addresses []string // the others join it by the first
 	*client.Client
 }
 
@@ -40,10 +43,13 @@ type pool struct {
 	encrypted bool
 }
 
+func (p pool) step() string { return "the pool " + p.name }
+
 // vm is a VM that is defined again.
 type vm struct {
 	Name, Text string
-	Protection *v1.Protect // nil without HA
+	Protection *v1.Protect   // nil without HA
+	Identity   v1.VMIdentity // its snapshots, backups and replicas belong to this
 }
 
 func newPlan(cmd *cobra.Command, c *client.Client) (*plan, error) {
@@ -129,7 +135,11 @@ func reach(cmd *cobra.Command, m v1.Member) (survivor, error) {
 		}
 		if _, err = c.Node().Get(cmd.Context()); err == nil {
 			// The others join by the address that the cluster has, since this computer's may be a forwarded port.
-			return survivor{m.Name, slices.Concat(m.Addresses, addresses)[0], c}, nil
+			joinBy := m.Addresses
+			if len(joinBy) == 0 {
+				joinBy = addresses
+			}
+			return survivor{m.Name, joinBy, c}, nil
 		}
 		c.Close()
 	}
@@ -171,26 +181,66 @@ func (p *plan) findPools(ctx context.Context, c *client.Client) error {
 
 // findVMs lists the HA VMs, and those of the lost nodes whose disks are shared.
 func (p *plan) findVMs(ctx context.Context, c *client.Client, all []v1.ClusterVM) {
+	namesakes := map[string][]v1.ClusterVM{}
+	for _, v := range all {
+		namesakes[v.Name] = append(namesakes[v.Name], v)
+	}
 	listed := map[string]bool{}
 	for _, v := range p.settings.Cluster.VMs {
 		listed[v.Name] = true
-		p.vms = append(p.vms, vm{v.Name, v.Text, &v.Protection})
-	}
-	namesakes := map[string]int{}
-	for _, v := range all {
-		namesakes[v.Name]++
+		if p.needsLostPool(v.Text) {
+			p.lostVMs = append(p.lostVMs, v.Name)
+			continue
+		}
+		if v.Protection.Strict && !slices.ContainsFunc(v.Protection.Nodes.List(), p.survives) {
+			v.Protection.Strict = false
+			p.loosened = append(p.loosened, v.Name)
+		}
+		x := vm{Name: v.Name, Text: v.Text, Protection: &v.Protection}
+		if same := namesakes[v.Name]; len(same) == 1 { // a namesake's identity would be worse than a new one
+			x.Identity = identityOf(ctx, c, same[0])
+		}
+		p.vms = append(p.vms, x)
 	}
 	for _, v := range all {
 		if listed[v.Name] || !slices.Contains(p.gone, v.Node) {
 			continue
 		}
 		// A name that several nodes have cannot be asked for, and must not be defined beside its namesake.
-		if text := p.sharedText(ctx, c, v.Name); text != "" && namesakes[v.Name] == 1 {
-			p.vms = append(p.vms, vm{Name: v.Name, Text: text})
+		if text := p.sharedText(ctx, c, v.Name); text != "" && len(namesakes[v.Name]) == 1 && !p.needsLostPool(text) {
+			p.vms = append(p.vms, vm{Name: v.Name, Text: text, Identity: identityOf(ctx, c, v)})
 		} else {
 			p.lostVMs = append(p.lostVMs, v.Name+" of "+v.Node)
 		}
 	}
+}
+
+// identityOf returns a VM's identity, or only its ID if no survivor describes the VM.
+func identityOf(ctx context.Context, c *client.Client, listed v1.ClusterVM) v1.VMIdentity {
+	if v, err := c.VMs().Get(ctx, listed.Name); err == nil && v.ID == listed.ID {
+		return v.Identity()
+	}
+	return v1.VMIdentity{ID: listed.ID}
+}
+
+func (p *plan) survives(node string) bool {
+	return slices.ContainsFunc(p.survivors, func(s survivor) bool { return s.name == node })
+}
+
+// needsLostPool reports whether a definition has a disk or a boot file in a pool of which nothing is left.
+func (p *plan) needsLostPool(text string) bool {
+	d := new(bundle.Bundle).SkimVM([]byte(text))
+	if d == nil {
+		return false
+	}
+	volumes := d.BootVolumes()
+	for _, k := range d.Disks {
+		volumes = append(volumes, k.Volume)
+	}
+	return slices.ContainsFunc(volumes, func(volume string) bool {
+		in, _, _ := strings.Cut(volume, "/")
+		return slices.ContainsFunc(p.pools, func(x pool) bool { return x.name == in && len(x.LUNs) == 0 })
+	})
 }
 
 // sharedText returns the definition of a lost node's VM. It is empty if that is unknown, or if a disk was the node's own.
@@ -235,6 +285,7 @@ func (p *plan) describe() (lines []string) {
 	add("lost: the pools", lostPools)
 	add("lost: the last current copy of the volumes", p.lostVolumes)
 	add("lost: the VMs", p.lostVMs)
+	add("lost: the strict placement rules of the VMs", p.loosened)
 	return append(lines,
 		"lost: the memory of the VMs that use cluster pools, and any change that only the lost members know of",
 		"if the lost members still run, they are fenced from the pools on shared storage; keep them off until they have left the old cluster")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 type options struct {
 	dryRun   bool
 	into     string
+	resume   string
 	keyFiles map[string]string // by pool
 }
 
@@ -31,12 +33,18 @@ will be lost, and saves the configuration in a folder. The pools and the VMs com
 	}
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would be done and lost")
 	c.Flags().StringVar(&o.into, "into", "", "the new folder for the saved configuration (default CLUSTER-recovery)")
+	c.Flags().StringVar(&o.resume, "resume", "", "finish a recovery that has failed, from the folder with its saved configuration")
+	c.MarkFlagsMutuallyExclusive("resume", "into")
+	c.MarkFlagsMutuallyExclusive("resume", "dry-run")
 	c.Flags().StringToStringVar(&o.keyFiles, "recovery-key-file", nil, "for each encrypted pool: POOL=FILE with its recovery key; - asks for it")
 	c.Flags().BoolP("yes", "y", false, "do not ask; needed without a terminal")
 	return cli.TextOutput(c)
 }
 
 func (o *options) run(cmd *cobra.Command, c *client.Client, _ []string) error {
+	if o.resume != "" {
+		return o.runResumed(cmd)
+	}
 	p, err := newPlan(cmd, c)
 	if err != nil {
 		return err
@@ -48,28 +56,41 @@ func (o *options) run(cmd *cobra.Command, c *client.Client, _ []string) error {
 	if o.dryRun {
 		return nil
 	}
-	if err := o.readKeys(cmd, p); err != nil {
+	if err := o.readKeys(cmd, p, nil); err != nil {
 		return err
 	}
 	if err := confirm(cmd); err != nil {
 		return err
 	}
-	commands, err := save(p, cmp.Or(o.into, filepath.Base(p.name)+"-recovery"))
+	r := &recovery{plan: p, cmd: cmd, dir: cmp.Or(o.into, filepath.Base(p.name)+"-recovery")}
+	commands, err := save(p, r.dir)
 	if err != nil {
 		return err
 	}
-	r := &recovery{plan: p, cmd: cmd}
-	r.say("the configuration is saved; %s has the commands that make it again", commands)
-	if err := r.run(); err != nil {
-		return fmt.Errorf("%w; the recovery is not complete; finish it with ringoctl pool adopt and the other commands in %s", err, commands)
+	if err := r.writeJournal(); err != nil {
+		return err
 	}
-	return nil
+	r.say("the configuration is saved; %s has the commands that make it again", commands)
+	return r.finish()
 }
 
-func (o *options) readKeys(cmd *cobra.Command, p *plan) (err error) {
+// runResumed takes the steps that an earlier run has left. That run has shown the losses, and has asked.
+func (o *options) runResumed(cmd *cobra.Command) error {
+	r, err := readJournal(cmd, o.resume)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	if err := o.readKeys(cmd, r.plan, r.done); err != nil {
+		return err
+	}
+	return r.finish()
+}
+
+func (o *options) readKeys(cmd *cobra.Command, p *plan, done []string) (err error) {
 	for i := range p.pools {
 		pool := &p.pools[i]
-		if !pool.encrypted || len(pool.LUNs) == 0 {
+		if !pool.encrypted || len(pool.LUNs) == 0 || slices.Contains(done, pool.step()) {
 			continue
 		}
 		file, given := o.keyFiles[pool.name]

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -13,6 +15,8 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
+	"ringo/ctl/transfer"
+	"ringo/internal/shell"
 	"ringo/internal/wait"
 )
 
@@ -24,33 +28,58 @@ type recovery struct {
 	*plan
 	cmd     *cobra.Command
 	members []v1.Member // of the new cluster
+	dir     string      // has the saved configuration and the journal
+	done    []string    // the steps that need not be taken again
 }
 
 func (r *recovery) say(format string, args ...any) {
 	fmt.Fprintln(r.cmd.OutOrStdout(), cli.OneLine(fmt.Sprintf(format, args...)))
 }
 
+// finish takes the remaining steps. The journal outlasts only a failure, so a complete recovery is never repeated.
+func (r *recovery) finish() error {
+	if err := r.run(); err != nil {
+		return fmt.Errorf("%w; the recovery is not complete; remove the cause, and run ringoctl cluster recover --resume %s", err, shell.Quote(r.dir))
+	}
+	return os.Remove(filepath.Join(r.dir, journalFile))
+}
+
+// once takes a step unless an earlier run has. A step may have been cut off anywhere, so it must be repeatable.
+func (r *recovery) once(step string, take func() error) error {
+	if slices.Contains(r.done, step) {
+		return nil
+	}
+	if err := take(); err != nil {
+		return fmt.Errorf("%s: %w", step, err)
+	}
+	r.done = append(r.done, step)
+	return r.writeJournal()
+}
+
 // run stops if the cluster cannot be formed. After that, one failure does not keep the other pools and VMs away.
 func (r *recovery) run() error {
 	ctx := r.cmd.Context()
+	first := r.survivors[0].Client
 	if err := r.form(ctx); err != nil {
 		return err
 	}
-	first := r.survivors[0].Client
+	if err := r.awaitMembers(ctx, first); err != nil {
+		return err
+	}
 	var failures []error
-	note := func(what string, err error) {
-		if err != nil {
-			failures = append(failures, fmt.Errorf("%s: %w", what, err))
+	note := func(step string, take func() error) {
+		if err := r.once(step, take); err != nil {
+			failures = append(failures, err)
 		}
 	}
-	note("the shared settings", r.share(ctx, first))
+	note("the shared settings", func() error { return r.share(ctx, first) })
 	for _, p := range r.pools {
 		if len(p.LUNs) > 0 {
-			note("the pool "+p.name, r.adopt(ctx, first, p))
+			note(p.step(), func() error { return r.adopt(ctx, first, p) })
 		}
 	}
 	for _, v := range r.vms {
-		note("the VM "+v.Name, r.define(ctx, first, v))
+		note("the VM "+v.Name, func() error { return r.define(ctx, first, v) })
 	}
 	if len(failures) > 0 {
 		return errors.Join(failures...)
@@ -62,24 +91,49 @@ func (r *recovery) run() error {
 	return nil
 }
 
+// form makes the new cluster. No node enters it before all have left the old one, so from then on a node's cluster is the new one.
 func (r *recovery) form(ctx context.Context) error {
-	for _, s := range r.survivors {
-		if err := s.Cluster().Leave(ctx, v1.LeaveCluster{Force: true}); err != nil {
-			return fmt.Errorf("%s cannot leave the old cluster: %w", s.name, err)
-		}
+	if err := r.once("leaving the old cluster", func() error { return r.leave(ctx) }); err != nil {
+		return err
 	}
 	first := r.survivors[0]
-	if err := first.Cluster().Create(ctx, r.name); err != nil {
-		return fmt.Errorf("%s cannot create the cluster: %w", first.name, err)
-	}
-	r.say("%s: has created the new cluster", first.name)
-	for _, s := range r.survivors[1:] {
-		if err := s.Cluster().Join(ctx, first.address); err != nil {
-			return fmt.Errorf("%s cannot join %s: %w", s.name, first.name, err)
+	for _, s := range r.survivors {
+		switch site, err := transfer.Survey(ctx, s.Client); {
+		case err != nil:
+			return fmt.Errorf("%s: %w", s.name, err)
+		case site.Cluster != nil:
+		case s.name == first.name:
+			if err := s.Cluster().Create(ctx, r.name); err != nil {
+				return fmt.Errorf("%s cannot create the cluster: %w", s.name, err)
+			}
+			r.say("%s: has created the new cluster", s.name)
+		default:
+			if err := s.Cluster().Join(ctx, first.addresses[0]); err != nil {
+				return fmt.Errorf("%s cannot join %s: %w", s.name, first.name, err)
+			}
+			r.say("%s: has joined", s.name)
 		}
-		r.say("%s: has joined", s.name)
 	}
-	return r.awaitMembers(ctx, first.Client)
+	return nil
+}
+
+// leave takes the survivors out of the old cluster. It never takes one out of a cluster that works, such as one that was
+// formed by hand since an earlier run.
+func (r *recovery) leave(ctx context.Context) error {
+	for _, s := range r.survivors {
+		switch site, err := transfer.Survey(ctx, s.Client); {
+		case err != nil:
+			return fmt.Errorf("%s: %w", s.name, err)
+		case site.Cluster == nil:
+		case hasMajority(site.Cluster.Members):
+			return fmt.Errorf("%s is in a cluster that has its majority; to go on, run ringoctl node leave --force on it", s.name)
+		default:
+			if err := s.Cluster().Leave(ctx, v1.LeaveCluster{Force: true}); err != nil {
+				return fmt.Errorf("%s: %w", s.name, err)
+			}
+		}
+	}
+	return nil
 }
 
 func (r *recovery) awaitMembers(ctx context.Context, c *client.Client) error {
@@ -108,6 +162,13 @@ func (r *recovery) share(ctx context.Context, c *client.Client) error {
 }
 
 func (r *recovery) adopt(ctx context.Context, c *client.Client, p pool) error {
+	pools, err := c.Volumes().Pools(ctx)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(pools, func(x v1.Pool) bool { return x.Name == p.name && x.Cluster && x.Problem == "" }) {
+		return nil
+	}
 	task, err := c.Pools().Adopt(ctx, p.name, p.Adopt)
 	if err != nil {
 		return err
@@ -119,9 +180,8 @@ func (r *recovery) adopt(ctx context.Context, c *client.Client, p pool) error {
 func (r *recovery) define(ctx context.Context, c *client.Client, v vm) error {
 	vms := c.VMs()
 	found, err := vms.Get(ctx, v.Name)
-	adopted := err == nil
 	if v1.CodeOf(err) == errcode.NoVM {
-		if _, err = vms.Define(ctx, v1.NewDefinition{Text: v.Text, Force: true}); err != nil {
+		if err = c.Exports().Restore(ctx, v1.RestoreVM{Name: v.Name, Text: v.Text, Identity: v.Identity}); err != nil {
 			return err
 		}
 		r.say("VM %s: defined", v.Name)
@@ -148,7 +208,7 @@ func (r *recovery) define(ctx context.Context, c *client.Client, v vm) error {
 	for _, note := range notes {
 		cli.Warn(r.cmd, []string{"VM " + v.Name + ": " + note})
 	}
-	if adopted {
+	if _, err := vms.Protection(ctx, v.Name); err == nil { // a pool or an earlier run has made it an HA VM
 		return vms.SetProtection(ctx, v.Name, rules)
 	}
 	return vms.Protect(ctx, v.Name, client.Any, rules)
