@@ -84,7 +84,7 @@ func (l *lab) faultTolerance(ctx context.Context) (rows []Row) {
 func ftProfiles(all map[string]profiled) {
 	for _, load := range ftLoads {
 		p := profiled{run: load.run(" endless"), ready: pathspeed.Endless, blocks: true}
-		if load.name == apps.Compute || load.initrd == apps.Postgres {
+		if load.name == apps.Compute {
 			p.bytes = longProfile
 		}
 		all["ft-"+load.name] = p
