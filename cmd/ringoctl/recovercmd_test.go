@@ -34,7 +34,7 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	succeeds(t, "vm", "start", "raw")
 	ids := func() map[string]string {
 		all := map[string]string{}
-		for _, name := range []string{"raw", "files"} { // db comes from its volume's headers, which may be seconds behind
+		for _, name := range []string{"db", "raw", "files"} {
 			v, err := nodes[0].As("ann").VMs().Get(t.Context(), name)
 			require.NoError(t, err)
 			all[name] = v.ID
@@ -56,7 +56,10 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	require.Contains(t, said, "copy of the volumes: theirs/scratch\n")
 
 	dir := filepath.Join(t.TempDir(), "saved")
-	require.Contains(t, succeeds(t, "cluster", "recover", "--yes", "--into", dir), "recovered")
+	code, said, warned := call("cluster", "recover", "--yes", "--into", dir)
+	require.Equal(t, exitOK, code, warned)
+	require.Contains(t, said, "recovered")
+	require.NotContains(t, warned, "no quorum")
 	require.FileExists(t, filepath.Join(dir, "vm-db.yaml"))
 	require.Len(t, nodes[0].Cluster(t).Members, 2)
 	require.Equal(t, before, ids())

@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/client"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/backupcmd"
 )
@@ -29,7 +28,7 @@ func New() *cobra.Command {
 		Use: "recover", Args: cli.Exactly(0), Short: "make a new cluster of the nodes that are left, when the majority is gone for good",
 		Long: `Makes a new cluster of the nodes that are left, when the majority is gone for good. It first says what
 will be lost, and saves the configuration in a folder. The pools and the VMs come back; the VMs stay stopped.`,
-		RunE: cli.OnNode(o.run),
+		RunE: o.run,
 	}
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would be done and lost")
 	c.Flags().StringVar(&o.into, "into", "", "the new folder for the saved configuration (default CLUSTER-recovery)")
@@ -41,10 +40,16 @@ will be lost, and saves the configuration in a folder. The pools and the VMs com
 	return cli.TextOutput(c)
 }
 
-func (o *options) run(cmd *cobra.Command, c *client.Client, _ []string) error {
+// run does not use cli.OnNode, which would end by warning that the old cluster has no quorum.
+func (o *options) run(cmd *cobra.Command, _ []string) error {
 	if o.resume != "" {
 		return o.runResumed(cmd)
 	}
+	c, err := cli.Connect(cmd)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
 	p, err := newPlan(cmd, c)
 	if err != nil {
 		return err
