@@ -21,6 +21,7 @@ import (
 	"ringo/node/nodetest"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/testkit/tier"
 )
 
@@ -256,7 +257,7 @@ func TestFailedSwitchoverResumesTheVM(t *testing.T) {
 	onPair(t, func(t *testing.T, p *pair) {
 		// A volume that the VM holds and has not open keeps the others from being handed over.
 		require.NoError(t, p.a.pool().Create("left", mib))
-		left, err := p.a.pool().OpenForVM("left", catalog.Holder{Kind: catalog.HAVM, Name: p.record().Key()}, "")
+		left, err := p.a.pool().OpenForVM("left", catalog.Holder{Kind: catalog.HAVM, Name: p.record().Key()}, clusterpool.Definition{})
 		require.NoError(t, err)
 		defer left.Close()
 		third := beside[p.secondary().Node]

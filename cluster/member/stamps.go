@@ -9,7 +9,6 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/internal/yamltext"
 	"ringo/storage/clusterpool"
-	"ringo/storage/clusterpool/slab"
 )
 
 // writerIndex finds the HA VM that writes to each cluster volume. It parses a definition only once.
@@ -53,7 +52,7 @@ func definitionsOf(st *state.State) map[string]clusterpool.Definition {
 	vms := make(map[string]clusterpool.Definition, len(st.VMs))
 	for key, x := range st.VMs {
 		if len(x.Volumes) > 0 && x.Replaces.VM == "" {
-			vms[key] = clusterpool.Definition{Text: x.Definition, Identity: string(x.Identity.Shortened(slab.MaxIdentity))}
+			vms[key] = clusterpool.DefinitionOf(x.Definition, x.Identity)
 		}
 	}
 	return vms

@@ -173,7 +173,7 @@ func (s *Backends) openLocalVolume(p *clusterpool.Pool, b *bundle.Bundle, d *bun
 		}
 		h = block.NewHandle(disk, true, disk.Close)
 	} else {
-		disk, err := p.OpenForVM(name, s.localHolder(), "")
+		disk, err := p.OpenForVM(name, s.localHolder(), clusterpool.Definition{})
 		if err != nil {
 			return nil, storage.ExplainAbsent(p, d.Volume, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"ringo/node/errdefs"
 	"ringo/node/store"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 )
 
 // keeper is the store that has a VM: the node's settings for a local VM, and the cluster's log for an HA VM. The rest of
@@ -47,7 +48,7 @@ type keeper interface {
 	// checkLocalVolume returns why the VM cannot have a volume that is in no cluster pool.
 	checkLocalVolume(volume string) error
 	// holder returns what a cluster pool records about the writer of a volume.
-	holder() (h catalog.Holder, definition string)
+	holder() (h catalog.Holder, definition clusterpool.Definition)
 	// fenceSource takes the LUNs from the source of a migration.
 	fenceSource() error
 
@@ -133,7 +134,9 @@ func (v nodeKeeper) home() string { return v.manager.ha.Self() }
 
 func (v nodeKeeper) checkLocalVolume(string) error { return nil }
 
-func (v nodeKeeper) holder() (catalog.Holder, string) { return v.backends.localHolder(), "" }
+func (v nodeKeeper) holder() (catalog.Holder, clusterpool.Definition) {
+	return v.backends.localHolder(), clusterpool.Definition{}
+}
 
 // takeoverTimeout is how long a local VM waits for its LUNs after its migration.
 const takeoverTimeout = 20 * time.Second
@@ -242,8 +245,8 @@ func (v clusterKeeper) checkLocalVolume(volume string) error {
 }
 
 // holder includes the definition, from which another cluster can adopt the VM.
-func (v clusterKeeper) holder() (catalog.Holder, string) {
-	return catalog.VMHolder(catalog.HAVM, v.Key(), v.Name()), string(v.instances.latest().text)
+func (v clusterKeeper) holder() (catalog.Holder, clusterpool.Definition) {
+	return catalog.VMHolder(catalog.HAVM, v.Key(), v.Name()), clusterpool.DefinitionOf(string(v.instances.latest().text), v.Identity())
 }
 
 // fenceSource has nothing to do, since the cluster has fenced the LUNs.

@@ -67,7 +67,7 @@ func (m *machine) mirroredVolume(disks []block.Disk, size uint64) (d block.Disk,
 	if err != nil {
 		return nil, err
 	}
-	d, err = pools.Pool(name).OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: name}, "")
+	d, err = pools.Pool(name).OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: name}, clusterpool.Definition{})
 	if err != nil {
 		return nil, err
 	}

@@ -35,7 +35,7 @@ func (m *machine) measureNFS() error {
 	if err != nil {
 		return err
 	}
-	d, err := pools.Pool(name).OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: name}, "")
+	d, err := pools.Pool(name).OpenForVM(name, catalog.Holder{Kind: catalog.LocalVM, Name: name}, clusterpool.Definition{})
 	if err != nil {
 		return err
 	}

@@ -162,7 +162,7 @@ func (m *machine) measureVolume(pools *clusterpool.Manager, name string, meter p
 	if err := pools.Pool(name).Create(volume, pathspeed.Region); err != nil {
 		return err
 	}
-	d, err := pools.Pool(name).OpenForVM(volume, catalog.Holder{Kind: catalog.LocalVM, Name: name}, "")
+	d, err := pools.Pool(name).OpenForVM(volume, catalog.Holder{Kind: catalog.LocalVM, Name: name}, clusterpool.Definition{})
 	if err != nil {
 		return err
 	}

@@ -116,7 +116,7 @@ func TestCeph(t *testing.T) {
 	require.NoError(t, a.CreatePool(t.Context(), "p", 1))
 	require.NoError(t, a.AddLUN(t.Context(), "p", clusterpool.NewLUN{Name: "ceph/1"}))
 	open := func(n *pooltest.Node, name string) *clusterpool.Disk {
-		d, err := n.Pool("p").OpenForVM(name, catalog.Holder{Kind: catalog.HAVM, Name: name}, "")
+		d, err := n.Pool("p").OpenForVM(name, catalog.Holder{Kind: catalog.HAVM, Name: name}, clusterpool.Definition{})
 		require.NoError(t, err)
 		return d
 	}

@@ -60,7 +60,7 @@ func TestArrivalGetsNoVolumeThatAnotherVMOfItsNodeHas(t *testing.T) {
 		to := b.arrive("b")
 		to.OnResize(func() {})
 		require.NoError(b, d.Close())
-		other, err := b.pool("b").OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "other"}, "")
+		other, err := b.pool("b").OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "other"}, clusterpool.Definition{})
 		require.NoError(b, err)
 		b.disks = append(b.disks, other)
 		require.ErrorContains(b, to.Arrived(), "released meanwhile")
@@ -83,7 +83,7 @@ func TestArrivalFailsWithoutItsLUN(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		b.create("a", "v")
 		b.luns[x].SetPower(false)
-		_, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "")
+		_, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, clusterpool.Definition{})
 		require.Error(b, err)
 	})
 }
@@ -91,7 +91,7 @@ func TestArrivalFailsWithoutItsLUN(t *testing.T) {
 func TestRequestsWaitWhileTheTakeoverFails(t *testing.T) {
 	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
 		d := b.create("a", "v")
-		to, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "name: changed") // so the headers are written
+		to, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, clusterpool.Definition{Text: "name: changed"}) // so the headers are written
 		require.NoError(b, err)
 		b.disks = append(b.disks, to)
 		fault.Store(&writeFault{"", []byte("RINGOLEG")})
@@ -111,7 +111,7 @@ func TestRequestsWaitWhileTheTakeoverFails(t *testing.T) {
 func TestLateTakeoverGetsNoVolumeThatHasBeenElsewhere(t *testing.T) {
 	withWriteFaults(t, func(b *bed, fault *atomic.Pointer[writeFault]) {
 		d := b.create("a", "v")
-		to, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "name: changed") // so the headers are written
+		to, err := b.pool("b").OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, clusterpool.Definition{Text: "name: changed"}) // so the headers are written
 		require.NoError(b, err)
 		b.disks = append(b.disks, to)
 		fault.Store(&writeFault{"", []byte("RINGOLEG")})
@@ -153,7 +153,7 @@ func TestFreezeNeedsEachVolumeOfItsVMInItsEpoch(t *testing.T) {
 		old := b.create("a", "v")
 		require.NoError(b, b.pool("a").Create("w", volumeSize))
 		openSecond := func() *clusterpool.Disk {
-			d, err := b.pool("a").OpenForVM("w", haVM("v"), "")
+			d, err := b.pool("a").OpenForVM("w", haVM("v"), clusterpool.Definition{})
 			require.NoError(b, err)
 			b.disks = append(b.disks, d)
 			return d

@@ -129,7 +129,7 @@ func haVM(name string) catalog.Holder { return catalog.Holder{Kind: catalog.HAVM
 
 func (b *bed) open(node, name string) *clusterpool.Disk {
 	b.Helper()
-	d, err := b.pool(node).OpenForVM(name, haVM(name), "name: "+name)
+	d, err := b.pool(node).OpenForVM(name, haVM(name), clusterpool.Definition{Text: "name: " + name})
 	require.NoError(b, err)
 	b.disks = append(b.disks, d)
 	return d
@@ -251,7 +251,7 @@ func (b *bed) failOver(to string) *clusterpool.Disk {
 
 func (b *bed) arrive(node string) *clusterpool.Disk {
 	b.Helper()
-	d, err := b.pool(node).OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "name: v")
+	d, err := b.pool(node).OpenArriving("v", catalog.Holder{Kind: catalog.HAVM, Name: "v"}, clusterpool.Definition{Text: "name: v"})
 	require.NoError(b, err)
 	b.disks = append(b.disks, d)
 	return d

@@ -55,7 +55,7 @@ func volumeOn(b *testing.B, config func(int) iscsi.Config) block.Disk {
 	require.NoError(b, n.CreatePool(b.Context(), "shared", 1))
 	require.NoError(b, n.AddLUN(b.Context(), "shared", clusterpool.NewLUN{Name: "array/1"}))
 	require.NoError(b, n.Pool("shared").Create("web", benchBytes))
-	d, err := n.Pool("shared").OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "web"}, "")
+	d, err := n.Pool("shared").OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "web"}, clusterpool.Definition{})
 	require.NoError(b, err)
 	b.Cleanup(func() { _ = d.Close() })
 	return d

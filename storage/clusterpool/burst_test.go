@@ -61,7 +61,7 @@ func TestQueuesAndBurstsCrossAVolume(t *testing.T) {
 				require.NoError(t, node.AddLUN(t.Context(), "shared", clusterpool.NewLUN{Name: name}))
 			}
 			require.NoError(t, node.Pool("shared").Create("web", 1<<20))
-			d, err := node.Pool("shared").OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "web"}, "")
+			d, err := node.Pool("shared").OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "web"}, clusterpool.Definition{})
 			require.NoError(t, err)
 			defer d.Close()
 			data := make([]byte, depth*4096)

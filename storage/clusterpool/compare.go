@@ -28,7 +28,7 @@ func (p *Pool) Compare(base, name string) (*pool.Changes, error) {
 		defer r.release()
 		return r.content.pool.Compare(innerName(from), innerName(to))
 	}
-	o, err := m.hold(v.ID, task, "")
+	o, err := m.hold(v.ID, task, Definition{})
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,7 @@ func (p *Pool) make(d catalog.Description, fill func(*owned) error, avoid ...str
 			_ = m.repair(id, nil) // else the housekeeping frees it
 		}
 	}()
-	o, err := m.hold(id, task, "")
+	o, err := m.hold(id, task, Definition{})
 	if err != nil {
 		return err
 	}

@@ -6,12 +6,18 @@ import (
 	"maps"
 	"slices"
 
+	"ringo/internal/vmid"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
 )
 
 // Definition describes an HA VM for the day on which its pool is adopted.
 type Definition struct{ Text, Identity string }
+
+// DefinitionOf shortens the identity to what a header has room for.
+func DefinitionOf(text string, identity vmid.Identity) Definition {
+	return Definition{Text: text, Identity: string(identity.Shortened(slab.MaxIdentity))}
+}
 
 // definitions holds the cluster's VM definitions as of one index of its log.
 type definitions struct {

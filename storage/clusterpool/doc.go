@@ -59,7 +59,8 @@
 // docs/internals/cluster-pools.md has the promises and the failure cases. Package pooltest runs nodes without a cluster,
 // for tests.
 //
-// Imports allowed: internal/background, internal/lazyregexp, internal/limits, internal/oplock, internal/release, internal/wait, memory/budget, storage/block, storage/catalog,
+// Imports allowed: internal/background, internal/lazyregexp, internal/limits, internal/oplock, internal/release, internal/vmid, internal/wait,
+// memory/budget, storage/block, storage/catalog,
 // storage/clusterpool/fenceprobe, storage/layer, storage/clusterpool/mirror, storage/pool, storage/ram,
 // storage/clusterpool/remote, storage/clusterpool/route, storage/clusterpool/slab, storage/clusterpool/unlock, storage/crypt, storage/crypt/poolkey,
 // storage/crypt/xts, storage/label, storage/state.

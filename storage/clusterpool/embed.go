@@ -177,7 +177,7 @@ func (o *owned) hasReportedMoreThan(embedded int) bool {
 
 // deleteEmbedded deletes an embedded volume for good. Its host may be in the trash.
 func (p *Pool) deleteEmbedded(host *catalog.Volume, name string) error {
-	o, err := p.manager.hold(host.ID, task, "")
+	o, err := p.manager.hold(host.ID, task, Definition{})
 	if err != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func TestASlowEmbeddedReadDoesNotFailAStart(t *testing.T) {
 		b.Network.SetCut("b", "c", true)
 		read := b.startReading("b", "web@1+vm")
 		time.Sleep(100 * time.Millisecond)
-		d, err := b.pool("a").OpenForVM("v", haVM("v"), "name: v")
+		d, err := b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{Text: "name: v"})
 		<-read
 		require.NoError(b, err)
 		require.NoError(b, d.Close())

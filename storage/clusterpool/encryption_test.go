@@ -100,7 +100,7 @@ func TestRawLUNsOfAnEncryptedPoolHaveNoPlaintext(t *testing.T) {
 		},
 		"a definition": func(v *vault) {
 			require.NoError(v, v.pool("a").Create("v", volumeSize))
-			d, err := v.pool("a").OpenForVM("v", haVM("v"), guestText[:15])
+			d, err := v.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{Text: guestText[:15]})
 			require.NoError(v, err)
 			require.NoError(v, d.Close())
 		},
@@ -182,7 +182,7 @@ func TestLockedPoolIsRepairedAndEvacuatedButNotOpened(t *testing.T) {
 		time.Sleep(time.Minute)
 		v.outage("a", "b")
 		require.True(v, v.nodes["b"].Locked("p"))
-		_, err := v.pool("b").OpenForVM("v", haVM("v"), "")
+		_, err := v.pool("b").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorIs(v, err, clusterpool.ErrLocked)
 		require.ErrorIs(v, err, clusterpool.ErrUnavailable)
 		_, err = v.pool("b").OpenReadOnly("v")

@@ -68,10 +68,10 @@ func TestSecondVMOfANodeGetsNoVolumeOfTheFirst(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		b.create("a", "v")
 		other := catalog.Holder{Kind: catalog.LocalVM, Name: "v"}
-		_, err := b.pool("a").OpenForVM("v", other, "")
+		_, err := b.pool("a").OpenForVM("v", other, clusterpool.Definition{})
 		require.ErrorContains(b, err, "in use")
 		b.move("b", false) // the VM is about to start there
-		_, err = b.pool("b").OpenForVM("v", other, "")
+		_, err = b.pool("b").OpenForVM("v", other, clusterpool.Definition{})
 		require.ErrorContains(b, err, "in use")
 	})
 }
@@ -89,7 +89,7 @@ func TestFreezeFailsUnlessAllVolumesAreAtRest(t *testing.T) {
 		}
 		d := b.create("a", "v")
 		require.NoError(b, b.pool("a").Create("w", volumeSize))
-		second, err := b.pool("a").OpenForVM("w", haVM("v"), "")
+		second, err := b.pool("a").OpenForVM("w", haVM("v"), clusterpool.Definition{})
 		require.NoError(b, err)
 		b.disks = append(b.disks, second)
 		require.NoError(b, freeze())

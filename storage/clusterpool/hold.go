@@ -11,7 +11,7 @@ import (
 
 // hold makes this node the owner of a volume, and opens it. If the volume is open already, a task shares it. In a local
 // pool, a VM may also share a volume that a task holds. The caller calls release.
-func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition string) (*owned, error) {
+func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition Definition) (*owned, error) {
 	if err := m.checkUnlocked(id); err != nil {
 		return nil, err
 	}

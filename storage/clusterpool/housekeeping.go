@@ -218,7 +218,7 @@ func (m *Manager) holdForRepair(id catalog.ID) (*owned, error) {
 	if v.Deleting {
 		return o, nil
 	}
-	if err = o.ownLegs(ctx, v, ""); err == nil {
+	if err = o.ownLegs(ctx, v, Definition{}); err == nil {
 		err = o.space.label(v.Length)
 	}
 	if err != nil {

@@ -124,7 +124,7 @@ func TestFailedTakeoverKeepsThePageOfActivity(t *testing.T) {
 				b.move("b", false)
 				if fails {
 					b.failNextFlush("b:d")
-					_, err := b.pool("b").OpenForVM("v", haVM("v"), "")
+					_, err := b.pool("b").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 					require.ErrorIs(b, err, block.ErrMedium)
 				}
 				b.expectCached(b.open("b", "v"), 2)

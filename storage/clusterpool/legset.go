@@ -214,7 +214,7 @@ func (s *legSet) followAsReader() bool {
 
 // own opens the current legs for the owner of an epoch. It waits until each is reachable and fenced,
 // or is dropped. definition goes into their headers, unless it is empty.
-func (s *legSet) own(ctx context.Context, epoch uint64, definition string) error {
+func (s *legSet) own(ctx context.Context, epoch uint64, definition Definition) error {
 	for _, l := range s.list() {
 		s.remove(l)
 	}

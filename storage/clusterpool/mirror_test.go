@@ -96,7 +96,7 @@ func TestLastCurrentLegDiesAndStaleOneReturns(t *testing.T) {
 		b.luns[y].SetPower(true)
 		time.Sleep(10 * time.Second)
 		b.move("b", false)
-		_, err := b.pool("b").OpenForVM("v", haVM("v"), "")
+		_, err := b.pool("b").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorIs(b, err, clusterpool.ErrUnavailable)
 		require.ErrorContains(b, err, "its current copy is on SAN x")
 

@@ -79,7 +79,7 @@ func TestFailoverOnNASWaitsForTheLastWrite(t *testing.T) {
 		lands := time.Now().Add(15 * time.Second)
 		time.AfterFunc(time.Until(lands), b.nas.FinishWrite)
 		b.move("b", false)
-		_, err := b.pool("b").OpenForVM("v", haVM("v"), "")
+		_, err := b.pool("b").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorIs(b, err, clusterpool.ErrUnavailable)
 		time.Sleep(time.Until(lands))
 		next := b.open("b", "v")

@@ -72,7 +72,7 @@ func (m *Manager) OpenNVRAM(id catalog.ID, key, name string) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := p.openForVM(v, catalog.VMHolder(catalog.HAVM, key, name), "")
+	d, err := p.openForVM(v, catalog.VMHolder(catalog.HAVM, key, name), Definition{})
 	if err != nil {
 		return nil, err
 	}

@@ -146,7 +146,7 @@ func TestReaderSeesGrowthDuringRepair(t *testing.T) {
 func TestDefinitionThatJSONInflates(t *testing.T) {
 	inBed(t, pooltest.Standard, 2, []string{"x/1", "y/1"}, func(b *bed) {
 		require.NoError(b, b.pool("a").Create("v", volumeSize))
-		d, err := b.pool("a").OpenForVM("v", haVM("v"), strings.Repeat("<a>", slab.MaxDefinition/3))
+		d, err := b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{Text: strings.Repeat("<a>", slab.MaxDefinition/3)})
 		require.NoError(b, err)
 		require.NoError(b, d.Close())
 		require.Equal(b, 2, b.volume("v").Count(catalog.Current))

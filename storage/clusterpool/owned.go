@@ -64,7 +64,7 @@ func (m *Manager) newOwned(legs *legSet, holder catalog.Holder) *owned {
 
 // open opens the legs and the private pool, which it creates for a new volume. It gives up when
 // ctx has ended and no leg is reachable.
-func (o *owned) open(ctx context.Context, v *catalog.Volume, definition string) (err error) {
+func (o *owned) open(ctx context.Context, v *catalog.Volume, definition Definition) (err error) {
 	defer context.AfterFunc(ctx, o.legs.closeIfUnreachable)()
 	if err := o.ownLegs(ctx, v, definition); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (o *owned) open(ctx context.Context, v *catalog.Volume, definition string) 
 	return o.begin(v)
 }
 
-func (o *owned) ownLegs(ctx context.Context, v *catalog.Volume, definition string) error {
+func (o *owned) ownLegs(ctx context.Context, v *catalog.Volume, definition Definition) error {
 	o.equal.Store(!v.Unequal)
 	o.space.labelled = v.Labelled
 	if hasSalvageable(v) {

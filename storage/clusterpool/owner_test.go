@@ -9,6 +9,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/pool"
 )
@@ -26,15 +27,15 @@ func TestVMGetsNoVolumeThatItMayNotWrite(t *testing.T) {
 	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
 		d := b.create("a", "v")
 		for _, node := range []string{"a", "b"} {
-			_, err := b.pool(node).OpenForVM("v", haVM("v"), "")
+			_, err := b.pool(node).OpenForVM("v", haVM("v"), clusterpool.Definition{})
 			require.ErrorContains(b, err, "in use")
 		}
 		b.put(d, 0, 1)
 		b.snapshot("v", "s")
 		for _, name := range []string{"absent", "v@s"} {
-			_, err := b.pool("b").OpenForVM(name, haVM("v"), "")
+			_, err := b.pool("b").OpenForVM(name, haVM("v"), clusterpool.Definition{})
 			require.Error(b, err)
-			_, err = b.pool("b").OpenArriving(name, catalog.Holder{Kind: catalog.HAVM, Name: "v"}, "")
+			_, err = b.pool("b").OpenArriving(name, catalog.Holder{Kind: catalog.HAVM, Name: "v"}, clusterpool.Definition{})
 			require.Error(b, err)
 		}
 	})
@@ -58,7 +59,7 @@ func TestVolumeReturnsToANodeThatStillHasItsOldDisk(t *testing.T) {
 		d := b.failOver("a")
 		b.expect(d, 0, 1)
 		_ = old.Close() // it cannot flush
-		_, err := b.pool("a").OpenForVM("v", haVM("v"), "")
+		_, err := b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorContains(b, err, "in use")
 		b.put(d, 0, 2)
 	})
@@ -187,7 +188,7 @@ func TestVolumeDoesNotOpenOnSlabsThatTakeNoLabel(t *testing.T) {
 		b.powerCut("a")
 		fault.Store(&writeFault{"", []byte("RINGOSLB")})
 		b.move("b", false)
-		_, err := b.pool("b").OpenForVM("v", haVM("v"), "")
+		_, err := b.pool("b").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorIs(b, err, block.ErrMedium)
 	})
 }

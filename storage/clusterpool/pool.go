@@ -179,7 +179,7 @@ func checkWritable(v *catalog.Volume) error {
 // holdToWrite holds a volume for a task that changes it. It checks again that the volume is writable, because it may
 // have become a template since it was found.
 func (m *Manager) holdToWrite(id catalog.ID) (*owned, error) {
-	o, err := m.hold(id, task, "")
+	o, err := m.hold(id, task, Definition{})
 	if err != nil {
 		return nil, err
 	}
@@ -248,11 +248,11 @@ func (p *Pool) open(v *catalog.Volume, snapshot string, how access, forTask bool
 	case how == writing:
 		o, err = m.holdToWrite(v.ID)
 	case snapshot != "" && m.State().IsLocal() && !v.Sealed && len(v.Readers) == 0: // as its owner, so that its VM can start meanwhile
-		o, err = m.hold(v.ID, task, "")
+		o, err = m.hold(v.ID, task, Definition{})
 	case m.lookup(v.ID) == nil:
 		return m.openShared(v.ID, snapshot, forTask)
 	default:
-		o, err = m.hold(v.ID, task, "")
+		o, err = m.hold(v.ID, task, Definition{})
 	}
 	if err != nil {
 		return nil, err
@@ -267,7 +267,7 @@ func (p *Pool) open(v *catalog.Volume, snapshot string, how access, forTask bool
 
 // withVolume runs an operation on the private pool of a volume, as its owner.
 func (p *Pool) withVolume(v *catalog.Volume, u catalog.Update, f func(*pool.Pool) error) error {
-	o, err := p.manager.hold(v.ID, task, "")
+	o, err := p.manager.hold(v.ID, task, Definition{})
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (p *Pool) withVolume(v *catalog.Volume, u catalog.Update, f func(*pool.Pool
 
 // withFreeing is withVolume for an operation that frees space; see owned.compactIfUnused.
 func (p *Pool) withFreeing(v *catalog.Volume, limit time.Duration, f func(*pool.Pool) error) error {
-	o, err := p.manager.hold(v.ID, task, "")
+	o, err := p.manager.hold(v.ID, task, Definition{})
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/clusterpool/slab"
 	"ringo/storage/pool"
@@ -38,7 +39,7 @@ func (b *bed) script() (written map[uint64]byte) {
 	if p.Create("v", volumeSize) != nil {
 		return written
 	}
-	d, err := p.OpenForVM("v", haVM("v"), "name: v")
+	d, err := p.OpenForVM("v", haVM("v"), clusterpool.Definition{Text: "name: v"})
 	if err != nil {
 		return written
 	}

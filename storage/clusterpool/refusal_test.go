@@ -75,7 +75,7 @@ func TestArraysCloneOfLUN(t *testing.T) {
 		b.nodes["a"] = b.Start("a", "")
 		err := b.nodes["a"].AddLUN(b.Context(), "p", clusterpool.NewLUN{Name: "x/2"})
 		require.ErrorContains(b, err, "x/2: it is not empty: it is a clone of x/1, which is in pool p")
-		_, err = b.pool("a").OpenForVM("v", haVM("v"), "")
+		_, err = b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorContains(b, err, "it is a clone or a snapshot that the array has made")
 		require.Empty(b, clone.Fences().Keys)
 

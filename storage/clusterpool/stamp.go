@@ -35,7 +35,7 @@ type stamper struct {
 
 // begin reads the headers, and writes them unless they are known to be right. A leg that is not
 // current may have a newer one, from a resync that was cut short.
-func (t *stamper) begin(definition string) error {
+func (t *stamper) begin(definition Definition) error {
 	legs := t.set.list()
 	headers := make([]*slab.LegHeader, len(legs))
 	errs := layer.Parallel(len(legs), func(i int) (err error) {
@@ -58,11 +58,11 @@ func (t *stamper) begin(definition string) error {
 	if first != nil {
 		t.vm, t.defined = Definition{first.Definition, first.Identity}, first.Defined
 	}
-	if definition != "" && t.set.manager.definitions.Load() == nil {
-		if !slab.Fits(definition) {
-			definition = ""
+	if definition.Text != "" && t.set.manager.definitions.Load() == nil {
+		if !slab.Fits(definition.Text) {
+			definition = Definition{}
 		}
-		t.vm = t.stored(Definition{definition, t.vm.Identity})
+		t.vm = t.stored(definition)
 	}
 	same := !slices.ContainsFunc(headers, func(h *slab.LegHeader) bool { return !reflect.DeepEqual(h, first) })
 	t.last = nil

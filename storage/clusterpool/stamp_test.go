@@ -13,6 +13,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/pooltest"
 	"ringo/storage/clusterpool/slab"
 )
@@ -83,7 +84,7 @@ func TestVolumeDoesNotOpenIfNoLegTakesItsHeader(t *testing.T) {
 		})
 		fault.Store(&writeFault{"", []byte("RINGOLEG")})
 		began := time.Now()
-		_, err := b.pool("a").OpenForVM("v", haVM("v"), "name: v")
+		_, err := b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{Text: "name: v"})
 		require.ErrorIs(b, err, block.ErrMedium)
 		require.Less(b, time.Since(began), time.Minute, "it does not wait for the last leg to be dropped")
 	})
@@ -101,7 +102,7 @@ func TestHeaderOfANewerVersionIsNotOverwritten(t *testing.T) {
 		binary.LittleEndian.PutUint32(head[12:], slab.Version+1)
 		binary.LittleEndian.PutUint32(head[8:], crc32.Checksum(head[12:], crc32.MakeTable(crc32.Castagnoli)))
 		require.NoError(b, errors.Join(lun.Register(b.Context(), 99), block.WriteAt(lun, head, at)))
-		_, err = b.pool("a").OpenForVM("v", haVM("v"), "")
+		_, err = b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{})
 		require.ErrorIs(b, err, slab.ErrNewer)
 	})
 }
@@ -113,5 +114,20 @@ func TestWriteFailsIfTheLegThatLacksItCannotBeDropped(t *testing.T) {
 		b.Cluster.Log.SetQuorum(false)
 		fault.Store(&writeFault{y, fillHead(2)})
 		require.ErrorIs(b, write(d, 0, 2), block.ErrMedium)
+	})
+}
+
+// The cluster calls SetDefinitions up to a second after its first pool is made.
+func TestTheFirstHeadersHaveTheIdentityWithTheDefinition(t *testing.T) {
+	inBed(t, pooltest.Standard, 1, []string{x}, func(b *bed) {
+		require.NoError(b, b.pool("a").Create("v", volumeSize))
+		d, err := b.pool("a").OpenForVM("v", haVM("v"), clusterpool.Definition{Text: "name: v", Identity: "id=ONE"})
+		require.NoError(b, err)
+		require.NoError(b, d.Close())
+
+		heir := newBed(b.T, pooltest.Config{ID: 0xc4, Open: b.luns.Open}, "n")
+		found, err := heir.tryAdoption("p", false, x)
+		require.NoError(b, err)
+		require.Equal(b, map[string]string{"name: v": "id=ONE"}, found.Identities)
 	})
 }

@@ -18,7 +18,7 @@ func (p *Pool) Seal(name string) error {
 	case v.Base != 0:
 		return fmt.Errorf("%w: volume %s is a linked clone; make a template of a full copy of it", catalog.ErrInvalid, v.FullName())
 	}
-	o, err := p.manager.hold(v.ID, task, "")
+	o, err := p.manager.hold(v.ID, task, Definition{})
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ type arrival struct {
 
 // OpenForVM opens a volume as its owner. definition is the VM's definition, which goes into the volume's headers until
 // SetDefinitions is called.
-func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) (*Disk, error) {
+func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition Definition) (*Disk, error) {
 	v, err := p.findWritable(name)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (p *Pool) OpenForVM(name string, holder catalog.Holder, definition string) 
 	return p.openForVM(v, holder, definition)
 }
 
-func (p *Pool) openForVM(v *catalog.Volume, holder catalog.Holder, definition string) (*Disk, error) {
+func (p *Pool) openForVM(v *catalog.Volume, holder catalog.Holder, definition Definition) (*Disk, error) {
 	o, err := p.manager.hold(v.ID, holder, definition)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func diskInfo(sector uint32, v *catalog.Volume) block.Info {
 
 // OpenArriving opens a volume of a VM that is migrating to this node. It reads the volume's extent map now, and follows
 // its changes from then on, so that Arrived has little to do.
-func (p *Pool) OpenArriving(name string, holder catalog.Holder, definition string) (*Disk, error) {
+func (p *Pool) OpenArriving(name string, holder catalog.Holder, definition Definition) (*Disk, error) {
 	m := p.manager
 	v, err := p.findWritable(name)
 	if err != nil {
@@ -146,7 +146,7 @@ func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
 // takeOver makes this node the writer of a volume that the source has frozen. It waits for its LUNs
 // as a request would. It gives up in any later epoch, even on this node: another instance of the VM may
 // have written meanwhile.
-func (d *Disk) takeOver(definition string) (*block.Handle, error) {
+func (d *Disk) takeOver(definition Definition) (*block.Handle, error) {
 	m, o, follower := d.manager, d.owned, d.arrival.follower
 	defer m.lock(o.legs.id)()
 	if o.holder.Kind == catalog.LocalVM {

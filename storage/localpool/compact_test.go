@@ -14,6 +14,7 @@ import (
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
+	"ringo/storage/clusterpool"
 	"ringo/storage/pool"
 	"ringo/testkit/tier"
 )
@@ -67,7 +68,7 @@ func (s *server) shrinkUnderLoad(ctx context.Context, flushed *stripes) (err err
 	}
 	m, p := s.pool.Manager, s.volumes()
 	defer context.AfterFunc(ctx, m.Close)()
-	d, err := p.OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "web"}, "")
+	d, err := p.OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "web"}, clusterpool.Definition{})
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ func onLargeServer(t *testing.T, disks, copies int, test func(*largeServer)) {
 
 func (s *largeServer) startVM() {
 	var err error
-	s.volume, err = s.volumes().OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "v"}, "")
+	s.volume, err = s.volumes().OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "v"}, clusterpool.Definition{})
 	require.NoError(s.t, err)
 }
 

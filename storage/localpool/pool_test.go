@@ -254,14 +254,14 @@ func TestVMStartsWhileItsSnapshotIsRead(t *testing.T) {
 
 		writer, err := s.volumes().Volume("web")
 		require.NoError(t, err)
-		_, err = s.volumes().OpenForVM("web", vm, "")
+		_, err = s.volumes().OpenForVM("web", vm, clusterpool.Definition{})
 		require.ErrorIs(t, err, pool.ErrInUse)
 		require.NoError(t, writer.Close())
 
-		d, err := s.volumes().OpenForVM("web", vm, "")
+		d, err := s.volumes().OpenForVM("web", vm, clusterpool.Definition{})
 		require.NoError(t, err)
 		defer d.Close()
-		_, err = s.volumes().OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "other"}, "")
+		_, err = s.volumes().OpenForVM("web", catalog.Holder{Kind: catalog.LocalVM, Name: "other"}, clusterpool.Definition{})
 		require.ErrorContains(t, err, "by VM web")
 		data := make([]byte, 512)
 		require.NoError(t, errors.Join(block.WriteAt(d, data, 0), block.ReadAt(snapshot, data, 0)))

@@ -55,7 +55,7 @@ func newModelPool(t *testing.T, copies int, checksums bool) *modelPool {
 	}
 	require.NoError(t, m.SetIntegrity(t.Context(), catalog.SetIntegrity{Pool: "p", NoChecksums: new(!checksums)}))
 	require.NoError(t, m.Pool("p").Create("v", ratesVolume))
-	d, err := m.Pool("p").OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "v"}, "")
+	d, err := m.Pool("p").OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "v"}, clusterpool.Definition{})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		require.NoError(t, d.Close())

@@ -30,7 +30,7 @@ func testPool(t *testing.T, a *array) {
 	require.NoError(t, one.AddLUN(t.Context(), "p", clusterpool.NewLUN{Name: "array/1"}))
 	require.NoError(t, one.Pool("p").Create("v", 4<<20))
 	vm := catalog.Holder{Kind: catalog.HAVM, Name: "vm"}
-	lost, err := one.Pool("p").OpenForVM("v", vm, "")
+	lost, err := one.Pool("p").OpenForVM("v", vm, clusterpool.Definition{})
 	require.NoError(t, err)
 	require.NoError(t, write(lost, 1))
 	a.restart()
@@ -40,7 +40,7 @@ func testPool(t *testing.T, a *array) {
 	nodes.Log.SetCut("one", true)
 	nodes.Log.Lose("one")
 	nodes.Log.MoveVMs(map[string]string{"vm": "two"}, false)
-	taken, err := two.Pool("p").OpenForVM("v", vm, "")
+	taken, err := two.Pool("p").OpenForVM("v", vm, clusterpool.Definition{})
 	require.NoError(t, err)
 	late := begin(lost, 9)
 	require.NoError(t, block.Sync(taken))

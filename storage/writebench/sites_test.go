@@ -151,7 +151,7 @@ func (s *site) startCluster(open opener, luns ...string) *clusterpool.Manager {
 // volume returns a new volume of the pool p, as its VM has it.
 func (s *site) volume(m *clusterpool.Manager) block.Disk {
 	require.NoError(s, m.Pool("p").Create("v", volumeSize))
-	d, err := m.Pool("p").OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "v"}, "")
+	d, err := m.Pool("p").OpenForVM("v", catalog.Holder{Kind: catalog.LocalVM, Name: "v"}, clusterpool.Definition{})
 	require.NoError(s, err)
 	s.Cleanup(func() { require.NoError(s, d.Close()) })
 	return d

@@ -108,7 +108,7 @@ func (v *vm) start(m *machine) {
 	if !v.catchUp(n) {
 		return
 	}
-	d, err := n.Pool(poolName).OpenForVM(v.volume, v.holder(), v.name)
+	d, err := n.Pool(poolName).OpenForVM(v.volume, v.holder(), clusterpool.Definition{Text: v.name})
 	if v.note(err, "starts on %s", m.name) {
 		v.supersede()
 		v.newGuest(m, n, d)
@@ -154,7 +154,7 @@ func (v *vm) migrate(m *machine) {
 	if v.runsOn(n) || !v.catchUp(n) {
 		return
 	}
-	d, err := n.Pool(poolName).OpenArriving(v.volume, catalog.Holder{Kind: catalog.HAVM, Name: v.name}, v.name)
+	d, err := n.Pool(poolName).OpenArriving(v.volume, catalog.Holder{Kind: catalog.HAVM, Name: v.name}, clusterpool.Definition{Text: v.name})
 	if !v.note(err, "begins to migrate from %s to %s", g.node.Name, m.name) {
 		return
 	}
