@@ -3,10 +3,12 @@ package transfer
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringo/api/client"
@@ -125,17 +127,40 @@ func (s *Site) readCluster(ctx context.Context, x *backup.Settings) error {
 		return err
 	}
 	x.Cluster, x.Shared = &cluster, shared.Text
-	for _, m := range s.Cluster.Members {
-		if m.Witness {
-			continue
-		}
-		if own, err := s.on(m.Name).Settings().Get(ctx); err != nil {
-			x.Omitted = append(x.Omitted, fmt.Sprintf("the settings of node %s: %v", m.Name, err))
-		} else {
-			x.Nodes[m.Name] = own.Text
-		}
-	}
+	s.readMembers(ctx, x)
 	pools, err := s.client.Volumes().Pools(ctx)
 	x.Pools = backup.ClusterPools(pools)
 	return err
+}
+
+// silentPatience is how long a member gets that did not answer the survey. A request for a dead one takes over a minute.
+const silentPatience = 5 * time.Second
+
+// readMembers adds the members' own settings, or says why they are missing.
+func (s *Site) readMembers(ctx context.Context, x *backup.Settings) {
+	members := slices.DeleteFunc(slices.Clone(s.Cluster.Members), func(m v1.Member) bool { return m.Witness })
+	answers, errs := make([]v1.Settings, len(members)), make([]error, len(members))
+	short, cancel := context.WithTimeout(ctx, silentPatience)
+	defer cancel()
+	var silent sync.WaitGroup
+	for i, m := range members {
+		c := s.on(m.Name)
+		if m.Problem == "" {
+			answers[i], errs[i] = c.Settings().Get(ctx)
+			continue
+		}
+		silent.Go(func() {
+			if answers[i], errs[i] = c.Settings().Get(short); errs[i] != nil {
+				errs[i] = errors.New(m.Problem)
+			}
+		})
+	}
+	silent.Wait()
+	for i, m := range members {
+		if errs[i] != nil {
+			x.Omitted = append(x.Omitted, fmt.Sprintf("the settings of node %s: %v", m.Name, errs[i]))
+		} else {
+			x.Nodes[m.Name] = answers[i].Text
+		}
+	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/control/backup"
@@ -71,11 +70,13 @@ func newPlan(cmd *cobra.Command, c *client.Client) (*plan, error) {
 	if err == nil {
 		err = p.findPools(ctx, c)
 	}
+	if err == nil {
+		err = p.findVMs(ctx, c)
+	}
 	if err != nil {
 		p.close()
 		return nil, err
 	}
-	p.findVMs(ctx, c, site.Cluster.VMs)
 	return p, nil
 }
 
@@ -179,82 +180,8 @@ func (p *plan) findPools(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// findVMs lists the HA VMs, and those of the lost nodes whose disks are shared.
-func (p *plan) findVMs(ctx context.Context, c *client.Client, all []v1.ClusterVM) {
-	namesakes := map[string][]v1.ClusterVM{}
-	for _, v := range all {
-		namesakes[v.Name] = append(namesakes[v.Name], v)
-	}
-	listed := map[string]bool{}
-	for _, v := range p.settings.Cluster.VMs {
-		listed[v.Name] = true
-		if p.needsLostPool(v.Text) {
-			p.lostVMs = append(p.lostVMs, v.Name)
-			continue
-		}
-		if v.Protection.Strict && !slices.ContainsFunc(v.Protection.Nodes.List(), p.survives) {
-			v.Protection.Strict = false
-			p.loosened = append(p.loosened, v.Name)
-		}
-		x := vm{Name: v.Name, Text: v.Text, Protection: &v.Protection}
-		if same := namesakes[v.Name]; len(same) == 1 { // a namesake's identity would be worse than a new one
-			x.Identity = identityOf(ctx, c, same[0])
-		}
-		p.vms = append(p.vms, x)
-	}
-	for _, v := range all {
-		if listed[v.Name] || !slices.Contains(p.gone, v.Node) {
-			continue
-		}
-		// A name that several nodes have cannot be asked for, and must not be defined beside its namesake.
-		if text := p.sharedText(ctx, c, v.Name); text != "" && len(namesakes[v.Name]) == 1 && !p.needsLostPool(text) {
-			p.vms = append(p.vms, vm{Name: v.Name, Text: text, Identity: identityOf(ctx, c, v)})
-		} else {
-			p.lostVMs = append(p.lostVMs, v.Name+" of "+v.Node)
-		}
-	}
-}
-
-// identityOf returns a VM's identity, or only its ID if no survivor describes the VM.
-func identityOf(ctx context.Context, c *client.Client, listed v1.ClusterVM) v1.VMIdentity {
-	if v, err := c.VMs().Get(ctx, listed.Name); err == nil && v.ID == listed.ID {
-		return v.Identity()
-	}
-	return v1.VMIdentity{ID: listed.ID}
-}
-
 func (p *plan) survives(node string) bool {
 	return slices.ContainsFunc(p.survivors, func(s survivor) bool { return s.name == node })
-}
-
-// needsLostPool reports whether a definition has a disk or a boot file in a pool of which nothing is left.
-func (p *plan) needsLostPool(text string) bool {
-	d := new(bundle.Bundle).SkimVM([]byte(text))
-	if d == nil {
-		return false
-	}
-	volumes := d.BootVolumes()
-	for _, k := range d.Disks {
-		volumes = append(volumes, k.Volume)
-	}
-	return slices.ContainsFunc(volumes, func(volume string) bool {
-		in, _, _ := strings.Cut(volume, "/")
-		return slices.ContainsFunc(p.pools, func(x pool) bool { return x.name == in && len(x.LUNs) == 0 })
-	})
-}
-
-// sharedText returns the definition of a lost node's VM. It is empty if that is unknown, or if a disk was the node's own.
-func (p *plan) sharedText(ctx context.Context, c *client.Client, name string) string {
-	isLocal := func(d v1.DefinedDisk) bool {
-		in, _, _ := strings.Cut(d.Volume, "/")
-		return d.Device != "" || d.Volume != "" && !slices.ContainsFunc(p.pools, func(x pool) bool { return x.name == in })
-	}
-	v, err := c.VMs().Get(ctx, name)
-	if err != nil || slices.ContainsFunc(v.Definition.Disks, isLocal) {
-		return ""
-	}
-	text, _ := c.VMs().Text(ctx, name)
-	return text.Text
 }
 
 // describe returns the lines that the user reads before the question.

@@ -44,16 +44,24 @@ func (r *recovery) finish() error {
 	return os.Remove(filepath.Join(r.dir, journalFile))
 }
 
-// once takes a step unless an earlier run has. A step may have been cut off anywhere, so it must be repeatable.
-func (r *recovery) once(step string, take func() error) error {
+// once takes a step, and records that in the journal.
+func (r *recovery) once(step string, do func() error) error {
+	if err := r.take(step, do); err != nil {
+		return err
+	}
+	return r.writeJournal()
+}
+
+// take takes a step unless an earlier run has. A step may have been cut off anywhere, so it must be repeatable.
+func (r *recovery) take(step string, do func() error) error {
 	if slices.Contains(r.done, step) {
 		return nil
 	}
-	if err := take(); err != nil {
+	if err := do(); err != nil {
 		return fmt.Errorf("%s: %w", step, err)
 	}
 	r.done = append(r.done, step)
-	return r.writeJournal()
+	return nil
 }
 
 // run stops if the cluster cannot be formed. After that, one failure does not keep the other pools and VMs away.
@@ -78,11 +86,14 @@ func (r *recovery) run() error {
 			note(p.step(), func() error { return r.adopt(ctx, first, p) })
 		}
 	}
+	// The journal has all definitions, so it is not written after each of thousands of VMs.
 	for _, v := range r.vms {
-		note("the VM "+v.Name, func() error { return r.define(ctx, first, v) })
+		if err := r.take("the VM "+v.Name, func() error { return r.define(ctx, first, v) }); err != nil {
+			failures = append(failures, err)
+		}
 	}
 	if len(failures) > 0 {
-		return errors.Join(failures...)
+		return errors.Join(append(failures, r.writeJournal())...)
 	}
 	r.say("%s: recovered; start the VMs with ringoctl vm start", r.name)
 	if c := r.settings.Cluster; c.QuorumDisk != "" || c.PreferredSite != "" || c.Failover > 0 || c.AutoBalance {
