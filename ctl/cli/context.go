@@ -26,6 +26,7 @@ type Context struct {
 	Node   string // NAME or NAME=ADDRESS
 	Via    string // the member of the cluster that answers (--on)
 	Output string
+	Dial   client.Dialer // nil for this computer's network; a simulation sets it
 }
 
 type contextKey struct{}
@@ -130,6 +131,7 @@ func ClientConfig(cmd *cobra.Command) (none client.Config, err error) {
 	c.Node = name
 	c.Token = os.Getenv("RINGO_TOKEN")
 	c.Via = From(cmd).Via
+	c.Dial = From(cmd).Dial
 	if c.Token == "" {
 		c.Token, err = workstation.Session(dir, name)
 	}

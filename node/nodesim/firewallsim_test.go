@@ -2,6 +2,7 @@ package nodesim
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -139,6 +140,7 @@ func (f *filteredWorld) check() {
 		}
 	}
 	f.sources++
+	defer f.captureNewConnection()()
 	for _, c := range []connection{
 		{netip.AddrPortFrom(f.allowed, f.sources), f.port}, {netip.AddrPortFrom(f.allowed.Prev(), f.sources), f.port}, {netip.AddrPortFrom(f.allowed, f.sources), f.port - 1},
 	} {
@@ -148,6 +150,26 @@ func (f *filteredWorld) check() {
 		} else if wanted(c) {
 			arrives(c, ack)
 			f.open = append(f.open, c)
+		}
+	}
+}
+
+// captureNewConnection captures web's packets through any node. The result checks that the capture has seen the allowed
+// connection of this round begin.
+func (f *filteredWorld) captureNewConnection() (check func()) {
+	through := pick(f.world, f.current())
+	filter := fmt.Sprintf("src host %v and src port %d and dst port %d", f.allowed, f.sources, f.port)
+	ended := make(chan error, 1)
+	var result v1.CaptureResult
+	go func() {
+		var err error
+		result, err = through.api.VMs().Capture(f.t.Context(), f.web.name, 0, v1.Capture{Filter: filter, Count: 2, Seconds: 5}, io.Discard)
+		ended <- err
+	}()
+	time.Sleep(time.Second)
+	return func() {
+		if err := <-ended; err != nil || result.Packets != 2 {
+			f.failf("the capture through %s has %d packets instead of a SYN and an ACK: %v", through.name, result.Packets, err)
 		}
 	}
 }
