@@ -195,7 +195,7 @@ func TestEachSnapshotBelongsToOneVM(t *testing.T) {
 					model[other] = m
 					delete(model, name)
 				case action == "take" && m.snapshots[snap] == 0:
-					if r.Snapshots.IsOrphan(name, snap) {
+					for r.Snapshots.IsOrphan(name, snap) { // several deleted VMs may have left one
 						require.NoError(t, r.Snapshots.Delete(name, snap))
 					}
 					m.snapshots[snap] = byte(step + 1)

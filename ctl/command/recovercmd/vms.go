@@ -28,11 +28,11 @@ func (p *plan) findVMs(ctx context.Context, c *client.Client) error {
 	for i := range all {
 		namesakes[all[i].Name] = append(namesakes[all[i].Name], &all[i])
 	}
-	p.findHAVMs(namesakes)
+	isHA := p.findHAVMs(namesakes)
 
 	var orphans []*v1.VM
 	for i := range all {
-		if v := &all[i]; !v.Protected && slices.Contains(p.gone, v.Node) {
+		if v := &all[i]; !isHA[v.Name] && slices.Contains(p.gone, v.Node) {
 			orphans = append(orphans, v)
 		}
 	}
@@ -51,8 +51,11 @@ func (p *plan) findVMs(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-func (p *plan) findHAVMs(namesakes map[string][]*v1.VM) {
+// findHAVMs returns the names of all HA VMs, also of those that are lost.
+func (p *plan) findHAVMs(namesakes map[string][]*v1.VM) map[string]bool {
+	names := map[string]bool{}
 	for _, v := range p.settings.Cluster.VMs {
+		names[v.Name] = true
 		if p.needsLostPool(v.Text) {
 			p.lostVMs = append(p.lostVMs, v.Name)
 			continue
@@ -62,13 +65,12 @@ func (p *plan) findHAVMs(namesakes map[string][]*v1.VM) {
 			p.loosened = append(p.loosened, v.Name)
 		}
 		x := vm{Name: v.Name, Text: v.Text, Protection: &v.Protection}
-		for _, listed := range namesakes[v.Name] {
-			if listed.Protected {
-				x.Identity = listed.Identity()
-			}
+		if same := namesakes[v.Name]; len(same) == 1 { // a namesake's identity would be worse than a new one
+			x.Identity = same[0].Identity()
 		}
 		p.vms = append(p.vms, x)
 	}
+	return names
 }
 
 // textsOf returns the definitions that the survivors have of some VMs of lost nodes. A text is empty if it is not wanted,
