@@ -95,6 +95,8 @@ TESTED := release lint ringoctl need-iso need-tgt need-linux-headers test-image 
 
 test: export RINGO_REQUIRE_QEMU := 1
 test: export RINGO_QUICK := 1
+# A failure should come from the change, and not from a new seed. "make test-all" draws new ones.
+test: export RAPID_SEED := 1
 test: export RINGO_ACCEL := $(ACCEL)
 # Go's test cache skips the unit tests that a change cannot affect (docs/internals/testing.md). The slowest come first,
 # so that no core is idle at the end. Emulated machines want both cores, and always run.
