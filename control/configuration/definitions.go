@@ -122,11 +122,7 @@ func (d *Definitions) edit(ctx context.Context, u users.User, list string, share
 	defer d.Events.Changed(list)
 	if !shared {
 		defer d.Locks.Lock("settings")()
-		warnings := d.interruptions(list, change)
-		if err := d.Node.Editor.Change(change); err != nil {
-			return v1.Applied{}, byFields(err)
-		}
-		return v1.Applied{Warnings: warnings}, nil
+		return v1.Applied{}, byFields(d.Node.Editor.Change(change))
 	}
 	last, next, err := d.Shared.sharedSettings()
 	if err == nil {
@@ -153,18 +149,6 @@ func (d *Definitions) edit(ctx context.Context, u users.User, list string, share
 		return nil
 	}, false)
 	return v1.Applied{Warnings: done.Warnings}, err
-}
-
-// interruptions warns of the links that a change of a list takes down.
-func (d *Definitions) interruptions(list string, change func(*settings.Tree) error) []string {
-	if list != "networks" {
-		return nil
-	}
-	next, err := d.Preview(change)
-	if err != nil {
-		return nil // the change itself reports that
-	}
-	return d.Node.Networks.Interruptions(next.Networks)
 }
 
 // byFields words the problems of a ringo.yaml for a user who has given only the fields of one entry.

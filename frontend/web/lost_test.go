@@ -1,13 +1,19 @@
 package web_test
 
 import (
+	"context"
+	"net"
 	"net/http"
+	"os"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
@@ -85,4 +91,58 @@ func TestTheLogTabFollowsARename(t *testing.T) {
 		p.See(c.own)
 		require.NotContains(t, p.Eval(`document.querySelector(".log").textContent`), c.foreign)
 	}
+}
+
+// deadLink is a connection to a node that may lose power. What waits for that node's data then waits on, and only a new
+// request fails.
+type deadLink struct {
+	net.Conn
+	dead *atomic.Value // the address of the node without power
+	ends context.Context
+}
+
+func (c deadLink) isDead() bool { return c.dead.Load() == c.RemoteAddr().String() }
+
+func (c deadLink) Write(p []byte) (int, error) {
+	if c.isDead() {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return c.Conn.Write(p)
+}
+
+func (c deadLink) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.isDead() {
+		<-c.ends.Done()
+	}
+	return n, err
+}
+
+func TestThePageNoticesThatItsNodeHasLostPower(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	var dead atomic.Value
+	i := servertest.Install(t)
+	r := i.NewRack()
+	r.Serve = func(c *server.Config) {
+		withPage(t)(c)
+		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
+			if err == nil {
+				conn = deadLink{conn, &dead, t.Context()}
+			}
+			return conn, err
+		}
+	}
+	nodes := r.AddCluster(i, "a", "b", "c")
+	p := logIn(t, nodes[0])
+	p.Eval(`sessionStorage.setItem("node", "c"), location.hash = "#/cluster"`)
+	p.Reload()
+	p.See("3 of 3")
+
+	p.Patience = time.Minute // the stream itself ends only after two
+	dead.Store(nodes[2].Address)
+	nodes[2].Fail()
+	p.See("No connection to the node")
+	p.See("2 of 3")
 }
