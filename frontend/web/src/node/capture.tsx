@@ -1,9 +1,8 @@
 // The download of a packet capture.
-import {useState} from "preact/hooks"
 import {type Schema, url} from "../api"
 import {dialog} from "../ui/dialog"
-import type {Form} from "../ui/form"
-import {Hint, Wrong} from "../ui/parts"
+import {say} from "../ui/notes"
+import {Hint} from "../ui/parts"
 
 type Values = {source: string; filter: string; seconds: string; count: string}
 
@@ -22,36 +21,13 @@ function address({source, filter, seconds, count}: Values): string {
 	return url("GET /v1/vms/{name}/capture", {name, query: {...query, nic: Number(nic)}})
 }
 
-function Capture({sources, form: f}: {sources: string[]; form: Form<Values>}) {
-	const [wrong, setWrong] = useState("")
-	const [busy, setBusy] = useState(false)
-	// A link would hide the node's refusal of a filter, so a short capture tries the request first.
-	const start = async () => {
-		setBusy(true)
-		const trial = await fetch(address({...f.values, seconds: "1", count: "1"})).catch(() => null)
-		setBusy(false)
-		if (!trial?.ok) return setWrong(await reasonOf(trial))
-		await trial.body?.cancel()
-		setWrong("")
-		Object.assign(document.createElement("a"), {href: address(f.values), download: ""}).click()
-	}
-	return (
-		<>
-			{f.select("source", "VM's NIC or uplink", sources)}
-			{f.text("filter", "Filter", {placeholder: "such as host 10.0.0.5 and tcp port 443"})}
-			<div class="pair">
-				{f.number("seconds", "Seconds", 1, 86400, {placeholder: "30"})}
-				{f.number("count", "Packets", 1, 1e9, {placeholder: "no limit"})}
-			</div>
-			<Hint>The download grows until a limit is reached, or to 100 MiB. Wireshark opens it.</Hint>
-			<p>
-				<button type="button" disabled={busy} onClick={start}>
-					Download
-				</button>
-			</p>
-			{wrong && <Wrong>{wrong}</Wrong>}
-		</>
-	)
+// download makes a short capture first, because a link would hide the node's refusal of a filter.
+async function download(values: Values): Promise<void> {
+	const trial = await fetch(address({...values, seconds: "1", count: "1"})).catch(() => null)
+	if (!trial?.ok) throw new Error(await reasonOf(trial))
+	await trial.body?.cancel()
+	Object.assign(document.createElement("a"), {href: address(values), download: ""}).click()
+	say("The capture runs. The browser lists it among its downloads.")
 }
 
 async function reasonOf(answer: Response | null): Promise<string> {
@@ -63,8 +39,19 @@ export function capture(network: Schema["Network"]) {
 	const sources = captureSources(network)
 	return dialog({
 		title: `Capture on ${network.name}`,
-		yes: "Close",
+		yes: "Download",
 		values: {source: sources[0] ?? "", filter: "", seconds: "", count: ""},
-		body: form => <Capture sources={sources} form={form} />,
+		body: f => (
+			<>
+				{f.select("source", "VM's NIC or uplink", sources)}
+				{f.text("filter", "Filter", {placeholder: "such as host 10.0.0.5 and tcp port 443"})}
+				<div class="pair">
+					{f.number("seconds", "Seconds", 1, 86400, {placeholder: "30"})}
+					{f.number("count", "Packets", 1, 1e9, {placeholder: "no limit"})}
+				</div>
+				<Hint>The download grows until a limit is reached, or to 100 MiB. Wireshark opens it.</Hint>
+			</>
+		),
+		submit: download,
 	})
 }
