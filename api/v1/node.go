@@ -160,6 +160,7 @@ type LogEntry struct {
 type Settings struct {
 	Text    string `json:"text"`
 	Version string `json:"version" doc:"for If-Match"`
+	Warning string `json:"warning,omitempty" doc:"only in the answer to a change: what that interrupts"`
 }
 
 // NewSettings is the body of PUT /v1/settings.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
@@ -44,6 +45,7 @@ func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondit
 	if err != nil {
 		return v1.Settings{}, err
 	}
+	warnings := interruptions(s.Node, own)
 	if err := s.Node.Editor.Apply(own, current); err != nil {
 		return v1.Settings{}, s.Shared.explainRefusal(own, err)
 	}
@@ -53,7 +55,9 @@ func (s *Settings) Apply(ctx context.Context, text []byte, pre version.Precondit
 		}
 	}
 	s.Node.VMs.AwaitHotplug(ctx, s.Node.VMs.List()...)
-	return s.Export()
+	applied, err := s.Export()
+	applied.Warning = strings.Join(warnings, "; ")
+	return applied, err
 }
 
 // Preview lists what Apply would change.

@@ -36,6 +36,9 @@ func checkUplinks(n *node.Node, text []byte) error {
 
 // interruptions warns of the links that a ringo.yaml would take down.
 func interruptions(n *node.Node, text []byte) []string {
+	if !n.Networks.HasAdjustableCards() { // saves parsing all VMs
+		return nil
+	}
 	next, err := n.Config.Parse(text)
 	if err != nil {
 		return nil

@@ -50,6 +50,14 @@ func (w *Network) relinkWarning(nic *NIC) string {
 	return fmt.Sprintf("network %s: its only link, %s, goes down for some seconds while the card changes to the MTU %d", w.Name, nic.Name, mtu)
 }
 
+// HasAdjustableCards reports whether any change of the networks can have Interruptions.
+func (m *Manager) HasAdjustableCards() bool {
+	return slices.ContainsFunc(m.NICs(), func(nic NIC) bool {
+		_, ok := nic.Link.(adjustableCard)
+		return ok
+	})
+}
+
 // Interruptions has a warning for each network whose only link would go down if list were applied.
 func (m *Manager) Interruptions(list []bundle.Network) (warnings []string) {
 	next, _ := newNetworks(list, m.NICs(), m.List())

@@ -3,9 +3,12 @@ package cases
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"time"
 
+	v1 "ringo/api/v1"
 	qt "ringo/qemu-tests"
 )
 
@@ -39,9 +42,10 @@ func driverVMs() []qt.Case {
 			Forbid: []string{"was not given", "has failed"},
 		},
 		{
-			Name: "driver-vm-bond", About: "an LACP bond over two driver VMs follows their links, and survives a kill of each",
+			Name: "driver-vm-bond", About: "an LACP bond over two driver VMs follows their links, and survives a kill of each and a new MTU",
 			SMP: 3, Memory: "2G", Timeout: 10 * time.Minute, Exit: qt.Killed, Drivers: true, Append: "driver-vm=vmxnet3",
 			Args: server(vtd[1]), PartnerCables: 2, PartnerNIC: "vmxnet3", Manage: killBondedDrivers,
+			Forbid: []string{"has not taken the MTU", "has not come back"},
 			Config: `
 node: {name: "{node}"}
 networks:
@@ -70,6 +74,10 @@ func killBondedDrivers(ctx context.Context, nodes []*qt.Managed) error {
 	await := func(states string) step { return func() error { return awaitBond(ctx, n, states) } }
 	carry := func(members ...bool) step { return func() error { return carriesOn(ctx, n, members) } }
 	kill := func(name string) step { return func() error { return n.Node().RestartDriverVM(ctx, name) } }
+	logs := func(pattern string) step { return func() error { return n.AwaitLog(ctx, pattern) } }
+	edit := func(old, now, warning string) step {
+		return func() error { return editNetworks(ctx, n, old, now, warning) }
+	}
 	// The partner keeps its link, so it sends to the dead member until LACP times out.
 	connect := run("connect 192.168.1.2:443 48 2m")
 	for i, f := range []step{
@@ -88,10 +96,36 @@ func killBondedDrivers(ctx context.Context, nodes []*qt.Managed) error {
 			}
 			return err
 		},
+
+		edit("lacp-rate: fast", "lacp-rate: fast, mtu: 3000", ""),
+		logs("eth1 leaves the bond .* MTU 3000"), logs("eth2 leaves the bond .* MTU 3000"),
+		await("active active"), carry(true, true),
+		edit("[eth1, eth2], bond: lacp, lacp-rate: fast, mtu: 3000", "[eth1], mtu: 4000", "its only link, eth1, goes down"),
+		logs("its only link, eth1, goes down .* MTU 4000"),
 	} {
 		if err := f(); err != nil {
 			return fmt.Errorf("step %d: %w", i+1, err)
 		}
 	}
 	return nil
+}
+
+// editNetworks replaces a piece of the node's ringo.yaml, and waits for the change. The answer must have the
+// warning, or none if that is empty.
+func editNetworks(ctx context.Context, n *qt.Managed, old, now, warning string) error {
+	last, err := n.Settings().Get(ctx)
+	if err != nil {
+		return err
+	}
+	if !strings.Contains(last.Text, old) {
+		return fmt.Errorf("ringo.yaml lacks %q:\n%s", old, last.Text)
+	}
+	var done v1.Settings
+	if err := n.Do(ctx, http.MethodPut, "/v1/settings", last.Version, v1.NewSettings{Text: strings.Replace(last.Text, old, now, 1)}, &done); err != nil {
+		return err
+	}
+	if !strings.Contains(done.Warning, warning) || warning == "" && done.Warning != "" {
+		return fmt.Errorf("the warning is %q, expected %q", done.Warning, warning)
+	}
+	return n.AwaitLog(ctx, "network bonded: changed")
 }

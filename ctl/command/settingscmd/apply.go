@@ -43,7 +43,7 @@ func NewApply() *cobra.Command {
 		}
 		if err == nil && !dryRun {
 			if err = confirmDeletions(cmd, changes); err == nil {
-				err = c.Settings().Apply(cmd.Context(), now.Version, string(text))
+				err = applyOwn(cmd, c, now.Version, text)
 			}
 		}
 		if err != nil {

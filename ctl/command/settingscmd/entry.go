@@ -219,7 +219,7 @@ func StoreText(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []se
 		return err
 	}
 	if !s.shared {
-		if err := c.Settings().Apply(ctx, s.version, string(text)); err != nil || !existing {
+		if err := applyOwn(cmd, c, s.version, text); err != nil || !existing {
 			return byFlags(err, flags)
 		}
 		return followTrials(cmd, c, nil)
@@ -232,6 +232,16 @@ func StoreText(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []se
 		return err
 	}
 	return awaitNetworks(cmd, c, done.Changes)
+}
+
+// applyOwn replaces a node's ringo.yaml, and prints the node's warning.
+func applyOwn(cmd *cobra.Command, c *client.Client, version string, text []byte) error {
+	var done v1.Settings
+	err := c.Do(cmd.Context(), http.MethodPut, "/v1/settings", version, v1.NewSettings{Text: string(text)}, &done)
+	if done.Warning != "" {
+		cli.Warn(cmd, []string{done.Warning})
+	}
+	return err
 }
 
 // byFlags makes an error name flags in the place of lines and keys.

@@ -34,6 +34,10 @@ function reportShared({warnings}: Schema["SharedChanges"]): void {
 	if (warnings?.length) say(new Error(`Warning: ${warnings.join("; ")}`))
 }
 
+function reportOwn({warning}: Schema["Settings"]): void {
+	if (warning) say(new Error(`Warning: ${warning}`))
+}
+
 // withoutLines keeps the keys that an error names, and drops the lines of a text that the user has not seen.
 export function withoutLines(e: unknown): never {
 	if (!(e instanceof Refused)) throw e
@@ -66,7 +70,9 @@ async function store(
 				body: {text: yaml.change(shared.text, list, name, keys, node)},
 				version: shared.version,
 			}).then(reportShared)
-		: api("PUT /v1/settings", {body: {text: yaml.change(local.text, list, name, keys)}, version: local.version})
+		: api("PUT /v1/settings", {body: {text: yaml.change(local.text, list, name, keys)}, version: local.version}).then(
+				reportOwn,
+			)
 	).catch(withoutLines)
 	stored()
 }
@@ -191,7 +197,7 @@ export const editSettings = () =>
 		() => api("GET /v1/settings"),
 		async (text, version) => {
 			await confirmDeletions(await api("POST /v1/settings/check", {body: {text}, version}))
-			await api("PUT /v1/settings", {body: {text}, version})
+			reportOwn(await api("PUT /v1/settings", {body: {text}, version}))
 			stored()
 		},
 	)
