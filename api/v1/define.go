@@ -65,6 +65,7 @@ type Defined struct {
 	Name     string    `json:"name"`
 	Text     string    `json:"text" doc:"after a dry run without the MAC addresses and the UUID that the node chooses"`
 	Warnings []Problem `json:"warnings,omitempty" doc:"what keeps the VM from starting"`
+	Cautions []Problem `json:"cautions,omitempty" doc:"what else its author may not expect, such as a firewall group that no longer applies"`
 	Pending  bool      `json:"pending,omitempty" doc:"a part of the change is pending until the VM's next start"`
 }
 

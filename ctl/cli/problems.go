@@ -71,9 +71,12 @@ func ExplainVersion(err error) error {
 	return err
 }
 
-// WarnObstacles prints what keeps a VM from starting.
+// WarnObstacles prints what keeps a VM from starting, and the other cautions about its definition.
 func WarnObstacles(cmd *cobra.Command, d v1.Defined, where func(v1.Problem) string) {
 	if len(d.Warnings) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s cannot start like this:\n%s\n", d.Name, listProblems(d.Warnings, where))
+	}
+	for _, p := range d.Cautions {
+		Warn(cmd, []string{p.Message})
 	}
 }

@@ -170,8 +170,8 @@ func TestAChangeOfTagsWarnsOfItsEffectOnTheFirewall(t *testing.T) {
 		result, err := finish(t, l.ann)(l.ann.VMs().Provision(ctx, v1.Provision{Name: "copy", From: "shop", Tags: []string{"other"}}))
 		require.NoError(t, err)
 		require.Contains(t, result, lost)
-		require.Contains(t, fmt.Sprint(l.setKey("shop", "tags", "[lab, ill]").Warnings), "allows some of what quarantine denies")
-		require.Contains(t, fmt.Sprint(l.setKey("shop", "tags", "[ill]").Warnings), lost)
+		require.Contains(t, fmt.Sprint(l.setKey("shop", "tags", "[lab, ill]").Cautions), "allows some of what quarantine denies")
+		require.Contains(t, fmt.Sprint(l.setKey("shop", "tags", "[ill]").Cautions), lost)
 
 		log, err := l.ann.Access().Audit(ctx, v1.AuditQuery{})
 		require.NoError(t, err)

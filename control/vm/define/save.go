@@ -51,7 +51,7 @@ func (s *Editor) save(ctx context.Context, c change) (result v1.Defined, err err
 	if result.Warnings, err = s.check(d, c); err != nil {
 		return result, err
 	}
-	result.Warnings = append(result.Warnings, s.firewallWarnings(cmp.Or(c.last, &vms.Stored{}).Parsed, d.vm)...)
+	result.Cautions = s.firewallWarnings(cmp.Or(c.last, &vms.Stored{}).Parsed, d.vm)
 	if c.dryRun {
 		return result, nil
 	}
@@ -76,7 +76,7 @@ func (s *Editor) save(ctx context.Context, c change) (result v1.Defined, err err
 	if err != nil {
 		return result, d.locate(err)
 	}
-	result.Warnings = append(result.Warnings, s.unreportedVolumes(d, c.last)...)
+	result.Cautions = append(result.Cautions, s.unreportedVolumes(d, c.last)...)
 	if v, absent := s.Node.VMs.Find(c.name); absent == nil {
 		s.Node.VMs.AwaitHotplug(ctx, v)
 	}

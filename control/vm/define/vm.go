@@ -2,6 +2,7 @@ package define
 
 import (
 	"context"
+	"slices"
 
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
@@ -74,7 +75,7 @@ func (s *Editor) withWarnings(saved v1.Defined, err error) (v1.VM, error) {
 		return v1.VM{}, err
 	}
 	x, err := s.VMs.Find(saved.Name)
-	for _, p := range saved.Warnings {
+	for _, p := range slices.Concat(saved.Warnings, saved.Cautions) {
 		x.Warnings = append(x.Warnings, p.Field+": "+p.Message)
 	}
 	return x, err

@@ -102,6 +102,7 @@ export function patcher(vm: Schema["VM"]): (body: Schema["VMPatch"], keys: strin
 		)
 		changed("edited")
 		say(result.pending ? "Saved. Some changes are pending." : "Saved.")
+		for (const caution of result.cautions ?? []) say(new Error(`Warning: ${caution.message}`))
 	}
 }
 
