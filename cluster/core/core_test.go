@@ -262,3 +262,12 @@ func TestFailoverPrefersAProtectedSecondary(t *testing.T) {
 		require.Equal(t, c.promoted, v.Promoted)
 	}
 }
+
+func TestAFullNodeNamesWhatItsOwnVMsHold(t *testing.T) {
+	s := &state.State{
+		Members:     map[string]*state.Member{"a": {Name: "a", Boot: 1, CPUs: 4}},
+		Inventories: map[string]state.Inventory{"a": {"one": {Memory: 1 << 30}, "two": {Memory: 1 << 30}, "gold": {Memory: 1 << 30, Template: true}}},
+	}
+	why := WhyUnschedulable(s, &state.VM{Name: "web", Memory: 1 << 30}, func(string) bool { return true })
+	require.Contains(t, why, "0 MiB on a, whose VMs without HA keep their 2048 MiB also while they are off")
+}

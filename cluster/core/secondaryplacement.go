@@ -149,7 +149,8 @@ func (p *secondaryPlanner) chooseNode(v *state.VM, excluded func(node string) bo
 		return "", "no other node is up and takes VMs"
 	case len(candidates) > 0:
 		best := place.Closest(candidates, standbyOf(v))
-		return "", fmt.Sprintf("a secondary needs %d MiB of memory, and the most that a node has left is %d MiB on %s", v.TotalMemory()>>20, best.Free().RAM>>20, best.Name)
+		return "", fmt.Sprintf("a secondary needs %d MiB of memory, and the most that a node has left is %d MiB on %s", v.TotalMemory()>>20, best.Free().RAM>>20, best.Name) +
+			reservedFor(p.state, best.Name)
 	case !slices.ContainsFunc(free, func(n *place.Node) bool { return v.MayRunOn(n.Name) }):
 		return "", "no other of its strict nodes is up and takes VMs"
 	case v.SecondarySite == "":

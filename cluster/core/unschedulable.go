@@ -70,7 +70,7 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 		if v.MemoryMin != 0 && needs > v.MemoryMin+v.DeviceMemory {
 			text += fmt.Sprintf(", with %d MiB of swap for its %d MiB", best.Free().Swap>>20, v.Memory>>20)
 		}
-		all = append(all, text)
+		all = append(all, text+reservedFor(s, best.Name))
 	}
 	for _, x := range []struct {
 		names []string
@@ -98,4 +98,18 @@ func describeRefusals(v *state.VM, nodes []string) (texts []string) {
 		texts = append(texts, strings.Join(byReason[reason], ", ")+" cannot have it: "+reason)
 	}
 	return texts
+}
+
+// reservedFor completes a sentence about a node's free memory. A node can look empty and still have no room.
+func reservedFor(s *state.State, node string) string {
+	var bytes uint64
+	for _, v := range s.Inventories[node] {
+		if !v.Template {
+			bytes += v.Memory
+		}
+	}
+	if bytes == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", whose VMs without HA keep their %d MiB also while they are off; protect, move or delete some of those", bytes>>20)
 }

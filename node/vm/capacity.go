@@ -23,7 +23,8 @@ func grantOf(d *bundle.VM, free backing.Amounts) backing.Amounts {
 // Allocatable returns the RAM part of Capacity.
 func (h *HA) Allocatable() uint64 { return h.Capacity().RAM }
 
-// Capacity returns the memory left for HA VMs after backing all local VMs, stopped ones included.
+// Capacity returns the memory left for HA VMs after backing all local VMs, stopped ones included. A template
+// never runs, and takes none.
 //
 // The cluster's leader does not know the grants on a node. It recomputes the grants of the node's HA VMs from their
 // definitions, in the order of their names. The RAM is adjusted so that this computation leaves the amount that is
@@ -47,7 +48,7 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 			m, _ := v.memory.Dynamic()
 			held = held.Plus(backing.Amounts{Swap: min(m.Swap, d.Memory), Unbacked: min(m.Unbacked, d.Memory-d.MinMemory())}) // not what is hot-added
 			placed = append(placed, d)
-		case !v.IsHA() && !reserved && v != without:
+		case !v.IsHA() && !reserved && v != without && !d.Template:
 			stopped = stopped.Plus(grantOf(d, free.Minus(stopped)))
 		}
 	}
