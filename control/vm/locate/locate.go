@@ -88,11 +88,12 @@ func (l *Locator) NodeOf(ctx context.Context, u users.User, name string) (node s
 
 // nodeOfOwner is NodeOf for an HA VM. A VM that finds no other node stays with its lost owner. Whatever ends that, such
 // as a stop or another placement rule, only changes the cluster's state, so any member with quorum can do it.
+// A member without quorum says that, instead of waiting for the owner.
 func (l *Locator) nodeOfOwner(ctx context.Context, owner string) (node string, silent []string) {
 	switch {
 	case owner == "" || owner == l.Cluster.Self:
 		return "", nil
-	case l.Cluster.Leased() && !l.Cluster.IsUp(ctx, owner):
+	case !l.Cluster.IsUp(ctx, owner):
 		return "", []string{owner}
 	}
 	return owner, nil
