@@ -211,8 +211,12 @@ func (f field) checkOwn(n *Network, lines map[string]int) {
 	}
 	if !n.Own.Any() && lines["addresses"] == 0 {
 		for _, k := range []string{"gateway", "dns", "vlan", "node-vlan", "routes", "allowed-sources"} {
-			if lines[k] != 0 && (k != "vlan" || n.On == "" && len(n.Uplinks) == 0) {
+			switch {
+			case lines[k] == 0:
+			case k != "vlan":
 				say(k, "it is for the node's own addresses, and there are none; add addresses")
+			case n.On == "" && len(n.Uplinks) == 0:
+				say(k, "a VLAN needs a parent network or uplinks, or else addresses of the node")
 			}
 		}
 		for _, r := range n.Roles {

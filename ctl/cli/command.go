@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -58,6 +59,9 @@ func (s *SizeFlag) Set(text string) error {
 	n, err := bundle.ParseSize(text)
 	*s = SizeFlag(n)
 	if err == nil && n < 1<<20 {
+		if strings.Trim(text, "0123456789") != "" {
+			return fmt.Errorf("found %s, expected at least 1M", text)
+		}
 		return fmt.Errorf("found %s, which is less than 1M; write the unit, as in 20G", text)
 	}
 	return err

@@ -19,8 +19,8 @@ var groups = func() *cli.Table[v1.FirewallGroupStatus] {
 	t := cli.TableOf((*client.Client).Firewall, func(f client.Firewall, ctx context.Context) ([]v1.FirewallGroupStatus, error) {
 		x, err := f.Get(ctx)
 		return x.Groups, err
-	}, []any{"NAME", "TAGS", "IN", "OUT", "LOG", "VMS"}, func(g *v1.FirewallGroupStatus) []any {
-		return []any{g.Name, strings.Join(g.Tags, ", "), count(g.In), count(g.Out), cli.YesNo(g.Log), len(g.VMs)}
+	}, []any{"NAME", "TAGS", "IN", "OUT", "LOG", "VMS", "PRIORITY"}, func(g *v1.FirewallGroupStatus) []any {
+		return []any{g.Name, strings.Join(g.Tags, ", "), count(g.In), count(g.Out), cli.YesNo(g.Log), len(g.VMs), g.Priority}
 	})
 	t.Notes = func(cmd *cobra.Command, g *v1.FirewallGroupStatus) {
 		for _, w := range g.Warnings {

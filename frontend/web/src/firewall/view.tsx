@@ -130,11 +130,12 @@ const AllGroups = ({firewall: {groups, "address-sets": sets}}: {firewall: Schema
 		</Head>
 		<Section title="Groups">
 			<Table
-				head={["Name", "Tags", "Inbound", "Outbound", "VMs", "Warnings"]}
+				head={["Name", "Tags", "Priority", "Inbound", "Outbound", "VMs", "Warnings"]}
 				none="There is no group, so no VM has a firewall."
 				rows={groups.map(g => [
 					<a href={to("firewall", g.name)}>{g.name}</a>,
 					<Tags tags={g.tags} />,
+					String(g.priority ?? 0),
 					rules(g.in),
 					rules(g.out),
 					count(g.vms?.length ?? 0),
