@@ -260,7 +260,7 @@ func TestTablesFollowTheLevel(t *testing.T) {
 			if step == 0 {
 				require.NotRegexp(t, "record|amends", string(c["b"].saved))
 				for _, x := range c["a"].messages {
-					require.Equal(t, Exchange{Entries: x.Entries}, x)
+					require.Equal(t, Exchange{Entries: x.Entries, WantAll: x.WantAll}, x, "release 0.4 knows no other field")
 				}
 			}
 		}
