@@ -41,6 +41,7 @@ func (w *world) pairBesideLeader(copies int) *ftWorld {
 	}
 	f.setFaultTolerant(true)
 	f.awaitSecondary(true)
+	w.awaitAgreement()
 	return f
 }
 

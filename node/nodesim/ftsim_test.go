@@ -84,6 +84,7 @@ func (w *world) newFTWorld(on *machine) *ftWorld {
 	}
 	f.setFaultTolerant(true)
 	f.awaitSecondary(true)
+	w.awaitAgreement()
 	return f
 }
 

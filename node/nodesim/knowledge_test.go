@@ -12,6 +12,8 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/cluster/agent"
+	"ringo/cluster/member"
 	"ringo/storage/block"
 )
 
@@ -194,6 +196,21 @@ func TestPowerOffEndsTheExportOfAFrozenVolume(t *testing.T) {
 
 func (w *world) leader() *machine {
 	return w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m.up.Load().node.HA.Leads() })]
+}
+
+// awaitAgreement waits until every machine with power has applied all that one of them has applied now. A test that has
+// seen a change on one member needs it before it asks another.
+func (w *world) awaitAgreement() {
+	applied := func() (indexes []uint64) {
+		for _, m := range w.current() {
+			index, err := member.Read(m.up.Load().member, func(v agent.View) uint64 { return uint64(v.Index) })
+			require.NoError(w.t, err)
+			indexes = append(indexes, index)
+		}
+		return indexes
+	}
+	newest := slices.Max(applied())
+	require.True(w.t, soon(func() bool { return slices.Min(applied()) >= newest }), "the members agree")
 }
 
 // The cluster is lost at the instant at which the guest writes to the destination alone.
