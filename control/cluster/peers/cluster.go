@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/api/client"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
@@ -128,12 +129,23 @@ func (c *Cluster) NodesWithTables() []string {
 // IsUp reports whether another member sends heartbeats, or answers a request. Either suffices, because a firewall may
 // block the heartbeats of a member that works. Only a member without heartbeats is asked.
 func (c *Cluster) IsUp(ctx context.Context, node string) bool {
-	if slices.ContainsFunc(c.Member.Links(), func(l member.Link) bool { return l.Peer == node && l.State == heartbeat.Up }) {
-		return true
-	}
+	return hasHeartbeats(c.Member, node) || answers(ctx, c.Peers.API(c.SystemUser(), node).Client)
+}
+
+// IsUp is Cluster.IsUp for a caller that has its own client of the member.
+func IsUp(ctx context.Context, self *member.Member, node string, api *client.Client) bool {
+	return hasHeartbeats(self, node) || answers(ctx, api)
+}
+
+func hasHeartbeats(self *member.Member, peer string) bool {
+	return slices.ContainsFunc(self.Links(), func(l member.Link) bool { return l.Peer == peer && l.State == heartbeat.Up })
+}
+
+// answers also counts a refusal as an answer.
+func answers(ctx context.Context, api *client.Client) bool {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	_, err := c.Peers.API(c.SystemUser(), node).Node().Get(ctx)
+	_, err := api.Node().Get(ctx)
 	_, refused := errors.AsType[*v1.Error](err)
 	return err == nil || refused
 }
@@ -142,7 +154,7 @@ func (c *Cluster) IsUp(ctx context.Context, node string) bool {
 // heartbeats arrive. Failing that, PingWitness sends it a request, because a witness whose UDP heartbeats are
 // blocked can still vote.
 func PingWitness(ctx context.Context, m *member.Member, name string) error {
-	if slices.ContainsFunc(m.Links(), func(l member.Link) bool { return l.Peer == name && l.State == heartbeat.Up }) {
+	if hasHeartbeats(m, name) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)

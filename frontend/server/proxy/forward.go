@@ -83,6 +83,11 @@ func (p *Proxy) Forward(w http.ResponseWriter, r *http.Request, who *auth.Identi
 			fail(w, r, errcode.PeerFailed.New("node "+name+" does not answer: "+err.Error(), "look at that node, or at the network between the nodes"))
 		},
 	}
+	if !strings.HasPrefix(to, "@") {
+		ctx, release := p.whileUp(r.Context(), who.User, name)
+		defer release()
+		r = r.WithContext(ctx)
+	}
 	reverse.ServeHTTP(w, r)
 }
 

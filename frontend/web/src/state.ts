@@ -133,18 +133,9 @@ let polls = 0,
 
 // pollNode returns the last known state of a node that does not answer. A request for such a node takes long to fail, so
 // none is made while the stream is broken.
-async function pollNode(asked: string): Promise<Schema["Node"]> {
+async function pollNode(): Promise<Schema["Node"]> {
 	if (state.lost && state.node) return state.node
-	try {
-		return await api("GET /v1/node")
-	} catch (e) {
-		// A forwarded stream just falls silent when its node loses power.
-		if (hasStatus(e, 502) && asked === target.node && state.connected) {
-			connect()
-			setConnected(false)
-		}
-		return state.node ?? Promise.reject(e)
-	}
+	return api("GET /v1/node").catch(e => state.node ?? Promise.reject(e))
 }
 
 // poll renews the node and its cluster.
@@ -153,7 +144,7 @@ export async function poll(): Promise<void> {
 		number = ++polls
 	// If the shown node has failed, the serving one tells what has become of its VMs.
 	const [node, cluster] = await Promise.all([
-		pollNode(asked),
+		pollNode(),
 		fetchCluster(state.lost ? serving : asked, state.cluster).catch(e => (hasStatus(e, 404) ? null : state.cluster)),
 	])
 	if (asked !== target.node || number < newestPoll) return
