@@ -25,5 +25,11 @@ func (s Settings) Check(ctx context.Context, version, text string) ([]v1.Setting
 
 // Apply replaces ringo.yaml.
 func (s Settings) Apply(ctx context.Context, version, text string) error {
-	return s.c.Do(ctx, http.MethodPut, "/v1/settings", version, v1.NewSettings{Text: text}, nil)
+	_, err := s.Replace(ctx, version, text)
+	return err
+}
+
+// Replace is like Apply, and returns the new settings with the node's warning.
+func (s Settings) Replace(ctx context.Context, version, text string) (v1.Settings, error) {
+	return call[v1.Settings](ctx, s.c, http.MethodPut, "/v1/settings", version, v1.NewSettings{Text: text})
 }

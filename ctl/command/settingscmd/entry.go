@@ -236,8 +236,7 @@ func StoreText(cmd *cobra.Command, c *client.Client, s *SettingsText, flags []se
 
 // applyOwn replaces a node's ringo.yaml, and prints the node's warning.
 func applyOwn(cmd *cobra.Command, c *client.Client, version string, text []byte) error {
-	var done v1.Settings
-	err := c.Do(cmd.Context(), http.MethodPut, "/v1/settings", version, v1.NewSettings{Text: string(text)}, &done)
+	done, err := c.Settings().Replace(cmd.Context(), version, string(text))
 	if done.Warning != "" {
 		cli.Warn(cmd, []string{done.Warning})
 	}
