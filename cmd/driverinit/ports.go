@@ -148,7 +148,7 @@ func join(card, wire netlink.Link) (*port, error) {
 	if netlink.LinkSetMTU(card, driverproto.MaxMTU) == nil {
 		p.MTU = driverproto.MaxMTU
 	}
-	if p.MTU > standardMTU && !hasVFs(dir) {
+	if hasAdjustableMTU(dir, p.MTU) {
 		p.CardMTU = p.MTU
 	}
 	if err := tune(a.Name); err != nil {
@@ -167,6 +167,11 @@ func join(card, wire netlink.Link) (*port, error) {
 	var err error
 	p.carrier, err = os.Open(filepath.Join(dir, "carrier"))
 	return p, err
+}
+
+// hasAdjustableMTU reports whether Ringo may lower the MTU of an interface from its largest.
+func hasAdjustableMTU(interfaceDir string, largest int) bool {
+	return largest > standardMTU && !hasVFs(interfaceDir)
 }
 
 // setMTU gives the card an MTU, unless that is 0 or in force. A card with a large MTU gives each small frame a page.

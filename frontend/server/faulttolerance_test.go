@@ -9,6 +9,9 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/v1"
+	"ringo/frontend/server/servertest"
+	"ringo/hv/ft"
+	"ringo/node/admission"
 )
 
 // tolerantCluster runs the HA VM db on node a, with the rules that are given.
@@ -97,5 +100,37 @@ func TestTheDefaultHotAddGivesWayToFaultTolerance(t *testing.T) {
 		secondary, err := p.VMs().AwaitSecondary(ctx, "db")
 		require.NoError(t, err)
 		require.NotEmpty(t, secondary)
+	})
+}
+
+// denyHeap fills a node's memory until its heap cannot grow by so many bytes.
+func denyHeap(n *servertest.Site, bytes uint64) (release func()) {
+	memory := n.Node.Memory
+	var frames, heap uint64
+	for memory.ReserveFrames(mib) {
+		frames += mib
+	}
+	for memory.Fits(0, bytes) == nil {
+		memory.Account(admission.Pools).Force(mib)
+		heap += mib
+	}
+	return func() {
+		memory.ReleaseFrames(frames)
+		memory.Account(admission.Pools).Give(heap)
+	}
+}
+
+func TestAVMStaysUnprotectedWhileANodeLacksMemoryForItsCheckpoints(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		p := tolerantCluster(t, v1.Protect{}, "a", "b")
+		release := denyHeap(p.site(), ft.BufferMemory(8*mib)/2)
+		require.NoError(t, p.tolerate(true))
+		time.Sleep(10 * time.Second)
+		require.Equal(t, v1.StateRunning, p.get().State)
+		require.Regexp(t, "the fault-tolerant VM db is not protected: .*no memory for .* MiB of checkpoints", p.problems())
+
+		release()
+		time.Sleep(time.Minute)
+		require.Equal(t, v1.FTProtected, p.get().FaultTolerance.State)
 	})
 }

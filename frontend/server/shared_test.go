@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,10 @@ import (
 
 	"ringo/api/client"
 	"ringo/config/settings"
+	"ringo/network/ether"
+	"ringo/network/nettest"
+	"ringo/node"
+	"ringo/node/network"
 )
 
 // sharing makes a cluster that defines a network.
@@ -137,5 +142,38 @@ func TestSharedSettingsAreCheckedWhileAMemberChanges(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, done.Warnings)
 		eventually(t, "b has the change", func() bool { return b.mtus()["store"] == 9000 })
+	})
+}
+
+// drivenCard is a card in a driver VM, whose own MTU follows its network's.
+type drivenCard struct {
+	ether.Link
+	mtu atomic.Int32
+}
+
+func (c *drivenCard) Features() ether.Features { return ether.Features{MTU: 9000} }
+func (c *drivenCard) CardMTU() int             { return int(c.mtu.Load()) }
+func (c *drivenCard) SetCardMTU(mtu int)       { c.mtu.Store(int32(mtu)) }
+
+func TestASharedMTUWarnsOfEachNodeThatLosesItsOnlyLink(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i := install(t)
+		a := clustered(t, i, "a")
+		link, _ := nettest.Cable()
+		card := &drivenCard{Link: link}
+		card.SetCardMTU(9000)
+		i.Customize = func(h *node.Host) { h.NICs = []network.NIC{{Name: "eth0", MAC: ether.MAC{2, 5: 1}, Link: card}} }
+		a.FormCluster(clustered(t, i, "b").Site)
+		const text = "networks: [{name: store, mtu: %d, nodes: {b: {uplinks: [eth0]}}}]"
+		require.NoError(t, a.share(fmt.Sprintf(text, 1500)))
+		time.Sleep(time.Minute)
+		require.Equal(t, 1500, card.CardMTU())
+
+		for _, dryRun := range []bool{true, false} {
+			done, err := a.As("ann").Settings().ApplyShared(t.Context(), client.Any, fmt.Sprintf(text, 9000), dryRun)
+			require.NoError(t, err)
+			require.Len(t, done.Warnings, 1)
+			require.Contains(t, done.Warnings[0], "node b: network store: its only link, eth0, goes down")
+		}
 	})
 }
