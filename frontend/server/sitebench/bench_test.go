@@ -3,6 +3,7 @@ package sitebench
 import (
 	"flag"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -143,20 +144,38 @@ func TestMaxima(t *testing.T) {
 	})
 }
 
+// TestDefining reports the median of several clusters, since single ratios differ by a tenth.
 func TestDefining(t *testing.T) {
 	needBenchmark(t)
+	const clusters = 7
 	p := startProfiler(t)
-	onSite(t, 3, func(s *site) {
-		const rounds = 10 // so that both sizes take about as long, and see as many collections
-		var few, many time.Duration
-		for round := range rounds {
-			p.profile(fmt.Sprint("defining-100-", round), func() { few += s.define(100) })
-			s.undefine(100)
-		}
-		p.profile("defining-1000", func() { many = s.define(1000) })
-		row("define-1000-against-100", "times", many, few/rounds)
-		rowInMillis("define-cpu", many/1000)
-		time.Sleep(2 * time.Minute)
-		p.profile("idle-1000", func() { rowInMillis("idle-cpu-1000", s.idleMinute().cpu) })
-	})
+	var ratios []float64
+	var each []time.Duration
+	for i := range clusters {
+		onSite(t, 3, func(s *site) {
+			few, many := s.defineFewAndMany(p)
+			ratios = append(ratios, float64(many)/float64(few))
+			each = append(each, many/1000)
+			if i == 0 {
+				time.Sleep(2 * time.Minute)
+				p.profile("idle-1000", func() { rowInMillis("idle-cpu-1000", s.idleMinute().cpu) })
+			}
+		})
+	}
+	slices.Sort(ratios)
+	slices.Sort(each)
+	t.Logf("the ratios are %.2f", ratios)
+	row("define-1000-against-100", "times", ratios[clusters/2], 1)
+	rowInMillis("define-cpu", each[clusters/2])
+}
+
+// defineFewAndMany returns the CPU times of defining 100 VMs, and 1,000.
+func (s *site) defineFewAndMany(p *profiler) (few, many time.Duration) {
+	const rounds = 10 // so that both sizes take about as long, and see as many collections
+	for round := range rounds {
+		p.profile(fmt.Sprint("defining-100-", round), func() { few += s.define(100) })
+		s.undefine(100)
+	}
+	p.profile("defining-1000", func() { many = s.define(1000) })
+	return few / rounds, many
 }
