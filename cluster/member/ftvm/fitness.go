@@ -15,15 +15,37 @@ import (
 // fitnessInterval is how often a secondary looks at its node.
 const fitnessInterval = time.Second
 
-// When only the pair's link fails, both sides suspect each other at about the same time. They wait for different times, so
-// that the log takes the proposal of the side that should have the VM.
-func (m *Manager) graceOfSecondary() time.Duration    { return m.env.Timeout / 4 }
-func (m *Manager) graceOfUnfitPrimary() time.Duration { return 2 * m.env.Timeout }
+// graceOfSecondary lets a sound primary's drop reach the log first. When only the pair's link fails, both sides suspect each
+// other at about the same time. On a slow log a fit secondary may still win, which costs nothing but the takeover.
+func (m *Manager) graceOfSecondary() time.Duration { return m.env.Timeout / 4 }
+
+// yieldLimit bounds an unfit primary's wait for its secondary, which may be dead.
+const yieldLimit = 5 * time.Second
+
+// yieldIfUnfit delays the drop of the secondary while that should have the VM. It follows the log instead of giving the
+// secondary a fixed head start, which a slow or busy log would use up.
+func (s *stream) yieldIfUnfit(listed context.Context) {
+	ctx, cancel := context.WithTimeout(listed, yieldLimit)
+	defer cancel()
+	canTakeOver := func(view agent.View) bool {
+		v := view.VMs[s.key]
+		x := v.Secondary(s.id)
+		return x.Protected && view.WhyUnfit(v, x) == ""
+	}
+	for s.m.whyUnfitHere(s.vm) != "" {
+		if can, _ := agent.Read(s.m.env.Agent, canTakeOver); !can || !wait.Sleep(ctx, s.m.env.Timeout) {
+			return
+		}
+	}
+}
 
 // whyUnfitHere returns why this node could not run a VM now, as far as the cluster's state does not tell; "" if it could.
 func (m *Manager) whyUnfitHere(v *vm.VM) string {
 	if network := m.env.Node.Networks.LinklessOf(v.Definition()); network != "" {
 		return m.env.Self + " has no link to the network " + network
+	}
+	if lun := m.env.Node.SAN.WithoutPath(v.Name()); lun != "" {
+		return m.env.Self + " has no path to the LUN " + lun
 	}
 	return ""
 }

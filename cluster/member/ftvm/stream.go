@@ -61,8 +61,8 @@ func (s *stream) run() {
 	if !s.eligible { // it cannot be promoted, so the output need not wait for the drop
 		s.release()
 	}
-	if err != nil && s.eligible && s.vm != nil && s.m.whyUnfitHere(s.vm) != "" {
-		wait.Sleep(ctx, s.m.graceOfUnfitPrimary())
+	if err != nil && s.eligible && s.vm != nil {
+		s.yieldIfUnfit(ctx)
 	}
 	s.switching.Lock()
 	s.drop(err)
