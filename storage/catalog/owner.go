@@ -184,6 +184,7 @@ func (s *State) update(from string, u *Update) error {
 			v.Size = c.Size
 		}
 		v.Used, v.Incomplete = c.Used, false
+		v.Unreported = false
 	}
 	v.Sealed, v.Unequal = v.Sealed || u.Seal, v.Unequal && !u.Equal
 	switch u.Release {

@@ -17,6 +17,9 @@ type Volume struct {
 	Snapshots []Snapshot `json:"snapshots,omitempty"`
 	Embedded  []Embedded `json:"embedded,omitempty"`
 
+	// Unreported says that no owner has told the Content of an adopted volume yet. It needs level 0.5.
+	Unreported bool `json:"unreported,omitempty"`
+
 	Incomplete bool  `json:"incomplete,omitempty"` // it is being made, and is deleted if that fails
 	Trashed    int64 `json:"trashed,omitempty"`    // when it was moved to the trash, in Unix time
 	Deleting   bool  `json:"deleting,omitempty"`   // it is gone when its legs are freed

@@ -12,6 +12,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
 	"ringo/internal/release"
+	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool/slab"
@@ -187,6 +188,7 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 		} else {
 			a.addDefinition(&f)
 		}
+		f.Unreported = m.isFinal()
 		change.Pool.Era, change.Volumes = max(change.Pool.Era, f.Era+1), append(change.Volumes, f.Volume)
 	}
 	if len(a.Warnings) > 0 && !force {
@@ -196,18 +198,40 @@ func (m *Manager) Adopt(ctx context.Context, name string, force bool) (*Adoption
 	if err := m.propose(ctx, &catalog.Change{Adopt: change}); err != nil {
 		return nil, err
 	}
-	for _, v := range change.Volumes { // the catalog learns their use, their snapshots and their embedded volumes
+	for _, v := range change.Volumes {
 		if !v.Listed() && !m.isFinal() {
 			continue
 		}
 		if v.Listed() && !isNVRAM(v.Name) {
 			a.Volumes++
 		}
-		if err := (&Pool{m, name}).withVolume(&v, catalog.Update{}, func(*pool.Pool) error { return nil }); err != nil {
+		if err := (&Pool{m, name}).reportContent(&v); err != nil {
 			a.Warnings = append(a.Warnings, err.Error())
 		}
 	}
 	return a, nil
+}
+
+// reportContent lets the catalog learn an adopted volume's use, its snapshots and its embedded volumes.
+func (p *Pool) reportContent(v *catalog.Volume) error {
+	return p.withVolume(v, catalog.Update{}, func(*pool.Pool) error { return nil })
+}
+
+// adoptionPatience is how long an adoption may report no volume before another node finishes it.
+const adoptionPatience = 15 * time.Second
+
+// finishAdoptions reports the volumes that an adopting node has left, as when it lost power.
+func (h *housekeeper) finishAdoptions() {
+	unreported := func() []*catalog.Volume { return h.surveyOf(h.State()).unreported }
+	left := unreported()
+	if len(left) == 0 || !wait.Sleep(h.life, adoptionPatience) || len(unreported()) != len(left) {
+		return
+	}
+	for _, v := range left {
+		if now := h.State().Volumes[v.ID]; now != nil && now.Unreported && h.life.Err() == nil {
+			_ = (&Pool{h.Manager, v.Pool}).reportContent(now) // the next round tries again
+		}
+	}
 }
 
 func (a *Adoption) addDefinition(f *slab.Found) {

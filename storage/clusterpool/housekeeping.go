@@ -35,7 +35,7 @@ func (h *housekeeper) run() {
 	chores := h.chores.Watch()
 	defer chores.Close()
 	h.failed, h.scrubFailed = map[catalog.ID]time.Time{}, map[catalog.ID]time.Time{}
-	repairing, scrubbing := make(turn, 1), make(turn, 1)
+	repairing, scrubbing, adopting := make(turn, 1), make(turn, 1), make(turn, 1)
 	for {
 		select {
 		case <-time.After(choreInterval/2 + rand.N(choreInterval)):
@@ -52,6 +52,7 @@ func (h *housekeeper) run() {
 		h.startScrubs(s)
 		h.goUnlessRunning(repairing, h.repairIdle)
 		h.goUnlessRunning(scrubbing, h.scrubIdle)
+		h.goUnlessRunning(adopting, h.finishAdoptions)
 	}
 }
 

@@ -18,6 +18,8 @@ type survey struct {
 	held []*catalog.Volume
 	// These have no owner, and may need a repair, new headers or a scrub.
 	toRepair, toScrub []*catalog.Volume
+	// unreported are the adopted volumes whose content the catalog has yet to learn.
+	unreported []*catalog.Volume
 }
 
 // surveyOf returns the survey of a catalog, which the caller must not change.
@@ -44,8 +46,11 @@ func (m *Manager) surveyOf(s *catalog.State) *survey {
 		if v.Owner == "" && (p.AwaitsScrub(v) || v.Checksums.Salt == 0 && !p.Integrity.NoChecksums) {
 			next.toScrub = append(next.toScrub, v)
 		}
+		if v.Unreported && !v.Deleting {
+			next.unreported = append(next.unreported, v)
+		}
 	}
-	for _, list := range [][]*catalog.Volume{next.irregular, next.held, next.toRepair, next.toScrub} {
+	for _, list := range [][]*catalog.Volume{next.irregular, next.held, next.toRepair, next.toScrub, next.unreported} {
 		slices.SortFunc(list, func(a, b *catalog.Volume) int { return cmp.Compare(a.ID, b.ID) })
 	}
 	m.surveyed.Store(next)
