@@ -117,7 +117,7 @@ func (p *Manager) defineAdopted(ctx context.Context, found *clusterpool.Adoption
 		}
 	}
 	if defined {
-		lines = append(lines, "warning: the LUNs keep no priorities and placement rules; set them with ringoctl vm protect before you start the VMs")
+		lines = append(lines, "warning: the LUNs keep no priorities and placement rules; unless ringoctl cluster recover restores them, set them with ringoctl vm protect before you start the VMs")
 	}
 	return lines
 }

@@ -59,8 +59,8 @@ func (r *recovery) writeJournal() error {
 	return os.Rename(name+".new", name)
 }
 
-// readJournal returns the unfinished recovery of a folder, connected to its survivors.
-func readJournal(cmd *cobra.Command, dir string) (*recovery, error) {
+// readJournal returns the unfinished recovery of a folder, connected to its survivors other than those of without.
+func readJournal(cmd *cobra.Command, dir string, without []string) (*recovery, error) {
 	name := filepath.Join(dir, journalFile)
 	text, err := cli.ReadFile(cmd.Context(), name, maxJournal)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -76,7 +76,11 @@ func readJournal(cmd *cobra.Command, dir string) (*recovery, error) {
 	for _, x := range j.Pools {
 		p.pools = append(p.pools, pool{v1.Adopt{LUNs: x.LUNs, Force: x.Force}, x.Name, x.Encrypted})
 	}
-	if err := p.findSurvivors(cmd, &v1.Cluster{Members: j.Survivors}); err != nil {
+	members, err := markLost(j.Survivors, without)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.findSurvivors(cmd, &v1.Cluster{Members: members}, "%s does not answer; bring it back, or add --without %[1]s if it is gone for good: %w"); err != nil {
 		p.close()
 		return nil, err
 	}

@@ -27,6 +27,7 @@ type plan struct {
 
 	lostVMs, lostVolumes []string
 	loosened             []string // the VMs whose strict rule names only lost nodes
+	promoted             []string // the VMs that become HA VMs for lack of room
 }
 
 // survivor is a node that answers, with a client that reaches it without the cluster.
@@ -47,6 +48,7 @@ func (p pool) step() string { return "the pool " + p.name }
 // vm is a VM that is defined again.
 type vm struct {
 	Name, Text string
+	Node       string        // the survivor that gets a VM without HA
 	Protection *v1.Protect   // nil without HA
 	Identity   v1.VMIdentity // its snapshots, backups and replicas belong to this
 }
@@ -63,7 +65,7 @@ func newPlan(cmd *cobra.Command, c *client.Client) (*plan, error) {
 		return nil, errors.New("the cluster has its majority, so it needs no recovery; remove a dead node with ringoctl cluster remove")
 	}
 	p := &plan{name: site.Name}
-	err = p.findSurvivors(cmd, site.Cluster)
+	err = p.findSurvivors(cmd, site.Cluster, "%s is up, but this computer does not reach it; name it with ringoctl context set %[1]s ADDRESS: %w")
 	if err == nil {
 		p.settings, err = site.ReadSettings(ctx)
 	}
@@ -71,7 +73,7 @@ func newPlan(cmd *cobra.Command, c *client.Client) (*plan, error) {
 		err = p.findPools(ctx, c)
 	}
 	if err == nil {
-		err = p.findVMs(ctx, c)
+		err = p.findVMs(cmd, c, site.Cluster.Members)
 	}
 	if err != nil {
 		p.close()
@@ -100,7 +102,8 @@ func (p *plan) close() {
 	}
 }
 
-func (p *plan) findSurvivors(cmd *cobra.Command, cluster *v1.Cluster) error {
+// findSurvivors connects to the members that are up. unreached is the format of an error, with a member and the cause.
+func (p *plan) findSurvivors(cmd *cobra.Command, cluster *v1.Cluster, unreached string) error {
 	for _, m := range cluster.Members {
 		if m.Witness || m.Problem != "" && m.Name != cluster.Self {
 			p.gone = append(p.gone, m.Name)
@@ -108,7 +111,7 @@ func (p *plan) findSurvivors(cmd *cobra.Command, cluster *v1.Cluster) error {
 		}
 		s, err := reach(cmd, m)
 		if err != nil {
-			return fmt.Errorf("%s is up, but this computer does not reach it; name it with ringoctl context set %[1]s ADDRESS: %w", m.Name, err)
+			return fmt.Errorf(unreached, m.Name, err)
 		}
 		p.survivors = append(p.survivors, s)
 	}
@@ -182,38 +185,4 @@ func (p *plan) findPools(ctx context.Context, c *client.Client) error {
 
 func (p *plan) survives(node string) bool {
 	return slices.ContainsFunc(p.survivors, func(s survivor) bool { return s.name == node })
-}
-
-// describe returns the lines that the user reads before the question.
-func (p *plan) describe() (lines []string) {
-	add := func(what string, names []string) {
-		if len(names) > 0 {
-			lines = append(lines, what+": "+strings.Join(names, ", "))
-		}
-	}
-	var nodes, pools, lostPools, vms []string
-	for _, s := range p.survivors {
-		nodes = append(nodes, s.name)
-	}
-	for _, x := range p.pools {
-		if len(x.LUNs) > 0 {
-			pools = append(pools, x.name)
-		} else {
-			lostPools = append(lostPools, x.name)
-		}
-	}
-	for _, v := range p.vms {
-		vms = append(vms, v.Name)
-	}
-	add("the new cluster "+p.name+" gets the nodes", nodes)
-	add("it adopts the pools", pools)
-	add("it defines these VMs again, stopped", vms)
-	add("lost: the members", p.gone)
-	add("lost: the pools", lostPools)
-	add("lost: the last current copy of the volumes", p.lostVolumes)
-	add("lost: the VMs", p.lostVMs)
-	add("lost: the strict placement rules of the VMs", p.loosened)
-	return append(lines,
-		"lost: the memory of the VMs that use cluster pools, and any change that only the lost members know of",
-		"if the lost members still run, they are fenced from the pools on shared storage; keep them off until they have left the old cluster")
 }

@@ -18,6 +18,7 @@ type options struct {
 	dryRun   bool
 	into     string
 	resume   string
+	without  []string
 	keyFiles map[string]string // by pool
 }
 
@@ -33,6 +34,7 @@ will be lost, and saves the configuration in a folder. The pools and the VMs com
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "only say what would be done and lost")
 	c.Flags().StringVar(&o.into, "into", "", "the new folder for the saved configuration (default CLUSTER-recovery)")
 	c.Flags().StringVar(&o.resume, "resume", "", "finish a recovery that has failed, from the folder with its saved configuration")
+	c.Flags().StringSliceVar(&o.without, "without", nil, "with --resume: the nodes that are gone for good since the recovery began")
 	c.MarkFlagsMutuallyExclusive("resume", "into")
 	c.MarkFlagsMutuallyExclusive("resume", "dry-run")
 	c.Flags().StringToStringVar(&o.keyFiles, "recovery-key-file", nil, "for each encrypted pool: POOL=FILE with its recovery key; - asks for it")
@@ -45,6 +47,9 @@ func (o *options) run(cmd *cobra.Command, _ []string) error {
 	if o.resume != "" {
 		return o.runResumed(cmd)
 	}
+	if len(o.without) > 0 {
+		return fmt.Errorf("%w: --without needs --resume", cli.ErrUsage)
+	}
 	c, err := cli.Connect(cmd)
 	if err != nil {
 		return err
@@ -55,9 +60,7 @@ func (o *options) run(cmd *cobra.Command, _ []string) error {
 		return err
 	}
 	defer p.close()
-	for _, line := range p.describe() {
-		fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(line))
-	}
+	p.describe().print(cmd)
 	if o.dryRun {
 		return nil
 	}
@@ -79,13 +82,22 @@ func (o *options) run(cmd *cobra.Command, _ []string) error {
 	return r.finish()
 }
 
-// runResumed takes the steps that an earlier run has left. That run has shown the losses, and has asked.
+// runResumed takes the steps that an earlier run has left. It asks again only if more is lost than that run has shown.
 func (o *options) runResumed(cmd *cobra.Command) error {
-	r, err := readJournal(cmd, o.resume)
+	r, err := readJournal(cmd, o.resume, o.without)
 	if err != nil {
 		return err
 	}
 	defer r.close()
+	if len(o.without) > 0 {
+		r.giveUp().print(cmd)
+		if err := confirm(cmd); err != nil {
+			return err
+		}
+		if err := r.dismiss(cmd.Context()); err != nil {
+			return err
+		}
+	}
 	if err := o.readKeys(cmd, r.plan, r.done); err != nil {
 		return err
 	}

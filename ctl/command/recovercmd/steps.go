@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,7 +89,7 @@ func (r *recovery) run() error {
 	}
 	// The journal has all definitions, so it is not written after each of thousands of VMs.
 	for _, v := range r.vms {
-		if err := r.take("the VM "+v.Name, func() error { return r.define(ctx, first, v) }); err != nil {
+		if err := r.take("the VM "+v.Name, func() error { return r.define(ctx, r.clientOf(v.Node), v) }); err != nil {
 			failures = append(failures, err)
 		}
 	}
@@ -128,9 +129,10 @@ func (r *recovery) form(ctx context.Context) error {
 	return nil
 }
 
-// leave takes the survivors out of the old cluster. It never takes one out of a cluster that works, such as one that was
-// formed by hand since an earlier run.
+// leave takes the survivors out of the old cluster, all at once, since each waits some seconds for its lost peers. It never
+// takes one out of a cluster that works, such as one that was formed by hand since an earlier run.
 func (r *recovery) leave(ctx context.Context) error {
+	var members []survivor
 	for _, s := range r.survivors {
 		switch site, err := transfer.Survey(ctx, s.Client); {
 		case err != nil:
@@ -139,12 +141,26 @@ func (r *recovery) leave(ctx context.Context) error {
 		case hasMajority(site.Cluster.Members):
 			return fmt.Errorf("%s is in a cluster that has its majority; to go on, run ringoctl node leave --force on it", s.name)
 		default:
-			if err := s.Cluster().Leave(ctx, v1.LeaveCluster{Force: true}); err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
-			}
+			members = append(members, s)
 		}
 	}
-	return nil
+	errs := make([]error, len(members))
+	var leaving sync.WaitGroup
+	for i, s := range members {
+		leaving.Go(func() {
+			if err := s.Cluster().Leave(ctx, v1.LeaveCluster{Force: true}); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", s.name, err)
+			}
+		})
+	}
+	leaving.Wait()
+	return errors.Join(errs...)
+}
+
+// clientOf returns the client of a survivor, or for "" that of the first.
+func (r *recovery) clientOf(node string) *client.Client {
+	i := slices.IndexFunc(r.survivors, func(s survivor) bool { return s.name == node })
+	return r.survivors[max(i, 0)].Client
 }
 
 func (r *recovery) awaitMembers(ctx context.Context, c *client.Client) error {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/spf13/cobra"
+
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/errcode"
@@ -19,7 +21,8 @@ const textsAtOnce = 16
 
 // findVMs lists the HA VMs, and those of the lost nodes whose disks are shared. It asks about no single HA VM, since a
 // node without quorum would forward that to the VM's lost node.
-func (p *plan) findVMs(ctx context.Context, c *client.Client) error {
+func (p *plan) findVMs(cmd *cobra.Command, c *client.Client, members []v1.Member) error {
+	ctx := cmd.Context()
 	all, err := c.VMs().ListCluster(ctx)
 	if err != nil {
 		return err
@@ -36,6 +39,9 @@ func (p *plan) findVMs(ctx context.Context, c *client.Client) error {
 			orphans = append(orphans, v)
 		}
 	}
+	if len(orphans) > textsAtOnce {
+		fmt.Fprintf(cmd.ErrOrStderr(), "reading the definitions of %d VMs of the lost nodes\n", len(orphans))
+	}
 	// A name that several VMs have cannot be asked for, and must not be defined beside its namesake.
 	texts, err := textsOf(ctx, c, orphans, func(v *v1.VM) bool { return len(namesakes[v.Name]) == 1 })
 	if err != nil {
@@ -48,6 +54,7 @@ func (p *plan) findVMs(ctx context.Context, c *client.Client) error {
 			p.lostVMs = append(p.lostVMs, v.Name+" of "+v.Node)
 		}
 	}
+	p.place(members, all)
 	return nil
 }
 

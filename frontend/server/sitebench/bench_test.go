@@ -152,7 +152,7 @@ func TestDefining(t *testing.T) {
 	var ratios []float64
 	var each []time.Duration
 	for i := range clusters {
-		onSite(t, 3, func(s *site) {
+		onSmallLUNs(t, 3, func(s *site) {
 			few, many := s.defineFewAndMany(p)
 			ratios = append(ratios, float64(many)/float64(few))
 			each = append(each, many/1000)

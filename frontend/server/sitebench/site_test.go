@@ -76,7 +76,13 @@ func (d *slowDisk) Submit(queue int, batch []*block.Request) {
 }
 
 // onSite runs a test in simulated time, on a site without VMs.
-func onSite(t *testing.T, nodes int, test func(*site)) {
+func onSite(t *testing.T, nodes int, test func(*site)) { onSiteWith(t, nodes, lunSize, test) }
+
+// onSmallLUNs is onSite for up to a few hundred volumes. LUNs stay mapped, and a process has addresses for only seven sites
+// with large ones.
+func onSmallLUNs(t *testing.T, nodes int, test func(*site)) { onSiteWith(t, nodes, lunSize/32, test) }
+
+func onSiteWith(t *testing.T, nodes, lunSize int, test func(*site)) {
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(10 * time.Minute) }) // for the timeouts of idle connections
 		s := &site{Installation: servertest.Install(t), t: t}
