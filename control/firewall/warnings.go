@@ -12,7 +12,16 @@ import (
 
 // warningsOf says where a group does not do what its rules seem to say.
 func (m *Manager) warningsOf(g *bundle.FirewallGroup, vms []*bundle.VM, overridden overrides) []string {
-	return slices.Concat(m.emptyTagWarnings(g), undeclaredWarnings(g, vms), rangeWarnings(g, vms), overridden.warningsOf(g.Name))
+	return slices.Concat(m.emptyTagWarnings(g), firstFew(undeclaredWarnings(g, vms)), firstFew(rangeWarnings(g, vms)), overridden.warningsOf(g.Name))
+}
+
+// firstFew shortens a list that has a warning for each of perhaps thousands of VMs.
+func firstFew(warnings []string) []string {
+	const shown = 8
+	if len(warnings) <= shown {
+		return warnings
+	}
+	return append(warnings[:shown], fmt.Sprintf("and %d more warnings of that kind", len(warnings)-shown))
 }
 
 // emptyTagWarnings returns a warning for each tag in a group's rules that matches no

@@ -24,6 +24,20 @@ func (m *Manager) List() (all []v1.Volume) {
 	return all
 }
 
+// Size returns the size of a volume, or 0 if this node knows none of that name. It is far cheaper than Find.
+func (m *Manager) Size(full string) uint64 {
+	p, name, err := m.node.Pools.Volume(full)
+	if err != nil {
+		return 0
+	}
+	for _, v := range p.WithPrefix(name) {
+		if v.Name == name {
+			return v.Size
+		}
+	}
+	return 0
+}
+
 // Find looks a volume up.
 func (m *Manager) Find(full string) (v1.Volume, error) {
 	d, err := m.Details(full)

@@ -73,8 +73,28 @@ func (r *rules) overlap(a, b *bundle.FirewallRule) bool {
 		return false
 	}
 	return len(a.Peers) == 0 || len(b.Peers) == 0 || anyPair(a.Peers, b.Peers, func(x, y bundle.Peer) bool {
-		return anyPair(r.addresses(x), r.addresses(y), netip.Prefix.Overlaps)
+		return prefixesOverlap(r.addresses(x), r.addresses(y))
 	})
+}
+
+// prefixesOverlap reports whether two lists have an address in common. It sorts them, since a tag may stand for thousands.
+func prefixesOverlap(a, b []netip.Prefix) bool {
+	a, b = sortedByStart(a), sortedByStart(b)
+	for len(a) > 0 && len(b) > 0 {
+		switch {
+		case a[0].Overlaps(b[0]):
+			return true
+		case a[0].Addr().Less(b[0].Addr()): // it ends before b[0], and so before all of b
+			a = a[1:]
+		default:
+			b = b[1:]
+		}
+	}
+	return false
+}
+
+func sortedByStart(list []netip.Prefix) []netip.Prefix {
+	return slices.SortedFunc(slices.Values(list), func(x, y netip.Prefix) int { return x.Masked().Addr().Compare(y.Masked().Addr()) })
 }
 
 func servicesOverlap(a, b bundle.Service) bool {

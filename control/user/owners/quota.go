@@ -2,7 +2,9 @@ package owners
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -27,34 +29,53 @@ func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error
 	if !isOwner(u) {
 		return q, nil
 	}
-	sizes := map[string]map[string]uint64{"": sizesOf(m.Volumes.List())} // by node, and "" for this one
-	for a := range peers.AskAll(ctx, m.Cluster, m.Cluster.SystemUser(), func(ctx context.Context, api peers.API) ([]v1.Volume, error) { return api.Volumes().List(ctx) }) {
-		if a.Err == nil {
-			sizes[a.Node] = sizesOf(a.Value)
-		}
-	}
-	sizes[m.Cluster.Self] = sizes[""]
 	for _, v := range m.Locator.List(ctx, u) {
 		d := v.Latest()
 		if d.Template {
 			continue
 		}
-		at := v.Node
-		if v.Protected { // its volumes are in cluster pools
-			at = ""
-		} else if sizes[at] == nil || v.State == v1.StateUnknown {
-			at, d = "", m.sharedDefinition(&v)
+		if !v.Protected && v.State == v1.StateUnknown {
+			d = m.sharedDefinition(&v)
 		}
-		if d == nil {
+		space, ok := m.spaceOn(ctx, v.Node, d)
+		if !ok {
 			return q, errcode.PeerFailed.New("the quota cannot be counted while the node "+v.Node+" does not answer", "try again later")
 		}
 		q.Used.VCPUs += d.VCPUs
 		q.Used.Memory += memoryOf(&v)
-		for _, k := range d.Disks {
-			q.Used.Space += sizes[at][k.Volume]
-		}
+		q.Used.Space += space
 	}
 	return q, nil
+}
+
+// spaceOn adds up the volumes of a VM. It asks the VM's node only for those in that node's own pools. It fails if d is nil.
+func (m *Manager) spaceOn(ctx context.Context, node string, d *v1.Definition) (space uint64, ok bool) {
+	if d == nil {
+		return 0, false
+	}
+	for _, k := range d.Disks {
+		switch {
+		case k.Volume == "":
+		case node == "" || node == m.Cluster.Self || m.Node.Pools.ClusterPool(k.Volume) != nil:
+			space += m.Volumes.Size(k.Volume)
+		default:
+			size, ok := m.sizeOn(ctx, node, k.Volume)
+			if !ok {
+				return 0, false
+			}
+			space += size
+		}
+	}
+	return space, true
+}
+
+// sizeOn returns the size of another node's volume, or 0 if that node has none of the name.
+func (m *Manager) sizeOn(ctx context.Context, node, volume string) (size uint64, answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	defer cancel()
+	v, err := m.Cluster.Peers.API(m.Cluster.SystemUser(), node).Volumes().Get(ctx, volume)
+	refusal, refused := errors.AsType[*v1.Error](err)
+	return v.Size, err == nil || refused && refusal.Status == http.StatusNotFound
 }
 
 // sharedDefinition returns the definition of a VM whose node does not answer. It returns nil if that is not known, or if
@@ -81,14 +102,6 @@ func memoryOf(v *v1.VM) uint64 {
 		size = max(size, v.Load.Dynamic.Size)
 	}
 	return size
-}
-
-func sizesOf(volumes []v1.Volume) map[string]uint64 {
-	sizes := map[string]uint64{}
-	for _, v := range volumes {
-		sizes[v.Name] = v.Size
-	}
-	return sizes
 }
 
 // admit fails if the additional resources exceed what is left of a quota.
@@ -194,10 +207,10 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 			return v1.ProvisionPlan{}, err
 		}
 	}
-	more, sizes, first := v1.Resources{VCPUs: d.VCPUs, Memory: d.Memory}, sizesOf(m.Volumes.List()), n.Disk
+	more, first := v1.Resources{VCPUs: d.VCPUs, Memory: d.Memory}, n.Disk
 	for _, k := range template.Disks {
 		if k.Volume != "" {
-			more.Space, first = more.Space+max(sizes[k.Volume], first), 0
+			more.Space, first = more.Space+max(m.Volumes.Size(k.Volume), first), 0
 		}
 	}
 	return plan, admit(q, more)

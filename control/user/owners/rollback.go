@@ -32,9 +32,9 @@ func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot 
 	if err != nil {
 		return nil, err
 	}
-	sizes, replaced := sizesOf(m.Volumes.List()), map[string]uint64{}
+	replaced := map[string]uint64{}
 	for volume, part := range then.Volumes {
-		replaced[volume] = sizes[part]
+		replaced[volume] = m.Volumes.Size(part)
 	}
 	if err := m.checkRollback(ctx, u, then.Definition, replaced); err != nil {
 		return nil, err
@@ -125,8 +125,7 @@ func (m *Manager) checkRollback(ctx context.Context, u users.User, then *bundle.
 	if what := m.lackedDevice(now, then, replaced); what != "" {
 		return errRegained(then.Name, what)
 	}
-	sizes := sizesOf(m.Volumes.List())
-	had, gets := spaceOf(now, sizes, nil), spaceOf(then, sizes, replaced)
+	had, gets := spaceOf(now, m.Volumes.Size, nil), spaceOf(then, m.Volumes.Size, replaced)
 	more := v1.Resources{Memory: then.Memory - min(now.Memory, then.Memory), Space: gets - min(had, gets)}
 	if quota == (v1.Quota{}) || more == (v1.Resources{}) {
 		return nil
@@ -172,11 +171,11 @@ func sameAccess(a, b bundle.NIC) bool {
 }
 
 // spaceOf returns the size of a VM's volumes. replaced has those whose sizes change.
-func spaceOf(d *bundle.VM, sizes, replaced map[string]uint64) (space uint64) {
+func spaceOf(d *bundle.VM, sizeOf func(volume string) uint64, replaced map[string]uint64) (space uint64) {
 	for _, k := range d.Disks {
 		size, ok := replaced[k.Volume]
 		if !ok {
-			size = sizes[k.Volume]
+			size = sizeOf(k.Volume)
 		}
 		space += size
 	}
