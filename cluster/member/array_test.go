@@ -60,7 +60,12 @@ func onArray(t *testing.T, content []byte, test func(*testing.T, *array)) {
 		r.more = fmt.Sprintf("san: [{name: array, portals: 10.1.0.2, target: %[1]q}, {name: alias, portals: 10.1.0.2, target: %[1]q},\n"+
 			"  {name: second, portals: 10.1.0.3, target: %[2]q}]\n", x.target.Name, x.second.Name)
 		for i, m := range []**machine{&x.a, &x.b, &x.c} {
-			r.customize = func(h *node.Host) { h.DialSAN = x.wires[i].Dial }
+			r.customize = func(h *node.Host) {
+				h.DialSAN = x.wires[i].Dial
+				if m == &x.a {
+					h.Memory = 128 * mib // a switchover to a third node has two streams of checkpoints
+				}
+			}
 			*m = r.add(string(rune('a' + i)))
 			defer func() { (*m).cut() }()
 			x.connect(i)

@@ -104,7 +104,7 @@ func TestSecondaryTakesOverAndIsProtectedAgain(t *testing.T) {
 		first := p.secondary()
 		next := p.all[first.Node]
 		require.Len(t, next.Node.VMs.List(), 1, "a standby is not listed")
-		require.Equal(t, p.a.Node.HA.Allocatable(), next.Node.HA.Allocatable(), "and counts like an HA VM")
+		require.Equal(t, p.all[beside[first.Node]].Node.HA.Allocatable(), next.Node.HA.Allocatable(), "and counts like an HA VM")
 		require.NotZero(t, p.a.vm("web").Checkpoints()["b"].Checkpoints)
 		p.a.flushed("web", 0, 'a')
 		p.a.cut()

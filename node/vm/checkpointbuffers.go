@@ -14,10 +14,11 @@ type CheckpointBuffers struct {
 	bytes atomic.Uint64 // 0 after release
 }
 
-func (v *VM) reserveCheckpoints() (*CheckpointBuffers, error) {
+// reserveCheckpoints reserves them for the "primary" or the "secondary". Its error may be shown on the other node.
+func (v *VM) reserveCheckpoints(side string) (*CheckpointBuffers, error) {
 	bytes := ft.BufferMemory(v.Definition().TotalMemory())
 	if err := v.manager.env.Memory.Reserve(0, bytes, v.heap); err != nil {
-		return nil, fmt.Errorf("VM %s: no memory for %d MiB of checkpoints: %w", v.Name(), bytes>>20, err)
+		return nil, fmt.Errorf("VM %s: the %s's node has no memory for %d MiB of checkpoints: %w", v.Name(), side, bytes>>20, err)
 	}
 	b := &CheckpointBuffers{vm: v}
 	b.bytes.Store(bytes)

@@ -61,7 +61,7 @@ func (v *VM) Protect(described *bundle.VM, node string, stats func() ft.Stats) (
 		}
 	}
 	var err error
-	if p.buffers, err = v.reserveCheckpoints(); err != nil {
+	if p.buffers, err = v.reserveCheckpoints("primary"); err != nil {
 		return nil, err
 	}
 	if p.Primary, err = v.machine().Protect(); err != nil {

@@ -24,7 +24,7 @@ func (h *HA) ReceiveStandby(key, name string, definition []byte, t *hv.Traits) (
 	if err != nil {
 		return nil, nil, err
 	}
-	buffers, err := v.reserveCheckpoints()
+	buffers, err := v.reserveCheckpoints("secondary")
 	if err != nil {
 		h.Destroy(v)
 		return nil, nil, err
