@@ -106,6 +106,7 @@ func TestABondKeepsALinkWhileItsMTUChanges(t *testing.T) {
 		cards, nics := newCards(2)
 		n := newNATNode(t, fmt.Sprintf(config, 1500), nics...)
 		time.Sleep(time.Minute)
+		require.Equal(t, 1500, cards[0].CardMTU())
 		keepsLink := func(d time.Duration) {
 			for range d / relinkPoll {
 				time.Sleep(relinkPoll)
