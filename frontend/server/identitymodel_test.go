@@ -39,6 +39,7 @@ type identityModel struct {
 	rand    *rand.Rand
 	admins  []*client.Client // by node
 	vms     []*identityVM    // also the deleted ones
+	orphans map[string]int   // how many snapshots of each name the deleted VMs have left
 	joined  bool
 	volumes int
 }
@@ -49,6 +50,7 @@ func TestEachSnapshotBackupAndRightBelongsToOneVM(t *testing.T) {
 			onBackupLab(t, release.Newest, []string{"a"}, func(t *testing.T, l *backupLab) {
 				l.nodes = append(l.nodes, l.add("b"))
 				m := &identityModel{backupLab: l, rand: rand.New(rand.NewPCG(seed, 1)), admins: []*client.Client{l.admin, l.nodes[1].As("ann")}}
+				m.orphans = map[string]int{}
 				m.play(40)
 			})
 		})
@@ -126,6 +128,9 @@ func (m *identityModel) deleteVM(v *identityVM) {
 	vms := m.admins[v.node].VMs()
 	if len(v.backups) == 0 {
 		require.NoError(m.t, vms.Delete(m.t.Context(), v.name, client.Any))
+		for _, name := range v.snapshots {
+			m.orphans[name]++
+		}
 	} else {
 		_, err := vms.DeleteWithDisks(m.t.Context(), v.name, client.Any, v1.DeleteWithDisks{Snapshots: true})
 		require.NoError(m.t, err)
@@ -154,7 +159,13 @@ func (m *identityModel) snapshot(v *identityVM) {
 		v.snapshots = slices.Delete(v.snapshots, i, i+1)
 		return
 	}
-	completes(m.t, c)(c.Snapshots().Take(m.t.Context(), v.name, v1.NewSnapshot{Name: name}))
+	task, err := c.Snapshots().Take(m.t.Context(), v.name, v1.NewSnapshot{Name: name})
+	for ; v1.CodeOf(err) == errcode.InUse; m.orphans[name]-- { // an orphan keeps its name until it is deleted
+		require.Positive(m.t, m.orphans[name], err)
+		require.NoError(m.t, c.Snapshots().Delete(m.t.Context(), v.name, name))
+		task, err = c.Snapshots().Take(m.t.Context(), v.name, v1.NewSnapshot{Name: name})
+	}
+	completes(m.t, c)(task, err)
 	v.snapshots = append(v.snapshots, name)
 }
 
