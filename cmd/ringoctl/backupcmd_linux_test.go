@@ -109,7 +109,7 @@ func TestBackupInACluster(t *testing.T) {
 	require.Contains(t, ok(t, "backup", "create", dir, "db"), "incremental")
 	reading, err := r.Nodes[0].As("ann").Exports().Open(t.Context(), "db", v1.NewExport{})
 	require.NoError(t, err)
-	ok(t, "vm", "start", "db") // it starts once the export has ended
+	require.Contains(t, ok(t, "vm", "start", "db"), "is waiting") // it starts once the export has ended
 	require.NoError(t, r.Nodes[0].As("ann").On("a").Exports().Close(t.Context(), "db", reading.ID))
 	owner := func() (from, to *servertest.Site) {
 		require.Eventually(t, func() bool {

@@ -144,10 +144,16 @@ func (v *Volume) User() string {
 	case v.Holder.Kind == Task:
 		return "a task of node " + v.Owner
 	case len(v.Readers) > 0:
-		return "readers on " + strings.Join(slices.Sorted(maps.Keys(v.Readers)), ", ")
+		return readersOn + strings.Join(slices.Sorted(maps.Keys(v.Readers)), ", ")
 	}
 	return ""
 }
+
+const readersOn = "readers on "
+
+// NamesReaders reports whether an error's text says that a volume is only being read, as for a backup. That ends by itself.
+// The cluster's log has only the text of a node's refusal.
+func NamesReaders(text string) bool { return strings.Contains(text, "in use by "+readersOn) }
 
 func (v *Volume) clone() *Volume {
 	next := *v

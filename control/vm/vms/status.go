@@ -5,6 +5,7 @@ import (
 	"ringo/cluster/core/state"
 	"ringo/hv"
 	"ringo/node/vm"
+	"ringo/storage/catalog"
 )
 
 // situation is what a node knows about a VM besides the fields of v1.VM.
@@ -35,7 +36,7 @@ func statusOf(x *v1.VM, s situation) v1.VMStatus {
 		return plain
 	case s.noQuorum:
 		return v1.VMStatus{State: v1.StatusWaiting, Reason: v1.ReasonNoQuorum}
-	case s.unplaced != "" && len(s.wanted.Refused) > 0:
+	case s.unplaced != "" && len(s.wanted.Refused) > 0 && !catalog.NamesReaders(s.unplaced):
 		return v1.VMStatus{State: v1.StatusStartFailed, Reason: s.unplaced}
 	case s.unplaced != "":
 		return v1.VMStatus{State: v1.StatusWaiting, Reason: s.unplaced}

@@ -36,12 +36,13 @@ func TestStatus(t *testing.T) {
 		"waits in a migration":      {v1.VM{State: v1.StateRunning, Waiting: v1.WaitingForMemory}, here(vm.Status{MigratingTo: "b"}), "waiting", "for memory"},
 		"arrives":                   {v1.VM{State: v1.StateCreated, Protected: true}, here(vm.Status{Arriving: true}), "migrating", "from another node"},
 
-		"HA, has a node":     {v1.VM{State: v1.StateCreated, Protected: true}, here(vm.Status{}), "starting", ""},
-		"HA, being placed":   {off, situation{wanted: wanted}, "starting", ""},
-		"HA, without quorum": {off, situation{wanted: wanted, noQuorum: true}, "waiting", v1.ReasonNoQuorum},
-		"HA, too large":      {off, situation{wanted: wanted, unplaced: "finds no node"}, "waiting", "finds no node"},
-		"HA, refused":        {off, situation{wanted: refused, unplaced: "finds no node"}, "start-failed", "finds no node"},
-		"HA, node is lost":   {v1.VM{State: v1.StateUnknown, Reason: "silent"}, situation{wanted: wanted, unplaced: "finds no node"}, "unknown", "silent; it finds no node"},
+		"HA, has a node":      {v1.VM{State: v1.StateCreated, Protected: true}, here(vm.Status{}), "starting", ""},
+		"HA, being placed":    {off, situation{wanted: wanted}, "starting", ""},
+		"HA, without quorum":  {off, situation{wanted: wanted, noQuorum: true}, "waiting", v1.ReasonNoQuorum},
+		"HA, too large":       {off, situation{wanted: wanted, unplaced: "finds no node"}, "waiting", "finds no node"},
+		"HA, refused":         {off, situation{wanted: refused, unplaced: "finds no node"}, "start-failed", "finds no node"},
+		"HA, being backed up": {off, situation{wanted: refused, unplaced: "in use by readers on a"}, "waiting", "in use by readers on a"},
+		"HA, node is lost":    {v1.VM{State: v1.StateUnknown, Reason: "silent"}, situation{wanted: wanted, unplaced: "finds no node"}, "unknown", "silent; it finds no node"},
 	} {
 		require.Equal(t, v1.VMStatus{State: c.state, Reason: c.reason}, statusOf(&c.vm, c.situation), name)
 	}
