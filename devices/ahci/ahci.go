@@ -57,8 +57,7 @@ func New(h dma.Host, drives []Drive) (*Controller, error) {
 		p := &port{c: c, number: i, serial: d.Serial, onEject: d.OnEject, recent: h.Memory.NewRecent(), part: h.Memory.PinPart(partMax)}
 		depth := slots + 1 // one more, to find that no command is left
 		if d.CDROM {
-			p.cd, depth = &cdrom{}, 1 // see port.padded, and diskio.Queue.SetDisk
-			p.cd.load(d.Disk)
+			p.cd, depth = newCDROM(d.Disk), 1 // see port.padded, and diskio.Queue.SetDisk
 		} else {
 			p.disk, p.sector = d.Disk, uint64(d.Disk.Info().Sector)
 		}
@@ -88,7 +87,7 @@ func (c *Controller) Reset() {
 		p.commandList, p.fisArea = 0, 0
 		p.settings = settings{multiple: maxMultiple, transferMode: defaultTransferMode}
 		if p.cd != nil {
-			p.cd.powerOn()
+			p.cd.PowerOn()
 		}
 	}
 	c.reset()

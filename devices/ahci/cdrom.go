@@ -2,85 +2,39 @@ package ahci
 
 import (
 	"ringo/devices/diskio"
+	"ringo/devices/scsi/mmc"
+	"ringo/devices/scsi/sense"
 	"ringo/storage/block"
 )
 
-const (
-	blockSize = 2048
-	// cdBlocks is the capacity of a CD of 80 minutes. A larger medium is a DVD.
-	cdBlocks = 80 * 60 * 75
-)
-
-// cdrom is the state of a CD drive.
+// cdrom is a CD drive on a port.
 type cdrom struct {
-	size, sector uint64 // of the medium that the host has put in; 0 without one
-	tray
+	*mmc.Drive
+	sector uint64 // of the medium's backend
 }
 
-// tray is what is saved of it.
-type tray struct {
-	ejected          bool // by the guest, which does not see the medium any more
-	open, locked     bool
-	attention        bool // the next command learns that the medium has changed
-	removed, arrived bool // media events that are not reported yet
-	sense            uint32
+func newCDROM(medium block.Disk) *cdrom {
+	info := infoOf(medium)
+	return &cdrom{mmc.NewDrive(mmc.SerialATAPI, info.Size), uint64(info.Sector)}
 }
 
-// Sense key, additional sense code and its qualifier.
-const (
-	senseTrayClosed     = 0x02_3A_01 // medium not present
-	senseTrayOpen       = 0x02_3A_02
-	senseReadError      = 0x03_11_00
-	senseOpcode         = 0x05_20_00
-	senseRange          = 0x05_21_00
-	senseField          = 0x05_24_00
-	senseIncompatible   = 0x05_30_02
-	senseNotSaved       = 0x05_39_00
-	senseLocked         = 0x05_53_02
-	senseTrackMode      = 0x05_64_00
-	senseMediumChanged  = 0x06_28_00
-	senseDataPhaseError = 0x0B_4B_00
-)
-
-// blocks is the capacity of the medium that the guest sees; 0 without one.
-func (d *cdrom) blocks() uint32 {
-	if d.ejected {
-		return 0
+// infoOf is zero without a medium.
+func infoOf(medium block.Disk) block.Info {
+	if medium == nil {
+		return block.Info{}
 	}
-	return uint32(min(d.size/blockSize, 1<<32-1))
+	return medium.Info()
 }
-
-func (d *cdrom) isDVD() bool { return d.blocks() > cdBlocks }
-
-func (d *cdrom) load(medium block.Disk) {
-	d.size, d.sector = 0, 0
-	if medium != nil {
-		info := medium.Info()
-		d.size, d.sector = info.Size, uint64(info.Sector)
-	}
-}
-
-// changed tells the guest of another medium, or of none. had says whether it saw one before.
-func (d *cdrom) changed(had bool) {
-	d.ejected, d.open = false, false
-	d.removed, d.arrived = d.removed || had, d.blocks() != 0
-	d.attention = d.arrived
-}
-
-func (d *cdrom) powerOn() { d.tray = tray{ejected: d.ejected} }
 
 // Change puts a medium into the CD drive on a port, or takes it out for nil, even if the guest has
 // locked the tray. The old medium gets no more requests. Any goroutine may call it.
 func (c *Controller) Change(port int, medium block.Disk) {
-	p := c.ports[port]
-	var next cdrom
-	next.load(medium)
+	p, info := c.ports[port], infoOf(medium)
 	p.queue.SetDisk(medium, func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		had := p.cd.blocks() != 0
-		p.cd.size, p.cd.sector = next.size, next.sector
-		p.cd.changed(had)
+		p.cd.sector = uint64(info.Sector)
+		p.cd.Change(info.Size)
 	})
 }
 
@@ -88,7 +42,7 @@ func (c *Controller) Change(port int, medium block.Disk) {
 func (c *Controller) Ejected(port int) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.ports[port].cd.ejected
+	return c.ports[port].cd.Ejected()
 }
 
 // Resume goes on, and reminds of the media that the guest has ejected.
@@ -105,9 +59,9 @@ func (c *Controller) Resume() error {
 const reasonStatus = 3 << countShift
 
 // check ends a command with CHECK CONDITION.
-func (d *cdrom) check(c *diskio.Command, sense uint32) diskio.Outcome {
-	d.sense = sense
-	return refuse(c, reasonStatus|sense>>16<<12|statusReady|statusError)
+func (d *cdrom) check(c *diskio.Command, why sense.Code) diskio.Outcome {
+	d.KeepSense(why)
+	return refuse(c, reasonStatus|uint32(why.Key())<<12|statusReady|statusError)
 }
 
 func (p *port) prepareATAPI(c *diskio.Command) diskio.Outcome {
@@ -130,33 +84,32 @@ func (p *port) prepareATAPI(c *diskio.Command) diskio.Outcome {
 func (p *port) preparePacket(c *diskio.Command) diskio.Outcome {
 	c.Status |= reasonStatus
 	p.c.mu.Lock()
-	had, sector := p.cd.blocks() != 0, p.cd.sector
-	r := p.cd.execute(c.Raw[rawPacket:rawSlot], p.buffer[:0])
-	if r.sense != 0 {
-		p.cd.check(c, r.sense)
+	sector := p.cd.sector
+	r := p.cd.Execute(c.Raw[rawPacket:rawSlot], p.buffer[:0])
+	if r.Sense != 0 {
+		p.cd.check(c, r.Sense)
 	}
-	ejected := had && p.cd.ejected
 	p.c.mu.Unlock()
-	if ejected && p.onEject != nil {
+	if r.Ejected && p.onEject != nil {
 		p.onEject()
 	}
 	switch {
-	case r.sense != 0:
+	case r.Sense != 0:
 		return diskio.Done
-	case r.count == 0:
-		return p.answer(c, r.data)
+	case r.Count == 0:
+		return p.answer(c, r.Data)
 	}
-	c.Offset = uint64(r.first) * blockSize
-	total := uint64(r.count) * blockSize
+	c.Offset = uint64(r.First) * mmc.BlockSize
+	total := uint64(r.Count) * mmc.BlockSize
 	if !p.reserve(c, total) {
 		return diskio.NoQuota
 	}
-	if total >= 1<<32 || !p.pin(c, total, blockSize) {
+	if total >= 1<<32 || !p.pin(c, total, mmc.BlockSize) {
 		p.c.mu.Lock()
 		defer p.c.mu.Unlock()
-		return p.cd.check(c, senseDataPhaseError)
+		return p.cd.check(c, sense.DataPhaseError)
 	}
-	if sector > blockSize {
+	if sector > mmc.BlockSize {
 		p.pad(c, sector)
 	}
 	return diskio.Submit

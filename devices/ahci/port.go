@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"ringo/devices/diskio"
+	"ringo/devices/scsi/sense"
 	"ringo/memory"
 	"ringo/storage/block"
 )
@@ -113,7 +114,7 @@ func (p *port) resetDevice() {
 	p.failedTag, p.failedTaskFile, p.failedLBA = 0, 0, 0
 	p.taskFile, p.unannounced = p.diagnosis(), true
 	if p.cd != nil {
-		p.cd.locked, p.cd.sense = false, 0
+		p.cd.Reset()
 	}
 }
 
@@ -267,7 +268,7 @@ func (p *port) Post(w *diskio.Writer, done []*diskio.Command) (n int) {
 func (p *port) translate(c *diskio.Command) {
 	switch {
 	case p.cd != nil:
-		p.cd.check(c, senseReadError)
+		p.cd.check(c, sense.ReadError)
 	case c.Failure == diskio.OutOfRange:
 		refuse(c, errorNotFound)
 	case c.Failure == diskio.IOError && transfers[fisOf(c)[fisOpcode]]&reads != 0:

@@ -2,6 +2,7 @@ package ahci
 
 import (
 	"ringo/devices/diskio"
+	"ringo/devices/scsi/mmc"
 	"ringo/snapshot"
 )
 
@@ -15,8 +16,7 @@ type portState struct {
 	portRegisters
 	settings
 	isCD bool
-	size uint64 // of a CD drive's medium
-	tray
+	cd   mmc.State
 }
 
 func (s *portState) fields(f diskio.Fields) {
@@ -40,17 +40,9 @@ func (s *portState) fields(f diskio.Fields) {
 	f.Visit("failed-task-file", &s.failedTaskFile)
 	f.Visit("failed-lba", &s.failedLBA)
 	f.Visit("cdrom", &s.isCD)
-	if !s.isCD {
-		return
+	if s.isCD {
+		s.cd.Visit(f)
 	}
-	f.Visit("size", &s.size)
-	f.Visit("ejected", &s.ejected)
-	f.Visit("open", &s.open)
-	f.Visit("locked", &s.locked)
-	f.Visit("attention", &s.attention)
-	f.Visit("removed", &s.removed)
-	f.Visit("arrived", &s.arrived)
-	f.Visit("sense", &s.sense)
 }
 
 // Save writes the registers, the drives, and the commands that are unfinished.
@@ -62,7 +54,7 @@ func (c *Controller) Save(e *snapshot.Encoder) error {
 	for _, p := range c.ports {
 		s := portState{portRegisters: p.portRegisters, settings: p.settings}
 		if p.cd != nil {
-			s.isCD, s.size, s.tray = true, p.cd.size, p.cd.tray
+			s.isCD, s.cd = true, p.cd.State
 		}
 		s.fields(diskio.Fields{Encoder: e})
 	}
@@ -112,12 +104,8 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		if p.causes&p.enabled != 0 {
 			c.pending |= 1 << i
 		}
-		if p.cd == nil {
-			continue
-		}
-		p.cd.tray = s.tray
-		if s.size != p.cd.size {
-			p.cd.changed(s.size != 0 && !s.ejected)
+		if p.cd != nil {
+			p.cd.Restore(s.cd)
 		}
 	}
 	return nil

@@ -1,4 +1,6 @@
-package ahci
+package mmc
+
+import "ringo/devices/scsi/sense"
 
 // A medium is a finished disc with one session of one data track.
 
@@ -17,7 +19,7 @@ func appendAddress(b []byte, lba uint32, msf bool) []byte {
 }
 
 // toc is READ TOC/PMA/ATIP.
-func (d *cdrom) toc(cdb, b []byte) reply {
+func (d *Drive) toc(cdb, b []byte) Reply {
 	const tracks, sessions, raw = 0, 1, 2
 	msf, format, track := cdb[1]&2 != 0, cdb[2]&0xF, cdb[6]
 	if format == tracks {
@@ -38,24 +40,24 @@ func (d *cdrom) toc(cdb, b []byte) reply {
 		b = appendAddress(append(b, 1, dataTrack, 0, 0xA2, 0, 0, 0), d.blocks(), true)
 		b = appendAddress(append(b, 1, dataTrack, 0, 1, 0, 0, 0), 0, true)
 	default:
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	}
 	return upTo(sized(b), be.Uint16(cdb[7:]))
 }
 
-func (d *cdrom) discInformation(cdb, b []byte) reply {
+func (d *Drive) discInformation(cdb, b []byte) Reply {
 	const complete, unrestricted = 0x0E, 0x20
 	if cdb[1]&7 != 0 {
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	}
 	b = append(b, []byte{2: complete, 1, 1, 1, 1, unrestricted, 33: 0}...)
 	return upTo(sized(b), be.Uint16(cdb[7:]))
 }
 
-func (d *cdrom) trackInformation(cdb, b []byte) reply {
+func (d *Drive) trackInformation(cdb, b []byte) Reply {
 	const byBlock = 0
 	if n := be.Uint32(cdb[2:]); cdb[1]&3 == byBlock && n >= d.blocks() || cdb[1]&3 != byBlock && n != 1 {
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	}
 	b = append(b, []byte{2: 1, 1, 0, dataTrack & 0xF, 1, 35: 0}...)
 	be.PutUint32(b[24:], d.blocks())
@@ -64,13 +66,13 @@ func (d *cdrom) trackInformation(cdb, b []byte) reply {
 
 // structure is READ DISC STRUCTURE, with the defined part of a DVD's physical format, and its
 // copyright information.
-func (d *cdrom) structure(cdb, b []byte) reply {
+func (d *Drive) structure(cdb, b []byte) Reply {
 	const physical, copyright, firstSector = 0, 1, 0x30000
 	switch {
 	case !d.isDVD():
-		return reply{sense: senseIncompatible}
+		return Reply{Sense: sense.IncompatibleFormat}
 	case cdb[1]&0xF != 0 || cdb[6] != 0 || cdb[7] > copyright:
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	case cdb[7] == physical: // DVD-ROM of 120 mm with one embossed layer
 		b = be.AppendUint32(append(b, 0, 0, 0, 0, 0x01, 0x0F, 0x01, 0), firstSector)
 		b = be.AppendUint32(b, min(d.blocks()-1, 0xFF_FFFF-firstSector)+firstSector)

@@ -1,41 +1,44 @@
-package ahci
+package mmc
 
-// Packet commands (MMC-6 section 6).
+import "ringo/devices/scsi/sense"
+
+// Operation codes (MMC-6 section 6).
 const (
-	mmcTestUnitReady    = 0x00
-	mmcRequestSense     = 0x03
-	mmcInquiry          = 0x12
-	mmcModeSense6       = 0x1A
-	mmcStartStop        = 0x1B
-	mmcPreventRemoval   = 0x1E
-	mmcReadCapacity     = 0x25
-	mmcRead10           = 0x28
-	mmcSeek             = 0x2B
-	mmcSynchronizeCache = 0x35
-	mmcReadSubChannel   = 0x42
-	mmcReadTOC          = 0x43
-	mmcGetConfiguration = 0x46
-	mmcGetEvent         = 0x4A
-	mmcReadDiscInfo     = 0x51
-	mmcReadTrackInfo    = 0x52
-	mmcModeSense10      = 0x5A
-	mmcRead12           = 0xA8
-	mmcReadStructure    = 0xAD
-	mmcSetSpeed         = 0xBB
-	mmcMechanismStatus  = 0xBD
-	mmcReadCD           = 0xBE
+	opTestUnitReady    = 0x00
+	opRequestSense     = 0x03
+	opInquiry          = 0x12
+	opModeSense6       = 0x1A
+	opStartStop        = 0x1B
+	opPreventRemoval   = 0x1E
+	opReadCapacity     = 0x25
+	opRead10           = 0x28
+	opSeek             = 0x2B
+	opSynchronizeCache = 0x35
+	opReadSubChannel   = 0x42
+	opReadTOC          = 0x43
+	opGetConfiguration = 0x46
+	opGetEvent         = 0x4A
+	opReadDiscInfo     = 0x51
+	opReadTrackInfo    = 0x52
+	opModeSense10      = 0x5A
+	opRead12           = 0xA8
+	opReadStructure    = 0xAD
+	opSetSpeed         = 0xBB
+	opMechanismStatus  = 0xBD
+	opReadCD           = 0xBE
 )
 
-// reply is the result of a packet command: an error, data, blocks of the medium, or nothing.
-type reply struct {
-	sense        uint32
-	data         []byte
-	first, count uint32
+// Reply is the result of a command: an error, data, blocks of the medium, or nothing.
+type Reply struct {
+	Sense        sense.Code
+	Data         []byte
+	First, Count uint32
+	Ejected      bool // by this command
 }
 
 // upTo is a reply with as much of the data as the allocation length allows.
-func upTo[N uint8 | uint16](data []byte, n N) reply {
-	return reply{data: data[:min(len(data), int(n))]}
+func upTo[N uint8 | uint16](data []byte, n N) Reply {
+	return Reply{Data: data[:min(len(data), int(n))]}
 }
 
 // sized fills in the first two bytes with the length of what follows them.
@@ -44,43 +47,44 @@ func sized(data []byte) []byte {
 	return data
 }
 
-// execute carries out a command. Data is appended to b.
-func (d *cdrom) execute(cdb, b []byte) reply {
+// Execute carries out a command, whose CDB has at least 12 bytes. Data is appended to b.
+func (d *Drive) Execute(cdb, b []byte) Reply {
 	last, length := d.sense, be.Uint16(cdb[7:])
-	d.sense = 0
+	d.sense = sense.None
 	switch cdb[0] { // these leave a unit attention pending
-	case mmcRequestSense:
-		return upTo(append(b, 0x70, 0, byte(last>>16), 0, 0, 0, 0, 10, 0, 0, 0, 0, byte(last>>8), byte(last), 0, 0, 0, 0), cdb[4])
-	case mmcInquiry:
+	case opRequestSense:
+		data := last.Fixed()
+		return upTo(append(b, data[:]...), cdb[4])
+	case opInquiry:
 		return inquiry(cdb, b)
-	case mmcGetConfiguration:
+	case opGetConfiguration:
 		return d.configuration(cdb, b)
-	case mmcGetEvent:
+	case opGetEvent:
 		return d.event(cdb, b)
 	}
 	if d.attention {
 		d.attention = false
-		return reply{sense: senseMediumChanged}
+		return Reply{Sense: sense.MediumChanged}
 	}
 	switch cdb[0] {
-	case mmcModeSense6, mmcModeSense10:
+	case opModeSense6, opModeSense10:
 		return d.modeSense(cdb, b)
-	case mmcStartStop:
+	case opStartStop:
 		return d.startStop(cdb[4])
-	case mmcPreventRemoval:
+	case opPreventRemoval:
 		if persistent := cdb[4]&2 != 0; !persistent {
 			d.locked = cdb[4]&1 != 0
 		}
-		return reply{}
-	case mmcMechanismStatus:
+		return Reply{}
+	case opMechanismStatus:
 		return upTo(append(b, 0, bit(d.open, 4), 0, 0, 0, 0, 0, 0), be.Uint16(cdb[8:]))
-	case mmcSetSpeed, mmcSynchronizeCache:
-		return reply{}
-	case mmcTestUnitReady, mmcSeek, mmcReadCapacity, mmcRead10, mmcRead12, mmcReadCD, mmcReadTOC,
-		mmcReadSubChannel, mmcReadDiscInfo, mmcReadTrackInfo, mmcReadStructure:
+	case opSetSpeed, opSynchronizeCache:
+		return Reply{}
+	case opTestUnitReady, opSeek, opReadCapacity, opRead10, opRead12, opReadCD, opReadTOC,
+		opReadSubChannel, opReadDiscInfo, opReadTrackInfo, opReadStructure:
 		return d.access(cdb, b, length)
 	}
-	return reply{sense: senseOpcode}
+	return Reply{Sense: sense.InvalidOpcode}
 }
 
 func bit(on bool, n int) byte {
@@ -91,59 +95,59 @@ func bit(on bool, n int) byte {
 }
 
 // access has the commands that need a medium.
-func (d *cdrom) access(cdb, b []byte, length uint16) reply {
+func (d *Drive) access(cdb, b []byte, length uint16) Reply {
 	switch {
 	case d.open:
-		return reply{sense: senseTrayOpen}
+		return Reply{Sense: sense.TrayOpen}
 	case d.blocks() == 0:
-		return reply{sense: senseTrayClosed}
+		return Reply{Sense: sense.TrayClosed}
 	}
 	switch cdb[0] {
-	case mmcReadCapacity:
-		return reply{data: be.AppendUint32(be.AppendUint32(b, d.blocks()-1), blockSize)}
-	case mmcRead10:
+	case opReadCapacity:
+		return Reply{Data: be.AppendUint32(be.AppendUint32(b, d.blocks()-1), BlockSize)}
+	case opRead10:
 		return d.read(cdb, uint32(length))
-	case mmcRead12:
+	case opRead12:
 		return d.read(cdb, be.Uint32(cdb[6:]))
-	case mmcReadCD:
+	case opReadCD:
 		return d.readCD(cdb)
-	case mmcReadTOC:
+	case opReadTOC:
 		return d.toc(cdb, b)
-	case mmcReadSubChannel: // no audio status
+	case opReadSubChannel: // no audio status
 		return upTo(append(b, 0, 0x15, 0, 0), length)
-	case mmcReadDiscInfo:
+	case opReadDiscInfo:
 		return d.discInformation(cdb, b)
-	case mmcReadTrackInfo:
+	case opReadTrackInfo:
 		return d.trackInformation(cdb, b)
-	case mmcReadStructure:
+	case opReadStructure:
 		return d.structure(cdb, b)
 	}
-	return reply{}
+	return Reply{}
 }
 
-func (d *cdrom) read(cdb []byte, count uint32) reply {
+func (d *Drive) read(cdb []byte, count uint32) Reply {
 	first := be.Uint32(cdb[2:])
 	if uint64(first)+uint64(count) > uint64(d.blocks()) {
-		return reply{sense: senseRange}
+		return Reply{Sense: sense.OutOfRange}
 	}
-	return reply{first: first, count: count}
+	return Reply{First: first, Count: count}
 }
 
 // readCD returns user data only: an image has no headers, error correction or sub-channels.
-func (d *cdrom) readCD(cdb []byte) reply {
+func (d *Drive) readCD(cdb []byte) Reply {
 	const anyType, mode1, userData = 0, 2, 0x10
 	switch kind := cdb[1] >> 2 & 7; {
 	case kind != anyType && kind != mode1:
-		return reply{sense: senseTrackMode}
+		return Reply{Sense: sense.WrongTrackMode}
 	case cdb[9] == 0 && cdb[10] == 0:
-		return reply{}
+		return Reply{}
 	case cdb[9] != userData || cdb[10] != 0:
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	}
 	return d.read(cdb, be.Uint32(cdb[5:])&0xFF_FFFF)
 }
 
-func inquiry(cdb, b []byte) reply {
+func inquiry(cdb, b []byte) Reply {
 	const cdDevice, removable, vitalData = 0x05, 0x80, 1
 	switch {
 	case cdb[1]&vitalData == 0 && cdb[2] == 0:
@@ -151,38 +155,39 @@ func inquiry(cdb, b []byte) reply {
 	case cdb[2] == 0: // the list of pages has only itself
 		b = append(b, cdDevice, 0, 0, 1, 0)
 	default:
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	}
 	return upTo(b, be.Uint16(cdb[3:]))
 }
 
 // startStop moves the tray. An ejected medium is gone: the tray closes without it.
-func (d *cdrom) startStop(flags byte) reply {
+func (d *Drive) startStop(flags byte) Reply {
 	const start, loadEject, powerCondition = 1, 2, 0xF0
 	switch {
 	case flags&powerCondition != 0 || flags&loadEject == 0:
 	case flags&start != 0:
 		d.open = false
 	case d.locked:
-		return reply{sense: senseLocked}
+		return Reply{Sense: sense.RemovalPrevented}
 	case d.blocks() != 0:
 		d.open = true
 		d.ejected = true
 		d.removed = true
 		d.arrived = false
+		return Reply{Ejected: true}
 	default:
 		d.open = true
 	}
-	return reply{}
+	return Reply{}
 }
 
 // event is GET EVENT STATUS NOTIFICATION, polled, with the class of media events.
-func (d *cdrom) event(cdb, b []byte) reply {
+func (d *Drive) event(cdb, b []byte) Reply {
 	const polled, mediaClass, noClass, newMedia, mediaRemoval = 1, 4, 0x80, 2, 3
 	length := be.Uint16(cdb[7:])
 	switch {
 	case cdb[1]&polled == 0:
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	case cdb[4]&(1<<mediaClass) == 0:
 		return upTo(sized(append(b, 0, 0, noClass, 1<<mediaClass)), length)
 	}
@@ -200,14 +205,14 @@ func (d *cdrom) event(cdb, b []byte) reply {
 // mechanism says: a tray that can eject and be locked.
 const mechanism = 1<<5 | 1<<3 | 1<<0
 
-func (d *cdrom) modeSense(cdb, b []byte) reply {
+func (d *Drive) modeSense(cdb, b []byte) Reply {
 	const changeable, saved, allPages = 1, 3, 0x3F
 	control, code, header := cdb[2]>>6, cdb[2]&allPages, 8
-	if cdb[0] == mmcModeSense6 {
+	if cdb[0] == opModeSense6 {
 		header = 4
 	}
 	if control == saved {
-		return reply{sense: senseNotSaved}
+		return Reply{Sense: sense.SavingUnsupported}
 	}
 	b = append(b, make([]byte, header)...)
 	for _, page := range [][]byte{
@@ -226,8 +231,8 @@ func (d *cdrom) modeSense(cdb, b []byte) reply {
 	}
 	switch {
 	case len(b) == header:
-		return reply{sense: senseField}
-	case cdb[0] == mmcModeSense10:
+		return Reply{Sense: sense.InvalidField}
+	case cdb[0] == opModeSense10:
 		return upTo(sized(b), be.Uint16(cdb[7:]))
 	}
 	b[0] = byte(len(b) - 1)
@@ -235,24 +240,24 @@ func (d *cdrom) modeSense(cdb, b []byte) reply {
 }
 
 // configuration lists the drive's features (MMC-6 section 5.3).
-func (d *cdrom) configuration(cdb, b []byte) reply {
+func (d *Drive) configuration(cdb, b []byte) Reply {
 	const onlyCurrent, onlyOne, profileCD, profileDVD, always = 1, 2, 0x08, 0x10, 3
 	which, first := cdb[1]&3, be.Uint16(cdb[2:])
 	if which > onlyOne {
-		return reply{sense: senseField}
+		return Reply{Sense: sense.InvalidField}
 	}
 	dvd := bit(d.isDVD(), 0)
 	cd := bit(d.blocks() != 0, 0) - dvd
 	b = append(b, 0, 0, 0, 0, 0, 0, 0, cd*profileCD+dvd*profileDVD)
 	for _, feature := range [][]byte{
 		{0, 0x00, always, 8, 0, profileDVD, dvd, 0, 0, profileCD, cd, 0},
-		{0, 0x01, 2<<2 | always, 8, 0, 0, 0, 7, 1, 0, 0, 0},         // core: Serial ATAPI
-		{0, 0x02, 1<<2 | always, 4, 2, 0, 0, 0},                     // morphing: events are polled
-		{0, 0x03, always, 4, mechanism, 0, 0, 0},                    // removable medium
-		{0, 0x10, cd | dvd, 8, 0, 0, 0x08, 0, 0, cd + 16*dvd, 1, 0}, // random readable
-		{0, 0x1E, cd, 4, 0, 0, 0, 0},                                // CD read
-		{0, 0x1F, dvd, 0},                                           // DVD read
-		{1, 0x00, always, 0},                                        // power management
+		{0, 0x01, 2<<2 | always, 8, 0, 0, 0, byte(d.on), 1, 0, 0, 0}, // core
+		{0, 0x02, 1<<2 | always, 4, 2, 0, 0, 0},                      // morphing: events are polled
+		{0, 0x03, always, 4, mechanism, 0, 0, 0},                     // removable medium
+		{0, 0x10, cd | dvd, 8, 0, 0, 0x08, 0, 0, cd + 16*dvd, 1, 0},  // random readable
+		{0, 0x1E, cd, 4, 0, 0, 0, 0},                                 // CD read
+		{0, 0x1F, dvd, 0},                                            // DVD read
+		{1, 0x00, always, 0},                                         // power management
 	} {
 		code := be.Uint16(feature)
 		if code == first && which == onlyOne || code >= first && (which == 0 || which == onlyCurrent && feature[2]&1 != 0) {
