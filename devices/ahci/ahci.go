@@ -11,7 +11,7 @@ import (
 	"ringo/memory"
 )
 
-var le, be = binary.LittleEndian, binary.BigEndian
+var le = binary.LittleEndian
 
 // MaxPorts is how many drives a controller can have.
 const MaxPorts = (barSize - portsStart) / portSize

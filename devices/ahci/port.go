@@ -271,7 +271,7 @@ func (p *port) translate(c *diskio.Command) {
 		p.cd.check(c, sense.ReadError)
 	case c.Failure == diskio.OutOfRange:
 		refuse(c, errorNotFound)
-	case c.Failure == diskio.IOError && transfers[fisOf(c)[fisOpcode]]&reads != 0:
+	case (c.Failure == diskio.IOError || c.Failure == diskio.NoSpace) && transfers[fisOf(c)[fisOpcode]]&reads != 0:
 		refuse(c, errorUncorrectable)
 	default:
 		refuse(c, errorAborted)

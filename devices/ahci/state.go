@@ -1,7 +1,7 @@
 package ahci
 
 import (
-	"ringo/devices/diskio"
+	"ringo/devices"
 	"ringo/devices/scsi/mmc"
 	"ringo/snapshot"
 )
@@ -19,7 +19,7 @@ type portState struct {
 	cd   mmc.State
 }
 
-func (s *portState) fields(f diskio.Fields) {
+func (s *portState) fields(f devices.Fields) {
 	f.Visit("command-list", &s.commandList)
 	f.Visit("fis-area", &s.fisArea)
 	f.Visit("causes", &s.causes)
@@ -56,7 +56,7 @@ func (c *Controller) Save(e *snapshot.Encoder) error {
 		if p.cd != nil {
 			s.isCD, s.cd = true, p.cd.State
 		}
-		s.fields(diskio.Fields{Encoder: e})
+		s.fields(devices.Fields{Encoder: e})
 	}
 	c.mu.Unlock()
 	for _, p := range c.ports {
@@ -77,7 +77,7 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	states := make([]portState, len(c.ports))
 	for i, p := range c.ports {
-		states[i].fields(diskio.Fields{Decoder: d})
+		states[i].fields(devices.Fields{Decoder: d})
 		if states[i].isCD != (p.cd != nil) {
 			d.Refuse("cdrom", "port %d has another kind of drive in this VM", i)
 		}

@@ -102,7 +102,7 @@ var seeds = flag.Uint64("seeds", tier.Pick[uint64](25, 100, 100), "random sequen
 
 // TestEveryDevice: no package of a device model lacks a subject.
 func TestEveryDevice(t *testing.T) {
-	others := []string{"backlog", "dma", "clock", "devtest", "diskerror", "diskio", "virtio", "virtio/virtiotest"}
+	others := []string{"backlog", "dma", "clock", "devtest", "diskerror", "diskio", "nicio", "scsi", "virtio", "virtio/virtiotest"}
 	others = append(others, "passthrough", "scsiring") // their VMs are never saved
 	for _, under := range []string{"", "virtio/"} {
 		list, err := os.ReadDir("../" + under)

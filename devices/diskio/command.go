@@ -18,6 +18,10 @@ type Command struct {
 	// Prepare sets Step if another request has to follow this one. When this one has succeeded,
 	// Progress grows by Step, and Cursor becomes NextCursor.
 	Step, NextCursor uint64
+	// Backend gets the Request. In a queue of several disks, Prepare chooses it.
+	Backend *Backend
+	// Prepare sets Work if it has cost more than the request's pieces tell. A plain command costs 4.
+	Work int
 
 	queue   *Queue
 	pins    memory.Pins
@@ -46,9 +50,11 @@ const (
 	ReadOnly
 	Unsupported
 	IOError
+	NoSpace
 )
 
-func failureOf(err error) Failure {
+// FailureOf classifies the error of a request.
+func FailureOf(err error) Failure {
 	switch {
 	case errors.Is(err, block.ErrRange):
 		return OutOfRange
@@ -56,6 +62,8 @@ func failureOf(err error) Failure {
 		return ReadOnly
 	case errors.Is(err, block.ErrUnsupported):
 		return Unsupported
+	case errors.Is(err, block.ErrNoSpace):
+		return NoSpace
 	}
 	return IOError
 }

@@ -67,7 +67,7 @@ func (q *Queue) complete(c *Command, more bool) (inTurn bool) {
 	c.flying = false
 	if c.held && c.Err == nil {
 		c.held = false
-		q.policy.Released()
+		c.Backend.Released()
 	}
 	switch {
 	case c.stale:
@@ -103,7 +103,7 @@ func (q *Queue) land() {
 
 // fail keeps a failed command for another try, or finishes it with its error. mu is held.
 func (q *Queue) fail(c *Command) {
-	switch q.policy.Judge(c.Err) {
+	switch c.Backend.Judge(c.Err) {
 	case diskerror.Hold:
 		c.held = true
 		q.keep(c, diskerror.RetryEvery)
@@ -111,7 +111,7 @@ func (q *Queue) fail(c *Command) {
 		q.keep(c, diskerror.RetryEvery)
 	default:
 		c.held = false
-		c.Failure, q.done = failureOf(c.Err), append(q.done, c)
+		c.Failure, q.done = FailureOf(c.Err), append(q.done, c)
 	}
 }
 
@@ -151,6 +151,29 @@ func (w *Writer) Write(p []byte, a memory.GPA) bool {
 	section := w.space.Enter()
 	ok := (n == 0 || w.recent.Poke(p[:n], a)) && w.recent.Poke(p[n:], a+memory.GPA(n))
 	w.space.Leave(section)
+	if !ok {
+		w.missed, w.page = true, a
+	}
+	return ok
+}
+
+// Copy writes bytes that may lie in several pages. False says that only some were written.
+func (w *Writer) Copy(p []byte, a memory.GPA) bool {
+	const page = memory.GPA(memory.Page4K)
+	for len(p) > 0 {
+		n := min(len(p), int(page-a%page))
+		if !w.recent.TryWrite(p[:n], a) {
+			w.missed, w.page = true, a
+			return false
+		}
+		p, a = p[n:], a+memory.GPA(n)
+	}
+	return true
+}
+
+// Read reads bytes that lie in one page, such as an index that the driver writes. False says that the page is absent.
+func (w *Writer) Read(p []byte, a memory.GPA) bool {
+	ok := w.recent.TryRead(p, a)
 	if !ok {
 		w.missed, w.page = true, a
 	}

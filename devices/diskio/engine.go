@@ -63,7 +63,7 @@ const patience = 500 * time.Millisecond
 func (e *Engine) Pause(ctx context.Context) error {
 	e.running.Store(false)
 	var draining []*Queue
-	cancelling := slices.ContainsFunc(e.queues, (*Queue).isCancelling) // such a state cannot be saved
+	cancelling := slices.ContainsFunc(e.queues, (*Queue).IsCancelling) // such a state cannot be saved
 	for _, q := range e.queues {
 		q.settle()
 		if q.Busy() && (cancelling || !q.freeze()) {

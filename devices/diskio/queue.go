@@ -3,6 +3,7 @@ package diskio
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,8 @@ type Backend struct {
 type Queue struct {
 	engine      *Engine
 	model       Model
-	number      int // of the disk's queue
-	policy      diskerror.Policy
+	number      int   // of the disk's queue
+	shared      Disks // nil in a queue of one disk
 	task, retry devices.Timer
 	flying      atomic.Int32 // requests that the disk has
 
@@ -51,7 +52,7 @@ type Queue struct {
 	loan         dma.Loan // for the pins
 
 	mu                       sync.Mutex
-	disk                     block.Disk // written under both locks
+	backend                  *Backend   // of a queue of one disk; written under both locks
 	former                   block.Disk // a replaced one that still has a request
 	freed, again, kept, done []*Command // unused; for the next turn; for a retry; to be posted
 	stale                    int        // cancelled requests that the disk still has
@@ -64,7 +65,7 @@ type Queue struct {
 // NewQueue adds a queue that has up to depth commands at a time. number chooses the disk's queue.
 func (e *Engine) NewQueue(m Model, b Backend, number, depth int) *Queue {
 	q := &Queue{
-		engine: e, model: m, number: number, disk: b.Disk, policy: b.Policy,
+		engine: e, model: m, number: number, backend: &b,
 		commands: make([]*Command, depth),
 		writer:   Writer{space: e.host.Memory, recent: e.host.Memory.NewRecent()},
 	}
@@ -85,9 +86,9 @@ func (q *Queue) SetDisk(d block.Disk, changed func()) {
 	defer q.serving.Unlock()
 	q.mu.Lock()
 	if q.former == nil && q.Busy() {
-		q.former = q.disk
+		q.former = q.backend.Disk
 	}
-	q.disk = d
+	q.backend = &Backend{d, q.backend.Policy}
 	q.mu.Unlock()
 	changed()
 	q.abort()
@@ -118,12 +119,27 @@ func (q *Queue) Cancel() {
 
 func (q *Queue) owns(r *block.Request) bool { return r.Done == (*completer)(q) }
 
-func (q *Queue) abort() {
+// disks lists the disks that may have requests of the queue.
+func (q *Queue) disks() []block.Disk {
+	if q.shared != nil {
+		return slices.Collect(q.shared.Disks())
+	}
 	q.mu.Lock()
-	d := cmp.Or(q.former, q.disk)
-	q.mu.Unlock()
-	if d != nil && q.Busy() {
-		d.Abort(q.owns)
+	defer q.mu.Unlock()
+	if d := cmp.Or(q.former, q.backend.Disk); d != nil {
+		return []block.Disk{d}
+	}
+	return nil
+}
+
+func (q *Queue) abort() { q.abortWhere(q.owns) }
+
+func (q *Queue) abortWhere(mine func(*block.Request) bool) {
+	if !q.Busy() {
+		return
+	}
+	for _, d := range q.disks() {
+		d.Abort(mine)
 	}
 }
 
@@ -133,27 +149,21 @@ func (q *Queue) settle() {
 	defer q.serving.Unlock()
 }
 
-func (q *Queue) isCancelling() bool {
+// IsCancelling reports whether a disk still has a request that was cancelled.
+func (q *Queue) IsCancelling() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.stale != 0
 }
 
-// freeze asks the disk to keep its requests in flight during this pause, and reports whether it does.
-func (q *Queue) freeze() bool {
-	q.mu.Lock()
-	f, ok := q.disk.(block.Freezer)
-	q.mu.Unlock()
-	return ok && f.Freeze()
-}
+// freeze asks the disks to keep their requests in flight during this pause, and reports whether they do.
+func (q *Queue) freeze() bool { return FreezeAll(slices.Values(q.disks())) }
 
 // recall takes back the requests that wait for the disk's limits.
 func (q *Queue) recall() {
 	q.serving.Lock()
 	defer q.serving.Unlock()
-	if r, ok := q.disk.(block.Recaller); ok {
-		r.Recall(q.owns)
-	}
+	RecallAll(slices.Values(q.disks()), q.owns)
 }
 
 // replay gives the commands that were kept to the next turn.

@@ -42,7 +42,7 @@ func (q *Queue) Serve() {
 		if outcome == NoQuota {
 			break
 		}
-		work += 4
+		work += 4 + c.Work
 		if outcome == Submit {
 			batch = append(batch, &c.Request)
 			work, bytes = work+len(c.Pieces)/4, bytes+c.Length
@@ -51,9 +51,25 @@ func (q *Queue) Serve() {
 	q.batch = batch
 	if len(batch) != 0 {
 		q.flying.Add(int32(len(batch)))
-		q.disk.Submit(q.number, batch)
+		q.submit(batch)
 	}
 	q.end(blocked)
+}
+
+// submit gives each disk its run of the batch.
+func (q *Queue) submit(batch []*block.Request) {
+	if q.shared == nil {
+		q.backend.Disk.Submit(q.number, batch)
+		return
+	}
+	for len(batch) > 0 {
+		to, n := q.commands[batch[0].Tag].Backend, 1
+		for n < len(batch) && q.commands[batch[n].Tag].Backend == to {
+			n++
+		}
+		to.Disk.Submit(q.number, batch[:n])
+		batch = batch[n:]
+	}
 }
 
 // begin takes over what other threads have left for this turn; false if there must be none yet.
@@ -124,6 +140,8 @@ func (q *Queue) prepare(c *Command) Outcome {
 	c.FUA = false
 	c.Unmap = false
 	c.Step = 0
+	c.Work = 0
+	c.Backend = q.backend
 	outcome := q.model.Prepare(c)
 	q.charge(c)
 	if outcome == Submit {

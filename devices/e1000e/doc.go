@@ -8,7 +8,7 @@
 // memory in; NIC.mu for the registers and the backlog. Senders take mu, so it is held for one
 // register or one frame at a time, and under it nobody faults memory in or sends.
 //
-// Imports allowed: devices, devices/backlog, devices/pci, memory, memory/budget, network/ether,
+// Imports allowed: devices, devices/backlog, devices/nicio, devices/pci, memory, network/ether,
 // network/offload, network/packet, snapshot.
 //
 // Source: Intel 82574 GbE Controller Family Datasheet, chapters 6 "Non-Volatile Memory (NVM) Map",

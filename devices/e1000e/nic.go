@@ -2,15 +2,12 @@ package e1000e
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
 	"ringo/devices"
 	"ringo/devices/backlog"
+	"ringo/devices/nicio"
 	"ringo/devices/pci"
-	"ringo/memory"
-	"ringo/memory/budget"
-	"ringo/network/ether"
 )
 
 // HostMemory is the heap that a NIC needs to make progress: itself, a state while that is restored,
@@ -19,24 +16,8 @@ const HostMemory = 256<<10 + backlog.SmallSize
 
 const vendorID, deviceID = 0x8086, 0x10D3
 
-// A turn ends after this much. The frame that passes a limit is finished, and the rest deferred.
-const (
-	turnWork   = 1024     // a descriptor, a KiB, and four segments of a frame cost 1 each
-	turnFrames = 32 << 20 // that the VM gains, and that have to be zeroed
-)
-
 // Config describes a NIC and what it is wired to.
-type Config struct {
-	Name string
-	Link ether.Link // stays the caller's, who closes it after the NIC
-	MAC  ether.MAC
-
-	Memory *memory.Space
-	Clock  devices.Clock
-	Budget *budget.Account                  // lends the backlog; nil is unlimited
-	Meter  *devices.Meter                   // paces deferred turns, or nil
-	Log    func(format string, args ...any) // is told once what a driver did wrong, or nil
-}
+type Config = nicio.Config
 
 // NIC is the device.
 type NIC struct {
@@ -59,17 +40,14 @@ type NIC struct {
 
 // New makes a paused NIC.
 func New(c Config) (*NIC, error) {
-	if c.MAC.IsGroup() || c.MAC == (ether.MAC{}) {
-		return nil, fmt.Errorf("NIC %s: %s is not a unicast address", c.Name, c.MAC)
-	}
-	if f := c.Link.Features(); !f.Checksum || !f.TCP4 || !f.TCP6 {
-		return nil, fmt.Errorf("NIC %s: its link must offer TCP segmentation", c.Name)
+	if err := c.Check(); err != nil {
+		return nil, err
 	}
 	n := &NIC{cfg: c, eeprom: newEEPROM(c.MAC)}
 	n.function = pci.Function{
 		Name: c.Name, Pin: 1, MSI: true, Vectors: vectors, VectorBAR: 3, OnReset: n.Reset, OnMaster: n.later,
 		ID:           pci.ID{Vendor: vendorID, Device: deviceID, SubVendor: vendorID, Class: 0x02_00_00},
-		Capabilities: []pci.Capability{powerManagement()},
+		Capabilities: []pci.Capability{pci.PowerManagement()},
 	}
 	n.function.BARs[0] = pci.BAR{Size: barSize, Handler: dwords{n.read, n.write}}
 	n.function.BARs[2] = pci.BAR{Size: portsSize, IO: true, Handler: dwords{n.readPort, n.writePort}}
@@ -78,12 +56,6 @@ func New(c Config) (*NIC, error) {
 	n.task = c.Meter.NewTask(c.Clock, n.deferred)
 	n.Reset()
 	return n, nil
-}
-
-// powerManagement is a capability whose power state is kept and has no effect.
-func powerManagement() pci.Capability {
-	const id, version, noSoftReset, powerState = 1, 3, 8, 3
-	return pci.Capability{ID: id, Body: []byte{version, 0, noSoftReset, 0, 0, 0}, Writable: []byte{0, 0, powerState}}
 }
 
 // Name returns the name from the NIC's Config.
@@ -175,11 +147,9 @@ func (n *NIC) deferred() {
 // halt stops DMA until a reset.
 func (n *NIC) halt(err error) {
 	n.mu.Lock()
-	tell := !n.told && n.cfg.Log != nil
+	first := !n.told
 	n.halted, n.told = true, true
 	n.rx.backlog.Drop()
 	n.mu.Unlock()
-	if !n.cfg.Memory.Excuses(err) && tell {
-		n.cfg.Log("%s: the guest's driver gave an address that is not RAM, the NIC waits for a reset: %v", n.cfg.Name, err)
-	}
+	n.cfg.Complain(err, first)
 }

@@ -1,19 +1,14 @@
 package e1000e
 
 import (
-	"errors"
-	"fmt"
 	"hash/crc32"
-	"time"
 
 	"ringo/devices/backlog"
+	"ringo/devices/nicio"
 	"ringo/memory"
 	"ringo/network/ether"
 	"ringo/network/packet"
 )
-
-// retryTime is when a reserved VM tries again after the host had no frame.
-const retryTime = 5 * time.Millisecond
 
 // receiver is what a NIC needs to receive. NIC.mu guards it.
 type receiver struct {
@@ -22,19 +17,9 @@ type receiver struct {
 	frame   [maxLongFrame + fcsSize]byte
 	filled  [maxReceiveDescriptors][splitBuffers]uint16 // bytes in each buffer
 	places  [maxReceiveDescriptors][2]memory.Spot       // of each descriptor in the ring, during deliver
-	absent  memory.GPA                                  // for outcome pageAbsent
+	absent  memory.GPA                                  // for outcome nicio.PageAbsent
 	causes  uint32                                      // that are not raised yet
 }
-
-// outcome is what has become of a frame.
-type outcome int
-
-const (
-	consumed   outcome = iota // it is delivered, or lost
-	noBuffers                 // it waits for the driver
-	pageAbsent                // it waits for a deferred turn
-	tooCostly                 // so does one that takes more descriptors than its sender may read
-)
 
 // port is the NIC as its link sees it.
 type port NIC
@@ -64,9 +49,9 @@ func (n *NIC) take(f *ether.Frame, frames int) bool {
 	}
 	if n.rx.backlog.Empty() { // else a write to the tail or a deferred turn is due
 		switch o, _ := n.deliver(f, f.Len/smallestBuffer+2); o {
-		case consumed:
+		case nicio.Consumed:
 			return true
-		case pageAbsent, tooCostly:
+		case nicio.PageAbsent, nicio.TooCostly:
 			n.later()
 		}
 	}
@@ -87,55 +72,29 @@ func (n *NIC) reportReceived() {
 	}
 }
 
-// drain gives the driver what waits, for one turn. Only a deferred turn faults memory in. It
-// pins those pages until their frame is delivered, so that none is evicted while the next is loaded.
+// drain gives the driver what waits, for one turn.
 func (n *NIC) drain(deferred bool) {
 	if deferred { // Pause waits for it, as the VM's owner does for vCPUs
 		n.turn.Lock()
 		defer n.turn.Unlock()
 	}
 	defer n.reportReceived()
-	space := n.cfg.Memory
-	var loaded memory.Pins
-	defer loaded.Release()
-	frames := space.Used()
-	for work := 0; work < turnWork && int64(space.Used()-frames) <= turnFrames; {
-		o, page, cost := n.deliverFirst()
-		work += cost
-		if o == noBuffers {
-			return
-		}
-		if o == consumed {
-			loaded.Release()
-			continue
-		}
-		if !deferred {
-			break
-		}
-		err := loaded.Add(space, page, 1, true)
-		if errors.Is(err, memory.ErrNoFrames) {
-			n.task.Reset(retryTime)
-			return
-		}
-		if err != nil {
-			n.halt(fmt.Errorf("receive at %#x: %w", page, err))
-			return
-		}
+	if err := nicio.Drain(n.cfg.Memory, n.task, deferred, n.deliverFirst); err != nil {
+		n.halt(err)
 	}
-	n.later()
 }
 
 // deliverFirst tries the first frame of the backlog.
-func (n *NIC) deliverFirst() (o outcome, absent memory.GPA, work int) {
+func (n *NIC) deliverFirst() (o nicio.Outcome, absent memory.GPA, work int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.rx.backlog.Empty() || !n.mayDMA() {
-		return noBuffers, 0, 0
+		return nicio.NoBuffers, 0, 0
 	}
 	f := n.rx.backlog.Front()
 	o, work = n.deliver(f, maxReceiveDescriptors)
 	work += 1 + f.Len>>10
-	if o == consumed {
+	if o == nicio.Consumed {
 		n.rx.backlog.Pop()
 	}
 	return o, n.rx.absent, work
@@ -143,10 +102,10 @@ func (n *NIC) deliverFirst() (o outcome, absent memory.GPA, work int) {
 
 // deliver copies a frame into as many descriptors as it takes, up to limit, and says how many it has
 // read. Unless the frame is consumed, the driver sees nothing of it. mu is held.
-func (n *NIC) deliver(f *ether.Frame, limit int) (o outcome, used int) {
+func (n *NIC) deliver(f *ether.Frame, limit int) (o nicio.Outcome, used int) {
 	q, layout := n.regs.ring(regRxRing), n.regs.receiveLayout()
 	if q.owned() < layout.step {
-		return noBuffers, 0
+		return nicio.NoBuffers, 0
 	}
 	data, last := n.prepare(f)
 	space := n.cfg.Memory
@@ -154,17 +113,17 @@ func (n *NIC) deliver(f *ether.Frame, limit int) (o outcome, used int) {
 	for ; len(data) > 0; used++ {
 		if used == maxReceiveDescriptors || (used+1)*layout.step >= q.size { // it could wait for ever
 			n.regs.add(regMPC, 1)
-			return consumed, used
+			return nicio.Consumed, used
 		}
 		if used == limit {
-			return tooCostly, used
+			return nicio.TooCostly, used
 		}
 		if q.owned() < (used+1)*layout.step {
-			return noBuffers, used
+			return nicio.NoBuffers, used
 		}
 		var ok bool
 		if data, ok = n.fill(&q, &layout, used, data); !ok {
-			return pageAbsent, used
+			return nicio.PageAbsent, used
 		}
 	}
 	for i := range used {
@@ -181,7 +140,7 @@ func (n *NIC) deliver(f *ether.Frame, limit int) (o outcome, used int) {
 	if q.owned() <= q.size>>(1+n.regs[regRCTL]>>8&3) {
 		n.rx.causes |= causeRXDMT0
 	}
-	return consumed, used
+	return nicio.Consumed, used
 }
 
 // prepare makes the bytes that the driver gets of a frame, and what its last descriptor says.
@@ -225,24 +184,11 @@ func (n *NIC) fill(q *ring, layout *receiveLayout, i int, data []byte) ([]byte, 
 			size = 0
 		}
 		size = min(size, len(data))
-		if !n.copyOut(data[:size], at) {
+		if absent, ok := nicio.CopyOut(n.cfg.Memory, data[:size], at); !ok {
+			n.rx.absent = absent
 			return nil, false
 		}
 		n.rx.filled[i][b], data = uint16(size), data[size:]
 	}
 	return data, true
-}
-
-// copyOut writes page by page, to know which is absent.
-func (n *NIC) copyOut(p []byte, at memory.GPA) bool {
-	const page = memory.GPA(memory.Page4K)
-	for len(p) > 0 {
-		size := min(len(p), int(page-at%page))
-		if !n.cfg.Memory.TryWrite(p[:size], at) {
-			n.rx.absent = at
-			return false
-		}
-		p, at = p[size:], at+memory.GPA(size)
-	}
-	return true
 }

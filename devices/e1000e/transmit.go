@@ -1,6 +1,7 @@
 package e1000e
 
 import (
+	"ringo/devices/nicio"
 	"ringo/memory"
 	"ringo/network/ether"
 	"ringo/network/packet"
@@ -61,7 +62,7 @@ func (c *offloadContext) load(d *descriptor) {
 // transmitter is what a NIC needs to transmit. NIC.turn guards it, and it holds nothing between turns.
 type transmitter struct {
 	settings
-	work        int
+	nicio.Turn
 	parser      parser
 	descriptors [maxTransmitDescriptors]descriptor
 
@@ -122,9 +123,8 @@ func (n *NIC) endTransmit(reg int, q *ring, reported bool, own uint32) {
 // serve takes the frames that are complete, and reports whether it has written a descriptor back.
 func (n *NIC) serve(q *ring) (reported bool, err error) {
 	t, space := &n.tx, n.cfg.Memory
-	frames := space.Used()
-	for t.work = 0; q.owned() != 0; {
-		if t.work >= turnWork || int64(space.Used()-frames) > turnFrames {
+	for t.Turn = nicio.BeginTurn(space); q.owned() != 0; {
+		if t.Spent() {
 			n.later()
 			break
 		}
@@ -159,7 +159,7 @@ func (n *NIC) fetch(q *ring) ([]descriptor, error) {
 		if err := n.cfg.Memory.ReadAt(d[:], q.at(i)); err != nil {
 			return nil, err
 		}
-		n.tx.work++
+		n.tx.Work++
 		if d.isContext() && i == 0 || !d.isContext() && d.is(txEnd) || i == maxTransmitDescriptors-1 {
 			return list[:i+1], nil
 		}
@@ -189,7 +189,7 @@ func (n *NIC) assemble(list []descriptor) error {
 		start := end
 		end += d.length()
 		if end <= len(room) {
-			t.work += d.length() >> 10
+			t.Work += d.length() >> 10
 			if err := n.cfg.Memory.ReadAt(room[start:end], memory.GPA(le.Uint64(d[:]))); err != nil {
 				return err
 			}
@@ -216,10 +216,10 @@ func (n *NIC) assemble(list []descriptor) error {
 	f := ether.Frame{Pieces: append(t.pieces[t.n][:0], frame), Len: len(frame)}
 	if segment {
 		var ok bool
-		if f.Offload, ok = t.parser.segmentation(frame, n.context.mss); !ok {
+		if f.Offload, ok = t.parser.Segmentation(frame, n.context.mss); !ok {
 			return nil
 		}
-		t.work += len(frame) / int(f.SegmentSize) / 4
+		t.Work += len(frame) / int(f.SegmentSize) / 4
 	}
 	t.frames[t.n] = f
 	t.n, t.used = t.n+1, t.used+end
@@ -230,15 +230,15 @@ func (n *NIC) assemble(list []descriptor) error {
 func (c *offloadContext) insertChecksums(frame []byte, first, last *descriptor) {
 	if !first.is(txExtended) {
 		if last.is(txChecksum) {
-			insertChecksum(frame, int(last[13]), int(last[10]), 0, true)
+			nicio.InsertChecksum(frame, int(last[13]), int(last[10]), 0, true)
 		}
 		return
 	}
 	if first[13]&txIPChecksum != 0 && c.ip != 0 {
-		insertChecksum(frame, int(byte(c.ip)), int(byte(c.ip>>8)), int(c.ip>>16), false)
+		nicio.InsertChecksum(frame, int(byte(c.ip)), int(byte(c.ip>>8)), int(c.ip>>16), false)
 	}
 	if first[13]&txTransportChecksum != 0 && c.transport != 0 {
-		insertChecksum(frame, int(byte(c.transport)), int(byte(c.transport>>8)), int(c.transport>>16), true)
+		nicio.InsertChecksum(frame, int(byte(c.transport)), int(byte(c.transport>>8)), int(c.transport>>16), true)
 	}
 }
 

@@ -1,7 +1,7 @@
 package nvme
 
 import (
-	"ringo/devices/diskio"
+	"ringo/devices"
 	"ringo/snapshot"
 )
 
@@ -29,7 +29,7 @@ type savedPair struct {
 	counters
 }
 
-func (s *saved) fields(f diskio.Fields) {
+func (s *saved) fields(f devices.Fields) {
 	f.Visit("configuration", &s.configuration)
 	f.Visit("admin-sizes", &s.adminSizes)
 	f.Visit("admin-submission", &s.adminSubmission)
@@ -55,7 +55,7 @@ func (s *saved) fields(f diskio.Fields) {
 	}
 }
 
-func (p *savedPair) fields(f diskio.Fields) {
+func (p *savedPair) fields(f devices.Fields) {
 	f.Visit("sq-base", &p.submission.base)
 	f.Visit("sq-size", &p.submission.size)
 	f.Visit("sq-completion", &p.submission.completion)
@@ -93,7 +93,7 @@ func (c *Controller) Save(e *snapshot.Encoder) error {
 		}
 		s.pairs = append(s.pairs, p)
 	}
-	s.fields(diskio.Fields{Encoder: e})
+	s.fields(devices.Fields{Encoder: e})
 	for i := range c.submissions {
 		c.submissions[i].queue.Save(e)
 	}
@@ -106,7 +106,7 @@ func (c *Controller) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 		return err
 	}
 	s := saved{pairs: make([]savedPair, len(c.submissions))}
-	s.fields(diskio.Fields{Decoder: d})
+	s.fields(devices.Fields{Decoder: d})
 	if s.waiting > maxEventRequests {
 		d.Refuse("waiting", "%d event requests, and there can be %d", s.waiting, maxEventRequests)
 	}

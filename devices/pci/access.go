@@ -40,13 +40,15 @@ func (r *Root) find(off uint64, n int) (f *Function, reg int) {
 func (r *Root) read(off uint64, p []byte) {
 	r.mu.Lock()
 	f, reg := r.find(off, len(p))
-	if f == nil || reg >= configSize && f.Physical == nil {
+	if f == nil {
 		r.mu.Unlock()
-		v := ^uint64(0)
-		if f != nil {
-			v = 0 // no extended capability
-		}
-		devices.PutValue(p, v)
+		devices.PutValue(p, ^uint64(0))
+		return
+	}
+	if reg >= configSize && f.Physical == nil {
+		r.mu.Unlock()
+		clear(p)
+		copy(p, f.Extended[min(reg-configSize, len(f.Extended)):])
 		return
 	}
 	h, at := f.hookAt(reg)

@@ -61,3 +61,16 @@ func (f *Function) standardCapabilities() (list []Capability) {
 	}
 	return list
 }
+
+// PowerManagement is a capability whose power state is kept and has no effect.
+func PowerManagement() Capability {
+	const id, version, noSoftReset, powerState = 1, 3, 8, 3
+	return Capability{ID: id, Body: []byte{version, 0, noSoftReset, 0, 0, 0}, Writable: []byte{0, 0, powerState}}
+}
+
+// SerialNumber is an extended configuration space with the capability Device Serial Number alone. The number's lowest
+// byte comes first.
+func SerialNumber(number [8]byte) []byte {
+	const id, version = 3, 1
+	return append([]byte{id, 0, version, 0}, number[:]...)
+}

@@ -34,6 +34,8 @@ type Function struct {
 	// Pin is the interrupt pin for INTx: 1 to 4 for INTA# to INTD#, 0 for none.
 	Pin          int
 	Capabilities []Capability
+	// Extended is the start of the extended configuration space, from 100H on. The guest cannot change it.
+	Extended []byte
 	// OnReset, if set, is called when the guest resets the function (FLR).
 	OnReset func()
 	// OnMaster, if set, is called when the guest lets the function use memory.

@@ -61,6 +61,13 @@ func (r *packed) takeCached(q *Queue, c *Chain) (taken, available bool) {
 
 	if n == 0 {
 		c.Head = c.Head[:0]
+	} else if kind.Head > inlineHead {
+		from := q.near.Cached(out[0].GPA, uint64(kind.Head))
+		if from == nil || cap(c.Head) < kind.Head || out[0].Len < uint64(kind.Head) {
+			return false, true
+		}
+		c.Head = c.Head[:kind.Head]
+		copy(c.Head, from)
 	} else if kind.Head != 0 {
 		from := q.near.Cached(out[0].GPA, inlineHead) // what follows the Head is not used
 		if from == nil || cap(c.Head) != inlineHead || out[0].Len < uint64(kind.Head) {

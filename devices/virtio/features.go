@@ -27,4 +27,5 @@ const supported = TransportV1
 type FeatureSet struct {
 	Transport                                uint64
 	Block, Net, Balloon, Console, Vsock, Mem uint64
+	SCSI                                     uint64
 }

@@ -52,6 +52,10 @@ func (q *Queue) PopBatch(list []*Chain) int {
 // Drained reports whether the next Pop of this turn would return nothing and have no effect.
 func (q *Queue) Drained() bool { return q.drained && len(q.again) == 0 && !q.loan.Owes() }
 
+// Emptied reports whether a Pop that has just returned nothing did so because no chain is left, and not because the turn
+// or the host's memory has run out.
+func (q *Queue) Emptied() bool { return !q.over && len(q.again) == 0 && !q.loan.Owes() }
+
 // Continues reports whether the Model may go on with the chains of a batch.
 func (q *Queue) Continues() bool { return !q.spent() && !q.loan.Owes() && q.device.running.Load() }
 

@@ -24,7 +24,10 @@ func (c *Chain) SetStatus(status uint8, written uint32) {
 	c.written, c.tail, c.tailed = written, status, true
 }
 
-// PushBatch pushes several chains whose status is set. The driver gets one notification for them and for any chains
+// SetWritten sets the result that PushBatch returns to the driver, for a chain that does not end with a status.
+func (c *Chain) SetWritten(written uint32) { c.written, c.tailed = written, false }
+
+// PushBatch pushes several chains whose result is set. The driver gets one notification for them and for any chains
 // that were pushed with more.
 func (q *Queue) PushBatch(chains []*Chain) {
 	q.mu.Lock()

@@ -3,7 +3,7 @@ package mmc
 import (
 	"encoding/binary"
 
-	"ringo/devices/diskio"
+	"ringo/devices"
 	"ringo/devices/scsi/sense"
 )
 
@@ -90,7 +90,7 @@ func (d *Drive) Restore(s State) {
 }
 
 // Visit saves or restores the state.
-func (s *State) Visit(f diskio.Fields) {
+func (s *State) Visit(f devices.Fields) {
 	f.Visit("size", &s.size)
 	f.Visit("ejected", &s.ejected)
 	f.Visit("open", &s.open)

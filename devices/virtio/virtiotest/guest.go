@@ -140,5 +140,5 @@ func (g *Guest) must(err error) {
 // AllFeatures lets each device offer every feature that it implements.
 func AllFeatures() virtio.FeatureSet {
 	const all = ^uint64(0)
-	return virtio.FeatureSet{Transport: all, Block: all, Net: all, Balloon: all, Console: all, Vsock: all, Mem: all}
+	return virtio.FeatureSet{Transport: all, Block: all, Net: all, Balloon: all, Console: all, Vsock: all, Mem: all, SCSI: all}
 }
