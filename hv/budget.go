@@ -22,6 +22,11 @@ func (c *Config) HostMemory(disks, nics int) uint64 {
 	return fixed + shared
 }
 
+// SCSIMemory returns what SCSI controllers add to HostMemory, in which each counts as one disk.
+func (c *Config) SCSIMemory(controllers int) uint64 {
+	return uint64(controllers) * c.shape(0, 0).SCSIMemory()
+}
+
 // hostMemory returns the VM's host memory in two parts. fixed is charged for as long as the VM is on, and shared is
 // left for its devices to borrow.
 func (c *Config) hostMemory(disks, nics int) (fixed, shared uint64) {
@@ -52,11 +57,14 @@ func (b builder) addBudget() {
 
 // fixedMemory returns the fixed part for the board's current disks and NICs.
 func (b *board) fixedMemory() uint64 {
-	var disks, nics int
+	var disks, nics, controllers int
 	if b.backends != nil {
-		disks, nics = len(b.backends.Disks)+len(b.backends.CDROMs), len(b.backends.NICs)
+		var onSCSI int
+		controllers, onSCSI = b.backends.SCSIControllers()
+		disks, nics = len(b.backends.Disks)-onSCSI+controllers+len(b.backends.CDROMs), len(b.backends.NICs)
 	}
 	fixed, _ := b.vm.cfg.hostMemory(disks, nics)
+	fixed += b.vm.cfg.SCSIMemory(controllers)
 	if b.backends != nil && b.backends.USB != nil {
 		fixed += machine.AssignedUSBMemory
 	}

@@ -6,6 +6,7 @@ import (
 
 	"ringo/devices/diskerror"
 	"ringo/devices/dma"
+	"ringo/devices/scsi"
 	"ringo/internal/passthrough"
 	"ringo/internal/scsiring"
 	"ringo/internal/usbdev"
@@ -42,16 +43,26 @@ const (
 	BusVirtio Bus = "virtio"
 	BusSATA   Bus = "sata"
 	BusNVMe   Bus = "nvme"
+	// The disks of these that have the same slot share a controller.
+	BusVirtioSCSI Bus = "virtio-scsi"
+	BusPVSCSI     Bus = "pvscsi"
 )
+
+// IsSCSI reports whether the bus's controller holds many disks.
+func (b Bus) IsSCSI() bool { return b == BusVirtioSCSI || b == BusPVSCSI }
 
 // Model is the device that the guest sees as a NIC. All but virtio need a Q35.
 type Model string
 
 // The models. Empty means ModelVirtio.
 const (
-	ModelVirtio Model = "virtio"
-	ModelE1000e Model = "e1000e"
+	ModelVirtio  Model = "virtio"
+	ModelE1000e  Model = "e1000e"
+	ModelVmxnet3 Model = "vmxnet3"
 )
+
+// SCSIAddress is the target and the LUN of a disk.
+type SCSIAddress = scsi.Address
 
 // Disk is a disk of the guest.
 type Disk struct {
@@ -64,6 +75,13 @@ type Disk struct {
 	Serial string
 	Bus    Bus
 	Slot   int // on the PCI bus, 1 to 16; 0: by its position in the list
+	// Place names the disk in RequestEjects and Unplug. It is needed only on a SCSI bus, and is then above all slots.
+	Place int
+	// These are for a disk on a SCSI bus.
+	Address         SCSIAddress
+	Vendor, Product string
+	WWN             []byte
+
 	diskerror.Policy
 	// TimesOut says that the guest's driver gives up a request that takes long. So the guest must not run while a
 	// request is held for lack of space.
@@ -71,6 +89,8 @@ type Disk struct {
 	// InMemory is true if the content is in the host's memory, and so is saved with the VM.
 	InMemory bool
 }
+
+func (d *Disk) place() int { return cmp.Or(d.Place, d.Slot) }
 
 // forGuest returns the disk that receives the guest's requests.
 func (c *Config) forGuest(d *Disk) block.Disk { return c.gated(cmp.Or(d.Limited, d.Disk)) }

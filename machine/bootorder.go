@@ -63,6 +63,8 @@ func (m *Machine) bootDevices() (b bootDevices) {
 			sata(bootDisk, i)
 		case BusNVMe: // OVMF knows an NVMe controller only by this name, whatever its IDs are
 			b.add(bootDisk, i, "pci8086,5845@%x/namespace@1,0", d.Slot)
+		case BusVirtioSCSI, BusPVSCSI:
+			b.add(bootDisk, i, "scsi@%x/channel@0/disk@%x,%x", d.Slot, d.Address.Target, d.Address.LUN)
 		default:
 			b.add(bootDisk, i, "scsi@%x/disk@0,0", d.Slot)
 		}

@@ -6,6 +6,8 @@ import (
 	"ringo/devices/backlog"
 	"ringo/devices/e1000e"
 	"ringo/devices/nvme"
+	"ringo/devices/pvscsi"
+	"ringo/devices/scsi"
 	"ringo/devices/tpm"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
@@ -13,8 +15,10 @@ import (
 	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
 	"ringo/devices/virtio/rng"
+	"ringo/devices/virtio/scsihost"
 	"ringo/devices/virtio/serial"
 	"ringo/devices/virtio/vsock"
+	"ringo/devices/vmxnet3"
 	"ringo/memory"
 )
 
@@ -82,11 +86,18 @@ func (s Shape) diskMemory() uint64 {
 	return n
 }
 
+// SCSIMemory returns the heap that a SCSI controller with all its disks needs, beyond that of the one disk for which it counts.
+func (s Shape) SCSIMemory() uint64 {
+	const unitBytes = 1 << 10
+	need := max(scsihost.HostMemory(min(s.VCPUs, scsihost.MaxQueues)), pvscsi.HostMemory()) + scsi.MaxUnits*unitBytes
+	return need - min(need, s.diskMemory())
+}
+
 // nicMemory returns the heap of the most expensive NIC model.
 func (s Shape) nicMemory() uint64 {
 	n := net.HostMemory(min(s.VCPUs, net.MaxPairs))
 	if s.Version.Has(Q35) {
-		n = max(n, e1000e.HostMemory)
+		n = max(n, e1000e.HostMemory, vmxnet3.HostMemory)
 	}
 	return n
 }

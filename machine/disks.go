@@ -62,6 +62,8 @@ func (c *Config) backend(d *Disk) diskio.Backend {
 type DiskStall interface {
 	// Begin begins or prolongs the stall. It ends by itself after diskerror.MaxSilence.
 	Begin()
+	// BeginNow is Begin for the thread of a vCPU, which then does not enter the guest again.
+	BeginNow()
 	End()
 	IsActive() bool
 }
@@ -90,6 +92,9 @@ func (c *Config) policy(d *Disk) diskerror.Policy {
 
 // addDisk makes the device of a disk that has a PCI function of its own.
 func (m *Machine) addDisk(d Disk) error {
+	if d.Bus.IsSCSI() {
+		return m.addSCSI(d)
+	}
 	c, number := &m.cfg, d.Slot-firstDisk
 	name := fmt.Sprintf("disk%d", number)
 	if d.Bus == BusNVMe && c.Version.Has(Q35) {

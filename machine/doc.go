@@ -12,6 +12,7 @@
 // devices/passthrough, devices/pci, devices/pic, devices/pit, devices/rtc, devices/tpm, devices/uart, devices/vga, devices/virtio,
 // devices/virtio/balloon, devices/virtio/blk, devices/virtio/console, devices/virtio/mem,
 // devices/virtio/net, devices/virtio/rng, devices/virtio/serial, devices/virtio/vsock,
+// devices/nicio, devices/pvscsi, devices/scsi, devices/virtio/scsihost, devices/vmxnet3,
 // devices/scsiring, devices/vmgenid, devices/watchdog, devices/xhci, internal/passthrough, internal/scsiring, internal/usbdev, vcpu, vcpu/apic,
 // machine/nvram, machine/output, memory, memory/budget, network/ether, storage/block, x86.
 package machine

@@ -29,6 +29,9 @@ type slots struct {
 	// The NVMe controllers, and the other devices, come before these elements of Machine.all.
 	nvmeAt, othersAt int
 	ejected          atomic.Uint32 // a bit for each device that the guest has released
+
+	scsi     [layout.LastHotplugSlot + 1]scsiController
+	released []int // the places of the SCSI disks that can be removed while their controllers stay
 }
 
 // devices lists either the NVMe controllers or all other devices.
@@ -72,7 +75,15 @@ func (m *Machine) PlugDisk(at int, d Disk) error {
 	if d.Bus == BusSATA {
 		return fmt.Errorf("%w: the disk is on the SATA bus", ErrHotplug)
 	}
-	err := m.plug(d.Slot, func() error { return m.addDisk(d) })
+	var err error
+	switch bus := m.controllerOf(&d); {
+	case bus == nil:
+		err = m.plug(d.Slot, func() error { return m.addDisk(d) })
+	case m.isEjected(d.Slot):
+		err = fmt.Errorf("%w: the guest has given up the controller in slot %d", ErrHotplug, d.Slot)
+	default:
+		err = bus.Plug(m.unitOf(&d))
+	}
 	if err == nil {
 		m.cfg.Backends.Disks = slices.Insert(m.cfg.Backends.Disks, at, d)
 	}
@@ -105,24 +116,24 @@ func (m *Machine) plug(slot int, add func() error) error {
 // vacate takes a quiesced device off the bus, and closes it.
 func (m *Machine) vacate(slot int) error {
 	c := m.slots.occupants[slot]
-	m.slots.occupants[slot] = nil
+	m.slots.occupants[slot], m.slots.scsi[slot] = nil, scsiController{}
 	m.slots.ejected.And(^uint32(1 << slot))
 	m.pci.Remove(slot)
 	return c.Close()
 }
 
-// RequestEjects asks the guest to eject the devices in the given slots, and withdraws all other
-// requests: devices that the guest has already released are offered to it again.
-func (m *Machine) RequestEjects(wanted []int) {
-	h := m.q35.hotplug
+// RequestEjects asks the guest to eject the devices in some places, and withdraws all other requests: devices that the
+// guest has already released are offered to it again. A place is a slot, or a Disk.Place.
+func (m *Machine) RequestEjects(places []int) {
+	h, wanted := m.q35.hotplug, m.releaseUnits(places)
 	for slot, c := range m.slots.occupants {
 		switch {
 		case c == nil || h == nil:
 		case slices.Contains(wanted, slot):
-			if !m.IsEjected(slot) {
+			if !m.isEjected(slot) {
 				h.RequestEject(slot)
 			}
-		case h.Withdraw(slot) || m.IsEjected(slot):
+		case h.Withdraw(slot) || m.isEjected(slot):
 			m.slots.ejected.And(^uint32(1 << slot))
 			m.pci.Hide(slot, false)
 			h.Plugged(slot)
@@ -140,25 +151,46 @@ func (m *Machine) ejected(slot int) {
 	}
 }
 
-// IsEjected reports whether the guest has released the device in a slot.
-func (m *Machine) IsEjected(slot int) bool { return m.slots.ejected.Load()&(1<<slot) != 0 }
+// IsEjected reports whether the device in a place can be removed.
+func (m *Machine) IsEjected(place int) bool {
+	if d := m.diskAt(place); d != nil {
+		return m.isEjected(d.Slot) || slices.Contains(m.slots.released, place)
+	}
+	return m.isEjected(place)
+}
+
+// isEjected reports whether the guest has released the device in a slot.
+func (m *Machine) isEjected(slot int) bool { return m.slots.ejected.Load()&(1<<slot) != 0 }
 
 // Unplug removes an ejected device from a paused machine. If release is not nil, the device is
 // removed and the caller calls release to close its backend.
-func (m *Machine) Unplug(slot int) (release func() error, err error) {
-	if !m.IsEjected(slot) || m.slots.occupants[slot] == nil {
-		return nil, fmt.Errorf("%w: the guest has not given up slot %d", ErrHotplug, slot)
+func (m *Machine) Unplug(place int) (release func() error, err error) {
+	c, d := m.cfg.Backends, m.diskAt(place)
+	if !m.IsEjected(place) || d == nil && (m.slots.occupants[place] == nil || m.slots.scsi[place].bus != nil) {
+		return nil, fmt.Errorf("%w: the guest has not given up slot %d", ErrHotplug, place)
 	}
-	c := m.cfg.Backends
-	if i := slices.IndexFunc(c.Disks, func(d Disk) bool { return d.Slot == slot }); i >= 0 {
-		release = new(c.Disks[i]).Release
-		c.Disks = slices.Delete(c.Disks, i, i+1)
-	} else if slot == AssignedUSBSlot && c.USB != nil {
+	switch {
+	case d != nil:
+		return m.unplugDisk(*d)
+	case place == AssignedUSBSlot && c.USB != nil:
 		release, c.USB = c.USB.Close, nil
-	} else {
-		i = slices.IndexFunc(c.NICs, func(n NIC) bool { return n.Slot == slot })
+	default:
+		i := slices.IndexFunc(c.NICs, func(n NIC) bool { return n.Slot == place })
 		release = c.NICs[i].Close
 		c.NICs = slices.Delete(c.NICs, i, i+1)
 	}
-	return release, m.vacate(slot)
+	return release, m.vacate(place)
+}
+
+func (m *Machine) unplugDisk(d Disk) (release func() error, err error) {
+	c, bus := m.cfg.Backends, m.controllerOf(&d)
+	if bus != nil && bus.Len() == 1 && !m.isEjected(d.Slot) {
+		return nil, fmt.Errorf("%w: the guest has not given up the controller in slot %d", ErrHotplug, d.Slot)
+	}
+	c.Disks = slices.DeleteFunc(c.Disks, func(other Disk) bool { return other.place() == d.place() })
+	m.slots.released = slices.DeleteFunc(m.slots.released, func(place int) bool { return place == d.place() })
+	if bus != nil && bus.Len() > 1 {
+		return d.Release, bus.Unplug(d.Address)
+	}
+	return d.Release, m.vacate(d.Slot)
 }

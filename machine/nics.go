@@ -4,7 +4,9 @@ import (
 	"fmt"
 
 	"ringo/devices/e1000e"
+	"ringo/devices/nicio"
 	"ringo/devices/virtio/net"
+	"ringo/devices/vmxnet3"
 )
 
 // addNIC makes the device of a NIC.
@@ -13,7 +15,7 @@ func (m *Machine) addNIC(n NIC) error {
 	if c.Output != nil {
 		n.Link = c.Output.Link(n.Link)
 	}
-	if n.Model != ModelE1000e || !c.Version.Has(Q35) {
+	if n.Model != ModelE1000e && n.Model != ModelVmxnet3 || !c.Version.Has(Q35) {
 		v, err := net.New(c.virtioHost(), net.Config{Name: name, Link: n.Link, MAC: n.MAC, Pairs: min(len(c.Areas), net.MaxPairs), Coalesce: n.Coalesce})
 		if err != nil {
 			return err
@@ -23,10 +25,17 @@ func (m *Machine) addNIC(n NIC) error {
 		}
 		return m.occupy(n.Slot, v)
 	}
-	nic, err := e1000e.New(e1000e.Config{
+	wiring := nicio.Config{
 		Name: name, Link: n.Link, MAC: n.MAC,
 		Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log,
-	})
+	}
+	var nic pluggable
+	var err error
+	if n.Model == ModelVmxnet3 {
+		nic, err = vmxnet3.New(wiring)
+	} else {
+		nic, err = e1000e.New(wiring)
+	}
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"ringo/devices/virtio/console"
 	"ringo/devices/virtio/mem"
 	"ringo/devices/virtio/net"
+	"ringo/devices/virtio/scsihost"
 	"ringo/devices/virtio/vsock"
 )
 
@@ -61,6 +62,7 @@ const (
 var virtioV1 = virtio.FeatureSet{
 	Transport: virtio.TransportV1, Block: blk.FeaturesV1, Net: net.FeaturesV1,
 	Balloon: balloon.FeaturesV1, Console: console.FeaturesV1, Vsock: vsock.FeaturesV1, Mem: mem.FeaturesV1,
+	SCSI: scsihost.FeaturesV1,
 }
 
 const virtioDevices = PCI | RNG | Balloon | VirtioConsole | Vsock

@@ -17,7 +17,7 @@ func TestReleasedVersions(t *testing.T) {
 			Name: "ringo-2", Devices: PCI | RNG | Balloon | VirtioConsole | Vsock,
 			Virtio: virtio.FeatureSet{
 				Transport: 0x105_3000_0000, Block: 0x7e66, Net: 0x1c0_0000_00e7_99af,
-				Balloon: 0x26, Console: 0x5, Vsock: 0x1, Mem: 0x2,
+				Balloon: 0x26, Console: 0x5, Vsock: 0x1, Mem: 0x2, SCSI: 0x6,
 			},
 		},
 	} {

@@ -104,7 +104,13 @@ func (m *Machine) addDisksAndNICs() error {
 		if d.Bus == BusSATA && c.Version.Has(Q35) {
 			continue
 		}
-		if err := m.addDisk(d); err != nil {
+		var err error
+		if !d.Bus.IsSCSI() {
+			err = m.addDisk(d)
+		} else if m.controllerOf(&d) == nil {
+			err = m.addSCSI(c.Backends.sharing(&d)...)
+		}
+		if err != nil {
 			return err
 		}
 	}

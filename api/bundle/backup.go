@@ -278,7 +278,7 @@ func (f field) skippedDisks() (numbered []SkippedDisk, named []NamedDisk) {
 		}
 		vm, disk, _ := strings.Cut(s, ":")
 		switch n, err := strconv.Atoi(disk); {
-		case IsName(vm) && err == nil && n >= 0 && n < MaxDisks:
+		case IsName(vm) && err == nil && n >= 0 && n < MaxAllDisks:
 			numbered = append(numbered, SkippedDisk{vm, n})
 		case IsName(vm) && IsDiskName(disk):
 			named = append(named, NamedDisk{vm, disk})

@@ -176,7 +176,7 @@ func (c *CloudInit) complete(v *VM, complain func(string, error, string, ...any)
 	if c.Hostname == "" && c.MetaData.Empty() {
 		c.Hostname = HostName(cmp.Or(c.InstanceName, v.Name))
 	}
-	if len(v.Disks) == MaxDisks {
+	if v.slotsOfDisks() == MaxDisks {
 		complain("cloud-init", ErrTooMuch, "it takes the place of a disk, of which a VM has at most %d", MaxDisks)
 	}
 	c.checkNICAddresses(v, complain)

@@ -233,6 +233,11 @@ vms:
     disks:
       - ram: 1M
         slot: 5
+        bus: virtio-scsi
+        scsi-id: "2:1"
+        vendor: QEMU
+        product: QEMU HARDDISK
+        wwn: 5000c50015ea71ac
     cloud-init-slot: 1
     cloud-init:
       hostname: plugged

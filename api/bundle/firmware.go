@@ -37,15 +37,26 @@ const (
 	BusVirtio DiskBus = "virtio"
 	BusSATA   DiskBus = "sata"
 	BusNVMe   DiskBus = "nvme"
+	// The disks of these that have the same slot share a controller.
+	BusVirtioSCSI DiskBus = "virtio-scsi"
+	BusPVSCSI     DiskBus = "pvscsi"
 )
+
+// IsSCSI reports whether the bus's controller holds many disks.
+func (b DiskBus) IsSCSI() bool { return b == BusVirtioSCSI || b == BusPVSCSI }
+
+// TakesSerialOfBackend reports whether a disk without the key serial shows that of its backend, such as its volume's name.
+// On the other buses, the default follows from the VM's UUID.
+func (b DiskBus) TakesSerialOfBackend() bool { return b == "" || b == BusVirtio }
 
 // NICModel is the device that a guest sees as a NIC. Empty means ModelVirtio.
 type NICModel string
 
 // NIC models.
 const (
-	ModelVirtio NICModel = "virtio"
-	ModelE1000e NICModel = "e1000e"
+	ModelVirtio  NICModel = "virtio"
+	ModelE1000e  NICModel = "e1000e"
+	ModelVmxnet3 NICModel = "vmxnet3"
 )
 
 // machineWithFirmware is the first machine version with firmware, a screen and emulated devices.
@@ -183,7 +194,7 @@ var bootEntry = lazyregexp.New(`^(disk|cdrom|nic)(0|[1-9][0-9]?)?$`)
 
 func (f field) bootOrder() (all []string) {
 	const what = "disk, cdrom or nic, alone or with a number from 0 on, such as cdrom0"
-	for _, e := range f.words(MaxDisks + MaxCDROMs + MaxNICs) {
+	for _, e := range f.words(MaxAllDisks + MaxCDROMs + MaxNICs) {
 		s, ok := e.scalar(what)
 		if s = strings.ToLower(s); ok && !bootEntry.MatchString(s) {
 			e.problem(ErrValue, "found %s, expected %s", quote(s), what)

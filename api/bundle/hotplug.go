@@ -58,7 +58,9 @@ func (v *VM) checkHotplug(complain func(key string, err error, format string, ar
 		taken[slot] = key
 	}
 	for i, d := range v.Disks {
-		claim(d.Slot, fmt.Sprintf("disks[%d]", i))
+		if v.controllerOf(i) == i {
+			claim(d.Slot, fmt.Sprintf("disks[%d]", i))
+		}
 	}
 	claim(v.CloudInitSlot, "cloud-init-slot")
 	for i, n := range v.NICs {
@@ -66,30 +68,45 @@ func (v *VM) checkHotplug(complain func(key string, err error, format string, ar
 	}
 }
 
-// resolveSlots assigns a slot to each device that has none. The device gets the
-// default slot for its position in the list, or the lowest free slot if the
-// default is taken. A default slot is then stored as 0, so that equal machines
-// have equal definitions.
+// resolveSlots assigns a slot to each device that has none. The device gets the default slot for its position in the list,
+// or the lowest free slot if the default is taken. A default slot is then stored as 0, so that equal machines have equal
+// definitions. A SCSI disk always keeps the slot of its controller.
 func (v *VM) resolveSlots() {
 	disks, nics := v.slotFields()
-	for first, slots := range map[int][]*int{FirstDiskSlot: disks, FirstNICSlot: nics} {
-		taken := func(n int) bool { return slices.ContainsFunc(slots, func(s *int) bool { return *s == n }) }
-		for i, s := range slots {
-			if *s == 0 && !taken(first+i) {
-				*s = first + i
+	controllers := make([]int, len(v.Disks))
+	for i := range v.Disks {
+		if controllers[i] = v.controllerOf(i); controllers[i] != i {
+			disks[i] = nil
+		}
+	}
+	fillSlots(disks, FirstDiskSlot, MaxDisks)
+	fillSlots(nics, FirstNICSlot, MaxNICs)
+	for i := range v.Disks {
+		if d := &v.Disks[i]; d.Bus.IsSCSI() {
+			d.Slot = v.DiskSlot(controllers[i])
+		}
+	}
+	v.resolveSCSIIDs()
+}
+
+// fillSlots does that for one kind of devices, which has so many slots. A device that needs no slot of its own is nil.
+func fillSlots(slots []*int, first, count int) {
+	taken := func(n int) bool { return slices.ContainsFunc(slots, func(s *int) bool { return s != nil && *s == n }) }
+	for i, s := range slots {
+		if s != nil && *s == 0 && i < count && !taken(first+i) {
+			*s = first + i
+		}
+	}
+	for _, s := range slots {
+		for n := first; s != nil && *s == 0; n++ {
+			if !taken(n) {
+				*s = n
 			}
 		}
-		for _, s := range slots {
-			for n := first; *s == 0; n++ {
-				if !taken(n) {
-					*s = n
-				}
-			}
-		}
-		for i, s := range slots {
-			if *s == first+i {
-				*s = 0
-			}
+	}
+	for i, s := range slots {
+		if s != nil && *s == first+i {
+			*s = 0
 		}
 	}
 }

@@ -33,6 +33,12 @@ type Disk struct {
 	ReadOnly bool
 	Serial   string
 	OnError  ErrorPolicy
+
+	// These are for a disk on a SCSI bus.
+	SCSIID          string // TARGET:LUN; it and Slot are filled in
+	Vendor, Product string
+	WWN             string // in hexadecimal
+
 	// MultiWriter leaves a LUN without a reservation, for guests with a cluster file system.
 	MultiWriter bool
 	// NoSnapshot leaves the disk out of the snapshots that users and schedules take.
@@ -99,7 +105,8 @@ type Pool struct {
 
 // Limits of the schema.
 const (
-	MaxDisks    = 16 // of a VM
+	MaxDisks    = 16 // of a VM, if none is on a SCSI bus; the number of its slots for disks
+	MaxAllDisks = 64 // of a VM
 	MaxNICs     = 8  // of a VM
 	MaxNetworks = 256
 	MaxPools    = 64
@@ -108,6 +115,8 @@ const (
 	MaxMTU      = 9000
 	MaxVLAN     = 4094
 	MaxSerial   = 20 // bytes; virtio's limit
+	// MaxSCSISerial is the limit on a SCSI bus. It holds a UUID.
+	MaxSCSISerial = 36
 
 	MaxAddresses = 64       // of a NIC
 	MaxExtraMACs = 256      // of a NIC
@@ -152,8 +161,9 @@ var diskKeys = table[Disk]{
 		name: "sector", since: release.Level03,
 		read: func(f field, d *Disk) { d.Sector, _ = strconv.Atoi(choice(f, "512", "4096")) },
 	},
-	// Its PCI slot; needs `ringo-3`. Default: its position from 1 on, or the lowest free one.
-	// API: PCI slot, 1 to 16. Default: by its position in the list
+	// Its PCI slot, or that of its SCSI controller; needs `ringo-3`. Default: its position from 1 on, or the lowest free one.
+	// A SCSI disk joins the first disk of its bus.
+	// API: PCI slot, 1 to 16; SCSI disks with the same share a controller. Default: by its position in the list
 	{
 		name: "slot", since: release.Level02,
 		read: func(f field, d *Disk) { d.Slot = f.integer(FirstDiskSlot, FirstNICSlot-1) },
@@ -161,7 +171,28 @@ var diskKeys = table[Disk]{
 	// The controller that the guest sees; virtio is the fastest. Default: `virtio`.
 	{
 		name: "bus", since: release.Level02,
-		read: func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe) },
+		read: func(f field, d *Disk) { d.Bus = choice(f, BusVirtio, BusSATA, BusNVMe, BusVirtioSCSI, BusPVSCSI) },
+	},
+	// On a SCSI bus: `TARGET`, or `TARGET:LUN`. PVSCSI has the targets 0 to 64, and only LUN 0. Default: the lowest free target.
+	// API: on a SCSI bus: TARGET or TARGET:LUN. Default: the lowest free target
+	{
+		name: "scsi-id", since: release.Level05,
+		read: func(f field, d *Disk) { d.SCSIID = f.scsiID() },
+	},
+	// On a SCSI bus: the vendor that the guest sees, in up to 8 characters. Default: `Ringo`.
+	{
+		name: "vendor", since: release.Level05,
+		read: func(f field, d *Disk) { d.Vendor = f.inquiryText(maxVendor) },
+	},
+	// On a SCSI bus: the product that the guest sees, in up to 16 characters. Default: `Virtual disk`.
+	{
+		name: "product", since: release.Level05,
+		read: func(f field, d *Disk) { d.Product = f.inquiryText(maxProduct) },
+	},
+	// On a SCSI bus: the world wide name, in 16 or 32 hexadecimal digits. Default: none.
+	{
+		name: "wwn", since: release.Level05,
+		read: func(f field, d *Disk) { d.WWN = f.wwn() },
 	},
 	// `auto` detects the format of the bundle's images, and takes all else as raw, because a guest can write any header. Default: `auto`.
 	{name: "format", read: func(f field, d *Disk) { d.Format = choice(f, FormatAuto, FormatRaw, FormatQcow2) }},
@@ -181,8 +212,8 @@ var diskKeys = table[Disk]{
 		name: "snapshot", since: release.Level04,
 		read: func(f field, d *Disk) { d.NoSnapshot = !f.boolean() },
 	},
-	// The serial number that the guest sees, as in `/dev/disk/by-id`.
-	{name: "serial", read: func(f field, d *Disk) { d.Serial = f.word(MaxSerial) }},
+	// The serial number that the guest sees, as in `/dev/disk/by-id`: up to 20 characters, or 36 on a SCSI bus.
+	{name: "serial", read: func(f field, d *Disk) { d.Serial = f.word(MaxSCSISerial) }},
 	// `report` passes all errors to the guest; `hold` waits until the disk is back. Default: a lack of space is held, and other errors are reported.
 	// API: Default: a request that lacks space is held, and other errors are reported
 	{name: "on-error", read: func(f field, d *Disk) { d.OnError = choice(f, ErrorReport, ErrorHold) }},
@@ -245,6 +276,7 @@ func (f field) disk() Disk {
 		f.problem(ErrValue, "found %s; a disk has only one of them", strings.Join(given, " and "))
 	}
 	f.checkBackupDisk(&d, lines)
+	f.checkSCSI(&d, lines)
 	if d.MultiWriter && (lines["san"] == 0 || d.Format == FormatQcow2) {
 		f.problem(ErrValue, "multi-writer is only for a raw disk on a SAN")
 	}

@@ -74,7 +74,7 @@ var nicKeys = table[NIC]{
 	// The device that the guest sees; virtio is the fastest. Default: `virtio`.
 	{
 		name: "model", since: release.Level02,
-		read: func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e) },
+		read: func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e, ModelVmxnet3) },
 	},
 	// The MAC address, unique in the bundle. Default: see below.
 	// API: Default: derived from the VM's name

@@ -181,8 +181,12 @@ func (v *VM) checkPCI(complain func(key string, err error, format string, args .
 	if v.MaxMemory() > v.Memory {
 		complain("memory-max", ErrValue, pinned, "hot-added memory")
 	}
-	if disks, _ := v.slotFields(); len(disks)+len(v.PCI) > MaxDisks {
-		complain("pci", ErrTooMuch, "%d disks and %d PCI devices, which share %d slots", len(disks), len(v.PCI), MaxDisks)
+	disks := v.slotsOfDisks()
+	if v.CloudInit != nil {
+		disks++
+	}
+	if disks+len(v.PCI) > MaxDisks {
+		complain("pci", ErrTooMuch, "%d disks and %d PCI devices, which share %d slots", disks, len(v.PCI), MaxDisks)
 	}
 }
 

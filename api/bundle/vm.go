@@ -300,7 +300,7 @@ var vmKeys = table[VM]{
 	{
 		name: "disks", holds: diskKeys,
 		read: func(f field, v *VM) {
-			for _, e := range f.entries(MaxDisks) {
+			for _, e := range f.entries(MaxAllDisks) {
 				v.Disks = append(v.Disks, e.disk())
 			}
 		},

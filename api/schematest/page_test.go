@@ -66,7 +66,7 @@ var withoutField = map[string][]string{
 		"disks.image", "disks.device", "disks.volume", "disks.san", "disks.ram", "disks.backup", "disks.size", "disks.sector",
 	},
 	"another control sets it":       {"memory-hot-add", "boot-order", "nics.disconnected"},
-	"the node keeps it":             {"cloud-init-slot", "disks.slot", "nics.slot", "cloud-init.instance-name"},
+	"the node keeps it":             {"cloud-init-slot", "nics.slot", "cloud-init.instance-name"},
 	"a mistake destroys data":       {"disks.format", "disks.multi-writer"},
 	"it is for kernel developers":   {"modules", "boot-protocol", "debug-exit"},
 	"the form's fields generate it": {"cloud-init.meta-data", "cloud-init.network-config"},

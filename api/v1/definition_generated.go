@@ -116,13 +116,17 @@ type DefinedDisk struct {
 	Backup      string `json:"backup,omitempty" doc:"a read-only disk of a backup, as TARGET/VM/TIME/NUMBER"`
 	Size        uint64 `json:"size,omitempty" doc:"with backup: bytes of the disk"`
 	Sector      int    `json:"sector,omitempty" doc:"with backup: bytes of a sector"`
-	Slot        int    `json:"slot,omitempty" doc:"PCI slot, 1 to 16. Default: by its position in the list"`
-	Bus         string `json:"bus,omitempty" enum:"virtio,sata,nvme" doc:"The controller that the guest sees; virtio is the fastest. Default: virtio"`
+	Slot        int    `json:"slot,omitempty" doc:"PCI slot, 1 to 16; SCSI disks with the same share a controller. Default: by its position in the list"`
+	Bus         string `json:"bus,omitempty" enum:"virtio,sata,nvme,virtio-scsi,pvscsi" doc:"The controller that the guest sees; virtio is the fastest. Default: virtio"`
+	SCSIID      string `json:"scsi-id,omitempty" doc:"on a SCSI bus: TARGET or TARGET:LUN. Default: the lowest free target"`
+	Vendor      string `json:"vendor,omitempty" doc:"On a SCSI bus: the vendor that the guest sees, in up to 8 characters. Default: Ringo"`
+	Product     string `json:"product,omitempty" doc:"On a SCSI bus: the product that the guest sees, in up to 16 characters. Default: Virtual disk"`
+	WWN         string `json:"wwn,omitempty" doc:"On a SCSI bus: the world wide name, in 16 or 32 hexadecimal digits. Default: none"`
 	Format      string `json:"format,omitempty" enum:"auto,raw,qcow2" doc:"auto detects the format of the bundle's images, and takes all else as raw, because a guest can write any header. Default: auto"`
 	ReadOnly    bool   `json:"read-only,omitempty" doc:"The guest cannot write. Default: false"`
 	MultiWriter bool   `json:"multi-writer,omitempty" doc:"do not reserve the LUN, so that several VMs can write to it"`
 	Snapshot    *bool  `json:"snapshot,omitempty" doc:"false leaves the disk out of snapshots. Default: true"`
-	Serial      string `json:"serial,omitempty" doc:"The serial number that the guest sees, as in /dev/disk/by-id"`
+	Serial      string `json:"serial,omitempty" doc:"The serial number that the guest sees, as in /dev/disk/by-id: up to 20 characters, or 36 on a SCSI bus"`
 	OnError     string `json:"on-error,omitempty" enum:"report,hold" doc:"Default: a request that lacks space is held, and other errors are reported"`
 	IOPS        int    `json:"iops,omitempty" doc:"requests a second; 0: no limit"`
 	Rate        uint64 `json:"rate,omitempty" doc:"bytes a second, read and written together; 0: no limit"`
@@ -142,7 +146,7 @@ type DefinedCDROM struct {
 type DefinedNIC struct {
 	Network        string   `json:"network" doc:"One of networks"`
 	Slot           int      `json:"slot,omitempty" doc:"PCI slot, 17 to 24. Default: by its position in the list"`
-	Model          string   `json:"model,omitempty" enum:"virtio,e1000e" doc:"The device that the guest sees; virtio is the fastest. Default: virtio"`
+	Model          string   `json:"model,omitempty" enum:"virtio,e1000e,vmxnet3" doc:"The device that the guest sees; virtio is the fastest. Default: virtio"`
 	MAC            string   `json:"mac,omitempty" doc:"Default: derived from the VM's name"`
 	VLAN           int      `json:"vlan,omitempty" doc:"VLAN that the NIC is in; the guest sees no tags"`
 	Trunk          string   `json:"trunk,omitempty" doc:"the VLANs that the guest uses with tags, such as 10,20-29; vlan is the native one"`

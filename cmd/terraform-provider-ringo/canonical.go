@@ -20,6 +20,8 @@ func verbatim(s string) string { return s }
 // canonicalChoice normalises a value that is one of a few keywords.
 func canonicalChoice(s string) string { return strings.ToLower(bundle.Trim(s)) }
 
+func canonicalWWN(s string) string { return strings.TrimPrefix(canonicalChoice(s), "0x") }
+
 // canonicalAddress is for IP addresses and prefixes.
 func canonicalAddress(s string) string {
 	s = bundle.Trim(s)

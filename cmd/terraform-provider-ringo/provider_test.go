@@ -143,3 +143,33 @@ func TestAttributesFromTheSchema(t *testing.T) {
 	vm.destroy()
 	network.destroy()
 }
+
+func TestTheKeyOfASCSIDiskIsItsPlace(t *testing.T) {
+	tofu, c := onTestNode(t)
+	vm := tofu.resource("ringo_vm")
+	for _, name := range []string{"a", "b", "c"} {
+		tofu.resource("ringo_volume").apply(`{"name": "main/` + name + `", "size": "1M"}`)
+	}
+	with := func(disks ...string) string {
+		return `{"name": "db", "memory": "8M", "kernel": "talk", "running": false, "disks": {` + strings.Join(disks, ",") + `}}`
+	}
+	disk := func(key, volume, bus string) string {
+		return fmt.Sprintf(`%q: {"volume": "main/%s", "bus": %q}`, key, volume, bus)
+	}
+	places := func() (all []string) {
+		v, err := c.VMs().Get(t.Context(), "db")
+		require.NoError(t, err)
+		return diskSlots(v.Latest())
+	}
+	vm.apply(with(disk("1", "a", "virtio-scsi"), disk("1/10:0", "b", "virtio-scsi"), disk("2", "c", "virtio-scsi")))
+	require.Equal(t, []string{"1", "1/10:0", "2"}, places())
+	vm.apply(with(disk("1/10:0", "b", "virtio-scsi"), disk("2", "c", "nvme")))
+	require.Equal(t, []string{"1/10:0", "2"}, places())
+	vm.apply(with(disk("1/10:0", "b", "virtio-scsi"), disk("2", "c", "virtio-scsi")))
+	require.Equal(t, []string{"1/10:0", "2"}, places())
+
+	_, err := vm.plan(with(disk("1/2:0", "a", "nvme")))
+	require.ErrorContains(t, err, "only a disk with a SCSI bus")
+	_, err = vm.plan(with(disk("1/2", "a", "pvscsi")))
+	require.ErrorContains(t, err, `such as "1/1:0"`)
+}

@@ -38,15 +38,6 @@ func (vms) check(o *operation, config, prior, planned object) error {
 	return nil
 }
 
-func checkSlots(list string, config object, most int) error {
-	for key := range config.child(list) {
-		if n := slotOf(key); n < 1 || n > most {
-			return fmt.Errorf("%s: found the key %q, expected a slot from 1 to %d", list, key, most)
-		}
-	}
-	return nil
-}
-
 // backendOf returns what is behind a disk; "" if that is unknown.
 func backendOf(disk object) string {
 	return cmp.Or(disk.text("volume"), disk.text("device"), disk.text("san"))

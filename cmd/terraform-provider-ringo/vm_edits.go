@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/go-crypt/crypt/algorithm/shacrypt"
 
@@ -59,7 +58,7 @@ func (e *editor) devices(list string, fields []field, first int, keys []string, 
 			e.edits = append(e.edits, v1.Edit{Op: v1.EditRemove, Key: fmt.Sprintf("%s[%d]", list, i)})
 		}
 	}
-	for _, key := range slices.SortedFunc(maps.Keys(wanted), func(a, b string) int { return slotOf(a) - slotOf(b) }) {
+	for _, key := range slices.SortedFunc(maps.Keys(wanted), func(a, b string) int { return placeOf(a) - placeOf(b) }) {
 		if actual[key] == nil {
 			kept = append(kept, key)
 			e.edits = append(e.edits, v1.Edit{Op: v1.EditAdd, Key: list, Value: "{}", YAML: true})
@@ -68,25 +67,27 @@ func (e *editor) devices(list string, fields []field, first int, keys []string, 
 	for i, key := range kept {
 		prefix := fmt.Sprintf("%s[%d].", list, i)
 		e.change(prefix, fields, wanted.child(key), actual.child(key))
-		if slotOf(key) != i+1 && slices.Index(keys, key) != i {
+		isOnSCSI, wasOnSCSI := onSCSI(wanted.child(key)), onSCSI(actual.child(key))
+		moves := slices.Index(keys, key) != i
+		if moves && slotOf(key) != i+1 || isOnSCSI != wasOnSCSI || isOnSCSI && moves {
 			e.set(prefix+"slot", first+slotOf(key)-1)
 		}
+		switch {
+		case isOnSCSI && (moves || !wasOnSCSI):
+			e.set(prefix+"scsi-id", scsiIDOf(key))
+		case wasOnSCSI && !isOnSCSI:
+			e.unset(prefix + "scsi-id")
+		}
 	}
-}
-
-// slotOf returns the number in a key of disks or nics; 0 if it is none.
-func slotOf(key string) int {
-	if n, _ := strconv.Atoi(key); strconv.Itoa(n) == key {
-		return n
-	}
-	return 0
 }
 
 // cloudInitSlot keeps the disk for cloud-init in its slot. If it is new, or a disk takes that, it gets the
 // last free one, where it is not in the way of further disks.
 func (e *editor) cloudInitSlot(d *v1.Definition, disks object) {
 	slot := cmp.Or(d.CloudInitSlot, bundle.FirstDiskSlot+len(d.Disks))
-	taken := func() bool { return disks[strconv.Itoa(slot)] != nil }
+	taken := func() bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(disks)), func(key string) bool { return slotOf(key) == slot })
+	}
 	if d.CloudInit != nil && !taken() && len(disks) == len(d.Disks) {
 		return
 	}

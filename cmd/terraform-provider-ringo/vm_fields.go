@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"strconv"
 	"strings"
 
 	"ringo/api/bundle"
@@ -18,7 +16,7 @@ var vmFields = withPlainKeys("", []field{
 	{name: "tags", kind: kindSet},
 	{name: "notes", canonical: strings.TrimSpace},
 	{name: "running", kind: kindBool, initial: true, indirect: true, about: "Default: true."},
-	{name: "disks", kind: kindMap, fields: diskFields, indirect: true, about: "By slot, 1 to 16."},
+	{name: "disks", kind: kindMap, fields: diskFields, indirect: true, about: "By slot, 1 to 16. Further disks of a SCSI controller have SLOT/TARGET:LUN, such as 1/2:0."},
 	{name: "nics", kind: kindMap, fields: nicFields, indirect: true, about: "By slot, 1 to 8."},
 	{name: "cdroms", kind: kindList, mode: unmanaged, indirect: true, about: "The volume in each CD drive; \"\" is an empty drive."},
 	{name: "cloud_init", kind: kindObject, fields: cloudInitFields, indirect: true},
@@ -59,6 +57,9 @@ var diskFields = withPlainKeys("disks", []field{
 	{name: "bus", mode: unmanaged, canonical: canonicalChoice},
 	{name: "read_only", kind: kindBool, mode: unmanaged},
 	{name: "serial", mode: unmanaged},
+	{name: "vendor", mode: unmanaged},
+	{name: "product", mode: unmanaged},
+	{name: "wwn", mode: unmanaged, canonical: canonicalWWN},
 	{name: "on_error", mode: unmanaged, canonical: canonicalChoice, about: "report, hold, or \"\" to hold only while space is lacking."},
 	{name: "iops", kind: kindNumber},
 	{name: "rate", kind: kindSize},
@@ -110,22 +111,6 @@ func protectionOf(ha object) v1.Protect {
 		Priority: int(ha.number("priority")), Apart: ha.text("anti_affinity"), Together: ha.text("together"), Site: ha.text("site"),
 		Nodes: v1.NamesOf(ha.texts("nodes")...), Strict: ha.flag("strict"),
 	}
-}
-
-// diskSlots returns the key of each disk of a definition.
-func diskSlots(d *v1.Definition) (keys []string) {
-	for i, k := range d.Disks {
-		keys = append(keys, strconv.Itoa(cmp.Or(k.Slot, bundle.FirstDiskSlot+i)))
-	}
-	return keys
-}
-
-// nicSlots returns the key of each NIC of a definition. Key 1 is the first PCI slot for NICs.
-func nicSlots(d *v1.Definition) (keys []string) {
-	for i, n := range d.NICs {
-		keys = append(keys, strconv.Itoa(cmp.Or(n.Slot, bundle.FirstNICSlot+i)-bundle.FirstNICSlot+1))
-	}
-	return keys
 }
 
 // definedObject returns the attributes that follow from a definition.

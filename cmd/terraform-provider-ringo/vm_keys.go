@@ -10,7 +10,7 @@ import (
 // in it. Every other key in plainKeys becomes an attribute by itself.
 var withoutAttribute = map[string][]string{
 	"another attribute sets it":                                     {"fault-tolerant", "secondary-site", "cloud-init.password"},
-	"the map's key sets it":                                         {"disks.slot", "nics.slot"},
+	"the map's key sets it":                                         {"disks.slot", "disks.scsi-id", "nics.slot"},
 	"the provider or the node keeps it":                             {"cloud-init-slot", "cloud-init.instance-name"},
 	"a template cannot run, and its conversion changes its volumes": {"template"},
 	"reading it would copy secrets into existing states":            {"unattend", "cloud-init.meta-data"},

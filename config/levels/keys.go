@@ -43,6 +43,8 @@ var values = []struct {
 	{release.Level04, "logins.groups.role", "the role own", lazyregexp.New(`(?i)^own$`)},
 	{release.Level04, "alerts.template", "a template with the fields of an event", lazyregexp.New(`\{\{(id|event|action|kind|object)\}\}`)},
 	{release.Level05, "vms.machine", "the machine ringo-5", lazyregexp.New(`(?i)ringo-5`)},
+	{release.Level05, "vms.disks.bus", "a SCSI bus", lazyregexp.New(`(?i)scsi`)},
+	{release.Level05, "vms.nics.model", "model: vmxnet3", lazyregexp.New(`(?i)vmxnet3`)},
 	{release.Level05, "networks.forwards", newForward, isNewForward},
 	{release.Level05, "shares.url", unescapedURL, needsEscapes},
 	{release.Level05, "backup-targets.url", unescapedURL, needsEscapes},

@@ -87,3 +87,8 @@ func (e Entry) Text(key string) string {
 func (e Entry) SetNumber(key string, n int) {
 	set(e.node, key, &yaml.Node{Kind: yaml.ScalarNode, Value: strconv.Itoa(n)})
 }
+
+// Set sets a key to a string.
+func (e Entry) Set(key, text string) {
+	set(e.node, key, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text, Style: yaml.DoubleQuotedStyle})
+}

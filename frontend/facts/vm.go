@@ -252,6 +252,9 @@ func (w vmWriter) disk(d *v1.DefinedDisk) string {
 		text = (&bundle.Disk{Image: d.Image, Device: d.Device, Volume: d.Volume, SAN: d.SAN, Backup: d.Backup}).Source()
 	}
 	text = join(", ", text, unlessVirtio(d.Bus))
+	if d.SCSIID != "" {
+		text += fmt.Sprintf(" %s in slot %d", d.SCSIID, d.Slot)
+	}
 	if d.ReadOnly {
 		text += ", read-only"
 	}

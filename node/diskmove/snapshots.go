@@ -134,7 +134,7 @@ func (m *Move) copyOf(c snapshot.Checkpoint) (*snapshot.Copy, error) {
 			return nil
 		}
 		keys, name := map[string]string{"volume": to}, path.Base(from)
-		if bus := bundle.DiskBus(get("bus")); get("serial") == "" && bus != bundle.BusSATA && bus != bundle.BusNVMe && name != path.Base(to) {
+		if bus := bundle.DiskBus(get("bus")); get("serial") == "" && bus.TakesSerialOfBackend() && name != path.Base(to) {
 			keys["serial"] = name[:min(len(name), bundle.MaxSerial)] // as in the VM's own definition
 		}
 		return keys

@@ -186,7 +186,7 @@ func (s *Backends) MoveRAMDisks(last, next *bundle.VM) {
 			continue
 		}
 		delete(s.ramDisks, old)
-		if heir := inSlot(next, last.DiskSlot(i)); heir != nil && old.RAM == heir.RAM && old.Image == heir.Image && old.Format == heir.Format {
+		if heir := inPlace(next, last.DiskPlace(i)); heir != nil && old.RAM == heir.RAM && old.Image == heir.Image && old.Format == heir.Format {
 			s.ramDisks[heir] = disk
 			continue
 		}
@@ -194,10 +194,10 @@ func (s *Backends) MoveRAMDisks(last, next *bundle.VM) {
 	}
 }
 
-// inSlot is the disk in a PCI slot, or nil.
-func inSlot(v *bundle.VM, slot int) *bundle.Disk {
+// inPlace is the disk with a bundle.Place, or nil.
+func inPlace(v *bundle.VM, place int) *bundle.Disk {
 	for i := range v.Disks {
-		if v.DiskSlot(i) == slot {
+		if v.DiskPlace(i) == place {
 			return &v.Disks[i]
 		}
 	}

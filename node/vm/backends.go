@@ -2,6 +2,7 @@ package vm
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -36,7 +37,7 @@ type Backends struct {
 	mu       sync.Mutex      // guards the fields below, which describe the last start
 	disks    []*block.Handle // in the order of the definition
 	opened   *hw.Backends
-	limiters map[int]*qos.Limiter // of the disks, by slot
+	limiters map[int]*qos.Limiter // of the disks, by place
 	errors   map[int]*errorRecord // likewise
 	pending  []*pendingImage      // the disks that wait for the end of a live migration
 }
@@ -84,7 +85,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 		disks = append(disks, disk)
 		backend, limiter, record := s.diskBackend(v, i, disk)
 		c.Disks = append(c.Disks, backend)
-		limiters[backend.Slot], records[backend.Slot] = limiter, record
+		limiters[backend.Place], records[backend.Place] = limiter, record
 	}
 	if v.CloudInit != nil {
 		disk, err := s.openCloudInit(b, v)
@@ -122,10 +123,13 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 // diskBackend wraps the open disk i of a definition with its limiter and the record of its errors. A disk without
 // limits gets a limiter too, so that limits can be set while the VM runs.
 func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk, *qos.Limiter, *errorRecord) {
-	d, slot := &v.Disks[i], v.DiskSlot(i)
-	record := &errorRecord{vm: s.vm, slot: slot}
+	d := &v.Disks[i]
+	record := &errorRecord{vm: s.vm, place: v.DiskPlace(i)}
+	id, _ := bundle.ParseSCSIID(d.SCSIID)
+	wwn, _ := hex.DecodeString(d.WWN) // the definition was checked
 	backend := hw.Disk{
-		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), Slot: slot, InMemory: d.RAM != 0 || d.Image != "",
+		Disk: disk, Name: d.Source(), Serial: d.Serial, Bus: hw.Bus(d.Bus), InMemory: d.RAM != 0 || d.Image != "",
+		Slot: v.DiskSlot(i), Place: record.place, Address: hw.SCSIAddress(id), Vendor: d.Vendor, Product: d.Product, WWN: wwn,
 		Policy: record.policy(d.OnError), TimesOut: timesOut(v, d),
 	}
 	l := qos.NewLimiter(disk, limitsOf(d))

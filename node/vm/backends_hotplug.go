@@ -27,27 +27,27 @@ func (s *Backends) plug(d *bundle.VM, c device) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.disks, s.limiters[c.slot] = slices.Insert(s.disks, c.index, disk), l
-	s.errors[c.slot] = record
+	s.disks, s.limiters[c.place()] = slices.Insert(s.disks, c.index, disk), l
+	s.errors[c.place()] = record
 	return nil
 }
 
 // unplug removes a device that the guest has released, and closes its backend.
 func (s *Backends) unplug(c device) error {
-	if err := s.vm.machine().Unplug(c.slot); err != nil || c.list == "nics" {
+	if err := s.vm.machine().Unplug(c.place()); err != nil || c.list == "nics" {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.disks = slices.Delete(s.disks, c.index, c.index+1)
-	delete(s.limiters, c.slot)
-	delete(s.errors, c.slot)
+	delete(s.limiters, c.place())
+	delete(s.errors, c.place())
 	return nil
 }
 
-// setLimits changes the I/O limits of the disk in a slot.
-func (s *Backends) setLimits(slot int, d *bundle.Disk) {
+// setLimits changes the I/O limits of the disk in a place.
+func (s *Backends) setLimits(place int, d *bundle.Disk) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.limiters[slot].SetLimits(limitsOf(d))
+	s.limiters[place].SetLimits(limitsOf(d))
 }

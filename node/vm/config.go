@@ -62,11 +62,12 @@ func fileName(source string) string {
 // overheadOf returns the worst-case host memory of a VM's devices.
 func overheadOf(d *bundle.VM) uint64 {
 	c := settingsOf(d)
-	disks := len(d.Disks) + d.Drives()
+	controllers, onSCSI := d.SCSIControllers()
+	disks := len(d.Disks) - onSCSI + controllers + d.Drives()
 	if d.CloudInit != nil {
 		disks++
 	}
-	n := c.HostMemory(disks, len(d.NICs)) + unattend.HeapBytes(d.Unattend)
+	n := c.HostMemory(disks, len(d.NICs)) + c.SCSIMemory(controllers) + unattend.HeapBytes(d.Unattend)
 	if len(d.USB) > 0 {
 		n += hw.AssignedUSBMemory
 	}

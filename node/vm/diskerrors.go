@@ -25,8 +25,8 @@ type DiskErrors struct {
 
 // errorRecord follows the failures of one disk during one run. The disk's device calls it, on any thread.
 type errorRecord struct {
-	vm   *VM
-	slot int
+	vm    *VM
+	place int
 
 	mu     sync.Mutex
 	counts DiskErrors
@@ -104,11 +104,11 @@ func (r *errorRecord) onReport(why error) {
 func (r *errorRecord) diskName() string {
 	d := r.vm.Definition()
 	for i := range d.Disks {
-		if d.DiskSlot(i) == r.slot {
+		if d.DiskPlace(i) == r.place {
 			return d.Disks[i].Source()
 		}
 	}
-	return "in slot " + strconv.Itoa(r.slot)
+	return "in place " + strconv.Itoa(r.place)
 }
 
 func (r *errorRecord) describeWait(why error) string {
@@ -134,7 +134,7 @@ func (s *Backends) errorRecords(d *bundle.VM) []*errorRecord {
 	defer s.mu.Unlock()
 	all := make([]*errorRecord, len(d.Disks))
 	for i := range all {
-		if all[i] = s.errors[d.DiskSlot(i)]; all[i] == nil {
+		if all[i] = s.errors[d.DiskPlace(i)]; all[i] == nil {
 			all[i] = &errorRecord{}
 		}
 	}
@@ -184,5 +184,5 @@ func (s *Backends) FullDisks() (all []FullDisk) {
 // timesOut reports whether the guest's driver of a disk gives up a request that takes long. Only Linux's virtio
 // driver is known to wait without a limit.
 func timesOut(v *bundle.VM, d *bundle.Disk) bool {
-	return d.Bus == bundle.BusNVMe || d.Bus == bundle.BusSATA || v.OS == bundle.OSWindows
+	return d.Bus != "" && d.Bus != bundle.BusVirtio || v.OS == bundle.OSWindows
 }

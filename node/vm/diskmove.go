@@ -106,7 +106,7 @@ func (m *DiskMove) plan() error {
 	v, vms := m.vm, m.vm.manager
 	// A virtio disk defaults to its backend's serial number, and guests mount by that.
 	m.To.Serial = m.From.Serial
-	if own := m.Info().Serial; m.To.Serial == "" && m.From.Bus != bundle.BusSATA && m.From.Bus != bundle.BusNVMe && serials.MatchString(own) {
+	if own := m.Info().Serial; m.To.Serial == "" && m.From.Bus.TakesSerialOfBackend() && serials.MatchString(own) {
 		m.To.Serial = own[:min(len(own), bundle.MaxSerial)]
 	}
 	text, err := vms.TextInEffect(v)

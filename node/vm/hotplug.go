@@ -205,7 +205,7 @@ func (h *Hotplug) take(s plannedStep) error {
 	return err
 }
 
-// Problem returns why the device in a PCI slot, or CPUSlot, does not match the next definition yet;
+// Problem returns why the device in a bundle.Place, or CPUSlot, does not match the next definition yet;
 // nil if the change needs a restart.
 func (h *Hotplug) Problem(slot int) error {
 	if !IsOn(h.vm.machine().State()) {

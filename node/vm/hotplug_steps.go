@@ -15,7 +15,7 @@ const CPUSlot = 0
 
 // step is one live change of a powered-on VM towards its next definition.
 type step struct {
-	slot    int
+	slot    int // a bundle.Place
 	removes bool
 	tunes   bool   // it changes only limits, which a secondary gets after its takeover
 	about   string // for the log; may be empty
@@ -39,7 +39,7 @@ func stepsTo(last, next *instance) (all []step) {
 	}
 	was, is := devicesOf(last.def), devicesOf(next.def)
 	for _, c := range was {
-		if at := inSlot(is, c.slot); at >= 0 {
+		if at := inPlace(is, c.place()); at >= 0 {
 			if s, ok := changeStep(last, next, c, is[at]); ok {
 				all = append(all, s)
 			}
@@ -48,7 +48,7 @@ func stepsTo(last, next *instance) (all []step) {
 		}
 	}
 	for _, c := range is {
-		if inSlot(was, c.slot) < 0 && c.hotplugs(last.def) && count(was, c.id) < count(is, c.id) {
+		if inPlace(was, c.place()) < 0 && c.hotplugs(last.def) && count(was, c.id) < count(is, c.id) {
 			all = append(all, addStep(last, next, c))
 		}
 	}
@@ -64,6 +64,9 @@ func (c device) hotplugs(d *bundle.VM) bool {
 func (c device) String() string {
 	if n, ok := c.value.(bundle.NIC); ok {
 		return fmt.Sprintf("the NIC %s on network %s in slot %d", n.MAC, n.Network, c.slot)
+	}
+	if c.isOnSCSI() {
+		return fmt.Sprintf("the disk %s at %s of the controller in slot %d", c.id, c.scsiID, c.slot)
 	}
 	return fmt.Sprintf("the disk %s in slot %d", c.id, c.slot)
 }
@@ -93,7 +96,7 @@ func cpuStep(last, next *instance) (step, bool) {
 
 func removeStep(last *instance, c device) step {
 	return step{
-		slot: c.slot, removes: true, about: c.String() + " was removed",
+		slot: c.place(), removes: true, about: c.String() + " was removed",
 		text: func() ([]byte, error) {
 			text, err := withSlots(last)
 			if err != nil {
@@ -110,12 +113,12 @@ func addStep(last, next *instance, c device) step {
 	was, added := devicesOf(last.def), c
 	added.index = 0
 	for _, o := range devicesOf(next.def) {
-		if at := inSlot(was, o.slot); o.list == c.list && o.index < c.index && at >= 0 && was[at].list == c.list {
+		if at := inPlace(was, o.place()); o.list == c.list && o.index < c.index && at >= 0 && was[at].list == c.list {
 			added.index = max(added.index, was[at].index+1)
 		}
 	}
 	return step{
-		slot: c.slot, about: c.String() + " was added",
+		slot: c.place(), about: c.String() + " was added",
 		text: func() ([]byte, error) {
 			text, err := withSlots(last)
 			if err != nil {
@@ -130,7 +133,7 @@ func addStep(last, next *instance, c device) step {
 // changeStep is for a device that stays in its slot: a disk with other limits, or a NIC whose port has
 // other settings or whose MAC address is now written out.
 func changeStep(last, next *instance, was, is device) (step, bool) {
-	s := step{slot: is.slot, apply: func(*VM, *bundle.VM) error { return nil }, text: func() ([]byte, error) {
+	s := step{slot: is.place(), apply: func(*VM, *bundle.VM) error { return nil }, text: func() ([]byte, error) {
 		text, err := withSlots(last)
 		if err == nil {
 			text, err = settings.RemoveEntry(text, was.list, was.index)
@@ -156,7 +159,7 @@ func changeStep(last, next *instance, was, is device) (step, bool) {
 	disk, _ := is.value.(bundle.Disk)
 	s.tunes = true
 	s.apply = func(v *VM, _ *bundle.VM) error {
-		v.backends.setLimits(is.slot, &disk)
+		v.backends.setLimits(is.place(), &disk)
 		return nil
 	}
 	old.IOPS = disk.IOPS
@@ -184,7 +187,11 @@ func withSlots(i *instance) (text []byte, err error) {
 }
 
 func withSlot(definition []byte, c device, at int) ([]byte, error) {
-	text, ok, err := settings.EditEntry(definition, c.list, at, [][2]string{{"slot", strconv.Itoa(c.slot)}})
+	keys := [][2]string{{"slot", strconv.Itoa(c.slot)}}
+	if c.isOnSCSI() {
+		keys = append(keys, [2]string{"scsi-id", c.scsiID})
+	}
+	text, ok, err := settings.EditEntry(definition, c.list, at, keys)
 	if err == nil && !ok {
 		err = fmt.Errorf("%w: it has no %s[%d]", settings.ErrText, c.list, at)
 	}
@@ -202,5 +209,5 @@ func withDevice(definition []byte, next *instance, c device, at int) ([]byte, er
 
 // SameDevices reports whether two definitions have the same disks, NICs, USB devices and vCPUs.
 func SameDevices(a, b *bundle.VM) bool {
-	return a.VCPUs == b.VCPUs && slices.Equal(a.USB, b.USB) && slices.EqualFunc(devicesOf(a), devicesOf(b), func(x, y device) bool { return x.slot == y.slot && x.id == y.id })
+	return a.VCPUs == b.VCPUs && slices.Equal(a.USB, b.USB) && slices.EqualFunc(devicesOf(a), devicesOf(b), func(x, y device) bool { return x.place() == y.place() && x.id == y.id })
 }

@@ -16,15 +16,18 @@ type device struct {
 	index, slot int
 	id          string // its identity across changes: a disk's backend, a NIC's MAC address
 	value       any    // its bundle.Disk or bundle.NIC without the slot, and with the MAC address
+	scsiID      string // of a disk on a SCSI bus, whose slot is that of its controller
 }
+
+func (c device) place() int { return bundle.Place(c.slot, c.scsiID) }
 
 func diskDevices(d *bundle.VM) (all []device) {
 	for i, k := range d.Disks {
-		k.Slot = 0
-		all = append(all, device{"disks", i, d.DiskSlot(i), k.Source(), k})
+		k.Slot, k.SCSIID = 0, ""
+		all = append(all, device{"disks", i, d.DiskSlot(i), k.Source(), k, d.Disks[i].SCSIID})
 	}
 	if d.CloudInit != nil {
-		all = append(all, device{"cloud-init", len(all), d.SlotOfCloudInit(), "cloud-init", nil})
+		all = append(all, device{"cloud-init", len(all), d.SlotOfCloudInit(), "cloud-init", nil, ""})
 	}
 	return all
 }
@@ -33,7 +36,7 @@ func nicDevices(d *bundle.VM) (all []device) {
 	for i, n := range d.NICs {
 		mac, _ := network.MACOf(d, i) // the definition was checked
 		n.Slot, n.MAC = 0, mac.String()
-		all = append(all, device{"nics", i, d.NICSlot(i), n.MAC, n})
+		all = append(all, device{"nics", i, d.NICSlot(i), n.MAC, n, ""})
 	}
 	return all
 }
@@ -45,6 +48,11 @@ func (c device) equal(other device) bool { return reflect.DeepEqual(c.value, oth
 // inSlot returns the index of the device in a slot; -1 if the slot is free.
 func inSlot(all []device, slot int) int {
 	return slices.IndexFunc(all, func(c device) bool { return c.slot == slot })
+}
+
+// inPlace returns the index of the device with a bundle.Place; -1 if there is none.
+func inPlace(all []device, place int) int {
+	return slices.IndexFunc(all, func(c device) bool { return c.place() == place })
 }
 
 // slotKey returns the entry and the key under which a definition names the device's slot.
@@ -74,15 +82,23 @@ func keepSlots(t *settings.Tree, last, next []bundle.VM) (changed bool) {
 		for n := range is.NICs { // AssignMACs has written into t since it was parsed
 			is.NICs[n].MAC = cmp.Or(is.NICs[n].MAC, text.In("nics", n).Text("mac"))
 		}
-		disks := pinSlots(text, diskDevices(was), diskDevices(is), bundle.FirstDiskSlot, bundle.MaxDisks)
-		nics := pinSlots(text, nicDevices(was), nicDevices(is), bundle.FirstNICSlot, bundle.MaxNICs)
+		disks := pinDisks(text, diskDevices(was), diskDevices(is))
+		nics := pinSlots(text, nicDevices(was), nicDevices(is), slotRange{first: bundle.FirstNICSlot, count: bundle.MaxNICs})
 		changed = changed || disks || nics
 	}
 	return changed
 }
 
-// pinSlots does the work of keepSlots for the n slots of one kind of devices.
-func pinSlots(text settings.Entry, last, next []device, first, n int) (changed bool) {
+// slotRange is the slots of one kind of devices.
+type slotRange struct {
+	first, count int
+	// reserved are those of SCSI controllers. moved says that they differ from those of the parsed definition.
+	reserved []int
+	moved    bool
+}
+
+// pinSlots does the work of keepSlots for the devices that have slots of their own.
+func pinSlots(text settings.Entry, last, next []device, in slotRange) (changed bool) {
 	slots := make([]int, len(next))
 	for i, c := range next {
 		if e, key := c.slotKey(text); e.Has(key) {
@@ -90,20 +106,21 @@ func pinSlots(text settings.Entry, last, next []device, first, n int) (changed b
 		}
 	}
 	named := slices.Clone(slots)
-	if !inheritSlots(last, next, slots) {
+	heritable := slices.DeleteFunc(slices.Clone(last), func(c device) bool { return slices.Contains(in.reserved, c.slot) })
+	if len(next) == 0 || !inheritSlots(heritable, next, slots) {
 		return false
 	}
 	for i := range slots {
 		if slots[i] == 0 {
-			slots[i] = freeSlot(last, slots, first, n)
+			slots[i] = freeSlot(last, slices.Concat(slots, in.reserved), in.first, in.count)
 		}
 	}
-	if slices.EqualFunc(next, slots, func(c device, slot int) bool { return c.slot == slot }) {
+	if !in.moved && slices.EqualFunc(next, slots, func(c device, slot int) bool { return c.slot == slot }) {
 		return false
 	}
 	for i, c := range next {
 		e, key := c.slotKey(text)
-		if named[i] == 0 && slots[i] != first+i {
+		if named[i] == 0 && slots[i] != in.first+c.index {
 			e.SetNumber(key, slots[i])
 		}
 	}
@@ -133,7 +150,7 @@ func inheritSlots(last, next []device, slots []int) bool {
 			order = append(order, at)
 		}
 	}
-	newBootDisk := len(next) > 1 && next[0].list == "disks" && slots[0] == 0 && len(last) > 0 && last[0].list == "disks"
+	newBootDisk := len(next) > 1 && next[0].list == "disks" && next[0].index == 0 && slots[0] == 0 && len(last) > 0 && last[0].list == "disks"
 	return slices.IsSorted(order) && !newBootDisk
 }
 

@@ -58,6 +58,7 @@ pools:
 	}
 	long := append(poolCases(files, disks), hotAdds(node, disks)...)
 	long = append(long, hotPlugs(node, disks)...)
+	long = append(long, scsiGuests(node, disks)...)
 	long = append(long, bootsOnce(node, disks)...)
 	long = append(long, passthroughs(disks)...)
 	long = append(long, usbPassthroughs()...)

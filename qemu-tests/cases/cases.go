@@ -24,7 +24,7 @@ func Cases() []qt.Case {
 	all = append(all, otherSystems()...)
 	all = append(all, firmwareGuests()...)
 	all = append(all, bootLoaders()...)
-	all = append(all, guestE1000e())
+	all = append(all, emulatedNICs()...)
 	all = append(all, installers()...)
 	all = append(all, cardGuests()...)
 	all = append(all, driverVMs()...)

@@ -148,6 +148,7 @@ vms:
   disks:
   - {image: file, format: raw, read-only: true, slot: 5}
   - {device: nvme1, bus: sata, serial: "007", on-error: hold}
+  - {ram: 1M, bus: virtio-scsi, scsi-id: "2:1", vendor: QEMU, product: QEMU HARDDISK, wwn: "5000000000000001"}
   - {volume: main/a, iops: 100, rate: 1M, burst: 3s}
   - {san: array/1, multi-writer: true, snapshot: false}
   - {ram: 1M}

@@ -39,7 +39,7 @@ func pendingChanges(old, next v1.Definition, problem func(slot int) error) (all 
 		switch key {
 		case "disks", "nics":
 			first := map[string]int{"disks": bundle.FirstDiskSlot, "nics": bundle.FirstNICSlot}[key]
-			before, after := bySlot(was[key], first), bySlot(is[key], first)
+			before, after := byPlace(was[key], first), byPlace(is[key], first)
 			for _, slot := range keysOf(before, after) {
 				add(fmt.Sprintf("%s[%d]", key, cmp.Or(after[slot], before[slot]).position), before[slot].keys(), after[slot].keys(), slot)
 			}
@@ -114,14 +114,15 @@ func (e *listEntry) keys() any {
 	return values
 }
 
-func bySlot(list any, first int) map[int]*listEntry {
+func byPlace(list any, first int) map[int]*listEntry {
 	all := map[int]*listEntry{}
 	entries, _ := list.([]any)
 	for i, e := range entries {
 		values, _ := e.(map[string]any)
 		n, _ := values["slot"].(json.Number)
 		slot, _ := n.Int64()
-		all[cmp.Or(int(slot), first+i)] = &listEntry{i, values}
+		scsiID, _ := values["scsi-id"].(string)
+		all[bundle.Place(cmp.Or(int(slot), first+i), scsiID)] = &listEntry{i, values}
 	}
 	return all
 }

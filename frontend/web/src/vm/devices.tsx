@@ -41,14 +41,17 @@ export function diskName(disks: Disk[], i: number): string {
 	const isVirtio = (disk?: Disk) => (disk?.bus ?? "virtio") === "virtio"
 	return isVirtio(disks[i])
 		? `vd${String.fromCharCode(97 + disks.slice(0, i).filter(isVirtio).length)}`
-		: `${i}, ${disks[i]?.bus === "nvme" ? "NVMe" : "SATA"}`
+		: join(String(i), buses.find(([bus]) => bus === disks[i]?.bus)?.[1], disks[i]?.["scsi-id"])
 }
 
 const buses = [
 	["virtio", "VirtIO"],
 	["sata", "SATA"],
 	["nvme", "NVMe"],
+	["virtio-scsi", "VirtIO SCSI"],
+	["pvscsi", "VMware PVSCSI"],
 ] as const
+const isSCSI = (bus: string) => bus === "virtio-scsi" || bus === "pvscsi"
 const only = <T,>(offered: unknown, choice: T): T[] => (offered ? [choice] : [])
 
 // uploadFields choose a file of this PC, and its volume.
@@ -135,17 +138,46 @@ export const editDisk = (vm: VM, d: Disk, i: number) =>
 			bus: d.bus ?? "virtio",
 			"read-only": !!d["read-only"],
 			serial: d.serial ?? "",
+			slot: String(d.slot ?? ""),
+			"scsi-id": d["scsi-id"] ?? "",
+			vendor: d.vendor ?? "",
+			product: d.product ?? "",
+			wwn: d.wwn ?? "",
 			iops: String(d.iops ?? ""),
 			rate: d.rate ?? 0,
 			burst: d.burst ?? "",
 			"on-error": d["on-error"] ?? "",
 			snapshot: d.snapshot ?? true,
 		},
-		stored: v => ({...v, burst: v.iops || v.rate ? v.burst : "", snapshot: v.snapshot ? "" : "false"}),
+		stored: v => ({
+			...v,
+			...(isSCSI(v.bus) ? {} : {vendor: "", product: "", wwn: ""}),
+			burst: v.iops || v.rate ? v.burst : "",
+			snapshot: v.snapshot ? "" : "false",
+		}),
 		body: f => (
 			<>
-				{f.select("bus", "Bus", buses)}
-				{f.text("serial", "Serial number", {maxLength: 20})}
+				{f.select("bus", "Bus", buses, {
+					onChange: bus => {
+						// A disk leaves its controller, so the node has to find it another place.
+						if (bus === d.bus) f.set({slot: String(d.slot ?? ""), "scsi-id": d["scsi-id"] ?? ""})
+						else if (d["scsi-id"]) f.set({slot: "", "scsi-id": ""})
+					},
+				})}
+				{f.text("serial", "Serial number", {maxLength: isSCSI(f.values.bus) ? 36 : 20})}
+				{isSCSI(f.values.bus) && (
+					<>
+						<div class="pair">
+							{f.number("slot", "Controller's slot", ...ranges["disks.slot"], {placeholder: "automatic"})}
+							{f.text("scsi-id", "Target and LUN", {placeholder: "automatic, or such as 2:0"})}
+						</div>
+						<div class="pair">
+							{f.text("vendor", "Vendor", {maxLength: 8, placeholder: "Ringo"})}
+							{f.text("product", "Product", {maxLength: 16, placeholder: "Virtual disk"})}
+						</div>
+						{f.text("wwn", "World wide name", {placeholder: "none"})}
+					</>
+				)}
 				{f.number("iops", "IOPS limit", ...ranges["disks.iops"], {placeholder: "none"})}
 				{f.size("rate", "Bandwidth limit per second", 1024, {placeholder: "none", unit: MiB})}
 				{!!(f.values.iops || f.values.rate) &&
@@ -323,7 +355,7 @@ const nicValues = (n: NIC) => ({
 
 const nicKeys = ({connected, ...keys}: ReturnType<typeof nicValues>) => ({...keys, disconnected: !connected})
 
-export const nicModels: Record<string, string> = {virtio: "VirtIO", e1000e: "Intel e1000e"}
+export const nicModels: Record<string, string> = {virtio: "VirtIO", e1000e: "Intel e1000e", vmxnet3: "VMware vmxnet3"}
 export const defaultModel = (d: Schema["Definition"]): string => (d.os === "windows" ? "e1000e" : "virtio")
 
 // nicChoices returns the networks for guests, and the firewall groups. An older
@@ -400,7 +432,10 @@ export async function addNIC(vm: VM): Promise<void> {
 		values: nicValues({network: choices.networks[0]?.name ?? ""}),
 		body: nicFields(vm, choices),
 		submit: v =>
-			patcher(vm)({edits: [...(v.model === "e1000e" ? upgrade(latest(vm)) : []), append("nics", nicKeys(v))]}, []),
+			patcher(vm)(
+				{edits: [...(v.model && v.model !== "virtio" ? upgrade(latest(vm)) : []), append("nics", nicKeys(v))]},
+				[],
+			),
 	})
 }
 

@@ -45,10 +45,10 @@ export const choices = {
 	"clock": ["utc", "local"],
 	"clock-pause": ["catch-up", "stand-still"],
 	"disks.sector": ["512", "4096"],
-	"disks.bus": ["virtio", "sata", "nvme"],
+	"disks.bus": ["virtio", "sata", "nvme", "virtio-scsi", "pvscsi"],
 	"disks.format": ["auto", "raw", "qcow2"],
 	"disks.on-error": ["report", "hold"],
-	"nics.model": ["virtio", "e1000e"],
+	"nics.model": ["virtio", "e1000e", "vmxnet3"],
 	"pci.reset": ["auto", "none"],
 	"cpuid.baseline": ["host", "x86-64-v2", "x86-64-v3"],
 } as const

@@ -1,23 +1,23 @@
 package cases
 
 import (
-	"path"
+	"fmt"
 	"strings"
 	"time"
 
 	qt "ringo/qemu-tests"
 )
 
-// e1000eInit sends data by each e1000e to a virtio NIC in another network namespace, which sends it back.
-const e1000eInit = `#!/bin/busybox sh
+// echoInit sends data by each of three emulated NICs to a virtio NIC in another network namespace, which sends it back.
+const echoInit = `#!/bin/busybox sh
 /bin/busybox --install -s /bin
 mkdir -p /proc /sys /tmp
 mount -t proc none /proc
 mount -t sysfs none /sys
 mount -t devtmpfs none /dev
-fail() { echo "RINGO-CHECK e1000e FAIL $*"; dmesg | tail -n 30; cat /proc/interrupts /proc/net/dev; exec sh; }
+fail() { echo "RINGO-CHECK DRIVER FAIL $*"; dmesg | tail -n 30; cat /proc/interrupts /proc/net/dev; exec sh; }
 
-insmod /e1000e.ko IntMode=2,1,0 || fail insmod
+insmod /DRIVER.ko OPTIONS || fail insmod
 for module in MODULES; do insmod /$module.ko; done
 unshare -n sh -c 'touch /tmp/ready; until ip link set eth3 mtu 9000 up 2>/dev/null; do sleep 0.1; done
 	ip address add 10.0.0.9/24 dev eth3; exec nc -ll -p 7 -e cat' &
@@ -27,6 +27,7 @@ ip link set eth3 netns $peer || fail netns
 head -c 1048576 /dev/urandom >/tmp/data
 
 counter() { cat /sys/class/net/$1/statistics/$2; }
+segments() { awk '/^Tcp: [0-9]/ { print $12 }' /proc/net/snmp; }
 arrived() { awk '$1 == "eth3:" { print $3 }' /proc/$peer/net/dev; }
 cat >/tmp/talk <<'END'
 until [ "$last" ]; do
@@ -42,9 +43,9 @@ exchange() {
 	ip link set $1 mtu $2 up
 	ip address add 10.0.0.$3/24 dev $1
 	until ping -c 1 -W 1 10.0.0.9 >/dev/null 2>&1; do sleep 0.1; done
-	frames=$(counter $1 tx_packets) whole=$(arrived)
+	frames=$(segments) whole=$(arrived)
 	nc 10.0.0.9 7 -e sh /tmp/talk $4 || fail "other data came back by $1"
-	frames=$(($(counter $1 tx_packets) - frames)) whole=$(($(arrived) - whole))
+	frames=$(($(segments) - frames)) whole=$(($(arrived) - whole))
 	[ $2 != 1500 ] || [ $((whole + 50)) -lt $frames ] || fail "no TSO by $1: $frames segments in $whole packets"
 	[ $(counter $1 rx_errors) = 0 ] || fail "errors by $1"
 	echo "RINGO-ECHOED $1 mtu=$2 $frames segments in $whole packets," $(awk "/$1/ { print \$3, \$NF }" /proc/interrupts)
@@ -62,42 +63,36 @@ before=$(counter eth0 rx_bytes)
 	touch /tmp/told
 } &
 exchange eth0 1500 4 /tmp/told
-dmesg | grep -i 'e1000e.*\(hang\|error\|fail\|reset\)' && fail "the driver complains"
-echo RINGO-CHECK e1000e PASS
+dmesg | grep -v 'enable MSI-X' | grep -i 'DRIVER.*\(hang\|error\|fail\|reset\)' && fail "the driver complains"
+echo RINGO-CHECK DRIVER PASS
 exec sh
 `
 
 const e1000eModule = "drivers/net/ethernet/intel/e1000e/e1000e"
 
-// virtioNetModules returns the modules for a virtio NIC, each after its
-// dependencies.
-func virtioNetModules() []string {
-	return []string{
-		"drivers/virtio/virtio_ring", "drivers/virtio/virtio", "drivers/virtio/virtio_pci_legacy_dev", "drivers/virtio/virtio_pci_modern_dev",
-		"drivers/virtio/virtio_pci", "net/core/failover", "drivers/net/net_failover", "drivers/net/virtio_net",
+// emulatedNICs have three NICs of a model. Jumbo frames make Linux use the e1000e's packet-split descriptors, and the second
+// ring of the vmxnet3.
+func emulatedNICs() []qt.Case {
+	const vmxnet3Module = "drivers/net/vmxnet3/vmxnet3"
+	withPins := echoCase(vmxnet3Module, "", "pci=nomsi", "IO-APIC", "IO-APIC", "IO-APIC")
+	withPins.Name += "-intx"
+	return []qt.Case{
+		echoCase(e1000eModule, "IntMode=2,1,0", "", "PCI-MSI eth0-rx-0", "PCI-MSI eth1", "IO-APIC eth2"),
+		echoCase(vmxnet3Module, "", "", "PCI-MSI eth0-", "PCI-MSI eth1-", "PCI-MSI eth2-"),
+		withPins,
 	}
 }
 
-// addModules puts modules of Debian's kernel for PCs into the root of an initramfs, and returns their names for a shell.
-func addModules(files map[string]qt.Source, modules ...string) string {
-	var names []string
-	for _, m := range modules {
-		name := path.Base(m)
-		names, files[name+".ko"] = append(names, name), system("lib/modules/*/kernel/"+m+".ko")
-	}
-	return strings.Join(names, " ")
-}
-
-// guestE1000e has three such NICs, one for each kind of interrupt. Jumbo frames make Linux use
-// packet-split descriptors.
-func guestE1000e() qt.Case {
+// echoCase runs echoInit with a driver's module and its options. interrupts has a pattern for each NIC's line in
+// /proc/interrupts.
+func echoCase(module, options, cmdline string, interrupts ...string) qt.Case {
 	files := map[string]qt.Source{"bin/busybox": system("bin/busybox")}
-	addModules(files, e1000eModule)
-	files["init"] = qt.Text(strings.Replace(e1000eInit, "MODULES", addModules(files, virtioNetModules()...), 1))
+	model := addModules(files, module)
+	files["init"] = qt.Text(strings.NewReplacer("DRIVER", model, "OPTIONS", options, "MODULES", addModules(files, virtioNetModules()...)).Replace(echoInit))
 	return qt.Case{
-		Name: "guest-e1000e", About: "Linux's e1000e moves TCP data with TSO, also across a snapshot", SMP: 2, Timeout: 6 * time.Minute, Exit: qt.Killed,
-		Args: nodeDisks(),
-		Config: `
+		Name: "guest-" + model, About: "Linux's " + model + " moves TCP data with TSO, also across a snapshot",
+		SMP: 2, Timeout: 6 * time.Minute, Exit: qt.Killed, Args: nodeDisks(),
+		Config: fmt.Sprintf(`
 pools: [{name: main, device: nvme1n1}]
 networks: [{name: lan, mtu: 9000}]
 vms:
@@ -106,29 +101,26 @@ vms:
   memory: 160M
   kernel: vmlinuz
   initrd: initramfs
-  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests
+  cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests %s
   autostart: false
   disks: [{volume: main/a}]
-  nics: [{network: lan, model: e1000e}, {network: lan, model: e1000e}, {network: lan, model: e1000e}, {network: lan}]
-`,
-		Files: map[string]qt.Source{
-			"vmlinuz":   system("boot/vmlinuz-*"),
-			"initramfs": {Medium: &qt.Medium{Files: files, Script: "cd files; chmod +x init bin/busybox; find . | cpio --quiet -o -H newc -R 0:0 >../image"}},
-		},
+  nics: [{network: lan, model: %[2]s}, {network: lan, model: %[2]s}, {network: lan, model: %[2]s}, {network: lan}]
+`, cmdline, model),
+		Files: map[string]qt.Source{"vmlinuz": system("boot/vmlinuz-*"), "initramfs": initramfsOf(files)},
 		Script: []qt.Step{
 			{Expect: "ringo>", Send: "pool create main\r"},
 			{Expect: "^main: created", Send: "volume create main/a 1M\r"},
 			{Expect: "^main/a: ", Send: "vm start a\r"},
 			{Expect: "ringo>", Send: "attach a\r"},
-			{Expect: "RINGO-ECHOED eth0 mtu=9000 .* PCI-MSI eth0-rx-0"},
-			{Expect: "RINGO-ECHOED eth1 .* PCI-MSI eth1"},
-			{Expect: "RINGO-ECHOED eth2 .* IO-APIC eth2"},
+			{Expect: "RINGO-ECHOED eth0 mtu=9000 .* " + interrupts[0]},
+			{Expect: "RINGO-ECHOED eth1 .* " + interrupts[1]},
+			{Expect: "RINGO-ECHOED eth2 .* " + interrupts[2]},
 			{Expect: "RINGO-STREAMING", Send: "\x1dsnapshot create a busy\r"},
 			{Expect: "a: snapshot busy was made", Send: "snapshot revert a busy\r"},
 			{Expect: "a: reverted to busy", Send: "attach a\r"},
 			{Expect: "attached to a", Send: "enough\n"},
-			{Expect: "RINGO-CHECK e1000e PASS"},
+			{Expect: "RINGO-CHECK " + model + " PASS"},
 		},
-		Forbid: append([]string{"RINGO-ECHOED eth[01] .* IO-APIC"}, acpiTrouble...),
+		Forbid: acpiTrouble,
 	}
 }
