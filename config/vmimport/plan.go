@@ -37,6 +37,7 @@ type definition struct {
 type definedDisk struct {
 	Volume string         `yaml:"volume"`
 	Bus    bundle.DiskBus `yaml:"bus,omitempty"`
+	Serial string         `yaml:"serial,omitempty"`
 }
 
 // Options are the user's choices, and what the node has.
@@ -119,6 +120,11 @@ func Make(s *System, o Options) (*Plan, error) {
 	}
 	prefix := o.Pool + "/" + strings.TrimRight(name[:min(len(name), stem)], "-")
 	vm.Disks = p.addVolumes(prefix+"-disk", slices.Concat(s.Disks, s.Detached))[:len(s.Disks)]
+	for i := range vm.Disks {
+		if d := &vm.Disks[i]; d.Bus.TakesSerialOfBackend() {
+			d.Serial = bundle.SerialForNewVolume(d.Volume)
+		}
+	}
 	for _, v := range p.Volumes[len(s.Disks):] {
 		p.note("the disk %.80q is not connected to the VM; it becomes the volume %s, which the VM does not get", v.Name, v.Volume)
 	}
@@ -174,7 +180,7 @@ func (vm *definition) checkCounts() error {
 func (p *Plan) addVolumes(prefix string, disks []Disk) (all []definedDisk) {
 	for i, d := range disks {
 		v := Volume{Volume: fmt.Sprint(prefix, i), Disk: d}
-		p.Volumes, all = append(p.Volumes, v), append(all, definedDisk{v.Volume, d.Bus})
+		p.Volumes, all = append(p.Volumes, v), append(all, definedDisk{Volume: v.Volume, Bus: d.Bus})
 	}
 	return all
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -44,6 +45,12 @@ func TestLongNotesAreCut(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, p.Notes[0], "annotation is cut")
 	require.Equal(t, 4096/3, strings.Count(string(p.Definition), "€"))
+}
+
+func TestDisksOfAVMWithALongNameHaveTheirOwnSerialNumbers(t *testing.T) {
+	p, err := Make(&System{Name: "accounting-database", Disks: []Disk{{}, {}, {Bus: "sata"}}}, Options{Pool: "tank"})
+	require.NoError(t, err)
+	require.Equal(t, []string{"serial: nting-database-disk0", "serial: nting-database-disk1"}, regexp.MustCompile(`serial: .*`).FindAllString(string(p.Definition), -1))
 }
 
 var properties = []Property{

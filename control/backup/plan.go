@@ -186,7 +186,7 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 		if err := p.addVolume(t, b.VM.Disks[i], word(disk, "volume")); err != nil {
 			return err
 		}
-		setVolume(disk, p.Volumes[len(p.Volumes)-1].Name)
+		setVolume(top, disk, p.Volumes[len(p.Volumes)-1].Name)
 	}
 	if len(kept) < len(disks.Content) {
 		renameBootEntries(top, renamed)
@@ -235,7 +235,14 @@ func (b *Backup) Select(numbers []int) ([]Disk, error) {
 	return slices.DeleteFunc(slices.Clone(b.Disks()), func(d Disk) bool { return !slices.Contains(numbers, d.Number) }), nil
 }
 
-func setVolume(disk *yaml.Node, volume string) {
+// setVolume puts a disk of a definition on another volume. The guest sees the same serial number, since it may mount by that.
+func setVolume(top, disk *yaml.Node, volume string) {
+	bus := bundle.DiskBus(strings.ToLower(word(disk, "bus")))
+	isNVMeByDefault := bus == "" && strings.EqualFold(word(top, "os"), string(bundle.OSWindows))
+	serial := bundle.SerialOfVolume(word(disk, "volume"))
+	if word(disk, "serial") == "" && bus.TakesSerialOfBackend() && !isNVMeByDefault && serial != bundle.SerialOfVolume(volume) {
+		set(disk, "serial", serial)
+	}
 	for _, key := range []string{"san", "device", "format"} {
 		set(disk, key, "")
 	}

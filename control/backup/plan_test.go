@@ -37,7 +37,22 @@ func TestVolumesGetTheirOwnDisks(t *testing.T) {
 
 func TestPlanReadsAsTheNodeDoes(t *testing.T) {
 	_, p := planOf(t, "db", "cloud-init.hostname: web\ndisks: [{volume: “main/web-0”}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: “lan”}]", Disk{})
-	require.Equal(t, "disks: [{volume: main/db-0}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: lan}]\nname: db\nautostart: false\n", p.Text)
+	require.Equal(t, "disks: [{volume: main/db-0, serial: web-0}]\ncdroms: [{volume: ' main/iso'}]\nnics: [{network: lan}]\nname: db\nautostart: false\n", p.Text)
+}
+
+func TestARestoredDiskKeepsItsSerialNumber(t *testing.T) {
+	for disk, want := range map[string]string{
+		"disks: [{volume: main/web-0}]":                     "{volume: main/db-0, serial: web-0}",
+		"disks: [{volume: main/web-with-a-very-long-tail}]": "serial: web-with-a-very-long}",
+		"disks: [{volume: main/web-0, serial: own}]":        "{volume: main/db-0, serial: own}",
+		"disks: [{volume: main/data}]":                      "{volume: main/data}",
+		// These follow from the VM's UUID.
+		"disks: [{volume: main/web-0, bus: SATA}]":   "{volume: main/db-0, bus: SATA}",
+		"os: windows\ndisks: [{volume: main/web-0}]": "{volume: main/db-0}",
+	} {
+		_, p := planOf(t, "db", disk, Disk{})
+		require.Contains(t, p.Text, want)
+	}
 }
 
 func TestCDOfAnUnknownShareIsEjected(t *testing.T) {

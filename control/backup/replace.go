@@ -32,7 +32,7 @@ func (p *Plan) Fit(present string) (notes []string, err error) {
 			if n < 0 {
 				return nil, &TargetError{"replace", fmt.Sprintf("disk %d of the backup, %s, is not a disk of the VM %s now; restore it without --replace, and add the new volume", d.Number, d.Source, p.Name), "ringoctl vm set --add-disk"}
 			}
-			setVolume(disks[n], p.Volumes[i].Name)
+			setVolume(top, disks[n], p.Volumes[i].Name)
 		}
 		text, err := yaml.Dump(top, yaml.WithLineWidth(-1))
 		p.Text = string(text)

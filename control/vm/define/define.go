@@ -236,7 +236,7 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	memory := last.Store.MaxMemory()
 	edits := slices.Concat(p.Edits, password, raiseMemoryMax(last.Parsed, memory, p.Edits), endHotAdd(last.Parsed, memory, p.Edits))
 	for _, volume := range volumes {
-		edits = append(edits, withVolume("disks", volume))
+		edits = append(edits, withNewDisk(volume))
 	}
 	text, err := edited([]byte(cmp.Or(p.Text, string(last.Text))), edits)
 	if err != nil {
@@ -275,6 +275,15 @@ func VersionIs(seen string) version.Precondition {
 // withVolume appends a volume to disks or cdroms.
 func withVolume(list, volume string) v1.Edit {
 	return v1.Edit{Op: v1.EditAdd, Key: list, Value: fmt.Sprintf("{volume: %q}", volume), YAML: true}
+}
+
+// withNewDisk appends a disk whose volume is named after the VM.
+func withNewDisk(volume string) v1.Edit {
+	edit := withVolume("disks", volume)
+	if serial := bundle.SerialForNewVolume(volume); serial != "" {
+		edit.Value = fmt.Sprintf("{volume: %q, serial: %q}", volume, serial)
+	}
+	return edit
 }
 
 // nameDisks chooses unused names for the volumes of new disks.

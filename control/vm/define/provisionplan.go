@@ -181,7 +181,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 		return nil, nil, err
 	}
 	p.disk, p.Memory, p.Firmware = volumeName(pool, p.Name, "-disk0"), cmp.Or(p.Memory, defaultMemory), cmp.Or(p.Firmware, string(bundle.FirmwareUEFI))
-	edits = []v1.Edit{setKey("name", p.Name), setKey("memory", ""), setKey("firmware", ""), withVolume("disks", p.disk)}
+	edits = []v1.Edit{setKey("name", p.Name), setKey("memory", ""), setKey("firmware", ""), withNewDisk(p.disk)}
 	switch p.Upload {
 	case v1.UploadImage:
 		p.upload = p.disk

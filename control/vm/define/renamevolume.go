@@ -101,14 +101,13 @@ func (f follower) change() change {
 // renamedIn returns the edits that replace the volume from with to throughout a
 // definition.
 func renamedIn(d *bundle.VM, from, to string) (edits []v1.Edit) {
-	_, name, _ := strings.Cut(from, "/")
 	for i, k := range d.Disks {
 		if k.Volume != from {
 			continue
 		}
 		edits = append(edits, setKey(fmt.Sprintf("disks[%d].volume", i), to))
-		if k.Serial == "" && k.Bus != bundle.BusSATA && k.Bus != bundle.BusNVMe { // the serial defaults to the volume's name, and guests mount by it
-			edits = append(edits, setKey(fmt.Sprintf("disks[%d].serial", i), name[:min(len(name), bundle.MaxSerial)]))
+		if k.Serial == "" && k.Bus.TakesSerialOfBackend() { // the serial defaults to the volume's name, and guests mount by it
+			edits = append(edits, setKey(fmt.Sprintf("disks[%d].serial", i), bundle.SerialOfVolume(from)))
 		}
 	}
 	for i, c := range d.CDROMs {

@@ -1,0 +1,23 @@
+package bundle
+
+import "strings"
+
+// SerialOfVolume returns the serial number that a virtio disk on the volume POOL/NAME has without the key serial. It is
+// "" if that key could not hold it.
+func SerialOfVolume(volume string) string {
+	_, name, _ := strings.Cut(volume, "/")
+	if serial := name[:min(len(name), MaxSerial)]; isWord(serial) {
+		return serial
+	}
+	return ""
+}
+
+// SerialForNewVolume returns the key serial for a disk on a volume that is named after its VM; "" if the disk needs none. The
+// names of a VM's volumes differ only at their ends, which SerialOfVolume would cut off.
+func SerialForNewVolume(volume string) string {
+	_, name, _ := strings.Cut(volume, "/")
+	if len(name) <= MaxSerial {
+		return ""
+	}
+	return strings.TrimLeft(name[len(name)-MaxSerial:], "-._")
+}
