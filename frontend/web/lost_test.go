@@ -99,6 +99,13 @@ type deadLink struct {
 	net.Conn
 	dead *atomic.Value // the address of the node without power
 	ends context.Context
+	end  context.CancelFunc
+}
+
+// Close ends a Read that waits, as that of a socket does.
+func (c deadLink) Close() error {
+	c.end()
+	return c.Conn.Close()
 }
 
 func (c deadLink) isDead() bool { return c.dead.Load() == c.RemoteAddr().String() }
@@ -129,7 +136,9 @@ func TestThePageNoticesThatItsNodeHasLostPower(t *testing.T) {
 		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := new(net.Dialer).DialContext(ctx, network, address)
 			if err == nil {
-				conn = deadLink{conn, &dead, t.Context()}
+				link := deadLink{Conn: conn, dead: &dead}
+				link.ends, link.end = context.WithCancel(t.Context())
+				conn = link
 			}
 			return conn, err
 		}
