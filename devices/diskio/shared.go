@@ -68,7 +68,7 @@ func (q *Queue) Hasten(match func(*Command) bool) {
 	q.Later()
 }
 
-// RecallAll calls Recall of those disks that are block.Recallers.
+// RecallAll calls Recall of each disk that is a block.Recaller.
 func RecallAll(disks iter.Seq[block.Disk], mine func(*block.Request) bool) {
 	for d := range disks {
 		if r, ok := d.(block.Recaller); ok {

@@ -117,7 +117,7 @@ func (u *Unit) appendPage(b []byte, page byte) []byte {
 	return nil
 }
 
-// appendDesignators gives the serial number as a vendor-specific designator, as QEMU does. So a disk from there keeps its
+// appendDesignators gives the serial number as a vendor-specific designator, as Proxmox does. So a disk from there keeps its
 // name in /dev/disk/by-id. Guests prefer the WWN if there is one.
 func (u *Unit) appendDesignators(b []byte) []byte {
 	const codeBinary, codeASCII, vendorSpecific, naa = 1, 2, 0, 3

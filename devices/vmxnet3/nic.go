@@ -60,7 +60,7 @@ func New(c nicio.Config) (*NIC, error) {
 	return n, nil
 }
 
-// serialNumber has the bytes in the order of VMware's and QEMU's devices. Windows identifies a NIC by it, and so finds the
+// serialNumber has the bytes in the order of VMware's device. Windows identifies a NIC by it, and so finds the
 // NIC's addresses again in another slot.
 func serialNumber(mac ether.MAC) [8]byte {
 	return [8]byte{0xFE, mac[3], mac[4], mac[5], mac[0], mac[1], mac[2], 0xFF}
