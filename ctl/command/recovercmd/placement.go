@@ -18,13 +18,13 @@ type room struct {
 
 // roomOf leaves a fifth of each limit of ringo.yaml free, since an alert begins there. A tenth of the memory is left for
 // the VMs' devices.
-func (p *plan) roomOf(m v1.Member, all []v1.VM) *room {
+func (p *plan) roomOf(m v1.Member, withoutHA []*v1.VM) *room {
 	r := &room{
 		node: m.Name, memory: int64(m.Memory.Total) * 9 / 10,
 		entries: bundle.MaxVMs * 4 / 5, text: bundle.MaxConfigSize*4/5 - len(p.settings.Nodes[m.Name]),
 	}
-	for i := range all {
-		if v := &all[i]; v.Node == m.Name && !v.Protected {
+	for _, v := range withoutHA {
+		if v.Node == m.Name {
 			r.entries--
 			if !v.Definition.Template {
 				r.memory -= int64(v.Definition.Memory)
@@ -44,11 +44,11 @@ func memoryOf(text string) int64 {
 
 // place spreads the VMs without HA over the survivors, in the memory that the HA VMs leave. One that fits nowhere becomes
 // an HA VM, which takes nothing of any node while it is stopped.
-func (p *plan) place(members []v1.Member, all []v1.VM) {
+func (p *plan) place(members []v1.Member, withoutHA []*v1.VM) {
 	var rooms []*room
 	for _, m := range members {
 		if p.survives(m.Name) {
-			rooms = append(rooms, p.roomOf(m, all))
+			rooms = append(rooms, p.roomOf(m, withoutHA))
 		}
 	}
 	byMemory := func(a, b *room) int { return cmp.Compare(a.memory, b.memory) }

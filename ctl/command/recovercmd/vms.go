@@ -33,10 +33,14 @@ func (p *plan) findVMs(cmd *cobra.Command, c *client.Client, members []v1.Member
 	}
 	isHA := p.findHAVMs(namesakes)
 
-	var orphans []*v1.VM
+	var orphans, staying []*v1.VM
 	for i := range all {
-		if v := &all[i]; !isHA[v.Name] && slices.Contains(p.gone, v.Node) {
+		switch v := &all[i]; {
+		case isHA[v.Name]:
+		case slices.Contains(p.gone, v.Node):
 			orphans = append(orphans, v)
+		default:
+			staying = append(staying, v)
 		}
 	}
 	if len(orphans) > textsAtOnce {
@@ -54,7 +58,7 @@ func (p *plan) findVMs(cmd *cobra.Command, c *client.Client, members []v1.Member
 			p.lostVMs = append(p.lostVMs, v.Name+" of "+v.Node)
 		}
 	}
-	p.place(members, all)
+	p.place(members, staying)
 	return nil
 }
 
