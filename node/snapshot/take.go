@@ -57,6 +57,9 @@ func (m *Manager) Take(ctx context.Context, vmName, name string, o Options) erro
 		return err
 	}
 	err = m.take(ctx, v, name, o)
+	if errors.Is(err, vm.ErrRunning) { // it was planned for a stopped VM, which has started before anything was written
+		err = m.take(ctx, v, name, o)
+	}
 	if started := end(); err == nil && started != nil {
 		return errors.Join(started, m.Delete(vmName, name))
 	}
