@@ -45,7 +45,6 @@ func TestARestoredDiskKeepsItsSerialNumber(t *testing.T) {
 		"disks: [{volume: main/web-0}]":                     "{volume: main/db-0, serial: web-0}",
 		"disks: [{volume: main/web-with-a-very-long-tail}]": "serial: web-with-a-very-long}",
 		"disks: [{volume: main/web-0, serial: own}]":        "{volume: main/db-0, serial: own}",
-		"disks: [{volume: main/data}]":                      "{volume: main/data}",
 		// These follow from the VM's UUID.
 		"disks: [{volume: main/web-0, bus: SATA}]":   "{volume: main/db-0, bus: SATA}",
 		"os: windows\ndisks: [{volume: main/web-0}]": "{volume: main/db-0}",

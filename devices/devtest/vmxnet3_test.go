@@ -47,7 +47,8 @@ func newVmxnet3() *subject {
 			f.Put(receive+16*i, le.AppendUint64(make([]byte, 8), 1<<31|2048))
 		}
 		last := f.Get(completions+512+31*16+15, 1)
-		if p := append(mac[:], make([]byte, 54+v%400)...); w.to != nil && last[0] == 0 {
+		p := append(mac[:], make([]byte, 54+v%400)...)
+		if w.to != nil && last[0] == 0 {
 			w.to.Send([]ether.Frame{{Pieces: [][]byte{p}, Len: len(p)}})
 		}
 	})

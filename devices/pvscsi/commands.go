@@ -73,7 +73,8 @@ func (a *Adapter) runIfComplete() {
 		return
 	}
 	c.status = statusSucceeded
-	switch arguments := c.arguments[:]; c.code {
+	arguments := c.arguments[:]
+	switch c.code {
 	case cmdResetAdapter:
 		a.resetAdapter()
 		a.beginReset(reset{scope: wholeAdapter})

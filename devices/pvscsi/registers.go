@@ -40,7 +40,8 @@ func (a registers) Read(off uint64, p []byte) {
 
 // Write implements devices.Handler.
 func (a registers) Write(off uint64, p []byte) {
-	switch v := uint32(devices.Value(p)); off {
+	v := uint32(devices.Value(p))
+	switch off {
 	case regKickTransfer, regKickOther:
 		a.queue.Serve()
 	case regCommand:

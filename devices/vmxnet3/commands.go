@@ -80,7 +80,8 @@ func (n *NIC) command(code uint32) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.result = 0
-	switch mac := &n.cfg.MAC; {
+	mac := &n.cfg.MAC
+	switch {
 	case err != nil:
 		n.result = 1
 	case code == cmdQuiesce || code == cmdReset:

@@ -94,7 +94,8 @@ func (n registers) Read(off uint64, p []byte) {
 func (n registers) Write(off uint64, p []byte) {
 	n.turn.Lock()
 	defer n.turn.Unlock()
-	switch v := uint32(devices.Value(p)); off {
+	v := uint32(devices.Value(p))
+	switch off {
 	case regCommand:
 		n.command(v)
 	case regEvents:

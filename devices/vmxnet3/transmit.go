@@ -112,7 +112,8 @@ func (t *transmitter) fetch(r *ring) (list []txDescriptor, last uint16, err erro
 		if err := t.recent.ReadAt(t.raw[8:], r.at()+8); err != nil {
 			return nil, 0, err
 		}
-		if d.word = le.Uint64(t.raw[8:]); d.generation() != r.generation {
+		d.word = le.Uint64(t.raw[8:])
+		if d.generation() != r.generation {
 			return nil, 0, nil
 		}
 		if err := t.recent.ReadAt(t.raw[:8], r.at()); err != nil {

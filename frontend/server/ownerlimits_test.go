@@ -90,7 +90,8 @@ func TestAnOwnersRollbackKeepsThePresentDefinition(t *testing.T) {
 		}
 		completes(t, l.dana)(l.dana.VMs().RestoreInPlace(ctx, "web", v1.RestoreInPlace{}))
 		restored := l.definitionOf("web")
-		restored.Disks[0].Volume = limited.Disks[0].Volume
+		require.Equal(t, "web", restored.Disks[0].Serial, "the guest has seen the name of the former volume")
+		restored.Disks[0].Volume, restored.Disks[0].Serial = limited.Disks[0].Volume, ""
 		require.Equal(t, limited, restored)
 	})
 }

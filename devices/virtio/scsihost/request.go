@@ -199,7 +199,8 @@ func (q *queue) prepare(r *request) bool {
 }
 
 func (q *queue) execute(r *request) bool {
-	switch c := r.chain; q.model.bus.Execute(r.address, &q.task, &r.Request) {
+	c := r.chain
+	switch q.model.bus.Execute(r.address, &q.task, &r.Request) {
 	case scsi.Submit:
 		return q.start(r)
 	case scsi.Done:

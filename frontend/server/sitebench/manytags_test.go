@@ -53,7 +53,10 @@ func TestTagsOfTwoThousandVMs(t *testing.T) {
 		costs := map[string]cost{}
 		time.Sleep(time.Minute)
 		measure := func(what string, f func()) {
-			x := costOf(func() { f(); time.Sleep(2 * time.Second) })
+			x := costOf(func() {
+				f()
+				time.Sleep(2 * time.Second)
+			})
 			costs[what] = x
 			s.t.Logf("%s: %v, %d KiB", what, x.cpu, x.allocated>>10)
 		}
