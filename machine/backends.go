@@ -118,6 +118,8 @@ type NIC struct {
 	MAC   ether.MAC
 	Model Model
 	Slot  int // on the PCI bus, 17 to 24; 0: by its position in the list
+	// SlotNumber and OnBoardIndex are what the ACPI tables say of its slot. Linux names the NIC after them. 0 is the default.
+	SlotNumber, OnBoardIndex int
 	// Coalesce batches what a busy guest sends. It is for a virtio NIC that is never plugged or unplugged.
 	Coalesce bool
 }

@@ -78,6 +78,7 @@ func (m *Machine) q35Tables() (*acpi.Tables, error) {
 		VCPUs: m.VCPUs(), ECAM: layout.Q35ECAMBase, HPET: hpet.ID, Layout: c.Layout, TPM: m.describeTPM(), Watchdog: m.describeWatchdog(),
 		PCI: acpi.PCI{High: c.Layout.PCIHigh(c.AddressBits), Line: m.pci.Line, LastBus: m.lastBus},
 	}
+	q.Labels = m.slotLabels()
 	if c.Present != 0 {
 		q.MaxVCPUs = len(c.Areas)
 	}

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 
 	"ringo/boot"
@@ -60,7 +61,7 @@ func (m *Machine) installTables() error {
 // identity returns the machine's SMBIOS data.
 func (m *Machine) identity() smbios.Config {
 	c := &m.cfg
-	id := smbios.Config{Name: c.Name, UUID: c.UUID, VCPUs: len(c.Areas), Version: c.Version.Name, Full: c.Version.FullSMBIOS}
+	id := smbios.Config{Name: cmp.Or(c.SMBIOSSerial, c.Name), UUID: c.UUID, VCPUs: len(c.Areas), Version: c.Version.Name, Full: c.Version.FullSMBIOS}
 	if c.Version.Has(Q35) {
 		id.Machine, id.UEFI = c.Version.Name, c.Firmware.Kind == UEFI
 	}

@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 
+	"ringo/boot/acpi"
 	"ringo/devices/e1000e"
 	"ringo/devices/nicio"
 	"ringo/devices/virtio/net"
@@ -50,4 +51,15 @@ func (m *Machine) Halted(vcpu int) {
 	for _, f := range m.onHalt {
 		f(vcpu)
 	}
+}
+
+// slotLabels returns the labels of the NICs' slots.
+func (m *Machine) slotLabels() map[int]acpi.SlotLabel {
+	labels := map[int]acpi.SlotLabel{}
+	if c := m.cfg.Backends; c != nil {
+		for _, n := range c.NICs {
+			labels[n.Slot] = acpi.SlotLabel{Number: n.SlotNumber, OnBoardIndex: n.OnBoardIndex}
+		}
+	}
+	return labels
 }

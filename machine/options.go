@@ -7,6 +7,8 @@ import "time"
 type Options struct {
 	// UUID identifies the VM to its guest. hv derives one from the VM's name if it is zero.
 	UUID [16]byte
+	// SMBIOSSerial is the machine's serial number; empty for the VM's name.
+	SMBIOSSerial string
 	// VirtioConsole adds a virtio console (hvc0 in Linux) beside the first serial port.
 	VirtioConsole bool
 	// Vsock adds sockets between the guest and the node.

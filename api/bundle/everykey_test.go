@@ -243,6 +243,7 @@ vms:
       hostname: plugged
   - name: desk
     uuid: 6f1c0e52-8d3b-4a7e-9c41-2b5d7e90a3f8
+    smbios-serial: VMware-56 4d
     os: windows
     memory: 4M
     firmware: uefi

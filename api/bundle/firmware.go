@@ -295,6 +295,8 @@ func (v *VM) needsChipset() string {
 		return fmt.Sprintf("bus %s", v.Disks[emulatedDisk].Bus)
 	case emulatedNIC >= 0:
 		return fmt.Sprintf("model %s", v.NICs[emulatedNIC].Model)
+	case slices.ContainsFunc(v.NICs, func(n NIC) bool { return n.Name != "" }):
+		return "names of NICs"
 	case v.Clock == ClockLocal:
 		return "local clock"
 	case v.HyperV:

@@ -15,6 +15,7 @@ type NIC struct {
 	Network string
 	Slot    int // on the PCI bus; 0: the default for its position, see VM.NICSlot
 	Model   NICModel
+	Name    string // in a Linux guest; empty: after its slot
 	MAC     string // empty: one made of the VM's name
 	VLAN    int    // 0: untagged
 	// Addresses are the only IP addresses that the guest may use; none is any.
@@ -75,6 +76,11 @@ var nicKeys = table[NIC]{
 	{
 		name: "model", since: release.Level02,
 		read: func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e, ModelVmxnet3) },
+	},
+	// The name that systemd gives it in the guest, such as `ens192` or `eno1`; needs `ringo-3`. Default: `ens` and its slot.
+	{
+		name: "name", since: release.Level05,
+		read: func(f field, n *NIC) { n.Name = f.nicName() },
 	},
 	// The MAC address, unique in the bundle. Default: see below.
 	// API: Default: derived from the VM's name

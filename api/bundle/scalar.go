@@ -237,3 +237,14 @@ func hasParent(name string) bool {
 	}
 	return false
 }
+
+// printable reads a text that a device reports to the guest.
+func (f field) printable(limit int) string {
+	what := fmt.Sprintf("1 to %d printable ASCII characters", limit)
+	s, ok := f.scalar(what)
+	if ok && (s == "" || len(s) > limit || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })) {
+		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
+		return ""
+	}
+	return s
+}

@@ -68,17 +68,6 @@ func (f field) scsiID() string {
 	return id.String()
 }
 
-// inquiryText reads a field of a SCSI disk's identity.
-func (f field) inquiryText(limit int) string {
-	what := fmt.Sprintf("1 to %d printable ASCII characters", limit)
-	s, ok := f.scalar(what)
-	if ok && (s == "" || len(s) > limit || strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })) {
-		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
-		return ""
-	}
-	return s
-}
-
 // wwnText begins with the NAA's format, which decides the length.
 var wwnText = lazyregexp.New(`^([235][0-9a-f]{15}|6[0-9a-f]{31})$`)
 

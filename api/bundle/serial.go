@@ -21,3 +21,6 @@ func SerialForNewVolume(volume string) string {
 	}
 	return strings.TrimLeft(name[len(name)-MaxSerial:], "-._")
 }
+
+// maxSMBIOSSerial is the longest string of SMBIOS 2.6.
+const maxSMBIOSSerial = 64

@@ -15,6 +15,7 @@ type VM struct {
 	Template      bool     // it does not start; other VMs are cloned from it
 	Machine       string   // machine version, one of Machines()
 	UUID          string   // in lower case; "": one made of the name
+	SMBIOSSerial  string   // "": the name
 	OS            OS       // "": OSLinux
 	Firmware      Firmware // "": the node loads the kernel
 	SecureBoot    bool
@@ -122,6 +123,11 @@ var vmKeys = table[VM]{
 	{
 		name: "uuid", since: release.Level02, clone: CloneDrops,
 		read: func(f field, v *VM) { v.UUID = f.uuid() },
+	},
+	// The SMBIOS serial number, in up to 64 characters. Some licences are bound to it. Default: the VM's name.
+	{
+		name: "smbios-serial", since: release.Level05, clone: CloneDrops,
+		read: func(f field, v *VM) { v.SMBIOSSerial = f.printable(maxSMBIOSSerial) },
 	},
 	// `windows` changes these defaults: `firmware: uefi`, `clock: local`, `hyper-v: true`, `bus: nvme`, `model: e1000e`. Default: `linux`.
 	// API: windows makes UEFI, NVMe, e1000e, a local clock and Hyper-V's interface the defaults

@@ -11,6 +11,7 @@ type Definition struct {
 	Template         bool            `json:"template,omitempty" doc:"The VM is a template: it does not start, and new VMs are cloned from it. Default: false"`
 	Machine          string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
 	UUID             string          `json:"uuid,omitempty" doc:"the SMBIOS UUID. Default: a random one from machine ringo-3 on, else one derived from the name"`
+	SMBIOSSerial     string          `json:"smbios-serial,omitempty" doc:"The SMBIOS serial number, in up to 64 characters. Some licences are bound to it. Default: the VM's name"`
 	OS               string          `json:"os,omitempty" enum:"linux,windows" doc:"windows makes UEFI, NVMe, e1000e, a local clock and Hyper-V's interface the defaults"`
 	Memory           uint64          `json:"memory" doc:"RAM in bytes, a multiple of 2 MiB"`
 	MemoryMin        uint64          `json:"memory-min,omitempty" doc:"bytes that the node never reclaims. Default: memory"`
@@ -147,6 +148,7 @@ type DefinedNIC struct {
 	Network        string   `json:"network" doc:"One of networks"`
 	Slot           int      `json:"slot,omitempty" doc:"PCI slot, 17 to 24. Default: by its position in the list"`
 	Model          string   `json:"model,omitempty" enum:"virtio,e1000e,vmxnet3" doc:"The device that the guest sees; virtio is the fastest. Default: virtio"`
+	Name           string   `json:"name,omitempty" doc:"The name that systemd gives it in the guest, such as ens192 or eno1; needs ringo-3. Default: ens and its slot"`
 	MAC            string   `json:"mac,omitempty" doc:"Default: derived from the VM's name"`
 	VLAN           int      `json:"vlan,omitempty" doc:"VLAN that the NIC is in; the guest sees no tags"`
 	Trunk          string   `json:"trunk,omitempty" doc:"the VLANs that the guest uses with tags, such as 10,20-29; vlan is the native one"`

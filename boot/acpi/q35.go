@@ -23,6 +23,8 @@ type Q35 struct {
 	TPM *TPM
 	// Watchdog is nil without one.
 	Watchdog *Watchdog
+	// Labels are by the address of a hot-plug slot.
+	Labels map[int]SlotLabel
 }
 
 // Offsets of the pointers in the FADT and the RSDP, and of the first in the RSDT and XSDT.

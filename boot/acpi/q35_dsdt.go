@@ -64,7 +64,7 @@ func (q *Q35) root() aml.Term {
 		capabilities(),
 		lpcBridge(),
 	)
-	return aml.Device("PCI0", append(body, hotplugSlots()...)...)
+	return aml.Device("PCI0", append(body, q.hotplugSlots()...)...)
 }
 
 // capabilities is _OSC, by which the system asks for control of features of PCI Express (PCI
@@ -88,25 +88,6 @@ func capabilities() aml.Term {
 		aml.Store(aml.Local(0), control),
 		aml.Return(aml.Arg(3)),
 	)
-}
-
-// hotplugSlots are the slots whose devices come and go, and SCAN, which tells the system of
-// the changes that devices/pci's Hotplug shows in its registers.
-func hotplugSlots() []aml.Term {
-	all := []aml.Term{aml.PortRegisters("PHPR", layout.HotplugPort, "PLUG", "PULL", "EJCT")}
-	scan := []aml.Term{aml.Store(aml.Ref("PLUG"), aml.Local(0)), aml.Store(aml.Ref("PULL"), aml.Local(1))}
-	for slot := uint64(layout.FirstHotplugSlot); slot <= layout.LastHotplugSlot; slot++ {
-		name, bit := fmt.Sprintf("S%02X", slot), aml.Integer(1<<slot)
-		all = append(all, aml.Device(name,
-			aml.Name("_ADR", aml.Integer(slot<<16)),
-			aml.Name("_SUN", aml.Integer(slot)),
-			aml.Method("_EJ0", 1, aml.Store(bit, aml.Ref("EJCT"))),
-		))
-		scan = append(scan,
-			aml.If(aml.And(aml.Local(0), bit), aml.Notify(name, notifyDeviceCheck)),
-			aml.If(aml.And(aml.Local(1), bit), aml.Notify(name, notifyEjectRequest)))
-	}
-	return append(all, aml.Serialized("SCAN", 0, scan...))
 }
 
 // lpcBridge has the ISA devices.

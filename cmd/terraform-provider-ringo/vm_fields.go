@@ -46,6 +46,7 @@ var vmFields = withPlainKeys("", []field{
 	{name: "discard_tpm", kind: kindBool, mode: local, indirect: true, about: "Allows the destruction of a VM with a TPM."},
 	{name: "id", mode: output, indirect: true, about: "Stays the same through renames. Empty until the upgrade to 0.5 is final."},
 	{name: "uuid", mode: output},
+	{name: "smbios_serial", mode: unmanaged},
 	{name: "addresses", kind: kindList, mode: volatile, indirect: true, about: "As the guest agent reports them."},
 	{name: "pending", kind: kindList, mode: volatile, indirect: true, about: "The keys whose change waits for the next start."},
 })
@@ -70,6 +71,7 @@ var nicFields = withPlainKeys("nics", []field{
 	{name: "vlan", kind: kindNumber},
 	{name: "mac", mode: unmanaged, canonical: canonicalMAC},
 	{name: "model", mode: unmanaged, canonical: canonicalChoice},
+	{name: "name", mode: unmanaged},
 	{name: "isolated", kind: kindBool},
 	{name: "disconnected", kind: kindBool},
 	{name: "addresses", kind: kindList, mode: unmanaged, canonical: canonicalSubnet, about: "The only addresses that the guest may use; tag: in a firewall rule stands for them."},

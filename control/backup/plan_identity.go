@@ -139,6 +139,7 @@ func (p *Plan) identify(b *Backup, t *Target, own *v1.VM, top *yaml.Node) {
 	}
 	if p.newIdentity {
 		set(top, "uuid", randomUUID())
+		set(top, "smbios-serial", "")
 	} else {
 		set(top, "uuid", b.VM.UUID)
 	}

@@ -202,3 +202,12 @@ func TestHotplugOfAnHAVM(t *testing.T) {
 		require.Equal(t, []int{2, 3}, owner(p.Site).slots(), "after a failover")
 	}, "east/1")
 }
+
+func TestTheNameOfANICWaitsForTheNextStart(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		p := startPlugged(&site{install(t).Add("a"), t}, "memory: 8M\nnics: [{network: lan}]")
+		require.Equal(t, []v1.PendingChange{{Key: "nics[0].name", New: "ens192"}}, p.define("memory: 8M\nnics: [{network: lan, name: ens192}]"))
+		require.Len(t, p.define("memory: 8M\nnics: [{network: lan}, {network: lan, name: eno1}]"), 1)
+		require.Equal(t, []int{17}, p.slots())
+	})
+}

@@ -53,7 +53,7 @@ func (m *Manager) RenameVM(last, next *bundle.VM) {
 
 // SameHardware reports whether two NICs differ at most in what Reconfigure changes.
 func SameHardware(a, b *bundle.NIC) bool {
-	return a.Slot == b.Slot && a.Model == b.Model && a.MAC == b.MAC
+	return a.Slot == b.Slot && a.Model == b.Model && a.MAC == b.MAC && a.Name == b.Name
 }
 
 // Reconfigure gives the port of NIC i of a powered-on VM the network and the settings of its definition.

@@ -55,10 +55,12 @@ func stepsTo(last, next *instance) (all []step) {
 	return all
 }
 
-// hotplugs reports whether the device can be added and removed while a VM is on.
+// hotplugs reports whether the device can be added and removed while a VM is on. A NIC's name is in the ACPI tables, which
+// the guest reads only when it boots.
 func (c device) hotplugs(d *bundle.VM) bool {
 	disk, _ := c.value.(bundle.Disk)
-	return d.HasChipset() && c.list != "cloud-init" && disk.Bus != bundle.BusSATA
+	nic, _ := c.value.(bundle.NIC)
+	return d.HasChipset() && c.list != "cloud-init" && disk.Bus != bundle.BusSATA && nic.Name == ""
 }
 
 func (c device) String() string {

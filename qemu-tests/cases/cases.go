@@ -25,6 +25,7 @@ func Cases() []qt.Case {
 	all = append(all, firmwareGuests()...)
 	all = append(all, bootLoaders()...)
 	all = append(all, emulatedNICs()...)
+	all = append(all, guestIdentities()...)
 	all = append(all, installers()...)
 	all = append(all, cardGuests()...)
 	all = append(all, driverVMs()...)

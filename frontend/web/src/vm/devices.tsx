@@ -341,6 +341,7 @@ const nicValues = (n: NIC) => ({
 	vlan: String(n.vlan ?? ""),
 	mac: n.mac ?? "",
 	model: (n.model as string) ?? "",
+	name: n.name ?? "",
 	rate: n.rate ?? 0,
 	addresses: n.addresses?.join(", ") ?? "",
 	isolated: !!n.isolated,
@@ -392,6 +393,7 @@ const nicFields =
 				["", `Default (${nicModels[defaultModel(latest(vm))]})`],
 				...Object.entries(nicModels),
 			])}
+			{f.text("name", "Name in Linux", {placeholder: "by its slot, or such as ens192"})}
 			{f.size("rate", "Rate limit per second", 1024, {placeholder: "none", unit: MiB})}
 			{f.text("addresses", "Allowed IP addresses", {placeholder: "any"})}
 			{groups.length > 0 && (
@@ -433,7 +435,12 @@ export async function addNIC(vm: VM): Promise<void> {
 		body: nicFields(vm, choices),
 		submit: v =>
 			patcher(vm)(
-				{edits: [...(v.model && v.model !== "virtio" ? upgrade(latest(vm)) : []), append("nics", nicKeys(v))]},
+				{
+					edits: [
+						...(v.name || (v.model && v.model !== "virtio") ? upgrade(latest(vm)) : []),
+						append("nics", nicKeys(v)),
+					],
+				},
 				[],
 			),
 	})

@@ -312,6 +312,7 @@ export function editAdvanced(vm: VM) {
 		title: `Advanced options of ${vm.name}`,
 		values: {
 			uuid: d.uuid ?? "",
+			"smbios-serial": d["smbios-serial"] ?? "",
 			clock: d.clock ?? defaults.clock,
 			"clock-offset": d["clock-offset"] ?? "",
 			"clock-pause": d["clock-pause"] ?? defaults["clock-pause"],
@@ -325,6 +326,7 @@ export function editAdvanced(vm: VM) {
 		body: f => (
 			<>
 				{f.text("uuid", "UUID", {placeholder: "derived from the name", help: "Licences are often bound to it."})}
+				{f.text("smbios-serial", "Serial number", {placeholder: "the VM's name", maxLength: 64})}
 				{f.select("clock", "Hardware clock", [
 					["utc", "UTC"],
 					["local", "Local time, as Windows expects"],

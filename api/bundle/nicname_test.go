@@ -1,0 +1,27 @@
+package bundle
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestNamesOfNICs(t *testing.T) {
+	parse := func(keys string) Problems {
+		d := &decoder{}
+		d.bundle([]byte("networks: [{name: lan}]\nvms: [{name: a, memory: 64M, firmware: bios, nics: [" + keys + "]}]"))
+		return d.problems
+	}
+	named := func(name string) string { return "{network: lan, name: " + name + "}, " }
+	require.Empty(t, parse(named("ens18")+named("ens17")+named("eno18")+"{network: lan}"))
+	for keys, want := range map[string]string{
+		named("eth0"):                     "expected ens or eno with a number from 1 to 16383",
+		named("enp6s18"):                  "expected ens or eno",
+		named("ens16384"):                 "expected ens or eno",
+		named("ens01"):                    "expected ens or eno",
+		named("eno1") + named("eno1"):     "it and nics[0] would both be named eno1",
+		named("ens18") + "{network: lan}": "it and nics[0] would both be named ens18",
+	} {
+		require.ErrorContains(t, parse(keys), want, keys)
+	}
+}
