@@ -132,9 +132,9 @@ var drivers = []area{
 		},
 	},
 	{packages: "drivers/iommu", headers: "drivers/iommu/amd/amd_iommu_types.h drivers/iommu/intel/iommu.h", registers: "vtd_registers.go amd_unit.go"},
-	{packages: "drivers/vmxnet3", headers: "drivers/net/vmxnet3/*_defs.h"},
+	{packages: "drivers/vmxnet3 devices/vmxnet3", headers: "drivers/net/vmxnet3/*_defs.h"},
 	{
-		packages: "internal/scsiproto drivers/scsi drivers/pvscsi drivers/virtio/scsi",
+		packages: "internal/scsiproto drivers/scsi drivers/pvscsi drivers/virtio/scsi devices/scsi devices/pvscsi devices/virtio/scsihost",
 		headers:  "include/scsi/scsi*.h drivers/scsi/vmw_pvscsi.h include/uapi/linux/virtio_scsi.h",
 	},
 	{packages: "drivers/usb drivers/usb/registry drivers/usb/storage", headers: "include/uapi/linux/usb/ch9.h include/uapi/linux/usb/ch11.h include/linux/usb/storage.h"},
