@@ -116,7 +116,7 @@ func (p *plan) connect(top *yaml.Node, macs []string, mapped map[string]string, 
 		p.note("its NICs are left out, since the node has no network")
 		return nil
 	}
-	for i, nic := range nics[:min(len(nics), maxNICs)] {
+	for i, nic := range nics[:min(len(nics), bundle.MaxNICs)] {
 		from := strings.TrimSpace(get(nic, "network").Value)
 		to := cmp.Or(mapped[from], mapped[""])
 		set(nic, "network", cmp.Or(to, have[0]))

@@ -32,7 +32,7 @@ func (p *plan) keepFirewall(b *bundle.Bundle, x *instant, top *yaml.Node, test b
 
 // fitVLANs removes the keys vlan and trunk from each NIC whose network here is itself a different VLAN.
 func (p *plan) fitVLANs(b *bundle.Bundle, nics []*yaml.Node) {
-	for i, nic := range nics[:min(len(nics), maxNICs)] {
+	for i, nic := range nics[:min(len(nics), bundle.MaxNICs)] {
 		at := slices.IndexFunc(b.Networks, func(n bundle.Network) bool { return n.Name == get(nic, "network").Value && n.On != "" })
 		if at < 0 {
 			continue

@@ -26,8 +26,6 @@ import (
 const (
 	// syncHeap is the host memory of a sync: its buffers, and an export in JSON.
 	syncHeap = 8 << 20
-	maxDisks = 16
-	maxNICs  = 8
 	// maxText bounds the names and IDs that the source sends.
 	maxText = 255
 	// maxNotes bounds the status.
@@ -209,12 +207,12 @@ func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
 	}
 	last := -1
 	for _, k := range e.Disks {
-		if k.Number <= last || k.Number >= maxDisks || k.Size == 0 || k.Sector == 0 || k.Size%uint64(k.Sector) != 0 {
+		if k.Number <= last || k.Number >= bundle.MaxAllDisks || k.Size == 0 || k.Sector == 0 || k.Size%uint64(k.Sector) != 0 {
 			return nil, errors.New("the source has sent an impossible list of disks")
 		}
 		x.Disks, texts, last = append(x.Disks, disk{Number: k.Number, Source: k.Source, Size: k.Size}), append(texts, k.Source), k.Number
 	}
-	if len(x.MACs) > maxNICs || len(x.Firewall) > bundle.MaxFirewallGroups || slices.ContainsFunc(append(texts, x.MACs...), func(t string) bool { return len(t) > maxText }) {
+	if len(x.MACs) > bundle.MaxNICs || len(x.Firewall) > bundle.MaxFirewallGroups || slices.ContainsFunc(append(texts, x.MACs...), func(t string) bool { return len(t) > maxText }) {
 		return nil, errors.New("the source has sent an impossible export")
 	}
 	if e.Identity.ID != "" {

@@ -129,19 +129,21 @@ func (l *lines) hardware(x *v1.Export) {
 	l.add("        <vssd:VirtualSystemType>vmx-13</vssd:VirtualSystemType>\n      </System>")
 	l.item(3, "CPUs", map[string]any{"VirtualQuantity": d.VCPUs})
 	l.item(4, "Memory", map[string]any{"AllocationUnits": "byte * 2^20", "VirtualQuantity": d.Memory >> 20})
-	controllers, ports := map[string]int{}, map[string]int{}
+	controllers, counts := map[string]int{}, map[string]int{} // by name, and by bus
 	var order []string
 	for i, disk := range x.Disks {
-		kind, bus := "vmware.sata.ahci", "sata"
+		kind, bus, ports := "vmware.sata.ahci", "sata", 30
 		if d.Disks[disk.Number].Bus == "nvme" {
-			kind, bus = "vmware.nvme.controller", "nvme"
+			kind, bus, ports = "vmware.nvme.controller", "nvme", 15
 		}
-		if controllers[kind] == 0 {
-			controllers[kind] = l.item(20, fmt.Sprint("Controller ", len(controllers)), map[string]any{"Address": 0, "ResourceSubType": kind})
+		number, port := counts[bus]/ports, counts[bus]%ports
+		counts[bus]++
+		name := fmt.Sprint(bus, number)
+		if port == 0 {
+			controllers[name] = l.item(20, fmt.Sprint("Controller ", len(controllers)), map[string]any{"Address": number, "ResourceSubType": kind})
 		}
-		l.item(17, fmt.Sprint("Disk ", i), map[string]any{"AddressOnParent": ports[kind], "HostResource": fmt.Sprint("ovf:/disk/disk", i), "Parent": controllers[kind]})
-		order = append(order, fmt.Sprintf("%s0:%d", bus, ports[kind]))
-		ports[kind]++
+		l.item(17, fmt.Sprint("Disk ", i), map[string]any{"AddressOnParent": port, "HostResource": fmt.Sprint("ovf:/disk/disk", i), "Parent": controllers[name]})
+		order = append(order, fmt.Sprintf("%s:%d", name, port))
 	}
 	for i, n := range d.NICs {
 		l.item(10, fmt.Sprint("NIC ", i), map[string]any{"AutomaticAllocation": !n.Disconnected, "Connection": n.Network, "ResourceSubType": "E1000E"})

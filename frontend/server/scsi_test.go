@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/release"
 	"ringo/testkit/tier"
 )
 
@@ -91,4 +93,22 @@ func changeDisksAtRandom(t *testing.T, seed uint64) {
 			require.Contains(t, []string{"", place}, after[serial], "%s in %s", serial, text)
 		}
 	}
+}
+
+func TestAVMWithTheMostDisksIsBackedUpAndRestored(t *testing.T) {
+	onBackupLab(t, release.Newest, []string{"a"}, func(t *testing.T, l *backupLab) {
+		var disks []string
+		var numbers []int
+		for i := range bundle.MaxAllDisks {
+			volume := fmt.Sprint("main/db-", i)
+			require.NoError(t, l.admin.Volumes().Create(t.Context(), volume, 4096))
+			disks, numbers = append(disks, "{bus: pvscsi, volume: "+volume+"}"), append(numbers, i)
+		}
+		text := "{name: db, memory: 8M, kernel: talk, disks: [" + strings.Join(disks, ", ") + "]}"
+		require.NoError(t, l.nodes[0].Node.Editor.Define("db", []byte(text), ""))
+		l.job(0, "db")
+		l.run()
+		l.restore(v1.TargetRestore{Backup: "db", Disks: numbers, Replace: true})
+		require.Equal(t, "main/db-63-2", l.get("db").Definition.Disks[63].Volume)
+	})
 }
