@@ -35,8 +35,8 @@ type Bundle struct {
 	Notes Problems
 
 	files  *archive
-	config [][]byte  // in pieces, which a derived bundle may share
-	spare  *spareVMs // may be nil
+	config [][]byte // in pieces, which a derived bundle may share
+	list   *vmList  // nil unless WithGeneratedPieces made the bundle
 }
 
 // Parse reads a bundle from a cpio archive in the newc format. The bundle keeps

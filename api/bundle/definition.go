@@ -95,7 +95,7 @@ func (b *Bundle) ParseVM(text []byte) (*VM, error) {
 // WithoutVMs returns the bundle without its VMs. ParseVM on the result compares a definition with no other.
 func (b *Bundle) WithoutVMs() *Bundle {
 	rest := *b
-	rest.VMs, rest.spare = nil, nil
+	rest.VMs, rest.list = nil, nil
 	return &rest
 }
 
@@ -115,31 +115,13 @@ func (b *Bundle) SkimVM(text []byte) *VM {
 // with v.
 func (b *Bundle) subsetFor(v VM) *Bundle {
 	with := &Bundle{Node: b.Node, Networks: b.Networks, FirewallGroups: b.FirewallGroups, Pools: b.Pools, SANs: b.SANs, Shares: b.Shares}
-	var macs []string
-	for _, n := range v.NICs {
-		macs = append(macs, n.ExtraMACs...)
-		if n.MAC != "" {
-			macs = append(macs, n.MAC)
-		}
-	}
-	for i := 0; i < len(b.VMs) && len(macs) > 0; i++ {
-		if o := &b.VMs[i]; o.statesMAC(macs) && o.Name != v.Name {
+	for o := range b.vmsStating(v.statedMACs()) {
+		if o.Name != v.Name {
 			with.VMs = append(with.VMs, VM{Name: o.Name, NICs: slices.Clone(o.NICs)})
 		}
 	}
 	with.VMs = append(with.VMs, v)
 	return with
-}
-
-// statesMAC reports whether any NIC lists one of macs in mac or extra-macs.
-func (v *VM) statesMAC(macs []string) bool {
-	listed := func(mac string) bool { return slices.Contains(macs, mac) }
-	for i := range v.NICs {
-		if n := &v.NICs[i]; listed(n.MAC) || slices.ContainsFunc(n.ExtraMACs, listed) {
-			return true
-		}
-	}
-	return false
 }
 
 // notes reads a free text.

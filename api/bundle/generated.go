@@ -3,7 +3,6 @@ package bundle
 import (
 	"fmt"
 	"slices"
-	"sync/atomic"
 )
 
 // WithGenerated is like With, but for a ringo.yaml that a program derived from
@@ -59,11 +58,7 @@ func (b *Bundle) WithGeneratedPieces(config [][]byte, name string, definition []
 	}
 	next := *b
 	next.config = config
-	if start == len(b.VMs) && changed != nil {
-		next.appendVM(changed[0])
-	} else {
-		next.VMs, next.spare = slices.Concat(b.VMs[:start], changed, b.VMs[end:]), nil
-	}
+	next.replaceVMs(start, end, changed)
 	if len(d.problems) > 0 || len(next.VMs) > MaxVMs || next.ConfigSize() > MaxConfigSize {
 		return nil
 	}
@@ -81,33 +76,6 @@ func (b *Bundle) WithGeneratedPieces(config [][]byte, name string, definition []
 	next.Notes = slices.Concat(next.Notes, d.notes, behind)
 	next.keepNotes(b)
 	return &next
-}
-
-// spareVMs is the array of a bundle's VMs with its unused end. The first bundle that is derived from that
-// one by adding a VM takes it, so that adding many does not copy the list each time.
-type spareVMs struct {
-	vms   []VM
-	taken atomic.Bool
-}
-
-// appendVM adds a VM to the copy of a bundle.
-func (b *Bundle) appendVM(v VM) {
-	vms := slices.Clip(b.VMs)
-	if s := b.spare; s != nil && len(vms) > 0 && len(s.vms) == len(vms) && &s.vms[0] == &vms[0] && !s.taken.Swap(true) {
-		vms = s.vms
-	}
-	vms = append(vms, v)
-	b.VMs, b.spare = slices.Clip(vms), &spareVMs{vms: vms}
-}
-
-// VMIndex returns the index in VMs of the VM with a name, or -1.
-func (b *Bundle) VMIndex(name string) int {
-	for i := range b.VMs {
-		if b.VMs[i].Name == name {
-			return i
-		}
-	}
-	return -1
 }
 
 // vmAt is nil beyond the last VM.

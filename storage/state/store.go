@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"ringo/api/errcode"
@@ -40,7 +39,7 @@ type Store struct {
 	lengths [2]uint64
 	// written has, for each slot, the text that this Store has last written there. It is empty if the slot's content is
 	// in doubt.
-	written [2]unitSums
+	written [2]image
 }
 
 // Create makes a store with an empty text, overwriting the disk.
@@ -162,12 +161,11 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	next := slot{version, generation, uint64(len(text)), crc32.Checksum(text, castagnoli), h}
 	start := uint64(to) * size
 	s.lengths[to] = max(s.lengths[to], next.length)
-	whole := bufferFor(len(text))
-	copy(whole, text)
-	old, sums := s.written[to], sumUnits(whole)
-	s.written[to] = nil // until the save has succeeded
-	for from, end := range sums.differences(old) {
-		if err := block.WriteAt(s.disk, whole[from:end], start+unit+uint64(from)); err != nil {
+	whole := s.written[to]
+	// After a failed write, the slot's content is in doubt, and the disk may still read the buffer.
+	s.written[to] = nil
+	for _, run := range whole.update(text) {
+		if err := block.WriteAt(s.disk, whole[run.start:run.end], start+unit+uint64(run.start)); err != nil {
 			return err
 		}
 	}
@@ -180,26 +178,12 @@ func (s *Store) save(text []byte, generation uint64, h history) error {
 	if err := s.flush(); err != nil {
 		return err
 	}
-	buffers.Put(new(s.text))
 	s.text, s.at, s.slot = whole[:len(text)], to, next
-	s.lengths[to], s.written[to] = next.length, sums
+	s.lengths[to], s.written[to] = next.length, whole
 	return nil
 }
 
 func (s *Store) flush() error {
 	defer s.flushes.Add(1)
 	return block.Sync(s.disk)
-}
-
-// buffers recycles the buffers of replaced texts. A buffer whose write has failed is not used again.
-var buffers sync.Pool
-
-// bufferFor returns whole units, with zeroes after n bytes.
-func bufferFor(n int) []byte {
-	size := int(aligned(uint64(n)))
-	if b, ok := buffers.Get().(*[]byte); ok && cap(*b) == size {
-		clear((*b)[n:size])
-		return (*b)[:size]
-	}
-	return make([]byte, size)
 }
