@@ -321,8 +321,11 @@ build/many.img:
 	@mkdir -p build
 	truncate -s 7G $@
 
-$(CACHE)/debian.img: scripts/debian.sh | need-debian
+$(CACHE)/debian.img: scripts/debian.sh scripts/debootstrap.sh | need-debian
 	scripts/debian.sh $(CACHE)
+
+$(CACHE)/elsewhere: scripts/elsewhere.sh scripts/debootstrap.sh $(wildcard qemu-tests/cases/testdata/elsewhere/*) | need-elsewhere
+	scripts/elsewhere.sh $(CACHE)
 
 build/debian.bundle: demo/debian/ringo.yaml $(CACHE)/debian.img | ringoctl
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/debian

@@ -56,11 +56,11 @@ func (b *board) boot() error {
 
 // load prepares the firmware, or loads the kernel.
 func (b *board) load() (*boot.Entry, error) {
-	if b.vm.cfg.Firmware.Kind != machine.NoFirmware {
-		return b.machine.BootFirmware()
-	}
 	ctx, done := b.vm.ctl.cancellable(context.Background())
 	defer done()
+	if b.vm.cfg.Firmware.Kind != machine.NoFirmware {
+		return b.machine.BootFirmware(ctx)
+	}
 	k, err := kernelSource{b}.kernel(ctx)
 	if err != nil {
 		return nil, err

@@ -20,9 +20,10 @@ type Backends struct {
 	NICs  []NIC
 
 	// These need a Q35.
-	CDROMs []CDROM
-	PCI    passthrough.Assignment // the host's devices, or nil
-	USB    usbdev.Assignment      // likewise
+	CDROMs   []CDROM
+	CDROMBus Bus                    // BusVirtioSCSI, or else they are on SATA
+	PCI      passthrough.Assignment // the host's devices, or nil
+	USB      usbdev.Assignment      // likewise
 	// SCSIRings are the queues that a driver VM serves with those devices. Close leaves them open.
 	SCSIRings []*scsiring.Queue
 }
@@ -120,6 +121,8 @@ type NIC struct {
 	Slot  int // on the PCI bus, 17 to 24; 0: by its position in the list
 	// SlotNumber and OnBoardIndex are what the ACPI tables say of its slot. Linux names the NIC after them. 0 is the default.
 	SlotNumber, OnBoardIndex int
+	// With a Bus, the guest finds the NIC at that bus and Device, behind a bridge. It still takes up its Slot.
+	Bus, Device int
 	// Coalesce batches what a busy guest sends. It is for a virtio NIC that is never plugged or unplugged.
 	Coalesce bool
 }

@@ -69,27 +69,40 @@ func (m *Machine) bootDevices() (b bootDevices) {
 			b.add(bootDisk, i, "scsi@%x/disk@0,0", d.Slot)
 		}
 	}
-	for i := range backends.CDROMs {
+	for i := range backends.cdromsOn(BusSATA) {
 		sata(bootCDROM, i)
 	}
+	for i := range backends.cdromsOn(BusVirtioSCSI) {
+		b.add(bootCDROM, i, "scsi@%x,%x/channel@0/disk@%x,0", layout.LPCSlot, cdromFunction, i)
+	}
 	for i, n := range backends.NICs {
-		b.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", n.Slot)
+		if n.Bus == 0 {
+			b.add(bootNIC, i, "ethernet@%x/ethernet-phy@0", n.Slot)
+		} else {
+			b.add(bootNIC, i, "pci-bridge@0,%x/ethernet@%x/ethernet-phy@0", n.Bus, n.Device)
+		}
 	}
 	return b
 }
 
-// order returns the fw_cfg file for a Firmware.BootOrder. By default disks come before CD drives, so
+// sorted returns the devices that a Firmware.BootOrder names, in that order. By default disks come before CD drives, so
 // that an installer does not start again when it has finished.
-func (b bootDevices) order(names []string) []byte {
-	names = orDefault(names)
-	sorted := slices.SortedStableFunc(slices.Values(b), func(x, y bootDevice) int { return x.number - y.number })
-	var text []byte
-	for _, name := range names {
-		for i, d := range sorted {
-			if d.path != "" && (name == d.kind || name == fmt.Sprint(d.kind, d.number)) {
-				text, sorted[i].path = append(text, d.path+"\n"...), ""
+func (b bootDevices) sorted(names []string) (named bootDevices) {
+	byNumber := slices.SortedStableFunc(slices.Values(b), func(x, y bootDevice) int { return x.number - y.number })
+	for _, name := range orDefault(names) {
+		for _, d := range byNumber {
+			if (name == d.kind || name == fmt.Sprint(d.kind, d.number)) && !slices.Contains(named, d) {
+				named = append(named, d)
 			}
 		}
+	}
+	return named
+}
+
+// order returns the fw_cfg file for a Firmware.BootOrder.
+func (b bootDevices) order(names []string) (text []byte) {
+	for _, d := range b.sorted(names) {
+		text = append(text, d.path+"\n"...)
 	}
 	return append(text, 0)
 }

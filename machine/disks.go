@@ -19,13 +19,7 @@ import (
 // sataFunction is the AHCI controller's function in the slot of the LPC bridge.
 const sataFunction = 2
 
-// sata is the AHCI controller. Its ports have the SATA disks in their order, then the CD drives.
-type sata struct {
-	controller   *ahci.Controller // nil if there is neither
-	firstCD, cds int
-}
-
-// addSATA adds the controller of the CD drives and of the SATA disks.
+// addSATA adds the AHCI controller. Its ports have the SATA disks in their order, then the CD drives.
 func (m *Machine) addSATA() error {
 	c := &m.cfg
 	m.slots.nvmeAt = len(m.all)
@@ -39,8 +33,8 @@ func (m *Machine) addSATA() error {
 			drives = append(drives, ahci.Drive{Backend: c.backend(&d), Serial: cmp.Or(d.Serial, serialOf(m.driveID(bootDisk, d.Slot-firstDisk)))})
 		}
 	}
-	m.sata.firstCD, m.sata.cds = len(drives), len(c.Backends.CDROMs)
-	for i, d := range c.Backends.CDROMs {
+	firstCD := len(drives)
+	for i, d := range c.Backends.cdromsOn(BusSATA) {
 		drives = append(drives, ahci.Drive{Backend: diskio.Backend{Disk: c.gated(d.Medium)}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
 	if len(drives) == 0 {
@@ -50,7 +44,10 @@ func (m *Machine) addSATA() error {
 	if err != nil {
 		return err
 	}
-	m.sata.controller, m.all = controller, append(m.all, controller)
+	m.all = append(m.all, controller)
+	if len(drives) > firstCD {
+		m.cdroms = sataCDROMs{controller, firstCD}
+	}
 	return m.pci.AddFunction(layout.LPCSlot, sataFunction, controller.Function())
 }
 
@@ -119,22 +116,3 @@ func (m *Machine) driveID(kind string, number int) [16]byte {
 }
 
 func serialOf(id [16]byte) string { return "RINGO" + hex.EncodeToString(id[:6]) }
-
-// ChangeMedium puts a medium into a CD drive, or empties it for nil. The Backends then own the
-// medium, and the caller closes the old one, which may be nil.
-func (m *Machine) ChangeMedium(drive int, medium block.Disk) (old block.Disk, err error) {
-	if !m.hasCDROM(drive) {
-		return nil, fmt.Errorf("there is no CD drive %d", drive)
-	}
-	m.sata.controller.Change(m.sata.firstCD+drive, m.cfg.gated(medium))
-	d := &m.cfg.Backends.CDROMs[drive]
-	old, d.Medium = d.Medium, medium
-	return old, nil
-}
-
-// Ejected reports whether the guest has ejected the medium that was last put into a CD drive.
-func (m *Machine) Ejected(drive int) bool {
-	return m.hasCDROM(drive) && m.sata.controller.Ejected(m.sata.firstCD+drive)
-}
-
-func (m *Machine) hasCDROM(drive int) bool { return drive >= 0 && drive < m.sata.cds }

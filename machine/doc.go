@@ -5,7 +5,8 @@
 // A machine version is one descriptor in version.go (memory layout, devices, virtio features), and
 // never changes once released. A machine depends only on its Config, so it can be built without a VM.
 //
-// Imports allowed: boot, boot/acpi, boot/firmware, boot/firmware/secureboot, boot/layout, boot/smbios, devices,
+// Imports allowed: boot, boot/acpi, boot/firmware, boot/firmware/pvscsirom, boot/firmware/varstore, boot/layout,
+// boot/smbios, devices,
 // devices/acpigpe, devices/acpipm, devices/ahci, devices/backlog, devices/debugcon,
 // devices/debugexit, devices/diskerror, devices/diskio, devices/dma, devices/e1000e, devices/flash, devices/fwcfg,
 // devices/hpet, devices/hyperv, devices/i8042, devices/ioapic, devices/kvmclock, devices/nvme,
@@ -14,5 +15,5 @@
 // devices/virtio/net, devices/virtio/rng, devices/virtio/serial, devices/virtio/vsock,
 // devices/nicio, devices/pvscsi, devices/scsi, devices/virtio/scsihost, devices/vmxnet3,
 // devices/scsiring, devices/vmgenid, devices/watchdog, devices/xhci, internal/passthrough, internal/scsiring, internal/usbdev, vcpu, vcpu/apic,
-// machine/nvram, machine/output, memory, memory/budget, network/ether, storage/block, x86.
+// machine/diskboot, machine/nvram, machine/output, memory, memory/budget, network/ether, storage/block, x86.
 package machine

@@ -1,13 +1,14 @@
 package machine
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
 	"ringo/boot"
 	"ringo/boot/firmware"
-	"ringo/boot/firmware/secureboot"
+	"ringo/boot/firmware/varstore"
 	"ringo/boot/layout"
 	"ringo/devices/flash"
 	"ringo/devices/fwcfg"
@@ -81,9 +82,10 @@ func (m *Machine) addFirmware() error {
 	return mapAll(places)
 }
 
-// BootFirmware prepares the firmware, and returns the bootstrap processor's state at its reset vector.
-func (m *Machine) BootFirmware() (*boot.Entry, error) {
-	if err := m.loadROM(); err != nil {
+// BootFirmware prepares the firmware, and returns the bootstrap processor's state at its reset vector. ctx ends its reads
+// of disks.
+func (m *Machine) BootFirmware(ctx context.Context) (*boot.Entry, error) {
+	if err := m.loadROM(ctx); err != nil {
 		return nil, fmt.Errorf("firmware: %w", err)
 	}
 	files, err := m.firmwareFiles()
@@ -103,7 +105,7 @@ func (m *Machine) BootFirmware() (*boot.Entry, error) {
 }
 
 // loadROM fills the ROM at power-on. A reset leaves it unchanged.
-func (m *Machine) loadROM() error {
+func (m *Machine) loadROM(ctx context.Context) error {
 	c, r := &m.cfg, &m.rom
 	if _, held := c.Memory.Stretch(layout.HoleEnd-memory.GPA(memory.Page4K), uint64(memory.Page4K)); held {
 		return nil
@@ -115,12 +117,15 @@ func (m *Machine) loadROM() error {
 		return err
 	}
 	variables, err := m.firstVariables()
-	if err == nil && c.BootOnce == BootSetup {
-		variables = slices.Clone(variables)
-		err = secureboot.RequestSetup(variables)
-	}
 	if err != nil {
 		return err
+	}
+	variables = m.withBootEntries(ctx, variables)
+	if c.BootOnce == BootSetup {
+		variables = slices.Clone(variables)
+		if err := varstore.RequestSetup(variables); err != nil {
+			return err
+		}
 	}
 	return r.flash.Load(variables)
 }

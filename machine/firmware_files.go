@@ -76,9 +76,9 @@ func (m *Machine) q35Tables() (*acpi.Tables, error) {
 	c := &m.cfg
 	q := acpi.Q35{
 		VCPUs: m.VCPUs(), ECAM: layout.Q35ECAMBase, HPET: hpet.ID, Layout: c.Layout, TPM: m.describeTPM(), Watchdog: m.describeWatchdog(),
-		PCI: acpi.PCI{High: c.Layout.PCIHigh(c.AddressBits), Line: m.pci.Line, LastBus: m.lastBus},
+		PCI: acpi.PCI{High: c.Layout.PCIHigh(c.AddressBits), Line: m.pci.Line, LastBus: m.lastBus, Bridges: uint8(m.pci.Bridges())},
 	}
-	q.Labels = m.slotLabels()
+	m.describeNICs(&q)
 	if c.Present != 0 {
 		q.MaxVCPUs = len(c.Areas)
 	}

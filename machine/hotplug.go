@@ -92,6 +92,9 @@ func (m *Machine) PlugDisk(at int, d Disk) error {
 
 // PlugNIC adds a NIC to the machine, under the same rules as PlugDisk.
 func (m *Machine) PlugNIC(at int, n NIC) error {
+	if n.Bus != 0 {
+		return fmt.Errorf("%w: the NIC is behind a bridge", ErrHotplug)
+	}
 	err := m.plug(n.Slot, func() error { return m.addNIC(n) })
 	if err == nil {
 		m.cfg.Backends.NICs = slices.Insert(m.cfg.Backends.NICs, at, n)

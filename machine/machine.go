@@ -111,7 +111,7 @@ type Machine struct {
 	q35        q35
 	rom        rom
 	input      *Input
-	sata       sata
+	cdroms     cdroms // nil without CD drives
 	generation *vmgenid.Device
 	cpuCount   cpuCount
 	hyperV     *hyperv.Interface
@@ -137,7 +137,7 @@ func New(c Config) (*Machine, error) {
 	steps := []func() error{m.addPC}
 	switch {
 	case c.Version.Has(Q35):
-		steps = append(steps, m.addQ35, m.addCPUCount, m.addNVRAM, m.addInput, m.addDisplay, m.addSATA, m.addVirtio)
+		steps = append(steps, m.addQ35, m.addCPUCount, m.addNVRAM, m.addInput, m.addDisplay, m.addSATA, m.addSCSICDROMs, m.addVirtio)
 	case c.Version.Has(PCI):
 		steps = append(steps, m.addPCI, m.addVirtio)
 	}

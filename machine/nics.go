@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 
 	"ringo/boot/acpi"
@@ -24,7 +25,7 @@ func (m *Machine) addNIC(n NIC) error {
 		if n.Coalesce {
 			m.onHalt = append(m.onHalt, func(vcpu int) { net.Halted(v, vcpu) })
 		}
-		return m.occupy(n.Slot, v)
+		return m.placeNIC(n, v)
 	}
 	wiring := nicio.Config{
 		Name: name, Link: n.Link, MAC: n.MAC,
@@ -40,7 +41,18 @@ func (m *Machine) addNIC(n NIC) error {
 	if err != nil {
 		return err
 	}
-	return m.occupy(n.Slot, nic)
+	return m.placeNIC(n, nic)
+}
+
+func (m *Machine) placeNIC(n NIC, device pluggable) error {
+	if n.Bus == 0 {
+		return m.occupy(n.Slot, device)
+	}
+	if err := m.pci.AddToBus(n.Bus, n.Device, device.Function()); err != nil {
+		return errors.Join(err, device.Close())
+	}
+	m.slots.occupants[n.Slot] = device
+	return nil
 }
 
 // WantsHalts reports whether a device defers work until Halted.
@@ -53,13 +65,16 @@ func (m *Machine) Halted(vcpu int) {
 	}
 }
 
-// slotLabels returns the labels of the NICs' slots.
-func (m *Machine) slotLabels() map[int]acpi.SlotLabel {
-	labels := map[int]acpi.SlotLabel{}
-	if c := m.cfg.Backends; c != nil {
-		for _, n := range c.NICs {
-			labels[n.Slot] = acpi.SlotLabel{Number: n.SlotNumber, OnBoardIndex: n.OnBoardIndex}
+// describeNICs adds what the guest names its NICs after.
+func (m *Machine) describeNICs(q *acpi.Q35) {
+	if m.cfg.Backends == nil {
+		return
+	}
+	q.Labels, q.Bridged = map[int]acpi.SlotLabel{}, map[int][]int{}
+	for _, n := range m.cfg.Backends.NICs {
+		q.Labels[n.Slot] = acpi.SlotLabel{Number: n.SlotNumber, OnBoardIndex: n.OnBoardIndex}
+		if n.Bus != 0 {
+			q.Bridged[n.Bus] = append(q.Bridged[n.Bus], n.Device)
 		}
 	}
-	return labels
 }

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"errors"
 	"fmt"
 
 	"ringo/devices/passthrough"
@@ -28,6 +29,9 @@ func (m *Machine) addAssigned() error {
 		return err
 	}
 	m.all, m.lastBus = append(m.all, d), d.LastBus()
+	if m.lastBus != 0 && m.pci.Bridges() != 0 {
+		return errors.New("an assigned device with virtual functions needs the buses that a NIC with a name such as enp6s18 takes")
+	}
 	slot := firstNIC
 	nextSlot := func() int {
 		for slot--; slot > firstDisk && m.slots.occupants[slot] != nil; {

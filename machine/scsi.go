@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/boot/firmware/pvscsirom"
+	"ringo/boot/layout"
 	"ringo/devices/pvscsi"
 	"ringo/devices/scsi"
 	"ringo/devices/virtio/scsihost"
@@ -16,7 +18,7 @@ type scsiController struct {
 	bus  *scsi.Bus
 }
 
-// SCSIControllers returns how many controllers the SCSI disks need, and how many such disks there are.
+// SCSIControllers returns how many controllers the SCSI disks and CD drives need, and how many such disks there are.
 func (c *Backends) SCSIControllers() (controllers, disks int) {
 	var slots []int
 	for i := range c.Disks {
@@ -25,6 +27,9 @@ func (c *Backends) SCSIControllers() (controllers, disks int) {
 		}
 	}
 	disks = len(slots)
+	if len(c.cdromsOn(BusVirtioSCSI)) > 0 {
+		slots = append(slots, layout.LPCSlot)
+	}
 	slices.Sort(slots)
 	return len(slices.Compact(slots)), disks
 }
@@ -53,7 +58,7 @@ func (m *Machine) addSCSI(disks ...Disk) error {
 	var controller pluggable
 	name := fmt.Sprintf("scsi%d", slot-firstDisk)
 	if kind == BusPVSCSI {
-		controller = pvscsi.New(c.dmaHost(), pvscsi.Config{Name: name, Bus: bus, Stall: cmp.Or[DiskStall](c.DiskStall, noStall{})})
+		controller, err = c.newPVSCSI(name, bus)
 	} else {
 		controller, err = scsihost.New(c.virtioHost(), scsihost.Config{Name: name, Bus: bus, Queues: min(len(c.Areas), scsihost.MaxQueues)})
 	}
@@ -66,6 +71,17 @@ func (m *Machine) addSCSI(disks ...Disk) error {
 	}
 	m.slots.scsi[slot] = scsiController{kind, bus}
 	return nil
+}
+
+// newPVSCSI gives the adapter an option ROM under UEFI. SeaBIOS has a driver of its own.
+func (c *Config) newPVSCSI(name string, bus *scsi.Bus) (adapter pluggable, err error) {
+	wiring := pvscsi.Config{Name: name, Bus: bus, Stall: cmp.Or[DiskStall](c.DiskStall, noStall{})}
+	if c.Firmware.Kind == UEFI {
+		if wiring.ROM, err = pvscsirom.Image(); err != nil {
+			return nil, err
+		}
+	}
+	return pvscsi.New(c.dmaHost(), wiring), nil
 }
 
 // controllerOf returns the bus of the controller that a disk belongs to; nil if the machine has none.

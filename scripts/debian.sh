@@ -12,41 +12,13 @@
 set -eu
 
 [ $# = 1 ] || { echo "usage: scripts/debian.sh FOLDER" >&2; exit 2; }
-out=$1
 SIZE=2G
 PACKAGES=systemd-sysv,udev,dbus,kmod,iproute2,iputils-ping,procps,initramfs-tools,linux-image-cloud-amd64,nginx-light,grub-cloud-amd64,cloud-init,python3-cffi-backend,openssh-server,sudo
 ROOT=5c1f4a52-7a0e-4c0b-9a41-6f1d0c8e2b37 # the file system's UUID
 
-say() { echo "debian: $*"; }
-die() { echo "debian: error: $*" >&2; exit 1; }
-
-if [ "$(id -u)" != 0 ]; then
-	command -v sudo >/dev/null || die "this needs root and there is no sudo; run as root: $0 $out"
-	say "needs root: sudo $0 $out"
-	exec sudo "$0" "$out"
-fi
-PATH=$PATH:/usr/sbin:/sbin
-# debootstrap mounts /proc in the tree, where a search through all files can keep it busy. In
-# a mount namespace of its own nobody finds it.
-if [ -z "${OWN_MOUNTS:-}" ] && unshare --mount true 2>/dev/null; then
-	OWN_MOUNTS=1 exec unshare --mount "$0" "$out"
-fi
-for tool in debootstrap mke2fs; do
-	command -v $tool >/dev/null || die "$tool is missing; run: scripts/install.sh debian"
-done
-# shellcheck disable=SC2016 # the words are apt's
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | head -n 1)
-[ -n "$mirror" ] || die "apt knows no package source"
-
-mkdir -p "$out"
-tree=$(mktemp -d "$out/debian.XXXXXX")
-trap 'rm -rf --one-file-system "$tree"' EXIT
-say "unpacking packages; this takes some minutes, once"
-debootstrap --variant=minbase --include=$PACKAGES bookworm "$tree" "$mirror" >"$out/debian.log" 2>&1 ||
-	die "debootstrap failed; the end of $out/debian.log says why: $(tail -n 2 "$out/debian.log")"
-for folder in proc sys; do # it leaves what is busy
-	! mountpoint -q "$tree/$folder" || umount --recursive --lazy "$tree/$folder"
-done
+# shellcheck source=scripts/debootstrap.sh
+. "$(dirname "$0")/debootstrap.sh"
+bootstrap bookworm $PACKAGES "$out/debian.log"
 
 echo debian >"$tree/etc/hostname"
 echo "LABEL=root / ext4 errors=remount-ro 0 1" >"$tree/etc/fstab"
@@ -71,13 +43,6 @@ cat >"$tree/etc/systemd/system/ssh.service.d/keys.conf" <<END
 [Unit]
 ConditionPathExistsGlob=/etc/ssh/ssh_host_*_key
 END
-# An emulated machine can take longer than a real one to find its serial port.
-mkdir -p "$tree/etc/systemd/system.conf.d"
-cat >"$tree/etc/systemd/system.conf.d/patience.conf" <<END
-[Manager]
-DefaultDeviceTimeoutSec=15min
-DefaultTimeoutStartSec=15min
-END
 echo "<h1>Debian, in a VM of Ringo</h1>" >"$tree/var/www/html/index.html"
 chroot "$tree" systemctl enable systemd-networkd nginx serial-getty@ttyS0 >>"$out/debian.log" 2>&1
 
@@ -99,7 +64,6 @@ chroot "$tree" grub-editenv /boot/grub/grubenv create
 chroot "$tree" update-grub >>"$out/debian.log" 2>&1
 rm -r "$tree/dev/disk"
 mv "$tree/usr/sbin/grub-probe.real" "$tree/usr/sbin/grub-probe"
-rm -rf "$tree"/var/cache/apt/archives/*.deb "$tree"/var/lib/apt/lists/*
 
 cp "$tree"/boot/vmlinuz-* "$out/debian-vmlinuz"
 cp "$tree"/boot/initrd.img-* "$out/debian-initrd"

@@ -2,7 +2,7 @@
 # Installs what building, running and testing Ringo needs, on Debian 12. Each target
 # of the Makefile names the steps that it needs.
 #
-# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, tshark, restic, thin, apps, tpm-tools and linux-source
+# usage: scripts/install.sh [STEP...]      without a STEP: all but debian, elsewhere, netboot, ceph, openssh, samba, seaweedfs, minio, opentofu, ansible, tshark, restic, thin, apps, tpm-tools and linux-source
 #
 # Debian packages, by apt-get (needs root or sudo):
 #
@@ -17,6 +17,7 @@
 #   qemu-iscsi   QEMU's iSCSI initiator, behind the SAS adapters of a test
 #   thin         dmsetup and qemu-img, the benchmark's peers for thin volumes
 #   debian       what scripts/debian.sh needs to make a Debian for a VM
+#   elsewhere    what scripts/elsewhere.sh needs to make guests of other hypervisors
 #   ansible      ansible-core, which reads the inventory in a test
 #   tshark       reads a packet capture in a test
 #   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
@@ -152,6 +153,7 @@ packages_of() {
 		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils xz-utils zstd bzip2 acpica-tools fdisk iproute2 nftables busybox chromium fonts-dejavu-core
 		;;
 	debian) echo debootstrap e2fsprogs ;;
+	elsewhere) echo debootstrap e2fsprogs fdisk ovmf qemu-system-x86 qemu-utils ;;
 	netboot) echo dnsmasq-base iproute2 pxelinux syslinux-common ;;
 	kernels) echo grub-common ;;
 	ceph) echo python3 ;;

@@ -244,6 +244,7 @@ vms:
   - name: desk
     uuid: 6f1c0e52-8d3b-4a7e-9c41-2b5d7e90a3f8
     smbios-serial: VMware-56 4d
+    cdrom-bus: virtio-scsi
     os: windows
     memory: 4M
     firmware: uefi

@@ -182,12 +182,12 @@ var diskKeys = table[Disk]{
 	// On a SCSI bus: the vendor that the guest sees, in up to 8 characters. Default: `Ringo`.
 	{
 		name: "vendor", since: release.Level05,
-		read: func(f field, d *Disk) { d.Vendor = f.printable(maxVendor) },
+		read: func(f field, d *Disk) { d.Vendor = f.printable(MaxVendor) },
 	},
 	// On a SCSI bus: the product that the guest sees, in up to 16 characters. Default: `Virtual disk`.
 	{
 		name: "product", since: release.Level05,
-		read: func(f field, d *Disk) { d.Product = f.printable(maxProduct) },
+		read: func(f field, d *Disk) { d.Product = f.printable(MaxProduct) },
 	},
 	// On a SCSI bus: the world wide name, in 16 or 32 hexadecimal digits. Default: none.
 	{

@@ -77,7 +77,7 @@ var nicKeys = table[NIC]{
 		name: "model", since: release.Level02,
 		read: func(f field, n *NIC) { n.Model = choice(f, ModelVirtio, ModelE1000e, ModelVmxnet3) },
 	},
-	// The name that systemd gives it in the guest, such as `ens192` or `eno1`; needs `ringo-3`. Default: `ens` and its slot.
+	// The name that systemd gives it in the guest, such as `ens192`, `eno1` or `enp6s18`; needs `ringo-3`. Default: `ens` and its slot.
 	{
 		name: "name", since: release.Level05,
 		read: func(f field, n *NIC) { n.Name = f.nicName() },

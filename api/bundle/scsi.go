@@ -1,7 +1,6 @@
 package bundle
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,9 +9,13 @@ import (
 	"ringo/internal/lazyregexp"
 )
 
+// The longest texts of a SCSI disk's keys vendor and product.
 const (
-	maxVendor, maxProduct = 8, 16
+	MaxVendor  = 8
+	MaxProduct = 16
+)
 
+const (
 	maxPVSCSITarget = 64
 	// adapterTarget is the one that a parallel SCSI adapter has itself. VMware leaves it out, and so do the defaults.
 	adapterTarget = 7
@@ -71,11 +74,19 @@ func (f field) scsiID() string {
 // wwnText begins with the NAA's format, which decides the length.
 var wwnText = lazyregexp.New(`^([235][0-9a-f]{15}|6[0-9a-f]{31})$`)
 
+// IsWWN reports whether the key wwn takes some digits in lower case.
+func IsWWN(digits string) bool { return wwnText.MatchString(digits) }
+
+// Has reports whether a controller of a SCSI bus has an address.
+func (b DiskBus) Has(id SCSIID) bool {
+	return b != BusPVSCSI || id.Target <= maxPVSCSITarget && id.LUN == 0
+}
+
 func (f field) wwn() string {
 	const what = "a world wide name of 16 hexadecimal digits such as 5000c50015ea71ac, or of 32 that begin with 6"
 	s, ok := f.scalar(what)
 	digits := strings.TrimPrefix(strings.ToLower(s), "0x")
-	if ok && !wwnText.MatchString(digits) {
+	if ok && !IsWWN(digits) {
 		f.problem(ErrValue, "found %s, expected %s", quote(s), what)
 		return ""
 	}
@@ -84,7 +95,7 @@ func (f field) wwn() string {
 
 // checkSCSI finds the keys of a disk that its bus rules out.
 func (f field) checkSCSI(d *Disk, lines map[string]int) {
-	if id, _ := ParseSCSIID(d.SCSIID); d.Bus == BusPVSCSI && (id.Target > maxPVSCSITarget || id.LUN != 0) {
+	if id, _ := ParseSCSIID(d.SCSIID); !d.Bus.Has(id) {
 		f.badKey(lines, "scsi-id", "found %s; PVSCSI has the targets 0 to %d, and only LUN 0", id, maxPVSCSITarget)
 	}
 	if d.Bus.IsSCSI() {
@@ -120,23 +131,24 @@ func (v *VM) slotsOfDisks() (n int) {
 	return n
 }
 
-// SCSIControllers returns how many controllers the SCSI disks need, and how many such disks there are.
+// SCSIControllers returns how many controllers the SCSI disks and CD drives need, and how many such disks there are.
 func (v *VM) SCSIControllers() (controllers, disks int) {
 	for i := range v.Disks {
 		if v.Disks[i].Bus.IsSCSI() {
 			disks++
 		}
 	}
-	return v.slotsOfDisks() - (len(v.Disks) - disks), disks
+	controllers = v.slotsOfDisks() - (len(v.Disks) - disks)
+	if v.CDROMBus == BusVirtioSCSI && v.Drives() > 0 {
+		controllers++
+	}
+	return controllers, disks
 }
 
 // checkSCSI finds disks that have no slot, and SCSI disks that the guest could not tell apart.
 func (v *VM) checkSCSI(complain func(key string, err error, format string, args ...any)) {
 	if n := v.slotsOfDisks(); n > MaxDisks {
 		complain("disks", ErrTooMuch, "they need %d PCI slots, and a VM has %d; disks with bus: %s share one", n, MaxDisks, BusVirtioSCSI)
-	}
-	if boot := v.bootDisk(); boot >= 0 && v.Firmware == FirmwareUEFI && v.Disks[boot].Bus == BusPVSCSI {
-		complain(fmt.Sprintf("disks[%d]", boot), ErrValue, "UEFI cannot boot from bus %s; use %s or %s for this disk", BusPVSCSI, BusSATA, BusVirtioSCSI)
 	}
 	for i, d := range v.Disks {
 		for j, other := range v.Disks[:i] {
@@ -152,19 +164,6 @@ func (v *VM) checkSCSI(complain func(key string, err error, format string, args 
 			}
 		}
 	}
-}
-
-// bootDisk returns the index of the disk that firmware tries first; -1 if it tries none.
-func (v *VM) bootDisk() int {
-	i := slices.IndexFunc(v.BootOrder, func(name string) bool { return strings.HasPrefix(name, "disk") })
-	if len(v.Disks) == 0 || i < 0 && len(v.BootOrder) > 0 {
-		return -1
-	}
-	if i < 0 {
-		return 0
-	}
-	n, _ := strconv.Atoi(cmp.Or(strings.TrimPrefix(v.BootOrder[i], "disk"), "0"))
-	return min(n, len(v.Disks)-1)
 }
 
 // resolveSCSIIDs gives an address to each SCSI disk that has none. The slots are resolved.

@@ -39,7 +39,6 @@ func TestWrongKeysOfSCSIDisks(t *testing.T) {
 		strings.Repeat("{ram: 1M}, ", 17):                    "they need 17 PCI slots",
 		"{ram: 1M, wwn: 5000c50015ea71ac}":                   "disks[0].wwn: bad value: it needs bus: virtio-scsi or pvscsi",
 		"{ram: 1M, serial: 123456789012345678901}":           "only a SCSI bus takes more than 20",
-		"{ram: 1M, bus: pvscsi}":                             "UEFI cannot boot from bus pvscsi",
 		"{ram: 1M}, {ram: 1M, bus: pvscsi, scsi-id: '1:1'}":  "only LUN 0",
 		scsi + "scsi-id: 256}":                               "a target from 0 to 255",
 		scsi + "wwn: 1234}":                                  "a world wide name",

@@ -22,5 +22,10 @@ func SerialForNewVolume(volume string) string {
 	return strings.TrimLeft(name[len(name)-MaxSerial:], "-._")
 }
 
-// maxSMBIOSSerial is the longest string of SMBIOS 2.6.
-const maxSMBIOSSerial = 64
+// TakesSerial reports whether a disk on the bus can have a serial number.
+func (b DiskBus) TakesSerial(serial string) bool {
+	return isWord(serial) && (len(serial) <= MaxSerial || b.IsSCSI() && len(serial) <= MaxSCSISerial)
+}
+
+// MaxSMBIOSSerial is the longest string of SMBIOS 2.6.
+const MaxSMBIOSSerial = 64

@@ -26,7 +26,8 @@ type VM struct {
 	Nested        bool     // the guest can run a hypervisor
 	Disks         []Disk
 	CDROMs        []CDROM
-	Unattend      string // an answer file for Windows, in an extra CD drive after CDROMs
+	CDROMBus      DiskBus // BusVirtioSCSI, or else they are on SATA
+	Unattend      string  // an answer file for Windows, in an extra CD drive after CDROMs
 	NICs          []NIC
 	PCI           []AssignedPCI
 	USB           []AssignedUSB
@@ -127,7 +128,7 @@ var vmKeys = table[VM]{
 	// The SMBIOS serial number, in up to 64 characters. Some licences are bound to it. Default: the VM's name.
 	{
 		name: "smbios-serial", since: release.Level05, clone: CloneDrops,
-		read: func(f field, v *VM) { v.SMBIOSSerial = f.printable(maxSMBIOSSerial) },
+		read: func(f field, v *VM) { v.SMBIOSSerial = f.printable(MaxSMBIOSSerial) },
 	},
 	// `windows` changes these defaults: `firmware: uefi`, `clock: local`, `hyper-v: true`, `bus: nvme`, `model: e1000e`. Default: `linux`.
 	// API: windows makes UEFI, NVMe, e1000e, a local clock and Hyper-V's interface the defaults
@@ -314,6 +315,11 @@ var vmKeys = table[VM]{
 	{
 		name: "cdroms", since: release.Level02, holds: cdromKeys,
 		read: func(f field, v *VM) { v.CDROMs = f.cdroms() },
+	},
+	// The controller of the CD drives. With `virtio-scsi` they get one of their own. Default: `sata`.
+	{
+		name: "cdrom-bus", since: release.Level05,
+		read: func(f field, v *VM) { v.CDROMBus = choice(f, BusSATA, BusVirtioSCSI) },
 	},
 	// An answer file for Windows Setup and sysprep, as text of up to 64 KiB. The guest gets it in one more CD drive.
 	// API: an answer file for Windows Setup and sysprep, which the guest gets in one more CD drive

@@ -48,6 +48,7 @@ type Definition struct {
 	ClockPause       string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"how the guest's clocks behave during a pause"`
 	Disks            []DefinedDisk   `json:"disks" required:"false"`
 	CDROMs           []DefinedCDROM  `json:"cdroms,omitempty"`
+	CDROMBus         string          `json:"cdrom-bus,omitempty" enum:"sata,virtio-scsi" doc:"The controller of the CD drives. With virtio-scsi they get one of their own. Default: sata"`
 	Unattend         string          `json:"unattend,omitempty" doc:"an answer file for Windows Setup and sysprep, which the guest gets in one more CD drive"`
 	NICs             []DefinedNIC    `json:"nics" required:"false"`
 	PCI              []DefinedPCI    `json:"pci,omitempty" doc:"PCI devices of the node that the guest drives itself"`
@@ -148,7 +149,7 @@ type DefinedNIC struct {
 	Network        string   `json:"network" doc:"One of networks"`
 	Slot           int      `json:"slot,omitempty" doc:"PCI slot, 17 to 24. Default: by its position in the list"`
 	Model          string   `json:"model,omitempty" enum:"virtio,e1000e,vmxnet3" doc:"The device that the guest sees; virtio is the fastest. Default: virtio"`
-	Name           string   `json:"name,omitempty" doc:"The name that systemd gives it in the guest, such as ens192 or eno1; needs ringo-3. Default: ens and its slot"`
+	Name           string   `json:"name,omitempty" doc:"The name that systemd gives it in the guest, such as ens192, eno1 or enp6s18; needs ringo-3. Default: ens and its slot"`
 	MAC            string   `json:"mac,omitempty" doc:"Default: derived from the VM's name"`
 	VLAN           int      `json:"vlan,omitempty" doc:"VLAN that the NIC is in; the guest sees no tags"`
 	Trunk          string   `json:"trunk,omitempty" doc:"the VLANs that the guest uses with tags, such as 10,20-29; vlan is the native one"`

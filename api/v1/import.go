@@ -50,6 +50,12 @@ type NewImport struct {
 	Choices *ImportChoices `json:"choices,omitempty" doc:"without them a plan only describes the source"`
 }
 
+// The devices that an imported VM can get.
+const (
+	DevicesSource = "source"
+	DevicesModern = "modern"
+)
+
 // ImportChoices are the user's settings for the imported VM.
 type ImportChoices struct {
 	Name          string            `json:"name,omitempty" maxLength:"63" doc:"default: the source's"`
@@ -58,6 +64,7 @@ type ImportChoices struct {
 	OtherNetworks []string          `json:"other-networks,omitempty" maxItems:"1024" doc:"those of the VMs that are imported together with this one"`
 	Properties    map[string]string `json:"properties,omitempty" doc:"values of OVF properties, by their keys"`
 	NewIdentity   bool              `json:"new-identity,omitempty" doc:"a new UUID and new MAC addresses"`
+	Devices       string            `json:"devices,omitempty" enum:"source,modern" doc:"source keeps the controllers, disk IDs, NIC models and NIC names; modern gives SATA, NVMe, virtio and e1000e, as release 0.4 did. Default: source"`
 	Start         bool              `json:"start,omitempty" doc:"start the VM as soon as it is complete"`
 
 	VCPUs    int    `json:"vcpus,omitempty" minimum:"0" doc:"this and what follows replace the source's"`

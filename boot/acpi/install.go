@@ -43,7 +43,7 @@ func Install(mem memory.Guest, l *layout.Layout, c Config) (memory.GPA, error) {
 	madt := w.add(newMADT(c.VCPUs))
 	short, long := []uint32{uint32(fadt), uint32(madt)}, []uint64{uint64(fadt), uint64(madt)}
 	if c.PCI != nil {
-		mcfg := w.add(newMCFG(layout.PCIConfigBase))
+		mcfg := w.add(newMCFG(layout.PCIConfigBase, 0))
 		short, long = append(short, uint32(mcfg)), append(long, uint64(mcfg))
 	}
 	if l.Hotplug.Size != 0 {

@@ -12,8 +12,10 @@ type PCI struct {
 	High layout.Range
 	// Line is which of the four interrupt lines a slot's pin, 1 to 4, is wired to.
 	Line func(slot, pin int) int
-	// LastBus is the last bus number that it claims. Only bus 0 has devices.
+	// LastBus is the last bus number that it claims.
 	LastBus uint8
+	// Bridges counts the PCI-to-PCI bridges, which are functions of slot 0. Bridge N has bus N.
+	Bridges uint8
 }
 
 const (
@@ -34,9 +36,9 @@ type mcfg struct {
 	Reserved uint32
 }
 
-// newMCFG returns where the configuration space of bus 0 is.
-func newMCFG(base memory.GPA) ([]byte, error) {
-	return table("MCFG", mcfgRevision, mcfg{Base: uint64(base)})
+// newMCFG returns where the configuration space of the buses is.
+func newMCFG(base memory.GPA, lastBus uint8) ([]byte, error) {
+	return table("MCFG", mcfgRevision, mcfg{Base: uint64(base), Last: lastBus})
 }
 
 // root is the root complex with the windows that it passes on.
@@ -72,7 +74,11 @@ func apicInput(line int) int { return layout.PCIGSI + line }
 func (p *PCI) routes(input func(line int) int) aml.Term {
 	const anyFunction = 0xFFFF
 	var list []aml.Term
-	for slot := 1; slot < pciSlots; slot++ {
+	first := 1
+	if p.Bridges > 0 {
+		first = 0
+	}
+	for slot := first; slot < pciSlots; slot++ {
 		for pin := range pciPins {
 			list = append(list, aml.Package(
 				aml.Integer(uint64(slot)<<16|anyFunction),

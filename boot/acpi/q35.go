@@ -25,6 +25,8 @@ type Q35 struct {
 	Watchdog *Watchdog
 	// Labels are by the address of a hot-plug slot.
 	Labels map[int]SlotLabel
+	// Bridged has the occupied slots of the buses behind bridges, by bus.
+	Bridged map[int][]int
 }
 
 // Offsets of the pointers in the FADT and the RSDP, and of the first in the RSDT and XSDT.
@@ -68,7 +70,7 @@ func (q *Q35) Tables() (*Tables, error) {
 	long := []memory.GPA{
 		fadt,
 		t.add(newMADT(q.VCPUs, q.absent()...)),
-		t.add(newMCFG(q.ECAM)),
+		t.add(newMCFG(q.ECAM, q.PCI.Bridges)),
 		t.add(table("HPET", 1, hpet{BlockID: q.HPET, Address: gas{Address: uint64(layout.HPETBase)}, MinimumTick: minimumTick})),
 		t.add(table("WAET", 1, waetPMTimerGood)),
 	}

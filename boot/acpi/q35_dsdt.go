@@ -2,6 +2,7 @@ package acpi
 
 import (
 	"fmt"
+	"slices"
 
 	"ringo/boot/acpi/aml"
 	"ringo/boot/layout"
@@ -43,7 +44,7 @@ func (q *Q35) dsdt() ([]byte, error) {
 func (q *Q35) root() aml.Term {
 	const afterConfigPorts = layout.PCIPort + 8
 	windows := []aml.Resource{
-		aml.BusNumbers(0, q.PCI.LastBus),
+		aml.BusNumbers(0, max(q.PCI.LastBus, q.PCI.Bridges)),
 		aml.IO(layout.PCIPort, 8),
 		aml.WindowIO(0, layout.PCIPort-1),
 		aml.WindowIO(afterConfigPorts, 0xFFFF),
@@ -64,7 +65,7 @@ func (q *Q35) root() aml.Term {
 		capabilities(),
 		lpcBridge(),
 	)
-	return aml.Device("PCI0", append(body, q.hotplugSlots()...)...)
+	return aml.Device("PCI0", slices.Concat(body, q.hotplugSlots(), q.bridges())...)
 }
 
 // capabilities is _OSC, by which the system asks for control of features of PCI Express (PCI

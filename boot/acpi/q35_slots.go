@@ -37,6 +37,24 @@ func (q *Q35) hotplugSlots() []aml.Term {
 	return append(all, aml.Serialized("SCAN", 0, scan...))
 }
 
+// bridges describes the devices behind bridges as Proxmox's q35 does, where a slot has the same number as one of bus 0. systemd
+// names such a NIC by its bus and slot up to version 256, and then by that number. So each version keeps the name that it
+// gave there.
+func (q *Q35) bridges() (all []aml.Term) {
+	for bus := 1; bus <= int(q.PCI.Bridges); bus++ {
+		body := []aml.Term{aml.Name("_ADR", aml.Integer(uint64(bus)))}
+		for _, slot := range q.Bridged[bus] {
+			if slot >= layout.FirstHotplugSlot && slot <= layout.LastHotplugSlot && q.slotNumber(slot) == slot {
+				body = append(body, aml.Device(fmt.Sprintf("S%02X", slot),
+					aml.Name("_ADR", aml.Integer(uint64(slot)<<16)),
+					aml.Name("_SUN", aml.Integer(uint64(slot)))))
+			}
+		}
+		all = append(all, aml.Device(fmt.Sprint("BR", bus), body...))
+	}
+	return all
+}
+
 // slotNumber keeps the slots' numbers distinct, since Linux gives no name by a number that two slots have. A slot whose
 // address is another slot's label gets a number above all that a label can have.
 func (q *Q35) slotNumber(slot int) int {

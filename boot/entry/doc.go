@@ -31,7 +31,7 @@
 // The image's virtual range hides the physical memory of the same numbers, so
 // an arbitrary physical address is read through DirectMap.
 //
-// Imports allowed: x86/asm.
+// Imports allowed: boot/pe, x86/asm.
 //
 // Sources: the Linux kernel's documentation, "The Linux/x86 Boot Protocol",
 // version 2.15, and "The zero page"; UEFI specification 2.10, chapters 2

@@ -1,6 +1,7 @@
 package entry
 
 import (
+	"ringo/boot/pe"
 	. "ringo/x86/asm"
 )
 
@@ -111,8 +112,7 @@ func efiCode(l layout, text int) *Asm {
 	e.bundleData()
 	e.Align(4, 0)
 	e.Label("relocation")
-	e.Data32(pageSize, relocationSize)
-	e.Space(relocationSize - 8)
+	e.Raw(pe.NoRelocations...)
 	e.Align(pageSize, 0)
 	e.Label("head")
 	return e.Asm

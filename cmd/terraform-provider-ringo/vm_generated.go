@@ -53,6 +53,7 @@ var plainKeys = []field{
 	{key: "disks.rate", kind: kindSize, about: "Bytes a second, read and written together. Default: no limit."},
 	{key: "disks.burst", kind: kindDuration, implied: "100ms", about: "How far a disk that was idle may run ahead of iops and rate. Default: 100ms."},
 	{key: "cdroms.device", kind: kindText, about: "A disk or partition of the host."},
+	{key: "cdrom-bus", kind: kindText, canonical: canonicalChoice, implied: "sata", about: "The controller of the CD drives. With virtio-scsi they get one of their own. Default: sata."},
 	{key: "nics.network", kind: kindText, about: "One of networks. Required."},
 	{key: "nics.slot", kind: kindNumber, least: 17, most: 24, about: "Its PCI slot; needs ringo-3. Default: its position from 17 on, or the lowest free one."},
 	{key: "nics.model", kind: kindText, canonical: canonicalChoice, implied: "virtio", about: "The device that the guest sees; virtio is the fastest. Default: virtio."},

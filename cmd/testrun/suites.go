@@ -40,7 +40,7 @@ func testAll(o options) suite {
 		bochs    = `^TestCases$/^bochs-`
 		kvm      = `^TestCases$/^kvm-`
 		nested   = `^TestCases$/^nested-`
-		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|BackupJobsToSamba|BackupJobsToGanesha|Replication|UpgradeAlone|UpgradePair|UpgradeBack|TryCluster|BlankMachines|InstallOnATrunk|OrdinaryDay)$`
+		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|BackupJobsToSamba|BackupJobsToGanesha|Replication|UpgradeAlone|UpgradePair|UpgradeBack|TryCluster|BlankMachines|InstallOnATrunk|OrdinaryDay|GuestsFromElsewhere)$`
 	)
 	emulated := func(name, about, run, skip string, wants ...string) part {
 		return part{
@@ -64,13 +64,13 @@ func testAll(o options) suite {
 			}},
 		},
 		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+nested+"|"+clusters,
-			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso"), []string{"drivers", "dist", "ringoctl", "need-opensmtpd", "need-slapd", "need-iso"})...),
+			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso", "elsewhere"), []string{"drivers", "dist", "ringoctl", "need-opensmtpd", "need-slapd", "need-iso"})...),
 		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers"})...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
 		emulated("nested", "KVM and Ringo inside a VM", nested, "", "test-image", "need-qemu"),
 		emulated("clusters", "several nodes: migration, failover, sites, replication, upgrades", clusters, "",
-			slices.Concat(cache("initramfs-lio.cpio", "initramfs-nas.cpio", "initramfs-switch.cpio", "tpm.iso"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived", "need-openssh", "need-samba", "need-seaweedfs", "need-nut"})...),
+			slices.Concat(cache("initramfs-lio.cpio", "initramfs-nas.cpio", "initramfs-switch.cpio", "tpm.iso", "elsewhere"), []string{"ringoctl", "dist", "released", "need-qemu-iscsi", "need-systems", "need-keepalived", "need-openssh", "need-samba", "need-seaweedfs", "need-nut"})...),
 	}}
 }
 

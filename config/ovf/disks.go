@@ -74,7 +74,7 @@ func (r *systemReader) addDisk(i *item) error {
 	if err != nil {
 		return err
 	}
-	d.Bus = r.bus(i)
+	d.Bus, d.Device = r.bus(i), r.device(i)
 	if i.IsPlugged.isFalse() && d.Name != "" {
 		r.Detached = append(r.Detached, d)
 	} else {
@@ -113,16 +113,36 @@ func (r *systemReader) addDisksWithoutItem() {
 	}
 }
 
-// bus chooses a controller for which the guest has a driver.
-func (r *systemReader) bus(disk *item) bundle.DiskBus {
-	kind := ""
-	if n := r.controllerOf(disk); n >= 0 {
-		kind = fold(r.items[n].ResourceSubType)
-	}
+// interfaceOf returns the vendor's name for the kind of a disk's controller, in lower case.
+func (r *systemReader) interfaceOf(disk *item) string {
 	if d := r.diskOf(disk); d != nil && d.Interface != "" {
-		kind = fold(d.Interface)
+		return fold(d.Interface)
 	}
+	if n := r.controllerOf(disk); n >= 0 {
+		return fold(r.items[n].ResourceSubType)
+	}
+	return ""
+}
+
+// device describes a disk as its hypervisor has presented it.
+func (r *systemReader) device(disk *item) vmimport.DiskDevice {
+	kind, at := r.interfaceOf(disk), r.locate(disk)
+	d := vmimport.DiskDevice{Bus: r.bus(disk), Controller: at.bus, Address: bundle.SCSIID{Target: uint8(at.port)}}
 	switch {
+	case strings.Contains(kind, "virtio") && strings.Contains(kind, "scsi"):
+		d.Bus = bundle.BusVirtioSCSI
+	case d.Bus != bundle.BusSATA:
+	case at.kind == "scsi":
+		return vmimport.VMwareSCSI(kind, at.bus, at.port)
+	case at.kind == "ide" || kind == "ide":
+		d.Lacks = "IDE"
+	}
+	return d
+}
+
+// bus chooses a modern controller for which the guest has a driver.
+func (r *systemReader) bus(disk *item) bundle.DiskBus {
+	switch kind := r.interfaceOf(disk); {
 	case strings.Contains(kind, "nvme"):
 		return bundle.BusNVMe
 	case r.OS == bundle.OSWindows && strings.Contains(kind, "scsi"): // its virtio-scsi driver does not drive virtio-blk

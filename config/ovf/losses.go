@@ -43,6 +43,12 @@ func (r *systemReader) noteLosses() {
 // noteSettings reports the settings of the VM and of its disks on which the guest may depend.
 func (r *systemReader) noteSettings() {
 	notes := vmimport.LostSettings(r.hardware.setting)
+	if vmimport.ShowedDiskUUIDs(r.hardware.setting) {
+		notes = append(notes, vmimport.LostDiskUUIDs)
+	}
+	if r.hardware.setting("serialNumber") != "" {
+		notes = append(notes, "the VM had an SMBIOS serial number of its own, which is not kept; if a licence depends on it, set smbios-serial")
+	}
 	for _, i := range r.items {
 		mode := (&hardware{Config: i.Config}).setting("backing.diskMode")
 		if lost := vmimport.LostDiskMode(fmt.Sprintf("%.40q", cmp.Or(i.ElementName, i.InstanceID)), mode); lost != "" {

@@ -78,9 +78,9 @@ func summary(t *testing.T, f folder, name string) System {
 
 func TestVMware(t *testing.T) {
 	want := System{
-		Name: "mail", VCPUs: 4, Memory: 8 << 30, OS: bundle.OSWindows, Firmware: bundle.FirmwareUEFI, SecureBoot: true,
+		Name: "mail", VCPUs: 4, Memory: 8 << 30, OS: bundle.OSWindows, Firmware: bundle.FirmwareUEFI, SecureBoot: true, IsFromVMware: true,
 		Disks:      []Disk{{Bus: bundle.BusNVMe, Name: "one"}, {Bus: bundle.BusSATA, Name: "secnd"}, {Bus: bundle.BusSATA, Size: 2 << 30}},
-		NICs:       []NIC{{Network: "VM Network", Model: bundle.ModelE1000e}},
+		NICs:       []NIC{{Network: "VM Network", Model: bundle.ModelE1000e, Device: vmimport.NICDevice{Model: bundle.ModelVmxnet3}}},
 		Properties: []vmimport.Property{{Key: "hostname", Type: "string"}},
 	}
 	require.Equal(t, want, summary(t, sample(t, "vmware"), "a.ovf"))
@@ -89,11 +89,28 @@ func TestVMware(t *testing.T) {
 	require.Equal(t, want, summary(t, sample(t, "vmware", `"efi"`, `"bios"`, "windows2019srv", "darwin20"), "a.ovf"))
 }
 
+func TestControllersOfVMware(t *testing.T) {
+	for subtype, want := range map[string]vmimport.DiskDevice{
+		"VirtualSCSI": {Bus: bundle.BusPVSCSI, Vendor: "VMware", Product: "Virtual disk"},
+		"lsilogicsas": {Bus: bundle.BusSATA, Lacks: "LSI Logic SAS"},
+		"VirtioSCSI":  {Bus: bundle.BusVirtioSCSI},
+	} {
+		a, err := read("a.ovf", sample(t, "vmware", "VirtualSCSI", subtype).open)
+		require.NoError(t, err)
+		got := a.Disks[1].Device
+		got.Address = bundle.SCSIID{}
+		require.Equal(t, want, got)
+	}
+}
+
 func TestVirtualBox(t *testing.T) {
 	want := System{
 		Name: "router", VCPUs: 1, Memory: 512 << 20, OS: bundle.OSLinux, Firmware: bundle.FirmwareUEFI,
 		Disks: []Disk{{Bus: bundle.BusVirtio, Name: "one"}},
-		NICs:  []NIC{{Network: "NAT", Model: bundle.ModelE1000e}, {Network: "Bridged", Model: bundle.ModelVirtio}},
+		NICs: []NIC{
+			{Network: "NAT", Model: bundle.ModelE1000e, Device: vmimport.NICDevice{Model: bundle.ModelE1000e, Lacks: "e1000"}},
+			{Network: "Bridged", Model: bundle.ModelVirtio},
+		},
 	}
 	require.Equal(t, want, summary(t, sample(t, "virtualbox"), "a.ovf"))
 	want.OS, want.Disks[0].Bus = bundle.OSWindows, bundle.BusSATA

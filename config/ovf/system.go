@@ -49,6 +49,7 @@ func (a *Appliance) readSystem(e *envelope) error {
 	}
 	r.index()
 	a.System = vmimport.System{Name: cmp.Or(strings.TrimSpace(r.vm.Name), r.vm.ID), Annotation: r.vm.annotation(), VCPUs: 1, OS: r.vm.os()}
+	a.IsFromVMware = r.vm.OS.VMware != ""
 	r.readFirmware()
 	for _, i := range r.inBootOrder() {
 		if err := r.addItem(i); err != nil {
@@ -155,6 +156,9 @@ func (r *systemReader) addNIC(i *item) {
 	}
 	if kind := fold(i.ResourceSubType); kind == oVirtVirtio || strings.Contains(kind+fold(adapter.Type), "virtio") {
 		nic.Model = bundle.ModelVirtio
+	} else if strings.HasPrefix(kind, "vmxnet") || strings.HasPrefix(kind, "e1000") || strings.HasPrefix(kind, "pcnet") {
+		slot := (&hardware{Config: i.Config}).setting("slotInfo.pciSlotNumber")
+		nic.Device = vmimport.VMwareNIC(kind, number(slot, 0))
 	}
 	if name := strings.TrimSpace(i.ElementName); len(r.hardware.Xen) > 0 && name != "" { // in Xen's descriptors, Connection is only a UUID
 		nic.Network = name

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,8 +41,7 @@ func Parse(text []byte) (*VM, error) {
 			vm.noteSection(strings.Trim(line, "[]"))
 		case !present || line == "" || strings.HasPrefix(line, "#qmdump#"):
 		case line[0] == '#':
-			plain, _ := url.PathUnescape(line[1:])
-			fmt.Fprintln(&description, cmp.Or(plain, line[1:]))
+			fmt.Fprintln(&description, unescape(line[1:]))
 		case !ok: // do not quote the line, which may contain a secret
 			return nil, fmt.Errorf("line %d is not of the form KEY: VALUE", number)
 		default:

@@ -19,7 +19,7 @@ import (
 func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, skip []string) *vmimport.System {
 	s := &vmimport.System{
 		Name: vm.settings["name"], Annotation: vm.description, UUID: strings.ToLower(vm.options("smbios1", "")["uuid"]), VCPUs: vm.vcpus, Memory: vm.memory,
-		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.settings["tpmstate0"] != "",
+		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.settings["tpmstate0"] != "", SerialNumber: vm.serialNumber(),
 	}
 	if strings.HasPrefix(vm.settings["ostype"], "w") {
 		s.OS = bundle.OSWindows
@@ -38,13 +38,10 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 		if !ok || !vm.AddDrive(s, d, open, skip) {
 			continue
 		}
-		switch scsi := strings.HasPrefix(slot, "scsi"); {
-		case d.CD:
+		if d.CD {
 			s.CDFirst = s.CDFirst || first && slices.Contains(vm.bootOrder(), slot)
-		case first && scsi && d.Bus == bundle.BusSATA:
-			vm.Note(vmimport.SCSIToSATA, slot)
-		case first && scsi:
-			vm.Note("the boot disk %s moves from virtio-scsi to virtio-blk: it becomes /dev/vda, and its driver must be in the initial RAM disk", slot)
+		} else {
+			s.Disks[len(s.Disks)-1].Device = vm.diskDevice(slot, s.OS)
 		}
 	}
 	for _, key := range vm.devices("net") {
@@ -113,6 +110,22 @@ func (vm *VM) drive(slot string, os bundle.OS, find func([]string) string) (d vm
 	return d, true
 }
 
+// VariablesDrive locates the disk with the UEFI variables. It has an obstacle if they cannot be copied.
+func (vm *VM) VariablesDrive(find func(names []string) string) vmimport.Drive {
+	const slot = "efidisk0"
+	d, _ := vm.drive(slot, "", find)
+	d.Capacity = 0 // the storage may have rounded it up
+	switch {
+	case vm.settings[slot] == "":
+		d.Obstacle = "the VM has no " + slot
+	case vm.options(slot, "file")["efitype"] != "4m":
+		d.Obstacle = "its efitype is not 4m"
+	case d.Path != "" && len(vm.namesakes(find)[d.Path]) > 1:
+		d.Obstacle = "another volume has the same name"
+	}
+	return d
+}
+
 // namesakes maps each ambiguous file to the volumes that it might belong to. Volumes in different storages can
 // have the same name, because each storage numbers a VM's disks from 0, and the importer cannot tell which storage
 // a share holds.
@@ -177,6 +190,7 @@ func (vm *VM) nic(key string) vmimport.NIC {
 		}
 	}
 	n.MAC = strings.ToLower(n.MAC)
+	n.Device = vm.nicDevice(key, o["model"])
 	if o["model"] == "virtio" {
 		n.Model = bundle.ModelVirtio
 	}
@@ -197,9 +211,6 @@ func (vm *VM) nic(key string) vmimport.NIC {
 func (vm *VM) noteLosses(s *vmimport.System) {
 	if s.TPM {
 		vm.Note(vmimport.NewTPM)
-	}
-	if s.Firmware == bundle.FirmwareUEFI && s.OS != bundle.OSWindows {
-		vm.Note(vmimport.NoUEFIVariables)
 	}
 	for _, key := range vm.devices("unused") {
 		vm.Note("the disk %.200q is left out, since it is not connected to the VM", vm.settings[key])

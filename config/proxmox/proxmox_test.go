@@ -65,19 +65,21 @@ vmstate: nas:101/vm-101-state-before.raw
 	require.Equal(t, &vmimport.System{
 		Name: "web", Annotation: "Owner: ann\nsecond line", UUID: "7d1a2b3c-0000-4000-8000-00000000000a", VCPUs: 4, Memory: 3 << 30, OS: bundle.OSLinux,
 		Firmware: bundle.FirmwareUEFI, SecureBoot: true, TPM: true, CDFirst: true, NICs: []vmimport.NIC{
-			{Network: "vmbr0", Model: bundle.ModelVirtio, MAC: "bc:24:11:aa:00:01", VLAN: 30},
-			{Network: "vmbr1", Model: bundle.ModelE1000e, MAC: "bc:24:11:aa:00:02", Disconnected: true, Trunk: []string{"5", "7-9"}},
+			{Network: "vmbr0", Model: bundle.ModelVirtio, MAC: "bc:24:11:aa:00:01", VLAN: 30, Device: vmimport.NICDevice{Model: bundle.ModelVirtio, Slot: 18}},
+			{
+				Network: "vmbr1", Model: bundle.ModelE1000e, MAC: "bc:24:11:aa:00:02", Disconnected: true, Trunk: []string{"5", "7-9"},
+				Device: vmimport.NICDevice{Model: bundle.ModelE1000e, Lacks: "rtl8139", Slot: 19},
+			},
 		},
 	}, s)
-	for _, want := range []string{`snapshot "before"`, "cloud-init drive ide0", "virtio-blk", "firewall rules", "new TPM", "disk-9", "usb0"} {
+	for _, want := range []string{`snapshot "before"`, "cloud-init drive ide0", "firewall rules", "new TPM", "disk-9", "usb0"} {
 		require.Contains(t, strings.Join(vm.Notes, "\n"), want)
 	}
 }
 
-func TestWindowsBootsFromSATA(t *testing.T) {
-	vm, _, opened := convert(t, "ostype: win11\nbootdisk: scsi0\nscsihw: virtio-scsi-pci\nide0: a:1/b.vmdk\nscsi0: a:1/a.raw\n", "a.raw", "b.vmdk")
+func TestTheModernBusOfWindowsIsSATA(t *testing.T) {
+	_, _, opened := convert(t, "ostype: win11\nbootdisk: scsi0\nscsihw: virtio-scsi-pci\nide0: a:1/b.vmdk\nscsi0: a:1/a.raw\n", "a.raw", "b.vmdk")
 	require.Equal(t, []string{"a.raw raw sata", "b.vmdk vmdk sata"}, opened)
-	require.Contains(t, vm.Notes[0], "AHCI")
 }
 
 func TestRefusals(t *testing.T) {

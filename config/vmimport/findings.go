@@ -60,7 +60,7 @@ type Drive struct {
 	Path     string // the file's path within the source
 	Format   diskimage.Format
 	CD       bool
-	Bus      bundle.DiskBus // in the new VM
+	Bus      bundle.DiskBus // with modern devices
 	Capacity uint64         // 0 if not known
 	Parents  []string       // paths of its parent images, nearest first; nil if only the files record them
 	Obstacle string         // why it cannot be copied

@@ -9,8 +9,9 @@ import (
 // Notes that apply to several kinds of source.
 const (
 	NewTPM          = "the VM gets a new TPM: a guest with BitLocker asks for its recovery key, unless BitLocker was suspended"
-	NoUEFIVariables = `the UEFI variables are left out; without its boot entry the guest needs the fallback loader \EFI\BOOT\BOOTX64.EFI`
-	SCSIToSATA      = "the boot disk %s moves from SCSI to SATA; the guest must have its AHCI driver enabled, or in its initial RAM disk"
+	NoUEFIVariables = "the UEFI variables are left out, and with them any keys that the guest has enrolled; it gets a new boot entry at its first start"
+	SCSIToSATA      = "the boot disk %s moves from SCSI to SATA; " + needsAHCI
+	LostDiskUUIDs   = "the guest saw its disks' UUIDs (disk.EnableUUID), which the source does not give: " + namesByIDChange
 )
 
 // lostSettings lists the VMware settings that an import drops although a guest may depend on them. Each has its
@@ -20,17 +21,13 @@ var lostSettings = []struct {
 	note string
 }{
 	{[]string{"vvtd.enable", "flags.vvtdenabled"}, "the VM had a virtual IOMMU, which it does not get"},
-	{
-		[]string{"disk.enableuuid", "flags.diskuuidenabled"},
-		"the guest saw its disks' UUIDs (disk.EnableUUID), which are not kept: names in /dev/disk/by-id change, on which multipath, ASM and Kubernetes volumes may depend",
-	},
 	{[]string{"vpmc.enable", "vpmcenabled"}, "the VM had CPU performance counters, which it does not get"},
 	{[]string{"sgx.epcsize", "sgxinfo.epcsize"}, "the VM had SGX enclaves, which it does not get"},
 	{[]string{"sev.enable", "sevenabled"}, "the VM had encrypted memory (SEV), which it does not get"},
 	{[]string{"mks.enable3d", "enable3dsupport"}, "the VM had 3D graphics acceleration, which it does not get"},
 	{
-		[]string{"smbios.reflecthost", "serialnumber.reflecthost", "serialnumber", "smbios.assettag", "hw.model", "board-id"},
-		"the VM had SMBIOS values of its own or of its host, such as the serial number, which are not kept; a licence may depend on them",
+		[]string{"smbios.reflecthost", "serialnumber.reflecthost", "smbios.assettag", "hw.model", "board-id"},
+		"the VM had SMBIOS values of its own or of its host, such as the model, which are not kept; a licence may depend on them",
 	},
 	{[]string{"cpuid.1.eax", "cpuid.1.ecx", "cpuid.1.edx", "cpuid.80000001.edx"}, "the VM had a CPUID mask, which is not kept; see the key cpuid"},
 	{[]string{"tools.synctime", "tools.synctimewithhost"}, "VMware Tools kept the guest's clock right; give the guest a time server"},
@@ -63,6 +60,16 @@ func LostSettings(setting func(key string) string) (notes []string) {
 // HadNesting reports whether a VM of VMware had nested virtualization, or virtualization-based security, which needs it.
 func HadNesting(setting func(key string) string) bool {
 	return anySet(setting, "vhv.enable", "nestedhvenabled", "windows.vbs.enabled", "flags.vbsenabled")
+}
+
+// ShowedDiskUUIDs reports whether the SCSI disks of a VMware VM had their UUIDs as serial numbers and world wide names.
+func ShowedDiskUUIDs(setting func(key string) string) bool {
+	return anySet(setting, "disk.enableuuid", "flags.diskuuidenabled")
+}
+
+// ShowedHostSerialNumber reports whether a VMware VM had the SMBIOS serial number of its host.
+func ShowedHostSerialNumber(setting func(key string) string) bool {
+	return anySet(setting, "smbios.reflecthost", "serialnumber.reflecthost")
 }
 
 func anySet(setting func(key string) string, keys ...string) bool {

@@ -21,10 +21,14 @@ const maxVLAN = 4094
 type definedNIC struct {
 	Network      string          `yaml:"network"`
 	Model        bundle.NICModel `yaml:"model"`
+	Slot         int             `yaml:"slot,omitempty"`
+	Name         string          `yaml:"name,omitempty"`
 	MAC          string          `yaml:"mac,omitempty"`
 	VLAN         int             `yaml:"vlan,omitempty"`
 	Trunk        []string        `yaml:"trunk,omitempty,flow"`
 	Disconnected bool            `yaml:"disconnected,omitempty"`
+
+	was NICDevice
 }
 
 // NetworkMap maps the source's networks to the node's.
@@ -108,7 +112,9 @@ func (m NetworkMap) connect(s *System) (all []definedNIC, err error) {
 		} else if n.VLAN == UnknownVLAN {
 			return nil, ChoiceError{errcode.Conflict.Suggest("the VLAN of a network is not known", remedy.GiveVLAN.For(flag(to+":VLAN")))}
 		}
-		all = append(all, definedNIC{to, n.Model, n.MAC, n.VLAN, n.Trunk, n.Disconnected})
+		all = append(all, definedNIC{
+			Network: to, Model: n.Model, MAC: n.MAC, VLAN: n.VLAN, Trunk: n.Trunk, Disconnected: n.Disconnected, was: n.Device,
+		})
 	}
 	return all, nil
 }

@@ -16,28 +16,36 @@ import (
 
 // definition is the entry of ringo.yaml.
 type definition struct {
-	Name       string          `yaml:"name"`
-	Notes      string          `yaml:"notes,omitempty"`
-	UUID       string          `yaml:"uuid,omitempty"`
-	Autostart  bool            `yaml:"autostart"`
-	Machine    string          `yaml:"machine,omitempty"`
-	OS         bundle.OS       `yaml:"os"`
-	Firmware   bundle.Firmware `yaml:"firmware"`
-	SecureBoot bool            `yaml:"secure-boot,omitempty"`
-	TPM        bool            `yaml:"tpm,omitempty"`
-	Nested     bool            `yaml:"nested,omitempty"`
-	BootOrder  []string        `yaml:"boot-order,omitempty,flow"`
-	VCPUs      int             `yaml:"vcpus"`
-	Memory     string          `yaml:"memory"`
-	Disks      []definedDisk   `yaml:"disks,omitempty"`
-	CDROMs     []definedDisk   `yaml:"cdroms,omitempty"`
-	NICs       []definedNIC    `yaml:"nics,omitempty"`
+	Name         string          `yaml:"name"`
+	Notes        string          `yaml:"notes,omitempty"`
+	UUID         string          `yaml:"uuid,omitempty"`
+	SMBIOSSerial string          `yaml:"smbios-serial,omitempty"`
+	Autostart    bool            `yaml:"autostart"`
+	Machine      string          `yaml:"machine,omitempty"`
+	OS           bundle.OS       `yaml:"os"`
+	Firmware     bundle.Firmware `yaml:"firmware"`
+	SecureBoot   bool            `yaml:"secure-boot,omitempty"`
+	TPM          bool            `yaml:"tpm,omitempty"`
+	Nested       bool            `yaml:"nested,omitempty"`
+	BootOrder    []string        `yaml:"boot-order,omitempty,flow"`
+	VCPUs        int             `yaml:"vcpus"`
+	Memory       string          `yaml:"memory"`
+	Disks        []definedDisk   `yaml:"disks,omitempty"`
+	CDROMs       []definedDisk   `yaml:"cdroms,omitempty"`
+	NICs         []definedNIC    `yaml:"nics,omitempty"`
 }
 
 type definedDisk struct {
-	Volume string         `yaml:"volume"`
-	Bus    bundle.DiskBus `yaml:"bus,omitempty"`
-	Serial string         `yaml:"serial,omitempty"`
+	Volume  string         `yaml:"volume"`
+	Bus     bundle.DiskBus `yaml:"bus,omitempty"`
+	Slot    int            `yaml:"slot,omitempty"`
+	SCSIID  string         `yaml:"scsi-id,omitempty"`
+	Vendor  string         `yaml:"vendor,omitempty"`
+	Product string         `yaml:"product,omitempty"`
+	Serial  string         `yaml:"serial,omitempty"`
+	WWN     string         `yaml:"wwn,omitempty"`
+
+	was DiskDevice
 }
 
 // Options are the user's choices, and what the node has.
@@ -49,7 +57,10 @@ type Options struct {
 	Networks    NetworkMap
 	Properties  map[string]string
 	Autostart   bool
-	NewIdentity bool // the node chooses the UUID and the MAC addresses
+	NewIdentity bool   // the node chooses the UUID and the MAC addresses
+	Devices     string // v1.DevicesModern, or else the source's
+	// BelowLevel05 says that the node does not take the keys for the source's devices.
+	BelowLevel05 bool
 }
 
 // Volume is a volume to make.
@@ -147,6 +158,7 @@ func Make(s *System, o Options) (*Plan, error) {
 			vm.NICs[i].MAC = ""
 		}
 	}
+	p.mapDevices(s, &vm, o)
 	if err := vm.checkCounts(); err != nil {
 		return nil, err
 	}
@@ -166,7 +178,8 @@ func (vm *definition) checkCounts() error {
 		n, most      int
 	}{
 		{"NICs", "leave those of a network out with --network THEIRS=none", len(vm.NICs), bundle.MaxNICs},
-		{"disks", edit, len(vm.Disks), bundle.MaxDisks},
+		{"disks", edit, len(vm.Disks), bundle.MaxAllDisks},
+		{"disks that need a PCI slot each", edit, vm.slotsOfDisks(), bundle.MaxDisks},
 		{"CDs", edit, len(vm.CDROMs), bundle.MaxCDROMs},
 		{"CPUs", edit, vm.VCPUs, bundle.MaxVCPUs},
 	} {

@@ -20,13 +20,17 @@ import (
 func TestNetworks(t *testing.T) {
 	s := &System{NICs: []NIC{{Network: "lan", VLAN: 5}, {Network: "a=b", Disconnected: true, Trunk: []string{"1-9"}}}}
 	for want, flags := range map[string][]string{
-		"[{lan   5 [] false} {dmz   0 [1-9] true}]": {"a=b=dmz"},
-		"[{dmz   0 [] false} {lan   7 [] true}]":    {"dmz:0", "a=b=lan:7"},
-		"[{lan   5 [] false}]":                      {"a=b=none"},
-		`--network a=b=NETWORK`:                     nil,
-		`found the VLAN "4095"`:                     {"lan:4095"},
+		"[{lan 5 [] false} {dmz 0 [1-9] true}]": {"a=b=dmz"},
+		"[{dmz 0 [] false} {lan 7 [] true}]":    {"dmz:0", "a=b=lan:7"},
+		"[{lan 5 [] false}]":                    {"a=b=none"},
+		`--network a=b=NETWORK`:                 nil,
+		`found the VLAN "4095"`:                 {"lan:4095"},
 	} {
-		got, err := NetworkMap{Given: ParseNetworks(flags), Known: []string{"lan", "dmz"}}.connect(s)
+		nics, err := NetworkMap{Given: ParseNetworks(flags), Known: []string{"lan", "dmz"}}.connect(s)
+		var got []string
+		for _, n := range nics {
+			got = append(got, fmt.Sprintf("{%s %d %v %v}", n.Network, n.VLAN, n.Trunk, n.Disconnected))
+		}
 		require.Contains(t, fmt.Sprint(got, err), want)
 	}
 	require.ErrorContains(t, NetworkMap{Given: ParseNetworks([]string{"internet=dmz"}), Theirs: s.Networks()}.Check(), `has no network "internet"`)

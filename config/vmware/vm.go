@@ -2,7 +2,6 @@ package vmware
 
 import (
 	"cmp"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -53,7 +52,9 @@ type VM struct {
 // Drive is a disk, or a CD drive with an image.
 type Drive struct {
 	Controller string // its kind
+	Adapter    string // the kind of a SCSI controller, such as pvscsi
 	Bus, Unit  int
+	UUID       string // of a disk, in any notation; "" if only its file records it
 	CD         bool
 	Datastore  string   // "" for a .vmx file
 	Path       string   // with slashes
@@ -89,7 +90,7 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 	s := &vmimport.System{
 		Name: vm.Name, Annotation: strings.TrimSpace(strings.ReplaceAll(vm.Annotation, "\r\n", "\n")), UUID: vm.guestUUID(), VCPUs: vm.VCPUs, Memory: vm.Memory,
 		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.TPM, NICs: vm.NICs, Properties: vm.Properties,
-		Nested: vmimport.HadNesting(vm.setting),
+		Nested: vmimport.HadNesting(vm.setting), SerialNumber: vm.serialNumber(), IsFromVMware: true,
 	}
 	if vm.isWindows() {
 		s.OS = bundle.OSWindows
@@ -97,21 +98,26 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 	if vm.EFI {
 		s.Firmware, s.SecureBoot = bundle.FirmwareUEFI, vm.SecureBoot
 	}
-	first := true
 	for _, d := range vm.drivesInBootOrder() {
-		if !slices.Contains(skip, d.Slot()) {
-			if first && !d.CD && d.Controller == SCSI {
-				vm.Note(vmimport.SCSIToSATA, d.Slot())
-			}
-			first = false
-		}
-		if lost := vmimport.LostDiskMode(d.Slot(), d.Mode); vm.AddDrive(s, d.Common(), open, skip) && !d.CD && lost != "" {
-			vm.Note("%s", lost)
+		if vm.AddDrive(s, d.Common(), open, skip) && !d.CD {
+			vm.describeDisk(&s.Disks[len(s.Disks)-1], d)
 		}
 	}
 	vm.convertBootOrder(s)
 	vm.noteLosses()
 	return s
+}
+
+func (vm *VM) describeDisk(disk *vmimport.Disk, d Drive) {
+	d.UUID = cmp.Or(d.UUID, disk.UUID)
+	disk.Device = vm.device(d)
+	if lost := vmimport.LostDiskMode(d.Slot(), d.Mode); lost != "" {
+		vm.Note("%s", lost)
+	}
+	isUnknown := d.Controller == SCSI && disk.Device.WWN == "" && vmimport.ShowedDiskUUIDs(vm.setting)
+	if isUnknown && !slices.Contains(vm.Notes, vmimport.LostDiskUUIDs) {
+		vm.Note(vmimport.LostDiskUUIDs)
+	}
 }
 
 func (vm *VM) setting(key string) string { return vm.Settings[key] }
@@ -139,8 +145,8 @@ func (vm *VM) isWindows() bool {
 // which it prints them. Windows reads the first three fields as little-endian; other guests do so from
 // SMBIOS 2.6 on, and hardware version 13 has brought 2.7.
 func (vm *VM) guestUUID() string {
-	u, err := hex.DecodeString(strings.NewReplacer(" ", "", "-", "").Replace(vm.UUID))
-	if err != nil || len(u) != 16 || slices.Max(u) == 0 {
+	u := parseUUID(vm.UUID)
+	if u == nil {
 		vm.Note("the VM has no valid UUID, and gets a new one")
 		return ""
 	}
@@ -217,7 +223,7 @@ func (vm *VM) noteLosses() {
 	}
 }
 
-// AddNIC adds an adapter. Every kind becomes an e1000e, for which guests have a driver.
+// AddNIC adds an adapter. With modern devices, every kind becomes an e1000e.
 func (vm *VM) AddNIC(n vmimport.NIC) {
 	n.Model, n.MAC = bundle.ModelE1000e, strings.ToLower(n.MAC)
 	if n.Disconnected {

@@ -154,6 +154,7 @@ func (s settings) addDevice(vm *VM, d device) {
 func (s settings) addDrive(vm *VM, at device) {
 	kind, controller := strings.ToLower(s[at.name+".devicetype"]), fmt.Sprint(at.kind, at.number)
 	d := Drive{Controller: at.kind, Bus: at.number, Unit: at.unit, Mode: s[at.name+".mode"], Path: strings.ReplaceAll(s[at.name+".filename"], `\`, "/")}
+	d.Adapter = cmp.Or(s[controller+".virtualdev"], "buslogic")
 	if kind == "" && strings.HasSuffix(strings.ToLower(d.Path), ".iso") {
 		kind = "cdrom-image"
 	}
@@ -184,6 +185,8 @@ func (s settings) addDrive(vm *VM, at device) {
 
 func (s settings) addNIC(vm *VM, prefix string) {
 	n := vmimport.NIC{MAC: cmp.Or(s[prefix+"generatedaddress"], s[prefix+"address"]), Disconnected: !s.is(prefix+"startconnected", true)}
+	slot, _ := strconv.Atoi(s[prefix+"pcislotnumber"])
+	n.Device = vmimport.VMwareNIC(s[prefix+"virtualdev"], slot)
 	if strings.EqualFold(s[prefix+"addresstype"], "static") {
 		n.MAC = s[prefix+"address"]
 	}

@@ -35,8 +35,11 @@ func convert(t *testing.T, text string, skip ...string) (*VM, *vmimport.System) 
 	for _, disks := range [][]vmimport.Disk{s.Disks, s.CDROMs} {
 		for i := range disks {
 			require.Contains(t, vm.Slots, disks[i].Slot)
-			disks[i].Slot = ""
+			disks[i].Slot, disks[i].Device = "", vmimport.DiskDevice{}
 		}
+	}
+	for i := range s.NICs { // the tests of vmimport check the devices
+		s.NICs[i].Device = vmimport.NICDevice{}
 	}
 	return vm, s
 }
@@ -70,6 +73,7 @@ ethernet3.present = "FALSE"
 	require.Equal(t, &vmimport.System{
 		Name: "Büro 100%", Annotation: "say \"hi\"\na|b # c|22", UUID: "5c241f42-a87f-fa60-6af6-a46351ced0eb", VCPUs: 4, Memory: 64 << 20,
 		OS: bundle.OSWindows, Firmware: bundle.FirmwareUEFI, SecureBoot: true, CDFirst: true,
+		SerialNumber: "VMware-42 1f 24 5c 7f a8 60 fa-6a f6 a4 63 51 ce d0 eb", IsFromVMware: true,
 		Disks:  []vmimport.Disk{{Bus: bundle.BusNVMe, Name: "a.vmdk"}, {Bus: bundle.BusSATA, Name: "sub/b.vmdk"}, {Bus: bundle.BusSATA, Name: "c.vmdk"}},
 		CDROMs: []vmimport.Disk{{Name: "x.iso"}},
 		NICs: []vmimport.NIC{
@@ -105,7 +109,7 @@ func TestNoDiskIsLeftOutWithoutAWord(t *testing.T) {
 		drive("ide0:0", "missing", "cdrom-image"):                                 `the CD ide0:0, "missing", is left out`,
 		drive("ide0:0", "a.iso", "cdrom-image") + "ide0:0.startConnected = FALSE": `"a.iso", is left out: it is not connected`,
 
-		disk:                                        "moves from SCSI to SATA",
+		disk + "disk.EnableUUID = TRUE":             "which the source does not give",
 		disk + drive("sata0:0", "b.vmdk", ""):       "check that scsi0:0",
 		"checkpoint.vmState = a.vmss":               "obstacles [the VM is suspended",
 		"pciPassthru0.present = TRUE":               `passthrough devices are left out: ["pcipassthru0"]`,
@@ -152,7 +156,7 @@ func TestIsolatedNetworksNeedAMapping(t *testing.T) {
 	}
 	p, err := plan(nic(0, "connectionType = custom", "vnet = VMnet0"))
 	require.NoError(t, err)
-	require.Empty(t, p.Notes)
+	require.NotContains(t, fmt.Sprint(p.Notes), "isolated")
 
 	segments := nic(0, "connectionType = pvn", `pvnID = "52 1A-11"`) + nic(1, "connectionType = pvn", `pvnID = "52 22-22"`)
 	p, err = plan(segments, "pvn-521a11=lan:10", "pvn=lan:20")
@@ -176,7 +180,6 @@ func TestLostSettingsAreNoted(t *testing.T) {
 	disk := base + drive("sata0:0", "a.vmdk", "disk")
 	for lines, want := range map[string]string{
 		"sata0:0.mode = independent-nonpersistent": "sata0:0 was non-persistent", "sata0:0.mode = independent-persistent": "independent of snapshots",
-		"disk.EnableUUID = 1":              "by-id",
 		"managedVM.autoAddVTPM = software": "new TPM", "guestinfo.userdata = abc": "guestinfo", "SMBIOS.reflectHost = TRUE": "SMBIOS",
 		nic(1, "networkName = DMZ"): "VLAN", nic(0, "opaqueNetwork.id = 1"): "NSX", nic(0, "connectionType = nat"): "NAT",
 	} {

@@ -124,6 +124,7 @@ func (j *job) define(ctx context.Context) error {
 		}
 		return errors.Join(err, j.Editor.Discard(volumes))
 	}
+	j.storeNVRAM()
 	switch {
 	case j.request.Choices.Start:
 		if _, err = j.Power.Act(context.WithoutCancel(ctx), j.user, name, v1.ActionStart, nil); err != nil {

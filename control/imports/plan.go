@@ -21,7 +21,9 @@ type plan struct {
 	vm             *vmsource.VM
 	*vmimport.Plan // nil without choices
 	imported       bool
-	cannotStart    []string // reasons why the VM could not start on this node
+	cannotStart    []string            // reasons why the VM could not start on this node
+	nvram          []byte              // nil unless the VM keeps its UEFI variables
+	deviceNotes    map[string][]string // only without choices
 }
 
 func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare vmsource.Prepare) (*plan, error) {
@@ -35,11 +37,13 @@ func (m *Manager) plan(ctx context.Context, s *source, n v1.NewImport, prepare v
 	}
 	p := &plan{vm: vm}
 	if n.Choices == nil {
+		p.deviceNotes = vm.DeviceNotes(m.Editor.ImportOptions(vm.System, nil))
 		return p, nil
 	}
 	if p.Plan, err = m.makePlan(*vm.System, n.Choices); err != nil {
 		return nil, errcode.Invalid.New(advice.Text(err), "")
 	}
+	p.planNVRAM(cmp.Or(bundle.Firmware(n.Choices.Firmware), vm.Firmware))
 	if have, err := m.Node.VMs.Find(p.Name); err == nil && vm.UUID != "" && m.Editor.VMs.Describe(have).Definition.UUID == vm.UUID {
 		p.imported = true
 		return p, nil
@@ -59,6 +63,7 @@ func (m *Manager) makePlan(s vmimport.System, c *v1.ImportChoices) (*vmimport.Pl
 	o.Pool = c.Pool
 	o.Properties = c.Properties
 	o.NewIdentity = c.NewIdentity
+	o.Devices = c.Devices
 	o.Networks.Theirs = append(o.Networks.Theirs, c.OtherNetworks...)
 	if err := errors.Join(o.Networks.Check(), vmimport.CheckKeys(s.Properties, o.Properties)); err != nil {
 		return nil, err
@@ -118,6 +123,10 @@ func (p *plan) describe() v1.ImportPlan {
 	a := v1.ImportPlan{AppliancePlan: p.vm.Describe(), Running: p.vm.Running, Slots: p.vm.Slots, Obstacles: printable(p.vm.Obstacles), Imported: p.imported}
 	a.Notes, a.Advised = printable(p.vm.Notes), printableAdvised(p.vm.Advised)
 	if p.Plan == nil {
+		a.DeviceNotes = map[string][]string{}
+		for devices, notes := range p.deviceNotes {
+			a.DeviceNotes[devices] = printable(notes)
+		}
 		return a
 	}
 	a.Advised = append(a.Advised, printableAdvised(p.Advised)...)

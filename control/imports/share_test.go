@@ -1,6 +1,7 @@
 package imports_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/boot/firmware/firmwaretest"
+	"ringo/machine/nvram"
 	"ringo/storage/diskimage/imagetest"
 	"ringo/storage/share"
 )
@@ -89,6 +92,47 @@ func TestImportFromProxmox(t *testing.T) {
 	s.run(fromShare("pve/conf"))
 	s.requireVolume("new-disk0", disk)
 	s.requireVolume("new-disk1", noise(2, 8192))
+}
+
+func TestImportKeepsTheUEFIVariablesOfProxmox(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	flash := firmwaretest.Variables2011()
+	s.put("100.conf", []byte("memory: 16\nbios: ovmf\nefidisk0: lvm:vm-100-disk-0,efitype=4m,pre-enrolled-keys=1,size=4M\n"))
+	s.put("vm-100-disk-0.raw", noise(1, 4<<20))
+	_, notes, _ := s.plan(fromShare("100.conf"))
+	require.Contains(t, notes, "efidisk0 cannot be read: it has no intact variables")
+
+	s.put("vm-100-disk-0.raw", append(flash, make([]byte, 1<<20)...))
+	_, notes, _ = s.plan(fromShare("100.conf"))
+	require.NotContains(t, notes, "UEFI variables")
+	s.run(fromShare("100.conf"))
+	v, err := s.Node.VMs.Find("new")
+	require.NoError(t, err)
+	content, err := v.NVRAM().Get()
+	require.NoError(t, err)
+	record, err := nvram.Decode(content)
+	require.NoError(t, err)
+	require.True(t, record.SecureBoot && bytes.Equal(flash, record.Variables))
+}
+
+// A snapshot's descriptor has no UUID of its own.
+func TestImportKeepsTheUUIDOfAVMDK(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.putLinkedClone()
+	appendTo := func(name, text string) {
+		content, err := os.ReadFile(filepath.Join(s.dir, name))
+		require.NoError(t, err)
+		s.put(name, append(content, text...))
+	}
+	appendTo("golden/base.vmdk", "\nddb.uuid = \"60 00 C2 9a 1b 2c 3d 4e-5f 60 71 82 93 a4 b5 c6\"\n")
+	appendTo("web/web.vmx", "\ndisk.EnableUUID = TRUE\nscsi0.virtualDev = pvscsi\n")
+	p, _, _ := s.plan(fromShare("web/web.vmx"))
+	require.Contains(t, p.Text, "wwn: 6000c29a1b2c3d4e5f60718293a4b5c6")
+
+	p, _, _ = s.plan(v1.NewImport{Share: "nas", Path: "web/web.vmx"})
+	require.Contains(t, p.DeviceNotes[v1.DevicesModern][0], "from SCSI to SATA")
 }
 
 func TestImportFromHyperV(t *testing.T) {

@@ -5,7 +5,7 @@ import "ringo/devices"
 // ECAMSize is how many bytes the configuration space of bus 0 takes.
 const ECAMSize = Slots * perSlot * functionSize
 
-// ECAM serves configuration space in memory. All behind the first ECAMSize bytes reads as ones.
+// ECAM serves configuration space in memory. A bus without a bridge reads as ones.
 func (r *Root) ECAM() Handler { return ecam{r} }
 
 type ecam struct{ r *Root }
@@ -27,10 +27,10 @@ func (e ecam) Write(off uint64, p []byte) {
 // find is the function whose register is at off of the ECAM window; nil if none
 // is there or the access crosses a register of 4 bytes, which no bus carries.
 func (r *Root) find(off uint64, n int) (f *Function, reg int) {
-	if off&3+uint64(n) > 4 || off >= ECAMSize {
+	if off&3+uint64(n) > 4 {
 		return nil, 0
 	}
-	if f = r.functions[off/functionSize]; f == nil || f.hidden {
+	if f = r.functionAt(off / functionSize); f == nil || f.hidden {
 		return nil, 0
 	}
 	return f, int(off % functionSize)
@@ -148,11 +148,10 @@ func (x ports) Write(off uint64, p []byte) {
 }
 
 // selected is the place in the ECAM window that CONFIG_DATA stands for; false
-// if it is on no bus of ours.
+// if CONFIG_ADDRESS is not enabled.
 func (r *Root) selected(off uint64) (uint64, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	const bus = 0xFF << 16
-	device := uint64(r.index>>8&0xFF) * functionSize
-	return device + uint64(r.index&0xFC) + off&3, r.index&(indexEnable|bus) == indexEnable
+	device := uint64(r.index>>8&0xFFFF) * functionSize
+	return device + uint64(r.index&0xFC) + off&3, r.index&indexEnable != 0
 }

@@ -147,6 +147,7 @@ func (r *Root) remap() {
 				*at = window{}
 			}
 		}
+		r.unmapMovedROM(f)
 	}
 	if r.cfg.Q35 != nil {
 		r.remapECAM()
@@ -157,6 +158,7 @@ func (r *Root) remap() {
 				*at = to
 			}
 		}
+		r.mapROM(f)
 	}
 }
 

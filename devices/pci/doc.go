@@ -1,5 +1,5 @@
-// Package pci is a guest's PCI Express root complex with its functions on
-// bus 0: configuration space by ECAM and by the ports CF8H and CFCH, BARs
+// Package pci is a guest's PCI Express root complex with its
+// functions: configuration space by ECAM and by the ports CF8H and CFCH, BARs
 // that move on their buses, capabilities, MSI and MSI-X, and INTx for a guest
 // that does without them. A device model owns a Function and says what is in it.
 //
@@ -14,6 +14,6 @@
 // with 6.8 "Message Signaled Interrupts"; PCI Express Base
 // Specification 4.0, sections 7.2.2 "PCI Express Enhanced Configuration Access
 // Mechanism (ECAM)" and 7.5.3 "PCI Express Capability Structure"; PCI-to-PCI
-// Bridge Architecture Specification 1.2, section 9.1 "Interrupt Routing"; Intel 3 Series
+// Bridge Architecture Specification 1.2, chapter 3 "Configuration" and section 9.1 "Interrupt Routing"; Intel 3 Series
 // Express Chipset Family datasheet, section 5.1 "DRAM Controller (D0:F0)".
 package pci

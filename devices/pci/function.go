@@ -36,6 +36,8 @@ type Function struct {
 	Capabilities []Capability
 	// Extended is the start of the extended configuration space, from 100H on. The guest cannot change it.
 	Extended []byte
+	// ROM is the content of its expansion ROM, if it has one. Only firmware gives that an address.
+	ROM []byte
 	// OnReset, if set, is called when the guest resets the function (FLR).
 	OnReset func()
 	// OnMaster, if set, is called when the guest lets the function use memory.
@@ -44,12 +46,14 @@ type Function struct {
 	Physical *Physical
 
 	root           *Root
-	devfn          int  // slot and function, as in an address of configuration space
+	devfn          int // its index in Root.functions
+	isBridge       bool
 	hidden         bool // see Root.Hide
 	config         [configSize]byte
 	initial        [configSize]byte // config after a reset
 	writable       [configSize]byte
 	bars           [6]window // where each BAR answers now
+	rom            window
 	hooks          []hook
 	emulated, live uint64 // a bit for each word of a Physical's capabilities, and for the first of a Live one
 	master         atomic.Bool
@@ -109,6 +113,10 @@ func (f *Function) build() error {
 		f.allow(regCommand, commandMask|commandIO)
 	}
 	f.allow(regInterruptLine, 0xFF)
+	f.buildROM()
+	if f.isBridge {
+		f.buildBridge()
+	}
 	if err := f.buildMSIX(); err != nil {
 		return err
 	}

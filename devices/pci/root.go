@@ -40,16 +40,16 @@ type Config struct {
 	Unconfigured bool
 }
 
-// Root is the root complex and bus 0.
+// Root is the root complex with its buses.
 type Root struct {
 	devices.Passive
 	cfg       Config
 	pins      pins
 	mu        sync.Mutex
-	functions [Slots * perSlot]*Function // by devfn
-	present   []*Function                // the same without gaps
-	ecam      window                     // where a Q35 has it now
-	index     uint32                     // CONFIG_ADDRESS
+	functions []*Function // by slot and function: those of bus 0, and then those behind each bridge
+	present   []*Function // the same without gaps
+	ecam      window      // where a Q35 has it now
+	index     uint32      // CONFIG_ADDRESS
 }
 
 // bridgeID identifies a generic host bridge, for which no guest driver has quirks.
@@ -58,7 +58,7 @@ var bridgeID = ID{Vendor: 0x1B36, Device: 0x0008, SubVendor: 0x1AF4, Subsystem: 
 // New makes a root complex with a host bridge. A function that is added after Start
 // waits for the guest to assign its BARs.
 func New(c Config) *Root {
-	r := &Root{cfg: c}
+	r := &Root{cfg: c, functions: make([]*Function, perBus)}
 	for i, l := range c.INTx {
 		if l == nil {
 			l = devices.NoLine
@@ -85,11 +85,16 @@ func (r *Root) Add(slot int, f *Function) error { return r.AddFunction(slot, 0, 
 func (r *Root) AddFunction(slot, n int, f *Function) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	devfn := slot*perSlot + n
+	return r.add(0, slot, n, f)
+}
+
+// add puts a function on a bus that exists. mu is held.
+func (r *Root) add(bus, slot, n int, f *Function) error {
+	devfn := bus*perBus + slot*perSlot + n
 	switch {
 	case slot < 0 || slot >= Slots:
 		return fmt.Errorf("%w: %s: slot %d asked: the bus has slots 1 to %d", ErrFunction, f.Name, slot, Slots-1)
-	case n < 0 || n >= perSlot || n > 0 && r.functions[slot*perSlot] == nil:
+	case n < 0 || n >= perSlot || n > 0 && r.functions[devfn-n] == nil:
 		return fmt.Errorf("%w: %s: function %d asked: a slot has functions 0 to %d, and needs 0 first", ErrFunction, f.Name, n, perSlot-1)
 	case r.functions[devfn] != nil:
 		return fmt.Errorf("%w: %s: slot %d holds %s", ErrFunction, f.Name, slot, r.functions[devfn].Name)
@@ -99,14 +104,18 @@ func (r *Root) AddFunction(slot, n int, f *Function) error {
 	f.root, f.devfn = r, devfn
 	f.msix.send = r.cfg.MSI
 	f.intx.pins = &r.pins
-	if f.Pin != 0 {
+	switch {
+	case f.Pin == 0:
+	case bus == 0:
 		f.intx.line = r.Line(slot, f.Pin)
+	default:
+		f.intx.line = r.Line(0, 1+Swizzle(slot, f.Pin))
 	}
 	if err := f.build(); err != nil {
 		return fmt.Errorf("%s: %w", f.Name, err)
 	}
 	if n > 0 {
-		r.functions[slot*perSlot].config[regHeaderType] |= headerMultiFunction
+		r.functions[devfn-n].config[regHeaderType] |= headerMultiFunction
 	}
 	r.functions[devfn] = f
 	r.present = append(r.present, f)

@@ -43,6 +43,9 @@ func (r *Root) Save(e *snapshot.Encoder) error {
 }
 
 func slotName(devfn int) string {
+	if devfn >= perBus {
+		return fmt.Sprintf("bus%d.%s", devfn/perBus, slotName(devfn%perBus))
+	}
 	if devfn%perSlot == 0 {
 		return "slot" + strconv.Itoa(devfn/perSlot)
 	}
@@ -79,7 +82,7 @@ func (r *Root) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	if index&^indexMask != 0 {
 		d.Refuse("index", "%#x has bits that the register has not", index)
 	}
-	var states [Slots * perSlot]*state
+	states := make([]*state, len(r.functions))
 	for i, f := range r.functions {
 		if f != nil {
 			d.Begin(slotName(i))

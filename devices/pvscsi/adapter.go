@@ -45,6 +45,7 @@ type Config struct {
 	Name  string
 	Bus   *scsi.Bus // belongs to the adapter; its disks stay the caller's
 	Stall Stall
+	ROM   []byte // the option ROM; may be nil
 }
 
 // Adapter is the device.
@@ -79,7 +80,7 @@ func New(h dma.Host, c Config) *Adapter {
 	const vendor, device = 0x15AD, 0x07C0
 	a := &Adapter{Engine: diskio.NewEngine(c.Name, h), bus: c.Bus, memory: h.Memory, stall: c.Stall}
 	a.function = pci.Function{
-		Name: c.Name, Pin: 1, MSI: true, OnReset: a.Reset, OnMaster: a.ServeAll,
+		Name: c.Name, Pin: 1, MSI: true, OnReset: a.Reset, OnMaster: a.ServeAll, ROM: c.ROM,
 		ID: pci.ID{Vendor: vendor, Device: device, SubVendor: vendor, Subsystem: device, Class: 0x01_07_00, Revision: 2},
 	}
 	a.function.BARs[0] = pci.BAR{Size: barSize, Handler: registers{a}}

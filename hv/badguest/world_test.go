@@ -45,7 +45,8 @@ type world struct {
 	good      *vm
 	disk, nic *virtiotest.Driver // the neighbour's
 
-	backends func() (*machine.Backends, error) // if set, up to three drives for the next VM, in the place of virtio
+	backends    func() (*machine.Backends, error) // if set, up to three drives for the next VM, in the place of virtio
+	controllers int                               // how many of those are SCSI controllers
 
 	heap       uint64 // before the bad VM began
 	goroutines int
@@ -124,7 +125,7 @@ func (w *world) defineVM(alloc memory.PageAllocator, c hv.Config, unit uint32, m
 		v.jobs = append(v.jobs, make(chan func()))
 	}
 	if w.backends != nil {
-		c.Backends, c.Budget = w.backends, budget.Fixed(c.HostMemory(3, 0))
+		c.Backends, c.Budget = w.backends, budget.Fixed(c.HostMemory(3, 0)+c.SCSIMemory(w.controllers))
 	}
 	var err error
 	v.VM, err = hv.New(w.newHost(alloc, v.jobs), c)

@@ -27,6 +27,12 @@ const (
 // String returns the number of the release.
 func (l Level) String() string { return fmt.Sprintf("0.%d", int(l)) }
 
+// ParseLevel is the reverse of String. It returns 0 for any other text.
+func ParseLevel(text string) (l Level) {
+	_, _ = fmt.Sscanf(text, "0.%d", &l)
+	return l
+}
+
 // ErrNotFinal is the error for a feature that needs a higher level.
 var ErrNotFinal = errcode.EarlierVersion.Suggest("the upgrade is not final", remedy.Finalize)
 

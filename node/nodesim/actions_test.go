@@ -84,7 +84,7 @@ func (a *admin) act() []*machine {
 }
 
 func (a *admin) edit(m *machine, g *guest, cmdline string) {
-	d := definition(g.name, g.disk, guestMemory)
+	d := g.definition()
 	d.Cmdline = cmdline
 	switch g.name {
 	case movingVM: // nobody knows for sure where its disk is

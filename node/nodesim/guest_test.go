@@ -83,6 +83,16 @@ func (w *world) newGuest(name string) *guest {
 	return g
 }
 
+// definition is that of the guest's VM. The clone has its disks behind both SCSI controllers, whose states then go through
+// all that a seed does.
+func (g *guest) definition() v1.Definition {
+	d := definition(g.name, g.disk, guestMemory)
+	if g.name == cloneVM {
+		d.Disks[0].Bus, d.Disks[1].Bus = "pvscsi", "virtio-scsi"
+	}
+	return d
+}
+
 // selector names the VM in a request.
 func (g *guest) selector() string {
 	if g.id != "" {

@@ -214,7 +214,7 @@ func (w *world) installOnPool() {
 	protected := w.guests
 	w.defineOwn()
 	for _, g := range protected {
-		w.protect(definition(g.name, g.disk, guestMemory))
+		w.protect(g.definition())
 	}
 	w.must(w.machines[len(w.machines)-1], http.MethodPost, "/v1/vms/own/start", nil)
 	w.runGuests()

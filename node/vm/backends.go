@@ -143,11 +143,9 @@ func (s *Backends) nicBackend(v *bundle.VM, i int, down bool) (hw.NIC, error) {
 		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", s.vm.Name(), p, stack)
 	})
 	nic.Model, nic.Slot = hw.Model(v.NICs[i].Model), v.NICSlot(i)
-	if number, onBoard := bundle.ParseNICName(v.NICs[i].Name); onBoard {
-		nic.OnBoardIndex = number
-	} else {
-		nic.SlotNumber = number
-	}
+	label := bundle.ParseNICName(v.NICs[i].Name)
+	nic.SlotNumber, nic.OnBoardIndex = label.SlotNumber, label.OnBoardIndex
+	nic.Bus, nic.Device = label.Bus, label.Device
 	return nic, err
 }
 

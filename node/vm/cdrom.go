@@ -52,6 +52,7 @@ func (m *Manager) OpenMedium(vm string, c bundle.CDROM) (block.Disk, error) {
 // lacks, so that a forgotten ISO does not prevent its failover. Any VM starts without one on a share that is down.
 func (s *Backends) openCDROMs(c *hw.Backends) error {
 	v, d := s.vm, s.vm.Definition()
+	c.CDROMBus = hw.Bus(d.CDROMBus)
 	for i, source := range d.CDROMs {
 		var medium block.Disk
 		var err error

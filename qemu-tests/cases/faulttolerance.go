@@ -21,18 +21,33 @@ const (
 	ledgerCheck   = "ledger ringo.net=" + ledgerAddress + "/24," + qt.LANServer
 )
 
-// nodesFaultTolerant cuts the power of a fault-tolerant VM's node, twice.
-func nodesFaultTolerant(files map[string]qt.Source, disks []string, uefi bool) qt.Case {
+// nodesFaultTolerant cut the power of a fault-tolerant VM's node, twice.
+func nodesFaultTolerant(files map[string]qt.Source, disks []string) []qt.Case {
+	all := []qt.Case{
+		ftCase("nodes-ft", "Linux with 2 vCPUs keeps a TCP connection and its flushed blocks through two power cuts", files, disks,
+			func(*qt.Case, *v1.Definition) {}),
+		ftCase("nodes-ft-uefi", "the same with UEFI and a TPM", files, disks, func(s *qt.Case, vm *v1.Definition) {
+			s.Timeout *= 2
+			s.Files, vm.TPM = map[string]qt.Source{"cd": madeOnce(guestCD(files, ledgerCheck))}, new(true)
+			bootCDByUEFI(vm)
+		}),
+	}
+	for _, bus := range []string{"pvscsi", "virtio-scsi"} {
+		all = append(all, ftCase("nodes-ft-"+bus, "the same with a vmxnet3, and a disk on "+bus, otherDevicesLinux(), disks, func(_ *qt.Case, vm *v1.Definition) {
+			vm.Memory, vm.Cmdline = 160<<20, otherDevicesOption+" "+vm.Cmdline
+			vm.Disks[0].Bus, vm.NICs[0].Model = bus, "vmxnet3"
+		}))
+	}
+	return all
+}
+
+func ftCase(name, about string, files map[string]qt.Source, disks []string, change func(*qt.Case, *v1.Definition)) qt.Case {
 	s := poolCluster(files, disks)
-	s.Name, s.About = "nodes-ft", "Linux with 2 vCPUs keeps a TCP connection and its flushed blocks through two power cuts"
+	s.Name, s.About = name, about
 	s.Memory, s.Arrays = "1G", []string{qt.Tgt, qt.Tgt}
 	vm := guestOn(clusterVM, v1.DefinedDisk{Volume: poolVolume}, ledgerCheck)
 	vm.VCPUs, vm.NICs[0].Network = 2, "wire"
-	if uefi {
-		s.Name, s.About, s.Timeout = "nodes-ft-uefi", "the same with UEFI and a TPM", 2*s.Timeout
-		s.Files, vm.TPM = map[string]qt.Source{"cd": madeOnce(guestCD(files, ledgerCheck))}, new(true)
-		bootCDByUEFI(&vm)
-	}
+	change(&s, &vm)
 	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
 		ctx, fail := context.WithCancelCause(ctx)
 		defer fail(nil)

@@ -16,6 +16,7 @@ for slot in 11 12 13; do
 	number=$(grep -l ":00:$slot\$" /sys/bus/pci/slots/*/address | cut -d / -f 6)
 	echo "RINGO-SLOT $slot number=$number index=$(cat "/sys/bus/pci/devices/0000:00:$slot.0/acpi_index" 2>/dev/null)."
 done
+echo "RINGO-BRIDGED $(cat /sys/bus/pci/devices/0000:06:14.0/device /sys/bus/pci/devices/0000:06:14.0/firmware_node/sun | xargs)."
 echo "RINGO-SERIAL $(cat /sys/class/dmi/id/product_serial)."
 exec sh
 `
@@ -37,12 +38,14 @@ vms:
   memory: 384M
   smbios-serial: VMware-56 4d 9a
   cdroms: [{image: cd}]
-  nics: [{network: lan, model: vmxnet3, name: ens192}, {network: lan, name: ens19}, {network: lan, name: eno1}]
+  nics: [{network: lan, model: vmxnet3, name: ens192}, {network: lan, name: ens19}, {network: lan, name: eno1},
+    {network: lan, slot: 21, name: enp6s20}]
 `, "FIRMWARE", firmware),
 			Script: []qt.Step{
 				{Expect: `RINGO-SLOT 11 number=192 index=\.`},
 				{Expect: `RINGO-SLOT 12 number=19 index=\.`},
 				{Expect: `RINGO-SLOT 13 number=16403 index=1\.`},
+				{Expect: `RINGO-BRIDGED 0x1041 20\.`},
 				{Expect: `RINGO-SERIAL VMware-56 4d 9a\.`},
 			},
 			Forbid: acpiTrouble,

@@ -2,6 +2,7 @@ package cases
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	qt "ringo/qemu-tests"
@@ -38,6 +39,7 @@ type traveller struct {
 	limit       time.Duration // of each of them
 	checks      string        // what Linux does
 	cards       bool          // it has a disk and a NIC
+	bus         string        // of that disk, if it is on SCSI; the NIC is then a vmxnet3
 	checkpoints bool          // the VM is fault-tolerant, and the second machine is its secondary
 }
 
@@ -48,6 +50,8 @@ func travellers() []traveller {
 		{name: "linux", about: "Linux", guest: "linux", vcpus: 1, cpus: 1, limit: 10 * time.Minute, checks: "move"},
 		{name: "linux-2", about: "Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 10 * time.Minute, checks: "move,clock,registers,interrupts"},
 		{name: "linux-cards", about: "Linux that uses a disk and a NIC", guest: "linux", vcpus: 1, cpus: 1, limit: 10 * time.Minute, checks: "move-cards", cards: true},
+		{name: "linux-pvscsi", about: "Linux that uses PVSCSI and a vmxnet3", guest: "linux", vcpus: 1, cpus: 1, limit: 15 * time.Minute, checks: "move-cards", cards: true, bus: "pvscsi"},
+		{name: "linux-virtio-scsi", about: "Linux that uses virtio-scsi and a vmxnet3", guest: "linux", vcpus: 1, cpus: 1, limit: 15 * time.Minute, checks: "move-cards", cards: true, bus: "virtio-scsi"},
 		{name: "linux-ft", about: "fault-tolerant Linux with two vCPUs", guest: "linux", vcpus: 2, cpus: 1, limit: 10 * time.Minute, checks: "move,clock,registers,interrupts", checkpoints: true},
 	}
 }
@@ -58,6 +62,9 @@ func (w way) move(t traveller) qt.Case {
 		text := fmt.Sprintf("seed={seed} test=%s guest=%s vcpus=%d vendor=%s", group, t.guest, t.vcpus, w.vendor)
 		if t.cards {
 			text += " cards=yes"
+		}
+		if t.bus != "" {
+			text += " bus=" + t.bus
 		}
 		if t.checkpoints {
 			text += " checkpoints=yes"
@@ -77,6 +84,10 @@ func (w way) move(t traveller) qt.Case {
 			"vmlinuz":   {Build: "cache/vmlinuz-cloud"},
 			"initramfs": {Build: "cache/initramfs-test.cpio"},
 		}
+	}
+	if t.bus != "" {
+		first.Config = strings.Replace(first.Config, "quiet", "quiet "+otherDevicesOption, 1)
+		first.Files = otherDevicesLinux()
 	}
 	return qt.Case{
 		Name: "move-" + w.name + "-" + t.name, About: t.about + ": goes on on the other vendor's processor",

@@ -20,15 +20,11 @@ var scsiInit string
 // scsiGuests boot Debian's kernel from a SCSI controller with 60 disks.
 func scsiGuests(node string, disks []string) (all []qt.Case) {
 	files := map[string]qt.Source{"bin/busybox": system("bin/busybox"), "init": qt.Text(scsiInit)}
-	modules := addModules(files, slices.Concat(virtioPCIModules(), []string{
-		"crypto/crct10dif_common", "crypto/crct10dif_generic", "lib/crc-t10dif",
-		"lib/crc64", "crypto/crc64_rocksoft_generic", "lib/crc64-rocksoft", "block/t10-pi",
-		"drivers/scsi/scsi_common", "drivers/scsi/scsi_mod", "drivers/scsi/sd_mod", "drivers/scsi/virtio_scsi", "drivers/scsi/vmw_pvscsi",
-	})...)
+	modules := addModules(files, append(scsiModules(), "drivers/cdrom/cdrom", "drivers/scsi/sr_mod")...)
 	files["modules"] = qt.Text(strings.ReplaceAll(modules, " ", "\n") + "\n")
-	boot := qt.GrubCD("linux /vmlinuz console=ttyS0 quiet panic=-1 cryptomgr.notests\ninitrd /initramfs\nboot",
-		map[string]qt.Source{"vmlinuz": system("boot/vmlinuz-*"), "initramfs": initramfsOf(files)})
-	for _, x := range []struct{ bus, firmware string }{{"virtio-scsi", "uefi"}, {"virtio-scsi", "bios"}, {"pvscsi", "bios"}} {
+	linux := map[string]qt.Source{"vmlinuz": system("boot/vmlinuz-*"), "initramfs": initramfsOf(files)}
+	boot := qt.GrubCD("linux /vmlinuz console=ttyS0 quiet panic=-1 cryptomgr.notests\ninitrd /initramfs\nboot", linux)
+	for _, x := range []struct{ bus, firmware string }{{"virtio-scsi", "uefi"}, {"virtio-scsi", "bios"}, {"pvscsi", "uefi"}, {"pvscsi", "bios"}} {
 		all = append(all, qt.Case{
 			Name:  "guest-" + x.bus + "-" + x.firmware,
 			About: "Linux boots from one of 60 SCSI disks, and writes through a snapshot, hot-plug and growth",
@@ -38,6 +34,11 @@ func scsiGuests(node string, disks []string) (all []qt.Case) {
 				return useSCSI(ctx, nodes[0], scsiVM(x.bus, x.firmware))
 			},
 		})
+	}
+	for _, firmware := range []string{"uefi", "bios"} {
+		cd := qt.GrubCD("linux /vmlinuz console=ttyS0 quiet panic=-1 cryptomgr.notests ONLY_CD=yes\ninitrd /initramfs\nboot", linux)
+		all = append(all, bootsCD("guest-scsi-cd-"+firmware, "Linux boots from a CD on virtio-scsi, and reads it",
+			"cdrom-bus: virtio-scsi, firmware: "+firmware, cd, qt.Expect("RINGO-CHECK scsi PASS")...))
 	}
 	return all
 }

@@ -37,6 +37,17 @@ func backendsOf(h *hv.Host) func() (*machine.Backends, error) {
 	}
 }
 
+// onSCSIAndVmxnet3 gives a disk and a NIC other devices.
+func onSCSIAndVmxnet3(bus machine.Bus, open func() (*machine.Backends, error)) func() (*machine.Backends, error) {
+	return func() (*machine.Backends, error) {
+		b, err := open()
+		if err == nil {
+			b.Disks[0].Bus, b.NICs[0].Model = bus, machine.ModelVmxnet3
+		}
+		return b, err
+	}
+}
+
 // idleBackends returns n disks, and n NICs on a network of its own.
 func idleBackends(n int) func() (*machine.Backends, error) {
 	return func() (*machine.Backends, error) {

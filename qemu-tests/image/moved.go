@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/machine"
 	"ringo/nucleus"
 	"ringo/qemu-tests/tiny"
 )
@@ -23,11 +24,12 @@ import (
 // each step, so that nothing can be lost or done twice.
 type traveller struct {
 	config hv.Config
-	step   string // what a step's line begins with, before its number
-	leave  int    // the step at which it is saved
-	last   int    // its last step
-	done   string // what it prints at the end
-	cards  bool   // it has a disk and a NIC
+	step   string      // what a step's line begins with, before its number
+	leave  int         // the step at which it is saved
+	last   int         // its last step
+	done   string      // what it prints at the end
+	cards  bool        // it has a disk and a NIC
+	bus    machine.Bus // of that disk, if it is on SCSI; the NIC is then a vmxnet3
 	// checkpoints moves the guest by the checkpoint stream of a fault-tolerant
 	// VM, instead of by a snapshot.
 	checkpoints bool
@@ -71,6 +73,9 @@ func newTraveller(opt map[string]string, boot bool) (*traveller, error) {
 			t.config.VCPUs = uint32(n)
 		}
 		t.cards = opt["cards"] == "yes"
+		if t.bus = machine.Bus(opt["bus"]); t.bus != "" {
+			t.config.Memory = 160 << 20 // for the larger kernel that has those drivers
+		}
 		if boot {
 			if err := t.loadLinux(); err != nil {
 				return nil, err

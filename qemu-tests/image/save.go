@@ -84,6 +84,9 @@ func (t *traveller) vm(h *hv.Host, out *console) (vm *hv.VM, ended chan hv.Reaso
 	if t.cards {
 		c.Machine, c.Backends = hv.MachineRingo2, backendsOf(h)
 	}
+	if t.bus != "" {
+		c.Machine, c.Backends = hv.MachineRingo3, onSCSIAndVmxnet3(t.bus, c.Backends)
+	}
 	if vm, err = hv.New(h, c); err != nil {
 		return nil, nil, err
 	}

@@ -15,28 +15,28 @@ const (
 // DiskReady is printed when the blocks are written.
 const DiskReady = "disk is written"
 
-// diskDriver has one command under way. R8 is the address of the controller's registers, R9 counts
+// benchDriver has one command under way. R8 is the address of the controller's registers, R9 counts
 // the commands that have ended, and R12 is 1 for writes and 0 for reads.
-type diskDriver struct {
-	class, bar int64
-	start      func(*Guest)
-	submit     func(*Guest) // the sector is in ESI
-	handle     func(*Guest) // an interrupt: it sets ZF if the command has succeeded
+type benchDriver struct {
+	function pciMatch
+	start    func(*Guest)
+	submit   func(*Guest) // the sector is in ESI
+	handle   func(*Guest) // an interrupt: it sets ZF if the command has succeeded
 }
 
 // NVMeBench prints "bench NAME TICKS" for a read of 4 KiB from the first NVMe namespace, which has
 // 4 MiB or more in blocks of 512 bytes. It accesses the registers that Linux' driver does.
 func NVMeBench(name string, reads int) []byte {
-	return diskBench(name, reads, diskDriver{0x01_08_02, 0, (*Guest).startNVMe, (*Guest).submitNVMe, (*Guest).handleNVMe})
+	return requestBench(name, reads, benchDriver{ofClass(0x01_08_02), (*Guest).startNVMe, (*Guest).submitNVMe, (*Guest).handleNVMe})
 }
 
 // AHCIBench returns the disk benchmark for the disk on port 0 of an AHCI
 // controller, with NCQ.
 func AHCIBench(name string, reads int) []byte {
-	return diskBench(name, reads, diskDriver{0x01_06_01, 5, (*Guest).startAHCI, (*Guest).submitAHCI, (*Guest).handleAHCI})
+	return requestBench(name, reads, benchDriver{ofClass(0x01_06_01), (*Guest).startAHCI, (*Guest).submitAHCI, (*Guest).handleAHCI})
 }
 
-func diskBench(name string, reads int, d diskDriver) []byte {
+func requestBench(name string, reads int, d benchDriver) []byte {
 	return Long(func(g *Guest) {
 		g.LikeLinux()
 		g.Gate(diskVector, "disk.handler", 0)
@@ -47,10 +47,7 @@ func diskBench(name string, reads int, d diskDriver) []byte {
 		g.Xor(EAX, EAX)
 		g.Rep()
 		g.Stos(32)
-		g.findFunction(d.class)
-		g.Mov(ECX, Imm(d.bar))
-		g.mapBAR()
-		g.Mov(R8D, EDI)
+		g.findFunction(d.function)
 		d.start(g)
 
 		g.Xor(R9D, R9D)
@@ -76,8 +73,15 @@ func diskBench(name string, reads int, d diskDriver) []byte {
 	})
 }
 
+// mapRegisters sets R8 to the address of a BAR.
+func (g *Guest) mapRegisters(bar int64) {
+	g.Mov(ECX, Imm(bar))
+	g.mapBAR()
+	g.Mov(R8D, EDI)
+}
+
 // diskCommand submits a command, and halts unless that has ended.
-func (g *Guest) diskCommand(d diskDriver) {
+func (g *Guest) diskCommand(d benchDriver) {
 	const stride = 389 // odd, so that it reaches every block
 	g.Label("disk.command")
 	g.Mov(R10D, R9D)
@@ -109,6 +113,7 @@ const (
 
 func (g *Guest) startNVMe() {
 	const createSQ, createCQ, queueOne = 0x01, 0x05, (nvmeEntries-1)<<16 | 1
+	g.mapRegisters(0)
 	g.stores(R8, nvmeCC, 0)
 	g.awaitBits(Ptr(R8, nvmeCSTS), 1, 0)
 	g.enableMSIX(1, diskVector)
@@ -165,6 +170,7 @@ const (
 
 func (g *Guest) startAHCI() {
 	const enable, interrupts, reset, receive, start, deviceBits, taskFileError, busy = 1 << 31, 2, 1, 0x16, 1, 1 << 3, 1 << 30, 0x88
+	g.mapRegisters(5)
 	g.stores(R8, ahciGHC, enable|reset)
 	g.awaitBits(Ptr(R8, ahciGHC), reset, 0)
 	g.enableMSI(diskVector)

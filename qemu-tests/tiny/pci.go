@@ -7,15 +7,21 @@ import (
 // barsAt is where mapBAR puts BARs, 1 MiB apart.
 const barsAt = 0xd000_0000
 
-// findFunction sets EBX to the configuration address of the first function of a class on bus 0,
-// and makes that bus master.
-func (g *Guest) findFunction(class int64) {
+// pciMatch selects the functions in which the upper bits of a register have a value.
+type pciMatch struct{ register, shift, value int64 }
+
+func ofClass(class int64) pciMatch { return pciMatch{8, 8, class} }
+
+func withID(vendor, device int64) pciMatch { return pciMatch{0, 0, device<<16 | vendor} }
+
+// findFunction sets EBX to the configuration address of the first matching function on bus 0, and makes that bus master.
+func (g *Guest) findFunction(m pciMatch) {
 	next, found := g.Unique("function"), g.Unique("found")
 	g.Mov(EBX, Imm(1<<31))
 	g.Label(next)
-	g.readConfig(Imm(8))
-	g.Shr(EAX, Imm(8))
-	g.Cmp(EAX, Imm(class))
+	g.readConfig(Imm(m.register))
+	g.Shr(EAX, Imm(m.shift))
+	g.Cmp(EAX, Imm(m.value))
 	g.Jcc(E, found)
 	g.Add(EBX, Imm(1<<8))
 	g.Test(EBX, Imm(1<<16))

@@ -6,5 +6,5 @@
 // The files never move: they are overwritten in place, and no other part of the disk is ever
 // written. A FAT volume that was set up by hand is only recognized.
 //
-// Imports allowed: storage/block, storage/iso9660.
+// Imports allowed: storage/block, storage/fat, storage/iso9660.
 package medium

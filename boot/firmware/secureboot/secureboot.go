@@ -3,14 +3,18 @@ package secureboot
 import (
 	"bytes"
 	_ "embed"
+	"encoding/binary"
 	"encoding/pem"
 	"fmt"
 	"slices"
+
+	"ringo/boot/firmware/varstore"
 )
+
+var le = binary.LittleEndian
 
 // GUIDs, as they are stored.
 const (
-	globalVariable = "\x61\xdf\xe4\x8b\xca\x93\xd2\x11\xaa\x0d\x00\xe0\x98\x03\x2b\x8c"
 	imageSecurity  = "\xcb\xb2\x19\xd7\x3a\x3d\x96\x45\xa3\xbc\xda\xd0\x0e\x67\x65\x6f"
 	typeX509       = "\xa1\x59\xc0\xa5\xe4\x94\xa7\x4a\x87\xb5\xab\x15\x5c\x2b\xf0\x72"
 	ownerMicrosoft = "\xbd\x9a\xfa\x77\x59\x03\x32\x4d\xbd\x60\x28\xf4\xe7\x8f\x78\x4b"
@@ -30,7 +34,7 @@ type database struct{ name, id string }
 
 var (
 	db  = database{"db", imageSecurity + "d\x00b\x00\x00\x00"}
-	kek = database{"KEK", globalVariable + "K\x00E\x00K\x00\x00\x00"}
+	kek = database{"KEK", varstore.Global("KEK")}
 )
 
 var (
@@ -72,18 +76,18 @@ func (c certificate) signatureList() []byte {
 }
 
 // isIn reports whether the store has the certificate, under any owner.
-func (c certificate) isIn(s store) (found bool, err error) {
-	v, der := s.find(c.in.id), c.der()
+func (c certificate) isIn(s varstore.Store) (found bool, err error) {
+	v, der := s.Find(c.in.id), c.der()
 	if v == nil {
-		return false, fmt.Errorf("%w: Secure Boot's %s was deleted", ErrStore, c.in.name)
+		return false, fmt.Errorf("%w: Secure Boot's %s was deleted", varstore.ErrStore, c.in.name)
 	}
-	for lists := v.data(); len(lists) > 0; {
+	for lists := v.Data(); len(lists) > 0; {
 		var size, start, each uint64
 		if len(lists) >= listHeader {
 			size, start, each = uint64(le.Uint32(lists[16:])), listHeader+uint64(le.Uint32(lists[20:])), uint64(le.Uint32(lists[24:]))
 		}
 		if each < signatureHeader || start > size || size > uint64(len(lists)) || (size-start)%each != 0 {
-			return false, fmt.Errorf("%w: Secure Boot's %s is damaged", ErrStore, c.in.name)
+			return false, fmt.Errorf("%w: Secure Boot's %s is damaged", varstore.ErrStore, c.in.name)
 		}
 		for at := start; at < size && string(lists[:len(typeX509)]) == typeX509; at += each {
 			found = found || bytes.Equal(lists[at+signatureHeader:at+each], der)
@@ -101,14 +105,14 @@ func Enroll(flash []byte) (added []string, err error) {
 		return nil, err
 	}
 	for _, c := range missing {
-		v := s.find(c.in.id).appended(c.signatureList())
+		v := s.Find(c.in.id).Appended(c.signatureList())
 		if len(v) > maxVariable {
-			return nil, fmt.Errorf("%w: Secure Boot's %s has no room for %s", ErrStore, c.in.name, c.name)
+			return nil, fmt.Errorf("%w: Secure Boot's %s has no room for %s", varstore.ErrStore, c.in.name, c.name)
 		}
-		s, added = s.with(c.in.id, v), append(added, c.name)
+		s, added = s.With(c.in.id, v), append(added, c.name)
 	}
 	if added != nil {
-		if err := s.writeTo(flash); err != nil {
+		if err := s.Write(flash); err != nil {
 			return nil, err
 		}
 	}
@@ -125,8 +129,8 @@ func Missing(flash []byte) (names []string, err error) {
 }
 
 // readMissing returns the variables of a flash, and the certificates that they lack.
-func readMissing(flash []byte) (s store, missing []certificate, err error) {
-	if s, err = readStore(flash); err != nil {
+func readMissing(flash []byte) (s varstore.Store, missing []certificate, err error) {
+	if s, err = varstore.Read(flash); err != nil {
 		return s, nil, err
 	}
 	for _, c := range certificates {

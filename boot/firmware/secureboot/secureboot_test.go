@@ -11,6 +11,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"ringo/boot/firmware/varstore"
+)
+
+type (
+	store    = varstore.Store
+	variable = varstore.Variable
+)
+
+// The layout of the flash and of a variable's record, and its states.
+const (
+	storeHeader, firstVariable, storeEnd, journalStart = 0x48, 0x64, 0x40000, 0x41000
+	stateAt, dataSizeAt, vendorAt, variableHeader      = 2, 40, 44, 60
+	stateAdded, stateReplacing, erased                 = 0x3F, 0x3E, 0xFF
 )
 
 // Variables2011 is set to the function of the same name in firmwaretest.
@@ -33,7 +47,7 @@ func TestCertificates(t *testing.T) {
 }
 
 func read(t *testing.T, flash []byte) store {
-	s, err := readStore(flash)
+	s, err := varstore.Read(flash)
 	require.NoError(t, err)
 	return s
 }
@@ -41,7 +55,7 @@ func read(t *testing.T, flash []byte) store {
 // changed returns the flash of 2011 with other records.
 func changed(t *testing.T, change func(store) store) []byte {
 	flash := Variables2011()
-	require.NoError(t, change(read(t, flash)).writeTo(flash))
+	require.NoError(t, change(read(t, flash)).Write(flash))
 	return flash
 }
 
@@ -64,13 +78,13 @@ func TestEnrollKeepsAllElse(t *testing.T) {
 	require.Len(t, old, 31)
 	require.Len(t, now, len(old))
 	for _, v := range old {
-		if !v.is(db.id) && !v.is(kek.id) {
+		if !v.Is(db.id) && !v.Is(kek.id) {
 			require.Contains(t, now, v)
 		}
 	}
 	for _, d := range []database{db, kek} {
-		require.Equal(t, old.find(d.id)[:dataSizeAt], now.find(d.id)[:dataSizeAt], "attributes and timestamp")
-		require.True(t, bytes.HasPrefix(now.find(d.id).data(), old.find(d.id).data()))
+		require.Equal(t, old.Find(d.id)[:dataSizeAt], now.Find(d.id)[:dataSizeAt], "attributes and timestamp")
+		require.True(t, bytes.HasPrefix(now.Find(d.id).Data(), old.Find(d.id).Data()))
 	}
 	require.Equal(t, before[:firstVariable], flash[:firstVariable])
 	require.True(t, bytes.Equal(before[storeEnd:], flash[storeEnd:]))
@@ -86,15 +100,15 @@ func TestEnrollKeepsAllElse(t *testing.T) {
 func TestEnrollAddsOnlyWhatIsMissing(t *testing.T) {
 	list := certificates[0].signatureList()
 	list[listHeader]++
-	added, err := Enroll(changed(t, func(s store) store { return s.with(db.id, s.find(db.id).appended(list)) }))
+	added, err := Enroll(changed(t, func(s store) store { return s.With(db.id, s.Find(db.id).Appended(list)) }))
 	require.NoError(t, err)
 	require.Equal(t, []string{certificates[1].name, certificates[2].name, certificates[3].name}, added)
 }
 
 // OVMF marks the old record, writes the header of the new one, then its data, and deletes the old one.
 func TestEnrollAfterAPowerCutInAWrite(t *testing.T) {
-	old := read(t, Variables2011()).find(db.id)
-	next := old.appended(certificates[0].signatureList())
+	old := read(t, Variables2011()).Find(db.id)
+	next := old.Appended(certificates[0].signatureList())
 	for name, c := range map[string]struct {
 		written variable
 		missing int
@@ -106,14 +120,14 @@ func TestEnrollAfterAPowerCutInAWrite(t *testing.T) {
 	} {
 		later := inState(old, stateAdded)
 		later[vendorAt]++
-		flash := changed(t, func(s store) store { return append(s.with(db.id, inState(old, stateReplacing)), c.written, later) })
+		flash := changed(t, func(s store) store { return append(s.With(db.id, inState(old, stateReplacing)), c.written, later) })
 		added, err := Enroll(flash)
 		require.NoError(t, err, name)
 		require.Len(t, added, c.missing, name)
 		s := read(t, flash)
 		require.Contains(t, s, later, name)
-		require.Equal(t, store{next.appended(slices.Concat(certificates[1].signatureList(), certificates[2].signatureList()))},
-			slices.DeleteFunc(s, func(v variable) bool { return !v.is(db.id) }), name)
+		require.Equal(t, store{next.Appended(slices.Concat(certificates[1].signatureList(), certificates[2].signatureList()))},
+			slices.DeleteFunc(s, func(v variable) bool { return !v.Is(db.id) }), name)
 	}
 }
 
@@ -141,16 +155,16 @@ func TestEnrollRefuses(t *testing.T) {
 		return flash
 	}
 	withDB := func(more []byte) []byte {
-		return changed(t, func(s store) store { return s.with(db.id, s.find(db.id).appended(more)) })
+		return changed(t, func(s store) store { return s.With(db.id, s.Find(db.id).Appended(more)) })
 	}
 	full := changed(t, func(s store) store {
 		room := storeEnd - firstVariable
 		for _, v := range s {
-			room -= int(aligned(uint64(len(v))))
+			room -= (len(v) + 3) &^ 3
 		}
-		return append(s, s[0].appended(make([]byte, room-len(s[0])-100)))
+		return append(s, s[0].Appended(make([]byte, room-len(s[0])-100)))
 	})
-	other := read(t, Variables2011()).find(kek.id).data()
+	other := read(t, Variables2011()).Find(kek.id).Data()
 	for _, c := range []struct {
 		flash []byte
 		says  string
@@ -159,7 +173,7 @@ func TestEnrollRefuses(t *testing.T) {
 		{patched(storeHeader, erased), "damaged"},
 		{patched(journalStart+20, 0xFC), "interrupted"},
 		{patched(firstVariable+dataSizeAt+3, 0x80), "passes the end"},
-		{changed(t, func(s store) store { return s.with(kek.id, inState(s.find(kek.id), 0x3C)) }), "KEK was deleted"},
+		{changed(t, func(s store) store { return s.With(kek.id, inState(s.Find(kek.id), 0x3C)) }), "KEK was deleted"},
 		{withDB(make([]byte, listHeader)), "db is damaged"},
 		{withDB(other[:100]), "db is damaged"},
 		{withDB(bytes.Repeat(other, 11)), "db has no room for Microsoft UEFI CA 2023"},
@@ -167,7 +181,7 @@ func TestEnrollRefuses(t *testing.T) {
 	} {
 		before := slices.Clone(c.flash)
 		_, err := Enroll(c.flash)
-		require.ErrorIs(t, err, ErrStore, c.says)
+		require.ErrorIs(t, err, varstore.ErrStore, c.says)
 		require.ErrorContains(t, err, c.says)
 		require.True(t, bytes.Equal(before, c.flash), c.says)
 	}
@@ -178,7 +192,7 @@ func TestDamagedFlash(t *testing.T) {
 	sound, random := Variables2011(), rand.New(rand.NewPCG(1, 2))
 	headers := []int{journalStart + 32}
 	for _, v := range read(t, sound) {
-		headers = append(headers, bytes.Index(sound, v), bytes.Index(sound, v)+len(v)-len(v.data()))
+		headers = append(headers, bytes.Index(sound, v), bytes.Index(sound, v)+len(v)-len(v.Data()))
 	}
 	flash := make([]byte, len(sound))
 	for range 500 {

@@ -3,9 +3,13 @@ package vmsource
 import (
 	"cmp"
 	"errors"
+	"io"
 	"io/fs"
 	"path"
 
+	"ringo/api/advice"
+	"ringo/api/bundle"
+	"ringo/boot/firmware/varstore"
 	"ringo/config/proxmox"
 	"ringo/config/vmimport"
 	"ringo/internal/limits"
@@ -24,10 +28,35 @@ func (s *proxmoxVM) read(l *loader) error {
 	if err != nil {
 		return err
 	}
-	l.System = vm.Convert(func(names []string) string { return s.find(l, names) }, l.open, l.skip)
+	find := func(names []string) string { return s.find(l, names) }
+	l.System = vm.Convert(find, l.open, l.skip)
 	l.Findings, l.Name = vm.Findings, cmp.Or(l.Name, "vm-"+s.stem())
+	if l.Firmware == bundle.FirmwareUEFI {
+		if l.UEFIVariables, err = readVariables(l, vm.VariablesDrive(find)); err != nil {
+			l.Note("%s; efidisk0 cannot be read: %s", vmimport.NoUEFIVariables, advice.Text(err))
+		}
+	}
 	l.Note(mustBeOff)
 	return nil
+}
+
+// readVariables returns the flash that a drive begins with.
+func readVariables(l *loader, d vmimport.Drive) ([]byte, error) {
+	if d.Obstacle != "" {
+		return nil, errors.New(d.Obstacle)
+	}
+	chain, err := l.files.tree(d, io.Discard).OpenChain(d.Path, d.Format, "")
+	if err != nil {
+		return nil, err
+	}
+	flash, err := chain.Head(varstore.FlashSize)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := varstore.Read(flash); err != nil {
+		return nil, errors.New("it has no intact variables of OVMF")
+	}
+	return flash, nil
 }
 
 const mustBeOff = "the files do not show whether the VM runs; it must be off, and the import fails if a disk is written to meanwhile"

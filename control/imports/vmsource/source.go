@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/config/vmimport"
+	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/storage/diskimage"
 )
@@ -124,10 +125,46 @@ func (l *loader) open(d vmimport.Drive) (disk vmimport.Disk, err error) {
 		return vmimport.Disk{Capacity: d.Capacity}, err
 	}
 	// Hash the descriptor too: its CID changes with the first write after each start.
-	if _, err := io.Copy(versions, io.LimitReader(f.Reader(), 64<<10)); err != nil {
+	if _, err := io.Copy(versions, io.LimitReader(f.Reader(), maxDescriptor)); err != nil {
 		return disk, err
 	}
-	return l.prepare(d, tree)
+	if disk, err = l.prepare(d, tree); err == nil && d.Format == diskimage.VMDK {
+		disk.UUID = uuidOf(tree, d)
+	}
+	return disk, err
+}
+
+// maxDescriptor is how much of a VMDK's first file is searched for its descriptor.
+const maxDescriptor = 64 << 10
+
+var diskUUID = lazyregexp.New(`(?m)^ddb\.uuid *= *"([0-9A-Fa-f -]{32,48})"`)
+
+// uuidOf returns the UUID in the descriptor of a VMDK, or else in that of its nearest parent that has one. It returns "" if
+// there is none.
+func uuidOf(tree diskimage.Tree, d vmimport.Drive) string {
+	if uuid := uuidIn(tree, d.Path); uuid != "" {
+		return uuid
+	}
+	tree.Extents = new(limits.ImportFiles) // they have been counted
+	chain, _ := tree.Follow(d.Path, d.Format, "")
+	for _, layer := range slices.Backward(chain) {
+		if uuid := uuidIn(tree, layer.Name); uuid != "" {
+			return uuid
+		}
+	}
+	return ""
+}
+
+func uuidIn(tree diskimage.Tree, name string) string {
+	f, err := tree.Open(name)
+	if err != nil {
+		return ""
+	}
+	head, _ := io.ReadAll(io.LimitReader(f.Reader(), maxDescriptor))
+	if m := diskUUID.FindStringSubmatch(string(head)); m != nil {
+		return m[1]
+	}
+	return ""
 }
 
 // openFiles opens each file of a source once.

@@ -23,6 +23,7 @@ func splitFile(name string) (datastore, path string) {
 func (r *reader) driveOf(d *element) vmware.Drive {
 	controller := r.device(d.str("controllerKey"))
 	drive := vmware.Drive{Controller: vmware.SCSI, Bus: controller.number("busNumber"), Unit: d.number("unitNumber")}
+	drive.Adapter, drive.UUID = controller.classOf(), d.str("backing", "uuid")
 	switch controller.classOf() {
 	case "VirtualIDEController":
 		drive.Controller = vmware.IDE

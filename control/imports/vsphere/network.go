@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringo/config/vmimport"
 	"ringo/internal/limits"
@@ -18,6 +19,7 @@ const (
 // addNIC adds an adapter with the VLANs of its port group, as far as the user may read them.
 func (r *reader) addNIC(ctx context.Context, card *element) {
 	n := vmimport.NIC{MAC: card.str("macAddress"), Disconnected: !startsConnected(card), VLAN: vmimport.UnknownVLAN}
+	n.Device = vmimport.VMwareNIC(strings.TrimPrefix(card.class, "Virtual"), card.number("slotInfo", "pciSlotNumber"))
 	switch b := card.get("backing"); b.classOf() {
 	case "VirtualEthernetCardNetworkBackingInfo":
 		n.Network = b.str("deviceName")

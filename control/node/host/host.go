@@ -227,8 +227,13 @@ func (h *Host) Nested() []string {
 // NewVMMachine returns the machine version for new VMs with firmware. It returns "" if the node's level is too low
 // for that version, or a member does not support it.
 func (h *Host) NewVMMachine() string {
-	if h.Node.Level() < release.Level03 || h.Cluster.Member != nil && !h.Cluster.Member.Allows(release.Level03) {
+	if !h.Allows(release.Level03) {
 		return ""
 	}
 	return state.FeatureRingo4
+}
+
+// Allows reports whether the node, and its cluster, may use the features of a release.
+func (h *Host) Allows(level release.Level) bool {
+	return h.Node.Level() >= level && (h.Cluster.Member == nil || h.Cluster.Member.Allows(level))
 }

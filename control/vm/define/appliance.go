@@ -15,6 +15,7 @@ import (
 	"ringo/config/ovf"
 	"ringo/config/vmimport"
 	"ringo/internal/limits"
+	"ringo/internal/release"
 	"ringo/storage/diskimage"
 	"ringo/storage/imagefile"
 )
@@ -31,6 +32,7 @@ func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) 
 	answer := a.Describe()
 	answer.Notes = a.Notes
 	if n.Choices == nil {
+		answer.DeviceNotes = a.DeviceNotes(s.ImportOptions(&a.System, nil))
 		for _, d := range a.Detached { // the plan says so too, with the volume's name
 			answer.Notes = append(answer.Notes, fmt.Sprintf("the disk %.80q is not connected to the VM; it becomes a volume that the VM does not get", d.Name))
 		}
@@ -70,6 +72,7 @@ func (s *Editor) PlanAppliance(n v1.NewAppliancePlan) (v1.AppliancePlan, error) 
 func (s *Editor) ImportOptions(system *vmimport.System, networks map[string]string) vmimport.Options {
 	o := vmimport.Options{Machine: s.Host.NewVMMachine(), Networks: vmimport.NetworkMap{Given: networks, Theirs: system.Networks()}}
 	o.Nests = len(s.Host.Nested()) > 0
+	o.BelowLevel05 = !s.Host.Allows(release.Level05)
 	for _, n := range system.NICs {
 		o.Networks.Aliases = append(o.Networks.Aliases, n.Alias)
 	}
@@ -88,6 +91,7 @@ func (s *Editor) planAppliance(a *ovf.Appliance, choices *v1.ApplianceChoices) (
 	o.Pool = choices.Pool
 	o.Properties = choices.Properties
 	o.Autostart = choices.Autostart
+	o.Devices = choices.Devices
 	if err := errors.Join(o.Networks.Check(), vmimport.CheckKeys(a.Properties, o.Properties)); err != nil {
 		return nil, err
 	}

@@ -155,6 +155,7 @@ vms:
   - {ram: 1M}
   - {backup: offsite/a/20260101T020000Z/0, size: 1M, sector: 4096}
   cdroms: [{image: file}, {device: nvme2}, {volume: main/b}, {san: array/2}]
+  cdrom-bus: virtio-scsi
   nics: [{network: lan, slot: 20, model: e1000e, name: ens192, mac: "02:00:00:00:00:01", vlan: 5, addresses: [192.0.2.0/24], isolated: true, rate: 1M,
     trunk: [10, 20-29], extra-macs: ["00:00:5e:00:01:07"], promiscuous: true, disconnected: true, firewall: [web], connections: 512}]
   cloud-init-slot: 9

@@ -52,6 +52,7 @@ func convertVM(d *bundle.VM) v1.Definition {
 		ClockPause:       string(d.ClockPause),
 		Disks:            notNil(each(d.Disks, convertDisk)),
 		CDROMs:           each(d.CDROMs, convertCDROM),
+		CDROMBus:         string(d.CDROMBus),
 		Unattend:         d.Unattend,
 		NICs:             notNil(each(d.NICs, convertNIC)),
 		PCI:              each(d.PCI, convertAssignedPCI),

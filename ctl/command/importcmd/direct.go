@@ -109,6 +109,9 @@ func (m *importer) importByNode(all []v1.NewImport) error {
 		Name: m.choices.Name, Pool: m.choices.Pool, Networks: m.choices.Networks.Given, NewIdentity: m.newIdentity,
 		Start: m.byNode.start, VCPUs: m.byNode.vcpus, OS: m.byNode.os, Firmware: m.byNode.firmware,
 	}
+	if !m.choices.BelowLevel05 { // such a node gives modern devices, and may not know the field
+		choices.Devices = m.devices
+	}
 	if m.byNode.memory != "" {
 		var err error
 		if choices.Memory, err = bundle.ParseSize(m.byNode.memory); err != nil {

@@ -33,6 +33,7 @@ type importOptions struct {
 	properties   []string
 	propertyFile string
 	dryRun       bool
+	devices      string
 
 	// The remaining options do not apply to appliances.
 	byNode      directOptions
@@ -66,6 +67,7 @@ func New() *cobra.Command {
 	f.StringArrayVar(&o.properties, "property", nil, "KEY=VALUE sets an OVF property")
 	f.StringVar(&o.propertyFile, "property-file", "", "a file with a KEY=VALUE on each line, for passwords; - is the standard input")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only list the obstacles, and print the definition and the file of each volume")
+	f.StringVar(&o.devices, "devices", "", "source keeps the controllers, disk IDs and NICs; modern gives SATA, NVMe, virtio and e1000e, as 0.4 did (default: source)")
 	f.BoolVar(&o.newIdentity, "new-identity", false, "give the VM a new UUID and new MAC addresses, as an appliance always gets")
 	f.StringArrayVar(&o.skip, "skip-disk", nil, "leave out the disk or CD in this slot, such as scsi0:1")
 	f.StringVar(&o.server.passwordFile, "password-file", "", "a file with the password for vSphere; - is the standard input (default: $"+PasswordVariable+", or ask)")

@@ -16,6 +16,7 @@ import (
 	"ringo/config/vmimport"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/vmcmd"
+	"ringo/internal/release"
 	"ringo/storage/imagefile"
 )
 
@@ -36,6 +37,9 @@ type CheckedPlan struct {
 
 // importer asks the node what it has.
 func (o *importOptions) importer(cmd *cobra.Command, c *client.Client, name string) (*importer, error) {
+	if !slices.Contains([]string{"", v1.DevicesSource, v1.DevicesModern}, o.devices) {
+		return nil, fmt.Errorf("%w: --devices: found %.40q, expected %s or %s", cli.ErrUsage, o.devices, v1.DevicesSource, v1.DevicesModern)
+	}
 	ctx := cmd.Context()
 	node, err := c.Node().Get(ctx)
 	if err != nil {
@@ -45,6 +49,7 @@ func (o *importOptions) importer(cmd *cobra.Command, c *client.Client, name stri
 		return nil, fmt.Errorf("node %s runs version %s, which cannot import an appliance; update it first", node.Name, cli.OneLine(node.Software))
 	}
 	choices := vmimport.Options{Name: name, Pool: o.pool, Machine: node.NewVMMachine, Nests: len(node.Machine.Nested) > 0, NewIdentity: o.newIdentity}
+	choices.Devices, choices.BelowLevel05 = o.devices, release.ParseLevel(node.Level) < release.Level05
 	if o.pool == "" {
 		pools, err := c.Volumes().Pools(ctx)
 		if err != nil {

@@ -25,7 +25,10 @@ export interface Placement {
 	networks: Texts
 	vlans: Texts
 	properties: Texts
+	devices: Devices
 }
+
+type Devices = NonNullable<Schema["ImportChoices"]["devices"]>
 
 interface Appliance {
 	archive: Folder
@@ -46,6 +49,7 @@ const initial = (r: Resources) => ({
 	networks: {} as Texts,
 	vlans: {} as Texts,
 	properties: {} as Texts,
+	devices: "source" as Devices,
 	autostart: false,
 })
 type Values = ReturnType<typeof initial>
@@ -128,17 +132,19 @@ export const systemOf = (about: Plan): string =>
 		about.tpm && "TPM",
 	)
 
-export const Remarks = ({about}: {about: Plan}) =>
-	about.notes ? (
+export function Remarks({about, devices}: {about: Plan; devices: Devices}) {
+	const notes = [...(about.notes ?? []), ...(about["device-notes"]?.[devices] ?? [])]
+	return notes.length ? (
 		<>
 			<Hint>Left out or changed:</Hint>
 			<ul>
-				{rewordAll(about.notes, about.advised).map(n => (
+				{rewordAll(notes, about.advised).map(n => (
 					<li>{sentence(n)}</li>
 				))}
 			</ul>
 		</>
 	) : null
+}
 
 const fields = (f: Form<Values>, about: Plan, r: Resources) => (
 	<div class="groups">
@@ -153,15 +159,18 @@ const fields = (f: Form<Values>, about: Plan, r: Resources) => (
 					["Notes", about.annotation],
 				]}
 			/>
-			<Remarks about={about} />
+			<Remarks about={about} devices={f.values.devices} />
 		</fieldset>
 		{newVMFields(f, about, r)}
 	</div>
 )
 
-// chosenTables returns the mapping of the networks, and the properties that the
-// user has changed.
-export const chosenTables = (v: Placement, about: Plan) => ({
+// choicesOf returns the choices that all kinds of import have. Of the properties,
+// it has those that the user has changed.
+export const choicesOf = (v: Placement, about: Plan) => ({
+	name: v.name,
+	pool: v.pool,
+	devices: v.devices,
 	networks: Object.fromEntries(
 		Object.entries(v.networks).map(([from, network]) => [
 			from,
@@ -200,6 +209,10 @@ export function newVMFields<V extends Placement>(form: Form<V>, about: Plan, r: 
 							})}
 					</div>
 				))}
+				{f.select("devices", "Devices", [
+					["source", "As in the source"],
+					["modern", "SATA, NVMe, virtio and e1000e"],
+				])}
 				{more}
 			</fieldset>
 			{about.properties && (
@@ -261,12 +274,7 @@ async function carryOut(
 		node,
 		body: {
 			files,
-			choices: {
-				name: v.name,
-				pool: v.pool,
-				autostart: v.autostart,
-				...chosenTables(v, about),
-			},
+			choices: {...choicesOf(v, about), autostart: v.autostart},
 		},
 	})
 	const definition = {text: plan.text!, force: true} // the volumes are yet to be made, and the VM may need an edit before it starts

@@ -10,7 +10,7 @@ import type {Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Await, Button, Facts, Hint, Wrong} from "../ui/parts"
-import {chosenTables, newVMFields, type Placement, proposals, Remarks, systemOf} from "./import"
+import {choicesOf, newVMFields, type Placement, proposals, Remarks, systemOf} from "./import"
 import {ranges, steps} from "./schema"
 
 type Request = Schema["NewImport"]
@@ -159,7 +159,7 @@ const initial = (r: Resources) => ({
 	problem: "",
 	method: "warm",
 	skip: [] as string[],
-	...({name: "", pool: r.pools[0] ?? "", networks: {}, vlans: {}, properties: {}} as Placement),
+	...({name: "", pool: r.pools[0] ?? "", networks: {}, vlans: {}, properties: {}, devices: "source"} as Placement),
 	vcpus: "",
 	memory: 0,
 	os: "",
@@ -201,7 +201,7 @@ function fields(f: Form<Values>, about: Schema["ImportPlan"], r: Resources, rere
 				{rewordAll(about.obstacles, about.advised).map(o => (
 					<Wrong>{sentence(o)}</Wrong>
 				))}
-				<Remarks about={about} />
+				<Remarks about={about} devices={f.values.devices} />
 			</fieldset>
 			{newVMFields(
 				f,
@@ -297,9 +297,7 @@ export async function importVMs(): Promise<void> {
 					...requestOf(source, v),
 					...(!v.about.running && {warm: false, shutdown: false}),
 					choices: {
-						name: v.name,
-						pool: v.pool,
-						...chosenTables(v, v.about),
+						...choicesOf(v, v.about),
 						"new-identity": v.newIdentity,
 						start: v.start,
 						vcpus: +v.vcpus,

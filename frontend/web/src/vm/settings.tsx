@@ -313,6 +313,7 @@ export function editAdvanced(vm: VM) {
 		values: {
 			uuid: d.uuid ?? "",
 			"smbios-serial": d["smbios-serial"] ?? "",
+			"cdrom-bus": d["cdrom-bus"] ?? "sata",
 			clock: d.clock ?? defaults.clock,
 			"clock-offset": d["clock-offset"] ?? "",
 			"clock-pause": d["clock-pause"] ?? defaults["clock-pause"],
@@ -327,6 +328,10 @@ export function editAdvanced(vm: VM) {
 			<>
 				{f.text("uuid", "UUID", {placeholder: "derived from the name", help: "Licences are often bound to it."})}
 				{f.text("smbios-serial", "Serial number", {placeholder: "the VM's name", maxLength: 64})}
+				{f.select("cdrom-bus", "Bus of CD drives", [
+					["sata", "SATA"],
+					["virtio-scsi", "virtio-scsi"],
+				])}
 				{f.select("clock", "Hardware clock", [
 					["utc", "UTC"],
 					["local", "Local time, as Windows expects"],
@@ -354,6 +359,7 @@ export function editAdvanced(vm: VM) {
 		stored: v => ({
 			...v,
 			"clock-offset": v.clock === "local" ? v["clock-offset"] : "",
+			"cdrom-bus": v["cdrom-bus"] === "sata" ? "" : v["cdrom-bus"],
 			// Windows has these two by default, so "false" must be written out.
 			"hyper-v": String(v["hyper-v"]),
 			"ignore-msrs": String(v["ignore-msrs"]),

@@ -1,4 +1,4 @@
-package secureboot
+package varstore
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"unicode/utf16"
 
 	"ringo/api/errcode"
 )
@@ -13,9 +14,11 @@ import (
 // ErrStore means that the variables cannot be changed as they are.
 var ErrStore = errcode.Conflict.New("its UEFI variables cannot be changed", "start the VM, shut it down and try again; a start with secure-boot: false resets all its UEFI variables")
 
-// The layout of OVMF's flash of 4 MiB.
+// FlashSize is the size of the variables' part of OVMF's flash of 4 MiB.
+const FlashSize = 0x84000
+
+// The layout of that part.
 const (
-	flashSize     = 0x84000
 	storeHeader   = 0x48 // follows the header of the firmware volume
 	firstVariable = 0x64
 	storeEnd      = 0x40000
@@ -48,29 +51,30 @@ const (
 
 var le = binary.LittleEndian
 
-// variable is a record of the store, without padding.
-type variable []byte
+// Variable is a record of the store, without padding.
+type Variable []byte
 
-func (v variable) data() []byte { return v[variableHeader+le.Uint32(v[nameSizeAt:]):] }
+// Data returns the variable's value.
+func (v Variable) Data() []byte { return v[variableHeader+le.Uint32(v[nameSizeAt:]):] }
 
-// is reports whether v has a vendor GUID followed by a name.
-func (v variable) is(id string) bool { return string(v[vendorAt:len(v)-len(v.data())]) == id }
+// Is reports whether v has a vendor GUID followed by a name.
+func (v Variable) Is(id string) bool { return string(v[vendorAt:len(v)-len(v.Data())]) == id }
 
-// appended returns a copy of v with more data. It keeps the attributes and the timestamp.
-func (v variable) appended(data []byte) variable {
-	next := variable(slices.Concat(v, data))
+// Appended returns a copy of v with more data. It keeps the attributes and the timestamp.
+func (v Variable) Appended(data []byte) Variable {
+	next := Variable(slices.Concat(v, data))
 	next[stateAt] = stateAdded
-	le.PutUint32(next[dataSizeAt:], uint32(len(next.data())))
+	le.PutUint32(next[dataSizeAt:], uint32(len(next.Data())))
 	return next
 }
 
-// store is the valid records of a flash, in their order.
-type store []variable
+// Store is the valid records of a flash, in their order.
+type Store []Variable
 
-// readStore walks the records as the firmware does. The result refers to flash.
-func readStore(flash []byte) (s store, err error) {
-	if len(flash) != flashSize {
-		return nil, fmt.Errorf("%w: their flash has %d bytes, not %d", ErrStore, len(flash), flashSize)
+// Read walks the records as the firmware does. The result refers to flash.
+func Read(flash []byte) (s Store, err error) {
+	if len(flash) != FlashSize {
+		return nil, fmt.Errorf("%w: their flash has %d bytes, not %d", ErrStore, len(flash), FlashSize)
 	}
 	if !journalIsIdle(flash[journalStart:journalEnd]) || !bytes.HasPrefix(flash[storeHeader:], []byte(formatted)) {
 		return nil, fmt.Errorf("%w: they are damaged, or the firmware was interrupted while it rewrote them", ErrStore)
@@ -115,10 +119,10 @@ func journalIsIdle(journal []byte) bool {
 	return true
 }
 
-// find returns the record that the firmware uses for a variable, or nil.
-func (s store) find(id string) (found variable) {
+// Find returns the record that the firmware uses for a variable, or nil.
+func (s Store) Find(id string) (found Variable) {
 	for _, v := range s {
-		if v.is(id) {
+		if v.Is(id) {
 			found = v
 			if v[stateAt] == stateAdded {
 				break
@@ -128,13 +132,36 @@ func (s store) find(id string) (found variable) {
 	return found
 }
 
-// with returns the store with v as the only record of a variable.
-func (s store) with(id string, v variable) store {
-	return append(slices.DeleteFunc(s, func(old variable) bool { return old.is(id) }), v)
+// With returns the store with v as the only record of a variable.
+func (s Store) With(id string, v Variable) Store {
+	return append(slices.DeleteFunc(s, func(old Variable) bool { return old.Is(id) }), v)
 }
 
-// writeTo replaces the records of a flash, or changes nothing.
-func (s store) writeTo(flash []byte) error {
+// set returns the store with a value for a variable that needs no authentication.
+func (s Store) set(id string, data []byte) Store {
+	const nonVolatileAtRuntime, guidSize = 7, 16
+	v := make(Variable, vendorAt)
+	copy(v, startID)
+	le.PutUint32(v[attributesAt:], nonVolatileAtRuntime)
+	le.PutUint32(v[nameSizeAt:], uint32(len(id)-guidSize))
+	return s.With(id, append(v, id...).Appended(data))
+}
+
+// Global returns the ID of one of UEFI's global variables: their vendor's GUID, and the name.
+func Global(name string) string {
+	return "\x61\xdf\xe4\x8b\xca\x93\xd2\x11\xaa\x0d\x00\xe0\x98\x03\x2b\x8c" + string(encodeText(name))
+}
+
+// encodeText returns a text in UTF-16, with its terminator.
+func encodeText(text string) (encoded []byte) {
+	for _, c := range utf16.Encode([]rune(text + "\x00")) {
+		encoded = le.AppendUint16(encoded, c)
+	}
+	return encoded
+}
+
+// Write replaces the records of a flash, or changes nothing.
+func (s Store) Write(flash []byte) error {
 	records, at := bytes.Repeat([]byte{erased}, storeEnd-firstVariable), uint64(0)
 	for _, v := range s {
 		if at+uint64(len(v)) > uint64(len(records)) {

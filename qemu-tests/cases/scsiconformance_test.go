@@ -1,0 +1,69 @@
+package cases
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	qt "ringo/qemu-tests"
+)
+
+// scsiDifferences has the outcomes of Ringo's disk that are not those of QEMU's. docs/internals/scsi.md explains each.
+var scsiDifferences = map[string]string{}
+
+// TestSCSIConformance runs libiscsi's tests and sg3-utils in a guest that has run them in QEMU before.
+func TestSCSIConformance(t *testing.T) {
+	var ours string
+	fromProxmox.run(t, 1, func(ctx context.Context, nodes []*qt.Managed) (err error) {
+		if ours, err = askGuest(ctx, nodes[0], "conformance"); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(nodes[0].Folder, "scsi-conformance"), []byte(ours), 0o644)
+	})
+	require.Contains(t, ours, "RINGO-END")
+	theirs, err := os.ReadFile(fromProxmox.path("conformance"))
+	require.NoError(t, err)
+	want, got := outcomesOf(string(theirs)), outcomesOf(ours)
+	require.Greater(t, len(got), 150)
+	maps.Copy(want, scsiDifferences)
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		if got[name] != want[name] {
+			t.Errorf("%s: %s, and expected %s", name, got[name], want[name])
+		}
+	}
+}
+
+var (
+	commandStatus = regexp.MustCompile(`(?m)^Command: (.*) \.\.\.(\d+)$`)
+	testFailed    = regexp.MustCompile(`(?m)(^|\.\.\.)FAILED$`)
+)
+
+// outcomesOf returns the exit status of each command, and for each of libiscsi's tests passed, skipped or failed.
+func outcomesOf(output string) map[string]string {
+	outcomes := map[string]string{}
+	for _, m := range commandStatus.FindAllStringSubmatch(output, -1) {
+		outcomes[m[1]] = m[2]
+	}
+	for _, suite := range strings.Split(output, "Suite: ")[1:] {
+		tests := strings.Split(suite, "  Test: ")
+		for _, test := range tests[1:] {
+			name := strings.Fields(suite)[0] + "." + strings.Fields(test)[0]
+			switch {
+			case testFailed.MatchString(test):
+				outcomes[name] = "failed"
+			case strings.Contains(test, "[SKIPPED]"):
+				outcomes[name] = "skipped"
+			default:
+				outcomes[name] = "passed"
+			}
+		}
+	}
+	return outcomes
+}
