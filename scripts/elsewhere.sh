@@ -16,6 +16,7 @@ PACKAGES=systemd-sysv,udev,kmod,dracut-core,linux-image-amd64,lvm2,e2fsprogs,dos
 PACKAGES=$PACKAGES,grub2-common,grub-efi-amd64-bin,grub-pc-bin,efibootmgr
 FILES=$(dirname "$0")/../qemu-tests/cases/testdata/elsewhere
 ROOT_START=34 ROOT_SIZE=640 # MiB
+CMDLINE="root=LABEL=root rw console=ttyS0 quiet cryptomgr.notests"
 work=$out/elsewhere.new
 
 # make_system leaves system.raw, and the kernel and initial RAM disk for the first boot.
@@ -115,10 +116,14 @@ make_guest() {
 	cp --sparse=always "$work/system.raw" "$guest/disk0.raw"
 	truncate -s 32M "$guest/disk1.raw" "$guest/disk2.raw" "$guest/disk3.raw" "$guest/disk4.raw"
 	[ "$firmware" = bios ] || cp /usr/share/OVMF/OVMF_VARS_4M.fd "$guest/efidisk.raw"
-	boot -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "root=LABEL=root rw console=ttyS0 quiet cryptomgr.notests \
-		systemd.default_standard_output=tty systemd.run=/usr/local/bin/prepare"
-	grep -q ^RINGO-PREPARED "$guest/console" || die "the guest has failed; see $guest/console"
-	boot
+	boot -kernel "$work/vmlinuz" -initrd "$work/initrd" -append "$CMDLINE systemd.run=/usr/local/bin/prepare"
+	grep -q RINGO-PREPARED "$guest/console" || die "the guest has failed; see $guest/console"
+	if [ "$devices" = vmware ]; then # QEMU's firmware cannot boot from PVSCSI
+		debugfs -R "dump /boot/initrd $work/own-initrd" "$guest/disk0.raw?offset=$((ROOT_START << 20))" 2>/dev/null
+		boot -kernel "$work/vmlinuz" -initrd "$work/own-initrd" -append "$CMDLINE"
+	else
+		boot
+	fi
 	tr -d '\r' <"$guest/console" | sed -n 's/.*RINGO-REPORT //p' >"$guest/report"
 	tr -d '\r' <"$guest/console" | sed -n 's/.*RINGO-CONFORMANCE //p' >"$guest/conformance"
 	[ "$(grep -c ^mount "$guest/report")" = 3 ] || die "the guest does not work at its source; see $guest/console"
@@ -135,7 +140,7 @@ make_system
 make_guest vmware uefi "vmdk -o subformat=twoGbMaxExtentSparse" "VMware-42 1f 24 5c 7f a8 60 fa-6a f6 a4 63 51 ce d0 eb"
 make_guest proxmox_i440fx bios qcow2 "Licensed 1"
 make_guest proxmox_q35 uefi qcow2 "Licensed 1"
-rm "$work/system.raw" "$work/vmlinuz" "$work/initrd"
+rm "$work/system.raw" "$work/vmlinuz" "$work"/*initrd
 chown -R "${SUDO_UID:-0}:${SUDO_GID:-0}" "$work" "$out/elsewhere.log"
 mv "$work" "$out/elsewhere"
 say "made $out/elsewhere"

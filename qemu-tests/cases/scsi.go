@@ -37,10 +37,19 @@ func scsiGuests(node string, disks []string) (all []qt.Case) {
 	}
 	for _, firmware := range []string{"uefi", "bios"} {
 		cd := qt.GrubCD("linux /vmlinuz console=ttyS0 quiet panic=-1 cryptomgr.notests ONLY_CD=yes\ninitrd /initramfs\nboot", linux)
-		all = append(all, bootsCD("guest-scsi-cd-"+firmware, "Linux boots from a CD on virtio-scsi, and reads it",
-			"cdrom-bus: virtio-scsi, firmware: "+firmware, cd, qt.Expect("RINGO-CHECK scsi PASS")...))
+		all = append(all, qt.Case{
+			Name: "guest-scsi-cd-" + firmware, About: "Linux boots from a CD on virtio-scsi, and reads it",
+			SMP: 2, Memory: "1536M", Timeout: 4 * time.Minute, Exit: qt.Killed, Files: map[string]qt.Source{"cd": cd},
+			Config: "vms: [{name: a, memory: 384M, cdroms: [{image: cd}], cdrom-bus: virtio-scsi, firmware: " + firmware + "}]\n",
+			Script: qt.Expect("RINGO-CHECK scsi PASS"),
+		})
 	}
-	return all
+	return append(all, qt.Case{
+		Name: "guest-pvscsi-secure-boot", About: "Secure Boot runs the option ROM: it reads an unsigned loader through it, and refuses that",
+		SMP: 2, Memory: "1536M", Timeout: 4 * time.Minute, Exit: qt.Killed, Files: map[string]qt.Source{"boot": boot},
+		Config: "vms: [{name: a, memory: 256M, firmware: uefi, secure-boot: true, disks: [{image: boot, bus: pvscsi}]}]\n",
+		Script: qt.Expect(`Scsi\(0x0,0x0\): Access Denied`),
+	})
 }
 
 func scsiVM(bus, firmware string) v1.Definition {
