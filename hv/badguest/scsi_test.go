@@ -48,7 +48,8 @@ func (g *badGuest) abuseVirtioSCSI() {
 	tag := le.AppendUint64(nil, r.Uint64N(2))
 	q, response := d.Queues[firstRequests+r.IntN(2)], virtio.Buffer{GPA: g.untouched(), Len: pick[uint64](r, 108, 108, 108, 1)}
 	out, in := []virtio.Buffer{g.put(slices.Concat(lun, tag, make([]byte, 3), g.cdb(), make([]byte, 16)))}, []virtio.Buffer{response}
-	switch data := g.buffers(pick(r, 1, 3, 126)); r.IntN(8) {
+	data := g.buffers(pick(r, 1, 3, 126))
+	switch r.IntN(8) {
 	case 0:
 		q, out = d.Queues[control], []virtio.Buffer{g.put(slices.Concat([]byte{4: byte(r.IntN(9)), 7: 0}, lun, tag))}
 	case 1, 2, 3:
@@ -131,8 +132,7 @@ func TestSCSIControllers(*testing.T) {
 			switch n := w.rand.IntN(100); {
 			case n < 65:
 				w.frames.meddle.Store(n%4 == 0)
-				// A reset of the PVSCSI stalls the vCPUs until the disk has answered.
-				w.withDisk(func() { w.on(g.vm, func() {}) })
+				w.withDisk(func() { w.on(g.vm, func() {}) }) // a reset of the PVSCSI stalls the vCPUs until the disk has answered
 				w.on(g.vm, pick(w.rand, g.abuseVirtioSCSI, g.abusePVSCSI))
 			case n < 95:
 				w.complete(n%2 == 0)

@@ -2,11 +2,14 @@ package capture
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net/netip"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -165,4 +168,42 @@ func TestTsharkReadsTheFile(t *testing.T) {
 	out, err := tshark.Output()
 	require.NoError(t, err)
 	require.Equal(t, "50,50,7,6000\n1062,80,,8000\n", string(out))
+}
+
+// counter counts what is written to it.
+type counter struct{ bytes uint64 }
+
+func (c *counter) Write(p []byte) (int, error) {
+	c.bytes += uint64(len(p))
+	return len(p), nil
+}
+
+func TestALargeCaptureTakesNoMoreMemory(t *testing.T) {
+	tier.Long(t)
+	config := unlimited
+	config.Bytes = 5 << 30
+	x, frame := New(config), udp("10.0.0.1:1", "10.0.0.2:2", 60_000)
+	batch := []ether.Frame{{Pieces: [][]byte{frame}, Len: len(frame)}}
+	ctx, stop := context.WithCancel(t.Context())
+	var senders sync.WaitGroup
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range 4 {
+		senders.Go(func() {
+			for ; ctx.Err() == nil; runtime.Gosched() {
+				x.See(batch)
+			}
+		})
+	}
+	var file counter
+	got, err := x.Run(t.Context(), &file, time.Minute)
+	stop()
+	senders.Wait()
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	require.NoError(t, err)
+	require.Equal(t, EndSize, got.End)
+	require.Equal(t, fileHeaderSize+got.Packets*uint64(recordHeaderSize+len(frame)), file.bytes)
+	require.InDelta(t, config.Bytes, file.bytes, float64(recordHeaderSize+len(frame)))
+	require.Less(t, after.HeapSys, before.HeapSys+8*Memory)
 }

@@ -10,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/node/health"
 	"ringo/storage/catalog"
+	"ringo/testkit/tier"
 )
 
 // pairBesideLeader starts the ledger as a fault-tolerant VM on three nodes. The leader has neither a side of the pair nor
@@ -156,5 +158,24 @@ func TestASecondaryThatReachesTheArrayOnlyThroughThePrimaryIsUnfit(t *testing.T)
 		time.Sleep(5 * time.Second)
 		f.primary.up.Load().uplink.Pull(false)
 		f.requireWritesOn(f.primary)
+	})
+}
+
+// A node that restarts has no key for a pool with a passphrase. It must not count as protection before it has one.
+func TestASecondaryThatStartedWithALockedPoolTakesOver(t *testing.T) {
+	tier.Long(t)
+	encrypted := ftLayouts[1]
+	encrypted.unlock = catalog.Passphrase
+	scenario(t, encrypted, func(t *testing.T, w *world) {
+		f := w.newFTWorld(w.machines[0])
+		primary, secondary := f.primary, f.secondary
+		secondary.cutPower()
+		f.await("the secondary is dropped", func() bool { return !f.vm().Protected() })
+		secondary.start()
+		f.awaitSecondary(true)
+		require.False(t, secondary.reports(health.PoolLocked))
+		primary.cutPower()
+		time.Sleep(30 * time.Second)
+		f.requireWritesOn(secondary)
 	})
 }

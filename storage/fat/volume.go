@@ -99,7 +99,8 @@ func (v *Volume) listChain(cluster int64) ([]Entry, error) {
 			return l.entries, nil
 		}
 		records, err := v.read(v.data+(cluster-firstCluster)*v.clusterSize, v.clusterSize)
-		if l.add(records); err != nil || l.isComplete {
+		l.add(records)
+		if err != nil || l.isComplete {
 			return l.entries, err
 		}
 		if len(l.entries) > maxEntries {
