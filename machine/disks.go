@@ -55,20 +55,10 @@ func (c *Config) backend(d *Disk) diskio.Backend {
 	return diskio.Backend{Disk: c.forGuest(d), Policy: c.policy(d)}
 }
 
-// DiskStall keeps the vCPUs from running while the devices go on. Any thread may call its methods, which do not wait.
-type DiskStall interface {
-	// Begin begins or prolongs the stall. It ends by itself after diskerror.MaxSilence.
-	Begin()
-	// BeginNow is Begin for the thread of a vCPU, which then does not enter the guest again.
-	BeginNow()
-	End()
-	IsActive() bool
-}
-
 // policy returns the disk's policy. If the guest's driver times out, that also stalls the guest while the disk is full.
 func (c *Config) policy(d *Disk) diskerror.Policy {
-	own, stall := d.Policy, c.DiskStall
-	if !d.TimesOut || stall == nil {
+	own, stall := d.Policy, c.stalls.owner(fullDisks)
+	if !d.TimesOut {
 		return own
 	}
 	stalling := own

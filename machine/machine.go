@@ -59,6 +59,7 @@ type Config struct {
 	Backends  *Backends
 	Output    *output.Gate // in front of the disks and NICs, or nil
 	DiskStall DiskStall    // or nil
+	stalls    *sharedStall // New makes it of DiskStall
 
 	PIO, MMIO *devices.Bus
 	Clock     devices.Clock
@@ -132,6 +133,7 @@ type Machine struct {
 // New makes the devices and puts them on the buses. After an error nothing is
 // left to close.
 func New(c Config) (*Machine, error) {
+	c.stalls = &sharedStall{stall: c.DiskStall}
 	m := &Machine{cfg: c}
 	c.Backends.number()
 	steps := []func() error{m.addPC}

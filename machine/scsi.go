@@ -58,7 +58,7 @@ func (m *Machine) addSCSI(disks ...Disk) error {
 	var controller pluggable
 	name := fmt.Sprintf("scsi%d", slot-firstDisk)
 	if kind == BusPVSCSI {
-		controller, err = c.newPVSCSI(name, bus)
+		controller, err = c.newPVSCSI(name, slot, bus)
 	} else {
 		controller, err = scsihost.New(c.virtioHost(), scsihost.Config{Name: name, Bus: bus, Queues: min(len(c.Areas), scsihost.MaxQueues)})
 	}
@@ -74,8 +74,8 @@ func (m *Machine) addSCSI(disks ...Disk) error {
 }
 
 // newPVSCSI gives the adapter an option ROM under UEFI. SeaBIOS has a driver of its own.
-func (c *Config) newPVSCSI(name string, bus *scsi.Bus) (adapter pluggable, err error) {
-	wiring := pvscsi.Config{Name: name, Bus: bus, Stall: cmp.Or[DiskStall](c.DiskStall, noStall{})}
+func (c *Config) newPVSCSI(name string, slot int, bus *scsi.Bus) (adapter pluggable, err error) {
+	wiring := pvscsi.Config{Name: name, Bus: bus, Stall: c.stalls.owner(slot)}
 	if c.Firmware.Kind == UEFI {
 		if wiring.ROM, err = pvscsirom.Image(); err != nil {
 			return nil, err
@@ -127,11 +127,3 @@ func (m *Machine) diskAt(place int) *Disk {
 	}
 	return nil
 }
-
-// noStall is the DiskStall of a machine without vCPUs.
-type noStall struct{}
-
-func (noStall) Begin()         {}
-func (noStall) BeginNow()      {}
-func (noStall) End()           {}
-func (noStall) IsActive() bool { return false }

@@ -45,6 +45,14 @@ const (
 // IsSCSI reports whether the bus's controller holds many disks.
 func (b DiskBus) IsSCSI() bool { return b == BusVirtioSCSI || b == BusPVSCSI }
 
+// In returns the bus of a disk with this key bus, which may be empty, in a VM with that key os.
+func (b DiskBus) In(os OS) DiskBus {
+	if b == "" && os == OSWindows {
+		return BusNVMe
+	}
+	return b
+}
+
 // TakesSerialOfBackend reports whether a disk without the key serial shows that of its backend, such as its volume's name.
 // On the other buses, the default follows from the VM's UUID.
 func (b DiskBus) TakesSerialOfBackend() bool { return b == "" || b == BusVirtio }
@@ -238,9 +246,7 @@ func (v *VM) windowsDefaults(lines map[string]int) {
 		v.HyperV = true
 	}
 	for i := range v.Disks {
-		if d := &v.Disks[i]; d.Bus == "" {
-			d.Bus = BusNVMe
-		}
+		v.Disks[i].Bus = v.Disks[i].Bus.In(OSWindows)
 	}
 	for i := range v.NICs {
 		if n := &v.NICs[i]; n.Model == "" {

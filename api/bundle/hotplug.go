@@ -80,6 +80,7 @@ func (v *VM) resolveSlots() {
 		}
 	}
 	fillSlots(disks, FirstDiskSlot, MaxDisks)
+	v.reserveSlotsOfBridgedNICs()
 	fillSlots(nics, FirstNICSlot, MaxNICs)
 	for i := range v.Disks {
 		if d := &v.Disks[i]; d.Bus.IsSCSI() {

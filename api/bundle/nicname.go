@@ -67,12 +67,29 @@ func (v *VM) namesOfNIC(i int) []string {
 	return []string{name}
 }
 
+// reserveSlotsOfBridgedNICs gives a NIC such as enp6s18 the slot 18 of bus 0, if that is free. Another NIC there would take
+// the name ens18 from it.
+func (v *VM) reserveSlotsOfBridgedNICs() {
+	for i := range v.NICs {
+		n := &v.NICs[i]
+		slot := ParseNICName(n.Name).Device
+		isTaken := slices.ContainsFunc(v.NICs, func(other NIC) bool { return other.Slot == slot })
+		if n.Slot == 0 && slot >= FirstNICSlot && slot < FirstNICSlot+MaxNICs && !isTaken {
+			n.Slot = slot
+		}
+	}
+}
+
 // checkNICNames finds NICs that cannot have their names. The slots are resolved.
 func (v *VM) checkNICNames(complain func(key string, err error, format string, args ...any)) {
 	for i, n := range v.NICs {
 		key := fmt.Sprintf("nics[%d]", i)
 		if ParseNICName(n.Name).Bus != 0 && v.Firmware == "" {
 			complain(key, ErrValue, "the name %s needs firmware: uefi or bios", n.Name)
+		}
+		isInItsSlot := func(other NIC) bool { return ParseNICName(other.Name).Device == v.NICSlot(i) }
+		if j := slices.IndexFunc(v.NICs, isInItsSlot); j >= 0 && n.Name != "" && ParseNICName(n.Name).Bus == 0 {
+			complain(key, ErrDuplicate, "its slot %d would change the name of nics[%d]; give it another", v.NICSlot(i), j)
 		}
 		for j, other := range v.NICs[:i] {
 			if n.Name == "" && other.Name == "" {

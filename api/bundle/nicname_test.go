@@ -15,7 +15,9 @@ func TestNamesOfNICs(t *testing.T) {
 	named := func(name string) string { return "{network: lan, name: " + name + "}, " }
 	require.Empty(t, parse(named("ens18")+named("ens17")+named("eno18")+"{network: lan}"))
 	require.Empty(t, parse(named("enp6s18")+named("enp6s19")+named("enp1s0")+named("enp2s0")))
+	require.Empty(t, parse(named("enp6s18")+"{network: lan}"), "the second NIC leaves slot 18 to the first")
 	for keys, want := range map[string]string{
+		named("enp6s18") + "{network: lan, slot: 18, name: ens192}": "its slot 18 would change the name of nics[0]",
 		named("eth0"):                     "expected ens or eno with a number from 1 to 16383",
 		named("enp8s18"):                  "or a name from enp1s0 to enp7s31",
 		named("enp6s18") + named("ens18"): "it and nics[0] would both be named ens18",

@@ -166,6 +166,16 @@ func (v *VM) checkSCSI(complain func(key string, err error, format string, args 
 	}
 }
 
+// PlaceDisks fills in the slot of each disk, and the address of each SCSI disk, as a node does. It reads only those and the
+// buses.
+func PlaceDisks(disks []Disk) {
+	v := VM{Disks: disks}
+	v.resolveSlots()
+	for i := range disks {
+		disks[i].Slot = v.DiskSlot(i)
+	}
+}
+
 // resolveSCSIIDs gives an address to each SCSI disk that has none. The slots are resolved.
 func (v *VM) resolveSCSIIDs() {
 	taken := map[int][]SCSIID{} // by slot

@@ -12,6 +12,15 @@ func SerialOfVolume(volume string) string {
 	return ""
 }
 
+// SerialAfterMove returns the key serial with which a disk without one looks the same on another volume; "" if it needs none.
+// os and bus are as in the VM's definition.
+func SerialAfterMove(os OS, bus DiskBus, from, to string) string {
+	if serial := SerialOfVolume(from); bus.In(os).TakesSerialOfBackend() && serial != SerialOfVolume(to) {
+		return serial
+	}
+	return ""
+}
+
 // SerialForNewVolume returns the key serial for a disk on a volume that is named after its VM; "" if the disk needs none. The
 // names of a VM's volumes differ only at their ends, which SerialOfVolume would cut off.
 func SerialForNewVolume(volume string) string {

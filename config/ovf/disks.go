@@ -130,8 +130,9 @@ func (r *systemReader) device(disk *item) vmimport.DiskDevice {
 	d := vmimport.DiskDevice{Bus: r.bus(disk), Controller: at.bus, Address: bundle.SCSIID{Target: uint8(at.port)}}
 	switch {
 	case strings.Contains(kind, "virtio") && strings.Contains(kind, "scsi"):
-		d.Bus = bundle.BusVirtioSCSI
+		d.Bus, d.MayHaveOtherID = bundle.BusVirtioSCSI, true
 	case d.Bus != bundle.BusSATA:
+		d.MayHaveOtherID = true
 	case at.kind == "scsi":
 		return vmimport.VMwareSCSI(kind, at.bus, at.port)
 	case at.kind == "ide" || kind == "ide":

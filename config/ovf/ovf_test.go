@@ -93,7 +93,7 @@ func TestControllersOfVMware(t *testing.T) {
 	for subtype, want := range map[string]vmimport.DiskDevice{
 		"VirtualSCSI": {Bus: bundle.BusPVSCSI, Vendor: "VMware", Product: "Virtual disk"},
 		"lsilogicsas": {Bus: bundle.BusSATA, Lacks: "LSI Logic SAS"},
-		"VirtioSCSI":  {Bus: bundle.BusVirtioSCSI},
+		"VirtioSCSI":  {Bus: bundle.BusVirtioSCSI, MayHaveOtherID: true},
 	} {
 		a, err := read("a.ovf", sample(t, "vmware", "VirtualSCSI", subtype).open)
 		require.NoError(t, err)

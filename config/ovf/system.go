@@ -101,7 +101,7 @@ func (r *systemReader) chooseItems() error {
 		}
 	}
 	if disks = max(disks, len(r.envelope.Disks)); disks > limits.OVFDisks {
-		return fmt.Errorf("it has %d disks and CDs, and at most %d are read; a VM has at most %d disks", disks, limits.OVFDisks, bundle.MaxDisks)
+		return fmt.Errorf("it has %d disks and CDs, and at most %d are read; a VM has at most %d disks", disks, limits.OVFDisks, bundle.MaxAllDisks)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 		if d.CD {
 			s.CDFirst = s.CDFirst || first && slices.Contains(vm.bootOrder(), slot)
 		} else {
-			s.Disks[len(s.Disks)-1].Device = vm.diskDevice(slot, s.OS)
+			s.Disks[len(s.Disks)-1].Device = vm.diskDevice(slot)
 		}
 	}
 	for _, key := range vm.devices("net") {

@@ -26,7 +26,7 @@ func (vm *VM) hasOnlyLegacyVirtio() bool {
 }
 
 // diskDevice describes a disk as QEMU has presented it.
-func (vm *VM) diskDevice(slot string, os bundle.OS) vmimport.DiskDevice {
+func (vm *VM) diskDevice(slot string) vmimport.DiskDevice {
 	o := vm.options(slot, "file")
 	kind, number := splitKey(slot)
 	d := vmimport.DiskDevice{Bus: bundle.BusSATA, Address: bundle.SCSIID{Target: uint8(number)}, Serial: unescape(o["serial"])}
@@ -48,11 +48,12 @@ func (vm *VM) diskDevice(slot string, os bundle.OS) vmimport.DiskDevice {
 	default:
 		d.Lacks = "LSI"
 		// dracut adds virtio's drivers to any initial RAM disk that it makes under QEMU, and the disk can keep its ID.
-		if os == bundle.OSLinux && !vm.hasOnlyLegacyVirtio() {
+		if vm.settings["ostype"] == "l26" {
 			d.Bus = bundle.BusVirtioSCSI
 		}
 	}
 	if kind == "scsi" {
+		d.MayHaveOtherID = d.Serial != "" // from machine version 10.0 on, the ID is the drive's name even so
 		d.Serial = cmp.Or(d.Serial, "drive-"+slot)
 		d.Vendor = cmp.Or(o["vendor"], "QEMU")
 		d.Product = cmp.Or(o["product"], "QEMU HARDDISK")

@@ -22,6 +22,8 @@ type DiskDevice struct {
 	Address bundle.SCSIID
 
 	Serial, Vendor, Product, WWN string
+	// MayHaveOtherID says that those may not be all that the guest has known it by.
+	MayHaveOtherID bool
 }
 
 // NICDevice is a NIC as the source's guest has seen it.
@@ -92,6 +94,9 @@ func (m deviceMapper) noteModern(o Options) {
 		}
 		m.note("the disks do not keep their IDs: %s", namesByIDChange)
 	}
+	if m.system.SerialNumber != "" {
+		m.note("the SMBIOS serial number is not kept; a licence may depend on it")
+	}
 	if len(m.vm.NICs) > 0 {
 		m.note("the NICs are in other slots: Linux gives them other names, and Windows takes them for new ones, so static addresses may be lost")
 	}
@@ -106,10 +111,8 @@ const (
 func (d Disk) label(n int) string { return cmp.Or(d.Slot, fmt.Sprint(n)) }
 
 func (m deviceMapper) keepDisks() {
-	for i, d := range m.system.Disks {
-		if d.Device.Bus != "" {
-			m.keepDisk(i)
-		}
+	for i := range m.system.Disks {
+		m.keepDisk(i)
 	}
 	m.noteSubstitutes()
 	m.restoreOrderOfDisks()
@@ -119,7 +122,7 @@ func (m deviceMapper) keepDisks() {
 func (m deviceMapper) keepDisk(i int) {
 	disk, source := &m.vm.Disks[i], m.system.Disks[i]
 	was := source.Device
-	disk.Bus, disk.was = was.Bus, was
+	disk.Bus, disk.was = cmp.Or(was.Bus, disk.Bus), was
 	if !disk.Bus.TakesSerialOfBackend() {
 		disk.Serial = ""
 	}
@@ -132,9 +135,12 @@ func (m deviceMapper) keepDisk(i int) {
 			disk.SCSIID = was.Address.String()
 		}
 	}
-	// A SATA or NVMe disk also has its model in its names, and Ringo's model is its own.
-	if hasOwnModel := disk.Bus == bundle.BusSATA || disk.Bus == bundle.BusNVMe; !kept || hasOwnModel && m.system.OS == bundle.OSLinux {
+	hasOwnModel := disk.Bus == bundle.BusSATA || disk.Bus == bundle.BusNVMe // which is part of its names
+	switch isLinux := m.system.OS == bundle.OSLinux; {
+	case !kept || isLinux && hasOwnModel:
 		m.noteOnce("for disks on %s, %s", disk.Bus, namesByIDChange)
+	case isLinux && was.MayHaveOtherID:
+		m.note("the disk %s may get other names in /dev/disk/by-id; if the guest depends on them, set its serial", source.label(i))
 	}
 }
 
@@ -266,11 +272,11 @@ func (m deviceMapper) keepNICs() {
 	}
 }
 
-// noteWindowsAddresses lists the NICs that Windows takes for new ones. It recognizes a vmxnet3 by a serial number, which
+// noteWindowsAddresses lists the NICs that Windows takes for new ones. It recognizes VMware's vmxnet3 by a serial number, which
 // follows from the MAC address.
 func (m deviceMapper) noteWindowsAddresses() {
 	for i, nic := range m.vm.NICs {
-		if nic.Model != bundle.ModelVmxnet3 || nic.MAC == "" {
+		if !m.system.IsFromVMware || nic.Model != bundle.ModelVmxnet3 || nic.MAC == "" {
 			m.note("Windows takes NIC %d for a new one, so set its static address again, on the console or through the guest agent", i)
 		}
 	}

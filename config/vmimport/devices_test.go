@@ -134,7 +134,7 @@ smbios1: serial=TGljZW5zZWQgMQ==,base64=1
 	require.Contains(t, notes, "no legacy virtio")
 
 	vm, _ = imported(t, fromProxmox(t, settings+"machine: pc-q35-9.0,viommu=intel\n"), vmimport.Options{})
-	require.Equal(t, []string{"virtio 17 enp6s18", "vmxnet3 18 enp6s20", "virtio 19"}, nicsOf(vm))
+	require.Equal(t, []string{"virtio 18 enp6s18", "vmxnet3 20 enp6s20", "virtio 19"}, nicsOf(vm))
 }
 
 func TestSubstitutes(t *testing.T) {
@@ -145,7 +145,7 @@ func TestSubstitutes(t *testing.T) {
 	}{
 		"no LSI Logic SAS controller, so the boot disk scsi0:0 moves to SATA": {fromVMware(t, "scsi0.virtualDev = lsisas1068", "scsi0:0"), bundle.BusSATA},
 		"no IDE controller":                              {fromVMware(t, "", "ide0:0"), bundle.BusSATA},
-		"the boot disk scsi0 moves to virtio-scsi":       {fromProxmox(t, disk), bundle.BusVirtioSCSI},
+		"the boot disk scsi0 moves to virtio-scsi":       {fromProxmox(t, disk+"ostype: l26"), bundle.BusVirtioSCSI},
 		"the boot disk scsi0 moves to SATA":              {fromProxmox(t, disk+"ostype: win10"), bundle.BusSATA},
 		`no "legacy virtio" NIC`:                         {fromProxmox(t, disk+nic+"ostype: wxp\nscsihw: virtio-scsi-pci"), bundle.BusSATA},
 		"Windows takes NIC 0 for a new one":              {fromProxmox(t, disk+nic+"ostype: win11\nscsihw: virtio-scsi-pci"), bundle.BusVirtioSCSI},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -189,6 +190,7 @@ func (p *Plan) placeDisks(b *Backup, t *Target, top *yaml.Node) error {
 		setVolume(top, disk, p.Volumes[len(p.Volumes)-1].Name)
 	}
 	if len(kept) < len(disks.Content) {
+		pinDisks(top)
 		renameBootEntries(top, renamed)
 	}
 	disks.Content = kept
@@ -237,16 +239,36 @@ func (b *Backup) Select(numbers []int) ([]Disk, error) {
 
 // setVolume puts a disk of a definition on another volume. The guest sees the same serial number, since it may mount by that.
 func setVolume(top, disk *yaml.Node, volume string) {
-	bus := bundle.DiskBus(strings.ToLower(word(disk, "bus")))
-	isNVMeByDefault := bus == "" && strings.EqualFold(word(top, "os"), string(bundle.OSWindows))
-	serial := bundle.SerialOfVolume(word(disk, "volume"))
-	if word(disk, "serial") == "" && bus.TakesSerialOfBackend() && !isNVMeByDefault && serial != bundle.SerialOfVolume(volume) {
-		set(disk, "serial", serial)
+	if word(disk, "serial") == "" {
+		set(disk, "serial", bundle.SerialAfterMove(osOf(top), busOf(disk), word(disk, "volume"), volume))
 	}
 	for _, key := range []string{"san", "device", "format"} {
 		set(disk, key, "")
 	}
 	set(disk, "volume", volume)
+}
+
+func osOf(top *yaml.Node) bundle.OS { return bundle.OS(strings.ToLower(word(top, "os"))) }
+
+func busOf(disk *yaml.Node) bundle.DiskBus { return bundle.DiskBus(strings.ToLower(word(disk, "bus"))) }
+
+// pinDisks writes the places of a definition's disks into it, before one is taken out. On all buses but virtio, a disk that
+// moved up would get the serial number of the one before it.
+func pinDisks(top *yaml.Node) {
+	entries := get(top, "disks").Content
+	disks := make([]bundle.Disk, len(entries))
+	for i, e := range entries {
+		disks[i].Bus, disks[i].SCSIID = busOf(e).In(osOf(top)), word(e, "scsi-id")
+		disks[i].Slot, _ = strconv.Atoi(word(e, "slot"))
+	}
+	if !slices.ContainsFunc(disks, func(d bundle.Disk) bool { return !d.Bus.TakesSerialOfBackend() }) {
+		return
+	}
+	bundle.PlaceDisks(disks)
+	for i, e := range entries {
+		set(e, "slot", strconv.Itoa(disks[i].Slot))
+		set(e, "scsi-id", disks[i].SCSIID)
+	}
 }
 
 // renameBootEntries renames entries of boot-order. An entry whose new name is empty is removed.

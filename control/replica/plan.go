@@ -59,6 +59,7 @@ func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks
 			return p, fmt.Errorf("the source's definition has no disk %d", k.Number)
 		}
 		remove(disks[k.Number], "image", "device", "san", "ram", "multi-writer", "format")
+		keepSerial(top, disks[k.Number], volumes[i])
 		set(disks[k.Number], "volume", volumes[i])
 	}
 	p.dropBackups(get(top, "disks"))
@@ -70,6 +71,14 @@ func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks
 	}
 	p.Text = string(text)
 	return p, cmp.Or(p.fitNVRAM(), h.verify(p, x, volumes, allowed))
+}
+
+// keepSerial lets the guest see the same serial number of a disk on another volume, since it may mount by that.
+func keepSerial(top, disk *yaml.Node, volume string) {
+	os, bus := bundle.OS(strings.ToLower(get(top, "os").Value)), bundle.DiskBus(strings.ToLower(get(disk, "bus").Value))
+	if serial := bundle.SerialAfterMove(os, bus, get(disk, "volume").Value, volume); serial != "" && get(disk, "serial").Kind == 0 {
+		set(disk, "serial", serial)
+	}
 }
 
 // dropResources takes out what only the source's node has.
@@ -100,7 +109,7 @@ func (p *plan) dropBackups(disks *yaml.Node) {
 			disks.Content = disks.Content[:i]
 			p.note("disk %d, a backup, is left out", i)
 		} else {
-			k.Content = nil
+			remove(k, "backup", "size", "sector", "format") // its bus and its place stay, and with them those of the others
 			set(k, "ram", "64K")
 			p.note("disk %d, a backup, is an empty RAM disk", i)
 		}

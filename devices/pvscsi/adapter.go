@@ -80,7 +80,7 @@ func New(h dma.Host, c Config) *Adapter {
 	const vendor, device = 0x15AD, 0x07C0
 	a := &Adapter{Engine: diskio.NewEngine(c.Name, h), bus: c.Bus, memory: h.Memory, stall: c.Stall}
 	a.function = pci.Function{
-		Name: c.Name, Pin: 1, MSI: true, OnReset: a.Reset, OnMaster: a.ServeAll, ROM: c.ROM,
+		Name: c.Name, Pin: 1, MSI: true, OnReset: a.resetFunction, OnMaster: a.ServeAll, ROM: c.ROM,
 		ID: pci.ID{Vendor: vendor, Device: device, SubVendor: vendor, Subsystem: device, Class: 0x01_07_00, Revision: 2},
 	}
 	a.function.BARs[0] = pci.BAR{Size: barSize, Handler: registers{a}}
@@ -95,6 +95,14 @@ func New(h dma.Host, c Config) *Adapter {
 
 // Function is the adapter on its bus.
 func (a *Adapter) Function() *pci.Function { return &a.function }
+
+// resetFunction is a function-level reset by the guest, which waits for it as for any other.
+func (a *Adapter) resetFunction() {
+	a.Reset()
+	a.commanding.Lock()
+	defer a.commanding.Unlock()
+	a.beginReset(reset{scope: wholeAdapter})
+}
 
 // Reset resets the adapter, when the machine or the PCI function is reset.
 func (a *Adapter) Reset() {

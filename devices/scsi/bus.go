@@ -32,6 +32,7 @@ func (a Address) compare(b Address) int {
 type Bus struct {
 	units   atomic.Pointer[[]*Unit] // by address; a change replaces the slice
 	onEvent func()
+	abort   func(block.Disk) // the controller's requests
 
 	mu        sync.Mutex
 	events    []Event
@@ -40,7 +41,7 @@ type Bus struct {
 
 // NewBus makes a bus with the units that it has at power-on.
 func NewBus(units []Config) (*Bus, error) {
-	b := &Bus{onEvent: func() {}}
+	b := &Bus{onEvent: func() {}, abort: func(block.Disk) {}}
 	b.units.Store(new([]*Unit))
 	for _, c := range units {
 		if err := b.add(c); err != nil {
@@ -109,6 +110,7 @@ func (b *Bus) Plug(c Config) error {
 	if err := b.add(c); err != nil {
 		return err
 	}
+	b.find(c.Address).pending.Or(isUnknown)
 	b.announce(Event{Added, c.Address})
 	return nil
 }

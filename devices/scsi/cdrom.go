@@ -18,11 +18,17 @@ func (b *Bus) ChangeMedium(a Address, medium block.Disk) error {
 	}
 	size := sizeOf(medium)
 	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.backend.Store(&diskio.Backend{Disk: medium})
+	former := u.backend.Swap(&diskio.Backend{Disk: medium}).Disk
 	u.drive.Change(size)
+	u.mu.Unlock()
+	if former != nil { // it may hang, and a pause no longer reaches it
+		b.abort(former)
+	}
 	return nil
 }
+
+// OnFormerMedium sets how the controller aborts its requests to a medium that was replaced.
+func (b *Bus) OnFormerMedium(abort func(block.Disk)) { b.abort = abort }
 
 // Ejected reports whether the guest has ejected the medium that was last put into a CD drive.
 func (b *Bus) Ejected(a Address) bool {

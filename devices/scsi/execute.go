@@ -54,13 +54,16 @@ func (b *Bus) Execute(a Address, t *Task, r *block.Request) Outcome {
 	}
 	switch t.CDB[0] { // a target answers these also for a unit that it lacks, and despite a unit attention
 	case opInquiry:
+		if u != nil {
+			u.pending.And(^uint32(isUnknown))
+		}
 		return inquiry(u, t)
 	case opReportLUNs:
 		return b.reportLUNs(a.Target, t)
 	case opRequestSense:
 		return requestSense(u, t)
 	}
-	if u == nil {
+	if u == nil || u.pending.Load()&isUnknown != 0 {
 		return t.fail(sense.NoSuchUnit)
 	}
 	if u.pending.Load() != 0 && t.Progress == 0 {

@@ -58,6 +58,9 @@ const (
 	wasReset = 1 << iota
 	wasResized
 	unitsChanged
+	// isUnknown is no attention. It says that the guest has not looked at a unit that was plugged in. Its commands are then
+	// meant for the unit that had the address before.
+	isUnknown
 )
 
 func newUnit(c Config) *Unit {
@@ -87,9 +90,11 @@ func (u *Unit) disk() block.Disk { return u.backend.Load().Disk }
 func (u *Unit) measure() { u.blocks.Store(u.disk().Info().Size >> u.shift) }
 
 // reset is a logical unit reset. The driver reads everything again after it, so it replaces the other attentions.
+//
+// A write cache that is off stays off. Linux would not notice a change, and so would send no flushes.
 func (u *Unit) reset() {
-	u.pending.Store(wasReset)
-	u.writeThrough.Store(false)
+	u.pending.Or(wasReset)
+	u.pending.And(wasReset | isUnknown)
 	if u.drive != nil {
 		u.mu.Lock()
 		defer u.mu.Unlock()

@@ -25,9 +25,33 @@ const maxLoaders = 8
 
 // FindUEFILoaders returns the loaders in a disk's first EFI system partition that need a boot entry. It returns none if the
 // partition has the fallback loader, which firmware starts without an entry.
+//
+// It returns when ctx ends, also if the disk keeps a read.
 func FindUEFILoaders(ctx context.Context, d block.Disk) ([]varstore.Loader, error) {
+	type result struct {
+		loaders []varstore.Loader
+		err     error
+	}
+	found := make(chan result, 1)
+	go func() {
+		defer func() {
+			if p := recover(); p != nil { // the guest has written what is read, and must not end the node
+				found <- result{err: fmt.Errorf("the search has failed inside Ringo: %v", p)}
+			}
+		}()
+		loaders, err := findUEFILoaders(newReading(ctx, d))
+		found <- result{loaders, err}
+	}()
+	select {
+	case r := <-found:
+		return r.loaders, r.err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func findUEFILoaders(d block.Disk) ([]varstore.Loader, error) {
 	const mbrTypeESP = 0xEF
-	d = newReading(ctx, d)
 	table, err := part.Read(d)
 	if errors.Is(err, part.ErrNone) {
 		return nil, ErrNoESP

@@ -64,8 +64,15 @@ func placeSCSI(text settings.Entry, last, next []device) []device {
 			c.scsiID = ""
 		}
 	}
+	isGone := func(old device) bool { return count(next, old.id) == 0 }
 	for i := range disks {
-		inheritPlace(&disks[i], last, disks, named)
+		c := &disks[i]
+		inheritPlace(c, last, disks, named, func(old device) bool { return old.id == c.id })
+	}
+	for i := range disks { // a disk on another backend, as after a rename or a restore of its volume
+		if c := &disks[i]; count(last, c.id) == 0 {
+			inheritPlace(c, last, disks, named, func(old device) bool { return old.index == c.index && isGone(old) })
+		}
 	}
 	for i := range disks {
 		c := &disks[i]
@@ -79,10 +86,11 @@ func placeSCSI(text settings.Entry, last, next []device) []device {
 	return disks
 }
 
-// inheritPlace fills in what the text leaves out of a disk's place, if the disk was on the same bus and that place is free.
-func inheritPlace(c *device, last, disks []device, named []int) {
+// inheritPlace fills in what the text leaves out of a disk's place, if its predecessor was on the same bus and that place is
+// free.
+func inheritPlace(c *device, last, disks []device, named []int, isPredecessor func(device) bool) {
 	for _, old := range last {
-		if old.id != c.id || old.bus() != c.bus() || c.slot != 0 && c.slot != old.slot || slices.Contains(named, old.slot) {
+		if !isPredecessor(old) || old.bus() != c.bus() || c.slot != 0 && c.slot != old.slot || slices.Contains(named, old.slot) {
 			continue
 		}
 		id := cmp.Or(c.scsiID, old.scsiID)

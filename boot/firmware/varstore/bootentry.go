@@ -54,21 +54,21 @@ func (l Loader) loadOption() []byte {
 	return slices.Concat(header, encodeText(l.Title), path)
 }
 
-// namesPartition reports whether a load option's path leads to a partition.
-func namesPartition(option []byte) bool {
+// partitionNode returns which node of a load option's path is a partition; -1 if none is.
+func partitionNode(option []byte) int {
 	const titleAt = 6
 	at := titleAt
 	for at+2 <= len(option) && le.Uint16(option[at:]) != 0 {
 		at += 2
 	}
 	path := option[min(at+2, len(option)):]
-	for len(path) >= 4 && !bytes.HasPrefix(path, []byte(nodeEnd)) {
+	for n := 0; len(path) >= 4 && !bytes.HasPrefix(path, []byte(nodeEnd)); n++ {
 		if bytes.HasPrefix(path, []byte(nodeHardDrive)) {
-			return true
+			return n
 		}
 		path = path[min(max(4, int(le.Uint16(path[2:]))), len(path)):]
 	}
-	return false
+	return -1
 }
 
 func bootEntry(number int) string { return Global(fmt.Sprintf("Boot%04X", number)) }
@@ -84,28 +84,41 @@ func (s Store) bootOrder() []byte {
 	return nil
 }
 
-// HasSystemEntry reports whether the boot order has an entry as a system's installer writes one. The firmware's own entries
-// name only devices.
-func (s Store) HasSystemEntry() bool {
+// partitionNodes returns the partitionNode of each entry of the boot order.
+func (s Store) partitionNodes() (nodes []int) {
 	order := s.bootOrder()
 	for number := range slices.Chunk(order[:min(len(order), 2*maxBootEntries)], 2) {
-		if v := s.Find(bootEntry(int(le.Uint16(number)))); v != nil && namesPartition(v.Data()) {
-			return true
+		var option []byte
+		if v := s.Find(bootEntry(int(le.Uint16(number)))); v != nil {
+			option = v.Data()
 		}
+		nodes = append(nodes, partitionNode(option))
 	}
-	return false
+	return nodes
 }
 
-// WithBootEntries returns the store with entries for some loaders, at the start of the boot order.
+// HasSystemEntry reports whether the boot order has an entry as a system's installer writes one: its path begins with a
+// partition, which the firmware seeks on all disks. Any other entry names a controller, which may be another machine's.
+func (s Store) HasSystemEntry() bool { return slices.Contains(s.partitionNodes(), 0) }
+
+// WithBootEntries returns the store with entries for some loaders. In the boot order they follow the entries that a user
+// has made for a file, and precede the firmware's own.
 func (s Store) WithBootEntries(loaders []Loader) Store {
-	var order []byte
+	at := 0
+	for i, node := range s.partitionNodes() {
+		if node >= 0 {
+			at = i + 1
+		}
+	}
+	var added []byte
 	number := 0
 	for _, l := range loaders {
 		for s.Find(bootEntry(number)) != nil {
 			number++
 		}
 		s = s.set(bootEntry(number), l.loadOption())
-		order = le.AppendUint16(order, uint16(number))
+		added = le.AppendUint16(added, uint16(number))
 	}
-	return s.set(Global("BootOrder"), append(order, s.bootOrder()...))
+	order := s.bootOrder()
+	return s.set(Global("BootOrder"), slices.Concat(order[:2*at], added, order[2*at:]))
 }

@@ -63,7 +63,7 @@ func hardwareOf(d *bundle.VM) *bundle.VM {
 		MemoryMax: d.MemoryMax, MemoryHotAdd: d.MemoryHotAdd,
 		Kernel: d.Kernel, Initrd: d.Initrd, Modules: d.Modules, BootProtocol: d.BootProtocol,
 		Agent: d.Agent, Vsock: d.Vsock, DebugExit: d.DebugExit, Console: bundle.VMConsole{Device: d.Console.Device},
-		Unattend: d.Unattend, PCI: d.PCI, USB: d.USB,
+		CDROMBus: d.CDROMBus, Unattend: d.Unattend, PCI: d.PCI, USB: d.USB,
 	}
 	if d.MemoryMin != 0 { // it has a balloon
 		h.MemoryMin = 1
@@ -81,7 +81,7 @@ func hardwareOf(d *bundle.VM) *bundle.VM {
 		h.Disks = append(h.Disks, k)
 	}
 	for i, n := range d.NICs {
-		h.NICs = append(h.NICs, bundle.NIC{Slot: d.NICSlot(i), Model: n.Model})
+		h.NICs = append(h.NICs, bundle.NIC{Slot: d.NICSlot(i), Model: n.Model, Name: n.Name})
 	}
 	return h
 }

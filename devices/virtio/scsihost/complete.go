@@ -61,7 +61,9 @@ func (q *queue) fail(r *request) {
 	if verdict := r.backend.Judge(r.Err); verdict != diskerror.Report {
 		r.held = r.held || verdict == diskerror.Hold
 		q.ring.Keep(r.chain)
-		q.model.retry.Reset(diskerror.RetryEvery)
+		if !q.model.retryDue.Swap(true) {
+			q.model.retry.Reset(diskerror.RetryEvery)
+		}
 		return
 	}
 	r.held = false

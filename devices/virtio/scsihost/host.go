@@ -67,13 +67,14 @@ type Config struct {
 
 // model is the device.
 type model struct {
-	device  *virtio.Device
-	bus     *scsi.Bus
-	space   *memory.Space
-	meter   *devices.Meter
-	queues  []queue
-	retry   devices.Timer // of held requests
-	recheck devices.Timer // of an abort that waits
+	device   *virtio.Device
+	bus      *scsi.Bus
+	space    *memory.Space
+	meter    *devices.Meter
+	queues   []queue
+	retry    devices.Timer // of held requests
+	retryDue atomic.Bool   // that timer runs; a further failure must not put it off
+	recheck  devices.Timer // of an abort that waits
 
 	cdbSize, senseSize atomic.Uint32
 	// aborting is the task management function that is under way, or nil.
@@ -104,6 +105,7 @@ func New(h virtio.Host, c Config) (*virtio.Device, error) {
 		m.queues[i].init(m, i, h.Memory.PinPart(partMax))
 	}
 	c.Bus.OnEvent(m.device.Queue(eventQueue).Later)
+	c.Bus.OnFormerMedium(func(d block.Disk) { d.Abort(m.owns) })
 	return m.device, nil
 }
 
@@ -182,6 +184,7 @@ func (m *model) owns(r *block.Request) bool {
 }
 
 func (m *model) retryHeld() {
+	m.retryDue.Store(false)
 	for i := range m.queues {
 		m.queues[i].ring.ReplayLater()
 	}
