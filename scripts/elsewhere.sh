@@ -16,7 +16,8 @@ PACKAGES=systemd-sysv,udev,kmod,dracut-core,linux-image-amd64,lvm2,e2fsprogs,dos
 PACKAGES=$PACKAGES,grub2-common,grub-efi-amd64-bin,grub-pc-bin,efibootmgr
 FILES=$(dirname "$0")/../qemu-tests/cases/testdata/elsewhere
 ROOT_START=34 ROOT_SIZE=640 # MiB
-CMDLINE="root=LABEL=root rw console=ttyS0 quiet cryptomgr.notests"
+# After a scan in the background, Linux names the disks in any order.
+CMDLINE="root=LABEL=root rw console=ttyS0 quiet cryptomgr.notests scsi_mod.scan=sync"
 work=$out/elsewhere.new
 
 # make_system leaves system.raw, and the kernel and initial RAM disk for the first boot.

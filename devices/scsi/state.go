@@ -97,7 +97,7 @@ func (b *Bus) Restore(d *snapshot.Decoder) (apply func()) {
 }
 
 func (b *Bus) restoreUnit(u *Unit, s *savedUnit) {
-	u.pending.Store(s.pending & (1<<len(attentions) - 1))
+	u.pending.Store(s.pending & (wasReset | wasResized | unitsChanged | isUnknown))
 	u.writeThrough.Store(s.writeThrough)
 	if s.isCD {
 		u.mu.Lock()
