@@ -16,22 +16,25 @@ PACKAGES=systemd-sysv,udev,kmod,dracut-core,linux-image-amd64,lvm2,e2fsprogs,dos
 PACKAGES=$PACKAGES,grub2-common,grub-efi-amd64-bin,grub-pc-bin,efibootmgr
 FILES=$(dirname "$0")/../qemu-tests/cases/testdata/elsewhere
 ROOT_START=34 ROOT_SIZE=640 # MiB
-# After a scan in the background, Linux names the disks in any order.
-CMDLINE="root=LABEL=root rw console=ttyS0 quiet cryptomgr.notests scsi_mod.scan=sync"
+CMDLINE="root=LABEL=root rw console=ttyS0 quiet cryptomgr.notests"
 work=$out/elsewhere.new
 
 # make_system leaves system.raw, and the kernel and initial RAM disk for the first boot.
 make_system() {
 	bootstrap trixie $PACKAGES "$out/elsewhere.log"
-	mv "$tree"/boot/initrd.img-* "$work/initrd"
-	mv "$tree"/boot/vmlinuz-* "$tree/boot/vmlinuz"
-	cp "$tree/boot/vmlinuz" "$work"
 	# The tests copy the disk several times through emulated nodes.
 	rm -rf "$tree"/usr/share/doc "$tree"/usr/share/locale "$tree"/usr/share/man "$tree"/usr/lib/udev/hwdb.*
 	for folder in sound net/wireless drivers/gpu drivers/media drivers/net/wireless drivers/net/ethernet drivers/infiniband; do
 		rm -rf "$tree"/usr/lib/modules/*/kernel/$folder
 	done
 	chroot "$tree" depmod "$(ls "$tree/usr/lib/modules")"
+	# Linux names the disks in any order if it scans in the background, or if it finds them all before their driver.
+	echo "options scsi_mod scan=sync" >"$tree/etc/modprobe.d/order.conf"
+	printf 'softdep %s pre: sd_mod\n' virtio_scsi vmw_pvscsi >>"$tree/etc/modprobe.d/order.conf"
+	chroot "$tree" update-initramfs -u >>"$out/elsewhere.log" 2>&1
+	mv "$tree"/boot/initrd.img-* "$work/initrd"
+	mv "$tree"/boot/vmlinuz-* "$tree/boot/vmlinuz"
+	cp "$tree/boot/vmlinuz" "$work"
 
 	echo "LABEL=root / ext4 defaults 0 0" >"$tree/etc/fstab"
 	echo "devices { use_devicesfile = 1 }" >"$tree/etc/lvm/lvmlocal.conf"
@@ -127,7 +130,7 @@ make_guest() {
 	fi
 	tr -d '\r' <"$guest/console" | sed -n 's/.*RINGO-REPORT //p' >"$guest/report"
 	tr -d '\r' <"$guest/console" | sed -n 's/.*RINGO-CONFORMANCE //p' >"$guest/conformance"
-	[ "$(grep -c ^mount "$guest/report")" = 3 ] || die "the guest does not work at its source; see $guest/console"
+	[ "$(grep -c '^mount \(.*\) \1$' "$guest/report")" = 3 ] || die "the guest does not work at its source; see $guest/console"
 	for n in 0 1 2 3 4; do
 		# shellcheck disable=SC2086 # it has options
 		qemu-img convert -f raw -O $format "$guest/disk$n.raw" "$guest/disk$n.${format%% *}"

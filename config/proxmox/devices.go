@@ -43,6 +43,7 @@ func (vm *VM) diskDevice(slot string) vmimport.DiskDevice {
 	case onVirtio:
 		// virtio-scsi-single has a controller for each disk. One serves all here, since their LUNs differ.
 		d.Bus, d.Address = bundle.BusVirtioSCSI, bundle.SCSIID{LUN: uint8(number)}
+		d.LUNsDescend = controller == "virtio-scsi-pci" // QEMU lists the disk that was added last first
 	case controller == "pvscsi":
 		d.Bus = bundle.BusPVSCSI
 	default:

@@ -20,6 +20,8 @@ type DiskDevice struct {
 	Controller int
 	// Address is its place on the controller. Off SCSI, the target is its port.
 	Address bundle.SCSIID
+	// LUNsDescend says that the controller has listed its highest LUN first. Linux finds LUN 0 before it reads that list.
+	LUNsDescend bool
 
 	Serial, Vendor, Product, WWN string
 	// MayHaveOtherID says that those may not be all that the guest has known it by.
@@ -198,7 +200,11 @@ func (m deviceMapper) restoreOrderOfDisks() {
 	asImported := slices.Clone(disks)
 	rank := func(d definedDisk) []int {
 		bus := slices.IndexFunc(asImported, func(o definedDisk) bool { return o.Bus == d.Bus && o.was.Lacks == d.was.Lacks })
-		return []int{bus, d.was.Controller, int(d.was.Address.Target), int(d.was.Address.LUN)}
+		lun := d.was.Address.LUN
+		if d.was.LUNsDescend {
+			lun = -lun // which leaves 0 first
+		}
+		return []int{bus, d.was.Controller, int(d.was.Address.Target), int(lun)}
 	}
 	slices.SortStableFunc(disks, func(a, b definedDisk) int { return slices.Compare(rank(a), rank(b)) })
 	boot := slices.IndexFunc(disks, func(d definedDisk) bool { return d.Volume == asImported[0].Volume })

@@ -137,6 +137,12 @@ smbios1: serial=TGljZW5zZWQgMQ==,base64=1
 	require.Equal(t, []string{"virtio 18 enp6s18", "vmxnet3 20 enp6s20", "virtio 19"}, nicsOf(vm))
 }
 
+func TestDisksOnASharedControllerOfProxmoxKeepTheirReversedOrder(t *testing.T) {
+	const disks = "scsihw: virtio-scsi-pci\nscsi0: nas:1/a.raw\nscsi1: nas:1/b.raw\nscsi2: nas:1/c.raw\n"
+	vm, _ := imported(t, fromProxmox(t, disks), vmimport.Options{})
+	require.Equal(t, []string{"0:0", "0:2", "0:1"}, []string{vm.Disks[0].SCSIID, vm.Disks[1].SCSIID, vm.Disks[2].SCSIID})
+}
+
 func TestSubstitutes(t *testing.T) {
 	const disk, nic = "scsi0: nas:1/a.raw\n", "net0: virtio=BC:24:11:00:00:01,bridge=vmbr0\n"
 	for says, c := range map[string]struct {

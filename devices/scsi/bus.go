@@ -31,6 +31,7 @@ func (a Address) compare(b Address) int {
 // Bus is the logical units of one controller.
 type Bus struct {
 	units   atomic.Pointer[[]*Unit] // by address; a change replaces the slice
+	added   int                     // counts the units that it has ever had
 	onEvent func()
 	abort   func(block.Disk) // the controller's requests
 
@@ -96,6 +97,8 @@ func (b *Bus) add(c Config) error {
 		return fmt.Errorf("%w: %v has sectors of more than %d bytes", ErrUnit, c.Address, maxBlockSize)
 	}
 	u := newUnit(c)
+	b.added++
+	u.rank = b.added
 	all := append(slices.Clone(b.all()), u)
 	slices.SortFunc(all, func(x, y *Unit) int { return x.address.compare(y.address) })
 	b.units.Store(&all)

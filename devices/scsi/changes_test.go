@@ -48,6 +48,18 @@ func TestAResetDoesNotTurnTheWriteCacheOnAgain(t *testing.T) {
 	})
 }
 
+func TestLUNsAreReportedInTheOrderOfTheirDisks(t *testing.T) {
+	var units []scsi.Config
+	for _, lun := range []uint8{0, 2, 1} {
+		units = append(units, unitAt(scsi.Address{LUN: lun}, diskiotest.NewDisk(diskSize, 512)))
+	}
+	bus, err := scsi.NewBus(units)
+	require.NoError(t, err)
+	task := scsi.Task{CDB: [16]byte{0xA0, 9: 32}, ToGuest: 32}
+	require.Equal(t, scsi.Done, bus.Execute(scsi.Address{}, &task, &block.Request{}))
+	require.Equal(t, []byte{3: 24, 17: 2, 25: 1, 31: 0}, task.Reply)
+}
+
 // A user changes the medium because its share hangs. The SATA drive aborts the read of the old medium.
 func TestAReadOfAFormerMediumDoesNotPreventAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

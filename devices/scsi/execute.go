@@ -1,6 +1,8 @@
 package scsi
 
 import (
+	"slices"
+
 	"ringo/devices/scsi/sense"
 	"ringo/storage/block"
 )
@@ -130,6 +132,7 @@ func requestSense(u *Unit, t *Task) Outcome {
 	return t.answer(append(t.scratch[:0], data[:]...), int(t.CDB[4]))
 }
 
+// reportLUNs lists the units in the order in which they were added. Linux names its disks in the order of this list.
 func (b *Bus) reportLUNs(target uint8, t *Task) Outcome {
 	const wellKnownOnly, all, header = 1, 2, 8
 	which := t.CDB[2]
@@ -137,7 +140,10 @@ func (b *Bus) reportLUNs(target uint8, t *Task) Outcome {
 		return t.fail(sense.InvalidField)
 	}
 	data := append(t.scratch[:0], make([]byte, header)...)
-	for _, u := range b.all() {
+	var room [MaxUnits]*Unit
+	units := append(room[:0], b.all()...)
+	slices.SortFunc(units, func(x, y *Unit) int { return x.rank - y.rank })
+	for _, u := range units {
 		if u.address.Target == target && which != wellKnownOnly {
 			u.pending.And(^uint32(unitsChanged))
 			data = append(data, 0, u.address.LUN, 0, 0, 0, 0, 0, 0)

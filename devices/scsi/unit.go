@@ -34,6 +34,7 @@ type Identity struct {
 // Unit is a logical unit: a disk or a CD drive.
 type Unit struct {
 	address  Address
+	rank     int // by the order in which the units were added
 	identity Identity
 	backend  atomic.Pointer[diskio.Backend]
 	pending  atomic.Uint32 // a bit for each of attentions

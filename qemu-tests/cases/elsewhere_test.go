@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -160,7 +161,7 @@ func (g foreignGuest) serve(t *testing.T) int {
 		require.NoError(t, err)
 		var n int
 		if _, err := fmt.Sscanf(filepath.Base(file), "disk%d.vmdk", &n); err == nil { // a descriptor
-			content = fmt.Appendf(content, "ddb.uuid = \"%s%d\"\n", vmwareDiskUUID, n)
+			content = fmt.Appendf(bytes.TrimRight(content, "\x00"), "ddb.uuid = \"%s%d\"\n", vmwareDiskUUID, n)
 		}
 		nas.Put("/vms/images/101/"+filepath.Base(file), content)
 	}
