@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -111,7 +110,9 @@ func controllerJobs(files map[string][]byte) (jobs []peer.Job) {
 	for _, c := range controllers {
 		for i, name := range []string{c.row, c.longerJob()} {
 			files[name] = c.guest(c.row, (i+1)*controllerRequests)
-			jobs = append(jobs, peer.Job{Name: name, Args: slices.Concat(tinyArgs(name, 16), strings.Fields(disk+c.devices))})
+			// Without a port that ends it, the VM is still there when its exits are read.
+			args := strings.Fields("-m 16M -kernel /" + name + " " + disk + c.devices)
+			jobs = append(jobs, peer.Job{Name: name, Args: args, Until: "bench " + c.row + ` \d+\n`})
 		}
 	}
 	return jobs
