@@ -57,9 +57,11 @@ func TestLossesFromVSphere(t *testing.T) {
 		Vswitch:   []types.HostVirtualSwitch{{Name: "internal"}},
 		Portgroup: []types.HostPortGroup{{Spec: types.HostPortGroupSpec{Name: "lab", VswitchName: "internal"}}},
 	}
-	_, definition, notes := call(v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...)
+	vspheretest.BackingOf(vspheretest.DeviceOf[*types.VirtualDisk](vm)).Uuid = "6000C29a-1b2c-3d4e-5f60-718293a4b5c6"
+	require.Contains(t, ok(t, v.args("DC0_H0_VM0", "--network", "lan", "--dry-run")...), "wwn: 6000c29a1b2c3d4e5f60718293a4b5c6")
+	_, definition, notes := call(v.args("DC0_H0_VM0", "--network", "lan", "--dry-run", "--devices", "modern")...)
 	require.Contains(t, definition, "nested: true")
-	for _, want := range []string{"non-persistent", "disk.EnableUUID", `isolated network "lab"`} {
+	for _, want := range []string{"non-persistent", "do not keep their IDs", `isolated network "lab"`} {
 		require.Contains(t, notes, want)
 	}
 }

@@ -132,7 +132,7 @@ func TestImportKeepsTheUUIDOfAVMDK(t *testing.T) {
 	require.Contains(t, p.Text, "wwn: 6000c29a1b2c3d4e5f60718293a4b5c6")
 
 	p, _, _ = s.plan(v1.NewImport{Share: "nas", Path: "web/web.vmx"})
-	require.Contains(t, p.DeviceNotes[v1.DevicesModern][0], "from SCSI to SATA")
+	require.Contains(t, strings.Join(p.DeviceNotes[v1.DevicesModern], "\n"), "from SCSI to SATA")
 }
 
 func TestImportFromHyperV(t *testing.T) {
