@@ -183,7 +183,7 @@ func initTables() {
 	for i := range h.Segments {
 		mapSegment(&h.Segments[i])
 	}
-	if !mapMemory(huge) {
+	if !mapImageAlias() || !mapMemory(huge) {
 		fatal("boot: no memory for the direct map")
 	}
 	reg.WriteMSR(x86.MSREFER, reg.ReadMSR(x86.MSREFER)|x86.EFERNXE|x86.EFERSCE)

@@ -126,3 +126,22 @@ func TestEachRAM(t *testing.T) {
 		}
 	})
 }
+
+func TestTextHasNoWritableAlias(t *testing.T) {
+	resetTables()
+	resetBoot()
+	const base, text, constants = 1<<30 + 3*pageSize, 5 << 20, 3<<20 + 100
+	b := &bootInfo
+	b.nRanges = copy(b.ranges[:], []memRange{{0x100000, 3 << 30, e820RAM}})
+	b.hand.ImagePhys, b.hand.ImageVirt = base, 4<<20
+	b.hand.Segments[0] = segment{Virt: 4 << 20, Size: text, Flags: segmentX}
+	b.hand.Segments[1] = segment{Virt: 4<<20 + text, Size: constants}
+	b.hand.Segments[2] = segment{Virt: 4<<20 + text + 3<<20 + pageSize, Size: 4 << 20, Flags: segmentW}
+	require.True(t, mapImageAlias() && mapMemory(true))
+	protectImageAlias()
+	for p := phys(base - 4<<20); p < base+16<<20; p += pageSize {
+		got, flags, ok := translate(physPtr(p))
+		require.True(t, ok && got == p, "%#x", p)
+		require.Equal(t, p < base || p >= base+text+constants, flags&pteRW != 0, "%#x", p)
+	}
+}

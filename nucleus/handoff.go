@@ -81,6 +81,7 @@ var bootInfo struct {
 	screen   ScreenInfo
 	cmdline  [4096]byte
 	nCmdline int
+	nLoader  int // the boot loader's part of cmdline; the stored options follow it
 }
 
 // readHandoff copies everything that the loader left behind, before any of
@@ -117,7 +118,30 @@ func readHandoff(at phys) {
 		b.cmdline[b.nCmdline] = ch
 		b.nCmdline++
 	}
+	appendStoredOptions()
 	placeKept()
+}
+
+// The text of the stored boot options, from the start of the head (boot/entry).
+const (
+	storedOptionsOffset = 0x2e08
+	storedOptionsSize   = 504
+)
+
+// appendStoredOptions puts the options in the image's head behind the boot loader's, which they thereby override.
+func appendStoredOptions() {
+	b := &bootInfo
+	b.nLoader = b.nCmdline
+	at := physPtr(phys(b.hand.ReservedPhys) + storedOptionsOffset)
+	if load8(at) == 0 || b.nCmdline+1+storedOptionsSize >= len(b.cmdline) {
+		return
+	}
+	b.cmdline[b.nCmdline] = ' '
+	b.nCmdline++
+	for i := uintptr(0); i < storedOptionsSize && load8(at+i) != 0; i++ {
+		b.cmdline[b.nCmdline] = load8(at + i)
+		b.nCmdline++
+	}
 }
 
 // readSetupData follows the loader's list of further data.

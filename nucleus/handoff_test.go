@@ -29,6 +29,7 @@ func TestHandoffLayout(t *testing.T) {
 	require.EqualValues(t, bootentry.Magic, uint64(handoffMagic))
 	require.EqualValues(t, bootentry.SegmentX, segmentX)
 	require.EqualValues(t, bootentry.SegmentW, segmentW)
+	require.EqualValues(t, bootentry.OptionsOffset+len(bootentry.OptionsMagic), storedOptionsOffset)
 	require.EqualValues(t, uint64(bootentry.DirectMap), uint64(directBase))
 }
 
@@ -74,6 +75,18 @@ func TestReadHandoff(t *testing.T) {
 	require.EqualValues(t, 0xf0123, b.rsdp)
 	require.Equal(t, memRange{from: 0x1_2000_0000, to: 0x3_2123_4567}, b.initrd)
 	require.Equal(t, "panic=reboot quiet", string(b.cmdline[:b.nCmdline]))
+}
+
+func TestStoredOptionsFollowTheLoaders(t *testing.T) {
+	const head = 0x20_0000
+	leave(t, 0)
+	put(t, testHandoff, bootentry.Handoff{Magic: bootentry.Magic, BootParams: testParams, ReservedPhys: head})
+	put(t, testParams+0x228, uint32(testCmdline))
+	copy(atRAM(testCmdline), "panic=reboot\x00")
+	copy(atRAM(head+bootentry.OptionsOffset), bootentry.OptionsMagic+"smt=off panic=halt\x00")
+	readHandoff(testHandoff)
+	require.Equal(t, "panic=reboot smt=off panic=halt", string(bootInfo.cmdline[:bootInfo.nCmdline]))
+	require.Equal(t, "smt=off panic=halt", StoredOptions())
 }
 
 func TestReadHandoffLongCommandLine(t *testing.T) {

@@ -2,6 +2,7 @@ package nucleus
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -192,3 +193,8 @@ func StatsOf(cpu int) CPUStats {
 // RebootOnPanic says whether the machine restarts after a fatal failure; if
 // not, it halts. The option panic= of the command line sets it at boot.
 func RebootOnPanic(on bool) { options.rebootOnPanic = options.rebootOnPanic || on }
+
+// StoredOptions returns the boot options that came with the image instead of from the boot loader.
+func StoredOptions() string {
+	return strings.TrimSpace(string(bootInfo.cmdline[bootInfo.nLoader:bootInfo.nCmdline]))
+}

@@ -36,8 +36,8 @@ type Backend struct {
 	saveMask    uint64
 	mitigations mitigation.Chosen
 	registers   []mitigation.Bits // set on each CPU
-	missing     []string
-	refused     []string // what the processor did not take of them
+	missing     []mitigation.Gap
+	refused     []mitigation.Gap // what the processor did not take of them
 
 	lock        sync.Mutex
 	enabled     bool
@@ -108,8 +108,11 @@ func (b *Backend) Caps() vcpu.Caps {
 // Mitigations names the mitigations in force, each with its reason, and then what is
 // missing.
 func (b *Backend) Mitigations() []string {
-	return slices.Concat(b.mitigations.Strings(), b.missing, b.refused)
+	return mitigation.Describe(b.mitigations, b.Gaps())
 }
+
+// Gaps returns the processor's vulnerabilities against which no mitigation is in force.
+func (b *Backend) Gaps() []mitigation.Gap { return slices.Concat(b.missing, b.refused) }
 
 // limits are the processor's bounds for the consistency checks.
 func (b *Backend) limits() limits {

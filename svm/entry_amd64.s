@@ -27,6 +27,14 @@
 	MOVUPS X12, XMM(12)(DX); MOVUPS X13, XMM(13)(DX); \
 	MOVUPS X14, XMM(14)(DX); MOVUPS X15, XMM(15)(DX)
 
+// CLEAR_GPR clears the general registers that still hold the guest's values after they were saved.
+// Otherwise a mispredicted branch of the host could use them as addresses or operands of a gadget.
+#define CLEAR_GPR \
+	XORL BX, BX; XORL CX, CX; XORL SI, SI; XORL DI, DI; \
+	XORL R8, R8; XORL R9, R9; XORL R10, R10; XORL R11, R11; \
+	XORL R12, R12; XORL R13, R13; XORL R14, R14; XORL R15, R15; \
+	XORL BP, BP
+
 // func enter(c *vcpuMem)
 //
 // Enters the guest and returns at the next #VMEXIT (APM volume 2, section 15.5
@@ -95,6 +103,7 @@ TEXT ·enter(SB), NOSPLIT, $24-8
 	MOVQ R15, GPR(15)(DX)
 	MOVQ 8(SP), CX
 	MOVQ CX, GPR(2)(DX)
+	CLEAR_GPR
 	SAVE_XMM
 	VMSAVE
 	MOVQ vcpuHead_hostPA(DX), AX

@@ -9,6 +9,9 @@ import (
 // verwSelector is where enter keeps a data selector for VERW, from RSP.
 const verwSelector = 8
 
+// exitBarrier names the mitigation that mitigations=no-barrier leaves out.
+const exitBarrier = "IBPB at each exit"
+
 // mitigations are what AMD advises for a hypervisor, by family and what the processor
 // says of itself. What has code is in the slots of enter; the rest is done by
 // beginTurn (IBPB) or set once on each CPU. Those that auto takes are none under
@@ -38,11 +41,11 @@ func (p *processor) mitigations() []mitigation.Mitigation {
 			Set: mitigation.Bits{MSR: msrBPCfg, Bits: bpSpecReduce}, Needed: real && !p.srsoNo, Possible: p.specReduce},
 		{Name: "SuppressBPOnNonBr", Why: "a guest could be steered where it has no branch (Retbleed)",
 			Set: mitigation.Bits{MSR: msrBPNon, Bits: bpNonBranches}, Needed: real, Possible: own && generation == zen2},
-		{Name: "FP_BACKUP_FIX", Why: "a guest could read vector registers of others (Zenbleed), and the microcode is older than what mends it",
+		{Name: "FP_BACKUP_FIX", Why: "a guest could read vector registers of others (Zenbleed), and the microcode is older than its fix",
 			Set: mitigation.Bits{MSR: x86.MSRDECfg, Bits: deBackup}, Needed: real, Possible: own && generation == zen2 && !p.runs(zenbleedMicrocode)},
 		{Name: "DENORM_FIX", Why: "a guest could read what others have divided in floating point (FPDSS)",
 			Set: mitigation.Bits{MSR: x86.MSRFPCfg, Bits: fpDenormal}, Needed: real, Possible: own && (generation == zen1 || p.family == 0x18)},
-		{Name: "IBPB at each exit", Why: why,
+		{Name: exitBarrier, Why: why,
 			Slot: mitigation.Exit, Code: mitigation.IBPB(), Needed: real && barrier, Possible: p.ibpb, Barrier: true},
 		// Behind the barrier, which leaves the return stack buffer as it is on older
 		// processors.

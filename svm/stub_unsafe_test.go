@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"unsafe"
@@ -202,4 +203,13 @@ func names(c mitigation.Chosen) string {
 		all = append(all, m.Name)
 	}
 	return strings.Join(all, ", ")
+}
+
+// TestGuestsRegistersAreCleared: no value of the guest is left in a general register when the host's first branch runs.
+func TestGuestsRegistersAreCleared(t *testing.T) {
+	code := disassemble(t, enterCode())
+	code = code[slices.Index(code, "VMRUN"):slices.Index(code, "SLOT2")] // RAX and RDX have the host's values by then
+	for _, r := range strings.Fields("EBX ECX ESI EDI EBP R8L R9L R10L R11L R12L R13L R14L R15L") {
+		require.Contains(t, code, fmt.Sprintf("XOR %s, %[1]s", r))
+	}
 }

@@ -145,25 +145,40 @@ func (p *processor) trainedReturns() (barrier bool, why string) {
 	return false, "not needed"
 }
 
-// gaps are the vulnerabilities that nothing here closes, each with what would.
-func (p *processor) gaps() (all []string) {
+// gaps are the vulnerabilities that may stay open.
+func (p *processor) gaps() (all []mitigation.Gap) {
 	if p.emulated {
 		return nil
 	}
-	const microcode = ": newer microcode has what is needed against it"
+	needsMicrocode := func(name, threat string) {
+		all = append(all, mitigation.Gap{Name: name, Threat: threat, Cure: mitigation.NewMicrocode})
+	}
+	barrier, _ := p.trainedReturns()
 	if !p.ibpb {
-		all = append(all, "a guest could train the branch predictors for others (Spectre, Retbleed)"+microcode)
-	} else if barrier, _ := p.trainedReturns(); barrier && p.family == 0x19 && !p.ibpbType {
-		all = append(all, "a guest could train what the host returns to (SRSO)"+microcode)
+		needsMicrocode("Spectre", "a guest could train the branch predictors for others (Spectre, Retbleed)")
+	} else if barrier && p.family == 0x19 && !p.ibpbType {
+		needsMicrocode("SRSO", "a guest could train what the host returns to (SRSO)")
+	}
+	if p.ibpb && !p.autoIBRS { // Go has no retpolines, so only the barrier protects its indirect branches
+		g := mitigation.Gap{
+			Name: "Spectre", Threat: "a guest could train the host's indirect branches (Spectre variant 2)",
+			Cure: mitigation.OptionAll, ClosedBy: exitBarrier,
+		}
+		if barrier {
+			g.Cure = mitigation.OptionAuto
+		}
+		all = append(all, g)
 	}
 	if open, freed := p.tsa(); open && !freed {
-		all = append(all, "a guest could read what is left in the processor's buffers (TSA)"+microcode)
+		needsMicrocode("TSA", "a guest could read what is left in the processor's buffers (TSA)")
 	}
 	if p.runsOlder(rdseedMicrocode) {
-		all = append(all, "guests can get zeros for random numbers, from RDSEED of 16 and 32 bits: newer microcode mends it")
+		needsMicrocode("RDSEED", "guests can get zeros for random numbers, from RDSEED of 16 and 32 bits")
 	}
 	if p.threads > 1 && !p.stibp && p.family >= 0x17 {
-		all = append(all, "two guests on the two threads of a core could steer each other (Spectre, Retbleed): start with smt=off")
+		all = append(all, mitigation.Gap{
+			Name: "SMT", Threat: "two guests on the two threads of a core could steer each other (Spectre, Retbleed)", Cure: mitigation.NoSMT,
+		})
 	}
 	return all
 }

@@ -45,12 +45,21 @@ func TestMitigationsOfProcessors(t *testing.T) {
 		{"before Spectre", processor{family: 0x17, model: 1, threads: 1}, "DIV, DENORM_FIX, RSB", []string{"Spectre"}},
 	} {
 		require.Equal(t, c.want, names(mitigation.Choose(mitigation.Auto, c.p.mitigations())), c.name)
-		gaps := c.p.gaps()
+		gaps := mitigation.Missing(mitigation.Auto, c.p.mitigations(), c.p.gaps())
 		require.Len(t, gaps, len(c.gaps), c.name)
 		for i, word := range c.gaps {
-			require.Contains(t, gaps[i], word, c.name)
+			require.Contains(t, gaps[i].String(), word, c.name)
 		}
 	}
+}
+
+func TestNoBarrierOpensSpectreVariant2WithoutAutomaticIBRS(t *testing.T) {
+	missing := func(p processor) []string {
+		return mitigation.Describe(nil, mitigation.Missing(mitigation.NoBarrier, p.mitigations(), p.gaps()))
+	}
+	const line = "missing: a guest could train the host's indirect branches (Spectre variant 2): start with mitigations=auto"
+	require.Contains(t, missing(processor{family: 0x17, model: 0x31, ibpb: true}), line, "Rome")
+	require.NotContains(t, missing(processor{family: 0x19, model: 0x11, ibpb: true, autoIBRS: true}), line, "Genoa")
 }
 
 // TestErrata: each register is written only where it exists and means this, and never

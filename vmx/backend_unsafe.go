@@ -43,8 +43,8 @@ type Backend struct {
 	features    uint32
 	saveMask    uint64
 	mitigations mitigation.Chosen
-	missing     []string
-	refused     []string // what the processor did not take of them
+	missing     []mitigation.Gap
+	refused     []mitigation.Gap // what the processor did not take of them
 
 	lock    sync.Mutex
 	enabled bool
@@ -116,8 +116,11 @@ func (b *Backend) Caps() vcpu.Caps {
 // Mitigations names the mitigations in force, each with its reason, and then what is
 // missing.
 func (b *Backend) Mitigations() []string {
-	return slices.Concat(b.mitigations.Strings(), b.missing, b.refused)
+	return mitigation.Describe(b.mitigations, b.Gaps())
 }
+
+// Gaps returns the processor's vulnerabilities against which no mitigation is in force.
+func (b *Backend) Gaps() []mitigation.Gap { return slices.Concat(b.missing, b.refused) }
 
 // NewStage2 makes an empty extended page table.
 func (b *Backend) NewStage2(a memory.PageAllocator) (memory.Stage2, error) {

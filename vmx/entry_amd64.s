@@ -27,6 +27,14 @@
 	MOVUPS X12, XMM(12)(BX); MOVUPS X13, XMM(13)(BX); \
 	MOVUPS X14, XMM(14)(BX); MOVUPS X15, XMM(15)(BX)
 
+// CLEAR_GPR clears the general registers that still hold the guest's values after they were saved.
+// Otherwise a mispredicted branch of the host could use them as addresses or operands of a gadget.
+#define CLEAR_GPR \
+	XORL AX, AX; XORL CX, CX; XORL SI, SI; XORL DI, DI; \
+	XORL R8, R8; XORL R9, R9; XORL R10, R10; XORL R11, R11; \
+	XORL R12, R12; XORL R13, R13; XORL R14, R14; XORL R15, R15; \
+	XORL BP, BP
+
 // SET_MSR writes the word at offset next of the vCPU in BX to an MSR, unless that holds it
 // already, as the word at old says.
 #define SET_MSR(msr, old, next) \
@@ -179,6 +187,7 @@ TEXT ·exited(SB), NOSPLIT|NOFRAME, $0-0
 	MOVQ SCRATCH, CX
 	MOVQ CX, GPR(2)(DX)
 	MOVQ DX, BX
+	CLEAR_GPR
 	SLOT(2)
 	RDTSC
 	SHLQ $32, DX

@@ -189,3 +189,12 @@ func TestTSSBase(t *testing.T) {
 	gdt := [6]uint64{4: 103 | base&0xFF_FFFF<<16 | 0x89<<40 | base>>24&0xFF<<56, 5: base >> 32}
 	require.EqualValues(t, uint64(base), tssBase(uint64(uintptr(unsafe.Pointer(&gdt))), 0x20))
 }
+
+// TestGuestsRegistersAreCleared: no value of the guest is left in a general register when the host's first branch runs.
+func TestGuestsRegistersAreCleared(t *testing.T) {
+	code := disassemble(t, second(stubs()))
+	code = code[:slices.Index(code, "SLOT2")] // RBX and RDX point to the vCPU by then
+	for _, r := range strings.Fields("EAX ECX ESI EDI EBP R8L R9L R10L R11L R12L R13L R14L R15L") {
+		require.Contains(t, code, fmt.Sprintf("XOR %s, %[1]s", r))
+	}
+}

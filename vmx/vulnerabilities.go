@@ -4,20 +4,24 @@ import "ringo/x86"
 
 // Bits of IA32_ARCH_CAPABILITIES (SDM volume 4, table 2-2).
 const (
-	archRDCLNo      = 1 << 0 // also not susceptible to L1 terminal fault
-	archIBRSAll     = 1 << 1
-	archSkipL1DFl   = 1 << 3 // Linux: ARCH_CAP_SKIP_VMENTRY_L1DFLUSH
-	archMDSNo       = 1 << 5
-	archPageSizeNo  = 1 << 6 // IF_PSCHANGE_MC_NO; Linux: ARCH_CAP_PSCHANGE_MC_NO
-	archTSXCtrl     = 1 << 7 // Linux: ARCH_CAP_TSX_CTRL_MSR
-	archTAANo       = 1 << 8
-	archBHINo       = 1 << 20
-	archPBRSBNo     = 1 << 24
-	archGatherCtrl  = 1 << 25 // MCU_OPT_CTRL can turn the mitigation of GDS off; Linux: ARCH_CAP_GDS_CTRL
-	archGatherNo    = 1 << 26 // Linux: ARCH_CAP_GDS_NO
-	archRegisterNo  = 1 << 27 // of stale data in register files; Linux: ARCH_CAP_RFDS_NO
-	archRegisterVER = 1 << 28 // which VERW clears; Linux: ARCH_CAP_RFDS_CLEAR
-	archTargetNo    = 1 << 62 // of indirect target selection; Linux: ARCH_CAP_ITS_NO
+	archRDCLNo       = 1 << 0 // also not susceptible to L1 terminal fault
+	archIBRSAll      = 1 << 1
+	archSkipL1DFl    = 1 << 3 // Linux: ARCH_CAP_SKIP_VMENTRY_L1DFLUSH
+	archMDSNo        = 1 << 5
+	archPageSizeNo   = 1 << 6 // IF_PSCHANGE_MC_NO; Linux: ARCH_CAP_PSCHANGE_MC_NO
+	archTSXCtrl      = 1 << 7 // Linux: ARCH_CAP_TSX_CTRL_MSR
+	archTAANo        = 1 << 8
+	archSidebandNo   = 1 << 13 // Linux: ARCH_CAP_SBDR_SSDP_NO
+	archFillBufferNo = 1 << 14 // Linux: ARCH_CAP_FBSDP_NO
+	archPrimaryNo    = 1 << 15 // Linux: ARCH_CAP_PSDP_NO
+	archFillClear    = 1 << 17 // VERW clears the fill buffers; Linux: ARCH_CAP_FB_CLEAR
+	archBHINo        = 1 << 20
+	archPBRSBNo      = 1 << 24
+	archGatherCtrl   = 1 << 25 // MCU_OPT_CTRL can turn the mitigation of GDS off; Linux: ARCH_CAP_GDS_CTRL
+	archGatherNo     = 1 << 26 // Linux: ARCH_CAP_GDS_NO
+	archRegisterNo   = 1 << 27 // of stale data in register files; Linux: ARCH_CAP_RFDS_NO
+	archRegisterVER  = 1 << 28 // which VERW clears; Linux: ARCH_CAP_RFDS_CLEAR
+	archTargetNo     = 1 << 62 // of indirect target selection; Linux: ARCH_CAP_ITS_NO
 )
 
 // Bits of MCU_OPT_CTRL and of TSX_CTRL.
@@ -101,8 +105,8 @@ func (i *vulnerabilities) readModel(cpuid cpuidFunc) {
 func (i *vulnerabilities) has(bit uint64) bool { return i.arch&bit != 0 }
 
 // leaks returns which data a guest could find in the processor's buffers, and whether VERW
-// frees them; "" if none. MDS_NO says nothing about the others. What device registers
-// leave there (MMIO stale data) only a guest with a device could read, and none has one.
+// frees them; "" if none. MDS_NO says nothing about the others. staleMMIO
+// has what only a guest with a device could read.
 func (i *vulnerabilities) leaks() (why string, freed bool) {
 	switch {
 	case i.mds():

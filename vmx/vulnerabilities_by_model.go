@@ -1,6 +1,10 @@
 package vmx
 
-import "slices"
+import (
+	"slices"
+
+	"ringo/vcpu/mitigation"
+)
 
 // This file lists the vulnerabilities of Intel's processors that IA32_ARCH_CAPABILITIES does not
 // enumerate, by the model numbers of family 6 (Linux, arch/x86/kernel/cpu/common.c).
@@ -82,31 +86,57 @@ func (i *vulnerabilities) taa() bool { return i.tsx && !i.has(archTAANo|archTSXC
 // used (erratum AVR41).
 const avoton = 0x4D
 
-// gaps are the vulnerabilities that nothing here closes, each with what would.
-func (p *processor) gaps() (all []string) {
+// mmioModels are the models that move data of device registers through buffers which a guest with a device can read
+// (MMIO stale data), unless ARCH_CAPABILITIES says otherwise.
+var mmioModels = []uint32{0x3F, 0x4E, 0x4F, 0x55, 0x56, 0x5E, 0x6A, 0x6C, 0x7E, 0x86, 0x8A, 0x8E, 0x96, 0x9C, 0x9E, 0xA5, 0xA6, 0xA7}
+
+// staleMMIO reports whether the processor has MMIO stale data, and whether VERW frees its fill buffers.
+func (i *vulnerabilities) staleMMIO() (open, freed bool) {
+	const immune = archSidebandNo | archFillBufferNo | archPrimaryNo
+	open = slices.Contains(mmioModels, i.model) && i.arch&immune != immune
+	freed = i.has(archFillClear) || i.mdClear && i.flushCmd && !i.has(archMDSNo)
+	return open, freed
+}
+
+// gaps are the vulnerabilities that may stay open.
+func (p *processor) gaps() (all []mitigation.Gap) {
 	if !p.speculates() {
 		return nil
 	}
 	i := &p.vulnerabilities
-	const microcode = ": newer microcode has what is needed against it"
-	if !i.ibpb {
-		all = append(all, "a guest could train the branch predictors for others (Spectre)"+microcode)
+	needsMicrocode := func(name, threat string) {
+		all = append(all, mitigation.Gap{Name: name, Threat: threat, Cure: mitigation.NewMicrocode})
 	}
-	leaks, freed := i.leaks()
-	if leaks != "" && !freed {
-		all = append(all, leaks+microcode)
+	if !i.ibpb {
+		needsMicrocode("Spectre", "a guest could train the branch predictors for others (Spectre)")
+	}
+	if leaks, freed := i.leaks(); leaks != "" && !freed {
+		needsMicrocode("buffers", leaks)
 	}
 	if i.l1tf() && !i.flushCmd {
-		all = append(all, "a guest could read the first-level cache (L1TF)"+microcode)
+		needsMicrocode("L1TF", "a guest could read the first-level cache (L1TF)")
 	}
+	const gather = "a guest could read vector registers of others (GDS)"
 	switch {
 	case i.gatherOff:
-		all = append(all, "a guest could read vector registers of others (GDS): the firmware has turned the mitigation off")
+		all = append(all, mitigation.Gap{Name: "GDS", Threat: gather + ": the firmware has turned the mitigation off"})
 	case slices.Contains(gatherModels, i.model) && !i.has(archGatherCtrl|archGatherNo):
-		all = append(all, "a guest could read vector registers of others (GDS)"+microcode)
+		needsMicrocode("GDS", gather)
+	}
+	if open, freed := i.staleMMIO(); open {
+		g := mitigation.Gap{
+			Name: "MMIO stale data", Threat: "a guest with a PCI device could read the processor's buffers (MMIO stale data)",
+			Cure: mitigation.NewMicrocode, NeedsDevice: true,
+		}
+		if freed {
+			g.Cure, g.ClosedBy = mitigation.OptionAll, "VERW"
+		}
+		all = append(all, g)
 	}
 	if i.threads > 1 && (i.l1tf() || i.mds() || i.taa()) {
-		all = append(all, "two guests on the two threads of a core could read each other's data (L1TF, MDS, TAA): start with smt=off")
+		all = append(all, mitigation.Gap{
+			Name: "SMT", Threat: "two guests on the two threads of a core could read each other's data (L1TF, MDS, TAA)", Cure: mitigation.NoSMT,
+		})
 	}
 	return all
 }

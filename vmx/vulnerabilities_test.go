@@ -1,6 +1,7 @@
 package vmx
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,10 +54,10 @@ func TestMitigationsOfProcessors(t *testing.T) {
 		require.Equal(t, c.want, names(chosen), c.name)
 		require.Equal(t, c.host, specCtrl(chosen.Flags()), c.name)
 		require.Equal(t, c.plain, p.plainSpecCtrl(chosen.Flags()), c.name)
-		gaps := p.gaps()
+		gaps := slices.DeleteFunc(p.gaps(), func(g mitigation.Gap) bool { return g.NeedsDevice })
 		require.Len(t, gaps, len(c.gaps), c.name)
 		for i, word := range c.gaps {
-			require.Contains(t, gaps[i], word, c.name)
+			require.Contains(t, gaps[i].String(), word, c.name)
 		}
 	}
 }
@@ -118,7 +119,7 @@ func TestReadVulnerabilities(t *testing.T) {
 	arch |= archGatherCtrl
 	want.arch, want.gatherOff = arch, true
 	require.Equal(t, want, readVulnerabilities(cpuid, rdmsr))
-	require.Contains(t, (&processor{vulnerabilities: want}).gaps()[0], "the firmware has turned the mitigation off")
+	require.Contains(t, (&processor{vulnerabilities: want}).gaps()[0].String(), "the firmware has turned the mitigation off")
 }
 
 // TestGuestArch: guests need no measures of their own where the processor or the host has
@@ -151,4 +152,30 @@ func TestAvoton(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 0x1000|0x1E, b.eptp(0x1000))
 	require.False(t, b.cpu.logsPages())
+}
+
+func TestMMIOStaleData(t *testing.T) {
+	const noMDS = archRDCLNo | archMDSNo | archIBRSAll
+	for _, c := range []struct {
+		name   string
+		i      vulnerabilities
+		option mitigation.Option
+		want   []mitigation.Cure
+	}{
+		{"Skylake runs VERW anyway", vulnerabilities{model: 0x55, mdClear: true, flushCmd: true}, mitigation.Auto, nil},
+		{"Ice Lake as it was sold", vulnerabilities{model: 0x6A, arch: noMDS, mdClear: true, flushCmd: true}, mitigation.All, []mitigation.Cure{mitigation.NewMicrocode}},
+		{"Ice Lake", vulnerabilities{model: 0x6A, arch: noMDS | archFillClear}, mitigation.Auto, []mitigation.Cure{mitigation.OptionAll}},
+		{"Ice Lake with all mitigations", vulnerabilities{model: 0x6A, arch: noMDS | archFillClear}, mitigation.All, nil},
+		{"one that says it is immune", vulnerabilities{model: 0x6A, arch: noMDS | archSidebandNo | archFillBufferNo | archPrimaryNo}, mitigation.Auto, nil},
+		{"Sapphire Rapids", vulnerabilities{model: 0x8F, arch: noMDS}, mitigation.Auto, nil},
+	} {
+		p := processor{vulnerabilities: c.i}
+		var cures []mitigation.Cure
+		for _, g := range mitigation.Missing(c.option, p.mitigations(), p.gaps()) {
+			if g.NeedsDevice {
+				cures = append(cures, g.Cure)
+			}
+		}
+		require.Equal(t, c.want, cures, c.name)
+	}
 }

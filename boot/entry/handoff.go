@@ -3,6 +3,14 @@ package entry
 // Magic is Handoff.Magic: "RINGOHO1", the first letter in the lowest byte.
 const Magic = 0x314f484f474e4952
 
+// OptionsMagic begins the stored boot options, 512 bytes at OptionsOffset of the head. A text follows it, padded with
+// zeros, which the host appends to the boot loader's command line. It is empty in a file that was just built; an
+// installed node fills it in when it writes the image to a boot slot.
+const (
+	OptionsMagic  = "RINGOOPT"
+	OptionsOffset = optionsOffset
+)
+
 // MaxSegments is how many segments of the image a Handoff describes.
 const MaxSegments = 8
 

@@ -50,6 +50,8 @@ func head(p Payload, l layout, apBlob []byte) *Asm {
 		a.Label("unpacker")
 		a.Raw(code...)
 	}
+	a.Pad(optionsOffset, 0)
+	a.Raw([]byte(OptionsMagic)...)
 	a.Pad(stackOffset, 0)
 	a.Space(stackSize)
 	return a

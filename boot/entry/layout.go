@@ -6,6 +6,7 @@ import "hash/crc32"
 const (
 	entry64Offset  = 0x200 // fixed by the boot protocol
 	handoverOffset = 0x1000
+	optionsOffset  = 0x2e00 // see OptionsMagic
 	stackOffset    = 0x3000
 	stackSize      = 16 << 10
 	stackTop       = stackOffset + stackSize

@@ -8,6 +8,7 @@ import (
 	"ringo/nucleus"
 	"ringo/svm"
 	"ringo/vcpu"
+	"ringo/vcpu/mitigation"
 	"ringo/vmx"
 )
 
@@ -21,6 +22,7 @@ var lacks = []error{svm.ErrNoSVM, svm.ErrNoNestedPaging, svm.ErrDisabled, vmx.Er
 // The error says why there is none; the node then comes up without.
 func openBackend(opt options) (vcpu.Backend, error) {
 	b, err := chooseBackend(opt)
+	nucleus.ProtectText()
 	h, inVM := nucleus.Hypervisor()
 	lacking := slices.ContainsFunc(lacks, func(e error) bool { return errors.Is(err, e) })
 	if inVM && lacking && len(opt.with)+len(opt.without) == 0 {
@@ -56,4 +58,12 @@ func enable(name string, b vcpu.Backend, err error) (vcpu.Backend, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return b, nil
+}
+
+// gapsOf returns the vulnerabilities that a backend leaves open. b may be nil.
+func gapsOf(b vcpu.Backend) []mitigation.Gap {
+	if k, ok := b.(interface{ Gaps() []mitigation.Gap }); ok {
+		return k.Gaps()
+	}
+	return nil
 }

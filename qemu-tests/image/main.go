@@ -75,6 +75,7 @@ var groups = []group{
 	{"nested", testNested},
 	{"inner", testInner},
 	{"stack-speed", testStackSpeed},
+	{"text", testText},
 	{"watchdog", testWatchdog},
 	{"panic", testPanic},
 	{"fault", testFault},

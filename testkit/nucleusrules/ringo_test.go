@@ -68,7 +68,7 @@ func ringoRules(sizes map[string]int) *Rules {
 				"ringo/svm.enableThisCPU", "ringo/vmx.enableThisCPU",
 				"ringo/vmx.releaseThisCPU", "ringo/nucleus.PollErrors", "ringo/nucleus.PollSources",
 				"ringo/nucleus.checkAdjust", "ringo/nucleus.compareCounters", "ringo/nucleus.takeSample", "ringo/nucleus.changeClock",
-				"ringo/nucleus.accessRegister", "ringo/nucleus.remapOnCPU0",
+				"ringo/nucleus.accessRegister", "ringo/nucleus.remapOnCPU0", "ringo/nucleus.flushGlobal",
 			},
 		},
 		Parameters: []string{

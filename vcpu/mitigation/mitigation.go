@@ -27,16 +27,6 @@ type Bits struct {
 	Bits uint64
 }
 
-// Refused names what some CPU did not take of a list: bit n of mask stands for its entry n.
-func Refused(mask uint32, list []Bits) (all []string) {
-	for i, b := range list {
-		if mask>>i&1 != 0 {
-			all = append(all, fmt.Sprintf("missing: the processor does not take bits %#x of MSR %#x", b.Bits, b.MSR))
-		}
-	}
-	return all
-}
-
 // String gives the name with the reason.
 func (m *Mitigation) String() string { return m.Name + ": " + m.Why }
 
@@ -51,22 +41,6 @@ func Choose(o Option, list []Mitigation) (c Chosen) {
 		}
 	}
 	return c
-}
-
-// Missing returns what the option has left out that the processor needs, and the gaps that
-// no option closes. With Off nobody asks.
-func Missing(o Option, list []Mitigation, gaps []string) (all []string) {
-	for _, m := range list {
-		if m.Barrier && o == NoBarrier && Auto.Wants(m.Needed, m.Possible) {
-			all = append(all, "missing: "+m.String()+"; the option says so")
-		}
-	}
-	for _, g := range gaps {
-		if o != Off {
-			all = append(all, "missing: "+g)
-		}
-	}
-	return all
 }
 
 // Has reports whether one is in force.

@@ -96,9 +96,13 @@ func TestNoBarrier(t *testing.T) {
 	list := []Mitigation{{Name: "a", Why: "b", Needed: true, Possible: true, Barrier: true}, {Name: "c", Needed: true, Possible: true}}
 	require.Len(t, Choose(Auto, list), 2)
 	require.Equal(t, "c", Choose(NoBarrier, list)[0].Name)
-	require.Equal(t, []string{"missing: a: b; the option says so", "missing: gap"}, Missing(NoBarrier, list, []string{"gap"}))
-	require.Equal(t, []string{"missing: gap"}, Missing(Auto, list, []string{"gap"}))
-	require.Empty(t, Missing(Off, list, []string{"gap"}))
+	open, closable := Gap{Name: "open"}, Gap{Name: "closable", ClosedBy: "a"}
+	known := []Gap{open, closable}
+	require.Equal(t, []Gap{{Name: "a", Threat: "b", Cure: OptionAuto}, open, closable}, Missing(NoBarrier, list, known))
+	require.Equal(t, []Gap{open}, Missing(Auto, list, known))
+	require.Equal(t, []string{"missing: the processor needs mitigations, and all are turned off: start with mitigations=auto"},
+		Describe(nil, Missing(Off, list, known)))
+	require.Empty(t, Missing(Off, nil, nil), "nothing is needed")
 }
 
 func TestFillFails(t *testing.T) {
@@ -166,5 +170,5 @@ func TestStuffRSB(t *testing.T) {
 func TestRefused(t *testing.T) {
 	list := []Bits{{MSR: 0x10, Bits: 1}, {MSR: 0xC0011020, Bits: 0x400}}
 	require.Empty(t, Refused(0, list))
-	require.Equal(t, []string{"missing: the processor does not take bits 0x400 of MSR 0xc0011020"}, Refused(2, list))
+	require.Equal(t, []string{"missing: the processor does not take bits 0x400 of MSR 0xc0011020"}, Describe(nil, Refused(2, list)))
 }
