@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
+.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak audit reproduce mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
 .DELETE_ON_ERROR:
 # Goals are made in their order, as in "make clean run". $(AT_ONCE) makes its goals side by side, so that
 # downloads, linking and compression leave no core idle.
@@ -15,12 +15,29 @@ SHELL := bash
 
 # Set by scripts/install.sh where the machine's own Go is too old.
 export PATH := $(CURDIR)/build/toolchain/bin:$(PATH):/usr/sbin:/sbin
-export GOTOOLCHAIN := local
 export CGO_ENABLED := 0
+
+# What is given away is pinned: one Go builds it with fixed flags, so a commit gives the same bytes everywhere
+# (docs/internals/releases.md). PINNED=1 pins any other goal, and PINNED= builds with this machine's Go.
+RELEASE_GO := go1.27.3
+ifeq ($(MAKELEVEL),0)
+PINNED := $(if $(filter release stock iso usb pxe dist audit,$(MAKECMDGOALS)),1)
+endif
+export PINNED
+ifdef PINNED
+export GOTOOLCHAIN := $(RELEASE_GO)
+export GOFLAGS := -trimpath -buildvcs=false
+export GOAMD64 := v1
+export GOFIPS140 := off
+export SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || echo 1)
+STAMP := -X ringo/internal/release.commit=$(shell git rev-parse HEAD 2>/dev/null)
+else
+export GOTOOLCHAIN := local
 # Without the folder's name in them, compiled packages in Go's cache serve every checkout.
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
+endif
 
-LINK := -ldflags "-E ringo/nucleus.entry -funcalign 16"
+LINK := -ldflags "$(strip -E ringo/nucleus.entry -funcalign 16 $(STAMP))"
 # The compiler inlines the calls that the image makes most while guests read and send.
 # A new profile is recorded without the old one, since a call that is inlined cannot be counted.
 PROFILE = $(if $(filter --pgo,$(ARGS)),-pgo=off,"-pgo=$$PWD/cmd/ringo/calls.pgo")
@@ -56,6 +73,7 @@ PART :=
 LIST :=
 FRESH :=
 ARGS :=
+VULNDB :=
 
 CACHE := build/cache
 # A translation that is there is kept up to date.
@@ -136,6 +154,12 @@ bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs 
 soak: build/bin/testrun ## SEEDS=1000000 faulty clusters in simulation, the stress tests with new seeds for SOAK=10m, Debian stopped STOPS=100 times, more boot loaders, and machines of every shape; BUDGET=2h limits the time; PART, LIST and FRESH as for test-all
 	@$(TESTRUN) -seeds $(SEEDS) -soak $(SOAK) -stops $(STOPS) soak
 
+audit: need-govulncheck page need-firmware need-tpm ## list the known vulnerabilities in what a release links; VULNDB=FOLDER: with that copy of Go's database
+	scripts/audit.sh $(VULNDB)
+
+reproduce: ## build the last commit's image, driver pack and stock image in two folders with empty caches, and compare them
+	scripts/reproduce.sh
+
 mutate: need-go page ## take each safety check out, and list those that no quick test misses; ARGS="-time 30m -sample 50 fence"
 	go run ./cmd/mutate $(ARGS)
 
@@ -169,6 +193,7 @@ image: $(FOR_IMAGE) ## build build/ringo, for development: quick to make and to 
 RELEASE_FILES := build/ringo.elf build/bin/mkimage build/ringo-release
 
 release: need-xz need-tpm image ## build build/ringo-release, the same image a third smaller: for installations and updates
+	@$(if $(PINNED),scripts/release-tools.sh check)
 	@$(LINK_IMAGE) # after "make image release" it would lack the TPM
 	@sha256sum --check --status build/ringo-release.sha256 2>/dev/null || \
 		{ (set -x; build/bin/mkimage -lzma -o build/ringo-release build/ringo.elf) && sha256sum $(RELEASE_FILES) > build/ringo-release.sha256; }
@@ -243,7 +268,7 @@ install: ## install all that building and testing needs; the other targets insta
 need-%:
 	@scripts/install.sh $*
 
-need-staticcheck need-generator need-oidc need-tpm: need-go
+need-staticcheck need-govulncheck need-generator need-oidc need-tpm: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
 	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware

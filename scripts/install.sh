@@ -73,6 +73,7 @@
 #   linux-headers  Linux's headers, with which a test compares Ringo's constants, into build/cache
 #   linux-source   the same for the headers of its drivers, which only the source package has
 #   staticcheck  the linter cmd/lint, which also has the checks of go vet, into build/bin
+#   govulncheck  the scanner of "make audit", into build/bin
 #   generator    makes a client of the API for a test, into build/bin
 #
 # It may be called any number of times, does only what is missing, says what
@@ -90,6 +91,10 @@ OPENTOFU=1.11.5
 WASM2GO=v0.4.22
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
 NOVNC=@novnc/novnc@1.7.0
+NPM_SUMS="908e66e04af6c8dc6b00dd3b54de088e2e81e5ed866284fd6c2fb3c2d1c7a3f6  xterm-xterm-6.0.0.tgz
+26003b4517a132b64e4ff228fd88a5fda3fff5e606c76093f6dcff772e9ecec0  xterm-addon-fit-0.11.0.tgz
+32689f18d6abe96bc6530828a6bd0b9ae33bda07c083a6575ed255b5a8f2e903  novnc-novnc-1.7.0.tgz"
+GOVULNCHECK=v1.10.0
 PEER_MODULES="irqbypass kvm ccp kvm-amd lz4_compress lz4 zsmalloc crct10dif_common crct10dif_generic crc-t10dif
 	crc64 crc64_rocksoft_generic crc64-rocksoft t10-pi nvme-core nvme"
 INITIATOR_MODULES="crc32c-intel scsi_common scsi_mod sd_mod scsi_transport_iscsi libiscsi libiscsi_tcp iscsi_tcp
@@ -815,6 +820,8 @@ step_staticcheck() {
 		go build -C cmd/lint -buildvcs=false -gcflags=all=-dwarf=false -gcflags=runtime= -o "$ROOT/build/bin/lint" .
 }
 
+step_govulncheck() { install_tool golang.org/x/vuln/cmd/govulncheck "$GOVULNCHECK"; }
+
 step_generator() { install_tool github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen "$GENERATOR"; }
 
 # install_tool PACKAGE VERSION builds a program in Go.
@@ -861,16 +868,25 @@ step_page() {
 	fetch_novnc
 }
 
+# fetch_npm puts the archives of the packages $1 into a new folder $tmp, and checks them against NPM_SUMS.
+fetch_npm() {
+	require_npm
+	say "fetching $1 by npm"
+	tmp=$(mktemp -d)
+	# shellcheck disable=SC2086 # a list
+	(cd "$tmp" && npm pack --silent $1 >/dev/null) || { rm -r "$tmp"; die "npm could not fetch $1; is its registry reachable?"; }
+	unknown=$(cd "$tmp" && sha256sum -- *.tgz | grep -vxF "$NPM_SUMS") || return 0
+	rm -r "$tmp"
+	die "npm has fetched an archive that is not in NPM_SUMS: $unknown"
+}
+
 # noVNC's sources stay as they are, which its licence asks to make available.
 fetch_novnc() {
 	to=frontend/web/static/novnc
 	if [ -s $to/core/rfb.js.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$NOVNC" ]; then
 		return
 	fi
-	require_npm
-	say "fetching $NOVNC by npm"
-	tmp=$(mktemp -d)
-	(cd "$tmp" && npm pack --silent $NOVNC >/dev/null) || { rm -r "$tmp"; die "npm could not fetch $NOVNC; is its registry reachable?"; }
+	fetch_npm "$NOVNC"
 	tar -xzf "$tmp"/*.tgz -C "$tmp"
 	rm -rf $to
 	mkdir -p $to/vendor/pako
@@ -887,11 +903,7 @@ fetch_xterm() {
 	if [ -s $to/xterm.mjs.gz ] && [ "$(cat $to/VERSION 2>/dev/null)" = "$XTERM" ]; then
 		return
 	fi
-	require_npm
-	say "fetching $XTERM by npm"
-	tmp=$(mktemp -d)
-	# shellcheck disable=SC2086 # a list
-	(cd "$tmp" && npm pack --silent $XTERM >/dev/null) || { rm -r "$tmp"; die "npm could not fetch $XTERM; is its registry reachable?"; }
+	fetch_npm "$XTERM"
 	for archive in "$tmp"/*.tgz; do
 		tar -xzf "$archive" -C "$tmp"
 	done

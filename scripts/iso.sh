@@ -12,6 +12,8 @@
 #
 # OPTIONS is the host's command line, as one word. GRUB's messages and Ringo's
 # console are on the first serial port, at 115200 bits a second.
+#
+# With SOURCE_DATE_EPOCH, the same files and tools give the same bytes.
 set -eu
 
 die() { echo "iso: error: $*" >&2; exit 1; }
@@ -27,7 +29,7 @@ if [ "${1-}" = -u ]; then
 fi
 [ $# -ge 2 ] && [ $# -le 4 ] || die "usage: scripts/iso.sh [-u [-d PACK]] OUT.iso IMAGE [OPTIONS [BUNDLE]]"
 out=$1 image=$2 options=${3-} bundle=${4-}
-for tool in grub-mkrescue xorriso mformat; do
+for tool in grub-mkrescue grub-mkimage xorriso mformat; do
 	command -v $tool >/dev/null || die "there is no $tool; scripts/install.sh packages installs it"
 done
 for platform in i386-pc x86_64-efi; do
@@ -109,21 +111,31 @@ ${initrd:+	initrd $initrd}
 }
 $menu
 EOF
-# Under UEFI, the built-in script of grub-mkrescue loads the modules of all partition tables.
-grub-mkrescue -o "$tmp/iso" --compress=no --locales= --fonts= --themes= \
-	--install-modules="normal linux iso9660 loadenv serial terminal test all_video $(xargs </usr/lib/grub/x86_64-efi/partmap.lst)" \
-	"$tree" >"$tmp/log" 2>&1 || { cat "$tmp/log" >&2; die "grub-mkrescue failed"; }
+# Later versions of grub-mkrescue make an EFI loader that searches all disks for its files, and could find them on a
+# guest's. This one reads them from the disk that it was loaded from. Its files replace those of grub-mkrescue.
+loader=$tmp/efi/boot/bootx64.efi
+mkdir -p "$tmp/efi/boot" "$tree/System/Library/CoreServices"
+grub-mkimage -O x86_64-efi -p '()/boot/grub' -o "$loader" iso9660 part_apple part_gpt part_msdos
+cp "$loader" "$tree/System/Library/CoreServices/boot.efi"
 
-# A disk with sectors of 4096 bytes needs an EFI system partition with such sectors. It gets the
-# boot loader that grub-mkrescue has made for this image.
-if [ -f "$tree/boot/esp_4kn" ]; then
-	xorriso -osirrox on -indev "$tmp/iso" -extract /efi.img "$tmp/efi.img" \
-		-find /boot/esp_4kn -exec report_lba >"$tmp/extents" 2>"$tmp/log" || { cat "$tmp/log" >&2; die "xorriso failed"; }
-	block=$(awk -F , '/^File data lba:/ { print $2 + 0 }' "$tmp/extents")
-	[ -n "$block" ] || die "xorriso does not say where /boot/esp_4kn lies"
-	mcopy -s -i "$tmp/efi.img" ::/efi "$tmp"
-	mformat -C -i "$tmp/esp" -S 5 -T 512 -h 1 -s 32 -c 1 -r 4 ::
-	mcopy -s -i "$tmp/esp" "$tmp/efi" ::
-	dd if="$tmp/esp" of="$tmp/iso" bs=2048 seek="$block" conv=notrunc status=none
-fi
+# make_esp FILE SIZE OPTION... makes an EFI system partition with the loader. The options are its geometry, for mformat,
+# which would leave stale memory in a file that it creates itself.
+make_esp() {
+	esp=$1
+	truncate -s "$2" "$esp"
+	shift 2
+	mformat -i "$esp" -N 0 "$@" ::
+	mcopy -s -i "$esp" "$tmp/efi" ::
+}
+make_esp "$tree/efi.img" 2880K -f 2880 -L 16
+# A disk with sectors of 4096 bytes needs a partition with such sectors.
+[ ! -f "$tree/boot/esp_4kn" ] || make_esp "$tree/boot/esp_4kn" 2M -S 5 -T 512 -h 1 -s 32 -c 1 -r 4
+
+# xorriso derives the partitions' GUIDs from this date too.
+date=$(date -u -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}" +%Y%m%d%H%M%S00)
+# The built-in script of its loader for a BIOS loads the modules of all partition tables.
+grub-mkrescue -o "$tmp/iso" --compress=no --locales= --fonts= --themes= \
+	--install-modules="normal linux iso9660 loadenv serial terminal test all_video $(xargs </usr/lib/grub/i386-pc/partmap.lst)" \
+	"$tree" --modification-date="$date" --set_all_file_dates "$date" >"$tmp/log" 2>&1 ||
+	{ cat "$tmp/log" >&2; die "grub-mkrescue failed"; }
 mv "$tmp/iso" "$out"

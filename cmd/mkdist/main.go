@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -104,5 +105,16 @@ func (r *release) products() ([]product, error) {
 		}
 		all = append(all, product{name + end, data})
 	}
-	return all, nil
+	// An operator approves these by their checksums, so SHA256SUMS has them too.
+	for _, f := range c.share {
+		if slices.Contains([]string{"ringo", "ringo.drivers", "ringo-stock.iso"}, f.name) {
+			all = append(all, product{f.name, f.data})
+		}
+	}
+	used, err := materials()
+	if err != nil {
+		return nil, err
+	}
+	bill, err := r.billOfMaterials(all, used)
+	return append(all, product{"ringo-" + r.version + ".spdx.json", bill}), err
 }

@@ -40,7 +40,7 @@ func testAll(o options) suite {
 		bochs    = `^TestCases$/^bochs-`
 		kvm      = `^TestCases$/^kvm-`
 		nested   = `^TestCases$/^nested-`
-		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|BackupJobsToSamba|BackupJobsToGanesha|Replication|UpgradeAlone|UpgradePair|UpgradeBack|TryCluster|BlankMachines|InstallOnATrunk|OrdinaryDay|GuestsFromElsewhere)$`
+		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|BackupJobsToSamba|BackupJobsToGanesha|Replication|UpgradeAlone|UpgradePair|UpgradeBack|TryCluster|BlankMachines|InstallOnATrunk|OrdinaryDay|GuestsFromElsewhere|BootOptionsOnADiskOfTheLastRelease)$`
 	)
 	emulated := func(name, about, run, skip string, wants ...string) part {
 		return part{
@@ -64,7 +64,7 @@ func testAll(o options) suite {
 			}},
 		},
 		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+nested+"|"+clusters,
-			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso", "elsewhere"), []string{"drivers", "dist", "ringoctl", "need-opensmtpd", "need-slapd", "need-iso"})...),
+			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso", "elsewhere"), []string{"drivers", "dist", "ringoctl", "need-swtpm", "need-opensmtpd", "need-slapd", "need-iso"})...),
 		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers"})...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
@@ -138,6 +138,7 @@ func soak(o options) suite {
 			name: "upgrade", about: "three nodes from each release", needs: slices.Concat([]string{"need-packages", "need-tgt"}, machines), wants: []string{"released", "release", "ringoctl"},
 			work: eachTest{goTest: soaking(emulatorTests, "^TestUpgrade$")},
 		},
+		{name: "reproduce", about: "two builds of the release are equal", work: makeTarget("reproduce")},
 		{
 			name: "ceph", about: "a cluster pool on Ceph", needs: []string{"need-ceph"},
 			work: eachTest{goTest: soaking("./storage/cephtest", "^TestCeph").within(30 * time.Minute)},

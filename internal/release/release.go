@@ -12,9 +12,15 @@ const (
 // CommitLength is how many digits of the commit's hash a version includes.
 const CommitLength = 12
 
+// commit is set by the linker in a pinned build. Go's own stamp would also depend on the checkout's tags and changes.
+var commit string
+
 // Version returns the version of this program. That is Number, followed between
 // releases by the commit if the build has recorded one.
 func Version() string {
+	if commit != "" {
+		return versionOf(Final, []debug.BuildSetting{{Key: "vcs.revision", Value: commit}})
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		info = new(debug.BuildInfo)
