@@ -71,7 +71,10 @@ func (all bootDisks) agreeOn(slot string) (bool, error) {
 	return len(sums) == 1, err
 }
 
-func (n *Node) isMirrored() bool { return store.IsMirrorName(n.Config.Node().State) }
+// isMirrored reports whether the node may have two boot disks. Each sealed node may, also while its settings are locked.
+func (n *Node) isMirrored() bool {
+	return n.host.Boot.Sealed != nil || store.IsMirrorName(n.Config.Node().State)
+}
 
 // bootDisks finds the disks that the node may have been started from: with two slots and the bundle of this
 // boot. USB disks count only if there is no other.
@@ -79,24 +82,11 @@ func (n *Node) bootDisks() (found bootDisks, err error) {
 	if _, ok := medium.Other(n.host.Slot); !ok {
 		return nil, fmt.Errorf("%w; replace the image where it comes from, and restart the node", ErrNoMedium)
 	}
-	guests := map[string]bool{} // what is on their disks is theirs, whatever it looks like
-	for _, v := range n.VMs.List() {
-		for _, d := range v.Definition().DisksAndMedia() {
-			if name := d.Device; name != "" {
-				if l, err := n.Disks.Find(name); err == nil {
-					guests[l.String()] = true
-				}
-			}
-		}
-	}
+	all := n.Disks.BootDisks()
 	for _, usb := range []bool{false, true} {
-		for _, d := range n.Disks.List() {
-			if (d.Driver == "usb-storage") != usb || guests[d.Name] {
-				continue
-			}
-			// A guest may have written a USB disk. Only the bundle, with its keys, proves that it is the node's.
-			if m, err := medium.Open(d.Disk); err == nil && n.mayHaveBooted(m) && (!usb || len(n.host.BootBundle) == 0 || m.HasBundle()) {
-				found = append(found, bootDisk{m, d.Name})
+		for _, d := range all {
+			if (d.Disk.Driver == "usb-storage") == usb {
+				found = append(found, bootDisk{d.Medium, d.Disk.Name})
 			}
 		}
 		switch {
@@ -111,15 +101,6 @@ func (n *Node) bootDisks() (found bootDisks, err error) {
 		return found, nil
 	}
 	return nil, errcode.WithRemedy(fmt.Errorf("%w, or has no driver for that disk", ErrNoMedium), remedy.ListDisks)
-}
-
-// mayHaveBooted reports false for the disk of another installation, and for one that cannot be read.
-func (n *Node) mayHaveBooted(m *medium.Medium) bool {
-	if n.host.BootBundle == nil {
-		return true
-	}
-	other, err := m.HasOtherBundle(n.host.BootBundle)
-	return err == nil && !other
 }
 
 // commonDefault returns the default slot of all disks. A disk that has missed an update first gets the running image as
@@ -141,7 +122,7 @@ func (n *Node) commonDefault(all bootDisks) (string, error) {
 		if slices.Contains(running, d) {
 			return nil
 		}
-		if err := d.CopySlot(running[0].Medium, slot); err != nil {
+		if err := d.CopySlot(slot, running[0].Medium, slot); err != nil {
 			return err
 		}
 		return d.Keep(slot)

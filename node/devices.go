@@ -89,8 +89,7 @@ func (n *Node) trackDevices(tx store.Tx) {
 	})
 }
 
-// OpenToErase opens a disk that WipeDisk would not refuse, that is not node.swap, and from which the node
-// does not boot with a bundle of its own. The node must have a bundle.
+// OpenToErase opens a disk that WipeDisk would not refuse, and that is not node.swap. The node must have a bundle.
 func (n *Node) OpenToErase(name, user string) (*block.Handle, error) {
 	tx := n.Config.Lock()
 	defer tx.Unlock()
@@ -104,10 +103,6 @@ func (n *Node) OpenToErase(name, user string) (*block.Handle, error) {
 	}
 	if swap := b.Node.Swap; swap != nil && n.Disks.Overlaps(at, swap.Device) { // it is opened for the first dynamic VM
 		return nil, fmt.Errorf("%w: node.swap has %s in ringo.yaml", errdefs.ErrInUse, name)
-	}
-	// Of two boot disks, those in use have node.state open.
-	if boot, err := n.bootDisks(); err == nil && b.Keys() != nil && !n.isMirrored() && n.Disks.Overlaps(at, boot[0].name) {
-		return nil, fmt.Errorf("%w: the node boots from %s; choose another disk, or boot the stock image", errdefs.ErrInUse, name)
 	}
 	return n.Disks.OpenToErase(at, user, n.Pools.ClusterHas)
 }

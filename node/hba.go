@@ -10,12 +10,7 @@ import (
 // as a local disk stays that, as when it boots from the array.
 func (n *Node) claimLUNs(b *bundle.Bundle) {
 	inUse := func(d *ringdisk.Disk) bool {
-		names := append(namedDisks(b), n.Config.Store().Device())
-		boot, _ := n.bootDisks() // there may be none
-		for _, d := range boot {
-			names = append(names, d.name)
-		}
-		return n.Disks.InUse(d, b.Pools, names)
+		return n.Disks.InUse(d, b.Pools, append(namedDisks(b), n.Config.Store().Device()))
 	}
 	for _, s := range b.SANs {
 		if len(s.WWPNs) > 0 {

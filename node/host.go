@@ -13,8 +13,10 @@ import (
 	"ringo/hv"
 	"ringo/node/admission"
 	"ringo/node/network"
+	"ringo/node/seal"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/share"
+	"ringo/vcpu/mitigation"
 )
 
 // ErrHost says that a Host lacks something.
@@ -64,9 +66,16 @@ type Host struct {
 	// Slot is the slot of the running image, on a disk with two slots (package medium); empty if the node was booted in
 	// another way.
 	Slot string
-	// BootBundle is the bundle that the boot loader has passed, if that is known. It tells the boot
-	// disk from others with two slots.
-	BootBundle []byte
+	// Boot has the bundle that the boot loader has passed, which tells the boot disks from others with two slots.
+	Boot seal.Boot
+	// BootOptions are the options that have come with the image in Slot.
+	BootOptions string
+	// CheckBootOptions refuses words that are no valid options for this machine. It may be nil.
+	CheckBootOptions func(words []string) error
+	// TPM is the machine's own; nil if it has none.
+	TPM seal.TPM
+	// Gaps are the processor's vulnerabilities against which no mitigation is in force.
+	Gaps []mitigation.Gap
 	// BIOS says that the machine was booted by a BIOS, not by UEFI.
 	BIOS bool
 	// Report describes the machine for those who look into a fault. It names nothing of

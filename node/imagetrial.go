@@ -79,6 +79,8 @@ func (n *Node) detectTrial() {
 	if running, err := disks.withDefault(n.host.Slot); err == nil {
 		n.onTrial.Store(len(running) == 0)
 	}
+	n.identifyImage(disks)
+	n.repairKeySlots(disks)
 	n.compareBootDisks(disks)
 	if len(disks) == 1 || n.updated {
 		return
@@ -87,6 +89,24 @@ func (n *Node) detectTrial() {
 	if err := disks.each(func(d bootDisk) error { return d.EndTrial() }); err != nil {
 		n.Log.Errorf("%v", err)
 	}
+}
+
+// identifyImage reads the digest of the running image from its slot, once. The caller holds updating.
+func (n *Node) identifyImage(disks bootDisks) {
+	if n.runningImage.Load() != nil || n.slotOverwritten {
+		return
+	}
+	// Which of two disks the firmware has read is not known.
+	if same, _ := disks.agreeOn(n.host.Slot); !same {
+		return
+	}
+	c, err := disks[0].Contents(n.runningSlot())
+	if err != nil {
+		n.Log.Warnf("%s: the running image cannot be read: %v", disks[0].name, err)
+		return
+	}
+	n.runningImage.Store(&c)
+	n.Log.Infof("the running image is %s, from slot %s", describeImage(c), n.host.Slot)
 }
 
 // keepImage makes the running image the default. If the image is not the default afterwards, it returns why.
@@ -98,11 +118,12 @@ func (n *Node) keepImage() (why string) {
 	}
 	disks, err := n.bootDisks()
 	if err != nil {
-		if !medium.Blank(n.host.BootBundle) { // else it runs the stock image, perhaps from a CD
+		if !medium.Blank(n.host.Boot.Passed) { // else it runs the stock image, perhaps from a CD
 			n.Log.Warnf("the running image cannot be made the default: %v", err)
 		}
 		return advice.Text(err)
 	}
+	n.identifyImage(disks) // the disks may have appeared after the start
 	switch running, err := disks.withDefault(n.host.Slot); {
 	case err != nil:
 		n.Log.Errorf("the default image of Ringo is not known: %v", err)
@@ -119,6 +140,10 @@ func (n *Node) keepImage() (why string) {
 		return fmt.Sprintf("cards lack their driver VMs: %v", err)
 	}
 	other, _ := medium.Other(n.host.Slot)
+	if before, _ := disks[0].Options(other); before != n.host.BootOptions && n.NoBackend() != nil {
+		n.Log.Errorf("the new boot options are not kept, since VMs cannot run")
+		return "VMs cannot run with its boot options"
+	}
 	defer n.compareBootDisks(disks)
 	for _, d := range disks {
 		if err := d.Keep(1 - other); err != nil {
@@ -126,6 +151,6 @@ func (n *Node) keepImage() (why string) {
 			return fmt.Sprintf("%s cannot be written: %v", d.name, err)
 		}
 	}
-	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with")
+	n.Log.Infof("the new image of Ringo runs well, and is the one that this node starts with: %s", describeImage(n.RunningImage()))
 	return ""
 }

@@ -33,6 +33,7 @@ import (
 	"ringo/node/vm"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/unlock"
+	"ringo/storage/medium"
 )
 
 // Node is one machine and its VMs. Any goroutine may use it and its parts.
@@ -77,12 +78,17 @@ type Node struct {
 	syslog     atomic.Pointer[log.Syslog] // nil until there is a server
 	goingDown  atomic.Int32               // counts restarts and power-offs in progress
 
+	settingsLost atomic.Bool // node.state could not be used at the start
+
 	updating         oplock.Mutex // guards the boot disks, updated and slotOverwritten
 	updated          bool         // an image was written since the start
 	slotOverwritten  bool         // the running image is no longer in its slot
 	onTrial          atomic.Bool
-	unequalBootDisks atomic.Pointer[string] // their names, if they start different images
-	trialObstacle    atomic.Pointer[string] // why the running image has not become the default
+	runningImage     atomic.Pointer[medium.Contents] // nil until it has been read from its slot
+	nextImage        atomic.Pointer[medium.Contents] // what the next boot tries; nil if nothing was written
+	keyInClear       atomic.Bool                     // the key slot of a sealed node is not protected by a TPM
+	unequalBootDisks atomic.Pointer[string]          // their names, if they start different images
+	trialObstacle    atomic.Pointer[string]          // why the running image has not become the default
 
 	mu      sync.Mutex
 	closers []func()
@@ -102,6 +108,11 @@ func New(h Host) (*Node, error) {
 	n.Config = store.New(n.Log)
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
+	if h.Slot != "" {
+		n.Disks.BootedWith(h.Boot.Passed)
+	}
+	n.Disks.Unseal(h.Boot.Key)
+	n.keyInClear.Store(h.Boot.Slot.IsClear())
 	n.USB = n.newUSB()
 	n.smart.ReportsLatency = func(user string) bool {
 		pool, ok := strings.CutPrefix(user, "pool ")
@@ -172,6 +183,7 @@ func (n *Node) Load(b *bundle.Bundle) error {
 	n.awaitUSBDisks(b.Node.State)
 	err := n.Config.Load(b, n.Disks, &n.inventory)
 	b = n.Config.Bundle()
+	n.settingsLost.Store(!n.Config.Store().IsUsable())
 	if d := n.Config.Store().Disk(); d != nil {
 		n.Audit.Open(d)
 		n.StoredLog.Open(d)
@@ -219,6 +231,15 @@ func (n *Node) startSyslog() {
 	if n.syslog.CompareAndSwap(nil, s) {
 		go s.Run(n.life)
 	}
+}
+
+// ConsoleNeedsLogin reports whether the consoles ask for a login. A node with keys also asks if it has lost its
+// settings, since those may have demanded it.
+func (n *Node) ConsoleNeedsLogin() bool {
+	if n.Config.Node().Console.Login {
+		return true
+	}
+	return n.settingsLost.Load() && n.Config.Bundle().Keys() != nil
 }
 
 // Uptime is how long ago the node was made.

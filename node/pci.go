@@ -14,7 +14,6 @@ import (
 	"ringo/node/drivervm"
 	"ringo/node/errdefs"
 	"ringo/node/store"
-	"ringo/storage/medium"
 )
 
 // ScreenDriver is the Driver of the PCI device that has the node's screen. It is never unbound.
@@ -189,9 +188,6 @@ func (n *Node) pciUser(tx store.Tx, b *bundle.Bundle, d passthrough.Device) stri
 		}
 		if user := n.Disks.UserOf(k.Name, b, vms); user != "" {
 			return fmt.Sprintf("its disk %s is used by %s", k.Name, user)
-		}
-		if m, err := medium.Open(k.Disk); err == nil && n.host.Slot != "" && n.mayHaveBooted(m) {
-			return "the node boots from its disk " + k.Name
 		}
 	}
 	return n.usbUser(d.Address)

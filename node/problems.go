@@ -29,7 +29,8 @@ func (n *Node) Problems() (all []health.Problem) {
 		}
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Shares.Problems(), n.Networks.Problems(), n.Housekeeper.Problems(), n.DriverVMs.Problems(),
-		n.Pools.LimitProblems(), n.settingsLimitProblems(), n.Disks.Problems(), n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems())
+		n.Pools.LimitProblems(), n.settingsLimitProblems(), n.Disks.Problems(), n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems(),
+		n.sealProblems(), n.mitigationProblems())
 	all = n.withStarvedVMs(all)
 	if s := n.syslog.Load(); s != nil {
 		if err := s.Problem(); err != nil {

@@ -1,10 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
 	"ringo/boot/driverpack"
 	"ringo/internal/release"
 	"ringo/storage/medium"
@@ -43,6 +46,8 @@ func (n *Node) BootedByBIOS() bool { return n.host.BIOS }
 //
 // A driver pack may be appended to the image. If none is, a node with driver VMs keeps its pack. Others
 // get none, since the image may be of a release that would refuse a bundle with a pack behind it.
+//
+// The image gets the node's boot options. The caller has checked its signature.
 func (n *Node) Update(file []byte) error {
 	image, pack := driverpack.Split(file)
 	if err := medium.Check(image); err != nil {
@@ -60,12 +65,49 @@ func (n *Node) Update(file []byte) error {
 	} else if len(n.DriverVMs.VMs()) > 0 {
 		pack = n.host.DriverPack
 	}
+	n.updating.Lock()
+	defer n.updating.Unlock()
+	options := n.NextBootOptions()
+	if medium.IsEarlierImage(image) {
+		if err := n.checkEarlierImage(options); err != nil {
+			return err
+		}
+	}
+	fits := func(d bootDisk, slot int) error { return d.CheckRoom(slot, image) }
+	return n.tryImage(options, fits, func(d bootDisk, slot int) error {
+		if err := d.Write(slot, image); err != nil {
+			return err
+		}
+		err := d.WritePack(slot, pack)
+		if !errors.Is(err, medium.ErrNoPackSlot) {
+			return err
+		}
+		if len(image) < len(file) {
+			n.Log.Warnf("%s: %v; upload the pack as the volume in node.drivers", d.name, err)
+		}
+		return nil
+	})
+}
+
+// checkEarlierImage refuses an image of a release that cannot do what this node relies on.
+func (n *Node) checkEarlierImage(options string) error {
+	switch {
+	case n.host.Boot.Sealed != nil:
+		return fmt.Errorf("%w, which cannot unseal this node's boot disk", medium.ErrEarlierImage)
+	case options != "":
+		return errcode.WithRemedy(fmt.Errorf("%w, which would ignore the boot options %s", medium.ErrEarlierImage, options), remedy.ClearBootOptions)
+	}
+	return nil
+}
+
+// tryImage fills the slot that is not the default on each boot disk, gives it boot options, and selects it for the next
+// boot. No disk is written unless check passes for all. The caller holds updating.
+func (n *Node) tryImage(options string, check, fill func(d bootDisk, slot int) error) error {
 	disks, err := n.bootDisks()
 	if err != nil {
 		return err
 	}
-	n.updating.Lock()
-	defer n.updating.Unlock()
+	n.identifyImage(disks)
 	usual, err := n.commonDefault(disks)
 	if err != nil {
 		return err
@@ -74,30 +116,56 @@ func (n *Node) Update(file []byte) error {
 	if !ok {
 		return fmt.Errorf("%s: its default slot is %q, and not a or b", disks, usual)
 	}
+	if err := disks.each(func(d bootDisk) error { return check(d, slot) }); err != nil {
+		return err
+	}
+	// An earlier request may have selected the slot, which must not be booted while it is half written.
+	if err := disks.each(func(d bootDisk) error { return d.EndTrial() }); err != nil {
+		return err
+	}
+	n.nextImage.Store(nil)
+	n.slotOverwritten = n.slotOverwritten || slot == n.runningSlot()
 	// No disk tries the image before all have it.
 	err = disks.each(func(d bootDisk) error {
-		err := d.Write(slot, image)
-		if medium.Slots[slot] == n.host.Slot && !errors.Is(err, medium.ErrTooLarge) {
-			n.slotOverwritten = true
-		}
-		if err != nil {
+		if err := fill(d, slot); err != nil {
 			return err
 		}
-		if err = d.WritePack(slot, pack); !errors.Is(err, medium.ErrNoPackSlot) {
-			return err
-		}
-		if len(image) < len(file) {
-			n.Log.Warnf("%s: %v; upload the pack as the volume in node.drivers", d.name, err)
-		}
-		return nil
+		return d.SetOptions(slot, options)
 	})
 	if err != nil {
 		return err
+	}
+	next, err := disks[0].Contents(slot)
+	if err != nil {
+		return fmt.Errorf("%s: %w", disks[0].name, err)
 	}
 	n.updated = true
 	if err := disks.each(func(d bootDisk) error { return d.Try(slot) }); err != nil {
 		return err
 	}
-	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start", disks)
+	n.nextImage.Store(&next)
+	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start: %s", disks, describeImage(next))
 	return nil
+}
+
+func (n *Node) runningSlot() int { return slices.Index(medium.Slots[:], n.host.Slot) }
+
+// RunningImage describes the image that runs. Its digest is empty unless the image has been read from a boot slot.
+func (n *Node) RunningImage() medium.Contents {
+	c := medium.Contents{Options: n.host.BootOptions}
+	if read := n.runningImage.Load(); read != nil {
+		c.Digest = read.Digest
+	}
+	return c
+}
+
+// NextImage describes the image that the next boot tries; nil if it takes the default.
+func (n *Node) NextImage() *medium.Contents { return n.nextImage.Load() }
+
+func describeImage(c medium.Contents) string {
+	text := cmp.Or(c.Digest, "of unknown digest")
+	if c.Options != "" {
+		text += " with the boot options " + c.Options
+	}
+	return text
 }

@@ -18,14 +18,16 @@ import (
 )
 
 func TestUpdate(t *testing.T) {
-	data := mediumtest.Disk(t)
+	data, forged := mediumtest.DiskWith(t, "boot/bundle", "keys"), mediumtest.Disk(t)
 	disk := ram.NewBytes(data, false)
 	boot := func(t *testing.T, slot string) *node.Node {
 		m := nodetest.NewMachine(t, 64*mib)
-		m.Host.Slot = slot
-		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Disk: disk}, hostdisk.Disk{Name: "sdc", Disk: ram.NewBytes(bytes.Clone(data), false)})
-		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdd", Driver: "usb-storage", Disk: ram.NewBytes(bytes.Clone(data), false)}) // the installer
-		n, err := m.NewNode(t, "node: {name: first}\nvms: [{name: sly, memory: 8M, kernel: talk, disks: [{device: sdc}]}]\n")
+		m.Host.Slot, m.Host.Boot.Passed = slot, []byte("keys")
+		m.Host.Disks = append(m.Host.Disks,
+			hostdisk.Disk{Name: "sdb", Disk: disk},
+			hostdisk.Disk{Name: "sdc", Disk: ram.NewBytes(forged, false)},                                   // an earlier guest has written it
+			hostdisk.Disk{Name: "sdd", Driver: "usb-storage", Disk: ram.NewBytes(bytes.Clone(data), false)}) // the installer
+		n, err := m.NewNode(t, "node: {name: first}\n")
 		require.NoError(t, err)
 		return n
 	}
@@ -82,7 +84,7 @@ func TestOtherInstallationIsLeftAlone(t *testing.T) {
 	for _, reachable := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			m := nodetest.NewMachine(t, 64*mib)
-			m.Host.Slot, m.Host.BootBundle = "a", []byte("stick")
+			m.Host.Slot, m.Host.Boot.Passed = "a", []byte("stick")
 			m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Disk: ram.NewBytes(installed, false)})
 			if reachable {
 				m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdc", Driver: "usb-storage", Disk: ram.NewBytes(stick, false)})
@@ -109,7 +111,7 @@ func TestStockImageOnCD(t *testing.T) {
 	for _, bundle := range [][]byte{nil, make([]byte, 2*mib), []byte("installed")} { // the stock image passes zeros
 		synctest.Test(t, func(t *testing.T) {
 			m := nodetest.NewMachine(t, 64*mib)
-			m.Host.Slot, m.Host.BootBundle = "a", bundle
+			m.Host.Slot, m.Host.Boot.Passed = "a", bundle
 			n, err := m.NewNode(t, "node: {name: first}\n")
 			require.NoError(t, err)
 			defer n.Close()

@@ -102,6 +102,21 @@ func readArchive(data []byte) (*archive, error) {
 	}
 }
 
+// FileIn returns a file of an archive, which need not be a valid bundle. It returns nil if there is no such file before
+// the archive's end or its first fault.
+func FileIn(data []byte, name string) []byte {
+	for off := 0; ; {
+		have, e, next, err := readRecord(data, off)
+		if err != nil || have == newcTrailer {
+			return nil
+		}
+		if cleanName(have) == name && e.kind == kindFile {
+			return e.data
+		}
+		off = next
+	}
+}
+
 // add adds one record. The root directory is skipped.
 func (a *archive) add(name string, e entry) error {
 	clean := cleanName(name)

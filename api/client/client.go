@@ -69,8 +69,10 @@ type Client struct {
 	host  string
 	via   string
 	token string
-	retry time.Duration
-	http  *http.Client
+	// signature goes with each file that Send sends.
+	signature string
+	retry     time.Duration
+	http      *http.Client
 	// relayed is true for a client that Over made.
 	relayed bool
 	stale   *atomic.Bool

@@ -32,3 +32,8 @@ func (n Node) ReplaceBootDisk(ctx context.Context, d v1.NewBootDisk) (v1.Task, e
 	err := n.c.Do(ctx, http.MethodPost, "/v1/node/boot-disk", "", d, &t)
 	return t, err
 }
+
+// SetBootOptions replaces the boot options of an installed node. Its next boot tries them.
+func (n Node) SetBootOptions(ctx context.Context, options string) error {
+	return n.c.Do(ctx, http.MethodPut, "/v1/node/boot-options", "", v1.BootOptions{Options: options}, nil)
+}

@@ -21,6 +21,14 @@ func (c *Client) On(node string) *Client {
 	return &x
 }
 
+// WithSignature returns a client that sends a signature with each image of Ringo: in Node.Update, Node.Install,
+// Cluster.StartUpdate and UpdateCluster. keys.Folder.SignImages makes one.
+func (c *Client) WithSignature(signature string) *Client {
+	x := *c
+	x.signature = signature
+	return &x
+}
+
 // UpdateCluster installs another image of Ringo on all nodes, one after the
 // other. Each node migrates its VMs away and restarts. The next node follows
 // once the previous one has run well for a minute, and has its lease and its

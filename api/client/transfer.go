@@ -110,6 +110,9 @@ func (c *Client) Send(ctx context.Context, method, path string, file io.Reader, 
 	}
 	r.ContentLength = size
 	r.Header.Set("Content-Type", "application/octet-stream")
+	if c.signature != "" {
+		r.Header.Set(v1.SignatureHeader, c.signature)
+	}
 	return c.roundTrip(r, out)
 }
 

@@ -16,8 +16,12 @@ import (
 	"ringo/internal/limits"
 )
 
-// rotationFormat is the format version of rotationRecord.
-const rotationFormat = 1
+// Format versions of rotationRecord. The second is written only while signed images are demanded. An earlier ringoctl
+// refuses it, instead of dropping that demand at its next step.
+const (
+	rotationFormat       = 1
+	signedRotationFormat = 2
+)
 
 // rotationRecord is rotation.json, which the first rotation makes. Each step replaces it at once, and
 // from then on the folder's other files follow from it (Publish).
@@ -37,6 +41,8 @@ type rotationRecord struct {
 	// Retiring are the node certificates that StepRevoke will add to Revoked.
 	Retiring []string `json:"retiring,omitempty"`
 	Revoked  []string `json:"revoked,omitempty"`
+
+	SignedImages bool `json:"signed-images,omitempty"`
 }
 
 // authorityRecord is a CA with the secret that is rotated together with it.
@@ -68,8 +74,8 @@ func (f *Folder) readRotation() (r rotationRecord, err error) {
 	}
 	switch {
 	case err != nil:
-	case r.Format != rotationFormat:
-		err = fmt.Errorf("found format %d, and this version knows %d; take a later ringoctl", r.Format, rotationFormat)
+	case r.Format != rotationFormat && r.Format != signedRotationFormat:
+		err = fmt.Errorf("found format %d, and this version knows %d; take a later ringoctl", r.Format, signedRotationFormat)
 	case r.Generation == 0 || r.Current.Signer.Pair == nil || r.Other != nil && r.Other.Signer.Pair == nil ||
 		(r.Other != nil) != (r.Step == StepTrust || r.Step == StepSwitch) || slices.Contains(r.Retired, storedPair{}):
 		err = errors.New("it is incomplete")
@@ -99,6 +105,9 @@ func (f *Folder) change(edit func(*rotationRecord)) error {
 	}
 	r.Format, r.Current = rotationFormat, authorityRecord{storedPair{f.signer}, f.secret}
 	edit(&r)
+	if r.SignedImages {
+		r.Format = signedRotationFormat
+	}
 	text, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
@@ -231,7 +240,7 @@ func (f *Folder) Trust() Trust {
 
 // forNodes is the part of the record that nodes get.
 func (r *rotationRecord) forNodes() Rotation {
-	x := Rotation{Generation: r.Generation, Changed: r.Changed, Revoked: r.Revoked}
+	x := Rotation{Generation: r.Generation, Changed: r.Changed, Revoked: r.Revoked, SignedImages: r.SignedImages}
 	if r.Other != nil {
 		x.Phase, x.OtherAuthority, x.OtherSecret = v1.PhaseTrust, r.Other.Signer.Certificate, r.Other.Secret
 		if r.Step == StepSwitch {

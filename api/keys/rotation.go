@@ -22,6 +22,9 @@ type Rotation struct {
 	Changed    time.Time `json:"changed"` // when the last step was made
 	// Revoked are the node certificates that are refused, by CertificateID.
 	Revoked []string `json:"revoked,omitempty"`
+	// SignedImages makes the node refuse images that no trusted CA has signed. It is part of the keys, so that only the
+	// key folder can change it.
+	SignedImages bool `json:"signed-images,omitempty"`
 
 	// During a CA rotation a second CA and its secret are accepted: the new one in v1.PhaseTrust, the
 	// old one in v1.PhaseSwitch.
@@ -88,7 +91,16 @@ func (n *Node) Describe() v1.NodeKeys {
 		Node: n.Name, Witness: n.Secret == nil, Generation: n.Rotation.Generation, Phase: n.Rotation.Phase,
 		Certificate: CertificateID(n.Pair.Certificate), Expires: n.Pair.Certificate.NotAfter,
 		Authority: n.Authority.Subject.CommonName, AuthorityExpires: n.Authority.NotAfter,
+		Signatures: n.Signatures(),
 	}
+}
+
+// Signatures returns whether the node demands signed images, as v1.SignaturesRequired or v1.SignaturesOptional.
+func (n *Node) Signatures() string {
+	if n.Rotation.SignedImages {
+		return v1.SignaturesRequired
+	}
+	return v1.SignaturesOptional
 }
 
 // ExpiryWarning is how long before its certificate or the CA expires a node
@@ -144,20 +156,25 @@ func signUpdate(n *Node, signers []*Pair) (v1.KeyUpdate, error) {
 		return v1.KeyUpdate{}, err
 	}
 	u := v1.KeyUpdate{Keys: string(text)}
-	for _, s := range signers {
-		signature, err := ecdsa.SignASN1(rand.Reader, s.Key, updateDigest(u.Keys))
-		if err != nil {
-			return v1.KeyUpdate{}, err
-		}
-		u.Signatures = append(u.Signatures, base64.StdEncoding.EncodeToString(signature))
-	}
-	return u, nil
+	u.Signatures, err = sign(updateDigest(u.Keys), signers)
+	return u, err
 }
 
-// hasSigned reports whether one of the authorities has signed an update.
-func (t Trust) hasSigned(u v1.KeyUpdate) bool {
-	digest := updateDigest(u.Keys)
-	return slices.ContainsFunc(u.Signatures, func(text string) bool {
+// sign returns each signer's signature of a digest, in base64.
+func sign(digest []byte, signers []*Pair) (all []string, err error) {
+	for _, s := range signers {
+		signature, err := ecdsa.SignASN1(rand.Reader, s.Key, digest)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, base64.StdEncoding.EncodeToString(signature))
+	}
+	return all, nil
+}
+
+// hasSigned reports whether one of some signatures of a digest is by one of the authorities.
+func (t Trust) hasSigned(digest []byte, signatures []string) bool {
+	return slices.ContainsFunc(signatures, func(text string) bool {
 		signature, err := base64.StdEncoding.DecodeString(text)
 		return err == nil && slices.ContainsFunc(t.Authorities, func(c *x509.Certificate) bool {
 			key, ok := c.PublicKey.(*ecdsa.PublicKey)
@@ -171,7 +188,7 @@ func (t Trust) hasSigned(u v1.KeyUpdate) bool {
 // of a bundle can make an administrator's token, but does not have the CA's
 // key.
 func (n *Node) Accept(u v1.KeyUpdate) (*Node, error) {
-	if !n.Trust().hasSigned(u) {
+	if !n.Trust().hasSigned(updateDigest(u.Keys), u.Signatures) {
 		return nil, ErrUpdateSignature
 	}
 	witness := n.Secret == nil

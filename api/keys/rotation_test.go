@@ -143,7 +143,7 @@ func TestRotatedFormat(t *testing.T) {
 	_, err = first.Accept(updateFor(t, f, first))
 	require.NoError(t, err, "it has missed all rotations")
 
-	for text, want := range map[string]string{`{"format": 2}`: "take a later ringoctl", `{"format": 1}`: "incomplete", `{`: rotationName} {
+	for text, want := range map[string]string{`{"format": 3}`: "take a later ringoctl", `{"format": 1}`: "incomplete", `{`: rotationName} {
 		require.NoError(t, f.write(rotationName, []byte(text), 0o600))
 		_, err = Open(f.Path)
 		require.ErrorContains(t, err, want)

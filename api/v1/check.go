@@ -46,17 +46,22 @@ const (
 	CheckPassed  = "ok"
 )
 
+// CheckAdvice is the state of each Finding in ClusterCheck.Hardening.
+const CheckAdvice = "advice"
+
 // ClusterCheck is the answer to POST /v1/cluster/check.
 type ClusterCheck struct {
 	OK       bool      `json:"ok" doc:"all was checked, and nothing has failed; there may be warnings"`
 	Nodes    []string  `json:"nodes" doc:"the members without witnesses, or the one node"`
 	Findings []Finding `json:"findings" doc:"the worst first"`
+	// Hardening does not count for OK.
+	Hardening []Finding `json:"hardening,omitempty" doc:"the defences that a careful site would still turn on; each has the state advice"`
 }
 
 // Finding is the result of one test of a ClusterCheck.
 type Finding struct {
-	State  string         `json:"state" doc:"failed, not-checked, warning or ok"`
-	Check  string         `json:"check" doc:"nodes, networks, addresses, uplinks, paths, vlans, gateways, storage, witness, clocks, versions or processors"`
+	State  string         `json:"state" doc:"failed, not-checked, warning or ok; or advice"`
+	Check  string         `json:"check" doc:"nodes, networks, addresses, uplinks, paths, vlans, gateways, storage, witness, clocks, versions, processors or hardening"`
 	Node   string         `json:"node,omitempty" doc:"absent if it concerns several"`
 	Text   string         `json:"text"`
 	Fix    string         `json:"fix,omitempty"`

@@ -7,6 +7,7 @@ type Install struct {
 	Disk    string `query:"disk" required:"true" maxLength:"127" doc:"a whole disk, by a name of /v1/disks"`
 	Mirror  string `query:"mirror" maxLength:"127" doc:"a second whole disk, which gets a copy of the boot medium, of node.state and of the pool"`
 	Erase   bool   `query:"erase" doc:"allow a disk that holds data, which is destroyed"`
+	TPM     bool   `query:"tpm" doc:"encrypt the bundle, node.state and the pool, with a key that is sealed to the machine's TPM"`
 	Pool    string `query:"pool" maxLength:"63" doc:"name of the pool. Default: main"`
 	Network string `query:"network" maxLength:"63" doc:"for an adopted node: name of the network on the NIC that receives this request. Default: lan"`
 	Address string `query:"address" maxLength:"63" doc:"the node's address on that network, such as 192.168.1.11/24. Default: DHCP"`
@@ -25,6 +26,9 @@ func (i Install) Encode() string {
 	if i.Erase {
 		v.Set("erase", "true")
 	}
+	if i.TPM {
+		v.Set("tpm", "true")
+	}
 	return v.Encode()
 }
 
@@ -35,6 +39,8 @@ type InstallPlan struct {
 
 	Mirror       string   `json:"mirror,omitempty" doc:"the second disk"`
 	MirrorErases []string `json:"mirror-erases,omitempty" doc:"its current content"`
+
+	Sealed bool `json:"sealed,omitempty" doc:"the installation is sealed to the TPM, which has passed a test"`
 }
 
 // NewBootDisk is the body of POST /v1/node/boot-disk.

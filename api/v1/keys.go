@@ -8,6 +8,15 @@ const (
 	PhaseSwitch = "switch" // it uses the new CA, and still trusts the old one
 )
 
+// Whether a node demands that the installation's CA has signed an image.
+const (
+	SignaturesOptional = "optional"
+	SignaturesRequired = "required"
+)
+
+// SignatureHeader has the signature of an image of Ringo that a request uploads.
+const SignatureHeader = "Ringo-Signature"
+
 // NodeKeys describes the keys of a node or witness. It holds no secret.
 type NodeKeys struct {
 	Node     string `json:"node"`
@@ -22,6 +31,7 @@ type NodeKeys struct {
 	Expires          time.Time `json:"expires,omitzero" doc:"expiry of the node's certificate"`
 	Authority        string    `json:"authority,omitempty" doc:"name of the CA that has signed its certificate"`
 	AuthorityExpires time.Time `json:"authority-expires,omitzero"`
+	Signatures       string    `json:"signatures,omitempty" enum:"optional,required" doc:"whether an image of Ringo must be signed by the installation's CA; absent up to release 0.4"`
 }
 
 // KeysQuery is the query of GET /v1/keys.

@@ -34,6 +34,38 @@ type Node struct {
 	Adopted   bool `json:"adopted,omitempty" doc:"it has booted without a bundle, and is not installed yet"`
 
 	SingleBootDisk bool `json:"single-boot-disk,omitempty" doc:"it is installed on one disk, which POST /v1/node/boot-disk can mirror"`
+
+	Image     *BootImage    `json:"image,omitempty" doc:"the running image; absent unless the node has booted from a slot"`
+	NextImage *BootImage    `json:"next-image,omitempty" doc:"what the next boot tries, after an update or a change of the boot options"`
+	Security  *NodeSecurity `json:"security,omitempty" doc:"absent up to release 0.4, and for users who are limited to tags"`
+}
+
+// BootImage is an image of Ringo in a boot slot.
+type BootImage struct {
+	Digest  string `json:"digest,omitempty" doc:"sha256: and the hash of the image's file, without a driver pack; absent until the slot has been read"`
+	Options string `json:"options,omitempty" doc:"the boot options that are stored with it"`
+	OnTrial bool   `json:"on-trial,omitempty" doc:"it is not the default yet"`
+}
+
+// BootOptions is the body of PUT /v1/node/boot-options.
+type BootOptions struct {
+	Options string `json:"options" maxLength:"1024" doc:"all stored boot options, with spaces between them, such as smt=off; empty for none"`
+}
+
+// How the secrets on a node's boot disk are protected.
+const (
+	SecretsPlain  = "plain"
+	SecretsSealed = "sealed"
+	SecretsOpen   = "key-in-plaintext"
+)
+
+// NodeSecurity says which of the optional defences a node uses.
+type NodeSecurity struct {
+	Signatures   string `json:"signatures" enum:"optional,required" doc:"whether an image of Ringo must be signed by the installation's CA"`
+	Secrets      string `json:"secrets" enum:"plain,sealed,key-in-plaintext" doc:"sealed: the boot disk is encrypted, and needs the machine's TPM. key-in-plaintext: it is encrypted, but has its own key"`
+	TPM          bool   `json:"tpm,omitempty" doc:"the machine has a TPM 2.0"`
+	ConsoleLogin bool   `json:"console-login,omitempty" doc:"the consoles ask for a login"`
+	Syslog       bool   `json:"syslog,omitempty" doc:"a syslog server gets the log and the audit log"`
 }
 
 // Machine describes the node's hardware.

@@ -44,24 +44,49 @@ func awaitAdoption(n *node.Node) (*keys.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	return serveCode(n, s, "adopt")
+}
+
+// awaitUnlock waits until an administrator has given a locked node the key of its boot disk, and restarts the machine.
+func awaitUnlock(n *node.Node) (*keys.Node, error) {
+	boot := openedBoot()
+	locked := adopt.Locked{Node: boot.Sealed.Node, Why: boot.Locked.Error(), Recovery: boot.Sealed.Recovery}
+	s, err := adopt.NewLockedServer(locked, func(u adopt.Unlock, from string) error {
+		if err := n.Reseal(u.Key, u.WithoutTPM); err != nil {
+			return err
+		}
+		n.Log.Warnf("unlocked from %s; the node restarts", from)
+		return nil
+	})
+	if err == nil {
+		_, err = serveCode(n, s, "unlock")
+	}
+	if err != nil {
+		return nil, err
+	}
+	return nil, n.Restart(context.Background())
+}
+
+// serveCode shows a server's code, and serves until that has been used. verb says what the code is for.
+func serveCode(n *node.Node, s *adopt.Server, verb string) (*keys.Node, error) {
 	l, err := n.Networks.Listen(bundle.RoleManagement, managementPort)
 	if err != nil {
 		return nil, err
 	}
-	ctx, adopted := context.WithCancel(context.Background())
-	defer adopted()
-	go showCode(ctx, n, s.Code)
+	ctx, used := context.WithCancel(context.Background())
+	defer used()
+	go showCode(ctx, n, s.Code, verb)
 	return s.Serve(l)
 }
 
-// showCode logs the command that adopts the node, whenever it has got another address.
-func showCode(ctx context.Context, n *node.Node, code adopt.Code) {
+// showCode logs the command that uses a code, whenever the node has got another address.
+func showCode(ctx context.Context, n *node.Node, code adopt.Code, verb string) {
 	var shown []string
 	for wait.Sleep(ctx, 200*time.Millisecond) {
 		for _, a := range n.Networks.Addresses(bundle.RoleManagement) {
 			if !a.IsLinkLocalUnicast() && !slices.Contains(shown, a.String()) {
 				shown = append(shown, a.String())
-				n.Log.Warnf("to adopt this node, run on your PC: ringoctl node adopt %s --code %s", a, code)
+				n.Log.Warnf("to %s this node, run on your PC: ringoctl node adopt %s --code %s", verb, a, code)
 			}
 		}
 	}

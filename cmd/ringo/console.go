@@ -15,25 +15,22 @@ import (
 // runConsole serves a terminal until it turns out that the machine has none. VMs do not depend on
 // it, so a failure is logged and the terminal reopened. A machine without one is managed over the
 // network.
-func runConsole(c console.Config, open func() (io.ReadWriter, error)) {
+func runConsole(g console.Gate, open func() (io.ReadWriter, error)) {
+	g.Login = consoleLogin(g.Node)
 	for wait := time.Second; ; wait = min(2*wait, time.Minute) {
 		terminal, err := open()
 		if err == nil {
-			c.In, c.Out = terminal, terminal
-			if c.Node.Config.Node().Console.Login {
-				err = (&console.Gate{Config: c, Login: consoleLogin(c.Node)}).Run(context.Background())
-			} else {
-				err = console.New(c).Run(context.Background())
-			}
+			g.In, g.Out = terminal, terminal
+			err = g.Run(context.Background())
 		}
 		if errors.Is(err, uart.ErrAbsent) {
-			c.Node.Log.Warnf("no console: %v", err)
+			g.Node.Log.Warnf("no console: %v", err)
 			return
 		}
-		c.Node.Log.Errorf("the console has ended and is tried again in %s: %v", wait, err)
+		g.Node.Log.Errorf("the console has ended and is tried again in %s: %v", wait, err)
 		fmt.Printf("ringo: the console has ended and is tried again in %s: %v\n", wait, err)
 		time.Sleep(wait)
-		c.Attach = false
+		g.Attach = false
 	}
 }
 

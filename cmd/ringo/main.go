@@ -23,6 +23,7 @@ import (
 	"ringo/internal/background"
 	"ringo/node"
 	"ringo/node/admission"
+	"ringo/node/seal"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/storage/medium"
@@ -71,7 +72,12 @@ func main() {
 	go watchErrors(n.Log, &n.HardwareErrors, every)
 	var settings bundle.Node
 	loaded, findKeys := false, keysOfBundle
-	if medium.Blank(bootBundle()) {
+	if boot := openedBoot(); boot.Locked != nil {
+		n.Log.Errorf("the boot disk is locked, so there are no VMs: %v", boot.Locked)
+		if boot.Sealed != nil && loadPlaceholder(n) {
+			findKeys = awaitUnlock
+		}
+	} else if medium.Blank(boot.Archive) {
 		advice := "Make one with ringoctl bundle make and pass it beside the image"
 		if loadPlaceholder(n) {
 			findKeys, advice = awaitAdoption, advice+", or adopt this node once it has an address, by DHCP or by net create"
@@ -113,17 +119,18 @@ func main() {
 	local.Attach = c.Attach && !uart.Present(serial.Base)
 	go showScreen(local, machine)
 	warn := func(text string) { n.Log.Warnf("%s", text) }
-	runConsole(c, func() (io.ReadWriter, error) { return uart.Open(serial.Base, int(serial.IRQ), warn) })
+	runConsole(console.Gate{Config: c}, func() (io.ReadWriter, error) { return uart.Open(serial.Base, int(serial.IRQ), warn) })
 	select {}
 }
 
 // bootFiles returns the bundle and the driver pack, which the boot loader has passed as one file.
 var bootFiles = sync.OnceValues(func() ([]byte, []byte) { return driverpack.Split(nucleus.Bundle()) })
 
-func bootBundle() []byte {
-	b, _ := bootFiles()
-	return b
-}
+// openedBoot returns the bundle, after it has been unsealed if need be.
+var openedBoot = sync.OnceValue(func() seal.Boot {
+	file, _ := bootFiles()
+	return seal.OpenBoot(file, hostTPM())
+})
 
 // hostTime is node.Host.HostTime.
 func hostTime() time.Duration {
@@ -155,24 +162,28 @@ func newHost(r *report, opt options) (node.Host, error) {
 		Runtime:    admission.GoRuntime(nucleus.Memory().Total),
 		FreeFrames: func() uint64 { return nucleus.Memory().Free },
 		Slot:       opt.slot, RandomEviction: opt.evict,
-		BootBundle:    bootBundle(),
-		BIOS:          !nucleus.BootedByUEFI(),
-		SteerClock:    nucleus.SteerWall,
-		SetRTC:        nucleus.SetRTC,
-		NICs:          machine.hostNICs(),
-		PowerOff:      func() { machine.powerOff(r.power.pm) },
-		Restart:       machine.restart,
-		Disks:         machine.hostDisks(),
-		PCI:           machine.pci,
-		SRIOV:         machine.pci,
-		USB:           machine.hostUSB(),
-		Unbind:        machine.unbind,
-		DriverPack:    pack,
-		DriverSilence: driverSilence(),
-		HostTime:      hostTime,
-		GuestCPUs:     nucleus.GuestCPUs(),
-		Progress:      func(line string) { fmt.Fprintln(startOutput(), "ringo:", line) },
-		Report:        r.text,
+		Boot:             openedBoot(),
+		BootOptions:      nucleus.StoredOptions(),
+		CheckBootOptions: checkStoredOptions,
+		TPM:              hostTPM(),
+		Gaps:             gapsOf(r.backend),
+		BIOS:             !nucleus.BootedByUEFI(),
+		SteerClock:       nucleus.SteerWall,
+		SetRTC:           nucleus.SetRTC,
+		NICs:             machine.hostNICs(),
+		PowerOff:         func() { machine.powerOff(r.power.pm) },
+		Restart:          machine.restart,
+		Disks:            machine.hostDisks(),
+		PCI:              machine.pci,
+		SRIOV:            machine.pci,
+		USB:              machine.hostUSB(),
+		Unbind:           machine.unbind,
+		DriverPack:       pack,
+		DriverSilence:    driverSilence(),
+		HostTime:         hostTime,
+		GuestCPUs:        nucleus.GuestCPUs(),
+		Progress:         func(line string) { fmt.Fprintln(startOutput(), "ringo:", line) },
+		Report:           r.text,
 	}, nil
 }
 

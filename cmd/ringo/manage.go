@@ -38,6 +38,7 @@ func manage(n *node.Node, ctl *atomic.Pointer[control.Local], findKeys func(*nod
 	defer joined()
 	defer n.Log.Recover("the management API")
 	k, err := findKeys(n)
+	nodeKeys.Store(k)
 	cluster := joinCluster(n, k)
 	joined()
 	var s *server.Server
@@ -128,18 +129,16 @@ func newServer(n *node.Node, ctl *control.Local, k *keys.Node, cluster *member.M
 	}), nil
 }
 
+// nodeKeys are the keys that the node was booted or adopted with; nil until it has some.
+var nodeKeys atomic.Pointer[keys.Node]
+
 // consoleLogin lets administrators in at the console, by their passwords.
 func consoleLogin(n *node.Node) func(user, password string) error {
-	none := errors.New("nobody can log in here: the bundle has no keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
-	b := n.Config.Bundle()
-	if b == nil || b.Keys() == nil {
-		return func(string, string) error { return none }
-	}
-	k, err := keys.Parse(b.Keys())
-	if err != nil {
-		return func(string, string) error { return err }
-	}
 	return func(user, password string) error {
+		k := nodeKeys.Load()
+		if k == nil {
+			return errors.New("nobody can log in here: the bundle has no valid keys for this node. Make them with ringoctl init on your PC, and then the bundle anew")
+		}
 		changes, err := n.Config.Store().Access(k)
 		if err != nil {
 			n.Log.Errorf("only the users of the bundle are known: %v", err)

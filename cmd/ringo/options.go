@@ -1,13 +1,16 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	"ringo/drivers/cpupower"
+	"ringo/vcpu/mitigation"
 	"ringo/vmx"
 )
 
@@ -172,7 +175,14 @@ func parseOptions(words []string) (options, []error) {
 	for _, w := range words {
 		key, value, _ := strings.Cut(w, "=")
 		switch key {
-		case "panic", "maxcpus": // the nucleus has read them
+		case "panic": // the nucleus has read it
+			if value != "halt" && value != "reboot" {
+				problems = append(problems, fmt.Errorf("option %s: panic takes halt or reboot", w))
+			}
+		case "maxcpus": // and this
+			if n, err := strconv.ParseUint(value, 10, 32); err != nil || n == 0 {
+				problems = append(problems, fmt.Errorf("option %s: maxcpus takes a number from 1 on", w))
+			}
 		case "smt", "x2apic": // and these
 			problems = appendSwitch(problems, w, new(bool))
 		case "power":
@@ -254,6 +264,28 @@ func parseOptions(words []string) (options, []error) {
 		opt.watchdog = 0
 	}
 	return opt, problems
+}
+
+// checkStoredOptions refuses what an installed node cannot have as its boot options.
+func checkStoredOptions(words []string) error {
+	for _, w := range words {
+		switch name := optionName(w); {
+		case name == "selftest":
+			return errors.New("selftest runs instead of the node; choose it in the stock image's menu")
+		case !slices.Contains(optionNames, name):
+			return fmt.Errorf("option %s is not known; there are %s", name, strings.Join(optionNames, ", "))
+		case (name == "report" || name == "metrics") && w != name:
+			return fmt.Errorf("option %s: %s takes no value", w, name)
+		}
+	}
+	opt, problems := parseOptions(append([]string{"ringo"}, words...))
+	if _, err := mitigation.ParseOption(opt.mitigations); err != nil {
+		problems = append(problems, err)
+	}
+	if len(opt.with)+len(opt.without) > 0 && !vmx.Present() {
+		problems = append(problems, errNotVTX)
+	}
+	return errors.Join(problems...)
 }
 
 // appendSwitch stores the value of a word KEY=on or KEY=off. For any other it appends an error.

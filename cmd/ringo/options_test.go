@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -116,4 +117,23 @@ func TestHotplugOption(t *testing.T) {
 	opt, problems := parseOptions([]string{"hotplug=off"})
 	require.Empty(t, problems)
 	require.True(t, opt.noHotplug)
+}
+
+func TestStoredOptionsAreChecked(t *testing.T) {
+	require.NoError(t, checkStoredOptions(nil))
+	require.NoError(t, checkStoredOptions(strings.Fields("report smt=off mitigations=no-barrier panic=halt maxcpus=8 console=com2")))
+	for word, want := range map[string]string{
+		"smt=no":                   "smt takes on or off",
+		"smt":                      "smt takes on or off",
+		"nosmt":                    "is not known",
+		"mitigations=most":         "want auto",
+		"panic=10":                 "halt or reboot",
+		"maxcpus=0":                "from 1 on",
+		"report=off":               "takes no value",
+		"selftest":                 "instead of the node",
+		"GOGC=1":                   "is not known",
+		"BOOT_IMAGE=/boot/ringo_b": "is not known",
+	} {
+		require.ErrorContains(t, checkStoredOptions([]string{word}), want, word)
+	}
 }

@@ -79,7 +79,7 @@ func (r *report) begin(t *inventory.Text) {
 	t.Line("Ringo", "%s", release.Version())
 	t.Line("options", "%s", cmp.Or(strings.Join(publicOptions(r.words), " "), "none"))
 	t.Line("up", "%d ms since the boot loader", milliseconds(nucleus.SinceEntry(), nucleus.TSCFrequency()))
-	t.Line("bundle", "%d KiB", len(bootBundle())>>10)
+	t.Line("bundle", "%d KiB", len(openedBoot().Passed)>>10)
 
 	t.Section("machine")
 	inventory.Machine(t, nucleus.SMBIOS())

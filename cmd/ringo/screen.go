@@ -44,10 +44,7 @@ func showScreen(c console.Config, machine *hardware) {
 	t := s.Terminal()
 	go func() {
 		defer log.Recover("the console at the screen")
-		if c.Node.Config.Node().Console.Login {
-			c.Banner = clearAll + c.Banner
-		}
-		runConsole(c, func() (io.ReadWriter, error) { return &local{Terminal: t, typed: k.typed}, nil })
+		runConsole(console.Gate{Config: c, Clear: clearAll}, func() (io.ReadWriter, error) { return &local{Terminal: t, typed: k.typed}, nil })
 	}()
 	showTerminal(c.Node, s, t)
 }
@@ -90,7 +87,7 @@ func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan stru
 		default:
 		}
 		log := n.Log.Since(0)
-		if n.Config.Node().Console.Login {
+		if n.ConsoleNeedsLogin() {
 			log = nil // the log needs a login
 		}
 		s.Show(picture(columns, rows, banner, log, statusLine(n)))

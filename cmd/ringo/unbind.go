@@ -11,7 +11,7 @@ import (
 	"ringo/node/hostusb"
 )
 
-var parsedBundle = sync.OnceValues(func() (*bundle.Bundle, error) { return bundle.Parse(bootBundle()) })
+var parsedBundle = sync.OnceValues(func() (*bundle.Bundle, error) { return bundle.Parse(openedBoot().Archive) })
 
 // bootSettings returns the section node of the bundle, which is known before any driver starts.
 func bootSettings() bundle.Node {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/ctl/command/clustercmd"
+	"ringo/ctl/command/imagecmd"
 	"ringo/frontend/server/servertest"
 	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
@@ -26,10 +26,43 @@ func TestUpdateCommand(t *testing.T) {
 
 func TestAdviceOnLargeImage(t *testing.T) {
 	released := errors.New("nvme0n1: the image is larger than its place on the disk: it has 17000000 bytes, and there are 16777216")
-	advised := clustercmd.AdviseOnImage(released)
+	advised := imagecmd.Advise(released)
 	require.ErrorIs(t, advised, released)
 	require.ErrorContains(t, advised, "make release")
-	require.Equal(t, advised, clustercmd.AdviseOnImage(advised))
-	require.ErrorContains(t, clustercmd.AdviseOnImage(medium.ErrTooLarge), "make release")
-	require.Equal(t, medium.ErrNotRingo, clustercmd.AdviseOnImage(medium.ErrNotRingo))
+	require.Equal(t, advised, imagecmd.Advise(advised))
+	require.ErrorContains(t, imagecmd.Advise(medium.ErrTooLarge), "make release")
+	require.Equal(t, medium.ErrNotRingo, imagecmd.Advise(medium.ErrNotRingo))
+}
+
+func TestSignaturesAndBootOptionsByCommands(t *testing.T) {
+	i := servertest.Install(t)
+	i.WithBootDisk(t, func() {})
+	s := i.AddStateful(servertest.Name)
+	require.NoError(t, i.Keys.WriteUser("ann", i.Keys.Path))
+	at(t, s, "ann") // a folder without the CA's key
+	withKeyFolder := []string{"--config", i.Keys.Path, "--node", s.Name + "=" + s.Address}
+	image := mediumtest.Image(7, 16<<10)
+	file := filepath.Join(t.TempDir(), "ringo")
+	require.NoError(t, os.WriteFile(file, image, 0o600))
+
+	refused(t, "this needs the key folder", "key", "require-signatures", "on")
+	require.Contains(t, succeeds(t, append(withKeyFolder, "key", "require-signatures", "on")...), "takes only signed images")
+	refused(t, "ringoctl sign FILE", "node", "update", file)
+	succeeds(t, append(withKeyFolder, "node", "update", file)...)
+	require.Contains(t, succeeds(t, append(withKeyFolder, "sign", file)...), medium.DigestOf(image))
+	succeeds(t, "node", "update", file)
+	require.Contains(t, ok(t, "audit", "--action", "update-node"), medium.DigestOf(image))
+
+	refused(t, "--boot-options", "node", "set", "--boot-options", "smt=öff")
+	require.Contains(t, succeeds(t, "node", "set", "--boot-options", "smt=off", "--console-login"), "node restart")
+	shown := ok(t, "node", "show")
+	require.Regexp(t, "next image +"+medium.DigestOf(image), shown)
+	require.Regexp(t, "next boot options +smt=off", shown)
+	require.Regexp(t, "signatures +required", shown)
+	require.True(t, s.Node.ConsoleNeedsLogin())
+
+	require.NoError(t, os.WriteFile(file, mediumtest.Image(8, 16<<10), 0o600))
+	refused(t, "the signature is not for this file", "node", "update", file)
+	require.NoError(t, os.WriteFile(file+".sig", image, 0o600))
+	refused(t, "ringo.sig is no signature", "node", "update", file)
 }

@@ -19,6 +19,7 @@ import (
 	"ringo/ctl/command/clustercmd"
 	"ringo/ctl/command/contextcmd"
 	"ringo/ctl/command/firewallcmd"
+	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/command/importcmd"
 	"ringo/ctl/command/keycmd"
 	"ringo/ctl/command/netcmd"
@@ -74,7 +75,7 @@ func New(ctx context.Context, version string, out, errOut io.Writer) *cobra.Comm
 	section("Nodes and clusters", nodecmd.New(), clustercmd.New(), clustercmd.NewWitness(), nodecmd.NewPCI(), nodecmd.NewUSB(), nodecmd.NewDriver())
 	section("Storage and networks", volumecmd.New(), poolcmd.New(), poolcmd.NewDisk(), poolcmd.NewSAN(), sharecmd.New(), netcmd.New(), netcmd.NewNIC(), firewallcmd.New())
 	section("Monitoring", alertcmd.New(), nodecmd.NewTop(), nodecmd.NewEvents(), nodecmd.NewTask(), usercmd.NewAudit())
-	section("Access", usercmd.New(), usercmd.NewToken(), usercmd.NewDirectory(), keycmd.NewCertificate(), keycmd.NewACME(), keycmd.NewSecret(), keycmd.New())
+	section("Access", usercmd.New(), usercmd.NewToken(), usercmd.NewDirectory(), keycmd.NewCertificate(), keycmd.NewACME(), keycmd.NewSecret(), keycmd.New(), imagecmd.NewSign())
 	section("Automation", settingscmd.NewApply(), settingscmd.NewExport(), vmcmd.NewInventory(), bundlecmd.New(), bundlecmd.NewFile())
 	root.AddCommand(manualCommand(version), versionCommand(version))
 	cli.Complete(root, cli.CommonNames)

@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
+	"ringo/api/v1"
 	"ringo/internal/wait"
 )
 
@@ -76,6 +77,61 @@ func (r *Rotator) RotateNodes(ctx context.Context, names []string) error {
 		return err
 	}
 	return r.Resume(ctx)
+}
+
+// DemandSignedImages sets whether all nodes refuse images that the CA has not signed.
+func (r *Rotator) DemandSignedImages(ctx context.Context, demand bool) error {
+	if r.Folder.Progress().Step != "" {
+		return keys.ErrUnfinished
+	}
+	all, err := r.survey(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range all {
+		if n := &all[i]; demand && n.Problem == "" && !n.Witness && n.Signatures == "" {
+			n.Problem = "its version cannot check the signatures of images"
+		}
+	}
+	if err := r.check(all, "nothing was changed"); err != nil {
+		return err
+	}
+	if err := r.Folder.DemandSignedImages(demand); err != nil {
+		return err
+	}
+	all, err = r.spread(ctx, func(string) string {
+		if demand {
+			return "takes only signed images"
+		}
+		return "takes unsigned images too"
+	})
+	if err != nil {
+		return err
+	}
+	var lacking []string
+	for _, n := range all {
+		switch {
+		case n.Problem != "":
+			lacking = append(lacking, fmt.Sprintf("%s (%s)", n.Node, oneLine(n.Problem)))
+		case demand && !n.Witness && n.Signatures != v1.SignaturesRequired:
+			lacking = append(lacking, n.Node+" (its version cannot check the signatures of images)")
+		case n.Stateless:
+			r.Warn(n.Node + " has no node.state: make its bundle anew before it restarts")
+		}
+	}
+	if len(lacking) > 0 {
+		return fmt.Errorf("these nodes lack the change; repeat the command when they answer with this version: %s", strings.Join(lacking, ", "))
+	}
+	return nil
+}
+
+// hasStep reports whether a node has the folder's last step. A node that took it with release 0.4 has dropped the demand
+// for signed images, and needs the step again after its update.
+func (r *Rotator) hasStep(n *Node) bool {
+	if n.Generation != r.Folder.Progress().Generation {
+		return false
+	}
+	return n.Signatures != v1.SignaturesOptional || !r.Folder.DemandsSignedImages()
 }
 
 // prepare checks that a rotation can be finished, before anything changes. It gives the names of all nodes,
@@ -199,7 +255,7 @@ func (r *Rotator) spread(ctx context.Context, outcome func(node string) string) 
 	}
 	p, pause := r.Folder.Progress(), time.Duration(0)
 	current := func(name string) bool {
-		return slices.ContainsFunc(all, func(n Node) bool { return n.Node == name && n.Problem == "" && n.Generation == p.Generation })
+		return slices.ContainsFunc(all, func(n Node) bool { return n.Node == name && n.Problem == "" && r.hasStep(&n) })
 	}
 	for _, direct := range []bool{true, false} {
 		for i := range all {

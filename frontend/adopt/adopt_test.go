@@ -88,3 +88,37 @@ func TestNobodyElseGetsTheKeys(t *testing.T) {
 		require.Zero(t, received.Load(), name)
 	}
 }
+
+func TestALockedNodeGetsItsKeyAndNoOthers(t *testing.T) {
+	var got []Unlock
+	s, err := NewLockedServer(Locked{Node: "node2", Why: "another TPM", Recovery: []byte("encrypted")}, func(u Unlock, _ string) error {
+		got = append(got, u)
+		if !u.WithoutTPM {
+			return errors.New("there is no TPM")
+		}
+		return nil
+	})
+	require.NoError(t, err)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer l.Close()
+	served := make(chan error, 1)
+	go func() {
+		_, err := s.Serve(l)
+		served <- err
+	}()
+	ctx, address := t.Context(), l.Addr().String()
+	decrypt := func(recovery []byte) ([]byte, error) { return append([]byte("key of "), recovery...), nil }
+
+	locked, err := Check(ctx, address, newCode())
+	require.Error(t, err)
+	require.Nil(t, locked, "it tells nothing without the code")
+	locked, err = Check(ctx, address, s.Code)
+	require.NoError(t, err)
+	require.Equal(t, "node2", locked.Node)
+	require.ErrorContains(t, Adopt(ctx, address, s.Code, nodeKeys(t)), "waits for the key of its boot disk")
+	require.ErrorContains(t, SendKey(ctx, address, s.Code, false, decrypt), "there is no TPM")
+	require.NoError(t, SendKey(ctx, address, s.Code, true, decrypt))
+	require.NoError(t, <-served)
+	require.Equal(t, []Unlock{{Key: []byte("key of encrypted")}, {Key: []byte("key of encrypted"), WithoutTPM: true}}, got)
+}

@@ -41,18 +41,22 @@ func Through(ctx context.Context, dial Dialer, address string, code Code, k *key
 	ctx, cancel := context.WithTimeout(ctx, 3*timeout)
 	defer cancel()
 	c, err := greet(ctx, dial, address, code)
-	if err == nil {
-		_, err = c.call(ctx, http.MethodPost, text)
+	if err != nil {
+		return err
 	}
+	if c.locked != nil {
+		return errLocked(c.locked.Node)
+	}
+	_, _, err = c.call(ctx, http.MethodPost, text)
 	return err
 }
 
-// Check fails as Adopt would before it sends keys.
-func Check(ctx context.Context, address string, code Code) error {
+// Check fails as Adopt would before it sends keys. It describes a locked node, and returns nil for a blank machine.
+func Check(ctx context.Context, address string, code Code) (*Locked, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
-	_, err := greet(ctx, new(net.Dialer).DialContext, address, code)
-	return err
+	c, err := greet(ctx, new(net.Dialer).DialContext, address, code)
+	return c.locked, err
 }
 
 // greet has both sides prove that they know the code.
@@ -61,9 +65,13 @@ func greet(ctx context.Context, dial Dialer, address string, code Code) (*caller
 		address = net.JoinHostPort(address, "443")
 	}
 	c := &caller{dial: dial, address: address, code: code}
-	proof, err := c.call(ctx, http.MethodGet, nil)
-	if err == nil && !code.proves(proof, byMachine, c.machine) {
+	proof, answer, err := c.call(ctx, http.MethodGet, nil)
+	switch {
+	case err != nil:
+	case !code.proves(proof, byMachine, c.machine):
 		err = ErrImpostor
+	case len(answer) > 0:
+		err = json.Unmarshal(answer, &c.locked)
 	}
 	return c, err
 }
@@ -74,6 +82,7 @@ type caller struct {
 	address string
 	code    Code
 	machine *x509.Certificate // from the first connection on
+	locked  *Locked           // nil for a blank machine
 }
 
 func (c *caller) connect(ctx context.Context) (*tls.Conn, error) {
@@ -92,36 +101,37 @@ func (c *caller) connect(ctx context.Context) (*tls.Conn, error) {
 	return conn, nil
 }
 
-// call makes a request on a new connection, and gives the proof in its answer.
-func (c *caller) call(ctx context.Context, method string, body []byte) (proof string, err error) {
+// call makes a request on a new connection, and gives the proof in its answer, and the body.
+func (c *caller) call(ctx context.Context, method string, body []byte) (proof string, answer []byte, err error) {
 	r, err := http.NewRequestWithContext(ctx, method, "https://"+c.address+path, bytes.NewReader(body))
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	conn, err := c.connect(ctx)
 	if err != nil {
-		return "", &url.Error{Op: "connect to", URL: c.address, Err: err}
+		return "", nil, &url.Error{Op: "connect to", URL: c.address, Err: err}
 	}
 	defer conn.Close()
 	chain := conn.ConnectionState().PeerCertificates
 	switch {
 	case len(chain) > 1:
-		return "", ErrAdopted
+		return "", nil, ErrAdopted
 	case c.machine != nil && !c.machine.Equal(chain[0]):
-		return "", ErrImpostor
+		return "", nil, ErrImpostor
 	}
 	c.machine = chain[0]
 	r.Header.Set(proofHeader, c.code.proof(byPC, c.machine))
 	connected := &http.Transport{DisableKeepAlives: true, DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
 	a, err := connected.RoundTrip(r)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	defer a.Body.Close()
 	if a.StatusCode == http.StatusOK {
-		return a.Header.Get(proofHeader), nil
+		answer, err = io.ReadAll(io.LimitReader(a.Body, maxMessage))
+		return a.Header.Get(proofHeader), answer, err
 	}
 	e := &v1.Error{Status: a.StatusCode, Found: "the answer was " + a.Status}
 	_ = json.NewDecoder(io.LimitReader(a.Body, 64<<10)).Decode(e) // or it is the status
-	return "", e
+	return "", nil, e
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/api/advice"
 	"ringo/api/errcode"
 	"ringo/api/keys"
 	"ringo/api/v1"
@@ -23,6 +24,7 @@ import (
 
 const (
 	timeout  = 20 * time.Second // for a whole request, with its handshake
+	sealTime = 2 * time.Minute  // for a slow TPM, on top of that
 	maxConns = 64
 )
 
@@ -30,15 +32,18 @@ const (
 type Server struct {
 	Code Code
 	pair *keys.Pair
-	// accept is called with the keys, until it has no error.
+	// accept is called with the keys, until it has no error. It is nil for a locked node.
 	accept func(k *keys.Node, from string) error
+	// locked and unlock are nil for a machine without a bundle.
+	locked *Locked
+	unlock func(u Unlock, from string) error
 
 	reading sync.Mutex // one body is in memory at a time
 
 	mu      sync.Mutex
 	conns   []net.Conn // the oldest first
 	adopted *keys.Node
-	done    chan struct{} // closed with adopted
+	done    chan struct{} // closed when the machine is adopted or unlocked
 }
 
 // NewServer makes a code and a certificate.
@@ -47,7 +52,7 @@ func NewServer(accept func(k *keys.Node, from string) error) (*Server, error) {
 	return &Server{Code: newCode(), pair: pair, accept: accept, done: make(chan struct{})}, err
 }
 
-// Serve answers until the machine is adopted, and closes the listener.
+// Serve answers until the machine is adopted or unlocked, and closes the listener. A locked node gets no keys.
 func (s *Server) Serve(l net.Listener) (*keys.Node, error) {
 	h := &http.Server{
 		Handler: http.HandlerFunc(s.answer), ConnState: s.track, ErrorLog: log.New(io.Discard, "", 0),
@@ -95,6 +100,14 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusForbidden, "this is not the code on the machine's console")
 	case r.Method == http.MethodGet:
 		w.Header().Set(proofHeader, s.Code.proof(byMachine, s.pair.Certificate))
+		if s.locked != nil {
+			_ = json.NewEncoder(w).Encode(s.locked) // fails only if the client has gone
+		}
+	case s.locked != nil:
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(sealTime)) // otherwise the shorter limit stays
+		if err := s.takeKey(r); err != nil {
+			refuse(w, http.StatusConflict, advice.Text(err))
+		}
 	default:
 		if err := s.take(r); err != nil {
 			refuse(w, http.StatusConflict, err.Error())

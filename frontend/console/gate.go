@@ -8,13 +8,17 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"ringo/frontend/tty"
 )
 
-// Gate serves the console of a node that asks for a login first.
+// Gate serves a console, and asks for a login while the node demands one. It follows a change of that setting at once.
 type Gate struct {
 	Config
 	// Login checks a user's password.
 	Login func(user, password string) error
+	// Clear is written before the prompt for a login, to erase the previous user's output.
+	Clear string
 }
 
 const (
@@ -27,37 +31,95 @@ const (
 // errLogout ends a console whose user has logged out.
 var errLogout = errors.New("logged out")
 
-// Run serves one login after the other. It ends as Console.Run does.
+// errLoginChanged ends a prompt, or a console without a login, because the setting has changed.
+var errLoginChanged = errors.New("node.console.login has changed")
+
+// Run serves one session after the other. It ends as Console.Run does.
 func (g *Gate) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	keys, broken := readKeys(ctx, g.In)
 	for {
-		if _, err := io.WriteString(g.Out, strings.ReplaceAll(g.Banner, "\n", "\r\n")); err != nil {
-			return fmt.Errorf("console: %w", err)
+		line := &typed{keys: keys, broken: broken}
+		var err error
+		if g.Node.ConsoleNeedsLogin() {
+			err = g.serveUser(ctx, line)
+		} else {
+			err = g.serveAnyone(ctx, line)
 		}
-		line := &typed{ctx: ctx, keys: keys, broken: broken}
-		user, err := g.admit(line)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
+		if !errors.Is(err, errLogout) && !errors.Is(err, errLoginChanged) {
 			return err
 		}
-		c := g.Config
-		c.In = line
-		c.Banner = ""
-		c.leave = true
-		c.user = user
-		session, end := context.WithCancel(ctx)
-		line.ctx = session
-		err = New(c).Run(session)
-		end()
-		if !errors.Is(err, errLogout) {
-			return err
+	}
+}
+
+// whileLoginIs returns a context that ends with errLoginChanged when the node's demand for a login changes.
+func (g *Gate) whileLoginIs(ctx context.Context, needed bool) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	changed := g.Node.VMs.Watch()
+	go func() {
+		defer changed.Close()
+		for g.Node.ConsoleNeedsLogin() == needed {
+			select {
+			case <-changed.C:
+			case <-ctx.Done():
+				return
+			}
 		}
+		cancel(errLoginChanged)
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// serveAnyone serves the console until a login is demanded.
+func (g *Gate) serveAnyone(ctx context.Context, line *typed) error {
+	session, end := g.whileLoginIs(ctx, false)
+	defer end()
+	line.ctx = session
+	c := g.Config
+	c.In = line
+	err := New(c).Run(session)
+	if !errors.Is(context.Cause(session), errLoginChanged) {
+		return err
+	}
+	g.Attach = false
+	// A guest may have had the terminal.
+	if _, err := io.WriteString(g.Out, tty.RestoreFunctions+"\r\n"); err != nil {
+		return fmt.Errorf("console: %w", err)
+	}
+	return errLoginChanged
+}
+
+// serveUser asks for a login, and serves the console until its user logs out.
+func (g *Gate) serveUser(ctx context.Context, line *typed) error {
+	if _, err := io.WriteString(g.Out, g.Clear+strings.ReplaceAll(g.Banner, "\n", "\r\n")); err != nil {
+		return fmt.Errorf("console: %w", err)
+	}
+	prompt, endPrompt := g.whileLoginIs(ctx, true)
+	line.ctx = prompt
+	user, err := g.admit(line)
+	endPrompt()
+	switch {
+	case err != nil && errors.Is(context.Cause(prompt), errLoginChanged):
+		return errLoginChanged
+	case errors.Is(err, io.EOF):
+		return nil
+	case err != nil:
+		return err
+	}
+	session, end := context.WithCancel(ctx)
+	defer end()
+	line.ctx = session
+	c := g.Config
+	c.In = line
+	c.Banner = ""
+	c.leave = true
+	c.user = user
+	err = New(c).Run(session)
+	if errors.Is(err, errLogout) {
 		g.Node.Log.Infof("%s has logged out at the console", user)
 	}
+	return err
 }
 
 // admit prompts until a login succeeds.

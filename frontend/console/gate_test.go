@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/v1"
+	"ringo/config/settings"
 )
 
 // TestGate: nobody sees or does anything before he has logged in, and after "logout" the
 // next one is asked again.
 func TestGate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t, "vms: [{name: web, memory: 8M, kernel: talk}]")
+		n := newNode(t, "node: {console: {login: true}}\nvms: [{name: web, memory: 8M, kernel: talk}]")
 		in, keys := io.Pipe()
 		defer keys.Close()
 		var screen screenBuffer
@@ -61,6 +62,33 @@ func TestGate(t *testing.T) {
 			audited = append(audited, e.User+" "+e.Action+" "+e.Result)
 		}
 		require.Equal(t, []string{"ann logout done", "ann login done", " login refused"}, audited)
+	})
+}
+
+func TestGateFollowsTheSetting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "vms: [{name: web, memory: 8M, kernel: talk}]")
+		in, keys := io.Pipe()
+		defer keys.Close()
+		var screen screenBuffer
+		g := Gate{Config: Config{In: in, Out: &screen, Node: n}, Login: func(string, string) error { return errors.New("wrong") }}
+		go g.Run(t.Context())
+		enter := func(text string) string {
+			_, err := io.WriteString(keys, text)
+			require.NoError(t, err)
+			synctest.Wait()
+			return screen.take()
+		}
+		demand := func(login bool) string {
+			require.NoError(t, n.Editor.Change(func(t *settings.Tree) error { return t.SetNodeKey(login, "console", "login") }))
+			synctest.Wait()
+			return screen.take()
+		}
+		require.Contains(t, enter("vm list\r"), "web")
+		require.Contains(t, demand(true), "user: ")
+		require.NotContains(t, enter("vm list\r"), "web")
+		require.Contains(t, demand(false), "ringo> ")
+		require.Contains(t, enter("vm list\r"), "web")
 	})
 }
 

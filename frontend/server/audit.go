@@ -197,6 +197,13 @@ func noteAudit(ctx context.Context, object, detail string) {
 	}
 }
 
+// addAuditDetail lets a handler add to the details of its request.
+func addAuditDetail(ctx context.Context, detail string) {
+	if e, ok := ctx.Value(entryKey{}).(*v1.AuditEntry); ok {
+		e.Detail = strings.TrimSpace(e.Detail + " " + detail)
+	}
+}
+
 // noteNewVM names the VM that a request has defined. Its path names none, so the VM was not resolved beforehand.
 func noteNewVM(ctx context.Context, c *control.Control, name string) {
 	e, audited := ctx.Value(entryKey{}).(*v1.AuditEntry)

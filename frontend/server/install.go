@@ -2,9 +2,11 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -32,17 +34,17 @@ func (s *Server) installRoutes(r *routes) {
 		})
 	op := operation(http.MethodPost, installPath, "install-node", "Partition a disk with boot slots, the node's bundle, node.state and a pool. The body is the stock image")
 	if r.describing {
-		op.Parameters = r.api.OpenAPI().Paths[installPath].Get.Parameters
+		op.Parameters = slices.Concat(r.api.OpenAPI().Paths[installPath].Get.Parameters, signatureParameter())
 	}
 	op.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
 	op.Responses = map[string]*huma.Response{"204": {Description: "it is there; restart the node"}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
 	r.stream(v1.RoleAdminister, op, func(w http.ResponseWriter, q *http.Request) {
 		v := q.URL.Query()
 		asked := v1.Install{
-			Disk: v.Get("disk"), Mirror: v.Get("mirror"), Erase: v.Get("erase") == "true", Pool: v.Get("pool"),
+			Disk: v.Get("disk"), Mirror: v.Get("mirror"), Erase: v.Get("erase") == "true", TPM: v.Get("tpm") == "true", Pool: v.Get("pool"),
 			Network: v.Get("network"), Address: v.Get("address"), Gateway: v.Get("gateway"), DNS: v.Get("dns"),
 		}
-		noteAudit(q.Context(), strings.TrimSpace(asked.Disk+" "+asked.Mirror), "")
+		noteAudit(q.Context(), strings.TrimSpace(asked.Disk+" "+asked.Mirror), fmt.Sprint("tpm=", asked.TPM))
 		if err := s.withImage(w, q, limits.StockImageBytes, func(image []byte) error { return s.installer(q.Context()).Install(asked, image) }); err != nil {
 			fail(w, q, err)
 			return

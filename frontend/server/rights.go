@@ -183,6 +183,7 @@ func seesTask(u users.User, t v1.Task, tagsOf func(v1.Task) []string) bool {
 func nodeFor(u users.User, n v1.Node) v1.Node {
 	if len(u.Tags) > 0 {
 		n.Health, n.Moves, n.Update = briefHealth(n.Health), nil, nil
+		n.Security = nil
 	}
 	return n
 }

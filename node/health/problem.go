@@ -109,6 +109,8 @@ const (
 	DriverVM        Kind = "driver-vm"         // a driver VM has failed, or all heartbeats depend on one
 	BootDisk        Kind = "boot-disk"         // a node on two disks lacks one, or they differ
 	ImageTrial      Kind = "image-trial"       // an updated image is still on trial after 5 minutes, so the next boot uses the old one
+	Mitigation      Kind = "mitigation"        // the processor has a vulnerability against which no mitigation is in force
+	Unsealed        Kind = "unsealed"          // a node that was sealed to a TPM has its key in plaintext
 	UPS             Kind = "ups"               // the UPS is on battery or does not protect the node, or its server is lost
 	Shutdown        Kind = "shutdown"          // the cluster is shutting down
 	Backup          Kind = "backup"            // a backup fails or is overdue
@@ -132,5 +134,6 @@ func Kinds() []Kind {
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, UnlockMethod, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskRemoved, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, Limit, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, FaultTolerance, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, Namesake, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
+		Mitigation, Unsealed,
 	}
 }

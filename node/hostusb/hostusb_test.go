@@ -144,7 +144,7 @@ func TestAGuestsDiskCannotPoseAsTheBootDisk(t *testing.T) {
 	forged := mediumtest.Disk(t)
 	synctest.Test(t, func(t *testing.T) {
 		r, bus := nodetest.NewRack(t), &nodetest.USB{}
-		r.Host.USB, r.Host.Slot, r.Host.BootBundle = bus, "a", []byte("keys")
+		r.Host.USB, r.Host.Slot, r.Host.Boot.Passed = bus, "a", []byte("keys")
 		bus.Plug("1", stick, ram.NewBytes(forged, false))
 		require.NoError(t, r.Boot("node: {name: a}"))
 		require.Len(t, r.Disks.List(), 1)

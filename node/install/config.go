@@ -72,9 +72,9 @@ func archive(files []bundle.File) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// bundle builds the installed node's first bundle: the present settings, files and users, plus the value of node.state
+// bundle returns the files of the installed node's first bundle: the present settings, files and users, plus the value of node.state
 // and the pool's keys.
-func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte, error) {
+func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]bundle.File, error) {
 	b, name := i.Node.Config.Bundle(), poolName(q)
 	switch {
 	case b.Node.State != "":
@@ -102,7 +102,7 @@ func (i Installer) bundle(q v1.Install, state string, poolKeys []string) ([]byte
 		return nil, err
 	}
 	files := slices.DeleteFunc(b.Files(), func(f bundle.File) bool { return f.Name == bundle.ConfigName || f.Name == bundle.KeysName })
-	return archive(append(files, bundle.File{Name: bundle.ConfigName, Data: config}, bundle.File{Name: bundle.KeysName, Data: own}))
+	return append(files, bundle.File{Name: bundle.ConfigName, Data: config}, bundle.File{Name: bundle.KeysName, Data: own}), nil
 }
 
 func poolName(q v1.Install) string { return cmp.Or(q.Pool, "main") }

@@ -28,7 +28,9 @@ func TestInstalledNodeHasANetwork(t *testing.T) {
 	n, err := m.NewNode(t, "node: {name: a}\nnetworks: [{name: eth0, uplinks: [eth0], addresses: [10.0.0.1/24]}]")
 	require.NoError(t, err)
 	for reached, want := range map[string]string{"10.0.0.1": "lan", "10.0.0.2": "eth0"} {
-		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr(reached)}.bundle(v1.Install{}, "sdb1", []string{"device: sdb2"})
+		files, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr(reached)}.bundle(v1.Install{}, "sdb1", []string{"device: sdb2"})
+		require.NoError(t, err)
+		data, err := archive(files)
 		require.NoError(t, err)
 		b, err := bundle.Parse(data)
 		require.NoError(t, err)
@@ -49,7 +51,9 @@ func TestInstalledNodeKeepsItsTrunk(t *testing.T) {
 	for _, name := range []string{"eth0", "lan"} {
 		n, err := m.NewNode(t, "node: {name: a}\nnetworks: [{name: "+name+", uplinks: [eth0, eth1], bond: lacp, vlan: 10, addresses: [10.0.0.1/24], gateway: 10.0.0.254}]")
 		require.NoError(t, err)
-		data, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr("10.0.0.1")}.bundle(v1.Install{}, "sdb1", []string{"device: sdb2"})
+		files, err := Installer{Node: n, Keys: k, Reached: netip.MustParseAddr("10.0.0.1")}.bundle(v1.Install{}, "sdb1", []string{"device: sdb2"})
+		require.NoError(t, err)
+		data, err := archive(files)
 		require.NoError(t, err)
 		b, err := bundle.Parse(data)
 		require.NoError(t, err)

@@ -41,6 +41,11 @@ type target struct {
 // Plan checks an installation, and says what it would erase.
 func (i Installer) Plan(q v1.Install) (v1.InstallPlan, error) {
 	plan := v1.InstallPlan{Erases: []string{}}
+	s, err := i.newSealing(q)
+	if err != nil {
+		return plan, err
+	}
+	plan.Sealed = s.key != nil
 	targets, err := i.openAll(q)
 	if err != nil {
 		return plan, err
@@ -144,17 +149,22 @@ func contents(d block.Disk) ([]string, error) {
 // Install writes the stock image, which it changes, and the partitions behind it. The node goes on as
 // it is, until it boots from the disk.
 func (i Installer) Install(q v1.Install, image []byte) (err error) {
+	s, err := i.newSealing(q)
+	if err != nil {
+		return err
+	}
 	targets, err := i.openAll(q)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, closeAll(targets)) }()
+	digest := medium.DigestOf(image)
 	var described []string
 	for _, t := range targets {
 		if err := t.checkEmpty(q.Erase); err != nil {
 			return err
 		}
-		if t.layout, err = layOut(image, t.disk); err != nil {
+		if t.layout, err = layOut(image, t.disk, s.key); err != nil {
 			return err
 		}
 		described = append(described, t.description)
@@ -165,14 +175,14 @@ func (i Installer) Install(q v1.Install, image []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := medium.SetBundle(ram.NewBytes(image, false), own); err != nil {
+	if err := s.putBundle(ram.NewBytes(image, false), own, i.Keys); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	if err := write(targets, func() error { return createStorage(pool, targets, own) }); err != nil {
 		return fmt.Errorf("%s is erased, and holds no system: %w", strings.Join(described, " and "), err)
 	}
 	for _, t := range targets {
-		i.Node.Log.Warnf("disk %s: erased; Ringo is installed on it", t.description)
+		i.Node.Log.Warnf("disk %s: erased; Ringo is installed on it, from the stock image %s", t.description, digest)
 	}
 	return nil
 }

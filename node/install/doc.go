@@ -9,6 +9,8 @@
 // On a disk with sectors of 4096 bytes, which only UEFI boots, an EFI system partition with such
 // sectors follows the stock image, and the pool emulates sectors of 512 bytes.
 //
+// A sealed installation encrypts the bundle and both partitions (node/seal).
+//
 // Two disks get the same layout, with a mirrored node.state and a pool of two copies. One disk has the same formats
 // with one copy. So a Replacement can give the layout to a new disk, as a first mirror or in place of a lost one.
 package install

@@ -45,11 +45,13 @@ func TestDisksThatAreNotOpenAreInUseToo(t *testing.T) {
 	}
 	requireInUse("pool old", plan("node: {name: a}\npools: [{name: old, device: sdb}]"))
 
-	require.NoError(t, block.WriteAt(m.Host.Disks[1], mediumtest.Disk(t), 0))
+	require.NoError(t, block.WriteAt(m.Host.Disks[1], mediumtest.DiskWith(t, "boot/bundle", "keys"), 0))
 	withKeys := bundle.File{Name: bundle.KeysName, Data: own}
 	require.NoError(t, plan("node: {name: a}", withKeys), "it has booted another way")
-	m.Host.Slot = "a"
+	m.Host.Slot, m.Host.Boot.Passed = "a", []byte("keys")
 	requireInUse("boots from", plan("node: {name: a}", withKeys))
+	require.NoError(t, block.WriteAt(m.Host.Disks[1], mediumtest.DiskWith(t, "boot/bundle", "\x00"), 0))
+	m.Host.Boot.Passed = make([]byte, 2*mib)
 	require.NoError(t, plan("node: {name: a}"), "the stock image may replace itself")
 	requireInUse("node.swap", plan("node: {name: a, swap: {device: sdb}}"))
 }

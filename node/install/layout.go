@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ringo/node/seal"
 	"ringo/storage/block"
 	"ringo/storage/label"
 	"ringo/storage/medium"
@@ -21,6 +22,7 @@ const isoStart = 32 << 10
 type layout struct {
 	table       part.Table
 	state, pool part.Partition
+	key         *seal.Key // encrypts these two; nil unless the node is sealed
 	// The first bootSize bytes of boot are the boot medium: of the stock image, or of another installed disk.
 	boot     block.Disk
 	bootSize uint64
@@ -30,7 +32,7 @@ type layout struct {
 }
 
 // layOut returns the partitions of the stock image, followed by the partitions for the state and the pool.
-func layOut(image []byte, d block.Disk) (*layout, error) {
+func layOut(image []byte, d block.Disk, key *seal.Key) (*layout, error) {
 	notStock := fmt.Errorf("%w: %w", ErrRefused, medium.ErrNotStock)
 	if len(image) < mib || len(image) > MaxImage || len(image)%sector != 0 {
 		return nil, notStock
@@ -40,7 +42,7 @@ func layOut(image []byte, d block.Disk) (*layout, error) {
 	if err != nil || t.MBR {
 		return nil, notStock
 	}
-	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: stock, bootSize: uint64(len(image))}
+	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: stock, bootSize: uint64(len(image)), key: key}
 	if d.Info().Sector == sector {
 		for _, p := range t.Partitions {
 			p.ID = part.NewGUID()
@@ -61,8 +63,8 @@ func layOut(image []byte, d block.Disk) (*layout, error) {
 }
 
 // copyLayout returns the layout for a disk that gets the boot medium of an installed disk.
-func copyLayout(source block.Disk, t *part.Table, d block.Disk) *layout {
-	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: source, bootSize: MaxImage}
+func copyLayout(source block.Disk, t *part.Table, d block.Disk, key *seal.Key) *layout {
+	l := &layout{table: part.Table{ID: part.NewGUID()}, boot: source, bootSize: MaxImage, key: key}
 	for _, p := range t.Partitions {
 		p.ID = part.NewGUID()
 		if p.Start+p.Size <= MaxImage {
@@ -76,8 +78,12 @@ func copyLayout(source block.Disk, t *part.Table, d block.Disk) *layout {
 // addOwn appends the partitions of the state and the pool.
 func (l *layout) addOwn(d block.Disk) {
 	_, end := part.Usable(d)
-	l.state = l.add("Ringo state", part.RingoState, MaxImage, stateSize)
-	l.pool = l.add("Ringo pool", part.RingoPool, MaxImage+stateSize, end&^(mib-1)-MaxImage-stateSize)
+	state, pool := part.RingoState, part.RingoPool
+	if l.key != nil {
+		state, pool = part.RingoSealedState, part.RingoSealedPool
+	}
+	l.state = l.add("Ringo state", state, MaxImage, stateSize)
+	l.pool = l.add("Ringo pool", pool, MaxImage+stateSize, end&^(mib-1)-MaxImage-stateSize)
 }
 
 // add appends a partition with the next number.
@@ -92,7 +98,27 @@ func (l *layout) add(name string, kind part.GUID, start, size uint64) part.Parti
 
 // erase removes all labels. The new partitions may have some from an installation whose table is gone.
 func (l *layout) erase(d block.Disk) error {
-	return errors.Join(label.Erase(d), label.ErasePartition(d, l.state), label.ErasePartition(d, l.pool))
+	err := errors.Join(label.Erase(d), label.ErasePartition(d, l.state), label.ErasePartition(d, l.pool))
+	if err != nil || l.key == nil {
+		return err
+	}
+	return eraseSecrets(d)
+}
+
+// eraseSecrets overwrites the places where an earlier installation has had its bundle and its settings in plaintext. It
+// leaves zeroes alone, so that a thin disk allocates nothing for them.
+func eraseSecrets(d block.Disk) error {
+	buf := make([]byte, mib)
+	for at := uint64(0); at < MaxImage+stateSize; at += mib {
+		if block.ReadAt(d, buf, at) == nil && medium.Blank(buf) {
+			continue
+		}
+		clear(buf)
+		if err := block.WriteAt(d, buf, at); err != nil {
+			return err
+		}
+	}
+	return block.Sync(d)
 }
 
 // writeBoot writes the boot medium. The partition table and the boot code come last, so that half an

@@ -17,6 +17,7 @@ import (
 	"ringo/config/settings"
 	"ringo/node"
 	"ringo/node/nodetest"
+	"ringo/node/seal"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
 	"ringo/storage/faulty"
@@ -32,9 +33,10 @@ import (
 // server is a machine that was installed on the first, or the first two, of its three disks.
 type server struct {
 	*node.Node
-	t     *testing.T
-	host  node.Host
-	disks [3]*faulty.Injector
+	t      *testing.T
+	host   node.Host
+	disks  [3]*faulty.Injector
+	folder *keys.Folder
 }
 
 // onBlankServer runs a test on an adopted machine, which has its first two disks.
@@ -46,7 +48,8 @@ func onBlankServer(t *testing.T, sector uint32, test func(s *server, i Installer
 	k, err := f.Node("node1")
 	require.NoError(t, err)
 	synctest.Test(t, func(t *testing.T) {
-		s := &server{t: t, host: nodetest.NewMachine(t, 64*mib).Host}
+		s := &server{t: t, host: nodetest.NewMachine(t, 64*mib).Host, folder: f}
+		s.host.TPM = nodetest.NewHostTPM()
 		for i := range s.disks {
 			s.disks[i] = &faulty.Injector{Disk: faulty.WithSector(ram.NewBytes(make([]byte, minDisk), false), sector)}
 		}
@@ -69,7 +72,7 @@ func onTwoDisks(t *testing.T, test func(*server)) {
 		require.NoError(t, block.WriteAt(s.disks[1], bytes.Repeat([]byte{1}, sector), 0))
 		require.ErrorIs(t, i.Install(v1.Install{Disk: "sda", Mirror: "sdb"}, image), hostdisk.ErrNotEmpty)
 		require.Zero(t, s.disks[0].Count(block.Write))
-		single, err := layOut(image, s.disks[1]) // an installation of 0.4 on one disk, whose table is gone
+		single, err := layOut(image, s.disks[1], nil) // an installation of 0.4 on one disk, whose table is gone
 		require.NoError(t, err)
 		partition, err := single.pool.Open(s.disks[1])
 		require.NoError(t, err)
@@ -116,9 +119,13 @@ func (s *server) tryBoot(disks ...int) error {
 	require.NoError(s.t, m.EndTrial())
 	at, size, err := iso9660.Find(s.disks[disks[0]], "BOOT/BUNDLE")
 	require.NoError(s.t, err)
-	s.host.BootBundle = make([]byte, size)
-	require.NoError(s.t, block.ReadAt(s.disks[disks[0]], s.host.BootBundle, at))
-	b, err := bundle.Parse(s.host.BootBundle)
+	file := make([]byte, size)
+	require.NoError(s.t, block.ReadAt(s.disks[disks[0]], file, at))
+	s.host.Boot = seal.OpenBoot(file, s.host.TPM)
+	b, err := bundle.Parse(s.host.Boot.Archive)
+	if s.host.Boot.Locked != nil {
+		b, err = Placeholder(nil)
+	}
 	require.NoError(s.t, err)
 	err = s.start(b, disks...)
 	go s.Prove(func() bool { return true })

@@ -97,7 +97,7 @@ func poolPartition(disk hostdisk.Location) (hostdisk.Location, bool) {
 	if err != nil {
 		return hostdisk.Location{}, false
 	}
-	i := slices.IndexFunc(table.Partitions, func(p part.Partition) bool { return p.Type == part.RingoPool })
+	i := slices.IndexFunc(table.Partitions, func(p part.Partition) bool { return p.Type == part.RingoPool || p.Type == part.RingoSealedPool })
 	if i < 0 {
 		return hostdisk.Location{}, false
 	}
@@ -135,7 +135,7 @@ func (r *Replacement) plan(source hostdisk.Location, erase bool) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", source, err)
 	}
-	t.layout = copyLayout(source.Host().Disk, table, t.disk)
+	t.layout = copyLayout(source.Host().Disk, table, t.disk, r.installer.Node.SealKey())
 	pool, h, err := r.installer.poolOn(source)
 	if pool == nil {
 		return err

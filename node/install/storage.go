@@ -21,7 +21,7 @@ func (i Installer) newPool(name string, targets []*target) *localpool.Pool {
 	env.Manager.CheckEmpty, env.Manager.Infof = hostdisk.CheckEmpty, i.Node.Log.Debugf
 	env.Open = func(name string, id catalog.ID) (localpool.Disk, error) {
 		for _, t := range targets {
-			p, err := t.layout.pool.Open(t.disk)
+			p, err := t.layout.key.OpenPartition(t.disk, t.layout.pool)
 			if err != nil {
 				return localpool.Disk{}, err
 			}
@@ -39,9 +39,13 @@ func (i Installer) newPool(name string, targets []*target) *localpool.Pool {
 func poolKeys(pool *localpool.Pool) []string { return []string{fmt.Sprintf("id: %q", pool.ID())} }
 
 // createStorage makes the pool and the settings of an installation. Each target gets a copy of both.
-func createStorage(pool *localpool.Pool, targets []*target, archive []byte) (err error) {
+func createStorage(pool *localpool.Pool, targets []*target, files []bundle.File) error {
 	ctx := context.Background()
-	b, err := bundle.Parse(archive)
+	plain, err := archive(files)
+	if err != nil {
+		return err
+	}
+	b, err := bundle.Parse(plain)
 	if err == nil {
 		err = pool.Manager.CreatePool(ctx, pool.Name(), len(targets))
 	}
@@ -51,7 +55,7 @@ func createStorage(pool *localpool.Pool, targets []*target, archive []byte) (err
 		if err = pool.Manager.AddLUN(ctx, pool.Name(), clusterpool.NewLUN{Name: t.name, Local: true, Erase: true}); err != nil {
 			break
 		}
-		state, failed := t.layout.state.Open(t.disk)
+		state, failed := t.layout.key.OpenPartition(t.disk, t.layout.state)
 		if err = failed; err == nil {
 			defer state.Close()
 			states = append(states, state)

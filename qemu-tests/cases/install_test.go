@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -72,6 +73,7 @@ type blankMachine struct {
 	usb    bool   // the first disk is a USB stick
 	memory string
 	cpus   int
+	more   []string // further arguments of the emulator
 }
 
 // boot returns what its console shows for the adoption. The console goes into a log.
@@ -110,7 +112,7 @@ func (m blankMachine) arguments(lan blankLAN, disks ...string) []string {
 	} else { // SeaBIOS tries no second hard disk, which a stick would be
 		args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
 	}
-	return args
+	return append(args, m.more...)
 }
 
 // bootWith is boot with the files of some disks.
@@ -121,7 +123,7 @@ func (m blankMachine) bootWith(ctx context.Context, t *testing.T, lan blankLAN, 
 	shown := console.find(t, regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`))
 	logged.Go(func() {
 		console.until("\x00never")
-		_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("%s-%d.log", t.Name(), m.number+1)), console.all, 0o644)
+		_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("%s-%d.log", strings.ReplaceAll(t.Name(), "/", "-"), m.number+1)), console.all, 0o644)
 	})
 	return shown[1], shown[2]
 }

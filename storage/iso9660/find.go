@@ -18,13 +18,11 @@ const maxFolder = 1 << 20
 // Find returns where a file lies, in bytes of the disk. The path has plain names, such as
 // BOOT/GRUB/GRUBENV: those that every image has, whatever else it says of its files.
 func Find(d block.Disk, path string) (at, size uint64, err error) {
-	b, r := make([]byte, sector), block.Reader(d)
-	if _, err := r.ReadAt(b, primaryAt*sector); err != nil {
+	b, err := primaryDescriptor(d)
+	if err != nil {
 		return 0, 0, err
 	}
-	if string(b[:7]) != "\x01CD001\x01" {
-		return 0, 0, fmt.Errorf("%w: this is no image of a CD", ErrAbsent)
-	}
+	r := block.Reader(d)
 	at, size = extent(b[156:])
 	for _, name := range strings.Split(path, "/") {
 		if size > maxFolder || size%sector != 0 {
@@ -44,6 +42,26 @@ func Find(d block.Disk, path string) (at, size uint64, err error) {
 		return 0, 0, fmt.Errorf("%w: %s lies behind the end of the disk", ErrAbsent, path)
 	}
 	return at, size, nil
+}
+
+// Size returns how many bytes at the start of a disk belong to its file system.
+func Size(d block.Disk) (uint64, error) {
+	b, err := primaryDescriptor(d)
+	if err != nil {
+		return 0, err
+	}
+	return uint64(binary.LittleEndian.Uint32(b[80:])) * sector, nil
+}
+
+func primaryDescriptor(d block.Disk) ([]byte, error) {
+	b := make([]byte, sector)
+	if _, err := block.Reader(d).ReadAt(b, primaryAt*sector); err != nil {
+		return nil, err
+	}
+	if string(b[:7]) != "\x01CD001\x01" {
+		return nil, fmt.Errorf("%w: this is no image of a CD", ErrAbsent)
+	}
+	return b, nil
 }
 
 // entry finds a record in a folder (ECMA-119, section 9.1), or gives nil.

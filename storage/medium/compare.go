@@ -18,7 +18,7 @@ func (m *Medium) files(slot int) ([]fileRange, error) {
 	return []fileRange{m.images[slot], {at, size}}, err
 }
 
-// Digest returns the SHA-256 of the image in a slot.
+// Digest returns the SHA-256 of all that is in a slot, including its boot options.
 func (m *Medium) Digest(slot int) (sum [sha256.Size]byte, err error) {
 	h := sha256.New()
 	err = m.eachPiece(m.images[slot], func(at uint64, buf, inRange []byte) error {
@@ -29,9 +29,10 @@ func (m *Medium) Digest(slot int) (sum [sha256.Size]byte, err error) {
 	return [sha256.Size]byte(h.Sum(nil)), err
 }
 
-// CopySlot copies the image and the driver pack of a slot from another boot disk of the same installation.
-func (m *Medium) CopySlot(from *Medium, slot int) error {
-	sources, err1 := from.files(slot)
+// CopySlot copies the image and the driver pack into a slot: from a slot of this disk, or of another boot disk of the same
+// installation.
+func (m *Medium) CopySlot(slot int, from *Medium, fromSlot int) error {
+	sources, err1 := from.files(fromSlot)
 	targets, err2 := m.files(slot)
 	if err := errors.Join(err1, err2); err != nil {
 		return err

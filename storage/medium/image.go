@@ -24,8 +24,8 @@ func Check(image []byte) error {
 		return err
 	}
 	field := func(at int) uint64 { return uint64(binary.LittleEndian.Uint32(image[at:])) }
-	setup, size := 512*(uint64(image[setupSectsAt])+1), uint64(len(image))
-	if whole := setup + 16*field(syssizeAt); size < whole {
+	setup, size := setupSize(image), uint64(len(image))
+	if whole := wholeSize(image); size < whole {
 		return fmt.Errorf("%w: it has %d of its %d bytes", ErrDamaged, size, whole)
 	}
 	at, n := setup+field(payloadOffsetAt), field(payloadLengthAt)

@@ -65,11 +65,18 @@ func (m *Medium) Write(slot int, image []byte) error {
 	if err := Check(image); err != nil {
 		return err
 	}
-	p := m.images[slot]
-	if uint64(len(image)) > p.size {
-		return fmt.Errorf("%w: it has %d bytes, and there are %d", ErrTooLarge, len(image), p.size)
+	if err := m.CheckRoom(slot, image); err != nil {
+		return err
 	}
-	return m.writeChecked(p, image)
+	return m.writeChecked(m.images[slot], image)
+}
+
+// CheckRoom fails unless an image fits a slot.
+func (m *Medium) CheckRoom(slot int, image []byte) error {
+	if size := m.images[slot].size; uint64(len(image)) > size {
+		return fmt.Errorf("%w: it has %d bytes, and there are %d", ErrTooLarge, len(image), size)
+	}
+	return nil
 }
 
 // WritePack puts a driver pack beside the image of a slot, and reads it back. nil leaves no pack there.
@@ -135,15 +142,24 @@ func (m *Medium) write(r fileRange, content []byte) error {
 	return block.Sync(m.disk)
 }
 
+// errDiffers ends a comparison early.
+var errDiffers = errors.New("the content differs")
+
 // holds reports whether a range has content and then zeros.
 func (m *Medium) holds(r fileRange, content []byte) (bool, error) {
-	same := true
 	err := m.eachPiece(r, func(at uint64, buf, inRange []byte) error {
-		err := block.ReadAt(m.disk, buf, at)
+		if err := block.ReadAt(m.disk, buf, at); err != nil {
+			return err
+		}
 		n := min(len(inRange), len(content))
-		same = same && bytes.Equal(inRange[:n], content[:n]) && Blank(inRange[n:])
+		if !bytes.Equal(inRange[:n], content[:n]) || !Blank(inRange[n:]) {
+			return errDiffers
+		}
 		content = content[n:]
-		return err
+		return nil
 	})
-	return same, err
+	if errors.Is(err, errDiffers) {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"ringo/api/errcode"
 	"ringo/storage/block"
@@ -52,41 +51,11 @@ func SetBundle(d block.Disk, bundle []byte) error {
 	switch {
 	case !blank || checkHeader(head) != nil:
 		return ErrNotStock
-	case uint64(len(bundle)) > size:
-		return fmt.Errorf("the node's bundle has %d KiB, and the stock image has room for %d; upload its files as volumes", len(bundle)>>10, size>>10)
+	case uint64(len(bundle))+keySlotSize > size:
+		return fmt.Errorf("the node's bundle has %d KiB, and the stock image has room for less than %d; upload its files as volumes", len(bundle)>>10, size>>10)
 	}
 	if err := m.change(func(v []string) []string { return without(v, varMenu) }); err != nil {
 		return err
 	}
 	return m.write(room, bundle)
-}
-
-// comparedBytes bounds what HasOtherBundle reads. It is the room for the bundle of an installed node.
-const comparedBytes = 2 << 20
-
-var bundlePaths = []string{"BOOT/BUNDLE", "BOOT/RINGO.BUN"} // the second is the 8.3 name of ringo.bundle
-
-// HasBundle reports whether the disk has a bundle file.
-func (m *Medium) HasBundle() bool {
-	return slices.ContainsFunc(bundlePaths, func(path string) bool {
-		_, _, err := iso9660.Find(m.disk, path)
-		return err == nil
-	})
-}
-
-// HasOtherBundle reports whether the disk's boot loader passes a bundle that differs from this one.
-func (m *Medium) HasOtherBundle(bundle []byte) (bool, error) {
-	for _, path := range bundlePaths {
-		at, size, err := iso9660.Find(m.disk, path)
-		if errors.Is(err, iso9660.ErrAbsent) {
-			continue
-		}
-		if err != nil {
-			return false, err
-		}
-		same, err := m.holds(fileRange{at, min(size, comparedBytes)}, bundle)
-		// Zeros may follow the file: GRUB's padding, and an empty pack slot.
-		return !same || uint64(len(bundle)) < size || !Blank(bundle[size:]), err
-	}
-	return false, nil
 }

@@ -18,6 +18,9 @@ var (
 	LinuxData  = MustGUID("0FC63DAF-8483-4772-8E79-3D69D8477DE4")
 	RingoPool  = MustGUID("6D73F185-8303-4944-8B27-FE8FCBE6F8A9") // storage/pool
 	RingoState = MustGUID("B1F3A6C2-5D47-4E8A-9B1E-7C5A2F6D8E41") // storage/state
+	// The same two, encrypted with a key that is sealed to the node's TPM (node/seal).
+	RingoSealedPool  = MustGUID("0E5B7A94-3C61-4F2D-A8D7-59B1C46E2F83")
+	RingoSealedState = MustGUID("C7924D1E-86AB-4B35-B0F4-2E6D9A83715C")
 )
 
 // NewGUID makes a random one (version 4).

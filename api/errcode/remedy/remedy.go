@@ -6,6 +6,7 @@ import "ringo/api/errcode"
 // ForItem.
 var (
 	ActivateOrReplaceDisk      = errcode.Remedy{Name: "activate-or-replace-disk"}
+	AddBootOption              = errcode.Remedy{Name: "add-boot-option"}
 	AddLUN                     = errcode.Remedy{Name: "add-lun"}
 	AddUnlockMethod            = errcode.Remedy{Name: "add-unlock-method"}
 	AdoptOlderDisk             = errcode.Remedy{Name: "adopt-older-disk"}
@@ -24,6 +25,7 @@ var (
 	CheckUplinkSpeeds          = errcode.Remedy{Name: "check-uplink-speeds"}
 	CheckWitness               = errcode.Remedy{Name: "check-witness"}
 	ChooseEarlierPoint         = errcode.Remedy{Name: "choose-earlier-point"}
+	ClearBootOptions           = errcode.Remedy{Name: "clear-boot-options"}
 	CloneThenMove              = errcode.Remedy{Name: "clone-then-move"}
 	CompleteUpdate             = errcode.Remedy{Name: "complete-update"}
 	ConvertDisk                = errcode.Remedy{Name: "convert-disk"}
@@ -49,8 +51,11 @@ var (
 	DeleteSnapshot             = errcode.Remedy{Name: "delete-snapshot"}
 	DeleteSnapshotsFirst       = errcode.Remedy{Name: "delete-snapshots-first"}
 	DeleteSourceSnapshot       = errcode.Remedy{Name: "delete-source-snapshot"}
+	DemandConsoleLogin         = errcode.Remedy{Name: "demand-console-login"}
+	DemandSignedImages         = errcode.Remedy{Name: "demand-signed-images"}
 	DiscardSavedState          = errcode.Remedy{Name: "discard-saved-state"}
 	EnableAgent                = errcode.Remedy{Name: "enable-agent"}
+	EnableHostTPM              = errcode.Remedy{Name: "enable-host-tpm"}
 	EnableVirtualization       = errcode.Remedy{Name: "enable-virtualization"}
 	EndDeleteProtection        = errcode.Remedy{Name: "end-delete-protection"}
 	EndFailoverTest            = errcode.Remedy{Name: "end-failover-test"}
@@ -81,6 +86,7 @@ var (
 	ImportAppliance            = errcode.Remedy{Name: "import-appliance"}
 	ImportFromPC               = errcode.Remedy{Name: "import-from-pc"}
 	InstallAgentOrKeepTestCopy = errcode.Remedy{Name: "install-agent-or-keep-test-copy"}
+	InstallSealed              = errcode.Remedy{Name: "install-sealed"}
 	KeepFewerPoints            = errcode.Remedy{Name: "keep-fewer-points"}
 	KeepTestCopy               = errcode.Remedy{Name: "keep-test-copy"}
 	LeaveAfterRemoval          = errcode.Remedy{Name: "leave-after-removal"}
@@ -149,6 +155,7 @@ var (
 	ReplaceByNamesake          = errcode.Remedy{Name: "replace-by-namesake"}
 	ReplaceDisk                = errcode.Remedy{Name: "replace-disk"}
 	ReplaceOrRebuild           = errcode.Remedy{Name: "replace-or-rebuild"}
+	RequireOneTimeCodes        = errcode.Remedy{Name: "require-one-time-codes"}
 	RestoreDiscardingTPM       = errcode.Remedy{Name: "restore-discarding-tpm"}
 	RestoreOrSalvage           = errcode.Remedy{Name: "restore-or-salvage"}
 	RestoreSettings            = errcode.Remedy{Name: "restore-settings"}
@@ -158,6 +165,7 @@ var (
 	RevertOrDiscardSavedState  = errcode.Remedy{Name: "revert-or-discard-saved-state"}
 	RewriteBootDisk            = errcode.Remedy{Name: "rewrite-boot-disk"}
 	RotateKeys                 = errcode.Remedy{Name: "rotate-keys"}
+	SendLogToSyslog            = errcode.Remedy{Name: "send-log-to-syslog"}
 	SendToSyslog               = errcode.Remedy{Name: "send-to-syslog"}
 	SetClusterServices         = errcode.Remedy{Name: "set-cluster-services"}
 	SetSecret                  = errcode.Remedy{Name: "set-secret"}
@@ -171,12 +179,16 @@ var (
 	ShutDownOrCopyWarm         = errcode.Remedy{Name: "shut-down-or-copy-warm"}
 	ShutDownSource             = errcode.Remedy{Name: "shut-down-source"}
 	ShutDownToRename           = errcode.Remedy{Name: "shut-down-to-rename"}
+	SignImage                  = errcode.Remedy{Name: "sign-image"}
 	SkipDisk                   = errcode.Remedy{Name: "skip-disk"}
 	SkipSourceDisk             = errcode.Remedy{Name: "skip-source-disk"}
 	StartOrDiscardSavedState   = errcode.Remedy{Name: "start-or-discard-saved-state"}
 	StopSourceOrForce          = errcode.Remedy{Name: "stop-source-or-force"}
 	Unlock                     = errcode.Remedy{Name: "unlock"}
+	UnlockNode                 = errcode.Remedy{Name: "unlock-node"}
+	UnlockWithoutTPM           = errcode.Remedy{Name: "unlock-without-tpm"}
 	Unprotect                  = errcode.Remedy{Name: "unprotect"}
+	UpdateMicrocode            = errcode.Remedy{Name: "update-microcode"}
 	UpdateNode                 = errcode.Remedy{Name: "update-node"}
 	UploadDiskImage            = errcode.Remedy{Name: "upload-disk-image"}
 	UploadVolume               = errcode.Remedy{Name: "upload-volume"}

@@ -42,7 +42,7 @@ func judge(s *survey) v1.ClusterCheck {
 	slices.SortStableFunc(r.findings, func(a, b v1.Finding) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 	return v1.ClusterCheck{
 		OK:    !slices.ContainsFunc(r.findings, func(f v1.Finding) bool { return f.State == v1.CheckFailed || f.State == v1.CheckSkipped }),
-		Nodes: names(s.nodes), Findings: r.findings,
+		Nodes: names(s.nodes), Findings: r.findings, Hardening: hardening(s),
 	}
 }
 

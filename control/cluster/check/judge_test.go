@@ -13,7 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/errcode"
+	"ringo/api/errcode/remedy"
+	"ringo/api/keys"
 	"ringo/api/v1"
+	"ringo/node/health"
 )
 
 // fake is a node whose probes succeed, but for those in outcomes and deaf.
@@ -244,4 +247,34 @@ func TestTrunkWithoutUntaggedVLAN(t *testing.T) {
 	ok, _, got := checkFakes(t, nodes)
 	require.True(t, ok)
 	require.Equal(t, []string{"warning vlans b: guests on the network lan get no frames from a in the untagged VLAN"}, got)
+}
+
+func TestHardeningListsEachDefenceOnce(t *testing.T) {
+	careful := v1.NodeSecurity{Signatures: v1.SignaturesRequired, Secrets: v1.SecretsSealed, ConsoleLogin: true, Syslog: true}
+	s := &survey{users: []keys.User{{Name: "ann", Role: v1.RoleAdminister, Password: "x", TOTP: "y"}}}
+	for _, name := range []string{"a", "b", "c"} {
+		s.nodes = append(s.nodes, &nodeInfo{name: name, status: &v1.Node{Slot: "a", Security: new(careful)}})
+	}
+	require.Empty(t, hardening(s))
+
+	smt := health.Warningf(health.Mitigation, "", "threads leak").Suggest(remedy.AddBootOption.For("smt=off"))
+	for _, n := range s.nodes[:2] {
+		n.status.Security = &v1.NodeSecurity{Signatures: v1.SignaturesOptional, Secrets: v1.SecretsPlain}
+		n.status.Health.Details = []v1.HealthProblem{{Kind: string(smt.Kind), Text: smt.Text, Advice: smt.Advice}}
+	}
+	s.nodes[2].status.Security = nil // of release 0.4
+	s.users[0].TOTP = ""
+	var texts []string
+	for _, f := range hardening(s) {
+		require.Contains(t, f.Fix, "ringoctl", f.Text)
+		texts = append(texts, f.Text)
+	}
+	require.Equal(t, []string{
+		"a, b: any administrator's login can install any image",
+		"a, b: the console asks for no login",
+		"a, b: the boot disk has the installation's secrets in plaintext",
+		"a, b: the audit log has no copy outside the node",
+		"a, b: threads leak",
+		"a password alone lets these administrators in: ann",
+	}, texts)
 }

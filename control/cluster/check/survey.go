@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/keys"
 	"ringo/api/v1"
 )
 
 // survey holds everything that a check has learned about the nodes.
 type survey struct {
+	users []keys.User
 	nodes []*nodeInfo
 	// cluster is nil on a single node.
 	cluster *v1.Cluster

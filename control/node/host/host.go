@@ -57,6 +57,7 @@ func (h *Host) Status() v1.Node {
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
 		NewVMMachine: h.NewVMMachine(), UPS: log.Printable(h.UPS.Status()), SingleBootDisk: n.HasSingleBootDisk(),
+		Image: h.runningImage(), NextImage: h.nextImage(), Security: h.security(),
 	}
 }
 

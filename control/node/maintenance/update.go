@@ -40,8 +40,9 @@ type Updater struct {
 }
 
 // Start updates all members to an image in a task, one after the other. This node is the last, and
-// its restart ends the task. The caller has reserved the image's memory until Start returns.
-func (r *Updater) Start(ctx context.Context, u users.User, image []byte) (*task.Task, error) {
+// its restart ends the task. The caller has reserved the image's memory until Start returns, and has checked its
+// signature. Each other node checks that again.
+func (r *Updater) Start(ctx context.Context, u users.User, image []byte, signature string) (*task.Task, error) {
 	if err := medium.Check(image); err != nil {
 		return nil, err
 	}
@@ -68,7 +69,7 @@ func (r *Updater) Start(ctx context.Context, u users.User, image []byte) (*task.
 		r.Status() // waits until Start has charged the image and announced the update
 		defer r.Heap.Give(charge)
 		defer r.end()
-		return r.run(ctx, u, t, plan, image)
+		return r.run(ctx, u, t, plan, image, signature)
 	})
 	if err != nil {
 		return nil, err
@@ -79,8 +80,8 @@ func (r *Updater) Start(ctx context.Context, u users.User, image []byte) (*task.
 	return t, nil
 }
 
-func (r *Updater) run(ctx context.Context, u users.User, t *task.Task, plan *rolling.Plan, image []byte) error {
-	if err := r.updateOthers(ctx, u, t, plan, image); err != nil {
+func (r *Updater) run(ctx context.Context, u users.User, t *task.Task, plan *rolling.Plan, image []byte, signature string) error {
+	if err := r.updateOthers(ctx, u, t, plan, image, signature); err != nil {
 		return err
 	}
 	err := r.Maintenance.checkCopies()
@@ -95,7 +96,7 @@ func (r *Updater) run(ctx context.Context, u users.User, t *task.Task, plan *rol
 }
 
 // updateOthers updates all nodes but this one, for as long as the user's credentials are valid.
-func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, plan *rolling.Plan, image []byte) (err error) {
+func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, plan *rolling.Plan, image []byte, signature string) (err error) {
 	if !u.Expires.IsZero() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, u.Expires)
@@ -118,7 +119,7 @@ func (r *Updater) updateOthers(ctx context.Context, u users.User, t *task.Task, 
 	}
 	total := t.Status().Total
 	for i, name := range plan.Others {
-		if err := plan.Update(ctx, name, r.Cluster.Peers.API(u, name).Rolling(), image); err != nil {
+		if err := plan.Update(ctx, name, r.Cluster.Peers.API(u, name).WithSignature(signature).Rolling(), image); err != nil {
 			return err
 		}
 		t.Progress(uint64((i+1)*len(image)), total)

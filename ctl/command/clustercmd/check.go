@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -12,7 +13,7 @@ import (
 
 func checkCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "check", Args: cli.Exactly(0), Short: "validate networks, storage paths, clocks, versions and processors, also of a single node",
+		Use: "check", Args: cli.Exactly(0), Short: "validate networks, storage paths, clocks, versions and processors, also of a single node, and advise on hardening",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			x, err := c.Cluster().Check(cmd.Context())
 			if err != nil {
@@ -24,7 +25,7 @@ func checkCommand() *cobra.Command {
 			}
 			err = cli.Show(cmd, x, func(row func(...any)) {
 				row("STATE", "CHECK", "NODE", "FINDING")
-				for _, f := range x.Findings {
+				for _, f := range slices.Concat(x.Findings, x.Hardening) {
 					row(f.State, f.Check, f.Node, f.Text)
 					if f.Fix != "" {
 						row("  fix", f.Check, f.Node, f.Fix)

@@ -7,13 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/errcode"
 	"ringo/api/v1"
-	"ringo/boot/driverpack"
 	"ringo/ctl/cli"
+	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/command/recovercmd"
 	"ringo/ctl/command/settingscmd"
-	"ringo/internal/limits"
 )
 
 func New() *cobra.Command {
@@ -36,21 +34,17 @@ func New() *cobra.Command {
 		Long: "Install an image of Ringo on all nodes, one at a time. Each migrates its HA VMs to others and\n" +
 			"restarts, and must run well for a minute before the next one follows.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			image, err := cli.ReadFile(cmd.Context(), args[0], limits.ImageFile)
+			image, signature, err := imagecmd.Read(cmd, args[0])
 			if err != nil {
 				return err
 			}
-			pack, err := ReadDrivers(cmd)
-			if err != nil {
-				return err
-			}
-			return AdviseOnImage(c.UpdateCluster(cmd.Context(), append(image, pack...), func(format string, a ...any) {
+			return imagecmd.Advise(c.WithSignature(signature).UpdateCluster(cmd.Context(), image, func(format string, a ...any) {
 				fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(fmt.Sprintf(format, a...)))
 			}))
 		}),
 	}
 	return cli.Complete(cli.Group("cluster", "manage the failover cluster", create, settingscmd.NewClusterExport(), settingscmd.NewClusterApply(),
-		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, AddDriversFlag(update), finalizeCommand(), checkCommand(), recovercmd.New(),
+		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, imagecmd.AddFlags(update), finalizeCommand(), checkCommand(), recovercmd.New(),
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: cli.Exactly(1),
 			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",
@@ -88,37 +82,4 @@ func clusterShutdownCommand() *cobra.Command {
 	})
 	shutdown.Flags().DurationVar(&within, "within", within, "the time until the nodes are off; guests that take longer than their share are powered off")
 	return shutdown
-}
-
-// AddDriversFlag gives an update command the flag for a driver pack.
-func AddDriversFlag(cmd *cobra.Command) *cobra.Command {
-	cmd.Flags().String("drivers", "", "the driver pack to install with the image, such as ringo.drivers")
-	return cmd
-}
-
-// ReadDrivers reads and verifies the driver pack that --drivers names. It
-// returns nil without that flag.
-func ReadDrivers(cmd *cobra.Command) ([]byte, error) {
-	name, err := cmd.Flags().GetString("drivers")
-	if name == "" {
-		return nil, err
-	}
-	pack, err := cli.ReadFile(cmd.Context(), name, limits.ImageFile)
-	if err != nil {
-		return nil, err
-	}
-	if err := driverpack.Verify(pack); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return pack, nil
-}
-
-// AdviseOnImage adds advice to the error for an image that does not fit into a
-// boot slot. Nodes of earlier releases have small slots, and give no advice
-// themselves.
-func AdviseOnImage(err error) error {
-	if err == nil || !errcode.LacksImageAdvice(err.Error()) {
-		return err
-	}
-	return fmt.Errorf("%w; send the smaller build/ringo-release (make release), or the file ringo of a package", err)
 }

@@ -55,6 +55,23 @@ func New() *cobra.Command {
 		RunE: with("Whoever answers at its address with its old certificate gets the new keys, also a thief of that certificate.\n",
 			func(ctx context.Context, x *rotation.Rotator, args []string) error { return x.Readmit(ctx, args[0]) }),
 	})
+	signatures := &cobra.Command{
+		Use: "require-signatures on|off", Short: "make all nodes refuse images of Ringo that this installation has not signed", Args: cli.Exactly(1),
+		Long: "Makes all nodes refuse images of Ringo that this installation has not signed. Only the key folder can\n" +
+			"change that. With it, ringoctl signs each image that it sends; for other PCs and the page, see ringoctl sign.",
+		ValidArgs: []string{"on", "off"},
+		RunE: with("", func(ctx context.Context, x *rotation.Rotator, args []string) error {
+			if args[0] != "on" && args[0] != "off" {
+				return fmt.Errorf("%w: found %q, expected on or off", cli.ErrUsage, args[0])
+			}
+			if err := x.DemandSignedImages(ctx, args[0] == "on"); err != nil {
+				return err
+			}
+			x.Report("signatures are " + map[string]string{"on": "required", "off": "optional"}[args[0]] + ", also on nodes that get their keys from now on")
+			return nil
+		}),
+	}
+	signatures.Flags().BoolVar(&o.Force, "force", false, "change the nodes that answer, although others do not")
 	for _, c := range []*cobra.Command{nodes, authority, resume} {
 		c.Flags().BoolVar(&o.Force, "force", false, "leave behind the nodes that do not answer or cannot rotate keys")
 	}
@@ -65,7 +82,7 @@ func New() *cobra.Command {
 		c.Flags().BoolVar(&o.KeepOld, "keep-old", false, "stop before the old CA is dropped, to replace tokens and user folders first")
 	}
 	status := &cobra.Command{Use: "status", Short: "show each node's phase of a rotation, and when its certificate and CA expire", Args: cli.Exactly(0), RunE: keyStatus}
-	return cli.Group("key", "rotate the keys of nodes and the CA", status, nodes, authority, resume, revoke, readmit)
+	return cli.Group("key", "rotate the keys of nodes and the CA, and demand signed images", status, nodes, authority, resume, revoke, readmit, signatures)
 }
 
 // openRotator completes a rotator with the key folder, its contexts, and the node of --node NAME=ADDRESS.
@@ -163,6 +180,9 @@ func showKeys(cmd *cobra.Command, s keyState) error {
 			}
 			if n.Stateless {
 				remarks = append(remarks, "no node.state")
+			}
+			if n.Signatures == v1.SignaturesRequired && !n.Witness {
+				remarks = append(remarks, "takes only signed images")
 			}
 			if f := s.Folder; f != nil && n.Generation != f.Generation {
 				remarks = append(remarks, fmt.Sprintf("the key folder has generation %d", f.Generation))

@@ -25,14 +25,18 @@ import (
 func adoptCommand() *cobra.Command {
 	var name, code string
 	var in installation
+	var withoutTPM bool
 	c := &cobra.Command{
 		Use: "adopt ADDRESS", Short: "take over a machine that has booted the stock image, by the code on its console", Args: cli.Exactly(1),
 		Long: "Gives the machine its name and the keys of this installation, and adds it to the contexts.\n" +
-			"That lasts until its next boot, unless --install or ringoctl node install puts Ringo on a disk.",
+			"That lasts until its next boot, unless --install or ringoctl node install puts Ringo on a disk.\n\n" +
+			"An installed node shows a code too if its TPM cannot unseal its boot disk, as after a change of the board.\n" +
+			"This command then gives it the disk's key, and the node restarts with all its settings.",
 	}
 	c.Flags().StringVar(&name, "name", "", "name of the node (default: node1, node2 and so on)")
 	c.Flags().StringVar(&code, "code", "", "the adoption code on the machine's console (default: prompt on a terminal)")
 	c.Flags().StringVar(&in.Disk, "install", "", "also run ringoctl node install on this disk")
+	c.Flags().BoolVar(&withoutTPM, "without-tpm", false, "for a locked node: if it has no working TPM, store its key in plaintext")
 	in.flags(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := in.prepare(cmd); err != nil {
@@ -41,6 +45,17 @@ func adoptCommand() *cobra.Command {
 		parsed, err := askCode(cmd, code)
 		if err != nil {
 			return err
+		}
+		locked, err := greetMachine(cmd, args[0], parsed)
+		switch {
+		case err != nil:
+			return err
+		case locked != nil && (in.Disk != "" || name != "" && name != locked.Node):
+			return fmt.Errorf("this is the installed node %s, which is locked; leave out --install and --name to unlock it, or boot the stock image to install it anew", cli.OneLine(locked.Node))
+		case locked != nil:
+			return unlockNode(cmd, args[0], parsed, locked, withoutTPM)
+		case withoutTPM:
+			return fmt.Errorf("%w: --without-tpm is for a locked node, and this machine has no bundle", cli.ErrUsage)
 		}
 		if cli.From(cmd).Node, err = adoptMachine(cmd, args[0], name, parsed); err != nil {
 			return err
@@ -78,6 +93,38 @@ func askCode(cmd *cobra.Command, given string) (adopt.Code, error) {
 	return code, nil
 }
 
+// greetMachine checks the code, and describes the machine if it is a locked node. That comes before the folder has keys
+// for a new name, since a rotation waits for each such node.
+func greetMachine(cmd *cobra.Command, address string, code adopt.Code) (*adopt.Locked, error) {
+	if _, err := cli.OpenKeys(cmd); err != nil {
+		return nil, err
+	}
+	locked, err := adopt.Check(cmd.Context(), address, code)
+	if errors.Is(err, adopt.ErrAdopted) {
+		err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, shell.Quote(address))
+	}
+	return locked, err
+}
+
+// unlockNode gives a locked node the key of its boot disk.
+func unlockNode(cmd *cobra.Command, address string, code adopt.Code, locked *adopt.Locked, withoutTPM bool) error {
+	f, err := cli.OpenKeys(cmd)
+	if err != nil {
+		return err
+	}
+	name := cli.OneLine(locked.Node)
+	fmt.Fprintf(cmd.ErrOrStderr(), "This is the installed node %s. It is locked, since %s.\nIt gets the key to all that is on its boot disk.\n", name, cli.OneLine(locked.Why))
+	if cli.Asks(cmd) {
+		if err := cli.Confirm(cmd); err != nil {
+			return err
+		}
+	}
+	if err := adopt.SendKey(cmd.Context(), address, code, withoutTPM, f.Decrypt); err != nil {
+		return err
+	}
+	return cli.Say(cmd, "%s: unlocked; it restarts with its own settings and addresses", name)
+}
+
 // adoptMachine gives a machine its keys, and adds its context. It returns the node's name.
 func adoptMachine(cmd *cobra.Command, address, name string, code adopt.Code) (string, error) {
 	f, err := cli.OpenKeys(cmd)
@@ -90,13 +137,6 @@ func adoptMachine(cmd *cobra.Command, address, name string, code adopt.Code) (st
 	}
 	known, err := knownNodes(cmd.Context(), f, contexts)
 	if err != nil {
-		return "", err
-	}
-	// Before the folder has keys for the name, since a rotation waits for each such node.
-	if err := adopt.Check(cmd.Context(), address, code); err != nil {
-		if errors.Is(err, adopt.ErrAdopted) {
-			err = fmt.Errorf("%w; if it is one of this installation, name it with: ringoctl context set NAME %s", err, shell.Quote(address))
-		}
 		return "", err
 	}
 	if name, err = nameFor(contexts, known, address, name); err != nil {

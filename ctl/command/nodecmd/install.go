@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/netip"
@@ -13,7 +14,9 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
+	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/try"
+	"ringo/internal/limits"
 	"ringo/internal/wait"
 )
 
@@ -36,6 +39,8 @@ func (in *installation) flags(c *cobra.Command) {
 	f.StringVar(&in.image, "image", "", "the stock image (default: "+StockImage+" of the package)")
 	f.StringVar(&in.Mirror, "mirror", "", "a second disk, which gets a copy of everything")
 	f.BoolVar(&in.Erase, "erase", false, "allow a disk that holds data, which is destroyed (default: ask on a terminal)")
+	f.BoolVar(&in.TPM, "tpm", false, "encrypt all on the disk, with a key that is sealed to the server's TPM")
+	imagecmd.AddSignatureFlag(c)
 	f.StringVar(&in.Pool, "pool", "", "name of the pool on the disk (default main)")
 	f.StringVar(&in.Network, "network", "", "name of the network on the NIC by which the node is reached (default lan)")
 	f.StringVar(&in.Address, "address", "", "the node's address there, such as 192.168.1.11/24 (default: DHCP)")
@@ -47,7 +52,7 @@ func (in *installation) flags(c *cobra.Command) {
 // prepare checks what it can without the node.
 func (in *installation) prepare(cmd *cobra.Command) (err error) {
 	if in.Disk == "" {
-		for _, name := range []string{"image", "mirror", "erase", "pool", "network", "address", "gateway", "dns", "no-restart"} {
+		for _, name := range []string{"image", "mirror", "erase", "tpm", "signature", "pool", "network", "address", "gateway", "dns", "no-restart"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs a disk to install on", cli.ErrUsage, name)
 			}
@@ -117,6 +122,9 @@ func (in *installation) write(cmd *cobra.Command, c *client.Client) (v1.Node, er
 	if err != nil {
 		return n, err
 	}
+	if in.TPM && n.Security == nil {
+		return n, fmt.Errorf("--tpm: the version of Ringo on %s cannot seal a disk", n.Name)
+	}
 	plan, err := c.Node().PlanInstall(ctx, in.Install)
 	if err != nil {
 		return n, err
@@ -124,16 +132,15 @@ func (in *installation) write(cmd *cobra.Command, c *client.Client) (v1.Node, er
 	if err := in.confirm(cmd, n.Name, plan); err != nil {
 		return n, err
 	}
-	f, err := cli.OpenImage(in.image)
+	image, err := cli.ReadFile(ctx, in.image, limits.StockImageBytes)
 	if err != nil {
 		return n, err
 	}
-	defer f.Close()
-	info, err := f.Stat()
+	signature, err := imagecmd.Signature(cmd, in.image, image)
 	if err != nil {
 		return n, err
 	}
-	if err := c.Node().Install(ctx, in.Install, f, info.Size()); err != nil {
+	if err := c.WithSignature(signature).Node().Install(ctx, in.Install, bytes.NewReader(image), int64(len(image))); err != nil {
 		return n, err
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "%s: installed on %s\n", n.Name, strings.TrimSuffix(plan.Disk+" and "+plan.Mirror, " and "))

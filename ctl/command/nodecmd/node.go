@@ -2,6 +2,7 @@ package nodecmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,38 +17,30 @@ import (
 	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/clustercmd"
+	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/command/settingscmd"
 )
 
 func New() *cobra.Command {
 	all := &cobra.Command{Use: "node", Short: "adopt, install, show, drain, update, restart or power off a node"}
 	all.AddCommand(logCommand(), powerOnCommand(), reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: noNodeName, RunE: cli.OnNode(showNode)})
-	all.AddCommand(clustercmd.AddDriversFlag(&cobra.Command{
+	all.AddCommand(imagecmd.AddFlags(&cobra.Command{
 		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: cli.Exactly(1),
 		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
 			"The next boot tries it. If it is healthy for a minute it is kept; otherwise the boot\n" +
 			"after that uses the old image again.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			f, err := cli.OpenImage(args[0])
+			image, signature, err := imagecmd.Read(cmd, args[0])
 			if err != nil {
 				return err
 			}
-			defer f.Close()
-			i, err := f.Stat()
-			if err != nil {
-				return err
-			}
-			pack, err := clustercmd.ReadDrivers(cmd)
-			if err != nil {
-				return err
-			}
-			if err := c.Node().Update(cmd.Context(), io.MultiReader(f, bytes.NewReader(pack)), i.Size()+int64(len(pack))); err != nil {
-				return clustercmd.AdviseOnImage(err)
+			if err := c.WithSignature(signature).Node().Update(cmd.Context(), bytes.NewReader(image), int64(len(image))); err != nil {
+				return imagecmd.Advise(err)
 			}
 			return cli.Say(cmd, "the new image is started by: ringoctl node restart")
 		}),
 	}))
-	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), mirrorBootDiskCommand(), replaceBootDiskCommand(), settingscmd.SetServices())
+	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), mirrorBootDiskCommand(), replaceBootDiskCommand(), settingscmd.NewNodeSet())
 	all.AddCommand(memberCommands()...)
 	for _, a := range []struct {
 		word, about  string
@@ -95,6 +88,7 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if n.Slot != "" {
 			row("started from", "image "+n.Slot+" of the disk")
 		}
+		showBoot(n, row)
 		if n.Machine.Model+n.Machine.Serial != "" {
 			row("server", n.Machine.Model)
 			row("serial number", n.Machine.Serial)
@@ -139,6 +133,28 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 			row("problem", p)
 		}
 	})
+}
+
+// showBoot shows the node's images, and how it protects them and its secrets.
+func showBoot(n v1.Node, row func(...any)) {
+	if i := n.Image; i != nil {
+		digest := cmp.Or(i.Digest, "unknown")
+		if i.OnTrial {
+			digest += ", on trial"
+		}
+		row("image", digest)
+		row("boot options", cmp.Or(i.Options, "none"))
+	}
+	if i := n.NextImage; i != nil {
+		row("next image", i.Digest)
+		row("next boot options", cmp.Or(i.Options, "none"))
+	}
+	if s := n.Security; s != nil {
+		row("signatures", s.Signatures)
+		row("secrets", map[string]string{
+			v1.SecretsPlain: "not sealed", v1.SecretsSealed: "sealed to the TPM", v1.SecretsOpen: "encrypted, but the key is in plaintext",
+		}[s.Secrets])
+	}
 }
 
 // numbers joins numbers by blanks.

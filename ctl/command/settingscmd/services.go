@@ -1,7 +1,6 @@
 package settingscmd
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,29 +26,6 @@ var serviceFlags = []settings.Flag{
 type nodeKey struct {
 	path  []string
 	value any
-}
-
-// SetServices returns ringoctl node set.
-func SetServices() *cobra.Command {
-	all := false
-	c := &cobra.Command{
-		Use: "set [flags]", Short: "set the time servers, the syslog server and the UPS", Args: cli.Exactly(0),
-		Long: "Sets a node's own time servers, syslog server and UPS. An empty value removes the setting.\n" +
-			"ringoctl cluster set defines them for all nodes, also for those that join later.",
-	}
-	AddServiceFlags(c)
-	c.Flags().BoolVar(&all, "all", false, "on all present nodes of the cluster")
-	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-		keys, err := serviceKeys(cmd)
-		if err != nil {
-			return err
-		}
-		if all {
-			return setOnAll(cmd, c, keys)
-		}
-		return setNodeKeys(cmd, c, keys)
-	})
-	return c
 }
 
 // AddServiceFlags gives a command the flags for the time servers, the syslog server and the UPS.
@@ -129,25 +105,6 @@ func storeNodeKeys(cmd *cobra.Command, c *client.Client, s *SettingsText, keys [
 			return err
 		}
 	}
-	parts := []settings.Flag{{Name: "ups", Key: "node.ups.name"}, {Name: "ups", Key: "node.ups.server"}}
+	parts := []settings.Flag{{Name: "ups", Key: "node.ups.name"}, {Name: "ups", Key: "node.ups.server"}, {Name: consoleLoginFlag, Key: "node.console.login"}}
 	return StoreText(cmd, c, s, slices.Concat(serviceFlags, parts), false)
-}
-
-// setOnAll sets keys on each member. It continues after a failure, and its
-// error names the nodes that are unchanged.
-func setOnAll(cmd *cobra.Command, c *client.Client, keys []nodeKey) error {
-	cluster, err := c.Cluster().Get(cmd.Context())
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for _, m := range cluster.Members {
-		if m.Witness {
-			continue
-		}
-		if err := setNodeKeys(cmd, c.On(m.Name), keys); err != nil {
-			errs = append(errs, fmt.Errorf("node %s is unchanged: %s", m.Name, cli.OneLine(err.Error())))
-		}
-	}
-	return errors.Join(errs...)
 }

@@ -25,6 +25,7 @@ export type Options<R extends Route> = PathOf<Operations[R]> &
 	QueryOf<Operations[R]> &
 	BodyOf<Operations[R]> & {
 		version?: string // of what is changed
+		signature?: string // of an image of Ringo
 		node?: string // the node of the cluster that answers; the default is the one that the page shows
 		onMissing?: (nodes: string[]) => void // gets the members that have not answered for a list of the cluster
 	}
@@ -79,6 +80,7 @@ const unforwarded = /^\/v1\/(login\b|logout|session|users|tokens|certificates|au
 interface Parts extends Record<string, unknown> {
 	query?: Record<string, unknown>
 	version?: string
+	signature?: string
 	node?: string
 	onMissing?: (nodes: string[]) => void
 }
@@ -137,10 +139,11 @@ const polledLists: Route[] = [
 const lastAnswers = new Map<string, {tag: string; text: string}>() // by URL
 
 async function send<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {
-	const {body, version} = parts
+	const {body, version, signature} = parts
 	const headers: Record<string, string> = {}
 	if (body)
 		headers["Content-Type"] = body instanceof Blob ? body.type || "application/octet-stream" : "application/json"
+	if (signature) headers["Ringo-Signature"] = signature
 	if (version) headers["If-Match"] = version === any ? any : `"${version}"`
 	const path = pathOf(route, parts)
 	const last = lastAnswers.get(path)

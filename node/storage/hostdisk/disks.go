@@ -8,6 +8,7 @@ import (
 
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
+	"ringo/node/seal"
 	"ringo/storage/block"
 	"ringo/storage/part"
 	"ringo/storage/qos"
@@ -22,11 +23,18 @@ type Disk struct {
 	// Slot says where it is plugged in, if that is known. Locate switches the light there, and may be nil.
 	Slot   string
 	Locate func(on bool) error
+
+	key *seal.Key // opens sealed partitions; nil unless the node is sealed
 }
 
 // Disks is the set of one host's disks. It is safe for concurrent use.
 type Disks struct {
 	inventory *inventory.Current
+
+	key            *seal.Key // see Unseal
+	booted         bool      // see BootedWith
+	bootBundle     []byte
+	withBootBundle sync.Map // the block.Disks on which bootBundle was found; comparing a large one takes seconds
 
 	mu        sync.Mutex
 	host      []Disk
@@ -42,6 +50,17 @@ func New(all []Disk, inv *inventory.Current) *Disks {
 	return &Disks{inventory: inv, host: all, users: map[string]string{}, opened: map[string]bool{}, onRemoval: map[string]func(){}, shares: map[any]*qos.Device{}}
 }
 
+// Unseal gives the key with which sealed partitions are opened. It is called before any disk is opened.
+func (s *Disks) Unseal(key *seal.Key) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.key = key
+	s.host = slices.Clone(s.host)
+	for i := range s.host {
+		s.host[i].key = key
+	}
+}
+
 // List returns the disks, with the names that the inventory gives them.
 func (s *Disks) List() []Disk {
 	s.mu.Lock()
@@ -55,8 +74,15 @@ const SwapUser = "swap"
 // VMUser is what a VM is called as the user of a device.
 func VMUser(vm string) string { return "VM " + vm }
 
-// Open opens a disk or a partition for one user, who has it alone.
+// Open opens a disk or a partition for one user, who has it alone. It refuses the boot medium.
 func (s *Disks) Open(l Location, user string, readOnly bool) (*block.Handle, error) {
+	if err := s.checkNotBoot(l, user); err != nil {
+		return nil, err
+	}
+	return s.open(l, user, readOnly)
+}
+
+func (s *Disks) open(l Location, user string, readOnly bool) (*block.Handle, error) {
 	release, err := s.claim(l, user)
 	if err != nil {
 		return nil, err
@@ -111,7 +137,7 @@ func partition(d *Disk, number int) (block.Disk, error) {
 	if i < 0 {
 		return nil, fmt.Errorf("%w: %s has no partition %d; it has %d partitions", errdefs.ErrNoDevice, d.Name, number, len(t.Partitions))
 	}
-	return t.Partitions[i].Open(d.Disk)
+	return d.key.OpenPartition(d.Disk, t.Partitions[i])
 }
 
 // Device is a disk, a partition or a LUN in a list.
@@ -134,6 +160,9 @@ func (s *Disks) Devices() []Device {
 	for i := range disks {
 		d := &disks[i]
 		all = append(all, Device{Name: d.Name, Stable: uniqueIDs(disks, d), Driver: d.Driver, Info: d.Info(), User: s.user(d.Name), Slot: d.Slot, HasLight: d.Locate != nil})
+		if whole := &all[len(all)-1]; whole.User == "" && s.isBootDisk(d) {
+			whole.User = BootUser
+		}
 		t, err := part.Read(d.Disk)
 		if errors.Is(err, part.ErrNone) {
 			continue
@@ -142,8 +171,13 @@ func (s *Disks) Devices() []Device {
 			all[len(all)-1].Label = err.Error()
 			continue
 		}
+		bootEnd := s.bootMediumEnd(d, t)
 		for _, p := range t.Partitions {
 			name := partitionName(d.Name, p.Number)
+			user := s.user(name)
+			if p.Start < bootEnd {
+				user = BootUser
+			}
 			info := d.Info()
 			info.Size = p.Size
 			info.Model = ""
@@ -153,7 +187,7 @@ func (s *Disks) Devices() []Device {
 			if id := partUUID(&p); id != "" && !s.guestOwns(Location{d, 0}) {
 				stable = slices.Insert(stable, 0, id)
 			}
-			all = append(all, Device{Name: name, Stable: stable, Info: info, Label: p.Name, User: s.user(name)})
+			all = append(all, Device{Name: name, Stable: stable, Info: info, Label: p.Name, User: user})
 		}
 	}
 	return all

@@ -10,6 +10,7 @@ import (
 	"ringo/api/errcode/remedy"
 	"ringo/node/errdefs"
 	"ringo/node/inventory"
+	"ringo/node/seal"
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/slab"
 	"ringo/storage/part"
@@ -28,6 +29,8 @@ type Header struct {
 	poolID   string
 	lun      slab.Header // of a disk of a cluster pool
 	Settings bool
+	// sealed says that the partition is encrypted. Without its key, only the partition table tells what it is for.
+	sealed bool
 }
 
 // LUN returns the ID that the location has in a local pool or a cluster pool, or 0.
@@ -76,27 +79,31 @@ func withLUNHeader(h Header, d block.Disk) (_ Header, err error) {
 
 // headersIn finds the pools and settings in a location and, for a whole disk, in its partitions.
 func headersIn(l Location) (all []Header, err error) {
-	add := func(l Location, d block.Disk, openErr error) {
+	add := func(l Location, sealed bool, d block.Disk, openErr error) {
 		if openErr != nil {
 			err = errors.Join(err, openErr)
 			return
 		}
 		h, readErr := readHeader(l, d)
+		h.sealed = sealed
 		err = errors.Join(err, readErr, d.Close())
-		if h.pool || h.Settings {
+		if h.pool || h.Settings || h.sealed {
 			all = append(all, h)
 		}
 	}
+	var partitions []part.Partition
+	if t, tableErr := part.Read(l.disk.Disk); tableErr == nil {
+		partitions = t.Partitions
+	}
+	sealed := slices.ContainsFunc(partitions, func(p part.Partition) bool { return p.Number == l.partition && seal.IsSealed(p) })
 	d, openErr := l.Peek()
-	add(l, d, openErr)
+	add(l, sealed, d, openErr)
 	if l.partition != 0 {
 		return all, err
 	}
-	if t, tableErr := part.Read(l.disk.Disk); tableErr == nil {
-		for _, p := range t.Partitions {
-			d, openErr := p.Open(l.disk.Disk)
-			add(Location{l.disk, p.Number}, d, openErr)
-		}
+	for _, p := range partitions {
+		d, openErr := l.disk.key.OpenPartition(l.disk.Disk, p)
+		add(Location{l.disk, p.Number}, seal.IsSealed(p), d, openErr)
 	}
 	return all, err
 }
@@ -161,6 +168,9 @@ func (s *Disks) OpenForSwap(name string) (*block.Handle, error) {
 
 // checkForGuest refuses a device with a header, unless a guest has written that.
 func (s *Disks) checkForGuest(name string, l Location) error {
+	if err := s.checkNotBoot(l, "a VM"); err != nil {
+		return err
+	}
 	v := s.inventory.Get()
 	given := slices.Contains(v.Guests, name) || s.guestOwns(l)
 	found, err := headersIn(l)
@@ -179,11 +189,15 @@ func (s *Disks) checkForGuest(name string, l Location) error {
 // occupied is the refusal of a device with a header.
 func (s *Disks) occupied(h Header, so string) error {
 	what := "a node's settings"
-	if h.pool {
+	wiped := h.At
+	switch {
+	case h.sealed:
+		what, wiped = "a node's sealed data", h.At.Whole()
+	case h.pool:
 		what = "a storage pool"
 	}
 	err := fmt.Errorf("%w: %s holds %s, so %s", errdefs.ErrInUse, describe(s.List(), h.At), what, so)
-	return errcode.WithRemedy(err, remedy.WipeDisk.For(h.At.String()))
+	return errcode.WithRemedy(err, remedy.WipeDisk.For(wiped.String()))
 }
 
 // FindPool gives the device of a pool: the one with the header that the pool had last time,
@@ -258,7 +272,7 @@ func (s *Disks) OpenLUN(name string, id uint64, user string) (Location, *block.H
 	if err != nil {
 		return l, nil, err
 	}
-	d, err := s.Open(l, user, false)
+	d, err := s.openErasable(l, user)
 	if err == nil && id != 0 {
 		s.inventory.Update(func(v *inventory.Inventory) { s.forgetGuests(v, l) })
 	}

@@ -118,6 +118,7 @@ func (s *Disks) Add(disk Disk) string {
 	records := s.inventory.Get().Disks
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	disk.key = s.key
 	disk.Name = cmp.Or(disk.Name, "sd")
 	disk.Name = cmp.Or(s.formerName(&disk, records), s.freeName(&disk, records))
 	for _, g := range s.departed {

@@ -8,9 +8,12 @@ import (
 	"ringo/storage/block"
 )
 
-// InUse reports whether a disk or one of its partitions has a user, holds one of the pools, or may be meant
-// by one of the names.
+// InUse reports whether a disk or one of its partitions has a user, holds the boot medium or one of the pools, or may
+// be meant by one of the names.
 func (s *Disks) InUse(disk block.Disk, pools []bundle.Pool, names []string) bool {
+	if s.isBootDisk(&Disk{Disk: disk}) {
+		return true
+	}
 	s.mu.Lock()
 	names = slices.AppendSeq(slices.Clone(names), maps.Keys(s.users))
 	s.mu.Unlock()

@@ -22,6 +22,8 @@ func (s *Disks) UserOf(name string, b *bundle.Bundle, vms []*bundle.VM) string {
 		return "node.state"
 	case b.Node.Swap != nil && s.Overlaps(l, b.Node.Swap.Device):
 		return "node.swap"
+	case s.isBootDisk(l.disk):
+		return BootUser
 	}
 	return s.idleUser(l, b.Pools, vms)
 }

@@ -27,6 +27,9 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 	if err != nil {
 		return "", err
 	}
+	if err := s.checkPartition(l, "disk wipe"); err != nil {
+		return "", err
+	}
 	for _, at := range s.pathsTo(l) {
 		release, err := s.claim(at, "disk wipe")
 		if err != nil {
@@ -46,9 +49,15 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 			return "", errInClusterPool(name, "wiped", h)
 		}
 	}
+	if err == nil && len(found) > 0 { // a former half of a mirror still has the node's secrets
+		err = s.retireBootDisk(l)
+	}
 	// Partitions first: the end of the last one may be the end of the disk.
 	for _, h := range slices.Backward(found) {
 		err = errors.Join(err, wipe(h.At))
+	}
+	if err == nil {
+		err = wipeSealed(l, found)
 	}
 	if err != nil {
 		return "", fmt.Errorf("wipe %s: %w", name, err)
@@ -77,7 +86,7 @@ func (s *Disks) OpenToErase(l Location, user string, clusterHas func(*slab.Heade
 			return nil, errInClusterPool(l.String(), "erased", h)
 		}
 	}
-	return s.Open(l, user, false)
+	return s.openErasable(l, user)
 }
 
 // Overlaps reports whether the device of a name shares bytes with a location, by any path.
@@ -169,6 +178,21 @@ const (
 	headerMagic   = "RINGO" // the headers of pools and of settings begin with it
 	bootCodeBytes = 440     // of an MBR
 )
+
+// wipeSealed removes the partition table of a disk with sealed partitions, whose headers may be unreadable. A single
+// such partition cannot be freed.
+func wipeSealed(l Location, found []Header) error {
+	i := slices.IndexFunc(found, func(h Header) bool { return h.sealed })
+	switch {
+	case i < 0:
+		return nil
+	case l.partition == 0:
+		return label.Erase(l.disk.Disk)
+	case !found[i].pool && !found[i].Settings:
+		return errcode.Conflict.New("it is sealed, and has nothing that this node can read", "wipe the whole disk")
+	}
+	return nil
+}
 
 // wipeSwap is ErrNothingToWipe unless the location was a node's swap.
 func wipeSwap(l Location) error {

@@ -2,6 +2,7 @@ package mediumtest
 
 import (
 	"bytes"
+	"encoding/binary"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,10 +15,21 @@ import (
 // SlotSize is the room for an image.
 const SlotSize = 64 << 10
 
-// Image is one that medium.Check takes.
+// Image is one that medium.Check takes. If it is large enough, it has a place for boot options.
 func Image(fill byte, n int) []byte {
+	b := EarlierImage(fill, n)
+	if options := 512 + 0x2e00; n >= options+512 {
+		clear(b[options:][:512])
+		copy(b[options:], "RINGOOPT")
+	}
+	return b
+}
+
+// EarlierImage is an image as release 0.4 has built them.
+func EarlierImage(fill byte, n int) []byte {
 	b := bytes.Repeat([]byte{fill}, n)
 	clear(b[0x1f1:0x26c])
+	binary.LittleEndian.PutUint32(b[0x1f4:], uint32(n-512)/16)
 	copy(b[0x202:], "HdrS")
 	copy(b[0x20E:], []byte{0x00, 0x02})
 	copy(b[0x400:], "Ringo")

@@ -1,6 +1,8 @@
 // The dialogs of a cluster and its members.
+
 import {api, finished, hasStatus, type Schema} from "../api"
 import {percent, size} from "../format"
+import {readSignature, signatureField} from "../node/security"
 import {state} from "../state"
 import {ask, dialog} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -252,10 +254,14 @@ export const update = (c: Cluster) =>
 	dialog({
 		title: "Update the cluster",
 		yes: "Start the update",
-		values: {files: [] as File[]},
-		body: f =>
-			f.files("files", "Image of Ringo", {
-				help: `Each node in turn is drained and restarts with this image. VMs that are not protected are shut down with their node. ${c.self} is the last; a restart ends the sessions on a node.`,
-			}),
-		submit: v => api("POST /v1/cluster/update", {body: v.files[0]!}),
+		values: {files: [] as File[], signature: [] as File[]},
+		body: f => (
+			<>
+				{f.files("files", "Image of Ringo", {
+					help: `Each node in turn is drained and restarts with this image. VMs that are not protected are shut down with their node. ${c.self} is the last; a restart ends the sessions on a node.`,
+				})}
+				{signatureField(f, state.node)}
+			</>
+		),
+		submit: async v => api("POST /v1/cluster/update", {body: v.files[0]!, signature: await readSignature(v.signature)}),
 	})

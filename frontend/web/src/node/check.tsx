@@ -86,6 +86,19 @@ function Findings() {
 					</>,
 				])}
 			/>
+			{data.hardening && (
+				<>
+					<h3>What a careful site would still turn on</h3>
+					<ul>
+						{data.hardening.map(f => (
+							<li>
+								{f.text}
+								<Hint>Fix: {wordsFor(f.remedy) ?? f.fix}</Hint>
+							</li>
+						))}
+					</ul>
+				</>
+			)}
 		</>
 	)
 }

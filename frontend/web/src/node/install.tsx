@@ -6,6 +6,7 @@ import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {Hint} from "../ui/parts"
+import {readSignature, signatureField} from "./security"
 
 const unusedDisks = async (node?: string) =>
 	(await api("GET /v1/disks", {node})).filter(d => d.driver && !d.user && !d["read-only"] && !d.paths)
@@ -34,6 +35,8 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 			disk: disks.length === 1 ? disks[0]!.name : "",
 			mirror: "",
 			image: [] as File[],
+			signature: [] as File[],
+			tpm: false,
 			pool: "main",
 			network: "lan",
 			address: "",
@@ -52,6 +55,9 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 					})}
 				{!disks.length && <Hint>The machine has no unused disk that Ringo has a driver for.</Hint>}
 				{f.files("image", "Stock image", {help: "ringo-stock.iso, from which the machine has booted."})}
+				{n.security && signatureField(f, n)}
+				{n.security?.tpm &&
+					f.check("tpm", "Seal to the TPM: encrypt the disk, so that it needs this server or the key folder")}
 				<div class="pair">
 					{f.text("pool", "Name of the pool", asName)}
 					{n.adopted && f.text("network", "Name of the network", asName)}
@@ -69,11 +75,13 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 				)}
 			</>
 		),
-		async submit({disk, mirror, image, pool, network, address, gateway, dns}) {
+		async submit({disk, mirror, image, signature, tpm, pool, network, address, gateway, dns}) {
+			const signed = await readSignature(signature)
 			address = address.trim()
 			const query = {
 				disk,
 				...(mirror && {mirror}),
+				...(tpm && {tpm}),
 				pool,
 				network: n.adopted && network !== "lan" ? network : "",
 				address,
@@ -100,6 +108,7 @@ export async function install(n: Schema["Node"], node?: string): Promise<string 
 							node,
 							query: {...query, erase: plan.erases.length > 0 || !!plan["mirror-erases"]?.length},
 							body: image[0]!,
+							signature: signed,
 						}),
 				))
 			)

@@ -3,7 +3,7 @@ import {Certificates} from "../access/certificates"
 import {any, api, hasStatus, type Schema, url} from "../api"
 import {clock, size, span} from "../format"
 import {problemsOf} from "../remedies"
-import {may, seesNode, state} from "../state"
+import {changed, may, seesNode, state} from "../state"
 import {Charts} from "../ui/charts"
 import {dialog} from "../ui/dialog"
 import {useEvents, useLoad} from "../ui/hooks"
@@ -13,6 +13,7 @@ import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown, mirrorBootDisk, replaceBootDisk} from "./install"
 import {PCI} from "./pci"
+import {readSignature, Security, signatureField} from "./security"
 import {Services} from "./services"
 import {editSettings} from "./settings"
 import {Upgrade} from "./upgrade"
@@ -78,15 +79,20 @@ const update = () =>
 	dialog({
 		title: `Update ${state.node?.name}`,
 		yes: "Upload",
-		values: {files: [] as File[]},
-		body: f =>
-			f.files("files", "Image of Ringo", {
-				help: "The node boots it at its next restart, and keeps it if it runs well.",
-			}),
-		submit: v =>
-			api("POST /v1/node/update", {body: v.files[0]!}).then(() =>
-				say("The image is in place. Restart the node to run it."),
-			),
+		values: {files: [] as File[], signature: [] as File[]},
+		body: f => (
+			<>
+				{f.files("files", "Image of Ringo", {
+					help: "The node boots it at its next restart, and keeps it if it runs well.",
+				})}
+				{signatureField(f, state.node)}
+			</>
+		),
+		async submit(v) {
+			await api("POST /v1/node/update", {body: v.files[0]!, signature: await readSignature(v.signature)})
+			changed("polled")
+			say("The image is in place. Restart the node to run it.")
+		},
 	})
 
 function Overcommit({
@@ -153,6 +159,7 @@ export function NodeView() {
 				{seesNode() && (
 					<>
 						{may("administer") && <Services />}
+						<Security node={n} />
 						<DriverVMs />
 						<PCI />
 						<USB />

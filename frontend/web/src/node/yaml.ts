@@ -140,3 +140,12 @@ export function changeServices(text: string, values: Partial<Services>): string 
 	if (values.server?.trim() === "") node.delete("ups")
 	return replaceSection(text, doc, "node", node)
 }
+
+export function changeConsoleLogin(text: string, login: boolean): string {
+	const doc = parseDocument(text, {schema})
+	const old = pairOf(doc, "node")?.value
+	const node = isMap(old) ? (old as YAMLMap) : new YAMLMap()
+	if (!isMap(node.get("console"))) node.set("console", new YAMLMap())
+	node.setIn(["console", "login"], String(login))
+	return replaceSection(text, doc, "node", node)
+}

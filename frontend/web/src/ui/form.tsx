@@ -195,7 +195,7 @@ export class Form<V> {
 			o,
 			<input
 				type="file"
-				required
+				required={o.required ?? true}
 				multiple={o.multiple}
 				{...(o.folder && {webkitdirectory: true})}
 				onChange={e => {

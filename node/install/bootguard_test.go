@@ -1,0 +1,78 @@
+package install
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	v1 "ringo/api/v1"
+	"ringo/node/errdefs"
+	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/medium"
+	"ringo/storage/medium/mediumtest"
+)
+
+// requireBootPartitionsAreTaken tries each use of the stock image's four partitions on sda.
+func (s *server) requireBootPartitionsAreTaken() {
+	for i := 1; i <= 4; i++ {
+		name := fmt.Sprint("sda", i)
+		_, forGuest := s.Disks.OpenForGuest(name, hostdisk.VMUser("web"), true)
+		_, forSwap := s.Disks.OpenForSwap(name)
+		_, forPool := s.NewPoolDisks(nil, []string{name}, true)
+		_, _, forCluster := s.Disks.OpenLUN(name, 0, "pool shared")
+		for _, err := range []error{forGuest, forSwap, forPool, forCluster, s.WipeDisk(name)} {
+			require.ErrorIs(s.t, err, errdefs.ErrInUse, name)
+			require.ErrorContains(s.t, err, "boot medium", name)
+		}
+		require.Equal(s.t, hostdisk.BootUser, s.Devices()[i].User, name)
+	}
+}
+
+func TestNobodyGetsTheBootPartitions(t *testing.T) {
+	onBlankServer(t, sector, func(s *server, i Installer, image []byte) {
+		require.NoError(s.t, i.Install(v1.Install{Disk: "sda"}, image))
+		s.requireBootPartitionsAreTaken() // before the restart too
+		s.boot(0, 1)
+		s.requireBootPartitionsAreTaken()
+	})
+}
+
+// A guest can write slots to its disk, but not the node's bundle.
+func TestSlotsOfAnEarlierGuestAreNoBootDisk(t *testing.T) {
+	forged := mediumtest.Disk(t)
+	onTwoDisks(t, func(s *server) {
+		require.NoError(s.t, block.WriteAt(s.disks[2], forged, 0))
+		s.boot(0, 1, 2)
+		written := s.disks[2].Count(block.Write)
+		require.NoError(s.t, s.Update(mediumtest.Image('b', 9000)))
+		require.Equal(s.t, written, s.disks[2].Count(block.Write))
+	})
+}
+
+func TestFormerBootDiskLosesItsSecretsWhenItIsWiped(t *testing.T) {
+	onTwoDisks(t, func(s *server) {
+		s.boot(1, 2)
+		require.NoError(s.t, s.replace("sdb", false))
+		s.awaitHealth()
+		for _, step := range []byte{2, 3} { // without the new disk, so that the old one has diverged
+			s.boot(0)
+			s.change(step)
+		}
+		s.boot(1, 2)
+		s.change(4)
+		s.change(5)
+		s.change(6)
+		_ = s.tryBoot(1, 2, 0) // it reports the old disk
+		require.NoError(s.t, s.WipeDisk("sdc"))
+		if m, err := medium.Open(s.disks[0]); err == nil {
+			has, err := m.HasBundle(s.host.Boot.Passed)
+			require.NoError(s.t, err)
+			require.False(s.t, has)
+		}
+		d, err := s.Disks.OpenForGuest("sdc", hostdisk.VMUser("web"), false)
+		require.NoError(s.t, err)
+		require.NoError(s.t, d.Close())
+	})
+}
