@@ -152,7 +152,7 @@ func New(c Config) *Control {
 	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
 	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables}
 	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
-	x.Keys = &nodekeys.Manager{Config: n.Config, Cluster: cluster, Users: c.Users}
+	x.Keys = &nodekeys.Manager{Config: n.Config, Cluster: cluster, Users: c.Users, WithdrawUpdate: n.WithdrawUpdate}
 	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
 	definitions := &configuration.Definitions{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Events: l.Events, Shared: x.Shared}
 	x.Secrets = &secrets.Manager{

@@ -144,12 +144,13 @@ func (n *Node) compareBootDisks(all bootDisks) {
 	}
 }
 
-// WithoutUpdates runs f while no image is written, and then compares the boot disks.
+// WithoutUpdates runs f while no image is written, and then repairs the key slots of the boot disks, and compares the disks.
 func (n *Node) WithoutUpdates(f func() error) error {
 	n.updating.Lock()
 	defer n.updating.Unlock()
 	err := f()
 	if all, none := n.bootDisks(); none == nil {
+		n.repairKeySlots(all)
 		n.compareBootDisks(all)
 	}
 	return err

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -12,14 +13,6 @@ import (
 	"ringo/storage/medium"
 	"ringo/vcpu/mitigation"
 )
-
-// NextBootOptions returns the stored boot options with which the node is meant to start next.
-func (n *Node) NextBootOptions() string {
-	if next := n.NextImage(); next != nil {
-		return next.Options
-	}
-	return n.host.BootOptions
-}
 
 // SetBootOptions replaces the stored boot options, from the next boot on. They are on trial like an image: the slot
 // that is not the default gets the running image with them. An update that waits for its boot stays, and gets them.
@@ -39,29 +32,43 @@ func (n *Node) SetBootOptions(text string) error {
 	}
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	if options == n.NextBootOptions() {
+	next := n.NextImage()
+	if options == cmp.Or(next, new(n.RunningImage())).Options {
+		n.wantedOptions = options
 		return nil
 	}
-	pending := n.NextImage() != nil
-	check := func(d bootDisk, slot int) error {
-		if !pending && n.slotOverwritten {
-			return errcode.Conflict.New("an update that failed has overwritten the running image", "repeat the update")
+	var source bootDisk
+	from := n.runningSlot()
+	findSource := func(disks bootDisks, slot int) (err error) {
+		digest := n.RunningImage().Digest
+		if next != nil {
+			from, digest = slot, next.Digest
 		}
-		if !pending {
-			slot = n.runningSlot()
+		source, err = disks.withImage(from, digest)
+		return err
+	}
+	// A disk may have missed an update, so each gets the slot of one that has the right image.
+	return n.tryImage(options, findSource, func(d bootDisk, slot int) error {
+		if d == source && slot == from {
+			return nil
+		}
+		return d.CopySlot(slot, source.Medium, from)
+	})
+}
+
+// withImage returns a disk whose slot has an image that takes boot options.
+func (all bootDisks) withImage(slot int, digest string) (bootDisk, error) {
+	for _, d := range all {
+		if c, err := d.Contents(slot); err != nil || c.Digest != digest {
+			continue
 		}
 		earlier, err := d.HasEarlierImage(slot)
 		if err == nil && earlier {
 			err = fmt.Errorf("%w, and takes no boot options", medium.ErrEarlierImage)
 		}
-		return err
+		return d, err
 	}
-	return n.tryImage(options, check, func(d bootDisk, slot int) error {
-		if pending || slot == n.runningSlot() {
-			return nil
-		}
-		return d.CopySlot(slot, d.Medium, n.runningSlot())
-	})
+	return bootDisk{}, errcode.Conflict.New("no boot disk is known to have the image that is to get the options", "repeat the last update")
 }
 
 func (n *Node) checkBootOptions(words []string) error {

@@ -24,6 +24,7 @@ import (
 	"ringo/node/network"
 	"ringo/node/overcommit"
 	"ringo/node/rollback"
+	"ringo/node/seal"
 	"ringo/node/snapshot"
 	"ringo/node/storage"
 	"ringo/node/storage/hostdisk"
@@ -80,9 +81,11 @@ type Node struct {
 
 	settingsLost atomic.Bool // node.state could not be used at the start
 
-	updating         oplock.Mutex // guards the boot disks, updated and slotOverwritten
+	updating         oplock.Mutex // guards the boot disks, and the next four fields
 	updated          bool         // an image was written since the start
 	slotOverwritten  bool         // the running image is no longer in its slot
+	wantedOptions    string       // the boot options that were set last; an update gets them
+	keySlot          seal.Slot    // what all boot disks of a sealed node should have
 	onTrial          atomic.Bool
 	runningImage     atomic.Pointer[medium.Contents] // nil until it has been read from its slot
 	nextImage        atomic.Pointer[medium.Contents] // what the next boot tries; nil if nothing was written
@@ -109,9 +112,10 @@ func New(h Host) (*Node, error) {
 	n.Networks = network.NewManager(network.Env{Life: life, Log: n.Log, Memory: n.Memory, NICs: h.NICs, Node: n.Config.Node})
 	n.Disks = hostdisk.New(h.Disks, &n.inventory)
 	if h.Slot != "" {
-		n.Disks.BootedWith(h.Boot.Passed)
+		n.Disks.BootedWith(h.Boot.Passed, h.Boot.Sealed != nil || bundle.FileIn(h.Boot.Archive, bundle.KeysName) != nil)
 	}
 	n.Disks.Unseal(h.Boot.Key)
+	n.wantedOptions, n.keySlot = h.BootOptions, h.Boot.Slot
 	n.keyInClear.Store(h.Boot.Slot.IsClear())
 	n.USB = n.newUSB()
 	n.smart.ReportsLatency = func(user string) bool {

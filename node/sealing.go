@@ -2,7 +2,9 @@ package node
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"slices"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -47,33 +49,46 @@ func (n *Node) Reseal(secret []byte, allowClear bool) error {
 	if err != nil {
 		return fmt.Errorf("the key cannot be stored: %w", err)
 	}
-	return disks.each(func(d bootDisk) error { return d.SetKey(slot) })
+	// One disk is enough to boot from, and the other may be failing.
+	failures := n.storeKeySlot(disks, slot)
+	if len(failures) == len(disks) {
+		return errors.Join(failures...)
+	}
+	return nil
+}
+
+// storeKeySlot gives each disk a key slot, unless it has that already. It logs and returns the failures.
+func (n *Node) storeKeySlot(disks bootDisks, slot seal.Slot) (failures []error) {
+	for _, d := range disks {
+		if have, err := d.Key(); err == nil && bytes.Equal(have, slot) {
+			continue
+		}
+		if err := d.SetKey(slot); err != nil {
+			err = fmt.Errorf("%s cannot store the key that opens the node's bundle on this machine: %w", d.name, err)
+			n.Log.Errorf("%v", err)
+			failures = append(failures, err)
+		}
+	}
+	return failures
 }
 
 // repairKeySlots gives all boot disks the key slot that has unlocked this boot, since one may have been missing when the
 // key was sealed again. A key in plaintext is sealed as soon as the machine has a TPM. The caller holds updating.
 func (n *Node) repairKeySlots(disks bootDisks) {
-	key, slot := n.host.Boot.Key, n.host.Boot.Slot
+	key := n.SealKey()
 	if key == nil {
 		return
 	}
-	if slot.IsClear() {
+	if n.keySlot.IsClear() {
 		if sealed, err := key.SealTo(n.host.TPM); err == nil {
-			slot = sealed
+			n.keySlot = sealed
 		}
 	}
-	err := disks.each(func(d bootDisk) error {
-		if have, err := d.Key(); err == nil && bytes.Equal(have, slot) {
-			return nil
-		}
-		n.Log.Infof("%s: gets the key that opens the node's bundle on this machine", d.name)
-		return d.SetKey(slot)
-	})
-	if err != nil {
-		n.Log.Errorf("the sealed key cannot be stored: %v", err)
-		return
-	}
-	n.keyInClear.Store(slot.IsClear())
+	n.storeKeySlot(disks, n.keySlot)
+	n.keyInClear.Store(slices.ContainsFunc(disks, func(d bootDisk) bool {
+		have, _ := d.Key() // the loss of a disk is another problem
+		return seal.Slot(have).IsClear()
+	}))
 }
 
 func (n *Node) sealProblems() []health.Problem {

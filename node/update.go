@@ -67,13 +67,15 @@ func (n *Node) Update(file []byte) error {
 	}
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	options := n.NextBootOptions()
+	options := n.wantedOptions
 	if medium.IsEarlierImage(image) {
 		if err := n.checkEarlierImage(options); err != nil {
 			return err
 		}
 	}
-	fits := func(d bootDisk, slot int) error { return d.CheckRoom(slot, image) }
+	fits := func(disks bootDisks, slot int) error {
+		return disks.each(func(d bootDisk) error { return d.CheckRoom(slot, image) })
+	}
 	return n.tryImage(options, fits, func(d bootDisk, slot int) error {
 		if err := d.Write(slot, image); err != nil {
 			return err
@@ -101,8 +103,8 @@ func (n *Node) checkEarlierImage(options string) error {
 }
 
 // tryImage fills the slot that is not the default on each boot disk, gives it boot options, and selects it for the next
-// boot. No disk is written unless check passes for all. The caller holds updating.
-func (n *Node) tryImage(options string, check, fill func(d bootDisk, slot int) error) error {
+// boot. No slot is written unless check passes. The caller holds updating.
+func (n *Node) tryImage(options string, check func(disks bootDisks, slot int) error, fill func(d bootDisk, slot int) error) error {
 	disks, err := n.bootDisks()
 	if err != nil {
 		return err
@@ -116,7 +118,7 @@ func (n *Node) tryImage(options string, check, fill func(d bootDisk, slot int) e
 	if !ok {
 		return fmt.Errorf("%s: its default slot is %q, and not a or b", disks, usual)
 	}
-	if err := disks.each(func(d bootDisk) error { return check(d, slot) }); err != nil {
+	if err := check(disks, slot); err != nil {
 		return err
 	}
 	// An earlier request may have selected the slot, which must not be booted while it is half written.
@@ -144,8 +146,30 @@ func (n *Node) tryImage(options string, check, fill func(d bootDisk, slot int) e
 		return err
 	}
 	n.nextImage.Store(&next)
+	n.wantedOptions = options
 	n.Log.Infof("another image of Ringo is on %s, and is tried at the next start: %s", disks, describeImage(next))
 	return nil
+}
+
+// WithdrawUpdate keeps the next boot from trying another image than the running one. It returns that image's digest, or
+// "" if none has waited.
+func (n *Node) WithdrawUpdate() (digest string, err error) {
+	n.updating.Lock()
+	defer n.updating.Unlock()
+	next := n.NextImage()
+	if next == nil || next.Digest == n.RunningImage().Digest {
+		return "", nil
+	}
+	disks, err := n.bootDisks()
+	if err == nil {
+		err = disks.each(func(d bootDisk) error { return d.EndTrial() })
+	}
+	if err != nil {
+		return "", fmt.Errorf("the image %s still waits for the next boot: %w", next.Digest, err)
+	}
+	n.nextImage.Store(nil)
+	n.Log.Warnf("the image %s is no longer tried at the next start", next.Digest)
+	return next.Digest, nil
 }
 
 func (n *Node) runningSlot() int { return slices.Index(medium.Slots[:], n.host.Slot) }

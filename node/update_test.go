@@ -7,11 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/node"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
+	"ringo/storage/block"
+	"ringo/storage/faulty"
 	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
@@ -123,4 +126,30 @@ func TestStockImageOnCD(t *testing.T) {
 			require.Equal(t, string(bundle) == "installed", warned)
 		})
 	}
+}
+
+// The node runs from a stick with the stock image, whose blank bundle any guest knows.
+func TestGuestsDiskIsNoBootDiskOfAStockImage(t *testing.T) {
+	blank := make([]byte, 4096)
+	stick, forged := mediumtest.DiskWith(t, "boot/bundle", string(blank)), mediumtest.Disk(t)
+	synctest.Test(t, func(t *testing.T) {
+		m := nodetest.NewMachine(t, 64*mib)
+		raw := &faulty.Injector{Disk: ram.NewBytes(make([]byte, 8*mib), false)}
+		m.Host.Slot, m.Host.Boot.Passed = "a", blank
+		m.Host.Disks = append(m.Host.Disks,
+			hostdisk.Disk{Name: "sdb", Disk: raw},
+			hostdisk.Disk{Name: "sdc", Driver: "usb-storage", Disk: ram.NewBytes(stick, false)})
+		n, err := m.NewNode(t, "vms: [{name: web, memory: 8M, kernel: talk, disks: [{device: sdb}]}]\n")
+		require.NoError(t, err)
+		v, err := n.VMs.Find("web")
+		require.NoError(t, err)
+		require.NoError(t, v.Start())
+		require.NoError(t, block.WriteAt(v.Backends().Disk(0), forged, 0))
+
+		written := raw.Count(block.Write)
+		require.NoError(t, n.Update(mediumtest.Image(7, 9000)))
+		assert.Equal(t, written, raw.Count(block.Write), "the update has gone to the disk of a running guest")
+		require.NoError(t, v.Stop())
+		assert.NoError(t, v.Start(), "the guest has lost its disk")
+	})
 }

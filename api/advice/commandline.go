@@ -18,6 +18,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.AdoptPoolAgain:             "find its volumes with: ringoctl pool adopt {subject} DISK…",
 	remedy.AlignNetwork:               "make them alike with ringoctl net set {subject} --{item}",
 	remedy.AllowDecryption:            "choose an encrypted pool, or allow it with --decrypt",
+	remedy.AllowUnsignedImages:        "end the demand first with: ringoctl key require-signatures off",
 	remedy.ApplyClusterSettings:       "change it with ringoctl cluster export and ringoctl cluster apply",
 	remedy.AwaitLease:                 "repair its heartbeat network, or wait if it has just started; ringoctl node show has details",
 	remedy.AwaitSecondCopy:            "wait for the resync, add a copy with ringoctl volume copies, or force it",

@@ -32,6 +32,7 @@ type NodeKeys struct {
 	Authority        string    `json:"authority,omitempty" doc:"name of the CA that has signed its certificate"`
 	AuthorityExpires time.Time `json:"authority-expires,omitzero"`
 	Signatures       string    `json:"signatures,omitempty" enum:"optional,required" doc:"whether an image of Ringo must be signed by the installation's CA; absent up to release 0.4"`
+	Withdrawn        string    `json:"withdrawn,omitempty" doc:"only in the answer to an update that makes signatures required: the digest of an image that waited for the next boot, and is no longer tried"`
 }
 
 // KeysQuery is the query of GET /v1/keys.

@@ -66,3 +66,12 @@ func TestSignaturesAndBootOptionsByCommands(t *testing.T) {
 	require.NoError(t, os.WriteFile(file+".sig", image, 0o600))
 	refused(t, "ringo.sig is no signature", "node", "update", file)
 }
+
+// cluster check and hardening.md give this command, also for a node that is in no cluster.
+func TestConsoleLoginOnAllNodesOfASingleNode(t *testing.T) {
+	s := servertest.Install(t).AddMember(servertest.Name)
+	at(t, s, "ann")
+	require.Contains(t, succeeds(t, "cluster", "check"), "ringoctl node set --console-login --all")
+	succeeds(t, "node", "set", "--console-login", "--all")
+	require.True(t, s.Node.ConsoleNeedsLogin())
+}

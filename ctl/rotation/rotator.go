@@ -277,6 +277,9 @@ func (r *Rotator) spread(ctx context.Context, outcome func(node string) string) 
 				continue
 			}
 			r.Report(n.Node + ": " + outcome(n.Node))
+			if n.Withdrawn != "" {
+				r.Warn(fmt.Sprintf("%s no longer tries the image %s, which waited for its restart; repeat that update if it was yours", n.Node, oneLine(n.Withdrawn)))
+			}
 			pause = 0
 			if n.clustered && (p.Step == "" || p.Step == keys.StepRevoke || p.Step == keys.StepDrop) {
 				pause = reconnectPause

@@ -3,6 +3,7 @@ package rotation_test
 import (
 	"bytes"
 	"crypto/sha256"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,5 +69,30 @@ func TestDemandForSignaturesNeedsAllNodes(t *testing.T) {
 		require.NotContains(t, demanded(), v1.SignaturesOptional)
 		require.NoError(t, s.rotator().DemandSignedImages(t.Context(), false))
 		require.NotContains(t, demanded(), v1.SignaturesRequired)
+	})
+}
+
+// Release 0.4 takes any image.
+func TestDemandForSignaturesRefusesAnImageThatIgnoresIt(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		s.WithBootDisk(t, func() {})
+		a, _, _ := s.cluster()
+		require.NoError(t, s.rotator().DemandSignedImages(t.Context(), true))
+		image := mediumtest.EarlierImage(7, 16<<10)
+		signature, err := s.Keys.SignImages(sha256.Sum256(image))
+		require.NoError(t, err)
+		require.Error(t, s.admin(a).WithSignature(signature).Node().Update(t.Context(), bytes.NewReader(image), int64(len(image))))
+	})
+}
+
+func TestDemandForSignaturesStopsAnUnsignedImageThatWaits(t *testing.T) {
+	onSite(t, func(t *testing.T, s *site) {
+		s.WithBootDisk(t, func() {})
+		a, _, _ := s.cluster()
+		image := mediumtest.Image(7, 16<<10)
+		require.NoError(t, s.admin(a).Node().Update(t.Context(), bytes.NewReader(image), int64(len(image))))
+		require.NoError(t, s.rotator().DemandSignedImages(t.Context(), true))
+		require.Nil(t, a.Node.NextImage())
+		require.Contains(t, strings.Join(s.warnings, "\n"), "a no longer tries the image "+medium.DigestOf(image))
 	})
 }

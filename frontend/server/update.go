@@ -57,7 +57,7 @@ func signatureParameter() []*huma.Param {
 
 // update answers POST /v1/node/update.
 func (s *Server) update(w http.ResponseWriter, r *http.Request) {
-	if err := s.withImage(w, r, limits.UpdateImageBytes, s.cfg.Node.Update); err != nil {
+	if err := s.withUpdate(w, r, s.cfg.Node.Update); err != nil {
 		fail(w, r, err)
 		return
 	}
@@ -68,7 +68,7 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request) {
 func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request) {
 	var t *task.Task
 	u := userOf(r.Context())
-	if err := s.withImage(w, r, limits.UpdateImageBytes, func(image []byte) (err error) {
+	if err := s.withUpdate(w, r, func(image []byte) (err error) {
 		t, err = s.control.Updater.Start(r.Context(), u, image, r.Header.Get(v1.SignatureHeader))
 		return err
 	}); err != nil {
@@ -76,6 +76,16 @@ func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reply(w, http.StatusAccepted, t.Status())
+}
+
+// withUpdate is withImage for an image that a node is to boot. It refuses one that would end the demand for signatures.
+func (s *Server) withUpdate(w http.ResponseWriter, r *http.Request, use func(image []byte) error) error {
+	return s.withImage(w, r, limits.UpdateImageBytes, func(file []byte) error {
+		if s.control.Users.Keys().Rotation.SignedImages && medium.Check(file) == nil && medium.IsEarlierImage(file) {
+			return errcode.WithRemedy(fmt.Errorf("%w, which would take unsigned images", medium.ErrEarlierImage), remedy.AllowUnsignedImages)
+		}
+		return use(file)
+	})
 }
 
 // withImage reads the body into memory, since an image is checked whole before it is written. No image reaches the

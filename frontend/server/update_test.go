@@ -251,7 +251,7 @@ func TestCoordinatorIsUpdatedLast(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers, restarted := &rebootingCluster{}, make(chan struct{})
 		b, c := coordinator(t, peers, func() { close(restarted) })
-		_, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		_, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096), "")
 		require.NoError(t, err)
 		<-restarted
 		require.Equal(t, []string{"install a", "restart a", "rejoin a", "install c", "restart c", "rejoin c"}, peers.history)
@@ -264,7 +264,7 @@ func TestSimultaneousRollingUpdates(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers := &rebootingCluster{rival: true}
 		_, c := coordinator(t, peers, func() {})
-		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096), "")
 		require.NoError(t, err)
 		require.ErrorContains(t, endOfTask(t, started).Error, "node c runs a rolling update")
 		require.Empty(t, peers.history)
@@ -274,7 +274,7 @@ func TestSimultaneousRollingUpdates(t *testing.T) {
 func TestRollingUpdateNamesTheNodeThatRefusesItsStatus(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		_, c := coordinator(t, &rebootingCluster{busy: true}, func() {})
-		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann"}, mediumtest.Image(7, 4096), "")
 		require.NoError(t, err)
 		require.ErrorContains(t, endOfTask(t, started).Error, "node c: it is busy")
 	})
@@ -284,7 +284,7 @@ func TestRollingUpdateEndsWithItsCredentials(t *testing.T) {
 	onFakeClock(t, func(t *testing.T) {
 		peers := &rebootingCluster{}
 		_, c := coordinator(t, peers, func() {})
-		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(30 * time.Second)}, mediumtest.Image(7, 4096), "")
 		require.NoError(t, err)
 		require.ErrorContains(t, endOfTask(t, started).Error, "has expired")
 		require.Equal(t, []string{"install a", "restart a"}, peers.history)
@@ -315,7 +315,7 @@ func TestDrainOutlastsItsCredentials(t *testing.T) {
 		migrates := make(chan users.User, 1)
 		b, c := coordinator(t, &rebootingCluster{migrating: func(u users.User) { migrates <- u }}, func() {})
 		startHAVMOnEachNode(t, b)
-		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(150 * time.Second)}, mediumtest.Image(7, 4096))
+		started, err := c.Updater.Start(t.Context(), users.User{Name: "ann", Expires: time.Now().Add(150 * time.Second)}, mediumtest.Image(7, 4096), "")
 		require.NoError(t, err)
 		require.Equal(t, users.User{Name: "ann"}, <-migrates)
 		started.Cancel()

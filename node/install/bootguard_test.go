@@ -1,16 +1,18 @@
 package install
 
 import (
+	"encoding/base64"
 	"fmt"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
 	"ringo/node/errdefs"
+	"ringo/node/seal"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/block"
-	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
 )
 
@@ -53,6 +55,9 @@ func TestSlotsOfAnEarlierGuestAreNoBootDisk(t *testing.T) {
 
 func TestFormerBootDiskLosesItsSecretsWhenItIsWiped(t *testing.T) {
 	onTwoDisks(t, func(s *server) {
+		const audited = "changed-by-an-administrator"
+		s.Audit.Record(v1.AuditEntry{Action: audited})
+		s.Audit.Flush()
 		s.boot(1, 2)
 		require.NoError(s.t, s.replace("sdb", false))
 		s.awaitHealth()
@@ -66,13 +71,47 @@ func TestFormerBootDiskLosesItsSecretsWhenItIsWiped(t *testing.T) {
 		s.change(6)
 		_ = s.tryBoot(1, 2, 0) // it reports the old disk
 		require.NoError(s.t, s.WipeDisk("sdc"))
-		if m, err := medium.Open(s.disks[0]); err == nil {
-			has, err := m.HasBundle(s.host.Boot.Passed)
-			require.NoError(s.t, err)
-			require.False(s.t, has)
-		}
+		require.Empty(s.t, s.found(0, "PRIVATE KEY", "site: site", audited))
 		d, err := s.Disks.OpenForGuest("sdc", hostdisk.VMUser("web"), false)
 		require.NoError(s.t, err)
 		require.NoError(s.t, d.Close())
+	})
+}
+
+// A node cannot wipe the only disk that it boots from, so the operator boots the stock image for that.
+func TestWipedBootDiskGivesAGuestNoSecret(t *testing.T) {
+	onBlankServer(t, sector, func(s *server, i Installer, image []byte) {
+		placeholder := s.Config.Bundle()
+		require.NoError(s.t, i.Install(v1.Install{Disk: "sda"}, image))
+		s.bootFirstTime()
+		s.host.Slot, s.host.Boot = "", seal.Boot{}
+		require.NoError(s.t, s.start(placeholder, 0))
+		require.NoError(s.t, s.WipeDisk("sda"))
+		d, err := s.Disks.OpenForGuest("sda", hostdisk.VMUser("web"), true)
+		require.NoError(s.t, err)
+		require.NoError(s.t, d.Close())
+		require.Empty(s.t, s.found(0, base64.StdEncoding.EncodeToString(i.Keys.Secret), "PRIVATE KEY"))
+	})
+}
+
+func TestFailedReadGivesNobodyTheBootPartition(t *testing.T) {
+	onBlankServer(t, sector, func(s *server, i Installer, image []byte) {
+		require.NoError(s.t, i.Install(v1.Install{Disk: "sda"}, image))
+		var failNext atomic.Bool
+		s.disks[0].Before = func(r *block.Request) error {
+			if r.Op == block.Read && r.Offset == 0 && failNext.CompareAndSwap(true, false) {
+				return block.ErrMedium
+			}
+			return nil
+		}
+		s.boot(0)
+		at, err := s.Disks.Find("sda3")
+		require.NoError(s.t, err)
+		failNext.Store(true)
+		d, err := s.Disks.Open(at, hostdisk.SwapUser, false)
+		if err == nil {
+			require.NoError(s.t, d.Close())
+		}
+		require.Error(s.t, err, "swap has got the slots and the bundle")
 	})
 }

@@ -102,23 +102,8 @@ func (l *layout) erase(d block.Disk) error {
 	if err != nil || l.key == nil {
 		return err
 	}
-	return eraseSecrets(d)
-}
-
-// eraseSecrets overwrites the places where an earlier installation has had its bundle and its settings in plaintext. It
-// leaves zeroes alone, so that a thin disk allocates nothing for them.
-func eraseSecrets(d block.Disk) error {
-	buf := make([]byte, mib)
-	for at := uint64(0); at < MaxImage+stateSize; at += mib {
-		if block.ReadAt(d, buf, at) == nil && medium.Blank(buf) {
-			continue
-		}
-		clear(buf)
-		if err := block.WriteAt(d, buf, at); err != nil {
-			return err
-		}
-	}
-	return block.Sync(d)
+	// An earlier installation has had its bundle and its settings here, in plaintext.
+	return label.Clear(d, 0, MaxImage+stateSize)
 }
 
 // writeBoot writes the boot medium. The partition table and the boot code come last, so that half an

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -291,5 +292,43 @@ func TestUpdatesReachBothDisks(t *testing.T) {
 			require.Equal(t, first, second)
 		}
 		s.awaitHealth()
+	})
+}
+
+func TestBootOptionsSelectNoStaleSlot(t *testing.T) {
+	onTwoDisks(t, func(s *server) {
+		givenUp, next := mediumtest.Image('x', 20<<10), mediumtest.Image('y', 20<<10)
+		require.NoError(s.t, s.Update(givenUp))
+		s.boot(0, 1) // its trial fails
+		s.boot(0, 1)
+		s.disks[1].Fail(block.ErrGone)
+		require.NoError(s.t, s.Update(next))
+		s.disks[1].Fail(nil)
+		s.awaitHealth()
+		require.NoError(s.t, s.SetBootOptions("smt=off"))
+		if slot, _ := s.medium(1).Next(); slot == "b" {
+			c, err := s.medium(1).Contents(1)
+			require.NoError(s.t, err)
+			require.Equal(s.t, medium.DigestOf(next), c.Digest, "sdb tries the image that was given up")
+		}
+	})
+}
+
+func TestRepeatedUpdateKeepsWaitingBootOptions(t *testing.T) {
+	onBlankServer(t, sector, func(s *server, i Installer, image []byte) {
+		require.NoError(s.t, i.Install(v1.Install{Disk: "sda"}, image))
+		s.boot(0)
+		require.NoError(s.t, s.SetBootOptions("smt=off"))
+		next := mediumtest.Image('y', 20<<10)
+		var failed atomic.Bool
+		s.disks[0].Before = func(r *block.Request) error {
+			if r.Op == block.Write && r.Length >= 20<<10 && r.Offset < MaxImage && failed.CompareAndSwap(false, true) {
+				return block.ErrMedium
+			}
+			return nil
+		}
+		require.Error(s.t, s.Update(next))
+		require.NoError(s.t, s.Update(next))
+		require.Equal(s.t, "smt=off", s.NextImage().Options)
 	})
 }

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"encoding/base64"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
+	"ringo/node"
 	"ringo/node/errdefs"
 	"ringo/node/nodetest"
 	"ringo/node/seal"
@@ -167,5 +170,52 @@ func TestSealedDiskOfAnotherNodeIsWipedAsAWhole(t *testing.T) {
 		d, err := s.Disks.OpenForGuest("sda", hostdisk.VMUser("web"), false)
 		require.NoError(s.t, err)
 		require.NoError(s.t, d.Close())
+	})
+}
+
+// failWrites makes a disk read-only, as a worn SSD is.
+func (s *server) failWrites(disk int) {
+	s.disks[disk].Before = func(r *block.Request) error {
+		if r.Op == block.Write {
+			return block.ErrMedium
+		}
+		return nil
+	}
+}
+
+func TestLockedNodeKeepsItsBootDisk(t *testing.T) {
+	onSealedDisks(t, func(s *server) {
+		s.host.TPM = nodetest.NewHostTPM()
+		s.boot(0)
+		_, err := s.NewPoolDisks(nil, []string{"sda6"}, true)
+		assert.Error(s.t, err, "a new pool may erase the sealed one")
+		assert.Error(s.t, s.WipeDisk("sda"), "the disk that the node has booted from is wiped")
+	})
+}
+
+func TestUnlockSurvivesAReadOnlyHalfOfTheMirror(t *testing.T) {
+	onSealedDisks(t, func(s *server) {
+		s.host.TPM = nodetest.NewHostTPM()
+		s.boot(0, 1)
+		s.failWrites(0)
+		_ = s.unlock(false)
+		_ = s.tryBoot(1)
+		require.NoError(s.t, s.host.Boot.Locked, "the healthy disk has not got the key")
+	})
+}
+
+func TestReturningDiskLosesItsKeyInPlaintext(t *testing.T) {
+	onSealedDisks(t, func(s *server) {
+		s.host.TPM = nil
+		s.boot(0, 1)
+		require.NoError(s.t, s.unlock(true))
+		s.host.TPM = nodetest.NewHostTPM()
+		s.disks[1].Fail(block.ErrGone)
+		_ = s.tryBoot(0, 1)
+		s.disks[1].Fail(nil)
+		time.Sleep(2 * node.ProofTime)
+		s.awaitHealth()
+		require.False(s.t, s.IsKeyInClear())
+		require.Zero(s.t, len(s.found(1, string(s.SealKey()[:]))), "the node says that it is sealed, and sdb has the key in plaintext")
 	})
 }

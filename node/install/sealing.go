@@ -32,18 +32,11 @@ func (i Installer) newSealing(q v1.Install) (s sealing, err error) {
 
 // putBundle puts the files of a node's bundle into a copy of the stock image.
 func (s sealing) putBundle(stock block.Disk, files []bundle.File, owner *keys.Node) error {
-	if s.key == nil {
-		plain, err := archive(files)
-		if err != nil {
-			return err
-		}
-		return medium.SetBundle(stock, plain)
-	}
-	sealed, err := s.key.Archive(files, owner)
+	content, err := s.archive(files, owner)
 	if err != nil {
 		return err
 	}
-	if err := medium.SetBundle(stock, sealed); err != nil {
+	if err := medium.SetBundle(stock, content); err != nil {
 		return err
 	}
 	m, err := medium.Open(stock)
@@ -51,11 +44,23 @@ func (s sealing) putBundle(stock block.Disk, files []bundle.File, owner *keys.No
 		return err
 	}
 	earlier, err := m.HasEarlierImage(0)
-	if err != nil {
+	const advice = "use the stock image of the version that the node runs"
+	switch {
+	case err != nil:
 		return err
+	case earlier && s.key != nil:
+		return fmt.Errorf("%w, which cannot unseal a disk; %s", medium.ErrEarlierImage, advice)
+	case earlier && owner.Rotation.SignedImages:
+		return fmt.Errorf("%w, which would take unsigned images; %s", medium.ErrEarlierImage, advice)
+	case s.key != nil:
+		return m.SetKey(s.slot)
 	}
-	if earlier {
-		return fmt.Errorf("%w, which cannot unseal a disk; use the stock image of the version that the node runs", medium.ErrEarlierImage)
+	return nil
+}
+
+func (s sealing) archive(files []bundle.File, owner *keys.Node) ([]byte, error) {
+	if s.key == nil {
+		return archive(files)
 	}
-	return m.SetKey(s.slot)
+	return s.key.Archive(files, owner)
 }

@@ -30,10 +30,19 @@ func (s *Store) Keys(ofBundle *keys.Node) (*keys.Node, error) {
 	if err != nil {
 		return ofBundle, fmt.Errorf("%w: keys: %w", ErrUnusable, err)
 	}
-	if k.Installation() != ofBundle.Installation() || k.Name != ofBundle.Name || k.Rotation.Generation <= ofBundle.Rotation.Generation {
+	if k.Installation() != ofBundle.Installation() || k.Name != ofBundle.Name || !isNewer(k.Rotation, ofBundle.Rotation) {
 		return ofBundle, nil
 	}
 	return k.WithUsers(ofBundle.Directory), nil
+}
+
+// isNewer reports whether stored keys replace those of a bundle. Release 0.4 writes a bundle with the right generation,
+// but without the demand for signed images.
+func isNewer(stored, ofBundle keys.Rotation) bool {
+	if stored.Generation == ofBundle.Generation {
+		return stored.SignedImages && !ofBundle.SignedImages
+	}
+	return stored.Generation > ofBundle.Generation
 }
 
 // SaveKeys stores rotated keys. After an error the earlier ones count.

@@ -36,6 +36,17 @@ func ErasePartition(d block.Disk, p part.Partition) error {
 	return errors.Join(erasePlaces(inner), inner.Close())
 }
 
+// Clear overwrites a whole range with zeroes, and makes that stable.
+func Clear(d block.Disk, start, size uint64) error {
+	buf := make([]byte, placeSize)
+	for at := start; at < start+size; at += placeSize {
+		if err := zero(d, buf[:min(placeSize, start+size-at)], at); err != nil {
+			return fmt.Errorf("erase byte %d: %w", at, err)
+		}
+	}
+	return nil
+}
+
 func erasePlaces(d block.Disk) error {
 	size := d.Info().Size
 	middle, end := size/2/alignment*alignment, size-min(size, placeSize)

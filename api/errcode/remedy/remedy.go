@@ -15,6 +15,7 @@ var (
 	AdoptPoolAgain             = errcode.Remedy{Name: "adopt-pool-again"}
 	AlignNetwork               = errcode.Remedy{Name: "align-network"}
 	AllowDecryption            = errcode.Remedy{Name: "allow-decryption"}
+	AllowUnsignedImages        = errcode.Remedy{Name: "allow-unsigned-images"}
 	ApplyClusterSettings       = errcode.Remedy{Name: "apply-cluster-settings"}
 	AwaitLease                 = errcode.Remedy{Name: "await-lease"}
 	AwaitSecondCopy            = errcode.Remedy{Name: "await-second-copy"}

@@ -31,6 +31,8 @@ type Manager struct {
 	Config  *store.Config
 	Cluster *peers.Cluster
 	Users   *users.Registry
+	// WithdrawUpdate is node.Node.WithdrawUpdate.
+	WithdrawUpdate func() (digest string, err error)
 
 	updating oplock.Mutex
 }
@@ -122,6 +124,12 @@ func (k *Manager) apply(u v1.KeyUpdate) (v1.NodeKeys, error) {
 	if err != nil {
 		return v1.NodeKeys{}, errcode.Conflict.New(err.Error(), "use the newest copy of the key folder")
 	}
+	withdrawn := ""
+	if next.Rotation.SignedImages && !k.Users.Keys().Rotation.SignedImages { // nobody knows who has sent an image that waits
+		if withdrawn, err = k.WithdrawUpdate(); err != nil {
+			return v1.NodeKeys{}, err
+		}
+	}
 	if err := k.Config.Store().SaveKeys(next); err != nil {
 		return v1.NodeKeys{}, errcode.Internal.New("the keys cannot be stored on node.state: "+err.Error(), "repair node.state")
 	}
@@ -132,5 +140,7 @@ func (k *Manager) apply(u v1.KeyUpdate) (v1.NodeKeys, error) {
 	}
 	k.Users.SetKeys(next)
 	k.Cluster.Peers.CloseUntrusted()
-	return k.own(), nil
+	now := k.own()
+	now.Withdrawn = withdrawn
+	return now, nil
 }

@@ -3,6 +3,7 @@ package settingscmd
 import (
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
@@ -83,9 +84,12 @@ func setBootOptions(cmd *cobra.Command, c *client.Client) error {
 	return cli.Say(cmd, "%s: tries the boot options after: ringoctl node restart --on %[1]s", n.Name)
 }
 
-// onAllNodes calls set for each member. It continues after a failure, and its error names the nodes that have failed.
+// onAllNodes calls set for each member, or for a single node. It continues after a failure, and its error names the nodes that have failed.
 func onAllNodes(cmd *cobra.Command, c *client.Client, set func(*client.Client) error) error {
 	cluster, err := c.Cluster().Get(cmd.Context())
+	if e, ok := errors.AsType[*v1.Error](err); ok && (e.Status == http.StatusNotFound || e.Status == http.StatusNotImplemented) {
+		return set(c) // the node is in no cluster
+	}
 	if err != nil {
 		return err
 	}

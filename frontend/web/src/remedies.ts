@@ -21,6 +21,7 @@ const words: Record<string, string | null> = {
 	"adopt-pool-again": "to find its volumes, choose Adopt a pool under Storage",
 	"align-network": "make them alike with Edit at the network {subject} under Network",
 	"allow-decryption": "choose an encrypted pool, or confirm that the data is decrypted",
+	"allow-unsigned-images": null,
 	"apply-cluster-settings": "change it with Edit the shared settings, in the menu More under Cluster",
 	"await-lease": "repair its heartbeat network, or wait if it has just started; its Health under Node has details",
 	"await-second-copy": "wait for the resync, add a copy in the column Copies under Storage, or force it",

@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"ringo/node/errdefs"
+	"ringo/node/seal"
 	"ringo/storage/block"
 	"ringo/storage/iso9660"
+	"ringo/storage/label"
 	"ringo/storage/medium"
 	"ringo/storage/part"
 )
@@ -25,10 +27,11 @@ type BootDisk struct {
 }
 
 // BootedWith says that the node was booted from a disk with two slots, whose boot loader has passed a bundle. It is
-// called before any disk is opened.
-func (s *Disks) BootedWith(bundle []byte) {
+// called before any disk is opened. isSecret says that no guest can know the bundle.
+func (s *Disks) BootedWith(bundle []byte, isSecret bool) {
 	s.booted = true
 	s.bootBundle = bundle
+	s.isBundleSecret = isSecret
 }
 
 // BootDisks returns the disks that have two slots and the bundle of this boot. A disk that cannot be read is left out.
@@ -44,7 +47,7 @@ func (s *Disks) BootDisks() (all []BootDisk) {
 
 // bootMedium returns the boot medium of a disk; nil unless it has the bundle of this boot.
 func (s *Disks) bootMedium(d *Disk) *medium.Medium {
-	if !s.booted {
+	if !s.booted || !s.isBundleSecret && s.guestOwns(Location{d, 0}) {
 		return nil
 	}
 	m, err := medium.Open(d.Disk)
@@ -98,13 +101,23 @@ func (s *Disks) checkPartition(l Location, user string) error {
 	}
 	t, err := part.Read(l.disk.Disk)
 	if err != nil {
-		return nil // then the partition cannot be opened either
+		return fmt.Errorf("partition %d of %s: %w", l.partition, l.disk.Name, err)
 	}
 	i := slices.IndexFunc(t.Partitions, func(p part.Partition) bool { return p.Number == l.partition })
-	if i >= 0 && t.Partitions[i].Start < s.bootMediumEnd(l.disk, t) {
+	switch {
+	case i < 0:
+		return nil // whoever opens it says so
+	case t.Partitions[i].Start < s.bootMediumEnd(l.disk, t):
 		return fmt.Errorf("%w: %s cannot have %s, because it is part of a boot medium of Ringo", errdefs.ErrInUse, user, l)
+	case s.isLocked(l.disk, t.Partitions[i]):
+		return fmt.Errorf("%w: %s cannot have %s, because it has the sealed data of this locked node", errdefs.ErrInUse, user, l)
 	}
 	return nil
+}
+
+// isLocked reports whether a partition is the node's own, and waits for its key.
+func (s *Disks) isLocked(d *Disk, p part.Partition) bool {
+	return seal.IsSealed(p) && d.key == nil && s.isBootDisk(d)
 }
 
 // checkNotBoot refuses a boot disk, and a partition that overlaps a boot medium.
@@ -138,17 +151,40 @@ func (s *Disks) canDoWithout(d *Disk) bool {
 	})
 }
 
-// retireBootDisk erases the node's bundle on a whole disk that the node can do without. The caller has claimed the disk.
-func (s *Disks) retireBootDisk(l Location) error {
-	if l.partition != 0 {
+// checkWipe refuses to wipe a boot partition, or the disk of a locked node.
+func (s *Disks) checkWipe(l Location, user string) error {
+	t, err := part.Read(l.disk.Disk)
+	if l.partition == 0 && err == nil && slices.ContainsFunc(t.Partitions, func(p part.Partition) bool { return s.isLocked(l.disk, p) }) {
+		return s.checkNotBoot(l, user)
+	}
+	return s.checkPartition(l, user)
+}
+
+// eraseSecrets overwrites the bundle and the settings of a whole disk with a boot medium, unless the node needs that disk
+// to boot. The caller has claimed the disk.
+func (s *Disks) eraseSecrets(l Location) error {
+	if l.partition != 0 || s.isBootDisk(l.disk) && !s.canDoWithout(l.disk) {
 		return nil
 	}
-	m := s.bootMedium(l.disk)
-	if m == nil || !s.canDoWithout(l.disk) {
+	m, err := medium.Open(l.disk.Disk)
+	if errors.Is(err, iso9660.ErrAbsent) {
 		return nil
+	}
+	if err != nil {
+		return err
 	}
 	s.withBootBundle.Delete(l.disk.Disk)
-	return m.EraseBundle()
+	if err := m.EraseBundle(); err != nil {
+		return err
+	}
+	t, err := part.Read(l.disk.Disk)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(t.Partitions, isState); i >= 0 {
+		return label.Clear(l.disk.Disk, t.Partitions[i].Start, t.Partitions[i].Size)
+	}
+	return nil
 }
 
 func isState(p part.Partition) bool {

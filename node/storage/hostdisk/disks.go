@@ -34,6 +34,7 @@ type Disks struct {
 	key            *seal.Key // see Unseal
 	booted         bool      // see BootedWith
 	bootBundle     []byte
+	isBundleSecret bool
 	withBootBundle sync.Map // the block.Disks on which bootBundle was found; comparing a large one takes seconds
 
 	mu        sync.Mutex

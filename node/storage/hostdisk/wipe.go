@@ -27,7 +27,7 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 	if err != nil {
 		return "", err
 	}
-	if err := s.checkPartition(l, "disk wipe"); err != nil {
+	if err := s.checkWipe(l, "disk wipe"); err != nil {
 		return "", err
 	}
 	for _, at := range s.pathsTo(l) {
@@ -49,8 +49,8 @@ func (s *Disks) Wipe(name string, pools []bundle.Pool, vms []*bundle.VM, cluster
 			return "", errInClusterPool(name, "wiped", h)
 		}
 	}
-	if err == nil && len(found) > 0 { // a former half of a mirror still has the node's secrets
-		err = s.retireBootDisk(l)
+	if err == nil && len(found) > 0 {
+		err = s.eraseSecrets(l)
 	}
 	// Partitions first: the end of the last one may be the end of the disk.
 	for _, h := range slices.Backward(found) {
