@@ -163,7 +163,7 @@ func TestConsoleAsksForALoginWhenTheSettingsAreLost(t *testing.T) {
 		r := nodetest.NewRack(t).WithKeys("../api/keys/testdata/ringo-1.keys")
 		require.NoError(t, r.Boot("node: {state: serial-state}", nodetest.NewDisk("state")))
 		require.False(t, r.ConsoleNeedsLogin())
-		require.Error(t, r.Boot("node: {state: serial-state}"))
+		require.NoError(t, r.Boot("node: {state: serial-state}"))
 		require.True(t, r.ConsoleNeedsLogin(), "the lost settings may have demanded it")
 	})
 }

@@ -66,5 +66,5 @@ func (n *Node) extend(last, next *store.Draft) {
 func (n *Node) applied(tx store.Tx) {
 	n.unbindPCI(tx, false)
 	n.trackDevices(tx)
-	n.VMs.Notify() // the consoles follow node.console.login
+	n.settingsChanged.Notify()
 }

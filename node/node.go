@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/internal/oplock"
+	"ringo/internal/wait"
 	"ringo/node/admission"
 	"ringo/node/audit"
 	"ringo/node/diskmove"
@@ -79,7 +80,8 @@ type Node struct {
 	syslog     atomic.Pointer[log.Syslog] // nil until there is a server
 	goingDown  atomic.Int32               // counts restarts and power-offs in progress
 
-	settingsLost atomic.Bool // node.state could not be used at the start
+	settingsLost    atomic.Bool // node.state could not be used at the start
+	settingsChanged wait.Signal
 
 	updating         oplock.Mutex // guards the boot disks, and the next four fields
 	updated          bool         // an image was written since the start
@@ -245,6 +247,9 @@ func (n *Node) ConsoleNeedsLogin() bool {
 	}
 	return n.settingsLost.Load() && n.Config.Bundle().Keys() != nil
 }
+
+// WatchSettings fires after a change of ringo.yaml has taken effect.
+func (n *Node) WatchSettings() *wait.Watch { return n.settingsChanged.Watch() }
 
 // Uptime is how long ago the node was made.
 func (n *Node) Uptime() time.Duration { return time.Since(n.started) }

@@ -13,6 +13,7 @@ import (
 	"ringo/internal/passthrough"
 	"ringo/node/drivervm"
 	"ringo/node/errdefs"
+	"ringo/node/storage/hostdisk"
 	"ringo/node/store"
 )
 
@@ -186,7 +187,11 @@ func (n *Node) pciUser(tx store.Tx, b *bundle.Bundle, d passthrough.Device) stri
 		if k.PCI != d.Address {
 			continue
 		}
-		if user := n.Disks.UserOf(k.Name, b, vms); user != "" {
+		switch user := n.Disks.UserOf(k.Name, b, vms); user {
+		case "":
+		case hostdisk.BootUser:
+			return "the node boots from its disk " + k.Name
+		default:
 			return fmt.Sprintf("its disk %s is used by %s", k.Name, user)
 		}
 	}

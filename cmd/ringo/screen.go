@@ -79,7 +79,7 @@ func showTerminal(n *node.Node, s *screen.Screen, t *screen.Terminal) {
 // showLog does the same for the log, until there is a keyboard.
 func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan struct{}) {
 	columns, rows := s.Size()
-	logged, changed := n.Log.Watch(), n.VMs.Watch()
+	logged, changed, set := n.Log.Watch(), n.VMs.Watch(), n.WatchSettings()
 	for {
 		select {
 		case <-keyboard:
@@ -95,6 +95,7 @@ func showLog(n *node.Node, s *screen.Screen, banner string, keyboard <-chan stru
 		select {
 		case <-logged.C:
 		case <-changed.C:
+		case <-set.C:
 		case <-keyboard:
 		}
 	}

@@ -1,6 +1,7 @@
 package tpm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -131,8 +132,6 @@ func (t *TPM) withObject(code, parent uint32, parameters []byte, use func(handle
 	}
 	handle := binary.BigEndian.Uint32(response)
 	err = use(handle)
-	if _, failed := t.call(tagNoSessions, ccFlushContext, encoder{}.u32(handle)); err == nil {
-		err = failed
-	}
-	return err
+	_, unflushed := t.call(tagNoSessions, ccFlushContext, encoder{}.u32(handle))
+	return cmp.Or(err, unflushed)
 }

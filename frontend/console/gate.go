@@ -56,7 +56,7 @@ func (g *Gate) Run(ctx context.Context) error {
 // whileLoginIs returns a context that ends with errLoginChanged when the node's demand for a login changes.
 func (g *Gate) whileLoginIs(ctx context.Context, needed bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	changed := g.Node.VMs.Watch()
+	changed := g.Node.WatchSettings()
 	go func() {
 		defer changed.Close()
 		for g.Node.ConsoleNeedsLogin() == needed {
