@@ -87,7 +87,7 @@ func TestScreenLogin(t *testing.T) {
 	q, _ := powerOn(t, prepared(t, qt.Case{Append: "console=screen", Config: "node: {console: {login: true}}\n"}), "stdio", "-vga", "std")
 	awaitText(t, q, "a hypervisor", "user: ", " ringo   0 of 0 VMs running")
 	press(q, "root\rlog\r")
-	awaitText(t, q, "user: root", "password: ", "nobody can log in here: the bundle has no keys")
+	awaitText(t, q, "user: root", "password: ", "nobody can log in here: the bundle has no valid keys")
 }
 
 // awaitText waits until the text mode of the VGA shows all texts.
