@@ -174,21 +174,20 @@ packages_of() {
 	tpm-tools) echo sbsigntool ;;
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
 	tang) echo libssl3 zlib1g ;;
-	seaweedfs | minio) ;;
-	opentofu | pebble) ;;
 	ansible) echo ansible-core ;;
 	tshark) echo tshark ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
 	slapd) echo libldap-2.5-0 libltdl7 libsasl2-2 libwrap0 ;;
 	samba) echo iproute2 python3 ;;
-	oidc) ;;
 	nfs) echo e2fsprogs ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
-	go | page | firmware | tpm | typescript | kernel | generic | lio | bond | qemu | tgt | restic | staticcheck | generator | linux-headers) ;;
-	*) return 1 ;;
+	*) command -v "$(function_of "$1")" >/dev/null ;;
 	esac
 }
+
+# function_of prints the name of the function that does a step's work beside its packages. Some steps have none.
+function_of() { echo "step_$1" | tr - _; }
 
 # program_of prints a program that shows, on another system than Debian, that a package
 # is there. It prints nothing for a package of data.
@@ -931,6 +930,6 @@ done
 # shellcheck disable=SC2086 # the list is meant to be split
 require_packages $packages
 for step in "$@"; do
-	function=step_$(echo "$step" | tr - _)
+	function=$(function_of "$step")
 	! command -v "$function" >/dev/null || "$function"
 done
