@@ -111,7 +111,7 @@ func (m *machine) start() {
 	}
 	w.logf("%s boots", m.name)
 	b := &boot{host: w.net.PowerOn(m.address.String(), latency)}
-	m.hardware.Host.Slot = m.bootLoader()
+	m.hardware.Host.Slot, m.hardware.Host.BootOptions = m.bootLoader()
 	m.hardware.Host.DialSAN, m.hardware.Host.OpenShare = b.host.Dial, w.isos.Open
 	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
 	if w.lan != nil {
@@ -166,13 +166,15 @@ func (m *machine) start() {
 func (m *machine) stateless() bool { return !strings.Contains(m.config, "state:") }
 
 // bootLoader chooses the image as GRUB does: one that is on trial is started once.
-func (m *machine) bootLoader() (slot string) {
+// It returns the slot, and the boot options that its image carries.
+func (m *machine) bootLoader() (slot, options string) {
 	disk, err := medium.Open(m.medium)
 	require.NoError(m.w.t, err)
 	slot, _ = disk.Next()
 	usual, _ := disk.Default()
 	require.NoError(m.w.t, disk.Keep(slices.Index(medium.Slots[:], usual)))
-	return slot
+	options, _ = disk.Options(slices.Index(medium.Slots[:], slot)) // the first image has no place for them
+	return slot, options
 }
 
 // cutPower ends the machine at this instant. What it ran is cleaned up out of everybody's sight.
