@@ -15,6 +15,8 @@ if [ -z "$database" ]; then
 fi
 echo "audit: $(go env GOVERSION), with the database in $database"
 
+# The scanner asks for Go's version with modules turned off, and go then ignores GOTOOLCHAIN.
+PATH=$(go env GOROOT)/bin:$PATH
 scanner=$PWD/build/bin/govulncheck
 scan() { "$scanner" -db "file://$database" "$@"; }
 failed=0
