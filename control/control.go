@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"net"
-	"sync"
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
@@ -42,6 +41,7 @@ import (
 	"ringo/control/replica"
 	"ringo/control/replicated"
 	"ringo/control/secrets"
+	"ringo/control/supervisor"
 	"ringo/control/user/directories"
 	"ringo/control/user/owners"
 	"ringo/control/user/users"
@@ -53,6 +53,7 @@ import (
 	"ringo/control/vm/power"
 	"ringo/control/vm/vms"
 	"ringo/control/volume"
+	"ringo/internal/panics"
 	"ringo/node"
 	"ringo/node/health"
 	"ringo/node/ups"
@@ -129,6 +130,7 @@ type Control struct {
 
 	backupHost *jobs.Host
 	members    *networks.Members
+	supervisor *supervisor.Supervisor
 }
 
 // New constructs all parts in the order of their dependencies. It starts no
@@ -150,7 +152,7 @@ func New(c Config) *Control {
 
 	problems, rollout := new(health.Registry), &maintenance.Rollout{Tasks: l.Tasks}
 	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
-	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables}
+	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables, supervisor: &supervisor.Supervisor{Log: l.Log}}
 	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
 	x.Keys = &nodekeys.Manager{Config: n.Config, Cluster: cluster, Users: c.Users, WithdrawUpdate: n.WithdrawUpdate}
 	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
@@ -255,7 +257,7 @@ func New(c Config) *Control {
 	}
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
-	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems, x.Tables.Problems)
+	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems, x.Tables.Problems, x.supervisor.Problems)
 	x.attach(cluster, c.Dial)
 	return x
 }
@@ -273,21 +275,39 @@ func (c *Control) attach(cluster *peers.Cluster, dial outbound.Dialer) {
 	c.Node.OnClose(c.Exports.CloseAll)
 }
 
-// Start samples the load, publishes the changes of VMs and cluster pools, and replicates users and
-// settings until ctx ends; wait waits for that. It also lets the node resolve in-doubt migrations.
-func (c *Control) Start(ctx context.Context) (wait func()) {
-	var running sync.WaitGroup
-	for _, run := range []func(context.Context){
-		c.Load.Run, c.VMs.Watch, c.Volumes.Watch, c.Users.Run, c.Tables.Run, c.Shared.Run, c.Logins.Run, c.Replicas.Run,
-		c.Alerts.Run, c.BackupTests.Sweep, c.Balancer.Run, c.Shutdown.Run, c.Locator.Run, c.members.Run, c.Firewall.Tags.Run,
-		c.Imports.Snapshots.Run, c.ACME.Run, c.Waker.Run,
-	} {
-		running.Go(func() { run(ctx) })
-	}
-	running.Go(func() { c.BackupJobs.Run(ctx, c.backupHost) })
+// Start runs the loops of management, and more, until ctx ends; wait waits for that. It also lets the node resolve
+// in-doubt migrations.
+func (c *Control) Start(ctx context.Context, more ...supervisor.Part) (wait func()) {
+	var running panics.Group
+	running.Go(func() { c.supervisor.Run(ctx, append(c.parts(), more...)) })
 	c.Node.Migrations.FollowUp(c.Migrations.SystemDialer)
 	if m := c.Migrations.Cluster.Member; m != nil {
 		m.SetDialer(c.Migrations.SystemDialer)
 	}
 	return running.Wait
+}
+
+// parts lists the loops of management.
+func (c *Control) parts() []supervisor.Part {
+	return []supervisor.Part{
+		{Name: "the measuring of the load", Run: c.Load.Run},
+		{Name: "the events of VMs", Run: c.VMs.Watch},
+		{Name: "the events of volumes", Run: c.Volumes.Watch},
+		{Name: "the replication of users", Run: c.Users.Run},
+		{Name: "the replication of tables", Run: c.Tables.Run},
+		{Name: "the following of the cluster's settings", Run: c.Shared.Run},
+		{Name: "the probes of directories", Run: c.Logins.Run},
+		{Name: "the syncs of replicas", Run: c.Replicas.Run},
+		{Name: "the alerts", Run: c.Alerts.Run},
+		{Name: "the removal of test copies", Run: c.BackupTests.Sweep},
+		{Name: "automatic balancing", Run: c.Balancer.Run},
+		{Name: "the shutdown on battery", Run: c.Shutdown.Run},
+		{Name: "the records of local VMs", Run: c.Locator.Run},
+		{Name: "the firewall's list of members", Run: c.members.Run},
+		{Name: "the firewall's tags", Run: c.Firewall.Tags.Run},
+		{Name: "the removal of imports' snapshots", Run: c.Imports.Snapshots.Run},
+		{Name: "the renewal of certificates", Run: c.ACME.Run},
+		{Name: "the records for power-on", Run: c.Waker.Run},
+		{Name: "the backup jobs", Run: func(ctx context.Context) { c.BackupJobs.Run(ctx, c.backupHost) }},
+	}
 }

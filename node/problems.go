@@ -30,7 +30,7 @@ func (n *Node) Problems() (all []health.Problem) {
 	}
 	all = slices.Concat(all, n.Overcommit.Problems(), n.Pools.ClusterProblems(), n.Pools.EncryptionProblems(), n.SAN.Problems(), n.Shares.Problems(), n.Networks.Problems(), n.Housekeeper.Problems(), n.DriverVMs.Problems(),
 		n.Pools.LimitProblems(), n.settingsLimitProblems(), n.Disks.Problems(), n.smart.Problems(), n.HardwareErrors.Problems(), n.trialProblems(), n.bootDiskProblems(),
-		n.sealProblems(), n.mitigationProblems())
+		n.sealProblems(), n.mitigationProblems(), n.panicProblems())
 	all = n.withStarvedVMs(all)
 	if s := n.syslog.Load(); s != nil {
 		if err := s.Problem(); err != nil {
@@ -59,6 +59,19 @@ func (n *Node) Problems() (all []health.Problem) {
 		}
 	}
 	return all
+}
+
+// panicTime is how long a panic is a problem.
+const panicTime = 24 * time.Hour
+
+// panicProblems reports the last panic that the node has survived.
+func (n *Node) panicProblems() []health.Problem {
+	p := n.Log.Panics()
+	if p.Count == 0 || time.Since(p.Last) > panicTime {
+		return nil
+	}
+	return []health.Problem{health.Warningf(health.InternalError, "",
+		"internal error %d since the node's start: %s; please report it, with the stack from the node's log", p.Count, p.Text)}
 }
 
 // takenProblem describes this node's copy of a VM that another node has taken over.

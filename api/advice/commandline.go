@@ -160,6 +160,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.ReplaceDisk:                "replace it with: ringoctl pool replace {subject} {item} NEW",
 	remedy.ReplaceOrRebuild:           "replace it with: ringoctl pool replace {subject} {item} NEW, or rebuild its copies in free room now with: ringoctl pool rebuild {subject}",
 	remedy.RequireOneTimeCodes:        "ringoctl user set {quoted subject} --require-totp",
+	remedy.RestartNode:                "it starts again after ringoctl node restart",
 	remedy.RestoreDiscardingTPM:       "restore under another name, or back the VM up and then give --discard-tpm",
 	remedy.RestoreOrSalvage:           "restore it, or stop its VM and copy what is left with: ringoctl volume salvage {subject} {subject}-salvaged --unverified",
 	remedy.RestoreSettings:            "ringoctl backup restore URL _settings --into DIR writes them as files",

@@ -61,12 +61,9 @@ type runtimeLayout struct {
 }
 
 func (r *runtimeLayout) symbol(name string) elf.Symbol {
-	i := slices.IndexFunc(r.symbols, func(s elf.Symbol) bool { return s.Name == name })
-	if i < 0 {
-		r.err = errors.Join(r.err, fmt.Errorf("no symbol %s", name))
-		return elf.Symbol{}
-	}
-	return r.symbols[i]
+	s, err := findSymbol(r.symbols, name)
+	r.err = errors.Join(r.err, err)
+	return s
 }
 
 // offset returns the offset of a field in a struct variable. It records an

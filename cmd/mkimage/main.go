@@ -40,7 +40,7 @@ func makeImage(out, in string, pack func(*entry.Payload) error) error {
 	}
 	defer f.Close()
 	payload, err := readPayload(f)
-	if errors.Is(err, errRuntime) {
+	if errors.Is(err, errRuntime) || errors.Is(err, errNoHook) {
 		fmt.Fprintf(os.Stderr, "mkimage: warning: %s: %v\n", in, err)
 	} else if err != nil {
 		return fmt.Errorf("%s: %w", in, err)

@@ -34,7 +34,7 @@ func readPayload(r io.ReaderAt) (entry.Payload, error) {
 	if err != nil {
 		return p, err
 	}
-	return p, fillCollector(f, symbols, &p)
+	return p, errors.Join(fillCollector(f, symbols, &p), redirect(p.Data, p.Virt, symbols))
 }
 
 func checkHeader(f *elf.File) error {

@@ -10,6 +10,7 @@ import (
 	"ringo/drivers/screen"
 	"ringo/drivers/uart"
 	"ringo/frontend/console"
+	"ringo/internal/panics"
 )
 
 // runConsole serves a terminal until it turns out that the machine has none. VMs do not depend on
@@ -21,7 +22,7 @@ func runConsole(g console.Gate, open func() (io.ReadWriter, error)) {
 		terminal, err := open()
 		if err == nil {
 			g.In, g.Out = terminal, terminal
-			err = g.Run(context.Background())
+			err = panics.Catch(func() error { return g.Run(context.Background()) })
 		}
 		if errors.Is(err, uart.ErrAbsent) {
 			g.Node.Log.Warnf("no console: %v", err)

@@ -21,6 +21,7 @@ import (
 	"ringo/frontend/console"
 	"ringo/hv"
 	"ringo/internal/background"
+	"ringo/internal/panics"
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/seal"
@@ -54,6 +55,7 @@ func main() {
 		fmt.Println("ringo:", err)
 		os.Exit(1)
 	}
+	panics.Handle(func(p *panics.Panic) { n.Log.Panic("management", p) })
 	logLastBoot(n.Log, machine.fired())
 	every := logBootErrors(n.Log, &n.HardwareErrors)
 	go persistLog(n.Log)

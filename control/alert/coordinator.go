@@ -6,11 +6,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringo/api/v1"
 	"ringo/control/alert/notify"
+	"ringo/internal/panics"
 	"ringo/node/health"
 )
 
@@ -144,7 +144,7 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 // ask gets the reports of all members.
 func (e *Engine) ask(ctx context.Context, c *Cluster, own []health.Problem) []answer {
 	all := make([]answer, len(c.Members))
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for i, m := range c.Members {
 		all[i].Member = m
 		if m.Name == e.cfg.Node {

@@ -10,6 +10,8 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/replicated"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/node/health"
@@ -52,11 +54,11 @@ type Engine struct {
 	store    *store
 	Silences Silences
 
-	// Only Run uses these.
+	// Only Run uses these, and makes them anew.
 	started     time.Time
 	own, shared *tracker
 	duties      map[string]time.Time // since when this node has had each
-	running     sync.WaitGroup
+	running     *panics.Group
 
 	mu      sync.Mutex
 	outlets map[string]*outlet // by the names of receivers
@@ -64,16 +66,17 @@ type Engine struct {
 
 // New starts no goroutine.
 func New(c Config) *Engine {
-	return &Engine{
-		cfg: c, store: newStore(c.Tables.Table("alert").Reserved()), Silences: Silences{c.Tables.Table("silence"), c.FindVM},
-		own: newTracker(), duties: map[string]time.Time{}, outlets: map[string]*outlet{},
-	}
+	return &Engine{cfg: c, store: newStore(c.Tables.Table("alert").Reserved()), Silences: Silences{c.Tables.Table("silence"), c.FindVM}}
 }
 
 // Run raises, clears and delivers alerts until ctx ends.
-func (e *Engine) Run(ctx context.Context) {
-	defer e.running.Wait()
-	e.started = time.Now()
+func (e *Engine) Run(ctx context.Context) { panics.WithGroup(ctx, e.run) }
+
+func (e *Engine) run(ctx context.Context, running *panics.Group) {
+	e.started, e.running = time.Now(), running
+	e.own, e.shared = newTracker(), nil
+	e.duties = map[string]time.Time{}
+	locked.Do(&e.mu, func() { e.outlets = map[string]*outlet{} })
 	for wait.Sleep(ctx, interval) {
 		if !e.cfg.Tables.Current() && time.Since(e.started) < catchUpTime {
 			continue

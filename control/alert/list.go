@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/locked"
 	"ringo/node/health"
 )
 
@@ -66,11 +67,11 @@ func (e *Engine) Receivers() (all []v1.ReceiverStatus) {
 				x.Queued, at, more = x.Queued+len(b.events), b.end, len(b.events) > 0
 			}
 		}
-		e.mu.Lock()
-		if o := e.outlets[r.Name]; o != nil && o.err != nil {
-			x.Problem = o.err.Error()
-		}
-		e.mu.Unlock()
+		locked.Do(&e.mu, func() {
+			if o := e.outlets[r.Name]; o != nil && o.err != nil {
+				x.Problem = o.err.Error()
+			}
+		})
 		all = append(all, x)
 	}
 	return all

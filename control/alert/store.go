@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"ringo/control/replicated"
+	"ringo/internal/locked"
 )
 
 // The sizes of packed ledgers, beyond which old events are dropped. The tables' room is shared with secrets.
@@ -142,9 +143,7 @@ func (s *store) prune(wanted func(name string) bool) {
 	for name := range s.table.All() {
 		if !wanted(name) {
 			s.table.DeleteLater(name)
-			s.mu.Lock()
-			delete(s.decoded, name)
-			s.mu.Unlock()
+			locked.Do(&s.mu, func() { delete(s.decoded, name) })
 		}
 	}
 }

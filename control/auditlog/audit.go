@@ -17,6 +17,7 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/vm/locate"
 	"ringo/control/vm/vms"
+	"ringo/internal/panics"
 	"ringo/node"
 	"ringo/node/audit"
 )
@@ -42,7 +43,7 @@ func (a *Reader) List(ctx context.Context, u users.User, q v1.AuditQuery) v1.Aud
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var asking panics.Group
 	all := a.own(q)
 	for _, name := range others {
 		asking.Go(func() {

@@ -1,6 +1,10 @@
 package backup
 
-import "crypto/sha256"
+import (
+	"crypto/sha256"
+
+	"ringo/internal/panics"
+)
 
 // readAhead reads and checks the next chunks of a page on other goroutines, which end by themselves. It
 // changes nothing in the folder and reports no error: chunks.get does both when the reader gets there.
@@ -48,7 +52,7 @@ func (a *readAhead) start(c *chunks, s Sum) {
 		f.buffer = make([]byte, 0, chunkRoom)
 	}
 	a.queue = append(a.queue, f)
-	go func() {
+	panics.Go(func() {
 		defer close(f.done)
 		data, err := c.files.Read(s.path())
 		if err == nil {
@@ -57,7 +61,7 @@ func (a *readAhead) start(c *chunks, s Sum) {
 		if f.intact = err == nil && len(data) == chunkSize; f.intact {
 			f.buffer = data
 		}
-	}()
+	})
 }
 
 // pop waits for the oldest fetch.

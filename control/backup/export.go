@@ -2,11 +2,11 @@ package backup
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"ringo/api/v1"
 	"ringo/internal/oplock"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 )
 
@@ -42,7 +42,7 @@ func (x *export) read(ctx context.Context, d v1.ExportDisk, from uint64, changes
 // keepAlive reads an empty range now and then, so that the export outlasts the wait for a slow target.
 func (x *export) keepAlive(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
+	var running panics.Group
 	running.Go(func() {
 		for len(x.Disks) > 0 && wait.Sleep(ctx, keepAliveTime) {
 			_ = x.read(ctx, x.Disks[0], x.Disks[0].Size, false, func(uint64, uint64, []byte) error { return nil }) // close reports an export that has ended

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"ringo/internal/panics"
 )
 
 // chunkStore is a folder or an archive.
@@ -27,7 +29,7 @@ type Writer struct {
 	old      []byte // the earlier content of a chunk, which may have several changed ranges
 	oldSum   Sum
 	slots    chan struct{}
-	running  sync.WaitGroup
+	running  panics.Group
 	received uint64
 
 	mu     sync.Mutex // guards what follows, and the entries of page

@@ -2,10 +2,10 @@ package configuration
 
 import (
 	"context"
-	"sync"
 
 	v1 "ringo/api/v1"
 	"ringo/control/cluster/peers"
+	"ringo/internal/panics"
 )
 
 // confirmByPeers ends the wait for an administrator of a change that another node has taken from one.
@@ -18,7 +18,7 @@ func (s *Shared) confirmByPeers(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for _, name := range s.Cluster.OtherNodes() {
 		asking.Go(func() {
 			if x, err := s.Cluster.Peers.API(s.Cluster.SystemUser(), name).Settings().NetworkChange(ctx); err == nil && x.State == v1.NetworksKept {

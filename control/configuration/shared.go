@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 	"ringo/control/version"
 	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
+	"ringo/internal/panics"
 	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/node"
@@ -168,7 +168,7 @@ func (s *Shared) checkAll(ctx context.Context, u users.User, text []byte) (v1.Sh
 	defer cancel()
 	others := s.Cluster.OtherNodes()
 	answers, errs := make([]v1.SharedChanges, len(others)), make([]error, len(others))
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for i, name := range others {
 		asking.Go(func() { answers[i], errs[i] = s.Cluster.Peers.API(u, name).CheckShared(ctx, string(text)) })
 	}

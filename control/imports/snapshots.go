@@ -21,6 +21,7 @@ import (
 	"ringo/control/secrets"
 	"ringo/control/user/users"
 	"ringo/internal/limits"
+	"ringo/internal/locked"
 	"ringo/internal/wait"
 	"ringo/node/health"
 )
@@ -67,12 +68,12 @@ func (r *record) secret() string { return "import-" + r.ID }
 // begin stores the record and the password for a new import. It must be called before the first snapshot is taken.
 func (s *Snapshots) begin(ctx context.Context, u users.User, server v1.VSphere, e vsphere.Entry) (*record, error) {
 	r := &record{ID: strings.ToLower(rand.Text()[:8]), Node: s.Self, Server: server, VM: e.ID(), Path: limits.Cut(e.Path, limits.QuotedText)}
-	s.mu.Lock()
-	if s.active == nil {
-		s.active = map[string]bool{}
-	}
-	s.active[r.ID] = true
-	s.mu.Unlock()
+	locked.Do(&s.mu, func() {
+		if s.active == nil {
+			s.active = map[string]bool{}
+		}
+		s.active[r.ID] = true
+	})
 	stored := *r
 	stored.Server.Password = ""
 	text, _ := json.Marshal(stored) // it has only strings

@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/locked"
 	"ringo/node/storage/shares"
 )
 
@@ -97,9 +98,7 @@ func (l *Library) HasISO(ctx context.Context, full string) bool {
 	if err != nil || d.NoLibrary {
 		return false
 	}
-	l.mu.Lock()
-	known := *cmp.Or(l.scans[*d], &scans{})
-	l.mu.Unlock()
+	known := locked.Get(&l.mu, func() scans { return *cmp.Or(l.scans[*d], &scans{}) })
 	if known.newest.hasISO(full) || known.last.hasISO(full) {
 		return true
 	}

@@ -14,6 +14,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/internal/lazyregexp"
+	"ringo/internal/panics"
 	"ringo/node/storage/shares"
 	"ringo/storage/share"
 )
@@ -52,26 +53,33 @@ type scan struct {
 
 func startScan(m *shares.Manager, name string) *scan {
 	s := &scan{share: name, done: make(chan struct{}), gaps: map[string]string{}}
-	go func() {
+	panics.Go(func() {
 		defer close(s.done)
-		f, err := m.Open(name, "")
-		if err != nil {
+		if err := panics.Catch(func() error { return s.read(m) }); err != nil {
 			s.recordFolder(".", 0, nil, err)
-			return
 		}
-		defer f.Close()
-		ctx, cancel := context.WithTimeout(context.Background(), scanTime)
-		defer cancel()
-		for depth, level := 0, []string{"."}; len(level) > 0; depth++ {
-			level = s.readLevel(ctx, f, level, depth)
-		}
-	}()
+	})
 	return s
+}
+
+// read reads the share level by level.
+func (s *scan) read(m *shares.Manager) error {
+	f, err := m.Open(s.share, "")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), scanTime)
+	defer cancel()
+	for depth, level := 0, []string{"."}; len(level) > 0; depth++ {
+		level = s.readLevel(ctx, f, level, depth)
+	}
+	return nil
 }
 
 // readLevel reads the folders at one depth, and returns their subfolders.
 func (s *scan) readLevel(ctx context.Context, f share.FS, level []string, depth int) []string {
-	var readers sync.WaitGroup
+	var readers panics.Group
 	below := make([][]string, len(level))
 	for first := range min(scanReaders, len(level)) {
 		readers.Go(func() {

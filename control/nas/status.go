@@ -11,6 +11,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
 	"ringo/internal/limits"
+	"ringo/internal/panics"
 	"ringo/node/log"
 	"ringo/node/storage/hostdisk"
 	"ringo/node/storage/shares"
@@ -41,15 +42,18 @@ func (m *Manager) check(s bundle.Share) *check {
 	}
 	c := &check{done: make(chan struct{})}
 	m.checks[s] = c
-	go func() {
+	panics.Go(func() {
 		defer close(c.done)
 		ctx, cancel := context.WithTimeout(context.Background(), shares.ProbeTime)
 		defer cancel()
-		c.total, c.free, c.err = m.Shares.Space(ctx, s.Name)
+		c.err = panics.Catch(func() (err error) {
+			c.total, c.free, err = m.Shares.Space(ctx, s.Name)
+			return err
+		})
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.checks, s)
-	}()
+	})
 	return c
 }
 
@@ -127,11 +131,11 @@ func (m *Manager) List(ctx context.Context, u users.User) (all []v1.ShareStatus,
 	if len(m.Shares.Defined()) == 0 {
 		return nil, nil
 	}
-	own := make(chan []v1.ShareStatus, 1)
-	go func() { own <- m.Local(ctx) }()
+	var own panics.Group
+	own.Go(func() { all = m.Local(ctx) })
 	answers := slices.Collect(m.askOthers(ctx, u))
 	slices.SortFunc(answers, func(a, b peers.Answer[[]v1.ShareStatus]) int { return cmp.Compare(a.Node, b.Node) })
-	all = <-own
+	own.Wait()
 	for _, a := range answers {
 		if a.Err != nil {
 			missing = append(missing, a.Node)

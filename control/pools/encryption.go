@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringo/api/advice"
@@ -16,6 +15,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
 	"ringo/control/volume"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -65,7 +65,7 @@ func (p *Manager) Unlock(ctx context.Context, u users.User, name, secret string)
 	defer cancel()
 	nodes := p.nodes()
 	warnings := make([]string, len(nodes))
-	var all sync.WaitGroup
+	var all panics.Group
 	for i, n := range nodes {
 		all.Go(func() {
 			if !n.Self && (n.Silent || !p.awaitUnlocked(ctx, u, n.Name, name)) {
@@ -175,7 +175,7 @@ func (p *Manager) sealedOnPeers(ctx context.Context, u users.User, pool string) 
 	defer cancel()
 	nodes := slices.DeleteFunc(p.nodes(), func(n volume.Node) bool { return n.Self })
 	vms, errs := make([][]string, len(nodes)), make([]error, len(nodes))
-	var all sync.WaitGroup
+	var all panics.Group
 	for i, n := range nodes {
 		all.Go(func() { vms[i], errs[i] = p.sealedOn(ctx, u, n.Name, pool) })
 	}

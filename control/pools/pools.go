@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -17,6 +16,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/volume"
+	"ringo/internal/panics"
 	"ringo/node"
 	"ringo/storage/catalog"
 	"ringo/storage/clusterpool"
@@ -108,7 +108,7 @@ func (p *Manager) checkName(ctx context.Context, u users.User, name string) erro
 	defer cancel()
 	nodes := p.nodes()
 	taken := make([]error, len(nodes))
-	var all sync.WaitGroup
+	var all panics.Group
 	for i, n := range nodes {
 		all.Go(func() {
 			var pools []v1.Pool
@@ -238,7 +238,7 @@ func (p *Manager) Get(ctx context.Context, u users.User, name string) (v1.PoolDe
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
 	defer cancel()
-	var all sync.WaitGroup
+	var all panics.Group
 	for i, r := range slices.Clone(d.LUNs[0].Routes) { // all LUNs list the same nodes
 		if r.Node == p.Cluster.Self || r.Outdated {
 			continue

@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/internal/background"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 	"ringo/storage/block"
 	"ringo/storage/pool"
@@ -103,7 +104,7 @@ type writer struct {
 	// recovery points.
 	compare bool
 	buffers chan []byte // the free ones; each is nil until it is needed
-	running sync.WaitGroup
+	running panics.Group
 
 	mu  sync.Mutex
 	err error
@@ -121,17 +122,20 @@ func newWriter(to block.Disk, compare bool) *writer {
 func (w *writer) write(at, zeroes uint64, data []byte) error {
 	buf := append((<-w.buffers)[:0], data...)
 	w.running.Go(func() {
-		var err error
-		if zeroes > 0 && !(w.compare && w.hasZeroes(at, at+zeroes)) {
-			err = block.Do(w.to, &block.Request{Op: block.WriteZeroes, Offset: at, Length: zeroes, Unmap: true})
-		}
-		if err == nil && len(buf) > 0 && !(w.compare && w.has(buf, at+zeroes)) {
-			err = block.WriteAt(w.to, buf, at+zeroes)
-		}
-		_ = w.fail(err)
+		_ = w.fail(panics.Catch(func() error { return w.store(at, zeroes, buf) }))
 		w.buffers <- buf
 	})
 	return w.fail(nil)
+}
+
+func (w *writer) store(at, zeroes uint64, data []byte) (err error) {
+	if zeroes > 0 && !(w.compare && w.hasZeroes(at, at+zeroes)) {
+		err = block.Do(w.to, &block.Request{Op: block.WriteZeroes, Offset: at, Length: zeroes, Unmap: true})
+	}
+	if err == nil && len(data) > 0 && !(w.compare && w.has(data, at+zeroes)) {
+		err = block.WriteAt(w.to, data, at+zeroes)
+	}
+	return err
 }
 
 // has reports whether the disk already contains data at offset at. It returns false on a read error, so the range

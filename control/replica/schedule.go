@@ -2,14 +2,14 @@ package replica
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 )
 
@@ -46,20 +46,7 @@ const (
 
 // begin waits for the slot of a replica.
 func (m *Manager) begin(ctx context.Context, name string, how turn) (end func(), err error) {
-	m.mu.Lock()
-	s := m.slots[name]
-	if s == nil {
-		s = &slot{busy: make(chan struct{}, 1)}
-		m.slots[name] = s
-	}
-	s.users++
-	if how == interrupting {
-		s.urgent++
-		if s.interrupt != nil {
-			s.interrupt()
-		}
-	}
-	m.mu.Unlock()
+	s := m.enter(name, how)
 	leave := func(had bool) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -82,6 +69,25 @@ func (m *Manager) begin(ctx context.Context, name string, how turn) (end func(),
 		leave(false)
 		return nil, ctx.Err()
 	}
+}
+
+// enter adds a user to the slot of a replica.
+func (m *Manager) enter(name string, how turn) *slot {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.slots[name]
+	if s == nil {
+		s = &slot{busy: make(chan struct{}, 1)}
+		m.slots[name] = s
+	}
+	s.users++
+	if how == interrupting {
+		s.urgent++
+		if s.interrupt != nil {
+			s.interrupt()
+		}
+	}
+	return s
 }
 
 // interruptBy lets others end the sync that has a slot.
@@ -112,9 +118,10 @@ func (m *Manager) lockFailure(name string) (when time.Time, text string) {
 }
 
 // Run syncs the replicas of this node when they are due, until ctx ends.
-func (m *Manager) Run(ctx context.Context) {
-	s := &scheduler{Manager: m, places: make(chan struct{}, maxScheduled)}
-	defer s.running.Wait()
+func (m *Manager) Run(ctx context.Context) { panics.WithGroup(ctx, m.schedule) }
+
+func (m *Manager) schedule(ctx context.Context, running *panics.Group) {
+	s := &scheduler{Manager: m, places: make(chan struct{}, maxScheduled), running: running}
 	for wait.Sleep(ctx, tick); ctx.Err() == nil; {
 		m.askMembers(ctx)
 		m.handOver()
@@ -130,7 +137,7 @@ type scheduler struct {
 	*Manager
 	places  chan struct{} // has a token for each running sync
 	first   atomic.Int32  // how many of these syncs are a replica's first
-	running sync.WaitGroup
+	running *panics.Group
 }
 
 // startDue starts the syncs that are due as places become free, the longest waiting first, until the round ends.
@@ -189,7 +196,9 @@ func (m *Manager) isBusy(name string) bool {
 func (m *Manager) syncScheduled(ctx context.Context, name string) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			m.noteLock(name, fmt.Errorf("it failed inside Ringo: %v", cause))
+			p := panics.Capture(cause)
+			panics.Report(p)
+			m.noteLock(name, p)
 		}
 	}()
 	ctx, cancel := context.WithCancel(ctx)
@@ -225,11 +234,11 @@ func (m *Manager) handOver() {
 		if m.runner(d) == m.env.Self {
 			continue
 		}
-		m.mu.Lock()
-		if s := m.slots[d.Name]; s != nil && s.interrupt != nil {
-			s.interrupt()
-		}
-		m.mu.Unlock()
+		locked.Do(&m.mu, func() {
+			if s := m.slots[d.Name]; s != nil && s.interrupt != nil {
+				s.interrupt()
+			}
+		})
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 )
 
@@ -54,15 +55,15 @@ type peer struct {
 }
 
 // Run catches up with the nodes that were not reached, until ctx ends.
-func (s *Peers) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
+func (s *Peers) Run(ctx context.Context) { panics.WithGroup(ctx, s.run) }
+
+func (s *Peers) run(ctx context.Context, running *panics.Group) {
 	for ok := true; ok; ok = wait.Sleep(ctx, retryTime) {
 		for node, p := range s.current() {
 			if s.claim(p) {
 				running.Go(func() {
+					defer s.update(func() { p.busy = false })
 					s.exchange(ctx, node, p)
-					s.update(func() { p.busy = false })
 				})
 			}
 		}
@@ -74,7 +75,7 @@ func (s *Peers) Run(ctx context.Context) {
 func (s *Peers) Publish(ctx context.Context, save func() []string) []string {
 	all := s.current()
 	warnings := make([][]string, 1+len(all))
-	var running sync.WaitGroup
+	var running panics.Group
 	for i, node := range slices.Sorted(maps.Keys(all)) {
 		running.Go(func() { warnings[1+i] = s.exchange(ctx, node, all[node]) })
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/internal/panics"
 	"ringo/internal/release"
 	"ringo/internal/wait"
 )
@@ -267,9 +268,9 @@ func (t *Tables) tryChange(k key, value []byte, how manner) error {
 }
 
 // Run stores and sends changes, and catches up with the nodes that were not reached, until ctx ends.
-func (t *Tables) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	defer running.Wait()
+func (t *Tables) Run(ctx context.Context) { panics.WithGroup(ctx, t.run) }
+
+func (t *Tables) run(ctx context.Context, running *panics.Group) {
 	running.Go(func() {
 		for wait.Sleep(ctx, retryTime) {
 			t.locked(t.followLevel)
@@ -279,7 +280,7 @@ func (t *Tables) Run(ctx context.Context) {
 		}
 	})
 	running.Go(func() { t.patrol(ctx) })
-	t.peers.Run(ctx)
+	t.peers.run(ctx, running)
 }
 
 // Current reports whether this node has heard since its start from another member, if there is any.

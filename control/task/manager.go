@@ -14,6 +14,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/version"
 	"ringo/internal/limits"
+	"ringo/internal/panics"
 	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/log"
@@ -143,7 +144,7 @@ func (m *Manager) start(user string, vm vmid.Ref, what string, total uint64, do 
 	m.all = append(m.all, t)
 	m.prune()
 	t.publish()
-	go t.run(ctx, do)
+	panics.Go(func() { t.run(ctx, do) })
 	return t, nil
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -121,7 +120,7 @@ func (t *Task) guard(ctx context.Context, do Func) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
-			t.manager.log.Logf(log.LevelError, "%s: %v\n%s", t.v.What, err, debug.Stack())
+			t.manager.log.Panic("the task to "+t.v.What, p)
 		}
 	}()
 	return do(ctx, t)

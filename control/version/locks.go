@@ -19,17 +19,7 @@ type lock struct {
 
 // Lock waits for the lock of an object.
 func (s *Locks) Lock(key string) (unlock func()) {
-	s.mu.Lock()
-	if s.open == nil {
-		s.open = map[string]*lock{}
-	}
-	l := s.open[key]
-	if l == nil {
-		l = &lock{}
-		s.open[key] = l
-	}
-	l.users++
-	s.mu.Unlock()
+	l := s.enter(key)
 	l.Lock()
 	return func() {
 		l.Unlock()
@@ -40,6 +30,22 @@ func (s *Locks) Lock(key string) (unlock func()) {
 			delete(s.open, key)
 		}
 	}
+}
+
+// enter adds a user to the lock of an object.
+func (s *Locks) enter(key string) *lock {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open == nil {
+		s.open = map[string]*lock{}
+	}
+	l := s.open[key]
+	if l == nil {
+		l = &lock{}
+		s.open[key] = l
+	}
+	l.users++
+	return l
 }
 
 // VM locks a VM, and returns the function that unlocks it.

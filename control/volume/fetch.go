@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +17,8 @@ import (
 	"ringo/control/fault"
 	"ringo/control/outbound"
 	"ringo/control/task"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 	"ringo/node/errdefs"
 	"ringo/storage/share/readahead"
 )
@@ -67,10 +68,12 @@ func (s *Fetches) Start(user string, q v1.Fetch) (*task.Task, error) {
 	if err := s.checkFetch(&q); err != nil {
 		return nil, err
 	}
-	s.mu.Lock()
-	f := s.all[q.Volume]
-	running := f != nil && f.expiry == nil
-	s.mu.Unlock()
+	var f *fetch
+	running := false
+	locked.Do(&s.mu, func() {
+		f = s.all[q.Volume]
+		running = f != nil && f.expiry == nil
+	})
 	if running {
 		return nil, errFetching(q.Volume)
 	}
@@ -132,10 +135,10 @@ func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 	f := &fetch{request: q, cancel: cancel, interrupted: make(chan error), resume: make(chan struct{}, 1), done: make(chan struct{})}
 	f.task.Store(t)
 	s.all[q.Volume] = f
-	go func() {
+	panics.Go(func() {
 		defer s.end(f)
 		f.err = s.transfer(ctx, f)
-	}()
+	})
 	return f, nil
 }
 
@@ -143,7 +146,7 @@ func (s *Fetches) attach(t *task.Task, q v1.Fetch) (*fetch, error) {
 func (s *Fetches) end(f *fetch) {
 	if p := recover(); p != nil {
 		f.err = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
-		s.uploads.volumes.node.Log.Errorf("fetch %s: %v\n%s", f.request.Volume, f.err, debug.Stack())
+		s.uploads.volumes.node.Log.Panic("the fetch of "+f.request.Volume, p)
 	}
 	f.cancel()
 	s.uploads.heap.Give(fetchBytes)
@@ -162,13 +165,15 @@ func (s *openFetches) Discard(full string) { s.discard(full, nil) }
 
 // discard ends the interrupted fetch to a volume, unless its request equals same. same may be nil.
 func (s *openFetches) discard(full string, same *v1.Fetch) {
-	s.mu.Lock()
-	f := s.all[full]
-	stale := f != nil && f.expiry != nil && (same == nil || f.request != *same)
-	if stale {
-		f.expiry.Stop()
-	}
-	s.mu.Unlock()
+	var f *fetch
+	stale := false
+	locked.Do(&s.mu, func() {
+		f = s.all[full]
+		stale = f != nil && f.expiry != nil && (same == nil || f.request != *same)
+		if stale {
+			f.expiry.Stop()
+		}
+	})
 	if stale {
 		f.cancel()
 		<-f.done

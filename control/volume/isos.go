@@ -8,6 +8,7 @@ import (
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
 	"ringo/internal/lazyregexp"
+	"ringo/internal/panics"
 )
 
 const (
@@ -33,11 +34,12 @@ func (m *Manager) ISOs(probe bool) []v1.Volume {
 	unused := func(v v1.Volume) bool { return v.UsedBy == "" && !v.Snapshot && !v.Swap && v.Size <= maxISO }
 	if probe && m.isos.probing.TryLock() {
 		done := make(chan struct{})
-		go func(volumes []v1.Volume) {
+		volumes := slices.Clone(all)
+		panics.Go(func() {
 			defer close(done)
 			defer m.isos.probing.Unlock()
 			m.probe(slices.DeleteFunc(volumes, func(v v1.Volume) bool { return !unused(v) }))
-		}(slices.Clone(all))
+		})
 		select {
 		case <-done:
 		case <-time.After(probeTime):

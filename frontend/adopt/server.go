@@ -20,6 +20,7 @@ import (
 	"ringo/api/v1"
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
+	"ringo/internal/panics"
 )
 
 const (
@@ -60,12 +61,13 @@ func (s *Server) Serve(l net.Listener) (*keys.Node, error) {
 	}
 	h.SetKeepAlivesEnabled(false)
 	failed := make(chan error, 1)
-	go func() {
-		failed <- h.Serve(tls.NewListener(l, &tls.Config{
+	panics.Go(func() {
+		secured := tls.NewListener(l, &tls.Config{
 			MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
 			Certificates: []tls.Certificate{{Certificate: [][]byte{s.pair.Certificate.Raw}, PrivateKey: s.pair.Key}},
-		}))
-	}()
+		})
+		failed <- panics.Catch(func() error { return h.Serve(secured) })
+	})
 	defer h.Close()
 	select {
 	case err := <-failed:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -206,7 +205,7 @@ func (k *Console) end() {
 
 // panicked logs a panic in a part of the console.
 func (k *Console) panicked(part string, p any) {
-	k.cfg.Node.Log.Errorf("console: %s: %v\n%s", part, p, debug.Stack())
+	k.cfg.Node.Log.Panic("console: "+part, p)
 }
 
 // reset returns to the prompt from any state.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringo/frontend/tty"
+	"ringo/internal/panics"
 )
 
 // Gate serves a console, and asks for a login while the node demands one. It follows a change of that setting at once.
@@ -57,8 +58,9 @@ func (g *Gate) Run(ctx context.Context) error {
 func (g *Gate) whileLoginIs(ctx context.Context, needed bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	changed := g.Node.WatchSettings()
-	go func() {
+	panics.Go(func() {
 		defer changed.Close()
+		defer cancel(errLoginChanged) // also after a panic, so that no session outlasts a new demand
 		for g.Node.ConsoleNeedsLogin() == needed {
 			select {
 			case <-changed.C:
@@ -66,8 +68,7 @@ func (g *Gate) whileLoginIs(ctx context.Context, needed bool) (context.Context, 
 				return
 			}
 		}
-		cancel(errLoginChanged)
-	}()
+	})
 	return ctx, func() { cancel(nil) }
 }
 

@@ -8,6 +8,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"time"
+
+	"ringo/internal/panics"
 )
 
 // Bounds of the input.
@@ -24,7 +26,7 @@ const (
 // readKeys reads keys on a goroutine of its own. The error of io.EOF is nil.
 func readKeys(ctx context.Context, in io.Reader) (<-chan []byte, <-chan error) {
 	keys, broken := make(chan []byte), make(chan error, 1)
-	go func() {
+	panics.Go(func() {
 		for {
 			p, err := read(in)
 			if len(p) > 0 {
@@ -42,7 +44,7 @@ func readKeys(ctx context.Context, in io.Reader) (<-chan []byte, <-chan error) {
 				return
 			}
 		}
-	}()
+	})
 	return keys, broken
 }
 
@@ -50,6 +52,7 @@ func readKeys(ctx context.Context, in io.Reader) (<-chan []byte, <-chan error) {
 func read(r io.Reader) (p []byte, err error) {
 	defer func() {
 		if v := recover(); v != nil {
+			panics.Report(v)
 			err = fmt.Errorf("reading failed inside Ringo: %v\n%s", v, debug.Stack())
 		}
 	}()

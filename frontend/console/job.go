@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/api/advice"
+	"ringo/internal/panics"
 	"ringo/node/errdefs"
 	"ringo/node/log"
 )
@@ -68,12 +69,16 @@ func (k *Console) start(ctx context.Context, words []string) {
 	ctx, cancel := context.WithCancel(ctx)
 	j := &job{line: strings.Join(words, " "), cancel: cancel, long: c.note != "", attach: attach}
 	k.job = j
-	go func() {
-		vm := k.vmOf(c, args)
-		r, err := c.call(ctx, k, args)
-		k.audit(c, args, vm, err)
+	panics.Go(func() {
+		var r result
+		err := panics.Catch(func() (err error) {
+			vm := k.vmOf(c, args)
+			r, err = c.call(ctx, k, args)
+			k.audit(c, args, vm, err)
+			return err
+		})
 		k.done <- finished{j, r, err}
-	}()
+	})
 }
 
 // late fires when the running command has exceeded cancelTimeout.

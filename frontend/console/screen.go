@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringo/frontend/tty"
+	"ringo/internal/panics"
 	"ringo/node/log"
 )
 
@@ -28,11 +29,11 @@ type screen struct {
 // newScreen starts a writer, which ends after close.
 func newScreen(w io.Writer) screen {
 	s := screen{pieces: make(chan []byte, 1), written: make(chan error, 1)}
-	go func() {
+	panics.Go(func() {
 		for p := range s.pieces {
 			s.written <- write(w, p)
 		}
-	}()
+	})
 	return s
 }
 
@@ -40,6 +41,7 @@ func newScreen(w io.Writer) screen {
 func write(w io.Writer, p []byte) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
+			panics.Report(v)
 			err = fmt.Errorf("writing failed inside Ringo: %v\n%s", v, debug.Stack())
 		}
 	}()

@@ -4,7 +4,7 @@
 // when the viewer asks for an update. So it needs the same memory for any screen, and a slow
 // viewer only gets fewer updates. All that a viewer sends is checked.
 //
-// Imports allowed: none.
+// Imports allowed: internal/locked, internal/panics.
 //
 // Sources: RFC 6143; the rfbproto project's description of the QEMU Extended Key Event.
 package rfb

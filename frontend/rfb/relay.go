@@ -3,6 +3,8 @@ package rfb
 import (
 	"sync"
 	"sync/atomic"
+
+	"ringo/internal/locked"
 )
 
 // Relay is a Screen and an Input that mirror another RFB server. Its viewer
@@ -31,9 +33,7 @@ func (r *Relay) Follow(c *Client) error {
 		if err := c.Update(all); err != nil {
 			return err
 		}
-		r.mu.Lock()
-		r.latest.take(&c.Picture)
-		r.mu.Unlock()
+		locked.Do(&r.mu, func() { r.latest.take(&c.Picture) })
 	}
 }
 

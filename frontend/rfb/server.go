@@ -8,6 +8,9 @@ import (
 	"runtime/debug"
 	"sync"
 	"time"
+
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 )
 
 // ServerMemory is the heap that Serve needs at most. Most of it is the compressor.
@@ -64,16 +67,17 @@ func Serve(conn io.ReadWriteCloser, c Config) (err error) {
 	s := &session{wake: make(chan struct{}, 1), request: request{options: options{format: nativeFormat}}}
 	ended := make(chan struct{})
 	var readErr error
-	go func() {
+	panics.Go(func() {
 		defer close(ended)
 		defer conn.Close() // which ends a write that waits
 		defer func() {
 			if p := recover(); p != nil {
+				panics.Report(p)
 				readErr = fmt.Errorf("%w: %v\n%s", ErrPanic, p, debug.Stack())
 			}
 		}()
 		readErr = s.listen(bufio.NewReader(conn), c.Input)
-	}()
+	})
 	defer func() {
 		_ = conn.Close()
 		<-ended
@@ -186,9 +190,7 @@ func (s *session) listen(r *bufio.Reader, input Input) error {
 		case kind == qemuMessage && p[0] == qemuKeyEvent:
 			keys.extended(be.Uint32(p[3:]), be.Uint32(p[7:]), be.Uint16(p[1:]) != 0)
 		case kind == pointerEvent:
-			s.mu.Lock()
-			mouse.width, mouse.height = s.width, s.height
-			s.mu.Unlock()
+			locked.Do(&s.mu, func() { mouse.width, mouse.height = s.width, s.height })
 			mouse.event(int(be.Uint16(p[1:])), int(be.Uint16(p[3:])), p[0])
 		case kind == clientCutText && be.Uint32(p[3:]) <= maxCutText:
 			_, err = r.Discard(int(be.Uint32(p[3:])))

@@ -17,6 +17,7 @@ import (
 	"ringo/frontend/server/auth"
 	"ringo/internal/background"
 	"ringo/internal/limits"
+	"ringo/internal/locked"
 	"ringo/memory/budget"
 )
 
@@ -85,9 +86,7 @@ func (l guardedListener) Accept() (net.Conn, error) {
 }
 
 func (c *conns) add(n *conn) {
-	c.mu.Lock()
-	evicted := c.enter(n)
-	c.mu.Unlock()
+	evicted := locked.Get(&c.mu, func() *conn { return c.enter(n) })
 	if evicted != nil {
 		evicted.Close()
 	}
@@ -99,13 +98,13 @@ func (c *conns) noteHello(raw net.Conn) {
 	if !ok {
 		return
 	}
-	c.mu.Lock()
 	var evicted *conn
-	if c.forget(n) { // unless it was just closed
-		n.hello = 1
-		evicted = c.enter(n)
-	}
-	c.mu.Unlock()
+	locked.Do(&c.mu, func() {
+		if c.forget(n) { // unless it was just closed
+			n.hello = 1
+			evicted = c.enter(n)
+		}
+	})
 	if evicted != nil {
 		evicted.Close()
 	}

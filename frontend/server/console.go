@@ -82,7 +82,7 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	go s.guard("a console", func() {
+	s.spawn("a console", func() {
 		defer cancel()
 		c.listen(ctx)
 	})

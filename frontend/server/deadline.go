@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"ringo/internal/locked"
 )
 
 // The timeouts of a request. docs/reference/api.md lists them for users.
@@ -53,11 +55,11 @@ func newStallReader(w http.ResponseWriter, r *http.Request) *stallReader {
 
 // Read waits stallTime for the next piece.
 func (s *stallReader) Read(p []byte) (int, error) {
-	s.mu.Lock()
-	if !s.done {
-		_ = s.control.SetReadDeadline(time.Now().Add(stallTime))
-	}
-	s.mu.Unlock()
+	locked.Do(&s.mu, func() {
+		if !s.done {
+			_ = s.control.SetReadDeadline(time.Now().Add(stallTime))
+		}
+	})
 	n, err := s.body.Read(p)
 	if err != nil {
 		_ = s.Close()

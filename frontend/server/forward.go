@@ -29,7 +29,7 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Ident
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	if who.Method == auth.BySession {
-		go s.guard("a forwarded request", func() {
+		s.spawn("a forwarded request", func() {
 			defer cancel()
 			s.auth.WaitInvalid(ctx, who, beatTime)
 		})

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"runtime/debug"
 	"strings"
 
 	"ringo/api/errcode"
@@ -110,7 +109,7 @@ func (s *Server) recover(a *answer, r *http.Request) {
 	if p == http.ErrAbortHandler {
 		panic(p) // net/http closes the connection silently
 	}
-	s.log.Logf(log.LevelError, "management API: %s %s failed inside Ringo: %v\n%s", r.Method, r.URL.Path, p, debug.Stack())
+	s.log.Panic("management API: "+asked(r), p)
 	if a.begun {
 		panic(http.ErrAbortHandler)
 	}

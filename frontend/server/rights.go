@@ -115,7 +115,7 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	users := s.control.Users.Watch()
-	go s.guard("the watch over a request", func() {
+	s.spawn("the watch over a request", func() {
 		defer users.Close()
 		var vms <-chan struct{}
 		limited := vm != "" && len(who.Tags) > 0

@@ -86,7 +86,7 @@ func (s *Server) openScreen(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	who := auth.From(ctx)
-	go s.guard("a viewer of a screen", func() {
+	s.spawn("a viewer of a screen", func() {
 		defer cancel()
 		s.superviseViewer(ctx, socket, v, who)
 	})

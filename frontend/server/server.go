@@ -18,6 +18,7 @@ import (
 	"ringo/control"
 	"ringo/control/backup/target"
 	"ringo/control/node/maintenance"
+	"ringo/control/supervisor"
 	"ringo/control/user/users"
 	"ringo/control/vm/locate"
 	"ringo/frontend/screen"
@@ -26,6 +27,7 @@ import (
 	"ringo/frontend/server/quota"
 	"ringo/hv"
 	"ringo/internal/limits"
+	"ringo/internal/panics"
 	"ringo/node"
 	"ringo/node/log"
 	"ringo/node/vm"
@@ -137,11 +139,10 @@ const (
 // listener. Tasks keep running.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	ctx, cancel := context.WithCancel(ctx)
-	wait := s.control.Start(ctx)
+	wait := s.control.Start(ctx, supervisor.Part{
+		Name: "the checks of external logins", Run: func(ctx context.Context) { s.auth.WatchExternal(ctx, s.noteEnded) },
+	})
 	defer wait()
-	var watching sync.WaitGroup
-	watching.Go(func() { s.auth.WatchExternal(ctx, s.noteEnded) })
-	defer watching.Wait()
 	defer cancel()
 	h := &http.Server{
 		Handler:           http.HandlerFunc(s.front),
@@ -158,7 +159,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	h.Protocols.SetHTTP1(true) // HTTP/2 is disabled
 	stop := context.AfterFunc(ctx, func() { h.Close() })
 	defer stop()
-	err := h.ServeTLS(s.conns.guard(l), "", "")
+	err := panics.Catch(func() error { return h.ServeTLS(s.conns.guard(l), "", "") })
 	if ctx.Err() != nil && errors.Is(err, http.ErrServerClosed) {
 		return ctx.Err()
 	}
@@ -169,12 +170,20 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 type logWriter struct{ log *log.Source }
 
 func (w logWriter) Write(p []byte) (int, error) {
-	w.log.Logf(log.LevelDebug, "management API: %s", strings.TrimSpace(string(p)))
+	line := strings.TrimSpace(string(p))
+	if cause, ok := strings.CutPrefix(line, "http: panic serving "); ok { // net/http logs while it recovers
+		cause, _, _ = strings.Cut(cause, "\n")
+		w.log.Panic("management API: a connection", cause)
+		return len(p), nil
+	}
+	w.log.Logf(log.LevelDebug, "management API: %s", line)
 	return len(p), nil
 }
 
-// guard runs a goroutine's work. A panic ends only that work.
-func (s *Server) guard(what string, f func()) {
-	defer s.cfg.Node.Log.Recover("management API: " + log.Printable(what))
-	f()
+// spawn starts a goroutine of a request. Any panic ends only that goroutine.
+func (s *Server) spawn(what string, f func()) {
+	panics.Go(func() {
+		defer s.cfg.Node.Log.Recover("management API: " + log.Printable(what))
+		f()
+	})
 }

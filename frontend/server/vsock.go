@@ -53,11 +53,11 @@ func (s *Server) carry(ctx context.Context, socket *websocket.Conn, guest hv.Str
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = guest.Close() })()
-	go s.guard("a client of a guest", func() {
+	s.spawn("a client of a guest", func() {
 		defer cancel()
 		fromClient(ctx, socket, guest)
 	})
-	go s.guard("a client of a guest", func() {
+	s.spawn("a client of a guest", func() {
 		defer cancel()
 		s.auth.WaitInvalid(ctx, who, beatTime)
 	})

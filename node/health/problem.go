@@ -94,6 +94,7 @@ const (
 	MemoryShort     Kind = "memory-short"      // dynamic VMs need nearly all memory of the node, or more
 	MemoryWait      Kind = "memory-wait"       // a VM is waiting for memory
 	MachineCheck    Kind = "machine-check"     // memory or a processor reports errors
+	InternalError   Kind = "internal-error"    // Ringo has had a panic within a day, or has turned a part of itself off
 	Swap            Kind = "swap"              // the swap device fails
 	Failover        Kind = "failover"          // the cluster lacks the capacity for a failover
 	FaultTolerance  Kind = "fault-tolerance"   // a fault-tolerant VM has no secondary that can take over
@@ -134,6 +135,6 @@ func Kinds() []Kind {
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, UnlockMethod, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskRemoved, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, Limit, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, FaultTolerance, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, Namesake, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
-		Mitigation, Unsealed,
+		Mitigation, Unsealed, InternalError,
 	}
 }

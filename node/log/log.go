@@ -3,7 +3,6 @@ package log
 import (
 	"cmp"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -72,6 +71,7 @@ type Log struct {
 	least  Level
 	next   uint64
 	shares []*share // that have entries
+	panics Panics
 }
 
 // share is what one source has in the log. The Log's mu guards it.
@@ -161,13 +161,6 @@ func (l *Log) add(s *share, vm vmid.ID, level Level, format string, args []any) 
 	}
 	if l.put(s, Entry{Level: level, Text: text, VM: vm}) {
 		l.changed.Notify()
-	}
-}
-
-// Recover is deferred. It ends a panic and logs it with its stack.
-func (l *Log) Recover(where string) {
-	if p := recover(); p != nil {
-		l.Errorf("%s failed inside Ringo: %v\n%s", where, p, debug.Stack())
 	}
 }
 

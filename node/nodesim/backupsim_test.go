@@ -31,13 +31,15 @@ type targetFault func(context.Context, targettest.Operation) error
 type backupTarget struct {
 	bucket *targettest.Memory
 	fault  atomic.Pointer[targetFault]
+	// panicAt is the number of the operation that panics in each new client; 0 for none.
+	panicAt atomic.Int32
 }
 
 // opener returns the access of one boot, which ends with its power.
 func (t *backupTarget) opener(m *machine, b *boot) func(target.Config) (target.Store, error) {
 	return func(target.Config) (target.Store, error) {
 		client := t.bucket.Client()
-		client.SetFaults(targettest.Faults{Delay: 10 * latency, Before: func(ctx context.Context, o targettest.Operation) (err error) {
+		client.SetFaults(targettest.Faults{Delay: 10 * latency, PanicAt: int(t.panicAt.Load()), Before: func(ctx context.Context, o targettest.Operation) (err error) {
 			if fault := t.fault.Load(); fault != nil {
 				err = (*fault)(ctx, o)
 			}

@@ -198,16 +198,21 @@ func (h *HA) Receive(key, name string, definition []byte, epoch uint64, t *hv.Tr
 		return nil, nil, errcode.NoCluster.Errorf("this node is in no cluster")
 	}
 	h.DiscardStandby(key)
-	tx := h.manager.env.Config.Lock()
-	v, err := h.create(tx, key, name, definition, &haState{cpu: t.CPU, from: epoch})
-	if err == nil {
-		h.publish(v)
-	}
-	tx.Unlock()
+	v, err := h.createPublished(key, name, definition, &haState{cpu: t.CPU, from: epoch})
 	if err != nil {
 		return nil, nil, err
 	}
 	return h.arrive(v, t)
+}
+
+func (h *HA) createPublished(key, name string, definition []byte, ha *haState) (*VM, error) {
+	tx := h.manager.env.Config.Lock()
+	defer tx.Unlock()
+	v, err := h.create(tx, key, name, definition, ha)
+	if err == nil {
+		h.publish(v)
+	}
+	return v, err
 }
 
 // arrive prepares a new VM to receive its content. On an error it destroys the VM.

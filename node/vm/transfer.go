@@ -146,16 +146,7 @@ func (e *Editor) HandOver(name string) error {
 // TakeOver adds a former HA VM to ringo.yaml. It keeps its MAC addresses, its NVRAM and its identity. nvram is used
 // only if the VM is not switching.
 func (e *Editor) TakeOver(name string, definition, nvram []byte, x vmid.Identity) error {
-	tx := e.VMs.env.Config.Lock()
-	_, exists, err := tx.VMText(name)
-	if exists != "" { // this node could not load it
-		err = fmt.Errorf("VM %s: %w", name, ErrExists)
-	}
-	if err == nil {
-		err = e.commitReceived(tx, name, definition, x, keepMACs|transferring)
-	}
-	tx.Unlock()
-	if err != nil {
+	if err := e.defineTakenOver(name, definition, x); err != nil {
 		return err
 	}
 	v, err := e.VMs.Find(name)
@@ -173,6 +164,19 @@ func (e *Editor) TakeOver(name string, definition, nvram []byte, x vmid.Identity
 		return errors.Join(err, e.HandOver(name))
 	}
 	return nil
+}
+
+func (e *Editor) defineTakenOver(name string, definition []byte, x vmid.Identity) error {
+	tx := e.VMs.env.Config.Lock()
+	defer tx.Unlock()
+	_, exists, err := tx.VMText(name)
+	if exists != "" { // this node could not load it
+		return fmt.Errorf("VM %s: %w", name, ErrExists)
+	}
+	if err != nil {
+		return err
+	}
+	return e.commitReceived(tx, name, definition, x, keepMACs|transferring)
 }
 
 // switchSide makes a local VM an HA VM that awaits its adoption, or the reverse. The caller holds the config

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -225,7 +224,7 @@ func (v *VM) guard(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("VM %s: %w: %v", v.Name(), errdefs.ErrInternal, p)
-			v.log.Logf(log.LevelError, "%v\n%s", err, debug.Stack())
+			v.log.Panic("VM "+v.Name()+": an operation", p)
 		}
 	}()
 	return f()

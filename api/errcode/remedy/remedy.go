@@ -157,6 +157,7 @@ var (
 	ReplaceDisk                = errcode.Remedy{Name: "replace-disk"}
 	ReplaceOrRebuild           = errcode.Remedy{Name: "replace-or-rebuild"}
 	RequireOneTimeCodes        = errcode.Remedy{Name: "require-one-time-codes"}
+	RestartNode                = errcode.Remedy{Name: "restart-node"}
 	RestoreDiscardingTPM       = errcode.Remedy{Name: "restore-discarding-tpm"}
 	RestoreOrSalvage           = errcode.Remedy{Name: "restore-or-salvage"}
 	RestoreSettings            = errcode.Remedy{Name: "restore-settings"}

@@ -12,6 +12,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/user/users"
+	"ringo/internal/panics"
 	"ringo/node/errdefs"
 	"ringo/storage/sparse"
 )
@@ -102,15 +103,16 @@ func (e *export) archiveDisk(a *backup.Archive, from v1.ExportDisk, progress fun
 func Piped(write func(io.Writer) error, read func(io.Reader) error) error {
 	out, in := io.Pipe()
 	done := make(chan struct{})
-	go func() {
+	panics.Go(func() {
 		defer close(done)
 		defer func() {
 			if p := recover(); p != nil {
+				panics.Report(p)
 				_ = in.CloseWithError(fmt.Errorf("%w: %v", errdefs.ErrInternal, p))
 			}
 		}()
 		_ = in.CloseWithError(write(in))
-	}()
+	})
 	defer func() {
 		_ = out.Close()
 		<-done

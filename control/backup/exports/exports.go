@@ -20,6 +20,8 @@ import (
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/control/vm/vms"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/memory/budget"
@@ -83,9 +85,7 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 			return v1.Export{}, err
 		}
 	}
-	s.mu.Lock()
-	full := len(s.all) >= maxExports
-	s.mu.Unlock()
+	full := locked.Get(&s.mu, func() bool { return len(s.all) >= maxExports })
 	if full {
 		return v1.Export{}, errcode.TooMany.New(fmt.Sprintf("%d exports are open already", maxExports), "wait for the end of one")
 	}
@@ -199,7 +199,7 @@ func (s *Manager) Download(ctx context.Context, vmName, id string, disk int, fro
 // called. They may wait for storage that never answers.
 func (e *export) abortAfter(ctx context.Context) (stop func()) {
 	running, cancel := context.WithCancel(context.Background())
-	var aborting sync.WaitGroup
+	var aborting panics.Group
 	aborting.Go(func() {
 		select {
 		case <-ctx.Done():
@@ -258,13 +258,12 @@ func (s *Manager) Close(vmName, id string) error {
 }
 
 func (s *Manager) end(e *export) error {
-	s.mu.Lock()
-	i := slices.Index(s.all, e)
-	if i >= 0 {
-		s.all = slices.Delete(s.all, i, i+1)
-	}
-	s.mu.Unlock()
-	if i < 0 {
+	open := false
+	locked.Do(&s.mu, func() {
+		open = slices.Contains(s.all, e)
+		s.all = slices.DeleteFunc(s.all, func(other *export) bool { return other == e })
+	})
+	if !open {
 		return errExportEnded
 	}
 	close(e.ended)

@@ -2,9 +2,9 @@ package repository
 
 import (
 	"context"
-	"sync"
 
 	"ringo/internal/background"
+	"ringo/internal/panics"
 )
 
 // parallelRequests is how many requests a reader, a prune or the extension of locks has in flight.
@@ -15,7 +15,7 @@ type group struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	slots   chan struct{}
-	running sync.WaitGroup
+	running panics.Group
 }
 
 func newGroup(ctx context.Context) *group { return newGroupOf(ctx, parallelRequests) }
@@ -36,7 +36,7 @@ func (g *group) start(f func(context.Context) error) error {
 	g.running.Go(func() {
 		defer func() { <-g.slots }()
 		defer background.Enter()()
-		if err := f(g.ctx); err != nil {
+		if err := panics.Catch(func() error { return f(g.ctx) }); err != nil {
 			g.cancel(err)
 		}
 	})

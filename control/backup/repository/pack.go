@@ -11,6 +11,7 @@ import (
 
 	"ringo/control/backup/target"
 	"ringo/internal/background"
+	"ringo/internal/panics"
 )
 
 const (
@@ -123,10 +124,10 @@ func (p *packer) flush() {
 		return
 	}
 	object, data, done := p.object(p.next), slices.Clip(p.buffer), make(chan error, 1)
-	go func() {
+	panics.Go(func() {
 		defer background.Enter()()
-		done <- p.store.Put(p.ctx, object, data, target.PutOptions{LockUntil: p.lock})
-	}()
+		done <- panics.Catch(func() error { return p.store.Put(p.ctx, object, data, target.PutOptions{LockUntil: p.lock}) })
+	})
 	p.uploading, p.buffer, p.spare = done, p.spare[:0], p.buffer
 	p.stored += uint64(len(data))
 	p.next.number++

@@ -8,6 +8,7 @@ import (
 
 	"ringo/control/backup"
 	"ringo/internal/oplock"
+	"ringo/internal/panics"
 )
 
 const (
@@ -217,24 +218,29 @@ func (r *Reader) load(old *window, start uint64, content *region) *window {
 		<-old.done
 		w.data = old.data
 	}
-	go func() {
+	panics.Go(func() {
 		defer close(w.done)
 		defer cancel()
-		byChunk, at := make([][]extent, len(content.chunks)), uint32(0)
-		for _, e := range content.extents {
-			if e = e.cut(0, uint32(len(w.data))); e.length > 0 {
-				clear(w.data[at:e.at])
-				byChunk[e.chunk], at = append(byChunk[e.chunk], e), e.end()
-			}
-		}
-		clear(w.data[at:])
-		w.err = r.fetcher.fetch(ctx, content.chunks, func(i int, data []byte) {
-			for _, e := range byChunk[i] {
-				copy(w.data[e.at:e.end()], data[e.offset:])
-			}
-		})
-	}()
+		w.err = panics.Catch(func() error { return r.fill(ctx, w, content) })
+	})
 	return w
+}
+
+// fill downloads a region into a window.
+func (r *Reader) fill(ctx context.Context, w *window, content *region) error {
+	byChunk, at := make([][]extent, len(content.chunks)), uint32(0)
+	for _, e := range content.extents {
+		if e = e.cut(0, uint32(len(w.data))); e.length > 0 {
+			clear(w.data[at:e.at])
+			byChunk[e.chunk], at = append(byChunk[e.chunk], e), e.end()
+		}
+	}
+	clear(w.data[at:])
+	return r.fetcher.fetch(ctx, content.chunks, func(i int, data []byte) {
+		for _, e := range byChunk[i] {
+			copy(w.data[e.at:e.end()], data[e.offset:])
+		}
+	})
 }
 
 // NextData returns the first range from at on that is not zeroes, as sparse.Mapped asks. It ends with its region.

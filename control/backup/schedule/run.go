@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringo/internal/panics"
 	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -82,6 +83,13 @@ type run struct {
 func (r *run) do(ctx context.Context) {
 	defer r.Wake() // a user may have asked for more meanwhile
 	defer r.locked(func() { delete(r.runs, r.job.Name) })
+	// A target that makes its client panic must not stop the jobs of other targets.
+	if p := panics.Try(func() { r.attempt(ctx) }); p != nil {
+		r.unreachable(p)
+	}
+}
+
+func (r *run) attempt(ctx context.Context) {
 	session, err := r.connect(ctx)
 	if err != nil {
 		if ctx.Err() == nil {

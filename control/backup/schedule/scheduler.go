@@ -12,6 +12,7 @@ import (
 	"ringo/control/backup/repository"
 	"ringo/control/replicated"
 	"ringo/control/task"
+	"ringo/internal/panics"
 	"ringo/internal/vmid"
 	"ringo/node/log"
 )
@@ -127,13 +128,15 @@ func New(c Config) *Scheduler {
 // Run runs the jobs on a host until ctx ends.
 func (s *Scheduler) Run(ctx context.Context, h Host) {
 	s.host = h
-	var running sync.WaitGroup
-	defer running.Wait()
+	panics.WithGroup(ctx, s.schedule)
+}
+
+func (s *Scheduler) schedule(ctx context.Context, running *panics.Group) {
 	ticker, began := time.NewTicker(s.interval), time.Now()
 	defer ticker.Stop()
 	for ready := false; ctx.Err() == nil; {
 		if ready = ready || s.cfg.Tables.Complete() || time.Since(began) >= startPatience; ready {
-			s.reconcile(ctx, &running)
+			s.reconcile(ctx, running)
 		}
 		select {
 		case <-ctx.Done():
@@ -152,7 +155,7 @@ func (s *Scheduler) Wake() {
 }
 
 // reconcile brings the records in line with the jobs and this node's VMs, and starts the jobs that have work.
-func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
+func (s *Scheduler) reconcile(ctx context.Context, running *panics.Group) {
 	jobs, nodes := s.cfg.Jobs(), s.records.nodes()
 	var share Share
 	if len(jobs)+len(nodes)+len(s.bindings.All()) > 0 {
@@ -168,6 +171,7 @@ func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
 	selected := selection(jobs, bound, share.VMs)
 	disks := disksToSkip(selected, bound, vms, share)
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.selected, s.disks = selected, disks
 	s.vms, s.bound = vms, bound
 	s.records.retry(func(x subject) bool { return selected[x] != nil })
@@ -188,7 +192,6 @@ func (s *Scheduler) reconcile(ctx context.Context, running *sync.WaitGroup) {
 		r.abandonIfDeselected()
 	}
 	s.startTest(ctx, running)
-	s.mu.Unlock()
 	for _, b := range unused {
 		running.Go(func() { s.host.DropBase(b.vm, b.owner) }) // its pool may hang
 	}

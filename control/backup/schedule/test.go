@@ -2,11 +2,11 @@ package schedule
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/control/backup"
+	"ringo/internal/panics"
 	"ringo/node/log"
 )
 
@@ -24,7 +24,7 @@ func (r record) testDue(j *bundle.BackupJob) bool {
 
 // startTest starts the due test that has waited longest. A node runs one test at a time, concurrently with its
 // backups. The caller holds s.mu.
-func (s *Scheduler) startTest(ctx context.Context, running *sync.WaitGroup) {
+func (s *Scheduler) startTest(ctx context.Context, running *panics.Group) {
 	if s.testing != (subject{}) {
 		return
 	}

@@ -7,7 +7,8 @@ import (
 	"io/fs"
 	"path"
 	"strings"
-	"sync"
+
+	"ringo/internal/panics"
 )
 
 const (
@@ -86,7 +87,7 @@ func isForeign(name string) bool {
 // inParallel calls f(0) to f(n-1) concurrently, and returns the error with the lowest index.
 func inParallel(n int, f func(i int) error) error {
 	errs := make([]error, n)
-	var running sync.WaitGroup
+	var running panics.Group
 	for i := range n {
 		running.Go(func() { errs[i] = guarded(func() error { return f(i) }) })
 	}

@@ -20,6 +20,8 @@ import (
 	"ringo/api/errcode/remedy"
 	"ringo/control/outbound"
 	"ringo/internal/limits"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 )
 
 // maxSessions is how many connections a store has to its SFTP server.
@@ -119,15 +121,23 @@ func guarded(f func() error) (err error) {
 }
 
 func (p *sessionPool) take(ctx context.Context) (*session, error) {
-	p.mu.Lock()
-	if n := len(p.idle) - 1; n >= 0 {
-		defer p.mu.Unlock()
-		s := p.idle[n]
-		p.idle = p.idle[:n]
+	if s := p.takeIdle(); s != nil {
 		return s, nil
 	}
-	p.mu.Unlock()
 	return p.connect(ctx)
+}
+
+// takeIdle returns nil if no session is idle.
+func (p *sessionPool) takeIdle() *session {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := len(p.idle) - 1
+	if last < 0 {
+		return nil
+	}
+	s := p.idle[last]
+	p.idle = p.idle[:last]
+	return s
 }
 
 func (p *sessionPool) give(s *session) {
@@ -150,9 +160,7 @@ func (p *sessionPool) closeIdle() {
 }
 
 func (p *sessionPool) close() {
-	p.mu.Lock()
-	p.closed = true
-	p.mu.Unlock()
+	locked.Do(&p.mu, func() { p.closed = true })
 	p.closeIdle()
 }
 
@@ -188,8 +196,8 @@ func startSFTP(c *ssh.Client, m *meter) (*sftp.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	go ssh.DiscardRequests(requests)
-	go func() { _, _ = io.Copy(io.Discard, channel.Stderr()) }() // unread stderr would use up the channel's window
+	panics.Go(func() { ssh.DiscardRequests(requests) })
+	panics.Go(func() { _, _ = io.Copy(io.Discard, channel.Stderr()) }) // unread stderr would use up the channel's window
 	ok, err := channel.SendRequest("subsystem", true, ssh.Marshal(struct{ Name string }{"sftp"}))
 	if err != nil || !ok {
 		return nil, cmp.Or(err, errors.New("the SSH server does not offer SFTP"))

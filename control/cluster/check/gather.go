@@ -17,6 +17,7 @@ import (
 	"ringo/control/networks"
 	"ringo/control/node/host"
 	"ringo/control/user/users"
+	"ringo/internal/panics"
 	"ringo/node/network"
 	"ringo/node/store"
 )
@@ -88,7 +89,7 @@ func (s *survey) gather(ctx context.Context, find func(name string) participant)
 	each := func(nodes []*nodeInfo, limit time.Duration, f func(*nodeInfo, context.Context, participant)) {
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		var running sync.WaitGroup
+		var running panics.Group
 		for _, n := range nodes {
 			running.Go(func() { f(n, ctx, find(n.name)) })
 		}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"ringo/api/bundle"
@@ -15,6 +14,7 @@ import (
 	"ringo/cluster/member"
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
+	"ringo/internal/panics"
 	netprobe "ringo/network/probe"
 )
 
@@ -86,7 +86,7 @@ func (c *Checker) Probe(ctx context.Context, p v1.Probes) ([]v1.PingResult, erro
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	results, slots := make([]v1.PingResult, len(p.Pings)), make(chan struct{}, parallelPings)
-	var running sync.WaitGroup
+	var running panics.Group
 	for i, x := range p.Pings {
 		slots <- struct{}{}
 		running.Go(func() {
@@ -111,7 +111,7 @@ func (c *Checker) Beacons(ctx context.Context, b v1.Beacons) ([]v1.BeaconsHeard,
 	window, cancel := context.WithTimeout(ctx, beaconTime)
 	defer cancel()
 	all, errs := make([]v1.BeaconsHeard, len(b.Networks)), make([]error, len(b.Networks))
-	var running sync.WaitGroup
+	var running panics.Group
 	for i, name := range b.Networks {
 		w := c.Networks.Find(name)
 		if w == nil {

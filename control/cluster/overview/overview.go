@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"ringo/control/vm/vms"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
+	"ringo/internal/panics"
 	"ringo/node/log"
 )
 
@@ -94,7 +94,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	found, links, moves := make([][]v1.VM, len(c.Members)), make([][]v1.Link, len(c.Members)), make([][]v1.Moving, len(c.Members))
 	updates := make([]*v1.RollingUpdate, len(c.Members))
 	patience := o.Cluster.Patience()
-	var all sync.WaitGroup
+	var all panics.Group
 	for i := range c.Members {
 		x := &c.Members[i]
 		if x.Witness {

@@ -7,6 +7,7 @@ import (
 
 	"ringo/cluster/agent/heartbeat"
 	"ringo/control/user/users"
+	"ringo/internal/panics"
 )
 
 // Answer is a member's answer to AskAll.
@@ -29,14 +30,18 @@ func AskEach[T any](ctx context.Context, c *Cluster, u users.User, ask func(cont
 		answers := make(chan Answer[T], len(nodes))
 		patience := c.Patience()
 		for _, node := range nodes {
-			go func() {
+			panics.Go(func() {
 				// Canceling a request would close its connection, so let it finish even if the caller no longer
 				// needs the answer.
 				ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience(node))
 				defer cancel()
-				value, err := ask(ctx, c.Peers.API(u, node), node)
-				answers <- Answer[T]{node, value, err}
-			}()
+				a := Answer[T]{Node: node}
+				a.Err = panics.Catch(func() (err error) {
+					a.Value, err = ask(ctx, c.Peers.API(u, node), node)
+					return err
+				})
+				answers <- a
+			})
 		}
 		for range nodes {
 			if !yield(<-answers) {

@@ -19,6 +19,8 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/version"
 	"ringo/control/vm/migrations"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 	"ringo/internal/plural"
 	"ringo/internal/vmid"
 	"ringo/node"
@@ -150,21 +152,21 @@ func (p *prechecks) run(moves []place.Move) bool {
 			byNode[m.From] = append(byNode[m.From], m)
 		}
 	}
-	var all sync.WaitGroup
+	var all panics.Group
 	for _, moves := range byNode {
 		all.Go(func() {
 			for _, m := range moves {
 				err := p.check(m)
-				p.mu.Lock()
-				v := byName[m.VM]
-				if err != nil {
-					p.failed = append(p.failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.SummaryWithAdvice(err)))
-					p.failures[m.VM]++
-					v.Nodes = slices.DeleteFunc(v.Nodes, func(name string) bool { return name == m.To })
-				} else {
-					p.passed[m.VM] = append(p.passed[m.VM], m.To)
-				}
-				p.mu.Unlock()
+				locked.Do(&p.mu, func() {
+					v := byName[m.VM]
+					if err != nil {
+						p.failed = append(p.failed, fmt.Sprintf("%s to %s: %s", m.VM, m.To, fault.SummaryWithAdvice(err)))
+						p.failures[m.VM]++
+						v.Nodes = slices.DeleteFunc(v.Nodes, func(name string) bool { return name == m.To })
+					} else {
+						p.passed[m.VM] = append(p.passed[m.VM], m.To)
+					}
+				})
 			}
 		})
 	}

@@ -8,8 +8,9 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
+
+	"ringo/internal/panics"
 )
 
 // leaseRenewal is how often a lease is renewed. A lease expires after 5 minutes without renewal.
@@ -21,7 +22,7 @@ type Export struct {
 	lease   ref
 	devices []*element
 	stop    context.CancelFunc
-	renewer sync.WaitGroup
+	renewer panics.Group
 }
 
 // Export starts the export of a snapshot. The caller must close the result.

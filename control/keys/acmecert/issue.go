@@ -19,6 +19,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"ringo/api/v1"
+	"ringo/internal/panics"
 )
 
 // The limits of the server for http-01.
@@ -160,7 +161,9 @@ func (m *Manager) respondByHTTP(c *acme.Client, _, token string) (stop func(), e
 	}
 	s.SetKeepAlivesEnabled(false)
 	done := make(chan error)
-	go func() { done <- s.Serve(netutil.LimitListener(l, httpConnections)) }()
+	panics.Go(func() {
+		done <- panics.Catch(func() error { return s.Serve(netutil.LimitListener(l, httpConnections)) })
+	})
 	return func() {
 		_ = s.Close()
 		<-done

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringo/api/errcode"
@@ -19,6 +18,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/user/users"
 	"ringo/internal/oplock"
+	"ringo/internal/panics"
 	"ringo/node/log"
 	"ringo/node/store"
 )
@@ -45,7 +45,7 @@ func (k *Manager) List(ctx context.Context, u users.User, q v1.KeysQuery) []v1.N
 	ctx, cancel := context.WithTimeout(ctx, keysTimeout)
 	defer cancel()
 	others := k.otherMembers()
-	var asking sync.WaitGroup
+	var asking panics.Group
 	for i := range others {
 		asking.Go(func() { others[i] = k.ask(ctx, u, others[i]) })
 	}

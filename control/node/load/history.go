@@ -14,6 +14,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
+	"ringo/internal/locked"
 	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/vm"
@@ -282,10 +283,13 @@ func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool
 	if week {
 		h, step = &m.week, weekSamples*historyInterval
 	}
-	m.mu.Lock()
-	newest, until, selectors := h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
-	h.series(&series, h.node, newest)
-	m.mu.Unlock()
+	var newest int
+	var until time.Time
+	var selectors []string
+	locked.Do(&m.mu, func() {
+		newest, until, selectors = h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
+		h.series(&series, h.node, newest)
+	})
 
 	encoder := json.NewEncoder(w)
 	put := func(before string, value any) {
@@ -308,9 +312,7 @@ func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool
 		if err != nil || name == "" || !wanted(name) {
 			continue
 		}
-		m.mu.Lock()
-		h.series(&series, h.vms[selector], newest)
-		m.mu.Unlock()
+		locked.Do(&m.mu, func() { h.series(&series, h.vms[selector], newest) })
 		put(separator, name)
 		put(":", &series)
 		separator = ","

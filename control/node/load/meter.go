@@ -8,7 +8,9 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control/event"
+	"ringo/internal/locked"
 	"ringo/internal/oplock"
+	"ringo/internal/panics"
 	"ringo/internal/vmid"
 	"ringo/node"
 	"ringo/node/admission"
@@ -68,14 +70,16 @@ type sampler struct {
 }
 
 // Run samples until ctx ends.
-func (m *Meter) Run(ctx context.Context) {
+func (m *Meter) Run(ctx context.Context) { panics.WithGroup(ctx, m.run) }
+
+func (m *Meter) run(ctx context.Context, saves *panics.Group) {
 	t := time.NewTicker(sampleInterval)
 	defer t.Stop()
 	var short, long sampler
-	m.restore(time.Now())
+	if m.Latest().Time.IsZero() { // else the histories are newer than the stored ones
+		m.restore(time.Now())
+	}
 	m.sample(&short, &long, time.Now())
-	var saves sync.WaitGroup
-	defer saves.Wait()
 	for saved := m.weekSamples(); ; {
 		select {
 		case now := <-t.C:
@@ -117,14 +121,14 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 		m.ForgetReplaced()
 		defer m.ForgetReplaced() // which notes the owners of new tracks
 	}
-	m.mu.Lock()
-	m.loads, m.selectors = loads, selectors
-	if now.Sub(long.at) >= historyInterval {
-		past := long.next(all, now, hz)
-		past.Node.Dynamic = loads.Node.Dynamic
-		m.record(past)
-	}
-	m.mu.Unlock()
+	locked.Do(&m.mu, func() {
+		m.loads, m.selectors = loads, selectors
+		if now.Sub(long.at) >= historyInterval {
+			past := long.next(all, now, hz)
+			past.Node.Dynamic = loads.Node.Dynamic
+			m.record(past)
+		}
+	})
 	m.events.Publish("load", v1.EventLoad, loads)
 }
 

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"ringo/api/v1"
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 )
 
 // storedFormat is the first byte of the histories in the cache of node.state, where they survive a restart. A
@@ -35,10 +37,10 @@ const closeTimeout = 5 * time.Second
 // Close stores both histories.
 func (m *Meter) Close() {
 	saved := make(chan struct{})
-	go func() {
+	panics.Go(func() {
 		defer close(saved)
 		m.save(false)
-	}()
+	})
 	select {
 	case <-saved:
 	case <-time.After(closeTimeout):
@@ -53,12 +55,14 @@ func (m *Meter) save(weekOnly bool) {
 	}
 	m.saving.Lock()
 	defer m.saving.Unlock()
-	m.mu.Lock()
-	data, whole := m.week.encode([]byte{storedFormat}, disk.CacheCapacity())
-	if !weekOnly {
-		data, _ = m.history.encode(data, disk.CacheCapacity())
-	}
-	m.mu.Unlock()
+	var data []byte
+	var whole bool
+	locked.Do(&m.mu, func() {
+		data, whole = m.week.encode([]byte{storedFormat}, disk.CacheCapacity())
+		if !weekOnly {
+			data, _ = m.history.encode(data, disk.CacheCapacity())
+		}
+	})
 	err := disk.WriteCache(data)
 	switch {
 	case m.warned:

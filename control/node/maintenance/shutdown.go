@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/fault"
 	"ringo/control/user/users"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/health"
@@ -148,12 +148,12 @@ func (s *Shutdown) Problems() []health.Problem {
 }
 
 // Run polls the UPS and carries out a shutdown, until ctx ends.
-func (s *Shutdown) Run(ctx context.Context) {
+func (s *Shutdown) Run(ctx context.Context) { panics.WithGroup(ctx, s.run) }
+
+func (s *Shutdown) run(ctx context.Context, following *panics.Group) {
 	s.batteryEnd = make(chan time.Time, 1)
-	var following sync.WaitGroup
 	following.Go(func() { s.follow(ctx) })
 	s.UPS.Run(ctx, func(u bundle.UPS, r ups.Reading) { s.batteryLow(ctx, u, r) })
-	following.Wait()
 }
 
 // follow waits for a shutdown, and carries out this node's part.
@@ -181,15 +181,16 @@ func (s *Shutdown) stopGuests(ctx context.Context, x *stopping) {
 	first, cancel := context.WithCancel(ctx)
 	defer cancel()
 	done := make(chan struct{})
-	go func() {
+	var stages panics.Group
+	stages.Go(func() {
+		defer close(done)
 		x.run(first)
-		close(done)
-	}()
+	})
+	defer stages.Wait()
 	select {
 	case <-done:
 	case end := <-s.batteryEnd:
 		if !end.Before(x.off) {
-			<-done
 			return
 		}
 		cancel()

@@ -9,10 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/go-ldap/ldap/v3"
+
+	"ringo/internal/panics"
 )
 
 const (
@@ -135,7 +136,7 @@ func (c *ldapConn) groupsInChain(user *ldap.Entry) (groups []string, err error) 
 		return nil, err
 	}
 	found, failures := make([][]*ldap.Entry, len(c.Groups)), make([]error, len(c.Groups))
-	var searches sync.WaitGroup
+	var searches panics.Group
 	for i, g := range c.Groups {
 		searches.Go(func() {
 			defer func() {

@@ -18,6 +18,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"ringo/internal/certfile"
+	"ringo/internal/locked"
 )
 
 const (
@@ -51,15 +52,11 @@ func (d directory) withLDAP(ctx context.Context, f func(*ldapConn) error) (err e
 	if err != nil {
 		return err
 	}
-	d.manager.mu.Lock()
-	first := d.server
-	d.manager.mu.Unlock()
+	first := locked.Get(&d.manager.mu, func() int { return d.server })
 	for n := range d.LDAP {
 		i := (first + n) % len(d.LDAP)
 		if err = d.withServer(ctx, d.LDAP[i], password, f); err == nil || IsDenied(err) {
-			d.manager.mu.Lock()
-			d.server = i
-			d.manager.mu.Unlock()
+			locked.Do(&d.manager.mu, func() { d.server = i })
 			return err
 		}
 		err = fmt.Errorf("%s: %w", d.LDAP[i], err)

@@ -13,6 +13,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/outbound"
 	"ringo/internal/limits"
+	"ringo/internal/locked"
 )
 
 const (
@@ -180,10 +181,11 @@ func (d directory) ask(ctx context.Context, places chan struct{}, patience time.
 		problem = limits.Cut(err.Error(), limits.ProblemText)
 		err = fmt.Errorf("directory %s: %s", d.Name, problem)
 	}
-	d.manager.mu.Lock()
-	news := d.problem == "" && problem != ""
-	d.problem, d.asked = problem, time.Now()
-	d.manager.mu.Unlock()
+	news := false
+	locked.Do(&d.manager.mu, func() {
+		news = d.problem == "" && problem != ""
+		d.problem, d.asked = problem, time.Now()
+	})
 	if news {
 		d.manager.cfg.Warnf("directory %s fails: %q", d.Name, problem)
 	}

@@ -2,9 +2,9 @@ package login
 
 import (
 	"context"
-	"sync"
 	"time"
 
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 )
 
@@ -18,7 +18,7 @@ const (
 // any login.
 func (m *Manager) Run(ctx context.Context) {
 	for wait.Sleep(ctx, probeTime) {
-		var probes sync.WaitGroup
+		var probes panics.Group
 		for _, l := range m.cfg.Logins() {
 			if d, err := m.find(l.Name); err == nil && d.needsProbe() {
 				probes.Go(func() { _ = d.ask(ctx, d.checks, queueTime, d.probe) }) // ask records the result

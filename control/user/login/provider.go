@@ -15,6 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"ringo/control/outbound"
+	"ringo/internal/locked"
 )
 
 // discoveryTime is how long a provider's description and its keys are used before they are read again.
@@ -88,9 +89,7 @@ func (d directory) testProvider(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.manager.mu.Lock()
-	tokensFail := d.tokensFail
-	d.manager.mu.Unlock()
+	tokensFail := locked.Get(&d.manager.mu, func() bool { return d.tokensFail })
 	if tokensFail { // a wrong client secret does not show in the discovery document
 		return d.testTokens(ctx, p)
 	}
@@ -212,9 +211,7 @@ func (d directory) tokenError(err error, renewal bool) error {
 	// Dex answers invalid_request for a refresh token that is no longer valid.
 	refused := ok && (e.ErrorCode == "invalid_grant" || renewal && (e.ErrorCode == "invalid_request" || e.ErrorCode == "access_denied"))
 	if ok || err == nil {
-		d.manager.mu.Lock()
-		d.tokensFail = ok && !refused
-		d.manager.mu.Unlock()
+		locked.Do(&d.manager.mu, func() { d.tokensFail = ok && !refused })
 	}
 	switch {
 	case !ok:

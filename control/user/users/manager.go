@@ -29,18 +29,22 @@ var errFull = errcode.NoSpace.New("the node has no room for more users, tokens a
 
 // edit applies the change that a function makes of the present directory.
 func (m *Manager) edit(ctx context.Context, f func(*keys.Node) (keys.Directory, error)) (v1.AccessChange, error) {
-	m.mu.Lock()
-	var change keys.Directory
-	err := CheckGuards(ctx)
-	if err == nil {
-		change, err = f(m.Keys())
-	}
-	news := err == nil && m.merge(change)
-	m.mu.Unlock()
+	news, err := m.apply(ctx, f)
 	if !news {
 		return v1.AccessChange{}, err
 	}
 	return v1.AccessChange{Warnings: m.publish(ctx)}, nil
+}
+
+// apply merges the change that f makes, and reports whether it was new.
+func (m *Manager) apply(ctx context.Context, f func(*keys.Node) (keys.Directory, error)) (news bool, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err := CheckGuards(ctx); err != nil {
+		return false, err
+	}
+	change, err := f(m.Keys())
+	return err == nil && m.merge(change), err
 }
 
 // Import merges the changes of the key folder. It tells the audit log what was new.

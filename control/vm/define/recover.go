@@ -73,9 +73,10 @@ func (s *Editor) StartRecover(ctx context.Context, u users.User, name string, o 
 	}
 	return s.Tasks.OfVM(lost.Name).Start(u.Name, "recover VM "+lost.Name+" from "+lost.Node, 0, func(ctx context.Context, t *task.Task) error {
 		defer s.Events.Changed("volumes")
-		unlock := s.Locks.VM(lost.Name)
-		err := s.Cluster.Member.Recover(ctx, lost.Node, lost.LocalVM, o.Force)
-		unlock()
+		err := func() error {
+			defer s.Locks.VM(lost.Name)()
+			return s.Cluster.Member.Recover(ctx, lost.Node, lost.LocalVM, o.Force)
+		}()
 		if err != nil {
 			return err
 		}

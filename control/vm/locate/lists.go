@@ -12,6 +12,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/control/cluster/peers"
 	"ringo/control/revision"
+	"ringo/internal/locked"
 )
 
 // keepLists is how long a node keeps the lists of the others after their last use.
@@ -49,14 +50,12 @@ func sameApartFromLoad(before, now *v1.VM) bool {
 
 // Changes answers another node. all is this node's VMs.
 func (l *Lists) Changes(all []v1.VM, since string) v1.VMChanges {
-	l.mu.Lock()
-	if l.own == nil {
-		l.own = revision.New(keyOf, sameApartFromLoad)
-	}
-	own := l.own
-	l.mu.Unlock()
-
-	c := own.Compare(all, since)
+	locked.Do(&l.mu, func() {
+		if l.own == nil {
+			l.own = revision.New(keyOf, sameApartFromLoad)
+		}
+	})
+	c := l.own.Compare(all, since)
 	answer := v1.VMChanges{Revision: c.Revision, VMs: make([]v1.VMChange, len(all))}
 	for i := range all {
 		v := &all[i]

@@ -22,6 +22,7 @@ import (
 	"ringo/control/vm/locate"
 	"ringo/control/vm/vms"
 	"ringo/hv/migrate"
+	"ringo/internal/locked"
 	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/migration"
@@ -212,9 +213,7 @@ func (m *outgoing) begin(x v1.Moving, o *migration.Options) (end func()) {
 	m.all[x.VM] = &x
 	progress := o.Progress
 	o.Progress = func(done, total uint64) {
-		m.mu.Lock()
-		x.Done, x.Total = done, total
-		m.mu.Unlock()
+		locked.Do(&m.mu, func() { x.Done, x.Total = done, total })
 		if progress != nil {
 			progress(done, total)
 		}

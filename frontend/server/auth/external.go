@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"ringo/api/keys"
 	"ringo/api/v1"
 	"ringo/control/user/login"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 )
 
@@ -76,8 +76,10 @@ func (a *Authenticator) externalRevoked(who *Identity) bool {
 // WatchExternal has the directories confirm their users' sessions until ctx ends. ended is told of each
 // session that loses its access.
 func (a *Authenticator) WatchExternal(ctx context.Context, ended func(user string, why error)) {
-	var checks sync.WaitGroup
-	defer checks.Wait()
+	panics.WithGroup(ctx, func(ctx context.Context, checks *panics.Group) { a.watchExternal(ctx, checks, ended) })
+}
+
+func (a *Authenticator) watchExternal(ctx context.Context, checks *panics.Group, ended func(user string, why error)) {
 	for wait.Sleep(ctx, sweepTime) {
 		for id, g := range a.grants() {
 			if _, _, err := g.Rights(); err != nil {

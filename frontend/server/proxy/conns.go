@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"ringo/api/keys"
+	"ringo/internal/locked"
 )
 
 // openConns tracks the connections to the APIs of other nodes. It leaves out
@@ -43,9 +44,7 @@ func (o *openConns) add(c *tls.Conn, present func() *keys.Node) (net.Conn, error
 
 // Close implements net.Conn.
 func (c openConn) Close() error {
-	c.all.mu.Lock()
-	delete(c.all.shown, c.Conn)
-	c.all.mu.Unlock()
+	locked.Do(&c.all.mu, func() { delete(c.all.shown, c.Conn) })
 	return c.Conn.Close()
 }
 

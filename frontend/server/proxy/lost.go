@@ -7,6 +7,7 @@ import (
 
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 )
 
@@ -23,7 +24,7 @@ var errLost = errors.New("it has stopped sending heartbeats")
 // silent, so a client would take the last event of a stream for the present state until TCP gives up.
 func (p *Proxy) whileUp(ctx context.Context, who users.User, member string) (_ context.Context, release func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	go func() {
+	panics.Go(func() {
 		for losses := 0; wait.Sleep(ctx, lossPoll); {
 			losses++
 			if peers.IsUp(ctx, p.cfg.Member, member, p.API(who, member).Client) {
@@ -33,6 +34,6 @@ func (p *Proxy) whileUp(ctx context.Context, who users.User, member string) (_ c
 				cancel(errLost)
 			}
 		}
-	}()
+	})
 	return ctx, func() { cancel(nil) }
 }

@@ -16,6 +16,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
+	"ringo/internal/panics"
 )
 
 const (
@@ -91,10 +92,14 @@ func (p *Proxy) dialAny(ctx context.Context, dial dialer, network, name string, 
 	}
 	answers := make(chan answer, len(addresses))
 	for _, a := range addresses { // in parallel, since some may be unreachable from here
-		go func() {
-			conn, err := p.handshake(ctx, dial, network, a, name)
-			answers <- answer{conn, err}
-		}()
+		panics.Go(func() {
+			var x answer
+			x.err = panics.Catch(func() (err error) {
+				x.conn, err = p.handshake(ctx, dial, network, a, name)
+				return err
+			})
+			answers <- x
+		})
 	}
 	err := fmt.Errorf("node %s has no address", name)
 	for i := range addresses {
@@ -103,13 +108,13 @@ func (p *Proxy) dialAny(ctx context.Context, dial dialer, network, name string, 
 			err = a.err
 			continue
 		}
-		go func() {
+		panics.Go(func() {
 			for range len(addresses) - i - 1 {
 				if late := <-answers; late.err == nil {
 					_ = late.conn.Close()
 				}
 			}
-		}()
+		})
 		return a.conn, nil
 	}
 	return nil, err

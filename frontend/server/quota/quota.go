@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/control/fault"
+	"ringo/internal/locked"
 	"ringo/memory/budget"
 )
 
@@ -76,10 +77,10 @@ func New(heap *budget.Account, ram uint64) *Gate {
 // the status 503.
 func (g *Gate) Acquire(ctx context.Context, role, user string, class Class, bytes uint64) (*Share, error) {
 	s := &Share{gate: g, user: user, bytes: bytes, decided: make(chan error, 1)}
-	g.mu.Lock()
-	s.lane = g.laneOf(laneKey{role, class})
-	s.lane.waiting = append(s.lane.waiting, s)
-	g.mu.Unlock()
+	locked.Do(&g.mu, func() {
+		s.lane = g.laneOf(laneKey{role, class})
+		s.lane.waiting = append(s.lane.waiting, s)
+	})
 	for deadline := time.Now().Add(MaxWait); ; {
 		s.update(func() {})
 		select {
@@ -114,13 +115,13 @@ func (g *Gate) laneOf(k laneKey) *lane {
 // update changes a share under the lock, and then admits the waiting shares for
 // which there is room.
 func (s *Share) update(change func()) {
-	s.gate.mu.Lock()
-	change()
 	var aborts []func()
-	if !s.gate.admit(s.lane) {
-		aborts = s.lane.slowClients()
-	}
-	s.gate.mu.Unlock()
+	locked.Do(&s.gate.mu, func() {
+		change()
+		if !s.gate.admit(s.lane) {
+			aborts = s.lane.slowClients()
+		}
+	})
 	for _, abort := range aborts {
 		abort()
 	}

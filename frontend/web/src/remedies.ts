@@ -179,6 +179,7 @@ const words: Record<string, string | null> = {
 	"replace-disk": "choose Replace at {item}, in the pool {subject} under Storage",
 	"replace-or-rebuild": "choose Replace at {item}, or Rebuild now, in the pool {subject} under Storage",
 	"require-one-time-codes": "require one-time codes for {subject} under Users",
+	"restart-node": "it starts again after Restart under Node",
 	"restore-discarding-tpm": "restore under another name, or back the VM up and then choose to discard its TPM",
 	"restore-or-salvage": "restore it, or stop its VM and copy what is left with Salvage at the volume under Storage",
 	"restore-settings": null,

@@ -11,6 +11,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ringo/internal/locked"
+	"ringo/internal/panics"
 )
 
 // The header of a message.
@@ -85,8 +88,8 @@ func (m message) body() []byte   { return m[headerSize:] }
 func NewConn(conn net.Conn, answer time.Duration, random io.Reader) *Conn {
 	c := &Conn{conn: conn, answer: answer, random: random, queue: make(chan []byte, window), credits: 1, calls: map[u64]*call{}, changed: make(chan struct{})}
 	c.life, c.end = context.WithCancelCause(context.Background())
-	go func() { c.Fail(c.receive()) }()
-	go c.transmit()
+	panics.Go(func() { c.Fail(panics.Catch(c.receive)) })
+	panics.Go(func() { c.Fail(panics.Catch(c.transmit)) })
 	return c
 }
 
@@ -112,17 +115,10 @@ func (c *Conn) Fail(cause error) {
 // granted.
 func (c *Conn) reserve(ctx context.Context, command u16, payload int) (*call, error) {
 	for ctx.Err() == nil && c.Err() == nil {
-		c.mu.Lock()
-		if charge := min(max(1, (payload+creditSize-1)/creditSize), c.credits, window-c.inFlight); charge > 0 {
-			defer c.mu.Unlock()
-			q := &call{id: c.next, charge: charge, command: command, reply: make(chan message, 1)}
-			q.timer = time.AfterFunc(c.answer, func() { c.Fail(fmt.Errorf("no answer within %v", c.answer)) })
-			c.calls[q.id] = q
-			c.next, c.credits, c.inFlight = c.next+u64(charge), c.credits-charge, c.inFlight+charge
+		q, changed, idle := c.tryReserve(command, payload)
+		if q != nil {
 			return q, nil
 		}
-		changed, idle := c.changed, c.inFlight == 0
-		c.mu.Unlock()
 		if idle {
 			c.Fail(fmt.Errorf("%w: it grants no credit", ErrMalformed))
 		}
@@ -138,15 +134,29 @@ func (c *Conn) reserve(ctx context.Context, command u16, payload int) (*call, er
 	return nil, c.Err()
 }
 
+// tryReserve starts a call if there is a credit. Otherwise it returns what signals new credits, and whether no request is
+// in flight.
+func (c *Conn) tryReserve(command u16, payload int) (q *call, changed <-chan struct{}, idle bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	charge := min(max(1, (payload+creditSize-1)/creditSize), c.credits, window-c.inFlight)
+	if charge <= 0 {
+		return nil, c.changed, c.inFlight == 0
+	}
+	q = &call{id: c.next, charge: charge, command: command, reply: make(chan message, 1)}
+	q.timer = time.AfterFunc(c.answer, func() { c.Fail(fmt.Errorf("no answer within %v", c.answer)) })
+	c.calls[q.id] = q
+	c.next, c.credits, c.inFlight = c.next+u64(charge), c.credits-charge, c.inFlight+charge
+	return q, nil, false
+}
+
 // send queues the request of a call. It copies the data.
 func (c *Conn) send(q *call, body, data []byte) {
 	charge := u16(q.charge)
 	if !c.large {
 		charge = 0
 	}
-	c.mu.Lock()
-	wanted := max(1, min(window-c.credits, q.charge+32))
-	c.mu.Unlock()
+	wanted := locked.Get(&c.mu, func() int { return max(1, min(window-c.credits, q.charge+32)) })
 	frame := make([]byte, 4, 4+headerSize+len(body)+len(data))
 	frame = append(frame, Pack([]byte(magic), u16(headerSize), charge, u32(0), q.command, u16(wanted), u64(0), q.id, u32(0), c.tree, c.session, u64(0), u64(0))...)
 	frame = append(append(frame, body...), data...)
@@ -166,15 +176,15 @@ func (c *Conn) send(q *call, body, data []byte) {
 	}
 }
 
-func (c *Conn) transmit() {
+func (c *Conn) transmit() error {
 	for {
 		select {
 		case frame := <-c.queue:
 			if _, err := c.conn.Write(frame); err != nil {
-				c.Fail(err)
+				return err
 			}
 		case <-c.life.Done():
-			return
+			return c.Err()
 		}
 	}
 }

@@ -4,5 +4,5 @@
 // Dialects before 3.1.1 do not protect the negotiation. A downgrade gains nothing, since all of them are signed,
 // and it is the server that insists on encryption.
 //
-// Imports allowed: storage/share, storage/smb/ntlm.
+// Imports allowed: internal/locked, internal/panics, storage/share, storage/smb/ntlm.
 package wire

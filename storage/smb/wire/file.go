@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/bits"
 
+	"ringo/internal/panics"
 	"ringo/storage/share"
 )
 
@@ -77,11 +78,11 @@ func (c *Conn) Open(ctx context.Context, path string, access Access, mode Mode) 
 	}
 	f, err := opened(ctx)
 	if err != nil && err == ctx.Err() {
-		go func() { // the server opens it nevertheless
+		panics.Go(func() { // the server opens it nevertheless
 			if f, err := opened(c.life); err == nil {
 				_ = f.Close(c.life)
 			}
-		}()
+		})
 	}
 	return f, err
 }
@@ -89,10 +90,11 @@ func (c *Conn) Open(ctx context.Context, path string, access Access, mode Mode) 
 // Close closes the file. If ctx has ended, it still sends the request, but does not wait for the reply.
 func (f *File) Close(ctx context.Context) error {
 	done := make(chan error, 1)
-	go func() {
+	request := func() error {
 		_, err := f.Conn.exchange(context.Background(), cmdClose, 0, u16(24), u16(0), u32(0), f.id)
-		done <- err
-	}()
+		return err
+	}
+	panics.Go(func() { done <- panics.Catch(request) })
 	select {
 	case err := <-done:
 		return err

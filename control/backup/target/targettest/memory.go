@@ -51,6 +51,8 @@ type Faults struct {
 	LoseAnswer bool
 	// Crash fails all later operations too.
 	Crash bool
+	// PanicAt panics in the operation with this number, counted like FailAt.
+	PanicAt int
 	// Before is called before each operation, without a lock. Its error fails the operation.
 	Before func(ctx context.Context, o Operation) error
 }
@@ -202,6 +204,9 @@ func (m *Memory) do(ctx context.Context, kind, name string, operation func() err
 	}
 	changed := m.changed
 	m.mu.Unlock()
+	if n == f.PanicAt {
+		panic(ErrInjected)
+	}
 	err := f.await(ctx, o, changed)
 	failing := f.FailAt != 0 && (n == f.FailAt || f.Crash && n > f.FailAt)
 	if err == nil && (!failing || f.LoseAnswer && n == f.FailAt) {
