@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"ringo/api/advice"
 	"ringo/api/bundle"
@@ -43,7 +44,7 @@ func describe(asked string, err error, text string) *v1.Error {
 		Status:  coded.Code.Status(),
 		Code:    coded.Code,
 		Asked:   asked,
-		Found:   Text(text),
+		Found:   Text(strings.TrimPrefix(text, asked+": ")),
 		Do:      log.Printable(limits.Cut(advice.Of(coded), limits.ProblemText)),
 		Remedy:  shortened(coded.Remedy),
 		Subject: Text(errcode.SubjectOf(err)),

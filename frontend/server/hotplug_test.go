@@ -13,6 +13,7 @@ import (
 	"ringo/boot/layout"
 	"ringo/frontend/server/servertest"
 	"ringo/hv"
+	"ringo/node/snapshot"
 )
 
 func machineOf(t testing.TB, s *servertest.Site, vm string) *hv.VM {
@@ -211,5 +212,32 @@ func TestTheNameOfANICWaitsForTheNextStart(t *testing.T) {
 		require.Contains(t, pending[0].New, "name: ens192")
 		require.Len(t, p.define("memory: 8M\nnics: [{network: lan}, {network: lan, name: eno1}]"), 1)
 		require.Equal(t, []int{17}, p.slots())
+	})
+}
+
+func TestASnapshotThatMeetsAHotplugCanBeRepeated(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		p := startPlugged(s, "memory: 8M\ndisks: [{ram: 1M}]")
+		take := func(name string, q *snapshot.Quota) error {
+			return s.Node.Snapshots.Take(t.Context(), "hot", name, snapshot.Options{Quota: q, Progress: func(uint64) {}})
+		}
+		require.NoError(t, take("first", nil))
+
+		// The quota is asked after the snapshot is planned, and before it begins.
+		plugs := &snapshot.Quota{Own: func(string) bool { return p.define("memory: 8M\ndisks: [{ram: 1M}, {ram: 2M}]") == nil }}
+		require.ErrorContains(t, take("second", plugs), "try again")
+		require.NoError(t, take("second", nil))
+	})
+}
+
+func TestAMachineWithoutHotplugSaysSo(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s := &site{install(t).Add("a"), t}
+		const head = "name: hot\nmachine: ringo-2\nkernel: talk\nmemory: 8M\n"
+		require.NoError(t, s.Node.Editor.Define("hot", []byte(head), ""))
+		s.act("hot", "start")
+		require.NoError(t, s.As("ann").VMs().SetText(t.Context(), "hot", client.Any, head+"disks: [{ram: 1M}]"))
+		require.Contains(t, pluggedVM{s.Site, t}.get().Pending[0].Reason, "ringo-2 has no hot-plug")
 	})
 }

@@ -221,6 +221,8 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 		return err
 	}
 	defer out.End()
+	resume := sync.OnceValue(out.Resume)
+	defer resume() // a dirty log that goes on would refuse every later snapshot and migration
 	if v.Definition().Nested && !disksOnly {
 		traits, err := v.Machine().Traits()
 		if err != nil {
@@ -236,7 +238,6 @@ func (t *taking) live(ctx context.Context, p storage.Store, volume string) error
 	if !disksOnly {
 		t.about.MemoryEnd = out.HotplugEnd()
 	}
-	resume := sync.OnceValue(out.Resume)
 	err = t.write(p, volume, func(f *checkpoint.File) ([]byte, error) {
 		err := t.precopy(ctx, out, f)
 		if err != nil {

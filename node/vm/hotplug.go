@@ -3,11 +3,13 @@ package vm
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/node/log"
 )
 
@@ -213,6 +215,9 @@ func (h *Hotplug) Problem(slot int) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if d := h.vm.Definition(); h.waits[slot] == nil && slot >= bundle.FirstDiskSlot && !d.HasChipset() {
+		return fmt.Errorf("it applies at the next start, since the machine %s has no hot-plug", d.Machine)
+	}
 	if why := h.waits[slot]; why != nil || !h.running {
 		return why
 	}
