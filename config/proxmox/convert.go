@@ -20,6 +20,7 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 	s := &vmimport.System{
 		Name: vm.settings["name"], Annotation: vm.description, UUID: strings.ToLower(vm.options("smbios1", "")["uuid"]), VCPUs: vm.vcpus, Memory: vm.memory,
 		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.settings["tpmstate0"] != "", SerialNumber: vm.serialNumber(),
+		HasAgent: isOn(vm.options("agent", "enabled")["enabled"]),
 	}
 	if strings.HasPrefix(vm.settings["ostype"], "w") {
 		s.OS = bundle.OSWindows
@@ -41,7 +42,10 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 		if d.CD {
 			s.CDFirst = s.CDFirst || first && slices.Contains(vm.bootOrder(), slot)
 		} else {
-			s.Disks[len(s.Disks)-1].Device = vm.diskDevice(slot)
+			disk := &s.Disks[len(s.Disks)-1]
+			disk.Device = vm.diskDevice(slot)
+			disk.ReadOnly = isOn(vm.options(slot, "file")["ro"])
+			vm.noteDiskOptions(slot)
 		}
 	}
 	for _, key := range vm.devices("net") {
@@ -93,6 +97,7 @@ func (vm *VM) drive(slot string, os bundle.OS, find func([]string) string) (d vm
 		vm.Note("the cloud-init drive %s is left out; without it the guest may not set up its network, so give the VM the key cloud-init", slot)
 		return d, false
 	case d.CD && volume == "":
+		vm.Note("the CD drive %s is left out, since it has no image", slot)
 		return d, false
 	case d.CD:
 		d.Bus, d.Capacity = "", 0
@@ -202,15 +207,39 @@ func (vm *VM) nic(key string) vmimport.NIC {
 	if o["trunks"] != "" {
 		n.Trunk = strings.SplitN(o["trunks"], ";", bundle.MaxTrunk+1)
 	}
-	if isOn(o["firewall"]) || o["rate"] != "" {
-		vm.Note("the firewall rules and the rate limit of %s are left out", key)
+	if isOn(o["firewall"]) {
+		vm.Note("the firewall rules of %s are left out", key)
+	}
+	if o["rate"] != "" {
+		vm.Note("the rate limit of %s is left out; set the NIC's rate", key)
+	}
+	if o["mtu"] != "" && o["mtu"] != "1" { // 1 stands for the bridge's
+		vm.Note("the MTU of %s is left out; the NIC has that of its network", key)
 	}
 	return n
+}
+
+// noteDiskOptions names the options of a disk that the import drops, and that its guest or its administrator would miss.
+func (vm *VM) noteDiskOptions(slot string) {
+	o := vm.options(slot, "file")
+	if o["backup"] != "" && !isOn(o["backup"]) {
+		vm.Note("the disk %s was left out of backups; here a job includes it, unless skip-disks names it", slot)
+	}
+	for name := range o {
+		if strings.HasPrefix(name, "iops") || strings.Contains(name, "bps") {
+			vm.Note("the limits of the disk %s are left out; set its iops and rate", slot)
+			break
+		}
+	}
 }
 
 func (vm *VM) noteLosses(s *vmimport.System) {
 	if s.TPM {
 		vm.Note(vmimport.NewTPM)
+	}
+	smbios := vm.options("smbios1", "")
+	if cmp.Or(smbios["manufacturer"], smbios["product"], smbios["version"], smbios["sku"], smbios["family"]) != "" {
+		vm.Note(vmimport.LostSMBIOS)
 	}
 	for _, key := range vm.devices("unused") {
 		vm.Note("the disk %.200q is left out, since it is not connected to the VM", vm.settings[key])

@@ -125,3 +125,17 @@ func TestNesting(t *testing.T) {
 		require.Equal(t, want, [2]bool{s.Nested, strings.Contains(strings.Join(vm.Notes, " "), "nested=true")}, line)
 	}
 }
+
+func TestDroppedOptionsAreNamed(t *testing.T) {
+	vm, _, _ := convert(t, `scsi0: nas:101/a.raw,backup=0,mbps_wr=10
+ide2: none,media=cdrom
+net0: virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1,mtu=1
+net1: virtio=BC:24:11:00:00:02,bridge=vmbr0,mtu=1400,rate=10
+smbios1: manufacturer=QWNtZQ==,base64=1
+`, "a.raw")
+	wanted := []string{"CD drive ide2", "scsi0 was left out of backups", "limits of the disk scsi0", "firewall rules of net0", "rate limit of net1", "MTU of net1", "SMBIOS"}
+	require.Len(t, vm.Notes, len(wanted), vm.Notes)
+	for i, want := range wanted {
+		require.Contains(t, vm.Notes[i], want)
+	}
+}

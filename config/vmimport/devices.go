@@ -59,6 +59,7 @@ func (p *Plan) mapDevices(s *System, vm *definition, o Options) {
 	}
 	m.keepDisks()
 	m.keepNICs()
+	vm.Agent = s.HasAgent
 	if !o.NewIdentity {
 		m.keepSerialNumber()
 	}
@@ -98,6 +99,11 @@ func (m deviceMapper) noteModern(o Options) {
 	}
 	if m.system.SerialNumber != "" {
 		m.note("the SMBIOS serial number is not kept; a licence may depend on it")
+	}
+	for i, nic := range m.vm.NICs {
+		if was := cmp.Or(nic.was.Lacks, string(nic.was.Model)); was != "" && was != string(nic.Model) {
+			m.note("NIC %d changes from %.20q to %s, for which the guest needs a driver", i, was, nic.Model)
+		}
 	}
 	if len(m.vm.NICs) > 0 {
 		m.note("the NICs are in other slots: Linux gives them other names, and Windows takes them for new ones, so static addresses may be lost")
@@ -142,7 +148,7 @@ func (m deviceMapper) keepDisk(i int) {
 	case !kept || isLinux && hasOwnModel:
 		m.noteOnce("for disks on %s, %s", disk.Bus, namesByIDChange)
 	case isLinux && was.MayHaveOtherID:
-		m.note("the disk %s may get other names in /dev/disk/by-id; if the guest depends on them, set its serial", source.label(i))
+		m.note("the disk %s is named by its serial in /dev/disk/by-id; if the guest knows it as drive-%[1]s, make that its serial", source.label(i))
 	}
 }
 
@@ -299,7 +305,7 @@ func (m deviceMapper) keepSerialNumber() {
 func (m deviceMapper) noteLegacyVirtio() {
 	hasVirtio := slices.ContainsFunc(m.vm.NICs, func(n definedNIC) bool { return n.Model == bundle.ModelVirtio }) ||
 		slices.ContainsFunc(m.vm.Disks, func(d definedDisk) bool { return d.Bus == bundle.BusVirtio || d.Bus == bundle.BusVirtioSCSI })
-	if hasVirtio {
+	if hasVirtio && m.system.OS != bundle.OSWindows { // the source tells an old Windows by its ostype
 		m.note("Ringo has no legacy virtio: a guest with drivers from before 2015, such as RHEL 6, needs bus: sata and model: e1000e")
 	}
 }

@@ -194,3 +194,23 @@ func TestSixtyDisksOfVMware(t *testing.T) {
 	_, err := vmimport.Make(s, vmimport.Options{Devices: v1.DevicesModern})
 	require.ErrorContains(t, err, "60 disks that need a PCI slot each")
 }
+
+func TestTheAgentAndReadOnlyDisksOfProxmoxAreKept(t *testing.T) {
+	const settings = `agent: 1,fstrim_cloned_disks=1
+ostype: l26
+scsihw: virtio-scsi-single
+scsi0: nas:101/a.raw
+scsi1: nas:101/b.raw,ro=1
+net0: virtio=BC:24:11:00:00:01,bridge=vmbr0
+net1: vmxnet3=BC:24:11:00:00:02,bridge=vmbr0
+`
+	vm, _ := imported(t, fromProxmox(t, settings), vmimport.Options{})
+	require.True(t, vm.Agent)
+	require.Equal(t, []bool{false, true}, []bool{vm.Disks[0].ReadOnly, vm.Disks[1].ReadOnly})
+
+	vm, notes := imported(t, fromProxmox(t, settings), vmimport.Options{Devices: v1.DevicesModern})
+	require.False(t, vm.Agent)
+	require.True(t, vm.Disks[1].ReadOnly)
+	require.Contains(t, notes, `NIC 1 changes from "vmxnet3" to e1000e`)
+	require.NotContains(t, notes, "NIC 0 changes")
+}

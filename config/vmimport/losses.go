@@ -11,6 +11,7 @@ const (
 	NewTPM          = "the VM gets a new TPM: a guest with BitLocker asks for its recovery key, unless BitLocker was suspended"
 	NoUEFIVariables = "the UEFI variables are left out, and with them any keys that the guest has enrolled; it gets a new boot entry at its first start"
 	SCSIToSATA      = "the boot disk %s moves from SCSI to SATA; " + needsAHCI
+	LostSMBIOS      = "the VM had SMBIOS values of its own or of its host, such as the model, which are not kept; a licence may depend on them"
 	LostDiskUUIDs   = "the guest saw its disks' UUIDs (disk.EnableUUID), which the source does not give: " + namesByIDChange
 )
 
@@ -25,10 +26,7 @@ var lostSettings = []struct {
 	{[]string{"sgx.epcsize", "sgxinfo.epcsize"}, "the VM had SGX enclaves, which it does not get"},
 	{[]string{"sev.enable", "sevenabled"}, "the VM had encrypted memory (SEV), which it does not get"},
 	{[]string{"mks.enable3d", "enable3dsupport"}, "the VM had 3D graphics acceleration, which it does not get"},
-	{
-		[]string{"smbios.reflecthost", "serialnumber.reflecthost", "smbios.assettag", "hw.model", "board-id"},
-		"the VM had SMBIOS values of its own or of its host, such as the model, which are not kept; a licence may depend on them",
-	},
+	{[]string{"smbios.reflecthost", "serialnumber.reflecthost", "smbios.assettag", "hw.model", "board-id"}, LostSMBIOS},
 	{[]string{"cpuid.1.eax", "cpuid.1.ecx", "cpuid.1.edx", "cpuid.80000001.edx"}, "the VM had a CPUID mask, which is not kept; see the key cpuid"},
 	{[]string{"tools.synctime", "tools.synctimewithhost"}, "VMware Tools kept the guest's clock right; give the guest a time server"},
 	{[]string{"rtc.starttime"}, "the VM's clock started at a fixed time (rtc.startTime), and here has the real time"},

@@ -27,6 +27,7 @@ type definition struct {
 	SecureBoot   bool            `yaml:"secure-boot,omitempty"`
 	TPM          bool            `yaml:"tpm,omitempty"`
 	Nested       bool            `yaml:"nested,omitempty"`
+	Agent        bool            `yaml:"agent,omitempty"`
 	BootOrder    []string        `yaml:"boot-order,omitempty,flow"`
 	VCPUs        int             `yaml:"vcpus"`
 	Memory       string          `yaml:"memory"`
@@ -36,14 +37,15 @@ type definition struct {
 }
 
 type definedDisk struct {
-	Volume  string         `yaml:"volume"`
-	Bus     bundle.DiskBus `yaml:"bus,omitempty"`
-	Slot    int            `yaml:"slot,omitempty"`
-	SCSIID  string         `yaml:"scsi-id,omitempty"`
-	Vendor  string         `yaml:"vendor,omitempty"`
-	Product string         `yaml:"product,omitempty"`
-	Serial  string         `yaml:"serial,omitempty"`
-	WWN     string         `yaml:"wwn,omitempty"`
+	Volume   string         `yaml:"volume"`
+	Bus      bundle.DiskBus `yaml:"bus,omitempty"`
+	ReadOnly bool           `yaml:"read-only,omitempty"`
+	Slot     int            `yaml:"slot,omitempty"`
+	SCSIID   string         `yaml:"scsi-id,omitempty"`
+	Vendor   string         `yaml:"vendor,omitempty"`
+	Product  string         `yaml:"product,omitempty"`
+	Serial   string         `yaml:"serial,omitempty"`
+	WWN      string         `yaml:"wwn,omitempty"`
 
 	was DiskDevice
 }
@@ -193,7 +195,7 @@ func (vm *definition) checkCounts() error {
 func (p *Plan) addVolumes(prefix string, disks []Disk) (all []definedDisk) {
 	for i, d := range disks {
 		v := Volume{Volume: fmt.Sprint(prefix, i), Disk: d}
-		p.Volumes, all = append(p.Volumes, v), append(all, definedDisk{Volume: v.Volume, Bus: d.Bus})
+		p.Volumes, all = append(p.Volumes, v), append(all, definedDisk{Volume: v.Volume, Bus: d.Bus, ReadOnly: d.ReadOnly})
 	}
 	return all
 }

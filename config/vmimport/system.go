@@ -20,6 +20,7 @@ type System struct {
 	UEFIVariables []byte // an image of OVMF's flash; nil if they are not kept
 	Nested        bool   // the guest could run a hypervisor
 	CDFirst       bool   // it boots from a CD before its disks
+	HasAgent      bool   // it had a port for qemu-guest-agent
 	IsFromVMware  bool
 	Disks         []Disk // the boot disk first
 	Detached      []Disk // the disks with a file that are not connected to the VM
@@ -30,11 +31,12 @@ type System struct {
 
 // Disk is a disk or a CD.
 type Disk struct {
-	Bus    bundle.DiskBus // with modern devices
-	Device DiskDevice     // empty if it is not known
-	UUID   string         // from the descriptor of a VMDK
-	Name   string         // of its file; "" for an empty disk
-	Slot   string         // where it is attached in the source VM; "" in an appliance
+	Bus      bundle.DiskBus // with modern devices
+	Device   DiskDevice     // empty if it is not known
+	UUID     string         // from the descriptor of a VMDK
+	Name     string         // of its file; "" for an empty disk
+	Slot     string         // where it is attached in the source VM; "" in an appliance
+	ReadOnly bool
 	// The content comes from File in an upload, and from Chain when the node reads the source itself.
 	File  diskimage.File
 	Chain diskimage.Chain

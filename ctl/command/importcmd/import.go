@@ -109,6 +109,8 @@ func (o *importOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		err = failed
 	} else if vmx != "" {
 		err = m.importAll([]vmsource.Source{vmxSource(vmx)})
+	} else if strings.EqualFold(filepath.Ext(args[0]), ".conf") {
+		err = fmt.Errorf("%w: %s is a VM of Proxmox VE, which the node reads from a share; put it beside its disks, and give share:SHARE/PATH", cli.ErrUsage, args[0])
 	} else {
 		err = m.fromAppliance(args[0])
 	}
