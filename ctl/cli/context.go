@@ -52,7 +52,13 @@ func OpenKeys(cmd *cobra.Command) (*keys.Folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	return keys.Open(dir)
+	folder, err := keys.Open(dir)
+	if errors.Is(err, keys.ErrNone) {
+		if _, notExported := keys.ReadCredentials(dir); notExported == nil {
+			return nil, fmt.Errorf("%w of the CA in %s, only those of a user; this needs the key folder", keys.ErrNone, dir)
+		}
+	}
+	return folder, err
 }
 
 // Contexts returns the nodes that this PC knows, and the folder in which they are saved.

@@ -11,10 +11,12 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
+	"ringo/boot/driverpack"
 	"ringo/ctl/cli"
 	"ringo/internal/lazyregexp"
 	"ringo/internal/limits"
 	"ringo/storage/medium"
+	"ringo/storage/ram"
 )
 
 const signatureSuffix = ".sig"
@@ -42,6 +44,9 @@ func sign(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	if err := checkSignable(image); err != nil {
+		return fmt.Errorf("%s: %w", args[0], err)
+	}
 	pack, err := readDrivers(cmd)
 	if err != nil {
 		return err
@@ -58,6 +63,15 @@ func sign(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return cli.Say(cmd, "%s: approves %s", args[0]+signatureSuffix, medium.DigestOf(image))
+}
+
+// checkSignable refuses a file that is neither a stock image nor a whole image, which may have a driver pack behind it.
+func checkSignable(file []byte) error {
+	if _, notStock := medium.Open(ram.NewBytes(file, true)); notStock == nil {
+		return nil
+	}
+	image, _ := driverpack.Split(file)
+	return medium.Check(image)
 }
 
 // AddSignatureFlag gives a command the flag that Signature uses.

@@ -86,15 +86,8 @@ func New() *cobra.Command {
 }
 
 // openRotator completes a rotator with the key folder, its contexts, and the node of --node NAME=ADDRESS.
-func openRotator(cmd *cobra.Command, x *rotation.Rotator) error {
-	dir, err := cli.KeyFolder(cmd)
-	if err != nil {
-		return err
-	}
-	if x.Folder, err = keys.Open(dir); err != nil {
-		if _, exported := keys.ReadCredentials(dir); errors.Is(err, keys.ErrNone) && exported == nil {
-			return fmt.Errorf("%w of the CA in %s, only those of a user; this needs the key folder", keys.ErrNone, dir)
-		}
+func openRotator(cmd *cobra.Command, x *rotation.Rotator) (err error) {
+	if x.Folder, err = cli.OpenKeys(cmd); err != nil {
 		return err
 	}
 	x.Addresses, err = cli.Addresses(cmd)
