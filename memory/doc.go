@@ -32,7 +32,7 @@
 //   - The VM stops with swap I/O in flight: buffers are the node's, and an extent stays held until its I/O has
 //     ended.
 //
-// Imports allowed: internal/oplock.
+// Imports allowed: internal/nospec, internal/oplock.
 //
 // Lock order: a dirty log, Hotplug or the Reclaimer; then dirtyLogs, then slotList; then a chunk; then a Movable, an eviction, the loadSet, the recordStore, or the locks of a
 // Backing; then Shadow.flushing, Table.change and Table.walkers. No chunk is locked while the CPUs are flushed or a frame is waited for.

@@ -15,7 +15,7 @@ const recentFrames = 8
 // recentFrame is a frame that the guest has; size is 0 if there is none.
 type recentFrame struct {
 	gpa      GPA
-	size     uint64
+	size     uint64 // 4 KiB or 2 MiB, to which gpa is aligned
 	start    page
 	readOnly bool
 }

@@ -2,6 +2,8 @@ package memory
 
 import (
 	"fmt"
+
+	"ringo/internal/nospec"
 )
 
 // slot is a Slot with its records.
@@ -43,7 +45,9 @@ func (s *slot) plainRAM() bool { return !s.ReadOnly && !s.movable() }
 func (s *slot) end() GPA { return s.GPA + GPA(s.Size) }
 
 // chunk is the one that holds g, which is in the slot.
-func (s *slot) chunk(g GPA) *chunk { return &s.chunks[uint64(g)>>largeShift-s.first] }
+func (s *slot) chunk(g GPA) *chunk {
+	return &s.chunks[nospec.Index(uint64(g)>>largeShift-s.first, uint64(len(s.chunks)))]
+}
 
 // holds2M reports whether the 2 MiB around g are all the slot's.
 func (s *slot) holds2M(g GPA) bool {

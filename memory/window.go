@@ -1,5 +1,7 @@
 package memory
 
+import "math/bits"
+
 // Window is a small piece of guest memory that a device accesses all the time,
 // such as the ring of a queue. Once it is open, an access costs a few
 // instructions. Several open together, see Windows.
@@ -9,6 +11,8 @@ type Window struct {
 	size  uint64
 	skew  uint64 // of gpa in its page
 	pages []page // host addresses of the pages that it touches
+	// indexMask is the capacity of pages less one. That is a power of two.
+	indexMask uint64
 }
 
 // Windows are opened together. One goroutine at a time uses them; two that
@@ -28,7 +32,8 @@ func (s *Space) NewWindows(ranges ...Range) (*Windows, error) {
 			return nil, rangeError("window", r.GPA, r.Size, err)
 		}
 		first, end := uint64(r.GPA)>>pageShift, (uint64(r.GPA)+r.Size+pageMask)>>pageShift
-		w.list[i] = Window{s, r.GPA, r.Size, uint64(r.GPA) & pageMask, make([]page, end-first)}
+		room := uint64(1) << bits.Len64(end-first)
+		w.list[i] = Window{s, r.GPA, r.Size, uint64(r.GPA) & pageMask, make([]page, end-first, room), room - 1}
 	}
 	return w, nil
 }

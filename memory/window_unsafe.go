@@ -13,9 +13,11 @@ func pageOf(b []byte) page { return page(unsafe.Pointer(&b[0])) }
 // at is the host address of off. The slice's bounds keep it inside the window's
 // pages, and an aligned access does not leave its page. The caller is between
 // Open and Leave, so the frame is still there.
+//
+// The guest chooses off, and the caller uses what it reads as an address. The mask keeps a speculative read in the window.
 func (w *Window) at(off uint64) unsafe.Pointer {
 	a := w.skew + off
-	return unsafe.Add(unsafe.Pointer(w.pages[a>>pageShift]), a&pageMask)
+	return unsafe.Add(unsafe.Pointer(w.pages[a>>pageShift&w.indexMask]), a&pageMask)
 }
 
 // The accessors take an offset whose guest-physical address is aligned to the
@@ -83,9 +85,9 @@ func (w *Window) mark(off, n uint64) {
 }
 
 // bytes are n bytes at a, which the caller has found to be in the frame. It is in
-// a Section in which that is still the guest's.
+// a Section in which that is still the guest's. The mask keeps a speculative read in the frame too.
 func (f *recentFrame) bytes(a GPA, n int) []byte {
-	return (*[Page2M]byte)(unsafe.Add(unsafe.Pointer(f.start), uint64(a-f.gpa)))[:n:n]
+	return (*[Page2M]byte)(unsafe.Add(unsafe.Pointer(f.start), uint64(a)&(f.size-1)))[:n:n]
 }
 
 // Pairs is a view of guest memory from Cached as pairs of words, such as descriptors. It leaves out
