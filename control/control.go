@@ -202,7 +202,7 @@ func New(c Config) *Control {
 	}
 	drainer := &placement.Drainer{Node: n, Cluster: cluster, Migrations: x.Migrations, Overview: x.Overview, Locator: x.Locator, Drained: x.Tables.Table("drained")}
 	x.Maintenance = &maintenance.Manager{
-		Node: n, Cluster: cluster, Tasks: l.Tasks, Log: l.Log, Boot: l.boot, Volumes: l.Volumes, Rollout: rollout, Drainer: drainer,
+		Node: n, Cluster: cluster, Tasks: l.Tasks, Log: l.Log, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, Rollout: rollout, Drainer: drainer,
 	}
 	x.Updater = &maintenance.Updater{
 		Rollout: rollout, Node: n, Cluster: cluster, Heap: l.Heap, Log: l.Log, Overview: x.Overview, Maintenance: x.Maintenance,

@@ -58,6 +58,7 @@ type board struct {
 	poweredOff    atomic.Bool                // the guest has ended, and waits for the secondaries to know
 	runsAfterMove bool                       // while VM.moving: the VM was running before
 	takenOver     bool                       // restored from a checkpoint
+	adopted       bool                       // restored by a live restart
 	savedCPUID    savedCPUID
 
 	stopCollapser func() // nil until the board is complete

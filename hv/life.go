@@ -105,6 +105,8 @@ func (b *board) resume() error {
 		b.emptyBalloon()
 		if b.takenOver {
 			b.releaseKeys()
+		}
+		if b.takenOver || b.adopted && !b.vm.cfg.StandStill {
 			b.catchUp()
 		}
 	} else if !b.vm.cfg.StandStill {

@@ -149,6 +149,9 @@ func (a *MigrationDestination) Activate(run bool) error {
 			}
 		}
 		a.vm.moving = false
+		if a.board.adopted {
+			a.board.space.Reclaimer().Hold(false)
+		}
 		return nil
 	})
 }

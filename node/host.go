@@ -9,6 +9,7 @@ import (
 
 	"ringo/internal/passthrough"
 	"ringo/node/hostusb"
+	"ringo/node/live"
 
 	"ringo/hv"
 	"ringo/node/admission"
@@ -58,6 +59,8 @@ type Host struct {
 	PowerOff func()
 	// Restart does so and turns it on again. A machine may lack it.
 	Restart func()
+	// Live restarts it without the firmware. A machine may lack it.
+	Live live.Machine
 	// SteerClock moves the machine's clock by step, and lets it run faster by so many
 	// billionths. Without it no time server is asked.
 	SteerClock func(step time.Duration, perBillion int64)

@@ -19,6 +19,7 @@ import (
 	"ringo/node/health"
 	"ringo/node/hostusb"
 	"ringo/node/inventory"
+	"ringo/node/live"
 	"ringo/node/log"
 	"ringo/node/logstore"
 	"ringo/node/migration"
@@ -80,7 +81,8 @@ type Node struct {
 	syslog     atomic.Pointer[log.Syslog] // nil until there is a server
 	goingDown  atomic.Int32               // counts restarts and power-offs in progress
 
-	settingsLost    atomic.Bool // node.state could not be used at the start
+	liveStart       atomic.Pointer[live.Result] // nil unless a live restart has started the node
+	settingsLost    atomic.Bool                 // node.state could not be used at the start
 	settingsChanged wait.Signal
 
 	updating         oplock.Mutex // guards the boot disks, and the next four fields

@@ -144,10 +144,18 @@ var options struct {
 	// noIOMMU and x2apic decide the mode of the local APICs (x2apic.go).
 	noIOMMU bool
 	x2apic  uint8
+	// live decides whether memory is reserved for warm restarts (warm.go).
+	live uint8
 }
 
+// Values of options.live beside the default.
+const (
+	liveOn = 1 + iota
+	liveOff
+)
+
 // readOptions looks for panic=reboot|halt, maxcpus=N, smt=off, console=PORT, report, iommu=off,
-// x2apic=on|off and without=invariant-tsc.
+// x2apic=on|off, live=on|off and without=invariant-tsc.
 func readOptions() {
 	options.maxCPUs = MaxCPUs
 	eachWord(func(p *byte, n int) {
@@ -170,6 +178,10 @@ func readOptions() {
 			options.x2apic = x2apicOn
 		case equalFold(word, "x2apic=off"):
 			options.x2apic = x2apicOff
+		case equalFold(word, "live=on"):
+			options.live = liveOn
+		case equalFold(word, "live=off"):
+			options.live = liveOff
 		case hasPrefix(word, "without="):
 			options.noInvariantTSC = options.noInvariantTSC || listHas(word[v:], WordInvariantTSC)
 		}

@@ -28,6 +28,7 @@ func bootMain(hand uintptr) {
 	checkProcessor()
 	beginKept()
 	tell("memory")
+	reserveWarm()
 	initFrames()
 	initTables()
 	useScreen(true)
@@ -50,7 +51,7 @@ func bootMain(hand uintptr) {
 	tell("clock")
 	setTimerFrequencies(calibrate())
 	chooseClock()
-	startWall(readRTC() * 1_000_000_000)
+	startWall(bootWall())
 	seedRandom()
 	startTimer()
 	initDescriptors()
@@ -96,6 +97,10 @@ func checkProcessor() {
 // initFrames makes all RAM below 4 GiB that nothing occupies allocatable; the
 // rest follows when the direct map covers it (growFrames).
 func initFrames() {
+	if warm.started {
+		initFirstFrames()
+		return
+	}
 	frameTop = min(ramTop(), lowTop)
 	need := frameBytes(frameTop)
 	at := findRoom(need, 0, lowTop)
@@ -188,7 +193,12 @@ func initTables() {
 	}
 	reg.WriteMSR(x86.MSREFER, reg.ReadMSR(x86.MSREFER)|x86.EFERNXE|x86.EFERSCE)
 	reg.WriteCR3(uint64(rootTable))
-	growFrames()
+	if warm.started {
+		adoptFrames()
+	} else {
+		growFrames()
+		noteFrameTable()
+	}
 }
 
 func mapSegment(s *segment) {

@@ -57,7 +57,7 @@ func beginReport() {
 	}
 	if !dying.CompareAndSwap(0, self) {
 		if dying.Load() != self {
-			haltForever()
+			stopCPU()
 		}
 		earlyPrint("\nnucleus: another failure during the report\n")
 		finish()
@@ -97,6 +97,8 @@ func thisCPUSafe() *CPU {
 }
 
 func finish() {
+	fallBack()
+	jump.target.CompareAndSwap(0, noJump)
 	if options.rebootOnPanic {
 		earlyPrint("rebooting\n")
 		reg.WriteBack() // a reset may drop what the caches have of the report
@@ -196,8 +198,7 @@ func reportRegisters(r *Registers) {
 // in a thread, the end in the nucleus.
 func nmi(f *nestFrame) (hit bool) {
 	if by := dying.Load(); by != 0 && by != thisCPU().number+1 {
-		leaveVMX()
-		haltForever()
+		stopCPU()
 	}
 	if f.vector == x86.VectorMC {
 		return MachineCheck()
@@ -217,5 +218,6 @@ func exitProgram(code int32) {
 	earlyPrint("the program ended with exit code ")
 	earlyDec(uint64(uint32(code)))
 	earlyPrint("\n")
+	restartAfterExit()
 	finish()
 }

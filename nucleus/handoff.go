@@ -12,6 +12,7 @@ type handoff struct {
 	APTrampoline, APTrampolineSize  uint64
 	EntryTSC, ProtocolEntry         uint64
 	Segments                        [8]segment
+	SavedSize                       uint64
 }
 
 type segment struct{ Virt, Size, Flags uint64 }
@@ -100,7 +101,9 @@ func readHandoff(at phys) {
 		b.screen[i] = load8(bp + uintptr(i))
 	}
 	b.uefi = load32(bp+bpEFISignature) != 0
-	b.rsdp, b.smbios = readEFITables(bp)
+	if !warm.started { // the firmware's list of tables may be overwritten by now
+		b.rsdp, b.smbios = readEFITables(bp)
+	}
 	if given := phys(load64(bp + bpRSDP)); given != 0 {
 		b.rsdp = given
 	}
@@ -119,7 +122,9 @@ func readHandoff(at phys) {
 		b.nCmdline++
 	}
 	appendStoredOptions()
-	placeKept()
+	if !warm.started {
+		placeKept()
+	}
 }
 
 // The text of the stored boot options, from the start of the head (boot/entry).
@@ -155,6 +160,9 @@ func readSetupData(at phys) {
 		if n := load32(node + setupLength); load32(node+setupType) == setupMemoryMap && phys(n) <= lowTop-setupContent-at {
 			addRanges(node+setupContent, uint64(n)/rangeSize)
 		}
+		if load32(node+setupType) == setupWarm {
+			readRoot(at)
+		}
 		at = phys(load64(node + setupNext))
 	}
 }
@@ -180,13 +188,14 @@ func addRanges(table uintptr, n uint64) {
 }
 
 // fixedReserved are the first MiB, the image, the loader's file, and what outlives a restart.
-func fixedReserved() [4]memRange {
-	b := &bootInfo
-	return [4]memRange{
+func fixedReserved() [9]memRange {
+	b, w := &bootInfo, warmReserved()
+	return [...]memRange{
 		{from: 0, to: 1 << 20},
 		{from: phys(b.hand.ReservedPhys), to: phys(b.hand.ReservedPhys + b.hand.ReservedSize)},
 		b.initrd,
 		b.kept,
+		w[0], w[1], w[2], w[3], w[4],
 	}
 }
 

@@ -154,12 +154,13 @@ func BootedByUEFI() bool { return bootInfo.uefi }
 // MemoryInfo is the host's memory, in bytes.
 type MemoryInfo struct {
 	Total, Free uint64 // frames, guests' included
+	Kept        uint64 // frames that a warm restart has kept for guests, and that none has claimed yet
 	Heap        uint64 // pages of the Go program touched so far
 }
 
 // Memory returns how much memory the host has.
 func Memory() MemoryInfo {
-	return MemoryInfo{frameTotal.Load() * pageSize, frameFree.Load() * pageSize, uint64(spaceRSS.Load()) * pageSize}
+	return MemoryInfo{frameTotal.Load() * pageSize, frameFree.Load() * pageSize, frameKept.Load() * pageSize, uint64(spaceRSS.Load()) * pageSize}
 }
 
 // SinceEntry is the time in TSC ticks since the image's first instruction.

@@ -29,6 +29,10 @@ const (
 	callFreeIRQ
 	callBindSoftirq
 	callAskCPUs
+	callRestartWarm
+	callRestartInto
+	callFallBack
+	callSweepMarks
 )
 
 func ownCall(t *Thread, n uint64) *Thread {
@@ -75,6 +79,14 @@ func ownCall(t *Thread, n uint64) *Thread {
 		v = bindSoftirq(a0, a1)
 	case callAskCPUs:
 		askCPUs()
+	case callRestartWarm:
+		restartWarm(phys(bootInfo.hand.ReservedPhys))
+	case callRestartInto:
+		restartInto()
+	case callFallBack:
+		fallBack()
+	case callSweepMarks:
+		sweepMarks(phys(a0))
 	default:
 		v = errno(syscall.ENOSYS)
 	}

@@ -32,8 +32,14 @@ func PatchText(addr uintptr, code []byte) error {
 	for i := range h.Segments {
 		s := &h.Segments[i]
 		if s.Flags&segmentX != 0 && uint64(addr) >= s.Virt && uint64(addr)+uint64(len(code)) <= s.Virt+s.Size {
+			if textPatches.n+len(code) > len(textPatches.list) {
+				return errors.New("there is no room to note the patch, which a warm restart must undo")
+			}
 			at := TextAlias(addr)
 			for j, b := range code {
+				noted := &textPatches.list[textPatches.n]
+				noted.at, noted.old = uint32(addr)+uint32(j), load8(at+uintptr(j))
+				textPatches.n++
 				store8(at+uintptr(j), b)
 			}
 			return nil

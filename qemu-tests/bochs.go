@@ -3,6 +3,7 @@ package qemutests
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -106,6 +107,10 @@ func (m *Machine) newBochs(ctx context.Context) (*bochsRun, error) {
 	config, err := m.bochsConfig(line.Addr().(*net.TCPAddr).Port, base+".bochs")
 	files := map[string]string{base + ".rc": config, base + ".cmd": m.debugger()}
 	args := append([]string{"-q", "-f", base + ".rc", "-rc", base + ".cmd"}, m.Args...)
+	if m.USBDisk {
+		err = errors.Join(err, makeDisk(base+".usb"))
+		args = append(args, "usb_xhci: enabled=1, port1=disk, options1=\"speed:super, path:"+base+".usb\"")
+	}
 	if m.APIPort != "" {
 		files[base+".slirp"] = "# slirp config\nhostfwd=tcp:" + m.APIPort + "-10.0.2.100:443\n"
 		args = append(args, "e1000: enabled=1, mac=52:54:00:12:34:56, ethmod=slirp, script="+base+".slirp")

@@ -65,6 +65,8 @@ type Case struct {
 	// lets the machine run, and who else gets what Bochs itself prints.
 	Debugger []string
 	Screen   io.Writer
+	// USBDisk gives Bochs an empty USB disk, the only kind there that Ringo has a driver for.
+	USBDisk bool
 
 	// What boots: Ringo's image with a bundle, another image of ours in the
 	// build folder, or, as a baseline, a Linux kernel of the build folder.

@@ -171,23 +171,29 @@ func (n *Managed) CheckSlot(ctx context.Context, slot string) error {
 
 // Restart restarts the machine, and returns when it is another start that answers.
 func (n *Managed) Restart(ctx context.Context) error {
+	_, err := n.RestartBy(ctx, "/v1/node/restart")
+	return err
+}
+
+// RestartBy posts to a path that restarts the node, and returns the node as its next start shows it.
+func (n *Managed) RestartBy(ctx context.Context, path string) (v1.Node, error) {
 	before, err := client.Get[v1.Node](ctx, n.Client, "/v1/node")
 	if err != nil {
-		return err
+		return before, err
 	}
-	if err := n.Do(ctx, http.MethodPost, "/v1/node/restart", before.Version, nil, nil); err != nil {
-		return err
+	if err := n.Do(ctx, http.MethodPost, path, before.Version, nil, nil); err != nil {
+		return before, err
 	}
 	for {
 		ask, cancel := context.WithTimeout(ctx, 5*time.Second)
 		now, err := client.Get[v1.Node](ask, n.Client, "/v1/node")
 		cancel()
 		if err == nil && now.Version != before.Version {
-			return nil
+			return now, nil
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return now, ctx.Err()
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

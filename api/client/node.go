@@ -96,6 +96,17 @@ func (n Node) Restart(ctx context.Context, version string) (v1.Task, error) {
 	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/restart", version, nil)
 }
 
+// CheckLive lists what stands in the way of RestartLive.
+func (n Node) CheckLive(ctx context.Context) (v1.LiveCheck, error) {
+	return Get[v1.LiveCheck](ctx, n.c, "/v1/node/live-restart")
+}
+
+// RestartLive starts to restart the node under its VMs. The task ends only if that fails. Otherwise the node gets another
+// version, and its LiveStart has the result.
+func (n Node) RestartLive(ctx context.Context, version string) (v1.Task, error) {
+	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/live-restart", version, nil)
+}
+
 // ForcePowerOff powers the node off like PowerOff, even if one of its disks has
 // the only current copy of a volume.
 func (n Node) ForcePowerOff(ctx context.Context, version string) (v1.Task, error) {

@@ -36,6 +36,7 @@ type Node struct {
 	SingleBootDisk bool `json:"single-boot-disk,omitempty" doc:"it is installed on one disk, which POST /v1/node/boot-disk can mirror"`
 
 	Image     *BootImage    `json:"image,omitempty" doc:"the running image; absent unless the node has booted from a slot"`
+	LiveStart *LiveStart    `json:"live-start,omitempty" doc:"absent unless a live restart has started the node"`
 	NextImage *BootImage    `json:"next-image,omitempty" doc:"what the next boot tries, after an update or a change of the boot options"`
 	Security  *NodeSecurity `json:"security,omitempty" doc:"absent up to release 0.4, and for users who are limited to tags"`
 }

@@ -16,7 +16,7 @@
 // The loader puts head and payload at any page; the 64-bit entry moves them below 4 GiB
 // if they are not there. Behind the
 // payload's file part follow in memory, not in the file: its bss, then the
-// boot page tables. In front of the setup header, from 0x40, is the PE header.
+// boot page tables, then a copy of its writable data. In front of the setup header, from 0x40, is the PE header.
 //
 // The host starts at the ELF's entry point in 64-bit mode with interrupts off,
 // RDI = physical address of the Handoff record, RSP = top of a 16 KiB stack

@@ -36,18 +36,26 @@ func (p Payload) codeSize() (n int) {
 // Filtered returns the data after the address filter, which is what an LZMA stream holds.
 func (p Payload) Filtered() []byte {
 	data := bytes.Clone(p.Data)
-	for i, last := 0, p.codeSize()-filterSpan; i <= last; i++ {
+	filter(data[:p.codeSize()], 1)
+	return data
+}
+
+// Unfilter undoes the address filter.
+func Unfilter(code []byte) { filter(code, -1) }
+
+// filter adds the position of each displacement to it, times sign.
+func filter(data []byte, sign int32) {
+	for i, last := 0, len(data)-filterSpan; i <= last; i++ {
 		if data[i+1]&modRMMask == ripRelative && slices.Contains(operandOpcodes, data[i]) {
 			i++
 		} else if data[i] != callOpcode {
 			continue
 		}
 		if to := int32(binary.LittleEndian.Uint32(data[i+1:])); to<<spareBits>>spareBits == to {
-			binary.LittleEndian.PutUint32(data[i+1:], uint32((to+int32(i))<<spareBits>>spareBits))
+			binary.LittleEndian.PutUint32(data[i+1:], uint32((to+sign*int32(i))<<spareBits>>spareBits))
 		}
 		i += 4
 	}
-	return data
 }
 
 // unfilter undoes the address filter on the code at RDI.

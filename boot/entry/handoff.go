@@ -38,6 +38,8 @@ type Handoff struct {
 	// Segments are the image's loadable segments in order of address; those
 	// not used are zero.
 	Segments [MaxSegments]Segment // 0x58, 24 bytes each
+	// SavedSize is the end of the reserved memory that has a copy of the writable data. Only a second entry needs that.
+	SavedSize uint64 // 0x118
 }
 
 // Segment is one loadable segment of the image.
@@ -68,5 +70,6 @@ const (
 	HandoffEntryTSC         = 0x48
 	HandoffProtocolEntry    = 0x50
 	HandoffSegments         = 0x58
-	HandoffSize             = HandoffSegments + MaxSegments*24
+	HandoffSavedSize        = HandoffSegments + MaxSegments*24
+	HandoffSize             = HandoffSavedSize + 8
 )

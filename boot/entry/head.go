@@ -50,6 +50,7 @@ func head(p Payload, l layout, apBlob []byte) *Asm {
 		a.Label("unpacker")
 		a.Raw(code...)
 	}
+	describe(a, p, l)
 	a.Pad(optionsOffset, 0)
 	a.Raw([]byte(OptionsMagic)...)
 	a.Pad(stackOffset, 0)
@@ -141,15 +142,19 @@ func common(a *Asm, p Payload, l layout) {
 	}
 	a.Lidt(Mem{Base: EBP, Label: "idtr"})
 	a.Mov(field(EBP, HandoffBootParams), ESI)
-	for _, offset := range []int64{HandoffImagePhys, HandoffReservedPhys, HandoffAPTrampoline} {
-		a.Add(field(EBP, offset), EBP)
-	}
+	a.Mov(field(EBP, HandoffReservedPhys), EBP)
+	a.Lea(EAX, Ptr(EBP, headSize))
+	a.Mov(field(EBP, HandoffImagePhys), EAX)
+	a.Lea(EAX, Mem{Base: EBP, Label: "ap"})
+	a.Mov(field(EBP, HandoffAPTrampoline), EAX)
 	a.Call("check")
 	if len(p.Packed) > 0 && p.Format == LZ4 {
+		a.Cmp(stage(EBP), Imm(AsLoaded))
+		a.Jcc(NE, "unpacked")
 		unpackLZ4(a, p, l)
 	}
 	a.Lea(EDI, Ptr(EBP, int64(l.tables)))
-	a.Mov(ECX, Imm((l.end-l.tables)/4))
+	a.Mov(ECX, Imm((l.saved-l.tables)/4))
 	a.Xor(EAX, EAX)
 	a.Rep()
 	a.Stos(32)
@@ -182,8 +187,11 @@ func longMode(a *Asm, p Payload, l layout) {
 	a.Label("identity")
 	a.Mov(EBP, EBP)       // the upper half is not defined after a mode switch
 	if p.Format == LZMA { // here, for its decoder needs 16 registers
+		a.Cmp(stage(RBP), Imm(AsLoaded))
+		a.Jcc(NE, "unpacked")
 		unpackLZMA(a)
 	}
+	refreshData(a, p, l)
 	clearBSS(a, l)
 	a.Mov(RAX, Imm(DirectMap-1<<64))
 	a.Lea(RDI, Mem{Base: RBP, Label: "handoff"})
@@ -244,6 +252,7 @@ func headData(a *Asm, p Payload, l layout, blob []byte) {
 		a.Data64(s.Virt, s.Size, s.Flags)
 	}
 	a.Space((MaxSegments - len(p.Segments)) * 24)
+	a.Data64(l.end - l.saved)
 	a.Align(16, 0)
 	a.Label("ap")
 	a.Raw(blob...)

@@ -30,6 +30,7 @@ type layout struct {
 	dataEnd   uint64 // end of the image's data, where its bss begins
 	imageSize uint64 // image in memory, whole pages
 	tables    uint64 // boot page tables
+	saved     uint64 // the copy of the writable data
 	end       uint64 // end of the reserved memory
 	firstPT   uint64 // virtual address that the first PT maps
 	pts       uint64 // number of PTs
@@ -45,7 +46,9 @@ func newLayout(p Payload) layout {
 	l.tables = headSize + l.imageSize
 	l.firstPT = p.Virt / largePage * largePage
 	l.pts = (alignUp(p.Virt+l.imageSize, largePage) - l.firstPT) / largePage
-	l.end = l.tables + tablePT + l.pts*pageSize
+	l.saved = l.tables + tablePT + l.pts*pageSize
+	_, writable := p.writable()
+	l.end = l.saved + alignUp(writable, pageSize)
 	return l
 }
 

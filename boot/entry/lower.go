@@ -154,7 +154,7 @@ func ownTables(a *Asm, l layout) {
 	a.Lea(RDI, Ptr(RBP, int64(l.tables)))
 	a.Mov(R9, RDI) // the upmost table
 	a.Lea(R10, Ptr(RDI, pageSize))
-	a.Mov(ECX, Imm((l.end-l.tables)/8))
+	a.Mov(ECX, Imm((l.saved-l.tables)/8))
 	a.Xor(EAX, EAX)
 	a.Rep()
 	a.Stos(64)

@@ -31,6 +31,7 @@ import (
 )
 
 func main() {
+	warm := newWarmMachine()
 	opt, problems := parseOptions(os.Args[1:])
 	r := &report{words: os.Args[1:], problems: problems}
 	if opt.report {
@@ -48,6 +49,7 @@ func main() {
 	r.printEnd()
 	var n *node.Node
 	host, err := newHost(r, opt)
+	host.Live = warm
 	if err == nil {
 		n, err = node.New(host)
 	}
@@ -93,6 +95,7 @@ func main() {
 		settings, loaded = load(n)
 		r.refused = !loaded
 	}
+	n.ResumeKeptVMs()
 	machine.watchDisks(n)
 	background.Install(nucleus.SetBackground)
 	var m *meter
@@ -160,7 +163,7 @@ func newHost(r *report, opt options) (node.Host, error) {
 			NewClock:  func(onPanic func(any)) hv.Clock { return clock.NewRealOver(after, onPanic) },
 			TimerCost: alarm.DispatchCost,
 		},
-		Memory:     admission.Allocatable(nucleus.Memory().Free),
+		Memory:     admission.Allocatable(nucleus.Memory().Free + nucleus.Memory().Kept),
 		Runtime:    admission.GoRuntime(nucleus.Memory().Total),
 		FreeFrames: func() uint64 { return nucleus.Memory().Free },
 		Slot:       opt.slot, RandomEviction: opt.evict,

@@ -84,6 +84,7 @@ func manage(n *node.Node, ctl *atomic.Pointer[control.Local], findKeys func(*nod
 func confirmUpdate(n *node.Node, cluster *member.Member) {
 	if n.Config.Bundle() != nil {
 		n.Prove(func() bool { return cluster == nil || cluster.Healthy() })
+		skipFirmwareAfterCrash(n)
 	}
 }
 

@@ -35,6 +35,9 @@ type options struct {
 	with        []string // VT-x features that are not used by default
 }
 
+// slotPrefix comes before the slot in the path that a boot loader passes as BOOT_IMAGE.
+const slotPrefix = "/boot/ringo_"
+
 // consoles are the values of console=.
 var consoles = []string{"com1", "com2", "com3", "com4", "spcr", "screen"}
 
@@ -89,6 +92,10 @@ var optionNames = []string{
 	// Whether the local APICs run in x2APIC mode.
 	// Default: [depends on the machine](../internals/nucleus.md#events-and-interrupts).
 	"x2apic",
+	// live=on|off
+	// `on` reserves 86 MiB of RAM for [live restarts and updates](../operate/live-restart.md).
+	// Default: on from 3 GiB of RAM on.
+	"live",
 	// power=balanced|performance|firmware
 	// The policy for the processor's [frequency and idle states](hardware.md#frequency-idle-and-the-power-button).
 	// Default: balanced.
@@ -183,7 +190,7 @@ func parseOptions(words []string) (options, []error) {
 			if n, err := strconv.ParseUint(value, 10, 32); err != nil || n == 0 {
 				problems = append(problems, fmt.Errorf("option %s: maxcpus takes a number from 1 on", w))
 			}
-		case "smt", "x2apic": // and these
+		case "smt", "x2apic", "live": // and these
 			problems = appendSwitch(problems, w, new(bool))
 		case "power":
 			if policy := cpupower.Policy(value); slices.Contains(cpupower.Policies, policy) {
@@ -194,7 +201,7 @@ func parseOptions(words []string) (options, []error) {
 		case "power-button":
 			problems = appendSwitch(problems, w, &opt.powerButton)
 		case "BOOT_IMAGE": // boot loaders add it
-			if _, slot, ok := strings.Cut(value, "/boot/ringo_"); ok {
+			if _, slot, ok := strings.Cut(value, slotPrefix); ok {
 				opt.slot = slot
 			}
 		case "initrd": // they add this too

@@ -125,6 +125,7 @@ func (t *single) find() (err error) {
 		return err
 	}
 	m.Memory = emulator.MemoryFor(t.bundle)
+	m.Options = strings.TrimSpace("live=on " + m.Options)
 	if m.Hardware == emulator.Server {
 		m.Memory += emulator.DriverVMMemory
 		if err := t.readPack(); err != nil {

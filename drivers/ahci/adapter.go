@@ -71,11 +71,13 @@ func Open(d *pci.Device) (*Adapter, error) {
 	}
 	a := &Adapter{dev: d, regs: regs, lost: make(chan struct{})}
 	a.markLost = sync.OnceFunc(func() { close(a.lost) })
-	d.Enable()
+	d.Reach()
 	a.takeOver()
 	if a.caps == ^uint32(0) {
 		return nil, fmt.Errorf("%v does not answer", d)
 	}
+	a.stopPorts(bar.Size)
+	d.Enable()
 	a.ledBuffer = a.findLEDBuffer(bar.Size)
 	irq, err := d.OneInterrupt()
 	if err != nil {
@@ -89,6 +91,19 @@ func Open(d *pci.Device) (*Adapter, error) {
 		err = fmt.Errorf("%w; %w", err, pci.ErrPartly)
 	}
 	return a, err
+}
+
+// stopPorts ends what the firmware or the last start has left running, so that no port uses memory.
+func (a *Adapter) stopPorts(size uint64) {
+	for left := a.regs.Load32(regPorts); left != 0; left &= left - 1 {
+		at := portBase + portBytes*uint32(bits.TrailingZeros32(left))
+		if uint64(at+portBytes) > size {
+			break
+		}
+		if p := (&port{regs: a.regs, at: at}); p.halt() == nil { // its bay reports a port that does not stop
+			_ = p.stopReceiving()
+		}
+	}
 }
 
 // Disks returns the disks that Open has found, by port.

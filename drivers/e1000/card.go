@@ -36,7 +36,7 @@ func Open(d *pci.Device, pairs int) (*nicio.Card, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Enable()
+	d.Reach()
 	c := &card{family: &older, device: d, regs: regs}
 	if MatchIGB(d) {
 		c.family = &igb
@@ -56,6 +56,7 @@ func Open(d *pci.Device, pairs int) (*nicio.Card, error) {
 
 func (c *card) prepare(pairs int) (mac ether.MAC, err error) {
 	c.reset()
+	c.device.Enable()
 	if mac, err = c.address(); err == nil {
 		err = c.repairPLL()
 	}

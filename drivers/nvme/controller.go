@@ -93,7 +93,7 @@ func (c *Controller) Reset() error { return c.io.Reset() }
 
 // setUp takes the controller from nothing to its disks.
 func (c *Controller) setUp() error {
-	c.dev.Enable()
+	c.dev.Reach()
 	if err := c.readLimits(); err != nil {
 		return err
 	}
@@ -107,6 +107,7 @@ func (c *Controller) setUp() error {
 	if err := c.Stop(); err != nil {
 		return err
 	}
+	c.dev.Enable()
 	usable, err := c.startAdmin(runtime.NumCPU())
 	if err != nil {
 		return err

@@ -83,14 +83,20 @@ const (
 // Enable lets the device answer at its registers and use memory by itself. It enables the
 // bridges above it too: without Bus Master Enable, which UEFI may leave clear and Linux
 // clears before a kexec, a bridge forwards neither DMA nor MSI.
-func (d *Device) Enable() {
+func (d *Device) Enable() { d.enable(commandMaster, 0) }
+
+// Reach makes the device's registers accessible, and leaves its DMA as it is. A driver stops the device between Reach and
+// Enable: after a warm restart it still has the last start's rings, whose memory has other uses now.
+func (d *Device) Reach() { d.enable(0, 0) }
+
+func (d *Device) enable(set, clear uint16) {
 	if d.isCutOff() {
 		return
 	}
 	for _, b := range d.Bridges {
 		d.bridge(b).command(commandMemory|commandMaster, 0)
 	}
-	d.command(d.decoding()|commandMaster, 0)
+	d.command(d.decoding()|set, clear)
 }
 
 // bridge returns access to the configuration space of one of d.Bridges.
@@ -124,15 +130,7 @@ func (d *Device) DisableASPM() {
 }
 
 // EnableRegisters makes the device's registers accessible, but does not allow it DMA.
-func (d *Device) EnableRegisters() {
-	if d.isCutOff() {
-		return
-	}
-	for _, b := range d.Bridges {
-		d.bridge(b).command(commandMemory|commandMaster, 0)
-	}
-	d.command(d.decoding()|commandNoLine, commandMaster)
-}
+func (d *Device) EnableRegisters() { d.enable(commandNoLine, commandMaster) }
 
 // DecodesMemory reports whether the device's registers are enabled. After Enable, only a reset disables them.
 func (d *Device) DecodesMemory() bool { return d.Config.Load16(regCommand)&commandMemory != 0 }

@@ -49,10 +49,10 @@ func (h *host) Config(a Address) Registers {
 			continue
 		}
 		if bus := h.bus(a, uint64(s.Base)+uint64(a.Bus)*busBytes); bus != nil {
-			return guardRemaps(bus.part(uint32(a.Device)<<15|uint32(a.Function)<<12, 4096))
+			return hostConfig(bus.part(uint32(a.Device)<<15|uint32(a.Function)<<12, 4096))
 		}
 	}
-	return guardRemaps(configPorts(1<<31 | uint32(a.Bus)<<16 | uint32(a.Device)<<11 | uint32(a.Function)<<8))
+	return hostConfig(configPorts(1<<31 | uint32(a.Bus)<<16 | uint32(a.Device)<<11 | uint32(a.Function)<<8))
 }
 
 // bus maps the configuration space of a bus when it is first looked at.

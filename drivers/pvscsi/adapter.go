@@ -36,9 +36,10 @@ func Open(d *pci.Device) ([]*scsi.Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Enable()
+	d.Reach()
 	a := &adapter{device: d, regs: regs}
 	_ = a.Stop() // the firmware has used it
+	d.Enable()
 	memory, err := d.DMA().Alloc(queueSize, 0)
 	if err != nil {
 		return nil, fmt.Errorf("%v: %w", d, err)

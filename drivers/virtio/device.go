@@ -103,7 +103,7 @@ func Open(d *pci.Device) (*Device, error) {
 	if v.common.regs == nil || v.notify.regs == nil || v.isr.regs == nil {
 		return nil, fmt.Errorf("%v: it only knows virtio before version 1, which Ringo does not", d)
 	}
-	d.Enable()
+	d.Reach()
 	return v, nil
 }
 
@@ -130,6 +130,7 @@ func (v *Device) Agree(want uint64) error {
 	if err := v.Reset(); err != nil {
 		return err
 	}
+	v.PCI.Enable()
 	v.setStatus(statusAcknowledge)
 	v.setStatus(statusDriver)
 	r, at := v.common.regs, v.common.at

@@ -50,7 +50,7 @@ func Open(d *pci.Device, pairs int) (*nicio.Card, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Enable()
+	d.Reach()
 	c := &card{device: d, data: data, regs: regs}
 	revisions, err := c.negotiate()
 	if err == nil {
@@ -84,6 +84,7 @@ func (c *card) prepare(pairs int) (err error) {
 	binary.LittleEndian.PutUint32(c.mac[:], c.regs.Load32(regMACL))
 	binary.LittleEndian.PutUint16(c.mac[4:], uint16(c.regs.Load32(regMACH)))
 	c.reset() // the firmware may have used it
+	c.device.Enable()
 	if c.config, err = c.alloc(configSize); err != nil {
 		return err
 	}

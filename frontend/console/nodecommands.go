@@ -23,6 +23,7 @@ var nodeCommands = []command{
 	{name: "poweroff", help: "shuts the VMs down, then turns the machine off",
 		note: shutdownNote, run: shutDown((*node.Node).PowerOff)},
 	{name: "node restart", help: "shuts the VMs down, then restarts the machine", note: shutdownNote, run: shutDown((*node.Node).Restart)},
+	{name: "node live-restart", help: "restarts Ringo under the running VMs", run: restartLive},
 }
 
 var shutdownNote = fmt.Sprintf("each VM has its shutdown-timeout, by default %s; Ctrl-C gives up\n", bundle.DefaultShutdownTimeout)
@@ -62,6 +63,11 @@ func logOut(_ context.Context, k *Console, _ []string) (result, error) {
 		return result{}, errors.New("this console asks for no login; node.console.login in ringo.yaml changes that")
 	}
 	return result{over: true}, nil
+}
+
+// restartLive is "node live-restart". It returns only if that has failed.
+func restartLive(ctx context.Context, k *Console, _ []string) (result, error) {
+	return result{}, k.cfg.Node.RestartLive(ctx)
 }
 
 // shutDown returns the handler of "poweroff" or "node restart". The handler

@@ -48,6 +48,15 @@ func (s *Server) nodeRoutes(r *routes) {
 		func(ctx context.Context, in *shutdown) (*body[v1.Task], error) {
 			return taskBody(c.Maintenance.StartRestart(ctx, userOf(ctx), in.Force, in.check))
 		})
+	// An earlier release would ignore a parameter of the ordinary restart, and shut the guests down.
+	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/node/live-restart", "check-live-restart", "List what stands in the way of a live restart"),
+		func(context.Context, *nothing) (*body[v1.LiveCheck], error) {
+			return bodyOf(c.Maintenance.CheckLive(), nil)
+		})
+	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/live-restart", "live-restart-node", "Restart Ringo under its running VMs")),
+		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
+			return taskBody(c.Maintenance.StartLiveRestart(ctx, userOf(ctx), in.check))
+		})
 }
 
 func (s *Server) entries(ctx context.Context, in *struct {

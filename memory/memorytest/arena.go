@@ -209,3 +209,23 @@ func (a *Arena) Split(h memory.HPA) bool {
 	}
 	return true
 }
+
+// Take gives out a certain frame of 4 KiB or 2 MiB, as it is. It panics if that is out already.
+func (a *Arena) Take(h memory.HPA, s memory.PageSize) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	off := uint64(h - arenaBase)
+	b, i := &a.blocks[off>>largeShift], off&largeMask>>pageShift
+	if b.use != 0 && (s != memory.Page4K || b.use != s || b.taken[i/64]>>(i%64)&1 != 0) {
+		panic(fmt.Sprintf("arena: HPA %#x is out already", uint64(h)))
+	}
+	a.inUse += uint64(s)
+	b.use, b.stale = s, true
+	if s == memory.Page4K {
+		b.taken[i/64] |= 1 << (i % 64)
+		b.used++
+	}
+}
+
+// Bytes returns the content of a frame.
+func (a *Arena) Bytes(h memory.HPA, s memory.PageSize) []byte { return a.mem[h-arenaBase:][:s] }

@@ -1,6 +1,7 @@
 package overcommit
 
 import (
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -45,15 +46,23 @@ func (a *account) Alloc(size memory.PageSize) (memory.HPA, error) {
 // Overdraw implements memory.FrameSource.
 func (a *account) Overdraw() (memory.HPA, error) { return a.alloc(memory.Page4K, -emergency) }
 
-func (a *account) alloc(size memory.PageSize, keep int64) (memory.HPA, error) {
+// Adopt implements memory.Adopter. The frame exists already, so the pool cannot refuse it.
+func (a *account) Adopt(size memory.PageSize) { a.charge(size, math.MinInt64/2) }
+
+// charge counts a frame, if the pool keeps so many bytes besides.
+func (a *account) charge(size memory.PageSize, keep int64) bool {
 	a.mu.Lock()
+	defer a.mu.Unlock()
 	n := a.borrowed(a.used+int64(size)) - a.borrowed(a.used)
 	ok := (a.claim(a.used+int64(size)) || keep < 0) && (n == 0 || a.pool.take(n, keep))
 	if ok {
 		a.used += int64(size)
 	}
-	a.mu.Unlock()
-	if !ok {
+	return ok
+}
+
+func (a *account) alloc(size memory.PageSize, keep int64) (memory.HPA, error) {
+	if !a.charge(size, keep) {
 		return 0, memory.ErrNoFrames
 	}
 	h, err := a.pool.alloc(size)

@@ -26,6 +26,9 @@ func (s *Pools) UnlockSources() unlock.Sources {
 	return unlock.Sources{Vault: s.Vault, Client: s.tangClient}
 }
 
+// IsEncrypted reports whether a pool, or that of a volume, is known to be encrypted.
+func (s *Pools) IsEncrypted(pool string) bool { return s.keyID(pool) != "" }
+
 // keyID returns the ID of a pool's key, or "" if the pool is not known to be encrypted. pool is a pool's name or a
 // volume's POOL/NAME.
 func (s *Pools) keyID(pool string) string {

@@ -100,6 +100,9 @@ func (h *HA) SetCluster(c Cluster) {
 	h.cluster = c
 }
 
+// InCluster reports whether the node is a member of a cluster.
+func (h *HA) InCluster() bool { return h.member() != nil }
+
 func (h *HA) member() Cluster {
 	h.mu.Lock()
 	defer h.mu.Unlock()

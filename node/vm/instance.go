@@ -67,6 +67,7 @@ type machine interface {
 	SetMemoryTargets(hv.MemoryTargets) bool
 	NVRAM() *hv.NVRAM
 	StartMigration(disks []int) (*hv.MigrationSource, error)
+	StartHandover(context.Context) (*hv.Handover, error)
 	Protect() (*hv.Primary, error)
 	ReceiveMigration(nested ...string) (*hv.MigrationDestination, error)
 }

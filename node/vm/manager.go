@@ -50,14 +50,15 @@ type Env struct {
 
 // Manager holds the VMs of a node. It is safe for concurrent use.
 type Manager struct {
-	env      Env
-	ha       HA
-	saved    SavedStates
-	changes  changeLog
-	stopping atomic.Bool // since BeginStopping
-	keepsHA  atomic.Bool // the cluster is not told of HA VMs that stop
-	anyHeld  atomic.Bool // some VM has failed to stop in time
-	closing  atomic.Bool
+	env         Env
+	ha          HA
+	saved       SavedStates
+	changes     changeLog
+	stopping    atomic.Bool // since BeginStopping
+	keepsHA     atomic.Bool // the cluster is not told of HA VMs that stop
+	anyHeld     atomic.Bool // some VM has failed to stop in time
+	closing     atomic.Bool
+	autostarted atomic.Bool // Autostart is through
 
 	mu        sync.Mutex     // guards the lists, which are replaced and never changed in place
 	local     []*VM          // in the order of ringo.yaml
@@ -168,12 +169,16 @@ func (m *Manager) Autostart() {
 	m.mu.Lock()
 	order := m.autostart
 	m.mu.Unlock()
+	defer m.autostarted.Store(true)
 	if len(order) == 0 {
 		return
 	}
 	order = m.awaitCluster(order)
 	sanDown := false // so that not each VM waits for the timeout
 	for _, v := range order {
+		if v.state().starts > 0 { // a live restart has kept it, or somebody has started it
+			continue
+		}
 		if !wait.Sleep(m.env.Life, v.Definition().StartDelay) {
 			return
 		}
@@ -190,7 +195,7 @@ func (m *Manager) Autostart() {
 			v.log.Logf(log.LevelError, "%v", err)
 		}
 	}
-	if !m.stopping.Load() {
+	if m.Open() == nil {
 		_ = m.env.Config.Store().SetRunning(nil) // else they start once more
 	}
 }

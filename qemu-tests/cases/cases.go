@@ -40,6 +40,7 @@ func Cases() []qt.Case {
 	all = append(all, discs()...)
 	all = append(all, loaders()...)
 	all = append(all, updates()...)
+	all = append(all, liveRestarts()...)
 	all = append(all, reports()...)
 	all = append(all, selfTests()...)
 	all = append(all, platforms()...)

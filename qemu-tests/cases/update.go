@@ -27,17 +27,7 @@ func updates() []qt.Case {
 }
 
 func update(ctx context.Context, n *qt.Managed) error {
-	name, err := qt.FromRoot("build/ringo")
-	if err != nil {
-		return err
-	}
-	image, err := os.ReadFile(name)
-	if err != nil {
-		return err
-	}
-	send := func() error {
-		return n.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(image), int64(len(image)), nil)
-	}
+	send := func() error { return sendImage(ctx, n, "build/ringo") }
 	for i, step := range []func() error{
 		func() error { return n.CheckSlot(ctx, "a") },
 		send,
@@ -60,4 +50,16 @@ func update(ctx context.Context, n *qt.Managed) error {
 		}
 	}
 	return nil
+}
+
+func sendImage(ctx context.Context, n *qt.Managed, file string) error {
+	name, err := qt.FromRoot(file)
+	if err != nil {
+		return err
+	}
+	image, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	return n.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(image), int64(len(image)), nil)
 }

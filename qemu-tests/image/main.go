@@ -90,6 +90,9 @@ var byName = map[string]bool{
 }
 
 func main() {
+	if nucleus.HandedOver().CanFallBack {
+		panic("the image of a live update fails, for the test of the fallback")
+	}
 	opt := options()
 	rounds := number(opt["rounds"], 1)
 	seed := uint64(number(opt["seed"], int(nucleus.TSC()&0xffffff)))

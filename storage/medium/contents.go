@@ -105,7 +105,16 @@ func (m *Medium) SetOptions(slot int, options string) error {
 }
 
 // Contents reads the whole image in a slot.
-func (m *Medium) Contents(slot int) (Contents, error) {
+func (m *Medium) Contents(slot int) (Contents, error) { return m.copyImage(slot, io.Discard) }
+
+// Read returns the image in a slot with its boot options, and describes the bytes that it has read.
+func (m *Medium) Read(slot int) ([]byte, Contents, error) {
+	var file bytes.Buffer
+	c, err := m.copyImage(slot, &file)
+	return file.Bytes(), c, err
+}
+
+func (m *Medium) copyImage(slot int, to io.Writer) (Contents, error) {
 	header, err := m.header(slot)
 	if err == nil {
 		err = checkHeader(header)
@@ -120,12 +129,15 @@ func (m *Medium) Contents(slot int) (Contents, error) {
 	room := optionsIn(header)
 	text, _, _ := bytes.Cut(room, []byte{0})
 	c := Contents{Options: string(text)}
-	clear(room)
 	header = header[:min(uint64(len(header)), size)]
+	if _, err := to.Write(header); err != nil {
+		return Contents{}, err
+	}
+	clear(room)
 	rest := io.NewSectionReader(block.Reader(m.disk), int64(m.images[slot].at)+int64(len(header)), int64(size)-int64(len(header)))
 	h := sha256.New()
 	h.Write(header)
-	if _, err := io.CopyBuffer(h, rest, make([]byte, pieceSize)); err != nil {
+	if _, err := io.CopyBuffer(io.MultiWriter(h, to), rest, make([]byte, pieceSize)); err != nil {
 		return Contents{}, err
 	}
 	c.Digest = formatDigest([sha256.Size]byte(h.Sum(nil)))

@@ -40,7 +40,7 @@ func ringoRules(sizes map[string]int) *Rules {
 		Ends: []string{
 			"ringo/nucleus.fatal", "ringo/nucleus.fatalInside", "ringo/nucleus.fatalThread", "fatalTrap",
 			"ringo/nucleus.beginReport", "ringo/nucleus.finish", "ringo/nucleus.outOfMemory",
-			"_rt0_amd64_linux",
+			"_rt0_amd64_linux", "ringo/nucleus.jumpThrough.abi0", "ringo/nucleus.jumpStub.abi0",
 		},
 		Leaves: []string{"resumeAX"},
 		Variables: map[string][]string{

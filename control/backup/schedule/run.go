@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"ringo/internal/panics"
 	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
@@ -17,6 +16,7 @@ import (
 	"ringo/control/task"
 	"ringo/internal/background"
 	"ringo/internal/limits"
+	"ringo/internal/panics"
 	"ringo/internal/wait"
 	"ringo/node/errdefs"
 	"ringo/node/log"

@@ -57,7 +57,7 @@ func (h *Host) Status() v1.Node {
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
 		NewVMMachine: h.NewVMMachine(), UPS: log.Printable(h.UPS.Status()), SingleBootDisk: n.HasSingleBootDisk(),
-		Image: h.runningImage(), NextImage: h.nextImage(), Security: h.security(),
+		Image: h.runningImage(), NextImage: h.nextImage(), LiveStart: h.liveStart(), Security: h.security(),
 	}
 }
 
@@ -237,4 +237,16 @@ func (h *Host) NewVMMachine() string {
 // Allows reports whether the node, and its cluster, may use the features of a release.
 func (h *Host) Allows(level release.Level) bool {
 	return h.Node.Level() >= level && (h.Cluster.Member == nil || h.Cluster.Member.Allows(level))
+}
+
+func (h *Host) liveStart() *v1.LiveStart {
+	r := h.Node.LiveStart()
+	if r == nil {
+		return nil
+	}
+	s := &v1.LiveStart{Kept: r.Kept, Pause: r.Pause.Seconds(), FellBack: r.FellBack}
+	for _, err := range r.Lost {
+		s.Lost = append(s.Lost, fault.Summary(err))
+	}
+	return s
 }

@@ -13,6 +13,7 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/cluster/placement"
 	"ringo/control/fault"
+	"ringo/control/node/load"
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/version"
@@ -38,6 +39,7 @@ type Manager struct {
 	Log     *log.Source
 	Boot    string // identifies this run of the node
 	Volumes *volume.Manager
+	Meter   *load.Meter
 	Rollout *Rollout
 	Drainer *placement.Drainer
 }

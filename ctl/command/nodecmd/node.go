@@ -24,7 +24,16 @@ import (
 func New() *cobra.Command {
 	all := &cobra.Command{Use: "node", Short: "adopt, install, show, drain, update, restart or power off a node"}
 	all.AddCommand(logCommand(), powerOnCommand(), reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: noNodeName, RunE: cli.OnNode(showNode)})
-	all.AddCommand(imagecmd.AddFlags(&cobra.Command{
+	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), mirrorBootDiskCommand(), replaceBootDiskCommand(), settingscmd.NewNodeSet())
+	all.AddCommand(memberCommands()...)
+	all.AddCommand(updateCommand(), restartCommand())
+	all.AddCommand(shutdownCommand("poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff, client.Node.ForcePowerOff))
+	return cli.Complete(all, cli.Names{"MEMBER": cli.Nodes})
+}
+
+func updateCommand() *cobra.Command {
+	live := false
+	c := &cobra.Command{
 		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: cli.Exactly(1),
 		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
 			"The next boot tries it. If it is healthy for a minute it is kept; otherwise the boot\n" +
@@ -37,41 +46,63 @@ func New() *cobra.Command {
 			if err := c.WithSignature(signature).Node().Update(cmd.Context(), bytes.NewReader(image), int64(len(image))); err != nil {
 				return imagecmd.Advise(err)
 			}
-			return cli.Say(cmd, "the new image is started by: ringoctl node restart")
+			if !live {
+				return cli.Say(cmd, "the new image is started by: ringoctl node restart")
+			}
+			return restartLive(cmd, c)
 		}),
-	}))
-	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), mirrorBootDiskCommand(), replaceBootDiskCommand(), settingscmd.NewNodeSet())
-	all.AddCommand(memberCommands()...)
-	for _, a := range []struct {
-		word, about  string
-		start, force func(client.Node, context.Context, string) (v1.Task, error)
-	}{
-		{"poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff, client.Node.ForcePowerOff},
-		{"restart", "restart the machine, after its guests have shut down", client.Node.Restart, client.Node.ForceRestart},
-	} {
-		force := false
-		down := &cobra.Command{Use: a.word, Short: a.about, Args: noNodeName, RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			n, err := c.Node().Get(cmd.Context())
-			if err != nil {
-				return err
-			}
-			start := a.start
-			if force {
-				start = a.force
-			}
-			t, err := start(c.Node(), cmd.Context(), n.Version)
-			if err != nil {
-				return err
-			}
-			if cli.Structured(cmd) {
-				return cli.Show(cmd, t, nil)
-			}
-			return cli.Say(cmd, "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on", n.Name, t.ID)
-		})}
-		down.Flags().BoolVar(&force, "force", false, "go on although a disk of the node has the only current copy of a volume")
-		all.AddCommand(down)
 	}
-	return cli.Complete(all, cli.Names{"MEMBER": cli.Nodes})
+	c.Flags().BoolVar(&live, "live", false, "start it at once, under the running VMs; if the node cannot, the image waits for its next restart")
+	return imagecmd.AddFlags(c)
+}
+
+func restartCommand() *cobra.Command {
+	c := shutdownCommand("restart", "restart the machine, after its guests have shut down", client.Node.Restart, client.Node.ForceRestart)
+	live := c.Flags().Bool("live", false, "restart Ringo under the running VMs, which only pause")
+	check := c.Flags().Bool("check", false, "with --live: only list what stands in the way")
+	cold := c.RunE
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case *check && !*live:
+			return fmt.Errorf("%w: --check needs --live", cli.ErrUsage)
+		case *live && cmd.Flags().Changed("force"):
+			return fmt.Errorf("%w: --force has no meaning with --live", cli.ErrUsage)
+		case !*live:
+			return cold(cmd, args)
+		}
+		return cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			if *check {
+				return checkLive(cmd, c)
+			}
+			return restartLive(cmd, c)
+		})(cmd, args)
+	}
+	return c
+}
+
+// shutdownCommand returns a command that starts a task of the node. With --force it starts forced instead of plain.
+func shutdownCommand(word, about string, plain, forced func(client.Node, context.Context, string) (v1.Task, error)) *cobra.Command {
+	force := false
+	c := &cobra.Command{Use: word, Short: about, Args: noNodeName, RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+		n, err := c.Node().Get(cmd.Context())
+		if err != nil {
+			return err
+		}
+		start := plain
+		if force {
+			start = forced
+		}
+		t, err := start(c.Node(), cmd.Context(), n.Version)
+		if err != nil {
+			return err
+		}
+		if cli.Structured(cmd) {
+			return cli.Show(cmd, t, nil)
+		}
+		return cli.Say(cmd, "%s: the guests are asked to shut down; ringoctl task cancel %s keeps the node on", n.Name, t.ID)
+	})}
+	c.Flags().BoolVar(&force, "force", false, "go on although a disk of the node has the only current copy of a volume")
+	return c
 }
 
 func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {

@@ -75,7 +75,7 @@ func Open(d *pci.Device) (*Controller, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Enable()
+	d.Reach()
 	c := &Controller{
 		device: d, regs: regs, size: uint32(min(b.Size, 1<<32-1)),
 		using: usb.NewTurn(), plugged: make(chan struct{}, 1), failed: make(chan struct{}),
@@ -98,6 +98,7 @@ func (c *Controller) start() error {
 	if err := c.reset(); err != nil {
 		return err
 	}
+	c.device.Enable()
 	c.device.DMA().Strayed() // what the firmware's driver has done does not count
 	if err := c.alloc(); err != nil {
 		return err

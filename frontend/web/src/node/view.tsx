@@ -12,6 +12,7 @@ import {Admin, Await, Buttons, Facts, Head, Section} from "../ui/parts"
 import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown, mirrorBootDisk, replaceBootDisk} from "./install"
+import {describeLiveStart, restartLive} from "./live"
 import {PCI} from "./pci"
 import {readSignature, Security, signatureField} from "./security"
 import {Services} from "./services"
@@ -83,7 +84,7 @@ const update = () =>
 		body: f => (
 			<>
 				{f.files("files", "Image of Ringo", {
-					help: "The node boots it at its next restart, and keeps it if it runs well.",
+					help: "The node starts it at its next restart, also a live one, and keeps it if it runs well.",
 				})}
 				{signatureField(f, state.node)}
 			</>
@@ -130,6 +131,7 @@ export function NodeView() {
 						<Admin run={editSettings}>Edit ringo.yaml</Admin>
 						<Admin run={update}>Update</Admin>
 						<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin>
+						<Admin run={restartLive}>Restart live</Admin>
 						<Admin run={() => turn("POST /v1/node/poweroff", "Power off")}>Power off</Admin>
 					</Buttons>
 				</Head>
@@ -148,6 +150,7 @@ export function NodeView() {
 								["Uptime", span(n.uptime)],
 								["Clock", clock(n.time)],
 								["Ringo", n.software],
+								["Live restart", describeLiveStart(n["live-start"])],
 								["UPS", n.ups],
 							]}
 						/>
