@@ -80,14 +80,21 @@ func (c counter) follow(ctx context.Context, node int, show func(uint64)) {
 	}
 }
 
-// serveCounter serves the counter's page until ctx ends, and returns its address.
+// serveCounter serves the cluster's counter.
 func (r *cluster) serveCounter(ctx context.Context) (net.Addr, error) {
-	c := counter{dial: func(ctx context.Context, node int) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp4", fmt.Sprintf("127.0.0.1:%d", r.nodes[node].machine.Ports.Counter))
-	}}
+	var names []string
 	for _, s := range r.nodes {
-		c.nodes = append(c.nodes, s.name)
+		names = append(names, s.name)
 	}
+	return serveCounter(ctx, names, func(node int) int { return r.nodes[node].machine.Ports.Counter })
+}
+
+// serveCounter serves the counter's page until ctx ends, and returns its address. port returns the port that a node's
+// emulator forwards to the guest.
+func serveCounter(ctx context.Context, nodes []string, port func(node int) int) (net.Addr, error) {
+	c := counter{nodes: nodes, dial: func(ctx context.Context, node int) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp4", fmt.Sprintf("127.0.0.1:%d", port(node)))
+	}}
 	l, err := emulator.Listen(0, emulator.UsualCounter-1)
 	if err != nil {
 		return nil, err

@@ -62,7 +62,28 @@ func Node(ctx context.Context, o Options) error {
 	if err := t.printAccess(o.Out); err != nil {
 		return err
 	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if err := t.offerCounter(ctx); err != nil {
+		return err
+	}
 	return t.Machine.Run(ctx, o.In, o.Out, o.Err)
+}
+
+// offerCounter serves the counter of the demonstration's guest, which shows a live restart.
+func (t *single) offerCounter(ctx context.Context) (err error) {
+	m := &t.Machine
+	if !t.isDemonstration() || m.Hardware == emulator.Server { // a node with driver VMs cannot restart live
+		return nil
+	}
+	if m.Ports, err = m.Ports.WithCounter(0); err != nil {
+		return err
+	}
+	address, err := serveCounter(ctx, []string{t.bundle.Node.Name}, func(int) int { return m.Ports.Counter })
+	if err == nil {
+		fmt.Fprintf(t.Out, "A counter in the guest's memory, which goes on through \"node restart --live\": http://%v/\n", address)
+	}
+	return err
 }
 
 // prepare finds or creates everything that the machine boots with.

@@ -210,6 +210,8 @@ func failures() []qt.Case {
 			"^panic: planted in a goroutine", `^goroutine \d+`, "^RINGO STOPPED: the program ended with exit code 2", "^halted"),
 		end("panic-reboot", "a Go panic reboots where that is configured", "panic=reboot test=panic",
 			"^panic: planted in a goroutine", "^RINGO STOPPED: ", "^rebooting"),
+		end("panic-warm", "with live=on that reboot skips the firmware", "panic=reboot live=on test=warm-panic",
+			"^panic: planted in a goroutine", "^restarting without the firmware", "^verdict: PASS"),
 		end("fault-nucleus", "a fault inside the nucleus prints registers and stack", "panic=halt test=fault",
 			`^RINGO STOPPED: exception 14 \(page fault\)`, "^in nucleus code, CPU", "^RAX ", "^stack:",
 			`nucleus\.Notify|posted\.\(\*Descriptor\)\.Notify`, "nucleus.serveSyscall", "^halted"),

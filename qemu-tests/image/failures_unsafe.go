@@ -19,6 +19,15 @@ func testPanic(_ *rand.Rand, _ int) error {
 	return fmt.Errorf("the machine goes on after a panic")
 }
 
+// testWarmPanic panics once, and expects the next start to find the report.
+func testWarmPanic(r *rand.Rand, rounds int) error {
+	if report, _, ok := nucleus.LastStart(); ok && report != "" {
+		return testGC(r, rounds)
+	}
+	nucleus.RestartWarmAfterExit(true)
+	return testPanic(r, rounds)
+}
+
 // testFault makes the nucleus itself fault, through a call with a pointer to
 // nothing.
 func testFault(_ *rand.Rand, _ int) error {

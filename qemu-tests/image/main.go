@@ -78,6 +78,7 @@ var groups = []group{
 	{"text", testText},
 	{"watchdog", testWatchdog},
 	{"panic", testPanic},
+	{"warm-panic", testWarmPanic},
 	{"fault", testFault},
 }
 
@@ -86,7 +87,7 @@ var groups = []group{
 var byName = map[string]bool{
 	"capped": true, "first-cap": true, "auto-converge": true, "whole-cap": true, "collector": true, "path-costs": true, "button": true, "hybrid": true, "assign": true, "pci-remap": true, "nested": true, "inner": true, "fault-tolerance": true,
 	"background": true, "interrupt-rates": true, "latency": true, "pauses": true, "ports": true, "sleeper": true, "shares": true, "weights": true, "greedy": true, "idle": true, "bystander": true,
-	"conformance": true, "pokes": true, "fpu": true, "broken": true, "hostile": true, "wander": true, "boots": true, "save": true, "pci": true, "nics": true, "nic-speed": true, "disks": true, "disk-errors": true, "disk-speed": true, "continue": true, "machine-check": true, "errors": true, "counters": true, "leave-tsc": true, "migration": true, "stack-speed": true, "watchdog": true, "panic": true, "fault": true,
+	"conformance": true, "pokes": true, "fpu": true, "broken": true, "hostile": true, "wander": true, "boots": true, "save": true, "pci": true, "nics": true, "nic-speed": true, "disks": true, "disk-errors": true, "disk-speed": true, "continue": true, "machine-check": true, "errors": true, "counters": true, "leave-tsc": true, "migration": true, "stack-speed": true, "watchdog": true, "panic": true, "warm-panic": true, "fault": true,
 }
 
 func main() {
