@@ -18,7 +18,7 @@ const (
 	windowHigh = mmapTop + 12*pageSize
 )
 
-// page is what the model knows of a mapped page.
+// page is what the model knows of a drawRange page.
 type page struct{ prot, fixed uint32 }
 
 // spaceModel is the address space as a table of pages.
@@ -79,8 +79,8 @@ func (m spaceModel) gap(n uintptr) uintptr {
 	return a
 }
 
-// span draws a range of the window.
-func span(t *rapid.T) (from, to uintptr) {
+// drawRange draws a range of the window.
+func drawRange(t *rapid.T) (from, to uintptr) {
 	const pages = (windowHigh - windowLow) / pageSize
 	i := rapid.IntRange(0, pages-1).Draw(t, "first")
 	n := rapid.IntRange(1, min(10, pages-i)).Draw(t, "pages")
@@ -98,7 +98,7 @@ func TestSpaceModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		resetTables()
 		m := spaceModel{}
-		from, to := span(t)
+		from, to := drawRange(t)
 		require.True(t, insertRegion(from, to, 5, 1))
 		m.set(from, to, page{5, 1})
 		t.Repeat(map[string]func(*rapid.T){
@@ -108,7 +108,7 @@ func TestSpaceModel(t *testing.T) {
 			"munmap":  m.unmap,
 			"protect": m.protect,
 			"madvise": func(t *rapid.T) {
-				from, to := span(t)
+				from, to := drawRange(t)
 				want := uint64(0)
 				if m.image(from, to) {
 					want = errno(syscall.EINVAL)
@@ -120,7 +120,7 @@ func TestSpaceModel(t *testing.T) {
 }
 
 func (m spaceModel) mapFixed(t *rapid.T) {
-	from, to := span(t)
+	from, to := drawRange(t)
 	prot := drawProt(t)
 	require.Equal(t, m.image(from, to), overlapsImage(from, to))
 	got := sysMmap(from, to-from, prot, exactly)
@@ -133,7 +133,7 @@ func (m spaceModel) mapFixed(t *rapid.T) {
 }
 
 func (m spaceModel) mapHint(t *rapid.T) {
-	from, to := span(t)
+	from, to := drawRange(t)
 	n := to - from
 	require.Equal(t, m.free(from, to), isFree(from, to))
 	want := from
@@ -150,7 +150,7 @@ func (m spaceModel) mapHint(t *rapid.T) {
 }
 
 func (m spaceModel) unmap(t *rapid.T) {
-	from, to := span(t)
+	from, to := drawRange(t)
 	if m.image(from, to) {
 		require.Equal(t, errno(syscall.EINVAL), sysMunmap(from, to-from))
 		return
@@ -161,7 +161,7 @@ func (m spaceModel) unmap(t *rapid.T) {
 
 // protect does to the list what mprotect does.
 func (m spaceModel) protect(t *rapid.T) {
-	from, to := span(t)
+	from, to := drawRange(t)
 	if m.image(from, to) {
 		require.Equal(t, errno(syscall.EINVAL), sysMprotect(from, to-from, readWrite))
 		return

@@ -19,6 +19,7 @@ const (
 
 // packer makes zstd frames on a node, whose image has no room for a zstd encoder. It transcodes Snappy.
 type packer struct {
+	//lint:ignore SA1019 its replacement is the encoder
 	converter            zstd.SnappyConverter
 	decoder              *zstd.Decoder
 	block, snappy, check []byte
