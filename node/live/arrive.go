@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringo/memory"
+	"ringo/node/errdefs"
 	"ringo/node/vm"
 	"ringo/storage/clusterpool"
 )
@@ -50,7 +51,8 @@ func (e *Env) Resume() *Result {
 	e.VMs.StartOnlyThoseThatRan()
 	entries, unreadable := readEntries(e.open(link(handover.Records)))
 	all, errs := make([]arrival, len(entries)), make([]error, len(entries))
-	refused := inParallel(len(entries), func(i int) error {
+	refused := e.inParallel(len(entries), func(i int) error {
+		errs[i] = errdefs.ErrInternal // which stays after a panic
 		errs[i] = e.restore(&all[i], entries[i])
 		return errs[i]
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringo/memory"
+	"ringo/node/errdefs"
 	"ringo/node/log"
 	"ringo/node/vm"
 	"ringo/storage/relocate"
@@ -39,28 +40,23 @@ type departure struct {
 // Restart freezes the VMs that are on, writes their records, and calls jump with the first frame of those. If it returns,
 // the VMs run on.
 func (e *Env) Restart(ctx context.Context, jump func(records memory.HPA)) (err error) {
-	resume, err := e.VMs.SuspendStarts()
+	preparing, cancel := context.WithTimeout(ctx, prepareTime)
+	defer cancel()
+	if err := e.flushAhead(preparing); err != nil {
+		return err
+	}
+	standstill, err := e.VMs.BeginStandstill(preparing)
 	if err != nil {
 		return err
 	}
-	defer resume()
-	var on []*vm.VM
-	for _, v := range e.VMs.List() {
-		if vm.IsOn(v.Machine().State()) {
-			on = append(on, v)
-		}
-	}
+	defer standstill.End()
+	on := standstill.On()
 	all := make([]departure, len(on))
 	defer func() { err = errors.Join(err, e.abort(all)) }()
-
-	preparing, cancel := context.WithTimeout(ctx, prepareTime)
-	defer cancel()
-	err = inParallel(len(on), func(i int) (err error) {
+	err = e.inParallel(len(on), func(i int) (err error) {
 		all[i].record = chainWriter{frames: e.Frames, keeper: e.Machine}
-		if all[i].Departing, err = on[i].Depart(preparing); err != nil {
-			return err
-		}
-		return all[i].flush(preparing) // which leaves little for the pause
+		all[i].Departing, err = standstill.Depart(preparing, on[i])
+		return err
 	})
 	if err != nil {
 		return err
@@ -68,7 +64,7 @@ func (e *Env) Restart(ctx context.Context, jump func(records memory.HPA)) (err e
 
 	frozen, cancel := context.WithTimeout(ctx, freezeTime)
 	defer cancel()
-	if err := inParallel(len(all), func(i int) error { return all[i].freeze(frozen, e.Machine) }); err != nil {
+	if err := e.inParallel(len(all), func(i int) error { return all[i].freeze(frozen, e.Machine) }); err != nil {
 		return err
 	}
 	index := chainWriter{frames: e.Frames, keeper: e.Machine}
@@ -76,16 +72,38 @@ func (e *Env) Restart(ctx context.Context, jump func(records memory.HPA)) (err e
 	if err := writeEntries(&index, all); err != nil {
 		return err
 	}
+	if err := e.VMs.Open(); err != nil { // a power-off has been ordered meanwhile
+		return err
+	}
 	jump(memory.HPA(index.first()))
 	return errors.New("the machine has not restarted")
 }
 
-// inParallel calls f(0) to f(n-1) side by side.
-func inParallel(n int, f func(i int) error) error {
+// flushAhead leaves little to flush for the pause. It blocks no operation, however long a disk takes.
+func (e *Env) flushAhead(ctx context.Context) error {
+	all := e.VMs.List()
+	return e.inParallel(len(all), func(i int) error {
+		if !vm.IsOn(all[i].Machine().State()) {
+			return nil
+		}
+		return all[i].FlushDisks(ctx)
+	})
+}
+
+// inParallel calls f(0) to f(n-1) side by side. A panic becomes an error, so that it does not cost the other VMs.
+func (e *Env) inParallel(n int, f func(i int) error) error {
 	errs := make([]error, n)
 	var running sync.WaitGroup
 	for i := range n {
-		running.Go(func() { errs[i] = f(i) })
+		running.Go(func() {
+			defer func() {
+				if p := recover(); p != nil {
+					errs[i] = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
+					e.Log.Panic("a live restart", p)
+				}
+			}()
+			errs[i] = f(i)
+		})
 	}
 	running.Wait()
 	return errors.Join(errs...)
@@ -102,19 +120,12 @@ func (e *Env) abort(all []departure) (err error) {
 	return err
 }
 
-func (d *departure) flush(ctx context.Context) error {
-	if err := d.Flush(ctx); err != nil {
-		return fmt.Errorf("VM %s: its disks cannot be flushed: %w", d.VM().Name(), err)
-	}
-	return nil
-}
-
 // freeze pauses the VM, flushes its disks, and writes its record.
 func (d *departure) freeze(ctx context.Context, k memory.Keeper) error {
 	if err := d.Freeze(ctx); err != nil {
 		return err
 	}
-	if err := d.flush(ctx); err != nil {
+	if err := d.VM().FlushDisks(ctx); err != nil {
 		return err
 	}
 	if err := d.write(ctx, k); err != nil {

@@ -107,7 +107,7 @@ func (v *VM) ReceiveSavedState(definition []byte, nested []string) (*Incoming, e
 	if err := v.restoreDefinition(definition); err != nil {
 		return nil, err
 	}
-	in, err := v.ReceiveMigration(nested)
+	in, err := v.arrive(fromSaved, nested)
 	if err != nil {
 		return nil, err
 	}

@@ -164,13 +164,24 @@ type Incoming struct {
 
 // ReceiveMigration admits a stopped VM and makes it ready for its content. nested lists the virtualization features
 // that its guest has seen.
-func (v *VM) ReceiveMigration(nested []string) (*Incoming, error) { return v.arrive(false, nested) }
+func (v *VM) ReceiveMigration(nested []string) (*Incoming, error) {
+	return v.arrive(fromRecord, nested)
+}
 
 // ReceiveFromPeer prepares the destination of a live migration. Unlike ReceiveMigration it leaves the shared disks to
 // the source until the commit.
-func (v *VM) ReceiveFromPeer(nested []string) (*Incoming, error) { return v.arrive(true, nested) }
+func (v *VM) ReceiveFromPeer(nested []string) (*Incoming, error) { return v.arrive(fromPeer, nested) }
 
-func (v *VM) arrive(fromPeer bool, nested []string) (*Incoming, error) {
+// origin says where the state of an incoming VM comes from.
+type origin int
+
+const (
+	fromRecord origin = iota // a snapshot or a checkpoint of the latest definition
+	fromPeer                 // a live migration
+	fromSaved                // a state of the definition in effect, so later changes stay pending
+)
+
+func (v *VM) arrive(from origin, nested []string) (*Incoming, error) {
 	in := &Incoming{vm: v}
 	err := v.operate(func() error {
 		if v.state().deleted {
@@ -186,8 +197,10 @@ func (v *VM) arrive(fromPeer bool, nested []string) (*Incoming, error) {
 		if err != nil {
 			return err
 		}
-		v.update(func(l *lifecycle) { l.fromPeer = fromPeer })
-		v.applyNext()
+		v.update(func(l *lifecycle) { l.fromPeer = from == fromPeer })
+		if from != fromSaved {
+			v.applyNext()
+		}
 		if err = v.memory.reserve(); err == nil {
 			in.MigrationDestination, err = v.machine().ReceiveMigration(nested...)
 			v.memory.releaseIfOff()

@@ -247,6 +247,10 @@ func (m *Manager) CheckRedefine(v *VM, definition []byte) error {
 func (m *Manager) TextInEffect(v *VM) ([]byte, error) {
 	tx := m.env.Config.Lock()
 	defer tx.Unlock()
+	return v.textInEffect(tx)
+}
+
+func (v *VM) textInEffect(tx store.Tx) ([]byte, error) {
 	if text := v.instances.current.Load().text; text != nil && v.Next() != nil {
 		return text, nil
 	}
