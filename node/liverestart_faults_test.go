@@ -22,6 +22,7 @@ import (
 	"ringo/storage/label/labeltest"
 	"ringo/storage/qcow2"
 	"ringo/storage/ram"
+	"ringo/testkit/tier"
 	"ringo/testkit/zeroed"
 	"ringo/x86/asm"
 )
@@ -250,12 +251,12 @@ func manyVMs(n int) (vms string, names []string) {
 	return vms, names
 }
 
-func TestALiveRestartKeeps200VMs(t *testing.T) {
-	vms, names := manyVMs(200)
+func TestALiveRestartKeepsManyVMs(t *testing.T) {
+	vms, names := manyVMs(tier.Pick(20, 200, 200))
 	onSlowRig(t, 2000*mib, vms, func(t *testing.T, r *slowRig) {
 		r.start(names...)
 		r.cycle()
-		require.Equal(t, 200, r.LiveStart().Kept)
+		require.Equal(t, len(names), r.LiveStart().Kept)
 	})
 }
 

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -144,6 +145,15 @@ func (v *VM) restoreDefinition(definition []byte) error {
 	stored, err := v.keeper().text(tx)
 	if err != nil {
 		return err
+	}
+	if bytes.Equal(definition, stored) && v.Next() == nil { // the VM was built from it already
+		return v.operate(func() error {
+			err := v.checkStart()
+			if err == nil {
+				v.memory.discardCrash()
+			}
+			return err
+		})
 	}
 	var pair [2]*instance
 	for i, text := range [][]byte{definition, stored} {

@@ -48,6 +48,9 @@ var svmBudgets = append([]budget{
 	{"migrate-busy", unitMillis, 50, 25},
 	{"migrate-link-unused", unitPercent, 20, 10},
 
+	{rowLiveOne, unitMillis, 200, 100},
+	{rowLiveMany, unitMillis, 700, 300},
+
 	{"ft-idle-pause", unitMicros, 500, 200},
 	{"ft-idle-traffic", unitKBPerSecond, 1000, 100},
 	{rowPauseGrowth, unitPercent, 200, 120},

@@ -148,6 +148,7 @@ var parts = []part{
 	{connectionRows, unlessQuickSVM, (*lab).connections},
 	{"migration", unlessQuickSVM, (*lab).migrations},
 	{"ft", unlessQuickSVM, (*lab).faultTolerance},
+	{"live", unlessQuickSVM, (*lab).liveRestarts},
 	{"memory", unlessQuickSVM, (*lab).memory},
 	{"scanning", unlessQuickSVM, (*lab).scanning},
 	{"neighbours", unlessQuickSVM, (*lab).neighbours},

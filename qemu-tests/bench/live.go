@@ -1,0 +1,58 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"time"
+
+	qemutests "ringo/qemu-tests"
+	"ringo/qemu-tests/tiny"
+)
+
+const (
+	rowLiveOne  = "live-restart-1"
+	rowLiveMany = "live-restart-100"
+)
+
+var pauseLine = regexp.MustCompile(`VMs that continue: (\d+), after a pause of ([0-9.]+m?s)`)
+
+// liveRestarts measures the longest pause of a guest in a live restart.
+func (l *lab) liveRestarts(ctx context.Context) []Row {
+	return []Row{l.liveRestart(ctx, rowLiveOne, 1, 1024), l.liveRestart(ctx, rowLiveMany, 100, 10)}
+}
+
+func (l *lab) liveRestart(ctx context.Context, name string, vms, mib int) Row {
+	console, failure := l.run(ctx, liveRun(name, vms, mib))
+	m := pauseLine.FindSubmatch(console)
+	if m == nil || string(m[1]) != fmt.Sprint(vms) {
+		return failed(errors.Join(fmt.Errorf("%w that %d VMs continue", ErrSilent, vms), failure), name)[0]
+	}
+	pause, err := time.ParseDuration(string(m[2]))
+	if err != nil {
+		return failed(err, name)[0]
+	}
+	return newRow(name, unitMillis, float64(pause.Milliseconds()))
+}
+
+func liveRun(name string, vms, mib int) qemutests.Case {
+	config := "node: {state: nvme0n1}\nnetworks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24}]\nvms:\n"
+	for i := range vms {
+		config += fmt.Sprintf("- {name: vm%d, memory: %dM, kernel: guest, boot-protocol: pvh, nics: [{network: lan}]}\n", i, mib)
+	}
+	return qemutests.Case{
+		Name: "bench-" + name, About: "a live restart under guests that have used all their memory", Memory: "2G", Timeout: 2 * time.Minute,
+		Append: "live=on attach=no", Config: config, Exit: qemutests.Killed,
+		Files: map[string]qemutests.Source{"guest": {Bytes: func() []byte { return tiny.Touch(mib) }}},
+		Args: []string{
+			"-drive", "if=none,driver=null-co,size=16M,read-zeroes=on,snapshot=on,id=s", "-device", "nvme,drive=s,serial=state",
+			"-netdev", "user,id=n,restrict=on", "-device", "virtio-net-pci,netdev=n",
+		},
+		Script: []qemutests.Step{
+			{Expect: "ringo> ", Wait: 10 * time.Second, Send: fmt.Sprintf("attach vm%d\r", vms-1)},
+			{Expect: "touched", Send: "\x1dnode live-restart\r"},
+			{Expect: pauseLine.String()},
+		},
+	}
+}
