@@ -26,16 +26,8 @@ type codec struct {
 	name string
 	// window is the history that a file with this beginning needs; nil if codecBytes covers it.
 	window func(head []byte) uint64
-	// slides says that the decoder moves its window, which is slow unless it has room for two.
-	slides bool
 	// open gives a reader that needs no Close, and refuses a larger window.
-	open func(r *bufio.Reader, g grant) (io.Reader, error)
-}
-
-// grant is the memory that a decoder may use for its history.
-type grant struct {
-	window  uint64
-	doubled bool // there is room for two windows
+	open func(r *bufio.Reader, window uint64) (io.Reader, error)
 }
 
 var (
@@ -43,11 +35,11 @@ var (
 	bzip2Codec = codec{name: "bzip2", open: openBzip2}
 	// The reader of github.com/ulikunitz/xz allocates any dictionary that a block asks for, and
 	// takes a file that is cut between two blocks for whole.
-	xzCodec = codec{name: "xz", window: xzWindow, open: func(r *bufio.Reader, g grant) (io.Reader, error) {
-		return xz.NewReader(newXZSplitter(r), uint32(g.window))
+	xzCodec = codec{name: "xz", window: xzWindow, open: func(r *bufio.Reader, window uint64) (io.Reader, error) {
+		return xz.NewReader(newXZSplitter(r), uint32(window))
 	}}
-	zstdCodec = codec{name: "zstd", window: zstdWindow, slides: true, open: func(r *bufio.Reader, g grant) (io.Reader, error) {
-		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(g.window), zstd.WithDecoderLowmem(!g.doubled))
+	zstdCodec = codec{name: "zstd", window: zstdWindow, open: func(r *bufio.Reader, window uint64) (io.Reader, error) {
+		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
 	}}
 )
 
@@ -108,15 +100,15 @@ func (c *codec) tooLarge(window uint64) error {
 
 // decompressor yields the content of a compressed file, and says what is wrong with the file.
 type decompressor struct {
-	codec *codec
-	grant
+	codec   *codec
+	window  uint64
 	file    source
 	content io.Reader // nil before the first Read
 }
 
 func (d *decompressor) Read(p []byte) (n int, err error) {
 	if d.content == nil {
-		content, err := d.codec.open(bufio.NewReaderSize(&d.file, 64<<10), d.grant)
+		content, err := d.codec.open(bufio.NewReaderSize(&d.file, 64<<10), d.window)
 		if err != nil {
 			return 0, d.explain(err)
 		}

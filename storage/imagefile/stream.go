@@ -75,23 +75,10 @@ func (s *Stream) decompress(c *codec) error {
 		return fmt.Errorf("%w: %s needs %d MiB for this file; unpack it before the upload", budget.ErrExceeded, c.name, (window+codecBytes)>>20)
 	}
 	s.charged, s.Size = window+codecBytes, 0
-	g := grant{window: window, doubled: c.slides && s.takeSpare(window)}
-	if s.head, s.r, err = peek(&decompressor{codec: c, grant: g, file: source{r: s.r}}, headSize); err == nil && len(s.head) == 0 {
+	if s.head, s.r, err = peek(&decompressor{codec: c, window: window, file: source{r: s.r}}, headSize); err == nil && len(s.head) == 0 {
 		return fmt.Errorf("%w: its %s stream is empty", diskimage.ErrIncomplete, c.name)
 	}
 	return err
-}
-
-// takeSpare charges memory that only saves time, if that leaves enough for a conversion and for
-// the node's other work.
-func (s *Stream) takeSpare(n uint64) bool {
-	const left = diskimage.HeapBytes + 32<<20
-	if !s.heap.Take(n + left) {
-		return false
-	}
-	s.heap.Give(left)
-	s.charged += n
-	return true
 }
 
 // imageFormat gives the format of an uncompressed file that begins so; none for a raw disk.

@@ -21,7 +21,7 @@ type gzipStreams struct {
 	err    error
 }
 
-func openGzip(file *bufio.Reader, _ grant) (io.Reader, error) {
+func openGzip(file *bufio.Reader, _ uint64) (io.Reader, error) {
 	g := &gzipStreams{file: file}
 	return g, g.begin()
 }
@@ -68,7 +68,7 @@ type bzip2Streams struct {
 	file, streams io.Reader
 }
 
-func openBzip2(file *bufio.Reader, _ grant) (io.Reader, error) {
+func openBzip2(file *bufio.Reader, _ uint64) (io.Reader, error) {
 	return &bzip2Streams{file, bzip2.NewReader(file)}, nil
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/therootcompany/xz"
 
 	"ringo/memory/budget"
-	"ringo/storage/diskimage"
 	"ringo/testkit/alloctest"
 )
 
@@ -61,17 +60,15 @@ func TestXZKeepsNoFiltersOfEarlierBlocks(t *testing.T) {
 	require.Less(t, alloctest.Live()-before, int64(1<<20))
 }
 
-func TestZstdTakesASecondWindowOnlyFromSpareMemory(t *testing.T) {
+func TestZstdTakesTheWindowThatIsCharged(t *testing.T) {
 	const window = 128 << 20
 	file, err := os.ReadFile("testdata/disk.zst")
 	require.NoError(t, err)
-	for limit, windows := range map[uint64]uint64{1 << 30: 2, 2*window + codecBytes + diskimage.HeapBytes: 1} {
-		heap, before := budget.Fixed(limit), alloctest.Live()
-		s, err := NewStream(bytes.NewReader(file), uint64(len(file)), 512, heap)
-		require.NoError(t, err)
-		require.Equal(t, windows*window+codecBytes, heap.Used())
-		require.InDelta(t, windows*window, alloctest.Live()-before, codecBytes)
-		s.Close()
-		require.Zero(t, heap.Used())
-	}
+	heap, before := budget.Fixed(1<<30), alloctest.Live()
+	s, err := NewStream(bytes.NewReader(file), uint64(len(file)), 512, heap)
+	require.NoError(t, err)
+	require.EqualValues(t, window+codecBytes, heap.Used())
+	require.InDelta(t, window, alloctest.Live()-before, codecBytes)
+	s.Close()
+	require.Zero(t, heap.Used())
 }
