@@ -26,7 +26,7 @@ func TestHandoffLayout(t *testing.T) {
 		"ImageVirt": HandoffImageVirt, "ImageSize": HandoffImageSize, "ReservedPhys": HandoffReservedPhys,
 		"ReservedSize": HandoffReservedSize, "APTrampoline": HandoffAPTrampoline,
 		"APTrampolineSize": HandoffAPTrampolineSize, "EntryTSC": HandoffEntryTSC,
-		"ProtocolEntry": HandoffProtocolEntry, "Segments": HandoffSegments,
+		"ProtocolEntry": HandoffProtocolEntry, "Segments": HandoffSegments, "SavedSize": HandoffSavedSize,
 	}
 	record := reflect.TypeFor[Handoff]()
 	require.Equal(t, uintptr(HandoffSize), record.Size())

@@ -38,7 +38,7 @@ func TestTry(t *testing.T) {
 	out := ok(t, "try", made, "--accel", "tcg", "--qemu", fakeQEMU(t), "--image", image, "--options", "attach=no")
 	require.Regexp(t, `(?m)^Ringo's web page: https://127\.0\.0\.1:\d+/ .*\n  user      admin\n  password  [a-z2-7-]{23}\n`, out)
 	require.Regexp(t, `web server, once it is up: http://127\.0\.0\.1:\d+/`, out)
-	require.Regexp(t, `QEMU .*-m 3680M .*-kernel `+image+` .*-append attach=no `, out)
+	require.Regexp(t, `QEMU .*-m 3680M .*-kernel `+image+` .*-append live=on attach=no `, out)
 	require.Contains(t, out, "Accelerator: emulation (TCG), because it was asked for.\n")
 	data, err := workstation.DataFolder("my")
 	require.NoError(t, err)

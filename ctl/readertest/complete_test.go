@@ -21,6 +21,7 @@ var notFileReaders = map[string]string{
 	"frontend/screen":            "writes PNG",
 	"frontend/web":               "unpacks files of the image",
 	"boot/firmware":              "unpacks files of the image",
+	"boot/unpack":                "unpacks an image that the node has checked and is about to run",
 	"internal/pcinames":          "unpacks a file of the image",
 	"hv/migrate":                 "reads a stream from another node",
 	"control/backup/restore":     "passes the entries of a tar stream on; package backup reads them",
