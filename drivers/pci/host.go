@@ -49,10 +49,40 @@ func (h *host) Config(a Address) Registers {
 			continue
 		}
 		if bus := h.bus(a, uint64(s.Base)+uint64(a.Bus)*busBytes); bus != nil {
-			return hostConfig(bus.part(uint32(a.Device)<<15|uint32(a.Function)<<12, 4096))
+			return mappedConfig{bus.part(uint32(a.Device)<<15|uint32(a.Function)<<12, 4096)}
 		}
 	}
-	return hostConfig(configPorts(1<<31 | uint32(a.Bus)<<16 | uint32(a.Device)<<11 | uint32(a.Function)<<8))
+	return portConfig{configPorts(1<<31 | uint32(a.Bus)<<16 | uint32(a.Device)<<11 | uint32(a.Function)<<8)}
+}
+
+// configSpace is the configuration space of one of the machine's own functions.
+type configSpace interface {
+	Registers
+	// remap writes the command register while the other CPUs wait.
+	remap(command uint16)
+	noteBusMaster()
+}
+
+// These two watch the writes of the command register. A scan makes one for each possible device. A single type around
+// configSpace would cost an allocation each time, and a start 5 ms.
+type (
+	mappedConfig struct{ *mmio }
+	portConfig   struct{ configPorts }
+)
+
+func (c mappedConfig) Store16(off uint32, v uint16) { storeWatched(c.mmio, off, v) }
+func (c portConfig) Store16(off uint32, v uint16)   { storeWatched(c.configPorts, off, v) }
+
+func storeWatched(c configSpace, off uint32, v uint16) {
+	// Bridges go on forwarding in a warm restart, since the firmware's own devices may be behind them.
+	if off == regCommand && v&commandMaster != 0 && c.Load8(regHeader)&^headerMulti != headerBridge {
+		c.noteBusMaster()
+	}
+	if off == regCommand && remapsRacily(c, v) {
+		c.remap(v)
+		return
+	}
+	c.Store16(off, v)
 }
 
 // bus maps the configuration space of a bus when it is first looked at.

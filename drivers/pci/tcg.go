@@ -2,29 +2,10 @@ package pci
 
 import "ringo/nucleus"
 
-// tcgConfig is configuration space under QEMU's emulator. There the other CPUs must wait while a device's memory
-// decoding is switched on or off.
-type tcgConfig struct{ remapper }
-
-func (c tcgConfig) Store16(off uint32, v uint16) {
-	if off == regCommand && (c.Load16(off)^v)&commandMemory != 0 {
-		c.remap(v)
-	} else {
-		c.remapper.Store16(off, v)
-	}
-}
-
-// remapper is configuration space that can write the command register while the other CPUs wait.
-type remapper interface {
-	Registers
-	remap(command uint16)
-}
-
-func guardRemaps(config remapper) Registers {
-	if !nucleus.RemapIsRacy() {
-		return config
-	}
-	return tcgConfig{config}
+// remapsRacily reports whether a write of the command register switches memory decoding on or off under QEMU's emulator.
+// There the other CPUs must wait meanwhile.
+func remapsRacily(config Registers, command uint16) bool {
+	return nucleus.RemapIsRacy() && (config.Load16(regCommand)^command)&commandMemory != 0
 }
 
 func (m *mmio) remap(command uint16) { nucleus.RemapByMMIO(m.at(regCommand, 2), command) }
