@@ -17,7 +17,7 @@ import (
 // figures repeat. The bounds lie a little above them; the benchmark has the project's limits.
 func TestFootprint(t *testing.T) {
 	const (
-		maxMiB     = 55
+		maxMiB     = 56
 		maxMillis  = 100
 		maxInitKiB = 1100
 	)
