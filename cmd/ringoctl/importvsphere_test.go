@@ -135,11 +135,13 @@ func TestVSphereObstacles(t *testing.T) {
 	out := fails(t, v.args("*", "--dry-run")...)
 	for _, want := range []string{
 		`VM0: the snapshot "before" is left out`, "VM0: obstacle: .*0:1.*encrypted", "VM0: obstacle: .*0:2.*delta disk", "VM0: obstacle: .*0:3.*shared", "VM0: obstacle: .*0:4.*not exist",
-		"VM0: obstacle: .*0:5.*the server says 16384", "VM0: obstacle: .*0:6.*vsan", "VM0: .*new TPM", "VM0: .*passthrough", "VM0: .*SCSI to SATA",
+		"VM0: obstacle: .*0:5.*the server says 16384", "VM0: obstacle: .*0:6.*vsan", "VM0: .*new TPM", "VM0: .*passthrough",
 		"VM1: obstacle: .*without the VMware Tools", "VM2: obstacle: .*give --shutdown", "VM3: obstacle: .*0:1.*RDM", "4 of 4 VMs cannot be imported",
 	} {
 		require.Regexp(t, want, out)
 	}
+	require.NotContains(t, out, "SATA", "the VMs keep their PVSCSI controllers")
+	require.Regexp(t, "VM0: .*SCSI to SATA", fails(t, v.args("*", "--dry-run", "--devices", "modern")...))
 	require.Contains(t, fails(t, v.args("*", "--dry-run", "--shutdown")...), "3 of 4")
 	require.Contains(t, fails(t, v.args("*VM2", "--shutdown", "--network", "wan")...), "wan")
 	require.NotContains(t, v.Called(), "ShutdownGuest", "only a VM that can be imported is shut down")

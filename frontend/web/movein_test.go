@@ -61,6 +61,8 @@ func TestImportFromVSphereAndFromAShare(t *testing.T) {
 	p.Click("The server's console shows this thumbprint")
 	p.Click("Continue")
 	p.Choose("VM", "F0/DC0/vm/F0/DC0_H0_VM0 (running)")
+	p.See("NIC 0 becomes an e1000e")
+	p.Choose("Devices", "SATA, NVMe, virtio and e1000e")
 	p.See("moves from SCSI to SATA")
 	p.Click("Copy scsi0:1")
 	p.See("is left out")
