@@ -102,11 +102,31 @@ func (p *Page) place(name, scroll string) (x, y float64) {
 	return at.X, at.Y
 }
 
+// guardClick keeps the next click from the page if its element has moved from under the mouse, since it would hit another.
+const guardClick = `(element => {
+	const swallow = e => {
+		e.preventDefault()
+		e.stopImmediatePropagation()
+	}
+	window.clickMissed = false
+	addEventListener("mousedown", e => {
+		const r = element()?.getBoundingClientRect()
+		if (r && r.left - 1 <= e.clientX && e.clientX <= r.right + 1 && r.top - 1 <= e.clientY && e.clientY <= r.bottom + 1) return
+		window.clickMissed = true
+		swallow(e)
+		for (const kind of ["mouseup", "click"]) addEventListener(kind, swallow, {capture: true, once: true})
+	}, {capture: true, once: true})
+})`
+
 // Click presses the mouse on what a user would name so, when it keeps its place.
 func (p *Page) Click(name string) {
 	p.t.Helper()
-	x, y := p.place(name, "center")
-	p.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseClickXY(x, y))
+	for missed := true; missed; {
+		x, y := p.place(name, "center")
+		p.Eval(guardClick + "(() => " + find + "(" + quote(name) + "))")
+		p.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseClickXY(x, y))
+		missed = p.Eval("window.clickMissed") == true
+	}
 }
 
 // ClickAt presses the mouse within an element, at parts of its width and height.

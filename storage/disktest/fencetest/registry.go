@@ -119,6 +119,7 @@ func testDisconnect(t *testing.T, a registryArray) {
 	r.Disconnect()
 	require.ErrorIs(t, <-lost, block.ErrUnanswered)
 	time.Sleep(2 * time.Second)
+	require.Eventually(t, func() bool { return r.State().Up == paths }, time.Minute, 100*time.Millisecond) // a real server may be slow
 	require.Equal(t, block.RegistryState{Up: paths, Registered: paths - 1}, r.State(), "a new connection has no key")
 
 	require.NoError(t, r.Register(ctx, 11))
