@@ -152,7 +152,7 @@ func New(c Config) *Control {
 
 	problems, rollout := new(health.Registry), &maintenance.Rollout{Tasks: l.Tasks}
 	battery := &ups.Monitor{Dial: c.Dial, Node: n.Config.Node, Log: n.Log}
-	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables, supervisor: &supervisor.Supervisor{Log: l.Log}}
+	x := &Control{Local: l, Load: load.NewMeter(n, l.Events), Tables: tables, supervisor: &supervisor.Supervisor{Log: l.Log, RestUntil: n.RestUntil()}}
 	x.Users = &users.Manager{Registry: c.Users, Level: n.Level, Replicator: users.NewReplicator(c.Users, cluster.OtherNodes, c.Peers.Exchange)}
 	x.Keys = &nodekeys.Manager{Config: n.Config, Cluster: cluster, Users: c.Users, WithdrawUpdate: n.WithdrawUpdate}
 	x.Shared = &configuration.Shared{Node: n, Cluster: cluster, Users: c.Users, Locks: l.Locks, Log: l.Log}
@@ -291,17 +291,17 @@ func (c *Control) Start(ctx context.Context, more ...supervisor.Part) (wait func
 func (c *Control) parts() []supervisor.Part {
 	return []supervisor.Part{
 		{Name: "the measuring of the load", Run: c.Load.Run},
-		{Name: "the events of VMs", Run: c.VMs.Watch},
+		{Name: "the events of VMs", Run: c.VMs.Watch, Vital: true},
 		{Name: "the events of volumes", Run: c.Volumes.Watch},
-		{Name: "the replication of users", Run: c.Users.Run},
+		{Name: "the replication of users", Run: c.Users.Run, Vital: true},
 		{Name: "the replication of tables", Run: c.Tables.Run},
 		{Name: "the following of the cluster's settings", Run: c.Shared.Run},
 		{Name: "the probes of directories", Run: c.Logins.Run},
 		{Name: "the syncs of replicas", Run: c.Replicas.Run},
-		{Name: "the alerts", Run: c.Alerts.Run},
+		{Name: "the alerts", Run: c.Alerts.Run, Vital: true},
 		{Name: "the removal of test copies", Run: c.BackupTests.Sweep},
 		{Name: "automatic balancing", Run: c.Balancer.Run},
-		{Name: "the shutdown on battery", Run: c.Shutdown.Run},
+		{Name: "the shutdown on battery", Run: c.Shutdown.Run, Vital: true},
 		{Name: "the records of local VMs", Run: c.Locator.Run},
 		{Name: "the firewall's list of members", Run: c.members.Run},
 		{Name: "the firewall's tags", Run: c.Firewall.Tags.Run},

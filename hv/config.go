@@ -79,6 +79,7 @@ type Config struct {
 	// Modules are loaded after Initrd, for a PVH or Multiboot kernel.
 	Modules []Module
 	// Files, if set, opens the boot files at each power-on, instead of the bytes above. The VM closes them.
+	// It may return none for a VM that is restored, and is then called again at the first reset.
 	Files func() (*Files, error)
 
 	// Backends opens the backends of the VM's disks and NICs at each power-on; the VM closes them. Nil

@@ -47,6 +47,12 @@ func (s kernelSource) kernel(ctx context.Context) (*machine.Kernel, error) {
 	if c.Installed {
 		return s.installed(ctx)
 	}
+	if b.files == nil {
+		var err error
+		if b.files, err = c.files(); err != nil {
+			return nil, err
+		}
+	}
 	k := &machine.Kernel{Image: b.files.Kernel, Initrd: b.files.Initrd, Cmdline: c.Cmdline, Protocol: c.Protocol, Name: c.KernelName}
 	for i, m := range c.Modules {
 		k.Modules = append(k.Modules, boot.Module{File: b.files.Modules[i], Name: m.Name, Cmdline: m.Cmdline})

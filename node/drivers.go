@@ -69,6 +69,11 @@ func (n *Node) startStateDrivers(b *bundle.Bundle) {
 // that a bundle names. Load calls it; call it before Load, with nil, to learn the devices of a node that
 // has no bundle.
 func (n *Node) StartDriverVMs(b *bundle.Bundle) {
+	n.awaitDriverVMs(b)
+	n.addPorts(nil) // Networks.Load restores their names
+}
+
+func (n *Node) awaitDriverVMs(b *bundle.Bundle) {
 	plan := n.driverPlan(b)
 	if b != nil && plan.Pack == nil && b.Node.Drivers != "" {
 		var err error
@@ -85,7 +90,6 @@ func (n *Node) StartDriverVMs(b *bundle.Bundle) {
 	}
 	n.startDrivers(plan, slices.Clone(disks))
 	n.awaitUSBDisks(disks...)
-	n.addPorts(nil) // Networks.Load restores their names
 }
 
 // localPoolPrefix and an ID stand for the disks of a local pool.
@@ -267,12 +271,27 @@ func (n *Node) addDisk(v *drivervm.VM, disk block.Disk) {
 func (n *Node) addPorts(records []inventory.Name) (added bool) {
 	for _, p := range n.DriverVMs.Ports() {
 		if !slices.Contains(n.drivers.ports, p) {
-			n.drivers.ports, added = append(n.drivers.ports, p), true
-			name := n.Networks.AddNIC(network.NIC{Driver: p.Driver + inDriverVM, PCI: p.VM.Devices[0].Address, MAC: p.MAC, Link: p}, records)
-			n.Log.Infof("NIC %s: address %v, driver %s in %s", name, p.MAC, p.Driver, p.VM.Name)
+			n.addPort(p, records)
+			added = true
 		}
 	}
 	return added
+}
+
+func (n *Node) addPort(p *drivervm.Port, records []inventory.Name) {
+	n.drivers.ports = append(n.drivers.ports, p)
+	name := n.Networks.AddNIC(network.NIC{Driver: p.Driver + inDriverVM, PCI: p.PCI(), MAC: p.MAC, Link: p}, records)
+	n.Log.Infof("NIC %s: address %v, driver %s in %s", name, p.MAC, p.Driver, p.VM.Name)
+}
+
+// describePorts returns the driver VMs' ports that the networks have, in their order.
+func (n *Node) describePorts() (all []drivervm.KeptPort) {
+	for _, nic := range n.Networks.NICs() {
+		if p, ok := nic.Link.(*drivervm.Port); ok {
+			all = append(all, p.Describe())
+		}
+	}
+	return all
 }
 
 // addLatePorts adds the ports that appear after Load.

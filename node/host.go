@@ -91,6 +91,8 @@ type Host struct {
 	// Disks and NICs are the machine's own.
 	Disks []hostdisk.Disk
 	NICs  []network.NIC
+	// LateDisks takes the place of Disks after a live restart. It starts their drivers, and is called once the guests run.
+	LateDisks func() []hostdisk.Disk
 }
 
 func (h *Host) check() error {

@@ -43,6 +43,7 @@ func (n *Node) Prove(member func() bool) {
 		return
 	}
 	n.onTrial.Store(false)
+	n.forgetLastImage()
 	n.Pools.ImageProven()
 }
 

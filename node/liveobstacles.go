@@ -17,21 +17,25 @@ func (all *obstacles) add(kind, format string, args ...any) {
 	*all = append(*all, Obstacle{kind, advice.Sprintf(format, args...)})
 }
 
-// LiveObstacles lists all that stands in the way of RestartLive.
-func (n *Node) LiveObstacles() []Obstacle {
+// LiveObstacles lists all that stands in the way of RestartLive with the same VMs to shut down.
+func (n *Node) LiveObstacles(shutDown ...string) ([]Obstacle, error) {
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	all := n.obstaclesButImage()
+	given, err := n.findGivenUp(shutDown)
+	if err != nil {
+		return nil, err
+	}
+	all := n.obstaclesButImage(given)
 	if n.host.Live == nil || n.host.Live.Check() != nil {
-		return all
+		return all, nil
 	}
 	if _, err := n.nextLiveImage(); err != nil {
 		all.add("image", "%v", err)
 	}
-	return all
+	return all, nil
 }
 
-func (n *Node) obstaclesButImage() (all obstacles) {
+func (n *Node) obstaclesButImage(givenUp map[*vm.VM]bool) (all obstacles) {
 	if n.host.Live == nil {
 		all.add("machine", "the machine has no way to restart without its firmware")
 	} else if err := n.host.Live.Check(); err != nil {
@@ -40,11 +44,14 @@ func (n *Node) obstaclesButImage() (all obstacles) {
 	if n.Config.Store().Disk() == nil {
 		all.add("settings", "it has no usable node.state, from which the next start would read its VMs")
 	}
-	if n.HA.InCluster() {
-		all.add("cluster", "it is a member of a cluster")
+	if c := n.liveCluster(); c != nil {
+		all = append(all, c.Obstacles()...)
 	}
-	if len(n.DriverVMs.VMs()) > 0 {
-		all.add("driver-vm", "it has driver VMs")
+	for _, name := range n.VMs.FaultTolerant() {
+		all.add("fault-tolerant", "it has a copy of the fault-tolerant VM %s", name)
+	}
+	if !n.DriverVMs.Ready() {
+		all.add("driver-vm", "its driver VMs are not ready")
 	}
 	if n.HasVirtualFunctions() {
 		all.add("passthrough", "it has devices with virtual functions")
@@ -56,8 +63,8 @@ func (n *Node) obstaclesButImage() (all obstacles) {
 		if err := v.CheckSettled(); err != nil {
 			all.add("busy", "%v", err)
 		}
-		if vm.IsOn(v.Machine().State()) {
-			n.addObstaclesOf(v, &all)
+		if vm.IsOn(v.Machine().State()) && !givenUp[v] {
+			addObstaclesOf(v, &all)
 		}
 	}
 	s := n.Overcommit.Status()
@@ -72,7 +79,7 @@ func (n *Node) HasVirtualFunctions() bool {
 	return slices.ContainsFunc(n.Config.Node().PCI, func(d bundle.PCIDevice) bool { return d.VFs > 0 })
 }
 
-func (n *Node) addObstaclesOf(v *vm.VM, all *obstacles) {
+func addObstaclesOf(v *vm.VM, all *obstacles) {
 	d := v.Definition()
 	if vm.CheckSavable(d) != nil {
 		all.add("passthrough", "the VM %s has a PCI or USB device of the machine", d.Name)
@@ -80,26 +87,4 @@ func (n *Node) addObstaclesOf(v *vm.VM, all *obstacles) {
 	if why := v.Backends().Waiting(); why != "" {
 		all.add("storage", "the VM %s %s", d.Name, why)
 	}
-	for _, k := range d.DisksAndMedia() {
-		if why := n.whyNotAtHand(&k); why != "" {
-			all.add("storage", "the VM %s has %s, %s", d.Name, k.Source(), why)
-		}
-	}
-	for _, nic := range d.NICs {
-		behindNAT := func(w bundle.Network) bool { return w.Name == nic.Network && w.NAT.Enabled() }
-		if slices.ContainsFunc(n.Config.Bundle().Networks, behindNAT) {
-			all.add("nat", "the VM %s is in the NAT network %s, whose connections would end", d.Name, nic.Network)
-		}
-	}
-}
-
-// whyNotAtHand says why the next start could not open a disk at once; "" if it can.
-func (n *Node) whyNotAtHand(d *bundle.Disk) string {
-	switch {
-	case d.SAN != "" || d.Share != "" || d.Backup != "":
-		return "which the node reaches over a network"
-	case d.Volume != "" && n.Pools.IsEncrypted(d.Volume):
-		return "whose pool is encrypted"
-	}
-	return ""
 }

@@ -2,8 +2,8 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,11 +11,33 @@ import (
 	"ringo/api/errcode"
 	"ringo/memory"
 	"ringo/node/live"
+	"ringo/node/vm"
 	"ringo/storage/medium"
 )
 
 // logTime is how long the frozen guests wait for the last lines of the logs to be stored.
 const logTime = 200 * time.Millisecond
+
+// LiveCluster is a node's cluster, as far as a live restart concerns it.
+type LiveCluster interface {
+	// Obstacles lists why the cluster cannot do without this node for a moment.
+	Obstacles() []Obstacle
+	// AskForAbsence returns when another member leads, and will fail none of this node's VMs over for a while.
+	AskForAbsence(context.Context) error
+	CancelAbsence()
+	// RegisteredStart identifies this start of the member, once the cluster has registered it. It is 0 until then.
+	RegisteredStart() uint64
+}
+
+// SetLiveCluster is called when the node takes up its membership, and with nil when that ends.
+func (n *Node) SetLiveCluster(c LiveCluster) { n.live.cluster.Store(&c) }
+
+func (n *Node) liveCluster() LiveCluster {
+	if c := n.live.cluster.Load(); c != nil {
+		return *c
+	}
+	return nil
+}
 
 func (n *Node) liveEnv() *live.Env {
 	h := &n.host.HV
@@ -34,12 +56,16 @@ func RefuseLive(obstacles []Obstacle) error {
 	return errcode.Conflict.New("the node cannot restart live: "+strings.Join(texts, "; "), "")
 }
 
-// RestartLive restarts the node under its VMs, into the image that its next boot would take. It returns only if that has
-// failed, and the VMs run on then.
-func (n *Node) RestartLive(ctx context.Context) error {
+// RestartLive restarts the node under its VMs, into the image that its next boot would take. The local VMs in shutDown are
+// shut down before, and boot afterwards. It returns only if the restart has failed, and the other VMs run on then.
+func (n *Node) RestartLive(ctx context.Context, shutDown ...string) error {
 	n.updating.Lock() // no update may change the slots meanwhile
 	defer n.updating.Unlock()
-	if err := RefuseLive(n.obstaclesButImage()); err != nil {
+	given, err := n.findGivenUp(shutDown)
+	if err != nil {
+		return err
+	}
+	if err := RefuseLive(n.obstaclesButImage(given)); err != nil {
 		return err
 	}
 	defer n.BeginGoingDown()()
@@ -57,11 +83,98 @@ func (n *Node) RestartLive(ctx context.Context) error {
 		}
 		defer n.resumeWaitingUpdate(next)
 	}
-	n.Log.Infof("restarting live")
-	return n.liveEnv().Restart(ctx, func(records memory.HPA) {
+	stopped := n.shutDownGuests(ctx, given)
+	defer n.startAgain(stopped)
+
+	order := live.Order{Describe: n.describer(nil, false)}
+	for _, v := range stopped {
+		order.Boot = append(order.Boot, v.Name())
+	}
+	if c := n.liveCluster(); c != nil {
+		order.Announce = c.AskForAbsence
+		defer c.CancelAbsence()
+	}
+	order.Jump = func(records memory.HPA) {
 		n.storeLogs()
 		n.host.Live.Restart(records, next.slot)
-	})
+	}
+	n.Log.Infof("restarting live")
+	return n.liveEnv().Restart(ctx, order)
+}
+
+// findGivenUp returns the VMs that a user wants to be shut down for a live restart.
+func (n *Node) findGivenUp(names []string) (map[*vm.VM]bool, error) {
+	all := map[*vm.VM]bool{}
+	for _, name := range names {
+		v, err := n.VMs.Find(name)
+		if err == nil {
+			err = v.CheckNextStartCanBoot()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("shut-down: %w", err)
+		}
+		all[v] = true
+	}
+	return all, nil
+}
+
+// shutDownGuests returns the VMs that it has turned off.
+func (n *Node) shutDownGuests(ctx context.Context, which map[*vm.VM]bool) (stopped []*vm.VM) {
+	for v := range which {
+		if vm.IsOn(v.Machine().State()) {
+			stopped = append(stopped, v)
+		}
+	}
+	if len(stopped) > 0 {
+		n.VMs.StopGuests(ctx, time.Time{}, func(v *vm.VM) bool { return which[v] })
+	}
+	return stopped
+}
+
+// startAgain starts the VMs that were shut down for a restart that has failed.
+func (n *Node) startAgain(stopped []*vm.VM) {
+	for _, v := range stopped {
+		if vm.IsOn(v.Machine().State()) {
+			continue
+		}
+		if err := v.Start(); err != nil {
+			n.Log.Errorf("%v", err)
+		}
+	}
+}
+
+// describer returns a live.Order's Describe. After a panic it goes on without the settings if they are being written.
+func (n *Node) describer(fault *live.Fault, slotOverwritten bool) func(context.Context) (*live.Node, func(), error) {
+	return func(ctx context.Context) (*live.Node, func(), error) {
+		d := &live.Node{
+			Swap: (*live.DiskInfo)(n.Overcommit.SwapInfo()), PoolKeys: n.Pools.Keys(), Networks: n.Networks.Export(),
+			Ports: n.describePorts(), SlotOverwritten: slotOverwritten, Fault: fault, Panics: n.live.recentPanics(),
+		}
+		d.Member, d.ClusterPools = n.describeMembership()
+		settings, thaw, err := n.Config.Store().Freeze(ctx)
+		switch {
+		case err == nil:
+			d.Settings, d.SettingsRoom = settings.Text, settings.Capacity
+			return d, thaw, nil
+		case fault != nil:
+			return d, func() {}, nil
+		}
+		return nil, nil, err
+	}
+}
+
+// describeMembership passes on what the last start has said, unless this one has got further.
+func (n *Node) describeMembership() (member uint64, pools []string) {
+	if a := n.live.arrival.Load(); a != nil {
+		member, pools = a.Node.Member, a.Node.ClusterPools
+	}
+	if c := n.liveCluster(); c != nil && c.RegisteredStart() != 0 {
+		member = c.RegisteredStart()
+	}
+	if m := n.Pools.Cluster(); m != nil && len(m.State().Pools) > 0 {
+		pools = slices.Sorted(maps.Keys(m.State().Pools))
+	}
+	return member, pools
 }
 
 func (n *Node) storeLogs() {
@@ -122,26 +235,3 @@ func (n *Node) resumeWaitingUpdate(m liveImage) {
 		n.Log.Errorf("the uploaded image is no longer tried at the next start: %v", err)
 	}
 }
-
-// ResumeKeptVMs lets the VMs continue that a live restart has kept. It follows Load, and comes before any other use of the
-// node. After any other start it does nothing.
-func (n *Node) ResumeKeptVMs() {
-	if n.host.Live == nil {
-		return
-	}
-	r := n.liveEnv().Resume()
-	if r == nil {
-		return
-	}
-	n.liveStart.Store(r)
-	if r.FellBack {
-		n.Log.Errorf("the image of the live update has failed, so this one has taken the VMs back")
-	}
-	if err := errors.Join(r.Lost...); err != nil {
-		n.Log.Errorf("the live restart has not kept all VMs; they boot as after a power cut:\n%v", err)
-	}
-	n.Log.Infof("restarted live; VMs that continue: %d, after a pause of %v", r.Kept, r.Pause.Round(time.Millisecond))
-}
-
-// LiveStart returns what has become of the VMs, if the node has started by a live restart; otherwise nil.
-func (n *Node) LiveStart() *live.Result { return n.liveStart.Load() }

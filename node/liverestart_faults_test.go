@@ -3,9 +3,7 @@ package node_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,127 +19,14 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/label/labeltest"
 	"ringo/storage/qcow2"
-	"ringo/storage/ram"
 	"ringo/testkit/tier"
-	"ringo/testkit/zeroed"
 	"ringo/x86/asm"
 )
-
-// flushTrouble delays or fails flushes.
-type flushTrouble struct {
-	block.Disk
-	delay atomic.Int64
-	fail  atomic.Bool
-}
-
-func (d *flushTrouble) Submit(q int, batch []*block.Request) {
-	for _, r := range batch {
-		delay, fail := time.Duration(d.delay.Load()), d.fail.Load()
-		if r.Op != block.Flush || delay == 0 && !fail {
-			d.Disk.Submit(q, []*block.Request{r})
-			continue
-		}
-		go func() {
-			time.Sleep(delay)
-			if fail {
-				r.Finish(errors.New("medium error"), false)
-			} else {
-				d.Disk.Submit(q, []*block.Request{r})
-			}
-		}()
-	}
-}
-
-// slowRig is a liveRig with any VMs, whose disks can fail.
-type slowRig struct {
-	*liveRig
-	config     string
-	state, raw *flushTrouble // sdb and sdd
-}
-
-func onSlowRig(t *testing.T, memory uint64, vms string, test func(*testing.T, *slowRig)) {
-	synctest.Test(t, func(t *testing.T) {
-		m := nodetest.NewMachine(t, memory)
-		r := &slowRig{liveRig: &liveRig{t: t, machine: m, warm: m.EnableWarm()}}
-		r.config = "node: {state: sdb, swap: {device: sdc}}\npools: [{name: main, device: sda}]\nnetworks: [{name: lan}]\nvms:\n" + vms
-		m.Files = []bundle.File{{Name: "setclock", Data: setClock(t)}, {Name: "img", Data: bytes.Repeat([]byte{9}, 1<<20)}}
-		m.AddDisk(4 * mib)
-		m.AddDisk(40 * mib)
-		m.AddDisk(1 * mib)
-		m.Host.Disks[0].Disk = ram.NewBytes(zeroed.Bytes(t, 128*mib), false)
-		r.state, r.raw = &flushTrouble{Disk: m.Host.Disks[1].Disk}, &flushTrouble{Disk: m.Host.Disks[3].Disk}
-		m.Host.Disks[1].Disk, m.Host.Disks[3].Disk = r.state, r.raw
-		var err error
-		r.Node, err = m.NewNode(t, r.config)
-		require.ErrorContains(t, err, "pool create main")
-		pool, _ := r.Pools.Find("main")
-		require.NoError(t, pool.Create(false))
-		open, err := pool.Use()
-		require.NoError(t, err)
-		for _, name := range []string{"a", "b", "c"} {
-			require.NoError(t, open.Create(name, mib))
-		}
-		test(t, r)
-		r.raw.delay.Store(0)
-		r.raw.fail.Store(false)
-		r.state.delay.Store(0)
-	})
-}
-
-func (r *slowRig) start(names ...string) {
-	for _, name := range names {
-		require.NoError(r.t, r.vm(name).Start())
-		synctest.Wait()
-	}
-}
-
-func (r *slowRig) next() {
-	r.t.Helper()
-	_ = r.Close() // its disks are cut off
-	r.warm.Start()
-	var err error
-	r.Node, err = r.machine.NewNode(r.t, r.config)
-	require.NoError(r.t, err)
-	r.ResumeKeptVMs()
-}
-
-func (r *slowRig) cycle() {
-	r.t.Helper()
-	r.leave()
-	r.next()
-	require.Empty(r.t, r.LiveStart().Lost)
-	r.Autostart()
-	synctest.Wait()
-}
-
-// failSlowly begins a live restart that fails after 20 s, since the flush of sdd does.
-func (r *slowRig) failSlowly() (wait func()) {
-	r.raw.delay.Store(int64(20 * time.Second))
-	r.raw.fail.Store(true)
-	done := make(chan error, 1)
-	go func() { done <- r.RestartLive(r.t.Context()) }()
-	synctest.Wait()
-	r.raw.delay.Store(0)
-	r.raw.fail.Store(false)
-	return func() { require.ErrorContains(r.t, <-done, "cannot be flushed") }
-}
-
-func (r *slowRig) stateOf(name string) hv.State { return r.vm(name).Machine().State() }
-
-func (r *slowRig) put(name string, disk int, b byte) {
-	require.NoError(r.t, block.WriteAt(r.vm(name).Backends().Disk(disk), bytes.Repeat([]byte{b}, 512), 512))
-}
-
-func (r *slowRig) get(name string, disk int) byte {
-	p := make([]byte, 512)
-	require.NoError(r.t, block.ReadAt(r.vm(name).Backends().Disk(disk), p, 512))
-	return p[0]
-}
 
 const rawVM = "  - {name: raw, memory: 8M, kernel: talk, disks: [{device: sdd}]}\n"
 
 func TestAutostartGoesOnAfterAFailedLiveRestart(t *testing.T) {
-	onSlowRig(t, 200*mib, rawVM+"  - {name: late, memory: 8M, kernel: talk, autostart: true, start-delay: 10s}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, rawVM+"  - {name: late, memory: 8M, kernel: talk, autostart: true, start-delay: 10s}\n", func(t *testing.T, r *liveRig) {
 		r.start("raw")
 		go r.Autostart()
 		synctest.Wait()
@@ -154,7 +39,7 @@ func TestAutostartGoesOnAfterAFailedLiveRestart(t *testing.T) {
 func TestACrashedVMRestartsAfterAFailedLiveRestart(t *testing.T) {
 	for _, when := range []string{"before", "during"} {
 		t.Run(when, func(t *testing.T) {
-			onSlowRig(t, 200*mib, rawVM+"  - {name: c, memory: 8M, kernel: talk, on-crash: restart}\n", func(t *testing.T, r *slowRig) {
+			onLiveRig(t, 200*mib, rawVM+"  - {name: c, memory: 8M, kernel: talk, on-crash: restart}\n", func(t *testing.T, r *liveRig) {
 				r.start("raw", "c")
 				crash := func() {
 					r.vm("c").Terminal().Type([]byte("C"))
@@ -176,7 +61,7 @@ func TestACrashedVMRestartsAfterAFailedLiveRestart(t *testing.T) {
 }
 
 func TestAFailedLiveRestartKeepsTheListOfAShutdown(t *testing.T) {
-	onSlowRig(t, 200*mib, rawVM, func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, rawVM, func(t *testing.T, r *liveRig) {
 		r.start("raw")
 		wait := r.failSlowly()
 		r.VMs.BeginStopping(true) // as after the UPS's alarm
@@ -186,7 +71,7 @@ func TestAFailedLiveRestartKeepsTheListOfAShutdown(t *testing.T) {
 }
 
 func TestAPowerOffEndsALiveRestart(t *testing.T) {
-	onSlowRig(t, 200*mib, rawVM, func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, rawVM, func(t *testing.T, r *liveRig) {
 		r.start("raw")
 		r.raw.delay.Store(int64(5 * time.Second))
 		done := make(chan error, 2)
@@ -200,7 +85,7 @@ func TestAPowerOffEndsALiveRestart(t *testing.T) {
 }
 
 func TestAHangingFlushOfALiveRestartBlocksNoOtherVM(t *testing.T) {
-	onSlowRig(t, 200*mib, rawVM+"  - {name: b, memory: 8M, kernel: talk}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, rawVM+"  - {name: b, memory: 8M, kernel: talk}\n", func(t *testing.T, r *liveRig) {
 		r.start("raw", "b")
 		r.raw.delay.Store(int64(time.Hour))
 		go r.RestartLive(t.Context())
@@ -214,9 +99,11 @@ func TestAHangingFlushOfALiveRestartBlocksNoOtherVM(t *testing.T) {
 }
 
 func TestALiveRestartGivesUpOnAHangingStateDisk(t *testing.T) {
-	onSlowRig(t, 200*mib, rawVM, func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, rawVM, func(t *testing.T, r *liveRig) {
 		r.start("raw")
 		r.state.delay.Store(int64(time.Hour))
+		go r.Config.Store().Flush()
+		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begin := time.Now()
@@ -228,7 +115,7 @@ func TestALiveRestartGivesUpOnAHangingStateDisk(t *testing.T) {
 }
 
 func TestAGuestResumesIfItsFlushHangsInALiveRestart(t *testing.T) {
-	onSlowRig(t, 200*mib, rawVM, func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, rawVM, func(t *testing.T, r *liveRig) {
 		r.start("raw")
 		r.raw.delay.Store(int64(time.Minute))
 		begin, inUse := time.Now(), r.machine.Arena.InUse()
@@ -253,7 +140,7 @@ func manyVMs(n int) (vms string, names []string) {
 
 func TestALiveRestartKeepsManyVMs(t *testing.T) {
 	vms, names := manyVMs(tier.Pick(20, 200, 200))
-	onSlowRig(t, 2000*mib, vms, func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 2000*mib, vms, func(t *testing.T, r *liveRig) {
 		r.start(names...)
 		r.cycle()
 		require.Equal(t, len(names), r.LiveStart().Kept)
@@ -262,7 +149,7 @@ func TestALiveRestartKeepsManyVMs(t *testing.T) {
 
 func TestAnEditWaitsForTheStandstill(t *testing.T) {
 	vms, names := manyVMs(2)
-	onSlowRig(t, 200*mib, vms, func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, vms, func(t *testing.T, r *liveRig) {
 		r.start(names...)
 		standstill, err := r.VMs.BeginStandstill(t.Context())
 		require.NoError(t, err)
@@ -281,17 +168,17 @@ func TestAnEditWaitsForTheStandstill(t *testing.T) {
 }
 
 func TestPendingMemoryStaysPendingInALiveRestart(t *testing.T) {
-	onSlowRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk}\n", func(t *testing.T, r *liveRig) {
 		r.start("a")
 		require.NoError(t, nodetest.Replace(t, r.Node, "memory: 8M", "memory: 16M"))
-		require.Empty(t, r.LiveObstacles())
+		require.Empty(t, r.obstacles())
 		r.cycle()
 		r.requireContinued("a")
 	})
 }
 
 func TestAPendingDiskStaysPendingInALiveRestart(t *testing.T) {
-	onSlowRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
 		r.start("a")
 		r.put("a", 0, 7)
 		require.NoError(t, nodetest.Replace(t, r.Node, "main/a", "main/b"))
@@ -306,8 +193,8 @@ func TestAPendingDiskStaysPendingInALiveRestart(t *testing.T) {
 
 func TestALiveRestartKeepsWritesToMirrorsAndQcow2(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := nodetest.NewMachine(t, 64*mib)
-		r := &slowRig{liveRig: &liveRig{t: t, machine: m, warm: m.EnableWarm()}}
+		r := newLiveRig(t, 64*mib)
+		m := r.machine
 		m.AddDisk(mib)
 		m.AddDisk(2 * labeltest.MinSize)
 		m.AddDisk(2 * labeltest.MinSize)
@@ -331,7 +218,7 @@ func TestALiveRestartKeepsWritesToMirrorsAndQcow2(t *testing.T) {
 }
 
 func TestALiveRestartKeepsHotPluggedDevices(t *testing.T) {
-	onSlowRig(t, 200*mib, "  - {name: a, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{}], disks: [{ram: 64K}], nics: [{network: lan}]}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, "  - {name: a, machine: ringo-3, memory: 8M, kernel: talk, cdroms: [{}], disks: [{ram: 64K}], nics: [{network: lan}]}\n", func(t *testing.T, r *liveRig) {
 		r.start("a")
 		r.put("a", 0, 1)
 		require.NoError(t, nodetest.Replace(t, r.Node, "{ram: 64K}", "{ram: 64K}, {volume: main/a}, {ram: 128K}", "{network: lan", "{network: lan}, {network: lan"))
@@ -359,7 +246,7 @@ func TestALiveRestartKeepsHotPluggedDevices(t *testing.T) {
 }
 
 func TestSnapshotsAndHibernationOutlastALiveRestart(t *testing.T) {
-	onSlowRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n  - {name: h, autostart: true, memory: 8M, kernel: talk, disks: [{volume: main/b}]}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n  - {name: h, autostart: true, memory: 8M, kernel: talk, disks: [{volume: main/b}]}\n", func(t *testing.T, r *liveRig) {
 		r.start("a", "h")
 		r.Autostart()
 		r.requireMemory("a")
@@ -394,7 +281,7 @@ func TestALiveRestartKeepsEachKindOfVM(t *testing.T) {
 		"balloon": "memory: 96M, memory-min: 64M, kernel: talk, vcpus: 2",
 	} {
 		t.Run(name, func(t *testing.T) {
-			onSlowRig(t, 240*mib, "  - {name: a, "+def+"}\n", func(t *testing.T, r *slowRig) {
+			onLiveRig(t, 240*mib, "  - {name: a, "+def+"}\n", func(t *testing.T, r *liveRig) {
 				r.start("a")
 				time.Sleep(time.Second)
 				if name == "hotadd" {
@@ -416,20 +303,16 @@ func TestALiveRestartKeepsEachKindOfVM(t *testing.T) {
 }
 
 func TestAfterALiveRestartALostVMBootsAndAnOffVMStaysOff(t *testing.T) {
-	onSlowRig(t, 200*mib, "  - {name: a, autostart: false, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n  - {name: o, autostart: true, memory: 8M, kernel: talk}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, "  - {name: a, autostart: false, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n  - {name: o, autostart: true, memory: 8M, kernel: talk}\n", func(t *testing.T, r *liveRig) {
 		r.Autostart()
 		require.NoError(t, r.vm("o").Stop())
 		r.cycle()
 		r.start("a")
 		r.leave()
 		r.damage("live-state")
-		r.next()
-		require.Len(t, r.LiveStart().Lost, 1)
-		r.Autostart()
-		synctest.Wait()
-		require.Contains(t, nodetest.Output(r.vm("a")), "ready")
+		require.Len(t, r.arrive().Lost, 1)
+		r.requireBooted("a")
 		require.NotEqual(t, hv.StateRunning, r.stateOf("o"))
-		require.Empty(t, r.Config.Store().Running())
 	})
 }
 
@@ -453,7 +336,7 @@ func setClock(t *testing.T) []byte {
 func TestALiveRestartStoresTheNVRAMOfAVMThatIsOff(t *testing.T) {
 	for _, rest := range []time.Duration{5 * time.Second, 500 * time.Millisecond} {
 		t.Run(rest.String(), func(t *testing.T) {
-			onSlowRig(t, 200*mib, "  - {name: a, machine: ringo-3, memory: 8M, kernel: talk}\n", func(t *testing.T, r *slowRig) {
+			onLiveRig(t, 200*mib, "  - {name: a, machine: ringo-3, memory: 8M, kernel: talk}\n", func(t *testing.T, r *liveRig) {
 				require.NoError(t, nodetest.Replace(t, r.Node, "kernel: talk", "kernel: setclock"))
 				r.start("a")
 				time.Sleep(rest)
@@ -469,7 +352,7 @@ func TestALiveRestartStoresTheNVRAMOfAVMThatIsOff(t *testing.T) {
 }
 
 func TestALiveRestartKeepsImageDisks(t *testing.T) {
-	onSlowRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{ram: 64K}]}\n", func(t *testing.T, r *slowRig) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{ram: 64K}]}\n", func(t *testing.T, r *liveRig) {
 		require.NoError(t, nodetest.Replace(t, r.Node, "{ram: 64K}", "{image: img}, {image: img}"))
 		r.start("a")
 		r.put("a", 0, 3)

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/gob"
+	"errors"
 	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,123 +13,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/hv"
-	"ringo/node"
-	"ringo/node/live"
+	"ringo/memory"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
-	"ringo/node/vm"
 	"ringo/storage/block"
-	"ringo/storage/medium"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
 )
 
-const liveConfig = `
-node: {state: sdb, swap: {device: sdc}}
-pools: [{name: main, device: sda}]
-vms:
-  - {name: web, memory: 8M, kernel: talk, disks: [{volume: main/web}, {ram: 64K}]}
-  - {name: paged, memory: 96M, memory-min: 64M, kernel: talk}
-  - {name: paused, memory: 8M, kernel: talk}
-  - {name: "off", memory: 8M, kernel: talk, autostart: true}
-`
-
-// liveRig is a node that can restart live. Its VMs web and paged run, and have stamped their memory.
-type liveRig struct {
-	*node.Node
-	t       *testing.T
-	machine *nodetest.Machine
-	warm    *nodetest.Warm
-	medium  *medium.Medium
-}
-
-func onLiveRig(t *testing.T, test func(*testing.T, *liveRig)) {
-	boot := ram.NewBytes(mediumtest.Disk(t), false)
-	synctest.Test(t, func(t *testing.T) {
-		m := nodetest.NewMachine(t, 200*mib)
-		r := &liveRig{t: t, machine: m, warm: m.EnableWarm()}
-		m.AddDisk(1 * mib)
-		m.AddDisk(40 * mib)
-		m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdd", Disk: boot})
-		m.Host.Slot, m.Host.RandomEviction = "a", true
-		var err error
-		r.medium, err = medium.Open(boot)
-		require.NoError(t, err)
-		require.NoError(t, r.medium.Write(0, firstImage))
-
-		r.Node, err = m.NewNode(t, liveConfig)
-		require.ErrorContains(t, err, "pool create main")
-		pool, err := r.Pools.Find("main")
-		require.NoError(t, err)
-		require.NoError(t, pool.Create(false))
-		open, err := pool.Use()
-		require.NoError(t, err)
-		require.NoError(t, open.Create("web", 4*mib))
-		for _, name := range []string{"web", "paged", "paused"} {
-			require.NoError(t, r.vm(name).Start())
-			synctest.Wait()
-			r.requireMemory(name)
-		}
-		require.NoError(t, r.vm("paused").Pause(t.Context()))
-		test(t, r)
-	})
-}
-
-func (r *liveRig) vm(name string) *vm.VM {
-	v, err := r.VMs.Find(name)
-	require.NoError(r.t, err)
-	return v
-}
-
-// requireMemory has a guest check and renew the stamps in its memory.
-func (r *liveRig) requireMemory(name string) {
-	r.t.Helper()
-	v := r.vm(name)
-	before := nodetest.Output(v)
-	v.Terminal().Type([]byte("W"))
-	time.Sleep(time.Second)
-	require.Equal(r.t, "w", strings.TrimPrefix(nodetest.Output(v), before), name)
-}
-
-// requireContinued checks that a guest has its memory, and has not booted in this start of the node.
-func (r *liveRig) requireContinued(name string) {
-	r.t.Helper()
-	r.requireMemory(name)
-	require.NotContains(r.t, nodetest.Output(r.vm(name)), "ready")
-}
-
-// leave restarts the node up to the jump.
-func (r *liveRig) leave() {
-	r.t.Helper()
-	require.ErrorContains(r.t, r.RestartLive(r.t.Context()), "has not restarted")
-	require.NotNil(r.t, r.warm.Left)
-}
-
-// arrive starts the next node.
-func (r *liveRig) arrive() *live.Result {
-	r.t.Helper()
-	require.NoError(r.t, r.Close())
-	r.warm.Start()
-	var err error
-	r.Node, err = r.machine.NewNode(r.t, liveConfig)
-	require.NoError(r.t, err)
-	r.ResumeKeptVMs()
-	return r.LiveStart()
-}
-
-// damage changes a byte in the record that has a text.
-func (r *liveRig) damage(text string) {
-	for _, frame := range r.warm.Left.Frames {
-		if at := bytes.Index(frame, []byte(text)); at >= 0 {
-			frame[at]++
-			return
-		}
-	}
-	r.t.Fatalf("no frame has %q", text)
-}
-
 func TestLiveRestartKeepsMemoryAndUnflushedWrites(t *testing.T) {
-	onLiveRig(t, func(t *testing.T, r *liveRig) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
 		for round := range uint64(3) {
 			time.Sleep(time.Minute)
 			stats, _ := r.vm("paged").Memory().Dynamic()
@@ -162,7 +55,7 @@ func TestLiveRestartKeepsMemoryAndUnflushedWrites(t *testing.T) {
 }
 
 func TestGuestsRunOnIfTheLiveRestartFails(t *testing.T) {
-	onLiveRig(t, func(t *testing.T, r *liveRig) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
 		r.warm.Broken = true
 		require.NoError(t, r.Update(mediumtest.Image(2, 40<<10)))
 		require.Error(t, r.RestartLive(t.Context()))
@@ -176,21 +69,19 @@ func TestGuestsRunOnIfTheLiveRestartFails(t *testing.T) {
 }
 
 func TestADamagedRecordCostsOnlyItsVM(t *testing.T) {
-	onLiveRig(t, func(t *testing.T, r *liveRig) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
 		r.leave()
-		r.damage("main/web")
+		r.damage("live-disk")
 		result := r.arrive()
 		require.Len(t, result.Lost, 1)
 		require.ErrorContains(t, result.Lost[0], "VM web")
 		r.requireContinued("paged")
-		require.NoError(t, r.vm("web").Start())
-		synctest.Wait()
-		require.Contains(t, nodetest.Output(r.vm("web")), "ready")
+		r.requireBooted("web")
 	})
 }
 
 func TestAnImageThatRefusesAVMLeavesAllToTheLastOne(t *testing.T) {
-	onLiveRig(t, func(t *testing.T, r *liveRig) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
 		second := mediumtest.Image(2, 40<<10)
 		require.NoError(t, r.Update(second))
 		r.leave()
@@ -199,15 +90,12 @@ func TestAnImageThatRefusesAVMLeavesAllToTheLastOne(t *testing.T) {
 		next, _ := r.medium.Next()
 		require.Equal(t, "a", next, "a reset boots the proven image")
 
-		pool := r.machine.Host.Disks[0]
-		r.machine.Host.Disks[0].Disk = ram.NewBytes(make([]byte, 16*mib), false) // the new image does not find the pool
-		require.NoError(t, r.Close())
-		r.warm.Start()
-		r.Node, _ = r.machine.NewNode(t, liveConfig)
-		r.ResumeKeptVMs()
+		enough := r.machine.Host.Memory
+		r.machine.Host.Memory = 40 * mib // the new image leaves too little for the VMs
+		<-r.beginArrival()
 		require.NotNil(t, r.warm.Left, "it has not fallen back")
 
-		r.machine.Host.Disks[0] = pool
+		r.machine.Host.Memory = enough
 		result := r.arrive()
 		require.True(t, result.FellBack)
 		require.Empty(t, result.Lost)
@@ -216,53 +104,195 @@ func TestAnImageThatRefusesAVMLeavesAllToTheLastOne(t *testing.T) {
 	})
 }
 
-func TestObstaclesRefuseALiveRestart(t *testing.T) {
-	kinds := func(n *node.Node) (all []string) {
-		for _, o := range n.LiveObstacles() {
-			all = append(all, o.Kind)
-		}
-		return all
-	}
-	synctest.Test(t, func(t *testing.T) {
-		_, n := nodetest.Load(t, 64*mib, "networks: [{name: lan, nat: 10.1.0.0/24}]\n"+
-			"vms: [{name: a, memory: 8M, kernel: talk, nics: [{network: lan}]}]\n")
-		require.NoError(t, n.VMs.List()[0].Start())
-		require.Equal(t, []string{"machine", "settings", "nat"}, kinds(n))
-		require.ErrorContains(t, n.RestartLive(t.Context()), "NAT network lan")
+// withoutPool starts the next node with a blank disk in the place of the pool.
+func (r *liveRig) withoutPool() {
+	pool := r.machine.Host.Disks[0]
+	r.machine.Host.Disks[0].Disk = ram.NewBytes(make([]byte, 16*mib), false)
+	require.Error(r.t, <-r.beginArrival())
+	r.machine.Host.Disks[0] = pool
+}
+
+func TestAnImageThatFindsNoDiskGoesBackWithTheRunningGuests(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.put("web", 0, 7)
+		require.NoError(t, r.Update(mediumtest.Image(2, 40<<10)))
+		r.leave()
+		r.withoutPool()
+		require.NotNil(t, r.warm.Left, "it has not gone back")
+
+		result := r.arrive()
+		require.True(t, result.FellBack)
+		require.Empty(t, result.Lost)
+		r.requireContinued("web")
+		require.EqualValues(t, 7, r.get("web", 0))
 	})
-	onLiveRig(t, func(t *testing.T, r *liveRig) {
-		require.Empty(t, kinds(r.Node))
+}
+
+func TestAVMWhoseDiskDoesNotComeBackIsTurnedOff(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.leave()
+		r.withoutPool()
+		synctest.Wait()
+		result := r.LiveStart()
+		require.Equal(t, []int{2, 0, 1}, []int{result.Kept, result.Waiting, len(result.Lost)})
+		require.ErrorContains(t, result.Lost[0], "VM web: its disk volume main/a")
+		require.Equal(t, hv.StateStopped, r.stateOf("web"))
+		require.Error(t, r.vm("web").StartFailure())
+		r.requireContinued("paged")
+	})
+}
+
+func TestGuestsRunBeforeTheDisksAreThere(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.put("web", 0, 7)
+		r.leave()
+		r.state.readDelay.Store(int64(5 * time.Second))
+		loaded := r.beginArrival()
+		read, stored := make(chan byte, 1), make(chan error, 1)
+		go func() { read <- r.get("web", 0) }()
+		go func() { stored <- r.Config.Store().SetRunning([]string{"off"}) }()
+		r.requireContinued("web")
+		r.requireContinued("paged")
+		require.Empty(t, read)
+		require.Empty(t, stored)
+		require.Contains(t, r.vm("web").Backends().Waiting(), "waits for its disk volume main/a")
+		require.ErrorContains(t, r.vm("web").Busy(), "still waits for its disks")
+
+		r.state.heal()
+		require.NoError(t, <-loaded)
+		require.NoError(t, <-stored)
+		require.EqualValues(t, 7, <-read)
+		synctest.Wait()
+		result := r.LiveStart()
+		require.Equal(t, 3, result.Kept)
+		require.Zero(t, result.Pause)
+		require.Equal(t, 5*time.Second, result.DiskWait)
+		require.NoError(t, r.vm("web").Busy())
+	})
+}
+
+func TestAGuestThatPowersOffBeforeItsDiskIsBackIsNoLoss(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.leave()
+		r.state.readDelay.Store(int64(5 * time.Second))
+		loaded := r.beginArrival()
+		require.NoError(t, r.vm("web").Stop())
+		r.state.heal()
+		require.NoError(t, <-loaded)
+		synctest.Wait()
+		require.Empty(t, r.LiveStart().Lost)
+		r.Autostart()
+		require.Equal(t, hv.StateStopped, r.stateOf("web"))
+		r.start("web")
+	})
+}
+
+func TestAKernelInAVolumeIsOpenedAtTheNextReset(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk}\n  - {name: k, memory: 8M, kernel: \"volume:main/kernel\"}\n", func(t *testing.T, r *liveRig) {
+		pool, _, err := r.Pools.Volume("main/kernel")
+		require.NoError(t, err)
+		kernel := nodetest.Kernel(t, "talk")
+		kernel = append(kernel, make([]byte, 512-len(kernel)%512)...)
+		require.NoError(t, pool.Import("kernel", uint64(len(kernel)), bytes.NewReader(kernel)))
+		r.start("k")
+		r.cycle()
+		r.requireContinued("k")
+		require.NoError(t, r.vm("k").Reset())
+		r.requireBooted("k")
+	})
+}
+
+func TestAVMThatIsGivenUpBootsAfterTheRestart(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		require.ErrorContains(t, r.RestartLive(t.Context(), "nobody"), "shut-down")
+		r.leave("web")
+		result := r.arrive()
+		require.Empty(t, result.Lost)
+		require.Equal(t, 2, result.Kept)
+		r.requireBooted("web")
+	})
+}
+
+func TestTheHandoverLeavesNoSettingsInFreeMemory(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.leave()
+		left := r.warm.Left
+		first := left.Handover.Records
+		require.Contains(t, string(left.Frames[first]), "seal: ")
+		r.arrive()
+		require.NotContains(t, string(r.machine.Arena.Bytes(first, memory.Page4K)), "seal: ")
+	})
+}
+
+func TestObstaclesRefuseALiveRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n := nodetest.Load(t, 64*mib, "vms: [{name: a, memory: 8M, kernel: talk}]\n")
+		r := &liveRig{t: t, Node: n}
+		require.Equal(t, []string{"machine", "settings"}, r.obstacles())
+		require.ErrorContains(t, n.RestartLive(t.Context()), "no usable node.state")
+	})
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		require.Empty(t, r.obstacles())
+		release, err := r.vm("paused").Hold()
+		require.NoError(t, err)
+		require.Equal(t, []string{"busy"}, r.obstacles())
+		release()
+
 		old := mediumtest.Image(2, 40<<10)
 		copy(old[30<<10:], "too old")
 		require.NoError(t, r.Update(old))
-		require.Equal(t, []string{"image"}, kinds(r.Node))
+		require.Equal(t, []string{"image"}, r.obstacles())
 		require.ErrorContains(t, r.RestartLive(t.Context()), "too old")
 		require.Nil(t, r.warm.Left)
 	})
 }
 
-// The golden file has the frames that version 1 of the handover leaves in memory. It never changes.
+// version1 is all that passes between two starts with version 1 of the handover.
+type version1 struct {
+	Remains *nodetest.Remains
+	Disks   [][]byte
+}
+
+// The golden file never changes. Without it, the test writes it and fails.
 func TestHandoverOfVersion1(t *testing.T) {
 	const golden = "testdata/handover-1.gob.gz"
-	const config = "node: {state: sda}\nvms: [{name: web, memory: 8M, kernel: talk, disks: [{ram: 64K}]}]\n"
-	sector := bytes.Repeat([]byte{7}, 512)
 	synctest.Test(t, func(t *testing.T) {
+		r := newLiveRig(t, 64*mib)
+		r.config = "node: {state: sda}\nnetworks: [{name: lan}]\n" +
+			"vms: [{name: web, memory: 8M, kernel: talk, disks: [{ram: 64K}, {device: sdb}], nics: [{network: lan}]}]\n"
+		v := version1{Disks: [][]byte{make([]byte, mib), make([]byte, mib)}}
 		packed, err := os.ReadFile(golden)
-		require.NoError(t, err)
-		unpacked, err := gzip.NewReader(bytes.NewReader(packed))
-		require.NoError(t, err)
-		m := nodetest.NewMachine(t, 64*mib)
-		r := &liveRig{t: t, warm: m.EnableWarm()}
-		require.NoError(t, gob.NewDecoder(unpacked).Decode(&r.warm.Left))
+		if err == nil {
+			unpacked, err := gzip.NewReader(bytes.NewReader(packed))
+			require.NoError(t, err)
+			require.NoError(t, gob.NewDecoder(unpacked).Decode(&v))
+		}
+		r.machine.Host.Disks = []hostdisk.Disk{
+			{Name: "sda", Disk: ram.NewBytes(v.Disks[0], false)}, {Name: "sdb", Disk: ram.NewBytes(v.Disks[1], false)},
+		}
+		if err != nil {
+			r.writeGolden(golden, v)
+		}
 		time.Sleep(time.Minute) // the TSC passes that of the freeze
-		r.warm.Start()
-		r.Node, err = m.NewNode(t, config)
-		require.NoError(t, err)
-		r.ResumeKeptVMs()
-		require.Empty(t, r.LiveStart().Lost)
+		r.Node, r.warm.Left = r.machine.NewEmptyNode(t), v.Remains
+		require.Empty(t, r.arrive().Lost)
 		r.requireContinued("web")
-		back := make([]byte, len(sector))
-		require.NoError(t, block.ReadAt(r.vm("web").Backends().Disk(0), back, 4096))
-		require.Equal(t, sector, back)
+		require.Equal(t, []byte{7, 8}, []byte{r.get("web", 0), r.get("web", 1)})
 	})
+}
+
+func (r *liveRig) writeGolden(name string, v version1) {
+	var err error
+	r.Node, err = r.machine.NewNode(r.t, r.config)
+	require.NoError(r.t, err)
+	r.start("web")
+	r.requireMemory("web")
+	r.put("web", 0, 7)
+	r.put("web", 1, 8)
+	r.leave()
+	v.Remains = r.warm.Left
+	var file bytes.Buffer
+	packer := gzip.NewWriter(&file)
+	require.NoError(r.t, errors.Join(gob.NewEncoder(packer).Encode(v), packer.Close(), os.WriteFile(name, file.Bytes(), 0o644)))
+	r.t.Fatalf("%s was missing, and is written now", name)
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"net"
 	"strings"
 	"sync"
@@ -19,7 +18,6 @@ import (
 	"ringo/node/health"
 	"ringo/node/hostusb"
 	"ringo/node/inventory"
-	"ringo/node/live"
 	"ringo/node/log"
 	"ringo/node/logstore"
 	"ringo/node/migration"
@@ -81,8 +79,8 @@ type Node struct {
 	syslog     atomic.Pointer[log.Syslog] // nil until there is a server
 	goingDown  atomic.Int32               // counts restarts and power-offs in progress
 
-	liveStart       atomic.Pointer[live.Result] // nil unless a live restart has started the node
-	settingsLost    atomic.Bool                 // node.state could not be used at the start
+	live            liveState
+	settingsLost    atomic.Bool // node.state could not be used at the start
 	settingsChanged wait.Signal
 
 	updating         oplock.Mutex // guards the boot disks, and the next four fields
@@ -137,7 +135,7 @@ func New(h Host) (*Node, error) {
 		CheckEmpty: hostdisk.CheckEmpty, ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() }, Infof: n.Log.Infof, Warnf: n.Log.Warnf,
 		Unlock: n.Pools.UnlockSources(),
 	}
-	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil }
+	n.Config.HasClusterPool = func(name string) bool { return n.Pools.ClusterPool(name) != nil || n.live.expectsPool(name) }
 	n.Images = storage.NewImages(n.Pools, h.HV.Frames, n.Config.Bundle)
 	n.Backends = storage.NewBackends(n.Pools, h.HV.Frames, n.management.openBackup)
 	dial, dialNAS := h.DialSAN, h.DialSAN
@@ -181,63 +179,6 @@ func New(h Host) (*Node, error) {
 func (n *Node) dialer(role bundle.Role) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		return n.Networks.Dial(ctx, role, network, address)
-	}
-}
-
-// Load takes over a bundle, with the changes that the node has stored. It is called once. What this
-// machine cannot have is left out, and the error says why.
-func (n *Node) Load(b *bundle.Bundle) error {
-	n.startStateDrivers(b)
-	n.awaitUSBDisks(b.Node.State)
-	err := n.Config.Load(b, n.Disks, &n.inventory)
-	b = n.Config.Bundle()
-	n.settingsLost.Store(!n.Config.Store().IsUsable())
-	if d := n.Config.Store().Disk(); d != nil {
-		n.Audit.Open(d)
-		n.StoredLog.Open(d)
-	}
-	n.Log.SetLevel(log.ParseLevel(b.Node.LogLevel))
-	for _, p := range b.Notes {
-		n.Log.Warnf("%v", p)
-	}
-	n.unbindStored()
-	n.createVFs(b)
-	n.StartDriverVMs(b)
-	n.claimLUNs(b)
-	n.Networks.SetFirewall(b)
-	n.Networks.SetNAT(b)
-	err = errors.Join(err, n.Networks.Load(b.Networks, n.inventory.Get().NICs), n.Pools.Apply(b.Pools), n.VMs.Load(b))
-	tx := n.Config.Lock()
-	n.trackDevices(tx)
-	n.drivers.loaded = true
-	tx.Unlock()
-	n.addLatePorts()
-	n.Rollback.Resume()
-	n.Migrations.Recover()
-	if n.host.SteerClock != nil {
-		n.Networks.KeepTime(n.host.SteerClock, n.host.SetRTC)
-	}
-	n.startSyslog()
-	go n.watchProblems()
-	go n.watchMirror()
-	go n.USB.Run(n.life)
-	go n.Shares.Run()
-	go n.smart.Run(n.life)
-	go n.Housekeeper.Run(n.life)
-	go n.Overcommit.KeepSwap()
-	n.VMs.Notify()
-	return err
-}
-
-// startSyslog sends the log from now on, if there is a server for it.
-func (n *Node) startSyslog() {
-	server := func() bundle.Syslog { return n.Config.Node().Syslog }
-	if server() == (bundle.Syslog{}) {
-		return
-	}
-	s := &log.Syslog{Log: n.Log, Name: n.Config.Node().Name, Server: server, Dial: n.dialer(bundle.RoleManagement)}
-	if n.syslog.CompareAndSwap(nil, s) {
-		go s.Run(n.life)
 	}
 }
 

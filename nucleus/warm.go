@@ -57,7 +57,7 @@ type warmRoot struct {
 
 	// records is the first frame of the node's records. It is 0 if there are none, or if they are spent.
 	records phys
-	// fallback is the image that has written the records, while another one has not spent them.
+	// fallback is the image that a live update has replaced, until the new one is proven.
 	fallback span
 	fellBack uint64 // 1: an update has come back to this image
 	retired  [maxRetired]uint64

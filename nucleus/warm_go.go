@@ -61,13 +61,13 @@ func noteBusMaster(at uintptr) {
 type WarmStart struct {
 	// Records is the first frame of the node's records; 0 if there are none.
 	Records memory.HPA
-	// CanFallBack says that another image has written them, and is still in memory.
+	// CanFallBack says that this start is a live update, and that the last image is still in memory.
 	CanFallBack bool
 	// FellBack says that this image has written them for another, which has failed.
 	FellBack bool
 }
 
-// HandedOver returns the zero value after a cold boot, and after SpendRecords.
+// HandedOver returns the zero value after a cold boot.
 func HandedOver() WarmStart {
 	if !warm.started {
 		return WarmStart{}
@@ -80,12 +80,21 @@ func HandedOver() WarmStart {
 func SpendRecords() {
 	if warm.started {
 		r := root()
-		r.fallback = span{}
 		r.records, r.fellBack = 0, 0
 	}
 }
 
-// FallBack restarts into the image that has written the records. It returns if there is none.
+// ForgetLastImage gives up the image that a live update has replaced. It comes before any write to SpareArea.
+func ForgetLastImage() {
+	if warm.started {
+		root().fallback = span{}
+	}
+}
+
+// StopDMA ends the DMA of all PCI functions, as the jump does.
+func StopDMA() { stopDMA() }
+
+// FallBack restarts into the image that has written the records. It returns if there is none, or if they are spent.
 func FallBack() {
 	if HandedOver().CanFallBack {
 		syscall.RawSyscall(callFallBack, 0, 0, 0)
@@ -106,6 +115,15 @@ func RestartWarm(records memory.HPA) {
 	root().records = records
 	endKept()
 	syscall.RawSyscall(callRestartWarm, 0, 0, 0)
+}
+
+// RestartIntoLast does the same with the image that a live update has replaced. It returns if there is none.
+func RestartIntoLast(records memory.HPA) {
+	if HandedOver().CanFallBack {
+		root().records = records
+		endKept()
+		FallBack()
+	}
 }
 
 // RestartIntoSpare does the same with the image in SpareArea, which gets a command line.

@@ -55,9 +55,9 @@ func restartInto() {
 	restartWarm(spareArea().from)
 }
 
-// fallBack enters the image that has written the records, unless they are spent. Otherwise it returns.
+// fallBack enters the image that a live update has replaced, if there are records for it. Otherwise it returns.
 func fallBack() {
-	if warm.base == 0 || root().fallback.to == 0 {
+	if warm.base == 0 || root().fallback.to == 0 || root().records == 0 {
 		return
 	}
 	r := root()

@@ -126,3 +126,9 @@ func (x Cluster) StartUpdate(ctx context.Context, image io.Reader, size int64) (
 	err = x.c.Send(ctx, http.MethodPost, "/v1/cluster/update", image, size, &t)
 	return t, err
 }
+
+// StartLiveUpdate is StartUpdate with live restarts. It needs a node of release 0.5.
+func (x Cluster) StartLiveUpdate(ctx context.Context, image io.Reader, size int64) (t v1.Task, err error) {
+	err = x.c.Send(ctx, http.MethodPost, "/v1/cluster/live-update", image, size, &t)
+	return t, err
+}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"ringo/api/v1"
 )
@@ -97,14 +98,21 @@ func (n Node) Restart(ctx context.Context, version string) (v1.Task, error) {
 }
 
 // CheckLive lists what stands in the way of RestartLive.
-func (n Node) CheckLive(ctx context.Context) (v1.LiveCheck, error) {
-	return Get[v1.LiveCheck](ctx, n.c, "/v1/node/live-restart")
+func (n Node) CheckLive(ctx context.Context, shutDown ...string) (v1.LiveCheck, error) {
+	return Get[v1.LiveCheck](ctx, n.c, liveRestartPath(shutDown))
+}
+
+func liveRestartPath(shutDown []string) string {
+	if len(shutDown) == 0 {
+		return "/v1/node/live-restart"
+	}
+	return "/v1/node/live-restart?shut-down=" + url.QueryEscape(strings.Join(shutDown, ","))
 }
 
 // RestartLive starts to restart the node under its VMs. The task ends only if that fails. Otherwise the node gets another
-// version, and its LiveStart has the result.
-func (n Node) RestartLive(ctx context.Context, version string) (v1.Task, error) {
-	return call[v1.Task](ctx, n.c, http.MethodPost, "/v1/node/live-restart", version, nil)
+// version, and its LiveStart has the result. The VMs in shutDown are shut down before, and boot afterwards.
+func (n Node) RestartLive(ctx context.Context, version string, shutDown ...string) (v1.Task, error) {
+	return call[v1.Task](ctx, n.c, http.MethodPost, liveRestartPath(shutDown), version, nil)
 }
 
 // ForcePowerOff powers the node off like PowerOff, even if one of its disks has

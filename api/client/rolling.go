@@ -38,6 +38,15 @@ func (c *Client) WithSignature(signature string) *Client {
 // The connected node is updated last. It coordinates the update if it can.
 // Otherwise this client does.
 func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(format string, args ...any)) error {
+	return c.updateCluster(ctx, image, false, say)
+}
+
+// UpdateClusterLive is UpdateCluster, but each node restarts under its running VMs. Only one that cannot is drained.
+func (c *Client) UpdateClusterLive(ctx context.Context, image []byte, say func(format string, args ...any)) error {
+	return c.updateCluster(ctx, image, true, say)
+}
+
+func (c *Client) updateCluster(ctx context.Context, image []byte, live bool, say func(format string, args ...any)) error {
 	x, err := rolling.Within(ctx, rolling.CallTimeout, c.Cluster().Get)
 	if err != nil {
 		return err
@@ -47,7 +56,8 @@ func (c *Client) UpdateCluster(ctx context.Context, image []byte, say func(forma
 	if err != nil {
 		return err
 	}
-	if x.CanUpdate && c.via == "" { // a released node in between would refuse so large a body
+	plan.Live = live
+	if x.CanUpdate && (x.CanUpdateLive || !live) && c.via == "" { // a released node in between would refuse so large a body
 		return c.delegateUpdate(ctx, plan, x.Self, image, report)
 	}
 	for _, name := range plan.Others {
@@ -66,6 +76,9 @@ func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self st
 		return err
 	}
 	t, err := rolling.Within(ctx, rolling.InstallTimeout, func(ctx context.Context) (v1.Task, error) {
+		if plan.Live {
+			return c.Cluster().StartLiveUpdate(ctx, bytes.NewReader(image), int64(len(image)))
+		}
 		return c.Cluster().StartUpdate(ctx, bytes.NewReader(image), int64(len(image)))
 	})
 	if err != nil {
@@ -84,9 +97,12 @@ func (c *Client) delegateUpdate(ctx context.Context, plan *rolling.Plan, self st
 
 // followUpdate reports the steps of the task id, until the coordinator self has restarted.
 func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.Node, report func(string)) error {
-	last := rolling.RestartStep(self)
 	for step, heard := "", time.Now(); wait.Sleep(ctx, rolling.PollInterval); {
 		n, err := rolling.Poll(ctx, c.Rolling())
+		last := rolling.RestartStep(self)
+		if step == rolling.LiveStep(self) || err == nil && n.LiveStart != nil && n.Version != before.Version {
+			last = rolling.LiveStep(self)
+		}
 		var refusal *v1.Error
 		switch {
 		case errors.As(err, &refusal) && refusal.Status == http.StatusUnauthorized:
@@ -119,6 +135,11 @@ func (c *Client) followUpdate(ctx context.Context, id, self string, before *v1.N
 // Rolling returns the calls by which a rolling update installs an image on the node, restarts it, and watches it.
 func (c *Client) Rolling() rolling.Node { return rollingNode{c} }
 
+// AwaitLiveStart follows the task of Node.RestartLive. It returns the node once that has restarted, or the task's error.
+func (n Node) AwaitLiveStart(ctx context.Context, version, task string) (v1.Node, error) {
+	return rolling.AwaitLiveStart(ctx, rollingNode{n.c}, version, task)
+}
+
 type rollingNode struct{ c *Client }
 
 // Status implements rolling.Node.
@@ -136,4 +157,19 @@ func (n rollingNode) Install(ctx context.Context, image []byte) error {
 func (n rollingNode) Restart(ctx context.Context, version string) error {
 	_, err := n.c.Node().Restart(ctx, version)
 	return err
+}
+
+// CheckLive implements rolling.LiveNode.
+func (n rollingNode) CheckLive(ctx context.Context) (v1.LiveCheck, error) {
+	return n.c.Node().CheckLive(ctx)
+}
+
+// RestartLive implements rolling.LiveNode.
+func (n rollingNode) RestartLive(ctx context.Context, version string) (v1.Task, error) {
+	return n.c.Node().RestartLive(ctx, version)
+}
+
+// Task implements rolling.LiveNode.
+func (n rollingNode) Task(ctx context.Context, id string) (v1.Task, error) {
+	return Get[v1.Task](ctx, n.c, "/v1/tasks/"+id)
 }

@@ -41,6 +41,8 @@ type Node interface {
 type Plan struct {
 	// Others are updated first, in this order. The node that gave the overview is the last.
 	Others []string
+	// Live has each node restart under its VMs, and drains only one that cannot.
+	Live bool
 
 	voters int
 	report func(step string)
@@ -87,8 +89,7 @@ func (p *Plan) Update(ctx context.Context, name string, n Node, image []byte) er
 		_, err = Within(ctx, InstallTimeout, func(ctx context.Context) (any, error) { return nil, n.Install(ctx, image) })
 	}
 	if err == nil {
-		p.report(RestartStep(name))
-		_, err = Within(ctx, CallTimeout, func(ctx context.Context) (any, error) { return nil, n.Restart(ctx, before.Version) })
+		err = p.restart(ctx, name, n, before.Version)
 	}
 	if err != nil {
 		return errcode.About("node "+name, err)
@@ -129,6 +130,8 @@ func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.N
 		return errcode.About(node+": it has started the new image, and no longer answers", err)
 	case still.Version != now.Version:
 		return errcode.About(node, errors.New("the new image did not run well for a minute; the node goes back to its old one"))
+	case CheckKept(still.LiveStart) != nil:
+		return errcode.About(node+" runs the new image", CheckKept(still.LiveStart))
 	}
 	return nil
 }

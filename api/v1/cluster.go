@@ -27,8 +27,9 @@ type Cluster struct {
 
 	Suspension *HASuspension `json:"ha-suspension,omitempty" doc:"absent while HA is in effect for all nodes"`
 
-	CanUpdate bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
-	Update    *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
+	CanUpdate     bool           `json:"can-update,omitempty" doc:"the node that answers has POST /v1/cluster/update"`
+	CanUpdateLive bool           `json:"can-update-live,omitempty" doc:"it also has POST /v1/cluster/live-update"`
+	Update        *RollingUpdate `json:"update,omitempty" doc:"the rolling update that a member coordinates now"`
 
 	Revision string          `json:"revision,omitempty" doc:"for since in the next request to the same node; absent for a role that is limited to some VMs"`
 	Changes  *ClusterChanges `json:"changes,omitempty" doc:"present if the node knows the revision in since. Then vms has only the VMs that are new, or have changed in more than their load and uptime. CPU features are left out, and so are the links unless the request asks for them"`

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/errcode"
@@ -61,6 +62,8 @@ type Agent struct {
 	writer  writer
 	storage storageLog
 	changed wait.Signal
+
+	registered atomic.Bool
 
 	// The remaining fields belong to the goroutine that owns the core.
 	core       *core.Core
@@ -180,6 +183,31 @@ func (a *Agent) await(ctx context.Context, f func(core.Time) (uint64, error)) er
 	}
 }
 
+// AskForAbsence returns when the leader has granted that this node restarts live; see core.Core.SetAbsence.
+func (a *Agent) AskForAbsence(ctx context.Context) error {
+	const poll = 10 * time.Millisecond
+	if err := a.post(func(now core.Time) { a.core.SetAbsence(now, true) }); err != nil {
+		return err
+	}
+	for {
+		granted, err := Read(a, func(View) bool { return a.core.MayBeAbsent() })
+		if granted || err != nil {
+			return err
+		}
+		if !wait.Sleep(ctx, poll) {
+			return ctx.Err()
+		}
+	}
+}
+
+// CancelAbsence lets the leader count this node as lost after a lease again.
+func (a *Agent) CancelAbsence() {
+	_ = a.post(func(now core.Time) { a.core.SetAbsence(now, false) })
+}
+
+// IsRegistered reports whether the cluster has registered this start. It does not wait for the agent's goroutine.
+func (a *Agent) IsRegistered() bool { return a.registered.Load() }
+
 // Ended reports that a guest has powered off.
 func (a *Agent) Ended(vm string, epoch uint64) {
 	_ = a.post(func(now core.Time) { a.core.Ended(now, vm, epoch) })
@@ -222,6 +250,7 @@ func (a *Agent) run() {
 // dispatch carries out the core's output.
 func (a *Agent) dispatch() {
 	out := a.core.Take()
+	a.registered.Store(a.core.Registered() != nil)
 	a.storage.publish() // before a command or a result lets anybody look
 	a.notify()
 	if len(out.Writes) > 0 {

@@ -15,12 +15,14 @@ type Time = time.Duration
 
 // Options describe the node of a Core.
 type Options struct {
-	Name   string
-	Boot   uint64 // random, new at each start
-	Memory uint64 // for guests, in bytes
-	CPUs   int
-	Peers  []string // the members to ask for an ID while this node has no log
-	Rand   *rand.Rand
+	Name string
+	Boot uint64 // random, new at each start
+	// Succeeds is the Boot of the start that has handed its VMs over in a live restart; 0 after any other.
+	Succeeds uint64
+	Memory   uint64 // for guests, in bytes
+	CPUs     int
+	Peers    []string // the members to ask for an ID while this node has no log
+	Rand     *rand.Rand
 
 	Lease  time.Duration // the same on all nodes
 	Margin time.Duration // the most that clocks may drift apart during a lease
@@ -70,6 +72,7 @@ type Core struct {
 
 	raftState
 	lease      leaseState
+	absence    absenceState
 	suspension suspensionState
 	vms        localVMs
 	requests   requests

@@ -23,7 +23,9 @@ func (j *joinState) request(c *Core) {
 	j.next = c.now + 5*tickInterval
 	for _, peer := range c.o.Peers {
 		if peer != c.o.Name {
-			c.send(&Message{To: peer, Join: &Join{Boot: c.o.Boot, Not: j.oldID, Heard: j.heard, Memory: c.o.Memory, CPUs: c.o.CPUs}})
+			c.send(&Message{To: peer, Join: &Join{
+				Boot: c.o.Boot, Not: j.oldID, Heard: j.heard, Memory: c.o.Memory, CPUs: c.o.CPUs, Succeeds: c.predecessor(),
+			}})
 		}
 	}
 }
@@ -48,7 +50,7 @@ func (c *Core) rejoin(why string) {
 func (l *leaderState) handleJoin(c *Core, m *Message) {
 	j, member := m.Join, c.state.Members[m.From]
 	answer := &Welcome{Boot: j.Boot, Mark: l.mark(c)}
-	start := &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs}
+	start := &state.Register{Name: m.From, ID: c.state.LastID + 1, Boot: j.Boot, Memory: j.Memory, CPUs: j.CPUs, Succeeds: j.Succeeds}
 	if c.state.Suspension.Active() {
 		start.Former = j.Not
 	}
@@ -76,6 +78,7 @@ func (j *joinState) handleWelcome(c *Core, m *Message) {
 	}
 	if c.id != 0 {
 		c.lease.renewSent = 0 // this start is registered now, so the next tick asks for a lease
+		c.hurryIfSuccessor()
 		return
 	}
 	if w.ID == 0 {
@@ -106,7 +109,7 @@ func (l *leaderState) awaitsRestart(c *Core, p *peer) bool {
 // register proposes the start of a member. It waits while an earlier start may still run VMs.
 func (l *leaderState) register(c *Core, m *state.Member, e *state.Register) bool {
 	p := l.peer(m.Name)
-	if m.Boot != e.Boot && m.Boot != 0 && c.now < l.leaseExpiry(c, p) {
+	if m.Boot != e.Boot && m.Boot != 0 && !e.IsSuccessor(m) && c.now < l.leaseExpiry(c, p) {
 		p.pendingStart, p.pendingAt = e, c.now
 		return false
 	}

@@ -56,6 +56,7 @@ type peer struct {
 	registering  bool            // its new start is proposed and not yet applied
 	pendingStart *state.Register // a new start that waits for the old one's lease to expire
 	pendingAt    Time            // when that start last asked
+	awayUntil    Time            // it is not lost before, since it restarts live
 	suspect      bool
 	recovered    Time // when it last ceased to be suspect
 	lost         bool
@@ -138,7 +139,7 @@ func (l *leaderState) handleRenew(c *Core, from string, r *Renew) {
 		return
 	}
 	if m.Boot != r.Boot {
-		l.register(c, m, &state.Register{Name: from, ID: r.ID, Boot: r.Boot, Memory: r.Memory, CPUs: r.CPUs})
+		l.register(c, m, &state.Register{Name: from, ID: r.ID, Boot: r.Boot, Memory: r.Memory, CPUs: r.CPUs, Succeeds: r.Succeeds})
 		answer(Grant{})
 		return
 	}
@@ -183,6 +184,7 @@ func (l *leaderState) grant(c *Core, r renewal) {
 	if m != nil && m.ID == r.ID && m.Boot == r.Boot && !p.registering && !l.losingVMs[r.from] {
 		p.granted = max(p.granted, r.came)
 		g.Lease, g.Index = c.o.Lease, c.applied
+		p.awayUntil, g.Away = r.came+min(r.Away, MaxAbsence), r.Away > 0
 	}
 	c.send(&Message{To: r.from, Grant: g})
 }
@@ -225,6 +227,7 @@ func (l *leaderState) reconcile(c *Core) {
 	l.assignSecondaries(c)
 	l.reconcileVoters(c)
 	l.transferLeadership(c)
+	l.stepAside(c)
 	c.quorumDisk.arm(c)
 }
 
@@ -245,7 +248,7 @@ func (l *leaderState) checkLiveness(c *Core, name string) {
 		}
 		c.notice(Notice{Kind: kind, Node: name, Text: text})
 	}
-	lost := suspect && c.now >= l.leaseExpiry(c, p)
+	lost := suspect && c.now >= max(l.leaseExpiry(c, p), p.awayUntil)
 	if lost && !p.lost {
 		c.notice(Notice{Kind: Lost, Node: name, Text: "is lost: its lease has expired"})
 	}

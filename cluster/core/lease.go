@@ -57,6 +57,7 @@ func (l *leaseState) sendRenew(c *Core, to string) {
 	l.renewSent, l.newLeader = c.now, false
 	c.send(&Message{To: to, Renew: &Renew{
 		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: l.leaderMark,
+		Succeeds: c.predecessor(), Away: c.absence.wanted(),
 	}})
 }
 
@@ -83,6 +84,7 @@ func (l *leaseState) handleGrant(c *Core, g *Grant) {
 		}
 		return
 	}
+	c.absence.noteGrant(g)
 	if l.pendingGrant == nil || g.Sent > l.pendingGrant.Sent {
 		l.pendingGrant = g
 	}

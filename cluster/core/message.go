@@ -46,6 +46,10 @@ type Renew struct {
 	CPUs     int
 	Sent     Time // by the clock of the node that asks
 	Heard    Mark // from the last answer
+	// Earlier versions ignore the next two. Succeeds is Options.Succeeds.
+	Succeeds uint64 `json:",omitempty"`
+	// Away asks the leader not to count the node as lost for so long, since it is about to restart live.
+	Away time.Duration `json:",omitempty"`
 }
 
 // Mark is a reading of a leader's clock.
@@ -62,6 +66,7 @@ type Grant struct {
 	Mark  Mark          // of this answer
 	Index uint64        // the node must apply the log up to here before it uses the lease
 	Gone  bool          // the ID belongs to no member any more
+	Away  bool          `json:",omitempty"` // the leader has taken Renew.Away
 }
 
 // Join asks the leader for a Raft ID.
@@ -71,6 +76,8 @@ type Join struct {
 	Heard  Mark   // from the last answer
 	Memory uint64
 	CPUs   int
+
+	Succeeds uint64 `json:",omitempty"` // as in Renew
 }
 
 // Welcome answers Join.

@@ -120,7 +120,10 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	}
 	s.links = link.New(c)
 	s.agent = agent.New(agent.Config{
-		Core:    core.Options{Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members))},
+		Core: core.Options{
+			Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members)),
+			Succeeds: m.predecessor(),
+		},
 		Journal: j, Enlarge: x.enlarge, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
 		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial, Changed: m.changed.Notify,
 	})
@@ -132,6 +135,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 		return s.proposeNVRAM(ctx, n.Content, state.Change{SetNVRAM: n})
 	}
 	m.c.Node.HA.SetCluster(s)
+	m.c.Node.SetLiveCluster(s)
 	m.c.Node.Migrations.SetSecondaries(s.ft)
 
 	// The agent starts last, because it may run a VM at once. Nothing above may wait for it.
@@ -162,6 +166,7 @@ func (s *session) releaseVM(key string, epoch uint64, why error) {
 func (s *session) close() {
 	s.cancel()
 	s.m.c.Node.HA.SetCluster(nil)
+	s.m.c.Node.SetLiveCluster(nil)
 	s.m.c.Node.Migrations.SetSecondaries(nil)
 	s.agent.Close()
 	s.links.Close()

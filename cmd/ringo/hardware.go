@@ -27,10 +27,10 @@ import (
 
 // hardware holds the devices that Ringo drives.
 type hardware struct {
-	idle    []string     // storage controllers and NICs without a driver, by kind
-	disks   []disks.Disk // found at boot; each is a block.Disk
-	nics    []nics.Card  // each is an ether.Link
-	iommu   string       // what it is, or none
+	idle    []string                     // storage controllers and NICs without a driver, by kind
+	disks   func() ([]disks.Disk, error) // waits for those that are found at the start; the error is that of their drivers
+	nics    []nics.Card                  // each is an ether.Link
+	iommu   string                       // what it is, or none
 	pci     *passthrough.Host
 	early   earlyLog // for messages from before the node exists
 	plugged plugged
@@ -57,7 +57,9 @@ type hardware struct {
 // findHardware starts the drivers of all devices found. A device whose driver fails stays unused,
 // and the error says why. An IOMMU is used unless it is disabled. step is called before each driver
 // starts.
-func findHardware(opt options, step func(what, with string)) (*hardware, error) {
+//
+// After a live restart guests stand still meanwhile. So the drivers start side by side, and the disks' are not awaited.
+func findHardware(opt options, live bool, step func(what, with string)) (*hardware, error) {
 	var nics nics.List
 	h := &hardware{keyboards: newKeyboards()}
 	step("IOMMU", "if there is one")
@@ -73,8 +75,30 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 		h.slots = pci.Slots(found.Buses, devices, h.isOwnDisk)
 	}
 	free := unreserved(devices, bootSettings())
-	usb := []pci.Driver{{Name: "xhci", Match: pci.ByClass(xhci.Class), Start: h.startUSB}}
-	table := slices.Concat(usb, h.drives.Table(), nics.Table())
+	usb := usable([]pci.Driver{{Name: "xhci", Match: pci.ByClass(xhci.Class), Start: h.startUSB}}, opt, step)
+	storage, network := usable(h.drives.Table(), opt, step), usable(nics.Table(), opt, step)
+	h.idle = unsupportedDevices(free, slices.Concat(usb, storage, network))
+	// USB comes first: its devices are enumerated while the other drivers start.
+	err := pci.Start(free, usb)
+	if live {
+		h.disks = sync.OnceValues(func() ([]disks.Disk, error) {
+			err := pci.StartTogether(free, storage)
+			return h.listDisks(step), err
+		})
+		err = errors.Join(err, pci.StartTogether(free, network))
+	} else {
+		err = errors.Join(err, pci.Start(free, slices.Concat(storage, network)))
+		all := h.listDisks(step)
+		h.disks = func() ([]disks.Disk, error) { return all, nil }
+	}
+	h.nics = nics.All()
+	step("watchdog", "if there is one")
+	h.watchdog, h.noWatchdog = watchdog.Open(pci.Host(), devices)
+	return h, errors.Join(unconfined, err)
+}
+
+// usable returns the drivers of a table that the options do not leave to driver VMs. Each calls step before it starts.
+func usable(table []pci.Driver, opt options, step func(what, with string)) []pci.Driver {
 	table = slices.DeleteFunc(table, func(row pci.Driver) bool { return slices.Contains(opt.driverVM, row.Name) })
 	for i, row := range table {
 		table[i].Start = func(d *pci.Device) error {
@@ -82,34 +106,49 @@ func findHardware(opt options, step func(what, with string)) (*hardware, error) 
 			return row.Start(d)
 		}
 	}
-	// USB comes first: its devices are enumerated while the other drivers start.
-	err := errors.Join(pci.Start(free, table[:len(usb)]), pci.Start(free, table[len(usb):]))
+	return table
+}
+
+// listDisks waits for the USB disks, and returns them with those of the other drivers.
+func (h *hardware) listDisks(step func(what, with string)) []disks.Disk {
 	for _, b := range h.usb {
 		step(b.controller.Address.String(), "USB devices")
 		h.drives.AddUSB(b.controller, b.storage.Disks())
 	}
-	h.disks, h.nics = h.drives.All(), nics.All()
-	h.idle = unsupportedDevices(free, table)
-	step("watchdog", "if there is one")
-	h.watchdog, h.noWatchdog = watchdog.Open(pci.Host(), devices)
-	return h, errors.Join(unconfined, err)
+	return h.drives.All()
+}
+
+// firstDisks returns the disks that were found at the start.
+func (h *hardware) firstDisks() []disks.Disk {
+	all, _ := h.disks() // hostDisks logs the error
+	return all
 }
 
 // hostDisks returns the disks for the node's configuration.
-func (h *hardware) hostDisks() []hostdisk.Disk {
-	var all []hostdisk.Disk
-	for _, d := range h.disks {
+func (h *hardware) hostDisks() (all []hostdisk.Disk) {
+	found, err := h.disks()
+	if err != nil {
+		h.early.errorf("not everything in this machine can be used: " + err.Error())
+	}
+	for _, d := range found {
 		all = append(all, hostDisk(d))
 	}
 	return all
 }
 
-// report logs the devices found, and why some are unused.
-func (h *hardware) report(log *log.Log, silent error) {
-	h.early.open(log)
-	for _, d := range h.disks {
+// reportDisks logs the disks that were found at the start.
+func (h *hardware) reportDisks(log *log.Log) {
+	for _, d := range h.firstDisks() {
 		i := d.Info()
 		log.Infof("disk %s: %q, serial number %q, %d MiB, driver %s", d.Name, i.Model, i.Serial, i.Size>>20, d.Driver)
+	}
+}
+
+// report logs the devices found, and why some are unused. The disks of a live start are logged when they are there.
+func (h *hardware) report(log *log.Log, live bool, silent error) {
+	h.early.open(log)
+	if !live {
+		h.reportDisks(log)
 	}
 	for _, c := range h.nics {
 		link := "no link yet"

@@ -30,6 +30,9 @@ func (warmMachine) Check() error              { return nucleus.CheckWarm() }
 func (warmMachine) HandedOver() live.Handover { return live.Handover(nucleus.HandedOver()) }
 func (warmMachine) FallBack()                 { nucleus.FallBack() }
 func (warmMachine) Spend()                    { nucleus.SpendRecords() }
+func (warmMachine) GoBack(records memory.HPA) { nucleus.RestartIntoLast(records) }
+func (warmMachine) ForgetLastImage()          { nucleus.ForgetLastImage() }
+func (warmMachine) StopDMA()                  { nucleus.StopDMA() }
 
 func (warmMachine) CheckImage(file []byte) error {
 	_, err := unpack.Parse(file, len(nucleus.SpareArea()))
@@ -41,6 +44,7 @@ func (warmMachine) Load(file []byte) error {
 	if err != nil {
 		return err
 	}
+	nucleus.ForgetLastImage()
 	return image.Unpack(nucleus.SpareArea())
 }
 
@@ -64,5 +68,5 @@ func withSlot(line, slot string) string {
 // skipFirmwareAfterCrash is called once the image has run well. A crash at the start thus still goes through the firmware,
 // which resets all devices, and the boot loader, which ends a trial.
 func skipFirmwareAfterCrash(n *node.Node) {
-	nucleus.RestartWarmAfterExit(!n.ImageOnTrial() && len(n.DriverVMs.VMs()) == 0 && !n.HasVirtualFunctions())
+	nucleus.RestartWarmAfterExit(!n.ImageOnTrial() && !n.HasVirtualFunctions())
 }

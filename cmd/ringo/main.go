@@ -25,6 +25,7 @@ import (
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/seal"
+	"ringo/node/storage/hostdisk"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/storage/medium"
@@ -41,7 +42,8 @@ func main() {
 	r.power = startPower(opt.power)
 	r.printStep("VT-x or AMD-V", "if there is one")
 	backend, why := openBackend(opt)
-	machine, silent := findHardware(opt, r.printStep)
+	live := warm.HandedOver().Records != 0
+	machine, silent := findHardware(opt, live, r.printStep)
 	r.backend = backend
 	r.why = why
 	r.machine = machine
@@ -50,6 +52,14 @@ func main() {
 	var n *node.Node
 	host, err := newHost(r, opt)
 	host.Live = warm
+	if live {
+		host.LateDisks = func() []hostdisk.Disk {
+			machine.reportDisks(n.Log)
+			return machine.hostDisks()
+		}
+	} else {
+		host.Disks = machine.hostDisks()
+	}
 	if err == nil {
 		n, err = node.New(host)
 	}
@@ -58,6 +68,7 @@ func main() {
 		os.Exit(1)
 	}
 	panics.Handle(func(p *panics.Panic) { n.Log.Panic("management", p) })
+	panics.HandleFaults(n.RestartAfterPanic)
 	logLastBoot(n.Log, machine.fired())
 	every := logBootErrors(n.Log, &n.HardwareErrors)
 	go persistLog(n.Log)
@@ -68,7 +79,7 @@ func main() {
 	if why != nil {
 		n.Log.Errorf("VMs cannot run on this machine: %v", why)
 	}
-	machine.report(n.Log, silent)
+	machine.report(n.Log, live, silent)
 	if opt.selfTest {
 		go r.power.serveButton(n, opt.powerButton)
 		runSelfTest(n, host, r)
@@ -78,6 +89,7 @@ func main() {
 	loaded, findKeys := false, keysOfBundle
 	if boot := openedBoot(); boot.Locked != nil {
 		n.Log.Errorf("the boot disk is locked, so there are no VMs: %v", boot.Locked)
+		n.RefuseKeptVMs()
 		if boot.Sealed != nil && loadPlaceholder(n) {
 			findKeys = awaitUnlock
 		}
@@ -95,7 +107,9 @@ func main() {
 		settings, loaded = load(n)
 		r.refused = !loaded
 	}
-	n.ResumeKeptVMs()
+	if !loaded {
+		n.RefuseKeptVMs()
+	}
 	machine.watchDisks(n)
 	background.Install(nucleus.SetBackground)
 	var m *meter
@@ -178,7 +192,6 @@ func newHost(r *report, opt options) (node.Host, error) {
 		NICs:             machine.hostNICs(),
 		PowerOff:         func() { machine.powerOff(r.power.pm) },
 		Restart:          machine.restart,
-		Disks:            machine.hostDisks(),
 		PCI:              machine.pci,
 		SRIOV:            machine.pci,
 		USB:              machine.hostUSB(),

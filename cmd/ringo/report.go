@@ -166,7 +166,7 @@ func (r *report) end(t *inventory.Text) {
 	} else {
 		t.Line("watchdog", "none")
 	}
-	for _, d := range h.disks {
+	for _, d := range h.firstDisks() {
 		i := d.Info()
 		t.Line("disk "+d.Name, "%q, %d MiB, sectors of %d bytes, driver %s, at %v", i.Model, i.Size>>20, i.Sector, d.Driver, d.Device.Address)
 	}

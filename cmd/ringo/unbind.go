@@ -64,7 +64,7 @@ func (h *hardware) unbind(address string) error {
 	h.unbound = append(slices.Clip(h.unbound), device)
 	h.mu.Unlock()
 	errs := []error{h.drives.Stop(device, "")}
-	for _, d := range h.disks {
+	for _, d := range h.firstDisks() {
 		if d.Device == device && d.Driver == hostusb.DiskDriver {
 			errs = append(errs, d.Close())
 		}

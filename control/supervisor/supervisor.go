@@ -28,11 +28,15 @@ type Part struct {
 	// Run works until its context ends, or until there is nothing to do. It is called again after a panic. So it takes
 	// its state from the stores, and ends the goroutines that it has started.
 	Run func(context.Context)
+	// Vital parts start at once, whatever Supervisor.RestUntil says.
+	Vital bool
 }
 
 // Supervisor remembers the panics of each part. Any goroutine may use it.
 type Supervisor struct {
 	Log *log.Source
+	// RestUntil is when the parts start, if that is in the future.
+	RestUntil time.Time
 
 	mu     sync.Mutex
 	recent map[string][]time.Time // the panics of each part, up to panicWindow before its last one
@@ -48,6 +52,9 @@ func (s *Supervisor) Run(ctx context.Context, parts []Part) {
 }
 
 func (s *Supervisor) keep(ctx context.Context, p Part) {
+	if rest := time.Until(s.RestUntil); rest > 0 && !p.Vital && !wait.Sleep(ctx, rest) {
+		return
+	}
 	for !s.isOff(p.Name) && panics.Try(func() { p.Run(ctx) }) != nil {
 		s.notePanic(p.Name)
 		if s.isOff(p.Name) {
@@ -81,6 +88,10 @@ func (s *Supervisor) isOff(part string) bool {
 func (s *Supervisor) Problems() (all []health.Problem) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if time.Now().Before(s.RestUntil) {
+		all = append(all, health.Criticalf(health.InternalError, "management", "after repeated internal errors, backups, replication and the other "+
+			"work in the background rest until %s UTC", s.RestUntil.UTC().Format(time.TimeOnly)))
+	}
 	for _, part := range slices.Sorted(maps.Keys(s.recent)) {
 		if len(s.recent[part]) >= maxPanics {
 			all = append(all, offProblem(part))

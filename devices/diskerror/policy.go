@@ -2,6 +2,7 @@ package diskerror
 
 import (
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"ringo/storage/block"
@@ -30,6 +31,26 @@ type Policy struct {
 	OnRelease func()
 	// OnReport is called for each request whose failure the guest is told of.
 	OnReport func(error)
+
+	// Unflushed may be nil. It is true if a write has completed since the last flush began, or if that flush has failed.
+	Unflushed *atomic.Bool
+}
+
+// Flushes is called before a device submits a flush.
+func (p *Policy) Flushes() {
+	if p.Unflushed != nil {
+		p.Unflushed.Store(false)
+	}
+}
+
+// Completed is called for each request that the disk has finished.
+func (p *Policy) Completed(r *block.Request) {
+	if r.Op == block.Read || p.Unflushed == nil || p.Unflushed.Load() {
+		return
+	}
+	if stable := r.Err == nil && (r.Op == block.Flush || r.FUA); !stable {
+		p.Unflushed.Store(true)
+	}
 }
 
 // Verdict is what a device does with a failed request.

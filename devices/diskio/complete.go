@@ -65,6 +65,7 @@ func (q *Queue) complete(c *Command, more bool) (inTurn bool) {
 	defer q.land()
 	c.unpin()
 	c.flying = false
+	c.Backend.Completed(&c.Request)
 	if c.held && c.Err == nil {
 		c.held = false
 		c.Backend.Released()

@@ -44,6 +44,9 @@ func (q *Queue) Serve() {
 		}
 		work += 4 + c.Work
 		if outcome == Submit {
+			if c.Op == block.Flush {
+				c.Backend.Flushes()
+			}
 			batch = append(batch, &c.Request)
 			work, bytes = work+len(c.Pieces)/4, bytes+c.Length
 		}

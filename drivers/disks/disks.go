@@ -94,8 +94,9 @@ func newDisk(name, driver string, d *pci.Device, disk block.Disk, reset func() e
 }
 
 func (l *List) openNVMe(d *pci.Device) (*driver, error) {
-	n := l.next(&l.nvmes)
 	c, err := nvme.Open(d)
+	d.AwaitTurn()
+	n := l.next(&l.nvmes) // one that fails keeps its number
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +108,9 @@ func (l *List) openNVMe(d *pci.Device) (*driver, error) {
 }
 
 func (l *List) openBlk(d *pci.Device) (*driver, error) {
-	name := "vd" + letters(l.next(&l.blks))
 	disk, err := blk.Open(d)
+	d.AwaitTurn()
+	name := "vd" + letters(l.next(&l.blks))
 	if err != nil {
 		return nil, err
 	}
@@ -120,6 +122,7 @@ func (l *List) openBlk(d *pci.Device) (*driver, error) {
 func (l *List) openSCSI(name string, open func(*pci.Device) ([]*scsi.Disk, error)) opener {
 	return func(d *pci.Device) (*driver, error) {
 		disks, err := open(d)
+		d.AwaitTurn()
 		if len(disks) == 0 {
 			return nil, err
 		}
@@ -140,6 +143,7 @@ func (r *driver) add(d Disk, io *diskio.Disk) {
 
 func (l *List) openAHCI(d *pci.Device) (*driver, error) {
 	a, err := ahci.Open(d)
+	d.AwaitTurn()
 	if a == nil {
 		return nil, err
 	}

@@ -49,11 +49,12 @@ func (l *List) All() []Card {
 
 func (l *List) start(driver string, open func(d *pci.Device, pairs int) (*nicio.Card, error)) func(*pci.Device) error {
 	return func(d *pci.Device) error {
+		c, err := open(d, min(runtime.NumCPU(), nicio.MaxQueues))
+		d.AwaitTurn()
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		name := fmt.Sprintf("eth%d", l.seen)
 		l.seen++
-		c, err := open(d, min(runtime.NumCPU(), nicio.MaxQueues))
 		if err != nil {
 			return err
 		}

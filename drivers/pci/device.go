@@ -31,6 +31,7 @@ type Device struct {
 	mem    dma.Memory
 	driver atomic.Pointer[string]
 	irqs   []Interrupt
+	turn   <-chan struct{} // see AwaitTurn
 	floods *floodWatch
 	remap  Remapper // nil: its messages go to the CPUs
 }

@@ -41,17 +41,58 @@ func ByClass(class uint32) func(*Device) bool {
 func Start(devices []*Device, table []Driver) error {
 	var problems []error
 	for _, d := range devices {
-		for i := range table {
-			if !table[i].Match(d) {
-				continue
-			}
-			if err := start(d, &table[i]); err != nil {
-				problems = append(problems, fmt.Errorf("driver %s: %w", table[i].Name, err))
-			}
-			break
-		}
+		problems = append(problems, startMatching(d, table))
 	}
 	return errors.Join(problems...)
+}
+
+// StartTogether is Start with all devices side by side, so that it takes as long as the slowest. Their drivers call
+// AwaitTurn before they name anything.
+func StartTogether(devices []*Device, table []Driver) error {
+	problems := make([]error, len(devices))
+	last := make(chan struct{})
+	close(last)
+	for i, d := range devices {
+		if matching(d, table) == nil {
+			continue
+		}
+		turn, done := last, make(chan struct{})
+		d.turn, last = turn, done
+		go func() {
+			defer close(done)
+			problems[i] = startMatching(d, table)
+			<-turn
+		}()
+	}
+	<-last
+	return errors.Join(problems...)
+}
+
+// AwaitTurn returns when the drivers of all devices before this one have started.
+func (d *Device) AwaitTurn() {
+	if d.turn != nil {
+		<-d.turn
+	}
+}
+
+func matching(d *Device, table []Driver) *Driver {
+	for i := range table {
+		if table[i].Match(d) {
+			return &table[i]
+		}
+	}
+	return nil
+}
+
+func startMatching(d *Device, table []Driver) error {
+	r := matching(d, table)
+	if r == nil {
+		return nil
+	}
+	if err := start(d, r); err != nil {
+		return fmt.Errorf("driver %s: %w", r.Name, err)
+	}
+	return nil
 }
 
 func start(d *Device, r *Driver) (err error) {

@@ -89,7 +89,8 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 
 // hasFile reports whether the body of a request to a path is a file.
 func hasFile(path string) bool {
-	return strings.HasPrefix(path, uploadPath) || strings.HasPrefix(path, restorePath+"/") || path == updatePath || path == installPath || path == clusterUpdatePath
+	hasImage := path == updatePath || path == installPath || path == clusterUpdatePath || path == liveUpdatePath
+	return hasImage || strings.HasPrefix(path, uploadPath) || strings.HasPrefix(path, restorePath+"/")
 }
 
 // header sets the security headers: no foreign content, no MIME sniffing, no framing.

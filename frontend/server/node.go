@@ -50,13 +50,21 @@ func (s *Server) nodeRoutes(r *routes) {
 		})
 	// An earlier release would ignore a parameter of the ordinary restart, and shut the guests down.
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/node/live-restart", "check-live-restart", "List what stands in the way of a live restart"),
-		func(context.Context, *nothing) (*body[v1.LiveCheck], error) {
-			return bodyOf(c.Maintenance.CheckLive(), nil)
+		func(_ context.Context, in *GivenUpVMs) (*body[v1.LiveCheck], error) {
+			return bodyOf(c.Maintenance.CheckLive(in.ShutDown))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, "/v1/node/live-restart", "live-restart-node", "Restart Ringo under its running VMs")),
-		func(ctx context.Context, in *struct{ Change }) (*body[v1.Task], error) {
-			return taskBody(c.Maintenance.StartLiveRestart(ctx, userOf(ctx), in.check))
+		func(ctx context.Context, in *struct {
+			Change
+			GivenUpVMs
+		}) (*body[v1.Task], error) {
+			return taskBody(c.Maintenance.StartLiveRestart(ctx, userOf(ctx), in.ShutDown, in.check))
 		})
+}
+
+// GivenUpVMs is a parameter of a live restart.
+type GivenUpVMs struct {
+	ShutDown []string `query:"shut-down" doc:"VMs without HA that are shut down before the restart and boot after it, with commas between them"`
 }
 
 func (s *Server) entries(ctx context.Context, in *struct {

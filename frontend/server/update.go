@@ -15,7 +15,9 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/boot/driverpack"
 	"ringo/control/fault"
+	"ringo/control/node/maintenance"
 	"ringo/control/task"
+	"ringo/control/user/users"
 	"ringo/internal/limits"
 	"ringo/node/log"
 	"ringo/storage/medium"
@@ -25,6 +27,7 @@ import (
 const (
 	updatePath        = "/v1/node/update"
 	clusterUpdatePath = "/v1/cluster/update"
+	liveUpdatePath    = "/v1/cluster/live-update"
 )
 
 func (s *Server) updateRoutes(r *routes) {
@@ -34,11 +37,17 @@ func (s *Server) updateRoutes(r *routes) {
 	update.Parameters = signatureParameter()
 	r.stream(v1.RoleAdminister, update, s.update)
 
-	all := operation(http.MethodPost, clusterUpdatePath, "update-cluster", "Start a rolling update: each node gets the image, is drained and restarts. This node is the last, and its restart ends the task")
-	all.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
-	all.Responses = map[string]*huma.Response{"202": {Description: "started", Content: r.json(v1.Task{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
-	all.Parameters = signatureParameter()
-	r.stream(v1.RoleAdminister, all, s.updateCluster)
+	rollingRoute := func(path, id, summary string, start startUpdate) {
+		all := operation(http.MethodPost, path, id, summary)
+		all.RequestBody = &huma.RequestBody{Required: true, Content: binary()}
+		all.Responses = map[string]*huma.Response{"202": {Description: "started", Content: r.json(v1.Task{})}, "default": {Description: "refused", Content: r.json(v1.Error{})}}
+		all.Parameters = signatureParameter()
+		r.stream(v1.RoleAdminister, all, func(w http.ResponseWriter, r *http.Request) { s.updateCluster(w, r, start) })
+	}
+	rollingRoute(clusterUpdatePath, "update-cluster",
+		"Start a rolling update: each node gets the image, is drained and restarts. This node is the last, and its restart ends the task", (*maintenance.Updater).Start)
+	rollingRoute(liveUpdatePath, "live-update-cluster",
+		"Start a rolling update in which each node restarts under its running VMs. Only a node that cannot is drained", (*maintenance.Updater).StartLive)
 
 	add(r, v1.RoleAdminister, operation(http.MethodPut, "/v1/node/boot-options", "set-boot-options", "Replace the boot options of an installed node. The next boot tries them, and keeps them if it is healthy"),
 		func(ctx context.Context, in *body[v1.BootOptions]) (*nothing, error) {
@@ -64,12 +73,15 @@ func (s *Server) update(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// updateCluster answers POST /v1/cluster/update.
-func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request) {
+// startUpdate begins one kind of rolling update.
+type startUpdate func(r *maintenance.Updater, ctx context.Context, u users.User, image []byte, signature string) (*task.Task, error)
+
+// updateCluster answers POST /v1/cluster/update and /v1/cluster/live-update.
+func (s *Server) updateCluster(w http.ResponseWriter, r *http.Request, start startUpdate) {
 	var t *task.Task
 	u := userOf(r.Context())
 	if err := s.withUpdate(w, r, func(image []byte) (err error) {
-		t, err = s.control.Updater.Start(r.Context(), u, image, r.Header.Get(v1.SignatureHeader))
+		t, err = start(s.control.Updater, r.Context(), u, image, r.Header.Get(v1.SignatureHeader))
 		return err
 	}); err != nil {
 		fail(w, r, err)

@@ -35,6 +35,7 @@ func onPanic(value *any) {
 		Report(*value)
 		runtime.Goexit()
 	}
+	handleFault(*value)
 	runtimeFatalpanic(value)
 }
 
@@ -45,6 +46,7 @@ func onFatal(message string) {
 	if containable() {
 		panic(message)
 	}
+	handleFault(message)
 	runtimeFatal(message)
 }
 

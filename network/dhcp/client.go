@@ -26,6 +26,10 @@ type Config struct {
 	Name string // the node's, which servers may put into DNS
 	// Send puts a frame on the network.
 	Send func(frame []byte)
+	// Held is a lease that the node has already, and has applied; nil if there is none.
+	Held *Lease
+	// Renewed is told of each later grant of the same lease. It may be nil.
+	Renewed func(*Lease)
 	// Apply replaces the node's lease. nil removes it.
 	Apply func(*Lease)
 	// Taken reports whether another machine has the address, and which.
@@ -64,6 +68,9 @@ func (c *Client) Receive(frame []byte) {
 
 // Run works until the context ends.
 func (c *Client) Run(ctx context.Context) {
+	if c.Held != nil {
+		c.keep(ctx, c.Held)
+	}
 	for ctx.Err() == nil {
 		l := c.acquire(ctx)
 		if l == nil {
@@ -125,6 +132,8 @@ func (c *Client) keep(ctx context.Context, l *Lease) {
 		case !next.same(l):
 			c.Log("the DHCP server %v has changed what it gives: the node has the address %v", next.Server, next.Address)
 			c.Apply(next)
+		case c.Renewed != nil:
+			c.Renewed(next)
 		}
 		l = next
 	}

@@ -74,3 +74,42 @@ func (l *Lease) same(o *Lease) bool {
 	return l.Address == o.Address && slices.Equal(l.Gateways, o.Gateways) && slices.Equal(l.Routes, o.Routes) &&
 		slices.Equal(l.DNS, o.DNS) && slices.Equal(l.NTP, o.NTP)
 }
+
+// SavedLease is a lease as a live restart hands it over.
+type SavedLease struct {
+	Address  netip.Prefix  `json:"address"`
+	Gateways []netip.Addr  `json:"gateways,omitempty"`
+	Routes   []Route       `json:"routes,omitempty"`
+	DNS      []netip.Addr  `json:"dns,omitempty"`
+	NTP      []netip.Addr  `json:"ntp,omitempty"`
+	Server   netip.Addr    `json:"server"`
+	Via      ether.MAC     `json:"via"`
+	Granted  time.Time     `json:"granted"`
+	Renew    time.Duration `json:"renew"`
+	Rebind   time.Duration `json:"rebind"`
+	Expire   time.Duration `json:"expire"`
+}
+
+// Save returns nil if l is nil.
+func (l *Lease) Save() *SavedLease {
+	if l == nil {
+		return nil
+	}
+	return &SavedLease{
+		Address: l.Address, Gateways: l.Gateways, Routes: l.Routes, DNS: l.DNS, NTP: l.NTP, Server: l.Server, Via: l.via,
+		Granted: time.Now().Add(-time.Since(l.granted)), // by the wall clock as it is now, which may have been set since
+		Renew:   l.renew, Rebind: l.rebind, Expire: l.expire,
+	}
+}
+
+// Restore returns nil if s is nil, or has run out.
+func (s *SavedLease) Restore() *Lease {
+	if s == nil || time.Since(s.Granted) >= s.Expire {
+		return nil
+	}
+	return &Lease{
+		Address: s.Address, Gateways: s.Gateways, Routes: s.Routes, DNS: s.DNS, NTP: s.NTP, Server: s.Server, via: s.Via,
+		granted: time.Now().Add(-time.Since(s.Granted)), // with a monotonic reading
+		renew:   s.Renew, rebind: s.Rebind, expire: s.Expire,
+	}
+}

@@ -25,6 +25,8 @@ type Link struct {
 	Send func(frame []byte) // must not wait
 	// Reserve links are not aggregated with the others, and are used only if none of those works.
 	Reserve bool
+	// Partner is nil unless the link was aggregated with it before the node's live restart. It then goes on at once.
+	Partner *Info
 }
 
 // State says why a link is in the bond or not.
@@ -80,6 +82,10 @@ func New(c Config) *Group {
 		}
 		p.actor.Flags.set(ShortTimeout, c.Fast)
 		p.recordDefault()
+		if l.Partner != nil {
+			p.resume(time.Now())
+			g.chosen = p.lagID()
+		}
 		g.ports = append(g.ports, p)
 	}
 	status := make([]Status, len(g.ports))

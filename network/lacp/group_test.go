@@ -200,3 +200,22 @@ func TestReserveLinks(t *testing.T) {
 		r.expect(Standby, Standby, Aggregated)
 	})
 }
+
+func TestALinkGoesOnAfterALiveRestart(t *testing.T) {
+	var partner Info
+	inRig(t, true, make([]Link, 1), func(r *rig) {
+		r.join(0)
+		partner = r.Status()[0].Partner
+	})
+	inRig(t, true, []Link{{Partner: &partner}}, func(r *rig) {
+		r.expect(Aggregated)
+		require.Equal(t, working|bitFast, r.told(0), "the partner hears of no change")
+		r.answer(0, end(2, 9, 10, working))
+		r.pass(5)
+		r.expect(Aggregated)
+	})
+	inRig(t, true, []Link{{Partner: &partner}}, func(r *rig) {
+		r.pass(4)
+		r.expect(NoPartner)
+	})
+}

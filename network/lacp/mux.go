@@ -50,3 +50,11 @@ func (p *port) stepMux(now time.Time, ready bool) (moved bool) {
 	}
 	return true
 }
+
+// resume puts a new port into the state that the last start has left. The partner knows no better, unless its timeout is
+// over. Then its next LACPDU takes the port out of the aggregation.
+func (p *port) resume(now time.Time) {
+	p.actor.Flags.set(Synchronization|Collecting|Distributing, true)
+	p.recordPDU(now, *p.Partner, p.actor)
+	p.selected, p.mux = inAggregator, distributing
+}

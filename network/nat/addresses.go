@@ -48,7 +48,7 @@ type guest struct {
 	formerVM    string        // the name of its VM before the last rename
 }
 
-// addressTable says which guest has which address of a subnet. It is never stored: leases follow from the MAC
+// addressTable says which guest has which address of a subnet. It is never stored on a disk: leases follow from the MAC
 // addresses, and static addresses are learned from frames.
 type addressTable struct {
 	byAddress []*guest // by the offset in the subnet

@@ -32,6 +32,8 @@ type Config struct {
 	// DHCP asks for an IPv4 address, and Name is what the node calls itself there.
 	DHCP bool
 	Name string
+	// Lease is the one that the node had before its live restart; nil if there is none.
+	Lease *dhcp.SavedLease
 	// SLAAC takes IPv6 addresses from what routers advertise.
 	SLAAC bool
 	// Announce sends a gratuitous ARP for each static address, which may have had another MAC.

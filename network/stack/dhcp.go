@@ -13,11 +13,23 @@ import (
 	"ringo/network/ether"
 )
 
+// startDHCP goes on with the lease of the last start, if there is one. The caller holds mu.
+func (s *Stack) startDHCP() {
+	held := s.config.Lease.Restore()
+	if held != nil {
+		s.lease = held
+		if err := s.update(); err != nil {
+			s.config.Log("%v", err)
+		}
+	}
+	s.workers.Go(func() { s.runDHCP(held) })
+}
+
 // runDHCP keeps a DHCP client alive. It works beside netstack, since it has no address
 // to work with.
-func (s *Stack) runDHCP() {
-	for s.life.Err() == nil {
-		s.askDHCP()
+func (s *Stack) runDHCP(held *dhcp.Lease) {
+	for ; s.life.Err() == nil; held = nil {
+		s.askDHCP(held)
 		select {
 		case <-time.After(restartPause):
 		case <-s.life.Done():
@@ -25,14 +37,14 @@ func (s *Stack) runDHCP() {
 	}
 }
 
-func (s *Stack) askDHCP() {
+func (s *Stack) askDHCP(held *dhcp.Lease) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			s.config.Log("the DHCP client has failed and begins again: %v\n%s", reason, debug.Stack())
 		}
 	}()
 	c := dhcp.New(dhcp.Config{
-		MAC: s.config.MAC, Name: s.config.Name, Apply: s.apply, Taken: s.taken, Log: s.config.Log,
+		MAC: s.config.MAC, Name: s.config.Name, Apply: s.apply, Taken: s.taken, Log: s.config.Log, Held: held, Renewed: s.renewed,
 		Send: func(frame []byte) {
 			s.config.Link.Send([]ether.Frame{{Pieces: [][]byte{frame}, Len: len(frame)}})
 		},
@@ -63,6 +75,20 @@ func (s *Stack) apply(l *dhcp.Lease) {
 	if s.config.Leased != nil {
 		s.config.Leased()
 	}
+}
+
+// renewed takes a lease that differs from the last one only in its times.
+func (s *Stack) renewed(l *dhcp.Lease) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lease = l
+}
+
+// Lease returns the node's lease from DHCP, for Config.Lease; nil if it has none.
+func (s *Stack) Lease() *dhcp.SavedLease {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lease.Save()
 }
 
 // announce logs static addresses, and those that another machine has too. With arp it tells the

@@ -94,3 +94,18 @@ func TestTakenAddress(t *testing.T) {
 	}, time.Minute, 5*time.Millisecond)
 	require.Empty(t, s.Addresses())
 }
+
+func TestALeaseOutlastsALiveRestart(t *testing.T) {
+	sw := newSwitch(t, 1500)
+	serveDHCP(t, sw, "10.0.0.7")
+	s := join(t, sw, macA, stack.Config{DHCP: true})
+	require.Eventually(t, func() bool { return s.Lease() != nil }, time.Minute, 5*time.Millisecond)
+	lease := s.Lease()
+
+	next := join(t, newSwitch(t, 1500), macA, stack.Config{DHCP: true, Lease: lease})
+	require.Equal(t, s.Addresses(), next.Addresses(), "without a server")
+	require.Equal(t, s.DNS(), next.DNS())
+
+	lease.Granted = lease.Granted.Add(-lease.Expire)
+	require.Empty(t, join(t, newSwitch(t, 1500), macA, stack.Config{DHCP: true, Lease: lease}).Addresses())
+}

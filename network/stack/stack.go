@@ -65,7 +65,7 @@ func New(c Config) (*Stack, error) {
 		return nil, err
 	}
 	if c.DHCP {
-		s.workers.Go(s.runDHCP)
+		s.startDHCP()
 	}
 	s.workers.Go(func() { s.announce(c.Addresses, c.Announce) })
 	return s, nil

@@ -39,6 +39,9 @@ func (v *VM) defaultMemory() uint64 {
 	return defaultMemory + uint64(max(large-1, 0))*functionMemory
 }
 
+// namePrefix and the address of its first device name a driver VM.
+const namePrefix = "driver-"
+
 // startAttempts is how many runs of a VM the node's start waits for.
 const startAttempts = 3
 
@@ -101,6 +104,7 @@ func describe(d passthrough.Device) string {
 type Manager struct {
 	cfg     Config
 	planned map[string]bool // the addresses that Start has dealt with
+	made    map[string]*VM  // by the address of their first device; they may not have started
 
 	mu     sync.Mutex
 	vms    []*VM
@@ -116,7 +120,7 @@ func New(c Config) *Manager {
 		c.HostTime = func() time.Duration { return 0 }
 	}
 	c.Silence = cmp.Or(c.Silence, silenceLimit)
-	return &Manager{cfg: c, planned: map[string]bool{}}
+	return &Manager{cfg: c, planned: map[string]bool{}, made: map[string]*VM{}}
 }
 
 // Start starts a driver VM for each isolation group that needs one, and does not wait for them. Calls
@@ -174,7 +178,10 @@ func (m *Manager) plan(p Plan) (all []*VM) {
 		case c.HV.NoBackend != nil:
 			m.leaveUnused(d, "it needs a driver VM, but VMs cannot run on this machine")
 		case i < 0:
-			all = append(all, &VM{Name: "driver-" + d.Address, Devices: []passthrough.Device{d}, cfg: c, Pack: p.Pack, Memory: choice.Memory, VCPUs: choice.VCPUs})
+			v := m.vmAt(d.Address)
+			v.Devices, v.Pack = []passthrough.Device{d}, p.Pack
+			v.Memory, v.VCPUs = choice.Memory, choice.VCPUs
+			all = append(all, v)
 		case len(all[i].Devices) == passthrough.MaxFunctions:
 			m.leaveUnused(d, fmt.Sprintf("a driver VM has at most %d functions", passthrough.MaxFunctions))
 		default:
@@ -188,6 +195,14 @@ func (m *Manager) plan(p Plan) (all []*VM) {
 		v.VCPUs = cmp.Or(v.VCPUs, max(min(defaultVCPUs, c.CPUs), 1))
 	}
 	return all
+}
+
+// vmAt returns the VM whose first device has an address.
+func (m *Manager) vmAt(address string) *VM {
+	if m.made[address] == nil {
+		m.made[address] = &VM{Name: namePrefix + address, cfg: &m.cfg}
+	}
+	return m.made[address]
 }
 
 func (m *Manager) leaveUnused(d passthrough.Device, why string) {

@@ -24,14 +24,12 @@ type ports struct {
 	all []*Port
 }
 
-func newPorts(v *VM) *ports {
-	s := &ports{vm: v}
-	for _, d := range v.Devices {
+func (s *ports) countWires() {
+	for _, d := range s.vm.Devices {
 		if isNIC(d) {
 			s.wires = min(s.wires+2, driverproto.MaxPorts)
 		}
 	}
-	return s
 }
 
 func (s *ports) list() []*Port {

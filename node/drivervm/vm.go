@@ -132,7 +132,11 @@ func (v *VM) definition() hv.Config {
 
 // start reserves the VM's memory for good, so that no restart lacks it, and starts the supervisor.
 func (v *VM) start() error {
-	v.log, v.heap, v.ports = v.cfg.Log.Source(), v.cfg.Memory.Account(admission.VMs), newPorts(v)
+	v.log, v.heap = v.cfg.Log.Source(), v.cfg.Memory.Account(admission.VMs)
+	if v.ports == nil { // else it has expected ones
+		v.ports = &ports{vm: v}
+	}
+	v.ports.countWires()
 	v.console.print = func(line string) { v.Logf(log.LevelWarn, "%s", line) }
 	c := v.definition()
 	if err := v.cfg.Memory.Reserve(c.Memory+c.DeviceMemory(), c.HostMemory(0, v.ports.wires), v.heap); err != nil {

@@ -1,133 +1,234 @@
 package live
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"io"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"ringo/memory"
 	"ringo/node/errdefs"
 	"ringo/node/vm"
-	"ringo/storage/clusterpool"
-)
-
-const (
-	// poolTime is how long a kept VM waits for its pool to open. All VMs wait with it.
-	poolTime  = 10 * time.Second
-	poolRetry = 5 * time.Millisecond
 )
 
 // Result says what has become of the VMs in a live restart.
 type Result struct {
-	// Kept counts the VMs that have continued, and Pause is the longest time for which one has stood still.
-	Kept  int
-	Pause time.Duration
+	// Kept counts the VMs that have continued, and Waiting those that still wait for their cluster or their disks.
+	Kept, Waiting int
+	// Pause is the longest time for which a guest has stood still, and DiskWait the same for a VM's disks.
+	Pause, DiskWait time.Duration
 	// Lost has an error for each VM that boots instead.
 	Lost []error
 	// FellBack says that the image of a live update has failed, and that the earlier one runs again.
 	FellBack bool
 }
 
-// arrival is one VM that the last start has handed over.
-type arrival struct {
-	*vm.Incoming // nil until the VM is built
-	*description
-	keeper memory.Keeper
+// Arrival is a start that the last one has handed VMs to. The node calls Restore, Continue, OpenLocalDisks and Finish.
+type Arrival struct {
+	Node *Node
+
+	env        *Env
+	handover   Handover
+	index      *chainReader
+	unreadable error // of the node's record
+	vms        []*keptVM
+
+	mu     sync.Mutex
+	result Result
 }
 
-func (a *arrival) chunk(c *memory.ChunkFrames) error { return a.Adopt(a.keeper, c) }
+// keptVM is one VM of an Arrival.
+type keptVM struct {
+	entry
+	*vm.Kept  // nil until the VM is built
+	keeper    memory.Keeper
+	stoppedAt uint64
+	err       error // why it cannot continue
+}
 
-// Resume lets the VMs continue that the last start has handed over, and frees what else that has held. It comes before any
-// other use of the VMs and their disks. It returns nil unless this is a live start.
-//
-// No VM runs before all are restored. So an image that refuses one can leave all of them to the image that it came from.
-func (e *Env) Resume() *Result {
+func (k *keptVM) chunk(c *memory.ChunkFrames) error { return k.Adopt(k.keeper, c) }
+
+// Arrive reads the node's record. It returns nil unless this is a live start.
+func (e *Env) Arrive() *Arrival {
 	handover := e.Machine.HandedOver()
 	if handover.Records == 0 {
 		return nil
 	}
-	defer e.Machine.Release()
-	e.VMs.StartOnlyThoseThatRan()
-	entries, unreadable := readEntries(e.open(link(handover.Records)))
-	all, errs := make([]arrival, len(entries)), make([]error, len(entries))
-	refused := e.inParallel(len(entries), func(i int) error {
-		errs[i] = errdefs.ErrInternal // which stays after a panic
-		errs[i] = e.restore(&all[i], entries[i])
-		return errs[i]
+	a := &Arrival{env: e, handover: handover, index: e.open(link(handover.Records))}
+	var entries []entry
+	a.Node, entries, a.unreadable = readNode(a.index)
+	for _, x := range entries {
+		a.vms = append(a.vms, &keptVM{entry: x, keeper: e.Machine})
+	}
+	a.result.FellBack = handover.FellBack
+	return a
+}
+
+// Restore builds the VMs, for which it needs no storage. None of them runs yet. So an image that refuses one can leave
+// all of them to the image that it came from.
+func (a *Arrival) Restore() {
+	e := a.env
+	a.sortEntries()
+	refused := e.inParallel(len(a.vms), func(i int) error {
+		k := a.vms[i]
+		k.err = errdefs.ErrInternal // which stays after a panic
+		k.err = a.restore(k)
+		return k.err
 	})
-	if err := errors.Join(unreadable, refused); err != nil && handover.CanFallBack {
+	if err := errors.Join(a.unreadable, refused); err != nil && a.handover.CanFallBack {
 		e.Log.Errorf("this image cannot take the VMs over: %v", err)
 		e.Machine.FallBack()
 	}
-	e.Machine.Spend()
-
-	result := &Result{FellBack: handover.FellBack}
-	if unreadable != nil {
-		result.Lost = append(result.Lost, fmt.Errorf("the list of VMs: %w", unreadable))
-	}
-	for i := range all {
-		if err := e.activate(&all[i], errs[i], result); err != nil {
-			result.Lost = append(result.Lost, fmt.Errorf("VM %s: %w", entries[i].vm, err))
-		}
-	}
-	return result
 }
 
-func (e *Env) open(l link) io.Reader {
-	return &chainReader{frames: e.Frames, keeper: e.Machine, next: l, seen: map[link]bool{}}
+// Continue lets the guests run, but for those whose disks another node could have written meanwhile. It then frees what
+// else the last start has held.
+func (a *Arrival) Continue() {
+	defer a.env.Machine.Release()
+	a.env.Machine.Spend()
+	if a.unreadable != nil {
+		a.lose(fmt.Errorf("the list of VMs: %w", a.unreadable))
+	}
+	a.update(func(r *Result) { r.Waiting = len(a.vms) })
+	for _, k := range a.vms {
+		if k.err == nil {
+			k.err = k.Continue()
+		}
+	}
+	a.index.wipe()
+	a.giveUpFailed()
+}
+
+// sortEntries tells the node which VMs to start, and drops those without a record.
+func (a *Arrival) sortEntries() {
+	wanted := map[string]bool{}
+	for _, k := range a.vms {
+		wanted[k.vm] = true
+		if k.lost != "" {
+			a.lose(named(k.vm, errors.New(k.lost)))
+		}
+	}
+	if a.unreadable == nil {
+		a.env.VMs.AutostartOnly(wanted)
+	}
+	a.vms = slices.DeleteFunc(a.vms, func(k *keptVM) bool { return k.record == 0 })
 }
 
 // restore builds a VM from its record, and leaves it paused. It neither writes nor frees a kept frame, even after an error.
-func (e *Env) restore(a *arrival, x entry) error {
-	d, rest, err := readDescription(e.open(x.record))
+func (a *Arrival) restore(k *keptVM) error {
+	d, rest, err := readDescription(a.env.open(k.record))
 	if err != nil {
 		return err
 	}
-	a.description, a.keeper = d, e.Machine
-	v, err := e.VMs.Find(x.vm)
+	k.stoppedAt = d.stoppedAt
+	if k.Kept, err = a.env.VMs.ReceiveKept(&d.Description); err != nil {
+		return err
+	}
+	k.OnResume = func() { a.update(func(r *Result) { r.Pause = max(r.Pause, a.since(k.stoppedAt)) }) }
+	if err := k.BeginAdoption(d.stoppedAt); err != nil {
+		return err
+	}
+	state, err := readContent(rest, k)
 	if err != nil {
 		return err
 	}
-	if string(v.ID()) != d.id {
-		return errors.New("the settings have another VM of that name")
-	}
-	for end := time.Now().Add(poolTime); ; time.Sleep(poolRetry) {
-		a.Incoming, err = v.ReceiveKept(d.definition, d.cpu, d.nested)
-		if !errors.Is(err, clusterpool.ErrUnavailable) || time.Now().After(end) {
-			break
-		}
-	}
-	if err != nil {
-		return err
-	}
-	if err := a.BeginAdoption(d.stoppedAt); err != nil {
-		return err
-	}
-	state, err := readContent(rest, a)
-	if err != nil {
-		return err
-	}
-	a.ContinueUptime(d.bootedAt)
-	return errors.Join(a.ExpectAddresses(d.addresses), a.State(state))
+	return errors.Join(k.ExpectAddresses(d.addresses), k.State(state))
 }
 
-// activate lets a VM continue, unless its restore has failed. Such a VM is off afterwards.
-func (e *Env) activate(a *arrival, err error, result *Result) error {
-	if err == nil {
-		err = a.Continue(a.running)
+func (a *Arrival) since(tsc uint64) time.Duration {
+	return time.Duration(float64(a.env.TSC()-tsc) / float64(a.env.TSCHz) * float64(time.Second))
+}
+
+// OpenLocalDisks gives the VMs the node's own disks, whose drivers and pools have started. The VMs that fail wait until
+// Finish, so that the caller can still take them back to the last image.
+func (a *Arrival) OpenLocalDisks(ctx context.Context) error {
+	return a.env.inParallel(len(a.vms), func(i int) error {
+		k := a.vms[i]
+		k.err = k.Kept.OpenLocalDisks(ctx)
+		return named(k.vm, k.err)
+	})
+}
+
+// Finish boots the VMs that have failed. In the background, it gives the others their cluster's consent and their
+// remaining disks, and then calls done.
+func (a *Arrival) Finish(ctx context.Context, done func()) {
+	a.giveUpFailed()
+	go func() {
+		defer done()
+		_ = a.env.inParallel(len(a.vms), func(i int) error {
+			k := a.vms[i]
+			if err := a.env.guard(func() error { return k.Kept.Finish(ctx) }); err != nil {
+				a.giveUp(k, err)
+				return nil
+			}
+			a.update(func(r *Result) {
+				r.Waiting--
+				r.Kept++
+				r.DiskWait = max(r.DiskWait, a.since(k.stoppedAt))
+			})
+			return nil
+		})
+	}()
+}
+
+// AwaitsCluster reports whether a guest stands still because the node has no lease. It is called after Finish.
+func (a *Arrival) AwaitsCluster() bool {
+	return slices.ContainsFunc(a.vms, func(k *keptVM) bool { return k.Kept.AwaitsCluster() })
+}
+
+func (a *Arrival) giveUpFailed() {
+	a.vms = slices.DeleteFunc(a.vms, func(k *keptVM) bool {
+		if k.err != nil {
+			a.giveUp(k, k.err)
+		}
+		return k.err != nil
+	})
+}
+
+func (a *Arrival) giveUp(k *keptVM, why error) {
+	if k.Kept == nil || k.GiveUp() {
+		a.lose(named(k.vm, why))
 	}
-	if err != nil && a.Incoming != nil {
-		err = errors.Join(err, a.Cancel())
-		a.End()
-	}
-	if err != nil {
+	a.update(func(r *Result) { r.Waiting-- })
+}
+
+func (a *Arrival) lose(why error) {
+	a.env.Log.Errorf("the live restart has not kept a VM, which boots as after a power cut: %v", why)
+	a.update(func(r *Result) { r.Lost = append(r.Lost, why) })
+}
+
+// named makes sure that an error begins with the name of its VM.
+func named(vm string, err error) error {
+	if err == nil || strings.HasPrefix(err.Error(), "VM "+vm+": ") {
 		return err
 	}
-	result.Kept++
-	if a.running {
-		seconds := float64(e.TSC()-a.stoppedAt) / float64(e.TSCHz)
-		result.Pause = max(result.Pause, time.Duration(seconds*float64(time.Second)))
-	}
-	return nil
+	return fmt.Errorf("VM %s: %w", vm, err)
+}
+
+func (a *Arrival) update(change func(*Result)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change(&a.result)
+}
+
+// Result returns what has become of the VMs so far.
+func (a *Arrival) Result() *Result {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := a.result
+	r.Lost = slices.Clip(r.Lost)
+	return &r
+}
+
+// Refuse ends a live start that has no settings for the VMs. They go back to the last image, if there is one.
+func (a *Arrival) Refuse() {
+	m := a.env.Machine
+	m.FallBack()
+	m.Spend()
+	a.index.wipe()
+	m.Release()
+	a.lose(errors.New("the node cannot use its bundle"))
 }

@@ -75,6 +75,13 @@ func (w *chainWriter) alloc() (link, error) {
 // first returns the link by which the record is found.
 func (w *chainWriter) first() link { return w.links[0] }
 
+// wipe erases a record that has secrets.
+func (w *chainWriter) wipe() {
+	for _, l := range w.links {
+		clear(bytesOf(w.frames, l))
+	}
+}
+
 // free gives the frames back.
 func (w *chainWriter) free() {
 	for _, l := range w.links {
@@ -108,4 +115,11 @@ func (r *chainReader) Read(p []byte) (int, error) {
 	n := copy(p, r.rest)
 	r.rest = r.rest[n:]
 	return n, nil
+}
+
+// wipe erases what has been read of a record that is spent.
+func (r *chainReader) wipe() {
+	for l := range r.seen {
+		clear(bytesOf(r.frames, l))
+	}
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"slices"
 	"time"
 
 	"ringo/memory"
-	"ringo/node/errdefs"
-	"ringo/node/log"
 	"ringo/node/vm"
 	"ringo/storage/relocate"
 )
@@ -21,25 +19,27 @@ const (
 	freezeTime = 10 * time.Second
 )
 
-// Env has what a live restart needs of its node.
-type Env struct {
-	Log     *log.Log
-	VMs     *vm.Manager
-	Machine Machine
-	Frames  memory.PageAllocator
-	TSC     func() uint64
-	TSCHz   uint64
+// Order has the node's part in a restart.
+type Order struct {
+	// Boot names VMs that are off, and that the next start boots.
+	Boot []string
+	// Announce is called just before the guests are frozen. It may be nil.
+	Announce func(context.Context) error
+	// Describe is called once they are. Its result holds until end is called.
+	Describe func(context.Context) (n *Node, end func(), err error)
+	// Jump enters the next start, which gets the first frame of the records.
+	Jump func(records memory.HPA)
 }
 
 // departure is one VM on its way to the next start.
 type departure struct {
-	*vm.Departing
-	record chainWriter
+	*vm.Departing // nil if it has not begun
+	record        chainWriter
+	recorded      bool
 }
 
-// Restart freezes the VMs that are on, writes their records, and calls jump with the first frame of those. If it returns,
-// the VMs run on.
-func (e *Env) Restart(ctx context.Context, jump func(records memory.HPA)) (err error) {
+// Restart freezes the VMs that are on, writes their records, and jumps. If it returns, the VMs run on.
+func (e *Env) Restart(ctx context.Context, o Order) (err error) {
 	preparing, cancel := context.WithTimeout(ctx, prepareTime)
 	defer cancel()
 	if err := e.flushAhead(preparing); err != nil {
@@ -54,28 +54,72 @@ func (e *Env) Restart(ctx context.Context, jump func(records memory.HPA)) (err e
 	all := make([]departure, len(on))
 	defer func() { err = errors.Join(err, e.abort(all)) }()
 	err = e.inParallel(len(on), func(i int) (err error) {
-		all[i].record = chainWriter{frames: e.Frames, keeper: e.Machine}
+		all[i].record = e.newChain()
 		all[i].Departing, err = standstill.Depart(preparing, on[i])
-		return err
+		return unlessEnded(on[i], err)
 	})
+	if err == nil && o.Announce != nil {
+		err = o.Announce(preparing)
+	}
 	if err != nil {
 		return err
 	}
 
 	frozen, cancel := context.WithTimeout(ctx, freezeTime)
 	defer cancel()
-	if err := e.inParallel(len(all), func(i int) error { return all[i].freeze(frozen, e.Machine) }); err != nil {
+	err = e.inParallel(len(all), func(i int) error {
+		if all[i].Departing == nil {
+			return nil
+		}
+		return unlessEnded(on[i], all[i].freeze(frozen, e.Machine, (*vm.VM).FlushDisks))
+	})
+	if err != nil {
 		return err
 	}
-	index := chainWriter{frames: e.Frames, keeper: e.Machine}
+	var entries []entry
+	for i := range all {
+		if all[i].recorded {
+			entries = append(entries, entry{vm: on[i].Name(), record: all[i].record.first()})
+		}
+	}
+	return e.jump(frozen, o, entries)
+}
+
+// unlessEnded drops the error of a VM whose guest has powered off or crashed meanwhile. That needs no record.
+func unlessEnded(v *vm.VM, err error) error {
+	if !vm.IsOn(v.Machine().State()) {
+		return nil
+	}
+	return err
+}
+
+// jump writes the node's record, and enters the next start. entries has the VMs that were on.
+func (e *Env) jump(ctx context.Context, o Order, entries []entry) error {
+	listed := map[string]bool{}
+	for _, x := range entries {
+		listed[x.vm] = true
+	}
+	for _, name := range slices.Concat(e.VMs.Wanted(), o.Boot) {
+		if !listed[name] {
+			listed[name] = true
+			entries = append(entries, entry{vm: name})
+		}
+	}
+	n, end, err := o.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	index := e.newChain()
 	defer index.free()
-	if err := writeEntries(&index, all); err != nil {
+	defer index.wipe()
+	if err := writeNode(&index, n, entries); err != nil {
 		return err
 	}
 	if err := e.VMs.Open(); err != nil { // a power-off has been ordered meanwhile
 		return err
 	}
-	jump(memory.HPA(index.first()))
+	o.Jump(memory.HPA(index.first()))
 	return errors.New("the machine has not restarted")
 }
 
@@ -86,27 +130,8 @@ func (e *Env) flushAhead(ctx context.Context) error {
 		if !vm.IsOn(all[i].Machine().State()) {
 			return nil
 		}
-		return all[i].FlushDisks(ctx)
+		return unlessEnded(all[i], all[i].FlushDisks(ctx))
 	})
-}
-
-// inParallel calls f(0) to f(n-1) side by side. A panic becomes an error, so that it does not cost the other VMs.
-func (e *Env) inParallel(n int, f func(i int) error) error {
-	errs := make([]error, n)
-	var running sync.WaitGroup
-	for i := range n {
-		running.Go(func() {
-			defer func() {
-				if p := recover(); p != nil {
-					errs[i] = fmt.Errorf("%w: %v", errdefs.ErrInternal, p)
-					e.Log.Panic("a live restart", p)
-				}
-			}()
-			errs[i] = f(i)
-		})
-	}
-	running.Wait()
-	return errors.Join(errs...)
 }
 
 func (e *Env) abort(all []departure) (err error) {
@@ -120,17 +145,18 @@ func (e *Env) abort(all []departure) (err error) {
 	return err
 }
 
-// freeze pauses the VM, flushes its disks, and writes its record.
-func (d *departure) freeze(ctx context.Context, k memory.Keeper) error {
+// freeze pauses the VM, and writes its record. Before that, settle makes sure that its completed writes are stable.
+func (d *departure) freeze(ctx context.Context, k memory.Keeper, settle func(*vm.VM, context.Context) error) error {
 	if err := d.Freeze(ctx); err != nil {
 		return err
 	}
-	if err := d.VM().FlushDisks(ctx); err != nil {
+	if err := settle(d.VM(), ctx); err != nil {
 		return err
 	}
 	if err := d.write(ctx, k); err != nil {
 		return fmt.Errorf("VM %s: %w", d.VM().Name(), err)
 	}
+	d.recorded = true
 	return nil
 }
 
@@ -143,11 +169,7 @@ func (d *departure) write(ctx context.Context, k memory.Keeper) error {
 	if err != nil {
 		return err
 	}
-	err = w.description(&description{
-		id: string(d.VM().ID()), definition: d.Definition, cpu: d.CPU, nested: d.Nested,
-		running: d.Ran(), stoppedAt: d.StoppedAt(), bootedAt: d.BootedAt, addresses: d.Addresses(),
-	})
-	if err != nil {
+	if err := w.description(&description{Description: *d.Describe(), stoppedAt: d.StoppedAt(), addresses: d.Addresses()}); err != nil {
 		return err
 	}
 	if err := errors.Join(d.Frames(k, w.chunk), w.flushFrames()); err != nil {
@@ -163,18 +185,5 @@ func (d *departure) write(ctx context.Context, k memory.Keeper) error {
 			return err
 		}
 	}
-	return errors.Join(w.state(state), w.close())
-}
-
-func writeEntries(to *chainWriter, all []departure) error {
-	w, err := newRecordWriter(to)
-	if err != nil {
-		return err
-	}
-	for i := range all {
-		if err := w.entry(entry{vm: all[i].VM().Name(), record: all[i].record.first()}); err != nil {
-			return err
-		}
-	}
-	return w.close()
+	return errors.Join(w.pieces(schemaState, state), w.close())
 }

@@ -2,22 +2,20 @@ package live
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
-	"time"
 
-	"ringo/hv/cpuid"
 	"ringo/memory"
 	"ringo/snapshot"
 )
 
-// Records are snapshot streams. The node's record has an entry for each VM. A VM's record has its description, and then its
-// frames, RAM disks, connections and state, each in as many sections as it needs.
+// Records are snapshot streams. The node's record has its own state, its settings, and an entry for each VM. A VM's record
+// has its description, and then its frames, RAM disks, connections and state. Each takes as many sections as it needs.
 var (
+	schemaNode        = snapshot.Schema{Name: "live-node", Version: 1}
+	schemaSettings    = snapshot.Schema{Name: "live-settings", Version: 1}
 	schemaEntry       = snapshot.Schema{Name: "live-entry", Version: 1}
 	schemaVM          = snapshot.Schema{Name: "live-vm", Version: 1}
 	schemaFrames      = snapshot.Schema{Name: "live-frames", Version: 1}
@@ -28,24 +26,6 @@ var (
 
 // pieceBytes is about the most that a section has.
 const pieceBytes = 256 << 10
-
-// entry tells where the record of a VM is.
-type entry struct {
-	vm     string
-	record link
-}
-
-// description is what a VM needs before it can take its frames.
-type description struct {
-	id         string // empty if it has none
-	definition []byte
-	cpu        *cpuid.Baseline
-	nested     []string
-	running    bool
-	stoppedAt  uint64 // the host's TSC
-	bootedAt   time.Time
-	addresses  []byte
-}
 
 // recordWriter writes the sections of a record.
 type recordWriter struct {
@@ -70,27 +50,6 @@ func (w *recordWriter) section(schema snapshot.Schema, encode func(*snapshot.Enc
 
 func (w *recordWriter) bytes(schema snapshot.Schema, p []byte) error {
 	return w.section(schema, func(e *snapshot.Encoder) { e.Bytes("data", p) })
-}
-
-func (w *recordWriter) entry(x entry) error {
-	return w.section(schemaEntry, func(e *snapshot.Encoder) {
-		e.String("vm", x.vm)
-		e.Uint64("record", uint64(x.record))
-	})
-}
-
-func (w *recordWriter) description(d *description) error {
-	cpu, _ := json.Marshal(d.cpu) // it has only numbers and strings
-	return w.section(schemaVM, func(e *snapshot.Encoder) {
-		e.String("id", d.id)
-		e.Bytes("definition", d.definition)
-		e.Bytes("cpu", cpu)
-		e.String("nested", strings.Join(d.nested, " "))
-		e.Bool("running", d.running)
-		e.Uint64("stopped-at", d.stoppedAt)
-		e.Int64("booted-at", d.bootedAt.UnixMilli())
-		e.Bytes("addresses", d.addresses)
-	})
 }
 
 // chunk adds the frames of 2 MiB: their guest address and their large frame, and if that is 0, the frames of 512 pages.
@@ -133,9 +92,9 @@ func (w diskWriter) put(at, zeroes uint64, data []byte) error {
 	})
 }
 
-func (w *recordWriter) state(p []byte) error {
+func (w *recordWriter) pieces(schema snapshot.Schema, p []byte) error {
 	for piece := range slices.Chunk(p, pieceBytes) {
-		if err := w.bytes(schemaState, piece); err != nil {
+		if err := w.bytes(schema, piece); err != nil {
 			return err
 		}
 	}
@@ -158,49 +117,6 @@ func eachSection(stream *snapshot.Reader, f func(*snapshot.Section) error) error
 			return err
 		}
 	}
-}
-
-// readEntries reads the node's record.
-func readEntries(r io.Reader) (all []entry, err error) {
-	stream, err := snapshot.NewReader(r)
-	if err != nil {
-		return nil, err
-	}
-	err = eachSection(stream, func(s *snapshot.Section) error {
-		d := s.Decoder()
-		all = append(all, entry{vm: d.String("vm", snapshot.MaxName), record: link(d.Uint64("record"))})
-		return errors.Join(s.Require(schemaEntry), d.Done())
-	})
-	return all, err
-}
-
-// readDescription reads the beginning of a VM's record, and returns the stream of the rest.
-func readDescription(r io.Reader) (*description, *snapshot.Reader, error) {
-	stream, err := snapshot.NewReader(r)
-	if err != nil {
-		return nil, nil, err
-	}
-	s, err := stream.Next()
-	if err == nil {
-		err = s.Require(schemaVM)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	var x description
-	d := s.Decoder()
-	x.id = d.String("id", snapshot.MaxName)
-	x.definition = d.Bytes("definition", snapshot.MaxPayload)
-	cpu := d.Bytes("cpu", snapshot.MaxPayload)
-	x.nested = strings.Fields(d.String("nested", snapshot.MaxPayload))
-	x.running = d.Bool("running")
-	x.stoppedAt = d.Uint64("stopped-at")
-	x.bootedAt = time.UnixMilli(d.Int64("booted-at"))
-	x.addresses = d.Bytes("addresses", snapshot.MaxPayload)
-	if err := d.Done(); err != nil {
-		return nil, nil, err
-	}
-	return &x, stream, json.Unmarshal(cpu, &x.cpu)
 }
 
 // content takes the rest of a VM's record.

@@ -50,7 +50,7 @@ func (m *Manager) startBond(w *Network) {
 		w.links = append(w.links, &uplink{Uplink: w.AddUplink(nic.Link), nic: nic})
 	}
 	if w.def.Bond.Mode == bundle.BondLACP && len(w.links) > 0 {
-		w.lacp = lacp.New(w.lacpConfig())
+		w.lacp = lacp.New(w.lacpConfig(m.imported.Load()))
 	}
 	for i, u := range w.links {
 		u.agent = m.newAgent(w, u)
@@ -94,10 +94,15 @@ func (w *Network) sameNICs(other *Network) bool {
 	return slices.EqualFunc(w.nics, other.nics, func(a, b *NIC) bool { return a.Name == b.Name && a.MAC == b.MAC })
 }
 
-func (w *Network) lacpConfig() lacp.Config {
+// lacpConfig describes the bond to LACP. kept is nil unless a live restart has started the node.
+func (w *Network) lacpConfig(kept *State) lacp.Config {
 	c := lacp.Config{System: w.links[0].nic.MAC, Fast: w.def.Bond.Rate == bundle.LACPFast, Changed: w.useLinks}
 	for _, u := range w.links {
-		c.Links = append(c.Links, lacp.Link{MAC: u.nic.MAC, Up: u.nic.Up, Send: u.Emit, Reserve: w.tooSmall(u.nic)})
+		link := lacp.Link{MAC: u.nic.MAC, Up: u.nic.Up, Send: u.Emit, Reserve: w.tooSmall(u.nic)}
+		if kept != nil {
+			link.Partner = kept.Partners[u.nic.Name]
+		}
+		c.Links = append(c.Links, link)
 	}
 	return c
 }

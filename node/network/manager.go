@@ -29,7 +29,9 @@ type Manager struct {
 	env  Env
 	nics atomic.Pointer[[]NIC] // replaced, never changed
 
-	clock atomic.Pointer[timeKeeper] // nil before KeepTime
+	clock        atomic.Pointer[timeKeeper] // nil before KeepTime
+	clockIsRight atomic.Bool                // see TrustClock
+	imported     atomic.Pointer[State]      // nil unless between BeginImport and EndImport
 
 	coarse  coarseClock
 	members atomic.Pointer[[]netip.Addr] // see AllowMembers

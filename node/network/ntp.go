@@ -38,11 +38,14 @@ func (m *Manager) KeepTime(steer func(step time.Duration, perBillion int64), set
 	}()
 }
 
+// TrustClock says that the clock continues that of the last start, so that nothing waits for a time server.
+func (m *Manager) TrustClock() { m.clockIsRight.Store(true) }
+
 // AwaitTime waits until a time server has corrected the clock, and fails if none does so soon after the boot. It returns
 // at once if the node knows no time server, or is powering off.
 func (m *Manager) AwaitTime() error {
 	c, servers := m.clock.Load(), m.timeServers()
-	if c == nil || len(servers) == 0 {
+	if c == nil || len(servers) == 0 || m.clockIsRight.Load() {
 		return nil
 	}
 	ctx, cancel := context.WithDeadline(m.env.Life, c.started.Add(firstAnswerTime))
@@ -63,7 +66,7 @@ func (m *Manager) AwaitTime() error {
 // AwaitsTime reports whether AwaitTime would wait.
 func (m *Manager) AwaitsTime() bool {
 	c := m.clock.Load()
-	if c == nil || time.Since(c.started) >= firstAnswerTime || m.env.Life.Err() != nil {
+	if c == nil || time.Since(c.started) >= firstAnswerTime || m.env.Life.Err() != nil || m.clockIsRight.Load() {
 		return false
 	}
 	select {

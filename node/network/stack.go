@@ -12,6 +12,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/network/dhcp"
 	"ringo/network/ether"
 	"ringo/network/stack"
 	vswitch "ringo/network/switch"
@@ -44,6 +45,10 @@ func (m *Manager) updateStack(w *Network, announce bool) error {
 		return nil
 	}
 	c := m.ownPortConfig(w)
+	var lease *dhcp.SavedLease
+	if kept := m.imported.Load(); kept != nil {
+		c.Down, lease = true, kept.Leases[w.Name]
+	}
 	p, err := cmp.Or(w.Carrier().ownVia, w).Add(c)
 	if err != nil {
 		return fmt.Errorf("network %s: the node gets no address: %w", w.Name, err)
@@ -54,6 +59,7 @@ func (m *Manager) updateStack(w *Network, announce bool) error {
 		Warn:      func(format string, args ...any) { m.env.Log.Warnf("network "+w.Name+": "+format, args...) },
 		Leased:    func() { go m.refreshNAT() },
 		Addresses: o.Addresses, Gateways: o.Gateways, Routes: routesOf(o), DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
+		Lease: lease,
 	})
 	if err != nil {
 		return errors.Join(fmt.Errorf("network %s: the node gets no address: %w", w.Name, err), p.Close())

@@ -189,6 +189,9 @@ func (g *guest) step(i instance, r *runner) {
 			return
 		}
 	}
+	if !r.checked && memory != nil && !g.checkUnflushed(i, disk, memory) {
+		return
+	}
 	r.checked = true
 	if n, ok := g.write(i, disk, memory); ok {
 		g.checkSlot(i, disk, int((n+1)%slots))
@@ -212,6 +215,9 @@ func (g *guest) write(i instance, disk, memory block.Disk) (n uint64, ok bool) {
 	}
 	if i.writeAt(disk.(*block.Handle), g.encode(n), slotOffset(slot)) != nil {
 		return 0, false
+	}
+	if g.w.restartsLive && memory != nil && i.runs() {
+		_ = block.WriteAt(memory, g.encode(n), blockSize) // see checkUnflushed
 	}
 	if n%2 == 1 && g.flushAfter > 0 {
 		time.Sleep(g.flushAfter)
@@ -260,6 +266,27 @@ func (g *guest) checkMemory(i instance, memory block.Disk) bool {
 	defer g.mu.Unlock()
 	if n, _ := g.decode(data); n != 0 && n < g.stored {
 		g.w.failf("%s runs on %s with the memory of write %d, after write %d", g.name, i.on.name, n, g.stored)
+	}
+	return true
+}
+
+// checkUnflushed fails a VM that goes on from its memory, and lacks the last write that it has seen complete.
+func (g *guest) checkUnflushed(i instance, disk, memory block.Disk) bool {
+	noted, found := make([]byte, blockSize), make([]byte, blockSize)
+	if block.ReadAt(memory, noted, blockSize) != nil {
+		return false
+	}
+	n, _ := g.decode(noted)
+	if n == 0 {
+		return true
+	}
+	if block.ReadAt(disk, found, slotOffset(n%slots)) != nil || !i.runs() {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if n == g.last && !slices.Equal(noted, found) {
+		g.w.failf("%s goes on from its memory on %s, and its completed write %d is not on its disk", g.name, i.on.name, n)
 	}
 	return true
 }

@@ -32,7 +32,7 @@ var knownFaults = []struct {
 		without("node/vm/twins.go", "func (h *HA) checkName(v *VM) error {\n", "func (h *HA) checkName(v *VM) error {\n\tif h != nil { return nil }\n"),
 	}},
 	{"the cluster adopts a VM that has arrived in part", 0, []deterministic.Edit{
-		without("node/vm/hastate.go", ` || s.incoming == nil && s.vm.life.job != switching ||`, ` ||`),
+		without("node/vm/hastate.go", `complete := s.incoming != nil ||`, `complete := true ||`),
 	}},
 	{"a reservation that an array has dropped stays lost", 0, []deterministic.Edit{
 		without("node/storage/san/reservation.go", "\tu.disk.OnFenced(r.lost)\n", ""),
@@ -53,7 +53,7 @@ var knownFaults = []struct {
 	}},
 	{"a migrated VM never releases its reservation", 0, []deterministic.Edit{
 		without("node/storage/san/reservation.go", "\tu.writer, u.reservation = v, r\n\tm.mu.Unlock()\n",
-			"\tu.writer, u.reservation = v, r\n\tm.mu.Unlock()\n\tif arriving { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n"),
+			"\tu.writer, u.reservation = v, r\n\tm.mu.Unlock()\n\tif v.HA { return block.NewHandle(u.disk, false, func() error { r.end(); return m.close(u) }), nil }\n"),
 	}},
 	{"a second quorum disk disarms the tie-break", 0, []deterministic.Edit{
 		without("cluster/member/quorumdisk.go", `p.TieBreak && p.QuorumDisk != lun`, `false`),
@@ -97,6 +97,13 @@ var knownFaults = []struct {
 	}},
 	{"a reclaim leaves the copy of an unfinished recovery", nodeseeds.Recovery, []deterministic.Edit{
 		without("cluster/core/state/inventory.go", "\t\t\ts.supersede(v, r.Node, false)\n", ""),
+	}},
+	{"a live restart does not flush", nodeseeds.Live, []deterministic.Edit{
+		without("node/live/depart.go", "if err := settle(d.VM(), ctx); err != nil {", "if err := ctx.Err(); err != nil {"),
+		without("node/live/depart.go", "if err := e.flushAhead(preparing); err != nil {", "if err := ctx.Err(); err != nil {"),
+	}},
+	{"a kept VM continues although it has failed over", nodeseeds.Live, []deterministic.Edit{
+		without("node/vm/kept.go", "if k.description.Clustered || k.reservesLUN() {", "if k.reservesLUN() {"),
 	}},
 	{"a lease has no margin for clock drift", 0, []deterministic.Edit{
 		without("cluster/core/core.go", "o.Margin = o.Lease / 30", "o.Margin = 1"),

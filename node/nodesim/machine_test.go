@@ -54,8 +54,11 @@ type machine struct {
 
 	up        atomic.Pointer[boot] // nil without power
 	power     chan struct{}        // held while it boots or loses the power
+	powerCuts int                  // power guards it
 	boots     []*boot
 	installed bool // its own pool was created
+	// warmStart is how long the machine takes from the jump of a live restart to its drivers.
+	warmStart atomic.Int64
 
 	// released says that its next boot is of the released version. up is nil during such a boot.
 	released bool
@@ -70,6 +73,7 @@ type boot struct {
 	member *member.Member
 	host   *memnet.Host
 	uplink *nodetest.Patch // nil without a world.lan
+	warm   *nodetest.Warm  // nil unless the world has live restarts
 	end    context.CancelFunc
 	off    time.Time // when it lost its power
 }
@@ -99,6 +103,11 @@ func (w *world) newMachine(i int, config string) *machine {
 func (m *machine) start() {
 	m.power <- struct{}{}
 	defer func() { <-m.power }()
+	m.boot(nil)
+}
+
+// boot starts the machine warm if the last boot has left something. The caller holds power.
+func (m *machine) boot(left *nodetest.Remains) {
 	if m.up.Load() != nil || m.oldBoot.Load() != nil {
 		return
 	}
@@ -111,7 +120,12 @@ func (m *machine) start() {
 	}
 	w.logf("%s boots", m.name)
 	b := &boot{host: w.net.PowerOn(m.address.String(), latency)}
-	m.hardware.Host.Slot, m.hardware.Host.BootOptions = m.bootLoader()
+	if left == nil {
+		m.hardware.Host.Slot, m.hardware.Host.BootOptions = m.bootLoader()
+	}
+	if w.restartsLive {
+		m.prepareWarm(b, left)
+	}
 	m.hardware.Host.DialSAN, m.hardware.Host.OpenShare = b.host.Dial, w.isos.Open
 	m.hardware.Host.Restart = func() { w.background(func() { m.restart(b) }) }
 	if w.lan != nil {
@@ -185,11 +199,15 @@ func (m *machine) cutPower() {
 		m.w.logf("%s loses its power", m.name)
 		old.cutPower()
 	}
-	b := m.up.Swap(nil)
-	if b == nil {
-		return
+	m.powerCuts++
+	if b := m.up.Swap(nil); b != nil {
+		m.w.logf("%s loses its power", m.name)
+		m.halt(b)
 	}
-	m.w.logf("%s loses its power", m.name)
+}
+
+// halt ends a boot that is not up any more.
+func (m *machine) halt(b *boot) {
 	b.off = time.Now()
 	b.host.PowerOff()
 	if b.uplink != nil {

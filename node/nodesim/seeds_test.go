@@ -44,6 +44,8 @@ func TestSeeds(t *testing.T) {
 				runWithSuspensions(newWorld(t, seed, medium), seed)
 			case seed > nodeseeds.Full:
 				runOutOfSpace(newRoom(t, seed, medium), seed)
+			case seed > nodeseeds.Live:
+				runWithLiveRestarts(t, seed, medium)
 			case seed > nodeseeds.Share:
 				runWithShare(newRoom(t, seed, medium))
 			case seed > nodeseeds.Firewall:

@@ -80,6 +80,8 @@ type world struct {
 	ids      map[string]vmid.ID // of the model VMs, also of deleted ones
 
 	recoveryKey string // of an encrypted pool
+	// restartsLive says that the machines can, and that the guests trust their unflushed writes.
+	restartsLive bool
 
 	work    sync.WaitGroup // faults and actions that are under way
 	cleanup sync.WaitGroup // what ends when the world does

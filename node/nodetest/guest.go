@@ -15,12 +15,16 @@ import (
 //	deaf   is talk without an ear for the power button, until L is typed: then it
 //	       forgets that the button was pressed and listens, as ACPICA does
 //	ledger answers frames, and logs them on its disk; see LedgerRecord
+//	writes writes a sector of its virtio disk, and prints "ready"
+//	syncs  does the same, but flushes the disk before it prints
 //	crash  is a triple fault at once
 //	broken is no kernel
 var kernels = map[string]func(*asm.Asm){
 	"talk":   func(a *asm.Asm) { talk(a, true) },
 	"deaf":   func(a *asm.Asm) { talk(a, false) },
 	"ledger": ledger,
+	"writes": func(a *asm.Asm) { writeOnce(a, false) },
+	"syncs":  func(a *asm.Asm) { writeOnce(a, true) },
 	"crash":  tripleFault,
 	"broken": nil,
 }

@@ -79,12 +79,7 @@ func (m *Machine) CutPower() { m.plug.Store(true) }
 // test every byte must have come back.
 func NewMachine(t testing.TB, ram uint64) *Machine {
 	t.Helper()
-	arena, err := memorytest.NewArena(max(arenaSize, ram))
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		require.Zero(t, arena.InUse(), "bytes of frames in use at the end")
-		require.NoError(t, arena.Close())
-	})
+	arena := newArena(t, ram)
 	fake := hvtest.NewFake(arena)
 	fake.Nested = []string{"svm", "npt", "vmcb_clean", "flushbyasid"}
 	m := &Machine{Arena: arena}
@@ -100,6 +95,16 @@ func NewMachine(t testing.TB, ram uint64) *Machine {
 	return m
 }
 
+func newArena(t testing.TB, ram uint64) *memorytest.Arena {
+	arena, err := memorytest.NewArena(max(arenaSize, ram))
+	require.NoError(t, err)
+	t.Cleanup(func() {
+		require.Zero(t, arena.InUse(), "bytes of frames in use at the end")
+		require.NoError(t, arena.Close())
+	})
+	return arena
+}
+
 // PowerOffTime is how long the machine takes before it gives up to turn off.
 const PowerOffTime = time.Second
 
@@ -112,6 +117,13 @@ func (m *Machine) powerOff() {
 // with the VMs of a ringo.yaml. Load's error is the test's to judge.
 func (m *Machine) NewNode(t testing.TB, config string) (*node.Node, error) {
 	t.Helper()
+	n := m.NewEmptyNode(t)
+	return n, n.Load(Bundle(t, config, m.Files...))
+}
+
+// NewEmptyNode is NewNode without Load.
+func (m *Machine) NewEmptyNode(t testing.TB) *node.Node {
+	t.Helper()
 	h := m.Host
 	m.plug = new(atomic.Bool)
 	h.Disks = slices.Clone(h.Disks)
@@ -122,6 +134,10 @@ func (m *Machine) NewNode(t testing.TB, config string) (*node.Node, error) {
 			h.Disks[i].Disk = WornDisk{d}
 		}
 	}
+	if h.Live != nil && h.Live.HandedOver().Records != 0 {
+		disks := h.Disks
+		h.Disks, h.LateDisks = nil, func() []hostdisk.Disk { return disks }
+	}
 	n, err := node.New(h)
 	require.NoError(t, err)
 	t.Cleanup(func() {
@@ -130,7 +146,7 @@ func (m *Machine) NewNode(t testing.TB, config string) (*node.Node, error) {
 			require.NotRegexp(t, `(?s)failed inside Ringo: runtime error`, e.Text)
 		}
 	})
-	return n, n.Load(Bundle(t, config, m.Files...))
+	return n
 }
 
 // Kernel is the file of one of Kernels.

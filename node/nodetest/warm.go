@@ -5,22 +5,28 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"testing"
 
+	"ringo/hv/hvtest"
 	"ringo/memory"
+	"ringo/memory/memorytest"
 	"ringo/node/live"
 )
 
-// Warm is a live.Machine. The Go objects of a node cannot vanish as they do in a warm restart. So Restart cuts the power of
-// the disks, copies the held frames, and returns. The test closes the node, and calls Start before it makes the next.
+// Warm is the live.Machine of one start. The Go objects of a node cannot vanish as they do in a warm restart. So Restart
+// cuts the power of the disks, copies the held frames, and returns. The test then calls StartWarm, and makes the next node.
 type Warm struct {
-	// Left is what the last Restart or FallBack has left in memory.
+	// Left is what Restart, GoBack or FallBack has left in memory.
 	Left *Remains
 	// Loaded is the image of the last Load.
 	Loaded []byte
 	// Broken has Restart return without any effect.
 	Broken bool
+	// OnJump is called when Left is set. It may be nil.
+	OnJump func(*Remains)
 
 	machine *Machine
+	arena   *memorytest.Arena
 
 	mu         sync.Mutex
 	handover   live.Handover
@@ -34,33 +40,44 @@ type Remains struct {
 	Frames   map[memory.HPA][]byte
 }
 
-// EnableWarm lets the machine's nodes restart live.
+// EnableWarm lets the machine's next node restart live.
 func (m *Machine) EnableWarm() *Warm {
-	w := &Warm{machine: m, held: map[memory.HPA]memory.PageSize{}, kept: map[memory.HPA]memory.PageSize{}}
+	w := &Warm{machine: m, arena: m.Arena, held: map[memory.HPA]memory.PageSize{}, kept: map[memory.HPA]memory.PageSize{}}
 	m.Host.Live = w
 	return w
 }
 
-// Start puts the frames of Left back, for the next node.
-func (w *Warm) Start() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for h, content := range w.Left.Frames {
+// StartWarm prepares the machine for the node that gets what the last one has left. That has memory of its own, so the
+// last one need not have been closed.
+func (m *Machine) StartWarm(t testing.TB, left *Remains) *Warm {
+	m.Arena = newArena(t, m.Host.Memory)
+	backend := m.Host.HV.Backend.(*hvtest.Fake).Successor(m.Arena)
+	m.Host.HV.Backend, m.Host.HV.Frames, m.Host.HV.TSC = backend, m.Arena, backend.TSC
+	w := m.EnableWarm()
+	for h, content := range left.Frames {
 		size := memory.PageSize(len(content))
-		w.machine.Arena.Take(h, size)
-		copy(w.machine.Arena.Bytes(h, size), content)
+		m.Arena.Take(h, size)
+		copy(m.Arena.Bytes(h, size), content)
 		w.kept[h] = size
 	}
-	w.handover, w.Left = w.Left.Handover, nil
+	w.handover = left.Handover
+	return w
 }
 
+// leave jumps, once.
 func (w *Warm) leave(handover live.Handover, slot string) {
-	w.machine.CutPower()
+	if w.Left != nil {
+		return
+	}
+	w.StopDMA()
 	w.Left = &Remains{Handover: handover, Slot: slot, Frames: map[memory.HPA][]byte{}}
 	all := maps.Clone(w.held)
 	maps.Copy(all, w.kept)
 	for h, size := range all {
-		w.Left.Frames[h] = bytes.Clone(w.machine.Arena.Bytes(h, size))
+		w.Left.Frames[h] = bytes.Clone(w.arena.Bytes(h, size))
+	}
+	if w.OnJump != nil {
+		w.OnJump(w.Left)
 	}
 }
 
@@ -77,6 +94,7 @@ func (w *Warm) CheckImage(file []byte) error {
 
 // Load implements live.Machine.
 func (w *Warm) Load(file []byte) error {
+	w.ForgetLastImage()
 	w.Loaded = file
 	return nil
 }
@@ -86,8 +104,31 @@ func (w *Warm) Restart(records memory.HPA, slot string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.Broken {
-		w.leave(live.Handover{Records: records, CanFallBack: slot != ""}, slot)
+		w.leave(live.Handover{Records: records, CanFallBack: slot != "" || w.handover.CanFallBack}, slot)
 	}
+}
+
+// GoBack implements live.Machine.
+func (w *Warm) GoBack(records memory.HPA) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.handover.CanFallBack {
+		w.leave(live.Handover{Records: records, FellBack: true}, "")
+	}
+}
+
+// StopDMA implements live.Machine.
+func (w *Warm) StopDMA() {
+	if w.machine.Host.Live == w { // else the machine has a later node
+		w.machine.CutPower()
+	}
+}
+
+// ForgetLastImage implements live.Machine.
+func (w *Warm) ForgetLastImage() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.handover.CanFallBack = false
 }
 
 // HandedOver implements live.Machine.
@@ -101,7 +142,7 @@ func (w *Warm) HandedOver() live.Handover {
 func (w *Warm) FallBack() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.handover.CanFallBack {
+	if w.handover.CanFallBack && w.handover.Records != 0 {
 		w.leave(live.Handover{Records: w.handover.Records, FellBack: true}, "")
 	}
 }
@@ -110,7 +151,7 @@ func (w *Warm) FallBack() {
 func (w *Warm) Spend() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.handover = live.Handover{}
+	w.handover.Records, w.handover.FellBack = 0, false
 }
 
 // Hold implements memory.Keeper.
@@ -144,7 +185,7 @@ func (w *Warm) Release() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for h, size := range w.kept {
-		w.machine.Arena.Free(h, size)
+		w.arena.Free(h, size)
 	}
 	clear(w.kept)
 	clear(w.held)

@@ -168,6 +168,19 @@ func (m *Manager) KeepSwap() {
 	}
 }
 
+// SwapInfo describes the swap's disk; nil unless it is open.
+func (m *Manager) SwapInfo() *block.Info {
+	m.swap.mu.Lock()
+	defer m.swap.mu.Unlock()
+	if m.swap.disk == nil {
+		return nil
+	}
+	return new(m.swap.disk.Info())
+}
+
+// ExpectSwap takes the last start's SwapInfo, before KeepSwap. VMs can then be admitted at once.
+func (m *Manager) ExpectSwap(info *block.Info) { m.swap.expect(info) }
+
 // Close closes the swap, after all VMs.
 func (m *Manager) Close() { m.swap.close() }
 

@@ -27,8 +27,9 @@ type swapDevice struct {
 	heap    *budget.Account
 	records memory.PageAllocator
 
-	opening oplock.Mutex // held to open or close it; guards tried
+	opening oplock.Mutex // held to open or close it; guards the next two fields
 	tried   time.Time
+	awaited *block.Deferred // after a live restart, until the disk is open again
 
 	mu     sync.Mutex // guards what follows
 	name   string     // of the last attempt
@@ -43,6 +44,10 @@ func (s *swapDevice) open() {
 	s.opening.Lock()
 	defer s.opening.Unlock()
 	want := s.env.Settings()
+	if s.awaited != nil && s.awaited.IsAwaited() && s.settled(want) {
+		s.reopen(want)
+		return
+	}
 	switch settled := s.settled(want); {
 	case s.env.Life.Err() != nil, settled && time.Since(s.tried) < swapRetryTime:
 		return
@@ -61,6 +66,41 @@ func (s *swapDevice) open() {
 	s.name = want.Swap
 	s.disk = disk
 	s.device = device
+	s.err = err
+}
+
+// expect lets the VMs of a live restart have their areas before the disk is open. All their pages are resident.
+func (s *swapDevice) expect(info *block.Info) {
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	want := s.env.Settings()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.name = want.Swap
+	if info == nil || want.Swap == "" {
+		return
+	}
+	s.awaited = block.NewDeferred(*info)
+	s.disk, s.device = s.awaited, swap.New(s.awaited, want.SwapSAN)
+	s.heap.Force(swap.BufferBytes)
+}
+
+// reopen gives the awaited swap its disk. The caller holds opening.
+func (s *swapDevice) reopen(want Settings) {
+	if time.Since(s.tried) < swapRetryTime || want.Swap == "" {
+		return
+	}
+	disk, err := want.OpenSwap()
+	if err == nil {
+		if err = swap.Claim(disk, want.Node); err != nil {
+			_ = disk.Close() // nothing was written that matters
+		} else {
+			err = s.awaited.Attach(block.NewHandle(disk, false, disk.Close))
+		}
+	}
+	s.tried = time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.err = err
 }
 
@@ -168,7 +208,7 @@ func (s *swapDevice) size() uint64 {
 func (s *swapDevice) problem() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.device == nil {
+	if s.device == nil || s.err != nil {
 		return s.err
 	}
 	if err := s.device.Problem(); err != nil {

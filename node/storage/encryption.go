@@ -23,7 +23,30 @@ var ErrDecrypts = errcode.Decrypts.Suggest("the data would be stored in plaintex
 
 // UnlockSources returns the value for clusterpool.Env.Unlock.
 func (s *Pools) UnlockSources() unlock.Sources {
-	return unlock.Sources{Vault: s.Vault, Client: s.tangClient}
+	return unlock.Sources{Vault: s.Vault, Client: s.tangClient, Kept: s.keptKeys}
+}
+
+// Keys returns the keys of all unlocked pools, by their IDs.
+func (s *Pools) Keys() map[string][]byte {
+	keys := slices.Clone(s.keptKeys)
+	for _, m := range s.Managers() {
+		keys = append(keys, m.Keys().All()...)
+	}
+	all := map[string][]byte{}
+	for _, k := range keys {
+		all[k.ID()] = k.Bytes()
+	}
+	return all
+}
+
+// KeepKeys takes the Keys of the last start, before any pool is opened.
+func (s *Pools) KeepKeys(all map[string][]byte) {
+	for id, secret := range all {
+		if k, err := poolkey.FromBytes(secret, id); err == nil { // else its pool is unlocked as at any start
+			s.keptKeys = append(s.keptKeys, k)
+		}
+	}
+	s.LocalEnv.Unlock = s.UnlockSources()
 }
 
 // IsEncrypted reports whether a pool, or that of a volume, is known to be encrypted.
@@ -100,6 +123,9 @@ func (s *Pools) NVRAMKeyID(volumes []string, last string) string {
 
 // Key returns the pool key with the given ID, or an error that wraps clusterpool.ErrLocked.
 func (s *Pools) Key(id string) (*poolkey.Key, error) {
+	if i := slices.IndexFunc(s.keptKeys, func(k *poolkey.Key) bool { return k.ID() == id }); i >= 0 {
+		return s.keptKeys[i], nil
+	}
 	for _, m := range s.Managers() {
 		if k := m.Keys().Key(id); k != nil {
 			return k, nil

@@ -21,6 +21,7 @@ import (
 	"ringo/storage/block"
 	"ringo/storage/clusterpool"
 	"ringo/storage/clusterpool/unlock"
+	"ringo/storage/crypt/poolkey"
 	"ringo/storage/imagefile"
 	"ringo/storage/pool"
 )
@@ -44,6 +45,7 @@ type Pools struct {
 	offered  *Draft
 
 	tangClient func(origin *url.URL) *http.Client
+	keptKeys   []*poolkey.Key // see KeepKeys
 
 	mu            sync.Mutex
 	all           []*Pool      // never changed, only replaced

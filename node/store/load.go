@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"ringo/api/bundle"
@@ -18,6 +19,19 @@ import (
 // Load puts a bundle into effect, with the changes that the node has stored. It is called once,
 // before any disk is opened. The error says what was left out.
 func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Current) error {
+	return c.load(b, inv, func() (created bool) {
+		s := &c.store
+		var err error
+		s.disk, s.device, created, err = s.open(disks)
+		if s.disk == nil {
+			s.err = err
+		}
+		return created
+	})
+}
+
+// load calls open if the bundle has a node.state. open gives the store its disk, or its error.
+func (c *Config) load(b *bundle.Bundle, inv *inventory.Current, open func() (created bool)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b = b.AllowPools(c.knowsPool)
@@ -27,7 +41,16 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 		c.current.Store(merged)
 		c.identifyAtStart(old)
 	}()
-	created := s.open(b, disks)
+	s.bundle = b
+	created := false
+	if b.Node.State != "" {
+		s.seal = sealOf(b)
+		created = open()
+	}
+	if s.disk != nil {
+		s.usable.Store(new(s.disk))
+		s.singleDisk = IsMirrorName(b.Node.State) && isSingleDisk(s.disk.Text())
+	}
 	s.text, s.inventory, inv.Save = pieces{b.Config()}, inv.Get(), s.saveInventory
 	var err error
 	if c.tree, err = settings.Read(b.Config()); err != nil {
@@ -67,50 +90,39 @@ func (c *Config) Load(b *bundle.Bundle, disks *hostdisk.Disks, inv *inventory.Cu
 	return err
 }
 
-// open finds the store on the device in node.state, and creates one on an empty device.
-func (s *Store) open(b *bundle.Bundle, disks *hostdisk.Disks) (created bool) {
-	s.bundle = b
-	name := b.Node.State
-	if name == "" {
-		return false
-	}
-	s.seal = sealOf(b)
-	var err error
+// open finds the store on the device in node.state, and creates one on an empty device. It logs its error. A store with
+// a damaged slot has one, and can be used all the same.
+func (s *Store) open(disks *hostdisk.Disks) (disk state.Keeper, device io.Closer, created bool, err error) {
+	name := s.Device()
 	if IsMirrorName(name) {
-		err = s.openMirror(disks)
+		disk, device, err = s.openMirror(disks)
 	} else {
-		created, err = s.openDevice(disks, name)
+		disk, device, created, err = s.openDevice(disks, name)
 	}
 	if err != nil {
 		err = fmt.Errorf("node.state: %s: %w", name, err)
 		s.log.Errorf("%v", err)
 	}
-	if s.disk == nil {
-		s.err = err
-	} else {
-		s.usable.Store(new(s.disk))
-	}
-	return created && err == nil
+	return disk, device, created && err == nil, err
 }
 
 // user is the name under which the node claims the device of node.state.
 const user = "the node's settings"
 
-func (s *Store) openDevice(disks *hostdisk.Disks, name string) (created bool, err error) {
+func (s *Store) openDevice(disks *hostdisk.Disks, name string) (_ state.Keeper, device io.Closer, created bool, _ error) {
 	at, err := findDevice(disks, name, s.seal)
 	if err != nil {
-		return false, err
+		return nil, nil, false, err
 	}
 	d, err := disks.Open(s.restoreNames(disks, at), user, false)
 	if err != nil {
-		return false, err
+		return nil, nil, false, err
 	}
 	disk, created, err := openOrCreate(qos.Priority(d))
 	if disk == nil {
-		return false, errors.Join(err, d.Close())
+		return nil, nil, false, errors.Join(err, d.Close())
 	}
-	s.disk, s.device = disk, d
-	return created, err
+	return disk, d, created, err
 }
 
 // restoreNames gives the disks the names that the record in a location remembers, and returns

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -91,7 +92,7 @@ type half struct {
 }
 
 // Mirror returns the mirror of the settings; nil unless node.state is mirrored and could be read.
-func (s *Store) Mirror() *Mirror { return s.mirror }
+func (s *Store) Mirror() *Mirror { return s.mirror.Load() }
 
 // partitionsWithSettings lists the partitions with the settings of any node.
 func partitionsWithSettings(disks *hostdisk.Disks) (all []hostdisk.Location) {
@@ -115,18 +116,18 @@ func (m *Mirror) sealed() (all []hostdisk.Location) {
 
 // openMirror opens all partitions that have the node's seal, and repairs the outdated ones. It leaves a diverged one as
 // it is.
-func (s *Store) openMirror(disks *hostdisk.Disks) error {
+func (s *Store) openMirror(disks *hostdisk.Disks) (state.Keeper, io.Closer, error) {
 	m := &Mirror{store: s, disks: disks}
 	newest, err := m.openAll()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	if err := m.closeAll(); err != nil { // disks are renamed while none is open
-		return err
+		return nil, nil, err
 	}
 	s.restoreNames(disks, newest.at)
 	if newest, err = m.openAll(); err != nil {
-		return err
+		return nil, nil, err
 	}
 	var copies []*state.Copy
 	for _, h := range m.list() {
@@ -138,14 +139,13 @@ func (s *Store) openMirror(disks *hostdisk.Disks) error {
 		s.log.Errorf("node.state: %s and %s differ: %v. The node uses the first, and leaves the second as it is", newest.at, h.at, state.ErrDiverged)
 		m.drop(h)
 	}
-	s.singleDisk = isSingleDisk(newest.copy.Text())
-	m.single.Store(s.singleDisk)
+	m.single.Store(isSingleDisk(newest.copy.Text()))
 	m.mirror = state.NewMirror(copies, m.wanted())
 	if err := m.mirror.Repair(); err != nil {
 		s.log.Errorf("node.state: %v", err)
 	}
-	s.mirror, s.disk, s.device = m, m.mirror, m
-	return nil
+	s.mirror.Store(m)
+	return m.mirror, m, nil
 }
 
 // openAll opens the partitions that can be read, and returns the one with the latest settings.

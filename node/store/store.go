@@ -73,7 +73,9 @@ type Store struct {
 	seal   string
 	disk   state.Keeper // nil without node.state
 	device io.Closer    // under disk
-	mirror *Mirror      // nil unless node.state is mirrored
+
+	mirror  atomic.Pointer[Mirror] // nil unless node.state is mirrored
+	awaited *awaitedDisk           // nil unless the node has started with LoadKept
 
 	nvramQueue nvramQueue
 	flusher    flusher

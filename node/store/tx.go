@@ -23,6 +23,9 @@ func (c *Config) Lock() Tx {
 	return Tx{c}
 }
 
+// TryLock is Lock for a caller that does not wait. The transaction is valid only if ok is set.
+func (c *Config) TryLock() (tx Tx, ok bool) { return Tx{c}, c.mu.TryLock() }
+
 // Unlock ends the transaction. It undoes nothing.
 func (tx Tx) Unlock() { tx.c.mu.Unlock() }
 

@@ -57,7 +57,7 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	}()
 	l := s.vm.state()
 	arriving := l.job == incoming
-	s.vm.keeper().chooseKey(arriving && l.fromPeer)
+	s.vm.keeper().chooseKey(arriving && (l.fromPeer || l.kept != nil))
 	if err := CheckSavable(v); arriving && err != nil {
 		return c, fmt.Errorf("live migration, or a snapshot with memory: %w", err)
 	}
@@ -68,12 +68,15 @@ func (s *Backends) open(b *bundle.Bundle, v *bundle.VM) (c *hw.Backends, err err
 	for i := range v.Disks {
 		d := &v.Disks[i]
 		var disk *block.Handle
-		if l.fromPeer && IsSharedImage(*d) {
+		switch {
+		case l.kept != nil && needsStorage(d):
+			disk, err = l.kept.deferDisk(b, v, i)
+		case l.fromPeer && IsSharedImage(*d):
 			var p *pendingImage
 			if p, err = s.openPending(b, d); err == nil {
 				disk, pending = block.NewHandle(p, false, p.Close), append(pending, p)
 			}
-		} else {
+		default:
 			disk, err = s.openDisk(b, v, d, l.fromPeer)
 		}
 		if err != nil {
@@ -173,6 +176,9 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 
 func (s *Backends) openLUN(d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	s.env.SAN.Identify(&s.owner, s.vm.Name(), s.vm.Key())
+	if kept := s.vm.state().kept; kept != nil && kept.reservesLUN() {
+		return s.env.SAN.ReopenForVM(&s.owner, d)
+	}
 	return s.env.SAN.OpenForVM(&s.owner, d, arriving)
 }
 
@@ -309,7 +315,7 @@ func (s *Backends) Waiting() string {
 	if !IsOn(s.vm.machine().State()) {
 		return ""
 	}
-	if why := s.heldRequest(); why != "" {
+	if why := cmp.Or(s.vm.state().kept.waiting(), s.heldRequest()); why != "" {
 		return why
 	}
 	if lun := s.env.SAN.WithoutPath(s.vm.Name()); lun != "" {

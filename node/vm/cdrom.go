@@ -27,6 +27,7 @@ type cdDrive struct {
 	lacking atomic.Pointer[error]        // why the medium could not be opened at the start
 	ejected atomic.Pointer[bundle.CDROM] // by the guest, until that is stored
 	iso     atomic.Pointer[shares.ISO]   // what a medium on a share was when it was inserted
+	info    atomic.Pointer[block.Info]   // of the medium that was inserted last; nil if that was none
 }
 
 // retryDelay is the wait after an eject could not be stored.
@@ -51,21 +52,25 @@ func (m *Manager) OpenMedium(vm string, c bundle.CDROM) (block.Disk, error) {
 // openCDROMs adds the CD drives for one run. An HA VM starts without a medium that this node
 // lacks, so that a forgotten ISO does not prevent its failover. Any VM starts without one on a share that is down.
 func (s *Backends) openCDROMs(c *hw.Backends) error {
-	v, d := s.vm, s.vm.Definition()
+	v, d, kept := s.vm, s.vm.Definition(), s.vm.state().kept
 	c.CDROMBus = hw.Bus(d.CDROMBus)
 	for i, source := range d.CDROMs {
 		var medium block.Disk
 		var err error
-		if source.Share != "" {
+		switch {
+		case kept != nil && source.Disk() != nil && source.Image == "":
+			medium, err = kept.deferMedium(i, source)
+		case source.Share != "":
 			medium, err = v.manager.openShared(d.Name, source.Share, v.state().job == incoming)
-		} else {
+		default:
 			medium, err = v.manager.OpenMedium(d.Name, source)
 		}
 		v.drives.all[i].lacking.Store(nil)
+		v.drives.noteMedium(i, medium)
 		switch {
 		case err == nil:
 			v.drives.noteISO(i, source)
-		case !v.IsHA() && (source.Share == "" || shares.IsUnusable(err)):
+		case kept == nil && !v.IsHA() && (source.Share == "" || shares.IsUnusable(err)):
 			return backendProblem(d, "cdroms", i, err)
 		default:
 			v.log.Logf(log.LevelWarn, "VM %s: CD drive %d stays empty: %v", d.Name, i, err)
@@ -98,7 +103,17 @@ func (cd *cdDrives) load(drive int, c bundle.CDROM) error {
 	}
 	cd.all[drive].lacking.Store(nil)
 	cd.noteISO(drive, c)
+	cd.noteMedium(drive, medium)
 	return v.machine().ChangeMedium(drive, medium)
+}
+
+// noteMedium records what a live restart needs to know of the medium that goes into a drive. medium may be nil.
+func (cd *cdDrives) noteMedium(drive int, medium block.Disk) {
+	var info *block.Info
+	if medium != nil {
+		info = new(medium.Info())
+	}
+	cd.all[drive].info.Store(info)
 }
 
 // reload puts the medium of the definition into a drive that does not have it. The caller holds op.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/advice"
@@ -27,6 +28,8 @@ type DiskErrors struct {
 type errorRecord struct {
 	vm    *VM
 	place int
+
+	unflushed atomic.Bool // see diskerror.Policy
 
 	mu     sync.Mutex
 	counts DiskErrors
@@ -58,6 +61,7 @@ func (r *errorRecord) policy(onError bundle.ErrorPolicy) diskerror.Policy {
 		OnHold:     r.onHold,
 		OnRelease:  r.onRelease,
 		OnReport:   r.onReport,
+		Unflushed:  &r.unflushed,
 	}
 }
 

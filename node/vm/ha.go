@@ -13,6 +13,7 @@ import (
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/internal/vmid"
+	"ringo/internal/wait"
 	"ringo/memory/backing"
 	"ringo/node/log"
 	"ringo/node/store"
@@ -27,6 +28,10 @@ type Cluster interface {
 	// Self is this node's name, and Leads reports whether it is the leader.
 	Self() string
 	Leads() bool
+	// AwaitLease returns when the cluster has registered this start of the node, and has granted it a lease.
+	AwaitLease(ctx context.Context) error
+	// EpochOf returns the epoch in which this node runs a VM; 0 if it does not. It waits for nothing.
+	EpochOf(key string) uint64
 	// Decided waits until a VM has left an epoch, and reports whether it passed from there
 	// directly to this node, to run.
 	Decided(key string, epoch uint64) bool
@@ -91,6 +96,8 @@ type HA struct {
 	mu      sync.Mutex
 	cluster Cluster  // nil unless the node is a member of one
 	pinned  []string // keys; see Manager.Pin
+
+	joined wait.Signal // cluster has changed
 }
 
 // SetCluster makes the node a member of a cluster; nil removes it.
@@ -98,6 +105,7 @@ func (h *HA) SetCluster(c Cluster) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.cluster = c
+	h.joined.Notify()
 }
 
 // InCluster reports whether the node is a member of a cluster.

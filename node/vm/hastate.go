@@ -16,7 +16,7 @@ import (
 type haState struct {
 	vm   *VM
 	cpu  *cpuid.Baseline // nil: the host's
-	from uint64          // the VM's epoch at the source of its live migration; 0 without one
+	from uint64          // the VM's epoch before its live migration or the node's live restart; 0 without one
 
 	// VM.mu guards the rest.
 	onStop   func(error) // nil until the cluster has added or adopted the VM
@@ -35,15 +35,17 @@ func (v *VM) haState() *haState {
 	return v.ha.Load()
 }
 
-// adopt hands a VM over to the cluster, if it has completely migrated in from the given epoch, or if its HA is being
-// turned on. s may be nil.
+// adopt hands a VM over to the cluster, if it has completely migrated in from the given epoch, if a live restart has kept
+// it from there, or if its HA is being turned on. s may be nil.
 func (s *haState) adopt(from uint64, onStop func(error)) bool {
 	if s == nil {
 		return false
 	}
 	s.vm.mu.Lock()
 	defer s.vm.mu.Unlock()
-	if s.onStop != nil || s.vm.life.deleted || s.incoming == nil && s.vm.life.job != switching || s.from != from {
+	l := &s.vm.life
+	complete := s.incoming != nil || l.job == switching || l.job == reopening
+	if s.onStop != nil || l.deleted || !complete || s.from != from {
 		return false
 	}
 	s.onStop = onStop
@@ -87,7 +89,7 @@ func (s *haState) ensureRunning() {
 		switch l, state := v.state(), v.machine().State(); {
 		case l.deleted: // its live migration was canceled just now
 			s.reportStartFailure(fmt.Errorf("%w: %q", errdefs.ErrNoVM, v.Name()))
-		case l.job == switching:
+		case l.job == switching, l.kept.isHeldBack():
 		case v.leaseExpired():
 			if err := v.machine().Resume(); err != nil && !errors.Is(err, hv.ErrMoving) {
 				v.log.Logf(log.LevelError, "%v", err)
@@ -100,7 +102,7 @@ func (s *haState) ensureRunning() {
 	})
 }
 
-// finishMigration resumes a VM on this node that was migrating in or out, or switching.
+// finishMigration resumes a VM on this node that was migrating in or out, switching, or kept.
 func (s *haState) finishMigration() {
 	v := s.vm
 	var out *Outgoing
@@ -117,6 +119,7 @@ func (s *haState) finishMigration() {
 			return resumeIncoming(in)
 		case s.adopted():
 			v.endSwitch(v.instances.leaseEnd())
+			v.state().kept.noteAdoption()
 		}
 		return nil
 	})

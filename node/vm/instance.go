@@ -97,6 +97,14 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 			return v.backends.open(b, v.Definition()) // a disk may have moved
 		}
 	}
+	if files := c.Files; files != nil {
+		c.Files = func() (*hv.Files, error) {
+			if v.isBeingRestored() { // its pools are not open yet, and it needs the files only for a reset
+				return nil, nil
+			}
+			return files()
+		}
+	}
 	if d.Dynamic() {
 		c.Pager = v.memory.openPager
 	}

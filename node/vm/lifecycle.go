@@ -46,6 +46,7 @@ const (
 	movingDisk     // one of its disks moves to another backend
 	switching      // HA is turned on or off while it is on
 	renaming       // it gets another name
+	reopening      // a live restart has kept it, and its disks are not all open yet
 )
 
 // lifecycle is the state machine of a VM. VM.mu guards it.
@@ -60,6 +61,7 @@ type lifecycle struct {
 	deleted   bool // set before the deletion is stored, and cleared again if that fails
 
 	resuming  *resumption // nil unless it starts from a saved state
+	kept      *Kept       // nil unless it is being restored after a live restart, or is reopening
 	primaries []*Primary  // one for each secondary; replaced, never changed in place
 
 	migratingTo string    // see VM.MarkMigrating

@@ -92,8 +92,7 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 		}
 	}
 	ran := m.env.Config.Store().Running()
-	order := slices.DeleteFunc(slices.Clone(all), func(v *VM) bool { return !v.Definition().StartsWithNode() && !slices.Contains(ran, v.Name()) })
-	slices.SortStableFunc(order, func(a, b *VM) int { return a.Definition().StartOrder - b.Definition().StartOrder })
+	order := inStartOrder(all, func(v *VM) bool { return v.Definition().StartsWithNode() || slices.Contains(ran, v.Name()) })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.local, m.autostart = all, order
@@ -101,6 +100,19 @@ func (m *Manager) Load(b *bundle.Bundle) (err error) {
 		m.named[v.Name()] = v
 	}
 	return err
+}
+
+func inStartOrder(all []*VM, starts func(*VM) bool) []*VM {
+	order := slices.DeleteFunc(slices.Clone(all), func(v *VM) bool { return !starts(v) })
+	slices.SortStableFunc(order, func(a, b *VM) int { return a.Definition().StartOrder - b.Definition().StartOrder })
+	return order
+}
+
+// AutostartOnly replaces the VMs that Autostart starts.
+func (m *Manager) AutostartOnly(names map[string]bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.autostart = inStartOrder(m.local, func(v *VM) bool { return names[v.Name()] })
 }
 
 // List returns the VMs of ringo.yaml in its order, and then the HA VMs on this node.

@@ -137,28 +137,40 @@ func (pol *policy) retry(why string, err error) {
 	}
 }
 
-const untilUnlocked = "until its pool is unlocked"
+const (
+	untilUnlocked  = "until its pool is unlocked"
+	untilReachable = "until its SAN is there"
+)
 
 // autostart starts a VM that has not run yet. If its SAN is down, or known to be, it retries.
 func (pol *policy) autostart(sanDown bool) error {
 	v := pol.vm
-	const why = "until its SAN is there"
 	return v.operate(func() error {
 		if v.state().starts > 0 {
 			return nil
 		}
 		if sanDown && slices.ContainsFunc(v.Definition().DisksAndMedia(), func(d bundle.Disk) bool { return d.SAN != "" }) {
-			pol.scheduleRestart(why)
+			pol.scheduleRestart(untilReachable)
 			return nil
 		}
-		err := v.start()
-		if errors.Is(err, clusterpool.ErrLocked) {
-			pol.scheduleRestart(untilUnlocked)
-		} else if errors.Is(err, san.ErrUnavailable) || errors.Is(err, clusterpool.ErrUnavailable) {
-			pol.scheduleRestart(why)
-		}
-		return err
+		return pol.startOrAwaitStorage()
 	})
+}
+
+// startOrAwaitStorage starts the VM, and retries only if its storage may come later. The caller holds op.
+func (pol *policy) startOrAwaitStorage() error {
+	err := pol.vm.start()
+	if errors.Is(err, clusterpool.ErrLocked) {
+		pol.scheduleRestart(untilUnlocked)
+	} else if mayComeLater(err) {
+		pol.scheduleRestart(untilReachable)
+	}
+	return err
+}
+
+// mayComeLater reports whether a disk has failed to open because its storage is not there at present.
+func mayComeLater(err error) bool {
+	return errors.Is(err, san.ErrUnavailable) || errors.Is(err, clusterpool.ErrUnavailable)
 }
 
 // The backoff of a VM that stops repeatedly.

@@ -119,7 +119,7 @@ func (v *VM) bootBy(start func(machine) error) error {
 func errDeleted(v *VM) error { return fmt.Errorf("%w: %q; it was deleted", errdefs.ErrNoVM, v.Name()) }
 
 func errCannotStart(v *VM, j job) error {
-	if j == noJob || j == copying || j == movingDisk || j == switching || j == renaming {
+	if j == noJob || j == copying || j == movingDisk || j == switching || j == renaming || j == reopening {
 		return errBusy(v, j)
 	}
 	return fmt.Errorf("VM %s: cannot start: %w; it is not certain where it runs", v.Name(), hv.ErrMoving)
@@ -136,6 +136,8 @@ func errBusy(v *VM, j job) error {
 		return errSwitching(v.Name())
 	case renaming:
 		return fmt.Errorf("VM %s: %w: it is being renamed; try again", v.Name(), hv.ErrState)
+	case reopening:
+		return fmt.Errorf("VM %s: %w: after the node's live restart it still waits for its disks or its cluster", v.Name(), hv.ErrState)
 	case movingDisk:
 		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrMovingDisk)
 	}
@@ -197,8 +199,8 @@ func (v *VM) Pause(ctx context.Context) error {
 // Resume resumes a paused VM.
 func (v *VM) Resume() error {
 	return v.request("resume", func() error {
-		if j := v.state().job; j == copying || j == switching {
-			return errBusy(v, j)
+		if l := v.state(); l.job == copying || l.job == switching || l.kept.isHeldBack() {
+			return errBusy(v, l.job)
 		}
 		return v.machine().Resume()
 	})

@@ -3,16 +3,14 @@ package vm
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
+	"sync"
 	"time"
 
 	"ringo/api/bundle"
 	"ringo/hv"
-	"ringo/hv/cpuid"
 	"ringo/internal/wait"
 	"ringo/node/store"
-	"ringo/storage/block"
 )
 
 const (
@@ -21,83 +19,98 @@ const (
 	standstillRetry = 5 * time.Millisecond
 )
 
-// Standstill holds the settings and all VMs for a live restart. Guests run, but edits and operations wait until End: a
+// Standstill holds the settings and the VMs for a live restart. Guests run, but edits and operations wait until End: a
 // power-off would free the frames that a record names, and a VM that starts would have no record.
 type Standstill struct {
 	manager *Manager
-	tx      store.Tx
 	held    []*VM
-	ended   chan struct{}
+	// afterFault says that a goroutine has stopped in the middle of its work, perhaps of an edit.
+	afterFault bool
+
+	mu     sync.Mutex // a transaction serves one goroutine at a time
+	tx     store.Tx
+	locked bool // tx is valid
 }
 
-// BeginStandstill also stores what the next start needs of the VMs that have no record.
+// BeginStandstill holds all VMs. It also stores the NVRAM of those that are off.
 func (m *Manager) BeginStandstill(ctx context.Context) (*Standstill, error) {
 	ctx, cancel := context.WithTimeout(ctx, standstillTime)
 	defer cancel()
-	s := &Standstill{manager: m, ended: make(chan struct{})}
-	for busy := s.tryHold(); busy != nil; busy = s.tryHold() {
-		if !wait.Sleep(ctx, standstillRetry) {
-			return nil, fmt.Errorf("VM %s: an operation on it does not end: %w", busy.Name(), ctx.Err())
+	s := &Standstill{manager: m}
+	if err := s.holdAll(ctx); err != nil {
+		return nil, err
+	}
+	stored := make(chan struct{})
+	go func(all []*VM) {
+		defer close(stored)
+		for _, v := range all {
+			if !IsOn(v.machine().State()) && v.keeper().retriesNVRAM() {
+				v.nvram.Flush()
+			}
 		}
-	}
-	stored := make(chan error, 1)
-	go s.store(s.held, stored)
-	var err error
+		_ = m.env.Config.Store().Err() // it waits for a write that is under way
+	}(s.held)
 	select {
-	case err = <-stored:
+	case <-stored:
+		return s, nil
 	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
 		s.End()
-		return nil, fmt.Errorf("the node's settings are not stored: %w", err)
+		return nil, fmt.Errorf("the node's settings are not stored: %w", ctx.Err())
 	}
-	return s, nil
 }
 
-// tryHold takes all locks or none, so that one stuck VM blocks no other. It returns the VM that is busy.
-func (s *Standstill) tryHold() *VM {
-	s.tx = s.manager.env.Config.Lock()
-	for _, v := range s.manager.List() {
-		if !v.op.TryLock() {
-			s.release()
-			return v
-		}
-		s.held = append(s.held, v)
+// BeginSalvage is BeginStandstill after a panic, which may have left locks held for good. It goes on without those that
+// it cannot get until ctx ends.
+func (m *Manager) BeginSalvage(ctx context.Context) *Standstill {
+	s := &Standstill{manager: m, afterFault: true}
+	if s.holdAll(ctx) != nil {
+		_ = s.holdFree()
 	}
-	return nil
+	return s
+}
+
+// holdAll takes all locks or none, so that one stuck VM blocks no other.
+func (s *Standstill) holdAll(ctx context.Context) error {
+	for {
+		busy := s.holdFree()
+		if busy == "" {
+			return nil
+		}
+		s.release()
+		if !wait.Sleep(ctx, standstillRetry) {
+			return fmt.Errorf("an operation on %s does not end: %w", busy, ctx.Err())
+		}
+	}
+}
+
+// holdFree takes the locks that are free, and names the owner of one that is not.
+func (s *Standstill) holdFree() (busy string) {
+	if s.tx, s.locked = s.manager.env.Config.TryLock(); !s.locked {
+		busy = "the settings"
+	}
+	for _, v := range s.manager.List() {
+		if v.op.TryLock() {
+			s.held = append(s.held, v)
+		} else {
+			busy = "VM " + v.Name()
+		}
+	}
+	return busy
 }
 
 func (s *Standstill) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, v := range s.held {
 		v.op.Unlock()
 	}
-	s.held = nil
-	s.tx.Unlock()
+	if s.locked {
+		s.tx.Unlock()
+	}
+	s.held, s.locked = nil, false
 }
 
-// store writes the NVRAM of the VMs that are off. It lists those that are on or about to start, so that they boot with
-// the node if they are not kept. It takes that list back when the standstill ends.
-func (s *Standstill) store(all []*VM, result chan<- error) {
-	m, settings := s.manager, s.manager.env.Config.Store()
-	var names []string
-	for _, v := range all {
-		if !IsOn(v.machine().State()) && v.keeper().retriesNVRAM() {
-			v.nvram.Flush()
-		}
-		if v.isActive() || !m.autostarted.Load() && m.autostarts(v) && v.state().starts == 0 {
-			names = append(names, v.Name())
-		}
-	}
-	before := settings.Running()
-	result <- settings.SetRunning(names)
-	<-s.ended
-	if m.Open() == nil { // else the list is that of a shutdown
-		_ = settings.SetRunning(before) // else they start once more
-	}
-}
-
-// On returns the VMs that are on.
+// On returns the held VMs that are on.
 func (s *Standstill) On() []*VM {
 	return slices.DeleteFunc(slices.Clone(s.held), func(v *VM) bool { return !IsOn(v.machine().State()) })
 }
@@ -106,18 +119,30 @@ func (s *Standstill) On() []*VM {
 func (s *Standstill) End() {
 	all := s.held
 	s.release()
-	close(s.ended)
 	for _, v := range all {
 		_ = v.operate(func() error { return nil }) // which notices a guest that has ended meanwhile
 	}
 }
 
-// StartOnlyThoseThatRan has Autostart leave out the VMs that were off before a live restart.
-func (m *Manager) StartOnlyThoseThatRan() {
-	ran := m.env.Config.Store().Running()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.autostart = slices.DeleteFunc(slices.Clone(m.autostart), func(v *VM) bool { return !slices.Contains(ran, v.Name()) })
+// Wanted names the VMs that are on, or that the node was about to start.
+func (m *Manager) Wanted() (names []string) {
+	for _, v := range m.List() {
+		if v.isActive() || v.restartsAfterItsEnd() || !m.autostarted.Load() && v.state().starts == 0 && m.autostarts(v) {
+			names = append(names, v.Name())
+		}
+	}
+	return names
+}
+
+// restartsAfterItsEnd reports whether a guest has ended, and its policy, which is yet to be applied, starts it again.
+func (v *VM) restartsAfterItsEnd() bool {
+	if v.state().phase != running {
+		return false
+	}
+	if v.machine().State() == hv.StateCrashed {
+		return v.Definition().OnCrash == bundle.CrashRestart
+	}
+	return v.Definition().OnPoweroff == bundle.PoweroffRestart
 }
 
 // CheckSettled returns what a VM is in the middle of; nil if it is simply on or off.
@@ -133,90 +158,18 @@ func (v *VM) CheckSettled() error {
 	return nil
 }
 
-// Departing is a VM that is handed to the next start of the node.
-type Departing struct {
-	*hv.Handover
-	// Definition is the one in effect, in YAML.
-	Definition []byte
-	CPU        *cpuid.Baseline
-	Nested     []string
-	BootedAt   time.Time
-
-	vm *VM
-}
-
-// Depart fetches the evicted pages of a VM that is on. It may be called for several VMs at once.
-func (s *Standstill) Depart(ctx context.Context, v *VM) (*Departing, error) {
-	if err := v.CheckSettled(); err != nil {
-		return nil, err
+// FaultTolerant names the VMs of which this node has the primary with a secondary, or a secondary.
+func (m *Manager) FaultTolerant() (names []string) {
+	m.mu.Lock()
+	standbys := m.standbys
+	m.mu.Unlock()
+	for _, v := range standbys {
+		names = append(names, v.Name())
 	}
-	text, err := v.textInEffect(s.tx)
-	if err != nil {
-		return nil, err
-	}
-	d := &Departing{Definition: text, CPU: v.CPU(), Nested: v.machine().Nested(), BootedAt: time.Now().Add(-v.Status().Uptime), vm: v}
-	if d.Handover, err = v.machine().StartHandover(ctx); err != nil {
-		return nil, err
-	}
-	return d, nil
-}
-
-// VM returns the VM.
-func (d *Departing) VM() *VM { return d.vm }
-
-// FlushDisks makes the completed writes stable. The guest trusts them although it has not flushed them, since it has seen no
-// power cut.
-func (v *VM) FlushDisks(ctx context.Context) error {
-	disks := v.backends.handles(func(k bundle.Disk) bool { return !k.ReadOnly })
-	flushed := make(chan error, 1)
-	go func() { flushed <- flush(disks) }()
-	var err error
-	select {
-	case err = <-flushed:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err != nil {
-		return fmt.Errorf("VM %s: its disks cannot be flushed: %w", v.Name(), err)
-	}
-	return nil
-}
-
-// RAMDisks yields the disks that exist only in the node's memory, with their indices.
-func (d *Departing) RAMDisks() iter.Seq2[int, block.Disk] {
-	return func(yield func(int, block.Disk) bool) {
-		for i, k := range d.vm.Definition().Disks {
-			if !k.ReadOnly && (k.RAM != 0 || k.Image != "") && !yield(i, d.vm.backends.Disk(i)) {
-				return
-			}
+	for _, v := range m.HAVMs() {
+		if len(v.state().primaries) > 0 {
+			names = append(names, v.Name())
 		}
 	}
-}
-
-// Addresses and Connections return what Incoming.ExpectAddresses and Incoming.ExpectConnections take.
-func (d *Departing) Addresses() []byte { return d.vm.manager.env.Networks.Learned(d.vm.Definition()) }
-
-// Connections yields the firewall's table in pieces.
-func (d *Departing) Connections() iter.Seq[[]byte] {
-	return d.vm.manager.env.Networks.Connections(d.vm.Definition())
-}
-
-// Abort lets the VM go on.
-func (d *Departing) Abort() error { return d.vm.guard(d.Handover.Abort) }
-
-// ReceiveKept prepares a VM for the frames and the state that the last start has handed over.
-func (v *VM) ReceiveKept(definition []byte, cpu *cpuid.Baseline, nested []string) (*Incoming, error) {
-	if err := v.SetBaseline(cpu); err != nil {
-		return nil, err
-	}
-	return v.ReceiveSavedState(definition, nested)
-}
-
-// Continue activates a VM of ReceiveKept, and applies the changes that were pending and need no restart.
-func (in *Incoming) Continue(run bool) error {
-	if err := in.Activate(run); err != nil {
-		return err
-	}
-	go in.vm.applyLiveChanges()
-	return nil
+	return names
 }

@@ -42,7 +42,8 @@ vms: [{name: files, memory: 2M, kernel: vmlinuz, initrd: initramfs, autostart: f
 	}
 }
 
-func (r *poolRun) killDriverVM(name string, kills int) error {
+// startOnLocalPool starts the guest on a node that is in no cluster.
+func (r *poolRun) startOnLocalPool() error {
 	ctx, n := r.ctx, r.at
 	if err := n.AwaitAPI(ctx); err != nil {
 		return err
@@ -59,7 +60,12 @@ func (r *poolRun) killDriverVM(name string, kills int) error {
 	if _, err := n.VMs().Act(ctx, clusterVM, client.Any, v1.ActionStart); err != nil {
 		return err
 	}
-	if err := r.resumed(r.nodes, ""); err != nil {
+	return r.resumed(r.nodes, "")
+}
+
+func (r *poolRun) killDriverVM(name string, kills int) error {
+	ctx, n := r.ctx, r.at
+	if err := r.startOnLocalPool(); err != nil {
 		return err
 	}
 	for kill := 1; kill <= kills; kill++ {

@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -34,7 +35,7 @@ pools:
 	iommu := s
 	iommu.Name, iommu.About = "live-iommu", "the same behind VT-d"
 	iommu.Args = slices.Concat([]string{"-machine", "q35", "-device", "intel-iommu,intremap=on"}, s.Args)
-	return []qt.Case{s, uefi, iommu, liveRestartOnVTx()}
+	return []qt.Case{s, uefi, iommu, liveRestartOnVTx(), liveRestartWithDriverVMs()}
 }
 
 // liveRestartOnVTx has two CPUs leave VMX operation, and enter it again.
@@ -64,33 +65,52 @@ vms:
 	}
 }
 
-func restartUnderGuest(ctx context.Context, n *qt.Managed) error {
-	vm := guestOn("web", v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+qt.LANServer)
+// traveler is the VM whose guest checks its clocks, memory, disk and TCP connection.
+const traveler = "web"
+
+func startTraveler(ctx context.Context, n *qt.Managed) error {
+	vm := guestOn(traveler, v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+qt.LANServer)
 	vm.NICs[0].Network = "wire"
-	steps := []func() error{
+	return inSteps(
 		func() error { return n.AwaitAPI(ctx) },
 		func() error { return n.Do(ctx, http.MethodPost, "/v1/pools/main/create", client.Any, struct{}{}, nil) },
 		func() error {
 			return n.Do(ctx, http.MethodPost, "/v1/volumes", "", v1.NewVolume{Name: "main/web", Size: 8 << 20}, nil)
 		},
 		func() error { return n.Do(ctx, http.MethodPost, "/v1/vms", "", vm, nil) },
-		func() error { return n.Power(ctx, vm.Name, "start") },
-	}
-	for range tier.Pick(2, 3, 100) {
-		steps = append(steps, func() error { return restartLive(ctx, n, "a", false) })
-	}
-	steps = append(steps,
+		func() error { return n.Power(ctx, traveler, "start") },
+	)
+}
+
+func restartUnderGuest(ctx context.Context, n *qt.Managed) error {
+	return inSteps(
+		func() error { return startTraveler(ctx, n) },
+		func() error { return restartWithoutLeak(ctx, n, tier.Pick(2, 3, 100)) },
 		func() error { return sendImage(ctx, n, "build/ringo-test") }, // which panics in a live update
 		func() error { return restartLive(ctx, n, "a", true) },
 		func() error { return sendImage(ctx, n, "build/ringo") },
 		func() error { return restartLive(ctx, n, "b", false) },
 		func() error { return n.AwaitLog(ctx, `the new image of Ringo runs well`) },
 		func() error { return restartLive(ctx, n, "b", false) },
-		func() error { return n.FinishGuest(ctx, vm.Name) },
+		func() error { return n.FinishGuest(ctx, traveler) },
 	)
-	for i, step := range steps {
-		if err := step(); err != nil {
-			return fmt.Errorf("step %d: %w", i+1, err)
+}
+
+// restartWithoutLeak fails if a later start finds less memory for VMs than the first. The handover's own frames vary a little.
+func restartWithoutLeak(ctx context.Context, n *qt.Managed, times int) error {
+	const slack = 2 << 20
+	var first uint64
+	for i := range times {
+		if err := restartLive(ctx, n, "a", false); err != nil {
+			return fmt.Errorf("restart %d: %w", i+1, err)
+		}
+		now, err := n.Node().Get(ctx)
+		if err != nil {
+			return err
+		}
+		first = cmp.Or(first, now.Memory.Total)
+		if now.Memory.Total+slack < first {
+			return fmt.Errorf("restart %d has left %d bytes for VMs, and the first %d", i+1, now.Memory.Total, first)
 		}
 	}
 	return nil
@@ -98,15 +118,56 @@ func restartUnderGuest(ctx context.Context, n *qt.Managed) error {
 
 // restartLive lets the guest work, restarts the node, and checks which image has taken the guest over.
 func restartLive(ctx context.Context, n *qt.Managed, slot string, fallsBack bool) error {
-	if err := n.AwaitOutput(ctx, "web", `RINGO-STEP`); err != nil {
+	if err := n.AwaitOutput(ctx, traveler, `RINGO-STEP`); err != nil {
 		return err
 	}
-	now, err := n.RestartBy(ctx, "/v1/node/live-restart")
+	now, err := keepOneVM(ctx, n)
+	if err == nil && (now.LiveStart.FellBack != fallsBack || now.Slot != slot) {
+		err = fmt.Errorf("the image in slot %s reports %+v", now.Slot, now.LiveStart)
+	}
+	return err
+}
+
+// keepOneVM restarts a node live, and fails unless its one VM continues.
+func keepOneVM(ctx context.Context, n *qt.Managed) (v1.Node, error) {
+	before, err := n.Node().Get(ctx)
 	if err != nil {
+		return before, err
+	}
+	task, err := n.Node().RestartLive(ctx, before.Version)
+	if err != nil {
+		return before, err
+	}
+	now, err := n.Node().AwaitLiveStart(ctx, before.Version, task.ID)
+	if err == nil && (now.LiveStart == nil || now.LiveStart.Kept != 1) {
+		err = fmt.Errorf("%s reports %+v", n.Name, now.LiveStart)
+	}
+	return now, err
+}
+
+// restartLive restarts the node under the guest, whose verified writes must go on there.
+func (r *poolRun) restartLive() error {
+	if _, err := keepOneVM(r.ctx, r.at); err != nil {
 		return err
 	}
-	if s := now.LiveStart; s == nil || s.Kept != 1 || s.FellBack != fallsBack || now.Slot != slot {
-		return fmt.Errorf("the image in slot %s reports %+v", now.Slot, s)
+	return r.works()
+}
+
+// liveRestartWithDriverVMs has the node's settings and the guest's pool behind a driver VM.
+func liveRestartWithDriverVMs() qt.Case {
+	s := driverVMKills()
+	s.Name, s.About = "driver-vm-live", "a guest runs on through live restarts, and its verified writes wait for the driver VM"
+	s.Append, s.Timeout = "live=on", 15*time.Minute
+	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
+		r := &poolRun{ctx: ctx, nodes: nodes, at: nodes[0]}
+		err := r.startOnLocalPool()
+		for i := 0; i < 2 && err == nil; i++ {
+			err = r.restartLive()
+		}
+		if err != nil {
+			return err
+		}
+		return r.at.FinishGuest(ctx, clusterVM)
 	}
-	return nil
+	return s
 }

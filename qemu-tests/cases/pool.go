@@ -39,6 +39,9 @@ func poolCases(files map[string]qt.Source, disks []string) []qt.Case {
 	local := pool("nodes-pool-disks", "the same on the nodes' own disks, into which its disk moves while it runs",
 		[]string{"node1:nvme2n1", "node2:nvme2n1", "node3:nvme2n1"}, (*r).migrate, (*r).losePower, (*r).migrate, (*r).revert)
 	local.Args = append(slices.Clip(local.Args), "-drive", "if=none,driver=null-co,size=256M,read-zeroes=on,snapshot=on,id=c", "-device", "nvme,drive=c,serial=cluster")
-	all := []qt.Case{tgt, lio, local, nodesNAS(files, disks), nodesUEFI(files, disks), nodesSAS(files, disks), nodesTPM(disks)}
+	live := pool("nodes-live", "the node of an HA VM on a mirrored cluster volume restarts live, and so does the next one after a migration",
+		arrays, (*r).restartLive, (*r).migrate, (*r).restartLive)
+	live.Arrays, live.Append, live.Memory = tgt.Arrays, "live=on", "768M"
+	all := []qt.Case{tgt, lio, local, live, nodesNAS(files, disks), nodesUEFI(files, disks), nodesSAS(files, disks), nodesTPM(disks)}
 	return append(all, nodesFaultTolerant(files, disks)...)
 }

@@ -217,6 +217,8 @@ func ReaderToken(n uint64, revocable bool) uint64 {
 	return 2 * n
 }
 
+func isRevocable(token uint64) bool { return token%2 == 1 }
+
 // RevocableReaders returns the changes that end the readers of a node that only tasks use. They hold for
 // nodes that make their tokens with ReaderToken.
 func (s *State) RevocableReaders(node string) (ends []Share) {
@@ -224,7 +226,7 @@ func (s *State) RevocableReaders(node string) (ends []Share) {
 		return nil
 	}
 	for id, v := range s.Volumes {
-		if token := v.Readers[node]; token%2 == 1 {
+		if token := v.Readers[node]; isRevocable(token) {
 			ends = append(ends, Share{Volume: id, Token: token, End: true})
 		}
 	}
@@ -342,7 +344,13 @@ func (s *State) Seize(node, key string, volumes []string) {
 
 // Reset ends all that an earlier start of a node has held, when the node has restarted or was removed.
 // It keeps the volumes of its HA VMs, in a new epoch.
-func (s *State) Reset(node string) {
+func (s *State) Reset(node string) { s.reset(node, false) }
+
+// Succeed is Reset for a live restart. It keeps what any VM of the node writes or reads, so that no other writer comes
+// between the two starts.
+func (s *State) Succeed(node string) { s.reset(node, true) }
+
+func (s *State) reset(node string, live bool) {
 	if s == nil {
 		return
 	}
@@ -354,10 +362,14 @@ func (s *State) Reset(node string) {
 		}
 	}
 	s.each(func(v *Volume) bool { return v.Owner == node || v.Readers[node] != 0 }, func(v *Volume) {
-		v.Readers = without(v.Readers, node)
+		if token := v.Readers[node]; live && token != 0 && !isRevocable(token) {
+			v.Readers = with(v.Readers, node, ReaderToken(1, false)) // the new start counts its tokens anew
+		} else {
+			v.Readers = without(v.Readers, node)
+		}
 		switch {
 		case v.Owner != node:
-		case v.Holder.Kind == HAVM:
+		case v.Holder.Kind == HAVM, live && v.Holder.Kind == LocalVM:
 			s.takeOver(v, node, v.Holder)
 		default:
 			s.takeOver(v, "", Holder{})

@@ -47,19 +47,28 @@ type Device struct {
 // Open takes a disk that is blank or this node's swap. The caller closes the disk after all areas.
 // fua is for a disk that can lose its write cache while the node runs, such as an array's LUN.
 func Open(disk block.Disk, node string, fua bool) (*Device, error) {
-	info := disk.Info()
-	switch {
-	case info.ReadOnly:
-		return nil, block.ErrReadOnly
-	case info.Size < 2*ExtentSize:
-		return nil, fmt.Errorf("it has %d bytes, and swap needs 4 MiB at least", info.Size)
-	}
-	d := &Device{disk: disk, fua: fua, total: uint32(min(info.Size/ExtentSize-1, 1<<31))}
-	// Each buffer begins at a page, for DMA, and has a further one behind it, for a tag.
-	room := make([]byte, (writeBuffers*(writePages+1)+pageBuffers*2+runBuffers*(memory.SwapReadPages+1))*pageSize)
-	if err := claim(disk, node, room); err != nil {
+	if err := Claim(disk, node); err != nil {
 		return nil, err
 	}
+	return New(disk, fua), nil
+}
+
+// Claim is the part of Open that reads and writes the disk.
+func Claim(disk block.Disk, node string) error {
+	switch info := disk.Info(); {
+	case info.ReadOnly:
+		return block.ErrReadOnly
+	case info.Size < 2*ExtentSize:
+		return fmt.Errorf("it has %d bytes, and swap needs 4 MiB at least", info.Size)
+	}
+	return claim(disk, node, make([]byte, checked))
+}
+
+// New is the rest of Open. No request may reach the medium before Claim has succeeded.
+func New(disk block.Disk, fua bool) *Device {
+	d := &Device{disk: disk, fua: fua, total: uint32(min(disk.Info().Size/ExtentSize-1, 1<<31))}
+	// Each buffer begins at a page, for DMA, and has a further one behind it, for a tag.
+	room := make([]byte, (writeBuffers*(writePages+1)+pageBuffers*2+runBuffers*(memory.SwapReadPages+1))*pageSize)
 	cut := func(pages int) (buf []byte) {
 		buf, room = room[:(pages+1)*pageSize], room[(pages+1)*pageSize:]
 		return buf
@@ -73,7 +82,7 @@ func Open(disk block.Disk, node string, fua bool) (*Device, error) {
 	for range runBuffers {
 		d.runs.idle = append(d.runs.idle, &reader{device: d, pool: &d.runs, buf: cut(memory.SwapReadPages)})
 	}
-	return d, nil
+	return d
 }
 
 // Size is the bytes of all extents.

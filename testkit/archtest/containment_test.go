@@ -1,9 +1,11 @@
 package archtest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"ringo/internal/panics"
 )
@@ -26,4 +28,21 @@ func TestUnsafeAfterPanic(t *testing.T) {
 		assert.Empty(t, check("control/a/a_test.go", unsafe), unsafe)
 		assert.Empty(t, check("storage/a.go", unsafe), unsafe)
 	}
+}
+
+func TestEachPackageOfTheImageHasAReach(t *testing.T) {
+	graph, err := Load(root(t))
+	require.NoError(t, err)
+	inImage := map[string]bool{Module + "/cmd/ringo": true}
+	for _, p := range slices.Backward(graph) { // a package comes after those that it imports
+		if !inImage[p.ImportPath] {
+			continue
+		}
+		_, listed := panics.ReachOf(p.ImportPath)
+		assert.True(t, listed, "internal/panics does not say what a panic in %s may have harmed", p.ImportPath)
+		for _, path := range p.Imports {
+			inImage[path] = true
+		}
+	}
+	require.True(t, inImage[Module+"/memory"])
 }

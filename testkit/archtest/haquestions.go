@@ -23,7 +23,7 @@ var mayAskForHA = []string{
 	"node/migration/", "node/vm/capacity.go", "node/vm/havisit.go",
 	"ctl/command/vmcmd/locate.go", "ctl/command/vmcmd/inventory.go", "cmd/terraform-provider-ringo/vm_find.go",
 	// Leases, and what else keeps a VM from running twice.
-	"node/vm/ha.go", "node/vm/twins.go",
+	"node/vm/ha.go", "node/vm/twins.go", "node/vm/departing.go", "node/vm/kept.go",
 }
 
 // knowsVMs has the folders in which the field Protected is a VM's.

@@ -72,7 +72,12 @@ type Register struct {
 	CPUs   int    `json:"cpus,omitempty"`
 	// Former is the Raft ID whose log this start has given up. It is set only during a Suspension.
 	Former uint64 `json:"former,omitempty"`
+	// Succeeds is the Boot of the start that has handed its VMs over in a live restart. It needs level 0.5.
+	Succeeds uint64 `json:"succeeds,omitempty"`
 }
+
+// IsSuccessor reports whether the start that a member has now has handed over to this one. It has ended then.
+func (e *Register) IsSuccessor(m *Member) bool { return e.Succeeds != 0 && e.Succeeds == m.Boot }
 
 // RemoveMember removes a member that has no VMs.
 type RemoveMember struct {
@@ -397,7 +402,11 @@ func (s *State) register(e *Register) ([]string, error) {
 			s.setOwner(s.VMs[name], e.Name)
 		}
 		s.dropSecondariesOn(e.Name, "its node has restarted")
-		s.Storage.Reset(e.Name)
+		if e.IsSuccessor(m) {
+			s.Storage.Succeed(e.Name)
+		} else {
+			s.Storage.Reset(e.Name)
+		}
 		m.Features = nil // it may run another version now
 	}
 	if m.ID != e.ID {

@@ -65,7 +65,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 	if !o.stale.Swap(false) && time.Since(o.at) < overviewTTL && maps.Equal(versions, o.versions) {
 		return o.last, nil
 	}
-	empty := v1.Cluster{Self: m.Self(), CanUpdate: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
+	empty := v1.Cluster{Self: m.Self(), CanUpdate: true, CanUpdateLive: true, Members: []v1.Member{}, VMs: []v1.ClusterVM{}, Links: []v1.Link{}, Moves: []v1.Moving{}}
 	c, err := member.Read(m, func(v agent.View) v1.Cluster {
 		c := empty
 		c.Name = v.Name

@@ -244,7 +244,7 @@ func (h *Host) liveStart() *v1.LiveStart {
 	if r == nil {
 		return nil
 	}
-	s := &v1.LiveStart{Kept: r.Kept, Pause: r.Pause.Seconds(), FellBack: r.FellBack}
+	s := &v1.LiveStart{Kept: r.Kept, Waiting: r.Waiting, Pause: r.Pause.Seconds(), DiskWait: r.DiskWait.Seconds(), FellBack: r.FellBack}
 	for _, err := range r.Lost {
 		s.Lost = append(s.Lost, fault.Summary(err))
 	}

@@ -43,6 +43,15 @@ type Updater struct {
 // its restart ends the task. The caller has reserved the image's memory until Start returns, and has checked its
 // signature. Each other node checks that again.
 func (r *Updater) Start(ctx context.Context, u users.User, image []byte, signature string) (*task.Task, error) {
+	return r.start(ctx, u, image, signature, false)
+}
+
+// StartLive is Start, but each node restarts under its running VMs. Only one that cannot is drained.
+func (r *Updater) StartLive(ctx context.Context, u users.User, image []byte, signature string) (*task.Task, error) {
+	return r.start(ctx, u, image, signature, true)
+}
+
+func (r *Updater) start(ctx context.Context, u users.User, image []byte, signature string, live bool) (*task.Task, error) {
 	if err := medium.Check(image); err != nil {
 		return nil, err
 	}
@@ -60,6 +69,7 @@ func (r *Updater) Start(ctx context.Context, u users.User, image []byte, signatu
 	if err != nil {
 		return nil, errcode.Conflict.New(err.Error(), "fix that first")
 	}
+	plan.Live = live
 	// A node that cannot take an image should say so before others have restarted.
 	if r.Node.Slot() == "" {
 		return nil, node.ErrNoMedium
@@ -84,15 +94,32 @@ func (r *Updater) run(ctx context.Context, u users.User, t *task.Task, plan *rol
 	if err := r.updateOthers(ctx, u, t, plan, image, signature); err != nil {
 		return err
 	}
-	err := r.Maintenance.checkCopies()
-	if err == nil {
-		err = r.Node.Update(image)
-	}
+	live, err := r.installOnSelf(ctx, t, plan, image)
 	if err != nil {
 		return fmt.Errorf("node %s: %w", r.Cluster.Self, err)
 	}
+	if live {
+		r.report(rolling.LiveStep(r.Cluster.Self))
+		return r.Maintenance.restartLive(ctx, nil)
+	}
 	r.report(rolling.RestartStep(r.Cluster.Self))
 	return r.Maintenance.shutDown(ctx, u, func(uint64, uint64) {}, r.Node.Restart)
+}
+
+// installOnSelf gives this node the image, and reports whether it is to restart live.
+func (r *Updater) installOnSelf(ctx context.Context, t *task.Task, plan *rolling.Plan, image []byte) (live bool, err error) {
+	lastCopies := r.Maintenance.checkCopies() // a live restart takes them away only for a moment
+	if lastCopies != nil && !plan.Live {
+		return false, lastCopies
+	}
+	if err := r.Node.Update(image); err != nil {
+		return false, err
+	}
+	check := func(context.Context) (v1.LiveCheck, error) { return r.Maintenance.checkLive(nil, t.ID()) }
+	if live, err = plan.GoesLive(ctx, r.Cluster.Self, check); live || err != nil {
+		return live, err
+	}
+	return false, lastCopies
 }
 
 // updateOthers updates all nodes but this one, for as long as the user's credentials are valid.

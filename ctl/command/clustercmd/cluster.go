@@ -9,7 +9,6 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
-	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/command/recovercmd"
 	"ringo/ctl/command/settingscmd"
 )
@@ -29,22 +28,8 @@ func New() *cobra.Command {
 		}),
 	}
 	remove := removeCommand()
-	update := &cobra.Command{
-		Use: "update FILE", Args: cli.Exactly(1), Short: "rolling update: install an image of Ringo on one node after the other, each drained first",
-		Long: "Install an image of Ringo on all nodes, one at a time. Each migrates its HA VMs to others and\n" +
-			"restarts, and must run well for a minute before the next one follows.",
-		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			image, signature, err := imagecmd.Read(cmd, args[0])
-			if err != nil {
-				return err
-			}
-			return imagecmd.Advise(c.WithSignature(signature).UpdateCluster(cmd.Context(), image, func(format string, a ...any) {
-				fmt.Fprintln(cmd.OutOrStdout(), cli.OneLine(fmt.Sprintf(format, a...)))
-			}))
-		}),
-	}
 	return cli.Complete(cli.Group("cluster", "manage the failover cluster", create, settingscmd.NewClusterExport(), settingscmd.NewClusterApply(),
-		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, imagecmd.AddFlags(update), finalizeCommand(), checkCommand(), recovercmd.New(),
+		&cobra.Command{Use: "show", Args: cli.Exactly(0), Short: "show the nodes of the cluster, the VMs of all of them, and the links between them", RunE: cli.OnNode(showCluster)}, balanceCommand(), preferSiteCommand(), clusterSetCommand(), clusterShutdownCommand(), remove, updateCommand(), finalizeCommand(), checkCommand(), recovercmd.New(),
 		&cobra.Command{
 			Use: "quorum-disk LUN", Aliases: []string{"tiebreak"}, Args: cli.Exactly(1),
 			Short: "give a cluster of two nodes a quorum disk, such as array/2, so that either node can be lost",

@@ -33,12 +33,16 @@ func New() *cobra.Command {
 
 func updateCommand() *cobra.Command {
 	live := false
+	var shutDown []string
 	c := &cobra.Command{
 		Use: "update FILE", Short: "install an image of Ringo on the node's boot disk", Args: cli.Exactly(1),
 		Long: "Install an image of Ringo in the boot disk's other slot.\n" +
 			"The next boot tries it. If it is healthy for a minute it is kept; otherwise the boot\n" +
 			"after that uses the old image again.",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if len(shutDown) > 0 && !live {
+				return errShutDownNeedsLive
+			}
 			image, signature, err := imagecmd.Read(cmd, args[0])
 			if err != nil {
 				return err
@@ -49,10 +53,11 @@ func updateCommand() *cobra.Command {
 			if !live {
 				return cli.Say(cmd, "the new image is started by: ringoctl node restart")
 			}
-			return restartLive(cmd, c)
+			return restartLive(cmd, c, shutDown)
 		}),
 	}
 	c.Flags().BoolVar(&live, "live", false, "start it at once, under the running VMs; if the node cannot, the image waits for its next restart")
+	c.Flags().StringSliceVar(&shutDown, "shut-down", nil, shutDownHelp)
 	return imagecmd.AddFlags(c)
 }
 
@@ -60,11 +65,14 @@ func restartCommand() *cobra.Command {
 	c := shutdownCommand("restart", "restart the machine, after its guests have shut down", client.Node.Restart, client.Node.ForceRestart)
 	live := c.Flags().Bool("live", false, "restart Ringo under the running VMs, which only pause")
 	check := c.Flags().Bool("check", false, "with --live: only list what stands in the way")
+	shutDown := c.Flags().StringSlice("shut-down", nil, shutDownHelp)
 	cold := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case *check && !*live:
 			return fmt.Errorf("%w: --check needs --live", cli.ErrUsage)
+		case len(*shutDown) > 0 && !*live:
+			return errShutDownNeedsLive
 		case *live && cmd.Flags().Changed("force"):
 			return fmt.Errorf("%w: --force has no meaning with --live", cli.ErrUsage)
 		case !*live:
@@ -72,9 +80,9 @@ func restartCommand() *cobra.Command {
 		}
 		return cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 			if *check {
-				return checkLive(cmd, c)
+				return checkLive(cmd, c, *shutDown)
 			}
-			return restartLive(cmd, c)
+			return restartLive(cmd, c, *shutDown)
 		})(cmd, args)
 	}
 	return c

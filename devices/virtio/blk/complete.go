@@ -40,6 +40,7 @@ func (q *queue) Complete(done *block.Request, more bool) {
 	}
 	r.skip--
 	r.unpin()
+	r.model.policy.Completed(&r.Request)
 	if r.held && r.Err == nil {
 		r.held = false
 		r.model.policy.Released()
@@ -107,6 +108,7 @@ func (q *queue) CompleteBatch(batch []*block.Request) (n int) {
 		}
 		n = i + 1
 		r.unpin()
+		q.model.policy.Completed(done)
 		r.chain.SetStatus(statusOK, uint32(r.written()+1))
 		chains[i] = r.chain
 	}

@@ -154,6 +154,7 @@ func (r *request) prepare() (status uint8, down bool) {
 		return r.data(headerSize, virtio.Len(c.Out)-headerSize, false)
 	case typeFlush:
 		r.Op = block.Flush
+		r.model.policy.Flushes()
 		return statusOK, true
 	case typeDiscard:
 		return r.segment(block.Discard, featureDiscard)

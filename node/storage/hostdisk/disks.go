@@ -51,6 +51,16 @@ func New(all []Disk, inv *inventory.Current) *Disks {
 	return &Disks{inventory: inv, host: all, users: map[string]string{}, opened: map[string]bool{}, onRemoval: map[string]func(){}, shares: map[any]*qos.Device{}}
 }
 
+// AddFirst gives a machine that had no disks at New those that its drivers have found, under the drivers' names.
+func (s *Disks) AddFirst(all []Disk) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.host = slices.Clone(all)
+	for i := range s.host {
+		s.host[i].key = s.key
+	}
+}
+
 // Unseal gives the key with which sealed partitions are opened. It is called before any disk is opened.
 func (s *Disks) Unseal(key *seal.Key) {
 	s.mu.Lock()

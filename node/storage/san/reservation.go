@@ -65,6 +65,42 @@ func (m *Manager) guardOf(v *Owner, u *lun) Guard {
 // arriving by live migration, the source keeps the reservation. It is taken later, by TakeOver or, for an HA VM, by the
 // cluster through Writable.
 func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	return m.openForVM(v, d, func(r *reservation) error {
+		if arriving {
+			return nil
+		}
+		return r.take(m.env.Life)
+	})
+}
+
+// ReopenForVM opens the LUN of a VM without HA that a live restart has kept. It fails unless the LUN still has this
+// node's reservation, since another node may have written to it otherwise.
+func (m *Manager) ReopenForVM(v *Owner, d *bundle.Disk) (*block.Handle, error) {
+	return m.openForVM(v, d, func(r *reservation) error {
+		if err := r.lun.checkStillOwn(m.env.Life); err != nil {
+			r.end()
+			return errors.Join(fmt.Errorf("LUN %s: %w", r.lun.name, err), m.close(r.lun))
+		}
+		return r.take(m.env.Life)
+	})
+}
+
+func (u *lun) checkStillOwn(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reserveTime)
+	defer cancel()
+	switch f, err := u.disk.Fences(ctx); {
+	case errors.Is(err, block.ErrUnsupported): // the VM has run without a reservation too
+		return nil
+	case errors.Is(err, block.ErrFenced), err == nil && f.Owner != u.ownKey():
+		return errors.New("it is not reserved for this node any more")
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return nil
+}
+
+// openForVM calls reserve for a LUN that the VM alone writes to. After an error, reserve has closed the LUN.
+func (m *Manager) openForVM(v *Owner, d *bundle.Disk, reserve func(*reservation) error) (*block.Handle, error) {
 	m.mu.Lock()
 	name, key := v.VM, v.key()
 	m.mu.Unlock()
@@ -77,10 +113,8 @@ func (m *Manager) OpenForVM(v *Owner, d *bundle.Disk, arriving bool) (*block.Han
 	}
 	r := m.newReservation(u, key, m.guardOf(v, u))
 	r.stays = v.StaysReserved
-	if !arriving {
-		if err := r.take(m.env.Life); err != nil {
-			return nil, err
-		}
+	if err := reserve(r); err != nil {
+		return nil, err
 	}
 	m.mu.Lock()
 	u.writer, u.reservation = v, r

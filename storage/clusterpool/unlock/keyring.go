@@ -36,6 +36,8 @@ type Sources struct {
 	Client func(origin *url.URL) *http.Client
 	// Members lists the nodes that may ask for keys and be asked. If it is nil, all nodes of the catalog count.
 	Members func() []string
+	// Kept has the keys that a live restart has handed over.
+	Kept []*poolkey.Key
 }
 
 // Env is what a Keyring needs of its node.
@@ -66,12 +68,23 @@ type Keyring struct {
 	storeError error
 }
 
-// New returns a keyring without keys. The caller runs it.
+// New returns a keyring that has only the kept keys. The caller runs it.
 func New(env Env) *Keyring {
-	return &Keyring{
+	r := &Keyring{
 		env: env, hurry: make(chan struct{}, 1),
 		keys: map[string]*poolkey.Key{}, reasons: map[string]string{}, failures: map[sourceID]error{},
 	}
+	for _, k := range env.Kept {
+		r.keys[k.ID()] = k
+	}
+	return r
+}
+
+// All returns the keys that the node has.
+func (r *Keyring) All() []*poolkey.Key {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Collect(maps.Values(r.keys))
 }
 
 // Key returns the key with the given ID, or nil.

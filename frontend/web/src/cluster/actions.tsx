@@ -254,14 +254,18 @@ export const update = (c: Cluster) =>
 	dialog({
 		title: "Update the cluster",
 		yes: "Start the update",
-		values: {files: [] as File[], signature: [] as File[]},
+		values: {files: [] as File[], signature: [] as File[], live: false},
 		body: f => (
 			<>
 				{f.files("files", "Image of Ringo", {
 					help: `Each node in turn is drained and restarts with this image. VMs that are not protected are shut down with their node. ${c.self} is the last; a restart ends the sessions on a node.`,
 				})}
+				{c["can-update-live"] && f.check("live", "Restart each node under its running VMs, and drain only one that cannot")}
 				{signatureField(f, state.node)}
 			</>
 		),
-		submit: async v => api("POST /v1/cluster/update", {body: v.files[0]!, signature: await readSignature(v.signature)}),
+		async submit(v) {
+			const request = {body: v.files[0]!, signature: await readSignature(v.signature)}
+			return v.live ? api("POST /v1/cluster/live-update", request) : api("POST /v1/cluster/update", request)
+		},
 	})

@@ -31,5 +31,6 @@ export function describeLiveStart(start?: Schema["LiveStart"]) {
 	if (!start) return undefined
 	const kept = `VMs kept: ${start.kept}, with a pause of ${Math.round(start.pause * 1000)} ms`
 	const fellBack = start["fell-back"] ? ["the new image has failed"] : []
-	return [...fellBack, kept, ...(start.lost ?? [])].join("; ")
+	const waiting = start.waiting ? [`VMs that wait for their cluster or a disk: ${start.waiting}`] : []
+	return [...fellBack, kept, ...waiting, ...(start.lost ?? [])].join("; ")
 }

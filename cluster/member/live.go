@@ -1,0 +1,110 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/cluster/agent"
+	"ringo/cluster/agent/heartbeat"
+	"ringo/internal/release"
+	"ringo/node"
+)
+
+const (
+	// absenceTimeout is how long a live restart waits for the leader's consent.
+	absenceTimeout = 10 * time.Second
+	// dialTime is how long a member may take to accept a connection, before it counts as silent.
+	dialTime = time.Second
+)
+
+var _ node.LiveCluster = (*session)(nil)
+
+// predecessor returns the start that has handed its VMs over. Below level 0.5 a member might not know what follows from
+// that, so the cluster is not told.
+func (m *Member) predecessor() uint64 {
+	if m.level() < release.Level05 {
+		return 0
+	}
+	return m.c.Node.Predecessor()
+}
+
+// Obstacles implements node.LiveCluster.
+func (s *session) Obstacles() (all []node.Obstacle) {
+	add := func(kind, text string) { all = append(all, node.Obstacle{Kind: kind, Text: text}) }
+	if s.m.level() < release.Level05 {
+		add("cluster", "its cluster is not finalized at release 0.5")
+	}
+	type view struct {
+		leased, shutsDown, suspended bool
+		members                      int
+		voters                       []string
+	}
+	v, err := agent.Read(s.agent, func(v agent.View) view {
+		return view{v.Leased, v.Policy.Shutdown != nil, v.Suspension.Active(), len(v.Members), slices.Clone(v.Voters)}
+	})
+	switch {
+	case err != nil || !v.leased:
+		add("quorum", "it has no lease from its cluster")
+	case v.shutsDown:
+		add("busy", "its cluster is shutting down, or waits for its nodes")
+	case v.members > 1 && !v.suspended && !s.hasQuorumWithoutSelf(v.voters):
+		add("quorum", "the cluster needs its vote; add a witness, or suspend HA for the restart")
+	}
+	return all
+}
+
+// hasQuorumWithoutSelf reports whether a majority of the voters answers while this node is away.
+func (s *session) hasQuorumWithoutSelf(voters []string) bool {
+	others := 0
+	for _, name := range voters {
+		if name != s.m.Self() && s.hears(name) {
+			others++
+		}
+	}
+	return 2*others > len(voters)
+}
+
+func (s *session) hears(member string) bool {
+	if s.heartbeats == nil { // followers have no connection to each other then
+		s.links.Connect(member)
+		for end := time.Now().Add(dialTime); !s.links.Reaches(member) && time.Now().Before(end); {
+			time.Sleep(dialTime / 100)
+		}
+		return s.links.Reaches(member)
+	}
+	return slices.ContainsFunc(s.heartbeats.Links(), func(l heartbeat.Link) bool { return l.Peer == member && l.State == heartbeat.Up })
+}
+
+// AskForAbsence implements node.LiveCluster.
+func (s *session) AskForAbsence(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, absenceTimeout)
+	defer cancel()
+	if err := s.agent.AskForAbsence(ctx); err != nil {
+		return fmt.Errorf("the cluster's leader has not consented to the restart: %w", err)
+	}
+	return nil
+}
+
+// CancelAbsence implements node.LiveCluster.
+func (s *session) CancelAbsence() { s.agent.CancelAbsence() }
+
+// RegisteredStart implements node.LiveCluster.
+func (s *session) RegisteredStart() uint64 {
+	if !s.agent.IsRegistered() {
+		return 0
+	}
+	return s.agent.Boot()
+}
+
+// AwaitLease implements vm.Cluster.
+func (s *session) AwaitLease(ctx context.Context) error {
+	return s.agent.Await(ctx, func(v agent.View) bool { return v.Leased })
+}
+
+// EpochOf implements vm.Cluster.
+func (s *session) EpochOf(key string) uint64 {
+	epoch, _ := s.host.lease(key)
+	return epoch
+}

@@ -1,0 +1,182 @@
+package nodesim
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/api/v1"
+	"ringo/cluster/core"
+	"ringo/storage/medium/mediumtest"
+)
+
+// liveScenario has three nodes, of which the first has an HA VM and two others, on a cluster volume and on a LUN.
+func liveScenario(t *testing.T, kind int, test func(t *testing.T, w *world, a *machine)) {
+	medium := mediumtest.Disk(t)
+	t.Chdir(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		w := newRoom(t, 1, medium)
+		w.restartsLive = true
+		defer w.end()
+		w.build(layout{kind: kind, nodes: 3})
+		a := w.machines[0]
+		protected := w.poolGuest(mirroredVM, 2)
+		w.localGuest(a, w.poolGuest(plainVMOnPool, 2))
+		onLUN := w.newGuest(plainVMOnLUN)
+		onLUN.disk = v1.DefinedDisk{SAN: "raw/1"}
+		w.localGuest(a, onLUN)
+		w.protect(protected.definition())
+		if at := protected.await(latency).on; at != a {
+			w.must(at, http.MethodPost, protected.path()+"/move", v1.Move{To: a.name})
+		}
+		w.runGuests()
+		w.mustWrite(failoverTime, w.guests...)
+		test(t, w, a)
+	})
+}
+
+func (w *world) requireAllOn(m *machine) {
+	w.mustWrite(failoverTime, w.guests...)
+	for _, g := range w.guests {
+		require.Equal(w.t, m.name, g.await(latency).on.name, g.name)
+	}
+}
+
+func TestAMemberRestartsUnderItsVMs(t *testing.T) {
+	for _, kind := range []int{twoArrays, ownDisks} {
+		liveScenario(t, kind, func(t *testing.T, w *world, a *machine) {
+			for _, role := range []string{"the leader", "a follower"} {
+				start, refused := a.restartLive()
+				require.Empty(t, refused)
+				require.Empty(t, start.Lost)
+				require.Equal(t, 3, start.Kept)
+				t.Logf("%s: a pause of %.3f s; disks after %.3f s", role, start.Pause, start.DiskWait)
+				require.Less(t, start.Pause, 1.0)
+				w.requireAllOn(a)
+				w.awaitWhole()
+			}
+		})
+	}
+}
+
+func TestTheClusterWaitsForASlowLiveRestart(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		a.warmStart.Store(int64(core.MaxAbsence - 10*time.Second))
+		start, _ := a.restartLive()
+		require.Equal(t, 3, start.Kept)
+		w.requireAllOn(a)
+
+		a.cutPower() // the absence is over
+		w.mustWrite(failoverTime, w.guests[0])
+	})
+}
+
+func TestKeptVMsThatHaveRunElsewhereAreDropped(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		a.warmStart.Store(int64(3 * core.MaxAbsence))
+		w.cleanup.Go(func() {
+			time.Sleep(core.MaxAbsence + failoverTime)
+			for _, g := range w.guests[1:] {
+				w.must(w.machines[1], http.MethodPost, g.path()+"/recover", v1.Recover{Start: true})
+			}
+		})
+		start, _ := a.restartLive()
+		require.Zero(t, start.Kept)
+		require.Len(t, start.Lost, 3)
+		w.mustWrite(failoverTime, w.guests...)
+		for _, g := range w.guests {
+			require.NotSame(t, a, g.await(latency).on, g.name)
+		}
+	})
+}
+
+func TestAPendingChangeOfAnHAVMStaysPending(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		g := w.guests[0]
+		changed := g.definition()
+		require.NoError(t, a.pool().CreateWith("other", slots*slotSize, 2))
+		changed.Disks[0] = onPool("other")
+		w.must(a, http.MethodPut, g.path(), changed)
+		for range 2 {
+			start, refused := a.restartLive()
+			require.Empty(t, refused)
+			require.Equal(t, 3, start.Kept)
+			w.requireAllOn(a)
+			v := g.await(latency).vm
+			require.Equal(t, g.disk.Volume, v.Definition().Disks[0].Volume)
+			require.Equal(t, changed.Disks[0].Volume, v.Next().Disks[0].Volume)
+		}
+	})
+}
+
+func TestAMemberKeepsItsVMsThroughAPanic(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		a.panic()
+		time.Sleep(failoverTime)
+		start := a.up.Load().node.LiveStart()
+		require.Empty(t, start.Lost)
+		require.Equal(t, 3, start.Kept)
+		w.requireAllOn(a)
+	})
+}
+
+func TestAnImageThatCannotReachTheClusterGoesBack(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		require.NoError(t, a.up.Load().node.Update(mediumtest.Image(2, 4096)))
+		boots := len(a.boots)
+		w.cleanup.Go(func() {
+			for a.up.Load() != nil && !w.ended.Load() {
+				time.Sleep(latency)
+			}
+			defer w.all("a is cut off", slices.Concat(w.cutBothWays(a.address, w.machines[1].address), w.cutBothWays(a.address, w.machines[2].address)))()
+			for len(a.boots) < boots+2 && !w.ended.Load() {
+				time.Sleep(latency)
+			}
+		})
+		start, _ := a.restartLive()
+		require.True(t, start.FellBack)
+		require.Empty(t, start.Lost)
+		w.requireAllOn(a)
+	})
+}
+
+func TestALiveUpdateOfTheClusterMovesNoVM(t *testing.T) {
+	liveScenario(t, ownDisks, func(t *testing.T, w *world, a *machine) {
+		ctx, cancel := context.WithTimeout(t.Context(), updateTime)
+		defer cancel()
+		for _, g := range w.guests {
+			g.longestStall()
+		}
+		require.NoError(t, a.api.UpdateClusterLive(ctx, mediumtest.Image(1, 4096), w.logf))
+		for _, m := range w.machines {
+			n := m.up.Load().node
+			require.Equal(t, "b", n.Slot(), m.name)
+			require.Empty(t, n.LiveStart().Lost)
+		}
+		require.Equal(t, 3, a.up.Load().node.LiveStart().Kept)
+		w.requireAllOn(a)
+		for _, g := range w.guests {
+			require.Less(t, g.longestStall(), updateStall, g.name)
+		}
+	})
+}
+
+func TestALiveRestartIsRefusedWhileTheClusterNeedsTheVote(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		w.machines[2].cutPower()
+		time.Sleep(time.Minute)
+		_, refused := a.restartLive()
+		require.Equal(t, "quorum", refused)
+
+		w.must(a, http.MethodPut, "/v1/cluster/ha", v1.SetHA{For: 600})
+		time.Sleep(time.Second)
+		start, _ := a.restartLive()
+		require.Equal(t, 3, start.Kept)
+		w.requireAllOn(a)
+	})
+}

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ringo/internal/limits"
+	"ringo/internal/panics"
+	"ringo/memory"
+	"ringo/node/live"
+)
+
+const (
+	// The node restarts live after at most maxPanics within panicWindow. After the last of them, management's loops rest for
+	// that time, since one of them may lead to the panic.
+	maxPanics   = 2
+	panicWindow = 10 * time.Minute
+	// salvageLimit is how long such a restart may take, before the program ends.
+	salvageLimit = 5 * time.Second
+	maxStack     = 16 << 10
+)
+
+// recentPanics returns the times of the restarts after panics within panicWindow, including one that is under way.
+func (s *liveState) recentPanics() (all []time.Time) {
+	if a := s.arrival.Load(); a != nil {
+		all = slices.Clone(a.Node.Panics)
+	}
+	if now := s.panicked.Load(); now != nil {
+		all = append(all, *now)
+	}
+	return slices.DeleteFunc(all, func(t time.Time) bool { return time.Since(t) >= panicWindow })
+}
+
+// RestUntil returns the time before which management starts no loop. It is zero unless the node has panicked repeatedly.
+func (n *Node) RestUntil() time.Time {
+	a := n.live.arrival.Load()
+	if a == nil || len(a.Node.Panics) < maxPanics || a.Node.Fault == nil {
+		return time.Time{}
+	}
+	return a.Node.Panics[len(a.Node.Panics)-1].Add(panicWindow)
+}
+
+// RestartAfterPanic restarts the node under the VMs that a panic cannot have harmed. It returns if it cannot, and the
+// caller then ends the program.
+func (n *Node) RestartAfterPanic(p *panics.Panic, reach panics.Reach) {
+	s, machine := &n.live, n.host.Live
+	if !s.salvages.Load() || machine == nil || machine.Check() != nil || n.HasVirtualFunctions() {
+		return
+	}
+	if !s.panicked.CompareAndSwap(nil, new(time.Now())) {
+		n.awaitSalvage(reach)
+		return
+	}
+	if len(s.recentPanics()) > maxPanics {
+		return
+	}
+	restart := func(records memory.HPA) { machine.Restart(records, "") }
+	if machine.HandedOver().CanFallBack {
+		restart = machine.GoBack
+	}
+	fault := &live.Fault{Text: fmt.Sprint(p.Value), Place: p.Place, Stack: limits.Cut(string(p.Stack), maxStack)}
+	order := live.Order{Describe: n.describer(fault, n.slotOverwritten), Jump: restart}
+	failed := make(chan error, 1)
+	go func() { failed <- n.liveEnv().Salvage(reach, order) }()
+	select {
+	case <-failed:
+	case <-time.After(salvageLimit):
+	}
+}
+
+// awaitSalvage parks a goroutine that panics during the restart after another panic. If that may have harmed more than the
+// node's own state, it lets the program end instead, since the restart might keep a VM that it should not.
+func (n *Node) awaitSalvage(reach panics.Reach) {
+	if reach == panics.Node {
+		time.Sleep(salvageLimit)
+	}
+}

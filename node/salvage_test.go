@@ -1,0 +1,136 @@
+package node_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"ringo/hv"
+	"ringo/internal/panics"
+	"ringo/node/live"
+	"ringo/node/nodetest"
+	"ringo/storage/medium/mediumtest"
+)
+
+// panics reports whether the node restarts live after a panic.
+func (r *liveRig) panics(reach panics.Reach) bool {
+	r.RestartAfterPanic(&panics.Panic{Value: "planted", Place: "a test", Stack: []byte("its stack")}, reach)
+	return r.warm.Left != nil
+}
+
+func (r *liveRig) survive(reach panics.Reach) *live.Result {
+	r.t.Helper()
+	require.True(r.t, r.panics(reach))
+	return r.arrive()
+}
+
+func TestAPanicOfTheNodeCostsNoVM(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.put("web", 0, 7)
+		result := r.survive(panics.Node)
+		require.Empty(t, result.Lost)
+		require.Equal(t, 3, result.Kept)
+		r.requireContinued("web")
+		r.requireContinued("paged")
+		require.EqualValues(t, 7, r.get("web", 0))
+		require.Contains(t, r.Log.Panics().Text, "failed in a test: planted")
+	})
+}
+
+func TestAPanicInTheCodeOfGuestsKeepsNone(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		result := r.survive(panics.Guests)
+		require.Zero(t, result.Kept)
+		require.Len(t, result.Lost, 3)
+		r.requireBooted("web")
+	})
+}
+
+func TestAVMThatCannotBeFlushedAfterAPanicCostsNoOther(t *testing.T) {
+	onLiveRig(t, 200*mib, rawVM+"  - {name: b, memory: 8M, kernel: talk}\n", func(t *testing.T, r *liveRig) {
+		r.start("raw", "b")
+		r.requireMemory("b")
+		r.raw.delay.Store(int64(time.Minute))
+		began := time.Now()
+		require.True(t, r.panics(panics.Node))
+		require.LessOrEqual(t, time.Since(began), 2*time.Second)
+		r.raw.heal()
+		time.Sleep(time.Minute) // so that the last node can be closed
+		result := r.arrive()
+		require.Len(t, result.Lost, 1)
+		require.ErrorContains(t, result.Lost[0], "VM raw")
+		r.requireContinued("b")
+		r.requireBooted("raw")
+	})
+}
+
+func TestAfterAPanicWithTheSettingsLockedTheVMsBoot(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		tx := r.Config.Lock()
+		require.True(t, r.panics(panics.Node))
+		tx.Unlock()
+		result := r.arrive()
+		require.Len(t, result.Lost, 3)
+		require.ErrorContains(t, result.Lost[0], "the settings are locked")
+		r.requireBooted("web")
+	})
+}
+
+func TestAfterAPanicDuringAWriteOfTheSettingsTheyAreReadFromTheirDisk(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.state.delay.Store(int64(time.Minute))
+		go r.Config.Store().Flush()
+		synctest.Wait()
+		require.True(t, r.panics(panics.Node))
+		r.state.heal()
+		require.Empty(t, r.arrive().Lost)
+		r.requireContinued("web")
+	})
+}
+
+func TestRepeatedPanicsEndTheLiveRestarts(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		r.survive(panics.Node)
+		require.Zero(t, r.RestUntil())
+		time.Sleep(10 * time.Minute)
+		r.survive(panics.Node)
+		require.Zero(t, r.RestUntil(), "the first one is forgotten")
+		r.survive(panics.Node)
+		require.Equal(t, 10*time.Minute, time.Until(r.RestUntil()).Round(time.Minute))
+		require.False(t, r.panics(panics.Node))
+		require.Equal(t, hv.StateRunning, r.stateOf("web"))
+	})
+}
+
+func TestAPanicOnTrialGoesBackToTheLastImage(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		require.NoError(t, r.Update(mediumtest.Image(2, 40<<10)))
+		r.cycle()
+		r.put("web", 0, 7)
+		result := r.survive(panics.Node)
+		require.True(t, result.FellBack)
+		r.requireContinued("web")
+		require.EqualValues(t, 7, r.get("web", 0))
+	})
+}
+
+func TestAPanicInTheStorageKeepsOnlyVMsWithoutUnflushedWrites(t *testing.T) {
+	const vms = `
+  - {name: dirty, memory: 8M, kernel: writes, disks: [{volume: main/a}]}
+  - {name: clean, memory: 8M, kernel: syncs, disks: [{volume: main/b}]}
+  - {name: in-ram, memory: 8M, kernel: writes, disks: [{ram: 64K}]}
+`
+	onLiveRig(t, 200*mib, vms, func(t *testing.T, r *liveRig) {
+		for _, name := range []string{"dirty", "clean", "in-ram"} {
+			r.start(name)
+			time.Sleep(time.Second)
+			require.Contains(t, nodetest.Output(r.vm(name)), "ready")
+		}
+		result := r.survive(panics.Storage)
+		require.Equal(t, 2, result.Kept)
+		require.Len(t, result.Lost, 1)
+		require.ErrorContains(t, result.Lost[0], "VM dirty: the panic was in the storage, and its disk volume main/a has unflushed writes")
+	})
+}
