@@ -2,7 +2,7 @@
 # What is built and fetched goes to build/.
 
 .DEFAULT_GOAL := help
-.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak audit reproduce mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image released guests lint install clean
+.PHONY: help compiled run run-qemu run-bochs cluster test test-all race bench soak audit reproduce mutate pictures page tpm image release drivers ringoctl tools iso usb stock pxe dist provider test-image path-image planted-image released guests lint install clean
 .DELETE_ON_ERROR:
 # Goals are made in their order, as in "make clean run". $(AT_ONCE) makes its goals side by side, so that
 # downloads, linking and compression leave no core idle.
@@ -246,6 +246,12 @@ test-image: tools # the nucleus with stress tests in the place of the hypervisor
 	@$(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo-test.elf ./qemu-tests/image
 	build/bin/mkimage -o build/ringo-test build/ringo-test.elf
 
+planted-image: image # in which each package can be made to panic
+	@echo "building ./cmd/ringo with planted panics"
+	go run ./cmd/mkplanted -o build/planted ./cmd/ringo
+	@$(BUILD) $(AS_IMAGE) $(LINK) -overlay build/planted/overlay.json -o build/ringo-planted.elf ./cmd/ringo
+	build/bin/mkimage -o build/ringo-planted build/ringo-planted.elf
+
 path-image: tools # the nucleus with the cluster's data path alone, for the benchmark
 	@echo "building ./qemu-tests/pathimage"
 	@$(BUILD) $(AS_IMAGE) $(LINK) -o build/ringo-path.elf ./qemu-tests/pathimage
@@ -271,7 +277,7 @@ need-%:
 need-staticcheck need-govulncheck need-generator need-oidc need-tpm: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
-	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
+	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/ringo-planted build/planted build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	@$(NO_GC) GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo

@@ -35,7 +35,7 @@ pools:
 	iommu := s
 	iommu.Name, iommu.About = "live-iommu", "the same behind VT-d"
 	iommu.Args = slices.Concat([]string{"-machine", "q35", "-device", "intel-iommu,intremap=on"}, s.Args)
-	return []qt.Case{s, uefi, iommu, liveRestartOnVTx(), liveRestartWithDriverVMs()}
+	return []qt.Case{s, uefi, iommu, liveRestartOnVTx(), liveRestartWithDriverVMs(), plantedPanics(s)}
 }
 
 // liveRestartOnVTx has two CPUs leave VMX operation, and enter it again.

@@ -1,0 +1,162 @@
+package cases
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringo/api/client"
+	"ringo/api/v1"
+	"ringo/internal/panics"
+	"ringo/internal/wait"
+	qt "ringo/qemu-tests"
+	"ringo/testkit/tier"
+)
+
+// plantedPanics has packages of the image panic, one after the other, under the guest of the case s. With RINGO_SOAK it
+// takes all packages, and otherwise some of each reach.
+func plantedPanics(s qt.Case) qt.Case {
+	s.Name, s.About = "live-planted", "a panic in a package of the image costs a busy guest no more than that package's reach says"
+	s.Image, s.Soak = "ringo-planted", false
+	s.Timeout = time.Duration(tier.Pick(15, 15, 90)) * time.Minute
+	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
+		c := &census{ctx: ctx, node: nodes[0]}
+		return errors.Join(c.run(tier.Pick(20, 20, 1)), c.report(s.Name))
+	}
+	return s
+}
+
+// census counts the panics that a guest outlives.
+type census struct {
+	ctx         context.Context
+	node        *qt.Managed
+	tried, kept int
+	lines       []string
+}
+
+func reachOfPackage(path string) panics.Reach {
+	reach, _ := panics.ReachOf(path)
+	return reach
+}
+
+// run plants a panic in every nth package. Those that must not harm the guest come first, and it then checks its way.
+func (c *census) run(nth int) error {
+	if err := startTraveler(c.ctx, c.node); err != nil {
+		return err
+	}
+	all, err := client.Get[[]string](c.ctx, c.node.Client, "/v1/planted")
+	if err != nil {
+		return err
+	}
+	for reach := panics.Node; reach <= panics.Guests; reach++ {
+		packages := slices.DeleteFunc(slices.Clone(all), func(path string) bool { return reachOfPackage(path) != reach })
+		for some := range slices.Chunk(packages, nth) {
+			if err := c.plant(some[0], reach); err != nil {
+				return fmt.Errorf("%s: %w", some[0], err)
+			}
+		}
+		if reach == panics.Node {
+			if err := c.finishAndBoot(); err != nil {
+				return err
+			}
+		}
+	}
+	return c.node.FinishGuest(c.ctx, traveler)
+}
+
+func (c *census) finishAndBoot() error {
+	if err := c.node.FinishGuest(c.ctx, traveler); err != nil {
+		return err
+	}
+	if err := c.node.AwaitOff(c.ctx, traveler); err != nil {
+		return err
+	}
+	return c.node.Power(c.ctx, traveler, "start")
+}
+
+func (c *census) plant(path string, reach panics.Reach) error {
+	ctx, cancel := context.WithTimeout(c.ctx, 3*time.Minute)
+	defer cancel()
+	if reach != panics.Guests { // a guest that only boots would have no write to lose
+		if err := c.node.AwaitOutput(ctx, traveler, `RINGO-STEP`); err != nil {
+			return err
+		}
+	}
+	before, err := c.awaitNode(ctx, func(v1.Node) bool { return c.guestRuns(ctx) })
+	if err != nil {
+		return err
+	}
+	if err := c.node.Do(ctx, http.MethodPost, "/v1/planted?package="+path, "", nil, nil); err != nil {
+		return err
+	}
+	contained := panics.IsManagement(path)
+	after, err := c.awaitNode(ctx, func(n v1.Node) bool {
+		return contained || n.Version != before.Version && n.LiveStart != nil && n.LiveStart.Waiting == 0
+	})
+	if err == nil {
+		err = c.node.AwaitLog(ctx, "planted in "+regexp.QuoteMeta(path+"."))
+	}
+	if err != nil {
+		return err
+	}
+	if contained {
+		c.note(path, true, "contained")
+		return c.checkSameStart(ctx, before)
+	}
+	kept := after.LiveStart.Kept == 1
+	c.note(path, kept, cmp.Or(strings.Join(after.LiveStart.Lost, "; "), "kept"))
+	if kept && reach == panics.Guests || !kept && reach == panics.Node {
+		return fmt.Errorf("the node reports %+v", after.LiveStart)
+	}
+	return nil
+}
+
+func (c *census) guestRuns(ctx context.Context) bool {
+	vm, err := c.node.VMs().Get(ctx, traveler)
+	return err == nil && vm.State == v1.StateRunning
+}
+
+// awaitNode asks with short timeouts, since a restart ends connections silently.
+func (c *census) awaitNode(ctx context.Context, ready func(v1.Node) bool) (v1.Node, error) {
+	for {
+		asking, cancel := context.WithTimeout(ctx, time.Second)
+		n, err := c.node.Node().Get(asking)
+		cancel()
+		if err == nil && ready(n) {
+			return n, nil
+		}
+		if !wait.Sleep(ctx, 100*time.Millisecond) {
+			return n, errors.Join(ctx.Err(), err)
+		}
+	}
+}
+
+func (c *census) checkSameStart(ctx context.Context, before v1.Node) error {
+	now, err := c.node.Node().Get(ctx)
+	if err == nil && now.Version != before.Version {
+		err = errors.New("the node has restarted")
+	}
+	return err
+}
+
+func (c *census) note(path string, kept bool, outcome string) {
+	c.tried++
+	if kept {
+		c.kept++
+	}
+	c.lines = append(c.lines, path+"\t"+outcome+"\n")
+}
+
+// report writes each outcome into a file beside the case's log.
+func (c *census) report(name string) error {
+	text := strings.Join(c.lines, "") + fmt.Sprintf("%d of %d panics have cost no VM\n", c.kept, c.tried)
+	return os.WriteFile(filepath.Join(c.node.Folder, name+".txt"), []byte(text), 0o644)
+}
