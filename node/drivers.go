@@ -82,14 +82,20 @@ func (n *Node) awaitDriverVMs(b *bundle.Bundle) {
 			n.Log.Errorf("%s", plan.NoPack)
 		}
 	}
+	disks := n.live.withoutMissing(awaitedDisks(b)...)
+	n.startDrivers(plan, slices.Clone(disks))
+	n.awaitUSBDisks(disks...)
+}
+
+// awaitedDisks returns the disks and local pools of a bundle, by the names that hasDisk takes.
+func awaitedDisks(b *bundle.Bundle) []string {
 	disks := namedDisks(b)
 	for i := 0; b != nil && i < len(b.Pools); i++ {
 		if p := b.Pools[i]; p.ID != "" {
 			disks = append(disks, localPoolPrefix+p.ID)
 		}
 	}
-	n.startDrivers(plan, slices.Clone(disks))
-	n.awaitUSBDisks(disks...)
+	return disks
 }
 
 // localPoolPrefix and an ID stand for the disks of a local pool.

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -25,8 +24,8 @@ type LiveCluster interface {
 	// AskForAbsence returns when another member leads, and will fail none of this node's VMs over for a while.
 	AskForAbsence(context.Context) error
 	CancelAbsence()
-	// RegisteredStart identifies this start of the member, once the cluster has registered it. It is 0 until then.
-	RegisteredStart() uint64
+	// Start identifies this start of the member.
+	Start() (id uint64, hasHadLease bool)
 }
 
 // SetLiveCluster is called when the node takes up its membership, and with nil when that ends.
@@ -83,6 +82,7 @@ func (n *Node) RestartLive(ctx context.Context, shutDown ...string) error {
 		}
 		defer n.resumeWaitingUpdate(next)
 	}
+	n.noteMissingDisks()
 	stopped := n.shutDownGuests(ctx, given)
 	defer n.startAgain(stopped)
 
@@ -141,40 +141,6 @@ func (n *Node) startAgain(stopped []*vm.VM) {
 			n.Log.Errorf("%v", err)
 		}
 	}
-}
-
-// describer returns a live.Order's Describe. After a panic it goes on without the settings if they are being written.
-func (n *Node) describer(fault *live.Fault, slotOverwritten bool) func(context.Context) (*live.Node, func(), error) {
-	return func(ctx context.Context) (*live.Node, func(), error) {
-		d := &live.Node{
-			Swap: (*live.DiskInfo)(n.Overcommit.SwapInfo()), PoolKeys: n.Pools.Keys(), Networks: n.Networks.Export(),
-			Ports: n.describePorts(), SlotOverwritten: slotOverwritten, Fault: fault, Panics: n.live.recentPanics(),
-		}
-		d.Member, d.ClusterPools = n.describeMembership()
-		settings, thaw, err := n.Config.Store().Freeze(ctx)
-		switch {
-		case err == nil:
-			d.Settings, d.SettingsRoom = settings.Text, settings.Capacity
-			return d, thaw, nil
-		case fault != nil:
-			return d, func() {}, nil
-		}
-		return nil, nil, err
-	}
-}
-
-// describeMembership passes on what the last start has said, unless this one has got further.
-func (n *Node) describeMembership() (member uint64, pools []string) {
-	if a := n.live.arrival.Load(); a != nil {
-		member, pools = a.Node.Member, a.Node.ClusterPools
-	}
-	if c := n.liveCluster(); c != nil && c.RegisteredStart() != 0 {
-		member = c.RegisteredStart()
-	}
-	if m := n.Pools.Cluster(); m != nil && len(m.State().Pools) > 0 {
-		pools = slices.Sorted(maps.Keys(m.State().Pools))
-	}
-	return member, pools
 }
 
 func (n *Node) storeLogs() {

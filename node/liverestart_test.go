@@ -12,10 +12,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/drivers/usb/registry"
 	"ringo/hv"
 	"ringo/memory"
 	"ringo/node/nodetest"
 	"ringo/node/storage/hostdisk"
+	"ringo/node/vm"
 	"ringo/storage/block"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
@@ -187,13 +189,19 @@ func TestAGuestThatPowersOffBeforeItsDiskIsBackIsNoLoss(t *testing.T) {
 	})
 }
 
+// importKernel makes the volume main/kernel.
+func (r *liveRig) importKernel() {
+	t := r.t
+	pool, _, err := r.Pools.Volume("main/kernel")
+	require.NoError(t, err)
+	kernel := nodetest.Kernel(t, "talk")
+	kernel = append(kernel, make([]byte, 512-len(kernel)%512)...)
+	require.NoError(t, pool.Import("kernel", uint64(len(kernel)), bytes.NewReader(kernel)))
+}
+
 func TestAKernelInAVolumeIsOpenedAtTheNextReset(t *testing.T) {
 	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk}\n  - {name: k, memory: 8M, kernel: \"volume:main/kernel\"}\n", func(t *testing.T, r *liveRig) {
-		pool, _, err := r.Pools.Volume("main/kernel")
-		require.NoError(t, err)
-		kernel := nodetest.Kernel(t, "talk")
-		kernel = append(kernel, make([]byte, 512-len(kernel)%512)...)
-		require.NoError(t, pool.Import("kernel", uint64(len(kernel)), bytes.NewReader(kernel)))
+		r.importKernel()
 		r.start("k")
 		r.cycle()
 		r.requireContinued("k")
@@ -295,4 +303,72 @@ func (r *liveRig) writeGolden(name string, v version1) {
 	packer := gzip.NewWriter(&file)
 	require.NoError(r.t, errors.Join(gob.NewEncoder(packer).Encode(v), packer.Close(), os.WriteFile(name, file.Bytes(), 0o644)))
 	r.t.Fatalf("%s was missing, and is written now", name)
+}
+
+func TestARebootBeforeThePoolIsBackWaitsForItsKernel(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: k, memory: 8M, kernel: \"volume:main/kernel\"}\n", func(t *testing.T, r *liveRig) {
+		r.importKernel()
+		r.start("k")
+		r.leave()
+		r.state.readDelay.Store(int64(5 * time.Second))
+		loaded := r.beginArrival()
+		reset := make(chan error, 1)
+		go func() { reset <- r.vm("k").Reset() }()
+		synctest.Wait()
+		r.state.heal()
+		require.NoError(t, errors.Join(<-loaded, <-reset))
+		r.requireBooted("k")
+	})
+}
+
+func TestAShutdownGoesOnAfterALiveRestart(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: deaf, on-poweroff: restart}\n", func(t *testing.T, r *liveRig) {
+		r.start("a")
+		require.NoError(t, r.vm("a").Shutdown())
+		r.leave()
+		require.Equal(t, 1, r.arrive().Kept)
+		r.vm("a").Terminal().Type([]byte("Q"))
+		time.Sleep(time.Minute)
+		require.False(t, vm.IsOn(r.stateOf("a")), "it stays off as it was asked to, whatever its policy says")
+	})
+}
+
+func TestAFailedWriteOfTheSettingsIsRepeatedBeforeTheRestart(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk}\n", func(t *testing.T, r *liveRig) {
+		r.start("a")
+		time.Sleep(10 * time.Second)
+		r.state.delay.Store(int64(time.Second))
+		time.AfterFunc(time.Second/2, func() { r.state.fail.Store(true) }) // the second flush of the write
+		require.Error(t, nodetest.Replace(t, r.Node, "memory: 8M", "memory: 16M"))
+		r.state.heal()
+		r.cycle()
+		require.NoError(t, r.Config.Store().Err())
+	})
+}
+
+func TestAnImageWhoseDiskHangsGoesBack(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
+		r.start("a")
+		r.requireMemory("a")
+		require.NoError(t, r.Update(mediumtest.Image(2, 40<<10)))
+		r.leave()
+		r.state.readDelay.Store(int64(2 * time.Minute))
+		loaded := r.beginArrival()
+		time.Sleep(50 * time.Second)
+		require.NotNil(t, r.warm.Left)
+		r.state.heal()
+		<-loaded
+		require.True(t, r.arrive().FellBack)
+		r.requireContinued("a")
+	})
+}
+
+func TestADiskThatWasMissingBeforeIsNotAwaited(t *testing.T) {
+	const vms = "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n  - {name: b, memory: 8M, kernel: talk, disks: [{device: sdz}]}\n"
+	onLiveRig(t, 200*mib, vms, func(t *testing.T, r *liveRig) {
+		r.start("a")
+		r.leave()
+		r.machine.Host.USB = new(registry.Registry) // a controller without devices
+		require.Less(t, r.arrive().DiskWait, time.Second)
+	})
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,20 +10,23 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/internal/panics"
+	"ringo/internal/wait"
 	"ringo/node/live"
 	"ringo/node/store"
 	"ringo/storage/block"
 )
 
-// joinTime is how long the image of a live update has to get a lease, before the last one gets the VMs back. The cluster
-// waits a little longer before it fails them over.
-const joinTime = 45 * time.Second
+// takeOverTime is how long the image of a live update has to open the VMs' local disks and to get a lease, before the last
+// one gets the VMs back. The cluster waits a little longer before it fails them over.
+const takeOverTime = 45 * time.Second
 
 // liveState is the node's side of live restarts.
 type liveState struct {
 	arrival   atomic.Pointer[live.Arrival] // nil unless a live restart has started the node
 	restoring atomic.Bool                  // the kept VMs are being built
+	reopening atomic.Bool                  // their local disks are being opened
 	cluster   atomic.Pointer[LiveCluster]
+	missing   atomic.Pointer[[]string] // live.Node.MissingDisks
 
 	salvages atomic.Bool               // the start is far enough for a restart after a panic
 	panicked atomic.Pointer[time.Time] // nil until such a restart has begun
@@ -51,6 +55,7 @@ func (n *Node) loadLive(b *bundle.Bundle, a *live.Arrival) (err error) {
 	kept := a.Node
 	n.reportFault(kept.Fault)
 	n.slotOverwritten = kept.SlotOverwritten
+	n.live.missing.Store(&kept.MissingDisks)
 	n.Pools.KeepKeys(kept.PoolKeys)
 	n.Networks.TrustClock()
 	for _, p := range kept.Ports {
@@ -75,6 +80,9 @@ func (n *Node) loadLive(b *bundle.Bundle, a *live.Arrival) (err error) {
 	a.Continue()
 	n.live.salvages.Store(true)
 
+	n.live.reopening.Store(true)
+	takingOver, done := context.WithCancel(n.life)
+	go n.limitTakeOver(takingOver, a)
 	failed := n.openStateLate(b, kept.Settings != nil)
 	n.awaitDriverVMs(b)
 	n.claimLUNs(b)
@@ -83,7 +91,8 @@ func (n *Node) loadLive(b *bundle.Bundle, a *live.Arrival) (err error) {
 		n.goBack(failed)
 	}
 	n.startServices()
-	n.finishLive(a)
+	n.finishLive(a, done)
+	n.live.reopening.Store(false)
 	return err
 }
 
@@ -107,25 +116,40 @@ func (n *Node) openStateLate(b *bundle.Bundle, handedOver bool) (err error) {
 	if n.awaitLateDisks() {
 		n.unbindStored() // the controllers had no drivers before
 	}
-	state := n.Config.Store().Device()
+	state := n.live.withoutMissing(n.Config.Store().Device())
 	if n.host.DriverPack != nil {
-		n.startDrivers(n.driverPlan(b), []string{state})
+		n.startDrivers(n.driverPlan(b), slices.Clone(state))
 	}
-	n.awaitUSBDisks(state)
+	n.awaitUSBDisks(state...)
 	return n.Config.OpenDisk(n.Disks)
 }
 
-func (n *Node) finishLive(a *live.Arrival) {
-	late := time.AfterFunc(joinTime, func() {
-		if a.AwaitsCluster() {
-			n.goBack(fmt.Errorf("it has no lease from its cluster after %v", joinTime))
+// limitTakeOver goes back to the last image if VMs still wait after takeOverTime. The time in which driver VMs start does
+// not count, since the last image would need it too.
+func (n *Node) limitTakeOver(ctx context.Context, a *live.Arrival) {
+	for left := takeOverTime; left > 0; {
+		if !wait.Sleep(ctx, time.Second) {
+			return
 		}
-	})
+		if len(n.DriverVMs.Starting()) == 0 {
+			left -= time.Second
+		}
+	}
+	switch {
+	case n.live.reopening.Load():
+		n.goBack(fmt.Errorf("it has not opened the node's disks after %v", takeOverTime))
+	case a.AwaitsCluster():
+		n.goBack(fmt.Errorf("it has no lease from its cluster after %v", takeOverTime))
+	}
+}
+
+// finishLive calls done when no VM waits any more.
+func (n *Node) finishLive(a *live.Arrival, done func()) {
 	if a.Result().FellBack {
 		n.Log.Errorf("the image of the live update has failed, so this one has taken the VMs back")
 	}
 	a.Finish(n.life, func() {
-		late.Stop()
+		done()
 		r := a.Result()
 		n.Log.Infof("restarted live; VMs that continue: %d, after a pause of %v; their disks have waited for %v",
 			r.Kept, r.Pause.Round(time.Millisecond), r.DiskWait.Round(time.Millisecond))
@@ -140,7 +164,11 @@ func (n *Node) goBack(why error) {
 		return
 	}
 	n.Log.Errorf("this image cannot serve the VMs, and goes back to the last one: %v", why)
-	order := live.Order{Describe: n.describer(&live.Fault{Text: why.Error()}, false), Jump: n.host.Live.GoBack}
+	fault := &live.Fault{Text: why.Error()}
+	for _, lost := range n.LiveStart().Lost {
+		fault.Lost = append(fault.Lost, lost.Error())
+	}
+	order := live.Order{Describe: n.describer(fault, false), Jump: n.host.Live.GoBack}
 	n.Log.Errorf("it cannot go back: %v", n.liveEnv().Restart(n.life, order))
 }
 
@@ -178,10 +206,10 @@ func (n *Node) LiveStart() *live.Result {
 	return nil
 }
 
-// Predecessor identifies the start of the cluster's member that has handed over to this one; 0 if there is none.
-func (n *Node) Predecessor() uint64 {
+// Predecessors identifies the starts of the cluster's member that have handed their VMs on to this one.
+func (n *Node) Predecessors() []uint64 {
 	if a := n.live.arrival.Load(); a != nil {
-		return a.Node.Member
+		return a.Node.Members
 	}
-	return 0
+	return nil
 }

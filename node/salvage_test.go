@@ -134,3 +134,33 @@ func TestAPanicInTheStorageKeepsOnlyVMsWithoutUnflushedWrites(t *testing.T) {
 		require.ErrorContains(t, result.Lost[0], "VM dirty: the panic was in the storage, and its disk volume main/a has unflushed writes")
 	})
 }
+
+func TestAPanicKeepsAVMWhoseDisksAreBeingCopied(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
+		r.start("a")
+		require.NoError(t, r.vm("a").Pause(t.Context()))
+		_, err := r.vm("a").Hold()
+		require.NoError(t, err)
+		require.Empty(t, r.survive(panics.Node).Lost)
+		require.Equal(t, hv.StatePaused, r.stateOf("a"))
+	})
+}
+
+func TestAPanicKeepsAVMWhoseRequestWaitsForItsDisk(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: syncs, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
+		r.start("a")
+		time.Sleep(time.Second)
+		r.leave()
+		r.state.readDelay.Store(int64(10 * time.Second))
+		loaded := r.beginArrival()
+		require.NoError(t, r.vm("a").Reset())
+		time.Sleep(time.Second)
+		require.NotContains(t, nodetest.Output(r.vm("a")), "ready")
+		require.True(t, r.panics(panics.Node))
+		r.state.heal()
+		<-loaded
+		require.Empty(t, r.arrive().Lost)
+		time.Sleep(time.Second)
+		require.Contains(t, nodetest.Output(r.vm("a")), "ready")
+	})
+}

@@ -137,7 +137,7 @@ func (c *Client) Rolling() rolling.Node { return rollingNode{c} }
 
 // AwaitLiveStart follows the task of Node.RestartLive. It returns the node once that has restarted, or the task's error.
 func (n Node) AwaitLiveStart(ctx context.Context, version, task string) (v1.Node, error) {
-	return rolling.AwaitLiveStart(ctx, rollingNode{n.c}, version, task)
+	return rolling.AwaitLiveStart(ctx, rollingNode(n), version, task)
 }
 
 type rollingNode struct{ c *Client }

@@ -63,7 +63,7 @@ type Agent struct {
 	storage storageLog
 	changed wait.Signal
 
-	registered atomic.Bool
+	hadLease atomic.Bool
 
 	// The remaining fields belong to the goroutine that owns the core.
 	core       *core.Core
@@ -205,8 +205,8 @@ func (a *Agent) CancelAbsence() {
 	_ = a.post(func(now core.Time) { a.core.SetAbsence(now, false) })
 }
 
-// IsRegistered reports whether the cluster has registered this start. It does not wait for the agent's goroutine.
-func (a *Agent) IsRegistered() bool { return a.registered.Load() }
+// HasHadLease reports whether this start has got a lease. It does not wait for the agent's goroutine.
+func (a *Agent) HasHadLease() bool { return a.hadLease.Load() }
 
 // Ended reports that a guest has powered off.
 func (a *Agent) Ended(vm string, epoch uint64) {
@@ -250,7 +250,9 @@ func (a *Agent) run() {
 // dispatch carries out the core's output.
 func (a *Agent) dispatch() {
 	out := a.core.Take()
-	a.registered.Store(a.core.Registered() != nil)
+	if a.core.Leased() {
+		a.hadLease.Store(true)
+	}
 	a.storage.publish() // before a command or a result lets anybody look
 	a.notify()
 	if len(out.Writes) > 0 {

@@ -74,17 +74,17 @@ func (l *leaderState) stepAside(c *Core) {
 	}
 }
 
-// predecessor returns Options.Succeeds until the cluster has registered this start.
-func (c *Core) predecessor() uint64 {
+// predecessors returns Options.Succeeds until the cluster has registered this start.
+func (c *Core) predecessors() []uint64 {
 	if c.Registered() != nil {
-		return 0
+		return nil
 	}
 	return c.o.Succeeds
 }
 
 // hurryIfSuccessor asks for a lease without waiting for the next tick, since guests stand still until it comes.
 func (c *Core) hurryIfSuccessor() {
-	if c.o.Succeeds != 0 && c.node != nil && c.leader != 0 {
+	if len(c.o.Succeeds) > 0 && c.node != nil && c.leader != 0 {
 		c.lease.sendRenew(c, c.Leader())
 	}
 }

@@ -17,8 +17,8 @@ type Time = time.Duration
 type Options struct {
 	Name string
 	Boot uint64 // random, new at each start
-	// Succeeds is the Boot of the start that has handed its VMs over in a live restart; 0 after any other.
-	Succeeds uint64
+	// Succeeds is state.Register.Succeeds after a live restart, and nil after any other.
+	Succeeds []uint64
 	Memory   uint64 // for guests, in bytes
 	CPUs     int
 	Peers    []string // the members to ask for an ID while this node has no log

@@ -24,7 +24,7 @@ func (j *joinState) request(c *Core) {
 	for _, peer := range c.o.Peers {
 		if peer != c.o.Name {
 			c.send(&Message{To: peer, Join: &Join{
-				Boot: c.o.Boot, Not: j.oldID, Heard: j.heard, Memory: c.o.Memory, CPUs: c.o.CPUs, Succeeds: c.predecessor(),
+				Boot: c.o.Boot, Not: j.oldID, Heard: j.heard, Memory: c.o.Memory, CPUs: c.o.CPUs, Succeeds: c.predecessors(),
 			}})
 		}
 	}

@@ -57,7 +57,7 @@ func (l *leaseState) sendRenew(c *Core, to string) {
 	l.renewSent, l.newLeader = c.now, false
 	c.send(&Message{To: to, Renew: &Renew{
 		ID: c.id, Boot: c.o.Boot, Memory: c.o.Memory, CPUs: c.o.CPUs, Sent: c.now, Heard: l.leaderMark,
-		Succeeds: c.predecessor(), Away: c.absence.wanted(),
+		Succeeds: c.predecessors(), Away: c.absence.wanted(),
 	}})
 }
 

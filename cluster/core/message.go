@@ -47,7 +47,7 @@ type Renew struct {
 	Sent     Time // by the clock of the node that asks
 	Heard    Mark // from the last answer
 	// Earlier versions ignore the next two. Succeeds is Options.Succeeds.
-	Succeeds uint64 `json:",omitempty"`
+	Succeeds []uint64 `json:",omitempty"`
 	// Away asks the leader not to count the node as lost for so long, since it is about to restart live.
 	Away time.Duration `json:",omitempty"`
 }
@@ -77,7 +77,7 @@ type Join struct {
 	Memory uint64
 	CPUs   int
 
-	Succeeds uint64 `json:",omitempty"` // as in Renew
+	Succeeds []uint64 `json:",omitempty"` // as in Renew
 }
 
 // Welcome answers Join.

@@ -21,13 +21,13 @@ const (
 
 var _ node.LiveCluster = (*session)(nil)
 
-// predecessor returns the start that has handed its VMs over. Below level 0.5 a member might not know what follows from
+// predecessors returns the starts that have handed their VMs on. Below level 0.5 a member might not know what follows from
 // that, so the cluster is not told.
-func (m *Member) predecessor() uint64 {
+func (m *Member) predecessors() []uint64 {
 	if m.level() < release.Level05 {
-		return 0
+		return nil
 	}
-	return m.c.Node.Predecessor()
+	return m.c.Node.Predecessors()
 }
 
 // Obstacles implements node.LiveCluster.
@@ -90,13 +90,8 @@ func (s *session) AskForAbsence(ctx context.Context) error {
 // CancelAbsence implements node.LiveCluster.
 func (s *session) CancelAbsence() { s.agent.CancelAbsence() }
 
-// RegisteredStart implements node.LiveCluster.
-func (s *session) RegisteredStart() uint64 {
-	if !s.agent.IsRegistered() {
-		return 0
-	}
-	return s.agent.Boot()
-}
+// Start implements node.LiveCluster.
+func (s *session) Start() (id uint64, hasHadLease bool) { return s.agent.Boot(), s.agent.HasHadLease() }
 
 // AwaitLease implements vm.Cluster.
 func (s *session) AwaitLease(ctx context.Context) error {

@@ -122,7 +122,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 	s.agent = agent.New(agent.Config{
 		Core: core.Options{
 			Name: m.c.Keys.Name, Memory: m.c.Node.HA.Allocatable(), CPUs: m.c.CPUs, Peers: slices.Sorted(maps.Keys(k.Members)),
-			Succeeds: m.predecessor(),
+			Succeeds: m.predecessors(),
 		},
 		Journal: j, Enlarge: x.enlarge, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
 		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial, Changed: m.changed.Notify,

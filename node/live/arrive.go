@@ -64,6 +64,11 @@ func (e *Env) Arrive() *Arrival {
 		a.vms = append(a.vms, &keptVM{entry: x, keeper: e.Machine})
 	}
 	a.result.FellBack = handover.FellBack
+	if f := a.Node.Fault; f != nil {
+		for _, why := range f.Lost {
+			a.result.Lost = append(a.result.Lost, errors.New(why))
+		}
+	}
 	return a
 }
 

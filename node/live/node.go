@@ -22,9 +22,11 @@ type Node struct {
 	PoolKeys map[string][]byte `json:"pool-keys,omitempty"` // by their IDs
 	// ClusterPools names the pools that the definitions of HA VMs may have.
 	ClusterPools []string `json:"cluster-pools,omitempty"`
-	// Member is the start of this node that its cluster has registered.
-	Member   uint64         `json:"member,omitempty"`
-	Networks *network.State `json:"networks,omitempty"`
+	// Members has the starts of this node that its cluster may have registered last, beginning with one that has had a lease.
+	Members []uint64 `json:"members,omitempty"`
+	// MissingDisks names the disks of the settings that were gone already, and for which the next start does not wait.
+	MissingDisks []string       `json:"missing-disks,omitempty"`
+	Networks     *network.State `json:"networks,omitempty"`
 	// Ports has the NICs of the driver VMs.
 	Ports []drivervm.KeptPort `json:"ports,omitempty"`
 	// SlotOverwritten says that an update has replaced the running image in its boot slot.
@@ -41,6 +43,8 @@ type Fault struct {
 	Text  string `json:"text"`
 	Place string `json:"place,omitempty"` // empty unless it is a panic
 	Stack string `json:"stack,omitempty"`
+	// Lost is Result.Lost of the image that has gone back.
+	Lost []string `json:"lost,omitempty"`
 }
 
 // entry is a VM that is to be on after the restart.

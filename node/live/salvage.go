@@ -13,8 +13,6 @@ const (
 	lockTime = time.Second
 	// salvageTime is how long it then gives each VM to be frozen and flushed.
 	salvageTime = 2 * time.Second
-	// describeTime is how long it waits for a write of the settings.
-	describeTime = 200 * time.Millisecond
 )
 
 // salvage is a restart after a panic. That may have left any lock held, so no goroutine is awaited beyond its time.
@@ -56,9 +54,7 @@ func (e *Env) Salvage(reach panics.Reach, o Order) error {
 		defer standstill.End()
 		s.freezeAll(standstill, settle)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), describeTime)
-	defer cancel()
-	return e.jump(ctx, o, s.entries)
+	return e.jump(context.Background(), o, s.entries)
 }
 
 // freezeAll gives each entry its record, or the reason why it has none.

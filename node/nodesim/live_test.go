@@ -180,3 +180,63 @@ func TestALiveRestartIsRefusedWhileTheClusterNeedsTheVote(t *testing.T) {
 		w.requireAllOn(a)
 	})
 }
+
+// atJump calls f when a machine is between two starts.
+func (w *world) atJump(m *machine, f func()) {
+	w.cleanup.Go(func() {
+		for m.up.Load() != nil && !w.ended.Load() {
+			time.Sleep(latency)
+		}
+		f()
+	})
+}
+
+// atRegistration calls f when the cluster has registered the next start of a machine.
+func (w *world) atRegistration(m *machine, f func()) {
+	before := m.clusterState().Members[m.name].Boot
+	w.atJump(m, func() {
+		for w.machines[1].clusterState().Members[m.name].Boot == before && !w.ended.Load() {
+			time.Sleep(latency / 4)
+		}
+		f()
+	})
+}
+
+func TestKeptVMsWaitForArraysThatAreLate(t *testing.T) {
+	for _, late := range []time.Duration{20 * time.Second, 80 * time.Second} {
+		t.Run(late.String(), func(t *testing.T) {
+			liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+				w.atJump(a, func() {
+					defer w.bothPaths(a)()
+					time.Sleep(late)
+				})
+				start, _ := a.restartLive()
+				require.Empty(t, start.Lost)
+			})
+		})
+	}
+}
+
+func TestAnImageThatIsRegisteredAndGetsNoLeaseGoesBack(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		require.NoError(t, a.up.Load().node.Update(mediumtest.Image(2, 4096)))
+		boots := len(a.boots)
+		w.atRegistration(a, func() {
+			defer w.partition(a, w.machines[1:])()
+			for len(a.boots) < boots+2 && !w.ended.Load() {
+				time.Sleep(latency)
+			}
+		})
+		start, _ := a.restartLive()
+		require.True(t, start.FellBack)
+		require.Empty(t, start.Lost)
+	})
+}
+
+func TestAPanicJustAfterTheRegistrationKeepsTheVMs(t *testing.T) {
+	liveScenario(t, twoArrays, func(t *testing.T, w *world, a *machine) {
+		w.atRegistration(a, a.panic)
+		start, _ := a.restartLive()
+		require.Empty(t, start.Lost)
+	})
+}

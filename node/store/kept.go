@@ -22,25 +22,40 @@ type Kept struct {
 
 // Freeze returns the stored record, and keeps all writers waiting until thaw is called.
 func (s *Store) Freeze(ctx context.Context) (k *Kept, thaw func(), err error) {
-	locked := make(chan struct{})
+	locked := make(chan error)
 	go func() {
 		s.mu.Lock()
 		select {
-		case locked <- struct{}{}:
+		case locked <- s.settle():
 		case <-ctx.Done():
 			s.mu.Unlock()
 		}
 	}()
 	select {
-	case <-locked:
+	case err = <-locked:
 	case <-ctx.Done():
 		return nil, nil, fmt.Errorf("the node's settings are not stored: %w", ctx.Err())
 	}
-	if s.disk == nil {
+	if err != nil {
 		s.mu.Unlock()
-		return nil, nil, ErrStateless
+		return nil, nil, err
 	}
 	return &Kept{Text: s.disk.Text(), Capacity: s.disk.Capacity()}, s.mu.Unlock, nil
+}
+
+// settle makes sure that the disk has the record that is in memory. The caller holds mu.
+func (s *Store) settle() error {
+	if s.disk == nil {
+		return ErrStateless
+	}
+	if !s.unsure {
+		return nil
+	}
+	if err := s.disk.Save(s.disk.Text()); err != nil {
+		return fmt.Errorf("the node's settings are not stored: %w", err)
+	}
+	s.unsure = false
+	return nil
 }
 
 // LoadKept is Load without a disk. Changes wait until OpenDisk.

@@ -93,6 +93,7 @@ type Store struct {
 
 	mu         oplock.Mutex // one write at a time; guards what follows
 	err        error        // why nothing may be written
+	unsure     bool         // the last write has failed, so the disk may have its record or the one before
 	warned     bool         // that nothing is stored
 	text       pieces       // ringo.yaml as it was stored last
 	migrations []Migration
@@ -195,6 +196,7 @@ func (s *Store) writeWith(text pieces, migrations []Migration, level release.Lev
 	}
 	if err == nil {
 		err = s.disk.Save(data)
+		s.unsure = err != nil
 	}
 	if err != nil {
 		return err

@@ -28,6 +28,8 @@ type Description struct {
 	BootedAt   time.Time
 	// Runs is false for a VM that a user has paused.
 	Runs bool
+	// ShutsDown says that its power button was pressed.
+	ShutsDown bool
 	// Epoch is 0 unless it is an HA VM.
 	Epoch uint64
 	// Clustered says that it is an HA VM, or has a disk in a cluster pool.
@@ -46,8 +48,12 @@ type Departing struct {
 // Depart fetches the evicted pages of a VM that is on. It may be called for several VMs at once.
 func (s *Standstill) Depart(ctx context.Context, v *VM) (*Departing, error) {
 	l := v.state()
-	if err := v.CheckSettled(); err != nil && l.job != reopening {
+	onlyRead := s.afterFault && l.job == copying && !l.reverting // the task that copies its disks ends with this start
+	if err := v.CheckSettled(); err != nil && l.job != reopening && !onlyRead {
 		return nil, err
+	}
+	if v.button.reboot != nil { // nothing would start it again
+		return nil, fmt.Errorf("VM %s: it shuts down for a reboot", v.Name())
 	}
 	if len(l.primaries) > 0 {
 		return nil, fmt.Errorf("VM %s: it has a secondary, which may take over", v.Name())
@@ -127,6 +133,7 @@ func (d *Departing) VM() *VM { return d.vm }
 func (d *Departing) Describe() *Description {
 	v, x := d.vm, d.description
 	kept := v.state().kept
+	x.ShutsDown = v.state().phase == shuttingDown
 	x.Runs = d.Ran() || v.leaseExpired() || kept.isHeldBack() && kept.description.Runs
 	for _, disk := range v.backends.handles(func(bundle.Disk) bool { return true }) {
 		x.Disks = append(x.Disks, disk.Info())

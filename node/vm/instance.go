@@ -102,7 +102,12 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 			if v.isBeingRestored() { // its pools are not open yet, and it needs the files only for a reset
 				return nil, nil
 			}
-			return files()
+			loaded, err := files()
+			if kept := v.state().kept; err != nil && kept != nil {
+				kept.awaitPools()
+				return files()
+			}
+			return loaded, err
 		}
 	}
 	if d.Dynamic() {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -45,11 +46,15 @@ type Kept struct {
 	heldBack    atomic.Bool
 	adopted     atomic.Bool // by the cluster
 	adoption    wait.Signal
+	// poolsOpen is closed, by notePools, once the node has opened its own pools.
+	poolsOpen chan struct{}
+	notePools func()
 }
 
 // ReceiveKept builds a VM for the frames and the state that the last start has handed over.
 func (m *Manager) ReceiveKept(d *Description) (*Kept, error) {
-	k := &Kept{description: d}
+	k := &Kept{description: d, poolsOpen: make(chan struct{})}
+	k.notePools = sync.OnceFunc(func() { close(k.poolsOpen) })
 	k.heldBack.Store(true)
 	var err error
 	if d.Epoch != 0 {
@@ -120,6 +125,9 @@ func (k *Kept) Continue() error {
 			return err
 		}
 		v.fire(started)
+		if k.description.ShutsDown {
+			v.fire(shutdownAsked)
+		}
 		v.update(func(l *lifecycle) {
 			l.end(incoming)
 			l.begin(reopening)

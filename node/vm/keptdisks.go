@@ -81,7 +81,16 @@ func (k *Kept) isLocal(d *keptDisk) bool {
 
 // OpenLocalDisks opens the disks that no other node reaches. The node's drivers and pools have started.
 func (k *Kept) OpenLocalDisks(ctx context.Context) error {
+	k.notePools()
 	return k.openDisks(ctx, localPatience, k.isLocal)
+}
+
+// awaitPools lets a guest that reboots early find a kernel that is in a volume.
+func (k *Kept) awaitPools() {
+	select {
+	case <-k.poolsOpen:
+	case <-time.After(sharedPatience.limit):
+	}
 }
 
 func (k *Kept) openSharedDisks(ctx context.Context) error {

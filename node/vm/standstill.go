@@ -152,8 +152,6 @@ func (v *VM) CheckSettled() error {
 		return errBusy(v, l.job)
 	case l.resuming != nil:
 		return fmt.Errorf("VM %s: it resumes from hibernation", v.Name())
-	case l.phase == shuttingDown:
-		return fmt.Errorf("VM %s: its guest was asked to shut down", v.Name())
 	}
 	return nil
 }

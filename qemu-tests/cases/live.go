@@ -11,6 +11,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	qt "ringo/qemu-tests"
+	"ringo/qemu-tests/tiny"
 	"ringo/testkit/tier"
 )
 
@@ -35,7 +36,7 @@ pools:
 	iommu := s
 	iommu.Name, iommu.About = "live-iommu", "the same behind VT-d"
 	iommu.Args = slices.Concat([]string{"-machine", "q35", "-device", "intel-iommu,intremap=on"}, s.Args)
-	return []qt.Case{s, uefi, iommu, liveRestartOnVTx(), liveRestartWithDriverVMs(), plantedPanics(s)}
+	return []qt.Case{s, uefi, iommu, liveRestartOnVTx(), liveRestartWithDriverVMs(), liveRestartWithBondedDrivers(), plantedPanics(s)}
 }
 
 // liveRestartOnVTx has two CPUs leave VMX operation, and enter it again.
@@ -170,4 +171,35 @@ func liveRestartWithDriverVMs() qt.Case {
 		return r.at.FinishGuest(ctx, clusterVM)
 	}
 	return s
+}
+
+// liveRestartWithBondedDrivers has a guest in a network whose uplinks are in driver VMs.
+func liveRestartWithBondedDrivers() qt.Case {
+	return qt.Case{
+		Name: "driver-vm-live-bond", About: "a guest runs on through a live restart, after which its LACP bond over two driver VMs comes back",
+		SMP: 3, Memory: "2G", Timeout: 10 * time.Minute, Exit: qt.Killed, Drivers: true, Append: "driver-vm=vmxnet3 live=on attach=no",
+		Args: slices.Concat([]string{"-machine", "q35", "-device", vtd[1]}, nodeDisks()), PartnerCables: 2, PartnerNIC: "vmxnet3",
+		Files: map[string]qt.Source{"guest": {Bytes: func() []byte { return tiny.Touch(8) }}},
+		Config: `
+node: {name: "{node}", state: nvme0n1}
+networks:
+  - {name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}
+  - {name: bonded, uplinks: [eth1, eth2], bond: lacp, lacp-rate: fast, addresses: 192.168.1.2/24}
+vms: [{name: web, memory: 8M, kernel: guest, boot-protocol: pvh, nics: [{network: bonded}]}]
+`,
+		Manage: func(ctx context.Context, nodes []*qt.Managed) error {
+			n := nodes[0]
+			return inSteps(
+				func() error { return n.AwaitAPI(ctx) },
+				func() error { return n.Partner.Run("create bond0 802.3ad 192.168.1.1 eth0 eth1") },
+				func() error { return awaitBond(ctx, n, "active active") },
+				func() error {
+					_, err := keepOneVM(ctx, n)
+					return err
+				},
+				func() error { return awaitBond(ctx, n, "active active") },
+				func() error { return carriesOn(ctx, n, []bool{true, true}) },
+			)
+		},
+	}
 }

@@ -72,12 +72,13 @@ type Register struct {
 	CPUs   int    `json:"cpus,omitempty"`
 	// Former is the Raft ID whose log this start has given up. It is set only during a Suspension.
 	Former uint64 `json:"former,omitempty"`
-	// Succeeds is the Boot of the start that has handed its VMs over in a live restart. It needs level 0.5.
-	Succeeds uint64 `json:"succeeds,omitempty"`
+	// Succeeds has the Boots of the starts that have handed their VMs on by live restarts: the last one that has had a lease,
+	// and those after it. It needs level 0.5.
+	Succeeds []uint64 `json:"succeeds,omitempty"`
 }
 
 // IsSuccessor reports whether the start that a member has now has handed over to this one. It has ended then.
-func (e *Register) IsSuccessor(m *Member) bool { return e.Succeeds != 0 && e.Succeeds == m.Boot }
+func (e *Register) IsSuccessor(m *Member) bool { return slices.Contains(e.Succeeds, m.Boot) }
 
 // RemoveMember removes a member that has no VMs.
 type RemoveMember struct {
@@ -398,8 +399,14 @@ func (s *State) register(e *Register) ([]string, error) {
 			}
 		}
 		slices.Sort(owned)
+		neverLeased := slices.Index(e.Succeeds, m.Boot) > 0
 		for _, name := range owned {
-			s.setOwner(s.VMs[name], e.Name)
+			v := s.VMs[name]
+			previous := v.Previous
+			s.setOwner(v, e.Name)
+			if neverLeased { // no guest has run in the epoch that ends, so its kept memory is of the one before
+				v.Previous = previous
+			}
 		}
 		s.dropSecondariesOn(e.Name, "its node has restarted")
 		if e.IsSuccessor(m) {
