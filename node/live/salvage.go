@@ -36,6 +36,7 @@ func (e *Env) Salvage(reach panics.Reach, o Order) error {
 	switch reach {
 	case panics.Storage:
 		e.Machine.StopDMA() // a write could commit the half-changed state
+		lost = "the panic was in the storage, and it had a request in flight or could not be frozen in time"
 		settle = func(v *vm.VM, _ context.Context) error { return v.CheckFlushed() }
 	case panics.Guests:
 		lost = "the panic was in the code that runs guests"
