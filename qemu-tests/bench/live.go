@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	qemutests "ringo/qemu-tests"
@@ -14,18 +15,28 @@ import (
 const (
 	rowLiveOne  = "live-restart-1"
 	rowLiveMany = "live-restart-100"
+	// rowLiveDriver is the wait of a guest's disk for its driver VM.
+	rowLiveDriver = "live-restart-driver-vm"
 )
 
-var pauseLine = regexp.MustCompile(`VMs that continue: (\d+), after a pause of ([0-9.]+m?s)`)
+var (
+	pauseLine    = regexp.MustCompile(`VMs that continue: (\d+), after a pause of ([0-9.]+m?s)`)
+	diskWaitLine = regexp.MustCompile(`VMs that continue: (\d+), .* have waited for ([0-9.]+m?s)`)
+)
 
 // liveRestarts measures the longest pause of a guest in a live restart.
 func (l *lab) liveRestarts(ctx context.Context) []Row {
-	return []Row{l.liveRestart(ctx, rowLiveOne, 1, 1024), l.liveRestart(ctx, rowLiveMany, 100, 10)}
+	return []Row{
+		l.liveRestart(ctx, rowLiveOne, 1, liveRun(rowLiveOne, 1, 1024), pauseLine),
+		l.liveRestart(ctx, rowLiveMany, 100, liveRun(rowLiveMany, 100, 10), pauseLine),
+		l.liveRestart(ctx, rowLiveDriver, 1, liveRunWithDriverVM(), diskWaitLine),
+	}
 }
 
-func (l *lab) liveRestart(ctx context.Context, name string, vms, mib int) Row {
-	console, failure := l.run(ctx, liveRun(name, vms, mib))
-	m := pauseLine.FindSubmatch(console)
+// liveRestart returns the time that a line of the console gives.
+func (l *lab) liveRestart(ctx context.Context, name string, vms int, s qemutests.Case, line *regexp.Regexp) Row {
+	console, failure := l.run(ctx, s)
+	m := line.FindSubmatch(console)
 	if m == nil || string(m[1]) != fmt.Sprint(vms) {
 		return failed(errors.Join(fmt.Errorf("%w that %d VMs continue", ErrSilent, vms), failure), name)[0]
 	}
@@ -55,4 +66,16 @@ func liveRun(name string, vms, mib int) qemutests.Case {
 			{Expect: pauseLine.String()},
 		},
 	}
+}
+
+// liveRunWithDriverVM gives the guest a disk behind a SAS adapter.
+func liveRunWithDriverVM() qemutests.Case {
+	s := liveRun(rowLiveDriver, 1, 10)
+	s.Config = strings.Replace(s.Config, "nics:", "disks: [{device: wwn-5000c50000000001}], nics:", 1)
+	s.Drivers, s.Timeout = true, 5*time.Minute
+	s.Args = append(s.Args, "-machine", "q35", "-device", "intel-iommu,intremap=on",
+		"-device", "pcie-root-port,id=p1,chassis=1", "-device", "mptsas1068,id=sas,bus=p1",
+		"-drive", "if=none,driver=null-co,size=16M,read-zeroes=on,id=d", "-device", "scsi-hd,drive=d,bus=sas.0,wwn=0x5000c50000000001")
+	s.Script[len(s.Script)-1].Expect = diskWaitLine.String()
+	return s
 }
