@@ -200,7 +200,7 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 	var seen uint64
 	for {
 		var awaited []string
-		starting := n.DriverVMs.Starting()
+		starting := n.awaitedDriverVMs()
 		for _, v := range starting {
 			awaited = append(awaited, v.Name)
 		}
@@ -236,6 +236,12 @@ func (n *Node) startDrivers(plan drivervm.Plan, disks []string) {
 			return
 		}
 	}
+}
+
+// awaitedDriverVMs returns those that the start still waits for. A live restart has handed the ports over, and its guests'
+// disks should not wait for a NIC.
+func (n *Node) awaitedDriverVMs() []*drivervm.VM {
+	return slices.DeleteFunc(n.DriverVMs.Starting(), func(v *drivervm.VM) bool { return n.live.reopening.Load() && !v.HasStorage() })
 }
 
 // driverServices serves the disks of a VM with a storage controller.

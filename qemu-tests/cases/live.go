@@ -175,6 +175,7 @@ func liveRestartWithDriverVMs() qt.Case {
 
 // liveRestartWithBondedDrivers has a guest in a network whose uplinks are in driver VMs.
 func liveRestartWithBondedDrivers() qt.Case {
+	const driverVMBoot = 5 * time.Second // at least, in the emulator
 	return qt.Case{
 		Name: "driver-vm-live-bond", About: "a guest runs on through a live restart, after which its LACP bond over two driver VMs comes back",
 		SMP: 3, Memory: "2G", Timeout: 10 * time.Minute, Exit: qt.Killed, Drivers: true, Append: "driver-vm=vmxnet3 live=on attach=no",
@@ -194,7 +195,10 @@ vms: [{name: web, memory: 8M, kernel: guest, boot-protocol: pvh, nics: [{network
 				func() error { return n.Partner.Run("create bond0 802.3ad 192.168.1.1 eth0 eth1") },
 				func() error { return awaitBond(ctx, n, "active active") },
 				func() error {
-					_, err := keepOneVM(ctx, n)
+					now, err := keepOneVM(ctx, n)
+					if err == nil && now.LiveStart.DiskWait > now.LiveStart.Pause+driverVMBoot.Seconds() {
+						err = fmt.Errorf("the disks have waited for the NICs' driver VMs: %+v", now.LiveStart)
+					}
 					return err
 				},
 				func() error { return awaitBond(ctx, n, "active active") },
