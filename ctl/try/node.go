@@ -73,7 +73,7 @@ func Node(ctx context.Context, o Options) error {
 // offerCounter serves the counter of the demonstration's guest, which shows a live restart.
 func (t *single) offerCounter(ctx context.Context) (err error) {
 	m := &t.Machine
-	if !t.isDemonstration() || m.Hardware == emulator.Server { // a node with driver VMs cannot restart live
+	if !t.isDemonstration() {
 		return nil
 	}
 	if m.Ports, err = m.Ports.WithCounter(0); err != nil {

@@ -46,3 +46,15 @@ func TestRollingUpdate(t *testing.T) {
 	require.ErrorContains(t, first.As("ann").Wait(t.Context(), tasks[0].ID, nil), "rolling update: it was canceled")
 	require.Empty(t, p.Errors())
 }
+
+func TestRestartLiveListsTheObstacles(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	page, err := web.Handler()
+	require.NoError(t, err)
+	p := logIn(t, servertest.Install(t).Add("node1", func(c *server.Config) { c.Page = page }))
+	p.Click("Node")
+	p.Click("Restart live")
+	p.See("the machine has no way to restart without its firmware")
+	require.Empty(t, p.Errors())
+}

@@ -12,18 +12,23 @@ import (
 
 	"ringo/api/v1"
 	"ringo/cluster/core"
+	"ringo/storage/catalog"
 	"ringo/storage/medium/mediumtest"
 )
 
 // liveScenario has three nodes, of which the first has an HA VM and two others, on a cluster volume and on a LUN.
 func liveScenario(t *testing.T, kind int, test func(t *testing.T, w *world, a *machine)) {
+	liveScenarioIn(t, layout{kind: kind, nodes: 3}, test)
+}
+
+func liveScenarioIn(t *testing.T, l layout, test func(t *testing.T, w *world, a *machine)) {
 	medium := mediumtest.Disk(t)
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
 		w := newRoom(t, 1, medium)
 		w.restartsLive = true
 		defer w.end()
-		w.build(layout{kind: kind, nodes: 3})
+		w.build(l)
 		a := w.machines[0]
 		protected := w.poolGuest(mirroredVM, 2)
 		w.localGuest(a, w.poolGuest(plainVMOnPool, 2))
@@ -238,5 +243,13 @@ func TestAPanicJustAfterTheRegistrationKeepsTheVMs(t *testing.T) {
 		w.atRegistration(a, a.panic)
 		start, _ := a.restartLive()
 		require.Empty(t, start.Lost)
+	})
+}
+
+func TestAPoolWithAPassphraseStaysUnlocked(t *testing.T) {
+	liveScenarioIn(t, layout{kind: twoArrays, nodes: 3, unlock: catalog.Passphrase}, func(t *testing.T, w *world, a *machine) {
+		start, _ := a.restartLive()
+		require.Empty(t, start.Lost)
+		w.requireAllOn(a)
 	})
 }

@@ -260,7 +260,8 @@ export const update = (c: Cluster) =>
 				{f.files("files", "Image of Ringo", {
 					help: `Each node in turn is drained and restarts with this image. VMs that are not protected are shut down with their node. ${c.self} is the last; a restart ends the sessions on a node.`,
 				})}
-				{c["can-update-live"] && f.check("live", "Restart each node under its running VMs, and drain only one that cannot")}
+				{c["can-update-live"] &&
+					f.check("live", "Restart each node under its running VMs, and drain only one that cannot")}
 				{signatureField(f, state.node)}
 			</>
 		),
