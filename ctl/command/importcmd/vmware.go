@@ -215,6 +215,9 @@ func (m *importer) checkedPlan(s vmsource.Source, vm *vmsource.VM, taken map[str
 		return p, nil
 	}
 	m.tell(s.String(), vm.Notes)
+	if p != nil {
+		m.tell(s.String(), p.Notes)
+	}
 	m.tell(s.String()+": obstacle", vm.Obstacles)
 	return nil, cmp.Or(err, errObstacles)
 }
