@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -98,6 +99,8 @@ func AwaitLiveStart(ctx context.Context, n LiveNode, version, task string) (v1.N
 		}
 		late := time.Since(heard) > liveSilence
 		switch {
+		case deniesAccess(err):
+			return now, fmt.Errorf("the result of the restart is not known, since logins end with it: %w", err)
 		case err != nil && late:
 			return now, fmt.Errorf("the node does not answer after its restart: %w", err)
 		case err != nil:
@@ -114,6 +117,11 @@ func AwaitLiveStart(ctx context.Context, n LiveNode, version, task string) (v1.N
 		}
 	}
 	return v1.Node{}, ctx.Err()
+}
+
+func deniesAccess(err error) bool {
+	var refusal *v1.Error
+	return errors.As(err, &refusal) && (refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden)
 }
 
 // CheckKept fails unless all VMs have continued after a live restart. s is nil after any other.

@@ -2,6 +2,7 @@ package rolling
 
 import (
 	"context"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,4 +90,20 @@ func TestALiveUpdateStopsUnlessAllVMsContinue(t *testing.T) {
 			require.ErrorContains(t, p.Update(t.Context(), "b", n, nil), want)
 		})
 	}
+}
+
+// loggedOut has forgotten the caller's session.
+type loggedOut struct{ liveNode }
+
+func (*loggedOut) Status(context.Context) (v1.Node, error) {
+	return v1.Node{}, &v1.Error{Status: http.StatusUnauthorized}
+}
+
+func TestAnEndedLoginEndsTheWaitForALiveStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		_, err := AwaitLiveStart(t.Context(), &loggedOut{}, "1", "task")
+		require.ErrorContains(t, err, "logins end")
+		require.Less(t, time.Since(began), time.Second)
+	})
 }
