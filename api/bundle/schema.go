@@ -34,7 +34,7 @@ var nodeKeys = []key[Node]{
 	{"site", func(f field, n *Node) { n.Site = f.word(maxSite) }},
 	// The lowest level that is logged. Default: `info`.
 	{"loglevel", func(f field, n *Node) { n.LogLevel = choice(f, LogDebug, LogInfo, LogWarn, LogError) }},
-	// What the node does after a panic of its own. Default: `halt`.
+	// What the node does after a panic of its own, unless it can restart live. Default: `halt`.
 	{"onpanic", func(f field, n *Node) { n.OnPanic = choice(f, PanicHalt, PanicReboot) }},
 	// Threads that run Go at once; 0: one per CPU. Default: 0.
 	{"gomaxprocs", func(f field, n *Node) { n.GOMAXPROCS = f.integer(0, 512) }},

@@ -41,6 +41,7 @@ var laterFields = map[string]string{
 	"no volume is embedded":                  "catalog.Volume.embedded catalog.Content.embedded catalog.Update.replaces catalog.Acquire.inTrash",
 	"owners send whole reports":              "catalog.Content.sameLists",
 	"damage is not reported to the others":   "catalog.Change.damage catalog.LUN.errors catalog.Volume.damaged",
+	"members do not restart live":            "state.Register.succeeds",
 	"adoptions are not marked":               "catalog.Volume.unreported",
 }
 

@@ -24,7 +24,11 @@ func TestTypedMethodsHaveRoutes(t *testing.T) {
 				text = "main/what?"
 			}
 			args := []reflect.Value{reflect.ValueOf(t.Context())}
-			for len(args) < method.Type().NumIn() {
+			needed := method.Type().NumIn()
+			if method.Type().IsVariadic() {
+				needed--
+			}
+			for len(args) < needed {
 				arg := reflect.New(method.Type().In(len(args))).Elem()
 				if arg.Kind() == reflect.String {
 					arg.SetString(text)

@@ -44,7 +44,9 @@ var parts = map[string]Reach{
 	"ringo/memory":   Guests,
 	"ringo/nucleus":  Guests,
 	"ringo/snapshot": Guests,
+	"ringo/svm":      Guests,
 	"ringo/vcpu":     Guests,
+	"ringo/vmx":      Guests,
 	"ringo/x86":      Guests,
 }
 
