@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/cluster/agent"
@@ -49,21 +50,25 @@ func (s *session) Obstacles() (all []node.Obstacle) {
 		add("quorum", "it has no lease from its cluster")
 	case v.shutsDown:
 		add("busy", "its cluster is shutting down, or waits for its nodes")
-	case v.members > 1 && !v.suspended && !s.hasQuorumWithoutSelf(v.voters):
-		add("quorum", "the cluster needs its vote; add a witness, or suspend HA for the restart")
+	case v.members > 1 && !v.suspended:
+		if why := s.whyVoteIsNeeded(v.voters); why != "" {
+			add("quorum", why)
+		}
 	}
 	return all
 }
 
-// hasQuorumWithoutSelf reports whether a majority of the voters answers while this node is away.
-func (s *session) hasQuorumWithoutSelf(voters []string) bool {
-	others := 0
-	for _, name := range voters {
-		if name != s.m.Self() && s.hears(name) {
-			others++
-		}
+// whyVoteIsNeeded returns "" if a majority of the voters answers while this node is away.
+func (s *session) whyVoteIsNeeded(voters []string) string {
+	others := slices.DeleteFunc(slices.Clone(voters), func(name string) bool { return name == s.m.Self() })
+	silent := slices.DeleteFunc(slices.Clone(others), s.hears)
+	switch {
+	case 2*(len(others)-len(silent)) > len(voters):
+		return ""
+	case len(silent) > 0:
+		return "the cluster needs its vote while there is no answer from " + strings.Join(silent, ", ")
 	}
-	return 2*others > len(voters)
+	return "the cluster needs its vote; add a witness, or suspend HA for the restart"
 }
 
 func (s *session) hears(member string) bool {

@@ -177,6 +177,9 @@ func TestALiveRestartIsRefusedWhileTheClusterNeedsTheVote(t *testing.T) {
 		time.Sleep(time.Minute)
 		_, refused := a.restartLive()
 		require.Equal(t, "quorum", refused)
+		check, err := a.api.Node().CheckLive(t.Context())
+		require.NoError(t, err)
+		require.Contains(t, check.Obstacles[0].Text, "no answer from "+w.machines[2].name)
 
 		w.must(a, http.MethodPut, "/v1/cluster/ha", v1.SetHA{For: 600})
 		time.Sleep(time.Second)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/internal/plural"
 )
@@ -50,6 +51,9 @@ func restartLive(cmd *cobra.Command, c *client.Client, shutDown []string) error 
 	if err != nil {
 		return err
 	}
+	if len(shutDown) > 0 {
+		cli.Note(cmd, before.Name)("waiting for %s to shut down; ringoctl task cancel %s stops the restart", strings.Join(shutDown, ", "), t.ID)
+	}
 	after, err := c.Node().AwaitLiveStart(cmd.Context(), before.Version, t.ID)
 	if err != nil {
 		return err
@@ -69,7 +73,19 @@ func restartLive(cmd *cobra.Command, c *client.Client, shutDown []string) error 
 	}
 	disks := ""
 	if s.DiskWait > s.Pause+noticeableWait {
-		disks = fmt.Sprintf("; their disks were back after %.1f s", s.DiskWait)
+		disks = fmt.Sprintf("; the disks were back after %.1f s", s.DiskWait)
 	}
 	return cli.Say(cmd, "%s runs Ringo %s; %s kept, with a pause of %.0f ms%s", after.Name, after.Software, plural.Of(s.Kept, "VM"), 1000*s.Pause, disks)
+}
+
+// describeLiveStart is the row of "node show".
+func describeLiveStart(s *v1.LiveStart) string {
+	parts := []string{fmt.Sprintf("%s kept, with a pause of %.0f ms", plural.Of(s.Kept, "VM"), 1000*s.Pause)}
+	if s.FellBack {
+		parts = append(parts, "the new image has failed")
+	}
+	if s.Waiting > 0 {
+		parts = append(parts, plural.Of(s.Waiting, "VM")+" waiting for the cluster or a disk")
+	}
+	return strings.Join(append(parts, s.Lost...), "; ")
 }

@@ -127,6 +127,9 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if n.Slot != "" {
 			row("started from", "image "+n.Slot+" of the disk")
 		}
+		if n.LiveStart != nil {
+			row("live restart", describeLiveStart(n.LiveStart))
+		}
 		showBoot(n, row)
 		if n.Machine.Model+n.Machine.Serial != "" {
 			row("server", n.Machine.Model)
