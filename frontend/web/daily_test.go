@@ -58,6 +58,8 @@ func TestAVMByKeyboardAlone(t *testing.T) {
 	p.Wait(`document.querySelector("main .tabs a")?.hash.includes("other")`)
 	press("Start", "Enter")
 	p.Wait(`document.querySelector("main .state.running")`)
+	// As on a busy PC, the terminal is still drawing the old output when the user types.
+	p.Eval(`{ const later = setTimeout; window.setTimeout = (f, ms) => later(f, ms || 1000) } void 0`)
 	press("Serial console", "Enter")
 	p.See("What you type goes to the guest.")
 	p.Type("by keys")

@@ -86,12 +86,13 @@ export function terminal(name: string, [{Terminal}, {FitAddon}]: Awaited<ReturnT
 		if (before < bytes.length) term.write(bytes.subarray(before))
 		position = (position ?? 0) + bytes.length
 	}
-	// What xterm.js answers to questions in old output must not reach the guest.
+	// What xterm.js answers to questions in old output must not reach the guest. What the user types meanwhile does.
 	const send = (bytes: Uint8Array<ArrayBuffer>) => {
-		if (!old && keyboard && socket.readyState === WebSocket.OPEN) socket.send(bytes)
+		const typed = window.event?.target === term.textarea
+		if ((typed || !old) && keyboard && socket.readyState === WebSocket.OPEN) socket.send(bytes)
 	}
-	term.onData(typed => send(new TextEncoder().encode(typed)))
-	term.onBinary(typed => send(Uint8Array.from(typed, c => c.charCodeAt(0))))
+	term.onData(data => send(new TextEncoder().encode(data)))
+	term.onBinary(data => send(Uint8Array.from(data, c => c.charCodeAt(0))))
 
 	// A serial line does not carry the terminal's size, so the guest assumes 80 × 24 until it is told.
 	const stty = () => `stty cols ${term.cols} rows ${term.rows}`
