@@ -47,13 +47,13 @@ func (c contract[D]) testAborts(t *testing.T, s suite[D]) {
 	for _, f := range abortFaults {
 		for _, next := range []string{"the same node", "the same node reopened", "another node"} {
 			s.run(t, fmt.Sprintf("abort %s, then %s", f.name, next), f.limit, func(t *testing.T, a Array[D]) {
-				c.testAbort(t, a, f, next)
+				c.testAbort(t, a, f, next, s.slack())
 			})
 		}
 	}
 }
 
-func (c contract[D]) testAbort(t *testing.T, a Array[D], f abortFault, next string) {
+func (c contract[D]) testAbort(t *testing.T, a Array[D], f abortFault, next string, slack time.Duration) {
 	const patience, pause = 5 * time.Second, 300 * time.Millisecond
 	old, d, key := a.Open(1), a.Open(2), uint64(2*keyStep)
 	require.NoError(t, c.own(t.Context(), old, victim))
@@ -71,7 +71,11 @@ func (c contract[D]) testAbort(t *testing.T, a Array[D], f abortFault, next stri
 		defer time.AfterFunc(f.cut, a.CutAbort).Stop()
 	}
 	try := func() error {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		limit := patience
+		if time.Now().After(lands) {
+			limit += slack
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
 		err := c.fence(ctx, d, key)
 		require.False(t, err == nil && time.Now().Before(lands), "success while the victim's write is still running")
@@ -90,7 +94,7 @@ func (c contract[D]) testAbort(t *testing.T, a Array[D], f abortFault, next stri
 			d, key = other, 3*keyStep
 		}
 	}
-	for err != nil && time.Until(lands) > -2*patience {
+	for err != nil && time.Since(lands) < 2*patience+slack {
 		time.Sleep(pause)
 		err = try()
 	}

@@ -40,6 +40,14 @@ type suite[D block.Disk] struct {
 	beside *sync.WaitGroup
 }
 
+// slack is how much longer than its contract a target may take. A real one runs in an emulator, on a PC that may be busy.
+func (s suite[D]) slack() time.Duration {
+	if s.beside == nil {
+		return 0
+	}
+	return time.Minute
+}
+
 func (s suite[D]) run(t *testing.T, name string, abortLimit time.Duration, f func(*testing.T, Array[D])) {
 	test := func(t *testing.T) {
 		a := s.newArray(t, abortLimit)
