@@ -61,11 +61,14 @@ func (w *world) tryLongOutage() {
 	time.Sleep(idleTime)
 	w.logf("leg %d of %s is out for long", out.Number, g.volume)
 	w.setLegPower(out, false)
-	g.awaitLegs("a stale leg", func(x *catalog.Volume) bool { return x.Count(catalog.Stale) > 0 })
-	if w.oneIn(2) {
+	g.awaitLegs("a stale leg", func(x *catalog.Volume) bool { return x.Count(catalog.Stale, catalog.Removed) > 0 })
+	switch {
+	case w.find(g.volume).Count(catalog.Stale) == 0: // it was replaced at once, since its node has no room for it to grow
+		w.setLegPower(out, true)
+	case w.oneIn(2):
 		g.crashWithOldDamage()
 		w.setLegPower(out, true)
-	} else {
+	default:
 		g.returnAfterRebuild(out)
 	}
 	w.await("a healed pool", func() bool { return w.healed(false) })

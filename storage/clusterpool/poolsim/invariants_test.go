@@ -45,7 +45,6 @@ func locate(s *catalog.State, lun string, offset uint64) (*catalog.Volume, *cata
 
 // checkEntry runs after each entry of the log: no slab has two owners.
 func (w *world) checkEntry(s *catalog.State, c *catalog.Change) {
-	w.checkRedundancy(s, c)
 	w.repairUnprovable(s, c)
 	if problems := s.Check(poolName); len(problems) > 0 {
 		time.AfterFunc(0, func() { w.broken("%v", problems) }) // the log is locked

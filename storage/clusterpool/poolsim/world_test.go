@@ -187,7 +187,12 @@ func (w *world) newCluster(nodes []string) {
 	c := &cluster{id: 2 * uint64(len(w.clusters)+1)}
 	c.Cluster = pooltest.New(pooltest.Config{ID: c.id, Open: w.luns.Open, Unlock: w.encryption.sources, Logf: w.logf, Level: func() release.Level { return w.level }, ResyncRate: pick[uint64](w, 1<<20, 1<<30)})
 	c.Log.SetFate(w.fate)
-	c.Log.Observe(w.checkEntry)
+	c.Log.Observe(func(s *catalog.State, change *catalog.Change) {
+		w.checkEntry(s, change)
+		if c == w.cluster { // the log of a cluster that has lost its pool may still take a late entry
+			w.checkRedundancy(s, change)
+		}
+	})
 	w.cluster, w.clusters = c, append(w.clusters, c)
 	for _, name := range nodes {
 		for _, other := range nodes {
