@@ -11,6 +11,7 @@ import (
 
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
+	"ringo/internal/plural"
 	"ringo/internal/wait"
 )
 
@@ -21,6 +22,8 @@ const (
 	liveAskTime = 2 * time.Second
 	// liveSilence is how long such a node may give no answer.
 	liveSilence = 5 * time.Minute
+	// noticeableWait is by how many seconds the VMs' disks must outlast the pause to be mentioned.
+	noticeableWait = 0.5
 )
 
 // LiveNode is a Node that may be able to restart under its running VMs.
@@ -122,6 +125,15 @@ func AwaitLiveStart(ctx context.Context, n LiveNode, version, task string) (v1.N
 func deniesAccess(err error) bool {
 	var refusal *v1.Error
 	return errors.As(err, &refusal) && (refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden)
+}
+
+// DescribeKept says how many VMs have continued, and how long they have waited.
+func DescribeKept(s *v1.LiveStart) string {
+	text := fmt.Sprintf("%s kept, with a pause of %.0f ms", plural.Of(s.Kept, "VM"), 1000*s.Pause)
+	if s.DiskWait > s.Pause+noticeableWait {
+		text += fmt.Sprintf("; the disks were back after %.1f s", s.DiskWait)
+	}
+	return text
 }
 
 // CheckKept fails unless all VMs have continued after a live restart. s is nil after any other.

@@ -92,6 +92,16 @@ func TestALiveUpdateStopsUnlessAllVMsContinue(t *testing.T) {
 	}
 }
 
+func TestALiveUpdateReportsThePause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var last string
+		p := &Plan{Live: true, report: func(step string) { last = step }}
+		n := &liveNode{hanging: hanging{left: 100}, start: v1.LiveStart{Kept: 2, Pause: 0.06}}
+		require.NoError(t, p.Update(t.Context(), "b", n, nil))
+		require.Equal(t, "b: runs the new image; 2 VMs kept, with a pause of 60 ms", last)
+	})
+}
+
 // loggedOut has forgotten the caller's session.
 type loggedOut struct{ liveNode }
 

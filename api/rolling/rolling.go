@@ -121,7 +121,11 @@ func (p *Plan) awaitTrial(ctx context.Context, name string, n Node, before *v1.N
 	if now.Slot == before.Slot {
 		return errcode.About(node, errors.New("it has started its old image again; its log says more"))
 	}
-	p.report(name + ": runs the new image")
+	step := name + ": runs the new image"
+	if s := now.LiveStart; s != nil && s.Waiting == 0 {
+		step += "; " + DescribeKept(s)
+	}
+	p.report(step)
 	if !wait.Sleep(ctx, trialTime) {
 		return errcode.About(node, ctx.Err())
 	}

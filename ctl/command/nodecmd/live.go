@@ -8,13 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
+	"ringo/api/rolling"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
-	"ringo/internal/plural"
 )
-
-// noticeableWait is by how many seconds the VMs' disks must outlast the pause to be mentioned.
-const noticeableWait = 0.5
 
 var errShutDownNeedsLive = fmt.Errorf("%w: --shut-down needs --live", cli.ErrUsage)
 
@@ -59,33 +56,28 @@ func restartLive(cmd *cobra.Command, c *client.Client, shutDown []string) error 
 		return err
 	}
 	s := after.LiveStart
+	if err := rolling.CheckKept(s); err != nil {
+		return fmt.Errorf("%s has restarted, but %w", after.Name, err)
+	}
 	switch {
 	case s == nil:
 		return fmt.Errorf("%s has restarted, but has not kept its VMs; ringoctl node log says why", after.Name)
-	case len(s.Lost) > 0:
-		return fmt.Errorf("%s has restarted, but not all VMs continue:\n%s", after.Name, strings.Join(s.Lost, "\n"))
-	case s.Waiting > 0:
-		return fmt.Errorf("%s has restarted, but has %s that the cluster or a disk keeps waiting; ringoctl node show says more", after.Name, plural.Of(s.Waiting, "VM"))
 	case s.FellBack:
 		return fmt.Errorf("the new image has failed, so %s runs Ringo %s again, with all its VMs; ringoctl node log says why", after.Name, after.Software)
 	case cli.Structured(cmd):
 		return cli.Show(cmd, s, nil)
 	}
-	disks := ""
-	if s.DiskWait > s.Pause+noticeableWait {
-		disks = fmt.Sprintf("; the disks were back after %.1f s", s.DiskWait)
-	}
-	return cli.Say(cmd, "%s runs Ringo %s; %s kept, with a pause of %.0f ms%s", after.Name, after.Software, plural.Of(s.Kept, "VM"), 1000*s.Pause, disks)
+	return cli.Say(cmd, "%s runs Ringo %s; %s", after.Name, after.Software, rolling.DescribeKept(s))
 }
 
 // describeLiveStart is the row of "node show".
 func describeLiveStart(s *v1.LiveStart) string {
-	parts := []string{fmt.Sprintf("%s kept, with a pause of %.0f ms", plural.Of(s.Kept, "VM"), 1000*s.Pause)}
+	text := rolling.DescribeKept(s)
 	if s.FellBack {
-		parts = append(parts, "the new image has failed")
+		text += "; the new image has failed"
 	}
-	if s.Waiting > 0 {
-		parts = append(parts, plural.Of(s.Waiting, "VM")+" waiting for the cluster or a disk")
+	if err := rolling.CheckKept(s); err != nil {
+		text += "; " + err.Error()
 	}
-	return strings.Join(append(parts, s.Lost...), "; ")
+	return text
 }
