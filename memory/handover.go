@@ -10,16 +10,23 @@ import (
 type Keeper interface {
 	// Hold keeps the next start from freeing an allocated frame. A frame of 2 MiB may have been split.
 	Hold(HPA, PageSize)
+	// HoldPages is Hold for each frame of a list.
+	HoldPages(*PageFrames)
 	// IsKept reports whether the last start has held a frame, and nobody has claimed it.
 	IsKept(HPA, PageSize) bool
 	// Claim makes such a frame the caller's, as if from Alloc. It reports false for any other.
 	Claim(HPA, PageSize) bool
+	// ClaimPages is Claim for each frame of a list, and returns their number. If one is not kept, it claims none.
+	ClaimPages(*PageFrames) (claimed int, ok bool)
 	// Release frees the kept frames that nobody has claimed, and undoes each Hold.
 	Release()
 }
 
-// Adopter is a FrameSource that can be charged for a frame which it has not allocated.
-type Adopter interface{ Adopt(PageSize) }
+// PageFrames has the frame of each page of a chunk, or 0. A large guest has millions, so they pass in such lists.
+type PageFrames [entryCount]HPA
+
+// Adopter is a FrameSource that can be charged for frames which it has not allocated.
+type Adopter interface{ Adopt(bytes uint64) }
 
 // ErrNotKept says that the last start has not held a frame, or that it has an owner already.
 var ErrNotKept = errors.New("the frame was not kept")
@@ -28,8 +35,7 @@ var ErrNotKept = errors.New("the frame was not kept")
 type ChunkFrames struct {
 	GPA   GPA // the slot's first address in those 2 MiB
 	Large HPA // one frame for all of it; 0 if Pages has them
-	// Pages has the frame of each page of the 2 MiB, or 0.
-	Pages [entryCount]HPA
+	Pages PageFrames
 }
 
 // MakeResident stops eviction until Reclaimer.Hold(false), and fetches the evicted pages back.
@@ -91,18 +97,18 @@ func (c *chunk) hold(k Keeper, to *ChunkFrames) error {
 		return nil
 	}
 	to.Large = 0
-	cells := c.pages.Load()
+	cells, pages := c.pages.Load(), &to.Pages
 	for i := range cells {
 		switch r := cells[i].load(); {
 		case r.present():
-			to.Pages[i] = r.frame()
-			k.Hold(r.frame(), Page4K)
+			pages[i] = r.frame()
 		case r.holds():
 			return ErrPaging
 		default:
-			to.Pages[i] = 0
+			pages[i] = 0
 		}
 	}
+	k.HoldPages(pages)
 	return nil
 }
 
@@ -154,9 +160,10 @@ func (s *Space) adoptLarge(k Keeper, sl *slot, c *chunk, frames *ChunkFrames) er
 	if !s.large || !sl.holds2M(frames.GPA) {
 		return ErrPageSize
 	}
-	if err := s.frames.claim(k, frames.Large, Page2M); err != nil {
-		return err
+	if !k.Claim(frames.Large, Page2M) {
+		return ErrNotKept
 	}
+	s.frames.adopt(uint64(Page2M))
 	switch {
 	case c.paging == nil:
 		c.whole.store(presentRecord(frames.Large))
@@ -170,31 +177,54 @@ func (s *Space) adoptLarge(k Keeper, sl *slot, c *chunk, frames *ChunkFrames) er
 }
 
 func (s *Space) adoptPages(k Keeper, sl *slot, c *chunk, frames *ChunkFrames) error {
-	s.pager.pagesOf(c)
+	if !sl.holds2M(frames.GPA) && !frames.within(sl) {
+		return ErrNotRAM
+	}
+	claimed, ok := k.ClaimPages(&frames.Pages)
+	if !ok {
+		return ErrNotKept
+	}
+	s.frames.adopt(uint64(claimed) * uint64(Page4K))
+	cells := s.pager.pagesOf(c)
 	for i, h := range &frames.Pages {
-		if h == 0 {
-			continue
+		if h != 0 {
+			cells[i].store(presentRecord(h))
 		}
-		if g := frames.GPA&^largeMask + GPA(i)<<pageShift; uint64(g-sl.GPA) >= sl.Size {
-			return ErrNotRAM
-		}
-		if err := s.frames.claim(k, h, Page4K); err != nil {
-			return err
-		}
-		s.pager.set(c, uint64(i), presentRecord(h))
+	}
+	if c.paging != nil {
+		c.paging.resident = frames.Pages.present(claimed)
 	}
 	s.noteSmall(sl, frames.GPA)
 	return nil
 }
 
-// claim takes a kept frame. The quota is not asked, since the VM has had the frame within it.
-func (fa *frameAccount) claim(k Keeper, h HPA, size PageSize) error {
-	if !k.Claim(h, size) {
-		return ErrNotKept
+// within reports whether a slot has all pages that have a frame.
+func (frames *ChunkFrames) within(sl *slot) bool {
+	for i, h := range &frames.Pages {
+		if g := frames.GPA&^largeMask + GPA(i)<<pageShift; h != 0 && uint64(g-sl.GPA) >= sl.Size {
+			return false
+		}
 	}
-	fa.used.Add(uint64(size))
+	return true
+}
+
+// present returns the pages that have a frame, of which there are n.
+func (p *PageFrames) present(n int) (pages PageSet) {
+	if n == entryCount {
+		return allPages
+	}
+	for i, h := range p {
+		if h != 0 {
+			pages.add(uint64(i))
+		}
+	}
+	return pages
+}
+
+// adopt counts claimed frames. The quota is not asked, since the VM has had them within it.
+func (fa *frameAccount) adopt(bytes uint64) {
+	fa.used.Add(bytes)
 	if source, ok := fa.source.(Adopter); ok {
-		source.Adopt(size)
+		source.Adopt(bytes)
 	}
-	return nil
 }

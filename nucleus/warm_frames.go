@@ -15,6 +15,8 @@ const (
 
 	orderMask = 0x1f
 	eachByte  = 0x0101010101010101
+	// perWord is the memory whose marks fill a word.
+	perWord = 8 * pageSize
 )
 
 // frameKept counts the frames in kept blocks.
@@ -65,12 +67,25 @@ func keepHeld() {
 
 // nextMarked returns the first held or kept block in [p, end), or end.
 func nextMarked(p, end phys) phys {
-	const marked, perWord = headHeld | headKept, 8 * pageSize
+	const marked = headHeld | headKept
 	for p < end && *headByte(p)&marked == 0 {
-		if p%perWord == 0 && *(*uint64)(unsafe.Pointer(headByte(p)))&(marked*eachByte) == 0 {
+		p += pageSize
+		for p%perWord == 0 && p < end && wordOfMarks(p)&(marked*eachByte) == 0 {
 			p += perWord
-		} else {
-			p += pageSize
+		}
+	}
+	return min(p, end)
+}
+
+// wordOfMarks returns the marks of eight frames. p is a multiple of perWord.
+func wordOfMarks(p phys) uint64 { return *(*uint64)(unsafe.Pointer(headByte(p))) }
+
+// endOfKeptPages returns the end of the run of kept blocks of one page that begins at p, or end.
+func endOfKeptPages(p, end phys) phys {
+	for p < end && *headByte(p) == headKept {
+		p += pageSize
+		for p%perWord == 0 && p < end && wordOfMarks(p) == headKept*eachByte {
+			p += perWord
 		}
 	}
 	return min(p, end)
@@ -88,9 +103,12 @@ func addUnkept(from, to phys) {
 		if next == to {
 			break
 		}
-		order := *headByte(next) & orderMask
-		kept += 1 << order
-		from = next + phys(pageSize)<<order
+		if order := *headByte(next) & orderMask; order > 0 {
+			from = next + phys(pageSize)<<order
+		} else {
+			from = endOfKeptPages(next, to)
+		}
+		kept += uint64(from-next) >> pageShift
 	}
 	frameKept.Add(kept)
 	frameTotal.Add(kept)

@@ -2,6 +2,7 @@ package nucleus
 
 import (
 	"errors"
+	"math/bits"
 	"slices"
 	"sync"
 	"syscall"
@@ -148,6 +149,19 @@ func markOf(kind uint8, s memory.PageSize) uint8 { return kind | uint8(orderFor(
 // Hold implements memory.Keeper. Nobody else writes the mark of an allocated block.
 func (frames) Hold(p memory.HPA, s memory.PageSize) { *headByte(p) = markOf(headHeld, s) }
 
+// HoldPages implements memory.Keeper.
+func (frames) HoldPages(pages *memory.PageFrames) {
+	marks := frameMarks()
+	for _, p := range pages {
+		if p != 0 {
+			marks[p>>pageShift] = headHeld
+		}
+	}
+}
+
+// frameMarks returns the frame table. The mark of a block of one page has the order 0.
+func frameMarks() []uint8 { return unsafe.Slice(headByte(0), frameTop>>pageShift) }
+
 // IsKept implements memory.Keeper.
 func (frames) IsKept(p memory.HPA, s memory.PageSize) bool {
 	return p < frameTop && uint64(p)&(uint64(s)-1) == 0 && *headByte(p) == markOf(headKept, s)
@@ -161,6 +175,33 @@ func (f frames) Claim(p memory.HPA, s memory.PageSize) bool {
 	f.Hold(p, s) // for a fallback
 	frameKept.Add(-(uint64(s) / pageSize))
 	return true
+}
+
+// ClaimPages implements memory.Keeper.
+func (frames) ClaimPages(pages *memory.PageFrames) (claimed int, ok bool) {
+	marks := frameMarks()
+	for i, p := range pages {
+		if p == 0 {
+			continue
+		}
+		frame := bits.RotateLeft64(uint64(p), -pageShift) // beyond the table unless p is aligned
+		if frame >= uint64(len(marks)) || marks[frame] != headKept {
+			unclaim(pages[:i])
+			return 0, false
+		}
+		marks[frame] = headHeld // for a fallback
+		claimed++
+	}
+	frameKept.Add(-uint64(claimed))
+	return claimed, true
+}
+
+func unclaim(pages []memory.HPA) {
+	for _, p := range pages {
+		if p != 0 {
+			*headByte(p) = headKept
+		}
+	}
 }
 
 // Release implements memory.Keeper.

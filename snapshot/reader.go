@@ -61,6 +61,9 @@ func (r *Reader) next() (*Section, error) {
 	return nil, fmt.Errorf("%w: section %d has unknown tag %#x", ErrCorrupt, r.n, r.head[0])
 }
 
+// trustedSize is how much room a section gets for the size that it claims. Beyond that it grows with what arrives.
+const trustedSize = 512 << 10
+
 func (r *Reader) section() (*Section, error) {
 	if err := r.fill(1, sectionSize); err != nil {
 		return nil, err
@@ -79,10 +82,12 @@ func (r *Reader) section() (*Section, error) {
 		Instance: string(r.head[nameEnd:]),
 		Repeat:   r.head[0] == tagRepeat,
 	}
-	var body bytes.Buffer // grows with what arrives, not with what size claims
+	expected := trustedSize
 	if held, ok := r.r.(*bytes.Reader); ok {
-		body.Grow(min(int(size)+sumSize, held.Len()) + bytes.MinRead)
+		expected = held.Len()
 	}
+	var body bytes.Buffer
+	body.Grow(min(int(size)+sumSize, expected) + bytes.MinRead)
 	if _, err := io.CopyN(&body, r.r, int64(size)+sumSize); err != nil {
 		return nil, r.short(err)
 	}

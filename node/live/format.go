@@ -31,16 +31,22 @@ const pieceBytes = 256 << 10
 type recordWriter struct {
 	stream *snapshot.Writer
 	frames []byte // the next section of frames
+	// framesEncoder is reused, since a large guest has hundreds of such sections.
+	framesEncoder *snapshot.Encoder
 }
 
 func newRecordWriter(w io.Writer) (*recordWriter, error) {
 	stream, err := snapshot.NewWriter(w)
-	return &recordWriter{stream: stream}, err
+	return &recordWriter{stream: stream, framesEncoder: snapshot.NewEncoder(schemaFrames)}, err
 }
 
 func (w *recordWriter) section(schema snapshot.Schema, encode func(*snapshot.Encoder)) error {
 	e := snapshot.NewEncoder(schema)
 	encode(e)
+	return w.write(schema, e)
+}
+
+func (w *recordWriter) write(schema snapshot.Schema, e *snapshot.Encoder) error {
 	payload, err := e.Payload()
 	if err != nil {
 		return err
@@ -57,9 +63,7 @@ func (w *recordWriter) chunk(c *memory.ChunkFrames) error {
 	w.frames = binary.LittleEndian.AppendUint64(w.frames, uint64(c.GPA))
 	w.frames = binary.LittleEndian.AppendUint64(w.frames, uint64(c.Large))
 	if c.Large == 0 {
-		for _, h := range &c.Pages {
-			w.frames = binary.LittleEndian.AppendUint64(w.frames, uint64(h))
-		}
+		w.frames = append(w.frames, bytesOfPages(&c.Pages)...)
 	}
 	if len(w.frames) < pieceBytes {
 		return nil
@@ -69,9 +73,10 @@ func (w *recordWriter) chunk(c *memory.ChunkFrames) error {
 
 // flushFrames follows the last chunk.
 func (w *recordWriter) flushFrames() error {
-	err := w.bytes(schemaFrames, w.frames)
+	w.framesEncoder.Reset()
+	w.framesEncoder.Bytes("data", w.frames)
 	w.frames = w.frames[:0]
-	return err
+	return w.write(schemaFrames, w.framesEncoder)
 }
 
 // diskWriter is the relocate.Sink of a RAM disk.
@@ -164,6 +169,7 @@ func readDisk(d *snapshot.Decoder, to content) error {
 
 func readChunks(data []byte, to content) error {
 	var c memory.ChunkFrames
+	pages := bytesOfPages(&c.Pages)
 	errCut := fmt.Errorf("%w: a list of frames is cut short", snapshot.ErrCorrupt)
 	for len(data) > 0 {
 		if len(data) < 16 {
@@ -173,13 +179,10 @@ func readChunks(data []byte, to content) error {
 		c.Large = memory.HPA(binary.LittleEndian.Uint64(data[8:]))
 		data = data[16:]
 		if c.Large == 0 {
-			if len(data) < 8*len(c.Pages) {
+			if len(data) < len(pages) {
 				return errCut
 			}
-			for i := range c.Pages {
-				c.Pages[i] = memory.HPA(binary.LittleEndian.Uint64(data[8*i:]))
-			}
-			data = data[8*len(c.Pages):]
+			data = data[copy(pages, data):]
 		}
 		if err := to.chunk(&c); err != nil {
 			return err

@@ -161,6 +161,15 @@ func (w *Warm) Hold(h memory.HPA, size memory.PageSize) {
 	w.held[h] = size
 }
 
+// HoldPages implements memory.Keeper.
+func (w *Warm) HoldPages(pages *memory.PageFrames) {
+	for _, h := range pages {
+		if h != 0 {
+			w.Hold(h, memory.Page4K)
+		}
+	}
+}
+
 // IsKept implements memory.Keeper.
 func (w *Warm) IsKept(h memory.HPA, size memory.PageSize) bool {
 	w.mu.Lock()
@@ -178,6 +187,24 @@ func (w *Warm) Claim(h memory.HPA, size memory.PageSize) bool {
 	delete(w.kept, h)
 	w.held[h] = size
 	return true
+}
+
+// ClaimPages implements memory.Keeper.
+func (w *Warm) ClaimPages(pages *memory.PageFrames) (claimed int, ok bool) {
+	listed := map[memory.HPA]bool{}
+	for _, h := range pages {
+		if h == 0 {
+			continue
+		}
+		if listed[h] || !w.IsKept(h, memory.Page4K) {
+			return 0, false
+		}
+		listed[h] = true
+	}
+	for h := range listed {
+		w.Claim(h, memory.Page4K)
+	}
+	return len(listed), true
 }
 
 // Release implements memory.Keeper.

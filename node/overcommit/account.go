@@ -46,23 +46,23 @@ func (a *account) Alloc(size memory.PageSize) (memory.HPA, error) {
 // Overdraw implements memory.FrameSource.
 func (a *account) Overdraw() (memory.HPA, error) { return a.alloc(memory.Page4K, -emergency) }
 
-// Adopt implements memory.Adopter. The frame exists already, so the pool cannot refuse it.
-func (a *account) Adopt(size memory.PageSize) { a.charge(size, math.MinInt64/2) }
+// Adopt implements memory.Adopter. The frames exist already, so the pool cannot refuse them.
+func (a *account) Adopt(bytes uint64) { a.charge(int64(bytes), math.MinInt64/2) }
 
-// charge counts a frame, if the pool keeps so many bytes besides.
-func (a *account) charge(size memory.PageSize, keep int64) bool {
+// charge counts frames of a size, if the pool keeps so many bytes besides.
+func (a *account) charge(size, keep int64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	n := a.borrowed(a.used+int64(size)) - a.borrowed(a.used)
-	ok := (a.claim(a.used+int64(size)) || keep < 0) && (n == 0 || a.pool.take(n, keep))
+	n := a.borrowed(a.used+size) - a.borrowed(a.used)
+	ok := (a.claim(a.used+size) || keep < 0) && (n == 0 || a.pool.take(n, keep))
 	if ok {
-		a.used += int64(size)
+		a.used += size
 	}
 	return ok
 }
 
 func (a *account) alloc(size memory.PageSize, keep int64) (memory.HPA, error) {
-	if !a.charge(size, keep) {
+	if !a.charge(int64(size), keep) {
 		return 0, memory.ErrNoFrames
 	}
 	h, err := a.pool.alloc(size)
