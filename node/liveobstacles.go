@@ -59,13 +59,18 @@ func (n *Node) obstaclesButImage(givenUp map[*vm.VM]bool) (all obstacles) {
 	if n.GoingDown() {
 		all.add("busy", "it is about to restart or power off")
 	}
+	var ramDisks uint64
 	for _, v := range n.VMs.List() {
 		if err := v.CheckSettled(); err != nil {
 			all.add("busy", "%v", err)
 		}
 		if vm.IsOn(v.Machine().State()) && !givenUp[v] {
 			addObstaclesOf(v, &all)
+			ramDisks += v.RAMDiskBytes()
 		}
+	}
+	if free := n.host.FreeFrames; free != nil && ramDisks > free() {
+		all.add("ram-disks", "its running VMs have %d MiB in RAM disks, and a copy does not fit into its free RAM", ramDisks>>20)
 	}
 	s := n.Overcommit.Status()
 	if evicted := s.VMs.Compressed + s.VMs.Shared + s.VMs.Swapped; evicted > s.Pool-min(s.Pool, s.Lent) {

@@ -255,6 +255,20 @@ func TestObstaclesRefuseALiveRestart(t *testing.T) {
 	})
 }
 
+func TestRAMDisksThatCannotBeCopiedRefuseALiveRestart(t *testing.T) {
+	const vms = "  - {name: a, memory: 8M, kernel: talk, disks: [{ram: 16M}, {volume: main/a}]}\n"
+	onLiveRig(t, 200*mib, vms, func(t *testing.T, r *liveRig) {
+		r.start("a")
+		r.free.Store(2 * mib)
+		require.NoError(t, block.WriteAt(r.vm("a").Backends().Disk(1), bytes.Repeat([]byte{1}, 3*mib), 0))
+		require.Empty(t, r.obstacles(), "holes and volumes are not copied")
+
+		require.NoError(t, block.WriteAt(r.vm("a").Backends().Disk(0), bytes.Repeat([]byte{1}, 3*mib), mib))
+		require.Equal(t, []string{"ram-disks"}, r.obstacles())
+		require.Empty(t, r.obstacles("a"))
+	})
+}
+
 // version1 is all that passes between two starts with version 1 of the handover.
 type version1 struct {
 	Remains *nodetest.Remains

@@ -74,11 +74,15 @@ type liveRig struct {
 	config     string
 	medium     *medium.Medium
 	state, raw *troubledDisk // sdb and sdd
+	free       atomic.Uint64 // what the machine reports as its free memory
 }
 
 func newLiveRig(t *testing.T, memory uint64) *liveRig {
 	m := nodetest.NewMachine(t, memory)
-	return &liveRig{t: t, machine: m, warm: m.EnableWarm()}
+	r := &liveRig{t: t, machine: m, warm: m.EnableWarm()}
+	r.free.Store(memory)
+	m.Host.FreeFrames = r.free.Load
+	return r
 }
 
 func onLiveRig(t *testing.T, memory uint64, vms string, test func(*testing.T, *liveRig)) {

@@ -164,3 +164,19 @@ func TestAPanicKeepsAVMWhoseRequestWaitsForItsDisk(t *testing.T) {
 		require.Contains(t, nodetest.Output(r.vm("a")), "ready")
 	})
 }
+
+func TestAfterAPanicAVMWithAPCIDeviceBoots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := pciMachine(t)
+		r := &liveRig{t: t, machine: m, warm: m.EnableWarm(), config: withGPU}
+		r.Node = pciNode(t, m)
+		r.start("web")
+		require.Equal(t, []string{"passthrough"}, r.obstacles())
+
+		require.True(t, r.panics(panics.Node))
+		result := r.arrive()
+		require.Zero(t, result.Kept)
+		require.Len(t, result.Lost, 1)
+		r.requireBooted("web")
+	})
+}

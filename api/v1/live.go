@@ -10,7 +10,7 @@ const ObstacleBusy = "busy"
 
 // LiveObstacle is a reason against a live restart.
 type LiveObstacle struct {
-	Kind string `json:"kind" doc:"machine, settings, cluster, quorum, fault-tolerant, driver-vm, passthrough, busy, storage, evicted-memory or image; later releases may have others"`
+	Kind string `json:"kind" doc:"machine, settings, cluster, quorum, fault-tolerant, driver-vm, passthrough, busy, storage, ram-disks, evicted-memory or image; later releases may have others"`
 	Text string `json:"text"`
 }
 

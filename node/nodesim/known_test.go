@@ -102,6 +102,10 @@ var knownFaults = []struct {
 		without("node/live/depart.go", "if err := settle(d.VM(), ctx); err != nil {", "if err := ctx.Err(); err != nil {"),
 		without("node/live/depart.go", "if err := e.flushAhead(preparing); err != nil {", "if err := ctx.Err(); err != nil {"),
 	}},
+	{"the records of a live restart are not spent", nodeseeds.Live, []deterministic.Edit{
+		without("node/live/arrive.go", "\tdefer a.env.Machine.Release()\n\ta.env.Machine.Spend()\n", ""),
+		without("node/live/arrive.go", "\ta.index.wipe()\n\ta.giveUpFailed()\n", "\ta.giveUpFailed()\n"),
+	}},
 	{"a kept VM continues although it has failed over", nodeseeds.Live, []deterministic.Edit{
 		without("node/vm/kept.go", "if k.description.Clustered || k.reservesLUN() {", "if k.reservesLUN() {"),
 	}},

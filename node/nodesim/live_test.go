@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +13,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/cluster/core"
+	"ringo/node/health"
 	"ringo/storage/catalog"
 	"ringo/storage/medium/mediumtest"
 )
@@ -249,10 +251,40 @@ func TestAPanicJustAfterTheRegistrationKeepsTheVMs(t *testing.T) {
 	})
 }
 
+// TestAPoolWithAPassphraseStaysUnlocked restarts all nodes at once, so that none can ask another for the key.
 func TestAPoolWithAPassphraseStaysUnlocked(t *testing.T) {
 	liveScenarioIn(t, layout{kind: twoArrays, nodes: 3, unlock: catalog.Passphrase}, func(t *testing.T, w *world, a *machine) {
-		start, _ := a.restartLive()
-		require.Empty(t, start.Lost)
-		w.requireAllOn(a)
+		var all sync.WaitGroup
+		for _, m := range w.machines {
+			all.Go(m.panic)
+		}
+		all.Wait()
+		time.Sleep(failoverTime)
+		for _, m := range w.machines {
+			require.False(t, m.reports(health.PoolLocked), m.name)
+		}
+		w.mustWrite(failoverTime, w.guests...)
+	})
+}
+
+func TestAfterAPanicAFaultTolerantVMIsLeftToItsSecondary(t *testing.T) {
+	medium := mediumtest.Disk(t)
+	t.Chdir(t.TempDir())
+	synctest.Test(t, func(t *testing.T) {
+		w := newRoom(t, 1, medium)
+		w.restartsLive = true
+		defer w.end()
+		w.build(ftLayouts[0])
+		w.runGuests()
+		f := w.newFTWorld(w.machines[1])
+		primary, secondary := f.primary, f.secondary
+
+		primary.panic()
+		time.Sleep(failoverTime)
+		start := primary.up.Load().node.LiveStart()
+		require.Len(t, start.Lost, 1)
+		require.ErrorContains(t, start.Lost[0], "it has a secondary")
+		f.requireWritesOn(secondary)
+		f.auditVolume()
 	})
 }

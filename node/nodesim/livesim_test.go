@@ -105,6 +105,13 @@ func (a liveAdmin) act() []*machine {
 		a.background(m.panic)
 	case 1:
 		a.background(func() { a.updateLive(m) })
+		if a.rand.IntN(2) == 0 {
+			after := a.between(0, 5*time.Second)
+			a.background(func() {
+				time.Sleep(after)
+				m.failFatally()
+			})
+		}
 	default:
 		a.background(func() { _ = a.ask(m, http.MethodPost, "/v1/node/live-restart", nil) })
 	}
@@ -125,6 +132,17 @@ func (m *machine) panic() {
 	}
 	m.w.logf("%s panics", m.name)
 	b.node.RestartAfterPanic(&panics.Panic{Value: "planted", Place: "the simulation"}, panics.Node)
+	m.restart(b)
+}
+
+// failFatally is an error after which Go cannot run. The nucleus enters the last image if the records are still good.
+func (m *machine) failFatally() {
+	b := m.up.Load()
+	if b == nil {
+		return
+	}
+	m.w.logf("%s has a fatal error", m.name)
+	b.warm.FallBack()
 	m.restart(b)
 }
 

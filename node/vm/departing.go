@@ -182,11 +182,23 @@ func (v *VM) CheckFlushed() error {
 func (d *Departing) RAMDisks() iter.Seq2[int, block.Disk] {
 	return func(yield func(int, block.Disk) bool) {
 		for i, k := range d.vm.Definition().Disks {
-			if !k.ReadOnly && (k.RAM != 0 || k.Image != "") && !yield(i, d.vm.backends.Disk(i)) {
+			if isWrittenInRAM(k) && !yield(i, d.vm.backends.Disk(i)) {
 				return
 			}
 		}
 	}
+}
+
+func isWrittenInRAM(k bundle.Disk) bool { return !k.ReadOnly && (k.RAM != 0 || k.Image != "") }
+
+// RAMDiskBytes returns how much data the disks of Departing.RAMDisks have.
+func (v *VM) RAMDiskBytes() (sum uint64) {
+	for _, disk := range v.backends.handles(isWrittenInRAM) {
+		for at, length := disk.NextData(0); length > 0; at, length = disk.NextData(at + length) {
+			sum += length
+		}
+	}
+	return sum
 }
 
 // Addresses returns what Incoming.ExpectAddresses takes.
