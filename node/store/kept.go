@@ -22,11 +22,16 @@ type Kept struct {
 
 // Freeze returns the stored record, and keeps all writers waiting until thaw is called.
 func (s *Store) Freeze(ctx context.Context) (k *Kept, thaw func(), err error) {
+	var kept *Kept
 	locked := make(chan error)
 	go func() {
 		s.mu.Lock()
+		err := s.settle()
+		if err == nil {
+			kept = &Kept{Text: s.disk.Text(), Capacity: s.disk.Capacity()} // Text waits for a write of the logs, which may hang
+		}
 		select {
-		case locked <- s.settle():
+		case locked <- err:
 		case <-ctx.Done():
 			s.mu.Unlock()
 		}
@@ -40,7 +45,7 @@ func (s *Store) Freeze(ctx context.Context) (k *Kept, thaw func(), err error) {
 		s.mu.Unlock()
 		return nil, nil, err
 	}
-	return &Kept{Text: s.disk.Text(), Capacity: s.disk.Capacity()}, s.mu.Unlock, nil
+	return kept, s.mu.Unlock, nil
 }
 
 // settle makes sure that the disk has the record that is in memory. The caller holds mu.
