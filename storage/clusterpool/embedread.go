@@ -26,7 +26,7 @@ const (
 	// answerTimeout is how long that owner takes at most. It is shorter, so that the asking node gets the reason.
 	answerTimeout = 2 * time.Second
 	// silenceTime is how long a node asks an owner nothing after a timeout. A list may need thousands of reads.
-	silenceTime = 20 * time.Second
+	silenceTime = 5 * time.Second
 	// maxAttempts bounds the repetitions of a read whose host keeps changing its owner.
 	maxAttempts = 5
 	// maxBatch is the most embedded volumes that one read returns. It also ends once it has maxEmbeddedSize bytes.
@@ -126,11 +126,11 @@ func (m *Manager) readFrom(host *catalog.Volume, names []string) (contents, erro
 	began := time.Now()
 	all, err := read(ctx, host, names)
 	if err != nil && ctx.Err() != nil {
-		m.silent.add(source)
+		m.silent.add(source, began)
 		return nil, fmt.Errorf("%w: %s", ErrUnavailable, source)
 	}
 	if errors.Is(err, ErrUnavailable) && time.Since(began) >= answerTimeout { // the owner has given up, and may still read its other volumes
-		m.silent.add(volume)
+		m.silent.add(volume, began)
 	}
 	return all, err
 }

@@ -113,6 +113,11 @@ func TestEmbeddedReadsWaitOnceForEachSilentOwner(t *testing.T) {
 			require.Error(b, <-b.startReading("c", name))
 		}
 		require.Less(b, time.Since(began), 10*time.Second)
+
+		b.Network.SetCut("c", "a", false)
+		b.Network.SetCut("c", "b", false)
+		time.Sleep(5 * time.Second)
+		require.NoError(b, <-b.startReading("c", names[0]), "a user tries again")
 	})
 }
 

@@ -1,7 +1,6 @@
 package clusterpool
 
 import (
-	"maps"
 	"sync"
 	"time"
 
@@ -22,25 +21,27 @@ func (s silentSource) String() string {
 	return "that volume could not be read in time"
 }
 
-// silence remembers such sources for silenceTime. The zero value is ready for use by any goroutine.
+// silence remembers such sources until silenceTime after the last timeout of any. So a list waits only once for each, however
+// many there are, and a user's next attempt soon asks them again. The zero value is ready for use by any goroutine.
 type silence struct {
-	mu    sync.Mutex
-	until map[silentSource]time.Time
+	mu      sync.Mutex
+	sources map[silentSource]bool
+	until   time.Time
 }
 
-func (s *silence) add(source silentSource) {
+// add notes that a read has timed out, which began at a time.
+func (s *silence) add(source silentSource, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	if s.until == nil {
-		s.until = map[silentSource]time.Time{}
+	if !began.Before(s.until) {
+		s.sources = map[silentSource]bool{}
 	}
-	maps.DeleteFunc(s.until, func(_ silentSource, until time.Time) bool { return now.After(until) })
-	s.until[source] = now.Add(silenceTime)
+	s.sources[source] = true
+	s.until = time.Now().Add(silenceTime)
 }
 
 func (s *silence) has(source silentSource) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Now().Before(s.until[source])
+	return s.sources[source] && time.Now().Before(s.until)
 }
