@@ -149,6 +149,8 @@ type Case struct {
 	Script []Step   // what must appear, in this order, and what to answer
 	Forbid []string // regular expressions that no line may match
 	Exit   int      // code that the emulator ends with, or Killed
+	// Review judges the whole console of the first machine, once all else has passed. It may be nil.
+	Review func(console []byte) error
 	// Failing says that the machine fails on purpose: what shows trouble
 	// elsewhere may appear.
 	Failing bool

@@ -88,16 +88,20 @@ func (n *Managed) AwaitLog(ctx context.Context, pattern string) error {
 	}
 }
 
-// AwaitOutput waits for new output of a VM's console that matches.
+// AwaitOutput waits until recent output of a VM's console matches.
 func (n *Managed) AwaitOutput(ctx context.Context, vm, pattern string) error {
 	_, err := n.FindOutput(ctx, vm, pattern)
 	return err
 }
 
-// FindOutput is read that returns the match.
+// FindOutput is AwaitOutput that returns the match.
 func (n *Managed) FindOutput(ctx context.Context, vm, pattern string) (string, error) {
-	want := regexp.MustCompile(pattern)
-	c, err := n.Console(ctx, vm, 100, true)
+	return n.MatchOutput(ctx, vm, 100, regexp.MustCompile(pattern))
+}
+
+// MatchOutput returns the first match in so many last lines of a VM's console, or in what follows them.
+func (n *Managed) MatchOutput(ctx context.Context, vm string, lines int, want *regexp.Regexp) (string, error) {
+	c, err := n.Console(ctx, vm, lines, true)
 	if err != nil {
 		return "", err
 	}
@@ -106,7 +110,7 @@ func (n *Managed) FindOutput(ctx context.Context, vm, pattern string) (string, e
 	for {
 		kind, data, err := c.Read(ctx)
 		if err != nil {
-			return "", fmt.Errorf("no %q came from %s on %s: %w; the last output: %q", pattern, vm, n.Name, err, seen[max(0, len(seen)-400):])
+			return "", fmt.Errorf("no %q came from %s on %s: %w; the last output: %q", want, vm, n.Name, err, seen[max(0, len(seen)-400):])
 		}
 		if kind != websocket.MessageBinary {
 			continue
@@ -116,7 +120,7 @@ func (n *Managed) FindOutput(ctx context.Context, vm, pattern string) (string, e
 			return string(match), nil
 		}
 		if guestDone.Match(seen) {
-			return "", fmt.Errorf("%s has ended on %s before %q: %q", vm, n.Name, pattern, seen[max(0, len(seen)-400):])
+			return "", fmt.Errorf("%s has ended on %s before %q: %q", vm, n.Name, want, seen[max(0, len(seen)-400):])
 		}
 		seen = seen[max(0, len(seen)-4096):]
 	}

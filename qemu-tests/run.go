@@ -158,6 +158,9 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 	} else {
 		err = l.administer(ctx, machines, nodes, k)
 	}
+	if err == nil && s.Review != nil {
+		err = review(r.Log, s.Review)
+	}
 	if err != nil {
 		r.Reason = err.Error()
 		r.Tail = "    | " + strings.Join(append(k.recent, clip(string(k.line))), "\n    | ")
@@ -169,6 +172,14 @@ func (l Lab) run(ctx context.Context, s Case, seed uint64) Result {
 	}
 	r.Took = time.Since(start)
 	return r
+}
+
+func review(log string, judge func(console []byte) error) error {
+	console, err := os.ReadFile(log)
+	if err != nil {
+		return err
+	}
+	return judge(console)
 }
 
 // machines prepares the one machine of most test cases, or all that are managed.

@@ -1,64 +1,25 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
-
-const registryPath = "ringo/internal/planted"
-
-const registry = `package planted
-
-var Panics = map[string]func(){}
-`
-
-// seed is a file for the package with a name and an import path.
-const seed = `package %s
-
-import plantedRegistry "` + registryPath + `"
-
-func init() { plantedRegistry.Panics[%[2]q] = plantedPanic }
-
-func plantedPanic() { panic("planted in " + %[2]q + ".") }
-`
-
-const route = `package server
-
-import (
-	"maps"
-	"net/http"
-	"slices"
-	"time"
-
-	"` + registryPath + `"
-)
-
-func plantedRoute(w http.ResponseWriter, r *http.Request) {
-	if r.Method == http.MethodPost {
-		time.AfterFunc(100*time.Millisecond, planted.Panics[r.URL.Query().Get("package")])
-	}
-	reply(w, http.StatusOK, slices.Sorted(maps.Keys(planted.Panics)))
-}
-`
-
-// edits add the route, and let the node restart after any number of panics.
-var edits = []struct{ file, old, new string }{
-	{"frontend/server/routes.go", `r.mux.HandleFunc("/", noRoute)`, `r.mux.HandleFunc("/", noRoute); r.mux.HandleFunc("/v1/planted", plantedRoute)`},
-	{"node/salvage.go", "maxPanics   = 2", "maxPanics   = 10_000"},
-}
 
 func main() {
 	folder := flag.String("o", "", "the folder for overlay.json and its files")
 	flag.Parse()
 	files, err := plant(flag.Arg(0))
 	if err == nil {
-		err = writeOverlay(*folder, files)
+		err = files.write(*folder)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mkplanted:", err)
@@ -66,42 +27,81 @@ func main() {
 	}
 }
 
-// plant returns the text of each file that is new or changed, by its path from the module's root.
-func plant(program string) (map[string]string, error) {
-	list := exec.Command("go", "list", "-deps", "-f", "{{.Name}} {{.ImportPath}}", program)
+// overlay has the text of each file that is new or changed, by its path from the module's root.
+type overlay map[string]string
+
+func plant(program string) (overlay, error) {
+	list := exec.Command("go", "list", "-deps", "-f", `{{.Name}} {{.ImportPath}} {{join .GoFiles " "}}`, program)
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
-	files := map[string]string{"internal/planted/planted.go": registry, "frontend/server/planted_route.go": route}
+	files := overlay(maps.Clone(added))
 	for line := range strings.Lines(string(out)) {
-		name, path, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if folder, ours := strings.CutPrefix(path, "ringo/"); ours {
-			files[folder+"/planted.go"] = fmt.Sprintf(seed, name, path)
+		fields := strings.Fields(line)
+		if err := files.sow(fields[0], fields[1], fields[2:]); err != nil {
+			return nil, err
 		}
 	}
 	for _, e := range edits {
-		text, err := os.ReadFile(e.file)
-		if err != nil {
+		if err := files.edit(e.file, e.old, e.new); err != nil {
 			return nil, err
 		}
-		if strings.Count(string(text), e.old) != 1 {
-			return nil, fmt.Errorf("%s does not have %q once", e.file, e.old)
-		}
-		files[e.file] = strings.Replace(string(text), e.old, e.new, 1)
 	}
 	return files, nil
 }
 
-func writeOverlay(folder string, files map[string]string) error {
+// sow plants the panics of one package, if that is Ringo's.
+func (files overlay) sow(name, path string, sources []string) error {
+	folder, ours := strings.CutPrefix(path, "ringo/")
+	if !ours {
+		return nil
+	}
+	hasLocks := false
+	for _, source := range sources {
+		source = folder + "/" + source
+		text, err := os.ReadFile(source)
+		if err != nil {
+			return err
+		}
+		planted, err := plantUnderLocks(source, text)
+		if err != nil {
+			return err
+		}
+		if !bytes.Equal(planted, text) {
+			files[source] = string(planted)
+			hasLocks = true
+		}
+	}
+	files[folder+"/planted.go"] = fmt.Sprintf(seed, name, path, hasLocks)
+	return nil
+}
+
+func (files overlay) edit(file, old, new string) error {
+	text, changed := files[file]
+	if !changed {
+		original, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		text = string(original)
+	}
+	if strings.Count(text, old) != 1 {
+		return fmt.Errorf("%s does not have %q once", file, old)
+	}
+	files[file] = strings.Replace(text, old, new, 1)
+	return nil
+}
+
+func (files overlay) write(folder string) error {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
 	replace := map[string]string{}
-	for path, text := range files {
-		replace[path] = filepath.Join(folder, strconv.Itoa(len(replace))+".txt") // as .go they would be a package
-		if err := os.WriteFile(replace[path], []byte(text), 0o644); err != nil {
+	for i, path := range slices.Sorted(maps.Keys(files)) {
+		replace[path] = filepath.Join(folder, strconv.Itoa(i)+".txt") // as .go they would be a package
+		if err := os.WriteFile(replace[path], []byte(files[path]), 0o644); err != nil {
 			return err
 		}
 	}

@@ -24,6 +24,7 @@ type metrics struct {
 	Ticks uint64 `json:"ticks"` // since the image's first instruction
 	Idle  uint64 `json:"idle"`  // idle ticks, summed over all CPUs
 	Free  uint64 `json:"free"`  // free memory
+	Heap  uint64 `json:"heap"`  // memory of the Go program
 	// Memory and Tables are RAM and stage-2 tables in use by all VMs.
 	Memory uint64 `json:"memory"`
 	Tables uint64 `json:"tables"`
@@ -148,7 +149,8 @@ func (m *meter) print(event string, v *vm.VM) {
 
 // read returns what all events have.
 func (m *meter) read(event string) metrics {
-	x := metrics{Event: event, Ticks: nucleus.SinceEntry(), Free: nucleus.Memory().Free}
+	frames := nucleus.Memory()
+	x := metrics{Event: event, Ticks: nucleus.SinceEntry(), Free: frames.Free, Heap: frames.Heap}
 	for i := range nucleus.CPUs() {
 		x.Idle += nucleus.StatsOf(i).Idle
 	}

@@ -49,7 +49,12 @@ var svmBudgets = append([]budget{
 	{"migrate-link-unused", unitPercent, 20, 10},
 
 	{rowLiveOne, unitMillis, 200, 100},
+	{rowLiveLarge, unitMillis, 400, 150},
+	{rowLiveSmall, unitMillis, 1500, 600},
 	{rowLiveMany, unitMillis, 700, 300},
+	{rowLiveLargeMany, unitMillis, 900, 400},
+	{rowLivePanic, unitMillis, 100, 20},
+	{rowLiveFallback, unitMillis, 300, 150},
 
 	{"ft-idle-pause", unitMicros, 500, 200},
 	{"ft-idle-traffic", unitKBPerSecond, 1000, 100},

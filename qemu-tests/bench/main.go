@@ -149,6 +149,8 @@ var parts = []part{
 	{"migration", unlessQuickSVM, (*lab).migrations},
 	{"ft", unlessQuickSVM, (*lab).faultTolerance},
 	{"live", unlessQuickSVM, (*lab).liveRestarts},
+	{"live-large", unlessQuickSVM, (*lab).largeLiveRestarts},
+	{"live-faults", unlessQuickSVM, (*lab).liveFaults},
 	{"memory", unlessQuickSVM, (*lab).memory},
 	{"scanning", unlessQuickSVM, (*lab).scanning},
 	{"neighbours", unlessQuickSVM, (*lab).neighbours},

@@ -3,9 +3,12 @@ package cases
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/client"
@@ -20,7 +23,7 @@ func liveRestarts() []qt.Case {
 	s := qt.Case{
 		Name: "live", About: "a guest works on through live restarts, a live update, and one that falls back", SMP: 2, Memory: "1G",
 		Timeout: time.Duration(tier.Pick(10, 10, 40)) * time.Minute, Exit: qt.Killed, Soak: true, Failing: true,
-		Append: "live=on", Updatable: true, LAN: true, Files: nodeFiles(), Args: nodeDisks(),
+		Append: "live=on metrics", Updatable: true, LAN: true, Files: nodeFiles(), Args: nodeDisks(),
 		Config: `
 node: {name: "{node}", state: nvme1n1}
 networks:
@@ -30,21 +33,45 @@ pools:
   - {name: main, device: nvme2n1}
 `,
 		Manage: func(ctx context.Context, nodes []*qt.Managed) error { return restartUnderGuest(ctx, nodes[0]) },
+		Review: checkNoLeak,
 	}
 	uefi := s
 	uefi.Name, uefi.About, uefi.UEFI = "live-uefi", "the same after a boot by UEFI", true
 	iommu := s
 	iommu.Name, iommu.About = "live-iommu", "the same behind VT-d"
 	iommu.Args = slices.Concat([]string{"-machine", "q35", "-device", "intel-iommu,intremap=on"}, s.Args)
-	return []qt.Case{s, uefi, iommu, liveRestartOnVTx(), liveRestartWithDriverVMs(), liveRestartWithBondedDrivers(), plantedPanics(s)}
+	return []qt.Case{
+		s, uefi, iommu, liveRestartBehindNAT(s), liveRestartOnVTx(), liveRestartWithDriverVMs(), liveRestartWithBondedDrivers(),
+		plantedPanics(s), plantedUnderLocks(s),
+	}
+}
+
+// liveRestartBehindNAT puts the guest of the case s into a NAT network.
+func liveRestartBehindNAT(s qt.Case) qt.Case {
+	s.Name, s.About, s.Soak = "live-nat", "a guest's connection through NAT outlasts live restarts", false
+	s.Config = strings.Replace(s.Config, "{name: wire, uplinks: [eth1]}", `{name: wire, uplinks: [eth1], addresses: 10.9.0.2/24}
+  - {name: inside, nat: 192.168.50.0/24, nat-via: wire}`, 1)
+	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
+		n := nodes[0]
+		return inSteps(
+			func() error { return startTravelerIn(ctx, n, "inside", "192.168.50.2/24") },
+			func() error { return restartLive(ctx, n, "a", false) },
+			func() error { return restartLive(ctx, n, "a", false) },
+			func() error { return n.FinishGuest(ctx, traveler) },
+		)
+	}
+	return s
 }
 
 // liveRestartOnVTx has two CPUs leave VMX operation, and enter it again.
 func liveRestartOnVTx() qt.Case {
-	const restart = "\x1dnode live-restart\r"
+	var script []qt.Step
+	for range tier.Pick(2, 2, 100) {
+		script = append(script, qt.Step{Expect: "RINGO-STEP", Send: "\x1dnode live-restart\r"}, qt.Step{Expect: "VMs that continue: 1"})
+	}
 	return qt.Case{
 		Name: "bochs-live", About: "a guest works on through live restarts, on VT-x", Emulator: qt.Bochs, SMP: 2, Memory: "512M",
-		Timeout: 10 * time.Minute, Exit: qt.Killed, Append: "live=on", USBDisk: true, Files: nodeFiles(),
+		Timeout: time.Duration(tier.Pick(10, 10, 120)) * time.Minute, Exit: qt.Killed, Append: "live=on metrics", USBDisk: true, Files: nodeFiles(),
 		Config: `
 node: {state: sda}
 vms:
@@ -55,14 +82,8 @@ vms:
   cmdline: console=ttyS0 quiet panic=-1 cryptomgr.notests ringo.test=travel-vendors
   disks: [{ram: 8M}]
 `,
-		Script: []qt.Step{
-			{Expect: "RINGO-STEP", Send: restart},
-			{Expect: "VMs that continue: 1"},
-			{Expect: "RINGO-STEP", Send: restart},
-			{Expect: "VMs that continue: 1"},
-			{Expect: "RINGO-STEP", Send: "\r"},
-			{Expect: "RINGO-GUEST-DONE failed=0"},
-		},
+		Script: append(script, qt.Step{Expect: "RINGO-STEP", Send: "\r"}, qt.Step{Expect: "RINGO-GUEST-DONE failed=0"}),
+		Review: checkNoLeak,
 	}
 }
 
@@ -70,8 +91,12 @@ vms:
 const traveler = "web"
 
 func startTraveler(ctx context.Context, n *qt.Managed) error {
-	vm := guestOn(traveler, v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net=10.9.0.2/24,"+qt.LANServer)
-	vm.NICs[0].Network = "wire"
+	return startTravelerIn(ctx, n, "wire", "10.9.0.2/24")
+}
+
+func startTravelerIn(ctx context.Context, n *qt.Managed, network, address string) error {
+	vm := guestOn(traveler, v1.DefinedDisk{Volume: "main/web"}, "travel ringo.net="+address+","+qt.LANServer)
+	vm.NICs[0].Network = network
 	return inSteps(
 		func() error { return n.AwaitAPI(ctx) },
 		func() error { return n.Do(ctx, http.MethodPost, "/v1/pools/main/create", client.Any, struct{}{}, nil) },
@@ -86,7 +111,7 @@ func startTraveler(ctx context.Context, n *qt.Managed) error {
 func restartUnderGuest(ctx context.Context, n *qt.Managed) error {
 	return inSteps(
 		func() error { return startTraveler(ctx, n) },
-		func() error { return restartWithoutLeak(ctx, n, tier.Pick(2, 3, 100)) },
+		func() error { return restartOften(ctx, n, tier.Pick(2, 3, 100)) },
 		func() error { return sendImage(ctx, n, "build/ringo-test") }, // which panics in a live update
 		func() error { return restartLive(ctx, n, "a", true) },
 		func() error { return sendImage(ctx, n, "build/ringo") },
@@ -97,21 +122,35 @@ func restartUnderGuest(ctx context.Context, n *qt.Managed) error {
 	)
 }
 
-// restartWithoutLeak fails if a later start finds less memory for VMs than the first. The handover's own frames vary a little.
-func restartWithoutLeak(ctx context.Context, n *qt.Managed, times int) error {
-	const slack = 2 << 20
-	var first uint64
+func restartOften(ctx context.Context, n *qt.Managed, times int) error {
 	for i := range times {
 		if err := restartLive(ctx, n, "a", false); err != nil {
 			return fmt.Errorf("restart %d: %w", i+1, err)
 		}
-		now, err := n.Node().Get(ctx)
-		if err != nil {
+	}
+	return nil
+}
+
+var upLine = regexp.MustCompile(`ringo-metrics (\{"event":"up".*\})`)
+
+// checkNoLeak fails if a live start has fewer frames than the first in free memory, the Go program and the guest together.
+// The frames of drivers and page tables vary a little.
+func checkNoLeak(console []byte) error {
+	const slack = 1 << 20
+	starts := upLine.FindAllSubmatch(console, -1)
+	if len(starts) < 3 {
+		return fmt.Errorf("the console has only %d starts", len(starts))
+	}
+	var first uint64
+	for i, line := range starts[1:] {
+		var up struct{ Free, Heap, Memory, Tables uint64 }
+		if err := json.Unmarshal(line[1], &up); err != nil {
 			return err
 		}
-		first = cmp.Or(first, now.Memory.Total)
-		if now.Memory.Total+slack < first {
-			return fmt.Errorf("restart %d has left %d bytes for VMs, and the first %d", i+1, now.Memory.Total, first)
+		known := up.Free + up.Heap + up.Memory + up.Tables
+		first = cmp.Or(first, known)
+		if known+slack < first {
+			return fmt.Errorf("restart %d has leaked %d bytes", i+1, first-known)
 		}
 	}
 	return nil
@@ -180,7 +219,7 @@ func liveRestartWithBondedDrivers() qt.Case {
 		Name: "driver-vm-live-bond", About: "a guest runs on through a live restart, after which its LACP bond over two driver VMs comes back",
 		SMP: 3, Memory: "2G", Timeout: 10 * time.Minute, Exit: qt.Killed, Drivers: true, Append: "driver-vm=vmxnet3 live=on attach=no",
 		Args: slices.Concat([]string{"-machine", "q35", "-device", vtd[1]}, nodeDisks()), PartnerCables: 2, PartnerNIC: "vmxnet3",
-		Files: map[string]qt.Source{"guest": {Bytes: func() []byte { return tiny.Touch(8) }}},
+		Files: map[string]qt.Source{"guest": {Bytes: func() []byte { return tiny.Touch(8, tiny.LargePage) }}},
 		Config: `
 node: {name: "{node}", state: nvme0n1}
 networks:

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringo/api/client"
+	"ringo/api/rolling"
 	"ringo/api/v1"
 	"ringo/internal/panics"
 	"ringo/internal/wait"
@@ -25,11 +26,18 @@ import (
 // takes all packages, and otherwise some of each reach.
 func plantedPanics(s qt.Case) qt.Case {
 	s.Name, s.About = "live-planted", "a panic in a package of the image costs a busy guest no more than that package's reach says"
-	s.Image, s.Soak = "ringo-planted", false
+	return withCensus(s, func(c *census) error { return c.run(tier.Pick(20, 20, 1)) })
+}
+
+func withCensus(s qt.Case, run func(*census) error) qt.Case {
+	s.Image, s.Soak, s.Review = "ringo-planted", false, nil
 	s.Timeout = time.Duration(tier.Pick(15, 15, 90)) * time.Minute
 	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
 		c := &census{ctx: ctx, node: nodes[0]}
-		return errors.Join(c.run(tier.Pick(20, 20, 1)), c.report(s.Name))
+		if err := startTraveler(ctx, c.node); err != nil {
+			return err
+		}
+		return errors.Join(run(c), c.report(s.Name))
 	}
 	return s
 }
@@ -47,11 +55,13 @@ func reachOfPackage(path string) panics.Reach {
 	return reach
 }
 
+// mustBeHarmless is the promise of the manual. It does not ask internal/panics, whose tables are under test.
+func mustBeHarmless(path string) bool {
+	return strings.HasPrefix(path, "ringo/control") || strings.HasPrefix(path, "ringo/frontend")
+}
+
 // run plants a panic in every nth package. Those that must not harm the guest come first, and it then checks its way.
 func (c *census) run(nth int) error {
-	if err := startTraveler(c.ctx, c.node); err != nil {
-		return err
-	}
 	all, err := client.Get[[]string](c.ctx, c.node.Client, "/v1/planted")
 	if err != nil {
 		return err
@@ -97,7 +107,7 @@ func (c *census) plant(path string, reach panics.Reach) error {
 	if err := c.node.Do(ctx, http.MethodPost, "/v1/planted?package="+path, "", nil, nil); err != nil {
 		return err
 	}
-	contained := panics.IsManagement(path)
+	contained := mustBeHarmless(path) || panics.IsManagement(path)
 	after, err := c.awaitNode(ctx, func(n v1.Node) bool {
 		return contained || n.Version != before.Version && n.LiveStart != nil && n.LiveStart.Waiting == 0
 	})
@@ -113,7 +123,8 @@ func (c *census) plant(path string, reach panics.Reach) error {
 	}
 	kept := after.LiveStart.Kept == 1
 	c.note(path, kept, cmp.Or(strings.Join(after.LiveStart.Lost, "; "), "kept"))
-	if kept && reach == panics.Guests || !kept && reach == panics.Node {
+	// The guest never flushes, so a panic in storage must not keep it either.
+	if kept != (reach == panics.Node) {
 		return fmt.Errorf("the node reports %+v", after.LiveStart)
 	}
 	return nil
@@ -124,12 +135,9 @@ func (c *census) guestRuns(ctx context.Context) bool {
 	return err == nil && vm.State == v1.StateRunning
 }
 
-// awaitNode asks with short timeouts, since a restart ends connections silently.
 func (c *census) awaitNode(ctx context.Context, ready func(v1.Node) bool) (v1.Node, error) {
 	for {
-		asking, cancel := context.WithTimeout(ctx, time.Second)
-		n, err := c.node.Node().Get(asking)
-		cancel()
+		n, err := rolling.Within(ctx, askTime, c.node.Node().Get)
 		if err == nil && ready(n) {
 			return n, nil
 		}
@@ -138,6 +146,9 @@ func (c *census) awaitNode(ctx context.Context, ready func(v1.Node) bool) (v1.No
 		}
 	}
 }
+
+// askTime limits a request, since a restart ends connections silently.
+const askTime = 2 * time.Second
 
 func (c *census) checkSameStart(ctx context.Context, before v1.Node) error {
 	now, err := c.node.Node().Get(ctx)

@@ -45,20 +45,3 @@ func Fill(mib, busy int) []byte {
 		a.Jmp("rest")
 	})
 }
-
-// Touch writes to each 2 MiB of a memory of so many MiB, prints "touched", and halts.
-func Touch(mib int) []byte {
-	return PVH(func(a *Asm) {
-		for at := int64(mib)<<20 - 4; at > 0; at -= 2 << 20 {
-			a.Inc(Mem{Disp: at}.Dword())
-		}
-		a.Mov(EDX, Imm(0x3f8))
-		for _, c := range []byte("touched\n") {
-			a.Mov(AL, Imm(c))
-			a.Out(DX, AL)
-		}
-		a.Label("rest")
-		a.Hlt()
-		a.Jmp("rest")
-	})
-}
