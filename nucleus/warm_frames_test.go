@@ -22,7 +22,8 @@ func holdSome(t *rapid.T) (pages memory.PageFrames, large []phys) {
 	for i := 0; i < len(pages); {
 		held := rapid.Bool().Draw(t, "held")
 		for end := min(i+rapid.IntRange(1, 40).Draw(t, "run"), len(pages)); i < end; i++ {
-			if p := allocBlock(0); held {
+			p := allocBlock(0)
+			if held {
 				pages[i] = p
 			}
 		}
@@ -74,7 +75,10 @@ func TestAWarmStartFreesAllButTheHeldFrames(t *testing.T) {
 func TestAListWithAWrongFrameClaimsNone(t *testing.T) {
 	resetFrames()
 	addFrames(warmBase, warmBase+warmFrames*pageSize)
-	kept, other, notHeld, large := allocBlock(0), allocBlock(0), allocBlock(0), allocBlock(orderFor(uint64(memory.Page2M)))
+	kept := allocBlock(0)
+	other := allocBlock(0)
+	notHeld := allocBlock(0)
+	large := allocBlock(orderFor(uint64(memory.Page2M)))
 	frames{}.HoldPages(&memory.PageFrames{kept, other})
 	frames{}.Hold(large, memory.Page2M)
 	startWarm()

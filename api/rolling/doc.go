@@ -2,5 +2,5 @@
 // and the checks before and after each. Normally a node runs the steps. The
 // client runs them if the node cannot.
 //
-// Imports allowed: api/errcode, api/v1, internal/wait.
+// Imports allowed: api/errcode, api/v1, internal/plural, internal/wait.
 package rolling
