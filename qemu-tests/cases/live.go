@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -67,7 +68,7 @@ func liveRestartBehindNAT(s qt.Case) qt.Case {
 func liveRestartOnVTx() qt.Case {
 	var script []qt.Step
 	for range tier.Pick(2, 2, 100) {
-		script = append(script, qt.Step{Expect: "RINGO-STEP", Send: "\x1dnode live-restart\r"}, qt.Step{Expect: "VMs that continue: 1"})
+		script = append(script, qt.Step{Expect: "RINGO-STEP", Send: "\x1dnode live-restart\r"}, qt.Step{Expect: upLine.String()})
 	}
 	return qt.Case{
 		Name: "bochs-live", About: "a guest works on through live restarts, on VT-x", Emulator: qt.Bochs, SMP: 2, Memory: "512M",
@@ -83,7 +84,12 @@ vms:
   disks: [{ram: 8M}]
 `,
 		Script: append(script, qt.Step{Expect: "RINGO-STEP", Send: "\r"}, qt.Step{Expect: "RINGO-GUEST-DONE failed=0"}),
-		Review: checkNoLeak,
+		Review: func(console []byte) error { // the console hides the log once it is attached to the guest again
+			if boots := bytes.Count(console, []byte("RINGO-GUEST-UP")); boots != 1 {
+				return fmt.Errorf("the guest has booted %d times", boots)
+			}
+			return checkNoLeak(console)
+		},
 	}
 }
 

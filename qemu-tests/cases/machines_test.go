@@ -171,13 +171,17 @@ func (m *shape) compare(is *v1.Machine) error {
 		return err
 	}
 	size <<= map[rune]int{'M': 20, 'G': 30}[unit]
-	if is.Memory > size || is.Memory < size-firmwareRAM-size/4096 { // the frame allocator has a byte for each frame
+	reserved := uint64(firmwareRAM)
+	if size >= 3<<30 {
+		reserved += 86 << 20 // for live restarts
+	}
+	if is.Memory > size || is.Memory < size-reserved-size/4096 { // the frame allocator has a byte for each frame
 		return fmt.Errorf("the node has %d bytes of memory, the machine %d", is.Memory, size)
 	}
 	var cpus []int
 	for _, part := range is.NUMA {
 		cpus = append(cpus, len(part.CPUs))
-		if each := size / uint64(len(m.nodes)); part.Memory > each || part.Memory < each-firmwareRAM {
+		if each := size / uint64(len(m.nodes)); part.Memory > each || part.Memory < each-reserved {
 			return fmt.Errorf("a NUMA node has %d bytes of memory, and not %d", part.Memory, each)
 		}
 	}
