@@ -18,6 +18,7 @@ declare module "*/xterm/xterm.mjs" {
 	export class Terminal {
 		constructor(options: object)
 		readonly rows: number
+		readonly textarea: HTMLTextAreaElement | undefined
 		readonly cols: number
 		loadAddon(addon: object): void
 		open(parent: HTMLElement): void
