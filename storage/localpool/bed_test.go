@@ -65,6 +65,7 @@ func onServer(t *testing.T, disks, used, copies int, test func(*server)) {
 		for i := range used {
 			s.add(fmt.Sprint("nvme", i))
 		}
+		synctest.Wait() // the pool finishes its set-up in the background
 		test(s)
 	})
 }

@@ -2,6 +2,7 @@ package localpool
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,6 +32,7 @@ func encoded(t *testing.T, r record) []byte {
 // requireUntouched checks that f does not write to a disk.
 func (s *server) requireUntouched(disk int, f func()) {
 	s.t.Helper()
+	synctest.Wait() // for what a start writes in the background
 	before := s.disks[disk].Count(block.Write)
 	f()
 	require.Equal(s.t, before, s.disks[disk].Count(block.Write))
