@@ -95,6 +95,19 @@ func TestRefusedRevertLeavesTheVMRunning(t *testing.T) {
 	})
 }
 
+func TestARevertWorksAsSoonAsTheArrayIsBack(t *testing.T) {
+	withChanger(t, oneArray, asDefined, func(t *testing.T, c *changer, v *modelVM) {
+		c.stop(v)
+		c.takeSnapshot(v, "s")
+		a, revert := c.machines[0], v.path()+"/snapshots/s/revert"
+		heal := c.pathLoss(c.machines, 0, 1)
+		require.ErrorContains(t, c.ask(a, http.MethodPost, revert, nil), "could not be read in time")
+		heal()
+		time.Sleep(3 * time.Second) // for the initiators' logins
+		require.NoError(t, c.ask(a, http.MethodPost, revert, nil))
+	})
+}
+
 func TestNamesakesHaveTheirOwnSnapshots(t *testing.T) {
 	scenario(t, layout{kind: oneArray, nodes: 3}, func(t *testing.T, w *world) {
 		c := &changer{world: w}

@@ -246,10 +246,26 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 	return nil, fmt.Errorf("VM %s: %w: %q; there are: %s", vm, ErrNotFound, name, strings.Join(names, ", "))
 }
 
+// findAfresh is find for an operation on the snapshot. It also asks the nodes and disks that have just failed a list.
+func (m *Manager) findAfresh(vm, name string) (*Snapshot, error) {
+	o, err := m.owner(vm)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range m.env.Pools.Stores() {
+		if slabs := m.env.Pools.SlabPool(p.Name); slabs != nil {
+			for _, v := range filedUnder(p, o.names...) {
+				slabs.AskAgain(v.Name)
+			}
+		}
+	}
+	return m.find(vm, name)
+}
+
 // usable returns the description of a snapshot that a user or a schedule has taken. It fails unless the snapshot has
 // all its parts.
 func (m *Manager) usable(vm, name string) (*checkpoint.About, error) {
-	switch s, err := m.find(vm, name); {
+	switch s, err := m.findAfresh(vm, name); {
 	case err != nil:
 		return nil, err
 	case s.foreign:
@@ -276,7 +292,7 @@ func (m *Manager) definitionOf(v *vm.VM, name string) (*bundle.VM, *checkpoint.A
 
 // Delete removes a snapshot with the snapshots of its disks.
 func (m *Manager) Delete(vm, name string) error {
-	s, err := m.find(vm, name)
+	s, err := m.findAfresh(vm, name)
 	if err != nil {
 		return err
 	}
@@ -319,7 +335,7 @@ func (m *Manager) remove(full string) error {
 
 // about describes a snapshot of a VM.
 func (m *Manager) about(vmName, name string) (*checkpoint.About, error) {
-	s, err := m.find(vmName, name)
+	s, err := m.findAfresh(vmName, name)
 	if err != nil {
 		return nil, err
 	}

@@ -42,7 +42,7 @@ func (m *Manager) Revert(ctx context.Context, vmName, name string, progress func
 // made sure that the VM has the snapshot's devices.
 func (m *Manager) RevertKeys(ctx context.Context, vmName, name string, keys []string, progress func(n uint64)) error {
 	defer m.jobs.begin(vmName)()
-	s, err := m.find(vmName, name)
+	s, err := m.findAfresh(vmName, name)
 	if err != nil {
 		return err
 	}

@@ -116,8 +116,11 @@ func TestEmbeddedReadsWaitOnceForEachSilentOwner(t *testing.T) {
 
 		b.Network.SetCut("c", "a", false)
 		b.Network.SetCut("c", "b", false)
+		b.pool("c").AskAgain(names[0])
+		require.NoError(b, <-b.startReading("c", names[0]))
+		require.Error(b, <-b.startReading("c", names[1]), "the other owner is still taken for silent")
 		time.Sleep(5 * time.Second)
-		require.NoError(b, <-b.startReading("c", names[0]), "a user tries again")
+		require.NoError(b, <-b.startReading("c", names[1]))
 	})
 }
 

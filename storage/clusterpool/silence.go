@@ -22,7 +22,7 @@ func (s silentSource) String() string {
 }
 
 // silence remembers such sources until silenceTime after the last timeout of any. So a list waits only once for each, however
-// many there are, and a user's next attempt soon asks them again. The zero value is ready for use by any goroutine.
+// many there are. The zero value is ready for use by any goroutine.
 type silence struct {
 	mu      sync.Mutex
 	sources map[silentSource]bool
@@ -44,4 +44,18 @@ func (s *silence) has(source silentSource) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.sources[source] && time.Now().Before(s.until)
+}
+
+// AskAgain has the next read of an embedded volume go to its source, even if that has just been silent. A list may go by
+// the last timeout, but an operation must not fail for a fault that is over.
+func (p *Pool) AskAgain(name string) {
+	host, _ := p.manager.State().FindEmbedded(p.name, name)
+	if host == nil {
+		return
+	}
+	s := &p.manager.silent
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.sources, silentSource{volume: host.ID, epoch: host.Epoch})
+	delete(s.sources, silentSource{node: host.Owner})
 }
