@@ -18,17 +18,24 @@ func plantUnderLocks(name string, text []byte) ([]byte, error) {
 		return nil, err
 	}
 	var offsets []int
-	for node := range ast.Preorder(file) {
+	ast.Inspect(file, func(node ast.Node) bool {
 		for _, last := range lockings(statementsOf(node)) {
 			offsets = append(offsets, positions.Position(last.End()).Offset)
 		}
-	}
+		return !onlyLocks(node)
+	})
 	slices.Sort(offsets)
 	text = slices.Clone(text)
 	for _, at := range slices.Backward(offsets) {
 		text = slices.Insert(text, at, []byte(underLock)...)
 	}
 	return text, nil
+}
+
+// onlyLocks reports whether a node is a function that takes a lock for its caller, which defers the unlock.
+func onlyLocks(node ast.Node) bool {
+	f, ok := node.(*ast.FuncDecl)
+	return ok && f.Name.Name == "lock"
 }
 
 func statementsOf(node ast.Node) []ast.Stmt {

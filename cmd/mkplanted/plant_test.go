@@ -21,6 +21,8 @@ func f() {
 	go func() { d.Lock(); plantedUnderLock() }()
 	tx := e.Lock()
 }
+
+func (h *Host) lock() { h.mu.Lock() }
 `
 	got, err := plantUnderLocks("p.go", []byte(strings.ReplaceAll(want, underLock, "")))
 	require.NoError(t, err)

@@ -145,11 +145,13 @@ func (n *NIC) deferred() {
 }
 
 // halt stops DMA until a reset.
-func (n *NIC) halt(err error) {
+func (n *NIC) halt(err error) { n.cfg.Complain(err, n.markHalted()) }
+
+func (n *NIC) markHalted() (first bool) {
 	n.mu.Lock()
-	first := !n.told
+	defer n.mu.Unlock()
+	first = !n.told
 	n.halted, n.told = true, true
 	n.rx.backlog.Drop()
-	n.mu.Unlock()
-	n.cfg.Complain(err, first)
+	return first
 }

@@ -1,6 +1,9 @@
 package vmxnet3
 
-import "ringo/network/ether"
+import (
+	"ringo/internal/locked"
+	"ringo/network/ether"
+)
 
 // counters are a queue's statistics, in the order in which the driver reads them. Linux has no others for its interface.
 type counters [10]uint64
@@ -33,12 +36,10 @@ func (c *counters) addFrame(to ether.MAC, bytes int) {
 
 // writeCounters puts them into the descriptions of the queues that are in use. turn is held.
 func (n *NIC) writeCounters() error {
-	n.mu.Lock()
-	visible, received := n.mayDMA(), n.received
-	n.mu.Unlock()
-	if !visible {
+	if !locked.Get(&n.mu, n.mayDMA) {
 		return nil
 	}
+	received := locked.Get(&n.mu, func() counters { return n.received })
 	for i := range n.txQueues + 1 {
 		c := &received
 		if i < n.txQueues {

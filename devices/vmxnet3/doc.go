@@ -7,7 +7,8 @@
 // Locks, in their order: NIC.turn, which only threads of this guest take, to transmit, to carry out a command or to fault
 // memory in; NIC.mu for the state and the backlog. Senders take mu, so under it nobody faults memory in or sends.
 //
-// Imports allowed: devices, devices/backlog, devices/nicio, devices/pci, memory, network/ether, network/packet, snapshot.
+// Imports allowed: devices, devices/backlog, devices/nicio, devices/pci, internal/locked, memory, network/ether,
+// network/packet, snapshot.
 //
 // Sources: VMware publishes no specification. The interface follows Linux's drivers/net/vmxnet3/vmxnet3_defs.h and
 // upt1_defs.h, and what its driver expects.

@@ -1,6 +1,9 @@
 package vmxnet3
 
-import "ringo/memory"
+import (
+	"ringo/internal/locked"
+	"ringo/memory"
+)
 
 const eventLink = 1 << 2 // Linux: VMXNET3_ECR_LINK
 
@@ -48,11 +51,7 @@ func (n *NIC) setMask(interrupt uint8, masked bool) {
 
 // reportLink tells the driver of a change of the link. turn is held.
 func (n *NIC) reportLink() {
-	n.mu.Lock()
-	due := n.linkEventDue && n.mayDMA()
-	n.linkEventDue = n.linkEventDue && !due
-	n.mu.Unlock()
-	if !due {
+	if !n.takeLinkEvent() {
 		return
 	}
 	n.setEvents(n.events | eventLink)
@@ -61,13 +60,18 @@ func (n *NIC) reportLink() {
 	n.raise(n.eventInterrupt)
 }
 
+func (n *NIC) takeLinkEvent() (due bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	due = n.linkEventDue && n.mayDMA()
+	n.linkEventDue = n.linkEventDue && !due
+	return due
+}
+
 // setEvents changes the events, which the driver reads in its own memory. turn is held.
 func (n *NIC) setEvents(events uint32) {
-	n.mu.Lock()
-	n.events = events
-	visible := n.mayDMA()
-	n.mu.Unlock()
-	if !visible {
+	locked.Do(&n.mu, func() { n.events = events })
+	if !locked.Get(&n.mu, n.mayDMA) {
 		return
 	}
 	var word [4]byte

@@ -118,12 +118,15 @@ func (n *NIC) reportReceived() {
 	}
 }
 
+func (n *NIC) hasBacklog() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.rx.backlog.Empty()
+}
+
 // drain gives the driver what waits, for one turn. A deferred one holds turn.
 func (n *NIC) drain(deferred bool) {
-	n.mu.Lock()
-	idle := n.rx.backlog.Empty()
-	n.mu.Unlock()
-	if idle {
+	if !n.hasBacklog() {
 		return
 	}
 	defer n.reportReceived()

@@ -2,7 +2,7 @@ package vmxnet3
 
 import (
 	"ringo/devices"
-	"ringo/devices/nicio"
+	"ringo/internal/locked"
 )
 
 const barSize = 4096
@@ -35,9 +35,7 @@ type doorbells struct{ *NIC }
 func (n doorbells) Read(off uint64, p []byte) {
 	var v uint32
 	if i := (off - regMask) / stride; i < maxInterrupts {
-		n.mu.Lock()
-		v = n.masked >> i & 1
-		n.mu.Unlock()
+		v = locked.Get(&n.mu, func() uint32 { return n.masked >> i & 1 })
 	}
 	devices.PutValue(p, uint64(v))
 }
@@ -51,10 +49,7 @@ func (n doorbells) Write(off uint64, p []byte) {
 	case off < regMask+maxInterrupts*stride:
 		n.setMask(uint8((off-regMask)/stride), p[0]&1 != 0)
 	case off >= regTxProducer && off < regTxProducer+maxTxQueues*stride:
-		n.turn.Lock()
-		n.tx.Turn = nicio.BeginTurn(n.cfg.Memory)
-		n.transmit(uint8((off - regTxProducer) / stride))
-		n.turn.Unlock()
+		n.kick(uint8((off - regTxProducer) / stride))
 	case off < regRxProducer:
 		return
 	}

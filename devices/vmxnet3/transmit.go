@@ -58,20 +58,35 @@ type transmitter struct {
 	used   int // of bytes
 }
 
+// kick serves a queue for a turn.
+func (n *NIC) kick(queue uint8) {
+	n.turn.Lock()
+	defer n.turn.Unlock()
+	n.tx.Turn = nicio.BeginTurn(n.cfg.Memory)
+	n.transmit(queue)
+}
+
+func (n *NIC) mayTransmit(queue uint8) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.mayDMA() && queue < n.txQueues
+}
+
+func (n *NIC) reportTransmitted(queue uint8) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.raise(n.txRings[queue].interrupt)
+}
+
 // transmit serves a queue for the rest of the turn. turn is held.
 func (n *NIC) transmit(queue uint8) {
-	n.mu.Lock()
-	ready := n.mayDMA() && queue < n.txQueues
-	n.mu.Unlock()
-	if !ready {
+	if !n.mayTransmit(queue) {
 		return
 	}
 	completed, err := n.serve(queue)
 	n.flush()
 	if completed {
-		n.mu.Lock()
-		n.raise(n.txRings[queue].interrupt)
-		n.mu.Unlock()
+		n.reportTransmitted(queue)
 	}
 	if err != nil {
 		n.halt(err)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/internal/locked"
 	"ringo/network/ether"
 )
 
@@ -161,10 +162,10 @@ func (c *Capture) Run(ctx context.Context, w io.Writer, interval time.Duration) 
 		case <-ctx.Done():
 			return result, ctx.Err()
 		}
-		c.mu.Lock()
-		taken, c.pending = c.pending, taken[:0]
-		result = c.result
-		c.mu.Unlock()
+		locked.Do(&c.mu, func() {
+			taken, c.pending = c.pending, taken[:0]
+			result = c.result
+		})
 		if _, err := w.Write(taken); err != nil {
 			return result, err
 		}

@@ -2,7 +2,7 @@
 //
 // The sender of a frame never waits for the reader. What finds no room in the buffer is counted as lost.
 //
-// Imports allowed: network/ether, network/packet.
+// Imports allowed: internal/locked, network/ether, network/packet.
 //
 // Sources: draft-ietf-opsawg-pcap "PCAP Capture File Format"; pcap-filter(7) for the syntax of filters.
 package capture

@@ -59,11 +59,11 @@ func (f *Filter) Passes(p *packet.Packet, inbound bool, vlan uint16) bool {
 	var h conntrack.Headers
 	h.Parse(p, d, vlan)
 	f.lock()
+	defer f.mu.Unlock()
 	why := f.check(p, &h)
 	if why != passed {
 		f.dropped(why, &h, inbound && p.Destination().IsGroup())
 	}
-	f.mu.Unlock()
 	return why == passed
 }
 

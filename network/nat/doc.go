@@ -10,7 +10,7 @@
 //
 // docs/internals/nat.md has the invariants and the failure cases.
 //
-// Imports allowed: network/conntrack, network/dhcp, network/ether, network/offload, network/packet.
+// Imports allowed: internal/locked, network/conntrack, network/dhcp, network/ether, network/offload, network/packet.
 //
 // Sources: RFC 3022 (NAT); RFC 4787, RFC 5382 and RFC 5508 (its behaviour for UDP, TCP and ICMP);
 // RFC 1812 (routers); RFC 1624 (incremental checksums); RFC 791 (fragmentation); RFC 1191 (path MTU);

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"ringo/internal/locked"
 	"ringo/network/conntrack"
 	"ringo/network/ether"
 	"ringo/network/packet"
@@ -91,9 +92,7 @@ func (o *Outside) readARP(pc *packetContext) {
 	if !ok {
 		return
 	}
-	o.router.mu.Lock()
-	awaited := o.learn(m, pc.now)
-	o.router.mu.Unlock()
+	awaited := locked.Get(&o.router.mu, func() bool { return o.learn(m, pc.now) })
 	if awaited {
 		o.release(m.sender)
 	}

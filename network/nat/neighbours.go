@@ -184,10 +184,15 @@ func (o *Outside) release(hop addr) {
 		}
 		if h.frames[0].Len != 0 {
 			h.sending = true
-			r.mu.Unlock()
-			h.from.Send(h.frames[:])
-			r.mu.Lock()
+			r.sendUnlocked(h)
 		}
 		h.from, h.guest, h.sending = nil, nil, false
 	}
+}
+
+// sendUnlocked frees the lock while it sends a frame, since an answer may arrive on the same goroutine.
+func (r *Router) sendUnlocked(h *heldFrame) {
+	r.mu.Unlock()
+	defer r.mu.Lock()
+	h.from.Send(h.frames[:])
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"ringo/internal/locked"
 	"ringo/internal/wait"
 	"ringo/network/ether"
 	"ringo/network/packet"
@@ -89,10 +90,10 @@ func (l *listener) Send(frames []ether.Frame) int {
 			rest = rest[copy(rest, piece):]
 		}
 		if s, ok := l.senders[token(head[packet.HeaderSize:])]; ok {
-			l.mu.Lock()
-			was := l.heard[s.node]
-			l.heard[s.node] = Heard{Small: was.Small || !s.full, Full: was.Full || s.full}
-			l.mu.Unlock()
+			locked.Do(&l.mu, func() {
+				was := l.heard[s.node]
+				l.heard[s.node] = Heard{Small: was.Small || !s.full, Full: was.Full || s.full}
+			})
 		}
 	}
 	return len(frames)

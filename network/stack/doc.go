@@ -11,7 +11,7 @@
 //
 // Users see only types of package net and net/netip.
 //
-// Imports allowed: internal/reservedport, memory/budget, network/dhcp, network/ether, network/offload, network/packet,
+// Imports allowed: internal/locked, internal/reservedport, memory/budget, network/dhcp, network/ether, network/offload, network/packet,
 // network/tcp.
 //
 // Sources: RFC 791, RFC 8200, RFC 9293, RFC 768 (headers); RFC 4862 "IPv6 Stateless

@@ -74,9 +74,7 @@ func (q *intake) Send(frames []ether.Frame) int {
 		}
 		copied = append(copied, arrival{v, size, sender, f.Checksum || f.Valid})
 	}
-	q.mu.Lock()
-	q.frames = append(q.frames, copied...)
-	q.mu.Unlock()
+	q.add(copied)
 	select {
 	case q.wake <- struct{}{}:
 	default: // it will look again anyway
@@ -94,6 +92,12 @@ func (q *intake) sender(f *ether.Frame) *atomic.Int64 {
 		}
 	}
 	return &q.senders[hash%uint(len(q.senders))]
+}
+
+func (q *intake) add(frames []arrival) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.frames = append(q.frames, frames...)
 }
 
 // take returns what has come in, and spare for what comes next.

@@ -8,6 +8,7 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
 	"gvisor.dev/gvisor/pkg/tcpip/stack"
 
+	"ringo/internal/locked"
 	"ringo/network/ether"
 	"ringo/network/packet"
 	"ringo/network/tcp"
@@ -61,9 +62,7 @@ func (s *Stack) Intercept(by Interceptor) {
 // HighPorts lists the ports above LastSharedPort that are in use. Connections that were opened before Intercept keep
 // such ports.
 func (s *Stack) HighPorts() (ports []uint16) {
-	s.mu.Lock()
-	k := s.core
-	s.mu.Unlock()
+	k := locked.Get(&s.mu, func() *core { return s.core })
 	for _, e := range k.RegisteredEndpoints() {
 		if e, ok := e.(tcpip.Endpoint); ok {
 			if a, err := e.GetLocalAddress(); err == nil && a.Port > LastSharedPort {

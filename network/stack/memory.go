@@ -81,13 +81,17 @@ func (c *charge) pay(paid *int64, size int64) bool {
 
 // close gives the charge back when the peer has acknowledged all data. guard is the core's.
 func (c *charge) close(guard func(func())) {
-	c.mu.Lock()
-	again := c.closed
-	c.closed = true
-	c.mu.Unlock()
-	if !again {
+	if c.markClosed() {
 		c.linger(guard, firstLook)
 	}
+}
+
+func (c *charge) markClosed() (first bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	first = !c.closed
+	c.closed = true
+	return first
 }
 
 // linger resets a connection whose unsent data does not fit the budget, as Linux does with

@@ -25,8 +25,13 @@ func (s *Switch) announce(only *Port) {
 	if len(s.bond.Load().members) == 0 {
 		return
 	}
-	var first []key
+	s.sendAnnouncements(s.firstBurst(only))
+}
+
+// firstBurst returns the first addresses of each port, and schedules the others.
+func (s *Switch) firstBurst(only *Port) (first []key) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for p, list := range s.inside(only) {
 		n := min(len(list), announceBurst)
 		first = append(first, list[:n]...)
@@ -39,14 +44,15 @@ func (s *Switch) announce(only *Port) {
 		}
 		s.unannounced[p] = list[n:]
 	}
-	s.mu.Unlock()
-	s.sendAnnouncements(first)
+	return first
 }
 
-// announceMore sends the next burst, without the addresses that have left their port meanwhile.
-func (s *Switch) announceMore() {
-	var burst []key
+func (s *Switch) announceMore() { s.sendAnnouncements(s.nextBurst()) }
+
+// nextBurst returns more addresses of one port, without those that have left it meanwhile.
+func (s *Switch) nextBurst() (burst []key) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	for p, list := range s.unannounced { // a random one, so that all advance
 		n := min(len(list), announceBurst)
 		burst = slices.DeleteFunc(list[:n], func(k key) bool {
@@ -64,8 +70,7 @@ func (s *Switch) announceMore() {
 	} else {
 		time.AfterFunc(announcePause, s.announceMore)
 	}
-	s.mu.Unlock()
-	s.sendAnnouncements(burst)
+	return burst
 }
 
 // sendAnnouncements sends a frame from each address. Switches learn from any; this one is what

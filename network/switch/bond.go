@@ -51,22 +51,22 @@ func (b *bond) member(by ether.Layers, head []byte) int {
 
 // SetUses changes the use of several uplinks at once.
 func (s *Switch) SetUses(uses map[*Uplink]Use) {
-	s.choice.Lock()
-	for u, use := range uses {
-		u.use = use
+	if moved := s.replaceBond(uses); moved {
+		s.Announce()
 	}
-	s.chooseAndUnlock()
 }
 
 // choose makes the bond anew after a change of links.
-func (s *Switch) choose() {
-	s.choice.Lock()
-	s.chooseAndUnlock()
-}
+func (s *Switch) choose() { s.SetUses(nil) }
 
-// chooseAndUnlock replaces the bond. What was learned stays: the same addresses are behind all
-// uplinks. The switches outside have to learn anew if no member has stayed.
-func (s *Switch) chooseAndUnlock() {
+// replaceBond keeps what was learned: the same addresses are behind all uplinks. It reports
+// whether no member has stayed, so that the switches outside have to learn anew.
+func (s *Switch) replaceBond(uses map[*Uplink]Use) (moved bool) {
+	s.choice.Lock()
+	defer s.choice.Unlock()
+	for u, use := range uses {
+		u.use = use
+	}
 	last := s.bond.Load()
 	var members, collectors, backups []*Uplink
 	for _, u := range s.uplinks {
@@ -86,8 +86,5 @@ func (s *Switch) chooseAndUnlock() {
 		collectors = members
 	}
 	s.bond.Store(newBond(s.uplinks, members, collectors))
-	s.choice.Unlock()
-	if !slices.ContainsFunc(members, wasMember) {
-		s.Announce()
-	}
+	return !slices.ContainsFunc(members, wasMember)
 }

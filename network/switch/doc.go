@@ -8,7 +8,7 @@
 //
 // docs/internals/network.md has the rules.
 //
-// Imports allowed: network/ether, network/offload, network/packet.
+// Imports allowed: internal/locked, network/ether, network/offload, network/packet.
 //
 // Sources: IEEE 802.1Q-2018, clauses 8.6 "The Forwarding Process" (reserved
 // addresses: table 8-1), 8.7 "The Learning Process" and 8.8 "The Filtering Database";

@@ -45,10 +45,11 @@ func (p *Port) lock() *Switch {
 	for {
 		s := p.policy.Load().sw
 		s.mu.Lock()
-		if p.policy.Load().sw == s {
-			return s
+		if p.policy.Load().sw != s {
+			s.mu.Unlock()
+			continue
 		}
-		s.mu.Unlock()
+		return s
 	}
 }
 
@@ -137,17 +138,22 @@ func (p *Port) setUp(up bool) (changed bool, err error) {
 // Close takes the port away. Who was connected gets no more when it returns.
 func (p *Port) Close() error {
 	err := p.SetUp(false)
-	s := p.lock()
-	again := p.closed
-	p.closed = true
-	s.removePort(p)
-	s.mu.Unlock()
+	first := p.remove()
 	p.Connect(nil)
 	p.unplug()
-	if !again && p.onClose != nil {
+	if first && p.onClose != nil {
 		p.onClose()
 	}
 	return err
+}
+
+func (p *Port) remove() (first bool) {
+	s := p.lock()
+	defer s.mu.Unlock()
+	first = !p.closed
+	p.closed = true
+	s.removePort(p)
+	return first
 }
 
 // Stats returns the port's counters. They count on while they are read.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"ringo/internal/locked"
 	"ringo/network/ether"
 )
 
@@ -73,9 +74,7 @@ func (s *Switch) Add(c PortConfig) (*Port, error) {
 	p := &Port{priority: c.Priority, private: c.Private, failed: c.Failed, onClose: c.Closed}
 	p.Rename(c.Name)
 	p.policy.Store(newPolicy(s, c))
-	s.mu.Lock()
-	s.addPort(p)
-	s.mu.Unlock()
+	locked.Do(&s.mu, func() { s.addPort(p) })
 	if c.Down {
 		return p, nil
 	}

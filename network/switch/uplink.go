@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"ringo/internal/locked"
 	"ringo/network/ether"
 	"ringo/network/packet"
 )
@@ -28,14 +29,14 @@ type Uplink struct {
 func (s *Switch) AddUplink(link ether.Link) *Uplink {
 	u := &Uplink{sw: s, link: link}
 	u.outlet = newOutlet(link, &u.taps, nil)
-	s.choice.Lock()
-	if s.config.Aggregate {
-		u.use = Blocked
-	} else if s.config.Static {
-		u.use = Distributing
-	}
-	s.uplinks = append(s.uplinks, u)
-	s.choice.Unlock()
+	locked.Do(&s.choice, func() {
+		if s.config.Aggregate {
+			u.use = Blocked
+		} else if s.config.Static {
+			u.use = Distributing
+		}
+		s.uplinks = append(s.uplinks, u)
+	})
 	link.Connect(u)
 	link.OnChange(func() {
 		s.choose()

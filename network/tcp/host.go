@@ -194,11 +194,15 @@ func (h *Host) remove(c *Conn) {
 	h.counts.open.Add(^uint64(0))
 }
 
+func (h *Host) markClosed() {
+	h.lock()
+	defer h.mu.Unlock()
+	h.closed = true
+}
+
 // Close resets all connections, and closes the listeners.
 func (h *Host) Close() {
-	h.lock()
-	h.closed = true
-	h.mu.Unlock()
+	h.markClosed()
 	for _, l := range listOf(&h.listeners) {
 		_ = l.Close()
 	}

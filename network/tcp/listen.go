@@ -49,18 +49,22 @@ func (l *Listener) Accept() (*Conn, error) {
 
 // Close ends the listening, and resets the connections that were not accepted.
 func (l *Listener) Close() error {
+	l.stopListening()
+	for c := range l.conns {
+		c.discard()
+	}
+	return nil
+}
+
+func (l *Listener) stopListening() {
 	h := l.host
 	h.lock()
+	defer h.mu.Unlock()
 	if !l.closed {
 		l.closed = true
 		close(l.conns)
 		removeFrom(&h.listeners, l)
 	}
-	h.mu.Unlock()
-	for c := range l.conns {
-		c.discard()
-	}
-	return nil
 }
 
 func (c *Conn) discard() {

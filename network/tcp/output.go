@@ -53,15 +53,19 @@ func (c *Conn) flush(now time.Duration) {
 func (c *Conn) transmit() {
 	o := &c.out
 	o.busy, o.from = true, c.snd.una
-	c.mu.Unlock()
 	defer func() {
-		c.mu.Lock()
 		o.busy = false
 		if c.closed {
 			c.writable.Broadcast()
 		}
 	}()
-	c.host.config.Link.Send(o.frames[:o.n]) // what finds no room is lost, as further on
+	c.sendUnlocked(o.frames[:o.n])
+}
+
+func (c *Conn) sendUnlocked(frames []ether.Frame) {
+	c.mu.Unlock()
+	defer c.mu.Lock()
+	c.host.config.Link.Send(frames) // what finds no room is lost, as further on
 }
 
 // gather fills the batch.

@@ -17,6 +17,18 @@ import (
 //   - a go statement or a sync.WaitGroup, after whose panic a waiter would hang or use an incomplete result,
 //   - an unlock that is not deferred.
 func (t Tree) UnsafeAfterPanic(packages []string) []string {
+	return t.find(packages, unwatchedGoroutine, undeferredUnlock)
+}
+
+// UndeferredUnlocks returns the places in some packages, and below them, at which a recovered panic would leave a lock held.
+func (t Tree) UndeferredUnlocks(packages []string) []string {
+	return t.find(packages, undeferredUnlock)
+}
+
+// A syntaxRule returns the part of a node that breaks it, and the remedy.
+type syntaxRule func(ast.Node) (at ast.Node, problem string)
+
+func (t Tree) find(packages []string, rules ...syntaxRule) []string {
 	var wrong []string
 	for _, name := range t.names() {
 		below := func(p string) bool { return strings.HasPrefix(Module+"/"+name, p+"/") }
@@ -30,8 +42,10 @@ func (t Tree) UnsafeAfterPanic(packages []string) []string {
 			continue
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
-			if at, problem := unsafeAfterPanic(n); problem != "" {
-				wrong = append(wrong, fmt.Sprintf("%s:%d: %s", name, files.Position(at.Pos()).Line, problem))
+			for _, rule := range rules {
+				if at, problem := rule(n); problem != "" {
+					wrong = append(wrong, fmt.Sprintf("%s:%d: %s", name, files.Position(at.Pos()).Line, problem))
+				}
 			}
 			return true
 		})
@@ -44,7 +58,7 @@ func supportsTests(name string) bool {
 	return strings.HasSuffix(name, "_test.go") || strings.Contains(name, "test/") || strings.Contains(name, "bench/")
 }
 
-func unsafeAfterPanic(n ast.Node) (at ast.Node, problem string) {
+func unwatchedGoroutine(n ast.Node) (at ast.Node, problem string) {
 	switch n := n.(type) {
 	case *ast.GoStmt:
 		return n, "use panics.Go, or a panics.Group"
@@ -52,12 +66,24 @@ func unsafeAfterPanic(n ast.Node) (at ast.Node, problem string) {
 		if types.ExprString(n) == "sync.WaitGroup" {
 			return n, "use a panics.Group"
 		}
+	}
+	return nil, ""
+}
+
+func undeferredUnlock(n ast.Node) (at ast.Node, problem string) {
+	var statements []ast.Stmt
+	switch n := n.(type) {
 	case *ast.BlockStmt:
-		// A function that begins with an unlock is itself one, and its caller defers it.
-		for i, s := range n.List {
-			if i > 0 && isUnlock(s) {
-				return s, "defer the unlock, or use locked.Do"
-			}
+		statements = n.List
+	case *ast.CaseClause:
+		statements = n.Body
+	case *ast.CommClause:
+		statements = n.Body
+	}
+	for i, s := range statements {
+		// A block may begin with an unlock: it gives up a lock that it has just taken, or that its caller holds.
+		if i > 0 && isUnlock(s) {
+			return s, "defer the unlock, or use locked.Do"
 		}
 	}
 	return nil, ""

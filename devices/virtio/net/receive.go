@@ -63,13 +63,14 @@ func (d *delivery) begin(r *receiver, q *virtio.Queue) bool {
 	if d.to != nil {
 		d.end()
 	}
+	d.to, d.queue, d.turn = r, q, false // before anything can panic
 	r.mu.Lock()
 	turn, busy := q.TryBegin()
 	if !turn && !busy {
-		r.mu.Unlock()
+		d.end()
 		return false
 	}
-	d.to, d.queue, d.turn = r, q, turn
+	d.turn = turn
 	if turn && d.gather {
 		q.Gather()
 	}
