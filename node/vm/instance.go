@@ -132,8 +132,10 @@ type instances struct {
 	next    atomic.Pointer[instance]  // nil unless the definition was changed while the VM was on
 	stuck   atomic.Pointer[[]machine] // earlier ones that did not stop in time
 
-	mu    sync.Mutex // guards lease, and makes sure that the current instance has it
+	mu    sync.Mutex // guards the lease, and makes sure that the current instance has it
 	lease time.Time
+	// revoked says that the cluster has ended the lease early, as it does before it stops or moves the VM.
+	revoked bool
 }
 
 func (s *instances) latest() *instance {
@@ -176,8 +178,16 @@ func (s *instances) amend(now *instance) {
 func (s *instances) setLease(t time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	now := time.Now()
+	s.revoked = t.Before(now) && (s.revoked || now.Before(s.lease))
 	s.lease = t
 	s.current.Load().machine.Lease(t)
+}
+
+func (s *instances) isRevoked() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.revoked
 }
 
 func (s *instances) leaseEnd() time.Time {

@@ -25,7 +25,7 @@ type policy struct {
 func (pol *policy) onStop(r hv.Reason) {
 	v := pol.vm
 	_ = v.operate(func() error {
-		if r.Cause == hv.CauseDeadline {
+		if r.Cause == hv.CauseDeadline && !v.instances.isRevoked() {
 			v.log.Logf(log.LevelWarn, "VM %s: paused: the node has no quorum (%s)", v.Name(), r)
 		}
 		return nil

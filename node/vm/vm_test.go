@@ -199,6 +199,16 @@ func TestDeadlineIsNoEnd(t *testing.T) {
 	require.Equal(t, "VM a: paused: the node has no quorum (run-until deadline passed)", v.manager.env.Log.Since(0)[0].Text)
 }
 
+func TestAStopByTheClusterIsNotLoggedAsALostQuorum(t *testing.T) {
+	v, m := newFake(t, bundle.CrashStop)
+	require.NoError(t, v.Start())
+	v.instances.setLease(time.Now().Add(time.Hour))
+	v.instances.setLease(time.Now().Add(-time.Hour))
+	m.state = hv.StatePaused
+	v.policy.onStop(hv.Reason{Cause: hv.CauseDeadline})
+	require.Empty(t, v.manager.env.Log.Since(0))
+}
+
 func freeAndHeld(v *VM) [2]uint64 {
 	m := v.manager.env.Memory.Usage()
 	return [2]uint64{m.Free, m.Held}
