@@ -138,13 +138,18 @@ func DescribeKept(s *v1.LiveStart) string {
 
 // CheckKept fails unless all VMs have continued after a live restart. s is nil after any other.
 func CheckKept(s *v1.LiveStart) error {
-	switch {
-	case s == nil:
+	if s == nil {
 		return nil
-	case len(s.Lost) > 0:
-		return fmt.Errorf("not all its VMs continue: %s", strings.Join(s.Lost, "; "))
-	case s.Waiting > 0:
-		return fmt.Errorf("%d of its VMs still wait for their cluster or their disks", s.Waiting)
 	}
-	return nil
+	var problems []string
+	if s.Waiting > 0 {
+		problems = append(problems, fmt.Sprintf("%d of its VMs still wait for their cluster or their disks", s.Waiting))
+	}
+	if len(s.Lost) > 0 {
+		problems = append(problems, "not all its VMs continue: "+strings.Join(s.Lost, "; "))
+	}
+	if problems == nil {
+		return nil
+	}
+	return errors.New(strings.Join(problems, ", and "))
 }

@@ -16,6 +16,8 @@ func TestTheRowOfALiveStartSaysAllThatWentWrong(t *testing.T) {
 		"; the new image has failed":        {FellBack: true},
 		"; not all its VMs continue: a; b":  {Lost: []string{"a", "b"}},
 		"; 2 of its VMs still wait for their cluster or their disks": {Waiting: 2},
+
+		"; 2 of its VMs still wait for their cluster or their disks, and not all its VMs continue: a": {Waiting: 2, Lost: []string{"a"}},
 	} {
 		s.Kept, s.Pause = 1, 0.052
 		require.Equal(t, kept+want, describeLiveStart(&s))
