@@ -1,9 +1,13 @@
 package qemutests
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"time"
@@ -11,7 +15,9 @@ import (
 	"github.com/coder/websocket"
 
 	"ringo/api/client"
+	"ringo/api/rolling"
 	v1 "ringo/api/v1"
+	"ringo/internal/wait"
 )
 
 // Steps by the API that many cases take.
@@ -188,17 +194,36 @@ func (n *Managed) RestartBy(ctx context.Context, path string) (v1.Node, error) {
 	if err := n.Do(ctx, http.MethodPost, path, before.Version, nil, nil); err != nil {
 		return before, err
 	}
+	return n.AwaitNode(ctx, func(now v1.Node) bool { return now.Version != before.Version })
+}
+
+// AwaitNode asks the node until its answer is ready. The node may restart meanwhile.
+func (n *Managed) AwaitNode(ctx context.Context, ready func(v1.Node) bool) (v1.Node, error) {
+	const askTime = 5 * time.Second // a restart ends connections silently
 	for {
-		ask, cancel := context.WithTimeout(ctx, 5*time.Second)
-		now, err := client.Get[v1.Node](ask, n.Client, "/v1/node")
-		cancel()
-		if err == nil && now.Version != before.Version {
+		now, err := rolling.Within(ctx, askTime, n.Node().Get)
+		if err == nil && ready(now) {
 			return now, nil
 		}
-		select {
-		case <-ctx.Done():
-			return now, ctx.Err()
-		case <-time.After(200 * time.Millisecond):
+		if !wait.Sleep(ctx, 200*time.Millisecond) {
+			return now, errors.Join(ctx.Err(), err)
 		}
 	}
+}
+
+// AwaitLiveStartAfter waits until a live start after the given one has decided on all VMs.
+func (n *Managed) AwaitLiveStartAfter(ctx context.Context, before v1.Node) (*v1.LiveStart, error) {
+	now, err := n.AwaitNode(ctx, func(now v1.Node) bool {
+		return now.Version != before.Version && now.LiveStart != nil && now.LiveStart.Waiting == 0
+	})
+	return now.LiveStart, err
+}
+
+// SendImage gives the node an image from the build folder for its next start.
+func (n *Managed) SendImage(ctx context.Context, name string) error {
+	image, err := os.ReadFile(filepath.Join(n.Build, name))
+	if err != nil {
+		return err
+	}
+	return n.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(image), int64(len(image)), nil)
 }

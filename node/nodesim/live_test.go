@@ -23,7 +23,8 @@ func liveScenario(t *testing.T, kind int, test func(t *testing.T, w *world, a *m
 	liveScenarioIn(t, layout{kind: kind, nodes: 3}, test)
 }
 
-func liveScenarioIn(t *testing.T, l layout, test func(t *testing.T, w *world, a *machine)) {
+// liveRoom builds nodes that can restart live.
+func liveRoom(t *testing.T, l layout, test func(t *testing.T, w *world)) {
 	medium := mediumtest.Disk(t)
 	t.Chdir(t.TempDir())
 	synctest.Test(t, func(t *testing.T) {
@@ -31,6 +32,12 @@ func liveScenarioIn(t *testing.T, l layout, test func(t *testing.T, w *world, a 
 		w.restartsLive = true
 		defer w.end()
 		w.build(l)
+		test(t, w)
+	})
+}
+
+func liveScenarioIn(t *testing.T, l layout, test func(t *testing.T, w *world, a *machine)) {
+	liveRoom(t, l, func(t *testing.T, w *world) {
 		a := w.machines[0]
 		protected := w.poolGuest(mirroredVM, 2)
 		w.localGuest(a, w.poolGuest(plainVMOnPool, 2))
@@ -268,13 +275,7 @@ func TestAPoolWithAPassphraseStaysUnlocked(t *testing.T) {
 }
 
 func TestAfterAPanicAFaultTolerantVMIsLeftToItsSecondary(t *testing.T) {
-	medium := mediumtest.Disk(t)
-	t.Chdir(t.TempDir())
-	synctest.Test(t, func(t *testing.T) {
-		w := newRoom(t, 1, medium)
-		w.restartsLive = true
-		defer w.end()
-		w.build(ftLayouts[0])
+	liveRoom(t, ftLayouts[0], func(t *testing.T, w *world) {
 		w.runGuests()
 		f := w.newFTWorld(w.machines[1])
 		primary, secondary := f.primary, f.secondary

@@ -1,17 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"time"
 
-	"ringo/api/rolling"
-	"ringo/api/v1"
-	"ringo/internal/wait"
 	qemutests "ringo/qemu-tests"
 	"ringo/qemu-tests/tiny"
 )
@@ -49,11 +43,7 @@ vms: [{name: vm, memory: 1G, kernel: guest, boot-protocol: pvh, nics: [{network:
 		if panicked, err = pauseAfter(ctx, n, "/v1/planted?package=ringo/node", false); err != nil {
 			return err
 		}
-		failing, err := os.ReadFile(filepath.Join(n.Build, "ringo-test")) // which panics in a live update
-		if err != nil {
-			return err
-		}
-		if err := n.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(failing), int64(len(failing)), nil); err != nil {
+		if err := n.SendImage(ctx, "ringo-test"); err != nil { // which panics in a live update
 			return err
 		}
 		fellBack, err = pauseAfter(ctx, n, "/v1/node/live-restart", true)
@@ -74,14 +64,9 @@ func pauseAfter(ctx context.Context, n *qemutests.Managed, path string, fallsBac
 	if err := n.Do(ctx, http.MethodPost, path, before.Version, nil, nil); err != nil {
 		return 0, err
 	}
-	var start *v1.LiveStart
-	for start == nil || start.Waiting > 0 {
-		if !wait.Sleep(ctx, rolling.PollInterval) {
-			return 0, ctx.Err()
-		}
-		if now, err := rolling.Poll(ctx, n.Rolling()); err == nil && now.Version != before.Version {
-			start = now.LiveStart
-		}
+	start, err := n.AwaitLiveStartAfter(ctx, before)
+	if err != nil {
+		return 0, err
 	}
 	if start.Kept != 1 || start.FellBack != fallsBack {
 		return 0, fmt.Errorf("after %s the node reports %+v", path, start)

@@ -118,9 +118,9 @@ func restartUnderGuest(ctx context.Context, n *qt.Managed) error {
 	return inSteps(
 		func() error { return startTraveler(ctx, n) },
 		func() error { return restartOften(ctx, n, tier.Pick(2, 3, 100)) },
-		func() error { return sendImage(ctx, n, "build/ringo-test") }, // which panics in a live update
+		func() error { return n.SendImage(ctx, "ringo-test") }, // which panics in a live update
 		func() error { return restartLive(ctx, n, "a", true) },
-		func() error { return sendImage(ctx, n, "build/ringo") },
+		func() error { return n.SendImage(ctx, "ringo") },
 		func() error { return restartLive(ctx, n, "b", false) },
 		func() error { return n.AwaitLog(ctx, `the new image of Ringo runs well`) },
 		func() error { return restartLive(ctx, n, "b", false) },

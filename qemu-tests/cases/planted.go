@@ -14,10 +14,8 @@ import (
 	"time"
 
 	"ringo/api/client"
-	"ringo/api/rolling"
 	"ringo/api/v1"
 	"ringo/internal/panics"
-	"ringo/internal/wait"
 	qt "ringo/qemu-tests"
 	"ringo/testkit/tier"
 )
@@ -100,51 +98,41 @@ func (c *census) plant(path string, reach panics.Reach) error {
 			return err
 		}
 	}
-	before, err := c.awaitNode(ctx, func(v1.Node) bool { return c.guestRuns(ctx) })
+	before, err := c.node.AwaitNode(ctx, func(v1.Node) bool { return c.guestRuns(ctx) })
 	if err != nil {
 		return err
 	}
 	if err := c.node.Do(ctx, http.MethodPost, "/v1/planted?package="+path, "", nil, nil); err != nil {
 		return err
 	}
-	contained := mustBeHarmless(path) || panics.IsManagement(path)
-	after, err := c.awaitNode(ctx, func(n v1.Node) bool {
-		return contained || n.Version != before.Version && n.LiveStart != nil && n.LiveStart.Waiting == 0
-	})
-	if err == nil {
-		err = c.node.AwaitLog(ctx, "planted in "+regexp.QuoteMeta(path+"."))
-	}
-	if err != nil {
-		return err
-	}
-	if contained {
+	if mustBeHarmless(path) || panics.IsManagement(path) {
+		if err := c.awaitReport(ctx, path); err != nil {
+			return err
+		}
 		c.note(path, true, "contained")
 		return c.checkSameStart(ctx, before)
 	}
-	kept := after.LiveStart.Kept == 1
-	c.note(path, kept, cmp.Or(strings.Join(after.LiveStart.Lost, "; "), "kept"))
+	start, err := c.node.AwaitLiveStartAfter(ctx, before)
+	if err != nil {
+		return err
+	}
+	kept := start.Kept == 1
+	c.note(path, kept, cmp.Or(strings.Join(start.Lost, "; "), "kept"))
 	// The guest never flushes, so a panic in storage must not keep it either.
 	if kept != (reach == panics.Node) {
-		return fmt.Errorf("the node reports %+v", after.LiveStart)
+		return fmt.Errorf("the node reports %+v", start)
 	}
-	return nil
+	return c.awaitReport(ctx, path)
+}
+
+// awaitReport waits until the node's log names the panic that was planted in a package.
+func (c *census) awaitReport(ctx context.Context, path string) error {
+	return c.node.AwaitLog(ctx, "planted in "+regexp.QuoteMeta(path+"."))
 }
 
 func (c *census) guestRuns(ctx context.Context) bool {
 	vm, err := c.node.VMs().Get(ctx, traveler)
 	return err == nil && vm.State == v1.StateRunning
-}
-
-func (c *census) awaitNode(ctx context.Context, ready func(v1.Node) bool) (v1.Node, error) {
-	for {
-		n, err := rolling.Within(ctx, askTime, c.node.Node().Get)
-		if err == nil && ready(n) {
-			return n, nil
-		}
-		if !wait.Sleep(ctx, 100*time.Millisecond) {
-			return n, errors.Join(ctx.Err(), err)
-		}
-	}
 }
 
 // askTime limits a request, since a restart ends connections silently.

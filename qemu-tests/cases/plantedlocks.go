@@ -43,7 +43,7 @@ var (
 // plantedUnderLocks has the node's own goroutines panic while they hold a lock, once for each package. So the stacks and
 // the locks that stay held are real ones. With RINGO_SOAK it takes all packages with locks, and otherwise some.
 func plantedUnderLocks(s qt.Case) qt.Case {
-	s.Name, s.About = "live-planted-locks", "no guest continues wrongly after a panic under a lock, and management's cost no VM"
+	s.Name, s.About = "live-planted-locks", "a panic under a lock is logged, hangs nothing, and lets no guest continue wrongly"
 	s.Args = slices.Concat(s.Args, qt.Resettable)
 	return withCensus(s, func(c *census) error {
 		all, err := client.Get[[]string](c.ctx, c.node.Client, plantedLocksPath)
@@ -79,15 +79,23 @@ func (c *census) plantUnderLock(path string) error {
 		return err
 	}
 	c.note(path, outcome == guestContinues, outcome)
-	switch {
-	case outcome == guestContinues:
-		return nil
-	case mustBeHarmless(path):
+	if outcome == guestHangs || outcome != guestContinues && mustBeHarmless(path) {
 		return errors.New(outcome)
-	case outcome == guestBoots:
+	}
+	if err := c.checkReported(path); err != nil {
+		return err
+	}
+	if outcome == guestContinues || outcome == guestBoots {
 		return nil
 	}
 	return c.resetAndBoot()
+}
+
+// checkReported fails if a panic has left no trace in the log.
+func (c *census) checkReported(path string) error {
+	ctx, cancel := context.WithTimeout(c.ctx, hangTime)
+	defer cancel()
+	return c.awaitReport(ctx, path)
 }
 
 // stir does what an open page and a monitor do. Any of the requests may fail by the panic.
@@ -159,7 +167,7 @@ func (c *census) resetAndBoot() error {
 	if err := c.node.Reset(); err != nil {
 		return err
 	}
-	if _, err := c.awaitNode(c.ctx, func(v1.Node) bool { return true }); err != nil {
+	if err := c.node.AwaitAPI(c.ctx); err != nil {
 		return err
 	}
 	return c.node.Power(c.ctx, traveler, "start")

@@ -1,11 +1,8 @@
 package cases
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net/http"
-	"os"
 	"time"
 
 	qt "ringo/qemu-tests"
@@ -27,7 +24,7 @@ func updates() []qt.Case {
 }
 
 func update(ctx context.Context, n *qt.Managed) error {
-	send := func() error { return sendImage(ctx, n, "build/ringo") }
+	send := func() error { return n.SendImage(ctx, "ringo") }
 	for i, step := range []func() error{
 		func() error { return n.CheckSlot(ctx, "a") },
 		send,
@@ -50,16 +47,4 @@ func update(ctx context.Context, n *qt.Managed) error {
 		}
 	}
 	return nil
-}
-
-func sendImage(ctx context.Context, n *qt.Managed, file string) error {
-	name, err := qt.FromRoot(file)
-	if err != nil {
-		return err
-	}
-	image, err := os.ReadFile(name)
-	if err != nil {
-		return err
-	}
-	return n.Send(ctx, http.MethodPost, "/v1/node/update", bytes.NewReader(image), int64(len(image)), nil)
 }

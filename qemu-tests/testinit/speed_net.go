@@ -17,8 +17,7 @@ const (
 // checkNetSpeed measures a network of two guests. ringo.net=OWN/BITS,PEER gives
 // their addresses. ringo.speed=MIB,TRIPS gives how much one sends to the other
 // by TCP, and how many UDP round trips follow. The guest with the lower address
-// answers. The other may be behind NAT, whose gateway has the first address of
-// its subnet.
+// answers. The other may be behind NAT.
 func checkNetSpeed() error {
 	own, peer, err := netAddresses()
 	if err != nil {
@@ -44,15 +43,21 @@ func checkNetSpeed() error {
 	if own.Addr().Less(peer) {
 		return errors.Join(drink(tcp, mib+1), echo(udp, trips+warmTrips))
 	}
-	if !own.Contains(peer) {
-		if err := setGateway(own.Masked().Addr().Next()); err != nil {
-			return err
-		}
+	if err := routeTo(peer, own); err != nil {
+		return err
 	}
 	if err := syscall.Connect(udp, socketAddress(peer)); err != nil {
 		return err
 	}
 	return errors.Join(pour(tcp, peer, mib), travel(udp, trips))
+}
+
+// routeTo makes a peer reachable. One in another subnet is behind a gateway, which has the first address of the guest's.
+func routeTo(peer netip.Addr, own netip.Prefix) error {
+	if own.Contains(peer) {
+		return nil
+	}
+	return setGateway(own.Masked().Addr().Next())
 }
 
 func socketAddress(a netip.Addr) syscall.Sockaddr {

@@ -72,10 +72,8 @@ func connect(own netip.Prefix, peer netip.Addr) (*connection, error) {
 	if err := configure("eth0", own); err != nil {
 		return nil, err
 	}
-	if !own.Contains(peer) {
-		if err := setGateway(own.Masked().Addr().Next()); err != nil {
-			return nil, err
-		}
+	if err := routeTo(peer, own); err != nil {
+		return nil, err
 	}
 	c, err := net.DialTimeout("tcp4", net.JoinHostPort(peer.String(), netPort), time.Minute)
 	return &connection{Conn: c}, err
