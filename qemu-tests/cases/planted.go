@@ -94,7 +94,7 @@ func (c *census) plant(path string, reach panics.Reach) error {
 	ctx, cancel := context.WithTimeout(c.ctx, 3*time.Minute)
 	defer cancel()
 	if reach != panics.Guests { // a guest that only boots would have no write to lose
-		if err := c.node.AwaitOutput(ctx, traveler, `RINGO-STEP`); err != nil {
+		if err := c.awaitWork(ctx); err != nil {
 			return err
 		}
 	}
@@ -128,6 +128,12 @@ func (c *census) plant(path string, reach panics.Reach) error {
 // awaitReport waits until the node's log names the panic that was planted in a package.
 func (c *census) awaitReport(ctx context.Context, path string) error {
 	return c.node.AwaitLog(ctx, "planted in "+regexp.QuoteMeta(path+"."))
+}
+
+// awaitWork waits for new steps of the guest. The console's history may be from its last run.
+func (c *census) awaitWork(ctx context.Context) error {
+	_, err := c.node.MatchOutput(ctx, traveler, 0, guestSteps)
+	return err
 }
 
 func (c *census) guestRuns(ctx context.Context) bool {

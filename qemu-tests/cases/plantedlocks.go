@@ -63,7 +63,7 @@ func plantedUnderLocks(s qt.Case) qt.Case {
 }
 
 func (c *census) plantUnderLock(path string) error {
-	if err := c.node.AwaitOutput(c.ctx, traveler, `RINGO-STEP`); err != nil {
+	if err := c.awaitWork(c.ctx); err != nil {
 		return err
 	}
 	began, route := time.Now(), plantedLocksPath+"?package="+path
