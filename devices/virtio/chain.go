@@ -129,14 +129,11 @@ func (s *span) next() (a memory.GPA, n uint64) {
 // others, without the lock.
 func (q *Queue) access(p []byte, a memory.GPA, write bool) bool {
 	q.mu.Lock()
-	ok := false
+	defer q.mu.Unlock()
 	if write {
-		ok = q.far.TryWrite(p, a)
-	} else {
-		ok = q.far.TryRead(p, a)
+		return q.far.TryWrite(p, a)
 	}
-	q.mu.Unlock()
-	return ok
+	return q.far.TryRead(p, a)
 }
 
 // ReadAt fills p from Out, off bytes behind its start.
@@ -219,9 +216,8 @@ func (c *Chain) Fill(head []byte, pieces [][]byte, n int) bool {
 	}
 	q := c.queue
 	q.mu.Lock()
-	ok := q.far.TryGather(head, pieces, n, c.In[0].GPA)
-	q.mu.Unlock()
-	return ok
+	defer q.mu.Unlock()
+	return q.far.TryGather(head, pieces, n, c.In[0].GPA)
 }
 
 // writeNow writes page by page, so that the turn can end between two faults.

@@ -35,14 +35,17 @@ type lazy struct {
 }
 
 // PushLazily pushes chains without written data, whose completion nobody waits for.
-func (q *Queue) PushLazily(chains []*Chain) {
+func (q *Queue) PushLazily(chains []*Chain) { q.tell(q.addDoneLazily(chains)) }
+
+func (q *Queue) addDoneLazily(chains []*Chain) flushed {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	for _, c := range chains {
 		c.written, c.tailed = 0, false
 		q.done = append(q.done, c)
 	}
 	q.lazy.on = len(q.done) != 0
-	q.flushAny()
+	return q.flush()
 }
 
 // owe takes whether the driver wants an interrupt for the chains just published, and reports whether to
@@ -82,18 +85,22 @@ func (q *Queue) owe(wanted bool) bool {
 
 // remind raises the interrupt that is owed, if the driver still wants it.
 func (q *Queue) remind() {
+	if q.takeOwed() {
+		q.device.interrupt(int(q.vector.Load()))
+	}
+}
+
+func (q *Queue) takeOwed() (wanted bool) {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.lazy.ringing = false
-	wanted := q.lazy.owed && q.live
+	wanted = q.lazy.owed && q.live
 	if wanted {
 		_, to := q.ring.mark()
 		wanted = q.wants(q.lazy.since, to)
 	}
 	q.lazy.owed = false
-	q.mu.Unlock()
-	if wanted {
-		q.device.interrupt(int(q.vector.Load()))
-	}
+	return wanted
 }
 
 // wants asks the driver's part of the ring about what was shown from one place to

@@ -112,8 +112,8 @@ func (q *Queue) Unpop(list []*Chain) {
 // refill adds at least one Chain to spare, which is empty.
 func (q *Queue) refill() {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.spare, q.freed = q.freed, nil
-	q.mu.Unlock()
 	if q.spare == nil {
 		q.spare = &Chain{queue: q}
 	}

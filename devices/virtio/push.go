@@ -29,54 +29,69 @@ func (c *Chain) SetWritten(written uint32) { c.written, c.tailed = written, fals
 
 // PushBatch pushes several chains whose result is set. The driver gets one notification for them and for any chains
 // that were pushed with more.
-func (q *Queue) PushBatch(chains []*Chain) {
+func (q *Queue) PushBatch(chains []*Chain) { q.tell(q.addDone(chains)) }
+
+func (q *Queue) addDone(chains []*Chain) flushed {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.done = append(q.done, chains...)
-	if q.quiet {
-		q.mu.Unlock()
-		return
-	}
-	q.flushAny()
+	return q.flush()
 }
 
-func (q *Queue) push(c *Chain, more bool) {
+func (q *Queue) push(c *Chain, more bool) { q.tell(q.addOneDone(c, more)) }
+
+func (q *Queue) addOneDone(c *Chain, more bool) flushed {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.done = append(q.done, c)
 	// Where this is the last chain, no other follows, whatever more says.
-	if q.quiet || more && int(q.busy.Load()) > len(q.done) {
-		q.mu.Unlock()
-		return
+	if more && int(q.busy.Load()) > len(q.done) {
+		return flushed{}
 	}
-	q.flush()
+	return q.flush()
 }
 
-// flush pushes all completed chains. mu is held, and free when it returns. Any thread may get here, so
-// it neither waits nor faults: what lacks a frame is left to finishLate.
-func (q *Queue) flush() {
-	n, interrupt, later := q.giveBack()
-	if interrupt {
+// flushed is what a flush leaves to do once mu is free.
+type flushed struct {
+	chains           int
+	interrupt, later bool
+}
+
+// tell ends a flush.
+func (q *Queue) tell(f flushed) {
+	if f.interrupt {
 		q.device.interrupt(int(q.vector.Load()))
 	}
-	q.release(n)
-	if later {
+	if f.chains != 0 {
+		q.release(f.chains)
+	}
+	if f.later {
 		q.Later()
 		q.device.wake()
 	}
 }
 
-// giveBack is the part of flush that needs mu. Whatever happens in it, mu is free
-// then: others may wait for it who act for other guests too.
-func (q *Queue) giveBack() (n int, interrupt, later bool) {
-	defer q.mu.Unlock()
+// flush pushes all completed chains, unless Gather holds them back. mu is held. Any thread may get here, so it
+// neither waits nor faults: what lacks a frame is left to finishLate.
+func (q *Queue) flush() flushed {
+	if q.quiet || len(q.done) == 0 {
+		return flushed{}
+	}
+	return q.giveBack()
+}
+
+// giveBack shows the driver the completed chains, and frees them.
+func (q *Queue) giveBack() flushed {
+	var f flushed
 	if q.live && !q.device.broken.Load() {
 		section, ok := q.out.TryOpen()
 		if !ok {
-			return 0, false, true // all stay, in their order
+			return flushed{later: true} // all stay, in their order
 		}
-		interrupt = q.write(section)
+		f.interrupt = q.write(section)
 		if q.lazy.on {
 			q.lazy.on = false
-			interrupt = q.owe(interrupt)
+			f.interrupt = q.owe(f.interrupt)
 		}
 	}
 	freed := q.freed
@@ -84,10 +99,10 @@ func (q *Queue) giveBack() (n int, interrupt, later bool) {
 		c.next, freed = freed, c
 	}
 	q.freed = freed
-	n, q.done = len(q.done), q.done[:0]
-	q.returned += n
-	later, q.starved = q.starved || len(q.late) != 0, false
-	return n, interrupt, later
+	f.chains, q.done = len(q.done), q.done[:0]
+	q.returned += f.chains
+	f.later, q.starved = q.starved || len(q.late) != 0, false
+	return f
 }
 
 // write puts the chains into the ring, shows them to the driver and leaves the Section. It
@@ -120,26 +135,26 @@ func (q *Queue) write(section memory.Section) (interrupt bool) {
 
 // finishLate pushes the chains that flush had to leave. The caller works for this guest alone.
 func (q *Queue) finishLate() {
-	q.mu.Lock()
-	late, rings, waits := q.late, q.out, len(q.done) != 0 && !q.quiet
-	q.late = nil
-	q.mu.Unlock()
+	late, rings, waits := q.takeLate()
 	if waits {
 		var pins memory.Pins
 		if err := rings.Pin(&pins); err != nil {
 			q.fail(err)
 		}
-		q.mu.Lock()
-		if q.quiet {
-			q.mu.Unlock()
-		} else {
-			q.flushAny()
-		}
+		q.PushBatch(nil)
 		pins.Release()
 	}
 	for _, c := range late {
 		c.finish()
 	}
+}
+
+// takeLate also returns the rings, and whether completed chains wait for their frames.
+func (q *Queue) takeLate() (late []*Chain, rings *memory.Windows, waits bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	late, q.late = q.late, nil
+	return late, q.out, len(q.done) != 0 && !q.quiet
 }
 
 // finish writes the status by the slow path, and pushes the chain.
@@ -158,42 +173,37 @@ func (c *Chain) finish() {
 // at once. The caller is between Begin and End.
 func (q *Queue) Gather() {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.quiet = true
-	q.mu.Unlock()
 }
 
 // Show ends Gather.
-func (q *Queue) Show() {
-	q.mu.Lock()
-	q.quiet = false
-	q.flushAny()
-}
+func (q *Queue) Show() { q.tell(q.endGather()) }
 
-// flushAny is flush if something is done.
-func (q *Queue) flushAny() {
-	if len(q.done) == 0 {
-		q.mu.Unlock()
-		return
-	}
-	q.flush()
+func (q *Queue) endGather() flushed {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.quiet = false
+	return q.flush()
 }
 
 // Keep puts a chain aside, unfinished, until Replay. It is saved with the
 // device.
 func (q *Queue) Keep(c *Chain) {
+	q.tell(q.addKept(c))
+	q.release(1)
+}
+
+func (q *Queue) addKept(c *Chain) flushed {
 	q.mu.Lock()
+	defer q.mu.Unlock()
 	if q.live {
 		q.kept = append(q.kept, c)
 		q.waiting.Add(1)
 	} else {
 		c.next, q.freed = q.freed, c
 	}
-	if q.quiet {
-		q.mu.Unlock()
-	} else {
-		q.flushAny() // this may have been the one that the last Push said would follow
-	}
-	q.release(1)
+	return q.flush() // this may have been the one that the last Push said would follow
 }
 
 // Requeue keeps a chain that needs another turn, and schedules that turn.
