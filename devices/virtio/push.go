@@ -71,17 +71,12 @@ func (q *Queue) tell(f flushed) {
 	}
 }
 
-// flush pushes all completed chains, unless Gather holds them back. mu is held. Any thread may get here, so it
-// neither waits nor faults: what lacks a frame is left to finishLate.
+// flush shows the driver all completed chains and frees them, unless Gather holds them back. mu is held. Any thread
+// may get here, so it neither waits nor faults: what lacks a frame is left to finishLate.
 func (q *Queue) flush() flushed {
 	if q.quiet || len(q.done) == 0 {
 		return flushed{}
 	}
-	return q.giveBack()
-}
-
-// giveBack shows the driver the completed chains, and frees them.
-func (q *Queue) giveBack() flushed {
 	var f flushed
 	if q.live && !q.device.broken.Load() {
 		section, ok := q.out.TryOpen()

@@ -22,17 +22,18 @@ type Sockets interface {
 
 // origin says where a packet for the node's address comes from.
 type origin struct {
-	hairpin bool    // from a guest
-	sockets Sockets // may be nil
+	hairpin bool       // from a guest
+	host    ether.Port // the node's stack; nil with hairpin
 }
 
 // isForSocket reports whether the node itself takes a packet.
 func (from origin) isForSocket(k *conntrack.Tuple) bool {
-	if from.sockets == nil {
+	sockets, ok := from.host.(Sockets)
+	if !ok {
 		return false
 	}
 	local := netip.AddrPortFrom(k.Local.IP(false), k.LocalPort)
-	return from.sockets.HasSocket(k.Protocol, local, netip.AddrPortFrom(k.Remote.IP(false), k.RemotePort))
+	return sockets.HasSocket(k.Protocol, local, netip.AddrPortFrom(k.Remote.IP(false), k.RemotePort))
 }
 
 // Input receives all frames for the node's port. It routes the frames that are for guests, and passes the others on to
@@ -45,7 +46,6 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 	if first == len(frames) {
 		return host.Send(frames)
 	}
-	sockets, _ := host.(Sockets)
 	pc := o.router.begin()
 	defer o.router.end(pc)
 	rest := 0 // the first frame that is neither routed nor passed on yet
@@ -55,7 +55,7 @@ func (o *Outside) Input(frames []ether.Frame, host ether.Port) (taken int) {
 		}
 		if pc.packet.Type == packet.TypeARP {
 			o.readARP(pc)
-		} else if o.decide(pc, sockets) {
+		} else if o.decide(pc, host) {
 			pc.send(i == len(frames)-1)
 			if rest < i {
 				taken += host.Send(frames[rest:i])
@@ -99,7 +99,7 @@ func (o *Outside) readARP(pc *packetContext) {
 }
 
 // decide reports whether a packet is meant for a guest. If so, it has either forwarded or dropped the packet.
-func (o *Outside) decide(pc *packetContext, sockets Sockets) bool {
+func (o *Outside) decide(pc *packetContext, host ether.Port) bool {
 	if !pc.isPlain() || pc.packet.Destination() != o.link.mac || pc.headers.Kind == conntrack.Untracked {
 		return false
 	}
@@ -107,7 +107,7 @@ func (o *Outside) decide(pc *packetContext, sockets Sockets) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.now = max(r.now, pc.now)
-	return o.toGuest(pc, origin{sockets: sockets})
+	return o.toGuest(pc, origin{host: host})
 }
 
 // toGuest does the work of decide. The lock is held.
@@ -230,7 +230,7 @@ func (o *Outside) laterFragment(pc *packetContext, back returnPath) bool {
 	why := pc.checkHop(back, &in.link)
 	in.drops[why]++
 	if why == passed {
-		setAddress(pc.packet.Head[atIP:], destination, to)
+		setAddress(pc.ipHeader(), destination, to)
 		pc.countHop()
 		pc.forward(&in.link, in.guestAt(to).MAC)
 	}

@@ -124,7 +124,7 @@ func (in *Inside) translateSource(pc *packetContext, g *guest, id conntrack.ID, 
 	case h.Kind == conntrack.LaterFragment:
 		first := r.table.Translated(id) // see renumber
 		pc.setID(first.LocalPort)
-		setAddress(pc.packet.Head[atIP:], source, addrOf(first.Local))
+		setAddress(pc.ipHeader(), source, addrOf(first.Local))
 		return passed
 	case h.Kind != conntrack.Error:
 		r.table.Update(id, h, r.now)

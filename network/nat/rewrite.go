@@ -16,6 +16,12 @@ const (
 	destination
 )
 
+// An ipHeader is an IPv4 header without its options. Its fixed size spares each packet the checks of bounds.
+type ipHeader = [packet.IPv4Size]byte
+
+// ipHeader returns the header of a packet that isPlain.
+func (pc *packetContext) ipHeader() *ipHeader { return (*ipHeader)(pc.packet.Head[atIP:atTransport]) }
+
 // delta is what a change adds to a ones' complement sum.
 type delta uint32
 
@@ -26,9 +32,9 @@ func set16(field []byte, v uint16) delta {
 	return delta(^old) + delta(v)
 }
 
-func set32(field []byte, v addr) delta {
-	old := ^addrAt(field)
-	be.PutUint32(field, uint32(v))
+func set32(field *[4]byte, v addr) delta {
+	old := ^addrAt(field[:])
+	be.PutUint32(field[:], uint32(v))
 	return delta(old>>16 + old&0xFFFF + v>>16 + v&0xFFFF)
 }
 
@@ -56,52 +62,66 @@ func setChecksum(b []byte, at int) {
 }
 
 // setAddress changes an address of an IP header.
-func setAddress(ip []byte, s side, a addr) delta {
-	d := set32(ip[12+4*s:], a)
+func setAddress(ip *ipHeader, s side, a addr) delta {
+	field := (*[4]byte)(ip[12:])
+	if s == destination {
+		field = (*[4]byte)(ip[16:])
+	}
+	d := set32(field, a)
 	d.adjust(ip[10:])
 	return d
 }
 
-// setEndpoint changes an address and its port, or the identifier of an ICMP query. ip has at least 8 bytes
-// behind its header. With partial, the transport's checksum covers only the pseudo-header.
-func setEndpoint(ip []byte, s side, a addr, port uint16, partial bool) {
-	pseudo, transport := setAddress(ip, s, a), ip[int(ip[0]&0xF)*4:]
+// setEndpoint changes an address and its port, or the identifier of an ICMP query. transport has at least 8 bytes.
+// With partial, its checksum covers only the pseudo-header.
+func setEndpoint(ip *ipHeader, transport []byte, s side, k *conntrack.Tuple, partial bool) {
+	first := (*[8]byte)(transport)
+	pseudo := setAddress(ip, s, addrOf(k.Local))
 	if ip[9] == conntrack.ProtocolICMP {
-		set16(transport[4:], port).adjustTransport(transport[2:])
+		set16(first[4:], k.LocalPort).adjustTransport(first[2:])
 		return
 	}
-	all, at := pseudo+set16(transport[2*s:], port), 16
-	if ip[9] == packet.ProtocolUDP {
-		at = 6
+	port := (*[2]byte)(first[0:])
+	if s == destination {
+		port = (*[2]byte)(first[2:])
 	}
-	if len(transport) < at+2 { // the quote in an ICMP error may end before the checksum
-		return
+	all := pseudo + set16(port[:], k.LocalPort)
+	sum := (*[2]byte)(first[6:])
+	if ip[9] != packet.ProtocolUDP {
+		if len(transport) < 18 { // the quote in an ICMP error may end before the checksum
+			return
+		}
+		sum = (*[2]byte)(transport[16:18])
 	}
-	field := transport[at:]
 	if partial {
-		be.PutUint16(field, (pseudo + delta(be.Uint16(field))).fold())
-	} else if ip[9] == packet.ProtocolTCP || be.Uint16(field) != 0 {
-		all.adjustTransport(field)
+		be.PutUint16(sum[:], (pseudo + delta(be.Uint16(sum[:]))).fold())
+	} else if ip[9] == packet.ProtocolTCP || be.Uint16(sum[:]) != 0 {
+		all.adjustTransport(sum[:])
 	}
 }
 
 // translate replaces the packet's source or destination by the local end of a tuple. In an ICMP error it also
 // translates the quoted packet. mtu is the smaller MTU of the two links.
 func (pc *packetContext) translate(s side, k *conntrack.Tuple, mtu int) {
-	p, a := &pc.packet, addrOf(k.Local)
-	ip := p.Head[atIP:]
-	if pc.headers.Kind != conntrack.Error {
-		setEndpoint(ip, s, a, k.LocalPort, p.Checksum)
-		if pc.headers.Flags&conntrack.SYN != 0 {
-			clampMSS(ip[packet.IPv4Size:], uint16(mtu-packet.IPv4Size-packet.TCPSize), p.Checksum)
-		}
+	if pc.headers.Kind == conntrack.Error {
+		pc.translateError(s, k)
 		return
 	}
-	setAddress(ip, s, a)
+	p := &pc.packet
+	setEndpoint(pc.ipHeader(), p.Head[atTransport:], s, k, p.Checksum)
+	if pc.headers.Flags&conntrack.SYN != 0 {
+		clampMSS(p.Head[atTransport:], uint16(mtu-packet.IPv4Size-packet.TCPSize), p.Checksum)
+	}
+}
+
+// translateError translates an ICMP error. The packet that it quotes went the other way, and may have options.
+func (pc *packetContext) translateError(s side, k *conntrack.Tuple) {
+	setAddress(pc.ipHeader(), s, addrOf(k.Local))
+	ip := pc.packet.Head[atIP:]
 	icmp := ip[packet.IPv4Size:min(len(ip), int(be.Uint16(ip[2:])))]
 	quote := icmp[icmpSize:]
 	before := offload.Sum(0, quote)
-	setEndpoint(quote, s^1, a, k.LocalPort, false)
+	setEndpoint((*ipHeader)(quote), quote[int(quote[0]&0xF)*4:], s^1, k, false)
 	(delta(^before) + delta(offload.Sum(0, quote))).adjustTransport(icmp[2:])
 }
 
@@ -134,16 +154,16 @@ func clampMSS(tcp []byte, limit uint16, partial bool) {
 // these values.
 func (pc *packetContext) countHop() {
 	const networkControl, ecn = 48 << 2, 3
-	ip := pc.packet.Head[atIP:atTransport]
+	ip := pc.ipHeader()
 	d := set16(ip[8:], be.Uint16(ip[8:])-0x100)
 	if ip[1] >= networkControl {
-		d += set16(ip, be.Uint16(ip)&(0xFF00|ecn))
+		d += set16(ip[:], be.Uint16(ip[:])&(0xFF00|ecn))
 	}
 	d.adjust(ip[10:])
 }
 
 // setID changes the identification of the packet's datagram.
 func (pc *packetContext) setID(id uint16) {
-	ip := pc.packet.Head[atIP:]
+	ip := pc.ipHeader()
 	set16(ip[4:], id).adjust(ip[10:])
 }

@@ -4,10 +4,7 @@ import "ringo/network/ether"
 
 // checkOffload holds what the sender has left undone to the frame, so that
 // whoever does it, here or in a guest, can rely on it.
-func (p *Packet) checkOffload(checked bool) error {
-	if checked {
-		return nil
-	}
+func (p *Packet) checkOffload() error {
 	if !p.Checksum {
 		if p.Segment != ether.Whole {
 			return ErrMalformed // the checksum of a piece cannot be what it was

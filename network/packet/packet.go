@@ -64,14 +64,14 @@ func (p *Packet) Open(f *ether.Frame) error {
 	p.start = TagSize
 	p.Head = p.room[TagSize : TagSize+min(f.Len, HeadSize)]
 	p.Len = f.Len
-	if len(f.Pieces) == 1 && len(f.Pieces[0]) == len(p.Head) && len(p.Head) == f.Len { // most small frames
+	if len(f.Pieces) == 1 && len(f.Pieces[0]) == f.Len && f.Len <= HeadSize { // most small frames
 		p.Body, p.Skip = nil, 0
-		copy(p.Head, f.Pieces[0])
+		copy(p.room[TagSize:], f.Pieces[0])
 	} else if !p.copyHead(f.Pieces) {
 		return ErrMalformed
 	}
 	p.Network = HeaderSize
-	p.Type = binary.BigEndian.Uint16(p.Head[12:])
+	p.Type = binary.BigEndian.Uint16(p.room[TagSize+12:])
 	if p.Type == TypeVLAN {
 		if len(p.Head) < HeaderSize+TagSize {
 			return ErrMalformed
@@ -80,7 +80,10 @@ func (p *Packet) Open(f *ether.Frame) error {
 		p.Type = binary.BigEndian.Uint16(p.Head[16:])
 	}
 	p.Offload, p.Flow, p.Priority = f.Offload, f.Flow, false
-	return p.checkOffload(f.Checked)
+	if f.Checked {
+		return nil
+	}
+	return p.checkOffload()
 }
 
 // copyHead fills Head, finds where the rest begins, and reports whether the pieces

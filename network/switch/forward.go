@@ -138,23 +138,21 @@ func (w *sendContext) unicast(to *Port, last bool) Drop {
 		}
 		return Unreachable
 	}
-	w.mirror(to, r)
+	if w.sw.promiscuous.Load() != nil { // saves the call
+		w.mirror(to, r)
+	}
 	w.give(to, r, last)
 	return passed
 }
 
 // mirror gives promiscuous ports a copy of a packet for another port, and reports whether any has got
 // one. An isolated port sees nothing from or for another isolated one.
-func (w *sendContext) mirror(to *Port, destination *policy) bool {
+func (w *sendContext) mirror(to *Port, destination *policy) (copied bool) {
 	list := w.sw.promiscuous.Load()
-	return list != nil && w.mirrorTo(*list, to, destination)
-}
-
-func (w *sendContext) mirrorTo(list []*Port, to *Port, destination *policy) (copied bool) {
-	if w.from.private || to.private {
+	if list == nil || w.from.private || to.private {
 		return false
 	}
-	for _, port := range list {
+	for _, port := range *list {
 		if r := port.policy.Load(); port != to && r.promiscuous && w.mayGet(port, r) && destination.reaches(r) {
 			w.give(port, r, false)
 			copied = true
@@ -208,8 +206,12 @@ func (w *sendContext) admit(p *packet.Packet) Drop {
 	if to := p.Destination(); to.IsGroup() && isReserved(to) {
 		return Reserved
 	}
-	if why := w.policy.guard.check(p); why != passed {
-		return why
+	guard := &w.policy.guard
+	ownMAC := p.Source() == guard.mac
+	if !ownMAC || guard.looksInto(p) {
+		if why := guard.check(p); why != passed {
+			return why
+		}
 	}
 	if !w.passes(&w.policy.send) {
 		return OverRate
@@ -217,8 +219,8 @@ func (w *sendContext) admit(p *packet.Packet) Drop {
 	if w.policy.filter != nil && w.filters(w.policy, false) {
 		return Filtered
 	}
-	if source := p.Source(); source != w.policy.guard.mac || !w.policy.guard.bound() {
-		return w.sw.learn(keyOf(w.vlan, source), w.from, w.policy, w.time())
+	if !ownMAC || !guard.bound() {
+		return w.sw.learn(keyOf(w.vlan, p.Source()), w.from, w.policy, w.time())
 	}
 	return passed
 }

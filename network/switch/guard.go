@@ -30,15 +30,13 @@ func (g *guard) lists(m ether.MAC) bool { return m == g.mac || slices.Contains(g
 // allows reports whether the port may use an address.
 func (g *guard) allows(m ether.MAC) bool { return g.anyMAC && !m.IsGroup() || g.lists(m) }
 
-// check looks at who a frame without tags says it is from.
-func (g *guard) check(p *packet.Packet) Drop {
-	if p.Source() == g.mac && p.Type != packet.TypeARP && len(g.addresses) == 0 { // most frames
-		return passed
-	}
-	return g.inspect(p)
+// looksInto reports whether a frame from the port's own MAC still needs a check. Most do not.
+func (g *guard) looksInto(p *packet.Packet) bool {
+	return p.Type == packet.TypeARP || len(g.addresses) != 0
 }
 
-func (g *guard) inspect(p *packet.Packet) Drop {
+// check looks at who a frame without tags says it is from.
+func (g *guard) check(p *packet.Packet) Drop {
 	if !g.allows(p.Source()) {
 		return SpoofedMAC
 	}

@@ -53,6 +53,15 @@ func (all *taps) current() []Tap {
 }
 
 func (all *taps) show(batch []ether.Frame) {
+	if all.list.Load() != nil {
+		all.showEach(batch)
+	}
+}
+
+// showEach is apart from show, so that a cable without taps costs no call.
+//
+//go:noinline
+func (all *taps) showEach(batch []ether.Frame) {
 	for _, t := range all.current() {
 		t.See(batch)
 	}
