@@ -2,6 +2,7 @@ package qemutests
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ const IceLake = "corei7_icelake_u"
 // which QEMU's does not.
 const Ryzen = "ryzen"
 
-// bochsIPS is the frequency of Bochs' processor: one instruction is one tick of the TSC.
+// bochsIPS is the usual frequency of Bochs' processor: one instruction is one tick of the TSC.
 const bochsIPS = 400_000_000
 
 // isBochs says that the test case's emulator is Bochs, which starts differently.
@@ -61,7 +62,7 @@ error: action=ignore
 info: action=ignore
 debug: action=ignore
 log: "%s"
-`, m.CPU, m.SMP, bochsIPS, megabytes, megabytes, m.Disc, port, m.bochsDisk(), log), nil
+`, m.CPU, m.SMP, cmp.Or(m.BochsHz, bochsIPS), megabytes, megabytes, m.Disc, port, m.bochsDisk(), log), nil
 }
 
 // bochsDisk is the line for the second disk.

@@ -67,6 +67,9 @@ type Case struct {
 	Screen   io.Writer
 	// USBDisk gives Bochs an empty USB disk, the only kind there that Ringo has a driver for.
 	USBDisk bool
+	// BochsHz is the frequency of Bochs' processors; 0: 400 MHz. With several of them, Bochs runs through idle time tick
+	// by tick, so a case that mostly waits ends sooner at a lower one.
+	BochsHz int
 
 	// What boots: Ringo's image with a bundle, another image of ours in the
 	// build folder, or, as a baseline, a Linux kernel of the build folder.

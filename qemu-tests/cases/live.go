@@ -73,6 +73,7 @@ func liveRestartOnVTx() qt.Case {
 	return qt.Case{
 		Name: "bochs-live", About: "a guest works on through live restarts, on VT-x", Emulator: qt.Bochs, SMP: 2, Memory: "512M",
 		Timeout: time.Duration(tier.Pick(10, 10, 120)) * time.Minute, Exit: qt.Killed, Append: "live=on metrics", USBDisk: true, Files: nodeFiles(),
+		BochsHz: 100e6, // each start waits two seconds for the USB disk
 		Config: `
 node: {state: sda}
 vms:
