@@ -11,8 +11,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
+	"syscall"
 )
 
 // Bochs is the emulator with VT-x and EPT. It has no display here, boots from
@@ -128,9 +130,9 @@ func (m *Machine) newBochs(ctx context.Context) (*bochsRun, error) {
 	cmd := exec.CommandContext(ctx, m.Emulator, args...)
 	cmd.Env = append(os.Environ(), "TERM=vt100")
 	b := &bochsRun{cmd: cmd, line: line, screen: &tail{}}
-	var screen io.Writer = b.screen
+	screen := io.MultiWriter(b.screen, new(displayReader))
 	if m.Screen != nil {
-		screen = io.MultiWriter(b.screen, m.Screen)
+		screen = io.MultiWriter(screen, m.Screen)
 	}
 	cmd.Stdout, cmd.Stderr = screen, screen
 	return b, nil
@@ -176,6 +178,37 @@ func (b *bochsRun) ending(state *os.ProcessState) ending {
 		}
 	}
 	return e
+}
+
+// A displayReader finds the terminal of Bochs' display in its output, and keeps that terminal empty. Bochs stands
+// still once it is full.
+type displayReader struct {
+	output tail
+	found  bool
+}
+
+var displayLine = regexp.MustCompile(`Bochs connected to screen "([^"]+)"`)
+
+func (d *displayReader) Write(p []byte) (int, error) {
+	if d.found {
+		return len(p), nil
+	}
+	_, _ = d.output.Write(p)
+	if line := displayLine.FindSubmatch(d.output.bytes); line != nil {
+		d.found = true
+		go discard(string(line[1]))
+	}
+	return len(p), nil
+}
+
+// discard reads a terminal until its other end is closed.
+func discard(path string) {
+	terminal, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOCTTY, 0)
+	if err != nil {
+		return // Bochs has ended already
+	}
+	defer terminal.Close()
+	_, _ = io.Copy(io.Discard, terminal)
 }
 
 // tail keeps the last part of what is written to it.

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -74,6 +75,23 @@ func TestBochsConfig(t *testing.T) {
 	}
 	require.Contains(t, text, "ips=400000000,")
 	require.True(t, m.CD, "Bochs boots from a CD only")
+}
+
+func TestBochsDisplayIsRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "terminal")
+	require.NoError(t, syscall.Mkfifo(path, 0o600))
+	terminal, err := os.OpenFile(path, os.O_RDWR, 0)
+	require.NoError(t, err)
+	defer terminal.Close()
+
+	var d displayReader
+	for _, piece := range []string{"Bochs connected to", ` screen "` + path, "\"\n"} {
+		_, err := io.WriteString(&d, piece)
+		require.NoError(t, err)
+	}
+	require.NoError(t, terminal.SetWriteDeadline(time.Now().Add(time.Minute)))
+	_, err = terminal.Write(make([]byte, 1<<20))
+	require.NoError(t, err, "more than the terminal holds")
 }
 
 func TestBochsDebugger(t *testing.T) {
