@@ -218,7 +218,11 @@ func mapSegment(s *segment) {
 	from := uintptr(s.Virt) &^ (pageSize - 1)
 	to := (uintptr(s.Virt+s.Size) + pageSize - 1) &^ (pageSize - 1)
 	for v := from; v < to; v += pageSize {
-		if !mapPage(v, phys(h.ImagePhys+uint64(v)-h.ImageVirt), 0, flags) {
+		frame := phys(h.ImagePhys + uint64(v) - h.ImageVirt)
+		if s.Virt >= h.ImageVirt+h.ImageSize { // see entry.Segment
+			frame = allocFrame()
+		}
+		if frame == 0 || !mapPage(v, frame, 0, flags) {
 			fatal("boot: no memory to map the image")
 		}
 	}

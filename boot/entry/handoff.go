@@ -42,7 +42,8 @@ type Handoff struct {
 	SavedSize uint64 // 0x118
 }
 
-// Segment is one loadable segment of the image.
+// Segment is one loadable segment of the image. One that lies beyond ImageSize has no memory yet. The host gives it
+// zeroed pages before it starts Go's runtime.
 type Segment struct {
 	Virt  uint64 // linked address
 	Size  uint64 // bytes in memory

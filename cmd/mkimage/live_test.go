@@ -14,7 +14,6 @@ import (
 
 // A running Ringo unpacks an image by its description, with other code than the image's own.
 func TestALiveUpdateUnpacksBothFormats(t *testing.T) {
-	const room = 64 << 20
 	code, data := repetitive(8<<10), repetitive(256<<10)
 	elfFile, image := filepath.Join(t.TempDir(), "elf"), filepath.Join(t.TempDir(), "image")
 	require.NoError(t, os.WriteFile(elfFile, makeELF(t, imageVirt,
@@ -24,7 +23,7 @@ func TestALiveUpdateUnpacksBothFormats(t *testing.T) {
 		require.NoError(t, makeImage(image, elfFile, pack))
 		file, err := os.ReadFile(image)
 		require.NoError(t, err)
-		m, err := unpack.Parse(file, room)
+		m, err := unpack.Parse(file, liveRoom)
 		require.NoError(t, err)
 		require.EqualValues(t, format, m.Format)
 		require.NotZero(t, m.Packed)
@@ -35,9 +34,19 @@ func TestALiveUpdateUnpacksBothFormats(t *testing.T) {
 
 		_, err = unpack.Parse(file, int(m.Size)-1)
 		require.ErrorContains(t, err, "MiB of memory")
-		_, err = unpack.Parse(file[:len(file)/2], room)
+		_, err = unpack.Parse(file[:len(file)/2], liveRoom)
 		require.Error(t, err)
-		_, err = unpack.Parse(bytes.Replace(file, []byte(entry.DescriptionMagic), make([]byte, 8), 1), room)
+		_, err = unpack.Parse(bytes.Replace(file, []byte(entry.DescriptionMagic), make([]byte, 8), 1), liveRoom)
 		require.ErrorIs(t, err, unpack.ErrTooOld)
 	}
+}
+
+func TestAReleaseMustFitTheRoomOfALiveUpdate(t *testing.T) {
+	elfFile, image := filepath.Join(t.TempDir(), "elf"), filepath.Join(t.TempDir(), "image")
+	require.NoError(t, os.WriteFile(elfFile, makeELF(t, imageVirt,
+		load{virt: imageVirt, data: repetitive(8 << 10), flags: rx},
+		load{virt: dataVirt, data: repetitive(256 << 10), memsz: liveRoom, flags: rw}), 0o644))
+	require.ErrorContains(t, makeImage(image, elfFile, packLZMA), "no node can be updated live")
+	require.NoFileExists(t, image)
+	require.NoError(t, makeImage(image, elfFile, packLZ4), "a development image only gets a warning")
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"ringo/boot/entry"
+	"ringo/boot/unpack"
 )
 
 func main() {
@@ -32,6 +33,9 @@ func main() {
 	}
 }
 
+// liveRoom is the memory that running nodes have reserved for their next image.
+const liveRoom = 64 << 20
+
 // makeImage writes the bootable file for the ELF file named in.
 func makeImage(out, in string, pack func(*entry.Payload) error) error {
 	f, err := os.Open(in)
@@ -51,6 +55,13 @@ func makeImage(out, in string, pack func(*entry.Payload) error) error {
 	image, err := entry.Image(payload)
 	if err != nil {
 		return fmt.Errorf("%s: %w", in, err)
+	}
+	if _, err := unpack.Parse(image, liveRoom); err != nil {
+		err = fmt.Errorf("%s: no node can be updated live to this image: %w", in, err)
+		if payload.Format == entry.LZMA { // a release
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "mkimage: warning:", err)
 	}
 	return writeFile(out, image)
 }

@@ -29,10 +29,14 @@ func readPayload(r io.ReaderAt) (entry.Payload, error) {
 	}
 	symbols, _ := f.Symbols() // a stripped file has none
 	last := loads[len(loads)-1]
-	last.Memsz = max(trim(symbols, last.Vaddr+last.Memsz)-last.Vaddr, last.Filesz)
+	end, rest := trim(symbols, last.Vaddr+last.Memsz)
+	last.Memsz = max(end-last.Vaddr, last.Filesz)
 	p, err := flatten(loads, f.Entry)
 	if err != nil {
 		return p, err
+	}
+	if rest.Size != 0 {
+		p.Segments = append(p.Segments, rest)
 	}
 	return p, errors.Join(fillCollector(f, symbols, &p), redirect(p.Data, p.Virt, symbols))
 }
