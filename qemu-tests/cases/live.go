@@ -200,6 +200,31 @@ func (r *poolRun) restartLive() error {
 	return r.works()
 }
 
+// updateLive updates all nodes through the guest's own, which comes last. Each must have started live from its other slot.
+func (r *poolRun) updateLive() error {
+	image, err := qt.FromRoot("build/ringo-release") // another Go links it, in another layout
+	if err != nil {
+		return err
+	}
+	before, err := r.at.Node().Get(r.ctx) // the nodes are updated together, so all have this slot
+	if err != nil {
+		return err
+	}
+	if err := r.runRingoctl("cluster", "update", "--live", image); err != nil {
+		return err
+	}
+	for _, n := range r.nodes {
+		now, err := n.Node().Get(r.ctx)
+		if err != nil {
+			return err
+		}
+		if now.Slot == before.Slot || now.LiveStart == nil || n == r.at && now.LiveStart.Kept != 1 {
+			return fmt.Errorf("%s runs the image in slot %s, and reports %+v", n.Name, now.Slot, now.LiveStart)
+		}
+	}
+	return r.works()
+}
+
 // liveRestartWithDriverVMs has the node's settings and the guest's pool behind a driver VM.
 func liveRestartWithDriverVMs() qt.Case {
 	s := driverVMKills()

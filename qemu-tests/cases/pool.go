@@ -42,6 +42,8 @@ func poolCases(files map[string]qt.Source, disks []string) []qt.Case {
 	live := pool("nodes-live", "the node of an HA VM on a mirrored cluster volume restarts live, and so does the next one after a migration",
 		arrays, (*r).restartLive, (*r).migrate, (*r).restartLive)
 	live.Arrays, live.Append, live.Memory = tgt.Arrays, "live=on", "768M"
-	all := []qt.Case{tgt, lio, local, live, nodesNAS(files, disks), nodesUEFI(files, disks), nodesSAS(files, disks), nodesTPM(disks)}
+	update := updatable(pool("nodes-live-update", "ringoctl updates a cluster live, and its HA VM stays where it runs", arrays, (*r).updateLive))
+	update.Arrays, update.Append, update.Memory = live.Arrays, live.Append, live.Memory
+	all := []qt.Case{tgt, lio, local, live, update, nodesNAS(files, disks), nodesUEFI(files, disks), nodesSAS(files, disks), nodesTPM(disks)}
 	return append(all, nodesFaultTolerant(files, disks)...)
 }

@@ -3,6 +3,7 @@ package cases
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -78,6 +79,29 @@ func (r *poolRun) await(n *qt.Managed) func(v1.Task, error) error {
 		}
 		return n.Wait(r.ctx, t.ID, nil)
 	}
+}
+
+// ringoctl runs commands at the VM's node. Spaces separate their arguments.
+func (r *poolRun) ringoctl(commands ...string) error {
+	for _, command := range commands {
+		if err := r.runRingoctl(strings.Fields(command)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runRingoctl runs one command at the VM's node, and fails unless it exits with 0.
+func (r *poolRun) runRingoctl(args ...string) error {
+	program, err := qt.FromRoot("build/ringoctl")
+	if err != nil {
+		return err
+	}
+	all := append([]string{"--config", r.at.Keys, "--node", r.at.Name + "=" + r.at.Config.Address}, args...)
+	if out, err := exec.CommandContext(r.ctx, program, all...).CombinedOutput(); err != nil {
+		return fmt.Errorf("ringoctl %s: %w: %s", strings.Join(args, " "), err, out)
+	}
+	return nil
 }
 
 func (r *poolRun) until(what string, done func() bool) error {

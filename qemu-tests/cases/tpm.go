@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/coder/websocket"
@@ -117,21 +115,6 @@ func (r *tpmRun) guest(line string) error {
 	}
 	if err != nil || string(result) != "RINGO-TPM 0." {
 		return errors.Join(err, fmt.Errorf("%q has failed on %s: %q", line, r.at.Name, seen[max(0, len(seen)-2000):]))
-	}
-	return nil
-}
-
-// ringoctl runs commands at the VM's node.
-func (r *tpmRun) ringoctl(commands ...string) error {
-	program, err := qt.FromRoot("build/ringoctl")
-	if err != nil {
-		return err
-	}
-	for _, command := range commands {
-		args := append([]string{"--config", r.at.Keys, "--node", r.at.Name + "=" + r.at.Config.Address}, strings.Fields(command)...)
-		if out, err := exec.CommandContext(r.ctx, program, args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("ringoctl %s: %w: %s", command, err, out)
-		}
 	}
 	return nil
 }
