@@ -26,6 +26,7 @@ const (
 
 // The outcomes of a panic under a lock.
 const (
+	lockUnused     = "the node has taken none of the package's locks"
 	guestContinues = "the guest continues"
 	guestBoots     = "the guest boots"
 	guestIsOff     = "the VM is off"
@@ -40,6 +41,9 @@ var (
 	stall = regexp.MustCompile(`stands still|i/o timeout`)
 )
 
+// viewPaths are what an open page asks for.
+var viewPaths = []string{"/v1/node", "/v1/vms", "/v1/volumes", "/v1/pools", "/v1/networks", "/v1/alerts", "/v1/tasks", "/v1/log"}
+
 // plantedUnderLocks has the node's own goroutines panic while they hold a lock, once for each package. So the stacks and
 // the locks that stay held are real ones. With RINGO_SOAK it takes all packages with locks, and otherwise some.
 func plantedUnderLocks(s qt.Case) qt.Case {
@@ -50,45 +54,82 @@ func plantedUnderLocks(s qt.Case) qt.Case {
 		if err != nil {
 			return err
 		}
+		var broken []error // one run shows them all, since it is long
 		for some := range slices.Chunk(all, tier.Pick(8, 8, 1)) {
-			if err := c.plantUnderLock(some[0]); err != nil {
-				return fmt.Errorf("%s: %w", some[0], err)
+			path := some[0]
+			outcome, err := c.plantUnderLock(path)
+			if err != nil {
+				return errors.Join(append(broken, fmt.Errorf("%s: %w", path, err))...)
+			}
+			if !isAcceptable(path, outcome) {
+				broken = append(broken, fmt.Errorf("%s: %s", path, outcome))
 			}
 		}
 		if c.tried == 0 {
 			return errors.New("no goroutine has panicked")
 		}
-		return c.node.FinishGuest(c.ctx, traveler)
+		return errors.Join(append(broken, c.node.FinishGuest(c.ctx, traveler))...)
 	})
 }
 
-func (c *census) plantUnderLock(path string) error {
+func isAcceptable(path, outcome string) bool {
+	switch outcome {
+	case lockUnused, guestContinues:
+		return true
+	case guestHangs:
+		return false
+	}
+	return !mustBeHarmless(path)
+}
+
+// plantUnderLock leaves a node whose guest runs.
+func (c *census) plantUnderLock(path string) (outcome string, _ error) {
 	if err := c.awaitWork(c.ctx); err != nil {
-		return err
+		return "", err
 	}
 	began, route := time.Now(), plantedLocksPath+"?package="+path
 	if err := c.node.Do(c.ctx, http.MethodPost, route, "", nil, nil); err != nil {
-		return err
+		return "", err
 	}
 	c.stir()
 	if c.disarm(route) {
-		return nil // the node has taken none of its locks
+		return lockUnused, nil
 	}
 	outcome, err := c.observe(began)
 	if err != nil {
-		return err
+		return "", err
+	}
+	if outcome != guestHangs && !c.answersViews() {
+		outcome = guestHangs
 	}
 	c.note(path, outcome == guestContinues, outcome)
-	if outcome == guestHangs || outcome != guestContinues && mustBeHarmless(path) {
-		return errors.New(outcome)
-	}
-	if err := c.checkReported(path); err != nil {
-		return err
+	if outcome != guestHangs {
+		if err := c.checkReported(path); err != nil {
+			return "", err
+		}
 	}
 	if outcome == guestContinues || outcome == guestBoots {
-		return nil
+		return outcome, nil
 	}
-	return c.resetAndBoot()
+	return outcome, c.resetAndBoot()
+}
+
+// answersViews reports whether the node still answers all that an open page asks.
+func (c *census) answersViews() bool {
+	ctx, cancel := context.WithTimeout(c.ctx, hangTime)
+	defer cancel()
+	for _, path := range viewPaths {
+		get := func(ctx context.Context) (any, error) { return nil, c.node.Do(ctx, http.MethodGet, path, "", nil, nil) }
+		for {
+			if _, err := rolling.Within(ctx, 2*askTime, get); err == nil {
+				break
+			}
+			if !wait.Sleep(ctx, 100*time.Millisecond) {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // checkReported fails if a panic has left no trace in the log.
@@ -103,7 +144,7 @@ func (c *census) stir() {
 	time.Sleep(200 * time.Millisecond) // until it is armed
 	ctx, cancel := context.WithTimeout(c.ctx, 2*askTime)
 	defer cancel()
-	for _, path := range []string{"/v1/node", "/v1/vms", "/v1/volumes", "/v1/pools", "/v1/networks", "/v1/alerts", "/v1/tasks", "/v1/log"} {
+	for _, path := range viewPaths {
 		_ = c.node.Do(ctx, http.MethodGet, path, "", nil, nil)
 	}
 	_, _ = c.node.Heap(ctx, c.node.Scraper())
