@@ -3,6 +3,7 @@ package hv
 import (
 	"errors"
 
+	"ringo/internal/locked"
 	"ringo/storage/block"
 )
 
@@ -32,8 +33,6 @@ func (vm *VM) ChangeMedium(drive int, medium block.Disk) error {
 
 // Ejected reports whether the guest has ejected the medium that was last put into a CD drive.
 func (vm *VM) Ejected(drive int) bool {
-	vm.mu.Lock()
-	b := vm.board
-	vm.mu.Unlock()
+	b := locked.Get(&vm.mu, func() *board { return vm.board })
 	return b != nil && !b.poisoned.Load() && b.machine.Ejected(drive)
 }

@@ -8,6 +8,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/internal/locked"
 )
 
 // Labels are the parts of an HA VM's definition that lists and rights need of every VM.
@@ -43,9 +44,7 @@ func (m *Member) parse(v *state.VM, keep bool) parsedLabels {
 		return parsedLabels{}
 	}
 	c := &s.labels
-	c.mu.Lock()
-	known := c.byKey[v.Key()]
-	c.mu.Unlock()
+	known := locked.Get(&c.mu, func() parsedLabels { return c.byKey[v.Key()] })
 	if known.definition == v.Definition && (!keep || known.parsed != nil) {
 		return known
 	}

@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/advice"
 	"ringo/api/errcode/remedy"
+	"ringo/internal/locked"
 	"ringo/node/health"
 )
 
@@ -16,9 +17,9 @@ const graceTime = 20 * time.Second
 
 // Problems lists the faults of this node's membership, such as a lost quorum.
 func (m *Member) Problems() (all []health.Problem) {
-	m.mu.Lock()
-	s, failed := m.current, m.failed
-	m.mu.Unlock()
+	var s *session
+	var failed error
+	locked.Do(&m.mu, func() { s, failed = m.current, m.failed })
 	switch {
 	case s == nil && failed != nil:
 		return []health.Problem{health.Criticalf(health.Membership, "", "this node takes no part in its cluster: %v", failed)}

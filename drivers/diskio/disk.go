@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/internal/locked"
 	"ringo/storage/block"
 )
 
@@ -41,9 +42,7 @@ func (c *Controller) NewDisk(name string, unit uint32, info block.Info, onClose 
 // Counters implements block.Metered.
 func (d *Disk) Counters() (sum block.Counters) {
 	for i, q := range d.c.queues {
-		q.mu.Lock()
-		sum.Add(d.meters[i].Read())
-		q.mu.Unlock()
+		sum.Add(locked.Get(&q.mu, d.meters[i].Read))
 	}
 	return sum
 }

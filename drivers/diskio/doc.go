@@ -6,5 +6,5 @@
 //
 // A driver gives the queues (Ring) and the device as a whole (Device).
 //
-// Imports allowed: drivers/dma, drivers/pci, internal/oplock, storage/block, storage/burst.
+// Imports allowed: drivers/dma, drivers/pci, internal/locked, internal/oplock, storage/block, storage/burst.
 package diskio

@@ -69,12 +69,16 @@ func New(frames memory.PageAllocator, limit uint64) *Pool {
 func (p *Pool) Usage() Usage {
 	u := Usage{Frames: p.used.Load()}
 	for i := range p.shards {
-		s := &p.shards[i]
-		s.mu.Lock()
-		u.Pages, u.Shared = u.Pages+uint64((s.count+s.shared)*pageSize), u.Shared+uint64(s.shared*pageSize)
-		s.mu.Unlock()
+		p.shards[i].addTo(&u)
 	}
 	return u
+}
+
+func (s *shard) addTo(u *Usage) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	u.Pages += uint64((s.count + s.shared) * pageSize)
+	u.Shared += uint64(s.shared * pageSize)
 }
 
 // Full reports whether the pool has reached its limit.

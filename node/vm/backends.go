@@ -13,6 +13,7 @@ import (
 	"ringo/api/advice"
 	"ringo/api/bundle"
 	"ringo/api/errcode"
+	"ringo/internal/locked"
 	hw "ringo/machine"
 	"ringo/network/ether"
 	vswitch "ringo/network/switch"
@@ -300,9 +301,7 @@ type Throttled struct {
 
 // Throttled returns the delays of a powered-on VM.
 func (s *Backends) Throttled() (t Throttled) {
-	s.mu.Lock()
-	limiters := maps.Clone(s.limiters)
-	s.mu.Unlock()
+	limiters := locked.Get(&s.mu, func() map[int]*qos.Limiter { return maps.Clone(s.limiters) })
 	for _, l := range limiters {
 		t.Limits += l.Throttled()
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/internal/locked"
 	"ringo/memory/backing"
 )
 
@@ -39,9 +40,7 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 	var placed []*bundle.VM
 	var held, stopped backing.Amounts
 	for _, v := range h.manager.withStandbys() {
-		v.memory.mu.Lock()
-		reserved := v.memory.reserved
-		v.memory.mu.Unlock()
+		reserved := locked.Get(&v.memory.mu, func() bool { return v.memory.reserved })
 		d := v.Definition()
 		switch {
 		case v.IsHA() && reserved:

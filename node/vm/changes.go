@@ -3,6 +3,7 @@ package vm
 import (
 	"sync"
 
+	"ringo/internal/locked"
 	"ringo/internal/wait"
 )
 
@@ -56,9 +57,7 @@ func (m *Manager) LastChange() Change {
 func (m *Manager) ChangesAfter(seen Change) Changes {
 	// A VM joins a list before its change is recorded, so the lists are read after the number.
 	c := Changes{Last: m.LastChange()}
-	m.mu.Lock()
-	lists := [][]*VM{m.local, m.clustered}
-	m.mu.Unlock()
+	lists := locked.Get(&m.mu, func() [][]*VM { return [][]*VM{m.local, m.clustered} })
 
 	m.changes.mu.Lock()
 	defer m.changes.mu.Unlock()

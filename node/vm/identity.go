@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/internal/locked"
 	"ringo/internal/vmid"
 	"ringo/node/store"
 )
@@ -85,9 +86,9 @@ func (m *Manager) lookupID(id vmid.ID) *VM {
 	if id == "" {
 		return nil
 	}
-	m.mu.Lock()
-	named, local := m.named[m.env.Config.Store().NameByID(id)], m.local
-	m.mu.Unlock()
+	var named *VM
+	var local []*VM
+	locked.Do(&m.mu, func() { named, local = m.named[m.env.Config.Store().NameByID(id)], m.local })
 	if named != nil && named.ID() == id {
 		return named
 	}

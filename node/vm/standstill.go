@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/internal/locked"
 	"ringo/internal/wait"
 	"ringo/node/store"
 )
@@ -158,9 +159,7 @@ func (v *VM) CheckSettled() error {
 
 // FaultTolerant names the VMs of which this node has the primary with a secondary, or a secondary.
 func (m *Manager) FaultTolerant() (names []string) {
-	m.mu.Lock()
-	standbys := m.standbys
-	m.mu.Unlock()
+	standbys := locked.Get(&m.mu, func() []*VM { return m.standbys })
 	for _, v := range standbys {
 		names = append(names, v.Name())
 	}

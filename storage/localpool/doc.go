@@ -5,6 +5,6 @@
 // A disk that misses a change of the catalog gets no further request until it has caught up. So each disk's
 // data always fits its own catalog, and the pool opens from any of them. docs/internals/local-pools.md has the rules.
 //
-// Imports allowed: internal/oplock, internal/wait, storage/block, storage/catalog, storage/clusterpool,
+// Imports allowed: internal/locked, internal/oplock, internal/wait, storage/block, storage/catalog, storage/clusterpool,
 // storage/clusterpool/route, storage/clusterpool/slab, storage/part, storage/sector512, storage/state.
 package localpool

@@ -3,6 +3,7 @@ package localpool
 import (
 	"fmt"
 
+	"ringo/internal/locked"
 	"ringo/storage/catalog"
 )
 
@@ -62,9 +63,9 @@ func (l *log) errFull(kind error) error {
 // trash gives way to new volumes, so an estimate of its share is left out.
 func (p *Pool) CatalogUsage() (used, limit int) {
 	l := &p.log
-	l.mu.Lock()
-	size, volumes := l.size, l.record.Catalog.Volumes
-	l.mu.Unlock()
+	var size int
+	var volumes map[catalog.ID]*catalog.Volume
+	locked.Do(&l.mu, func() { size, volumes = l.size, l.record.Catalog.Volumes })
 	all, trashed := 0, 0
 	for _, v := range volumes {
 		// About so many snapshots take the room of a volume.

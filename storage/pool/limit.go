@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"ringo/api/errcode"
+	"ringo/internal/locked"
 )
 
 // The limit of volumes counts snapshots too. The trash takes the places that are left, and is evicted to free them.
@@ -66,9 +67,7 @@ func (p *Pool) Usage() Usage {
 
 // CheckRoom fails with ErrVolumeLimit unless the pool can take so many more volumes or snapshots.
 func (p *Pool) CheckRoom(more int) error {
-	p.meta.mu.Lock()
-	have := len(p.meta.state.volumes)
-	p.meta.mu.Unlock()
+	have := locked.Get(&p.meta.mu, func() int { return len(p.meta.state.volumes) })
 	limit := p.admission.limit()
 	if have+more <= limit {
 		return nil

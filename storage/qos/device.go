@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/internal/locked"
 	"ringo/storage/block"
 )
 
@@ -108,9 +109,7 @@ func (d *Device) leave(s *Share) {
 
 // Throttled is for how long a party's requests have waited for its share.
 func (d *Device) Throttled(name string) time.Duration {
-	d.mu.Lock()
-	p := d.parties[name]
-	d.mu.Unlock()
+	p := locked.Get(&d.mu, func() *party { return d.parties[name] })
 	if p == nil {
 		return 0
 	}

@@ -8,5 +8,5 @@
 // so their memory is bounded by the users' queues. Requests that had to wait are submitted
 // by a goroutine of their user, never by a thread that completes requests.
 //
-// Imports allowed: storage/block, storage/burst.
+// Imports allowed: internal/locked, storage/block, storage/burst.
 package qos

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+
+	"ringo/internal/locked"
 )
 
 // AddressBook holds the addresses of the members: those in the cluster state, and the source
@@ -107,9 +109,7 @@ func (b *AddressBook) Tell(member, host string) bool {
 
 // Others returns the addresses of all members but self.
 func (b *AddressBook) Others(self string) map[string][]string {
-	b.mu.Lock()
-	names := slices.Collect(maps.Keys(b.known))
-	b.mu.Unlock()
+	names := locked.Get(&b.mu, func() []string { return slices.Collect(maps.Keys(b.known)) })
 	all := map[string][]string{}
 	for _, name := range names {
 		if name != self {

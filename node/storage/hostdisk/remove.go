@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/internal/locked"
 	"ringo/storage/block"
 )
 
@@ -14,9 +15,7 @@ func (s *Disks) InUse(disk block.Disk, pools []bundle.Pool, names []string) bool
 	if s.isBootDisk(&Disk{Disk: disk}) {
 		return true
 	}
-	s.mu.Lock()
-	names = slices.AppendSeq(slices.Clone(names), maps.Keys(s.users))
-	s.mu.Unlock()
+	locked.Do(&s.mu, func() { names = slices.AppendSeq(slices.Clone(names), maps.Keys(s.users)) })
 	on := func(l Location) bool { return l.disk.Disk == disk }
 	for _, p := range pools {
 		if at, err := s.FindPool(p.Name, p.Device); err == nil && on(at) {

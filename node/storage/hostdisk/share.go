@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"ringo/internal/locked"
 	"ringo/storage/block"
 	"ringo/storage/qos"
 )
@@ -21,9 +22,7 @@ func (s *Disks) Share(h *block.Handle, host any, user string) {
 
 // Throttled is for how long a user's requests have waited for its share, summed over the disks.
 func (s *Disks) Throttled(user string) (sum time.Duration) {
-	s.mu.Lock()
-	devices := slices.Collect(maps.Values(s.shares))
-	s.mu.Unlock()
+	devices := locked.Get(&s.mu, func() []*qos.Device { return slices.Collect(maps.Values(s.shares)) })
 	for _, d := range devices {
 		sum += d.Throttled(user)
 	}

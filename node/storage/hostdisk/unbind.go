@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/internal/locked"
 )
 
 // UserOf names who has a part of a disk, open or in the settings b or among vms; "" if nobody has.
@@ -12,9 +13,8 @@ func (s *Disks) UserOf(name string, b *bundle.Bundle, vms []*bundle.VM) string {
 	if err != nil {
 		return ""
 	}
-	s.mu.Lock()
-	user := s.openedBy(func(d *Disk) bool { return d.Name == name })
-	s.mu.Unlock()
+	isNamed := func(d *Disk) bool { return d.Name == name }
+	user := locked.Get(&s.mu, func() string { return s.openedBy(isNamed) })
 	switch {
 	case user != "":
 		return user
