@@ -19,7 +19,7 @@ export CGO_ENABLED := 0
 
 # What is given away is pinned: one Go builds it with fixed flags, so a commit gives the same bytes everywhere
 # (docs/internals/releases.md). PINNED=1 pins any other goal, and PINNED= builds with this machine's Go.
-RELEASE_GO := go1.27.3
+RELEASE_GO := go1.27.5
 ifeq ($(MAKELEVEL),0)
 PINNED := $(if $(filter release stock iso usb pxe dist audit,$(MAKECMDGOALS)),1)
 endif

@@ -83,18 +83,18 @@ set -eu
 cd "$(dirname "$0")/.."
 ROOT=$(pwd)
 
-TOOLCHAIN=go1.26.8
+TOOLCHAIN=go1.27.5
 GENERATOR=v2.9.0
 SEAWEEDFS=4.18
 MINIO=2025.01.20.14.49.07
 OPENTOFU=1.11.5
-WASM2GO=v0.4.22
+WASM2GO=v0.5.0
 XTERM="@xterm/xterm@6.0.0 @xterm/addon-fit@0.11.0"
 NOVNC=@novnc/novnc@1.7.0
 NPM_SUMS="908e66e04af6c8dc6b00dd3b54de088e2e81e5ed866284fd6c2fb3c2d1c7a3f6  xterm-xterm-6.0.0.tgz
 26003b4517a132b64e4ff228fd88a5fda3fff5e606c76093f6dcff772e9ecec0  xterm-addon-fit-0.11.0.tgz
 32689f18d6abe96bc6530828a6bd0b9ae33bda07c083a6575ed255b5a8f2e903  novnc-novnc-1.7.0.tgz"
-GOVULNCHECK=v1.10.0
+GOVULNCHECK=v1.11.0
 PEER_MODULES="irqbypass kvm ccp kvm-amd lz4_compress lz4 zsmalloc crct10dif_common crct10dif_generic crc-t10dif
 	crc64 crc64_rocksoft_generic crc64-rocksoft t10-pi nvme-core nvme"
 INITIATOR_MODULES="crc32c-intel scsi_common scsi_mod sd_mod scsi_transport_iscsi libiscsi libiscsi_tcp iscsi_tcp
@@ -836,9 +836,10 @@ install_tool() {
 }
 
 require_npm() {
-	! command -v npm >/dev/null || return 0
-	is_debian || die "there is no npm here; install Node.js"
-	install_debian npm
+	want=$(sed -n 's/^ *"node": ">=\(.*\)"$/\1/p' frontend/web/package.json)
+	command -v node >/dev/null && command -v npm >/dev/null || die "there is no Node.js with npm here; install Node.js $want or later"
+	have=$(node --version)
+	is_newer "${have#v}" "$want" || die "the Node.js here is $have; install Node.js $want or later"
 }
 
 step_typescript() {

@@ -11,6 +11,9 @@ set -eu
 # Releases 0.4, 0.3, 0.2 and 0.1, in that order. qemu-tests/cases/upgraderelease_test.go has the same list.
 RELEASES="6a4c0055 51955e2c 140b9c87 d24fb62"
 
+# The Go of those releases. With another they would not be the programs that users have.
+RELEASED_GO=go1.26.8
+
 commit_of() {
 	case $1 in
 	6a4c0055) echo 6a4c00559d5cac189eb78538d2a95dbedc930570 ;;
@@ -43,10 +46,13 @@ share() {
 	for fetched in frontend/web/static/xterm frontend/web/static/novnc; do
 		[ ! -e "$fetched" ] || cp -a "$fetched" "$1/$web/static/"
 	done
-	for fetched in build/toolchain build/typescript build/bin/tsc devices/tpm/translated/generated.go devices/tpm/translated/LICENSE \
+	for fetched in build/typescript build/bin/tsc devices/tpm/translated/generated.go devices/tpm/translated/LICENSE \
 		build/cache/debs boot/firmware/images/*.gz boot/firmware/images/fetched; do
 		[ ! -e "$fetched" ] || cp -a --parents "$fetched" "$1"
 	done
+	goroot=$(cd "$trees" && GOTOOLCHAIN=$RELEASED_GO go env GOROOT) # the go command fetches it
+	mkdir -p "$1/build"
+	ln -s "$goroot" "$1/build/toolchain"
 }
 
 for release in $RELEASES; do

@@ -14,7 +14,12 @@ TO=devices/tpm/translated
 
 die() { echo "tpm: error: $*" >&2; exit 1; }
 
-stamp="// Sources: $(find scripts/tpm.sh $PORT $TO/module.go -type f | LC_ALL=C sort | xargs cat | sha256sum | cut -d ' ' -f 1)"
+sources() {
+	grep ^WASM2GO= scripts/install.sh
+	find scripts/tpm.sh $PORT $TO/module.go -type f | LC_ALL=C sort | xargs cat
+}
+
+stamp="// Sources: $(sources | sha256sum | cut -d ' ' -f 1)"
 if [ "${1:-}" = current ]; then
 	grep -qsxF -m 1 "$stamp" $TO/generated.go
 	exit

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"gvisor.dev/gvisor/pkg/tcpip"
 	"gvisor.dev/gvisor/pkg/tcpip/header"
 
 	"ringo/network/ether"
@@ -37,8 +36,6 @@ var (
 	path6       = Path{From: netip.MustParseAddr("fd00::1"), To: netip.MustParseAddr("fd01::1"), NextHop: router}
 )
 
-func address(a netip.Addr) tcpip.Address { return tcpip.AddrFromSlice(a.AsSlice()) }
-
 // icmpFrame has a message of a type and a code, whose further bytes are rest.
 func icmpFrame(from, to netip.Addr, kind, code byte, rest ...[]byte) []byte {
 	message := slices.Concat([]byte{kind, code, 0, 0}, slices.Concat(rest...))
@@ -46,12 +43,12 @@ func icmpFrame(from, to netip.Addr, kind, code byte, rest ...[]byte) []byte {
 	if to.Is4() {
 		ip := make(header.IPv4, header.IPv4MinimumSize)
 		link.Encode(&header.EthernetFields{Type: header.IPv4ProtocolNumber})
-		ip.Encode(&header.IPv4Fields{TotalLength: uint16(len(ip) + len(message)), Protocol: 1, SrcAddr: address(from), DstAddr: address(to)})
+		ip.Encode(&header.IPv4Fields{TotalLength: uint16(len(ip) + len(message)), Protocol: 1, SrcAddr: from, DstAddr: to})
 		return slices.Concat([]byte(link), ip, message)
 	}
 	ip := make(header.IPv6, header.IPv6MinimumSize)
 	link.Encode(&header.EthernetFields{Type: header.IPv6ProtocolNumber})
-	ip.Encode(&header.IPv6Fields{PayloadLength: uint16(len(message)), TransportProtocol: 58, SrcAddr: address(from), DstAddr: address(to)})
+	ip.Encode(&header.IPv6Fields{PayloadLength: uint16(len(message)), TransportProtocol: 58, SrcAddr: from, DstAddr: to})
 	return slices.Concat([]byte(link), ip, message)
 }
 

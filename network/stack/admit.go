@@ -2,6 +2,7 @@ package stack
 
 import (
 	"encoding/binary"
+	"net/netip"
 
 	"gvisor.dev/gvisor/pkg/tcpip"
 	"gvisor.dev/gvisor/pkg/tcpip/checksum"
@@ -36,7 +37,7 @@ const (
 
 // ipPacket is what the checks of the transport need to know of an IP packet.
 type ipPacket struct {
-	from, to tcpip.Address
+	from, to netip.Addr
 	protocol uint8
 	payload  []byte
 	sound    bool // the transport's checksum is vouched for
@@ -130,7 +131,7 @@ func (p *ipPacket) transport() verdict {
 		if len(u) < packet.UDPSize || int(binary.BigEndian.Uint16(u[4:])) != len(u) {
 			return malformed
 		}
-		if none := binary.BigEndian.Uint16(u[6:]) == 0; none && p.from.Len() == header.IPv6AddressSize || !none && !p.summed() {
+		if none := binary.BigEndian.Uint16(u[6:]) == 0; none && p.from.Is6() || !none && !p.summed() {
 			return malformed
 		}
 		if binary.BigEndian.Uint16(u[2:]) == dhcpClientPort {

@@ -95,10 +95,10 @@ func (p countingPort) Send(frames []ether.Frame) int {
 func (k *core) dialBulk(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	var local netip.Addr
 	k.guard(func() {
-		if r, err := k.FindRoute(nic, tcpip.Address{}, addressOf(to.Addr()), protocolOf(to.Addr()), false); err == nil {
+		if r, err := k.FindRoute(nic, netip.Addr{}, withoutZone(to.Addr()), protocolOf(to.Addr()), false); err == nil {
 			defer r.Release()
 			if r.Loop() == stack.PacketOut {
-				local = addrOf(r.LocalAddress())
+				local = r.LocalAddress()
 			}
 		}
 	})
@@ -123,7 +123,7 @@ func (k *core) Owns(local netip.Addr) bool {
 func (k *core) NextHop(ctx context.Context, local, remote netip.Addr) (ether.MAC, error) {
 	found := make(chan tcpip.LinkAddress, 1)
 	k.guard(func() {
-		r, err := k.FindRoute(nic, addressOf(local), addressOf(remote), protocolOf(remote), false)
+		r, err := k.FindRoute(nic, withoutZone(local), withoutZone(remote), protocolOf(remote), false)
 		if err != nil {
 			found <- ""
 			return

@@ -138,7 +138,7 @@ func dialTCP(ctx context.Context, k *core, to netip.AddrPort, control bool) (net
 	entry, ready := waiter.NewChannelEntry(waiter.WritableEvents)
 	queue.EventRegister(&entry)
 	defer queue.EventUnregister(&entry)
-	err = e.Connect(tcpip.FullAddress{Addr: addressOf(to.Addr()), Port: to.Port()})
+	err = e.Connect(tcpip.FullAddress{Addr: withoutZone(to.Addr()), Port: to.Port()})
 	if _, begun := err.(*tcpip.ErrConnectStarted); begun {
 		select {
 		case <-ctx.Done():
@@ -253,7 +253,7 @@ func (s *Stack) Dial(ctx context.Context, network, address string) (net.Conn, er
 
 func (s *Stack) dial(ctx context.Context, network string, to netip.AddrPort) (net.Conn, error) {
 	k := s.now()
-	at := tcpip.FullAddress{Addr: addressOf(to.Addr()), Port: to.Port()}
+	at := tcpip.FullAddress{Addr: withoutZone(to.Addr()), Port: to.Port()}
 	protocol := protocolOf(to.Addr())
 	if protocol != k.protocol() && !k.ipv6 {
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: net.TCPAddrFromAddrPort(to), Err: net.UnknownNetworkError("the node has no IPv6 address on this network")}

@@ -17,22 +17,14 @@ func failure(what string, err tcpip.Error) error {
 	return fmt.Errorf("%s: %w: %s", what, ErrRefused, err)
 }
 
-func addressOf(a netip.Addr) tcpip.Address { return tcpip.AddrFromSlice(a.AsSlice()) }
-
-func addrOf(a tcpip.Address) netip.Addr {
-	ip, _ := netip.AddrFromSlice(a.AsSlice())
-	return ip
-}
+// withoutZone is for the addresses of callers. Netstack takes no zone, and has only one interface here.
+func withoutZone(a netip.Addr) netip.Addr { return a.WithZone("") }
 
 func protocolOf(a netip.Addr) tcpip.NetworkProtocolNumber {
 	if a.Is4() {
 		return ipv4.ProtocolNumber
 	}
 	return ipv6.ProtocolNumber
-}
-
-func subnetOf(p netip.Prefix) tcpip.Subnet {
-	return tcpip.AddressWithPrefix{Address: addressOf(p.Addr()), PrefixLen: p.Bits()}.Subnet()
 }
 
 // everywhere is the prefix of all addresses of that kind.

@@ -183,7 +183,7 @@ func (k *core) setAddresses(want []netip.Prefix, have []netip.Prefix) error {
 	k.addresses.Store(&want)
 	for _, a := range have {
 		if !slices.Contains(want, a) {
-			if err := k.RemoveAddress(nic, addressOf(a.Addr())); err != nil {
+			if err := k.RemoveAddress(nic, withoutZone(a.Addr())); err != nil {
 				return failure("address "+a.String(), err)
 			}
 		}
@@ -192,7 +192,7 @@ func (k *core) setAddresses(want []netip.Prefix, have []netip.Prefix) error {
 		if slices.Contains(have, a) {
 			continue
 		}
-		at := tcpip.ProtocolAddress{Protocol: protocolOf(a.Addr()), AddressWithPrefix: tcpip.AddressWithPrefix{Address: addressOf(a.Addr()), PrefixLen: a.Bits()}}
+		at := tcpip.ProtocolAddress{Protocol: protocolOf(a.Addr()), AddressWithPrefix: a}
 		if err := k.AddProtocolAddress(nic, at, stack.AddressProperties{}); err != nil {
 			return failure("address "+a.String(), err)
 		}

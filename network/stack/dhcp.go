@@ -123,7 +123,7 @@ func (s *Stack) taken(ctx context.Context, a netip.Addr) (by string, taken bool)
 	result := make(chan stack.DADResult, 1)
 	begun := false
 	k.guard(func() {
-		_, err := k.CheckDuplicateAddress(nic, protocolOf(a), addressOf(a), func(r stack.DADResult) { result <- r })
+		_, err := k.CheckDuplicateAddress(nic, protocolOf(a), withoutZone(a), func(r stack.DADResult) { result <- r })
 		begun = err == nil
 	})
 	if !begun {

@@ -42,10 +42,7 @@ func (d *demux) HasSocket(protocol uint8, local, remote netip.AddrPort) bool {
 	if protocol == packet.ProtocolTCP && d.bulk.HasConn(local, remote) {
 		return true
 	}
-	id := stack.TransportEndpointID{
-		LocalAddress: addressOf(local.Addr()), LocalPort: local.Port(),
-		RemoteAddress: addressOf(remote.Addr()), RemotePort: remote.Port(),
-	}
+	id := stack.TransportEndpointID{Local: local, Remote: remote}
 	return d.netstack.FindTransportEndpoint(ipv4.ProtocolNumber, tcpip.TransportProtocolNumber(protocol), id, nic) != nil
 }
 

@@ -53,66 +53,64 @@ func without[T comparable](list []T, v T) []T {
 	return slices.DeleteFunc(list, func(o T) bool { return o == v })
 }
 
-func prefixOf(n tcpip.Subnet) netip.Prefix { return netip.PrefixFrom(addrOf(n.ID()), n.Prefix()) }
-
 // OnDuplicateAddressDetectionResult tells the administrator of an address that another
 // machine has.
-func (n *ndp) OnDuplicateAddressDetectionResult(_ tcpip.NICID, a tcpip.Address, r stack.DADResult) {
+func (n *ndp) OnDuplicateAddressDetectionResult(_ tcpip.NICID, a netip.Addr, r stack.DADResult) {
 	if d, ok := r.(*stack.DADDupAddrDetected); ok {
 		n.s.config.Log("the address %s is not used: the machine with the hardware address %s has it too", a, d.HolderLinkAddress)
 	}
 }
 
 // OnOffLinkRouteUpdated learns a router. Routes to single networks are left out.
-func (n *ndp) OnOffLinkRouteUpdated(_ tcpip.NICID, to tcpip.Subnet, router tcpip.Address, _ header.NDPRoutePreference) {
-	if to.Prefix() == 0 {
-		n.change(func(l *learned) { l.routers = with(l.routers, addrOf(router)) })
+func (n *ndp) OnOffLinkRouteUpdated(_ tcpip.NICID, to netip.Prefix, router netip.Addr, _ header.NDPRoutePreference) {
+	if to.Bits() == 0 {
+		n.change(func(l *learned) { l.routers = with(l.routers, router) })
 	}
 }
 
 // OnOffLinkRouteInvalidated forgets a router.
-func (n *ndp) OnOffLinkRouteInvalidated(_ tcpip.NICID, to tcpip.Subnet, router tcpip.Address) {
-	if to.Prefix() == 0 {
-		n.change(func(l *learned) { l.routers = without(l.routers, addrOf(router)) })
+func (n *ndp) OnOffLinkRouteInvalidated(_ tcpip.NICID, to netip.Prefix, router netip.Addr) {
+	if to.Bits() == 0 {
+		n.change(func(l *learned) { l.routers = without(l.routers, router) })
 	}
 }
 
 // OnOnLinkPrefixDiscovered learns a network that is reached directly.
-func (n *ndp) OnOnLinkPrefixDiscovered(_ tcpip.NICID, p tcpip.Subnet) {
-	n.change(func(l *learned) { l.prefixes = with(l.prefixes, prefixOf(p)) })
+func (n *ndp) OnOnLinkPrefixDiscovered(_ tcpip.NICID, p netip.Prefix) {
+	n.change(func(l *learned) { l.prefixes = with(l.prefixes, p) })
 }
 
 // OnOnLinkPrefixInvalidated forgets it.
-func (n *ndp) OnOnLinkPrefixInvalidated(_ tcpip.NICID, p tcpip.Subnet) {
-	n.change(func(l *learned) { l.prefixes = without(l.prefixes, prefixOf(p)) })
+func (n *ndp) OnOnLinkPrefixInvalidated(_ tcpip.NICID, p netip.Prefix) {
+	n.change(func(l *learned) { l.prefixes = without(l.prefixes, p) })
 }
 
 // OnAutoGenAddress tells the administrator of a new address.
-func (n *ndp) OnAutoGenAddress(_ tcpip.NICID, a tcpip.AddressWithPrefix) stack.AddressDispatcher {
-	if !linkLocal.Contains(addrOf(a.Address)) {
+func (n *ndp) OnAutoGenAddress(_ tcpip.NICID, a netip.Prefix) stack.AddressDispatcher {
+	if !linkLocal.Contains(a.Addr()) {
 		n.s.config.Log("the node has the address %s, from a router's advertisement", a)
 	}
 	return nil
 }
 
 // OnAutoGenAddressInvalidated tells of one that is gone.
-func (n *ndp) OnAutoGenAddressInvalidated(_ tcpip.NICID, a tcpip.AddressWithPrefix) {
+func (n *ndp) OnAutoGenAddressInvalidated(_ tcpip.NICID, a netip.Prefix) {
 	n.s.config.Log("the node has the address %s no more: routers do not advertise it", a)
 }
 
 // OnRecursiveDNSServerOption learns name servers, and forgets them when their time is 0.
-func (n *ndp) OnRecursiveDNSServerOption(_ tcpip.NICID, servers []tcpip.Address, life time.Duration) {
+func (n *ndp) OnRecursiveDNSServerOption(_ tcpip.NICID, servers []netip.Addr, life time.Duration) {
 	n.change(func(l *learned) {
 		for _, a := range servers {
-			l.dns = without(l.dns, addrOf(a))
+			l.dns = without(l.dns, a)
 			if life > 0 {
-				l.dns = with(l.dns, addrOf(a))
+				l.dns = with(l.dns, a)
 			}
 		}
 	})
 }
 
 // The others need nothing to be done.
-func (*ndp) OnAutoGenAddressDeprecated(tcpip.NICID, tcpip.AddressWithPrefix)      {}
+func (*ndp) OnAutoGenAddressDeprecated(tcpip.NICID, netip.Prefix)                 {}
 func (*ndp) OnDNSSearchListOption(tcpip.NICID, []string, time.Duration)           {}
 func (*ndp) OnDHCPv6Configuration(tcpip.NICID, ipv6.DHCPv6ConfigurationFromNDPRA) {}

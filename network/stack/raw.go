@@ -58,12 +58,12 @@ func (s *Stack) MAC() ether.MAC { return s.config.MAC }
 func (s *Stack) Route(to netip.Addr) (local, nextHop netip.Addr, ok bool) {
 	k := s.now()
 	k.guard(func() {
-		r, err := k.FindRoute(nic, tcpip.Address{}, addressOf(to), protocolOf(to), false)
+		r, err := k.FindRoute(nic, netip.Addr{}, withoutZone(to), protocolOf(to), false)
 		if err != nil {
 			return
 		}
 		defer r.Release()
-		local, nextHop, ok = addrOf(r.LocalAddress()), addrOf(r.NextHop()), true
+		local, nextHop, ok = r.LocalAddress(), r.NextHop(), true
 		if !nextHop.IsValid() {
 			nextHop = to
 		}
@@ -74,8 +74,8 @@ func (s *Stack) Route(to netip.Addr) (local, nextHop netip.Addr, ok bool) {
 // Gateways returns the routers of all routes, whether they are static or learned.
 func (s *Stack) Gateways() (all []netip.Addr) {
 	for _, r := range s.now().GetRouteTable() {
-		if a := addrOf(r.Gateway); a.IsValid() && !slices.Contains(all, a) {
-			all = append(all, a)
+		if r.Gateway.IsValid() && !slices.Contains(all, r.Gateway) {
+			all = append(all, r.Gateway)
 		}
 	}
 	return all

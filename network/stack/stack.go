@@ -171,7 +171,7 @@ func (s *Stack) update() error {
 func (s *Stack) setRoutes() {
 	var routes []tcpip.Route
 	direct := func(p netip.Prefix) {
-		routes = append(routes, tcpip.Route{Destination: subnetOf(p), NIC: nic})
+		routes = append(routes, tcpip.Route{Destination: p, NIC: nic})
 	}
 	for _, a := range s.settings.addresses {
 		direct(a.Masked())
@@ -184,15 +184,15 @@ func (s *Stack) setRoutes() {
 	}
 	for _, r := range s.settings.routes {
 		if r.Via.IsValid() {
-			routes = append(routes, tcpip.Route{Destination: subnetOf(r.To), Gateway: addressOf(r.Via), NIC: nic})
+			routes = append(routes, tcpip.Route{Destination: r.To, Gateway: withoutZone(r.Via), NIC: nic})
 		} else {
 			direct(r.To)
 		}
 	}
 	for _, g := range slices.Concat(s.settings.gateways, s.learned.routers) {
-		routes = append(routes, tcpip.Route{Destination: subnetOf(everywhere(g)), Gateway: addressOf(g), NIC: nic})
+		routes = append(routes, tcpip.Route{Destination: everywhere(g), Gateway: withoutZone(g), NIC: nic})
 	}
-	slices.SortStableFunc(routes, func(a, b tcpip.Route) int { return b.Destination.Prefix() - a.Destination.Prefix() })
+	slices.SortStableFunc(routes, func(a, b tcpip.Route) int { return b.Destination.Bits() - a.Destination.Bits() })
 	s.core.SetRouteTable(routes)
 }
 
@@ -202,8 +202,8 @@ var broadcast = netip.AddrFrom4([4]byte{255, 255, 255, 255})
 func (s *Stack) Addresses() []netip.Prefix {
 	var list []netip.Prefix
 	for _, a := range s.now().AllAddresses()[nic] {
-		if ip := addrOf(a.AddressWithPrefix.Address); ip != broadcast { // which netstack counts too
-			list = append(list, netip.PrefixFrom(ip, a.AddressWithPrefix.PrefixLen))
+		if a.AddressWithPrefix.Addr() != broadcast { // which netstack counts too
+			list = append(list, a.AddressWithPrefix)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b netip.Prefix) int { return a.Addr().Compare(b.Addr()) })
