@@ -56,6 +56,7 @@ func appendFile(pack, file []byte) (extent, []byte) {
 	e := extent{Size: int64(len(file)), Bounds: []uint32{uint32(len(pack))}}
 	buf := make([]byte, s2.MaxEncodedLen(chunkSize))
 	for chunk := range slices.Chunk(file, chunkSize) {
+		//lint:ignore SA1019 the format of driver packs has S2
 		pack = append(pack, s2.EncodeBetter(buf, chunk)...)
 		e.Bounds = append(e.Bounds, uint32(len(pack)))
 	}

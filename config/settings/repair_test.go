@@ -15,7 +15,7 @@ func TestOverride(t *testing.T) {
 		"networks: [{name: lan, vlan: 7, nodes: {a: {addresses: 10.0.0.1/24}, b: {addresses: dhcp}}}]": "overridden",
 		"networks: [{name: lan, vlan: 8, nodes: {a: {addresses: 10.0.0.1/24}}}]":                       "vlan: 8",
 		"networks: [{name: lan, vlan: 9, nodes: {a: {addresses: 10.0.0.1/24}}}]":                       "vlan: 9",
-		"networks: [{name: other}]": "",
+		"networks: [{name: other}]":                                                                    "",
 	} {
 		own := Empty()
 		follow := func(text string) {

@@ -38,6 +38,7 @@ func (k *compressor) compress(p []byte) []byte {
 	if n := s2.MaxEncodedLen(len(p)); len(k.buf) < n {
 		k.buf = make([]byte, n)
 	}
+	//lint:ignore SA1019 the migration protocol has S2
 	if packed := s2.Encode(k.buf, p); len(packed) < len(p)-len(p)/minSaving {
 		return packed
 	}

@@ -28,19 +28,19 @@ func busybox(ctx context.Context, dir string, commands []string) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	gopath, err := os.MkdirTemp("", "ringo-busybox-")
+	module, err := os.MkdirTemp("", "ringo-busybox-")
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(gopath)
+	defer os.RemoveAll(module)
 	env := golang.Default(golang.DisableCGO(), golang.WithGOOS("linux"), golang.WithGOARCH("amd64"),
 		golang.WithBuildTag(busyboxTags...), golang.WithWorkingDir(dir), golang.WithGOROOT(strings.TrimSpace(string(goroot))))
 	var messages bytes.Buffer
-	err = bb.BuildBusybox(log.New(&messages, "", 0), &bb.Opts{Env: env, GenSrcDir: gopath, CommandPaths: commands, GenerateOnly: true})
+	err = bb.BuildBusybox(log.New(&messages, "", 0), &bb.Opts{Env: env, GenSrcDir: module, CommandPaths: commands, GenerateOnly: true})
 	if err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, messages.Bytes())
 	}
-	return compile(ctx, gopath, []string{"GO111MODULE=off", "GOPATH=" + gopath}, "-tags", strings.Join(busyboxTags, ","), "bb.u-root.com/bb")
+	return compile(ctx, module, []string{"GOWORK=off"}, "-mod=vendor", "-tags", strings.Join(busyboxTags, ","), ".")
 }
 
 // program builds a static program of this project for a Linux guest of that

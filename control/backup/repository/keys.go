@@ -27,6 +27,7 @@ const (
 
 // NewKey returns the text of a new recovery key: an X25519 identity, as age-keygen writes it.
 func NewKey() (string, error) {
+	//lint:ignore SA1019 earlier releases must be able to restore with the key
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err
