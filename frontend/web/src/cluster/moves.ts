@@ -86,7 +86,7 @@ export function learn(all: Schema["Moving"][]): void {
 }
 
 async function follow(m: Move & {task: string}): Promise<void> {
-	for (let silent = 0; ; ) {
+	for (let silent = 0; ;) {
 		await pause(400)
 		let task: Schema["Task"]
 		try {

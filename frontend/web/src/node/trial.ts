@@ -13,7 +13,7 @@ export async function followTrial(): Promise<void> {
 	say(
 		`The change is on trial: it is rolled back unless the node is reached within 90 s.${elsewhere ? ` If this page stops working, log in at ${first.addresses?.join(" or ")}.` : ""}`,
 	)
-	for (const end = Date.now() + 120_000; Date.now() < end; ) {
+	for (const end = Date.now() + 120_000; Date.now() < end;) {
 		await pause(1000)
 		const now = await ask()
 		if (!now || now.state === "on-trial") continue

@@ -13,7 +13,7 @@ export async function encode(part: Blob): Promise<Blob> {
 		return true
 	}
 	const records: BlobPart[] = []
-	for (let at = 0; at < size; ) {
+	for (let at = 0; at < size;) {
 		let start = at
 		while (start < size && isZero(start)) start += block
 		let end = start

@@ -32,7 +32,7 @@ export async function send(
 	const cancel = () => api("DELETE /v1/uploads/{id}", where).catch(() => {}) // it may have ended
 	uploads.add(shown)
 	try {
-		for (let failed = 0; u.received < file.size; ) {
+		for (let failed = 0; u.received < file.size;) {
 			shown.done = u.received
 			changed("tray")
 			if (shown.canceled || signal?.aborted) throw new Error(`The upload of ${volume} was canceled.`)

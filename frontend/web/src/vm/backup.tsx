@@ -84,7 +84,7 @@ const tries = 20
 async function feed(id: string, node: string, folder: Folder): Promise<void> {
 	let turn = 0,
 		files: string[] = []
-	for (let failed = 0; ; ) {
+	for (let failed = 0; ;) {
 		try {
 			;({turn, files} = await api("PATCH /v1/backup-restores/{id}", {
 				id,

@@ -26,7 +26,7 @@ export const unpack = async (file: File): Promise<Folder> => below(await members
 // members reads the headers of a tar file: ustar, with the long names and the large sizes of GNU tar and pax.
 export async function members(file: File): Promise<Folder> {
 	const all: Folder = new Map()
-	for (let at = 0, longName = "", largeSize = ""; ; ) {
+	for (let at = 0, longName = "", largeSize = ""; ;) {
 		const header = new Uint8Array(await file.slice(at, at + record).arrayBuffer())
 		const field = (from: number, length: number) =>
 			new TextDecoder().decode(header.subarray(from, from + length)).split("\0")[0]!
