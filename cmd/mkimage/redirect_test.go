@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -14,11 +16,25 @@ import (
 	"ringo/testkit/tier"
 )
 
-// TestRedirect fails if a new Go ends a program in another way than the hooks expect.
+// TestRedirect fails if a new Go ends a program in another way than the hooks expect. It tries the Go of this
+// machine, and the one that builds releases.
 func TestRedirect(t *testing.T) {
 	tier.DependsOn(t, "testdata/panicking")
+	makefile, err := os.ReadFile("../../Makefile")
+	require.NoError(t, err)
+	pinned := regexp.MustCompile(`(?m)^RELEASE_GO := (\S+)`).FindSubmatch(makefile)
+	require.NotNil(t, pinned)
+	for _, toolchain := range slices.Compact([]string{runtime.Version(), string(pinned[1])}) {
+		t.Run(toolchain, func(t *testing.T) { testRedirect(t, toolchain) })
+	}
+}
+
+func testRedirect(t *testing.T, toolchain string) {
 	program := filepath.Join(t.TempDir(), "panicking")
 	build := exec.Command("../../scripts/with-test-flags.sh", "go", "build", "-o", program, "./testdata/panicking")
+	if toolchain != runtime.Version() {
+		build.Env = append(os.Environ(), "GOTOOLCHAIN="+toolchain)
+	}
 	out, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	file, err := os.ReadFile(program)

@@ -1,7 +1,5 @@
 package panics
 
-import "runtime"
-
 // Redirection says that the one call of From in the function In goes to To instead. All three are symbols.
 type Redirection struct{ In, From, To string }
 
@@ -15,6 +13,7 @@ var Redirections = []Redirection{
 
 	// The way back, since the linker refuses a reference to the runtime's own functions.
 	{In: own + ".onPanic", From: own + ".runtimeFatalpanic", To: "runtime.fatalpanic"},
+	{In: own + ".onPanic", From: own + ".runtimeGoexit1", To: "runtime.goexit1"},
 	{In: own + ".onFatal", From: own + ".runtimeFatal", To: "runtime.fatal"},
 }
 
@@ -29,11 +28,14 @@ func linkHooks() { hooks.onPanic, hooks.onFatal = onPanic, onFatal }
 // onPanic ends a goroutine whose deferred functions have all run. Its argument is the runtime's record of the panic,
 // which begins with the value.
 //
+// It takes only the last step of runtime.Goexit. That would look for deferred functions where the panic has stopped
+// looking, which is beyond the stack.
+//
 //go:noinline
 func onPanic(value *any) {
 	if containable() {
 		Report(*value)
-		runtime.Goexit()
+		runtimeGoexit1()
 	}
 	handleFault(*value)
 	runtimeFatalpanic(value)
@@ -52,6 +54,9 @@ func onFatal(message string) {
 
 //go:noinline
 func runtimeFatalpanic(*any) {}
+
+//go:noinline
+func runtimeGoexit1() {}
 
 //go:noinline
 func runtimeFatal(string) {}
