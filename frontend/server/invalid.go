@@ -32,13 +32,16 @@ func invalid(asked string, status int, msg string, errs []error) *v1.Error {
 }
 
 // brief is the text of an error with no more than the ends of a scalar value. huma's own has the
-// whole object that a field is missing from, or unknown in.
+// whole object that a field is missing from. An unknown field's value is left out, since it may be a secret.
 func brief(err error) string {
 	d, ok := err.(*huma.ErrorDetail)
 	if !ok {
 		return err.Error()
 	}
 	where := limits.Cut(d.Location, limits.QuotedText)
+	if d.Message == validation.MsgUnexpectedProperty {
+		return d.Message + " (" + where + ")"
+	}
 	switch v := d.Value.(type) {
 	case string:
 		where += ": " + limits.Cut(v, limits.QuotedText)

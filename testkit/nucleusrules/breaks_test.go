@@ -30,7 +30,7 @@ func TestBreaks(t *testing.T) {
 		rules []Rule
 		what  string // of the first
 	}{
-		{"main.allocate", []Rule{RuleAllocation, RuleWriteBarrier}, "calls runtime.newobject"},
+		{"main.allocate", []Rule{RuleAllocation, RuleWriteBarrier}, "calls runtime.mallocgc"},
 		{"main.makeSlice", []Rule{RuleAllocation, RuleWriteBarrier}, "calls runtime.makeslice"},
 		{"main.grow", []Rule{RuleAllocation, RuleWriteBarrier}, "calls runtime.growslice"},
 		{"main.join", []Rule{RuleAllocation, RuleWriteBarrier}, "calls runtime.concatstring2"},

@@ -141,7 +141,6 @@ func TestMemoryForms(t *testing.T) {
 		require.Equal(t, len(code), i.Len)
 		require.Equal(t, toX86(r), i.Args[0])
 		got := i.Args[1].(x86asm.Mem)
-		got.Disp = int64(int32(got.Disp)) // read as unsigned where there is no base
 		if want.Index == 0 {
 			got.Scale = 0
 		}

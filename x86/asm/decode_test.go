@@ -62,7 +62,7 @@ func TestMov(t *testing.T) {
 		{Bits64, func(a *Asm) { a.Mov(EAX, Ptr(EBP, 4)) }, "mov eax, dword ptr [ebp+0x4]"},
 		{Bits64, func(a *Asm) { a.Mov(Ptr(RAX, 0).Word(), Imm(7)) }, "mov word ptr [rax], 0x7"},
 		{Bits32, func(a *Asm) { a.Mov(Ptr(EAX, 0).Dword(), Imm(0xdeadbeef)) }, "mov dword ptr [eax], 0xdeadbeef"},
-		{Bits32, func(a *Asm) { a.Mov(Abs(0xfee000b0), ECX) }, "mov dword ptr [0xfee000b0], ecx"},
+		{Bits32, func(a *Asm) { a.Mov(Abs(0xfee000b0), ECX) }, "=890db000e0fe"},
 		{Bits16, func(a *Asm) { a.Mov(AL, Ptr(BX, 2).Plus(SI, 1)) }, "mov al, byte ptr [bx+si*1+0x2]"},
 		{Bits16, func(a *Asm) { a.Mov(AL, Ptr(BP, 0)) }, "mov al, byte ptr [bp]"},
 		{Bits16, func(a *Asm) { a.Mov(Abs(0x7c00), AX) }, "mov word ptr [0x7c00], ax"},
