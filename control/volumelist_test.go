@@ -36,7 +36,7 @@ func BenchmarkVolumeList(b *testing.B) {
 			for i := range count {
 				id := catalog.ID(i + 1)
 				c.state.Volumes[id] = &catalog.Volume{
-					ID: id, Pool: "tank", Description: catalog.Description{Name: fmt.Sprint("vm", i), Copies: 1}, Legs: []catalog.Leg{{State: catalog.Current}},
+					ID: id, Pool: "tank", Name: fmt.Sprint("vm", i), Copies: 1, Legs: []catalog.Leg{{State: catalog.Current}},
 				}
 			}
 			n, err := nodetest.NewMachine(b, 8<<20).NewNode(b, "node: {name: a}")

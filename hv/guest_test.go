@@ -14,7 +14,6 @@ import (
 	"ringo/boot/layout"
 	"ringo/devices/tpm/tpmtest"
 	"ringo/hv/hvtest"
-	"ringo/machine"
 	"ringo/memory"
 	"ringo/memory/memorytest"
 	"ringo/x86"
@@ -128,7 +127,7 @@ func newTestVM(t testing.TB, change func(*Config), code func(*asm.Asm)) *testVM 
 	h := newTestHost(t)
 	v := &testVM{host: h, stopped: make(chan Reason, 10)}
 	c := Config{
-		Name: "test", Memory: 8 << 20, VCPUs: 1, Kernel: kernel(t, code), Options: machine.Options{DebugExit: true},
+		Name: "test", Memory: 8 << 20, VCPUs: 1, Kernel: kernel(t, code), DebugExit: true,
 		OnStop: func(_ *VM, r Reason) { v.stopped <- r },
 	}
 	if change != nil {

@@ -14,7 +14,6 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/devices/ahci/ahcitest"
-	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/virtiotest"
 	"ringo/machine"
@@ -326,9 +325,8 @@ func TestGuestWaitsWhenTooMuchIsDirty(t *testing.T) {
 func TestCheckpointWaitsForNoCD(t *testing.T) {
 	withProtectedVM(t, false, func(t *testing.T, v *protectedVM) {
 		const buffer = 8 << 20
-		p := ahcitest.Port{Base: 4 << 20, Function: diskiotest.Function{
-			Memory: v.board.space, MMIO: v.board.mmio, Config: uint64(layout.Q35ECAMBase) + layout.LPCSlot<<15 + 2<<12,
-		}}
+		p := ahcitest.Port{Base: 4 << 20,
+			Memory: v.board.space, MMIO: v.board.mmio, Config: uint64(layout.Q35ECAMBase) + layout.LPCSlot<<15 + 2<<12}
 		p.SetMaster(true)
 		p.Start()
 		p.Issue(0, ahcitest.Packet([]byte{0x28, 8: 1}, ahcitest.Region{At: buffer, Size: 2048}))

@@ -5,7 +5,6 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/devices/ahci"
-	"ringo/devices/diskio"
 	"ringo/devices/scsi"
 	"ringo/devices/virtio/scsihost"
 	"ringo/storage/block"
@@ -61,8 +60,8 @@ func (m *Machine) addSCSICDROMs() error {
 	var units []scsi.Config
 	for i, d := range c.Backends.CDROMs {
 		units = append(units, scsi.Config{
-			Address: targetOf(i), Identity: scsi.Identity{Serial: serialOf(m.driveID(bootCDROM, i))},
-			Backend: diskio.Backend{Disk: c.gated(d.Medium)}, CDROM: true, OnEject: d.OnEject,
+			Address: targetOf(i), Serial: serialOf(m.driveID(bootCDROM, i)),
+			Disk: c.gated(d.Medium), CDROM: true, OnEject: d.OnEject,
 		})
 	}
 	bus, err := scsi.NewBus(units)

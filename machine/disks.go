@@ -35,7 +35,7 @@ func (m *Machine) addSATA() error {
 	}
 	firstCD := len(drives)
 	for i, d := range c.Backends.cdromsOn(BusSATA) {
-		drives = append(drives, ahci.Drive{Backend: diskio.Backend{Disk: c.gated(d.Medium)}, Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
+		drives = append(drives, ahci.Drive{Disk: c.gated(d.Medium), Serial: serialOf(m.driveID(bootCDROM, i)), CDROM: true, OnEject: d.OnEject})
 	}
 	if len(drives) == 0 {
 		return nil

@@ -40,7 +40,7 @@ func (m *Machine) unitOf(d *Disk) scsi.Config {
 	serial := serialOf(m.driveID(fmt.Sprintf("scsi %v in slot ", d.Address), d.Slot))
 	return scsi.Config{
 		Address: d.Address, Backend: m.cfg.backend(d),
-		Identity: scsi.Identity{Vendor: d.Vendor, Product: d.Product, Serial: cmp.Or(d.Serial, serial), WWN: d.WWN},
+		Vendor: d.Vendor, Product: d.Product, Serial: cmp.Or(d.Serial, serial), WWN: d.WWN,
 	}
 }
 

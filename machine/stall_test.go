@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/pvscsi"
 	"ringo/devices/scsi"
@@ -30,7 +29,7 @@ func TestAnotherDiskDoesNotEndTheStallOfAReset(t *testing.T) {
 
 	slow := diskiotest.NewDisk(1<<20, 512)
 	slow.Stall, slow.Deaf = true, true
-	bus, err := scsi.NewBus([]scsi.Config{{Backend: diskio.Backend{Disk: slow}}})
+	bus, err := scsi.NewBus([]scsi.Config{{Disk: slow}})
 	require.NoError(t, err)
 	stall := &oneStall{}
 	c := Config{stalls: &sharedStall{stall: stall}}

@@ -74,7 +74,7 @@ func (n *Node) PCIDevices() (all []PCIDevice) {
 	for i := range own.PCI {
 		if e := &own.PCI[i]; !slices.ContainsFunc(all, func(d PCIDevice) bool { return d.Entry == e }) {
 			_, why := n.VMs.FindPCI(e)
-			all = append(all, PCIDevice{Device: passthrough.Device{Address: e.Address, Refusal: why}, Entry: e, Missing: true})
+			all = append(all, PCIDevice{Address: e.Address, Refusal: why, Entry: e, Missing: true})
 		}
 	}
 	for _, v := range n.VMs.List() {

@@ -44,7 +44,7 @@ func TestStuckMachineSaysWhere(t *testing.T) {
 	}
 	kernel := t.TempDir() + "/none"
 	require.NoError(t, os.WriteFile(kernel, nil, 0o644))
-	m := &Machine{Case: Case{Emulator: QEMU, CPU: EPYC, SMP: 2, Memory: "64M", Timeout: 3 * time.Second, Args: []string{"-S"}}, KernelPath: kernel}
+	m := &Machine{Emulator: QEMU, CPU: EPYC, SMP: 2, Memory: "64M", Timeout: 3 * time.Second, Args: []string{"-S"}, KernelPath: kernel}
 	m.Disc = kernel // an empty CD: nothing boots
 	m.Name, m.Script = "stuck", Expect("never")
 	rules, err := m.Compile()

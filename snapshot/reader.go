@@ -78,7 +78,7 @@ func (r *Reader) section() (*Section, error) {
 		return nil, err
 	}
 	s := &Section{
-		Schema:   Schema{Name: string(r.head[sectionSize:nameEnd]), Version: version},
+		Name: string(r.head[sectionSize:nameEnd]), Version: version,
 		Instance: string(r.head[nameEnd:]),
 		Repeat:   r.head[0] == tagRepeat,
 	}

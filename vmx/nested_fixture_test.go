@@ -56,13 +56,12 @@ func newNestedRig(t testing.TB) *nestedRig {
 
 func validVMCS() vmcs12.VMCS {
 	const cr0, cr4 = x86.CR0PE | x86.CR0NE | x86.CR0PG, x86.CR4PAE | x86.CR4VMXE
-	return vmcs12.VMCS{Enlightened: vmcs12.Enlightened{
+	return vmcs12.VMCS{
 		Revision: 1, Pin: 0x16, ExitControls: 0x3_6DFF | vmcs.ExitHostAddressSpace, EntryControls: 0x11FF | vmcs.EntryIA32eGuest,
 		Primary:           0x0400_6172 | vmcs.PrimarySecondaryControls | vmcs.PrimaryUseMSRBitmaps | vmcs.PrimaryUseTPRShadow,
 		SecondaryControls: vmcs.SecondaryEPT, EPTP: 0x801E, MSRBitmap: l1Bitmap, VirtualAPIC: l1APIC, LinkPointer: ^uint64(0),
 		HostCR0: cr0, HostCR4: cr4, HostSelector: [6]uint16{x86.CS: 8}, HostTR: 16, HostRIP: l1ExitRIP,
-		CR0: cr0, CR4: cr4, RIP: l2RIP, RFLAGS: x86.FlagReserved1,
-	}}
+		CR0: cr0, CR4: cr4, RIP: l2RIP, RFLAGS: x86.FlagReserved1}
 }
 
 func (r *nestedRig) reset(t testing.TB) {

@@ -49,7 +49,7 @@ func Append(text, advice string) string {
 // Compose joins a fact and the command line's wording of a remedy. The result also keeps the two apart, for a
 // client that has its own wording.
 func Compose(fact string, r errcode.Remedy) v1.AdvisedText {
-	return v1.AdvisedText{Text: Append(fact, For(r)), Advice: v1.Advice{Fact: fact, Remedy: r}}
+	return v1.AdvisedText{Text: Append(fact, For(r)), Fact: fact, Remedy: r}
 }
 
 // Text returns the text of an error, followed by its attached remedy if it has one. In a result of errors.Join, each

@@ -23,8 +23,7 @@ func refused(text []byte, err error) *Problem {
 		return &Problem{Line: excess.Line, Err: ErrTooMuch, Msg: excess.Msg}
 	}
 	p := &Problem{Err: ErrSyntax, Msg: err.Error()}
-	var le *yaml.LoadError
-	if errors.As(err, &le) {
+	if le, ok := errors.AsType[*yaml.LoadError](err); ok {
 		p.Line, p.Msg = max(le.Mark.Line, le.ContextMark.Line), strings.TrimSpace(le.ContextMsg+" "+le.Message)
 		if strings.Contains(le.Message, "end of stream") {
 			p.Line = le.ContextMark.Line // start of the unterminated construct

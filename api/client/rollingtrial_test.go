@@ -29,7 +29,7 @@ func (n *lossy) RoundTrip(r *http.Request) (*http.Response, error) {
 // TestUpdateClusterSurvivesALostRequest: the node has kept its new image by then.
 func TestUpdateClusterSurvivesALostRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := &lossy{threeNodes: threeNodes{restarted: map[string]time.Time{}, after: func(*v1.Member, time.Duration) {}}}
+		nodes := &lossy{restarted: map[string]time.Time{}, after: func(*v1.Member, time.Duration) {}}
 		c := &Client{host: "a", http: &http.Client{Transport: nodes}}
 		require.NoError(t, c.UpdateCluster(t.Context(), []byte("image"), t.Logf))
 		require.True(t, nodes.lost)

@@ -175,7 +175,7 @@ func TestTokens(t *testing.T) {
 
 func FuzzCheckToken(f *testing.F) {
 	secret := make([]byte, secretSize)
-	n := &Node{Secret: secret, Directory: Directory{Users: []User{{Name: "ann", Role: v1.RoleView}}}}
+	n := &Node{Secret: secret, Users: []User{{Name: "ann", Role: v1.RoleView}}}
 	f.Add(n.NewToken(&n.Users[0], v1.RoleView, time.Now().Add(time.Hour)))
 	f.Add("ringo_")
 	other := &Node{Secret: make([]byte, secretSize), Directory: n.Directory}

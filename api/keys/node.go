@@ -101,7 +101,7 @@ func parse(text []byte, witness bool) (*Node, error) {
 		}
 		f.Users = append(f.Users, tail.Addresses...)
 	}
-	n := &Node{Name: f.Node, Secret: f.Secret, Directory: Directory{Users: f.Users}}
+	n := &Node{Name: f.Node, Secret: f.Secret, Users: f.Users}
 	var err, pairErr, rotationErr error
 	n.Authority, _, err = DecodeCertificate([]byte(f.Authority))
 	n.Pair, pairErr = DecodePair([]byte(f.Pair))

@@ -64,7 +64,7 @@ func TestALiveUpdateDrainsOnlyANodeThatCannotRestartLive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		steps := func(check func() (v1.LiveCheck, error)) (all []string) {
 			p := &Plan{Live: true, report: func(step string) { all = append(all, step) }}
-			n := &liveNode{hanging: hanging{left: 100}, check: check}
+			n := &liveNode{left: 100, check: check}
 			require.NoError(t, p.Update(t.Context(), "b", n, nil))
 			require.Equal(t, all[len(all)-2] == live, n.live)
 			return all[:len(all)-1]
@@ -96,7 +96,7 @@ func TestALiveUpdateReportsThePause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var last string
 		p := &Plan{Live: true, report: func(step string) { last = step }}
-		n := &liveNode{hanging: hanging{left: 100}, start: v1.LiveStart{Kept: 2, Pause: 0.06}}
+		n := &liveNode{left: 100, start: v1.LiveStart{Kept: 2, Pause: 0.06}}
 		require.NoError(t, p.Update(t.Context(), "b", n, nil))
 		require.Equal(t, "b: runs the new image; 2 VMs kept, with a pause of 60 ms", last)
 	})

@@ -149,7 +149,7 @@ func (l *localVMs) reconcileDue(c *Core) {
 			to = c.o.Name
 		}
 		l.due[key] = true // until the log has it
-		c.propose(&state.Change{Handover: &state.Handover{Move: state.Move{VM: key, Epoch: v.Epoch, To: to}, From: c.o.Name}})
+		c.propose(&state.Change{Handover: &state.Handover{VM: key, Epoch: v.Epoch, To: to, From: c.o.Name}})
 	}
 }
 
@@ -197,7 +197,7 @@ func (c *Core) Ended(now Time, vm string, epoch uint64) {
 	c.now = now
 	if g := c.vms.byKey[vm]; g != nil && g.epoch == epoch && g.phase == running {
 		off := c.state == nil || c.state.Policy.Shutdown == nil
-		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Off: off}})
+		c.requests.submit(c, &state.Change{Handover: &state.Handover{VM: vm, Epoch: epoch, From: c.o.Name, Off: off}})
 	}
 	c.advance()
 }
@@ -208,7 +208,7 @@ func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
 	c.now = now
 	if g := c.vms.byKey[vm]; g != nil && g.epoch == epoch && g.phase == running && !g.refused {
 		g.refused = true
-		c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch}, From: c.o.Name, Why: why}})
+		c.requests.submit(c, &state.Change{Handover: &state.Handover{VM: vm, Epoch: epoch, From: c.o.Name, Why: why}})
 	}
 	c.advance()
 }
@@ -218,7 +218,7 @@ func (c *Core) Refuse(now Time, vm string, epoch uint64, why string) {
 // commit to this node itself. Done reports the result.
 func (c *Core) CommitMigration(now Time, vm string, epoch uint64, to string) uint64 {
 	c.now = now
-	id := c.requests.submit(c, &state.Change{Handover: &state.Handover{Move: state.Move{VM: vm, Epoch: epoch, To: to}, From: c.o.Name}})
+	id := c.requests.submit(c, &state.Change{Handover: &state.Handover{VM: vm, Epoch: epoch, To: to, From: c.o.Name}})
 	c.advance()
 	return id
 }

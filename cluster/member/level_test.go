@@ -109,7 +109,7 @@ func TestANewMemberOfAClusterWithoutALevelHasThatOfItsInviter(t *testing.T) {
 		require.Error(t, d.Join(t.Context(), &member.Invitation{Cluster: 1, Name: "absent", Level: release.Level01}))
 		requireLevel(t, release.Newest, d)
 
-		i, err := a.Invite(t.Context(), state.Member{Name: "d", Endpoints: state.Endpoints{Addresses: []string{d.at().IP.String()}}})
+		i, err := a.Invite(t.Context(), state.Member{Name: "d", Addresses: []string{d.at().IP.String()}})
 		require.NoError(t, err)
 		i.Level = a.Node.Level()
 		require.NoError(t, d.Join(t.Context(), i))

@@ -137,7 +137,7 @@ func (m *machine) boot() {
 
 // join has one member invite another node.
 func (m *machine) join(t *testing.T, by *machine) {
-	i, err := by.Invite(t.Context(), state.Member{Name: m.name, Processor: m.Offer(), Endpoints: state.Endpoints{Addresses: []string{m.at().IP.String()}}})
+	i, err := by.Invite(t.Context(), state.Member{Name: m.name, Processor: m.Offer(), Addresses: []string{m.at().IP.String()}})
 	require.NoError(t, err)
 	require.NoError(t, m.Join(t.Context(), i))
 }

@@ -27,7 +27,7 @@ func hecticLink(t *testing.T, from, to *machine) *nodetest.Link {
 }
 
 func postCopy(t *testing.T, from, to *machine, l *nodetest.Link) error {
-	return from.Migrate(t.Context(), "web", to.name, l.Dial, migration.Options{AllowPostCopy: true, Options: migrate.Options{Downtime: nodetest.Downtime}})
+	return from.Migrate(t.Context(), "web", to.name, l.Dial, migration.Options{AllowPostCopy: true, Downtime: nodetest.Downtime})
 }
 
 // intact has the guest check all its pages.

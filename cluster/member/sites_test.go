@@ -28,7 +28,7 @@ func TestOldMembersRefuseSites(t *testing.T) {
 
 func TestSiteProblems(t *testing.T) {
 	link := func(peer string, ms time.Duration) Link {
-		return Link{Link: heartbeat.Link{Peer: peer, State: heartbeat.Up, RoundTrip: ms * time.Millisecond}}
+		return Link{Peer: peer, State: heartbeat.Up, RoundTrip: ms * time.Millisecond}
 	}
 	v := agent.View{State: twoSites(), Voters: []string{"a", "b", "w"}}
 	require.Empty(t, siteProblems(v, "a", []Link{link("b", 40), link("b", 5), link("w", 100)}))

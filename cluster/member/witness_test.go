@@ -24,7 +24,7 @@ func TestWitness(t *testing.T) {
 		require.NoError(t, a.Create("office"))
 		time.Sleep(5 * time.Second)
 		b.join(t, a)
-		i, err := a.Invite(t.Context(), state.Member{Name: "w", Witness: true, Endpoints: state.Endpoints{Addresses: []string{"10.0.0.119"}}})
+		i, err := a.Invite(t.Context(), state.Member{Name: "w", Witness: true, Addresses: []string{"10.0.0.119"}})
 		require.NoError(t, err)
 		own, err := r.keys.Node("w")
 		require.NoError(t, err)

@@ -28,7 +28,7 @@ func (p *port) limitGRO(mtu int) {
 		return
 	}
 	p.groSize = size
-	if err := netlink.LinkSetGROMaxSize(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.ifindex}}, size); err != nil {
+	if err := netlink.LinkSetGROMaxSize(&netlink.Device{Index: p.ifindex}, size); err != nil {
 		log.Printf("%s: GRO has no limit: %v", p.Driver, err)
 	}
 }

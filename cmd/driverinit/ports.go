@@ -143,7 +143,7 @@ func (all *ports) scan() error {
 func join(card, wire netlink.Link) (*port, error) {
 	a := card.Attrs()
 	dir := filepath.Join(netDir, a.Name)
-	p := &port{ifindex: a.Index, Port: driverproto.Port{Driver: linkName(dir, "device/driver"), MTU: a.MTU}}
+	p := &port{ifindex: a.Index, Driver: linkName(dir, "device/driver"), MTU: a.MTU}
 	copy(p.MAC[:], a.HardwareAddr)
 	if netlink.LinkSetMTU(card, driverproto.MaxMTU) == nil {
 		p.MTU = driverproto.MaxMTU
@@ -179,7 +179,7 @@ func (p *port) setMTU(mtu int) {
 	if mtu == 0 || p.CardMTU == 0 || mtu == p.CardMTU || mtu == p.refusedMTU {
 		return
 	}
-	if err := netlink.LinkSetMTU(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.ifindex}}, mtu); err != nil {
+	if err := netlink.LinkSetMTU(&netlink.Device{Index: p.ifindex}, mtu); err != nil {
 		log.Printf("%s: the card refuses the MTU %d: %v", p.Driver, mtu, err)
 		p.refusedMTU = mtu
 		return
@@ -190,13 +190,13 @@ func (p *port) setMTU(mtu int) {
 // redirect sends all that one device receives out of another. Unlike a bridge, it passes LACP and LLDP.
 func redirect(from, to netlink.Link) error {
 	index, handle := from.Attrs().Index, netlink.MakeHandle(0xffff, 0)
-	ingress := &netlink.Ingress{QdiscAttrs: netlink.QdiscAttrs{LinkIndex: index, Handle: handle, Parent: netlink.HANDLE_INGRESS}}
+	ingress := &netlink.Ingress{LinkIndex: index, Handle: handle, Parent: netlink.HANDLE_INGRESS}
 	_ = netlink.QdiscDel(ingress) // an earlier join may have left this qdisc
 	if err := netlink.QdiscAdd(ingress); err != nil {
 		return err
 	}
 	return netlink.FilterAdd(&netlink.MatchAll{
-		FilterAttrs: netlink.FilterAttrs{LinkIndex: index, Parent: handle, Priority: 1, Protocol: unix.ETH_P_ALL},
-		Actions:     []netlink.Action{netlink.NewMirredAction(to.Attrs().Index)},
+		LinkIndex: index, Parent: handle, Priority: 1, Protocol: unix.ETH_P_ALL,
+		Actions: []netlink.Action{netlink.NewMirredAction(to.Attrs().Index)},
 	})
 }

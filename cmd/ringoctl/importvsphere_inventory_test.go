@@ -51,7 +51,7 @@ func TestLossesFromVSphere(t *testing.T) {
 	vm.Config.NestedHVEnabled, vm.Config.Flags.VbsEnabled, vm.Config.Flags.DiskUuidEnabled = new(true), new(true), new(true)
 	vspheretest.BackingOf(vspheretest.DeviceOf[*types.VirtualDisk](vm)).DiskMode = string(types.VirtualDiskModeIndependent_nonpersistent)
 	card := vspheretest.DeviceOf[types.BaseVirtualEthernetCard](vm).GetVirtualEthernetCard()
-	card.Backing = &types.VirtualEthernetCardNetworkBackingInfo{VirtualDeviceDeviceBackingInfo: types.VirtualDeviceDeviceBackingInfo{DeviceName: "lab"}}
+	card.Backing = &types.VirtualEthernetCardNetworkBackingInfo{DeviceName: "lab"}
 	host := v.Registry.Get(*vm.Runtime.Host).(*simulator.HostSystem)
 	host.Config.Network = &types.HostNetworkInfo{
 		Vswitch:   []types.HostVirtualSwitch{{Name: "internal"}},

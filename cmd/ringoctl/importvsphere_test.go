@@ -43,7 +43,7 @@ func TestImportFromVSphere(t *testing.T) {
 	group := v.Registry.Get(types.ManagedObjectReference{Type: "DistributedVirtualPortgroup", Value: key}).(*simulator.DistributedVirtualPortgroup)
 	group.Config.DefaultPortConfig = &types.VMwareDVSPortSetting{Vlan: &types.VmwareDistributedVirtualSwitchVlanIdSpec{VlanId: 30}}
 	vspheretest.DeviceOf[types.BaseVirtualEthernetCard](db).GetVirtualEthernetCard().Backing = &types.VirtualEthernetCardNetworkBackingInfo{
-		VirtualDeviceDeviceBackingInfo: types.VirtualDeviceDeviceBackingInfo{DeviceName: "VM Network"},
+		DeviceName: "VM Network",
 	}
 	groups := v.Registry.Get(*db.Runtime.Host).(*simulator.HostSystem).Config.Network.Portgroup
 	groups[slices.IndexFunc(groups, func(g types.HostPortGroup) bool { return g.Spec.Name == "VM Network" })].Spec.VlanId = 4095

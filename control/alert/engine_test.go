@@ -110,7 +110,7 @@ func TestEveryNodeListsAlertsWhileSecretsFillTheTables(t *testing.T) {
 }
 
 func TestAlertOfLostNodeFollowsTheFailover(t *testing.T) {
-	failover := []Failover{{FailedOverVM: v1.FailedOverVM{Name: "web", From: "c", To: "b"}, Epoch: 1}}
+	failover := []Failover{{Name: "web", From: "c", To: "b", Epoch: 1}}
 	text := func(b *bed) string {
 		open := b.nodes["a"].engine.List().Open
 		require.Len(b, open, 1)

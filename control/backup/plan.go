@@ -84,7 +84,7 @@ func NewPlan(b *Backup, t Target) (*Plan, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("backup %s has no definition", b.ID), err)
 	}
-	p := &Plan{RestoreVM: v1.RestoreVM{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM}, former: diskNames(b.VM.Definition)}
+	p := &Plan{Name: t.Name, NVRAM: b.VM.NVRAM, Replace: t.Replace, DiscardTPM: t.DiscardTPM, former: diskNames(b.VM.Definition)}
 	if b.Damage != "" {
 		p.Notes = append(p.Notes, "the backup is marked as damaged ("+b.Damage+")")
 	}

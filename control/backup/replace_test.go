@@ -58,7 +58,7 @@ func TestOneDiskTakesThePlaceOfItsOriginal(t *testing.T) {
 }
 
 func TestASkippedNumberStaysWithItsDisk(t *testing.T) {
-	a := &attempt{Engine: Engine{VM: "mail", Skip: []int{1}}, last: mailBackup()}
+	a := &attempt{VM: "mail", Skip: []int{1}, last: mailBackup()}
 	require.NoError(t, a.checkSkipped(definitionOf("main/mail main/scratch main/data main/new")))
 	require.ErrorContains(t, a.checkSkipped(definitionOf("main/mail main/data")), "name it as mail:main/data")
 	require.Error(t, a.checkSkipped(definitionOf("main/mail main/new main/data")))

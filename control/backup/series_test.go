@@ -19,7 +19,7 @@ func renamedAndReplaced() (all []*Backup) {
 		{Name: "web", VM: &VM{UUID: "a"}},
 		{Name: "web", VM: &VM{UUID: "a", VMIdentity: a}},
 		{Name: "shop", VM: &VM{UUID: "a", VMIdentity: a}},
-		{Name: "web", VM: &VM{UUID: "a", VMIdentity: v1.VMIdentity{ID: "B"}}},
+		{Name: "web", VM: &VM{UUID: "a", ID: "B"}},
 	} {
 		b.ID, b.Made = fmt.Sprint(b.Name, "/", day), time.Date(2000, 1, 1+day, 0, 0, 0, 0, time.UTC)
 		all = append(all, b)

@@ -33,7 +33,7 @@ func (p *plan) note(format string, args ...any) {
 // to the instant's disks, and to the networks that the administrator has mapped. The returned plan is never nil,
 // even with an error.
 func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks map[string]string) (*plan, error) {
-	p := &plan{RestoreVM: v1.RestoreVM{Name: name, NVRAM: x.NVRAM}}
+	p := &plan{Name: name, NVRAM: x.NVRAM}
 	top, err := yamltext.Parse([]byte(x.Text), limits.DefinitionValues)
 	if err != nil || top.Kind != yaml.MappingNode {
 		return p, errors.New("the source's definition cannot be read")

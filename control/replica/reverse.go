@@ -191,7 +191,7 @@ func (h *lockedReplica) replaceVM(ctx context.Context, seed *instant) (notes []s
 		err = h.env.DeleteVM(ctx, h.Name)
 	}
 	if err == nil && !seed.BaseOnly {
-		status := storedStatus{ReplicaStatus: v1.ReplicaStatus{Taken: seed.Taken, Size: seed.size()}}
+		status := storedStatus{Taken: seed.Taken, Size: seed.size()}
 		status.setPoints(seed)
 		h.setStatus(h.definition, status)
 	}

@@ -50,7 +50,7 @@ func (r *Rotator) Nodes(ctx context.Context) ([]Node, error) {
 	}
 	for _, name := range known {
 		if _, ok := nodes[name]; !ok {
-			nodes[name] = Node{NodeKeys: v1.NodeKeys{Node: name, Problem: "it has no context, and is in no cluster that answers"}}
+			nodes[name] = Node{Node: name, Problem: "it has no context, and is in no cluster that answers"}
 		}
 	}
 	var all []Node

@@ -121,7 +121,7 @@ func Cluster(ctx context.Context, o Options, nodes int, show func(io.Writer, *v1
 
 // prepare makes what the machines boot with, and the arrays.
 func (r *cluster) prepare(ctx context.Context, m emulator.Machine, nodes int) error {
-	demo := &single{Options: Options{Machine: m}}
+	demo := &single{Machine: m}
 	if err := demo.find(); err != nil {
 		return err
 	}

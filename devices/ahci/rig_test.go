@@ -8,7 +8,6 @@ import (
 
 	"ringo/devices/ahci"
 	"ringo/devices/ahci/ahcitest"
-	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
 	"ringo/storage/block"
 )
@@ -54,10 +53,10 @@ func newRig(t *testing.T, drives ...ahci.Drive) *rig {
 }
 
 func drive(d block.Disk) ahci.Drive {
-	return ahci.Drive{Backend: diskio.Backend{Disk: d}, Serial: "S123"}
+	return ahci.Drive{Disk: d, Serial: "S123"}
 }
 
-func cdrom(d block.Disk) ahci.Drive { return ahci.Drive{Backend: diskio.Backend{Disk: d}, CDROM: true} }
+func cdrom(d block.Disk) ahci.Drive { return ahci.Drive{Disk: d, CDROM: true} }
 
 func withDisk(t *testing.T, size uint64, sector uint32) (*rig, *diskiotest.Disk) {
 	d := diskiotest.NewDisk(size, sector)

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 
 	"ringo/devices"
-	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/devices/virtio"
 	"ringo/devices/virtio/virtiotest"
@@ -72,7 +71,7 @@ func (c *card) build(plug func(*card, virtio.Host) (*virtio.Device, error)) erro
 	if err != nil {
 		return err
 	}
-	if c.device, err = plug(c, virtio.Host{Features: virtiotest.AllFeatures(), Host: dma.Host{Memory: c.space, Clock: c.clock}}); err != nil {
+	if c.device, err = plug(c, virtio.Host{Features: virtiotest.AllFeatures(), Memory: c.space, Clock: c.clock}); err != nil {
 		return err
 	}
 	return errors.Join(c.root.Add(1, c.device.Function()), c.root.Start())

@@ -79,7 +79,7 @@ func newNVMe() *subject {
 		controller = nvme.New(h, nvme.Config{Backend: b, VCPUs: 1})
 		return controller
 	})
-	q := nvmetest.Queue{Driver: nvmetest.Driver{Function: f, Base: structuresAt}, ID: 1, Size: 4}
+	q := nvmetest.Queue{Function: f, Base: structuresAt, ID: 1, Size: 4}
 	c.region(controller.Function().BARs[0].Handler, 0x40)
 	c.do(func(v uint64) {
 		if v%4 == 0 {

@@ -20,7 +20,7 @@ func init() {
 
 // newSCSIBus has a disk at target 0, and a CD drive at target 1.
 func newSCSIBus(b diskio.Backend) *scsi.Bus {
-	bus, err := scsi.NewBus([]scsi.Config{{Backend: b}, {Address: scsi.Address{Target: 1}, Backend: b, CDROM: true}})
+	bus, err := scsi.NewBus([]scsi.Config{{Backend: b}, {Target: 1, Backend: b, CDROM: true}})
 	if err != nil {
 		panic(err)
 	}

@@ -109,7 +109,7 @@ func onBoth(t *testing.T, test func(*testing.T, *rig)) {
 func (r *rig) build() {
 	if r.kind == "nvme" {
 		r.controller = nvme.New(r.Host, nvme.Config{Name: r.kind, Backend: r.backend, VCPUs: 1})
-		r.driver = express{nvmetest.Queue{Driver: nvmetest.Driver{Function: r.Function}, ID: 1, Size: 64}, r.t}
+		r.driver = express{nvmetest.Queue{Function: r.Function, ID: 1, Size: 64}, r.t}
 		return
 	}
 	c, err := ahci.New(r.Host, []ahci.Drive{{Backend: r.backend}})

@@ -9,7 +9,6 @@ import (
 
 	"ringo/devices/ahci"
 	"ringo/devices/ahci/ahcitest"
-	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/nvme"
 	"ringo/devices/nvme/nvmetest"
@@ -82,7 +81,7 @@ func plugVirtio(t *testing.T, c *controller) {
 
 func plugAHCI(t *testing.T, c *controller) {
 	g := diskiotest.NewGuestOn(t, c.Space)
-	drive := ahci.Drive{Backend: diskio.Backend{Disk: c.disk}}
+	drive := ahci.Drive{Disk: c.disk}
 	device, err := ahci.New(g.Host, []ahci.Drive{drive, drive})
 	require.NoError(t, err)
 	g.Plug(device)
@@ -109,8 +108,8 @@ func plugAHCI(t *testing.T, c *controller) {
 
 func plugNVMe(t *testing.T, c *controller) {
 	g := diskiotest.NewGuestOn(t, c.Space)
-	g.Plug(nvme.New(g.Host, nvme.Config{Backend: diskio.Backend{Disk: c.disk}, VCPUs: 1}))
-	q, ended := nvmetest.Queue{Driver: nvmetest.Driver{Function: g.Function, Base: structures}, ID: 1, Size: 16}, 0
+	g.Plug(nvme.New(g.Host, nvme.Config{Disk: c.disk, VCPUs: 1}))
+	q, ended := nvmetest.Queue{Function: g.Function, Base: structures, ID: 1, Size: 16}, 0
 	q.Enable()
 	require.True(t, q.Create())
 	c.start = func(tag int, write bool, offset uint64, at memory.GPA, n int) {

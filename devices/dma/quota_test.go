@@ -9,7 +9,6 @@ import (
 
 	"ringo/devices/ahci"
 	"ringo/devices/ahci/ahcitest"
-	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/nvme"
 	"ringo/devices/nvme/nvmetest"
@@ -38,7 +37,7 @@ func (f *flooder) straddling(before memory.GPA) memory.GPA {
 func (f *flooder) nvme(command func(g *diskiotest.Guest) nvmetest.Command) {
 	const queues = 8
 	g := diskiotest.NewGuestOn(f.t, f.space)
-	g.Plug(nvme.New(g.Host, nvme.Config{Backend: diskio.Backend{Disk: f.disk}, VCPUs: queues}))
+	g.Plug(nvme.New(g.Host, nvme.Config{Disk: f.disk, VCPUs: queues}))
 	d := nvmetest.Driver{Function: g.Function, Base: structures}
 	d.Enable()
 	for id := range queues {
@@ -53,7 +52,7 @@ func (f *flooder) nvme(command func(g *diskiotest.Guest) nvmetest.Command) {
 
 func (f *flooder) ahci() {
 	g := diskiotest.NewGuestOn(f.t, f.space)
-	c, err := ahci.New(g.Host, []ahci.Drive{{Backend: diskio.Backend{Disk: f.disk}}})
+	c, err := ahci.New(g.Host, []ahci.Drive{{Disk: f.disk}})
 	require.NoError(f.t, err)
 	g.Plug(c)
 	p := ahcitest.Port{Function: g.Function, Base: structures}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/nvme"
 	"ringo/devices/nvme/nvmetest"
@@ -38,8 +37,8 @@ type rig struct {
 
 func unplugged(t *testing.T, d *diskiotest.Disk) *rig {
 	g := diskiotest.NewGuest(t)
-	c := nvme.New(g.Host, nvme.Config{Name: "disk0", Backend: diskio.Backend{Disk: d}, Serial: "S123", NGUID: [16]byte{1, 15: 2}, VCPUs: 3})
-	return &rig{nvmetest.Queue{Driver: nvmetest.Driver{Function: g.Function, Base: page}, ID: 1, Size: 4}, t, g, c, d}
+	c := nvme.New(g.Host, nvme.Config{Name: "disk0", Disk: d, Serial: "S123", NGUID: [16]byte{1, 15: 2}, VCPUs: 3})
+	return &rig{nvmetest.Queue{Function: g.Function, Base: page, ID: 1, Size: 4}, t, g, c, d}
 }
 
 func newRig(t *testing.T, size uint64, sector uint32) *rig {

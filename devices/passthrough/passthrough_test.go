@@ -45,8 +45,8 @@ const (
 
 func newCard(t *testing.T, trusted bool) *card {
 	c := &card{t: t, written: map[uint32]bool{}, bar: map[uint64]int{}, info: passthrough.Info{Address: "0000:03:00.0", Trusted: trusted, ResetsAlone: true}}
-	c.info.BARs[0] = passthrough.BAR{Range: passthrough.Range{Start: hostBAR0, Size: 4 << 20}, Wide: true, Prefetch: true}
-	c.info.BARs[4] = passthrough.BAR{Range: passthrough.Range{Start: hostBAR4, Size: 16 << 10}}
+	c.info.BARs[0] = passthrough.BAR{Start: hostBAR0, Size: 4 << 20, Wide: true, Prefetch: true}
+	c.info.BARs[4] = passthrough.BAR{Start: hostBAR4, Size: 16 << 10}
 	for at, v := range map[int]uint32{
 		0: 0x10fb_8086, 4: 0x0010_0406, 8: 0x0200_0001, 0x34: 0x40, 0x3c: 0x100,
 		0x40: 0x4823_5001, 0x50: 0x0180_7005, 0x68: 0x1234_5678, // power, MSI, and a register outside any capability

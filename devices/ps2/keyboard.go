@@ -23,7 +23,7 @@ type Keyboard struct {
 }
 
 // Reset is the state after power-on and the self-test.
-func (k *Keyboard) Reset() { *k = Keyboard{line: line{enabled: true}, set: 2} }
+func (k *Keyboard) Reset() { *k = Keyboard{enabled: true, set: 2} }
 
 // Key queues an event. code is of set 1, with 0xE000 added for an extended one; Pause is 0xE11D.
 // A full queue drops presses, and still takes the releases that follow them.

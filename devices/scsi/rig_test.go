@@ -10,7 +10,6 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/devtest"
-	"ringo/devices/diskio"
 	"ringo/devices/diskio/diskiotest"
 	"ringo/devices/scsi"
 	"ringo/snapshot"
@@ -62,7 +61,7 @@ type rig struct {
 var second = scsi.Address{Target: 2}
 
 func unitAt(a scsi.Address, d *diskiotest.Disk) scsi.Config {
-	return scsi.Config{Address: a, Backend: diskio.Backend{Disk: d}, Identity: scsi.Identity{Serial: "disk-" + a.String()}}
+	return scsi.Config{Address: a, Disk: d, Serial: "disk-" + a.String()}
 }
 
 // newRig lets change alter the first disk. The driver has not seen the units' reset yet.

@@ -208,7 +208,7 @@ func (s *slow) Send(batch []ether.Frame) int {
 func TestNoInterruptsUnderLoad(t *testing.T) {
 	on(t, func(t *testing.T, f *fake, c *nicio.Card) {
 		left := 1000
-		to := &slow{Sink: nettest.Sink{Takes: nettest.All}}
+		to := &slow{Takes: nettest.All}
 		to.more = func() { // while some are served, the next come
 			for range min(left, 10) {
 				require.True(t, f.arrive(raw(1, 60), 3, 0))

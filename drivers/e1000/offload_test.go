@@ -79,7 +79,7 @@ func TestJumboFrames(t *testing.T) {
 			require.Empty(t, to.Take())
 			require.True(t, f.arrive(data[4096:], 3|1<<5, 0))
 			synctest.Wait()
-			require.Equal(t, []nettest.Got{{Data: data, Offload: ether.Offload{Valid: true}}}, to.Take())
+			require.Equal(t, []nettest.Got{{Data: data, Valid: true}}, to.Take())
 		}
 	})
 }

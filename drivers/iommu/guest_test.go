@@ -83,7 +83,7 @@ func TestVirtualFunction(t *testing.T) {
 	each(t, func(t *testing.T, s *stand) {
 		s.start()
 		pf := s.devices[0]
-		vf := &pci.Device{Address: pci.Address{Bus: 0x77, Device: 16}, PF: pf}
+		vf := &pci.Device{Bus: 0x77, Device: 16, PF: pf}
 		require.Nil(t, s.access(vf.Requester(), 0x1000, 1, true), "which a unit in caching mode remembers")
 		require.NoError(t, s.system.AddVF(vf))
 		require.Error(t, s.system.AddVF(vf))

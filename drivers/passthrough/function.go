@@ -72,7 +72,7 @@ func (f *function) Info() passthrough.Info {
 		i.Slot, i.Number = i.Slot|uint32(f.Function), 0
 	}
 	for n, b := range f.bars {
-		i.BARs[n] = passthrough.BAR{Range: passthrough.Range{Start: b.Addr, Size: b.Size}, IO: b.Ports, Wide: b.Wide, Prefetch: b.Prefetch}
+		i.BARs[n] = passthrough.BAR{Start: b.Addr, Size: b.Size, IO: b.Ports, Wide: b.Wide, Prefetch: b.Prefetch}
 	}
 	return i
 }

@@ -30,7 +30,7 @@ type slot struct {
 }
 
 func newSlot(t *testing.T, change func(*slot)) *slot {
-	s := &slot{server: server{m: pcitest.New()}, port: pcitest.NewFunction(0x8086, 1, 0x060400)}
+	s := &slot{m: pcitest.New(), port: pcitest.NewFunction(0x8086, 1, 0x060400)}
 	s.port.AddExpress(4, false)
 	s.acs = s.port.AddExtended(0x0d, 0x1f, 0, 0, 0)
 	s.port.Config[0x0e] = 1

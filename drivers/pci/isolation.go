@@ -113,7 +113,7 @@ func (d *Device) top() isolationKey {
 
 // switchOf returns the key of the switch whose downstream port b is.
 func switchOf(b Bridge) isolationKey {
-	return isolationKey{Address: Address{Segment: b.Segment, Bus: b.Bus}, wholeBus: true}
+	return isolationKey{Segment: b.Segment, Bus: b.Bus, wholeBus: true}
 }
 
 // leakingSwitches finds the switches that have a device on a port without ACS. Such a device can reach all other ports.

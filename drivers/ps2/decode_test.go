@@ -36,7 +36,7 @@ func TestKeys(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for set2, codes := range map[bool][]uint8{false: c.one, true: c.two} {
-				d, got := decoder{set2: set2, Board: keys.Board{Locks: keys.Locks{Num: true}}}, ""
+				d, got := decoder{set2: set2, Locks: keys.Locks{Num: true}}, ""
 				for _, b := range codes {
 					got += d.take(b)
 				}

@@ -65,7 +65,7 @@ func open(r registers, connect func() (interrupt, error)) (*Keyboard, error) {
 		_ = k.irq.Close()
 		return nil, fmt.Errorf("the keyboard's controller: %w", err)
 	}
-	k.decoder = decoder{set2: config&configSet1 == 0, Board: keys.Board{Locks: keys.Locks{Num: true}}}
+	k.decoder = decoder{set2: config&configSet1 == 0, Locks: keys.Locks{Num: true}}
 	k.light()
 	go k.serve()
 	return k, nil

@@ -23,7 +23,7 @@ func TestGate(t *testing.T) {
 		defer keys.Close()
 		var screen screenBuffer
 		ended := make(chan error, 1)
-		g := Gate{Config: Config{In: in, Out: &screen, Node: n, Banner: "Ringo\n"}, Login: func(user, password string) error {
+		g := Gate{In: in, Out: &screen, Node: n, Banner: "Ringo\n", Login: func(user, password string) error {
 			if user != "ann" || password != "secret" {
 				return errors.New("wrong")
 			}
@@ -71,7 +71,7 @@ func TestGateFollowsTheSetting(t *testing.T) {
 		in, keys := io.Pipe()
 		defer keys.Close()
 		var screen screenBuffer
-		g := Gate{Config: Config{In: in, Out: &screen, Node: n}, Login: func(string, string) error { return errors.New("wrong") }}
+		g := Gate{In: in, Out: &screen, Node: n, Login: func(string, string) error { return errors.New("wrong") }}
 		go g.Run(t.Context())
 		enter := func(text string) string {
 			_, err := io.WriteString(keys, text)

@@ -14,15 +14,15 @@ func TestPool(t *testing.T) {
 	text := "\n"
 	w := facts.Writer{Row: func(label, s string) { text += label + " | " + s + "\n" }, Size: func(n uint64) string { return fmt.Sprint(n) }}
 	w.Pool(&v1.PoolDetails{
-		Pool: v1.Pool{Name: "tank", Size: 90, Free: 40, Volumes: 3, Cluster: true, Copies: 2, DegradedVolumes: 3}, Slab: 10,
+		Name: "tank", Size: 90, Free: 40, Volumes: 3, Cluster: true, Copies: 2, DegradedVolumes: 3, Slab: 10,
 		LUNs: []v1.PoolLUN{{Name: "array/1", Site: "east", Size: 90, Free: 50, Routes: []v1.Route{
 			{Node: "a", State: v1.RouteRedirected, Via: "b", Reason: "no path", Paths: []v1.Path{{Portal: "p:1", State: "down"}}},
 			{Node: "b", State: v1.RouteDirect, Outdated: true},
 			{Node: "c", State: v1.RouteNone},
 		}}},
 		Degraded: []v1.VolumeDetails{{
-			Volume: v1.Volume{Name: "tank/x", Copies: 2, CurrentCopies: 1},
-			Legs:   []v1.Copy{{LUNs: []string{"array/1"}, Site: "east", State: "current"}, {LUNs: []string{"b:sdb", "b:sdc"}, State: v1.CopyResyncing, Total: 8, Left: 2}},
+			Name: "tank/x", Copies: 2, CurrentCopies: 1,
+			Legs: []v1.Copy{{LUNs: []string{"array/1"}, Site: "east", State: "current"}, {LUNs: []string{"b:sdb", "b:sdc"}, State: v1.CopyResyncing, Total: 8, Left: 2}},
 		}},
 	})
 	require.Equal(t, `

@@ -14,15 +14,13 @@ import (
 // Both styles have the same rows, and differ only in the values that were released so.
 func TestVMInBothStyles(t *testing.T) {
 	v := v1.VMDetails{
-		VM: v1.VM{
-			Name: "web", Node: "a", Protected: true, State: v1.StatePaused, Waiting: "waits for disk 0", Uptime: 90.2, Starts: 2, Load: v1.Load{Memory: 3 << 20},
-			Definition: v1.Definition{
-				Tags: []string{"a", "b"}, Machine: "ringo-3", Memory: 8 << 20, MemoryMax: 16 << 20, VCPUs: 1, VCPUsMax: 4, CPUWeight: 100, CPUCap: 50,
-				Kernel: "linux", BootProtocol: "auto", Autostart: true, StartOrder: 7, StartDelay: 1.5, OnCrash: "stop", OnPoweroff: "stop",
-				Console: v1.DefinedConsole{Scrollback: 1 << 20}, Clock: "utc", ClockPause: "catch-up", Vsock: true,
-				Disks: []v1.DefinedDisk{{Volume: "main/web", Bus: "nvme", ReadOnly: true}},
-				NICs:  []v1.DefinedNIC{{Network: "lan", Model: "virtio", VLAN: 5, Isolated: true, Trunk: "10,20-29", ExtraMACs: []string{"any"}, Disconnected: true}},
-			},
+		Name: "web", Node: "a", Protected: true, State: v1.StatePaused, Waiting: "waits for disk 0", Uptime: 90.2, Starts: 2, Load: v1.Load{Memory: 3 << 20},
+		Definition: v1.Definition{
+			Tags: []string{"a", "b"}, Machine: "ringo-3", Memory: 8 << 20, MemoryMax: 16 << 20, VCPUs: 1, VCPUsMax: 4, CPUWeight: 100, CPUCap: 50,
+			Kernel: "linux", BootProtocol: "auto", Autostart: true, StartOrder: 7, StartDelay: 1.5, OnCrash: "stop", OnPoweroff: "stop",
+			Console: v1.DefinedConsole{Scrollback: 1 << 20}, Clock: "utc", ClockPause: "catch-up", Vsock: true,
+			Disks: []v1.DefinedDisk{{Volume: "main/web", Bus: "nvme", ReadOnly: true}},
+			NICs:  []v1.DefinedNIC{{Network: "lan", Model: "virtio", VLAN: 5, Isolated: true, Trunk: "10,20-29", ExtraMACs: []string{"any"}, Disconnected: true}},
 		},
 		Disks: []v1.DiskTraffic{{Reads: 1, Writes: 2}}, NICs: []v1.NICTraffic{{MAC: "02:00:00:00:00:01", Sent: 3, Dropped: 7, Drops: v1.Drops{VLAN: 2, MAC: 5}}},
 	}
@@ -51,7 +49,7 @@ func TestVMInBothStyles(t *testing.T) {
 
 func TestVMThatWaitsForItsDisk(t *testing.T) {
 	v := v1.VMDetails{
-		VM:    v1.VM{State: v1.StateRunning, Waiting: "waits for its disk", Definition: v1.Definition{Disks: []v1.DefinedDisk{{Volume: "main/web"}}}},
+		State: v1.StateRunning, Waiting: "waits for its disk", Definition: v1.Definition{Disks: []v1.DefinedDisk{{Volume: "main/web"}}},
 		Disks: []v1.DiskTraffic{{Failed: 2, Retried: 30, LastError: "no space"}},
 	}
 	rows := map[string]string{}
@@ -61,7 +59,7 @@ func TestVMThatWaitsForItsDisk(t *testing.T) {
 }
 
 func TestCheckpointRateBelowOne(t *testing.T) {
-	v := v1.VMDetails{VM: v1.VM{FaultTolerance: &v1.FaultTolerance{State: v1.FTProtected, CheckpointRate: 0.5}}}
+	v := v1.VMDetails{FaultTolerance: &v1.FaultTolerance{State: v1.FTProtected, CheckpointRate: 0.5}}
 	rows := map[string]string{}
 	facts.Writer{Row: func(label, text string) { rows[label] = text }, Size: func(n uint64) string { return fmt.Sprint(n) }}.VM(&v, facts.Ringoctl)
 	require.Contains(t, rows["checkpoints"], "0.5/s")
@@ -70,7 +68,7 @@ func TestCheckpointRateBelowOne(t *testing.T) {
 func TestVMOfALostNodeHasNoCounters(t *testing.T) {
 	d := v1.Definition{Memory: 8, Disks: []v1.DefinedDisk{{Volume: "main/web"}}, NICs: []v1.DefinedNIC{{Network: "lan"}}}
 	v := v1.VMDetails{
-		VM:    v1.VM{ID: "K4", State: v1.StateUnknown, Definition: d},
+		ID: "K4", State: v1.StateUnknown, Definition: d,
 		Disks: make([]v1.DiskTraffic, 1), NICs: make([]v1.NICTraffic, 1), AlsoOn: []string{"b"},
 	}
 	rows := map[string]string{}

@@ -301,7 +301,7 @@ func TestServerMemory(t *testing.T) {
 	require.NoError(t, u.serverInit(f, ""))
 	format := nativeFormat
 	format.depth = 32
-	_, err := u.update(f, request{options: options{format: format, zrle: true}})
+	_, err := u.update(f, request{format: format, zrle: true})
 	require.NoError(t, err)
 	const rectangles = 128 << 10 // of the tallest screen
 	require.LessOrEqual(t, heap()+rectangles, before+ServerMemory)

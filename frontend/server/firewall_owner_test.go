@@ -17,7 +17,7 @@ func withOwner(t *testing.T, tags v1.Names, groups ...string) *site {
 	i := install(t)
 	i.Memory = 256 * mib
 	s := &site{i.AddMember("a", servertest.WithTarget(targettest.NewMemory())), t}
-	quota := v1.Quota{Resources: v1.Resources{VCPUs: 20, Memory: 200 * mib, Space: 20 * mib}, Networks: "lan"}
+	quota := v1.Quota{VCPUs: 20, Memory: 200 * mib, Space: 20 * mib, Networks: "lan"}
 	succeeds(t)(s.As("ann").Access().ChangeUser(t.Context(), "oli", v1.UserChange{Role: v1.RoleOwn, Tags: tags, Quota: &quota}))
 	for _, name := range groups {
 		createGroup(t, s.As("ann"), v1.FirewallGroup{Name: name, Tags: []string{name}, In: allowFrom("ping", "tag:trusted")})

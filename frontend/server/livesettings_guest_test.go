@@ -149,7 +149,7 @@ func (p *tunedVM) readTime() any {
 		f.Store(f.Config+0x10, 4, 0xD000_0000)
 	}
 	f.SetMaster(true)
-	q := nvmetest.Queue{Driver: nvmetest.Driver{Function: f, Base: 6 << 20}, ID: 1, Size: 64}
+	q := nvmetest.Queue{Function: f, Base: 6 << 20, ID: 1, Size: 64}
 	q.Enable()
 	require.True(p.t, q.Create())
 	begin := time.Now()

@@ -45,7 +45,7 @@ func TestAnOwnerCreatesVMsWithinAQuota(t *testing.T) {
 		require.ErrorContains(t, change(v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &v1.Quota{Networks: "lan"}}), "all of vcpus")
 		require.NoError(t, change(v1.UserChange{Role: v1.RoleOwn, Tags: "lab"}))
 		forbidden("no quota", create("debian", v1.Provision{Name: "web"}))
-		quota := v1.Quota{Resources: v1.Resources{VCPUs: 2, Memory: 24 * mib, Space: 5 * mib}}
+		quota := v1.Quota{VCPUs: 2, Memory: 24 * mib, Space: 5 * mib}
 		require.NoError(t, change(v1.UserChange{Quota: &quota}))
 		forbidden("network lan", create("debian", v1.Provision{Name: "web"}))
 		quota.Networks = "lan"
@@ -228,7 +228,7 @@ func TestAnOwnerGetsNothingBackThatWasTakenAway(t *testing.T) {
 					disks: [{volume: main/web}, {volume: main/scratch, snapshot: false}]}`})
 				require.NoError(t, err)
 				s.backUp("web", "web:main/scratch")
-				quota := v1.Quota{Resources: v1.Resources{VCPUs: 1, Memory: 8 * mib, Space: 2 * mib}}
+				quota := v1.Quota{VCPUs: 1, Memory: 8 * mib, Space: 2 * mib}
 				succeeds(t)(ann.Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota}))
 				completes(t, dana)(dana.Snapshots().Take(ctx, "web", v1.NewSnapshot{Name: "old"}))
 				_, err = ann.VMs().Patch(ctx, "web", client.Any, v1.VMPatch{Edits: []v1.Edit{c.taken}})
@@ -256,7 +256,7 @@ func TestAnOwnerCannotTakeTheNameOfAVMOnALostNode(t *testing.T) {
 		r.defineOn("tank", "debian")
 		setTags(t, r.a, "debian", "[lab]")
 		require.NoError(t, r.convert("debian", true))
-		quota := v1.Quota{Resources: v1.Resources{VCPUs: 2, Memory: 24 * mib, Space: 5 * mib}, Networks: "lan"}
+		quota := v1.Quota{VCPUs: 2, Memory: 24 * mib, Space: 5 * mib, Networks: "lan"}
 		succeeds(t)(r.a.Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota}))
 		createOn(t, r.Nodes[2], "db")
 		time.Sleep(5 * time.Second)

@@ -33,7 +33,7 @@ func onOwnedLab(t *testing.T, test func(*testing.T, *ownedLab)) {
 }
 
 func makeOwner(t *testing.T, admin *client.Client) {
-	quota := v1.Quota{Resources: v1.Resources{VCPUs: 4, Memory: 32 * mib, Space: 5 * mib}, Networks: "lan"}
+	quota := v1.Quota{VCPUs: 4, Memory: 32 * mib, Space: 5 * mib, Networks: "lan"}
 	succeeds(t)(admin.Access().ChangeUser(t.Context(), "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota}))
 }
 

@@ -65,7 +65,7 @@ func TestAnOwnerClonesTheTemplateOfALostNode(t *testing.T) {
 		ctx, dana := t.Context(), r.Nodes[1].As("oli")
 		r.defineOn("tank", "secret")
 		require.NoError(t, r.convert("secret", true))
-		quota := v1.Quota{Resources: v1.Resources{VCPUs: 3, Memory: 64 * mib, Space: 64 * mib}, Networks: "lan"}
+		quota := v1.Quota{VCPUs: 3, Memory: 64 * mib, Space: 64 * mib, Networks: "lan"}
 		succeeds(t)(r.b.Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota}))
 		time.Sleep(5 * time.Second)
 		require.NoError(t, cloneBy(t, dana, "debian", v1.Provision{Name: "first"}))

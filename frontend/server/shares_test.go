@@ -75,7 +75,7 @@ func testShareDefinitions(t *testing.T) {
 	all, err := s.As("vic").Shares().List(ctx)
 	require.NoError(t, err)
 	require.Equal(t, v1.ShareStatus{
-		Share: v1.Share{Name: "win", URL: "smb://ann@nas/vol", Secret: bundle.HiddenSecret, Library: new(true)}, State: v1.ShareUp, Size: 1 << 40, Free: 1 << 39,
+		Name: "win", URL: "smb://ann@nas/vol", Secret: bundle.HiddenSecret, Library: new(true), State: v1.ShareUp, Size: 1 << 40, Free: 1 << 39,
 	}, all[0])
 	moved := all[0].Share
 	moved.URL += "/template"

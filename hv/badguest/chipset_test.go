@@ -313,10 +313,8 @@ func TestChipset(*testing.T) {
 		define := func(n byte) *vm {
 			return w.defineVM(w.frames, hv.Config{
 				Name: fmt.Sprint("desk", n), Machine: hv.MachineRingo3, Memory: chipsetRAM, VCPUs: 2,
-				Options: machine.Options{
-					HyperV: true, LocalClock: true,
-					Firmware: machine.Firmware{Kind: []machine.FirmwareKind{machine.UEFI, machine.BIOS, machine.NoFirmware}[seed%3]},
-				},
+				HyperV: true, LocalClock: true,
+				Firmware: machine.Firmware{Kind: []machine.FirmwareKind{machine.UEFI, machine.BIOS, machine.NoFirmware}[seed%3]},
 			}, badUnit, ether.MAC{2, 0, 0, 0, 1, n})
 		}
 		w.must(w.bad.Stop())

@@ -28,7 +28,7 @@ func (g *badGuest) port(n int) ahcitest.Port {
 }
 
 func (g *badGuest) nvmeQueue() nvmetest.Queue {
-	return nvmetest.Queue{Driver: nvmetest.Driver{Function: g.function(diskSlot, 0), Base: ringsAt + 2*ringsSize}, ID: 1 + g.rand.IntN(2), Size: 256}
+	return nvmetest.Queue{Function: g.function(diskSlot, 0), Base: ringsAt + 2*ringsSize, ID: 1 + g.rand.IntN(2), Size: 256}
 }
 
 // untouched is a page that is unlikely to have a frame.

@@ -71,7 +71,7 @@ func (w *world) must(err error) {
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{watchdog: watchdog{seed: seed, calls: map[*call]bool{}}, rand: rand.New(rand.NewPCG(seed, 0))}
+	w := &world{seed: seed, calls: map[*call]bool{}, rand: rand.New(rand.NewPCG(seed, 0))}
 	arena, err := memorytest.NewArena(2 * memorySize)
 	w.must(err)
 	w.frames = &frames{Arena: arena, w: w, small: seed%2 == 0}
@@ -91,7 +91,7 @@ func newWorld(seed uint64) *world {
 		w.nic.Start(0, 16)
 	})
 	w.heap, w.goroutines = liveHeap(), runtime.NumGoroutine()
-	bad := w.newVM(w.frames, hv.Config{Name: "bad", Memory: memorySize, VCPUs: 2, Options: machine.Options{VirtioConsole: true, Vsock: true}}, badUnit, badMAC)
+	bad := w.newVM(w.frames, hv.Config{Name: "bad", Memory: memorySize, VCPUs: 2, VirtioConsole: true, Vsock: true}, badUnit, badMAC)
 	w.bad = &badGuest{vm: bad, rand: w.rand, drivers: map[int]*virtiotest.Driver{}}
 	return w
 }

@@ -52,7 +52,7 @@ func TestShorterRounds(t *testing.T) {
 		{[]time.Duration{1000, 300, 200, 90, 90}, 5},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			from := &timed{guest: guest{runs: true}, took: c.took}
+			from := &timed{runs: true, took: c.took}
 			err, _ := moveFrom(t.Context(), &Destination{Host: &place{vm: &copied{}}}, from, -1, Options{BeforeFreeze: func(Target) error {
 				require.Equal(t, c.want, from.rounds)
 				return nil
@@ -191,7 +191,7 @@ func TestALimitedMoveIsCanceled(t *testing.T) {
 
 // TestNobodyKnows: a target that could not note what it has done says neither yes nor no.
 func TestNobodyKnows(t *testing.T) {
-	from, p := &guest{runs: true}, &place{vm: &copied{guest: guest{wrong: ErrUnrecorded}}}
+	from, p := &guest{runs: true}, &place{vm: &copied{wrong: ErrUnrecorded}}
 	target := &Destination{Host: p}
 	err, there := move(t.Context(), target, from, -1, Options{Downtime: time.Minute})
 	require.ErrorIs(t, err, ErrInDoubt)
@@ -226,7 +226,7 @@ func TestRefusals(t *testing.T) {
 	}{
 		"obstacles":          {place: place{vm: &copied{}, obstacles: []string{"no network lan", "too little memory"}}, want: "no network lan; too little memory"},
 		"it does not freeze": {place: place{vm: &copied{}}, source: guest{wrong: errors.New("stuck")}, o: Options{Downtime: time.Minute}, want: "stuck"},
-		"it does not go on":  {place: place{vm: &copied{guest: guest{wrong: errors.New("disk is gone")}}}, o: Options{Downtime: time.Minute}, want: "disk is gone"},
+		"it does not go on":  {place: place{vm: &copied{wrong: errors.New("disk is gone")}}, o: Options{Downtime: time.Minute}, want: "disk is gone"},
 		"it writes too much": {place: place{vm: &copied{}}, source: guest{busy: true}, o: Options{Downtime: time.Nanosecond}, want: "faster than the link"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -30,7 +30,7 @@ func newMemory() []byte { return make([]byte, MinPages*PageBytes) }
 // submit returns a command, and how often it was completed.
 func (r *rig) submit(op Op, data []byte) (*Command, *int) {
 	done := new(int)
-	c := &Command{Request: Request{Op: op, Length: uint32(len(data)), Timeout: 30}, Pieces: [][]byte{data}, Done: func() { *done++ }}
+	c := &Command{Op: op, Length: uint32(len(data)), Timeout: 30, Pieces: [][]byte{data}, Done: func() { *done++ }}
 	r.Submit(c)
 	return c, done
 }

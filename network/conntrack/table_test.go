@@ -56,7 +56,7 @@ func TestRandomTraffic(t *testing.T) {
 	kept, refused := map[Tuple]bool{}, 0
 	for i := range 50_000 {
 		now += time.Duration(r.IntN(100)) * time.Millisecond
-		h := Headers{Tuple: Tuple{Remote: Addr{Lo: r.Uint64N(20)}, RemotePort: uint16(r.IntN(5)), Protocol: packet.ProtocolUDP}, Kind: Data, Direction: Direction(r.IntN(2))}
+		h := Headers{Remote: Addr{Lo: r.Uint64N(20)}, RemotePort: uint16(r.IntN(5)), Protocol: packet.ProtocolUDP, Kind: Data, Direction: Direction(r.IntN(2))}
 		if r.IntN(4) > 0 {
 			h.Protocol, h.Flags = packet.ProtocolTCP, []uint8{SYN, SYN | ACK, ACK, ACK, FIN | ACK, RST}[r.IntN(6)]
 			h.Kind = kindByFlags[h.Flags]

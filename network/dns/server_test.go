@@ -40,7 +40,7 @@ func newServer(upstreams ...Upstream) *Server {
 
 func question(name string, kind dnsmessage.Type) dnsmessage.Message {
 	return dnsmessage.Message{
-		Header:    dnsmessage.Header{ID: 77, RecursionDesired: true},
+		ID: 77, RecursionDesired: true,
 		Questions: []dnsmessage.Question{{Name: dnsmessage.MustNewName(name), Type: kind, Class: dnsmessage.ClassINET}},
 	}
 }

@@ -270,7 +270,7 @@ func (in *Inside) guestOf(mac ether.MAC) *guest {
 		delete(in.byMAC, idle.MAC)
 		in.extras = slices.Delete(in.extras, i, i+1)
 	}
-	g := &guest{NIC: NIC{MAC: mac, Running: true}, generation: r.nextGeneration(), seen: r.now}
+	g := &guest{MAC: mac, Running: true, generation: r.nextGeneration(), seen: r.now}
 	in.extras, in.byMAC[mac] = append(in.extras, g), g
 	return g
 }

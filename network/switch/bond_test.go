@@ -158,7 +158,7 @@ func (r *replier) Send(batch []ether.Frame) int {
 
 func TestReceiverSendsWithinSend(t *testing.T) {
 	b := newBonded(t, ether.Layer34, 2)
-	b.port.Connect(&replier{Sink: nettest.Sink{Takes: nettest.All}, by: b.port})
+	b.port.Connect(&replier{Takes: nettest.All, by: b.port})
 	other, _ := b.plug(PortConfig{})
 	var batch []ether.Frame
 	for n := range byte(100) {

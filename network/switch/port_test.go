@@ -71,7 +71,7 @@ func TestConnectWaitsForSenders(t *testing.T) {
 	l := newLAN(t, Config{})
 	a, _ := l.plug(PortConfig{MAC: mac(1)})
 	b, _ := l.plug(PortConfig{MAC: mac(2)})
-	s := &slow{Sink: nettest.Sink{Takes: nettest.All}, entered: make(chan struct{}), goOn: make(chan struct{})}
+	s := &slow{Takes: nettest.All, entered: make(chan struct{}), goOn: make(chan struct{})}
 	b.Connect(s)
 	var both sync.WaitGroup
 	both.Go(func() { send(a, hello(mac(1), mac(2))) })

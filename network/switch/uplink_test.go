@@ -19,7 +19,7 @@ type card struct {
 }
 
 func newCard(up bool) *card {
-	c := &card{Sink: nettest.Sink{Takes: nettest.All}}
+	c := &card{Takes: nettest.All}
 	c.up.Store(up)
 	return c
 }

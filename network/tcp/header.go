@@ -75,7 +75,7 @@ func (t *template) finish(f *ether.Frame, o *outgoing, head, a, b []byte, mss in
 	o.pieces[0], o.pieces[1], o.pieces[2] = head, a, b
 	*f = ether.Frame{
 		Pieces: o.pieces[:1+min(len(a), 1)+min(len(b), 1)], Len: len(head) + payload, Flow: t.flow,
-		Offload: ether.Offload{Checksum: true, CsumStart: uint16(t.tcp), CsumOffset: 16},
+		Checksum: true, CsumStart: uint16(t.tcp), CsumOffset: 16,
 	}
 	if payload > min(smallPayload, int(mss)) {
 		f.Segment, f.HeaderLen, f.SegmentSize = t.kind, uint16(len(head)), uint16(mss)

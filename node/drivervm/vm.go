@@ -126,7 +126,7 @@ func (v *VM) fail(why error) {
 func (v *VM) definition() hv.Config {
 	return hv.Config{
 		Name: v.Name, Machine: hv.MachineRingo4, Memory: v.Memory, VCPUs: uint32(v.VCPUs), Weight: weight,
-		Options: machine.Options{Vsock: true}, Budget: v.heap,
+		Vsock: true, Budget: v.heap,
 	}
 }
 

@@ -180,7 +180,7 @@ func (s *Store) write(pending []log.Entry, closing bool) (int, error) {
 	b := logBlock{s.tail.header, slices.Clip(s.tail.entries)}
 	n := b.fill(pending)
 	if b.Number == 0 || n == 0 && len(pending) > 0 {
-		b = logBlock{header: header{Boot: s.boot, Number: s.serial}}
+		b = logBlock{Boot: s.boot, Number: s.serial}
 		n = b.fill(pending)
 	}
 	b.Serial, b.Closed = s.serial, closing && n == len(pending)

@@ -70,7 +70,7 @@ func (in *incoming) Activate(run bool) error {
 func (d *destination) addDisks(m *manifest, h *migrate.Hello, def *bundle.VM) {
 	for i, k := range def.Disks {
 		if size, copied := h.Disks[i]; copied && k.Volume != "" && m.volume(k.Volume) == nil {
-			m.Volumes = append(m.Volumes, movingVolume{chain.Chain{Layer: chain.Layer{To: k.Volume, Size: size}}, true})
+			m.Volumes = append(m.Volumes, movingVolume{chain.Chain{To: k.Volume, Size: size}, true})
 		}
 	}
 }

@@ -148,7 +148,7 @@ func (p *plan) describeSnapshots() error {
 		}
 		a := c.About
 		s := movingSnapshot{
-			Copy: snapshot.Copy{Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{}},
+			Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{},
 			From: c.Volume, Bytes: c.Used,
 		}
 		var invalid error

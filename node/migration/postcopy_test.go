@@ -58,7 +58,7 @@ func hecticOn(t *testing.T, first, second *node.Node) *hectic {
 }
 
 func options(postCopy bool) migration.Options {
-	return migration.Options{To: "second", AllowPostCopy: postCopy, Options: migrate.Options{Downtime: nodetest.Downtime}}
+	return migration.Options{To: "second", AllowPostCopy: postCopy, Downtime: nodetest.Downtime}
 }
 
 func (h *hectic) migrate(ctx context.Context) <-chan error {

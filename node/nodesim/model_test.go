@@ -170,7 +170,7 @@ func (c *changer) newDefinition(name string) v1.Definition {
 
 // modelOf returns the model of a VM that was just created on a machine.
 func modelOf(d v1.Definition, m *machine) *modelVM {
-	v := &modelVM{record: record{name: d.Name, node: m.name, revision: d.Cmdline}, id: d.Notes, hotplug: d.Machine != "", taken: map[string]*modelVM{}}
+	v := &modelVM{name: d.Name, node: m.name, revision: d.Cmdline, id: d.Notes, hotplug: d.Machine != "", taken: map[string]*modelVM{}}
 	for _, k := range d.Disks {
 		v.disks, v.data = append(v.disks, k.Volume+k.SAN), append(v.data, 0)
 	}

@@ -15,7 +15,7 @@ type network struct {
 }
 
 func newNetwork() *network {
-	return &network{Network: memnet.Network{Window: memnet.Unlimited}, sites: map[netip.Addr]string{}}
+	return &network{Window: memnet.Unlimited, sites: map[netip.Addr]string{}}
 }
 
 // place puts a machine at a site. Links to a machine without a site have no delay.

@@ -12,7 +12,6 @@ import (
 	v1 "ringo/api/v1"
 	bootlayout "ringo/boot/layout"
 	"ringo/devices/ahci/ahcitest"
-	"ringo/devices/diskio/diskiotest"
 	"ringo/hv"
 	"ringo/storage/share"
 )
@@ -59,7 +58,7 @@ func (g *cdGuest) step(i instance) {
 	if mmio == nil {
 		return
 	}
-	p := ahcitest.Port{Function: diskiotest.Function{Memory: space, MMIO: mmio, Config: uint64(bootlayout.Q35ECAMBase) + bootlayout.LPCSlot<<15 + 2<<12}, Base: cdPort}
+	p := ahcitest.Port{Memory: space, MMIO: mmio, Config: uint64(bootlayout.Q35ECAMBase) + bootlayout.LPCSlot<<15 + 2<<12, Base: cdPort}
 	state := p.Get(cdState, 6)
 	issued, hasRead, n := state[0] == 1, state[1], binary.BigEndian.Uint32(state[2:])
 	switch {

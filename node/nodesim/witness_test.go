@@ -39,7 +39,7 @@ func (p *witnessPC) folder() string { return p.w.keys.Path + "-witness" }
 
 func (p *witnessPC) join() {
 	w := p.w
-	who := state.Member{Name: witnessName, Witness: true, Endpoints: state.Endpoints{Addresses: []string{witnessAddress.String()}}}
+	who := state.Member{Name: witnessName, Witness: true, Addresses: []string{witnessAddress.String()}}
 	i, err := w.machines[0].up.Load().member.Invite(w.t.Context(), who)
 	require.NoError(w.t, err)
 	require.NoError(w.t, os.Mkdir(p.folder(), 0o700))

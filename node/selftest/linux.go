@@ -17,7 +17,6 @@ import (
 	"ringo/internal/driverproto"
 	"ringo/internal/guestcheck"
 	"ringo/internal/wait"
-	"ringo/machine"
 )
 
 const (
@@ -51,7 +50,7 @@ func (m *Machine) checkLinux(ctx context.Context, f *Findings) {
 	g := &linuxGuest{stop: stop}
 	g.vm, err = hv.New(&m.HV, hv.Config{
 		Name: "self-test", Machine: hv.MachineRingo4, Memory: guestMemory, VCPUs: uint32(min(cpus, guestVCPUs)),
-		Options: machine.Options{Vsock: true}, Cmdline: guestCmdline, OnStop: g.stopped,
+		Vsock: true, Cmdline: guestCmdline, OnStop: g.stopped,
 		Files: func() (*hv.Files, error) {
 			return &hv.Files{Kernel: pack.Kernel(), Initrd: pack.Initramfs(), Close: func() error { return nil }}, nil
 		},

@@ -19,12 +19,10 @@ func settingsOf(d *bundle.VM) hv.Config {
 		Weight: cpus.Weight, CapPercent: cpus.CapPercent, CapRemainder: cpus.CapRemainder,
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
 		HideCPUID: d.CPUID.Hide, IgnoreMSRs: d.IgnoreMSRs, Nested: d.Nested, StandStill: d.ClockPause == bundle.ClockStandStill,
-		Options: hw.Options{
-			UUID: d.UUIDBytes(), SMBIOSSerial: d.SMBIOSSerial, VirtioConsole: d.Console.Device == bundle.ConsoleVirtio,
-			Vsock: d.Vsock, Agent: d.Agent, DebugExit: d.DebugExit, HyperV: d.HyperV, TPM: d.TPM, Watchdog: hw.WatchdogAction(d.Watchdog),
-			Firmware:   hw.Firmware{Kind: hw.FirmwareKind(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder},
-			LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
-		},
+		UUID: d.UUIDBytes(), SMBIOSSerial: d.SMBIOSSerial, VirtioConsole: d.Console.Device == bundle.ConsoleVirtio,
+		Vsock: d.Vsock, Agent: d.Agent, DebugExit: d.DebugExit, HyperV: d.HyperV, TPM: d.TPM, Watchdog: hw.WatchdogAction(d.Watchdog),
+		Firmware:   hw.Firmware{Kind: hw.FirmwareKind(d.Firmware), SecureBoot: d.SecureBoot, BootOrder: d.BootOrder},
+		LocalClock: d.Clock == bundle.ClockLocal, ClockOffset: d.ClockOffset,
 	}
 }
 

@@ -221,7 +221,7 @@ func newLab(e emulator, build, image string) (*lab, error) {
 		return nil, err
 	}
 	name, err := filepath.Rel(from, to)
-	return &lab{Lab: qemutests.Lab{Build: build}, emulator: e, image: name, path: image}, err
+	return &lab{Build: build, emulator: e, image: name, path: image}, err
 }
 
 // run carries out a test case and gives its console, as far as it came.

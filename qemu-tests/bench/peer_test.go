@@ -32,7 +32,7 @@ func TestPeerFigures(t *testing.T) {
 	require.ErrorContains(t, err, "the peer's job entry")
 	require.EqualValues(t, 2758, figures["cpuid"], "what there is counts")
 
-	parts[jobExits] = peer.Part{Result: peer.Result{Problem: "QEMU ended with: exit status 3"}}
+	parts[jobExits] = peer.Part{Problem: "QEMU ended with: exit status 3"}
 	_, err = figuresOf(parts, wanted{exits: true})
 	require.ErrorContains(t, err, "the peer's job exits: QEMU ended with: exit status 3")
 }

@@ -74,7 +74,7 @@ pools: [{name: main, device: nvme1n1}]
 `,
 		Forbid: []string{s3test.SecretKey, "AGE-SECRET-KEY-1", "PRIVATE KEY"},
 		Manage: func(ctx context.Context, nodes []*qt.Managed) error {
-			r := &backupRun{poolRun: poolRun{ctx: ctx, nodes: nodes, at: nodes[0]}}
+			r := &backupRun{ctx: ctx, nodes: nodes, at: nodes[0]}
 			if err := r.prepare(secrets); err != nil {
 				return err
 			}

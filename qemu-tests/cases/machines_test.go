@@ -48,33 +48,33 @@ func sockets(cpus int, each string) []string {
 // begins with how Ringo is started.
 func shapes() []shape {
 	return []shape{
-		{Case: qt.Case{Name: "kernel-1", SMP: 1, Memory: "512M"}},
-		{Case: qt.Case{Name: "kernel-8", SMP: 8}, vcpus: 4},
-		{Case: qt.Case{Name: "kernel-64", SMP: 64}, vcpus: 8, often: true},
-		{Case: qt.Case{Name: "kernel-q35", SMP: 2, Args: []string{"-machine", "q35"}}},
-		{Case: qt.Case{Name: "kernel-no-hpet", SMP: 2, Args: []string{"-no-hpet", "-machine", "q35"}}},
-		{Case: qt.Case{Name: "kernel-no-serial", SMP: 2, NoSerial: true}},
-		{Case: qt.Case{Name: "kernel-64G", SMP: 2, Memory: "64G", Args: memory("64G", "pc")}},
-		{Case: qt.Case{Name: "kernel-hole", SMP: 2, Memory: "4G", Args: memory("4G", "pc,max-ram-below-4g=512M")}},
-		{Case: qt.Case{Name: "kernel-sockets", SMP: 16, Memory: "8G", Args: sockets(16, "4G")}, vcpus: 4, nodes: []int{8, 8}},
+		{Name: "kernel-1", SMP: 1, Memory: "512M"},
+		{Name: "kernel-8", SMP: 8, vcpus: 4},
+		{Name: "kernel-64", SMP: 64, vcpus: 8, often: true},
+		{Name: "kernel-q35", SMP: 2, Args: []string{"-machine", "q35"}},
+		{Name: "kernel-no-hpet", SMP: 2, Args: []string{"-no-hpet", "-machine", "q35"}},
+		{Name: "kernel-no-serial", SMP: 2, NoSerial: true},
+		{Name: "kernel-64G", SMP: 2, Memory: "64G", Args: memory("64G", "pc")},
+		{Name: "kernel-hole", SMP: 2, Memory: "4G", Args: memory("4G", "pc,max-ram-below-4g=512M")},
+		{Name: "kernel-sockets", SMP: 16, Memory: "8G", Args: sockets(16, "4G"), vcpus: 4, nodes: []int{8, 8}},
 
-		{Case: qt.Case{Name: "uefi-64", SMP: 64, UEFI: true, Volume: true}},
-		{Case: qt.Case{Name: "uefi-1", SMP: 1, Memory: "512M", UEFI: true, Volume: true}},
-		{Case: qt.Case{Name: "uefi-sockets-64G", SMP: 8, Memory: "64G", UEFI: true, Volume: true, Args: sockets(8, "32G")}, nodes: []int{4, 4}, often: true},
-		{Case: qt.Case{Name: "uefi-no-serial", SMP: 2, UEFI: true, Volume: true, NoSerial: true}},
-		{Case: qt.Case{Name: "uefi-cd", SMP: 2, UEFI: true, CD: true}, often: true},
-		{Case: qt.Case{Name: "uefi-pc", SMP: 2, UEFI: true, Volume: true, Args: []string{"-machine", "pc"}}},
-		{Case: qt.Case{Name: "uefi-disk", SMP: 2, UEFI: true, Updatable: true}},
+		{Name: "uefi-64", SMP: 64, UEFI: true, Volume: true},
+		{Name: "uefi-1", SMP: 1, Memory: "512M", UEFI: true, Volume: true},
+		{Name: "uefi-sockets-64G", SMP: 8, Memory: "64G", UEFI: true, Volume: true, Args: sockets(8, "32G"), nodes: []int{4, 4}, often: true},
+		{Name: "uefi-no-serial", SMP: 2, UEFI: true, Volume: true, NoSerial: true},
+		{Name: "uefi-cd", SMP: 2, UEFI: true, CD: true, often: true},
+		{Name: "uefi-pc", SMP: 2, UEFI: true, Volume: true, Args: []string{"-machine", "pc"}},
+		{Name: "uefi-disk", SMP: 2, UEFI: true, Updatable: true},
 
-		{Case: qt.Case{Name: "grub-cd-64G", SMP: 8, Memory: "64G", CD: true, Args: memory("64G", "q35")}},
-		{Case: qt.Case{Name: "grub-disk", SMP: 2, Updatable: true}},
-		{Case: qt.Case{Name: "grub-stick-1", SMP: 1, Memory: "512M", Stick: true}},
+		{Name: "grub-cd-64G", SMP: 8, Memory: "64G", CD: true, Args: memory("64G", "q35")},
+		{Name: "grub-disk", SMP: 2, Updatable: true},
+		{Name: "grub-stick-1", SMP: 1, Memory: "512M", Stick: true},
 
-		{Case: qt.Case{Name: "kexec-16", SMP: 16, Kexec: qt.KexecFile}},
-		{Case: qt.Case{Name: "kexec-64G", SMP: 2, Memory: "64G", Kexec: qt.KexecFile, Args: memory("64G", "q35")}},
+		{Name: "kexec-16", SMP: 16, Kexec: qt.KexecFile},
+		{Name: "kexec-64G", SMP: 2, Memory: "64G", Kexec: qt.KexecFile, Args: memory("64G", "q35")},
 
 		// Its processors have x2APIC, and the timer that waits for a value of the TSC.
-		{Case: qt.Case{Name: "bochs-x2apic", SMP: 2, Memory: "512M", Emulator: qt.Bochs}},
+		{Name: "bochs-x2apic", SMP: 2, Memory: "512M", Emulator: qt.Bochs},
 	}
 }
 

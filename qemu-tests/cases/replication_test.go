@@ -29,7 +29,7 @@ networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.
 pools: [{name: main, device: nvme1n1}]
 `,
 		Manage: func(ctx context.Context, nodes []*qt.Managed) error {
-			r := &replicationRun{backupRun: backupRun{poolRun: poolRun{ctx: ctx, nodes: nodes, at: nodes[0]}}, source: nodes[0], standby: nodes[1]}
+			r := &replicationRun{ctx: ctx, nodes: nodes, at: nodes[0], source: nodes[0], standby: nodes[1]}
 			for _, step := range []upgradeStep{
 				{"start the guest", func() error { return r.prepare(nil) }},
 				{"replicate", r.replicate},

@@ -18,7 +18,7 @@ func secureBoot2023(node string, disks []string) qt.Case {
 		SMP: 2, Memory: "1G", Timeout: 10 * time.Minute, Exit: qt.Killed, Config: node, Files: tpmGuest, Args: disks,
 	}
 	s.Manage = func(ctx context.Context, nodes []*qt.Managed) error {
-		r := &tpmRun{poolRun: poolRun{ctx: ctx, at: nodes[0]}}
+		r := &tpmRun{ctx: ctx, at: nodes[0]}
 		content, err := (&nvram.Record{Variables: firmwaretest.Variables2011(), SecureBoot: true}).Encode()
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ func nodeTPM(node string, disks []string) qt.Case {
 		Name: "tpm", About: "the event logs of UEFI and BIOS replay to the PCRs, a LUKS key that is sealed to PCR 7 needs Secure Boot, and UEFI clears the TPM",
 		SMP: 2, Memory: "1G", Timeout: 30 * time.Minute, Exit: qt.Killed, Config: node, Files: tpmGuest, Args: disks,
 		Manage: func(ctx context.Context, nodes []*qt.Managed) error {
-			r := &tpmRun{poolRun: poolRun{ctx: ctx, nodes: nodes}}
+			r := &tpmRun{ctx: ctx, nodes: nodes}
 			return r.take(r.makeLocal, r.seal, r.withoutSecureBoot, r.clear, r.withBIOS)
 		},
 	}

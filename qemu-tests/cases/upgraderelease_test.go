@@ -117,7 +117,7 @@ func (r release) runWithOutsiders(t *testing.T, s qt.Case, outsiders int, steps 
 		limit := time.AfterFunc(upgradeStepTime, cancel)
 		defer limit.Stop()
 		nodes := all[:len(all)-outsiders]
-		u := &upgrade{poolRun: poolRun{ctx: ctx, nodes: nodes}, outsiders: all[len(nodes):], from: r, users: users}
+		u := &upgrade{ctx: ctx, nodes: nodes, outsiders: all[len(nodes):], from: r, users: users}
 		users.ctx, u.backups = ctx, &releasedBackups{u: u, folder: t.TempDir()}
 		if u.released, err = lab.Read(qt.Source{Build: r.image()}); err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/machine"
 	"ringo/qemu-tests/tiny"
 )
 
@@ -29,7 +28,7 @@ func testBroken(_ *rand.Rand, _ int) error {
 	quiet.Log = func(string, ...any) {} // the stack that is logged looks like our own failure
 	reasons := make(chan hv.Reason, 1)
 	vm, err := hv.New(&quiet, hv.Config{
-		Name: "broken", Machine: hv.MachineRingo1, Memory: 8 << 20, VCPUs: 1, Kernel: tiny.Hello(), Options: machine.Options{DebugExit: true},
+		Name: "broken", Machine: hv.MachineRingo1, Memory: 8 << 20, VCPUs: 1, Kernel: tiny.Hello(), DebugExit: true,
 		OnStop: func(_ *hv.VM, why hv.Reason) { reasons <- why },
 	})
 	if err != nil {

@@ -121,7 +121,7 @@ type diskWriter struct {
 	bytes  uint64
 }
 
-func newDiskWriter() *diskWriter { return &diskWriter{disk: disk{chunk: 1}} }
+func newDiskWriter() *diskWriter { return &diskWriter{chunk: 1} }
 
 // Write implements io.Writer.
 func (w *diskWriter) Write(p []byte) (n int, err error) {
@@ -159,7 +159,7 @@ type diskReader struct {
 }
 
 func newDiskReader() (*diskReader, error) {
-	r := &diskReader{disk: disk{chunk: 1}}
+	r := &diskReader{chunk: 1}
 	if err := r.read(0); err != nil {
 		return nil, err
 	}

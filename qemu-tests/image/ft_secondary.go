@@ -43,7 +43,7 @@ func protect(primary, secondary *hv.VM, near, far io.ReadWriteCloser, o ft.Optio
 
 // follow makes a VM a secondary, until its stream ends.
 func follow(vm *hv.VM, conn io.ReadWriteCloser, o ft.Options) (*hv.MigrationDestination, *ft.Receiver, error) {
-	h := &secondaryHost{taker: taker{vm: vm}, options: o}
+	h := &secondaryHost{vm: vm, options: o}
 	err := (&migrate.Destination{Host: h}).Serve(conn)
 	return h.arrival, h.receiver, errors.Join(err, h.result)
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/machine"
 	"ringo/nucleus"
 	"ringo/nucleus/reg"
 	"ringo/qemu-tests/tiny"
@@ -92,7 +91,7 @@ func startVMs(n int, vcpus uint32, share share, kernel []byte) ([]*hv.VM, func()
 	for i := 0; i < n; i++ {
 		c := hv.Config{
 			Name: fmt.Sprint("t", i), Machine: hv.MachineRingo1, Memory: uint64(max(share.memory, 2)) << 20, VCPUs: vcpus,
-			Weight: share.weight, CapPercent: share.cap, Kernel: kernel, Options: machine.Options{DebugExit: true},
+			Weight: share.weight, CapPercent: share.cap, Kernel: kernel, DebugExit: true,
 		}
 		if share.cards != 0 {
 			c.Machine, c.Backends = hv.MachineRingo2, idleBackends(int(share.cards))

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/machine"
 	"ringo/qemu-tests/tiny"
 )
 
@@ -80,7 +79,7 @@ func runHostile(kernel []byte) (string, error) {
 	quiet := *h
 	quiet.Log = func(string, ...any) {}
 	vm, err := hv.New(&quiet, hv.Config{
-		Name: "hostile", Machine: hv.MachineRingo1, Memory: 8 << 20, VCPUs: 1, Kernel: kernel, Options: machine.Options{DebugExit: true},
+		Name: "hostile", Machine: hv.MachineRingo1, Memory: 8 << 20, VCPUs: 1, Kernel: kernel, DebugExit: true,
 		OnStop: func(_ *hv.VM, why hv.Reason) {
 			cause.Store(why.Cause)
 			close(done)

@@ -10,7 +10,6 @@ import (
 
 	"ringo/hv"
 	"ringo/hv/migrate"
-	"ringo/machine"
 	"ringo/qemu-tests/tiny"
 )
 
@@ -62,7 +61,7 @@ func migrateOnce(busy int) (*migration, error) {
 		}
 	}()
 	for _, name := range []string{"source", "target"} {
-		vm, err := hv.New(h, hv.Config{Name: name, Memory: movedMemory, VCPUs: 1, Kernel: tiny.Fill(movedFilled, busy), Options: machine.Options{DebugExit: true}})
+		vm, err := hv.New(h, hv.Config{Name: name, Memory: movedMemory, VCPUs: 1, Kernel: tiny.Fill(movedFilled, busy), DebugExit: true})
 		if err != nil {
 			return nil, err
 		}

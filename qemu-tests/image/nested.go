@@ -22,8 +22,8 @@ func testInner(*rand.Rand, int) error {
 		return err
 	}
 	ended := make(chan hv.Reason, 1)
-	c := hv.Config{Name: "inner", Memory: 16 << 20, VCPUs: 1, Kernel: nucleus.Bundle(), OnStop: func(_ *hv.VM, r hv.Reason) { ended <- r }}
-	c.DebugExit = true
+	c := hv.Config{Name: "inner", Memory: 16 << 20, VCPUs: 1, Kernel: nucleus.Bundle(), OnStop: func(_ *hv.VM, r hv.Reason) { ended <- r },
+		DebugExit: true}
 	vm, err := hv.New(h, c)
 	if err != nil {
 		return err

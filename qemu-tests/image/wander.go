@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"ringo/hv"
-	"ringo/machine"
 	"ringo/nucleus"
 	"ringo/qemu-tests/tiny"
 )
@@ -113,7 +112,7 @@ func (s *guestSet) start(name string, vcpus uint32, kernel []byte) error {
 		return err
 	}
 	vm, err := hv.New(h, hv.Config{
-		Name: name, Machine: hv.MachineRingo1, Memory: 4 << 20, VCPUs: vcpus, Kernel: kernel, Options: machine.Options{DebugExit: true},
+		Name: name, Machine: hv.MachineRingo1, Memory: 4 << 20, VCPUs: vcpus, Kernel: kernel, DebugExit: true,
 		OnStop: func(vm *hv.VM, _ hv.Reason) { s.ended <- vm },
 	})
 	if err != nil {

@@ -100,7 +100,7 @@ func (n *wireNIC) Send(frames []ether.Frame) (taken int) {
 func (n *wireNIC) Connect(to ether.Port) {
 	go func() {
 		in := bufio.NewReaderSize(n.end, wirePiece)
-		frames := []ether.Frame{{Pieces: make([][]byte, 1), Offload: ether.Offload{Valid: true}}}
+		frames := []ether.Frame{{Pieces: make([][]byte, 1), Valid: true}}
 		for {
 			data, err := nextFrame(in)
 			if err != nil {

@@ -54,7 +54,7 @@ func (t *thin) Write(l pathspeed.ThinLoad) error {
 
 // Overhead is a queue with one request, which prints its allocations.
 func (t *thin) Overhead() error {
-	l := pathspeed.ThinLoad{Load: pathspeed.Load{Size: pathspeed.Page, Depth: 1, Count: 1}, Batch: 1}
+	l := pathspeed.ThinLoad{Size: pathspeed.Page, Depth: 1, Count: 1, Batch: 1}
 	return l.Write(disk{t.volume}, make([]byte, pathspeed.Page), func() error { return nil })
 }
 

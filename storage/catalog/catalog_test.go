@@ -44,7 +44,7 @@ func history(t *testing.T, f func(*State, *Change)) *State {
 		do("a", Change{SizeLUN: &SizeLUN{l.ID, 20}})
 	}
 	do("a", Change{Adopt: &Adopt{Pool: *s.Pools["p"], Volumes: []Volume{{
-		ID: 6, Description: Description{Name: "t", Size: 512, Copies: 1, Extent: 4096, Sealed: true}, Length: 1, LastLeg: 1,
+		ID: 6, Name: "t", Size: 512, Copies: 1, Extent: 4096, Sealed: true, Length: 1, LastLeg: 1,
 		Legs: []Leg{{Number: 1, Domain: "SAN x", State: Current, Runs: []Run{{1, Span{3, 1}}}}},
 	}}}})
 	do("a", Change{Route: &NewRoute{LUN: 1, Number: 1, Drained: 1}})

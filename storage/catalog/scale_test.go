@@ -22,7 +22,7 @@ func TestAdoptionOfManyVolumes(t *testing.T) {
 		for _, at := range places[i*runs:][:runs] {
 			g.Runs = append(g.Runs, Run{1, Span{5 * uint32(at), 4}})
 		}
-		a.Volumes = append(a.Volumes, Volume{ID: ID(i + 1), Description: Description{Name: fmt.Sprint(i)}, Length: 4 * runs, Legs: []Leg{g}})
+		a.Volumes = append(a.Volumes, Volume{ID: ID(i + 1), Name: fmt.Sprint(i), Length: 4 * runs, Legs: []Leg{g}})
 	}
 	first := &a.Volumes[volumes-1].Legs[0].Runs[0].Span
 	right := *first

@@ -37,7 +37,7 @@ func (w world) must(from string, c Change) { require.NoError(w.t, w.try(from, c)
 func (w world) v() *Volume                 { return w.Volumes[theVolume] }
 
 func create(id ID, name string, base ID) Change {
-	return Change{Create: &Create{ID: id, Pool: "p", Description: Description{Name: name, Size: 4096, Copies: 2, Base: base}}}
+	return Change{Create: &Create{ID: id, Pool: "p", Name: name, Size: 4096, Copies: 2, Base: base}}
 }
 
 func (w world) update(u Update) Change {

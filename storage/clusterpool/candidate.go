@@ -25,7 +25,7 @@ type candidate struct {
 }
 
 func (m *Manager) openCandidate(ctx context.Context, pool string, n NewLUN) (*candidate, error) {
-	c := &candidate{manager: m, LUN: catalog.LUN{Pool: pool, Name: n.Name, Site: n.Site}}
+	c := &candidate{manager: m, Pool: pool, Name: n.Name, Site: n.Site}
 	if n.Local {
 		c.Node = m.env.Node
 	}

@@ -42,7 +42,7 @@ func (a Archive) ByName() map[string]File {
 
 // ReadArchive lists the regular files of a tar archive. There is at least one.
 func ReadArchive(f File) (all Archive, err error) {
-	file, seen := &headerReader{errorTrap: errorTrap{r: f.Reader()}}, map[string]bool{}
+	file, seen := &headerReader{r: f.Reader()}, map[string]bool{}
 	for r, n := tar.NewReader(file), 0; ; n++ {
 		file.left = limits.ArchiveHeader
 		h, err := r.Next()

@@ -30,7 +30,7 @@ func serve(t *testing.T, o options) *memserver.Server {
 }
 
 func configOf(s *memserver.Server, path string) share.Config {
-	return share.Config{Address: share.Address{Scheme: share.NFS, Host: "nas", Path: path}, Dial: s.Dial}
+	return share.Config{Scheme: share.NFS, Host: "nas", Path: path, Dial: s.Dial}
 }
 
 func open(t *testing.T, c share.Config) share.FS {

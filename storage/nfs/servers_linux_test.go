@@ -32,7 +32,7 @@ func startNAS(t *testing.T, commands ...string) (vm *targettest.VM, at func(path
 		require.NoError(t, vm.Run(command))
 	}
 	return vm, func(path string) share.Config {
-		return share.Config{Address: share.Address{Scheme: share.NFS, Host: "nas", Path: path}, Dial: vm.Dial}
+		return share.Config{Scheme: share.NFS, Host: "nas", Path: path, Dial: vm.Dial}
 	}
 }
 

@@ -49,7 +49,7 @@ type pendingChanges struct {
 }
 
 func newPendingChanges() *pendingChanges {
-	return &pendingChanges{records: records{initial: make([]byte, 0, 7*mapSize)}}
+	return &pendingChanges{initial: make([]byte, 0, 7*mapSize)}
 }
 
 // sharedMap stands for a recordShare for each run of frozen leaves.

@@ -106,7 +106,7 @@ func newBareJournal(t *testing.T, changes ...int) *bareJournal {
 	l, err := plan(2*small, minExtent, [16]byte{1})
 	require.NoError(t, err)
 	l.area = ioBatch + 2 // no extent is used
-	j := &bareJournal{journal: journal{layout: l, generation: 5}, data: make([]byte, l.size)}
+	j := &bareJournal{layout: l, generation: 5, data: make([]byte, l.size)}
 	j.below = ram.NewBytes(j.data, false)
 	for _, blocks := range changes {
 		require.NoError(t, j.append(&records{blocks: make([][]byte, blocks)}))

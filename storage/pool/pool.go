@@ -130,7 +130,7 @@ func OpenCharged(d block.Disk, account *budget.Account) (*Pool, error) {
 
 // newPool makes a pool of a replayed journal, without its unfinished imports.
 func newPool(j journal, s *state) *Pool {
-	p := &Pool{device: device{layout: j.layout, below: j.below, account: s.account}}
+	p := &Pool{layout: j.layout, below: j.below, account: s.account}
 	p.longPadded, p.shortPadded = make(chan struct{}, maxLongPadded), make(chan struct{}, maxShortPadded)
 	dv, m := &p.device, &p.meta
 	p.meta = metadata{device: dv, state: s, pending: newPendingChanges(), commitNumber: 1}

@@ -47,7 +47,7 @@ type state struct {
 // newState makes an empty state, if the account has room for it.
 func newState(l *layout, account *budget.Account) (*state, error) {
 	s := &state{
-		charge: charge{account: account, heap: l.fixedBytes()},
+		account: account, heap: l.fixedBytes(),
 		extent: l.extent, count: l.extents, volumes: map[uint32]*volume{}, sharing: l.version >= versionSnapshots,
 		elastic: l.group != 0, replaying: true,
 	}

@@ -70,7 +70,7 @@ func TestRecountReadsNoMoreThanTheFile(t *testing.T) {
 		for i := range uint64(tables) {
 			binary.BigEndian.PutUint64(data[h.L1Offset+8*i:], length-cluster+i*step)
 		}
-		d := &counted{Injector: faulty.Injector{Disk: ram.NewBytes(data, false)}, length: length}
+		d := &counted{Disk: ram.NewBytes(data, false), length: length}
 		_, err = Open(d, Options{})
 		if step == 0 {
 			require.ErrorIs(t, err, ErrCorrupt)

@@ -80,7 +80,7 @@ func (d *Device) Join(name string, disk block.Disk) *Share {
 		first, d.taken = len(d.taken), append(d.taken, false)
 	}
 	d.taken[first] = true
-	return &Share{Forward: block.Forward{Below: disk}, party: p, first: first}
+	return &Share{Below: disk, party: p, first: first}
 }
 
 // Rename gives a party another name, unless that is taken. It keeps its disks and its account.

@@ -26,7 +26,7 @@ type medium struct {
 }
 
 func newMedium(channels int, small time.Duration) *medium {
-	return &medium{Forward: block.Forward{Below: ram.NewBytes(make([]byte, 8<<20), false)}, small: small, free: make([]time.Time, channels)}
+	return &medium{Below: ram.NewBytes(make([]byte, 8<<20), false), small: small, free: make([]time.Time, channels)}
 }
 
 func (m *medium) takes(r *block.Request) time.Duration {

@@ -57,7 +57,7 @@ func (b *bucket) take(now time.Duration, n uint64) {
 
 // NewLimiter puts limits on a disk.
 func NewLimiter(d block.Disk, c Limits) *Limiter {
-	l := &Limiter{Forward: block.Forward{Below: d}, epoch: time.Now()}
+	l := &Limiter{Below: d, epoch: time.Now()}
 	l.timer = time.AfterFunc(time.Hour, l.release)
 	l.timer.Stop()
 	l.SetLimits(c)

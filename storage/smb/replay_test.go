@@ -183,7 +183,7 @@ func replay(t *testing.T, name string, send replier) folder {
 		}
 	}
 	var next atomic.Int64
-	c := dialects[name].config(share.Config{Address: share.Address{Host: "127.0.0.1"}})
+	c := dialects[name].config(share.Config{Host: "127.0.0.1"})
 	c.Dial = func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		go func() {
@@ -214,7 +214,7 @@ func TestRecordedSessions(t *testing.T) {
 }
 
 func TestNamesThatSMBWouldMisread(t *testing.T) {
-	f := open(t, share.Config{Address: share.Address{Path: "/data"}, Dial: func(context.Context, string, string) (net.Conn, error) {
+	f := open(t, share.Config{Path: "/data", Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("no name gets here")
 	}})
 	for _, name := range []string{`..\up`, "file:stream", "*", "../up", ""} {

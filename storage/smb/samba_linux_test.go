@@ -16,7 +16,7 @@ import (
 const build = "../../build"
 
 func configOf(s *smbtest.Server, path string) share.Config {
-	return share.Config{Address: share.Address{Scheme: share.SMB, User: smbtest.User, Host: "127.0.0.1", Port: s.Port, Path: path}, Password: smbtest.Password}
+	return share.Config{Scheme: share.SMB, User: smbtest.User, Host: "127.0.0.1", Port: s.Port, Path: path, Password: smbtest.Password}
 }
 
 func asGuest(c share.Config) share.Config {

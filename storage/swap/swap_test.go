@@ -27,7 +27,7 @@ type disk struct {
 
 func newDisk(size int) *disk {
 	data := make([]byte, size)
-	return &disk{Injector: faulty.Injector{Disk: ram.NewBytes(data, false)}, data: data}
+	return &disk{Disk: ram.NewBytes(data, false), data: data}
 }
 
 func (d *disk) set(fail error, hold bool) {

@@ -41,7 +41,7 @@ func TestDiscardWaitsForAFetch(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			assert.NotZero(t, s.Used(), "the frame is still the guest's")
 		}}, 40)
-		n := f.Length(new(Cache), &Source{Place: Place{RIP: 0x9000}, CR0: x86.CR0PE, Size: insn.Mode32})
+		n := f.Length(new(Cache), &Source{RIP: 0x9000, CR0: x86.CR0PE, Size: insn.Mode32})
 		require.EqualValues(t, 2, n)
 		require.NoError(t, <-discarded)
 		require.Zero(t, s.Used())

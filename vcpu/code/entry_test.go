@@ -61,7 +61,7 @@ func (r *rig) put64(at, v uint64) {
 func (r *rig) at(rip uint64, code string) *Source {
 	copy(r.ram[rip:], code)
 	return &Source{
-		Place: Place{RIP: rip, CR3: 0x1000, Generation: r.stage2.Generation()}, CR0: x86.CR0PE | x86.CR0PG,
+		RIP: rip, CR3: 0x1000, Generation: r.stage2.Generation(), CR0: x86.CR0PE | x86.CR0PG,
 		CR4: x86.CR4PAE, EFER: x86.EFERLME | x86.EFERLMA, Size: insn.Mode64,
 	}
 }

@@ -70,7 +70,7 @@ func (m *Monitor) SetPeers(now time.Time, addresses map[string][]string) {
 		for _, a := range addresses[name] {
 			if p.links[a] == nil {
 				phase := time.Duration(m.rand.Int64N(int64(Interval)))
-				p.links[a] = &link{Link: Link{Peer: name, Address: a, Since: now}, peer: p, heard: now, next: now.Add(phase)}
+				p.links[a] = &link{Peer: name, Address: a, Since: now, peer: p, heard: now, next: now.Add(phase)}
 			}
 		}
 		m.links = slices.AppendSeq(m.links, maps.Values(p.links))

@@ -72,7 +72,7 @@ func TestARenameIsOneEntry(t *testing.T) {
 
 	namesake := newVM("web")
 	require.NoError(t, throughLog(t, s, Change{Define: namesake}))
-	inFlight := &Handover{Move: Move{VM: before.Key(), Epoch: before.Epoch, To: "b"}, From: "a"}
+	inFlight := &Handover{VM: before.Key(), Epoch: before.Epoch, To: "b", From: "a"}
 	require.NoError(t, throughLog(t, s, Change{Handover: inFlight}))
 
 	s, err := Decode(s.Encode())

@@ -177,7 +177,7 @@ func TestRefused(t *testing.T) {
 	}
 	refuse := func(node string) {
 		apply(Change{Assign: &Assign{Term: 1, Moves: []Move{{"web", s.VMs["web"].Epoch, node}}}})
-		apply(Change{Handover: &Handover{Move: Move{VM: "web", Epoch: s.VMs["web"].Epoch}, From: node, Why: "no disk"}})
+		apply(Change{Handover: &Handover{VM: "web", Epoch: s.VMs["web"].Epoch, From: node, Why: "no disk"}})
 		require.Empty(t, s.VMs["web"].Owner)
 		require.True(t, s.VMs["web"].On)
 	}

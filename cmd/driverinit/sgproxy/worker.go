@@ -171,8 +171,7 @@ func (w *worker) submit(slot int) {
 	case p == nil:
 		reply.Outcome = scsiring.NoPath
 	case request.Op == scsiring.OpReset: // Linux holds the adapter's other commands meanwhile
-		var errno unix.Errno
-		if errors.As(unix.IoctlSetPointerInt(p.descriptors[0].fd, sgReset, sgResetLUN|sgResetNoEscalate), &errno) {
+		if errno, ok := errors.AsType[unix.Errno](unix.IoctlSetPointerInt(p.descriptors[0].fd, sgReset, sgResetLUN|sgResetNoEscalate)); ok {
 			reply.Outcome, reply.Detail = refusal(errno), uint8(errno)
 		}
 	case request.Op <= scsiring.OpDataOut:

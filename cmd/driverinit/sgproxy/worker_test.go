@@ -11,7 +11,7 @@ import (
 func TestListKeepsTheOldestPaths(t *testing.T) {
 	w := &worker{paths: map[uint32]*path{}}
 	for id := uint32(1); id <= 200; id++ {
-		w.paths[id] = &path{PathInfo: scsiring.PathInfo{ID: id}}
+		w.paths[id] = &path{ID: id}
 	}
 	got := make([]scsiring.PathInfo, 100)
 	data := make([]byte, binary.Size(got))

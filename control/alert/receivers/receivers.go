@@ -88,7 +88,7 @@ func (a *Manager) describeCluster() *alert.Cluster {
 			}
 		}
 		for _, f := range v.Failovers {
-			c.Failovers = append(c.Failovers, alert.Failover{FailedOverVM: v1.FailedOverVM{Name: f.VM, From: f.From, To: f.To}, Epoch: f.Epoch, Takeover: f.Takeover})
+			c.Failovers = append(c.Failovers, alert.Failover{Name: f.VM, From: f.From, To: f.To, Epoch: f.Epoch, Takeover: f.Takeover})
 		}
 		return c
 	})

@@ -92,7 +92,7 @@ func TestAVanishedExportIsNoEmptyRepository(t *testing.T) {
 				server.Set(func(o *memserver.Options) { o.Exports, o.Withdrawn = nil, true })
 				stores = append(stores, at(""), at("/backups"))
 			} else {
-				other, err := mount.Open(share.Config{Address: share.Address{Scheme: share.NFS, Host: "nas", Path: "/data"}, Dial: server.Dial})
+				other, err := mount.Open(share.Config{Scheme: share.NFS, Host: "nas", Path: "/data", Dial: server.Dial})
 				require.NoError(t, err)
 				defer other.Close()
 				require.NoError(t, other.Remove(ctx, (folder + "/label")[1:]))

@@ -108,7 +108,7 @@ func addresses(w *v1.Network) (all []netip.Prefix) {
 // plan returns the probes that a node should run. Its facts must be known.
 func (s *survey) plan(n *nodeInfo) (all []probe) {
 	add := func(why purpose, of, network string, p v1.Ping) {
-		all = append(all, probe{purpose: why, of: of, NetworkPing: v1.NetworkPing{Network: network, Ping: p}})
+		all = append(all, probe{purpose: why, of: of, Network: network, Ping: p})
 	}
 	for _, w := range n.facts.Networks {
 		if !hasUplink(&w) {

@@ -170,7 +170,7 @@ func (c *Manager) Invite(ctx context.Context, b v1.NewMember) (v1.Invitation, er
 	}
 	ctx, cancel := context.WithTimeout(ctx, peers.CommitTimeout)
 	defer cancel()
-	i, err := m.Invite(ctx, state.Member{Name: b.Name, Witness: b.Witness, Processor: offered(b.Processor), Endpoints: state.Endpoints{Addresses: b.Addresses, API: b.API}})
+	i, err := m.Invite(ctx, state.Member{Name: b.Name, Witness: b.Witness, Processor: offered(b.Processor), Addresses: b.Addresses, API: b.API})
 	if err != nil {
 		return v1.Invitation{}, err
 	}

@@ -71,7 +71,7 @@ func everyVM(vms []*place.VM, _ refs) []*place.VM { return vms }
 
 // propose plans the migrations that would balance the cluster. It moves only the VMs that movable returns.
 func (s *Balancer) propose(ctx context.Context, u users.User, movable func([]*place.VM, refs) []*place.VM) (proposal, error) {
-	b := proposal{Balance: v1.Balance{Moves: []v1.BalanceMove{}, Nodes: []v1.BalanceNode{}}}
+	b := proposal{Moves: []v1.BalanceMove{}, Nodes: []v1.BalanceNode{}}
 	c, err := s.Overview.Get(ctx, u)
 	if err != nil {
 		return b, err

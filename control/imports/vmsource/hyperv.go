@@ -134,7 +134,7 @@ func diskName(file string) string {
 // inspect reads an image's headers, and adds its parents to parents. It ignores errors, which resurface when the
 // drive is opened.
 func (s *hyperV) inspect(l *loader, name string, parents map[string]bool) leaf {
-	x := leaf{Drive: vmimport.Drive{Slot: name, Name: name, Path: path.Join(s.dir, name), Format: diskimage.FormatOf(name), Bus: bundle.BusSATA}}
+	x := leaf{Slot: name, Name: name, Path: path.Join(s.dir, name), Format: diskimage.FormatOf(name), Bus: bundle.BusSATA}
 	chain, err := l.files.tree(x.Drive, io.Discard).Follow(x.Path, x.Format, "")
 	if err != nil {
 		return x

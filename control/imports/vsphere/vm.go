@@ -51,10 +51,9 @@ func (s *Session) Read(ctx context.Context, e Entry) (*VM, error) {
 	if c == nil || connection != "" && connection != "connected" {
 		return nil, fmt.Errorf("the server cannot read the VM, which is %.40q", cmp.Or(connection, "without a configuration"))
 	}
-	vm := &VM{HasTools: source.str("guest.toolsRunningStatus") == "guestToolsRunning", VM: vmware.VM{
+	vm := &VM{HasTools: source.str("guest.toolsRunningStatus") == "guestToolsRunning",
 		Running: power == poweredOn, Name: unescape(source.str("name")), Annotation: c.str("annotation"), GuestID: c.str("guestId"), UUID: c.str("uuid"),
-		VCPUs: c.number("hardware", "numCPU"), Memory: uint64(uint32(c.number("hardware", "memoryMB"))) << 20, EFI: c.str("firmware") == "efi", Settings: map[string]string{},
-	}}
+		VCPUs: c.number("hardware", "numCPU"), Memory: uint64(uint32(c.number("hardware", "memoryMB"))) << 20, EFI: c.str("firmware") == "efi", Settings: map[string]string{}}
 	r := &reader{s, vm, source, c, c.get("hardware").all("device")}
 	if len(r.devices) > maxDevices {
 		return nil, fmt.Errorf("the VM has more than %d devices", maxDevices)

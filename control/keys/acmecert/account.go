@@ -149,7 +149,7 @@ func (m *Manager) Register(ctx context.Context, x v1.NewACMEAccount) (done v1.Ap
 	if err := m.Level().Require(release.Level04, "ACME"); err != nil {
 		return done, err
 	}
-	a := account{ACMEAccount: v1.ACMEAccount{Directory: x.Directory, Email: x.Email}, CA: x.CA, Proxy: x.Proxy}
+	a := account{Directory: x.Directory, Email: x.Email, CA: x.CA, Proxy: x.Proxy}
 	if _, a.Key, err = newKey(); err != nil {
 		return done, err
 	}

@@ -52,7 +52,7 @@ func (h *Host) logWarnings() []string {
 
 // LogHistory returns the newest log entries that match a query. Audit entries are included only if audit is true.
 func (h *Host) LogHistory(ctx context.Context, q v1.LogQuery, audit bool) (v1.LogPage, error) {
-	p := logPage{LogPage: v1.LogPage{Entries: []v1.LogEntry{}, Warnings: h.logWarnings()}, audit: audit}
+	p := logPage{Entries: []v1.LogEntry{}, Warnings: h.logWarnings(), audit: audit}
 	if q.Level != "" {
 		p.least = log.ParseLevel(bundle.LogLevel(q.Level))
 	}

@@ -36,7 +36,7 @@ func TestAddReplacesNoUser(t *testing.T) {
 }
 
 func TestNodeWithoutAdministratorsChangesUsers(t *testing.T) {
-	k := &keys.Node{Directory: keys.Directory{Users: []keys.User{{Name: "vic", Role: v1.RoleView}}}}
+	k := &keys.Node{Users: []keys.User{{Name: "vic", Role: v1.RoleView}}}
 	require.NoError(t, keepsAdministrator(k, k.Removal("vic")))
 }
 

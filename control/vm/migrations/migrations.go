@@ -138,7 +138,7 @@ func (m *Manager) Between(ctx context.Context, u users.User, name, from, to stri
 		if err != nil {
 			return err
 		}
-		return m.Migrate(ctx, u, v, "", migration.Options{To: to, Check: check, Options: migrate.Options{Progress: progress}})
+		return m.Migrate(ctx, u, v, "", migration.Options{To: to, Check: check, Progress: progress})
 	}
 	source := m.Cluster.Peers.API(u, from)
 	t, err := source.VMs().Migrate(ctx, name, client.Any, v1.Move{To: to, Check: check})

@@ -26,7 +26,7 @@ func newForwarder(t virtiotest.T, features uint64) *forwarder {
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	f := &forwarder{card: card{Driver: g.Plug(4, d), device: d, link: link}}
+	f := &forwarder{Driver: g.Plug(4, d), device: d, link: link}
 	f.Start(features, 64)
 	return f
 }

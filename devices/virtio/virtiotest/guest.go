@@ -7,7 +7,6 @@ import (
 
 	"ringo/devices"
 	"ringo/devices/clock/clocktest"
-	"ringo/devices/dma"
 	"ringo/devices/pci"
 	"ringo/devices/virtio"
 	"ringo/memory"
@@ -69,7 +68,7 @@ func NewOn(t T, space *memory.Space) *Guest {
 
 // Host is what the guest's devices are made with.
 func (g *Guest) Host() virtio.Host {
-	return virtio.Host{Features: AllFeatures(), Host: dma.Host{Memory: g.Space, Clock: g.Clock, Log: g.log}}
+	return virtio.Host{Features: AllFeatures(), Memory: g.Space, Clock: g.Clock, Log: g.log}
 }
 
 func (g *Guest) log(format string, args ...any) {

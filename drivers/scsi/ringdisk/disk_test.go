@@ -56,7 +56,7 @@ func newUnit(wwn byte) *scsitest.Unit {
 }
 
 func pathTo(id uint32, u *scsitest.Unit) ringtest.Path {
-	return ringtest.Path{PathInfo: scsiring.PathInfo{ID: id, Target: id, MaxTransfer: 64 << 10}, Execute: u.Execute}
+	return ringtest.Path{ID: id, Target: id, MaxTransfer: 64 << 10, Execute: u.Execute}
 }
 
 type reply chan error

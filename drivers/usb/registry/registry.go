@@ -149,7 +149,7 @@ func (r *Registry) enter(controller string, d *usb.Device) (*entry, *lease) {
 	r.drop(e)
 	r.handles++
 	e = &entry{
-		Device:    Device{Identity: id, Handle: r.handles, Controller: controller, Path: d.Where, Starting: true},
+		Identity: id, Handle: r.handles, Controller: controller, Path: d.Where, Starting: true,
 		unplugged: d.Unplugged, claimed: make(chan struct{}), removed: make(chan struct{}),
 	}
 	r.entries = append(r.entries, e)

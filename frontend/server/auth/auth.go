@@ -51,7 +51,7 @@ type Identity struct {
 
 // identify makes the identity of a user.
 func identify(u *keys.User, method string) *Identity {
-	return &Identity{User: users.User{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags}, Method: method, TOTP: u.TOTP != "", account: u}
+	return &Identity{Name: u.Name, ID: u.ID, Role: u.Role, Tags: u.Tags, Method: method, TOTP: u.TOTP != "", account: u}
 }
 
 // NeedsTOTP reports whether the session's user must set up one-time codes

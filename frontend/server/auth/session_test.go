@@ -10,7 +10,7 @@ import (
 )
 
 func TestManyLoginsEndOnlyTheUsersOwnSessions(t *testing.T) {
-	k := &keys.Node{Directory: keys.Directory{Users: []keys.User{{Name: "ann"}, {Name: "vic"}}}}
+	k := &keys.Node{Users: []keys.User{{Name: "ann"}, {Name: "vic"}}}
 	a, now := New(func() *keys.Node { return k }), time.Now()
 	ann, first := a.begin(k.User("ann"), nil, now), a.begin(k.User("vic"), nil, now.Add(time.Second))
 	for range maxSessions {

@@ -135,7 +135,7 @@ func TestAnOwnersQuotaAmongTwoThousandVMs(t *testing.T) {
 		d.Tags = []string{"lab"}
 		_, err := s.admins[0].VMs().Create(ctx, d)
 		require.NoError(s.t, err)
-		quota := v1.Quota{Resources: v1.Resources{VCPUs: 8, Memory: 1 << 30, Space: 1 << 40}}
+		quota := v1.Quota{VCPUs: 8, Memory: 1 << 30, Space: 1 << 40}
 		_, err = s.admins[0].Access().ChangeUser(ctx, "oli", v1.UserChange{Role: v1.RoleOwn, Tags: "lab", Quota: &quota})
 		require.NoError(s.t, err)
 		s.copyRecords(2000)

@@ -19,9 +19,8 @@ type guest struct {
 }
 
 func newGuest(size, reserved, uses uint64) *guest {
-	return &guest{uses: uses, VM: VM{
-		Reserved: reserved, Size: size, Requested: size, Max: size, Buffer: 20, Weight: 100, Fresh: true, Deflates: true,
-	}}
+	return &guest{uses: uses,
+		Reserved: reserved, Size: size, Requested: size, Max: size, Buffer: 20, Weight: 100, Fresh: true, Deflates: true}
 }
 
 func (g *guest) second() {

@@ -32,7 +32,7 @@ func TestRestoreEndsWhenTheLUNIsAnothersOrClosed(t *testing.T) {
 		m := nodesOf(t, &memtarget.Target{})("a")
 		u, err := m.open(t.Context(), "array/1", "VM web")
 		require.NoError(t, err)
-		g := &scriptedGuard{ownGuard: ownGuard{log: log.New()}, results: []error{block.ErrGone, nil, block.ErrFenced, nil}}
+		g := &scriptedGuard{log: log.New(), results: []error{block.ErrGone, nil, block.ErrFenced, nil}}
 		r := m.newReservation(u, "web", g)
 		u.lost = block.ErrFenced
 		r.restore()

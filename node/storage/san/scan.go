@@ -102,7 +102,7 @@ func (m *Manager) beginScan(san bundle.SAN, node string) *scan {
 			portals = []string{san.NFS.NFSServer()}
 		}
 		for _, portal := range portals {
-			s.portals = append(s.portals, portalScan{Path: block.Path{Portal: portal, State: "down", Why: "it has not answered yet"}})
+			s.portals = append(s.portals, portalScan{Portal: portal, State: "down", Why: "it has not answered yet"})
 		}
 	case last.ended.IsZero() || time.Since(last.ended) < scanInterval:
 		return last

@@ -117,7 +117,7 @@ func (b *bitmap) activityBit(region uint64) uint64 { return region % b.bits / b.
 
 func (b *bitmap) page(i int) *page {
 	if b.pages[i] == nil {
-		b.pages[i] = &page{storedPage: storedPage{dirty: true}}
+		b.pages[i] = &page{dirty: true}
 	}
 	return b.pages[i]
 }

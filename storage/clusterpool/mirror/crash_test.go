@@ -88,7 +88,7 @@ func newCrashBed(t require.TestingT, legs int) *crashBed {
 
 func (x *crashBed) newLeg() *cachedLeg {
 	x.lastID++
-	l := &cachedLeg{Leg: Leg{ID: x.lastID, Distance: func() int { return 0 }}}
+	l := &cachedLeg{ID: x.lastID, Distance: func() int { return 0 }}
 	l.load(bytes.Repeat([]byte{0xdd}, cachedSize))
 	return l
 }

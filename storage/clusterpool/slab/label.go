@@ -68,7 +68,7 @@ func (s Size) writeLabels(d block.Disk, r catalog.Run, l Label) error {
 // ReadLabels calls f for each of the first count slabs of a LUN that has a label. One unreadable
 // copy does no harm.
 func (s Size) ReadLabels(d block.Disk, lun catalog.ID, count uint32, f func(slab uint32, l Label)) error {
-	return s.readLabels(d, catalog.Run{LUN: lun, Span: catalog.Span{Count: count}}, f)
+	return s.readLabels(d, catalog.Run{LUN: lun, Count: count}, f)
 }
 
 // readLabels calls f with the label of each slab in a run.

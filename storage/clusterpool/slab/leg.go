@@ -75,7 +75,7 @@ func (l *Leg) Label(from, to uint32, era uint32, clock uint64) error {
 	}
 	for _, r := range t.runs {
 		if first, end := max(from, r.position), min(to, r.position+r.Count); first < end {
-			part := catalog.Run{LUN: r.LUN, Span: catalog.Span{First: r.First + first - r.position, Count: end - first}}
+			part := catalog.Run{LUN: r.LUN, First: r.First + first - r.position, Count: end - first}
 			if err := l.size.writeLabels(r.disk, part, Label{l.volume, l.number, first, era, clock}); err != nil {
 				return err
 			}

@@ -90,7 +90,7 @@ func assemble(number uint32, places map[uint32]place) catalog.Leg {
 			continue
 		}
 		g.Domain = cmp.Or(g.Domain, at.lun.Domain())
-		g.Runs = append(g.Runs, catalog.Run{LUN: at.lun.ID, Span: catalog.Span{First: at.slab, Count: 1}})
+		g.Runs = append(g.Runs, catalog.Run{LUN: at.lun.ID, First: at.slab, Count: 1})
 	}
 	return g
 }
@@ -139,7 +139,7 @@ func newer(a, b *LegHeader) *LegHeader {
 // describe reads the headers of a volume's legs. The newest header on a consistent leg says which legs are current; the
 // other legs will be copied again. The result is nil for a volume that was never complete.
 func describe(p *catalog.Pool, id catalog.ID, legs []catalog.Leg, disk func(catalog.ID) block.Disk, whole Whole) (*Found, error) {
-	f := &Found{Volume: catalog.Volume{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}}
+	f := &Found{ID: id, Pool: p.Name, Legs: legs, LastLeg: legs[len(legs)-1].Number}
 	all, err := readHeaders(p, id, legs, disk)
 	if err != nil {
 		return nil, err

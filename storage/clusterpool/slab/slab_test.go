@@ -20,7 +20,7 @@ const small = Size(MinSize)
 var examplePool = &catalog.Pool{Name: "p", Slab: MinSize, Sector: 512}
 
 func spanOn(lun catalog.ID, first, count uint32) catalog.Run {
-	return catalog.Run{LUN: lun, Span: catalog.Span{First: first, Count: count}}
+	return catalog.Run{LUN: lun, First: first, Count: count}
 }
 
 // example is a LUN with a volume of two slabs.
@@ -31,8 +31,8 @@ func example(t *testing.T) (data []byte, rebuild func() []Found, l *Leg, h *LegH
 	l = NewLeg(examplePool, 7, 2)
 	l.SetRuns([]catalog.Run{spanOn(5, 3, 1), spanOn(5, 1, 1)}, lun)
 	h = &LegHeader{
-		Description: catalog.Description{Name: "v", Size: 1 << 30, Copies: 2, Extent: 1 << 16, Base: 6, Sealed: true},
-		Generation:  Generation{1, 20, 3}, Current: []uint32{2}, Definition: "name: vm\n",
+		Name: "v", Size: 1 << 30, Copies: 2, Extent: 1 << 16, Base: 6, Sealed: true,
+		Generation: Generation{1, 20, 3}, Current: []uint32{2}, Definition: "name: vm\n",
 	}
 	require.NoError(t, l.Label(0, 2, 1, 19))
 	require.NoError(t, l.WriteHeader(h))

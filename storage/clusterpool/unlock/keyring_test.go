@@ -135,7 +135,7 @@ func TestOnlyANewerCatalogDeletesAStoredKey(t *testing.T) {
 	}
 	s.Clock = 5
 	vault := unlock.NewVault(store)
-	require.NoError(t, unlock.New(unlock.Env{Sources: unlock.Sources{Vault: vault}, Catalog: 7, Log: fixedLog{state: s}}).Sync())
+	require.NoError(t, unlock.New(unlock.Env{Vault: vault, Catalog: 7, Log: fixedLog{state: s}}).Sync())
 	require.Equal(t, []string{"later", "other"}, left())
 	require.NoError(t, vault.Forget(7))
 	require.Equal(t, []string{"other"}, left())
@@ -153,7 +153,7 @@ func TestANodeStoresOnlyWhatAMethodNeeds(t *testing.T) {
 		store, s := &pooltest.KeyStore{}, catalog.New()
 		s.Nodes["a"], s.Pools["plain"] = 1, &catalog.Pool{}
 		s.Pools["p"] = &catalog.Pool{Encryption: &catalog.Encryption{KeyID: k.ID(), Methods: []catalog.UnlockMethod{{ID: "method", Kind: c.kind}}}}
-		r := unlock.New(unlock.Env{Sources: unlock.Sources{Vault: unlock.NewVault(store)}, Node: c.node, Log: fixedLog{state: s}})
+		r := unlock.New(unlock.Env{Vault: unlock.NewVault(store), Node: c.node, Log: fixedLog{state: s}})
 		r.Add(k)
 		sync := func() string {
 			s.Clock++

@@ -68,7 +68,7 @@ func patiently(ctx context.Context, f func() error) error {
 
 // attach finds a LUN's files.
 func attach(ctx context.Context, m *nfs.Mount, number uint16) (*link, error) {
-	l := &link{directory: directory{Mount: m}}
+	l := &link{Mount: m}
 	var entries listing
 	var a proto.Attr
 	var err error

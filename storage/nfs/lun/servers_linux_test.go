@@ -88,7 +88,7 @@ type realLUN struct {
 func (n *emulatedNAS) newLUN(t *testing.T) *realLUN {
 	c := Config{Share: share.Config{Address: share.Address{Host: "nas", Path: "/srv/data"}, Dial: n.dial}, Number: uint16(n.luns.Add(1)), Silence: time.Minute}
 	require.NoError(t, nas{t: t, config: c}.create(8<<20))
-	return &realLUN{nas: nas{t: t, config: c}, server: n}
+	return &realLUN{t: t, config: c, server: n}
 }
 
 func (l *realLUN) file() string { return fmt.Sprintf("/srv/data/%s/data", dirName(l.config.Number)) }

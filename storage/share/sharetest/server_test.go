@@ -9,7 +9,7 @@ import (
 )
 
 func TestServer(t *testing.T) {
-	f, err := NewServer(t).Open(share.Config{Address: share.Address{Path: "/a/b"}})
+	f, err := NewServer(t).Open(share.Config{Path: "/a/b"})
 	require.NoError(t, err)
 	Run(t, f)
 }

@@ -88,7 +88,7 @@ func (c *Card) boot() {
 	defer c.mu.Unlock()
 	var run *ringdisk.Run
 	run = c.card.Start(func(error) { go c.restart(run) })
-	paths := []ringtest.Path{{PathInfo: scsiring.PathInfo{InitiatorWWPN: c.WWPN}}}
+	paths := []ringtest.Path{{InitiatorWWPN: c.WWPN}}
 	if !c.down {
 		paths = append(paths, c.newPath())
 	}
@@ -99,7 +99,7 @@ func (c *Card) newPath() ringtest.Path {
 	c.id++
 	id := c.id
 	return ringtest.Path{
-		PathInfo: scsiring.PathInfo{ID: id, LUN: 1, MaxTransfer: 64 << 10, InitiatorWWPN: c.WWPN, TargetWWPN: TargetPort(c.portal)},
+		ID: id, LUN: 1, MaxTransfer: 64 << 10, InitiatorWWPN: c.WWPN, TargetWWPN: TargetPort(c.portal),
 		Start: func(r scsiring.Request, out []byte, done func(scsiring.Outcome, scsitest.Reply)) {
 			c.start(id, &Command{card: c, request: r, out: out, done: done, resets: c.target.Resets()})
 		},
