@@ -3,6 +3,7 @@ package alert
 import (
 	"crypto/rand"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,13 +31,14 @@ func TestAnOpenAlertOutlastsAFullQueue(t *testing.T) {
 		time.Sleep(tenMinutes)
 		b.set(func() { b.broken["ops"] = false })
 		time.Sleep(2 * tenMinutes)
-		count := map[string]int{}
+		last := map[string]string{}
 		for _, event := range b.take("ops") {
-			count[event]++
-			require.Equal(b, 1, count[event], event)
+			what, alert, _ := strings.Cut(event, " ")
+			require.NotEqual(b, last[alert], what, "twice in a row: %s", event)
+			last[alert] = what
 		}
 		require.True(b, b.dropped)
-		require.Contains(b, count, "raised mirror-degraded pool tank")
+		require.Equal(b, "raised", last["mirror-degraded pool tank"])
 	})
 }
 

@@ -117,7 +117,8 @@ func TestARefusalNamesTheFirstFields(t *testing.T) {
 	s := newSite(t)
 	b, _ := s.login("vic", s.Passwords["vic"])
 	for body, want := range map[string]string{
-		"{" + numbered(`"k%d":0,`, 1000) + "}":                `^\{"status":422,.*"found":"validation failed(; unexpected property \(body.k\d+\)){10}; and 990 more"`,
+		"{" + numbered(`"k%d":0,`, 1000) + "}":                `^\{"status":422,.*"found":"validation failed(; unexpected property \(body.k\d+\)){10}; and at least 90 more"`,
+		"{" + numbered(`"k%d":0,`, 99) + "}":                  `; and 89 more"`,
 		"{" + numbered(`"k%d":0,`, limits.JSONValues+1) + "}": `"status":422,.*it has more than 8192 values`,
 		strings.Repeat(" ", limits.RequestBytes+1):            `"status":413,.*too large: at most 256 KiB`,
 	} {

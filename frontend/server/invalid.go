@@ -13,12 +13,15 @@ import (
 	"ringo/internal/limits"
 )
 
+// mostHumaErrors is the number of errors after which huma stops collecting them.
+const mostHumaErrors = 100
+
 // invalid is an error that huma has found in what was sent. It names the first few fields.
 func invalid(asked string, status int, msg string, errs []error) *v1.Error {
 	found, code := []string{msg}, errcode.OfStatus(status)
 	for i, err := range errs {
 		if i == limits.InvalidFields {
-			found = append(found, fmt.Sprintf("and %d more", len(errs)-i))
+			found = append(found, andMore(len(errs)-i, len(errs) >= mostHumaErrors))
 			break
 		}
 		if d, ok := err.(*huma.ErrorDetail); ok && (d.Message == validation.MsgUnexpectedProperty || d.Message == "unknown query parameter") {
@@ -29,6 +32,13 @@ func invalid(asked string, status int, msg string, errs []error) *v1.Error {
 		}
 	}
 	return &v1.Error{Status: status, Code: code, Asked: asked, Found: fault.Text(strings.Join(found, "; ")), Do: "/v1/openapi.json describes what is expected"}
+}
+
+func andMore(n int, atLeast bool) string {
+	if atLeast {
+		return fmt.Sprintf("and at least %d more", n)
+	}
+	return fmt.Sprintf("and %d more", n)
 }
 
 // brief is the text of an error with no more than the ends of a scalar value. huma's own has the

@@ -56,6 +56,9 @@ func Register(api huma.API, op huma.Operation, input reflect.Type, h Handler) {
 	op.RequestBody = &huma.RequestBody{Content: map[string]*huma.MediaType{
 		"application/json": {Schema: huma.SchemaFromField(b.schemas, body, op.OperationID+"Request")},
 	}}
+	if _, raw := input.FieldByName("RawBody"); raw { // released descriptions have it
+		op.RequestBody.Content["application/octet-stream"] = &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}
+	}
 	huma.Register(api, op, b.serveWithBody)
 	op.RequestBody.Required = body.Type.Kind() != reflect.Pointer
 }

@@ -72,7 +72,7 @@ func TestBodiesAreAsInHuma(t *testing.T) {
 	compare[struct {
 		Parameters
 		Body    Thing
-		RawBody []byte
+		RawBody []byte `contentType:"application/octet-stream"`
 	}](t, requests...)
 	compare[struct {
 		Parameters
