@@ -104,3 +104,9 @@ type Link interface {
 	OnChange(f func())
 	Close() error
 }
+
+// Restarter is a Port that outlives a panic in its Send. Whoever catches that panic sends it nothing more, and calls
+// Restart. The port then makes itself anew, and connects again. Restart does not block.
+type Restarter interface {
+	Restart(reason any, stack []byte)
+}

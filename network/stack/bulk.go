@@ -25,6 +25,7 @@ const dialedBudget = 128 << 20
 // demux is the port that the network sends to. Bulk connections get their frames in the sender's call,
 // and the others wait for netstack.
 type demux struct {
+	ether.Restarter
 	netstack *stack.Stack
 	bulk     *tcp.Host
 	intake   *intake

@@ -163,12 +163,14 @@ func (k *core) deliver(a *arrival) {
 func (k *core) guard(f func()) {
 	defer func() {
 		if reason := recover(); reason != nil {
-			trace := debug.Stack()
-			k.once.Do(func() { k.broken(reason, trace) })
+			k.Restart(reason, debug.Stack())
 		}
 	}()
 	f()
 }
+
+// Restart implements ether.Restarter. It has the Stack replace this core.
+func (k *core) Restart(reason any, trace []byte) { k.once.Do(func() { k.broken(reason, trace) }) }
 
 // stop ends the work for frames. Connections end too, if netstack is whole.
 func (k *core) stop() {

@@ -26,6 +26,7 @@ type Interceptor interface {
 
 // intercepted is the port that the network sends to while there is an Interceptor.
 type intercepted struct {
+	ether.Restarter
 	stack ether.Port
 	takes ether.Features // the stack's
 	by    Interceptor
@@ -73,9 +74,9 @@ func (s *Stack) HighPorts() (ports []uint16) {
 // connect makes the link deliver its frames to the current core. The caller holds the lock.
 func (s *Stack) connect() {
 	k, last := s.core, uint16(0xFFFF)
-	var to ether.Port = &demux{netstack: k.Stack, bulk: k.bulk, intake: k.intake, counts: &s.counts}
+	var to ether.Port = &demux{Restarter: k, netstack: k.Stack, bulk: k.bulk, intake: k.intake, counts: &s.counts}
 	if s.interceptor != nil {
-		to, last = &intercepted{to, to.Features(), s.interceptor}, LastSharedPort
+		to, last = &intercepted{k, to, to.Features(), s.interceptor}, LastSharedPort
 	}
 	_ = k.SetPortRange(tcp.LastPort+1, last) // it refuses only an empty range
 	s.config.Link.Connect(to)

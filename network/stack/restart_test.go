@@ -3,6 +3,7 @@ package stack
 import (
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"ringo/network/ether"
 	"ringo/network/nettest"
 	"ringo/network/packet"
+	vswitch "ringo/network/switch"
 )
 
 const (
@@ -89,4 +91,40 @@ func TestPanic(t *testing.T) {
 	c, err := l.Accept()
 	require.NoError(t, err)
 	require.NoError(t, c.Close())
+}
+
+// faultyInterceptor panics at its first frames.
+type faultyInterceptor struct{ panicked atomic.Bool }
+
+func (f *faultyInterceptor) Input(frames []ether.Frame, stack ether.Port) int {
+	if !f.panicked.Swap(true) {
+		panic("a test")
+	}
+	return stack.Send(frames)
+}
+
+// The switch catches such a panic, and disconnects the stack.
+func TestAfterAPanicOnTheWayInTheStackIsReachedAgain(t *testing.T) {
+	t.Parallel()
+	sw, err := vswitch.New(vswitch.Config{MTU: 1500})
+	require.NoError(t, err)
+	join := func(host byte) *Stack {
+		mac := ether.MAC{0x52, 0x54, 0, 0, 0, host}
+		p, err := sw.Add(vswitch.PortConfig{Name: mac.String(), MAC: mac, Failed: func(any, []byte) {}})
+		require.NoError(t, err)
+		address := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 0, 0, host}), 24)
+		s, err := New(Config{Link: p, MAC: mac, Addresses: []netip.Prefix{address}})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, s.Close()) })
+		return s
+	}
+	client, server := join(1), join(2)
+	_, err = server.Listen(80)
+	require.NoError(t, err)
+	server.Intercept(new(faultyInterceptor))
+	require.Eventually(t, func() bool {
+		_, err := client.Dial(t.Context(), "tcp", "10.0.0.2:80")
+		return err == nil
+	}, time30, tick)
+	require.EqualValues(t, 1, server.Stats().Restarts)
 }

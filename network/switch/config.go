@@ -70,8 +70,8 @@ type PortConfig struct {
 	// Down: the port is made down, for a VM that is not active yet.
 	Down bool
 	// Failed gets the panic of whoever receives frames on this port. The sender, who
-	// is another VM, goes on; the port is disconnected. Without it the panic goes to
-	// the sender.
+	// is another VM, goes on; the port is disconnected, and an ether.Restarter is told so.
+	// Without it the panic goes to the sender.
 	Failed func(reason any, stack []byte)
 	// Closed is called once, at the end of Close; it may be nil.
 	Closed func()

@@ -58,9 +58,14 @@ func (o *outlet) leave() {
 // catch keeps the receiver's panic from the sender, and leaves.
 func (o *outlet) catch(reason any) {
 	defer o.leave()
-	if reason != nil {
-		o.broken.Store(true)
-		o.failed(reason, debug.Stack())
+	if reason == nil {
+		return
+	}
+	o.broken.Store(true)
+	stack := debug.Stack()
+	o.failed(reason, stack)
+	if r, ok := o.to.(ether.Restarter); ok {
+		r.Restart(reason, stack)
 	}
 }
 
