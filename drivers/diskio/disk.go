@@ -69,6 +69,7 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 // submit starts requests until one of them ends at once, whose index it gives.
 func (q *queue) submit(d *Disk, batch []*block.Request) int {
 	q.mu.Lock()
+	defer q.mu.Unlock() // a vCPU recovers from its panics, and other VMs need this queue
 	n := 0
 	for n < len(batch) {
 		r := batch[n]
@@ -78,7 +79,6 @@ func (q *queue) submit(d *Disk, batch []*block.Request) int {
 		n++
 	}
 	q.tell()
-	q.mu.Unlock()
 	return n
 }
 

@@ -19,18 +19,24 @@ func (q *query) Complete(*block.Request, bool) { close(q.done) }
 func (d *Disk) Query(code uint8) ([]byte, error) {
 	data, done := make([]byte, QueryBytes), &query{code, make(chan struct{})}
 	r := &block.Request{Op: block.Read, Length: QueryBytes, Pieces: [][]byte{data}, Done: done}
-	q := d.c.queues[0]
 	d.c.observe()
-	q.mu.Lock()
-	if d.closed.Load() || d.c.dead.Load() {
-		q.mu.Unlock()
+	if !d.c.queues[0].beginQuery(d, r) {
 		return nil, block.ErrGone
+	}
+	<-done.done
+	return data, r.Err
+}
+
+// beginQuery reports false if the disk is gone.
+func (q *queue) beginQuery(d *Disk, r *block.Request) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if d.closed.Load() || d.c.dead.Load() {
+		return false
 	}
 	q.begin(d, r)
 	q.tell()
-	q.mu.Unlock()
-	<-done.done
-	return data, r.Err
+	return true
 }
 
 // queryCode is 0 unless the operation is a query.

@@ -45,3 +45,36 @@ func TestUsersOfOneQueueGetASignalEach(t *testing.T) {
 		}
 	})
 }
+
+// faultyRing panics at its first command.
+type faultyRing struct {
+	deepRing
+	panicked bool
+}
+
+func (d *faultyRing) Send(slot int) {
+	if !d.panicked {
+		d.panicked = true
+		panic("a fault")
+	}
+	d.deepRing.Send(slot)
+}
+
+func TestAPanicOfOneUserLeavesTheQueueToTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := new(faultyRing)
+		c, err := New("test", d, []Ring{d}, Limits{Slots: reapBatch, Bytes: 4096, Segments: 1, Align: 1}, pcitest.New().Mem)
+		require.NoError(t, err)
+		defer c.Free()
+		disk := c.NewDisk("test", 0, block.Info{Size: 4096, Sector: 512, Cache: true}, nil)
+		var faulty, other disktest.Signals
+		require.Panics(t, func() { disk.Submit(0, []*block.Request{{Op: block.Flush, Done: &faulty}}) })
+		require.True(t, c.queues[0].mu.TryLock(), "the lock is still held")
+		c.queues[0].mu.Unlock()
+
+		disk.Submit(0, []*block.Request{{Op: block.Flush, Done: &other}})
+		c.Serve(0)
+		requests, _ := other.Count()
+		require.Equal(t, 1, requests)
+	})
+}
