@@ -125,9 +125,10 @@ func (c *census) plant(path string, reach panics.Reach) error {
 	return c.awaitReport(ctx, path)
 }
 
-// awaitReport waits until the node's log names the panic that was planted in a package.
+// awaitReport waits until the node's log names the panic that was planted in a package. Only its stack does if a
+// deferred function has failed in turn.
 func (c *census) awaitReport(ctx context.Context, path string) error {
-	return c.node.AwaitLog(ctx, "planted in "+regexp.QuoteMeta(path+"."))
+	return c.node.AwaitLog(ctx, fmt.Sprintf(`planted in %[1]s\.|%[1]s\.plantedPanic`, regexp.QuoteMeta(path)))
 }
 
 // awaitWork waits for new steps of the guest. The console's history may be from its last run.
