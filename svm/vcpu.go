@@ -343,10 +343,10 @@ func (v *VCPU) Notify() { v.wake(interruptGuest) }
 
 func (v *VCPU) wake(how func(*nucleus.Guest)) {
 	v.lock.RLock()
+	defer v.lock.RUnlock()
 	if v.c != nil {
 		how(&v.c.guest)
 	}
-	v.lock.RUnlock()
 }
 
 // Behind implements group.Member. A vCPU that has left has no memory to ask.
