@@ -202,7 +202,7 @@ func (r *poolRun) restartLive() error {
 
 // updateLive updates all nodes through the guest's own, which comes last. Each must have started live from its other slot.
 func (r *poolRun) updateLive() error {
-	image, err := qt.FromRoot("build/ringo-release") // another Go links it, in another layout
+	image, err := qt.FromRoot("build/ringo-release") // another Go may link it, in another layout
 	if err != nil {
 		return err
 	}
