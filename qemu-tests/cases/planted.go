@@ -102,7 +102,7 @@ func (c *census) plant(path string, reach panics.Reach) error {
 	if err != nil {
 		return err
 	}
-	if err := c.node.Do(ctx, http.MethodPost, "/v1/planted?package="+path, "", nil, nil); err != nil {
+	if err := c.askForPanic(ctx, path); err != nil {
 		return err
 	}
 	if mustBeHarmless(path) || panics.IsManagement(path) {
@@ -123,6 +123,17 @@ func (c *census) plant(path string, reach panics.Reach) error {
 		return fmt.Errorf("the node reports %+v", start)
 	}
 	return c.awaitReport(ctx, path)
+}
+
+// askForPanic takes silence for consent, since the restart may come before the answer. The caller checks the effect.
+func (c *census) askForPanic(ctx context.Context, path string) error {
+	limited, cancel := context.WithTimeout(ctx, 5*askTime)
+	defer cancel()
+	err := c.node.Do(limited, http.MethodPost, "/v1/planted?package="+path, "", nil, nil)
+	if limited.Err() != nil {
+		return ctx.Err()
+	}
+	return err
 }
 
 // awaitReport waits until the node's log names the panic that was planted in a package. Only its stack does if a
