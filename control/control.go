@@ -227,7 +227,7 @@ func New(c Config) *Control {
 	x.Discovery = &discovery.Finder{NAS: n.Shares, SAN: n.SAN, Heap: l.Heap}
 	x.BackupTargets = &catalog.Manager{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
-		OpenStore: c.OpenTarget,
+		OpenStore: c.OpenTarget, Log: l.Log,
 	}
 	x.BackupDisks = &catalog.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}
 	x.Restores = &restore.Manager{

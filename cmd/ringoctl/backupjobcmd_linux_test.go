@@ -108,6 +108,17 @@ func TestAttachBackup(t *testing.T) {
 	require.NotContains(t, ok(t, "vm", "show", "other"), "offsite")
 }
 
+func TestAnAttachedBackupCannotBeDeleted(t *testing.T) {
+	s, _, _ := backedUpDemo(t)
+	id := regexp.MustCompile(`demo/\S+`).FindString(ok(t, "backup", "list", "--target", "offsite", "demo"))
+	ok(t, "backup", "attach", "other", "demo")
+	ok(t, "vm", "start", "other")
+	require.NoError(t, block.ReadAt(s.FindVM("other").Backends().Disk(0), make([]byte, 512), 0))
+	refusedWith(t, exitConflict, "a node reads it", "backup", "delete", id)
+	ok(t, "vm", "stop", "other")
+	ok(t, "backup", "delete", id)
+}
+
 func TestBackupTestLeavesNothing(t *testing.T) {
 	backedUpDemo(t)
 	require.Contains(t, ok(t, "backup", "test", "demo", "--within", "1s"), "its copy has run for 1s")

@@ -126,6 +126,9 @@ func (s *Manager) StartDelete(u users.User, name, vm, time string) (*task.Task, 
 		if err == nil && slices.Contains(done.Locked, id) {
 			return errcode.Conflict.New("the backup "+id+" is locked", "wait for the end of its lock")
 		}
+		if err == nil && slices.Contains(done.Held, id) {
+			err = repository.HeldError(id)
+		}
 		if len(done.Removed) > 0 {
 			work.SetResult(fmt.Sprintf("%d MiB are freed", done.Freed>>20))
 		}

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -79,7 +80,7 @@ func diskOf(b *backup.Backup, number int) *backup.Disk {
 	return nil
 }
 
-// Open implements storage.BackupOpener.
+// Open implements storage.BackupOpener. The backup is held until the reader is closed, if the target can store the hold.
 func (s *Disks) Open(ctx context.Context, d bundle.Disk) (_ storage.BackupReader, err error) {
 	if err := fault.Reserve(s.Heap, repository.ReaderHeap, "a disk of a backup"); err != nil {
 		return nil, err
@@ -101,6 +102,12 @@ func (s *Disks) Open(ctx context.Context, d bundle.Disk) (_ storage.BackupReader
 	if r.disk = diskOf(r.backup, number); r.disk == nil || r.disk.Size != d.Size {
 		return nil, errcode.NotFound.Errorf("it has no disk %d of %s", number, bundle.FormatSize(d.Size))
 	}
+	r.hold, err = s.Targets.Hold(ctx, target, r.backup.ID)
+	if errors.Is(err, backup.ErrNotFound) || err != nil && ctx.Err() != nil {
+		return nil, err
+	} else if err != nil { // a full or read-only target must still give its data back
+		s.Log.Logf(log.LevelWarn, "backup %s is read without a hold, so a prune may remove it: %s", r.name, fault.Summary(err))
+	}
 	return r, nil
 }
 
@@ -111,6 +118,7 @@ type attachedDisk struct {
 	target *Connection
 	backup *backup.Backup
 	disk   *backup.Disk
+	hold   *Hold              // nil if the target cannot store it
 	reader *repository.Reader // nil after an aborted read
 	cancel context.CancelFunc // ends its reads
 }
@@ -138,6 +146,9 @@ func (r *attachedDisk) logFailure(ctx context.Context, err error) {
 func (r *attachedDisk) Close() {
 	if r.cancel != nil {
 		r.cancel()
+	}
+	if r.hold != nil {
+		r.hold.Release()
 	}
 	if r.target != nil {
 		r.target.Close()

@@ -29,6 +29,7 @@ import (
 	"ringo/internal/limits"
 	"ringo/memory/budget"
 	"ringo/node"
+	"ringo/node/log"
 )
 
 const (
@@ -44,6 +45,7 @@ type Manager struct {
 	Node        *node.Node
 	Tasks       *task.Manager
 	Heap        *budget.Account
+	Log         *log.Source
 	Cluster     *peers.Cluster
 	Scheduler   *schedule.Scheduler
 	Definitions *configuration.Definitions
@@ -169,6 +171,8 @@ func Explain(name string, err error) error {
 		return errcode.Conflict.New(text, "give the recovery key with which the target was first added")
 	case errors.Is(err, backup.ErrKept):
 		return errcode.Conflict.Errorf("%s%w", prefix, err)
+	case errors.Is(err, repository.ErrHeld):
+		return errcode.InUse.New(text, "detach it from VMs, and wait for the tasks that read it")
 	case errors.Is(err, backup.ErrDamaged):
 		return errcode.Conflict.New(text, "choose another backup")
 	case errors.Is(err, context.DeadlineExceeded):

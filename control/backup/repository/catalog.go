@@ -25,6 +25,7 @@ const (
 	condemnedSuffix = ".condemned"
 	keptSuffix      = ".kept"
 	linkSuffix      = ".link"
+	heldSuffix      = ".held"
 	// damagedSuffix marks a backup that cannot be restored, and a pack that has failed a verification.
 	damagedSuffix = ".damaged"
 )
@@ -47,8 +48,10 @@ var documentName = lazyregexp.New(`^(\d{8}T\d{6}Z-[0-9a-f]{8}\.(manifest|committ
 
 var linkName = lazyregexp.New(`^[a-z2-7]{26,127}\.link(\.\w{8}\.tmp)?$`)
 
+var holdPattern = lazyregexp.New(`^\d{8}T\d{6}Z-[0-9a-f]{8}\.[0-9a-f]{16}-\d{8}T\d{6}Z\.held(\.\w{8}\.tmp)?$`)
+
 func isDocument(name string) bool {
-	return documentName.MatchString(name) || linkName.MatchString(name)
+	return documentName.MatchString(name) || linkName.MatchString(name) || holdPattern.MatchString(name)
 }
 
 // namespace is the part of a repository that belongs to one name.
@@ -179,8 +182,11 @@ func (n *namespace) dropDocument(ctx context.Context, name string) error {
 	return n.drop(ctx, n.backups+"/"+name)
 }
 
-// idOf returns the ID of the backup in a manifest or a partial one.
+// idOf returns the ID of the backup in a manifest, a partial one or a hold.
 func (n *namespace) idOf(document string) string {
+	if strings.HasSuffix(document, heldSuffix) {
+		document = parseHold(document).manifest
+	}
 	if strings.HasSuffix(document, partialSuffix) {
 		return n.name + "/" + partialID
 	}

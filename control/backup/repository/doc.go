@@ -1,5 +1,5 @@
 // Package repository keeps encrypted backups in a target.Store: format 2. Every object is written once, and
-// belongs to one VM. Writers and prunes need neither locks nor clocks to share a repository.
+// belongs to one VM. Writers and prunes need neither locks nor clocks to share a repository; only holds lapse by a clock.
 // docs/internals/backup.md has the format and the protocol; this is an outline.
 //
 // # Objects
@@ -8,7 +8,8 @@
 // pages that index them. A run is one attempt at a backup, and each pack belongs to the run that wrote it.
 //
 // The other objects of a VM are called documents. A manifest describes a backup, and a marker beside it commits
-// it. A checkpoint is the manifest of a run in progress. Further marks say that a backup is kept or damaged.
+// it. A checkpoint is the manifest of a run in progress. Further marks say that a backup is kept or damaged. A
+// hold keeps a backup from pruning while a node reads it (hold.go).
 //
 // # Backups beside prunes
 //

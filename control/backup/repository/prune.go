@@ -35,6 +35,7 @@ type PruneOptions struct {
 type Pruned struct {
 	Removed []string // IDs
 	Locked  []string // the IDs that would be removed but for their locks
+	Held    []string // the IDs that would be removed but for their holds
 	// Damaged lists the remaining backups that are damaged, as Inspect would. A damaged backup never causes a good
 	// one to expire.
 	Damaged []Damage
@@ -77,6 +78,8 @@ func (n *namespace) checkDeletable(d documents, ids []string) error {
 			return errcode.WithRemedy(fmt.Errorf("%w: %q", backup.ErrNotFound, id), remedy.GiveBackupID)
 		} else if d.has(sibling(manifestOf(id), keptSuffix)) {
 			return backup.KeptError(id)
+		} else if until, held := d.heldUntil()[manifestOf(id)]; held {
+			return fmt.Errorf("%w; if that node is gone, its hold lapses at %s", HeldError(id), until.Format(time.RFC3339))
 		}
 	}
 	return nil
@@ -150,7 +153,7 @@ func (n *namespace) expire(ctx context.Context, d documents, retained map[string
 	}
 	ids, err := choose(ctx, all, damage, o)
 	if err == nil && len(ids) > 0 {
-		d, err = n.documents(ctx) // list again: a user may have marked one as kept meanwhile
+		d, err = n.documents(ctx) // list again: a user may have marked one as kept meanwhile, or a node may hold one
 	}
 	if err != nil {
 		return err
@@ -159,7 +162,12 @@ func (n *namespace) expire(ctx context.Context, d documents, retained map[string
 	for _, b := range all {
 		locked[b.ID] = b.LockedUntil.After(time.Now()) || retained[tagOf(manifestOf(b.ID))]
 	}
+	held := d.heldUntil()
 	for _, id := range ids {
+		if _, isHeld := held[manifestOf(id)]; isHeld {
+			result.Held = append(result.Held, id)
+			continue
+		}
 		if goes[id] = !d.has(sibling(manifestOf(id), keptSuffix)); goes[id] {
 			if err := n.remove(ctx, d, id, locked[id], o.DryRun, result); err != nil {
 				return err

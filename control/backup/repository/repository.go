@@ -101,12 +101,12 @@ func archived(object string) error {
 	return fmt.Errorf("%w: %s is in an archive storage class; exempt the backups from the bucket's lifecycle rules", backup.ErrDamaged, object)
 }
 
-// isCoordinationObject reports whether an object is a checkpoint or a list of condemned
-// packs, which keep backups and prunes from harming each other. Damaged objects
+// isCoordinationObject reports whether an object is a checkpoint, a hold or a list of condemned
+// packs, which keep backups, readers and prunes from harming each other. Damaged objects
 // of these kinds are ignored. Such an object must therefore not count as
 // damaged if another client might be able to read it.
 func isCoordinationObject(object string) bool {
-	return strings.HasSuffix(object, partialSuffix) || strings.HasSuffix(object, condemnedSuffix)
+	return strings.HasSuffix(object, partialSuffix) || strings.HasSuffix(object, heldSuffix) || strings.HasSuffix(object, condemnedSuffix)
 }
 
 // read passes a range of an object to accept, which authenticates it. If the current version is missing

@@ -83,7 +83,8 @@ func (s *sweeper) mark(ctx context.Context) (err error) {
 			return err
 		}
 		live, _ := s.listed.checkpoints()
-		names := slices.DeleteFunc(slices.Concat(s.listed.with(manifestSuffix), s.listed.lost(), live), func(name string) bool { return s.marked[name] })
+		names := slices.Concat(s.listed.with(manifestSuffix), s.listed.lost(), live, s.listed.heldCopies())
+		names = slices.DeleteFunc(names, func(name string) bool { return s.marked[name] })
 		damage, err := eachDocument(ctx, names, s.markDocument)
 		if err != nil {
 			return err
@@ -97,6 +98,8 @@ func (s *sweeper) mark(ctx context.Context) (err error) {
 			case before[name] == nil: // another prune may just be removing it
 				doubts[name] = damage[name]
 			case path.Ext(name) == partialSuffix: // it is never resumed, and no commit relies on it
+				s.marked[name] = true
+			case path.Ext(name) == heldSuffix: // it came too late, and its holder has been told so
 				s.marked[name] = true
 			default:
 				return fmt.Errorf("no space was freed, since it is not known what backup %s needs: %w; repair it, or remove it with --delete %[1]s", s.idOf(name), damage[name])
@@ -208,6 +211,8 @@ func (s *sweeper) obsolete(ctx context.Context, name string) (bool, error) {
 			return false, nil
 		}
 		return false, err
+	case heldSuffix:
+		return parseHold(name).lapsed(), nil
 	case condemnedSuffix:
 		return s.spent(ctx, name)
 	}

@@ -229,6 +229,13 @@ func (o *pruneOptions) run(cmd *cobra.Command, l transfer.Location, vms []string
 			cli.Note(cmd, id)("it stays until its lock ends")
 		}
 	}
+	for _, id := range result.Held {
+		if len(ids) > 0 {
+			err = errors.Join(err, repository.HeldError(id))
+		} else {
+			cli.Note(cmd, id)("it stays while a node reads it")
+		}
+	}
 	verb := "removed"
 	if o.dryRun {
 		verb = "would be removed"
