@@ -70,6 +70,7 @@ func (d *Disk) Submit(queue int, batch []*block.Request) {
 func (q *queue) submit(d *Disk, batch []*block.Request) int {
 	q.mu.Lock()
 	defer q.mu.Unlock() // a vCPU recovers from its panics, and other VMs need this queue
+	defer q.endSubmission()
 	n := 0
 	for n < len(batch) {
 		r := batch[n]
@@ -78,8 +79,28 @@ func (q *queue) submit(d *Disk, batch []*block.Request) int {
 		}
 		n++
 	}
-	q.tell()
 	return n
+}
+
+// endSubmission tells the device of the new commands. It is deferred, since the next user of a slot must not inherit
+// what a panic has left there: the data in a bounce page would end up in that user's buffer.
+func (q *queue) endSubmission() {
+	if q.filling {
+		q.dropHalfFilled()
+	}
+	q.tell()
+}
+
+// dropHalfFilled takes its bounce page and its window from the slot that is next in use.
+func (q *queue) dropHalfFilled() {
+	q.filling = false
+	id := int(q.free[len(q.free)-1])
+	q.bounces |= q.slots[id].bounce
+	q.slots[id].bounce = 0
+	if q.windows != nil {
+		q.windows.Close(id)
+		q.windows.Settle()
+	}
 }
 
 // refuse says why a request cannot begin, if so.

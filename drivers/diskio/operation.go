@@ -87,7 +87,10 @@ func (q *queue) issue(o *operation) bool {
 			return false
 		}
 		id := int(q.free[len(q.free)-1])
-		if !q.fill(id, o) {
+		q.filling = true
+		filled := q.fill(id, o)
+		q.filling = false
+		if !filled {
 			return false
 		}
 		q.free = q.free[:len(q.free)-1]
@@ -126,8 +129,8 @@ func (q *queue) fill(id int, o *operation) bool {
 		c.Length = min(c.Length, q.limits.Zeroes)
 	}
 	o.at += c.Length
-	o.covered = o.at == r.Length
 	q.ring.Fill(id, c)
+	o.covered = o.at == r.Length // last, or a panic would let the earlier commands pass for the whole request
 	return true
 }
 

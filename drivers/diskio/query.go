@@ -34,8 +34,8 @@ func (q *queue) beginQuery(d *Disk, r *block.Request) bool {
 	if d.closed.Load() || d.c.dead.Load() {
 		return false
 	}
+	defer q.endSubmission()
 	q.begin(d, r)
-	q.tell()
 	return true
 }
 

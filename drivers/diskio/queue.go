@@ -28,6 +28,7 @@ type queue struct {
 	segments  []Segment // of cmd
 	bounce    dma.Block
 	bounces   uint32 // pages of bounce that are free, a bit each
+	filling   bool   // the last of the free slots is getting a command
 	unsaid    bool   // Tell is due
 	paused    bool   // while the device is reset
 	resendDue bool   // a timer will call resend
