@@ -9,7 +9,8 @@ import (
 )
 
 // Section is a stretch of code in which frames that it has seen stay, from
-// Enter to Leave. It is short: nothing in it waits.
+// Enter to Leave. It is short: nothing in it waits. One that a recovered panic
+// leaves open keeps the VM from ever freeing a frame again.
 type Section uint32
 
 // readers lets whoever frees frames wait for the Sections that may still use

@@ -41,27 +41,24 @@ func (r *Recent) WriteAt(p []byte, a GPA) error {
 
 // TryRead reads what is present and in one frame; false if it is not.
 func (r *Recent) TryRead(p []byte, a GPA) bool {
-	section := r.space.Enter()
+	defer r.space.Leave(r.space.Enter())
 	f := r.find(a, uint64(len(p)))
 	if f != nil {
 		copy(p, f.bytes(a, len(p)))
 	}
-	r.space.Leave(section)
 	return f != nil
 }
 
 // TryWrite writes to what is present, in one frame and no ROM; false if it is
 // not.
 func (r *Recent) TryWrite(p []byte, a GPA) bool {
-	section := r.space.Enter()
-	ok := r.Poke(p, a)
-	r.space.Leave(section)
-	return ok
+	defer r.space.Leave(r.space.Enter())
+	return r.Poke(p, a)
 }
 
 // TryGather writes n bytes without waiting: head, and then pieces. It fails as TryWrite does.
 func (r *Recent) TryGather(head []byte, pieces [][]byte, n int, a GPA) bool {
-	section := r.space.Enter()
+	defer r.space.Leave(r.space.Enter())
 	f := r.find(a, uint64(n))
 	ok := f != nil && !f.readOnly
 	if ok {
@@ -74,7 +71,6 @@ func (r *Recent) TryGather(head []byte, pieces [][]byte, n int, a GPA) bool {
 			r.space.logs.mark(a, uint64(n))
 		}
 	}
-	r.space.Leave(section)
 	return ok
 }
 

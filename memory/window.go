@@ -57,11 +57,20 @@ func (w *Windows) Open() (Section, error) {
 func (w *Windows) TryOpen() (Section, bool) {
 	s := w.space
 	section := s.Enter()
-	if w.known && w.seen == s.Generation() || w.refresh() {
+	if w.known && w.seen == s.Generation() || w.refreshOrLeave(section) {
 		return section, true
 	}
-	s.Leave(section)
 	return 0, false
+}
+
+// refreshOrLeave is refresh. Unless it reports true it leaves the caller's Section, also after a panic.
+func (w *Windows) refreshOrLeave(section Section) (ok bool) {
+	defer func() {
+		if !ok {
+			w.space.Leave(section)
+		}
+	}()
+	return w.refresh()
 }
 
 // Pin adds all windows to pins. Unlike the other methods it may be called while another goroutine
@@ -78,10 +87,9 @@ func (w *Windows) Pin(pins *Pins) error {
 // find looks the pages up again, because a frame was freed since. Missing ones are pinned, so that
 // the first stays while the last is loaded.
 func (w *Windows) find(section Section) (Section, error) {
-	if w.refresh() {
+	if w.refreshOrLeave(section) {
 		return section, nil
 	}
-	w.space.Leave(section)
 	var pins Pins
 	defer pins.Release()
 	if err := w.Pin(&pins); err != nil {
@@ -94,6 +102,7 @@ func (w *Windows) find(section Section) (Section, error) {
 
 // refresh reports whether all pages have frames now. The caller is in a Section.
 func (w *Windows) refresh() bool {
+	w.known = false // a panic in look leaves pages of freed frames
 	w.seen = w.space.Generation()
 	w.known = w.look() == nil
 	return w.known

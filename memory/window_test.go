@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/memory"
+	"ringo/memory/memorytest"
 )
 
 // TestWindowIsTheGuestsMemory: in a window over pages that lie apart in the
@@ -151,4 +152,21 @@ func BenchmarkWindow(b *testing.B) {
 		_ = w.At(0).Load32(8)
 		m.Leave(section)
 	}
+}
+
+// A frame's sender recovers from such a panic. The freed frame may belong to another VM by then.
+func TestAPanicLeavesNoFreedFrameInAWindow(t *testing.T) {
+	frames := &memorytest.Faulty{Arena: newArena(t, 16*mib)}
+	s, err := memory.NewSpace(frames, nil, []memory.Slot{ram(0, mib)}, 0)
+	require.NoError(t, err)
+	w, err := s.NewWindows(memory.Range{GPA: 0, Size: 2 * pageSize})
+	require.NoError(t, err)
+	section, err := w.Open()
+	require.NoError(t, err)
+	s.Leave(section)
+
+	require.NoError(t, s.Discard(pageSize, pageSize))
+	require.True(t, frames.PanicAfter(0, func() { w.TryOpen() }))
+	_, opened := w.TryOpen()
+	require.False(t, opened, "its second page has no frame")
 }

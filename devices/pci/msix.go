@@ -98,10 +98,10 @@ func (f *Function) Signal(n int) {
 		return
 	}
 	x.mu.Lock()
+	defer x.mu.Unlock() // a frame's sender recovers from a panic in the delivery, and the guest runs on
 	v := &x.vectors[n]
 	v.pending = true
 	x.deliver(v)
-	x.mu.Unlock()
 }
 
 // deliver sends a vector's message if it is pending and nothing masks it. mu is

@@ -144,6 +144,7 @@ func (q *Queue) closeRing() {
 
 // take is fill in one Section, and arms the ring if that is empty.
 func (q *Queue) take(list []*Chain) (n int, err error) {
+	defer q.closeRing()
 	if err = q.openRing(); err == nil {
 		n, err = q.fill(list)
 		if n == 0 && err == nil && q.ring.arm(q.in) {
@@ -153,7 +154,6 @@ func (q *Queue) take(list []*Chain) (n int, err error) {
 	}
 	// A look ahead while the ring is open saves the Pop that would find it empty.
 	q.drained = n != 0 && q.inside && !q.ring.arm(q.in)
-	q.closeRing()
 	if err != nil && err == ErrLater {
 		q.over, err = true, nil
 	}

@@ -104,6 +104,7 @@ func (q *Queue) flush() flushed {
 // reports whether the driver wants an interrupt. Chains without a frame for their status move
 // from done to late.
 func (q *Queue) write(section memory.Section) (interrupt bool) {
+	defer q.device.host.Memory.Leave(section)
 	late := len(q.late)
 	far := q.far
 	far.Refresh()
@@ -123,9 +124,7 @@ func (q *Queue) write(section memory.Section) (interrupt bool) {
 	if len(q.late) != late {
 		q.done = slices.DeleteFunc(q.done, func(c *Chain) bool { return slices.Contains(q.late[late:], c) })
 	}
-	interrupt = q.ring.publish(q.out, q.done)
-	q.device.host.Memory.Leave(section)
-	return interrupt
+	return q.ring.publish(q.out, q.done)
 }
 
 // finishLate pushes the chains that flush had to leave. The caller works for this guest alone.

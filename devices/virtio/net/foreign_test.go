@@ -117,3 +117,25 @@ func TestPanicUnderAFrameFreesTheQueue(t *testing.T) {
 	send("lost")
 	require.True(t, c.Reset(), "it takes the locks that the sender had")
 }
+
+// The guest outlives a panic in its NIC. It could free no memory any more, and never power off.
+func TestPanicUnderAFrameLeavesNoSectionOpen(t *testing.T) {
+	panics := virtiotest.PanicAtEachAccess(t, func(g *virtiotest.Guest) func() {
+		c, send := guestOnSwitch(t, g, all, nil)
+		c.offer(1, 100)
+		return func() { send("lost") }
+	})
+	require.NotZero(t, panics)
+}
+
+// The interrupt wakes a vCPU, so much code runs under the lock of the MSI-X table.
+func TestPanicInTheInterruptFreesTheVectors(t *testing.T) {
+	c, send := onSwitch(t, all, nil)
+	c.offer(1, 100)
+	c.Queues[0].WantInterrupt()
+	c.OnInterrupt = func() { panic("a fault in the waking of a vCPU") }
+	send("lost")
+	c.OnInterrupt = nil
+	c.device.ConfigChanged()
+	require.Equal(t, 1, c.ConfigInterrupts())
+}

@@ -45,11 +45,21 @@ const (
 // New makes a guest with RAM and an empty bus.
 func New(t T) *Guest {
 	t.Helper()
+	return newIn(t, newArena(t))
+}
+
+func newArena(t T) *memorytest.Arena {
+	t.Helper()
 	arena, err := memorytest.NewArena(2 * Size)
 	if err != nil {
 		t.Fatalf("guest: %v", err)
 	}
-	space, err := memory.NewSpace(arena, nil, []memory.Slot{{Name: "ram", Size: Size}}, 0)
+	return arena
+}
+
+func newIn(t T, frames memory.PageAllocator) *Guest {
+	t.Helper()
+	space, err := memory.NewSpace(frames, nil, []memory.Slot{{Name: "ram", Size: Size}}, 0)
 	if err != nil {
 		t.Fatalf("guest: %v", err)
 	}
