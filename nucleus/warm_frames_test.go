@@ -69,6 +69,9 @@ func TestAWarmStartFreesAllButTheHeldFrames(t *testing.T) {
 		require.True(t, ok)
 		require.Equal(t, small, claimed)
 		require.EqualValues(t, len(held)-small, frameKept.Load())
+
+		startWarm()
+		require.EqualValues(t, len(held), frameKept.Load(), "a fallback keeps the claimed frames too")
 	})
 }
 

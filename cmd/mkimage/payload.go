@@ -28,17 +28,22 @@ func readPayload(r io.ReaderAt) (entry.Payload, error) {
 		return entry.Payload{}, err
 	}
 	symbols, _ := f.Symbols() // a stripped file has none
-	last := loads[len(loads)-1]
-	end, rest := trim(symbols, last.Vaddr+last.Memsz)
-	last.Memsz = max(end-last.Vaddr, last.Filesz)
-	p, err := flatten(loads, f.Entry)
+	p, err := flattenWithoutSpare(loads, f.Entry, symbols)
 	if err != nil {
 		return p, err
 	}
-	if rest.Size != 0 {
+	return p, errors.Join(fillCollector(f, symbols, &p), redirect(p.Data, p.Virt, symbols))
+}
+
+func flattenWithoutSpare(loads []*elf.Prog, entryPoint uint64, symbols []elf.Symbol) (entry.Payload, error) {
+	last := loads[len(loads)-1]
+	end, rest := trim(symbols, last.Vaddr+last.Memsz)
+	last.Memsz = max(end-last.Vaddr, last.Filesz)
+	p, err := flatten(loads, entryPoint)
+	if err == nil && rest.Size != 0 {
 		p.Segments = append(p.Segments, rest)
 	}
-	return p, errors.Join(fillCollector(f, symbols, &p), redirect(p.Data, p.Virt, symbols))
+	return p, err
 }
 
 func checkHeader(f *elf.File) error {

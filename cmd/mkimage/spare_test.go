@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"debug/elf"
 	"testing"
 
@@ -30,4 +31,18 @@ func TestTrim(t *testing.T) {
 		require.Equal(t, c.newEnd, newEnd, name)
 		require.Equal(t, c.rest, rest, name)
 	}
+}
+
+func TestTheMasksBehindTheSpareGetASegmentBeyondTheImage(t *testing.T) {
+	const spareAt, spareSize, masksSize = dataVirt + pageSize, 32 << 20, 0x600
+	f, err := elf.NewFile(bytes.NewReader(makeELF(t, imageVirt,
+		load{virt: imageVirt, data: repetitive(pageSize), flags: rx},
+		load{virt: dataVirt, data: repetitive(pageSize), memsz: pageSize + spareSize + masksSize, flags: rw})))
+	require.NoError(t, err)
+	symbols := []elf.Symbol{{Name: spare, Value: spareAt, Size: spareSize}, {Name: lazyMasks, Value: spareAt + spareSize}}
+
+	p, err := flattenWithoutSpare(f.Progs, f.Entry, symbols)
+	require.NoError(t, err)
+	require.EqualValues(t, spareAt, p.Virt+p.Size)
+	require.Contains(t, p.Segments, entry.Segment{Virt: spareAt + spareSize, Size: masksSize, Flags: entry.SegmentR | entry.SegmentW})
 }
