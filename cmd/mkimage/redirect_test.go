@@ -55,6 +55,8 @@ func testRedirect(t *testing.T, toolchain string) {
 	require.NoError(t, os.WriteFile(program, file, 0o700))
 	for fault, want := range map[string]string{
 		"panic":   "planted",
+		"twice":   "planted",
+		"goexit":  "planted",
 		"nil":     "runtime error: invalid memory address or nil pointer dereference",
 		"mutex":   "sync: unlock of unlocked mutex",
 		"rwmutex": "sync: RUnlock of unlocked RWMutex",

@@ -17,9 +17,21 @@ var faults = map[string]func(){
 	"mutex":   func() { new(sync.Mutex).Unlock() },
 	"rwmutex": func() { new(sync.RWMutex).RUnlock() },
 	"map":     writeWhileReading,
+	"twice":   panicInDeferred,
+	"goexit":  panicInGoexit,
 }
 
 var nothing *int
+
+func panicInDeferred() {
+	defer func() { panic("planted") }()
+	panic("planted")
+}
+
+func panicInGoexit() {
+	defer func() { panic("planted") }()
+	runtime.Goexit()
+}
 
 // writeWhileReading fails in the calling goroutine, since only readers check for writers here.
 func writeWhileReading() {
