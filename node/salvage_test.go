@@ -177,6 +177,7 @@ func TestAfterAPanicAVMWithAPCIDeviceBoots(t *testing.T) {
 		result := r.arrive()
 		require.Zero(t, result.Kept)
 		require.Len(t, result.Lost, 1)
+		require.ErrorContains(t, result.Lost[0], "VM web: a live restart: ", "it is refused before it is frozen")
 		r.requireBooted("web")
 	})
 }

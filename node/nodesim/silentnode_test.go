@@ -28,7 +28,9 @@ func TestAForwardedStreamEndsWhenItsNodeLosesPower(t *testing.T) {
 		require.Empty(t, ended, "the stream of a sound node goes on")
 
 		c.cutPower()
-		w.within(20*time.Second, "the stream's end", func() { require.Error(t, <-ended) })
+		time.Sleep(20 * time.Second)
+		require.Len(t, ended, 1, "the stream has not ended")
+		require.Error(t, <-ended)
 	})
 }
 
