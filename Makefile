@@ -146,6 +146,7 @@ bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs 
 	$(if $(ARGS),,go test -count 1 -v ./storage/writebench)
 	$(if $(ARGS),,go test -run '^$$' -bench BesideRawLUN -benchtime 5s ./storage/clusterpool)
 	$(if $(ARGS),,go test -run '^$$' -bench 'BesideRestic|BesideQEMU' -benchtime 5x -p 1 ./control/backup ./storage/diskimage)
+	$(if $(ARGS),,go test -run '^$$' -bench NBDBesideQEMU -benchtime 7x ./cmd/ringoctl)
 	$(if $(ARGS),,go test -run '^$$' -bench S3Speed -benchtime 3x ./control/backup/repository)
 	$(if $(ARGS),,go test -run '^$$' -bench S3Bytes -benchtime 1x ./control/backup/repository)
 	$(if $(ARGS),,go test -run '^$$' -bench ScatteredChanges -benchtime 3x ./storage/pool)

@@ -53,6 +53,7 @@ import (
 	"ringo/control/vm/power"
 	"ringo/control/vm/vms"
 	"ringo/control/volume"
+	"ringo/control/volume/access"
 	"ringo/internal/panics"
 	"ringo/node"
 	"ringo/node/health"
@@ -118,6 +119,7 @@ type Control struct {
 	Shares      *nas.Manager
 	Library     *nas.Library
 	Fetches     *volume.Fetches
+	Handles     *access.Handles
 	Imports     *imports.Manager
 	ACME        *acmecert.Manager
 	Waker       *wake.Waker
@@ -169,6 +171,7 @@ func New(c Config) *Control {
 	}
 	x.Pools = &pools.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, Volumes: l.Volumes}
 	x.Library, x.Fetches = &nas.Library{Shares: n.Shares}, volume.NewFetches(l.Uploads, c.Dial)
+	x.Handles = &access.Handles{Volumes: l.Volumes, Heap: l.Heap, Log: l.Log}
 	scheduler := schedule.New(schedule.Config{Node: cluster.Self, Jobs: l.backupJobs, Tables: x.Tables, Tasks: l.Tasks, Log: l.Log})
 
 	x.VMs = &vms.Manager{
@@ -271,6 +274,7 @@ func (c *Control) attach(cluster *peers.Cluster, dial outbound.Dialer) {
 	c.Node.Attach(services)
 	c.Node.OnClose(c.Updater.Cancel)
 	c.Node.OnClose(c.Fetches.Close)
+	c.Node.OnClose(c.Handles.CloseAll)
 	c.Node.OnClose(c.Load.Close)
 	c.Node.OnClose(c.Exports.CloseAll)
 }

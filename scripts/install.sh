@@ -18,6 +18,7 @@
 #   thin         dmsetup and qemu-img, the benchmark's peers for thin volumes
 #   debian       what scripts/debian.sh needs to make a Debian for a VM
 #   elsewhere    what scripts/elsewhere.sh needs to make guests of other hypervisors
+#   nbd          nbdinfo, nbdcopy, qemu-img and jq, the counterparts of ringoctl's NBD server
 #   ansible      ansible-core, which reads the inventory in a test
 #   tshark       reads a packet capture in a test
 #   netboot      dnsmasq without its service, and PXELINUX, for "make soak"
@@ -154,7 +155,7 @@ packages_of() {
 	bochs) echo "$(packages_of iso) bochs bochs-term bochsbios vgabios" ;;
 	gcc) echo gcc libc6-dev ;;
 	packages)
-		for part in emulator e2fsprogs bochs gcc; do packages_of $part; done
+		for part in emulator e2fsprogs bochs gcc nbd; do packages_of $part; done
 		echo make git cpio ca-certificates ovmf sbsigntool systemd-boot-efi ipxe qemu-utils xz-utils zstd bzip2 acpica-tools fdisk iproute2 nftables busybox chromium fonts-dejavu-core
 		;;
 	debian) echo debootstrap e2fsprogs ;;
@@ -163,6 +164,7 @@ packages_of() {
 	kernels) echo grub-common ;;
 	ceph) echo python3 ;;
 	thin) echo dmsetup qemu-utils ;;
+	nbd) echo libnbd-bin qemu-utils jq ;;
 	apps) echo qemu-utils ;;
 	qemu-iscsi) echo qemu-block-extra ;;
 	initiators) echo iproute2 libkmod2 libssl3 ;;
@@ -200,8 +202,9 @@ program_of() {
 	grub-common) echo grub-mkrescue ;;
 	bochs) echo bochs-bin ;;
 	dnsmasq-base) echo dnsmasq ;;
+	libnbd-bin) echo nbdcopy ;;
 	lld) echo wasm-ld ;;
-	make | git | cpio | gcc | clang | xorriso | debootstrap | tshark) echo "$1" ;;
+	make | git | cpio | gcc | clang | xorriso | debootstrap | tshark | jq) echo "$1" ;;
 	esac
 }
 

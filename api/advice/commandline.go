@@ -49,6 +49,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.DefineNetworkForCluster:    "define it for all nodes with ringoctl cluster export and ringoctl cluster apply",
 	remedy.DeleteDiscardingTPM:        "back the VM up, or have its recovery keys; then: ringoctl vm delete --discard-tpm",
 	remedy.DeleteOrAdoptSnapshot:      "delete it with: ringoctl snapshot delete {subject} {item}; or give this VM all such snapshots with: ringoctl snapshot adopt {subject}",
+	remedy.DeleteOldCheckpoints:       "ringoctl snapshot list {subject} shows them; delete the abandoned ones with ringoctl snapshot delete",
 	remedy.DeletePartialReplica:       "delete it with ringoctl replica delete",
 	remedy.DeleteReplica:              "ringoctl replica delete deletes all of that",
 	remedy.DeleteReplicaSnapshots:     "delete those of replicas that are gone, with ringoctl snapshot delete",

@@ -18,6 +18,8 @@ type NewExport struct {
 	Skip      []int       `json:"skip,omitempty" maxItems:"64" doc:"numbers of disks to leave out"`
 	SkipNamed []string    `json:"skip-named,omitempty" maxItems:"64" doc:"volumes, LUNs and devices of disks to leave out"`
 	Snapshot  string      `json:"snapshot,omitempty" maxLength:"63" doc:"export this snapshot that a user or a schedule has taken; not with owner, key, resume or base"`
+
+	Checkpoint NewCheckpoint `json:"checkpoint,omitzero" doc:"with key: the snapshot is a checkpoint, which expires. The node then deletes the key's other checkpoints only if it has the base"`
 }
 
 // ExportBases is the body of POST /v1/vms/NAME/export-bases.
@@ -40,11 +42,12 @@ type SnapshotRef struct {
 	ID   string `json:"id" maxLength:"63" doc:"distinguishes the snapshot from others of the same name"`
 }
 
-// Export is a VM at one instant, open for reading. It ends after two minutes without a download.
+// Export is a VM at one instant, open for reading. It ends after two minutes without a request.
 type Export struct {
 	ID         string       `json:"id"`
 	Made       time.Time    `json:"made"`
 	Origin     string       `json:"origin" doc:"the node's cluster, or the node"`
+	Node       string       `json:"node,omitempty" doc:"in a cluster: the member that has the export, even after the VM has migrated"`
 	Identity   VMIdentity   `json:"identity,omitzero"`
 	Snapshot   SnapshotRef  `json:"snapshot,omitzero" doc:"absent if the VM writes to no volume"`
 	Resumable  bool         `json:"resumable" doc:"all disks are in the snapshot"`

@@ -19,6 +19,8 @@ type Snapshot struct {
 	Expires  time.Time `json:"expires,omitzero" doc:"when the node deletes it"`
 	VM       string    `json:"vm,omitempty" doc:"in the list of all VMs' snapshots"`
 	Node     string    `json:"node,omitempty" doc:"in that list: the VM's node; absent for an HA VM that is off"`
+
+	Checkpoint bool `json:"checkpoint,omitempty" doc:"with backup: another program has left it as the base of its next backup"`
 }
 
 // NewSnapshot is the body of POST /v1/vms/{name}/snapshots.

@@ -127,7 +127,7 @@ func (m *Manager) findCommon(ctx context.Context, d *definition, own *bundle.VM)
 		return nil, err
 	}
 	for _, b := range slices.Backward(bases) {
-		if b.About == nil {
+		if b.About == nil || snapshot.IsCheckpoint(b.Name) {
 			continue
 		}
 		asking := *d

@@ -51,7 +51,7 @@ func TestRoleExportDoesNothingElse(t *testing.T) {
 				}
 			}
 		}
-		require.ElementsMatch(t, []string{"open-export", "close-export", "download-export-disk", "list-export-bases"}, allowed)
+		require.ElementsMatch(t, []string{"open-export", "close-export", "download-export-disk", "list-export-bases", "list-export-extents", "read-export-disk"}, allowed)
 
 		folder, err := s.c.Exports().Open(ctx, "db", v1.NewExport{Owner: "abcd"})
 		require.NoError(t, err)

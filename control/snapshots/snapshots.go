@@ -43,6 +43,7 @@ func (s *Manager) List(vmName string) (all []v1.Snapshot, err error) {
 		all = append(all, v1.Snapshot{
 			Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes, Backup: x.Backup, Notes: log.Printable(x.Notes), Problem: log.Printable(x.Problem),
 			WasOn: x.WasOn, DiskData: x.DiskData, LeftOut: log.Printable(strings.Join(x.LeftOut, "; ")), Expires: x.Expires,
+			Checkpoint: snapshot.IsCheckpoint(x.Name),
 		})
 	}
 	s.reverts.markParent(s.revertKeys(vmName), all)

@@ -109,6 +109,8 @@ func audited(op *huma.Operation) bool {
 	switch op.OperationID {
 	case "check-settings", "plan-restore", "check-cluster-settings", "propose-totp", "send-upload", "send-backup-files", applianceOperation, receiveOperation: // no change; or parts of a recorded one
 		return false
+	case "write-volume", "zero-volume", "flush-volume": // parts of open-volume
+		return false
 	case "open-console", "open-screen", "get-screenshot", "connect-vsock":
 		return true
 	}
@@ -130,7 +132,7 @@ func objectOf(op *huma.Operation, q *http.Request) string {
 // that is there names the object, if the path does not.
 var (
 	objectFields = []string{"name", "volume", "lun", "unit", "node", "member", "site", "portal"}
-	detailFields = []string{"to", "size", "copies", "luns", "san", "share", "device", "image", "file", "force", "dry-run", "template", "from", "erase", "decrypt", "method", "days", "role", "tags", "all-vms", "new-password", "reset-totp", "kind", "object", "for", "names"}
+	detailFields = []string{"to", "size", "copies", "luns", "san", "share", "device", "image", "file", "force", "dry-run", "template", "from", "erase", "decrypt", "method", "days", "role", "tags", "all-vms", "new-password", "reset-totp", "kind", "object", "for", "names", "write"}
 )
 
 // describe completes an entry from the body of its request.

@@ -47,6 +47,8 @@ func (s *Server) exportRoutes(r *routes) {
 	}}}}}
 	r.stream(v1.RoleExport, disk, s.downloadExport)
 	restoreRoutes(r, c)
+	exportRangeRoutes(r, c)
+	volumeHandleRoutes(r, c)
 }
 
 func restoreRoutes(r *routes, c *control.Control) {

@@ -90,7 +90,8 @@ func limit(w http.ResponseWriter, r *http.Request) *http.Request {
 // hasFile reports whether the body of a request to a path is a file.
 func hasFile(path string) bool {
 	hasImage := path == updatePath || path == installPath || path == clusterUpdatePath || path == liveUpdatePath
-	return hasImage || strings.HasPrefix(path, uploadPath) || strings.HasPrefix(path, restorePath+"/")
+	isWrite := strings.HasPrefix(path, handlePath) && strings.HasSuffix(path, "/data")
+	return hasImage || isWrite || strings.HasPrefix(path, uploadPath) || strings.HasPrefix(path, restorePath+"/")
 }
 
 // header sets the security headers: no foreign content, no MIME sniffing, no framing.

@@ -224,15 +224,18 @@ func (ex *Exports) instant(ctx context.Context, e *Export, v *vm.VM, o v1.NewExp
 		name += temporary
 	}
 	name += strings.ToLower(rand.Text()[:min(max(maxNameOf(v.Definition())-len(name), 4), 6)]) // shorter beside long names
-	if o.Owner == "" {
+	if o.Owner == "" || IsCheckpoint(name) {                                                   // so that it is not tidied up, and does not expire, while it is read
 		ex.snapshots.exporting.Store(name, nil)
 		e.closers = append(e.closers, func() error {
 			ex.snapshots.exporting.Delete(name)
-			_ = ex.snapshots.Delete(v.Name(), name) // else Tidy does
+			if o.Owner == "" {
+				_ = ex.snapshots.Delete(v.Name(), name) // else Tidy does
+			}
 			return nil
 		})
 	}
-	if err := ex.snapshots.Take(ctx, vmName, name, Options{DisksOnly: true, own: true}); err != nil {
+	options := Options{DisksOnly: true, Notes: o.Checkpoint.Notes, Keep: time.Duration(o.Checkpoint.Keep) * time.Second, own: true}
+	if err := ex.snapshots.Take(ctx, vmName, name, options); err != nil {
 		return nil, err
 	}
 	about, err := ex.snapshots.about(vmName, name)
@@ -372,6 +375,16 @@ func (e *Export) Disk(i int, from uint64, changes bool) (func(io.Writer) error, 
 		ranges = d.changes
 	}
 	return func(w io.Writer) error { return sparse.WriteDelta(w, d, from, size, ranges) }, nil
+}
+
+// OpenDisk returns a disk for reads at any offset, and its changes since the base, which are nil if they are not known.
+// Several goroutines may use both, but not after Close.
+func (e *Export) OpenDisk(i int) (block.Disk, sparse.Ranges, error) {
+	d, ok := e.disks[i]
+	if !ok {
+		return nil, nil, fmt.Errorf("disk %d: %w in this export", i, vm.ErrNoDisk)
+	}
+	return d.Disk, d.changes, nil
 }
 
 // AbortReads fails the export's reads that wait for their disks. The reads of a guest that uses the same disk go on.

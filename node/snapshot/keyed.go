@@ -16,13 +16,27 @@ import (
 // keyed begins the owners that are made of a key. No client can name one.
 const keyed = "r."
 
+// checkpointed begins the owners of the checkpoints that other backup programs leave. They are made of a key too, but
+// expire, and keep no volume from being deleted.
+const checkpointed = "c."
+
 // FirstBase ends the name of a snapshot that TakeFirstBase has made. The random end of an export's has no 0.
 const FirstBase = "0000"
 
 // OwnerOf returns the owner for which a key stands. Names of snapshots show it, and do not tell the key.
-func OwnerOf(key string) string {
+func OwnerOf(key string) string { return keyed + digestOf(key) }
+
+// CheckpointOwnerOf returns the owner of a key's checkpoints.
+func CheckpointOwnerOf(key string) string { return checkpointed + digestOf(key) }
+
+func digestOf(key string) string {
 	sum := sha256.Sum256([]byte("export key " + key))
-	return keyed + strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:11])
+	return strings.ToLower(base32.StdEncoding.EncodeToString(sum[:])[:11])
+}
+
+// IsCheckpoint reports whether a snapshot is the base of another program's next backup.
+func IsCheckpoint(snapshot string) bool {
+	return strings.HasPrefix(snapshot, v1.BackupSnapshot+checkpointed)
 }
 
 // Base is the snapshot of an export that has a key.
@@ -33,14 +47,14 @@ type Base struct {
 
 // BelongsTo reports whether a snapshot is one of a key.
 func BelongsTo(snapshot, key string) bool {
-	return strings.HasPrefix(snapshot, v1.BackupSnapshot+OwnerOf(key))
+	return strings.HasPrefix(snapshot, v1.BackupSnapshot+OwnerOf(key)) || strings.HasPrefix(snapshot, v1.BackupSnapshot+CheckpointOwnerOf(key))
 }
 
-// Bases lists a VM's snapshots of all keys, the oldest first.
+// Bases lists a VM's snapshots of all keys, the oldest first. It includes the checkpoints.
 func (ex *Exports) Bases(vm string) (all []Base, err error) {
 	list, err := ex.snapshots.List(vm)
 	for _, s := range list {
-		if !strings.HasPrefix(s.Name, v1.BackupSnapshot+keyed) {
+		if !strings.HasPrefix(s.Name, v1.BackupSnapshot+keyed) && !IsCheckpoint(s.Name) {
 			continue
 		}
 		b := Base{v1.SnapshotRef{Name: s.Name}, s.about}

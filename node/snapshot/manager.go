@@ -68,7 +68,7 @@ type Manager struct {
 
 	jobs      jobs
 	moving    sync.Map // its values are the names of the VMs of BeginMove
-	exporting sync.Map // the names of the temporary snapshots of open exports
+	exporting sync.Map // the names of the temporary snapshots and checkpoints of open exports
 }
 
 // New makes the manager of a node.

@@ -98,7 +98,7 @@ func (h *Housekeeper) followSchedule(ctx context.Context, v *vm.VM) error {
 // expire deletes the expired snapshots of the VMs for which this node is responsible.
 func (h *Housekeeper) expire() (problems []health.Problem) {
 	for _, c := range h.duty().checkpoints() {
-		if !h.looksAfter(c.vm) || h.snapshots.unreachable(c) {
+		if _, open := h.snapshots.exporting.Load(c.name); open || !h.looksAfter(c.vm) || h.snapshots.unreachable(c) {
 			continue
 		}
 		if a, err := h.snapshots.header(c.pool, c.full(), c.Name); err != nil || a.Expires.IsZero() || time.Now().Before(a.Expires) {

@@ -46,6 +46,7 @@ var (
 	DefineNetworkForCluster    = errcode.Remedy{Name: "define-network-for-cluster"}
 	DeleteDiscardingTPM        = errcode.Remedy{Name: "delete-discarding-tpm"}
 	DeleteOrAdoptSnapshot      = errcode.Remedy{Name: "delete-or-adopt-snapshot"}
+	DeleteOldCheckpoints       = errcode.Remedy{Name: "delete-old-checkpoints"}
 	DeletePartialReplica       = errcode.Remedy{Name: "delete-partial-replica"}
 	DeleteReplica              = errcode.Remedy{Name: "delete-replica"}
 	DeleteReplicaSnapshots     = errcode.Remedy{Name: "delete-replica-snapshots"}

@@ -85,7 +85,7 @@ func (e *export) archiveDisk(a *backup.Archive, from v1.ExportDisk, progress fun
 		return d, err
 	}
 	w := a.Writer(&d)
-	err = Piped(func(to io.Writer) error { return write(untilEnded{to, e.ended}) }, func(delta io.Reader) error {
+	err = Piped(func(to io.Writer) error { return write(untilEnded{to, e.gate.Ended()}) }, func(delta io.Reader) error {
 		return sparse.ReadDelta(delta, 0, d.Size, func(at, zeroes uint64, data []byte) error {
 			return cmp.Or(w.Write(at, zeroes, data), progress(at))
 		})

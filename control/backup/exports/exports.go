@@ -20,6 +20,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/version"
 	"ringo/control/vm/vms"
+	"ringo/control/volume/access"
 	"ringo/internal/locked"
 	"ringo/internal/panics"
 	"ringo/internal/vmid"
@@ -32,8 +33,6 @@ import (
 
 const (
 	maxExports = 16
-	// exportIdle is how long an export waits for its client to come back.
-	exportIdle = 2 * time.Minute
 	// exportHeap is the host memory of an export and its download.
 	exportHeap = 2 << 20
 	// abortInterval is how often reads are aborted until a download has ended: the next may just be on its way.
@@ -59,11 +58,9 @@ type Manager struct {
 type export struct {
 	*snapshot.Export
 	owner string
-	keyed bool // it is a standby's
-	idle  *time.Timer
-	// turn holds a token while the disks are read, and for good once the export has ended.
-	turn  chan struct{}
-	ended chan struct{}
+	keyed bool // it is a standby's, or another backup program's
+	gate  *access.Gate
+	turn  chan struct{} // holds a token during a download, since exportHeap covers only one
 }
 
 // Open takes a snapshot of a VM, or finds an earlier one, and opens the disks.
@@ -74,9 +71,7 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 	}
 	vmName = vm.Name
 	defer s.Locks.Lock("export " + vm.Key())()
-	if n.Key != "" {
-		n.Owner = snapshot.OwnerOf(n.Key)
-	}
+	n.Owner = ownerOf(n)
 	if old := s.find(func(e *export) bool { return n.Owner != "" && e.owner == n.Owner && e.isOf(vm) }); old != nil {
 		_ = s.end(old) // its client has given it up
 	}
@@ -104,10 +99,10 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 		return v1.Export{}, err
 	}
 	s.describe(x)
-	e := &export{Export: x, owner: n.Owner, keyed: n.Key != "", turn: make(chan struct{}, 1), ended: make(chan struct{})}
+	e := &export{Export: x, owner: n.Owner, keyed: n.Key != "", turn: make(chan struct{}, 1)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e.idle = time.AfterFunc(exportIdle, func() { _ = s.end(e) })
+	e.gate = access.NewGate(func() { _ = s.end(e) })
 	s.all = append(s.all, e)
 	return x.Export, nil
 }
@@ -154,6 +149,9 @@ func (s *Manager) describe(x *snapshot.Export) {
 	own, err := s.Node.VMs.Find(x.VM.Name)
 	isHA := err != nil || own.IsHA()
 	x.Origin = s.Cluster.Origin()
+	if s.Cluster.Joined() {
+		x.Node = s.Cluster.Self
+	}
 	if isHA {
 		x.Protection, _ = member.Read(s.Cluster.Member, func(v agent.View) *v1.Protect {
 			if ha := v.Named(x.VM.Name); ha != nil {
@@ -191,7 +189,7 @@ func (s *Manager) Download(ctx context.Context, vmName, id string, disk int, fro
 			return err
 		}
 		defer e.abortAfter(ctx)()
-		return write(untilEnded{to, e.ended})
+		return write(untilEnded{to, e.gate.Ended()})
 	})
 }
 
@@ -203,7 +201,7 @@ func (e *export) abortAfter(ctx context.Context) (stop func()) {
 	aborting.Go(func() {
 		select {
 		case <-ctx.Done():
-		case <-e.ended:
+		case <-e.gate.Ended():
 		case <-running.Done():
 			return
 		}
@@ -219,18 +217,18 @@ func (e *export) abortAfter(ctx context.Context) (stop func()) {
 
 // use calls read when no other download reads the disks.
 func (e *export) use(ctx context.Context, read func() error) error {
+	if !e.gate.Enter() {
+		return errExportEnded
+	}
+	defer e.gate.Leave()
 	select {
 	case e.turn <- struct{}{}:
-	case <-e.ended:
+	case <-e.gate.Ended():
 		return errExportEnded
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	e.idle.Stop()
-	defer func() {
-		e.idle.Reset(exportIdle)
-		<-e.turn
-	}()
+	defer func() { <-e.turn }()
 	return read()
 }
 
@@ -266,9 +264,7 @@ func (s *Manager) end(e *export) error {
 	if !open {
 		return errExportEnded
 	}
-	close(e.ended)
-	e.turn <- struct{}{}
-	e.idle.Stop()
+	e.gate.Shut()
 	defer s.Events.Changed("volumes")
 	defer s.Heap.Give(exportHeap)
 	return e.Close()

@@ -22,6 +22,9 @@ func Check(u users.User, n v1.NewExport) error {
 	if n.Owner != "" && n.Key != "" {
 		return fault.Field("key", "it stands for an owner, so give only one of the two")
 	}
+	if wantsCheckpoint(n) && (n.Key == "" || n.Resume.Name != "") {
+		return fault.Field("checkpoint", "it needs a key, and does not go with resume")
+	}
 	foreign := func(r v1.SnapshotRef) bool {
 		return r.Name != "" && (n.Key == "" || !snapshot.BelongsTo(r.Name, n.Key))
 	}
@@ -31,11 +34,26 @@ func Check(u users.User, n v1.NewExport) error {
 	return nil
 }
 
+// ownerOf returns the owner of an export's snapshot, or "" if the snapshot ends with the export.
+func ownerOf(n v1.NewExport) string {
+	switch {
+	case n.Key == "":
+		return n.Owner
+	case wantsCheckpoint(n):
+		return snapshot.CheckpointOwnerOf(n.Key)
+	}
+	return snapshot.OwnerOf(n.Key)
+}
+
 // makeRoom deletes what failed exports of a key have left, and limits the snapshots of all keys.
 func (s *Manager) makeRoom(vmName string, n v1.NewExport) error {
+	if wantsCheckpoint(n) {
+		return s.makeRoomForCheckpoint(vmName, n)
+	}
 	keep := []string{n.Base.Name, n.Resume.Name}
 	failed := s.Node.Exports.PruneBases(vmName, n.Key, keep...)
 	all, err := s.Node.Exports.Bases(vmName)
+	all = slices.DeleteFunc(all, isCheckpoint)
 	if err != nil || len(all) < maxKeyedSnapshots || n.Resume.Name != "" {
 		return err
 	}
@@ -54,8 +72,8 @@ func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 	defer s.Locks.Lock("export " + vm.Key())()
 	if b.Prune {
 		defer s.Events.Changed("volumes")
-		owner := snapshot.OwnerOf(b.Key)
-		if e := s.find(func(e *export) bool { return e.owner == owner && e.isOf(vm) }); e != nil && !slices.Contains(b.Keep, e.Snapshot.Name) {
+		owners := []string{snapshot.OwnerOf(b.Key), snapshot.CheckpointOwnerOf(b.Key)}
+		if e := s.find(func(e *export) bool { return slices.Contains(owners, e.owner) && e.isOf(vm) }); e != nil && !slices.Contains(b.Keep, e.Snapshot.Name) {
 			_ = s.end(e) // its client has given it up
 		}
 		if err := s.Node.Exports.PruneBases(vmName, b.Key, b.Keep...); err != nil {
@@ -75,7 +93,7 @@ func (s *Manager) Bases(vmName string, b v1.ExportBases) (x v1.ExportSource, err
 	return x, err
 }
 
-// Yield ends the exports to standbys that prevent a VM from starting. Their syncs fail, and are retried later.
+// Yield ends the exports with keys that prevent a VM from starting. Their syncs or backups fail, and are retried later.
 func (s *Manager) Yield(vmName string) {
 	vm := s.resolve(vmName)
 	for {

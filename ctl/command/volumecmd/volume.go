@@ -42,9 +42,9 @@ func New() *cobra.Command {
 			defer p.End()
 			return c.Wait(cmd.Context(), t.ID, p.Show)
 		})),
-		uploadCommand(), fetchCommand(),
+		uploadCommand(), fetchCommand(), nbdCommand(),
 		change("download POOL/NAME FILE", "write a volume's content into a file on this PC", 2, download),
-	), cli.Names{"import FILE": cli.Listed("/v1/files"), "FROM": cli.Volumes, "POOL/NAME|ID": cli.Listed("/v1/trash")})
+	), cli.Names{"import FILE": cli.Listed("/v1/files"), "FROM": cli.Volumes, "PROGRAM": nil, "POOL/NAME|ID": cli.Listed("/v1/trash")})
 	for _, cmd := range group.Commands() {
 		requirePoolInName(cmd)
 	}

@@ -55,6 +55,7 @@ const words: Record<string, string | null> = {
 	"delete-discarding-tpm": "back the VM up, or have its recovery keys; then confirm that its TPM is discarded",
 	"delete-or-adopt-snapshot":
 		"in the tab Snapshots of {subject}, delete it, or choose Adopt to give this VM all such snapshots",
+	"delete-old-checkpoints": "delete the abandoned ones in the tab Snapshots of {subject}",
 	"delete-partial-replica": "delete it under Replicas",
 	"delete-replica": "deleting the replica under Replicas deletes all of that",
 	"delete-replica-snapshots": "delete the snapshots of replicas that are gone, in the VM's tab Snapshots",

@@ -6,6 +6,7 @@ import {changed, latest, may} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Head, Hint, Search, Section} from "../ui/parts"
 import {Backups, Catalog} from "./catalog"
+import {Checkpoints} from "./checkpoints"
 import {isBad, Jobs, StatusTable, settings} from "./jobs"
 import {Targets} from "./targets"
 
@@ -74,6 +75,7 @@ export function VMBackups({vm}: {vm: Schema["VM"]}) {
 					{all => <StatusTable all={all} none="No job backs this VM up." changed={status.reload} />}
 				</Await>
 			</Section>
+			<Checkpoints vm={vm} />
 			{attached.length > 0 && (
 				<Section
 					title="Attached disks"

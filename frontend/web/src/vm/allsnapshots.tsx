@@ -48,7 +48,9 @@ export function AllSnapshots() {
 							row={s => [
 								<VMLink vm={{name: s.vm!, node: s.node, state: ""}} tab="snapshots" />,
 								s.name,
-								<span class="long">{s.backup ? "The base of the next incremental backup or sync." : s.notes}</span>,
+								<span class="long">
+									{s.backup && !s.checkpoint ? "The base of the next incremental backup or sync." : s.notes}
+								</span>,
 								<time title={moment(s.made)}>{span(Math.max(1, (Date.now() - Date.parse(s.made)) / 1000))}</time>,
 								size(s.takes),
 								<span title="Shared with the VM until that changes it.">{size(s["disk-data"] ?? 0)}</span>,

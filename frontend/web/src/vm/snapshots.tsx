@@ -130,7 +130,12 @@ export function Snapshots({vm}: {vm: VM}) {
 								)}
 								{s.problem && <Hint>It cannot be used: {s.problem}</Hint>}
 							</>,
-							s.backup ? (
+							s.checkpoint ? (
+								<>
+									<span class="long">{s.notes}</span>
+									<Hint>The base of another program's next incremental backup.</Hint>
+								</>
+							) : s.backup ? (
 								<span class="hint">
 									The base of the next incremental backup or sync. Without it, that one reads the whole disks.
 								</span>
