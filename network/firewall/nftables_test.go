@@ -50,6 +50,8 @@ func newRouter(t *testing.T) *router {
 		require.NoError(t, unix.IoctlIfreq(fd, unix.TUNSETIFF, request))
 		r.tuns[d] = fd
 	}
+	// With a queue, a packet that meets one of Linux's own is sent by the other processor, and after the write has returned.
+	r.run("qdisc replace dev guest root noqueue\nqdisc replace dev outside root noqueue\n", "tc", "-batch", "-")
 	r.run("link set guest up\nlink set outside up\nroute add 10.0.0.0/16 dev guest\nroute add fd00::/16 dev guest\n"+
 		"route add 10.1.0.0/16 dev outside\nroute add fd01::/16 dev outside\n", "ip", "-batch", "-")
 	load := exec.Command("nft", "table inet f { chain c { ct state new; }; }")
