@@ -62,6 +62,7 @@ OPTIONS :=
 ACCEL :=
 HARDWARE := basic
 SERVER := $(filter server,$(HARDWARE))
+FILES :=
 DISK := 9a5e31c7-6a5e-4c3f-8d0b-2b1e8f6f7a10
 # An empty file system, with the same bytes each time.
 EMPTY_DISK = E2FSPROGS_FAKE_TIME=1600000000 mke2fs -q -t ext4 -L data -U $(DISK) -E hash_seed=$(DISK) $(1) 256M
@@ -83,11 +84,11 @@ INITRAMFS := $(wildcard $(CACHE)/virtio qemu-tests/initramfs/*.go qemu-tests/ini
 help: ## print this
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian, installer or many; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; ACCEL=kvm or tcg; HARDWARE=server: RAID and NIC in driver VMs; EMULATOR=bochs: VT-x
+run: run-$(EMULATOR) ## boot Ringo with a guest on this terminal; GUEST=debian, installer or many; ports of this PC: PAGE=8443 for Ringo, PORT=8080 for the guest; ACCEL=kvm or tcg; HARDWARE=server: RAID and NIC in driver VMs; FILES=1: it can read files in backups; EMULATOR=bochs: VT-x
 
 run-qemu: need-go
-	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator $(if $(SERVER),drivers) build/$(GUEST).bundle build/$(GUEST).img
-	@build/ringoctl try --accel $(or $(ACCEL),auto) --hardware $(HARDWARE) --data build$(if $(SERVER),/server) --disk build/$(GUEST).img --page $(PAGE) --web $(PORT) --options "$(OPTIONS)" build/$(GUEST).bundle || \
+	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator $(if $(SERVER)$(FILES),drivers) build/$(GUEST).bundle build/$(GUEST).img
+	@build/ringoctl try --accel $(or $(ACCEL),auto) --hardware $(HARDWARE) $(if $(FILES),--files) --data build$(if $(SERVER),/server) --disk build/$(GUEST).img --page $(PAGE) --web $(PORT) --options "$(OPTIONS)" build/$(GUEST).bundle || \
 		{ echo "If a port of this PC is taken, choose others: make run PORT=8081 PAGE=8444" >&2; exit 1; }
 
 run-bochs: need-bochs image build/alone.bundle
@@ -137,7 +138,7 @@ race: need-go need-gcc ## what VMs, node and console can do, all at once and at 
 	CGO_ENABLED=1 go test -count 1 -v -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 
 bench: DEBUG := $(filter --profile --pgo,$(ARGS))
-bench: need-packages need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image planted-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-netfilter.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-nas.cpio $(CACHE)/initramfs-nfs-client.cpio $(CACHE)/initramfs-web.cpio $(CACHE)/initramfs-postgres.cpio ## measure applications, exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages $(CACHE)/filesystems need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image planted-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-netfilter.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-nas.cpio $(CACHE)/initramfs-nfs-client.cpio $(CACHE)/initramfs-web.cpio $(CACHE)/initramfs-postgres.cpio ## measure applications, exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)
@@ -199,10 +200,10 @@ release: need-xz need-tpm image ## build build/ringo-release, the same image a t
 	@sha256sum --check --status build/ringo-release.sha256 2>/dev/null || \
 		{ (set -x; build/bin/mkimage -lzma -o build/ringo-release build/ringo.elf) && sha256sum $(RELEASE_FILES) > build/ringo-release.sha256; }
 
-DRIVER_FILES := build/driverinit build/bin/mkdrivers $(CACHE)/drivers/packages build/ringo.drivers
+DRIVER_FILES := build/driverinit build/filesinit build/bin/mkdrivers $(CACHE)/drivers/packages build/ringo.drivers
 
-drivers: need-go need-drivers ## build build/ringo.drivers, the driver pack: Linux's drivers for RAID, SAS, Fibre Channel and server NICs
-	go build -buildvcs=false -ldflags "-s -w" -o build/driverinit ./cmd/driverinit
+drivers: need-go need-drivers ## build build/ringo.drivers, the driver pack: Linux's drivers for RAID, SAS, Fibre Channel and server NICs, and the reader of files in backups
+	go build -buildvcs=false -ldflags "-s -w" -o build/ ./cmd/driverinit ./cmd/filesinit
 	go build -buildvcs=false -o build/bin/ ./cmd/mkdrivers
 	@sha256sum --check --status build/ringo.drivers.sha256 2>/dev/null || \
 		{ (set -x; build/bin/mkdrivers -o build/ringo.drivers) && sha256sum $(DRIVER_FILES) > build/ringo.drivers.sha256; }
@@ -278,7 +279,7 @@ need-%:
 need-staticcheck need-govulncheck need-generator need-oidc need-tpm: need-go
 
 clean: ## remove what was built; kernels and tools stay (rm -r build removes all)
-	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/ringo-test build/ringo-path build/ringo-planted build/planted build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
+	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/filesinit build/ringo-test build/ringo-path build/ringo-planted build/planted build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
 	@$(NO_GC) GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
@@ -370,6 +371,9 @@ $(CACHE)/installer.iso: scripts/installer.sh demo/installer/init | need-systems
 
 $(CACHE)/tpm.iso: scripts/tpm-guest.sh qemu-tests/cases/testdata/tpm-init | need-systems need-tpm-tools
 	scripts/tpm-guest.sh $(CACHE)
+
+$(CACHE)/filesystems: scripts/filesystems.sh qemu-tests/cases/testdata/filesystems-init | need-emulator need-drivers need-fs-tools
+	scripts/filesystems.sh $(CACHE)
 
 build/installer.bundle: demo/installer/ringo.yaml $(CACHE)/installer.iso | ringoctl
 	build/ringoctl bundle make -o $@ -keys none -files $(CACHE) demo/installer

@@ -13,6 +13,7 @@ import (
 	"ringo/control/auditlog"
 	"ringo/control/backup/catalog"
 	"ringo/control/backup/exports"
+	"ringo/control/backup/files"
 	"ringo/control/backup/jobs"
 	"ringo/control/backup/restore"
 	"ringo/control/backup/schedule"
@@ -73,6 +74,8 @@ type Config struct {
 	Dial outbound.Dialer
 	// OpenTarget opens a backup target; nil is target.Open.
 	OpenTarget func(target.Config) (target.Store, error)
+	// FileHelpers starts what reads the files in backups; nil starts helper VMs.
+	FileHelpers files.Starter
 	// Software is the version of Ringo, and Machine what it runs on.
 	Software string
 	Machine  v1.Machine
@@ -129,6 +132,7 @@ type Control struct {
 	BackupJobs    *jobs.Jobs
 	BackupTests   *restore.Tester
 	BackupDisks   *catalog.Disks
+	Files         *files.Manager
 
 	backupHost *jobs.Host
 	members    *networks.Members
@@ -142,6 +146,9 @@ func New(c Config) *Control {
 		c.OpenTarget = target.Open
 	}
 	n := c.Local.Node
+	if c.FileHelpers == nil {
+		c.FileHelpers = files.InVMs(n.FileVMs)
+	}
 	cluster := &peers.Cluster{Self: c.Keys.Name, Member: c.Member, Peers: c.Peers, Users: c.Users}
 	tables := openTables(c.Local, cluster)
 	replicas := replica.NewCatalog(n.Pools, tables)
@@ -241,6 +248,7 @@ func New(c Config) *Control {
 		Node: n, Cluster: cluster, Users: c.Users, VMs: x.VMs, Volumes: l.Volumes, Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,
 		Restores: x.Restores, Library: x.Library,
 	}
+	x.Files = &files.Manager{Node: n, Heap: l.Heap, Log: l.Log, VMs: x.VMs, Owners: x.Owners, Targets: x.BackupTargets, Starter: c.FileHelpers}
 	x.BackupTests = &restore.Tester{
 		Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, Scheduler: scheduler, Restores: x.Restores,
 		Copies: x.Tables.Table("backup-test"),
@@ -277,6 +285,7 @@ func (c *Control) attach(cluster *peers.Cluster, dial outbound.Dialer) {
 	c.Node.OnClose(c.Handles.CloseAll)
 	c.Node.OnClose(c.Load.Close)
 	c.Node.OnClose(c.Exports.CloseAll)
+	c.Node.OnClose(c.Files.CloseAll)
 }
 
 // Start runs the loops of management, and more, until ctx ends; wait waits for that. It also lets the node resolve

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -37,9 +39,11 @@ const (
 
 // drivers is the state of the node's start as far as driver VMs go.
 type drivers struct {
-	pack    *driverpack.Pack // the pack that the boot loader has passed, once it is parsed
-	packErr error
-	began   time.Time
+	// bootPack parses the pack that the boot loader has passed, once.
+	bootPack func() (*driverpack.Pack, error)
+	// volumePack is that of node.drivers, once the start has read it.
+	volumePack atomic.Pointer[driverpack.Pack]
+	began      time.Time
 	// The configuration's lock guards these after Load.
 	ports  []*drivervm.Port // that the networks have
 	loaded bool
@@ -81,6 +85,7 @@ func (n *Node) awaitDriverVMs(b *bundle.Bundle) {
 			plan.NoPack = fmt.Sprintf("node.drivers: %s: %v", b.Node.Drivers, err)
 			n.Log.Errorf("%s", plan.NoPack)
 		}
+		n.drivers.volumePack.Store(plan.Pack)
 	}
 	disks := n.live.withoutMissing(awaitedDisks(b)...)
 	n.startDrivers(plan, slices.Clone(disks))
@@ -122,18 +127,34 @@ func (n *Node) driverPlan(b *bundle.Bundle) (plan drivervm.Plan) {
 			return drivervm.Choice{}
 		}
 	}
-	d := &n.drivers
-	if n.host.DriverPack == nil {
+	var err error
+	if plan.Pack, err = n.drivers.bootPack(); errors.Is(err, errNoPack) {
 		plan.NoPack = "the node has no driver pack; append ringo.drivers to the bundle, or set node.drivers"
-		return plan
+	} else {
+		plan.NoPack = fmt.Sprint(err)
 	}
-	if d.pack == nil && d.packErr == nil {
-		if d.pack, d.packErr = driverpack.Parse(n.host.DriverPack); d.packErr != nil {
-			n.Log.Errorf("%v", d.packErr)
-		}
-	}
-	plan.Pack, plan.NoPack = d.pack, fmt.Sprint(d.packErr)
 	return plan
+}
+
+var errNoPack = errors.New("the node has none")
+
+func (n *Node) parseBootPack() (*driverpack.Pack, error) {
+	if n.host.DriverPack == nil {
+		return nil, errNoPack
+	}
+	pack, err := driverpack.Parse(n.host.DriverPack)
+	if err != nil {
+		n.Log.Errorf("%v", err)
+	}
+	return pack, err
+}
+
+// driverPack returns the pack with which the node has started.
+func (n *Node) driverPack() (*driverpack.Pack, error) {
+	if pack := n.drivers.volumePack.Load(); pack != nil {
+		return pack, nil
+	}
+	return n.drivers.bootPack()
 }
 
 // packOfVolume reads the pack in node.drivers. Its pool opens before the others, which may need the pack.

@@ -65,7 +65,7 @@ func (brokenRAID) Claim(passthrough.Claim) (passthrough.Assignment, error) {
 
 func packOf(t *testing.T, release string) []byte {
 	d := driverpack.Description{Release: release, Drivers: map[string][]string{"megaraid_sas": {"1000:"}}}
-	pack, err := driverpack.Write(d, nil, []byte("kernel"), []byte("initramfs"))
+	pack, err := driverpack.Write(d, nil, []byte("kernel"), []byte("initramfs"), nil)
 	require.NoError(t, err)
 	return pack
 }

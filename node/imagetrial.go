@@ -136,7 +136,7 @@ func (n *Node) keepImage() (why string) {
 		n.Log.Errorf("the new image of Ringo is not kept, since only one of %s has it; repeat the update", disks)
 		return fmt.Sprintf("only one of %s has it; repeat the update", disks)
 	}
-	if err := n.drivers.packErr; err != nil && len(n.DriverVMs.Problems()) > 0 {
+	if _, err := n.drivers.bootPack(); err != nil && !errors.Is(err, errNoPack) && len(n.DriverVMs.Problems()) > 0 {
 		n.Log.Errorf("the new image of Ringo is not kept, since cards lack their driver VMs: %v", err)
 		return fmt.Sprintf("cards lack their driver VMs: %v", err)
 	}

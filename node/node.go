@@ -15,6 +15,7 @@ import (
 	"ringo/node/audit"
 	"ringo/node/diskmove"
 	"ringo/node/drivervm"
+	"ringo/node/filevm"
 	"ringo/node/health"
 	"ringo/node/hostusb"
 	"ringo/node/inventory"
@@ -64,6 +65,7 @@ type Node struct {
 	Migrations  *migration.Manager
 	DiskMoves   *diskmove.Manager
 	DriverVMs   *drivervm.Manager
+	FileVMs     *filevm.Starter
 	USB         *hostusb.Manager
 	// HardwareErrors is told of machine checks by whoever runs the node.
 	HardwareErrors health.HardwareErrors
@@ -129,6 +131,8 @@ func New(h Host) (*Node, error) {
 		HV: &h.HV, PCI: h.PCI, Log: n.Log, Memory: n.Memory, CPUs: h.GuestCPUs, Silence: h.DriverSilence, HostTime: h.HostTime,
 		Services: n.driverServices, PortAdded: func() { go n.addLatePorts() },
 	})
+	n.drivers.bootPack = sync.OnceValues(n.parseBootPack)
+	n.FileVMs = &filevm.Starter{HV: &h.HV, Memory: n.Memory, Pack: n.driverPack}
 	n.Pools = storage.NewPools(n.Disks, n.Memory, n.management.tangClient)
 	n.Pools.Level, n.Pools.Vault = n.Level, unlock.NewVault(n.Config)
 	n.Pools.LocalEnv = clusterpool.Env{

@@ -64,11 +64,29 @@ func TestUpdateWithUnreadablePackIsNotKept(t *testing.T) {
 
 func TestUpdateRefusesAPackWithoutADriverInUse(t *testing.T) {
 	data := mediumtest.DiskWith(t, "boot/pack_a", string(make([]byte, 4096)))
-	pack, err := driverpack.Write(driverpack.Description{}, nil, []byte("kernel"), []byte("initramfs"))
+	pack, err := driverpack.Write(driverpack.Description{}, nil, []byte("kernel"), []byte("initramfs"), nil)
 	require.NoError(t, err)
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := onTrial(t, data, func(*node.Host) {})
 		defer n.Close()
 		require.ErrorContains(t, n.Update(slices.Concat(mediumtest.Image(7, 9000), pack)), "no driver for the RAID adapter 0000:01:00.0")
 	})
+}
+
+// The pack also reads the files in backups.
+func TestANodeWithoutDriverVMsKeepsItsPack(t *testing.T) {
+	running := packOf(t, "running")
+	for want, image := range map[bool][]byte{true: mediumtest.Image(7, 16<<10), false: mediumtest.EarlierImage(7, 16<<10)} {
+		data := mediumtest.DiskWith(t, "boot/pack_b", string(make([]byte, 4096)))
+		synctest.Test(t, func(t *testing.T) {
+			m := nodetest.NewMachine(t, 64*mib)
+			m.Host.DriverPack, m.Host.Slot = running, "a"
+			m.Host.Disks = append(m.Host.Disks, hostdisk.Disk{Name: "sdb", Disk: ram.NewBytes(data, false)})
+			n, err := m.NewNode(t, "node: {name: first}\n")
+			require.NoError(t, err)
+			defer n.Close()
+			require.NoError(t, n.Update(image))
+			require.Equal(t, want, bytes.Contains(data, running))
+		})
+	}
 }

@@ -44,8 +44,8 @@ func (n *Node) BootedByBIOS() bool { return n.host.BIOS }
 // makes it the default. The default slot is never written, so a running image that is still on trial
 // is the one that gets replaced.
 //
-// A driver pack may be appended to the image. If none is, a node with driver VMs keeps its pack. Others
-// get none, since the image may be of a release that would refuse a bundle with a pack behind it.
+// A driver pack may be appended to the image. If none is, the node keeps its pack, which also reads the files in
+// backups. An earlier release may refuse a bundle with a pack behind it, so its image gets one only for driver VMs.
 //
 // The image gets the node's boot options. The caller has checked its signature.
 func (n *Node) Update(file []byte) error {
@@ -62,7 +62,7 @@ func (n *Node) Update(file []byte) error {
 				return err
 			}
 		}
-	} else if len(n.DriverVMs.VMs()) > 0 {
+	} else if len(n.DriverVMs.VMs()) > 0 || !medium.IsEarlierImage(image) {
 		pack = n.host.DriverPack
 	}
 	n.updating.Lock()

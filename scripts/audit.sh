@@ -21,6 +21,6 @@ scanner=$PWD/build/bin/govulncheck
 scan() { "$scanner" -db "file://$database" "$@"; }
 failed=0
 scan -tags nethttpomithttp2 ./cmd/ringo || failed=1
-scan ./cmd/ringoctl ./cmd/driverinit || failed=1
+scan ./cmd/ringoctl ./cmd/driverinit ./cmd/filesinit || failed=1
 scan -C cmd/terraform-provider-ringo . || failed=1
 exit $failed

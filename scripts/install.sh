@@ -46,10 +46,11 @@
 #   nvmet        a kernel from the backports of Debian 13, with its NVMe/TCP target, which has
 #                reservations since Linux 6.13
 #   generic      Debian's kernel for PCs, with the modules by which the benchmark's peer swaps
-#   drivers      Debian's kernel for PCs with all its modules, and the firmware of server adapters from
-#                non-free-firmware, unpacked into build/cache: the parts of the driver pack
+#   drivers      Debian's kernel for PCs with all its modules, lvm and blkid, and the firmware of server adapters
+#                from non-free-firmware, unpacked into build/cache: the parts of the driver pack
 #   swtpm        Debian's software TPM, unpacked into build/cache, with which tests compare Ringo's
 #   tpm-tools    tpm2-tools and cryptsetup, unpacked into build/cache, for a guest of the tests
+#   fs-tools     the tools of file systems and of LVM, unpacked into build/cache, for another
 #   kernels      "kernel", "generic", Debian's kernel for 32-bit PCs, Xen, and GRUB
 #   systems      boot loaders, small systems and the parts of an installer, for guests with
 #                firmware, into build/cache
@@ -174,6 +175,7 @@ packages_of() {
 	drivers) echo kmod xz-utils ;;
 	systems) echo "$(packages_of iso) cpio kmod" ;;
 	tpm-tools) echo sbsigntool ;;
+	fs-tools) echo cpio kmod xz-utils ;;
 	nut) echo libnss3 libnss3-tools libwrap0 ;;
 	tang) echo libssl3 zlib1g ;;
 	ansible) echo ansible-core ;;
@@ -683,6 +685,10 @@ step_linux_source() {
 FIRMWARE_SUITE=trixie
 ADAPTER_FIRMWARE="firmware-bnx2 firmware-bnx2x firmware-qlogic firmware-intel-misc firmware-misc-nonfree firmware-netxen firmware-myricom firmware-realtek"
 
+# lvm and blkid, with the libraries that they link. cmd/mkdrivers names one that is missing.
+FILE_TOOLS="lvm2 util-linux libc6 libaio1 libblkid1 libbsd0 libcap2 libdevmapper1.02.1 libdevmapper-event1.02.1 libedit2 libgcrypt20
+	libgpg-error0 liblz4-1 liblzma5 libmd0 libpcre2-8-0 libselinux1 libsystemd0 libtinfo6 libudev1 libzstd1"
+
 # apt_firmware is apt-get with Debian's archive of firmware.
 apt_firmware() {
 	apt_apart apt-firmware apt-get -q -o "Dir::Etc::SourceList=$ROOT/build/apt-firmware/sources.list" -o Dir::Etc::SourceParts=/dev/null "$@"
@@ -691,9 +697,9 @@ apt_firmware() {
 # The file "packages" lists each package with its version, and its source package with its version.
 # The file "recipe" says what was asked for, so that a folder of an earlier version is replaced.
 step_drivers() {
-	recipe="$LINUX $FIRMWARE_SUITE $ADAPTER_FIRMWARE"
+	recipe="$LINUX $FIRMWARE_SUITE $ADAPTER_FIRMWARE $FILE_TOOLS"
 	[ "$(cat build/cache/drivers/recipe 2>/dev/null)" != "$recipe" ] || return 0
-	is_debian || die "this is not Debian; unpack linux-image-$LINUX-amd64's kernel and $ADAPTER_FIRMWARE into build/cache/drivers, as step_drivers does"
+	is_debian || die "this is not Debian; unpack linux-image-$LINUX-amd64's kernel, $ADAPTER_FIRMWARE and $FILE_TOOLS into build/cache/drivers, as step_drivers does"
 	update_lists
 	(components=non-free-firmware write_sources apt-firmware $FIRMWARE_SUITE) && apt_firmware --error-on=any update || die "Debian's non-free-firmware cannot be reached"
 	unpack_debian drivers.new "$(package_behind "linux-image-$LINUX-amd64" amd64)"
@@ -702,6 +708,8 @@ step_drivers() {
 		cd build/cache/drivers.new
 		# shellcheck disable=SC2086 # a list
 		apt_firmware download $ADAPTER_FIRMWARE || die "could not download $ADAPTER_FIRMWARE"
+		# shellcheck disable=SC2046,SC2086 # a list
+		apt-get -q -o APT::Sandbox::User=root download $(printf '%s:amd64 ' $FILE_TOOLS) || die "could not download $FILE_TOOLS"
 		release=$(ls lib/modules)
 		PATH=$PATH:/usr/sbin:/sbin depmod -b . "$release"
 		apt-cache show --no-all-versions "linux-image-$release" |
@@ -810,9 +818,18 @@ step_swtpm() {
 step_tpm_tools() {
 	[ ! -s build/cache/tpm-tools/usr/bin/tpm2 ] || return 0
 	is_debian || die "this is not Debian; unpack the packages of step_tpm_tools into build/cache/tpm-tools"
-	wanted="tpm2-tools libtss2-tcti-device0 cryptsetup-bin"
-	# shellcheck disable=SC2086 # a list
-	unpack_debian tpm-tools "$wanted $(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \([^ ]*\) .*/\1/p')"
+	unpack_debian tpm-tools "$(with_missing tpm2-tools libtss2-tcti-device0 cryptsetup-bin)"
+}
+
+step_fs_tools() {
+	[ ! -s build/cache/fs-tools/sbin/mkfs.xfs ] || return 0
+	is_debian || die "this is not Debian; unpack the packages of step_fs_tools into build/cache/fs-tools"
+	unpack_debian fs-tools "$(with_missing busybox fdisk e2fsprogs xfsprogs btrfs-progs ntfs-3g attr dosfstools lvm2 cryptsetup-bin)"
+}
+
+# with_missing prints some packages, and what they need that is not installed.
+with_missing() {
+	echo "$@" "$(apt-get -s --no-install-recommends install "$@" | sed -n 's/^Inst \([^ ]*\) .*/\1/p')"
 }
 
 # The linter runs for minutes, so all its packages are compiled with inlining, whatever GOFLAGS says.

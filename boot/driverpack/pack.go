@@ -40,6 +40,8 @@ type manifest struct {
 	Description
 	Kernel    extent `json:"kernel"`
 	Initramfs extent `json:"initramfs"`
+	// FileReader is absent in the packs of release 0.4 and earlier.
+	FileReader *extent `json:"file-reader,omitempty"`
 }
 
 // extent locates a file in the pack.
@@ -112,10 +114,14 @@ func Parse(data []byte) (*Pack, error) {
 	body, manifestSize := data[:len(data)-trailerSize], int(field(data, fieldManifestSize))
 	p := &Pack{data: data}
 	at := len(body) - manifestSize
-	if at < 0 || manifestSize > maxManifest || json.Unmarshal(body[at:], &p.manifest) != nil || !p.manifest.Kernel.within(at) || !p.manifest.Initramfs.within(at) {
+	if at < 0 || manifestSize > maxManifest || json.Unmarshal(body[at:], &p.manifest) != nil || !p.manifest.within(at) {
 		return nil, fmt.Errorf("%w: its manifest is invalid", ErrDamaged)
 	}
 	return p, nil
+}
+
+func (m *manifest) within(end int) bool {
+	return m.Kernel.within(end) && m.Initramfs.within(end) && (m.FileReader == nil || m.FileReader.within(end))
 }
 
 func (e *extent) within(end int) bool {
@@ -129,6 +135,14 @@ func (p *Pack) Kernel() *File { return &File{data: p.data, extent: p.manifest.Ke
 // Initramfs opens the initramfs.
 func (p *Pack) Initramfs() *File { return &File{data: p.data, extent: p.manifest.Initramfs} }
 
+// FileReader opens the initramfs of the helper VM that reads guests' files. It returns nil if the pack has none.
+func (p *Pack) FileReader() *File {
+	if p.manifest.FileReader == nil {
+		return nil
+	}
+	return &File{data: p.data, extent: *p.manifest.FileReader}
+}
+
 // Driver returns the name of a driver for a PCI device, or "".
 func (p *Pack) Driver(vendor, product uint16) string {
 	id := fmt.Sprintf("%04x:%04x", vendor, product)
@@ -140,11 +154,15 @@ func (p *Pack) Driver(vendor, product uint16) string {
 	return ""
 }
 
-// Write returns a new pack.
-func Write(d Description, notices, kernel, initramfs []byte) ([]byte, error) {
+// Write returns a new pack. fileReader may be nil.
+func Write(d Description, notices, kernel, initramfs, fileReader []byte) ([]byte, error) {
 	m, data := manifest{Description: d}, bytes.Clone(notices)
 	m.Kernel, data = appendFile(data, kernel)
 	m.Initramfs, data = appendFile(data, initramfs)
+	if fileReader != nil {
+		m.FileReader = new(extent)
+		*m.FileReader, data = appendFile(data, fileReader)
+	}
 	text, err := json.Marshal(m)
 	if err != nil {
 		return nil, err

@@ -18,7 +18,7 @@ var (
 )
 
 func sample(t testing.TB) []byte {
-	data, err := Write(description, []byte("notices\n"), kernel, []byte("initramfs"))
+	data, err := Write(description, []byte("notices\n"), kernel, []byte("initramfs"), []byte("reader"))
 	require.NoError(t, err)
 	return data
 }
@@ -46,6 +46,26 @@ func TestRead(t *testing.T) {
 		require.Equal(t, "initramfs", string(got))
 		require.Equal(t, []string{"ixgbe", "lpfc", ""}, []string{p.Driver(0x8086, 0x10fb), p.Driver(0x10df, 1), p.Driver(0x8086, 1)})
 	}
+}
+
+func TestFileReaderIsOptional(t *testing.T) {
+	golden, err := os.ReadFile("testdata/version-1")
+	require.NoError(t, err)
+	p, err := Parse(golden)
+	require.NoError(t, err)
+	require.Nil(t, p.FileReader())
+
+	data := sample(t)
+	p, err = Parse(data)
+	require.NoError(t, err)
+	got, err := read(p.FileReader())
+	require.NoError(t, err)
+	require.Equal(t, "reader", string(got))
+
+	data = bytes.Replace(data, []byte(`"file-reader":{"size":6`), []byte(`"file-reader":{"size":0`), 1)
+	reseal(data)
+	_, err = Parse(data)
+	require.ErrorIs(t, err, ErrDamaged)
 }
 
 func TestSplit(t *testing.T) {

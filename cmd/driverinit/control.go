@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"log"
 	"os"
 	"sync/atomic"
@@ -10,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ringo/internal/driverproto"
+	"ringo/internal/linuxinit"
 )
 
 // control is the connection to Ringo.
@@ -36,23 +36,16 @@ func acceptControl() (*control, error) {
 
 // accept returns the first connection to a vsock port on which Ringo says hello.
 func accept(port uint32) (*os.File, error) {
-	l, err := unix.Socket(unix.AF_VSOCK, unix.SOCK_STREAM, 0)
+	l, err := linuxinit.Listen(port, 1)
 	if err != nil {
-		return nil, fmt.Errorf("vsock: %w", err)
+		return nil, err
 	}
-	defer unix.Close(l)
-	if err := unix.Bind(l, &unix.SockaddrVM{CID: unix.VMADDR_CID_ANY, Port: port}); err != nil {
-		return nil, fmt.Errorf("vsock: bind: %w", err)
-	}
-	if err := unix.Listen(l, 1); err != nil {
-		return nil, fmt.Errorf("vsock: listen: %w", err)
-	}
+	defer l.Close()
 	for {
-		fd, _, err := unix.Accept4(l, unix.SOCK_NONBLOCK)
+		conn, err := l.Accept()
 		if err != nil {
-			return nil, fmt.Errorf("vsock: accept: %w", err)
+			return nil, err
 		}
-		conn := os.NewFile(uintptr(fd), "vsock")
 		if _, err := conn.Read(make([]byte, 1)); err == nil { // driverproto.Hello
 			return conn, nil
 		}

@@ -14,7 +14,7 @@ func serveDisks() error {
 
 // prepareDisks comes before the driver of a storage controller is loaded.
 func prepareDisks(m *modules) error {
-	if err := m.load("sg", "sd_mod", "uio_pci_generic"); err != nil {
+	if err := m.Load("sg", "sd_mod", "uio_pci_generic"); err != nil {
 		return err
 	}
 	return sgproxy.KeepUnbound()

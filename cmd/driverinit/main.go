@@ -7,9 +7,8 @@ import (
 	"runtime"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"ringo/internal/guestcheck"
+	"ringo/internal/linuxinit"
 )
 
 const pciDevices = "/sys/bus/pci/devices"
@@ -25,16 +24,14 @@ func main() {
 }
 
 func run() error {
-	for dir, kind := range map[string]string{"/dev": "devtmpfs", "/proc": "proc", "/sys": "sysfs"} {
-		if err := unix.Mount(kind, dir, kind, 0, ""); err != nil {
-			return fmt.Errorf("mount %s: %w", dir, err)
-		}
+	if err := linuxinit.MountSystem(); err != nil {
+		return err
 	}
 	m, err := readModules("/modules")
 	if err != nil {
 		return err
 	}
-	if err := m.load("vmw_vsock_virtio_transport"); err != nil {
+	if err := m.Load("vmw_vsock_virtio_transport"); err != nil {
 		return err
 	}
 	if slices.Contains(os.Args[1:], guestcheck.Argument) {

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"log"
 	"os"
 	"path"
@@ -11,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
+	"ringo/internal/linuxinit"
 )
 
 // parameters maps kernel modules to the parameters with which they are loaded.
@@ -29,7 +28,7 @@ var parameters = map[string]string{
 	"3w_sas":  "use_msi=1",
 }
 
-// companions are what a module would have modprobe load: there is none. They are loaded before it.
+// companions maps kernel modules to those that they would have modprobe load.
 var companions = map[string][]string{
 	"libcrc32c": {"crc32c_generic"},
 	"r8169":     {"realtek"},
@@ -40,51 +39,18 @@ var upperHalves = map[string]string{"mlx4_core": "mlx4_en"}
 
 // modules loads the modules of the pack.
 type modules struct {
-	needs   map[string][]string
+	*linuxinit.Modules
 	aliases string
-	loaded  map[string]bool
-	insert  func(name string) error
 }
 
 func readModules(dir string) (*modules, error) {
-	needs, err1 := os.ReadFile(filepath.Join(dir, "needs"))
-	aliases, err2 := os.ReadFile(filepath.Join(dir, "aliases"))
-	m := &modules{needs: map[string][]string{}, aliases: string(aliases), loaded: map[string]bool{}}
-	for line := range strings.Lines(string(needs)) {
-		names := strings.Fields(line)
-		m.needs[names[0]] = names[1:]
+	m, err := linuxinit.ReadModules(dir)
+	if err != nil {
+		return nil, err
 	}
-	m.insert = func(name string) error {
-		f, err := os.Open(filepath.Join(dir, name+".ko.xz"))
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		return unix.FinitModule(int(f.Fd()), parameters[name], unix.MODULE_INIT_COMPRESSED_FILE)
-	}
-	return m, errors.Join(err1, err2)
-}
-
-// load loads modules with all that they need.
-func (m *modules) load(names ...string) error {
-	for _, name := range names {
-		if m.needs[name] == nil {
-			return fmt.Errorf("the pack has no module %s", name)
-		}
-		for _, n := range m.needs[name] {
-			if m.loaded[n] {
-				continue
-			}
-			if err := m.load(companions[n]...); err != nil {
-				return err
-			}
-			if err := m.insert(n); err != nil {
-				return fmt.Errorf("module %s: %w", n, err)
-			}
-			m.loaded[n] = true
-		}
-	}
-	return nil
+	m.Parameters, m.Companions = parameters, companions
+	aliases, err := os.ReadFile(filepath.Join(dir, "aliases"))
+	return &modules{m, string(aliases)}, err
 }
 
 // driversOf returns the modules that name a modalias.
@@ -111,12 +77,12 @@ func (m *modules) loadDrivers(devices string) (nics, storage bool, err error) {
 	var probed []string
 	for _, e := range entries {
 		dir := filepath.Join(devices, e.Name())
-		names := m.driversOf(attribute(dir, "modalias"))
+		names := m.driversOf(linuxinit.Attribute(dir, "modalias"))
 		if len(names) == 0 {
 			continue
 		}
 		var serving []string
-		if strings.HasPrefix(attribute(dir, "class"), "0x02") {
+		if strings.HasPrefix(linuxinit.Attribute(dir, "class"), "0x02") {
 			nics, serving = true, []string{"virtio_net", "sch_ingress", "cls_matchall", "act_mirred"}
 		} else {
 			if err := prepareDisks(m); err != nil {
@@ -127,7 +93,7 @@ func (m *modules) loadDrivers(devices string) (nics, storage bool, err error) {
 		for _, name := range names {
 			serving = append(serving, name, cmp.Or(upperHalves[name], name))
 		}
-		if err := m.load(serving...); err != nil {
+		if err := m.Load(serving...); err != nil {
 			return false, false, err
 		}
 		probed = append(probed, dir)
@@ -137,19 +103,13 @@ func (m *modules) loadDrivers(devices string) (nics, storage bool, err error) {
 		if linkName(dir, "driver") != "" {
 			bound = true
 		} else {
-			log.Printf("the driver has refused the device %s:%s", attribute(dir, "vendor"), attribute(dir, "device"))
+			log.Printf("the driver has refused the device %s:%s", linuxinit.Attribute(dir, "vendor"), linuxinit.Attribute(dir, "device"))
 		}
 	}
 	if !bound {
 		return false, false, errors.New("no driver has taken a device")
 	}
 	return nics, storage, nil
-}
-
-// attribute returns the text of a file in sysfs, or "".
-func attribute(dir, name string) string {
-	text, _ := os.ReadFile(filepath.Join(dir, name))
-	return strings.TrimSpace(string(text))
 }
 
 // linkName returns the last element of a symbolic link's target, or "".

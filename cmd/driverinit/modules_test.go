@@ -26,7 +26,7 @@ func TestLoadDrivers(t *testing.T) {
 	m, err := readModules(dir)
 	require.NoError(t, err)
 	var order []string
-	m.insert = func(name string) error {
+	m.Insert = func(name string) error {
 		order = append(order, name)
 		return nil
 	}

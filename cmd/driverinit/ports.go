@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ringo/internal/driverproto"
+	"ringo/internal/linuxinit"
 )
 
 const (
@@ -100,7 +101,7 @@ func (all *ports) scan() error {
 	ids := map[netlink.Link]string{}
 	cards := slices.DeleteFunc(slices.Clone(links), func(l netlink.Link) bool {
 		dir := filepath.Join(netDir, l.Attrs().Name)
-		ids[l] = linkName(dir, "device") + "/" + attribute(dir, "dev_port")
+		ids[l] = linkName(dir, "device") + "/" + linuxinit.Attribute(dir, "dev_port")
 		return refused[l.Attrs().Index] || l.Attrs().EncapType != "ether" || linkName(dir, "device/subsystem") != "pci"
 	})
 	// Ringo gives cards the slots from the last one down, so this is the host's order.

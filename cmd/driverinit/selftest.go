@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"ringo/internal/guestcheck"
+	"ringo/internal/linuxinit"
 )
 
 // serveSelfTest acts as the Linux guest of the node's self-test, and then
@@ -15,7 +16,7 @@ func serveSelfTest() error {
 	if err != nil {
 		return err
 	}
-	clock := attribute("/sys/devices/system/clocksource/clocksource0", "current_clocksource")
+	clock := linuxinit.Attribute("/sys/devices/system/clocksource/clocksource0", "current_clocksource")
 	if err := guestcheck.Serve(conn, guestcheck.Hello{CPUs: runtime.NumCPU(), Clocksource: clock}); err != nil {
 		return err
 	}

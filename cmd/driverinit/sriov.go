@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"ringo/internal/driverproto"
+	"ringo/internal/linuxinit"
 )
 
 // enableVFs has the drivers enable all virtual functions. A card shows SR-IOV
@@ -16,7 +17,7 @@ func enableVFs(devices string) {
 	files, _ := filepath.Glob(filepath.Join(devices, "*", "sriov_totalvfs"))
 	for _, file := range files {
 		dir := filepath.Dir(file)
-		n := attribute(dir, "sriov_totalvfs")
+		n := linuxinit.Attribute(dir, "sriov_totalvfs")
 		if err := os.WriteFile(filepath.Join(dir, "sriov_numvfs"), []byte(n), 0); err != nil {
 			log.Printf("%s has not enabled %s virtual functions: %v", linkName(dir, "driver"), n, err)
 		}
@@ -26,7 +27,7 @@ func enableVFs(devices string) {
 // hasVFs reports whether the card of an interface gets virtual functions. Such a card keeps its largest MTU: that bounds
 // the MTU of its functions on some cards, and a change would reset them all.
 func hasVFs(interfaceDir string) bool {
-	n := attribute(filepath.Join(interfaceDir, "device"), "sriov_totalvfs")
+	n := linuxinit.Attribute(filepath.Join(interfaceDir, "device"), "sriov_totalvfs")
 	return n != "" && n != "0"
 }
 

@@ -1,7 +1,7 @@
-// Mkdrivers makes the driver pack (boot/driverpack) from Debian's kernel and firmware, as
-// "scripts/install.sh drivers" unpacks them, and from the program cmd/driverinit.
+// Mkdrivers makes the driver pack (boot/driverpack) from Debian's kernel, firmware and LVM, as
+// "scripts/install.sh drivers" unpacks them, and from the programs cmd/driverinit and cmd/filesinit.
 //
-//	mkdrivers -from build/cache/drivers -init build/driverinit -o build/ringo.drivers
+//	mkdrivers -from build/cache/drivers -init build/driverinit -files-init build/filesinit -o build/ringo.drivers
 //
 // It also writes the pack's notices, to the same name with ".txt".
 package main

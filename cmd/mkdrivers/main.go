@@ -26,16 +26,17 @@ const cmdline = "console=ttyS0 quiet panic=-1 oops=panic reboot=t ipv6.disable=1
 
 func main() {
 	from := flag.String("from", "build/cache/drivers", "Debian's packages, unpacked")
-	program := flag.String("init", "build/driverinit", "the init")
+	driverInit := flag.String("init", "build/driverinit", "the init of driver VMs")
+	filesInit := flag.String("files-init", "build/filesinit", "the init of the helper that reads guests' files")
 	out := flag.String("o", "build/ringo.drivers", "the pack")
 	flag.Parse()
-	if err := run(*from, *program, *out); err != nil {
+	if err := run(*from, *driverInit, *filesInit, *out); err != nil {
 		fmt.Fprintln(os.Stderr, "mkdrivers:", err)
 		os.Exit(1)
 	}
 }
 
-func run(from, program, out string) error {
+func run(from, driverInit, filesInit, out string) error {
 	images, _ := filepath.Glob(filepath.Join(from, "boot", "vmlinuz-*"))
 	if len(images) != 1 {
 		return fmt.Errorf("%s has %d kernels; scripts/install.sh drivers fetches one", from, len(images))
@@ -49,15 +50,19 @@ func run(from, program, out string) error {
 	if err != nil {
 		return err
 	}
-	initramfs, err := tree.initramfs(program)
+	initramfs, err := tree.initramfs(driverInit)
 	if err != nil {
 		return err
 	}
-	text, err := notices(from, program)
+	fileReader, err := tree.fileReader(filesInit)
 	if err != nil {
 		return err
 	}
-	pack, err := driverpack.Write(driverpack.Description{Release: release, Cmdline: cmdline, Drivers: tree.ids()}, text, kernel, initramfs)
+	text, err := notices(from, driverInit, filesInit)
+	if err != nil {
+		return err
+	}
+	pack, err := driverpack.Write(driverpack.Description{Release: release, Cmdline: cmdline, Drivers: tree.ids()}, text, kernel, initramfs, fileReader)
 	if err != nil {
 		return err
 	}

@@ -88,31 +88,45 @@ func (t *tree) ids() map[string][]string {
 // initramfs returns the archive that cmd/driverinit describes.
 func (t *tree) initramfs(program string) ([]byte, error) {
 	sources := map[string]string{"init": program}
-	var needs, aliases bytes.Buffer
-	modinfo := []string{"-F", "firmware"}
-	for _, name := range slices.Concat(drivers, others) {
-		if t.files[name] == "" {
-			return nil, fmt.Errorf("%s has no module %s", t.dir, name)
-		}
-		fmt.Fprintln(&needs, name, strings.Join(t.needs[name], " "))
-		for _, n := range t.needs[name] {
-			file := filepath.Join(t.dir, t.files[n])
-			sources["modules/"+n+".ko.xz"], modinfo = file, append(modinfo, file)
-		}
+	needs, moduleFiles, err := t.addModules(sources, slices.Concat(drivers, others))
+	if err != nil {
+		return nil, err
 	}
+	var aliases bytes.Buffer
 	for _, name := range drivers {
 		for _, alias := range t.aliases[name] {
 			fmt.Fprintln(&aliases, alias, name)
 		}
 	}
-	firmware, err := exec.Command("modinfo", modinfo...).Output()
+	firmware, err := exec.Command("modinfo", append([]string{"-F", "firmware"}, moduleFiles...)...).Output()
 	if err != nil {
 		return nil, fmt.Errorf("modinfo: %w", err)
 	}
 	if err := t.addFirmware(sources, append(strings.Fields(string(firmware)), unlistedFirmware...)); err != nil {
 		return nil, err
 	}
-	files := map[string][]byte{"modules/needs": needs.Bytes(), "modules/aliases": aliases.Bytes()}
+	return archiveOf(map[string][]byte{"modules/needs": needs, "modules/aliases": aliases.Bytes()}, sources)
+}
+
+// addModules adds modules, with all that they need, to the sources of an archive. It returns the content of
+// modules/needs, and the modules' files.
+func (t *tree) addModules(sources map[string]string, names []string) (needs []byte, files []string, _ error) {
+	for _, name := range names {
+		if t.files[name] == "" {
+			return nil, nil, fmt.Errorf("%s has no module %s", t.dir, name)
+		}
+		needs = fmt.Appendln(needs, name, strings.Join(t.needs[name], " "))
+		for _, n := range t.needs[name] {
+			file := filepath.Join(t.dir, t.files[n])
+			sources["modules/"+n+".ko.xz"] = file
+			files = append(files, file)
+		}
+	}
+	return needs, files, nil
+}
+
+// archiveOf returns an initramfs with some files. sources maps the names of further ones to files of this machine.
+func archiveOf(files map[string][]byte, sources map[string]string) (_ []byte, err error) {
 	for name, source := range sources {
 		if files[name], err = os.ReadFile(source); err != nil {
 			return nil, err

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"debug/buildinfo"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -14,16 +16,23 @@ const preface = `Ringo's driver pack
 
 This pack is a separate work from Ringo. It holds Debian's Linux kernel and some of its modules,
 unmodified, under the GNU General Public License, version 2; firmware from Debian's archive
-non-free-firmware, under the terms below; and Ringo's program cmd/driverinit with its libraries.
+non-free-firmware, under the terms below; Debian's programs lvm and blkid with their libraries,
+unmodified, under the terms below; and Ringo's programs cmd/driverinit and cmd/filesinit with their
+libraries.
 
-Whoever distributes the pack must offer the kernel's source with it. Each package's section says how
-to get that. https://snapshot.debian.org keeps all versions.
+Whoever distributes the pack must offer the source of the kernel and of Debian's programs and
+libraries with it. Each package's section says how to get that.
+https://snapshot.debian.org keeps all versions.
 `
 
 // notices returns the licences of all that is in the pack.
-func notices(from, program string) ([]byte, error) {
+func notices(from string, programs ...string) ([]byte, error) {
 	type notice struct{ title, file string }
-	all := []notice{{"The GNU General Public License, version 2", "/usr/share/common-licenses/GPL-2"}, {"cmd/driverinit", "LICENSE"}}
+	all := []notice{
+		{"The GNU General Public License, version 2", "/usr/share/common-licenses/GPL-2"},
+		{"The GNU Lesser General Public License, version 2.1", "/usr/share/common-licenses/LGPL-2.1"},
+		{"cmd/driverinit and cmd/filesinit", "LICENSE"},
+	}
 	packages, err := os.ReadFile(filepath.Join(from, "packages"))
 	if err != nil {
 		return nil, err
@@ -36,17 +45,18 @@ func notices(from, program string) ([]byte, error) {
 		title := fmt.Sprintf("Debian's package %s %s; its source: apt-get source %s=%s", f[0], f[1], f[2], f[3])
 		all = append(all, notice{title, filepath.Join(from, "usr/share/doc", f[0], "copyright")})
 	}
-	info, err := buildinfo.ReadFile(program)
-	if err != nil {
-		return nil, err
+	commands := map[string][]string{} // of the go command, which print the folder of a title
+	for _, program := range programs {
+		info, err := buildinfo.ReadFile(program)
+		if err != nil {
+			return nil, err
+		}
+		commands[info.GoVersion] = []string{"env", "GOROOT"}
+		for _, m := range info.Deps {
+			commands[m.Path+" "+m.Version] = []string{"list", "-m", "-f", "{{.Dir}}", m.Path}
+		}
 	}
-	commands := map[string][]string{info.GoVersion: {"env", "GOROOT"}}
-	titles := []string{info.GoVersion}
-	for _, m := range info.Deps {
-		title := m.Path + " " + m.Version
-		commands[title], titles = []string{"list", "-m", "-f", "{{.Dir}}", m.Path}, append(titles, title)
-	}
-	for _, title := range titles {
+	for _, title := range slices.Sorted(maps.Keys(commands)) {
 		dir, err := exec.Command("go", commands[title]...).Output()
 		if err != nil {
 			return nil, fmt.Errorf("the folder of %s: %w", title, err)

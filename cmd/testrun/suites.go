@@ -64,7 +64,7 @@ func testAll(o options) suite {
 			}},
 		},
 		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+nested+"|"+clusters,
-			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso", "elsewhere"), []string{"drivers", "planted-image", "dist", "ringoctl", "need-swtpm", "need-opensmtpd", "need-slapd", "need-iso"})...),
+			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso", "elsewhere", "filesystems"), []string{"drivers", "need-openssh", "planted-image", "dist", "ringoctl", "need-swtpm", "need-opensmtpd", "need-slapd", "need-iso"})...),
 		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers"})...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),

@@ -56,6 +56,21 @@ func (p *Progress) Show(done, total uint64) {
 		strings.Repeat("=", filled), strings.Repeat(" ", barWidth-filled), 100*part, Size(done), Size(total), Size(speed), TimeLeft(done, total, speed))
 }
 
+// Count is like Show, and also takes a total of 0 for one that is not known.
+func (p *Progress) Count(done, total uint64) {
+	if total != 0 {
+		p.Show(done, total)
+		return
+	}
+	now := time.Now()
+	if p.out == nil || now.Sub(p.last) < drawTime {
+		return
+	}
+	p.last = now
+	speed := float64(done) / max(now.Sub(p.begun).Seconds(), 0.001)
+	fmt.Fprintf(p.out, "\r%s  %s, %s/s \x1b[K", p.what, Size(done), Size(speed))
+}
+
 // TimeLeft returns an estimate of the remaining time for the progress bar. It
 // returns "" if that time is unknown or under a second.
 func TimeLeft(done, total uint64, speed float64) string {

@@ -121,7 +121,7 @@ func bundleWith(t *testing.T, files int, name func(int) string) []byte {
 
 func packWith(t *testing.T, kernel, ids int) []byte {
 	d := driverpack.Description{Drivers: map[string][]string{"a": make([]string, ids)}}
-	pack, err := driverpack.Write(d, nil, make([]byte, kernel), []byte{0})
+	pack, err := driverpack.Write(d, nil, make([]byte, kernel), []byte{0}, nil)
 	require.NoError(t, err)
 	return pack
 }

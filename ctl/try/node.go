@@ -29,13 +29,16 @@ const (
 	bundleFile = "node.bundle"
 	// templateSuffix is the suffix of the first disk's template, which lies beside the bundle.
 	templateSuffix = ".img.gz"
+	// fileReaderMemory is for the driver pack, one helper VM, and the readers of its disks.
+	fileReaderMemory = 768 << 20
 )
 
 // Options say what to run, and where its files are.
 type Options struct {
 	Machine emulator.Machine
 	Source  string // path of the bundle; "": the demonstration
-	Drivers string // path of the driver pack for a server; "": the installed one
+	Drivers string // path of the driver pack; "": the installed one
+	Files   bool   // the node gets the pack and the memory to read the files in backups
 	Data    string // folder of the disks and keys; "": one in the user's data folder
 	Keys    string // folder of the keys; "": one in Data
 
@@ -47,7 +50,7 @@ type Options struct {
 type single struct {
 	Options
 	bundle *bundle.Bundle
-	pack   []byte // the driver pack, for a server
+	pack   []byte // the driver pack, if the node needs it
 }
 
 // Node runs one node until the emulator ends. Its serial port is o.In and o.Out.
@@ -149,6 +152,11 @@ func (t *single) find() (err error) {
 	m.Options = strings.TrimSpace("live=on " + m.Options)
 	if m.Hardware == emulator.Server {
 		m.Memory += emulator.DriverVMMemory
+	}
+	if t.Files {
+		m.Memory += fileReaderMemory
+	}
+	if m.Hardware == emulator.Server || t.Files {
 		if err := t.readPack(); err != nil {
 			return err
 		}
@@ -206,8 +214,8 @@ func ensureKeys(dir string) error {
 }
 
 // writeBundle writes a copy of the bundle in which the node's keys replace any
-// earlier keys. For a Server, it also renames the disks, and appends the driver
-// pack.
+// earlier keys. For a Server, it also renames the disks. It appends the driver
+// pack, if the node needs that.
 func (t *single) writeBundle() error {
 	f, err := keys.Open(t.Keys)
 	if err != nil {

@@ -36,6 +36,7 @@ func backupTargetRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodDelete, path+"/backups/{vm}/{time}", "delete-backup", "Delete a backup, in a task")),
 		func(ctx context.Context, in *OneBackup) (*body[v1.Task], error) {
+			c.Files.CloseIdle(in.Name, in.VM+"/"+in.Time)
 			return taskBody(c.BackupTargets.StartDelete(userOf(ctx), in.Name, in.VM, in.Time))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, path+"/backups/{vm}/{time}", "keep-backup", "Exempt a backup from pruning and deletion, or end that"),

@@ -90,7 +90,7 @@ func (r *routes) addAll() {
 	s := r.server
 	r.mux = http.NewServeMux()
 	r.api = newAPI(new(boundOperation))
-	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.captureRoutes, s.exportRoutes, s.backupRoutes} {
+	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.captureRoutes, s.exportRoutes, s.backupRoutes, s.fileRoutes} {
 		add(r)
 	}
 	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, replicaRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes, sharedRoutes, savedUsersRoute,

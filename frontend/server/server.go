@@ -16,6 +16,7 @@ import (
 	"ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control"
+	"ringo/control/backup/files"
 	"ringo/control/backup/target"
 	"ringo/control/node/maintenance"
 	"ringo/control/supervisor"
@@ -59,6 +60,8 @@ type Config struct {
 	DialGuest func(v *vm.VM, ctx context.Context, port uint32) (hv.Stream, error)
 	// OpenTarget opens the store of a backup target; nil is target.Open.
 	OpenTarget func(target.Config) (target.Store, error)
+	// FileHelpers starts what reads the files in backups; nil starts helper VMs.
+	FileHelpers files.Starter
 	// Cluster is the node's cluster membership; nil if it cannot join one.
 	Cluster *member.Member
 }
@@ -113,7 +116,8 @@ func New(c Config) *Server {
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{
-		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, OpenTarget: c.OpenTarget, Software: c.Software, Machine: c.Machine,
+		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, OpenTarget: c.OpenTarget,
+		FileHelpers: c.FileHelpers, Software: c.Software, Machine: c.Machine,
 	})
 	s.api = sync.OnceValue(s.newRoutes)
 	s.apiText = sync.OnceValue(s.describeAPI)

@@ -170,6 +170,8 @@ func calledByClient(t *testing.T, all map[string]string) map[string]bool {
 	for _, action := range []string{v1.ActionStart, v1.ActionShutdown, v1.ActionStop, v1.ActionPause, v1.ActionResume, v1.ActionReset, v1.ActionNMI} {
 		_, _ = c.VMs().Act(t.Context(), "a", client.Any, action)
 	}
+	callAll(t, reflect.ValueOf(c.Files(v1.FileSource{VM: "a"})))
+	callAll(t, reflect.ValueOf(c.Files(v1.FileSource{Target: "a"})))
 	_, _ = c.Node().CheckLive(t.Context())
 	_, _ = c.Node().RestartLive(t.Context(), client.Any)
 	called := map[string]bool{}

@@ -44,7 +44,7 @@ type rig struct {
 
 func newRig(t *testing.T, memory uint64, devices ...passthrough.Device) *rig {
 	data, err := driverpack.Write(driverpack.Description{Cmdline: "quiet", Drivers: map[string][]string{"ixgbe": {"8086:10fb"}, "megaraid_sas": {"1000:"}}},
-		nil, []byte("kernel"), []byte("initramfs"))
+		nil, []byte("kernel"), []byte("initramfs"), nil)
 	require.NoError(t, err)
 	r := &rig{t: t, devices: devices, guests: make(chan *fakeGuest, 100)}
 	r.plan.Pack, err = driverpack.Parse(data)

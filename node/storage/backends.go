@@ -49,7 +49,7 @@ func (s *Backends) Open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *bu
 	case d.Volume != "":
 		disk, err = s.volume(d, hostdisk.VMUser(v.Name))
 	case d.Backup != "":
-		return s.backup(d), nil
+		return s.OpenBackup(d), nil
 	default:
 		return s.inRAM(b, d, heap)
 	}

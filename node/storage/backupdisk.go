@@ -13,7 +13,8 @@ type BackupReader = remoteReader
 // BackupOpener opens the backup that a disk's definition names.
 type BackupOpener func(ctx context.Context, d bundle.Disk) (BackupReader, error)
 
-func (s *Backends) backup(d *bundle.Disk) *block.Handle {
+// OpenBackup returns a disk of a backup. It connects to the target at its first read.
+func (s *Backends) OpenBackup(d *bundle.Disk) *block.Handle {
 	k := newBackupDisk(*d, s.openBackup)
 	return block.NewHandle(k, true, k.Close)
 }

@@ -53,6 +53,8 @@ var svmBudgets = append([]budget{
 	{rowLiveSmall, unitMillis, 1500, 600},
 	{rowLiveMany, unitMillis, 700, 300},
 	{rowLiveLargeMany, unitMillis, 900, 400},
+	{rowFirstListing, unitMillis, 10_000, 3_000},
+	{rowOneFile, unitMiB, 200, 30},
 	{rowLivePanic, unitMillis, 100, 20},
 	{rowLiveFallback, unitMillis, 300, 150},
 

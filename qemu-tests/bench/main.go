@@ -151,6 +151,7 @@ var parts = []part{
 	{"live", unlessQuickSVM, (*lab).liveRestarts},
 	{"live-large", unlessQuickSVM, (*lab).largeLiveRestarts},
 	{"live-faults", unlessQuickSVM, (*lab).liveFaults},
+	{"files", unlessQuickSVM, (*lab).files},
 	{"memory", unlessQuickSVM, (*lab).memory},
 	{"scanning", unlessQuickSVM, (*lab).scanning},
 	{"neighbours", unlessQuickSVM, (*lab).neighbours},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"sync/atomic"
 
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
@@ -15,6 +16,19 @@ import (
 type sftpServer struct {
 	listener                  net.Listener
 	folder, password, hostKey string
+	// sent counts the bytes to the node, with those of SSH itself.
+	sent atomic.Int64
+}
+
+// countedConn adds what is written to a count.
+type countedConn struct {
+	net.Conn
+	count *atomic.Int64
+}
+
+func (c countedConn) Write(p []byte) (int, error) {
+	c.count.Add(int64(len(p)))
+	return c.Conn.Write(p)
 }
 
 func startSFTP() (*sftpServer, error) {
@@ -39,7 +53,7 @@ func startSFTP() (*sftpServer, error) {
 	}
 	go func() {
 		for c, err := s.listener.Accept(); err == nil; c, err = s.listener.Accept() {
-			go serveSFTP(c, config)
+			go serveSFTP(countedConn{c, &s.sent}, config)
 		}
 	}()
 	return s, nil

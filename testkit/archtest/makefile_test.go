@@ -27,6 +27,8 @@ func newMakeTree(t *testing.T) makeTree {
 	m := makeTree{t, filepath.Join(t.TempDir(), "my ringo")}
 	m.script("build/toolchain/bin/go", "")
 	m.script("scripts/install.sh", "")
+	m.script("scripts/filesystems.sh", "")
+	m.script("qemu-tests/cases/testdata/filesystems-init", "")
 	m.script("scripts/installer.sh", "")
 	m.script("scripts/page.sh", "")
 	m.script("scripts/with-test-flags.sh", `exec "$@"`)

@@ -56,6 +56,7 @@ var (
 	DemandConsoleLogin         = errcode.Remedy{Name: "demand-console-login"}
 	DemandSignedImages         = errcode.Remedy{Name: "demand-signed-images"}
 	DiscardSavedState          = errcode.Remedy{Name: "discard-saved-state"}
+	DownloadSmallerFolders     = errcode.Remedy{Name: "download-smaller-folders"}
 	EnableAgent                = errcode.Remedy{Name: "enable-agent"}
 	EnableHostTPM              = errcode.Remedy{Name: "enable-host-tpm"}
 	EnableVirtualization       = errcode.Remedy{Name: "enable-virtualization"}
@@ -134,6 +135,7 @@ var (
 	PromoteOrResync            = errcode.Remedy{Name: "promote-or-resync"}
 	PromoteUnplanned           = errcode.Remedy{Name: "promote-unplanned"}
 	ProtectFaultTolerant       = errcode.Remedy{Name: "protect-fault-tolerant"}
+	ProvideDriverPack          = errcode.Remedy{Name: "provide-driver-pack"}
 	ReaddDisk                  = errcode.Remedy{Name: "readd-disk"}
 	RecoverBeforeRemoval       = errcode.Remedy{Name: "recover-before-removal"}
 	RecoverUnfenced            = errcode.Remedy{Name: "recover-unfenced"}

@@ -127,24 +127,37 @@ func (m *Manager) Backups(ctx context.Context, u users.User, name string) (all [
 	return all, missing, nil
 }
 
+// FindBackup returns one of Backups. An empty target stands for any, and an empty ID for the newest.
+func (m *Manager) FindBackup(ctx context.Context, u users.User, name, target, id string) (v1.Backup, error) {
+	all, missing, err := m.Backups(ctx, u, name)
+	if err != nil {
+		return v1.Backup{}, err
+	}
+	i := slices.IndexFunc(all, func(b v1.Backup) bool { return b.ID == cmp.Or(id, b.ID) && b.Target == cmp.Or(target, b.Target) })
+	switch {
+	case len(missing) > 0 && (i < 0 || id == ""): // the wanted backup may be on the unreadable target
+		return v1.Backup{}, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
+	case i < 0:
+		return v1.Backup{}, errcode.NotFound.Suggest("the VM "+name+" has no such backup", remedy.ListBackupsOfVM.For(name))
+	}
+	return all[i], nil
+}
+
+// MayRead reports whether Backups would list a backup for a user and a VM.
+func (m *Manager) MayRead(u users.User, name string, b *backup.Backup) bool {
+	v, err := m.VMs.Find(name)
+	return err == nil && backup.SubjectOf(&v).Owns(b) && mayRestore(u, &v, b)
+}
+
 // StartRestore starts a task that replaces a stopped VM with one of its backups. The VM keeps its tags.
 func (m *Manager) StartRestore(ctx context.Context, u users.User, name string, q v1.RestoreInPlace) (*task.Task, error) {
-	all, missing, err := m.Backups(ctx, u, name)
+	b, err := m.FindBackup(ctx, u, name, q.Target, q.Backup)
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(all, func(b v1.Backup) bool {
-		return b.ID == cmp.Or(q.Backup, b.ID) && b.Target == cmp.Or(q.Target, b.Target)
-	})
-	switch {
-	case len(missing) > 0 && (i < 0 || q.Backup == ""): // the wanted backup may be on the unreadable target
-		return nil, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
-	case i < 0:
-		return nil, errcode.NotFound.Suggest("the VM "+name+" has no such backup", remedy.ListBackupsOfVM.For(name))
-	}
-	r := v1.TargetRestore{Backup: all[i].ID, Name: name, Replace: true, KeepTags: true}
-	if err := m.checkRestore(ctx, u, all[i].Target, r); err != nil {
+	r := v1.TargetRestore{Backup: b.ID, Name: name, Replace: true, KeepTags: true}
+	if err := m.checkRestore(ctx, u, b.Target, r); err != nil {
 		return nil, err
 	}
-	return m.Restores.KeysFromTarget(ctx, u, all[i].Target, r, rollbackKeys(u))
+	return m.Restores.KeysFromTarget(ctx, u, b.Target, r, rollbackKeys(u))
 }

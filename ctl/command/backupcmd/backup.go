@@ -23,6 +23,7 @@ func New() *cobra.Command {
 		backupCreateCommand(), orOnTarget(backupListCommand(), cobra.ArbitraryArgs, listOnTarget), orOnTarget(backupVerifyCommand(), cli.Between(1, 1<<16), verifyOnTarget),
 		backupRestoreCommand(), backupPruneCommand(), backupKeepCommand(), backupKeyCommand(),
 		backupTargetCommands(), backupJobCommands(), backupRunCommand(), backupStatusCommand(),
+		backupFilesCommand(), backupGetCommand(),
 		backupTestCommand(), backupAttachCommand(), backupDetachCommand(), backupDeleteCommand()),
 		cli.Names{"JOB": jobs.Names, "--target": targets.Names, "ID": backupIDs})
 }

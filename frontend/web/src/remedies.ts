@@ -65,6 +65,7 @@ const words: Record<string, string | null> = {
 	"demand-console-login": "turn on the console's login under Node, Security",
 	"demand-signed-images": null,
 	"discard-saved-state": "choose Discard saved state, and boot it anew",
+	"download-smaller-folders": "download its folders one by one",
 	"enable-agent": "turn Guest agent on in the VM's tab Options, and restart it",
 	"enable-host-tpm": "enable one in the firmware's setup, and restart the node",
 	"enable-virtualization": "turn AMD-V or VT-x on in its firmware; its Health under Node has the reason",
@@ -150,6 +151,8 @@ const words: Record<string, string | null> = {
 	"promote-or-resync": "under Replicas, choose Promote, or choose Resync to confirm a full copy",
 	"promote-unplanned": "if the source is lost, say so in the dialog Promote",
 	"protect-fault-tolerant": "first choose Protect (HA) in the VM's menu More",
+	"provide-driver-pack":
+		"update the node with the stock image under Node; the demonstration gets it by make run FILES=1",
 	"readd-disk":
 		"to reuse it, remove it from the pool under Storage, choose Add a disk, and confirm that its data is lost",
 	"recover-before-removal":

@@ -10,6 +10,7 @@ import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Await, Button, Buttons, Head, Hint, Search, Table} from "../ui/parts"
 import {allVMs} from "../vm/inventory"
+import {browseFiles, onTarget} from "./files"
 import {settings} from "./jobs"
 
 type Backup = Schema["Backup"]
@@ -246,6 +247,13 @@ export function Backups({target, vm, id, newest}: {target: string; vm: string; i
 											run={() => restoreDisk(target, b)}
 										>
 											One disk
+										</Button>
+										<Button
+											label={`Browse the files of ${b.id}`}
+											disabled={!b.disks.length}
+											run={() => browseFiles(titleOf(b), onTarget(target, b.id))}
+										>
+											Browse files
 										</Button>
 										<Button label={`Verify ${b.id}`} run={() => verify(target, b.id, backups.reload)}>
 											Verify

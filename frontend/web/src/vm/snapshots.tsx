@@ -1,4 +1,5 @@
 import {api, type Schema} from "../api"
+import {browseFiles, ofVM} from "../backup/files"
 import {moment, size} from "../format"
 import {isOn, latest, may} from "../state"
 import {ask, dialog, warn} from "../ui/dialog"
@@ -153,6 +154,13 @@ export function Snapshots({vm}: {vm: VM}) {
 									<>
 										<Owner disabled={!!s.problem} run={() => revert(vm, s)}>
 											Revert
+										</Owner>
+										<Owner
+											disabled={!!s.problem}
+											label={`Browse the files of ${s.name}`}
+											run={() => browseFiles(`${name}@${s.name}`, ofVM(name, {snapshot: s.name}))}
+										>
+											Browse files
 										</Owner>
 										<Admin disabled={!!s.problem} label={`Clone ${s.name}`} run={() => clone(vm, s.name)}>
 											Clone

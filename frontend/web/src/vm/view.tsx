@@ -1,6 +1,7 @@
 // One VM: its state, its actions, and its tabs.
 import {useEffect} from "preact/hooks"
 import {api, hasStatus, type Schema, url} from "../api"
+import {browseOwn} from "../backup/files"
 import {VMBackups} from "../backup/view"
 import {isTemplate, sentence, span, statusOf, to} from "../format"
 import {VMLog} from "../node/log"
@@ -81,6 +82,7 @@ function Actions({vm}: {vm: Schema["VM"]}) {
 					<Owner disabled={!stopped} title={whyNot} run={() => restoreInPlace(vm)}>
 						Restore a backup
 					</Owner>
+					<Owner run={() => browseOwn(vm.name)}>Browse a backup</Owner>
 					<Owner
 						disabled={!stopped || undeletable}
 						title={undeletable ? "Delete protection is on; see Options." : whyNot}
