@@ -46,7 +46,7 @@
 // board pointer for readers that must not wait. preCopy.mu keeps a power-off from ending the dirty log during a
 // harvest.
 //
-// Imports allowed: internal/locked, internal/usbdev, internal/wait, boot, boot/layout, devices, devices/clock, devices/diskerror, devices/dma, devices/hyperv, devices/lapic, devices/tpm,
+// Imports allowed: internal/locked, internal/panics, internal/usbdev, internal/wait, boot, boot/layout, devices, devices/clock, devices/diskerror, devices/dma, devices/hyperv, devices/lapic, devices/tpm,
 // devices/vga, devices/virtio/balloon, devices/virtio/serial, devices/virtio/vsock, hv/cpuid, hv/emulate, hv/msr,
 // hv/state, vcpu, vcpu/apic, machine, machine/diskboot, machine/nvram, machine/output, memory, memory/budget,
 // snapshot, storage/block, x86, x86/insn.

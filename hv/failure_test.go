@@ -10,7 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/boot/layout"
+	"ringo/internal/panics"
 	"ringo/memory"
+	"ringo/storage/block"
 	"ringo/vcpu"
 	"ringo/x86"
 	"ringo/x86/asm"
@@ -40,6 +42,24 @@ func TestDevicePanic(t *testing.T) {
 	require.Equal(t, StateRunning, other.State())
 	require.NoError(t, v.Close())
 	require.NoError(t, other.Close())
+}
+
+// Other VMs may wait for a request that the storage has lost.
+func TestAPanicOfTheStorageOnAVCPUIsEscalated(t *testing.T) {
+	losses := make(chan *panics.Panic, 1)
+	panics.HandleLosses(func(p *panics.Panic) { losses <- p })
+	defer panics.HandleLosses(nil)
+	v := newTestVM(t, nil, func(a *asm.Asm) { print(a, "!") })
+	v.Console().SetOutput(func([]byte) { _ = block.Sync(block.NewHandle(nil, false, nil)) })
+	require.NoError(t, v.Start())
+	require.Equal(t, CauseHost, v.wait(t).Cause)
+	select {
+	case p := <-losses:
+		require.Contains(t, p.Place, "storage/block.(*Handle).Submit")
+	case <-time.After(time.Minute):
+		t.Error("the panic was not escalated")
+	}
+	require.NoError(t, v.Close())
 }
 
 // TestTimerPanic: the same for a device's timer, which runs on a goroutine of

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/devices"
+	"ringo/internal/panics"
 	"ringo/machine"
 	"ringo/memory"
 	"ringo/vcpu"
@@ -204,7 +205,8 @@ func (b *board) goOn() {
 // poison marks the board as unusable.
 func (b *board) poison() { b.poisoned.Store(true) }
 
-// panicked poisons the board and crashes the VM after a panic in a vCPU, device or timer.
+// panicked poisons the board and crashes the VM after a panic in a vCPU, device or timer. The deferred function that has
+// recovered p calls it.
 func (b *board) panicked(who string, p any, stack []byte, c *cpu) {
 	b.poison()
 	r := Reason{Cause: CauseHost, Detail: fmt.Sprintf("%s failed: %v", who, p)}
@@ -213,6 +215,7 @@ func (b *board) panicked(who string, p any, stack []byte, c *cpu) {
 		r.Report = c.tryReport()
 	}
 	b.end(r)
+	panics.Escalate(p)
 }
 
 // watchdogExpired carries out the action of the VM's watchdog. It does not block.

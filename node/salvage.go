@@ -41,11 +41,35 @@ func (n *Node) RestUntil() time.Time {
 	return a.Node.Panics[len(a.Node.Panics)-1].Add(panicWindow)
 }
 
+// LogPanic reports a panic that was stopped by code without a log.
+func (n *Node) LogPanic(p *panics.Panic) {
+	where := "management"
+	if p.InStorage {
+		where = "the storage"
+	}
+	n.Log.Panic(where, p)
+}
+
+func (n *Node) canSalvage() bool {
+	machine := n.host.Live
+	return n.live.salvages.Load() && machine != nil && machine.Check() == nil && !n.HasVirtualFunctions()
+}
+
+// RestartAfterLoss restarts the node after a recovered panic that has lost requests of a disk, since others may wait for
+// those for ever. A node that cannot restart live goes on: what may hang is less than what the end of the machine costs.
+func (n *Node) RestartAfterLoss(p *panics.Panic) {
+	if !n.canSalvage() || len(n.live.recentPanics()) >= maxPanics {
+		return
+	}
+	n.RestartAfterPanic(p, panics.Storage)
+	panic(p) // that has failed, and has left the disks stopped
+}
+
 // RestartAfterPanic restarts the node under the VMs that a panic cannot have harmed. It returns if it cannot, and the
 // caller then ends the program.
 func (n *Node) RestartAfterPanic(p *panics.Panic, reach panics.Reach) {
 	s, machine := &n.live, n.host.Live
-	if !s.salvages.Load() || machine == nil || machine.Check() != nil || n.HasVirtualFunctions() {
+	if !n.canSalvage() {
 		return
 	}
 	if !s.panicked.CompareAndSwap(nil, new(time.Now())) {

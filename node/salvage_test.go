@@ -104,6 +104,20 @@ func TestRepeatedPanicsEndTheLiveRestarts(t *testing.T) {
 	})
 }
 
+func TestALostRequestRestartsTheNodeOnlyIfItCanRestartLive(t *testing.T) {
+	onBusyRig(t, func(t *testing.T, r *liveRig) {
+		lost := &panics.Panic{Value: "planted", Place: "a test"}
+		for range 2 {
+			require.Panics(t, func() { r.RestartAfterLoss(lost) }, "this machine returns from its restart")
+			require.NotNil(t, r.warm.Left)
+			r.arrive()
+			require.Contains(t, r.Log.Panics().Text, "failed in a test: planted")
+		}
+		r.RestartAfterLoss(lost)
+		require.Nil(t, r.warm.Left)
+	})
+}
+
 func TestAPanicOnTrialGoesBackToTheLastImage(t *testing.T) {
 	onBusyRig(t, func(t *testing.T, r *liveRig) {
 		require.NoError(t, r.Update(mediumtest.Image(2, 40<<10)))

@@ -67,7 +67,8 @@ func main() {
 		fmt.Println("ringo:", err)
 		os.Exit(1)
 	}
-	panics.Handle(func(p *panics.Panic) { n.Log.Panic("management", p) })
+	panics.Handle(n.LogPanic)
+	panics.HandleLosses(n.RestartAfterLoss)
 	panics.HandleFaults(n.RestartAfterPanic)
 	logLastBoot(n.Log, machine.fired())
 	every := logBootErrors(n.Log, &n.HardwareErrors)

@@ -32,3 +32,30 @@ func TestTheWorstFrameGivesTheReach(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichRecoveredPanicsLoseRequests(t *testing.T) {
+	const (
+		recovering = "ringo/hv.(*board).panicked"
+		submit     = "ringo/storage/pool.(*Disk).Submit"
+		device     = "ringo/devices/virtio/blk.(*model).Complete"
+	)
+	for want, stacks := range map[bool][][]string{
+		true: {
+			{submit, device},
+			{"sync.(*Mutex).Unlock", "ringo/internal/oplock.(*Mutex).Unlock", "ringo/drivers/diskio.(*queue).submit", submit},
+		},
+		false: {
+			{device, submit},
+			{"ringo/storage/ext4.(*FS).Open", "ringo/hv.(*board).load"},
+			{"ringo/storage/smb.dial", submit},
+		},
+	} {
+		for _, stack := range stacks {
+			var frames []runtime.Frame
+			for _, function := range append([]string{recovering, "runtime.gopanic"}, stack...) {
+				frames = append(frames, runtime.Frame{Function: function})
+			}
+			require.Equal(t, want, losesRequests(frames), stack)
+		}
+	}
+}

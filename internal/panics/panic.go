@@ -12,6 +12,8 @@ type Panic struct {
 	// Place names the function and the line of Ringo or a library in which it began.
 	Place string
 	Stack []byte
+	// InStorage says that it began in the storage under VMs' disks, or in a disk's driver.
+	InStorage bool
 
 	reported atomic.Bool
 }
@@ -21,7 +23,8 @@ func Capture(value any) *Panic {
 	if p, again := value.(*Panic); again {
 		return p
 	}
-	return &Panic{Value: value, Place: placeOf(unwound()), Stack: debug.Stack()}
+	frames := unwound()
+	return &Panic{Value: value, Place: placeOf(frames), Stack: debug.Stack(), InStorage: beginsInStorage(fromPanic(frames))}
 }
 
 // Error implements error.

@@ -68,15 +68,19 @@ func isIn(f runtime.Frame, packages ...string) bool {
 	})
 }
 
-// placeOf names the frame in which the earliest panic began, or the caller of the runtime's function that has raised it.
-func placeOf(frames []runtime.Frame) string {
+// fromPanic leaves out the frames of the deferred functions that run on top of the earliest panic.
+func fromPanic(frames []runtime.Frame) []runtime.Frame {
 	for i, f := range slices.Backward(frames) {
 		if f.Function == "runtime.gopanic" {
-			frames = frames[i:]
-			break
+			return frames[i:]
 		}
 	}
-	for _, f := range frames {
+	return frames
+}
+
+// placeOf names the frame in which the earliest panic began, or the caller of the runtime's function that has raised it.
+func placeOf(frames []runtime.Frame) string {
+	for _, f := range fromPanic(frames) {
 		if !isIn(f, "runtime", "internal", "sync", own) {
 			return fmt.Sprintf("%s (%s:%d)", f.Function, path.Base(f.File), f.Line)
 		}

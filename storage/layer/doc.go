@@ -11,5 +11,5 @@
 // A disk reads its mapping inside the gate without a lock. Mapped requests go straight to the disk
 // below, without allocation; the others go to the worker.
 //
-// Imports allowed: internal/oplock, storage/block, storage/burst.
+// Imports allowed: internal/oplock, internal/panics, storage/block, storage/burst.
 package layer

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"ringo/internal/panics"
 	"ringo/storage/block"
 )
 
@@ -99,6 +100,8 @@ func (w *Worker) run() {
 func (w *Worker) guard(f func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
+			panics.Report(cause)
+			panics.Escalate(cause)
 			err = fmt.Errorf("%w: internal error: %v", block.ErrGone, cause)
 			w.mu.Lock()
 			w.err = err

@@ -28,6 +28,6 @@
 // I/O). Reads and writes of mapped extents take none of them, nor does the flush of a volume whose map
 // is in the journal.
 //
-// Imports allowed: internal/lazyregexp, internal/limits, internal/locked, internal/oplock, memory/budget, storage/block,
-// storage/layer, storage/part, storage/sector512, storage/sparse.
+// Imports allowed: internal/lazyregexp, internal/limits, internal/locked, internal/oplock, internal/panics, memory/budget,
+// storage/block, storage/layer, storage/part, storage/sector512, storage/sparse.
 package pool

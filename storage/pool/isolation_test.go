@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"ringo/internal/panics"
 	"ringo/storage/block"
 	"ringo/storage/faulty"
 	"ringo/storage/ram"
@@ -201,8 +202,13 @@ func TestStateIsWrittenAsItWas(t *testing.T) {
 	})
 }
 
-// TestPanicFailsOneVolume: the others go on, and it can be closed and opened again.
+// TestPanicFailsOneVolume: the others go on, and it can be closed and opened again. The node hears of it.
 func TestPanicFailsOneVolume(t *testing.T) {
+	reports, losses := make(chan *panics.Panic, 10), make(chan *panics.Panic, 10)
+	panics.Handle(func(p *panics.Panic) { reports <- p })
+	panics.HandleLosses(func(p *panics.Panic) { losses <- p })
+	defer panics.Handle(nil)
+	defer panics.HandleLosses(nil)
 	for _, op := range []block.Op{block.Write, block.WriteZeroes, block.Flush} {
 		var armed atomic.Bool
 		p := create(t, faulty.New(make([]byte, small), faulty.Options{Fail: func(r *block.Request) error {
@@ -219,6 +225,9 @@ func TestPanicFailsOneVolume(t *testing.T) {
 		armed.Store(true)
 		err := block.Do(a, &block.Request{Op: block.Write, Offset: 4096, Length: 512, Pieces: [][]byte{make([]byte, 512)}, FUA: true})
 		require.ErrorContains(t, err, "internal error: a fault")
+		require.Len(t, reports, 1)
+		require.True(t, (<-reports).InStorage)
+		require.Equal(t, "a fault", (<-losses).Value, "the disk's driver may have lost other requests")
 		require.ErrorIs(t, block.ReadAt(a, make([]byte, 512), 0), block.ErrGone)
 		require.NoError(t, put("b", 2, 0, 512, block.Write)(p, c))
 		require.NoError(t, a.Close())

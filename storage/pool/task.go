@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"ringo/internal/panics"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
@@ -105,6 +106,8 @@ var errPanic = fmt.Errorf("%w: internal error", block.ErrGone)
 func contain(f func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
+			panics.Report(cause)
+			panics.Escalate(cause)
 			err = fmt.Errorf("%w: %v", errPanic, cause)
 		}
 	}()
