@@ -228,7 +228,10 @@ func New(c Config) *Control {
 	x.Cluster = &membership.Manager{Config: n.Config, Networks: n.Networks, Snapshots: n.Snapshots, Cluster: cluster, Users: c.Users, Shared: x.Shared}
 	x.Remover = &membership.Remover{Node: n, Cluster: cluster, Locator: x.Locator}
 	x.Logins = directories.New(directories.Directories{Cluster: cluster, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, c.Dial)
-	x.Alerts = receivers.New(receivers.Manager{Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets}, x.Tables, x.Host.Problems, c.Dial)
+	x.Alerts = receivers.New(receivers.Manager{
+		Cluster: cluster, Locator: x.Locator, Events: l.Events, Log: l.Log, Definitions: definitions, Secrets: x.Secrets,
+		Reporter: jobs.Summaries(scheduler, definitions),
+	}, x.Tables, x.Host.Problems, c.Dial)
 
 	x.Firewall = &firewall.Manager{Node: n, Cluster: cluster, Definitions: definitions, Tags: &firewall.Tags{Node: n, Cluster: cluster, Records: x.Tables.Table("tagged-addresses")}}
 	x.Thresholds = &thresholds.Rules{Node: n, Table: x.Tables.Table("alert-rule"), Meter: x.Load, Pools: l.Volumes.Pools, Machine: c.Machine}

@@ -68,6 +68,10 @@ type BackupJob struct {
 	NoVerify     bool
 	TestEvery    time.Duration // how often a restored copy of each VM is booted; 0: never
 	TestPool     string        // the pool for the restored copies; "": the pools that the backup names
+
+	Notes     string // the template of its backups' notes; see NotesFor
+	Summary   BackupSummary
+	SummaryTo []string // the receivers of the summary; none: all whose severity allows it
 }
 
 // SkippedDisk is a disk that a backup job leaves out.
@@ -172,6 +176,13 @@ var backupJobKeys = []key[BackupJob]{
 	{"test-every", func(f field, j *BackupJob) { j.TestEvery = f.days(time.Hour, 365*day) }},
 	// The pool for the copies of `test-every`. Default: as in the backup.
 	{"test-pool", func(f field, j *BackupJob) { j.TestPool = f.word(63) }},
+	// The notes of each backup. `{{vm}}`, `{{tags}}`, `{{job}}`, `{{node}}` and
+	// `{{cluster}}` stand for their values.
+	{"notes", func(f field, j *BackupJob) { j.Notes = f.notesTemplate() }},
+	// After which runs the receivers of alerts get a summary. Default: `never`.
+	{"summary", func(f field, j *BackupJob) { j.Summary = f.backupSummary() }},
+	// The receivers that get the summary. Default: all with the severity `warning`.
+	{"summary-to", func(f field, j *BackupJob) { j.SummaryTo = f.names(MaxReceivers) }},
 }
 
 func (f field) backupTargets() (all []BackupTarget) {
@@ -233,6 +244,7 @@ func (f field) backupJobs(b *Bundle) (all []BackupJob) {
 		if lines["name"] == 0 {
 			j.Name, lines["name"] = j.Target, e.node.Line
 		}
+		e.checkSummary(b, &j, lines)
 		if slices.ContainsFunc(all, func(o BackupJob) bool { return o.Name == j.Name }) {
 			e.refuse(lines, "another backup job has the name "+j.Name, "name")
 		}

@@ -53,7 +53,12 @@ func (b Backups) DeleteJob(ctx context.Context, name string) (v1.Applied, error)
 // Run asks a job to back up the given VMs now, or all of its VMs if vms is
 // empty. Status shows them as requested until they are done.
 func (b Backups) Run(ctx context.Context, job string, vms []string) (v1.BackupsRequested, error) {
-	return call[v1.BackupsRequested](ctx, b.c, http.MethodPost, jobPath(job)+"/runs", "", v1.BackupRun{VMs: vms})
+	return b.RunWith(ctx, job, v1.BackupRun{VMs: vms})
+}
+
+// RunWith is Run with all options.
+func (b Backups) RunWith(ctx context.Context, job string, r v1.BackupRun) (v1.BackupsRequested, error) {
+	return call[v1.BackupsRequested](ctx, b.c, http.MethodPost, jobPath(job)+"/runs", "", r)
 }
 
 // Status returns a row for each VM of each job.
@@ -95,6 +100,11 @@ func backupPath(target, id string) string {
 // Keep sets whether a backup is exempt from pruning and deletion.
 func (b Backups) Keep(ctx context.Context, target, id string, kept bool) (v1.Backup, error) {
 	return call[v1.Backup](ctx, b.c, http.MethodPatch, backupPath(target, id), "", v1.BackupPatch{Kept: kept})
+}
+
+// SetNotes replaces the notes of a backup.
+func (b Backups) SetNotes(ctx context.Context, target, id, notes string) (v1.Backup, error) {
+	return call[v1.Backup](ctx, b.c, http.MethodPut, backupPath(target, id)+"/notes", "", v1.BackupNotes{Notes: notes})
 }
 
 // Verify starts a task that reads back all data of a backup. The argument

@@ -21,7 +21,7 @@ type Alert struct {
 	Object   string    `json:"object" doc:"a type and a name, such as vm web"`
 	VMID     string    `json:"vm-id,omitempty" doc:"the ID of the VM that object names"`
 	Node     string    `json:"node,omitempty" doc:"the node that has the problem; none: the cluster"`
-	Severity string    `json:"severity" enum:"warning,critical"`
+	Severity string    `json:"severity" enum:"warning,critical,info" doc:"only the summary of a successful backup job has info"`
 	Text     string    `json:"text"`
 	Since    time.Time `json:"since"`
 	Silenced bool      `json:"silenced,omitempty" doc:"a silence keeps it from the receivers"`
@@ -42,9 +42,10 @@ const (
 // AlertEvent is a change of an alert.
 type AlertEvent struct {
 	Alert
-	Event string         `json:"event" enum:"raised,escalated,cleared,occurred"`
-	Time  time.Time      `json:"time"`
-	VMs   []FailedOverVM `json:"vms,omitempty" doc:"of a failover; at most 200"`
+	Event   string         `json:"event" enum:"raised,escalated,cleared,occurred"`
+	Time    time.Time      `json:"time"`
+	VMs     []FailedOverVM `json:"vms,omitempty" doc:"of a failover; at most 200"`
+	Backups *BackupSummary `json:"backups,omitempty" doc:"of the kind backup-summary"`
 }
 
 // FailedOverVM is an HA VM that was moved to another node because its own node
@@ -63,8 +64,8 @@ type Alerts struct {
 	Kinds   []string     `json:"kinds,omitempty" doc:"all kinds that an alert can have"`
 }
 
-// SeverityInfo is the severity of an AlertMessage that only reports cleared
-// alerts.
+// SeverityInfo is the severity of the summary of a successful backup job, and
+// of an AlertMessage that has only such summaries and cleared alerts.
 const SeverityInfo = "info"
 
 // AlertMessage is the body of a webhook without a template.

@@ -39,6 +39,9 @@ type BackupJob struct {
 	VerifyWithin string            `json:"verify-within,omitempty" doc:"the time in which all data is read back, a share at each run; or never. Default: 28d"`
 	TestEvery    string            `json:"test-every,omitempty" doc:"how often a restored copy of each VM is booted, such as 7d. Default: never"`
 	TestPool     string            `json:"test-pool,omitempty" doc:"the pool for those copies. Default: as in the backup"`
+	Notes        string            `json:"notes,omitempty" doc:"of each backup; {{vm}}, {{tags}}, {{job}}, {{node}} and {{cluster}} stand for their values"`
+	Summary      string            `json:"summary,omitempty" doc:"after which runs the receivers of alerts get a summary: always, on-failure or never. Default: never"`
+	SummaryTo    []string          `json:"summary-to,omitempty" doc:"the receivers that get it. Default: all with the severity warning"`
 }
 
 // States of a VM in a backup job.
@@ -79,7 +82,8 @@ type BackupStatus struct {
 
 // BackupRun is the body of POST /v1/backup-jobs/NAME/runs.
 type BackupRun struct {
-	VMs []string `json:"vms,omitempty" doc:"Default: all of the job"`
+	VMs   []string `json:"vms,omitempty" doc:"Default: all of the job"`
+	Notes string   `json:"notes,omitempty" maxLength:"1024" doc:"of these backups. Default: the job's"`
 }
 
 // BackupsRequested is the answer to a BackupRun.
@@ -117,6 +121,7 @@ type Backup struct {
 	Error   string       `json:"error,omitempty" doc:"why it cannot be read; then it has only its ID"`
 	Damage  string       `json:"damage,omitempty" doc:"why it cannot be restored, as a prune or a verification has found"`
 	Kept    bool         `json:"kept,omitempty" doc:"it is exempt from pruning and deletion"`
+	Notes   string       `json:"notes,omitempty"`
 }
 
 // BackupDisk is a disk in a backup.

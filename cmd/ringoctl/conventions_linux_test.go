@@ -24,7 +24,7 @@ import (
 var lacking = map[string]string{
 	"alert": "show create set delete", "alert silence": "set", "task": "create set delete", "token": "set", "snapshot": "set",
 	"disk": "create set delete", "nic": "create set delete", "driver": "create set delete", "pci": "create delete", "usb": "create set delete", // hardware
-	"node": "create delete", "context": "show", "backup": "show set",
+	"node": "create delete", "context": "show", "backup": "show",
 	"bundle": "show create set delete", "file": "show create set delete",
 }
 

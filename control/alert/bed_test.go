@@ -29,6 +29,7 @@ type bed struct {
 	nodes     map[string]*machine
 	leader    string
 	failovers []Failover
+	notices   []Notice
 	onSilence func() // if set, it is called with mu held while a request to a node gets no answer
 	receivers []bundle.Receiver
 	broken    map[string]bool     // receivers
@@ -112,7 +113,7 @@ func (b *bed) start(name string) {
 	require.NoError(b, err)
 	e := New(Config{
 		Node: name, Tables: tables, Cluster: func() *Cluster { return b.cluster(name) },
-		FindVM: b.findVM,
+		FindVM: b.findVM, Reporter: b,
 		Problems: func() (all []health.Problem) {
 			var e *Engine
 			b.set(func() { all, e = m.problems, m.engine })

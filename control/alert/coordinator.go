@@ -133,8 +133,9 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 	for _, m := range c.Members {
 		e.holdOpen(r.found, nodeLedger(m.Name))
 	}
+	noticed := e.recordNotices(next, r, true)
 	// The first ledger is for its Epoch, and waits for a reason, so that a cluster without VMs stores nothing.
-	if e.shared.step(next, r) || len(r.failedOver) > 0 || !existed && slices.ContainsFunc(c.Members, func(m Member) bool { return m.VMs > 0 }) {
+	if e.shared.step(next, r) || noticed || len(r.failedOver) > 0 || !existed && slices.ContainsFunc(c.Members, func(m Member) bool { return m.VMs > 0 }) {
 		e.store.setLedger(ctx, name, next, clusterLedgerBytes, last.Last)
 		e.cfg.Changed()
 	}

@@ -12,6 +12,8 @@
 // while before it is cleared. After a restart, nodes need minutes to find all their problems again. Meanwhile an
 // open alert that none of them reports is marked as unconfirmed.
 //
+// A Reporter adds events that are no problems, such as the summaries of backup jobs.
+//
 // # Delivery
 //
 // A ledger's events are also the queue of its receivers. For each receiver and ledger, a cursor in the same table

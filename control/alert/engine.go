@@ -41,6 +41,9 @@ type Config struct {
 	// FindVM looks up a VM of the cluster by its name or its selector.
 	FindVM func(name string) (vmid.Ref, bool)
 
+	// Reporter may be nil.
+	Reporter Reporter
+
 	Receivers func() []bundle.Receiver
 	Send      func(context.Context, bundle.Receiver, v1.AlertMessage) error
 	// Warnf logs, and Changed is called after a change of the alerts.
@@ -152,7 +155,8 @@ func (e *Engine) trackOwn(ctx context.Context, c *Cluster, problems []health.Pro
 	for _, x := range e.cfg.Receivers() {
 		next.Receivers = append(next.Receivers, x.Name)
 	}
-	if e.own.step(next, r) || !slices.Equal(next.Receivers, last.Receivers) {
+	noticed := e.recordNotices(next, r, false)
+	if e.own.step(next, r) || noticed || !slices.Equal(next.Receivers, last.Receivers) {
 		e.store.setLedger(ctx, name, next, size, last.Last)
 		e.cfg.Changed()
 	}

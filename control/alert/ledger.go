@@ -26,6 +26,8 @@ type ledger struct {
 	Epoch uint64 `json:"epoch,omitempty"`
 	// Receivers names the node's receivers. Only a node's own ledger has them.
 	Receivers []string `json:"receivers,omitempty"`
+	// Marks say how far the Reporter has come.
+	Marks map[string]int64 `json:"marks,omitempty"`
 }
 
 // openAlert is an alert that is raised, and not cleared. A node of release 0.4 or earlier ignores its Advice and
@@ -46,6 +48,7 @@ type event struct {
 	// Seq ascends. It follows the clock, so that a cursor stays valid if a ledger is lost.
 	Seq int64 `json:"seq"`
 	v1.AlertEvent
+	To []string `json:"to,omitempty"` // see Notice.To
 }
 
 // key identifies an alert.
@@ -80,7 +83,7 @@ func (l *ledger) record(what string, a v1.Alert, now time.Time) *event {
 		a.ID = fmt.Sprintf("%x", sum[:8])
 	}
 	l.keep(maxEvents - 1)
-	l.Events = append(l.Events, event{l.Last, v1.AlertEvent{Alert: a, Event: what, Time: stamp(now)}})
+	l.Events = append(l.Events, event{Seq: l.Last, AlertEvent: v1.AlertEvent{Alert: a, Event: what, Time: stamp(now)}})
 	return &l.Events[len(l.Events)-1]
 }
 

@@ -78,7 +78,8 @@ func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 		}
 		b.end.Seq = e.Seq
 		withheld := b.end.release(e.ID)
-		if e.Silenced || !wants(e.Severity) || withheld && e.Event == v1.AlertCleared {
+		wanted := slices.Contains(e.To, r.Name) || len(e.To) == 0 && wants(e.Severity)
+		if e.Silenced || !wanted || withheld && e.Event == v1.AlertCleared {
 			continue
 		}
 		if e.Event == v1.AlertEscalated && (withheld || r.Severity == critical) { // this receiver never got the warning

@@ -68,6 +68,7 @@ func accepted(err error) bool { return err == nil || errors.Is(err, notify.ErrPa
 func substitutes(e v1.AlertEvent, receiver string) []v1.AlertEvent {
 	short := e
 	short.Text, short.VMs = notify.Line(e.Text, shortText), nil
+	short.Backups = nil
 	anonymous := short
 	anonymous.Object, anonymous.Node, anonymous.Text = "receiver "+receiver, "", "it has refused the text; see ringoctl alert history"
 	notice := anonymous

@@ -34,7 +34,7 @@ type Silences struct {
 
 // Kinds lists the kinds of alerts.
 func Kinds() []string {
-	all := []string{FailoverKind}
+	all := []string{FailoverKind, SummaryKind}
 	for _, k := range health.Kinds() {
 		all = append(all, string(k))
 	}

@@ -22,6 +22,7 @@ type Engine struct {
 	Identity v1.VMIdentity // of that VM
 	Origin   string        // the node's cluster, or the node
 	Job      string        // "" for a PC's backup
+	Notes    string        // of the new backup
 	// Skip lists the disks to leave out by number. SkipNamed lists more by their volume, LUN or device.
 	Skip      []int
 	SkipNamed []string
@@ -172,6 +173,7 @@ func (a *attempt) create(ctx context.Context, base *Backup) (*Backup, error) {
 	b.fileUnder(a.session.Name())
 	b.Origin = a.Origin
 	b.Job = a.Job
+	b.Notes = a.Notes
 	b.VM.Snapshot = x.Snapshot
 	b.VM.Base = n.Base
 	for _, d := range x.Disks {

@@ -45,6 +45,7 @@ func (f *Folder) List(names ...string) (all []*Backup, bad []Unreadable, err err
 				bad = append(bad, Unreadable{idOf(file), err, kept})
 			} else {
 				b.Kept = kept
+				f.readNotes(b, files)
 				all = append(all, b)
 			}
 		}

@@ -36,6 +36,8 @@ type Backup struct {
 	Made   time.Time `json:"made"`
 	// Job is the label of a Series if a node's job has made the backup.
 	Job string `json:"job,omitempty"`
+	// Notes are the user's. The manifest has the ones with which the backup was made; a later change is stored beside it.
+	Notes string `json:"notes,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
 	// Kept means that no prune removes the backup. Damage says why it cannot be restored, if that is known. Both
@@ -237,6 +239,7 @@ func (b *Backup) decode(id string, object []byte) (valid bool) {
 	if json.Unmarshal(object, b) != nil || (b.VM == nil) == (b.Settings == nil) {
 		return false
 	}
+	b.Notes = StoredNotes(b.Notes)
 	slices.SortStableFunc(b.Disks(), func(x, y Disk) int { return cmp.Compare(x.Number, y.Number) })
 	return !slices.ContainsFunc(b.Disks(), func(d Disk) bool {
 		return d.Size > maxDiskSize || len(d.Index) != pages(d.Size) || d.Done != d.Size && (!b.IsPartial() || d.Done > d.Size || d.Done%chunkSize != 0)

@@ -26,6 +26,9 @@ func (f *Folder) Prune(ctx context.Context, ids []string) (freed uint64, err err
 			return 0, err
 		}
 	}
+	if err := f.removeOrphanedNotes(); err != nil {
+		return 0, err
+	}
 	// After a power cut no manifest may come back without its chunks, also none that an earlier command has removed.
 	freed, err = f.sweep(ctx, backupsDir, func(name string) bool { return strings.HasSuffix(name, tempSuffix) })
 	if err != nil {

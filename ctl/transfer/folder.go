@@ -25,6 +25,10 @@ func (f folder) Find(_ context.Context, id string) (*backup.Backup, error) { ret
 
 func (f folder) Keep(_ context.Context, id string, kept bool) error { return f.Folder.Keep(id, kept) }
 
+func (f folder) SetNotes(_ context.Context, id, text string) error {
+	return f.Folder.SetNotes(id, text)
+}
+
 func (f folder) Reader(_ context.Context, _ *backup.Backup, d *backup.Disk) DiskReader {
 	return f.Folder.Reader(d)
 }

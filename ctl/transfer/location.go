@@ -39,6 +39,8 @@ type Location interface {
 	Prune(ctx context.Context, among []*backup.Backup, o repository.PruneOptions) (repository.Pruned, error)
 	// Keep sets whether a backup is exempt from Prune.
 	Keep(ctx context.Context, id string, kept bool) error
+	// SetNotes replaces the notes of a backup.
+	SetNotes(ctx context.Context, id, text string) error
 	Close()
 }
 

@@ -107,13 +107,13 @@ func (s *Site) ReadSettings(ctx context.Context) (*backup.Settings, error) {
 }
 
 // SaveSettings adds a backup of the configuration. users may be nil.
-func (s *Site) SaveSettings(ctx context.Context, to backup.Destination, users json.RawMessage) (*backup.Backup, error) {
+func (s *Site) SaveSettings(ctx context.Context, to backup.Destination, users json.RawMessage, notes string) (*backup.Backup, error) {
 	x, err := s.ReadSettings(ctx)
 	if err != nil {
 		return nil, err
 	}
 	x.Users = users
-	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Name, Made: time.Now().UTC(), Settings: x}
+	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Name, Made: time.Now().UTC(), Notes: notes, Settings: x}
 	return b, backup.AddSettings(ctx, to, b)
 }
 

@@ -46,6 +46,13 @@ func backupTargetRoutes(r *routes, c *control.Control) {
 		}) (*body[v1.Backup], error) {
 			return bodyOf(c.BackupTargets.Keep(ctx, in.Name, in.VM+"/"+in.Time, in.Body.Kept))
 		})
+	add(r, v1.RoleAdminister, operation(http.MethodPut, path+"/backups/{vm}/{time}/notes", "set-backup-notes", "Replace or clear the notes of a backup"),
+		func(ctx context.Context, in *struct {
+			OneBackup
+			Body v1.BackupNotes
+		}) (*body[v1.Backup], error) {
+			return bodyOf(c.BackupTargets.SetNotes(ctx, in.Name, in.VM+"/"+in.Time, in.Body.Notes))
+		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodPost, path+"/verifications", "verify-backup", "Read back all data of a backup, or of all backups of a VM, in a task")),
 		func(ctx context.Context, in *namedBody[v1.BackupVerification]) (*body[v1.Task], error) {
 			return taskBody(c.BackupTargets.StartVerify(userOf(ctx), in.Name, in.Body.Backup))

@@ -29,6 +29,9 @@ func NewMessage(source string, events []v1.AlertEvent, dropped bool) v1.AlertMes
 	lead := slices.MaxFunc(events, func(a, b v1.AlertEvent) int { return urgency(a) - urgency(b) })
 	m.Severity = []string{v1.SeverityInfo, string(health.Warning), string(health.Critical)}[urgency(lead)]
 	m.Title = Line(fmt.Sprintf("[%s] %s", source, heading(lead)), maxTitle)
+	if lead.Backups != nil {
+		m.Title += ": " + outcome(lead.Backups)
+	}
 	if len(events) > 1 {
 		m.Title += fmt.Sprintf(", and %d more", len(events)-1)
 	}
@@ -53,7 +56,7 @@ const droppedNote = "Earlier events were dropped, because they could not be deli
 // urgency ranks an event. The most urgent event determines the title and severity of a message.
 func urgency(e v1.AlertEvent) int {
 	switch {
-	case e.Event == v1.AlertCleared:
+	case e.Event == v1.AlertCleared, e.Severity == v1.SeverityInfo:
 		return 0
 	case e.Severity == string(health.Critical):
 		return 2
@@ -84,6 +87,9 @@ func body(m v1.AlertMessage) string {
 		fmt.Fprintf(&b, "%s\n  %s\n", Line(heading(e), maxText), Line(e.Text, maxText))
 		for _, v := range e.VMs {
 			fmt.Fprintf(&b, "  %s\n", Line(v.Name+": from "+v.From+" to "+v.To, maxText))
+		}
+		if e.Backups != nil {
+			writeBackups(&b, e.Backups)
 		}
 		if e.Event == v1.AlertCleared {
 			fmt.Fprintf(&b, "  cleared at %s, after %v\n\n", e.Time.UTC().Format(layout), e.Time.Sub(e.Since).Round(time.Second))

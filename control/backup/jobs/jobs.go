@@ -22,8 +22,10 @@ import (
 	"ringo/control/fault"
 	"ringo/control/user/users"
 	"ringo/internal/limits"
+	"ringo/internal/release"
 	"ringo/internal/vmid"
 	"ringo/node"
+	"ringo/node/health"
 )
 
 const jobsList = "backup-jobs"
@@ -46,6 +48,7 @@ func (s *Jobs) List() (all []v1.BackupJob) {
 			Name: j.Name, Target: j.Target, Tags: j.Tags, ExceptTags: j.ExceptTags, Settings: &j.Settings, Every: catalog.FormatTime(j.Every), Zone: j.Zone.String(),
 			KeepLast: j.Keep.Last, KeepDaily: j.Keep.Daily, KeepWeekly: j.Keep.Weekly, KeepMonthly: j.Keep.Monthly, KeepYearly: j.Keep.Yearly,
 			Rate: j.Rate, WarnAfter: catalog.FormatTime(j.WarnAfter), VerifyWithin: catalog.FormatTime(j.VerifyWithin), TestEvery: catalog.FormatTime(j.TestEvery), TestPool: j.TestPool,
+			Notes: j.Notes, Summary: string(j.Summary), SummaryTo: j.SummaryTo,
 		}
 		if j.NoVerify {
 			x.VerifyWithin = "never"
@@ -110,10 +113,22 @@ func (s *Jobs) Put(ctx context.Context, u users.User, name string, j v1.BackupJo
 		warnings = []string{"the job goes by names, and does not follow a rename: " + fault.Summary(err)}
 	}
 	done.Warnings = append(done.Warnings, warnings...)
+	if j.Summary != "" && j.Summary != "never" && len(j.SummaryTo) == 0 && !slices.ContainsFunc(s.Definitions.Current().Receivers, takesWarnings) {
+		done.Warnings = append(done.Warnings, "no receiver of alerts has the severity warning, so the summary appears only in the history of alerts")
+	}
 	if len(j.Tags) > 0 && !slices.ContainsFunc(all, func(v schedule.VM) bool { return users.User{Tags: j.Tags}.Sees(v.Tags) }) {
 		done.Warnings = append(done.Warnings, "no VM has the tag "+strings.Join(j.Tags, " or ")+" now")
 	}
 	return done, nil
+}
+
+func takesWarnings(r bundle.Receiver) bool {
+	return r.Heartbeat == "" && r.Severity != string(health.Critical)
+}
+
+// Summaries returns the source of the jobs' summaries for the alerts.
+func Summaries(s *schedule.Scheduler, d *configuration.Definitions) *schedule.Summaries {
+	return &schedule.Summaries{Scheduler: s, IsShared: func(job string) bool { return d.IsShared(jobsList, job) }}
 }
 
 // Delete removes a job. Its backups stay.
@@ -132,6 +147,9 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 	i := slices.IndexFunc(jobs, func(j bundle.BackupJob) bool { return j.Name == name })
 	if i < 0 {
 		return v1.BackupsRequested{}, errcode.NotFound.Suggest("there is no backup job "+limits.Quote(name), remedy.ListBackupJobs)
+	}
+	if err := s.checkNotes(q.Notes); err != nil {
+		return v1.BackupsRequested{}, err
 	}
 	s.Overview.Invalidate()
 	j, bound := &jobs[i], s.Bindings()
@@ -159,7 +177,18 @@ func (s *Jobs) RunNow(ctx context.Context, name string, q v1.BackupRun) (v1.Back
 			answer.VMIDs[v.Name] = v.Identity.ID
 		}
 	}
-	return answer, s.Request(context.WithoutCancel(ctx), name, refs)
+	return answer, s.RequestWithNotes(context.WithoutCancel(ctx), name, refs, q.Notes)
+}
+
+// checkNotes validates the notes of a run. A member of release 0.4 would make its backups without them.
+func (s *Jobs) checkNotes(notes string) error {
+	if notes == "" {
+		return nil
+	}
+	if err := bundle.CheckBackupNotes(notes); err != nil {
+		return fault.Field("notes", "%v", err)
+	}
+	return s.Node.Level().Require(release.Level05, "a run with notes")
 }
 
 // Coverage returns the rows of Status, plus one row for each VM that no job backs up.

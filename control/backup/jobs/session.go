@@ -39,10 +39,11 @@ type backupSession struct {
 }
 
 // Backup implements schedule.Session.
-func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, series backup.Series, skip []string, progress func(done, total uint64)) (id, summary string, err error) {
-	vm := series.VM.Ref()
+func (s *backupSession) Backup(ctx context.Context, o schedule.Order) (_ schedule.Made, err error) {
+	j, series, vm := o.Job, o.Series, o.Series.VM.Ref()
+	o.Notes = cmp.Or(o.Notes, j.NotesFor(bundle.NotesValues{VM: vm.Name, Tags: o.Tags, Node: s.Cluster.Self, Cluster: s.Cluster.Origin()}))
 	if vm.Name == backup.SettingsName {
-		return s.saveSettings(ctx, series.Label())
+		return s.saveSettings(ctx, series.Label(), o.Notes)
 	}
 	defer func() {
 		isVM := func(v schedule.VM) bool { return vm.Is(v.Subject().Ref()) }
@@ -54,30 +55,30 @@ func (s *backupSession) Backup(ctx context.Context, j *bundle.BackupJob, series 
 		if v, absent := s.Node.VMs.Find(vm.Name); absent == nil {
 			err = cmp.Or(v.Busy(), err) // not a real namesake: during a migration, both nodes list the VM
 		}
-		return "", "", err
+		return schedule.Made{}, err
 	}
 	if err := fault.Reserve(s.Heap, repository.BackupHeap, "a backup"); err != nil {
-		return "", "", err
+		return schedule.Made{}, err
 	}
 	defer s.Heap.Give(repository.BackupHeap)
 	from := &exportSource{host: s.Host, vm: vm.Selector()}
 	var notes []string
 	e := backup.Engine{
 		From: from, To: s.Repository, VM: vm.Name, Identity: series.VM.VMIdentity,
-		Origin: s.Cluster.Origin(), Job: series.Label(), Rate: j.Rate, SkipNamed: skip,
+		Origin: s.Cluster.Origin(), Job: series.Label(), Rate: j.Rate, SkipNamed: o.Skip, Notes: o.Notes,
 		Note:     func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) },
-		Progress: func(disk int, done, _ uint64) { progress(from.position(disk, done)) },
+		Progress: func(disk int, done, _ uint64) { o.Progress(from.position(disk, done)) },
 	}
 	b, err := e.Run(ctx)
 	if err != nil {
-		return "", "", err
+		return schedule.Made{}, err
 	}
 	var read, stored uint64
 	for _, d := range b.Disks() {
 		read, stored = read+d.Received, stored+d.Stored
 	}
-	summary = fmt.Sprintf("%s, %.1f MiB read, %.1f MiB stored", b.ID, float64(read)/(1<<20), float64(stored)/(1<<20))
-	return b.ID, strings.Join(append([]string{summary}, notes...), "; "), nil
+	line := fmt.Sprintf("%s, %.1f MiB read, %.1f MiB stored", b.ID, float64(read)/(1<<20), float64(stored)/(1<<20))
+	return schedule.Made{ID: b.ID, Line: strings.Join(append([]string{line}, notes...), "; "), Stored: stored}, nil
 }
 
 // checkNoNamesake fails if a VM has no ID and another node has a local VM of the same name. The backups of the two
@@ -190,23 +191,23 @@ func (s *exportSource) DeleteSnapshot(_ context.Context, name string) error {
 
 // saveSettings backs up the configuration of the node or of its cluster, without secrets. A node that does
 // not answer is noted in the backup.
-func (s *backupSession) saveSettings(ctx context.Context, series string) (id, summary string, err error) {
+func (s *backupSession) saveSettings(ctx context.Context, series, notes string) (schedule.Made, error) {
 	own, err := s.Settings.Export()
 	if err != nil {
-		return "", "", err
+		return schedule.Made{}, err
 	}
 	x := &backup.Settings{Nodes: map[string]string{s.Cluster.Self: own.Text}}
 	if x.Users, err = json.Marshal(s.Users.Keys().Directory.Save(false)); err == nil && s.Cluster.Joined() {
 		err = s.addCluster(ctx, x)
 	}
 	if err != nil {
-		return "", "", err
+		return schedule.Made{}, err
 	}
-	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Cluster.Origin(), Job: series, Made: time.Now().UTC(), Settings: x}
+	b := &backup.Backup{Name: backup.SettingsName, Origin: s.Cluster.Origin(), Job: series, Notes: notes, Made: time.Now().UTC(), Settings: x}
 	if err := backup.AddSettings(ctx, s.Repository, b); err != nil {
-		return "", "", err
+		return schedule.Made{}, err
 	}
-	return b.ID, strings.Join(append([]string{b.ID}, x.Omitted...), "; without "), nil
+	return schedule.Made{ID: b.ID, Line: strings.Join(append([]string{b.ID}, x.Omitted...), "; without ")}, nil
 }
 
 func (s *backupSession) addCluster(ctx context.Context, x *backup.Settings) error {

@@ -51,7 +51,7 @@ var linkName = lazyregexp.New(`^[a-z2-7]{26,127}\.link(\.\w{8}\.tmp)?$`)
 var holdPattern = lazyregexp.New(`^\d{8}T\d{6}Z-[0-9a-f]{8}\.[0-9a-f]{16}-\d{8}T\d{6}Z\.held(\.\w{8}\.tmp)?$`)
 
 func isDocument(name string) bool {
-	return documentName.MatchString(name) || linkName.MatchString(name) || holdPattern.MatchString(name)
+	return documentName.MatchString(name) || linkName.MatchString(name) || notesName.MatchString(name) || holdPattern.MatchString(name)
 }
 
 // namespace is the part of a repository that belongs to one name.
@@ -382,6 +382,7 @@ func (r *Repository) Find(ctx context.Context, id string) (b *backup.Backup, err
 		}
 		if b, err = n.manifest(ctx, d, manifestOf(id)); err == nil {
 			b.Kept, b.Damage = listed.Kept, listed.Damage
+			b.Notes = listed.Notes
 		}
 		return err
 	})

@@ -21,7 +21,7 @@ const (
 // list reads the committed manifests, and keeps only what describes and locates each backup. It skips backups that
 // a prune has just removed.
 func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup, bad []backup.Unreadable, err error) {
-	names := d.committed()
+	names, notes := d.committed(), d.latestNotes()
 	read, failed := make([]*backup.Backup, len(names)), make([]error, len(names))
 	var large oplock.Mutex
 	var definitions sync.Map // most backups share theirs
@@ -46,6 +46,9 @@ func (n *namespace) list(ctx context.Context, d documents) (all []*backup.Backup
 				b.VM.Definition, b.VM.NVRAM = text.(string), nil
 			}
 			read[i], b.Kept = b, d.has(sibling(names[i], keptSuffix))
+			if err := n.readNotes(ctx, d, notes[names[i]], b); err != nil {
+				return err
+			}
 			b.Damage, err = n.markedDamage(ctx, d, names[i])
 			return err
 		})

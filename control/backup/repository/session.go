@@ -70,8 +70,8 @@ func (r *Repository) Begin(ctx context.Context, vm backup.Subject, note func(str
 
 func (n *namespace) checkRoom(ctx context.Context) error {
 	d, err := n.documents(ctx)
-	if count := len(d.with(manifestSuffix)); err == nil && count >= maxBackups {
-		return fmt.Errorf("%s has %d backups, which is the limit; prune some, or let its job keep fewer", n.name, count)
+	if err == nil && d.isFull() {
+		return fmt.Errorf("%s has %d backups, which is the limit; prune some, or let its job keep fewer", n.name, len(d.with(manifestSuffix)))
 	}
 	return err
 }

@@ -184,6 +184,9 @@ func (s *sweeper) tidy(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := s.dropOldNotes(ctx); err != nil {
+		return err
+	}
 	for _, object := range s.packs.temps {
 		if !s.running[parseRun(path.Base(path.Dir(object)))] {
 			if err := s.store.Delete(ctx, object); err != nil {

@@ -28,5 +28,7 @@
 // the backup, verifies a share of the stored data, and prunes. It prunes even after a failed backup, because the
 // target may be full. Tests of backups run separately, one at a time.
 //
+// A job's summary covers the runs of all nodes for one scheduled time, or for one request; see Summaries.
+//
 // The package only schedules. A Host, which package jobs implements, does the work.
 package schedule

@@ -41,6 +41,12 @@ type record struct {
 	Error    string `json:"e,omitempty"` // of the last attempt
 	Failures int    `json:"f,omitempty"` // attempts in a row that have reached the target and failed
 
+	// Only a job with a summary has these. Took and Stored are of the last good backup.
+	Tried  int64  `json:"ae,omitempty"` // when the last attempt ended
+	Served string `json:"ar,omitempty"` // the tag of the last request that had an attempt
+	Took   int64  `json:"at,omitempty"` // seconds
+	Stored uint64 `json:"as,omitempty"` // bytes
+
 	PruneError string `json:"p,omitempty"` // of the last prune
 
 	Skipped   string `json:"k,omitempty"`  // which disk each number in skip-disks means; see resolveSkipped

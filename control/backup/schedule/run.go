@@ -153,7 +153,10 @@ func (r *run) unreachable(err error) {
 		r.target.retry = r.target.retry.longer(lastRetry / 4)
 		for _, vm := range r.dueIn(r.job) {
 			x := subject{r.job.Name, vm}
-			r.records.update(x, func(c *record) { c.Error = "target " + r.job.Target + ": " + why })
+			r.records.update(x, func(c *record) {
+				c.Error = "target " + r.job.Target + ": " + why
+				c.noteAttempt(r.selected[x], r.request(x))
+			})
 			r.dropRequest(x, r.request(x))
 		}
 	})
@@ -164,7 +167,10 @@ func (r *run) canceled() {
 	r.locked(func() {
 		for _, vm := range r.dueIn(r.job) {
 			x := subject{r.job.Name, vm}
-			r.records.update(x, func(c *record) { c.Canceled, c.Error = time.Now().Unix(), "its task was canceled" })
+			r.records.update(x, func(c *record) {
+				c.Canceled, c.Error = time.Now().Unix(), "its task was canceled"
+				c.noteAttempt(r.selected[x], r.request(x))
+			})
 			r.dropRequest(x, r.request(x))
 		}
 	})
@@ -236,7 +242,7 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 	var request []byte
 	var former string // the previous Owner, if the repository has changed
 	series := backup.Series{Job: x.job}
-	var skip []string
+	var skip, tags []string
 	var j *bundle.BackupJob // the job's current definition
 	r.locked(func() {
 		request = r.request(x)
@@ -252,6 +258,7 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 				}
 				skip, _, _ = r.resolveSkipped(j, vm, c.Skipped)
 				c.Running, c.Owner = true, session.Owner()
+				tags = r.vms[vm].Tags
 				series.VM, series.Tag = r.vms[vm].Subject(), c.Series
 			})
 		}
@@ -259,12 +266,13 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 	if former != "" {
 		r.host.DropBase(series.VM.Ref(), former)
 	}
-	id, patientUntil := "", time.Now().Add(migrationPatience)
+	order := Order{Job: j, Series: series, Skip: skip, Tags: tags, Notes: r.notesOf(x.job, request), Progress: progress}
+	made, patientUntil := Made{}, time.Now().Add(migrationPatience)
 	for ; ; wait.Sleep(ctx, time.Second) {
 		if err = ctx.Err(); err != nil {
 			break
 		}
-		id, summary, err = session.Backup(ctx, j, series, skip, progress)
+		made, err = session.Backup(ctx, order)
 		if !errors.Is(err, ErrMigrating) || time.Now().After(patientUntil) {
 			break
 		}
@@ -273,7 +281,8 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	r.locked(func() { r.conclude(x, id, began, err, err != nil && ctx.Err() != nil) })
+	r.locked(func() { r.conclude(x, made, began, err, err != nil && ctx.Err() != nil) })
+	summary = made.Line
 	if err == nil && ctx.Err() == nil {
 		summary += r.verify(ctx, session, x, series, request != nil)
 	}
@@ -282,10 +291,16 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 	}
 	r.locked(func() {
 		r.vm = ""
-		if r.selected[x] != nil {
-			r.records.update(x, func(c *record) { c.Running = false })
+		attempted := err == nil || ctx.Err() == nil
+		if j := r.selected[x]; j != nil {
+			r.records.update(x, func(c *record) {
+				c.Running = false
+				if attempted {
+					c.noteAttempt(j, request)
+				}
+			})
 		}
-		if err == nil || ctx.Err() == nil {
+		if attempted {
 			r.dropRequest(x, request)
 		}
 	})
@@ -293,13 +308,17 @@ func (r *run) backUpVM(ctx context.Context, session Session, vm string, progress
 }
 
 // conclude records the outcome of an attempt. It is called with mu.
-func (r *run) conclude(x subject, id string, began time.Time, err error, interrupted bool) {
+func (r *run) conclude(x subject, made Made, began time.Time, err error, interrupted bool) {
 	switch j := r.selected[x]; {
 	case j == nil || j.Target != r.job.Target || interrupted: // the record may be another node's
 	case err == nil:
 		delete(r.retries, x)
 		r.records.update(x, func(c *record) {
-			c.Last = id
+			c.Last = made.ID
+			c.Took, c.Stored = 0, 0
+			if j.Summary != "" {
+				c.Took, c.Stored = int64(time.Since(began).Seconds()), made.Stored
+			}
 			c.Made = began.Unix()
 			c.Since = min(c.Since, began.Unix())
 			c.Canceled = 0

@@ -67,13 +67,30 @@ type Host interface {
 	Test(ctx context.Context, j *bundle.BackupJob, id string) error
 }
 
+// Order describes one backup.
+type Order struct {
+	Job    *bundle.BackupJob
+	Series backup.Series
+	Skip   []string // the names of the disks to leave out
+	Tags   []string // of the VM
+	// Notes are a user's, and replace the job's.
+	Notes    string
+	Progress func(done, total uint64)
+}
+
+// Made is a new backup.
+type Made struct {
+	ID     string
+	Line   string // for the task's result
+	Stored uint64 // the bytes that it has added to the target
+}
+
 // Session is an open target.
 type Session interface {
 	// Owner is the target's ID in the names of snapshots.
 	Owner() string
-	// Backup adds a backup to a series, without the disks named in skip. It returns the backup's ID and a line for the task's
-	// result.
-	Backup(ctx context.Context, j *bundle.BackupJob, series backup.Series, skip []string, progress func(done, total uint64)) (id, summary string, err error)
+	// Backup adds a backup to a series.
+	Backup(ctx context.Context, o Order) (Made, error)
 	// Verify reads back one share of the backups of a series. The next Prune reports any damage.
 	Verify(ctx context.Context, series backup.Series, s repository.Share) (repository.Verified, error)
 	// Prune deletes the backups of a series that the job does not keep, and what interrupted backups have left.
@@ -92,13 +109,14 @@ type Config struct {
 
 // Scheduler runs the jobs of one node. Any goroutine may use it.
 type Scheduler struct {
-	cfg      Config
-	host     Host // set by Run
-	records  *records
-	requests replicated.Table // users' requests for a backup, by subject; each request has a distinct value
-	bindings replicated.Table
-	wake     chan struct{}
-	interval time.Duration // tick, except in tests that simulate months
+	cfg           Config
+	host          Host // set by Run
+	records       *records
+	requests      replicated.Table // users' requests for a backup, by subject; each request has a distinct value
+	bindings      replicated.Table
+	requestedRuns replicated.Table // by runName
+	wake          chan struct{}
+	interval      time.Duration // tick, except in tests that simulate months
 
 	mu          sync.Mutex
 	selected    map[subject]*bundle.BackupJob // what this node backs up, as of the last reconcile
@@ -111,6 +129,7 @@ type Scheduler struct {
 	unserved    map[mention]time.Time // since when a VM that a job names has had no record
 	unmentioned map[mention]time.Time // since when a name with a binding has been in no job
 	missing     map[subject]time.Time // since when a record of this node has had no VM
+	servedSince map[string]time.Time  // since when a requested run has had no request
 	disks       map[string][]string   // the disks of the VMs with skipped disks, as of the last reconcile
 	testing     subject               // the subject whose backup is being tested; zero if none
 }
@@ -119,8 +138,8 @@ type Scheduler struct {
 func New(c Config) *Scheduler {
 	return &Scheduler{
 		cfg: c, records: newRecords(c.Tables.Table("backup")), requests: c.Tables.Table("backup-request").Fleeting(),
-		bindings: c.Tables.Table("backup-binding"),
-		wake:     make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
+		bindings: c.Tables.Table("backup-binding"), requestedRuns: c.Tables.Table("backup-run").Fleeting(),
+		wake: make(chan struct{}, 1), interval: tick, runs: map[string]*run{}, targets: map[string]*targetState{}, retries: map[subject]*backoff{},
 		selected: map[subject]*bundle.BackupJob{}, missing: map[subject]time.Time{},
 	}
 }
@@ -177,6 +196,7 @@ func (s *Scheduler) reconcile(ctx context.Context, running *panics.Group) {
 	s.records.retry(func(x subject) bool { return selected[x] != nil })
 	s.convert(known)
 	s.forget(jobs)
+	s.dropServedRuns()
 	s.noteUnserved(jobs, share)
 	unused := s.adopt(known)
 	unused = append(unused, s.retire(known, jobs, share)...)

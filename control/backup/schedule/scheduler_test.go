@@ -41,6 +41,7 @@ type site struct {
 	failing    map[string]error         // by VM
 	takes      time.Duration
 	made       []string // "HH:MM node job/vm"
+	notes      []string // that users have given to the backups
 	dropped    []string
 
 	disks, skipped  []string         // of any VM, and of the last backup
@@ -171,21 +172,22 @@ func (n *testNode) Test(ctx context.Context, _ *bundle.BackupJob, id string) (er
 	return err
 }
 
-func (n *testNode) Backup(ctx context.Context, j *bundle.BackupJob, series backup.Series, skip []string, _ func(uint64, uint64)) (id, summary string, err error) {
-	vm := series.VM.Name
+func (n *testNode) Backup(ctx context.Context, o Order) (_ Made, err error) {
+	j, vm := o.Job, o.Series.VM.Name
 	s, began, takes := n.site, time.Now().UTC().Format("15:04"), time.Duration(0)
-	s.with(func() { takes, s.skipped = s.takes, skip })
+	s.with(func() { takes, s.skipped = s.takes, o.Skip })
 	select {
 	case <-ctx.Done():
-		return "", "", ctx.Err()
+		return Made{}, ctx.Err()
 	case <-time.After(takes):
 	}
 	s.with(func() {
 		if err = errors.Join(s.down[j.Target], s.failing[vm]); err == nil {
 			s.made = append(s.made, fmt.Sprintf("%s %s %s/%s", began, n.name, j.Name, vm))
+			s.notes = append(s.notes, o.Notes)
 		}
 	})
-	return vm + "/" + began, "", err
+	return Made{ID: vm + "/" + began, Stored: 1 << 20}, err
 }
 
 func (n *testNode) states() (all []string) {

@@ -123,9 +123,17 @@ func (s *Scheduler) Describe(x *v1.VM) {
 }
 
 // Request makes a job back up the given VMs now, on whichever nodes have them.
-func (s *Scheduler) Request(ctx context.Context, job string, vms []vmid.Ref) (err error) {
+func (s *Scheduler) Request(ctx context.Context, job string, vms []vmid.Ref) error {
+	return s.RequestWithNotes(ctx, job, vms, "")
+}
+
+// RequestWithNotes is Request for backups that get other notes than the job's.
+func (s *Scheduler) RequestWithNotes(ctx context.Context, job string, vms []vmid.Ref, notes string) (err error) {
 	defer s.Wake()
 	tag := rand.Text()[:6]
+	if notes != "" || slices.ContainsFunc(s.cfg.Jobs(), func(j bundle.BackupJob) bool { return j.Name == job && j.Summary != "" }) {
+		err = s.storeRun(job, tag, notes) // first, so that no node sees a request without it
+	}
 	for i := 0; i < len(vms) && err == nil; i++ {
 		name := (subject{job, vms[i].Key()}).String()
 		value := []byte(tag + " " + vms[i].Name) // Status needs the name until there is a record

@@ -21,7 +21,7 @@ import (
 func New() *cobra.Command {
 	return cli.Complete(cli.Group("backup", "back up VMs and settings into a folder, or by S3, SFTP, NFS or SMB, and restore them",
 		backupCreateCommand(), orOnTarget(backupListCommand(), cobra.ArbitraryArgs, listOnTarget), orOnTarget(backupVerifyCommand(), cli.Between(1, 1<<16), verifyOnTarget),
-		backupRestoreCommand(), backupPruneCommand(), backupKeepCommand(), backupKeyCommand(),
+		backupRestoreCommand(), backupPruneCommand(), backupKeepCommand(), backupSetCommand(), backupKeyCommand(),
 		backupTargetCommands(), backupJobCommands(), backupRunCommand(), backupStatusCommand(),
 		backupFilesCommand(), backupGetCommand(),
 		backupTestCommand(), backupAttachCommand(), backupDetachCommand(), backupDeleteCommand()),
@@ -42,6 +42,7 @@ type backupOptions struct {
 	skip                       []string
 	full, noBase, onlySettings bool
 	secrets                    bool
+	notes                      string
 }
 
 func backupCreateCommand() *cobra.Command {
@@ -54,6 +55,7 @@ func backupCreateCommand() *cobra.Command {
 			"With a recovery key the backups are encrypted. A URL needs one: s3://HOST/BUCKET, sftp://USER@HOST/PATH,\nnfs://HOST/EXPORT or smb://USER@HOST/SHARE.",
 	}
 	c.Flags().StringArrayVar(&o.skip, "skip-disk", nil, skipDiskHelp)
+	c.Flags().StringVar(&o.notes, "notes", "", "a text that the lists show beside these backups")
 	c.Flags().BoolVar(&o.full, "full", false, "read all data, not only the changes")
 	c.Flags().BoolVar(&o.noBase, "no-base", false, "leave no snapshot on the node; the next backup reads all data")
 	c.Flags().BoolVar(&o.onlySettings, "settings-only", false, "back up the settings, and no VM")
@@ -71,6 +73,9 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	}
 	if o.secrets && len(vms) > 0 {
 		return fmt.Errorf("%w: --with-secrets is for the settings, which a backup of named VMs leaves out", cli.ErrUsage)
+	}
+	if err := checkNotesFlag(o.notes); err != nil {
+		return err
 	}
 	site, err := transfer.Survey(ctx, c)
 	if err != nil {
@@ -98,7 +103,7 @@ func (o *backupOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 		place = "target"
 	}
 	for _, vm := range vms {
-		j := backup.Engine{To: f, VM: vm, Skip: skipped[vm].Skip, SkipNamed: skipped[vm].SkipNamed, Full: o.full, NoBase: o.noBase, Note: cli.Note(cmd, vm)}
+		j := backup.Engine{To: f, VM: vm, Skip: skipped[vm].Skip, SkipNamed: skipped[vm].SkipNamed, Full: o.full, NoBase: o.noBase, Notes: o.notes, Note: cli.Note(cmd, vm)}
 		if err := o.saveVM(cmd, c, j, place); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("VM %s was not backed up: %w", vm, err))
 		}
@@ -117,7 +122,7 @@ func (o *backupOptions) saveSettings(cmd *cobra.Command, c *client.Client, site 
 	if err != nil {
 		failed = errors.Join(failed, fmt.Errorf("the users were not backed up: %w", err))
 	}
-	b, err := site.SaveSettings(cmd.Context(), f, users)
+	b, err := site.SaveSettings(cmd.Context(), f, users, o.notes)
 	if err != nil {
 		return errors.Join(failed, fmt.Errorf("the settings were not backed up: %w", err))
 	}

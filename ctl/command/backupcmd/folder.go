@@ -37,10 +37,11 @@ type backupSummary struct {
 	Omitted  []string  `json:"omitted,omitempty"`
 	Kept     bool      `json:"kept,omitempty"`
 	Damage   string    `json:"damage,omitempty"`
+	Notes    string    `json:"notes,omitempty"`
 }
 
 func summarize(b *backup.Backup) backupSummary {
-	s := backupSummary{ID: b.ID, Made: b.Made, Origin: b.Origin, Kind: kindFull, Disks: len(b.Disks()), Kept: b.Kept, Damage: b.Damage}
+	s := backupSummary{ID: b.ID, Made: b.Made, Origin: b.Origin, Kind: kindFull, Disks: len(b.Disks()), Kept: b.Kept, Damage: b.Damage, Notes: b.Notes}
 	s.VM, s.VMID = b.VMName(), b.Subject().ID
 	if b.VM == nil {
 		s.Kind, s.Omitted = "settings", b.Settings.Omitted
@@ -130,10 +131,12 @@ func backupListCommand() *cobra.Command {
 				rows = append(rows, summarize(b))
 			}
 			return errors.Join(unreadable, cli.Show(cmd, rows, func(row func(...any)) {
-				row = lastColumnIf(slices.ContainsFunc(rows, func(s backupSummary) bool { return s.marks() != "" }), row)
-				row("ID", "MADE", "FROM", "KIND", "DISKS", "SIZE", "RECEIVED", "ADDED", "LACKS", "MARKS")
+				hasNotes := slices.ContainsFunc(rows, func(s backupSummary) bool { return s.Notes != "" })
+				row = lastColumnIf(hasNotes || slices.ContainsFunc(rows, func(s backupSummary) bool { return s.marks() != "" }), row)
+				row = lastColumnIf(hasNotes, row)
+				row("ID", "MADE", "FROM", "KIND", "DISKS", "SIZE", "RECEIVED", "ADDED", "LACKS", "MARKS", "NOTES")
 				for _, s := range rows {
-					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, cli.Size(s.Size), cli.Size(s.Received), cli.Size(s.Stored), strings.Join(s.Omitted, "; "), s.marks())
+					row(s.ID, s.Made.Local().Format(time.DateTime), s.Origin, s.Kind, s.Disks, cli.Size(s.Size), cli.Size(s.Received), cli.Size(s.Stored), strings.Join(s.Omitted, "; "), s.marks(), s.Notes)
 				}
 			}))
 		})

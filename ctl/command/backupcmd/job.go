@@ -21,9 +21,9 @@ import (
 // statusInterval is how often the status of a requested backup is polled.
 const statusInterval = 250 * time.Millisecond
 
-var jobs = cli.TableOf((*client.Client).Backups, client.Backups.Jobs, []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS", "CHECKS"},
+var jobs = cli.TableOf((*client.Client).Backups, client.Backups.Jobs, []any{"NAME", "TARGET", "VMS", "SCHEDULE", "KEEPS", "CHECKS", "SUMMARY", "NOTES"},
 	func(j *v1.BackupJob) []any {
-		return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j), jobChecks(j)}
+		return []any{j.Name, j.Target, jobSelection(j), jobSchedule(j), jobRetention(j), jobChecks(j), jobSummary(j), j.Notes}
 	})
 
 func backupJobCommands() *cobra.Command {
@@ -75,14 +75,21 @@ func putJobCommands() []*cobra.Command {
 	f.StringVar(&j.VerifyWithin, "verify-within", "", "the time in which all data is read back, a share at each run; or never (default: 28d)")
 	f.StringVar(&j.TestEvery, "test-every", "", "restore and boot a copy of each VM at this interval, such as 7d")
 	f.StringVar(&j.TestPool, "test-pool", "", "the pool for those copies")
+	f.StringVar(&j.Notes, "notes", "", "the notes of each backup, in which {{vm}}, {{tags}}, {{job}}, {{node}} and {{cluster}} stand for their values")
+	f.StringVar(&j.Summary, "summary", "", "after which runs the receivers of alerts get a summary: always, on-failure or never (default: never)")
+	f.StringSliceVar(&j.SummaryTo, "summary-to", nil, "the receivers that get the summary (default: all with the severity warning)")
 	return jobs.CreateAndSet(c, func(_ *cobra.Command, _ *client.Client, old *v1.BackupJob) error {
 		named := j.VMs
 		for _, skipped := range j.SkipDisks {
 			vm, _, _ := strings.Cut(skipped, ":")
 			named = append(named, vm)
 		}
+		endsSummary := f.Changed("summary") && j.Summary == "never"
 		j, noSettings = *old, old.Settings != nil && !*old.Settings
 		j.Settings = nil
+		if endsSummary {
+			j.SummaryTo = nil
+		}
 		// A VM that a flag names is the one that has the name now. The others stay what they are.
 		for _, name := range named {
 			delete(j.VMIDs, name)
@@ -139,6 +146,13 @@ func jobChecks(j *v1.BackupJob) string {
 	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
+func jobSummary(j *v1.BackupJob) string {
+	if len(j.SummaryTo) > 0 {
+		return j.Summary + " to " + strings.Join(j.SummaryTo, ", ")
+	}
+	return j.Summary
+}
+
 func backupStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "status [VM...]", Short: "show each VM's last good backup by each job, and the VMs that no job takes",
@@ -184,10 +198,14 @@ func verifiedText(s *v1.BackupStatus) string {
 
 func backupRunCommand() *cobra.Command {
 	var noWait bool
+	var notes string
 	c := &cobra.Command{
 		Use: "run JOB [VM...]", Args: cli.Between(1, 1<<16), Short: "have a job back up its VMs now, or some of them",
 		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			queued, err := c.Backups().Run(cmd.Context(), args[0], args[1:])
+			if err := checkNotesFlag(notes); err != nil {
+				return err
+			}
+			queued, err := c.Backups().RunWith(cmd.Context(), args[0], v1.BackupRun{VMs: args[1:], Notes: notes})
 			if err != nil {
 				return err
 			}
@@ -201,6 +219,7 @@ func backupRunCommand() *cobra.Command {
 			return errors.Join(missing, awaitBackups(cmd, c, args[0], queued))
 		}),
 	}
+	c.Flags().StringVar(&notes, "notes", "", "the notes of these backups (default: the job's)")
 	c.Flags().BoolVar(&noWait, "no-wait", false, "do not wait; ringoctl backup status shows the outcome")
 	return c
 }

@@ -112,15 +112,17 @@ func listOnTarget(cmd *cobra.Command, c *client.Client, target string, vms []str
 		}
 	}
 	return errors.Join(unreadable, cli.Show(cmd, all, func(row func(...any)) {
-		row = lastColumnIf(slices.ContainsFunc(all, func(b v1.Backup) bool { return marks(b) != "" }), row)
-		row("ID", "MADE", "FROM", "DISKS", "SIZE", "ADDED", "LACKS", "MARKS")
+		hasNotes := slices.ContainsFunc(all, func(b v1.Backup) bool { return b.Notes != "" })
+		row = lastColumnIf(hasNotes || slices.ContainsFunc(all, func(b v1.Backup) bool { return marks(b) != "" }), row)
+		row = lastColumnIf(hasNotes, row)
+		row("ID", "MADE", "FROM", "DISKS", "SIZE", "ADDED", "LACKS", "MARKS", "NOTES")
 		for _, b := range all {
 			var size, stored uint64
 			for _, d := range b.Disks {
 				size, stored = size+d.Size, stored+d.Stored
 			}
 			if b.Error == "" {
-				row(b.ID, cli.LocalTime(b.Made), b.Origin, len(b.Disks), cli.Size(size), cli.Size(stored), strings.Join(b.Omitted, "; "), marks(b))
+				row(b.ID, cli.LocalTime(b.Made), b.Origin, len(b.Disks), cli.Size(size), cli.Size(stored), strings.Join(b.Omitted, "; "), marks(b), b.Notes)
 			}
 		}
 	}))

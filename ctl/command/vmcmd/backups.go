@@ -20,9 +20,9 @@ func backupCommands() []*cobra.Command {
 				return cli.NeedsUpdate(err)
 			}
 			return cli.Show(cmd, all, func(row func(...any)) {
-				row("BACKUP", "MADE", "TARGET", "DAMAGE")
+				row("BACKUP", "MADE", "TARGET", "DAMAGE", "NOTES")
 				for _, b := range all {
-					row(b.ID, b.Made.Local().Format(time.DateTime), b.Target, b.Damage)
+					row(b.ID, b.Made.Local().Format(time.DateTime), b.Target, b.Damage, b.Notes)
 				}
 			})
 		}),

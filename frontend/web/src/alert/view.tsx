@@ -13,7 +13,9 @@ const every = 5000 // ms
 
 const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "unconfirmed">}) => (
 	<>
-		<span class={`state ${of.severity === "critical" ? "crashed" : "waiting"}`}>{of.severity}</span>
+		<span class={`state ${{critical: "crashed", warning: "waiting", info: "running"}[of.severity]}`}>
+			{of.severity}
+		</span>
 		{of.silenced && <span class="tag">silenced</span>}
 		{of.unconfirmed && (
 			<span class="tag" title="No node reports this problem now, but one has restarted or does not answer.">

@@ -153,6 +153,15 @@ const pathOf = (target: string, b: Backup) => ({name: target, vm: homeOf(b), tim
 const keep = (target: string, b: Backup) =>
 	api("PATCH /v1/backup-targets/{name}/backups/{vm}/{time}", {...pathOf(target, b), body: {kept: !b.kept}})
 
+const editNotes = (target: string, b: Backup) =>
+	dialog({
+		title: `Notes of ${titleOf(b)}`,
+		yes: "Save",
+		values: {notes: b.notes ?? ""},
+		body: f => f.area("notes", "Notes", 4),
+		submit: body => api("PUT /v1/backup-targets/{name}/backups/{vm}/{time}/notes", {...pathOf(target, b), body}),
+	})
+
 async function test(target: string, b: Backup): Promise<void> {
 	const r = await resources(),
 		node = shownMember()
@@ -220,13 +229,14 @@ export function Backups({target, vm, id, newest}: {target: string; vm: string; i
 		<Await from={backups}>
 			{all => (
 				<Table
-					head={["Made", "By", "Disks", "Added", "Not included", "State", ""]}
+					head={["Made", "Notes", "By", "Disks", "Added", "Not included", "State", ""]}
 					none="No backups"
 					rows={all
 						.filter(isOwn)
 						.reverse()
 						.map(b => [
 							b.error ? b.id : <time>{moment(b.made)}</time>,
+							<span class="long">{b.notes}</span>,
 							b.origin,
 							join(...b.disks.map(d => size(d.size))),
 							size(b.disks.reduce((sum, d) => sum + d.stored, 0)),
@@ -265,6 +275,11 @@ export function Backups({target, vm, id, newest}: {target: string; vm: string; i
 											Attach
 										</Button>
 									</>
+								)}
+								{!b.error && (
+									<Button label={`Edit the notes of ${b.id}`} run={() => editNotes(target, b).then(backups.reload)}>
+										Notes
+									</Button>
 								)}
 								{(!b.error || b.kept) && (
 									<Button

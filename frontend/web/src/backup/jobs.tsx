@@ -63,6 +63,9 @@ function edit(targets: Target[], old?: Job) {
 			"verify-within": j["verify-within"] ?? "",
 			"test-every": j["test-every"] ?? "",
 			"test-pool": j["test-pool"] ?? "",
+			notes: j.notes ?? "",
+			summary: j.summary ?? "never",
+			"summary-to": text(j["summary-to"]),
 			"keep-last": kept("last"),
 			"keep-daily": kept("daily"),
 			"keep-weekly": kept("weekly"),
@@ -118,6 +121,18 @@ function edit(targets: Target[], old?: Job) {
 					{f.size("rate", "Rate per node and second", 1024, {placeholder: "no limit", unit: 2 ** 20})}
 					{f.text("warn-after", "Warn when overdue for", {placeholder: "12h"})}
 				</div>
+				{f.area("notes", "Notes of each backup", 2, {
+					help: "{{vm}}, {{tags}}, {{job}}, {{node}} and {{cluster}} stand for their values.",
+				})}
+				<div class="pair">
+					{f.select("summary", "Send a summary", [
+						["never", "Never"],
+						["on-failure", "After a run with problems"],
+						["always", "After each run"],
+					])}
+					{f.values.summary !== "never" &&
+						f.text("summary-to", "To the receivers", {placeholder: "all that get warnings"})}
+				</div>
 			</>
 		),
 		submit: ({kind, ...v}) =>
@@ -134,6 +149,9 @@ function edit(targets: Target[], old?: Job) {
 					"verify-within": v["verify-within"] || undefined,
 					"test-every": v["test-every"] || undefined,
 					"test-pool": (v["test-every"] && v["test-pool"]) || undefined,
+					notes: v.notes || undefined,
+					summary: v.summary === "never" ? undefined : v.summary,
+					"summary-to": v.summary === "never" ? undefined : words(v["summary-to"]),
 					...(kind === "every" ? {at: [], days: []} : {at: words(v.at), days: words(v.days), every: ""}),
 					"keep-last": +v["keep-last"],
 					"keep-daily": +v["keep-daily"],
@@ -150,12 +168,21 @@ const remove = (j: Job) =>
 		api("DELETE /v1/backup-jobs/{name}", {name: j.name!}).then(reportChange),
 	)
 
-async function run(name: string, vms?: string[]): Promise<void> {
-	const {missing} = await api("POST /v1/backup-jobs/{name}/runs", {name, body: {vms}})
+async function run(name: string, vms?: string[], notes?: string): Promise<void> {
+	const {missing} = await api("POST /v1/backup-jobs/{name}/runs", {name, body: {vms, notes}})
 	if (missing?.length)
 		throw new Error(`The job ${name} names ${missing.join(", ")}, which no longer exists. It backs up the rest now.`)
 	say(`The job ${name} backs up ${vms ?? "its VMs"} now.`)
 }
+
+const runWithNotes = (s: Status) =>
+	dialog({
+		title: `Back up ${s.vm} by ${s.job} now`,
+		yes: "Back up",
+		values: {notes: ""},
+		body: f => f.area("notes", "Notes", 3, {help: "They replace the job's notes for this backup."}),
+		submit: v => run(s.job, [s.vm], v.notes || undefined),
+	})
 
 export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>; targets?: Target[]; changed(): void}) => (
 	<Section
@@ -262,13 +289,22 @@ export const StatusTable = ({all, none, changed}: {all: Status[]; none: string; 
 				<span class="long">{s.error ?? s.problem ?? ""}</span>
 			</>,
 			s.job && (
-				<Admin
-					label={`Back up ${s.vm} by ${s.job} now`}
-					disabled={s.requested || s.state === "running"}
-					run={() => run(s.job, [s.vm]).then(changed)}
-				>
-					Back up now
-				</Admin>
+				<Buttons>
+					<Admin
+						label={`Back up ${s.vm} by ${s.job} now`}
+						disabled={s.requested || s.state === "running"}
+						run={() => run(s.job, [s.vm]).then(changed)}
+					>
+						Back up now
+					</Admin>
+					<Admin
+						label={`Back up ${s.vm} by ${s.job} with notes`}
+						disabled={s.requested || s.state === "running"}
+						run={() => runWithNotes(s).then(changed)}
+					>
+						With notes
+					</Admin>
+				</Buttons>
 			),
 		]}
 	/>

@@ -157,6 +157,7 @@ export async function restoreInPlace({name}: VM): Promise<void> {
 						"Backup",
 						all.map((b, i) => [String(i), `${moment(b.made)}, on ${b.target}${b.damage ? ", damaged" : ""}`] as const),
 					)}
+					{all[+f.values.chosen]?.notes && <p class="long">{all[+f.values.chosen]?.notes}</p>}
 					<Hint>The VM gets the definition and the disks of the backup. Its present disks go to the trash.</Hint>
 				</>
 			),
