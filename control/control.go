@@ -246,6 +246,7 @@ func New(c Config) *Control {
 	x.Restores = &restore.Manager{
 		Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, VMs: x.VMs, Overview: x.Overview, HA: x.HA,
 		Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,
+		Fetcher: &restore.Fetcher{Node: n, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, Log: l.Log, HA: x.HA, Targets: x.BackupTargets},
 	}
 	x.Owners = &owners.Manager{
 		Node: n, Cluster: cluster, Users: c.Users, VMs: x.VMs, Volumes: l.Volumes, Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,
@@ -271,14 +272,14 @@ func New(c Config) *Control {
 	}
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
-	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems, x.Tables.Problems, x.supervisor.Problems)
+	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems, x.Tables.Problems, x.supervisor.Problems, x.Restores.Fetcher.Problems)
 	x.attach(cluster, c.Dial)
 	return x
 }
 
 // attach offers the node the services that need keys, and has the node close the parts that hold its resources.
 func (c *Control) attach(cluster *peers.Cluster, dial outbound.Dialer) {
-	services := node.Management{TangClient: outbound.Config{Dial: dial}.Client, OpenBackup: c.BackupDisks.Open}
+	services := node.Management{TangClient: outbound.Config{Dial: dial}.Client, OpenBackup: c.BackupDisks.Open, RestoreSource: c.Restores.Fetcher.Source}
 	if cluster.Member != nil {
 		services.Peers = cluster
 	}
@@ -316,6 +317,7 @@ func (c *Control) parts() []supervisor.Part {
 		{Name: "the syncs of replicas", Run: c.Replicas.Run},
 		{Name: "the alerts", Run: c.Alerts.Run, Vital: true},
 		{Name: "the removal of test copies", Run: c.BackupTests.Sweep},
+		{Name: "the live restores", Run: c.Restores.Fetcher.Run},
 		{Name: "automatic balancing", Run: c.Balancer.Run},
 		{Name: "the shutdown on battery", Run: c.Shutdown.Run, Vital: true},
 		{Name: "the records of local VMs", Run: c.Locator.Run},

@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/node/storage"
+	"ringo/storage/hydrate"
 )
 
 // Management has the services that a node can use only once it has keys. A node runs its VMs without them: a blank
@@ -18,6 +19,8 @@ type Management struct {
 	TangClient func(origin *url.URL) *http.Client
 	// OpenBackup opens a disk of a backup for a VM.
 	OpenBackup storage.BackupOpener
+	// RestoreSource reads the backups of live restores.
+	RestoreSource storage.RestoreSource
 	// Peers is nil if the node cannot be in a cluster.
 	Peers Peers
 }
@@ -51,6 +54,15 @@ func (a *attachedManagement) openBackup(ctx context.Context, d bundle.Disk) (sto
 		return nil, errors.New("the node does not reach backup targets")
 	}
 	return m.OpenBackup(ctx, d)
+}
+
+// restoreSource fails before Attach, and the guest's read then waits.
+func (a *attachedManagement) restoreSource(o storage.RestoreOrigin) (hydrate.Source, error) {
+	m := a.current.Load()
+	if m == nil || m.RestoreSource == nil {
+		return nil, errors.New("the node does not reach backup targets")
+	}
+	return m.RestoreSource(o)
 }
 
 func (a *attachedManagement) remoteUsers(ctx context.Context, volumes []string) (map[string][]string, error) {

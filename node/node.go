@@ -133,7 +133,7 @@ func New(h Host) (*Node, error) {
 	})
 	n.drivers.bootPack = sync.OnceValues(n.parseBootPack)
 	n.FileVMs = &filevm.Starter{HV: &h.HV, Memory: n.Memory, Pack: n.driverPack}
-	n.Pools = storage.NewPools(n.Disks, n.Memory, n.management.tangClient)
+	n.Pools = storage.NewPools(n.Disks, n.Memory, n.management.tangClient, n.management.restoreSource)
 	n.Pools.Level, n.Pools.Vault = n.Level, unlock.NewVault(n.Config)
 	n.Pools.LocalEnv = clusterpool.Env{
 		CheckEmpty: hostdisk.CheckEmpty, ResyncRate: func() uint64 { return n.Config.Node().ResyncBytes() }, Infof: n.Log.Infof, Warnf: n.Log.Warnf,

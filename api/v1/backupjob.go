@@ -143,6 +143,7 @@ type TargetRestore struct {
 	Replace     bool              `json:"replace,omitempty" doc:"replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash"`
 	Disks       []int             `json:"disks,omitempty" maxItems:"64" doc:"restore only these disks, by their numbers in the backup, as new volumes. With replace they take the place of that VM's disks, which otherwise stays as it is"`
 	KeepTags    bool              `json:"keep-tags,omitempty" doc:"with replace: the VM keeps its present tags"`
+	Live        bool              `json:"live,omitempty" doc:"start the VM at once. The task ends then, and another fetches the rest of its disks"`
 	// DiscardTPM need not be set to restore an earlier state of the VM's own
 	// TPM.
 	DiscardTPM bool `json:"discard-tpm,omitempty" doc:"with replace: discard that VM's TPM permanently if the backup has another or none; without this such a VM is refused"`

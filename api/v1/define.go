@@ -145,4 +145,6 @@ type DeleteWithDisks struct {
 type DeletedVolume struct {
 	Name string `json:"name" doc:"POOL/NAME"`
 	Kept string `json:"kept,omitempty" doc:"why the volume was kept; absent if it is in the trash"`
+
+	ForGood bool `json:"for-good,omitempty" doc:"it does not go to the trash, since a live restore had not filled it"`
 }

@@ -86,6 +86,8 @@ type Volume struct {
 	SnapshotOf string `json:"snapshot-of,omitempty" doc:"for the part of a snapshot that has the VM's definition and memory: the present name of that VM, on any node; absent if it is gone"`
 	Node       string `json:"node,omitempty" doc:"in a list of the whole cluster: the node that has its pool; absent in a cluster pool"`
 
+	Restoring bool `json:"restoring,omitempty" doc:"a live restore has not filled it yet; deleting it is final"`
+
 	Copies        int    `json:"copies,omitempty" doc:"configured number of copies; absent in a plain pool"`
 	CurrentCopies int    `json:"current-copies,omitempty" doc:"number of current copies; for a mirrored volume, only the reachable ones"`
 	Template      bool   `json:"template,omitempty" doc:"a read-only template, which can have linked clones"`

@@ -59,10 +59,18 @@ type VM struct {
 	AgentAnswers bool `json:"agent-answers,omitempty" doc:"the guest's agent has answered its last poll"`
 
 	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
+	Restore        *LiveRestore    `json:"restore,omitempty" doc:"present until a live restore has filled its disks"`
 
 	Node        string `json:"node,omitempty" doc:"in the list of a cluster, and in the details: its node; absent for an HA VM that is off"`
 	Incoming    bool   `json:"incoming,omitempty" doc:"this is the copy on the destination of a migration that is not committed"`
 	MigratingTo string `json:"migrating-to,omitempty" doc:"the destination of its migration, from the switchover on"`
+}
+
+// LiveRestore describes the restore of a VM that can run already.
+type LiveRestore struct {
+	Target  string `json:"target"`
+	Backup  string `json:"backup" doc:"its ID"`
+	Percent int    `json:"percent" doc:"how much of the VM's volumes no longer needs the backup"`
 }
 
 // Latest is the definition that was last given: Next if there is one.

@@ -142,7 +142,7 @@ func (m *Manager) checkNoTemplate(full string) error {
 	return nil
 }
 
-// Delete moves a volume to the trash.
+// Delete moves a volume to the trash. One that a live restore has not filled yet is deleted for good.
 func (m *Manager) Delete(full string, pre version.Precondition) error {
 	if err := cmp.Or(m.checkNoReplica(full), m.checkNoTemplate(full)); err != nil {
 		return err
@@ -152,6 +152,9 @@ func (m *Manager) Delete(full string, pre version.Precondition) error {
 	}
 	if err := cmp.Or(m.node.Hibernation.CheckNotSaved(full, "delete the volume "+full), m.node.Snapshots.CheckDeleteVolume(full)); err != nil {
 		return err
+	}
+	if m.node.Pools.IsHalfFilled(full) {
+		return m.discard(full, pre)
 	}
 	return m.change(full, pre, func(p storage.Store, name string) error {
 		if _, absent := m.Find(full); absent != nil {
@@ -166,6 +169,24 @@ func (m *Manager) Delete(full string, pre version.Precondition) error {
 		}
 		return m.trashUnlessTaken(p, full, name)
 	})
+}
+
+// discard deletes a half-filled volume that no VM has, which ends its restore.
+func (m *Manager) discard(full string, pre version.Precondition) error {
+	defer m.locks.Lock(full)()
+	v, err := m.Find(full)
+	if err != nil {
+		return err
+	}
+	users, err := m.users(full)
+	if len(users) > 0 {
+		return errInUse(full, users)
+	}
+	if err := cmp.Or(err, pre.Check(v.Version)); err != nil {
+		return err
+	}
+	defer m.changed(full)
+	return m.node.Pools.Restores.Discard(full)
 }
 
 // trashUnlessTaken moves a volume to the trash, and restores it if a VM has got it since the check of its users. No lock

@@ -142,6 +142,8 @@ func Kind(v *v1.Volume) string {
 		return "snapshot"
 	case v.Swap:
 		return "swap"
+	case v.Restoring:
+		return "being restored"
 	case v.Template:
 		return "template"
 	case v.Base != "":

@@ -67,6 +67,13 @@ func TestBackupJobs(t *testing.T) {
 	requireContent(t, c, "main/copy-data", data)
 	p.Click("dialog .main")
 
+	p.Click("Restore")
+	p.Fill("Name", "live")
+	p.Click("Start it at once, and fetch its disks while it runs")
+	p.Click("dialog .main")
+	p.See("live runs, and is being restored")
+	p.Click("dialog .main")
+
 	p.Click("One disk")
 	p.Click("dialog .main")
 	p.See("The disk is restored as main/data-2")

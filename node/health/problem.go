@@ -117,6 +117,7 @@ const (
 	Backup          Kind = "backup"            // a backup fails or is overdue
 	BackupDamaged   Kind = "backup-damaged"    // a backup cannot be restored
 	BackupTest      Kind = "backup-test"       // the test copy of a backup does not boot
+	Restore         Kind = "restore"           // a live restore meets damage, makes no progress, or cannot hold its backup
 	Replica         Kind = "replica"           // a replica fails, is too old, needs a resync or has held a recovery point
 	ImportSnapshot  Kind = "import-snapshot"   // a snapshot that an import has taken on vSphere cannot be removed
 	Virtualization  Kind = "virtualization"    // the node cannot run VMs
@@ -135,6 +136,6 @@ func Kinds() []Kind {
 		ImageTrial, PoolAlmostFull, PoolFull, PoolUnreachable, PoolLocked, UnlockMethod, Redirected, MirrorDegraded, DiskWait, DiskHealth, DiskRemoved, DiskSlow, Evacuation, PathLost, ReservationLost, FenceUnproven,
 		QuorumDisk, Membership, NodeLost, HASuspended, Sites, Threshold, GuestFileSystem, Limit, HostMemory, NVRAM, MemoryShort, MemoryWait, MachineCheck, Swap, Failover, FaultTolerance, Bond, NoLink, TimeServer, Syslog, Snapshot,
 		DataDamaged, DiskErrors, Share, BootDisk, NAT, Autostart, Twin, Namesake, DriverVM, UPS, Shutdown, Backup, BackupDamaged, BackupTest, Replica, ImportSnapshot, Virtualization, VMCrashed, MemoryHeld, Audit, Settings, Directory, Certificate, Receiver,
-		Mitigation, Unsealed, InternalError,
+		Mitigation, Unsealed, InternalError, Restore,
 	}
 }

@@ -65,6 +65,9 @@ func (m *Manager) plan(ctx context.Context, v *vm.VM, o *Options) (*plan, error)
 	case v.IsHA() && len(o.Pools)+len(o.Networks) > 0:
 		return nil, migrate.PrecheckError{"an HA VM has the same pools and networks on all nodes"}
 	}
+	if err := v.CheckWhole(); err != nil {
+		return nil, migrate.PrecheckError(problemsOf(err))
+	}
 	p.hello = migrate.Hello{
 		ID: rand.Text(), From: m.env.Config.Node().Name, VM: p.now.Name, Disks: map[int]uint64{}, Files: map[string]string{}, Stopped: !vm.IsOn(state) && !v.IsHA(),
 	}

@@ -31,6 +31,10 @@ type targetFault func(context.Context, targettest.Operation) error
 type backupTarget struct {
 	bucket *targettest.Memory
 	fault  atomic.Pointer[targetFault]
+	// always applies beside fault, and outlasts it.
+	always atomic.Pointer[targetFault]
+	// linked, if set, takes the place of bucket and its faults.
+	linked target.Store
 	// panicAt is the number of the operation that panics in each new client; 0 for none.
 	panicAt atomic.Int32
 }
@@ -38,10 +42,16 @@ type backupTarget struct {
 // opener returns the access of one boot, which ends with its power.
 func (t *backupTarget) opener(m *machine, b *boot) func(target.Config) (target.Store, error) {
 	return func(target.Config) (target.Store, error) {
+		if t.linked != nil {
+			return t.linked, nil
+		}
 		client := t.bucket.Client()
 		client.SetFaults(targettest.Faults{Delay: 10 * latency, PanicAt: int(t.panicAt.Load()), Before: func(ctx context.Context, o targettest.Operation) (err error) {
 			if fault := t.fault.Load(); fault != nil {
 				err = (*fault)(ctx, o)
+			}
+			if always := t.always.Load(); always != nil && err == nil {
+				err = (*always)(ctx, o)
 			}
 			if m.up.Load() != b {
 				return errors.New("the machine is off")

@@ -46,6 +46,8 @@ func TestSeeds(t *testing.T) {
 				runOutOfSpace(newRoom(t, seed, medium), seed)
 			case seed > nodeseeds.Live:
 				runWithLiveRestarts(t, seed, medium)
+			case seed > nodeseeds.LiveRestore:
+				runWithLiveRestores(newRoom(t, seed, medium))
 			case seed > nodeseeds.Share:
 				runWithShare(newRoom(t, seed, medium))
 			case seed > nodeseeds.Firewall:

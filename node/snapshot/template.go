@@ -52,6 +52,9 @@ func (c *Clone) deleteBases() error {
 
 // CheckTemplate returns why a VM with this definition cannot become a template, or nil.
 func (cl *Clones) CheckTemplate(d *bundle.VM) error {
+	if err := cl.env.Pools.CheckWhole(d.Volumes()...); err != nil {
+		return err
+	}
 	if i := slices.IndexFunc(d.Disks, func(k bundle.Disk) bool { return k.SAN+k.Device != "" }); i >= 0 {
 		return errcode.Conflict.New(fmt.Sprintf("disk %d of VM %s is %s, which cannot be cloned", i, d.Name, d.Disks[i].Source()), "move the disk to a volume, or remove it")
 	}

@@ -59,9 +59,9 @@ func (s *Backends) Open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *bu
 	return OpenQcow2(b, d, disk, heap)
 }
 
-// volume opens a volume of a pool.
+// volume opens a volume of a pool as it is. The VM lays the layer of a live restore over a half-filled one.
 func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
-	p, name, err := s.pools.Volume(d.Volume)
+	p, name, err := s.pools.Lookup(d.Volume)
 	if err != nil {
 		return nil, err
 	}
@@ -79,11 +79,13 @@ func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
 
 // Share makes an open volume's requests count against a user's fair share of the host disk or local pool on which the
 // volume lies. It does nothing for other volumes.
-func (s *Backends) Share(h *block.Handle, volume, user string) {
-	if p := s.pools.Local(volume); p != nil {
-		s.pools.disks.Share(h, p.ID, user)
-	} else if home, err := s.pools.Find(poolOf(volume)); err == nil { // the volume is open, so home.on no longer changes
-		s.pools.disks.Share(h, home.on, user)
+func (s *Backends) Share(h *block.Handle, volume, user string) { s.pools.share(h, volume, user) }
+
+func (s *Pools) share(h *block.Handle, volume, user string) {
+	if p := s.Local(volume); p != nil {
+		s.disks.Share(h, p.ID, user)
+	} else if home, err := s.Find(poolOf(volume)); err == nil { // the volume is open, so home.on no longer changes
+		s.disks.Share(h, home.on, user)
 	}
 }
 

@@ -101,5 +101,5 @@ func noneHeld() uint64 { return 0 }
 func newBackends(t *testing.T) *Backends {
 	arena, err := memorytest.NewArena(64 << 20)
 	require.NoError(t, err)
-	return NewBackends(NewPools(nil, admission.New(64<<20, noneHeld, nil), nil), arena, nil)
+	return NewBackends(NewPools(nil, admission.New(64<<20, noneHeld, nil), nil, nil), arena, nil)
 }

@@ -37,6 +37,9 @@ func (f *volumeFile) Size() int64 { return int64(f.disk.Info().Size) }
 
 // volumeFile opens a volume to read what boots. The caller closes it.
 func (s *Backends) volumeFile(full string) (*volumeFile, error) {
+	if err := s.pools.CheckWhole(full); err != nil {
+		return nil, err
+	}
 	if p := s.pools.SlabPool(full); p != nil { // such a pool supports several readers by itself
 		_, name, _ := strings.Cut(full, "/")
 		d, err := p.OpenReadOnly(name)

@@ -34,6 +34,8 @@ type Pools struct {
 	LocalEnv clusterpool.Env
 	// Vault has the stored keys of encrypted pools. It is set before the first use.
 	Vault *unlock.Vault
+	// Restores has the volumes that live restores fill.
+	Restores *LiveRestores
 
 	disks  *hostdisk.Disks
 	memory *admission.Controller
@@ -55,8 +57,10 @@ type Pools struct {
 }
 
 // NewPools makes an empty list. tangClient returns the client for a Tang server, or nil while the node has none.
-func NewPools(disks *hostdisk.Disks, memory *admission.Controller, tangClient func(origin *url.URL) *http.Client) *Pools {
-	return &Pools{disks: disks, memory: memory, tangClient: tangClient}
+func NewPools(disks *hostdisk.Disks, memory *admission.Controller, tangClient func(origin *url.URL) *http.Client, backups RestoreSource) *Pools {
+	s := &Pools{disks: disks, memory: memory, tangClient: tangClient}
+	s.Restores = newLiveRestores(s, backups)
+	return s
 }
 
 // List gives the plain pools in the order of ringo.yaml.
@@ -121,8 +125,8 @@ func (s *Pools) Stores() (all []NamedStore) {
 // ErrVolumeName follows a name that lacks its pool.
 var ErrVolumeName = errcode.Invalid.New("is no volume; give POOL/NAME", "")
 
-// Volume splits POOL/NAME into the open pool and the name.
-func (s *Pools) Volume(full string) (Store, string, error) {
+// Lookup is Volume for a caller that does not touch the volume's content, and so accepts a half-filled one.
+func (s *Pools) Lookup(full string) (Store, string, error) {
 	name, volume, ok := strings.Cut(full, "/")
 	if !ok {
 		return nil, "", fmt.Errorf("%q %w", full, ErrVolumeName)
@@ -144,7 +148,7 @@ func (s *Pools) Volume(full string) (Store, string, error) {
 // SizeOf returns the sum of the sizes of some volumes. It leaves out those that this node does not find.
 func (s *Pools) SizeOf(volumes []string) (sum uint64) {
 	for _, full := range volumes {
-		if p, name, err := s.Volume(full); err == nil {
+		if p, name, err := s.Lookup(full); err == nil {
 			sum += p.SizeOf(name)
 		}
 	}
@@ -154,6 +158,10 @@ func (s *Pools) SizeOf(volumes []string) (sum uint64) {
 // DeleteVolumes deletes volumes for good. Some may be gone already.
 func (s *Pools) DeleteVolumes(names []string) (err error) {
 	for _, full := range names {
+		if s.IsHalfFilled(full) {
+			err = errors.Join(err, s.Restores.Discard(full))
+			continue
+		}
 		p, volume, failed := s.Volume(full)
 		if failed == nil {
 			failed = p.Delete(volume)
@@ -191,6 +199,7 @@ func (s *Pools) FillVolumeRaw(full string, from block.Disk, through func(io.Read
 
 // Close makes all pools stable, before the machine powers off.
 func (s *Pools) Close() (err error) {
+	s.Restores.shutDown()
 	for _, p := range s.List() {
 		if open, unusable := p.Use(); unusable == nil {
 			if failed := open.Close(); failed != nil {

@@ -153,7 +153,7 @@ func (s *Backends) nicBackend(v *bundle.VM, i int, down bool) (hw.NIC, error) {
 	return nic, err
 }
 
-func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+func (s *Backends) openAsItIs(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arriving bool) (*block.Handle, error) {
 	if p := s.env.Storage.Pools().ClusterPool(d.Volume); p != nil {
 		return s.openClusterVolume(p, b, d, arriving)
 	}
@@ -320,7 +320,7 @@ func (s *Backends) Waiting() string {
 	if lun := s.env.SAN.WithoutPath(s.vm.Name()); lun != "" {
 		return "waits for its disk " + lun + ": there is no path to the LUN"
 	}
-	return s.volumes.waiting()
+	return cmp.Or(s.volumes.waiting(), s.awaitedBackup())
 }
 
 // sever fails the requests that cannot be served now, so that the VM can be destroyed.

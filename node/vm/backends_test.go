@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/bundle"
+	"ringo/node/admission"
 	"ringo/node/inventory"
 	"ringo/node/storage"
 	"ringo/node/storage/hostdisk"
@@ -22,7 +23,7 @@ func TestLimitsAreForTheGuestOnly(t *testing.T) {
 		for _, name := range []string{"sda", "sdb", "sdc"} {
 			all = append(all, hostdisk.Disk{Name: name, Disk: ram.NewBytes(make([]byte, 1<<20), false)})
 		}
-		pools := storage.NewPools(hostdisk.New(all, new(inventory.Current)), nil, nil)
+		pools := storage.NewPools(hostdisk.New(all, new(inventory.Current)), admission.New(64<<20, func() uint64 { return 0 }, nil), nil, nil)
 		def := &bundle.VM{Name: "web", Disks: []bundle.Disk{
 			{Device: "sda", IOPS: 10}, {Device: "sdb", Rate: 64 << 10, Burst: time.Second}, {Device: "sdc"},
 		}}

@@ -28,7 +28,7 @@
 //   - definitions: manager, keeper, config, plan, editor, instance, live, identity, rename, uuid, deleteprotection;
 //   - memory: memory, dynamic, tune, capacity;
 //   - disks and devices: backends*, hotplug*, slots, cdrom*, pci, usb, diskusers, readdisk, sharedimage,
-//     clustervolumes;
+//     clustervolumes, liverestore;
 //   - firmware state: nvram, nvramseal, tpm, secureboot, bootonce;
 //   - migration: transfer, stopped, postcopy, diskmove;
 //   - cluster: ha, hastate, havisit, twins, remote, and primary and standby for fault tolerance.

@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,12 +12,13 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/log"
+	"ringo/node/storage"
 	"ringo/storage/block"
 )
 
 // beginJob reserves the VM for a job. Its error names the job that is in progress.
 func (v *VM) beginJob(j job) (err error) {
-	if err := v.keeper().checkJob(); err != nil {
+	if err := cmp.Or(v.keeper().checkJob(), v.CheckWhole()); err != nil {
 		return err
 	}
 	v.update(func(l *lifecycle) { err = errBusy(v, l.begin(j)) })
@@ -41,7 +43,7 @@ func (v *VM) Hold() (release func(), err error) {
 		if err := v.dropSecondariesIfOff(); err != nil {
 			return err
 		}
-		if err := v.beginJob(copying); errors.Is(err, ErrMovingDisk) {
+		if err := v.beginJob(copying); errors.Is(err, ErrMovingDisk) || errors.Is(err, storage.ErrRestoring) {
 			return err
 		} else if errors.Is(err, hv.ErrState) {
 			return err

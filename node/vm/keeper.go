@@ -35,6 +35,8 @@ type keeper interface {
 	checkDiskMove(definition []byte) error
 	// checkJob fails while it is undecided whether the VM stays in this store.
 	checkJob() error
+	// staysHere reports whether the VM starts on no other node by itself, as a live restore requires.
+	staysHere() bool
 	// lockDefinition keeps the destination of a migration from missing a change. It returns false if the definition has
 	// changed since it was described.
 	lockDefinition(described *bundle.VM) bool
@@ -113,6 +115,8 @@ func (v nodeKeeper) checkDiskMove([]byte) error {
 }
 
 func (v nodeKeeper) checkJob() error { return v.manager.checkTransfer(v.Name()) }
+
+func (v nodeKeeper) staysHere() bool { return true }
 
 // lockDefinition refuses changes until the job ends.
 func (v nodeKeeper) lockDefinition(described *bundle.VM) bool {
@@ -229,6 +233,8 @@ func (v clusterKeeper) checkDiskMove(definition []byte) error {
 }
 
 func (v clusterKeeper) checkJob() error { return nil }
+
+func (v clusterKeeper) staysHere() bool { return false }
 
 // lockDefinition locks nothing, since the cluster tells the destination of a change.
 func (v clusterKeeper) lockDefinition(described *bundle.VM) bool { return v.Definition() == described }

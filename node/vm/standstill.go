@@ -153,6 +153,8 @@ func (v *VM) CheckSettled() error {
 		return errBusy(v, l.job)
 	case l.resuming != nil:
 		return fmt.Errorf("VM %s: it resumes from hibernation", v.Name())
+	case IsOn(v.machine().State()) && len(v.Restores()) > 0: // a write of the copy could land after the restart
+		return fmt.Errorf("VM %s: its live restore has not ended", v.Name())
 	}
 	return nil
 }

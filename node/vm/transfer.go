@@ -1,6 +1,7 @@
 package vm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,7 @@ func (h *HA) BeginTransfer(t store.Transfer, previous uint64) error {
 		return err
 	}
 	return v.operate(func() error {
-		err := v.Busy()
+		err := cmp.Or(v.Busy(), v.CheckWhole())
 		if err == nil && (v.IsHA() || IsOn(v.machine().State())) {
 			err = v.beginSwitch(previous)
 		}

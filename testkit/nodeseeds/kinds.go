@@ -12,6 +12,7 @@ const (
 	Standby       = 1_800_000
 	Firewall      = 1_900_000
 	Share         = 1_950_000
+	LiveRestore   = 1_955_000
 	Live          = 1_960_000
 	Full          = 1_970_000
 	Suspension    = 1_980_000
@@ -47,6 +48,7 @@ var Kinds = []Kind{
 	{"node-standby", "replication between two clusters", Standby, 0, 4, 300},
 	{"node-firewall", "VLANs and a firewall", Firewall, 1, 30, 1_000},
 	{"node-share", "a CD on a failing NAS", Share, 1, 30, 2_000},
+	{"node-restore", "VMs run while they are restored", LiveRestore, 1, 60, 3_000},
 	{"node-live", "live restarts and panics", Live, 1, 60, 5_000},
 	{"node-full", "a guest whose disk lacks space", Full, 0, 40, 2_000},
 	{"node-suspension", "HA is suspended and resumed between the faults", Suspension, 0, 30, 3_000},

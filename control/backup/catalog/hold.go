@@ -94,6 +94,16 @@ func (h *Hold) Abandon() {
 // Release ends the hold.
 func (h *Hold) Release() {
 	h.Abandon()
+	h.remove()
+}
+
+// ReleaseAs ends a hold that the holder has placed before a restart of its node.
+func (s *Manager) ReleaseAs(target, id, holder string) {
+	h := &Hold{targets: s, target: target, id: id, holder: holder}
+	h.remove()
+}
+
+func (h *Hold) remove() {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	t, err := h.targets.Open(ctx, h.target, repository.Open)

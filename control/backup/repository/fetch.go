@@ -27,9 +27,12 @@ type worker struct {
 	sealed, buffer []byte
 }
 
-func newFetcher(n *namespace) *fetcher {
-	f := &fetcher{n, make(chan *worker, parallelRequests)}
-	for range parallelRequests {
+func newFetcher(n *namespace) *fetcher { return newFetcherOf(n, parallelRequests) }
+
+// newFetcherOf limits the requests that all calls of fetch together have in flight.
+func newFetcherOf(n *namespace, requests int) *fetcher {
+	f := &fetcher{n, make(chan *worker, requests)}
+	for range requests {
 		f.workers <- new(worker)
 	}
 	return f

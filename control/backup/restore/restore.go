@@ -46,6 +46,7 @@ type Manager struct {
 	HA       *ha.Manager
 	Editor   *define.Editor
 	Targets  *catalog.Manager
+	Fetcher  *Fetcher
 
 	feeds sync.Map // *fileFeed, by the ID of the task
 }
@@ -61,6 +62,7 @@ type restoring struct {
 	keepTags bool        // keep the tags of the VM that is replaced
 	// onlyKeys, unless it is nil, lists all that the definition of the VM that is replaced gets from the backup.
 	onlyKeys []string
+	live     *liveRestore // nil unless the VM may run before its volumes are whole
 }
 
 // diskCopier passes the data of a backup's disk to write, in ascending order.
@@ -292,7 +294,12 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 	total := r.size()
 	for i, v := range r.plan.Volumes {
 		d := &r.plan.Disks[i]
-		err := r.restoreDisk(from, d, v.Name, func(at uint64) { t.Progress(before+at, total) })
+		var err error
+		if r.fillsLater(v.Name) {
+			err = r.createHalfFilled(d, v.Name)
+		} else {
+			err = r.restoreDisk(from, d, v.Name, func(at uint64) { t.Progress(before+at, total) })
+		}
 		if errors.Is(err, backup.ErrDamaged) {
 			err = errcode.Invalid.New(fmt.Sprintf("backup %s: disk %d: %v", r.backup.ID, d.Number, err), "restore an earlier backup")
 		}
@@ -319,7 +326,7 @@ func (r *restoring) run(ctx context.Context, t *task.Task, from diskCopier) erro
 		r.plan.Notes = append(r.plan.Notes, snapshots.NoAutostart)
 	}
 	t.SetResult(r.plan.Notes...)
-	if r.protect == nil {
+	if r.protect == nil || r.fillsAnyLater() { // the Fetcher then protects it
 		return nil
 	}
 	if _, err := r.HA.Protect(ctx, r.plan.Name, *r.protect, nil); err != nil {
@@ -374,9 +381,21 @@ func (s *Manager) KeysFromTarget(ctx context.Context, u users.User, target strin
 	if r.plan.DisksOnly {
 		what = "restore disks of VM "
 	}
-	return r.Tasks.OfVM(r.plan.Name).StartReserving(u.Name, what+r.plan.Name, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+	if q.Live {
+		if err := r.beginLive(ctx, u.Name, target, false); err != nil {
+			return nil, err
+		}
+	}
+	t, err := r.Tasks.OfVM(r.plan.Name).StartReserving(u.Name, what+r.plan.Name, r.taskHeap(), func(ctx context.Context, t *task.Task) error {
+		if q.Live {
+			return r.runLive(ctx, t, target)
+		}
 		return s.runFromTarget(ctx, t, r, target)
 	})
+	if err != nil {
+		r.endLive()
+	}
+	return t, err
 }
 
 // Plan checks a restore as FromTarget does, and describes its result without starting it.
@@ -409,6 +428,9 @@ func (s *Manager) prepareFromTarget(ctx context.Context, u users.User, target st
 	r := &restoring{Manager: s, backup: b, keepTags: q.KeepTags, onlyKeys: keys}
 	if err := r.prepare(ctx, u, to, b.VM.Protection != nil && !q.Local && r.Cluster.Joined()); err != nil {
 		return nil, err
+	}
+	if q.Live {
+		return r, r.checkLive()
 	}
 	return r, nil
 }

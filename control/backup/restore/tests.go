@@ -15,7 +15,6 @@ import (
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/backup"
-	"ringo/control/backup/repository"
 	"ringo/control/backup/schedule"
 	"ringo/control/cluster/peers"
 	"ringo/control/replicated"
@@ -23,6 +22,7 @@ import (
 	"ringo/control/user/users"
 	"ringo/control/version"
 	"ringo/hv"
+	"ringo/internal/release"
 	"ringo/internal/wait"
 	"ringo/node"
 	"ringo/node/errdefs"
@@ -91,7 +91,14 @@ func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target 
 	if err := r.prepare(ctx, u, backup.Target{Name: name, Pool: q.Pool, Identity: backup.NewIdentity, Isolated: true}, false); err != nil {
 		return nil, err
 	}
-	return s.Tasks.OfVM(original.Name).StartReserving(owner, prefix+"test backup "+b.ID, repository.ReaderHeap, func(ctx context.Context, t *task.Task) error {
+	// A copy that stays has to become whole. Without a hold, or below level 0.5, the copy is restored before it boots.
+	if s.Node.Level() >= release.Level05 {
+		if err := r.beginLive(ctx, owner, target, !q.Keep); err != nil && !errors.Is(err, errNoHold) {
+			return nil, err
+		}
+	}
+	t, err := s.Tasks.OfVM(original.Name).StartReserving(owner, prefix+"test backup "+b.ID, r.taskHeap(), func(ctx context.Context, t *task.Task) error {
+		defer r.endLive()
 		err := errdefs.ErrInternal // what ended gets if run panics
 		defer func() { ended(err) }()
 		if err = s.run(ctx, t, r, target, q); err == nil {
@@ -99,6 +106,10 @@ func (s *Tester) start(ctx context.Context, u users.User, owner, prefix, target 
 		}
 		return err
 	})
+	if err != nil {
+		r.endLive()
+	}
+	return t, err
 }
 
 // run restores and boots a copy.
@@ -113,8 +124,15 @@ func (s *Tester) run(ctx context.Context, t *task.Task, r *restoring, target str
 	if _, err := s.Copies.Set(ctx, name, text); err != nil {
 		return err
 	}
-	if err := s.Restores.runFromTarget(ctx, t, r, target); err != nil {
+	err := r.checkPacks(ctx, target)
+	if err == nil {
+		err = s.Restores.runFromTarget(ctx, t, r, target)
+	}
+	if err != nil {
 		return errors.Join(err, s.remove(name, c))
+	}
+	if q.Keep {
+		r.endLive()
 	}
 	verdict, err := s.boot(ctx, name, time.Duration(q.Seconds)*time.Second)
 	t.SetResult(verdict)
@@ -133,7 +151,7 @@ func (s *Tester) boot(ctx context.Context, name string, limit time.Duration) (ve
 		err = s.Restores.VMs.Act(name, v1.ActionStart)
 	}
 	if err != nil {
-		return "", fmt.Errorf("the backup can be restored, but its copy does not start: %w", err)
+		return "", fmt.Errorf("the backup's copy does not start: %w", err)
 	}
 	agent, began := v.Definition().Agent, time.Now()
 	if !agent {
@@ -141,20 +159,35 @@ func (s *Tester) boot(ctx context.Context, name string, limit time.Duration) (ve
 	}
 	limit = cmp.Or(limit, agentPatience)
 	for wait.Sleep(ctx, time.Second) {
+		damage, waiting := damageMet(v), v.Backends().Waiting()
 		switch st := v.Status(); {
+		case damage != nil:
+			return "", errcode.Invalid.New(damage.Error(), "restore an earlier backup")
 		case st.State != hv.StateRunning:
-			return "", errcode.Conflict.Suggest(fmt.Sprintf("the backup can be restored, but its copy is %v after %.0f s: %v", st.State, time.Since(began).Seconds(), st.Reason), remedy.KeepTestCopy)
+			return "", errcode.Conflict.Suggest(fmt.Sprintf("the backup's copy is %v after %.0f s: %v", st.State, time.Since(began).Seconds(), st.Reason), remedy.KeepTestCopy)
 		case agent && v.Agent().Answers(ctx):
-			return fmt.Sprintf("the backup was restored, and its guest agent has answered after %.0f s", time.Since(began).Seconds()), nil
+			return fmt.Sprintf("the backup has booted, and its guest agent has answered after %.0f s", time.Since(began).Seconds()), nil
 		case time.Since(began) < limit:
+		case waiting != "": // that it runs says nothing then
+			return "", errcode.Timeout.New("the backup's copy "+waiting, "")
 		case agent:
-			return "", errcode.Timeout.Suggest(fmt.Sprintf("the backup can be restored, but its guest agent has not answered within %v", limit),
+			return "", errcode.Timeout.Suggest(fmt.Sprintf("the backup's copy runs, but its guest agent has not answered within %v", limit),
 				remedy.InstallAgentOrKeepTestCopy)
 		default:
-			return fmt.Sprintf("the backup was restored, and its copy has run for %v; without a guest agent it is unknown whether its system has booted", limit), nil
+			return fmt.Sprintf("the backup was started, and its copy has run for %v; without a guest agent it is unknown whether its system has booted", limit), nil
 		}
 	}
 	return "", ctx.Err()
+}
+
+// damageMet returns the damage that the reads of a copy have found in its backup, or nil.
+func damageMet(v *vm.VM) error {
+	for _, status := range v.Restores() {
+		if status.Damage != nil {
+			return status.Damage
+		}
+	}
+	return nil
 }
 
 // remove deletes a copy with its volumes.

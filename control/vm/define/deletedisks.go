@@ -41,7 +41,8 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 			remedy.DeleteSnapshotsFirst)
 	}
 	for _, volume := range slices.Compact(slices.Sorted(slices.Values(d.Volumes()))) {
-		all = append(all, v1.DeletedVolume{Name: volume, Kept: s.whyKept(ctx, d, volume)})
+		kept := s.whyKept(ctx, d, volume)
+		all = append(all, v1.DeletedVolume{Name: volume, Kept: kept, ForGood: kept == "" && s.Node.Pools.IsHalfFilled(volume)})
 	}
 	if o.DryRun {
 		return all, nil
@@ -61,6 +62,7 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 	for i := range all {
 		if v := &all[i]; v.Kept == "" {
 			v.Kept = fault.Summary(s.Volumes.Delete(v.Name, nil))
+			v.ForGood = v.ForGood && v.Kept == ""
 		}
 	}
 	return all, nil

@@ -72,11 +72,13 @@ func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) 
 			notes = append(notes, backup.NotReplaced(volume))
 			continue
 		}
-		why := s.whyKept(ctx, old, volume)
+		why, halfFilled := s.whyKept(ctx, old, volume), s.Node.Pools.IsHalfFilled(volume)
 		if why == "" {
 			why = fault.Summary(s.Volumes.Delete(volume, nil))
 		}
-		if why == "" {
+		if why == "" && halfFilled {
+			notes = append(notes, "the volume "+volume+" is deleted for good, since its live restore had not ended")
+		} else if why == "" {
 			notes = append(notes, "the volume "+volume+" is in the trash")
 		} else {
 			notes = append(notes, "the volume "+volume+" stays: "+why)

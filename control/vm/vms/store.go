@@ -9,6 +9,7 @@ import (
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/control/fault"
 	"ringo/control/node/load"
 	"ringo/node/store"
 	"ringo/node/vm"
@@ -31,6 +32,8 @@ type Store interface {
 	Confirm(ctx context.Context) error
 	// MaxMemory is the most memory for VMs on a node that may run this one.
 	MaxMemory() uint64
+	// CheckLiveRestore fails if the VM could start on a node that does not fill its volumes.
+	CheckLiveRestore() error
 }
 
 // nodeStore is the Store of a local VM.
@@ -40,6 +43,8 @@ type nodeStore struct {
 }
 
 func (s *nodeStore) Check([]byte) error { return nil }
+
+func (s *nodeStore) CheckLiveRestore() error { return nil }
 
 func (s *nodeStore) Put(_ context.Context, text []byte) error {
 	return s.manager.Node.Editor.Define(s.Name, text, s.seen)
@@ -77,6 +82,10 @@ type clusterStore struct{ *Entry }
 
 func (s *clusterStore) Check(text []byte) error {
 	return s.manager.Cluster.Member.CheckDefinition(s.Name, text)
+}
+
+func (s *clusterStore) CheckLiveRestore() error {
+	return fault.Field("live", "the VM %s has HA, which needs whole disks; turn its HA off for the time of the restore, or leave live out", s.Name)
 }
 
 func (s *clusterStore) Put(ctx context.Context, text []byte) error {

@@ -1,6 +1,7 @@
 package vms
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -45,14 +46,14 @@ func (s *Manager) withoutLoad(v *vm.VM) v1.VM {
 }
 
 // storageOf returns the bytes of the volumes that a VM's disks write to.
-func (s *Manager) storageOf(d *v1.Definition) uint64 {
+func (l *Local) storageOf(d *v1.Definition) uint64 {
 	var volumes []string
 	for _, disk := range d.Disks {
 		if disk.Volume != "" && !disk.ReadOnly {
 			volumes = append(volumes, disk.Volume)
 		}
 	}
-	return s.Node.Pools.SizeOf(volumes)
+	return l.Node.Pools.SizeOf(volumes)
 }
 
 // convert converts a VM's state and definition.
@@ -85,7 +86,30 @@ func (l *Local) convert(v *vm.VM, st vm.Status) v1.VM {
 	}
 	x.Incoming, x.MigratingTo = l.Node.Migrations.Role(x.Name)
 	x.Status = statusOf(&x, situation{here: &st})
+	l.describeRestore(&x, v)
 	return x
+}
+
+// describeRestore adds the progress of a live restore, also to the reason of the VM's status.
+func (l *Local) describeRestore(x *v1.VM, v *vm.VM) {
+	var missing uint64
+	restores := v.Restores()
+	for _, disk := range x.Definition.Disks {
+		if status, filling := restores[disk.Volume]; filling && !status.OnDemand {
+			missing += status.Size - status.Present
+			x.Restore = &v1.LiveRestore{Target: log.Printable(status.Target), Backup: log.Printable(status.Backup)}
+		}
+	}
+	if x.Restore == nil {
+		return
+	}
+	total := max(l.storageOf(&x.Definition), missing, 1)
+	x.Restore.Percent = min(int(100*(total-missing)/total), 99)
+	progress := fmt.Sprintf("%d %% restored", x.Restore.Percent)
+	if x.Status.Reason != "" {
+		progress = x.Status.Reason + "; " + progress
+	}
+	x.Status.Reason = progress
 }
 
 // describePending sets the next definition and the pending changes of a running VM. It sets neither if the only

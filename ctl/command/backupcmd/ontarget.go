@@ -134,7 +134,7 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 		return err
 	}
 	q := v1.TargetRestore{Backup: args[0], Name: append(args, "")[1], Pool: o.pool, Networks: vmimport.ParseNetworks(o.networks), Local: o.local, Disks: o.disks, Replace: o.replace, DiscardTPM: o.discardTPM}
-	q.NewIdentity = o.wantsNewIdentity()
+	q.NewIdentity, q.Live = o.wantsNewIdentity(), o.live
 	if q.Name == "" {
 		if q.Name, err = o.defaultName(cmd.Context(), c, target, args[0]); err != nil {
 			return err
@@ -152,7 +152,9 @@ func (o *restoreOptions) fromTarget(cmd *cobra.Command, c *client.Client, target
 		return cmp.Or(err, cli.WriteSaved(cmd.OutOrStdout(), p.Text))
 	}
 	err = cli.FollowStarted(cmd, c)(c.Backups().Restore(cmd.Context(), target, q))
-	if err == nil && (len(o.disks) == 0 || o.replace) {
+	if err == nil && o.live {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s: started; ringoctl vm list shows how much of it is restored\n", cli.OneLine(name))
+	} else if err == nil && (len(o.disks) == 0 || o.replace) {
 		fmt.Fprintf(cmd.OutOrStdout(), "%s: restored; start it with: ringoctl vm start %[1]s\n", cli.OneLine(name))
 	}
 	return err

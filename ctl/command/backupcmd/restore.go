@@ -28,7 +28,7 @@ type restoreOptions struct {
 	disks                                    []int
 	networks                                 []string
 	keepIdentity, newIdentity, local, dryRun bool
-	replace, discardTPM                      bool
+	replace, discardTPM, live                bool
 }
 
 func backupRestoreCommand() *cobra.Command {
@@ -36,7 +36,7 @@ func backupRestoreCommand() *cobra.Command {
 	c := cli.Irreversible("The definition of the VM is replaced for good, and with --discard-tpm its TPM. Its volumes go to the trash.", &cobra.Command{
 		Use: "restore FOLDER|URL VM|ID [NAME]", Args: cli.Between(2, 3),
 		Short: "restore a VM from a backup, or write out its disks or the settings",
-		Long: "Makes new volumes and a new VM, which is not started, or replaces one with --replace. With a VM's name it takes\n" +
+		Long: "Makes new volumes and a new VM, or replaces one with --replace. Only --live starts it. With a VM's name it takes\n" +
 			"the newest backup. Under another NAME, or beside its original, the VM gets a new ID, UUID and MAC addresses.\n" +
 			"With --into it needs no node, and writes disk images on this PC.",
 	}, "replace")
@@ -51,7 +51,15 @@ func backupRestoreCommand() *cobra.Command {
 	c.Flags().BoolVar(&o.replace, "replace", false, "replace the stopped VM of that name; those of its volumes that the backup replaces go to the trash")
 	c.Flags().IntSliceVar(&o.disks, "disk", nil, "restore only these disks, by their numbers from 0, as new volumes; with --replace they take the place of the VM's")
 	c.Flags().BoolVar(&o.discardTPM, "discard-tpm", false, "with --replace: discard that VM's TPM for good, if the backup has another or none")
-	return orOnTarget(inBackups(c, toRead, o.run), cli.Between(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace", "discard-tpm", "disk", "dry-run")
+	c.Flags().BoolVar(&o.live, "live", false, "with --target: start the VM at once, and fetch its disks while it runs")
+	confirm := c.PreRunE
+	c.PreRunE = func(cmd *cobra.Command, args []string) error {
+		if o.live && !cmd.Flags().Changed("target") {
+			return fmt.Errorf("%w: --live needs --target, since the node has to read the backup itself", cli.ErrUsage)
+		}
+		return confirm(cmd, args)
+	}
+	return orOnTarget(inBackups(c, toRead, o.run), cli.Between(1, 2), o.fromTarget, "pool", "network", "keep-identity", "new-identity", "local", "replace", "discard-tpm", "disk", "dry-run", "live")
 }
 
 func (o *restoreOptions) run(cmd *cobra.Command, f transfer.Location, args []string) error {

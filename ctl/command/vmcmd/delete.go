@@ -88,6 +88,8 @@ func listDeleted(out io.Writer, volumes []v1.DeletedVolume, trashed string) {
 		what := trashed
 		if v.Kept != "" {
 			what = "stays: " + v.Kept
+		} else if v.ForGood {
+			what = "deleted for good, since its live restore has not ended"
 		}
 		fmt.Fprintln(out, cli.OneLine(v.Name+": "+what))
 	}

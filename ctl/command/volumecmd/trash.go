@@ -43,7 +43,7 @@ func confirmLoss(cmd *cobra.Command, c *client.Client, v *v1.Volume, loss, undo 
 		fmt.Fprintln(out, "It is in use now.")
 	}
 	// An older node has no trash.
-	if _, err := c.Volumes().Trash(cmd.Context()); err != nil || v.Snapshot {
+	if _, err := c.Volumes().Trash(cmd.Context()); err != nil || v.Snapshot || v.Restoring {
 		undo = final
 	}
 	fmt.Fprintln(out, undo)

@@ -96,7 +96,7 @@ func resizeVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 
 func deleteVolume(cmd *cobra.Command, c *client.Client, args []string) error {
 	v, err := c.Volumes().Get(cmd.Context(), args[0])
-	if err == nil && !v.InUse { // the node refuses one that is
+	if err == nil && (!v.InUse || v.Restoring) { // the node refuses one that is in use, unless by its restore
 		err = confirmLoss(cmd, c, &v, "It will be deleted.", restorable)
 	}
 	if err != nil {

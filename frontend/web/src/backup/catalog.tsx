@@ -52,6 +52,7 @@ async function restore(target: string, b: Backup): Promise<void> {
 			replace: false,
 			"discard-tpm": false,
 			local: false,
+			live: false,
 		},
 		body: f => (
 			<>
@@ -68,8 +69,9 @@ async function restore(target: string, b: Backup): Promise<void> {
 					</>
 				) : (
 					<Hint>
-						The VM is made on {state.node?.name}, and is not started. With another name, UUID or origin it does not
-						start with the node either; otherwise that is as in the backup.
+						The VM is made on {state.node?.name}
+						{f.values.live ? "" : ", and is not started"}. With another name, UUID or origin it does not start with the
+						node; otherwise that is as in the backup.
 					</Hint>
 				)}
 				{f.values.replace && f.check("discard-tpm", "Discard its TPM for good, if the backup has another or none")}
@@ -79,6 +81,13 @@ async function restore(target: string, b: Backup): Promise<void> {
 				</div>
 				{f.check("new-identity", "New UUID and MAC addresses")}
 				{state.cluster && !f.values.replace && f.check("local", "Without high availability, even if it had it")}
+				{f.check("live", "Start it at once, and fetch its disks while it runs")}
+				{f.values.live && (
+					<Hint>
+						Until all data has come, the VM needs the target, and cannot have snapshots, backups, migrations or high
+						availability.
+					</Hint>
+				)}
 			</>
 		),
 		async submit({network, ...v}) {
@@ -88,11 +97,12 @@ async function restore(target: string, b: Backup): Promise<void> {
 				"discard-tpm": (v.replace && v["discard-tpm"]) || undefined,
 				// Under the VM's own name, an empty box asks for nothing, and the node avoids a twin.
 				"new-identity": v["new-identity"] || (v.name === nameOf(b) ? undefined : false),
+				live: v.live || undefined, // a node of release 0.4 refuses the field
 				backup: b.id,
 				networks: network ? {"": network} : undefined,
 			}
 			report(
-				`${v.name} is restored`,
+				v.live ? `${v.name} runs, and is being restored` : `${v.name} is restored`,
 				await api("POST /v1/backup-targets/{name}/restores", {name: target, node, body}),
 				node,
 			)

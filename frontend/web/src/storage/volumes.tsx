@@ -87,7 +87,8 @@ const users = (v: Volume): string => (v["used-by"] ? `VMs that use it: ${v["used
 const restorable = "It can be restored from the trash for a day, or until the pool needs the space."
 
 // aftermath says whom a deletion affects, and how it is undone.
-const aftermath = (v: Volume): string => users(v) + (v.snapshot ? "All that is on it is lost." : restorable)
+const aftermath = (v: Volume): string =>
+	users(v) + (v.snapshot || v.restoring ? "All that is on it is lost." : restorable)
 
 // afterShrink says the same of a shrink. Only a plain pool, whose volumes have no number of copies, uses the trash.
 const afterShrink = (v: Volume): string =>
@@ -252,7 +253,7 @@ export function Copies({v}: {v: Volume}) {
 
 // Actions has the buttons of a volume. pools are the ones that can take a clone.
 export function Actions({v, pools}: {v: Volume; pools: string[]}) {
-	const free = !v["in-use"]
+	const free = !v["in-use"] && !v.restoring
 	return (
 		<Buttons>
 			{!!v.copies && (
@@ -263,7 +264,7 @@ export function Actions({v, pools}: {v: Volume; pools: string[]}) {
 			{!v.snapshot && (v.damaged || (v["current-copies"] ?? 0) < (v.copies ?? 0)) && (
 				<Admin run={() => salvage(v)}>Salvage</Admin>
 			)}
-			{!v.snapshot && !v.template && !v.swap && inPool(v.name).volume !== "cluster-log" && (
+			{!v.snapshot && !v.template && !v.swap && !v.restoring && inPool(v.name).volume !== "cluster-log" && (
 				<Admin label={`Resize ${v.name}`} run={() => resize(v)}>
 					Resize
 				</Admin>
@@ -292,7 +293,7 @@ export function Actions({v, pools}: {v: Volume; pools: string[]}) {
 					Rename
 				</Admin>
 			)}
-			{free && (
+			{(free || (v.restoring && !v["used-by"])) && (
 				<Admin label={`Delete ${v.name}`} run={() => remove(v)}>
 					Delete
 				</Admin>

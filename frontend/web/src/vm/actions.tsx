@@ -188,7 +188,13 @@ export async function remove(vm: VM): Promise<void> {
 							head={["Volume", ""]}
 							rows={volumes.map(v => [
 								v.name,
-								!f.values.disks ? "stays" : v.kept ? `stays: ${v.kept}` : "goes to the trash",
+								!f.values.disks
+									? "stays"
+									: v.kept
+										? `stays: ${v.kept}`
+										: v["for-good"]
+											? "is deleted for good: its restore has not ended"
+											: "goes to the trash",
 							])}
 						/>
 					</>

@@ -1,0 +1,318 @@
+package restore
+
+import (
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"ringo/control/backup/catalog"
+	"ringo/control/event"
+	"ringo/control/fault"
+	"ringo/control/task"
+	"ringo/control/vm/ha"
+	"ringo/internal/wait"
+	"ringo/memory/budget"
+	"ringo/node"
+	"ringo/node/log"
+	"ringo/node/storage"
+	"ringo/node/vm"
+	"ringo/storage/hydrate"
+)
+
+const (
+	// liveTerm is the term of a live restore's hold. If the backup is pruned while the node is off, the VM is lost,
+	// so the hold has to outlast the repair of a node.
+	liveTerm = 14 * 24 * time.Hour
+	// scanInterval is the time between two looks for half-filled volumes.
+	scanInterval = 10 * time.Second
+	// holdRetry is the pause after a hold has failed.
+	holdRetry = time.Minute
+	// orphanDelay is how long a map without a volume, or a cluster volume without a VM, is left alone. The restore
+	// that has made it may still be at work on another node.
+	orphanDelay = 5 * time.Minute
+)
+
+// Fetcher carries live restores on: it reads their backups for the guests, holds those backups, and runs the tasks that
+// fetch the rest. Its state follows from the half-filled volumes in the pools, so it resumes after a restart.
+type Fetcher struct {
+	Node    *node.Node
+	Events  *event.Feed
+	Tasks   *task.Manager
+	Heap    *budget.Account
+	Log     *log.Source
+	HA      *ha.Manager
+	Targets *catalog.Manager
+
+	changed wait.Signal
+
+	mu         sync.Mutex // guards what follows, and the fields of the restores
+	restores   map[string]*liveRestore
+	unreadable map[string]error // the volumes whose maps cannot be read
+}
+
+// liveRestore is the state of the volumes that share a storage.RestoreOrigin.Restore.
+type liveRestore struct {
+	origin storage.RestoreOrigin // of any of its disks
+	source *backupSource
+
+	preparing bool     // its volumes and its VM are being made
+	user      string   // who has started it; empty after a restart
+	volumes   []string // those that were half-filled at the last scan
+	hold      *catalog.Hold
+	holdErr   error // why there is no hold
+	holdTried time.Time
+
+	task     *task.Task // nil unless the copy runs
+	advanced time.Time  // when that task has last made progress
+	failure  error      // of the last task
+	pause    time.Duration
+	retryAt  time.Time
+}
+
+// restoreOf returns the restore to which a volume belongs.
+func (f *Fetcher) restoreOf(o storage.RestoreOrigin) *liveRestore {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.register(o)
+}
+
+// register is restoreOf for a caller that holds mu.
+func (f *Fetcher) register(o storage.RestoreOrigin) *liveRestore {
+	if f.restores == nil {
+		f.restores = map[string]*liveRestore{}
+	}
+	if f.restores[o.Restore] == nil {
+		f.restores[o.Restore] = &liveRestore{origin: o, source: newBackupSource(f.Targets, f.Heap, o.Target, o.Backup)}
+	}
+	return f.restores[o.Restore]
+}
+
+// Source implements storage.RestoreSource.
+func (f *Fetcher) Source(o storage.RestoreOrigin) (hydrate.Source, error) {
+	return diskSource{f.restoreOf(o).source, o.Disk}, nil
+}
+
+// begin registers a new restore, and reserves its memory. The caller makes its volumes and its VM, and then calls
+// prepared, also after a failure.
+func (f *Fetcher) begin(user string, o storage.RestoreOrigin) (r *liveRestore, _ error) {
+	o.Restore = rand.Text()
+	f.update(func() {
+		r = f.register(o)
+		r.user, r.preparing = user, true
+	})
+	if err := r.source.reserve(); err != nil {
+		f.end(r, false)
+		return nil, err
+	}
+	return r, nil
+}
+
+// prepared lets the copy of the volumes begin. If none of them is half-filled, the restore ends.
+func (f *Fetcher) prepared(r *liveRestore, volumes []string) {
+	if !slices.ContainsFunc(volumes, f.Node.Pools.IsHalfFilled) {
+		f.end(r, true)
+		return
+	}
+	f.update(func() { r.preparing = false })
+	f.changed.Notify()
+}
+
+func (f *Fetcher) update(change func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	change()
+}
+
+// placeHold holds the backup of a restore that has no hold.
+func (f *Fetcher) placeHold(ctx context.Context, r *liveRestore) error {
+	term := liveTerm
+	if r.origin.OnDemand { // a test does not continue after a restart
+		term = catalog.ReaderTerm
+	}
+	hold, err := f.Targets.HoldAs(ctx, r.origin.Target, r.origin.Backup, r.origin.Restore, term)
+	if err == nil {
+		r.source.setBackup(hold.Backup)
+	}
+	f.update(func() { r.hold, r.holdErr, r.holdTried = hold, err, time.Now() })
+	return err
+}
+
+// end forgets a restore. Its backup stays held unless done is set.
+func (f *Fetcher) end(r *liveRestore, done bool) {
+	f.update(func() { delete(f.restores, r.origin.Restore) })
+	r.source.close()
+	f.dropHold(r, done)
+}
+
+// dropHold ends the renewals of a restore's hold, and the hold itself if done is set.
+func (f *Fetcher) dropHold(r *liveRestore, done bool) {
+	var hold *catalog.Hold
+	f.update(func() { hold, r.hold = r.hold, nil })
+	switch {
+	case hold != nil && done:
+		hold.Release()
+	case hold != nil:
+		hold.Abandon()
+	case done: // the hold from before the node's restart may still be there
+		f.Targets.ReleaseAs(r.origin.Target, r.origin.Backup, r.origin.Restore)
+	}
+}
+
+// isDone reports whether nothing needs the backup of a restore with these volumes any more. A pool that cannot be
+// read may have further ones.
+func (f *Fetcher) isDone(volumes []string) bool {
+	return !f.Node.Pools.AnyUnreadable() && !slices.ContainsFunc(volumes, f.Node.Pools.IsHalfFilled)
+}
+
+// restoreView is a copy of a restore's fields, which is read without the lock.
+type restoreView struct {
+	liveRestore
+	of *liveRestore
+}
+
+// settled returns the restores that are past their preparation, in a fixed order.
+func (f *Fetcher) settled() (all []restoreView) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(f.restores)) {
+		if r := f.restores[id]; !r.preparing {
+			all = append(all, restoreView{*r, r})
+		}
+	}
+	return all
+}
+
+// Run keeps the restores going until ctx ends.
+func (f *Fetcher) Run(ctx context.Context) {
+	changed := f.changed.Watch()
+	defer changed.Close()
+	defer f.stop()
+	s := &scanner{Fetcher: f}
+	for {
+		s.scan(ctx)
+		select {
+		case <-changed.C:
+		case <-time.After(scanInterval):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// stop ends the tasks and the renewals. The guests keep their sources.
+func (f *Fetcher) stop() {
+	for _, was := range f.settled() {
+		if was.task != nil {
+			was.task.Cancel()
+		}
+		f.dropHold(was.of, false)
+	}
+}
+
+// scanner is the state of Run.
+type scanner struct {
+	*Fetcher
+	orphans, lastOrphans map[string]time.Time // since when each was seen, in this scan and in the one before
+}
+
+func (s *scanner) scan(ctx context.Context) {
+	pools := s.Node.Pools
+	s.orphans, s.lastOrphans = map[string]time.Time{}, s.orphans
+	before := s.settled() // first: a restore that settles later may have volumes that the list below lacks
+	volumes, stray := pools.HalfFilled()
+	pools.Restores.Forget()
+	for _, m := range stray {
+		if s.isLongOrphaned(m) {
+			_ = pools.DeleteStrayMap(m) // the next scan tries again
+		}
+	}
+
+	own, unreadable := map[string][]string{}, map[string]error{}
+	for _, volume := range volumes {
+		if !s.isOwn(ctx, volume) {
+			continue
+		}
+		status, err := pools.Restores.Load(volume)
+		if err != nil {
+			unreadable[volume] = err
+			continue
+		}
+		s.restoreOf(status.RestoreOrigin)
+		own[status.Restore] = append(own[status.Restore], volume)
+	}
+	s.update(func() { s.unreadable = unreadable })
+
+	for _, was := range before {
+		if len(own[was.origin.Restore]) == 0 && was.task == nil {
+			s.end(was.of, len(unreadable) == 0 && s.isDone(was.volumes)) // else they may be another node's now
+		}
+	}
+	for _, now := range s.settled() {
+		if volumes := own[now.origin.Restore]; len(volumes) > 0 {
+			s.carryOn(ctx, now, volumes)
+		}
+	}
+}
+
+// carryOn starts the copy of a restore and holds its backup, as far as that is due.
+func (s *scanner) carryOn(ctx context.Context, now restoreView, volumes []string) {
+	r := now.of
+	s.update(func() { r.volumes = volumes })
+	if now.hold == nil && time.Since(now.holdTried) >= holdRetry {
+		if err := s.placeHold(ctx, r); err != nil && now.holdErr == nil && ctx.Err() == nil {
+			s.Log.Logf(log.LevelWarn, "the backup %s cannot be held for its live restore: %s", r.origin.Backup, fault.Summary(err))
+		}
+	}
+	if now.task == nil && !r.origin.OnDemand && !time.Now().Before(now.retryAt) && ctx.Err() == nil {
+		s.startCopy(r, volumes)
+	}
+}
+
+// isOwn reports whether this node is the one to fill a volume. In a cluster pool that is the node of its VM. A volume
+// that has outlived its VM stays with that node, and after a restart goes to any.
+func (s *scanner) isOwn(ctx context.Context, volume string) bool {
+	if s.Node.Pools.ClusterPool(volume) == nil {
+		return true
+	}
+	if v := s.userOf(volume); v != nil {
+		return v.CheckNotTaken() == nil
+	}
+	users, err := s.Node.VMs.OtherUsers(ctx, "", []string{volume})
+	if len(users[volume]) > 0 {
+		return false
+	}
+	_, known := s.Node.Pools.Restores.Status(volume)
+	return known || err == nil && s.isLongOrphaned(volume) && !s.isInUse(volume)
+}
+
+func (s *scanner) isInUse(volume string) bool {
+	p, name, err := s.Node.Pools.Lookup(volume)
+	if err != nil {
+		return true
+	}
+	info, _ := p.Stat(name)
+	return info.InUse
+}
+
+// isLongOrphaned notes an orphan, and reports whether each scan has seen it for orphanDelay.
+func (s *scanner) isLongOrphaned(volume string) bool {
+	since, seen := s.lastOrphans[volume]
+	if !seen {
+		since = time.Now()
+	}
+	s.orphans[volume] = since
+	return time.Since(since) >= orphanDelay
+}
+
+// userOf returns the VM without HA on this node that has one of some volumes, or nil.
+func (f *Fetcher) userOf(volumes ...string) *vm.VM {
+	for _, v := range f.Node.VMs.Local() {
+		if slices.ContainsFunc(v.Latest().Volumes(), func(volume string) bool { return slices.Contains(volumes, volume) }) {
+			return v
+		}
+	}
+	return nil
+}
