@@ -34,7 +34,7 @@ pools:
   - {name: main, device: nvme2n1}
 `,
 		Manage: func(ctx context.Context, nodes []*qt.Managed) error { return restartUnderGuest(ctx, nodes[0]) },
-		Review: checkNoLeak,
+		Review: func(console []byte) error { return checkNoLeak(console, leakSlack) },
 	}
 	uefi := s
 	uefi.Name, uefi.About, uefi.UEFI = "live-uefi", "the same after a boot by UEFI", true
@@ -89,7 +89,7 @@ vms:
 			if boots := bytes.Count(console, []byte("RINGO-GUEST-UP")); boots != 1 {
 				return fmt.Errorf("the guest has booted %d times", boots)
 			}
-			return checkNoLeak(console)
+			return checkNoLeak(console, 1<<20)
 		},
 	}
 }
@@ -140,10 +140,12 @@ func restartOften(ctx context.Context, n *qt.Managed, times int) error {
 
 var upLine = regexp.MustCompile(`ringo-metrics (\{"event":"up".*\})`)
 
+// leakSlack is five times as much as the frames of drivers and page tables vary in QEMU. The records of one handover take
+// 20 KiB, so a few restarts show it if they leak.
+const leakSlack = 64 << 10
+
 // checkNoLeak fails if a live start has fewer frames than the first in free memory, the Go program and the guest together.
-// The frames of drivers and page tables vary a little.
-func checkNoLeak(console []byte) error {
-	const slack = 1 << 20
+func checkNoLeak(console []byte, slack uint64) error {
 	starts := upLine.FindAllSubmatch(console, -1)
 	if len(starts) < 3 {
 		return fmt.Errorf("the console has only %d starts", len(starts))
