@@ -49,8 +49,9 @@ type view map[string]place
 // Tree is the file systems of a guest's disks. Any goroutine may use it.
 type Tree struct {
 	volumes []*Volume
-	// guest is the tree as a Linux guest sees it; nil if it is not known.
+	// guest is the tree as a Linux guest sees it; nil if it is not known, and noGuest then says why.
 	guest   view
+	noGuest error
 	windows *Volume
 	folders folderCache
 }
@@ -62,7 +63,7 @@ func New(volumes []*Volume) *Tree {
 	if t.windows != nil {
 		t.windows.MountPoint = windowsDrive + ":/"
 	}
-	t.guest = t.findLinux()
+	t.guest, t.noGuest = t.findLinux()
 	return t
 }
 
@@ -96,7 +97,7 @@ func (t *Tree) find(escaped string) (n node, name string, err error) {
 	}
 	n, err = v.resolve(within)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+	case isAbsent(err):
 		return node{}, "", notFound("there is no file %s", escaped)
 	case err != nil:
 		return node{}, "", fmt.Errorf("%s: %s", escaped, reason(err))
@@ -112,7 +113,7 @@ func (t *Tree) find(escaped string) (n node, name string, err error) {
 func (t *Tree) viewFor(full string) (_ view, rootName, within string, _ error) {
 	if strings.HasPrefix(full, "/") {
 		if t.guest == nil {
-			return nil, "", "", notFound("no root file system of Linux was found; %s", t.advice())
+			return nil, "", "", notFound("%v; %s", t.noGuest, t.advice())
 		}
 		return t.guest, "root", full, nil
 	}
@@ -153,6 +154,10 @@ func (t *Tree) advice() string {
 		return "none of the file systems can be read"
 	}
 	return "begin the path with one of " + strings.Join(roots, ", ")
+}
+
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
 func notFound(format string, args ...any) error {
