@@ -167,6 +167,9 @@ func (s *Server) downloadFiles(w http.ResponseWriter, q *http.Request, in fileIn
 	w.Header().Set("Content-Type", fileTypes[d.Format])
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 	w.WriteHeader(http.StatusOK) // the audit log gets its entry before the client gets a byte
+	if q.Method == http.MethodHead {
+		return // the server would discard the content as fast as it is read
+	}
 	out := newStallWriter(w)
 	if err = out.FlushError(); err == nil {
 		err = d.Send(flushingWriter{out})
@@ -191,7 +194,7 @@ func (s *Server) beginFileDownload(q *http.Request, in fileInput) (*files.Downlo
 		if snapshot != "" {
 			detail = fmt.Sprintf("snapshot=%.63s", snapshot)
 		}
-		noteAudit(ctx, q.PathValue("name"), fmt.Sprintf("%s path=%.1000q", detail, selection.Path))
+		noteAudit(ctx, q.PathValue("name"), fmt.Sprintf("%s path=%q", detail, selection.ShortPath()))
 	}
 	audit(source.Backup, source.Snapshot)
 	d, err := s.control.Files.Download(ctx, userOf(ctx), source, selection)

@@ -23,7 +23,9 @@ import (
 	"ringo/api/errcode"
 	"ringo/api/v1"
 	"ringo/control/backup/files"
+	"ringo/control/backup/target"
 	"ringo/control/backup/target/targettest"
+	"ringo/frontend/server"
 	"ringo/frontend/server/servertest"
 	"ringo/internal/fileproto"
 	"ringo/testkit/tier"
@@ -34,28 +36,43 @@ type fileSite struct {
 	*site
 	helpers *servertest.FileHelpers
 	bucket  *targettest.Memory
+	spare   *targettest.Memory
 	dir     string // the guest's root
 	ann     client.Files
 }
 
 var demoFiles = v1.FileSource{VM: "demo"}
 
+// spareTarget is the URL of fileSite.spare. Any other leads to fileSite.bucket.
+const spareTarget = "s3://s3.example.com/spare"
+
 func onFileSite(t *testing.T, test func(*testing.T, *fileSite)) {
-	onFakeClock(t, func(t *testing.T) {
-		i := install(t)
-		i.Memory = 512 * mib
-		s := &fileSite{helpers: &servertest.FileHelpers{Boot: 3 * time.Second}, bucket: targettest.NewMemory()}
-		s.site = &site{i.Add("files", servertest.WithTarget(s.bucket), s.helpers.Option), t}
-		var disk []byte
-		s.dir, disk = servertest.DiskWithFiles(t, map[string]string{
-			"etc/fstab": "/dev/mapper/vault /secret ext4 defaults\n", "etc/nginx/nginx.conf": "worker_processes 1;", "secret/.keep": "",
-			"odd/latin1-\xe4": "odd", "odd/<script>.html": "<script>alert(1)</script>",
-		})
-		require.NoError(t, s.As("ann").Upload(t.Context(), "main/data", bytes.NewReader(disk), int64(len(disk)), nil))
-		s.backUp("demo")
-		s.ann = s.As("ann").Files(demoFiles)
-		test(t, s)
+	onFakeClock(t, func(t *testing.T) { test(t, newFileSite(t, (*servertest.Installation).Add)) })
+}
+
+func newFileSite(t *testing.T, add func(*servertest.Installation, string, ...func(*server.Config)) *servertest.Site) *fileSite {
+	i := install(t)
+	i.Memory = 512 * mib
+	s := &fileSite{helpers: &servertest.FileHelpers{Boot: 3 * time.Second}, bucket: targettest.NewMemory(), spare: targettest.NewMemory()}
+	s.site = &site{add(i, "files", s.withTargets, s.helpers.Option), t}
+	var disk []byte
+	s.dir, disk = servertest.DiskWithFiles(t, map[string]string{
+		"etc/fstab": "/dev/mapper/vault /secret ext4 defaults\n", "etc/nginx/nginx.conf": "worker_processes 1;", "secret/.keep": "",
+		"odd/latin1-\xe4": "odd", "odd/<script>.html": "<script>alert(1)</script>",
 	})
+	require.NoError(t, s.As("ann").Upload(t.Context(), "main/data", bytes.NewReader(disk), int64(len(disk)), nil))
+	s.backUp("demo")
+	s.ann = s.As("ann").Files(demoFiles)
+	return s
+}
+
+func (s *fileSite) withTargets(c *server.Config) {
+	c.OpenTarget = func(t target.Config) (target.Store, error) {
+		if t.URL == spareTarget {
+			return s.spare, nil
+		}
+		return s.bucket, nil
+	}
 }
 
 func downloadFile(ctx context.Context, f client.Files, path, format string) (string, error) {
@@ -84,8 +101,10 @@ func (s *fileSite) takeSnapshot(name string) client.Files {
 }
 
 // get sends a GET as ann's browser would.
-func (s *fileSite) get(path string) *http.Response {
-	r, err := http.NewRequestWithContext(s.t.Context(), http.MethodGet, "https://"+s.Address+path, nil)
+func (s *fileSite) get(path string) *http.Response { return s.request(http.MethodGet, path) }
+
+func (s *fileSite) request(method, path string) *http.Response {
+	r, err := http.NewRequestWithContext(s.t.Context(), method, "https://"+s.Address+path, nil)
 	require.NoError(s.t, err)
 	r.Header.Set("Authorization", "Bearer "+s.token("ann", v1.NewToken{}).Token)
 	a, err := s.browser().Do(r)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -19,8 +20,10 @@ func Escape(name string) string {
 	for len(name) > 0 {
 		r, size := utf8.DecodeRuneInString(name)
 		_, ambiguous := escapeAt(name)
-		if ambiguous || r == utf8.RuneError && size == 1 || r < ' ' || r == 0x7f || r == '\\' {
-			fmt.Fprintf(&text, "%%%02X", name[0])
+		if ambiguous || r == utf8.RuneError && size == 1 || unicode.IsControl(r) || r == '\\' {
+			for _, b := range []byte(name[:size]) {
+				fmt.Fprintf(&text, "%%%02X", b)
+			}
 		} else {
 			text.WriteString(name[:size])
 		}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
+	"strings"
 
 	"ringo/api/errcode"
 	"ringo/api/v1"
@@ -23,6 +25,19 @@ type Selection struct {
 	Format string
 	// SkipUnreadable has a zip file list what cannot be read. Otherwise such a file fails the download.
 	SkipUnreadable bool
+}
+
+// ShortPath returns as much of the path as an entry of the audit log has room for. It keeps the file's own name.
+func (s Selection) ShortPath() string {
+	const head, tail = 80, 160
+	short := s.Path
+	if len(short) > head+tail {
+		short = path.Clean(short)
+	}
+	if len(short) > head+tail {
+		short = strings.ToValidUTF8(short[:head]+"..."+short[len(short)-tail:], "")
+	}
+	return short
 }
 
 // Download is a file or a folder whose content comes next.
@@ -51,11 +66,12 @@ func (m *Manager) Download(ctx context.Context, u users.User, source v1.FileSour
 		return nil, err
 	}
 	d := &Download{Selection: s, Source: c.reader.source.about, manager: m, user: u.Name, call: c}
-	if err := d.readRoot(); err != nil {
+	err = d.readRoot()
+	m.failures.set(u.Name, c.reader.source, err)
+	if err != nil {
 		c.close()
 		return nil, err
 	}
-	c.reader.setFailure(u.Name, "")
 	return d, nil
 }
 
@@ -114,7 +130,7 @@ func (d *Download) Send(w io.Writer) error {
 	var err error
 	switch d.Format {
 	case v1.FileFormatRaw:
-		err = d.content(d.Root, zeroFiller{out})
+		err = d.content(d.Root, out)
 	case v1.FileFormatZip:
 		err = d.sendZip(out)
 	default:
@@ -127,7 +143,7 @@ func (d *Download) Send(w io.Writer) error {
 		return err
 	}
 	d.call.reader.warn("a download has failed", err)
-	d.call.reader.setFailure(d.user, fault.Summary(err))
+	d.manager.failures.set(d.user, d.call.reader.source, err)
 	if d.Format == v1.FileFormatStream {
 		return errors.Join(err, fileproto.NewWriter(out).Fail(fault.Summary(err)), out.Flush())
 	}
@@ -162,8 +178,8 @@ func (d *Download) each(f func(fileproto.Item) error) error {
 }
 
 // content copies the current file, for a format that cannot mark a file as broken.
-func (d *Download) content(item fileproto.Item, to fileproto.Sink) error {
-	err := d.stream.Content(to)
+func (d *Download) content(item fileproto.Item, to io.Writer) error {
+	err := d.stream.Content(zeroFiller{to, d.call.ctx})
 	if broken, ok := errors.AsType[*fileproto.BrokenError](err); ok {
 		return d.unreadable(item.Path, broken.Why)
 	}
@@ -196,12 +212,19 @@ func (d *Download) sendStream(out io.Writer) error {
 	return w.End()
 }
 
-// zeroFiller writes the holes of a file as zeroes.
-type zeroFiller struct{ io.Writer }
+// zeroFiller writes the holes of a file as zeroes. A hole may have terabytes, during which nothing is read from the
+// helper, so only ctx tells that the download has been ended.
+type zeroFiller struct {
+	io.Writer
+	ctx context.Context
+}
 
 func (z zeroFiller) Skip(n uint64) error {
 	zeroes := make([]byte, min(n, writeBuffer))
 	for n > 0 {
+		if err := z.ctx.Err(); err != nil {
+			return err
+		}
 		written, err := z.Write(zeroes[:min(n, writeBuffer)])
 		if err != nil {
 			return err

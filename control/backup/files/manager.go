@@ -67,6 +67,8 @@ type Manager struct {
 	Targets *catalog.Manager
 	Starter Starter
 
+	failures failures
+
 	mu      sync.Mutex // guards what follows, and the fields of each reader that say so
 	readers []*reader  // the one that was used last comes last
 	closed  bool

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -26,8 +25,6 @@ const (
 	overlayHeap = 256 << 20
 	// startLimit is how long a helper may take to mount the file systems.
 	startLimit = 10 * time.Minute
-	// maxFailures is for how many users a reader remembers a download that has broken off.
-	maxFailures = 64
 )
 
 var errClosed = errcode.Conflict.New("the helper VM that reads the files has been closed", "repeat the request")
@@ -60,11 +57,10 @@ type reader struct {
 	// may therefore have missed a partition or a file system.
 	diskError error
 	blind     bool
-	failures  map[string]string // why each user's last download has broken off
 }
 
 func newReader(m *Manager, s *source) *reader {
-	r := &reader{manager: m, source: s, ready: make(chan struct{}), failures: map[string]string{}}
+	r := &reader{manager: m, source: s, ready: make(chan struct{})}
 	r.life, r.stop = context.WithCancelCause(context.Background())
 	return r
 }
@@ -256,19 +252,9 @@ func (r *reader) setWarnings(warnings []string) {
 	r.warnings = warnings
 }
 
-// setFailure records why a user's last download has broken off, or "".
-func (r *reader) setFailure(user, why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	maps.DeleteFunc(r.failures, func(name, _ string) bool { return name == user || len(r.failures) > maxFailures })
-	if why != "" {
-		r.failures[user] = why
-	}
-}
-
 // notes returns what a user should know beside a listing.
-func (r *reader) notes(user string) (warnings []string, failure string) {
+func (r *reader) notes() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.warnings), r.failures[user]
+	return slices.Clone(r.warnings)
 }

@@ -105,6 +105,9 @@ func (c *call) connect() (err error) {
 
 // explain turns an error of the connection or of the helper into one for the user.
 func (c *call) explain(err error) error {
+	if helper := c.reader.helper.Life(); helper.Err() != nil { // the connection may have broken before watch has seen that
+		c.reader.fail(context.Cause(helper))
+	}
 	refusal, refused := errors.AsType[*fileproto.Error](err)
 	switch {
 	case refused && refusal.NotFound:
@@ -139,7 +142,8 @@ func (m *Manager) List(ctx context.Context, u users.User, source v1.FileSource, 
 		return v1.FileListing{}, c.explain(err)
 	}
 	l := c.reader.source.about
-	l.Warnings, l.Failed = c.reader.notes(u.Name)
+	l.Warnings = c.reader.notes()
+	l.Failed = m.failures.get(u.Name, c.reader.source)
 	if found.Warning != "" {
 		l.Warnings = append(l.Warnings, found.Warning)
 	}

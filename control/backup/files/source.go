@@ -26,8 +26,8 @@ type source struct {
 	about v1.FileListing // only the fields that name the source
 	// backup is nil for a snapshot.
 	backup *backup.Backup
-	// open opens the disks. A snapshot is opened for each request anew: an open one could not be deleted, reverted to or
-	// migrated. A backup stays open, with its connections, its cache and its hold.
+	// open opens the disks. A snapshot is opened for each request anew: an open one could not be deleted or migrated. A
+	// backup stays open, with its connections, its cache and its hold.
 	open func(context.Context) (*openDisks, error)
 }
 

@@ -73,7 +73,7 @@ func (z *zipWriter) add(item fileproto.Item) error {
 		_, err = io.WriteString(w, fileproto.Unescape(item.Target))
 		return err
 	case item.Kind == fileproto.File:
-		return d.content(item, zeroFiller{w})
+		return d.content(item, w)
 	}
 	return nil
 }

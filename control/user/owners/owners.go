@@ -112,11 +112,19 @@ func mayRestore(u users.User, v *v1.VM, b *backup.Backup) bool {
 
 // Backups lists a VM's backups on all targets, newest first. missing lists the targets that could not be read.
 func (m *Manager) Backups(ctx context.Context, u users.User, name string) (all []v1.Backup, missing []string, err error) {
+	return m.backupsOn(ctx, u, name, "")
+}
+
+// backupsOn is Backups for one target, so that no other one delays or fails it. An empty target stands for all.
+func (m *Manager) backupsOn(ctx context.Context, u users.User, name, target string) (all []v1.Backup, missing []string, err error) {
 	v, err := m.VMs.Find(name)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, t := range m.Targets.List() {
+		if target != "" && t.Name != target {
+			continue
+		}
 		some, err := m.Targets.Select(ctx, t.Name, backup.SubjectOf(&v), func(b *backup.Backup) bool { return mayRestore(u, &v, b) })
 		if err != nil {
 			missing = append(missing, "backup target "+t.Name)
@@ -129,11 +137,11 @@ func (m *Manager) Backups(ctx context.Context, u users.User, name string) (all [
 
 // FindBackup returns one of Backups. An empty target stands for any, and an empty ID for the newest.
 func (m *Manager) FindBackup(ctx context.Context, u users.User, name, target, id string) (v1.Backup, error) {
-	all, missing, err := m.Backups(ctx, u, name)
+	all, missing, err := m.backupsOn(ctx, u, name, target)
 	if err != nil {
 		return v1.Backup{}, err
 	}
-	i := slices.IndexFunc(all, func(b v1.Backup) bool { return b.ID == cmp.Or(id, b.ID) && b.Target == cmp.Or(target, b.Target) })
+	i := slices.IndexFunc(all, func(b v1.Backup) bool { return b.ID == cmp.Or(id, b.ID) })
 	switch {
 	case len(missing) > 0 && (i < 0 || id == ""): // the wanted backup may be on the unreadable target
 		return v1.Backup{}, errcode.PeerFailed.New("the "+missing[0]+" cannot be read", "name a backup of another target, or ask an administrator")
