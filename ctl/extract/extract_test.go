@@ -112,3 +112,16 @@ func TestNothingIsOverwrittenOrFollowed(t *testing.T) {
 	require.ErrorContains(t, err, "is not overwritten")
 	require.Empty(t, namesIn(t, outside))
 }
+
+func TestAFileThatAppearsMeanwhileIsNotOverwritten(t *testing.T) {
+	s, dir := &stream{}, t.TempDir()
+	s.w = fileproto.NewWriter(&s.Buffer)
+	s.file(0, "notes", "old")
+	require.NoError(t, s.w.End())
+	write := func(uint64, uint64) { require.NoError(t, os.WriteFile(dir+"/notes", []byte("new"), 0o600)) }
+	_, err := Into(dir, s, Options{Missed: func(string, string) {}, Progress: write})
+	require.ErrorContains(t, err, "is not overwritten")
+	text, err := os.ReadFile(dir + "/notes")
+	require.NoError(t, err)
+	require.Equal(t, "new", string(text))
+}

@@ -16,13 +16,14 @@ import (
 )
 
 func TestEscapesAreReversible(t *testing.T) {
-	pieces := rapid.SampledFrom([]string{"%", "2", "5", "C", "E4", "0", "a", "\\", "\xe4", "\n", "ä", "\xc3", "%25", "%2F", "\uFFFD"})
+	pieces := rapid.SampledFrom([]string{"%", "2", "5", "C", "E4", "0", "a", "\\", "\xe4", "\n", "ä", "\xc3", "%25", "%2F", "\uFFFD", "\xc2", "\x9b"})
 	rapid.Check(t, func(t *rapid.T) {
 		name := strings.Join(rapid.SliceOf(pieces).Draw(t, "pieces"), "")
 		text := Escape(name)
 		require.Equal(t, name, Unescape(text))
 		require.True(t, utf8.ValidString(text) && !strings.ContainsAny(text, "\\\n"), text)
 	})
+	require.Equal(t, "%C2%9B2J", Escape("\u009b2J"), "a terminal's escape in one character")
 	for _, ordinary := range []string{"100%", "a%20b", "Grüße", "%2F", "%e4", "%00"} {
 		require.Equal(t, ordinary, Escape(ordinary))
 		require.Equal(t, ordinary, Unescape(ordinary))
@@ -102,6 +103,10 @@ func TestACutStreamIsNeverComplete(t *testing.T) {
 func TestHostileStreams(t *testing.T) {
 	file := func(name string) streamEntry { return streamEntry{Entry{Name: name, Kind: File}, 1} }
 	link := streamEntry{Entry{Name: "a", Kind: Link, Target: "/etc"}, 1}
+	var deep []streamEntry
+	for depth := range 100 {
+		deep = append(deep, streamEntry{Entry{Name: strings.Repeat("a", 255), Kind: Folder}, depth + 1})
+	}
 	for about, entries := range map[string][]streamEntry{
 		"a parent":              {file("..")},
 		"a path":                {file("a/b")},
@@ -116,6 +121,11 @@ func TestHostileStreams(t *testing.T) {
 		"a second root":         {{Entry{Name: "z", Kind: File}, 0}},
 		"a negative depth":      {{Entry{Name: "z", Kind: File}, -1}},
 		"an unknown kind":       {{Entry{Name: "z", Kind: "door"}, 1}},
+		"a folder with a size":  {{Entry{Name: "z", Kind: Folder, Size: 1}, 1}},
+		"a type in the mode":    {{Entry{Name: "z", Kind: File, Mode: 1 << 27}, 1}},
+		"a raw target":          {{Entry{Name: "z", Kind: Link, Target: "\x1b[2J"}, 1}},
+		"a file below a loss":   {{Entry{Name: "z", Kind: Folder, Problem: "lost"}, 1}, {Entry{Name: "a", Kind: File}, 2}},
+		"an endless path":       deep,
 		"a file without a body": {{Entry{Name: "z", Kind: File, Size: 1}, 1}},
 	} {
 		var b bytes.Buffer
@@ -136,6 +146,18 @@ func TestHostileStreams(t *testing.T) {
 	require.ErrorIs(t, err, ErrInvalid)
 	_, err = readAll([]byte("E\xff\xff\xff\xff"))
 	require.ErrorIs(t, err, ErrInvalid)
+}
+
+func TestAHelpersReasonsArePrintable(t *testing.T) {
+	var b bytes.Buffer
+	w := NewWriter(&b)
+	require.NoError(t, errors.Join(w.Entry(Entry{Name: "a", Kind: File, Size: 1}, 0), w.Break("\x1b[1J"), w.Fail("\x1b[2J")))
+	r := NewReader(&b)
+	_, err := r.Next()
+	require.NoError(t, err)
+	require.EqualError(t, r.Content(new(textSink)), "?[1J")
+	_, err = r.Next()
+	require.EqualError(t, err, "?[2J")
 }
 
 func TestListingsAreChecked(t *testing.T) {

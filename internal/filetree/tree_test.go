@@ -211,3 +211,25 @@ func TestAFileThatEndsEarlyIsBroken(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, &fileproto.BrokenError{Why: "it is shorter than its size says"}, r.Content(new(textSink)))
 }
+
+func TestANameThatAFolderHasTwiceIsAProblem(t *testing.T) {
+	v := volumeWith(t, "disk0", "ext4", map[string]string{"a": "1", "b": "2"})
+	root, err := viewOf(v, v.Dir).resolve("/")
+	require.NoError(t, err)
+	_, e, next := root.entryAt([]string{"a", "a", "b"}, 0)
+	require.Contains(t, e.Problem, "several files")
+	require.Equal(t, 2, next)
+}
+
+// The folders of this PC have no attributes of NTFS.
+func TestAFileOfNTFSIsNotTrustedWithoutItsAttributes(t *testing.T) {
+	got, err := get(t, New([]*Volume{volumeWith(t, "disk0", "ntfs", map[string]string{"a": "1"})}), "disk0:/a")
+	require.NoError(t, err)
+	require.Contains(t, got["a"], "its attributes cannot be read")
+}
+
+// A folder stands for a file that opens, and fails each read.
+func TestAFileIsReadBeforeItsHolesAreTrusted(t *testing.T) {
+	_, err := newSender(nil).open(t.TempDir(), 1<<20)
+	require.ErrorIs(t, err, syscall.EISDIR)
+}
