@@ -22,7 +22,7 @@ import (
 )
 
 // TestBackupJobs: a node backs up a Linux guest to SeaweedFS by TLS, with object locks, and to OpenSSH. From
-// each it restores a full backup of the running guest, and an incremental one of the stopped guest.
+// each it restores a full backup of the running guest, and an incremental one of the stopped guest, also live.
 func TestBackupJobs(t *testing.T) {
 	schedule(t)
 	const host = "10.0.2.2" // QEMU leads it to loopback
@@ -66,7 +66,7 @@ func testBackupJobs(t *testing.T, name string, targets []v1.BackupTarget, secret
 	}
 	secrets["recovery-key"] = key
 	s := qt.Case{
-		Name: name, SMP: 2, Memory: "1G", Timeout: 15 * time.Minute, Exit: qt.Killed, Files: nodeFiles(), Args: nodeDisks(),
+		Name: name, SMP: 2, Memory: "1G", Timeout: 20 * time.Minute, Exit: qt.Killed, Files: nodeFiles(), Args: nodeDisks(),
 		Config: `
 node: {name: "{node}", state: nvme0n1}
 networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]
@@ -157,6 +157,7 @@ func (r *backupRun) useTarget(target v1.BackupTarget) error {
 		func() error {
 			return errors.Join(r.compare("copy-"+name, 0, blocks.Bytes()), r.compare("copy-"+name, 1, r.data))
 		},
+		func() error { return r.restoreLive(name, stopped.ID, newestBlock(blocks.Bytes())) },
 		func() error { return r.restore(name, v1.TargetRestore{Backup: live.ID, Replace: true}) },
 		func() error { return r.download(clusterVM, 0, &restored) },
 		func() error {
@@ -166,6 +167,25 @@ func (r *backupRun) useTarget(target v1.BackupTarget) error {
 			}
 			return r.start(found)
 		},
+	)
+}
+
+// restoreLive has the guest verify its disk and go on from a block, while it is restored. It ends with a stopped guest.
+func (r *backupRun) restoreLive(target, id string, block int) error {
+	r.flushed = block
+	return inOrder(
+		func() error { return r.restore(target, v1.TargetRestore{Backup: id, Replace: true, Live: true}) },
+		func() error { return r.at.AwaitOutput(r.ctx, clusterVM, fmt.Sprintf(`RINGO-RESUMED %d\.`, block)) },
+		r.works,
+		func() error {
+			return r.until("the live restore ends", func() bool {
+				v, err := r.at.VMs().Get(r.ctx, clusterVM)
+				return err == nil && v.Restore == nil
+			})
+		},
+		r.works,
+		func() error { return r.at.Power(r.ctx, clusterVM, v1.ActionStop) },
+		func() error { return r.compare(clusterVM, 1, r.data) },
 	)
 }
 
