@@ -72,6 +72,9 @@ func (n *Node) RestartAfterPanic(p *panics.Panic, reach panics.Reach) {
 	if !n.canSalvage() {
 		return
 	}
+	if p.InStorage { // it may have been raised again, on a stack without the storage's frames
+		reach = max(reach, panics.Storage)
+	}
 	if !s.panicked.CompareAndSwap(nil, new(time.Now())) {
 		n.awaitSalvage(reach)
 		return

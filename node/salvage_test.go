@@ -149,6 +149,15 @@ func TestAPanicInTheStorageKeepsOnlyVMsWithoutUnflushedWrites(t *testing.T) {
 	})
 }
 
+func TestAPanicOfTheStorageKeepsItsReachWhenItIsRaisedAgain(t *testing.T) {
+	onLiveRig(t, 200*mib, "  - {name: dirty, memory: 8M, kernel: writes, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
+		r.start("dirty")
+		time.Sleep(time.Second)
+		r.RestartAfterPanic(&panics.Panic{Value: "planted", InStorage: true}, panics.Node)
+		require.Zero(t, r.arrive().Kept)
+	})
+}
+
 func TestAPanicKeepsAVMWhoseDisksAreBeingCopied(t *testing.T) {
 	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
 		r.start("a")
