@@ -1,10 +1,6 @@
 package snapshot
 
-import (
-	"time"
-
-	"ringo/storage/block"
-)
+import "time"
 
 // Made returns when a snapshot was taken, which tells it from a later one of its name. It fails for a snapshot that cannot
 // be exported.
@@ -15,6 +11,3 @@ func (m *Manager) Made(vm, name string) (time.Time, error) {
 	}
 	return about.Made, nil
 }
-
-// BlockDisk returns one of the export's Disks by its number. It is closed with the export.
-func (e *Export) BlockDisk(number int) block.Disk { return e.disks[number].Disk }

@@ -147,7 +147,11 @@ func (m *Manager) openSnapshot(ctx context.Context, s *source, vm vmid.Ref, made
 	}
 	o := &openDisks{omitted: e.Omitted, close: e.Close}
 	for _, n := range numbers {
-		o.disks = append(o.disks, filevm.Disk{Disk: block.NewHandle(e.BlockDisk(n), true, nil), Number: n})
+		d, _, err := e.OpenDisk(n)
+		if err != nil {
+			return nil, errors.Join(err, e.Close())
+		}
+		o.disks = append(o.disks, filevm.Disk{Disk: block.NewHandle(d, true, nil), Number: n})
 	}
 	return o, nil
 }
