@@ -25,7 +25,7 @@ func New() *cobra.Command {
 		backupTargetCommands(), backupJobCommands(), backupRunCommand(), backupStatusCommand(),
 		backupFilesCommand(), backupGetCommand(),
 		backupTestCommand(), backupAttachCommand(), backupDetachCommand(), backupDeleteCommand()),
-		cli.Names{"JOB": jobs.Names, "--target": targets.Names, "ID": backupIDs})
+		cli.Names{"JOB": jobs.Names, "--target": targets.Names, "ID": backupIDs, "PATH": cli.Fixed()})
 }
 
 // folderAnd is for a command that takes a folder or a URL, and any number of names.
