@@ -5,10 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"ringo/hv"
 	"ringo/internal/limits"
 	"ringo/internal/panics"
 	"ringo/memory"
 	"ringo/node/live"
+	"ringo/node/vm"
 )
 
 const (
@@ -61,17 +63,32 @@ func (n *Node) RestartAfterLoss(p *panics.Panic) {
 	if !n.canSalvage() || len(n.live.recentPanics()) >= maxPanics {
 		return
 	}
-	n.RestartAfterPanic(p, panics.Storage)
+	n.restartAfter(p, panics.Storage, n.onOrCrashedByHost())
 	panic(p) // that has failed, and has left the disks stopped
+}
+
+// onOrCrashedByHost names the VMs that should run after such a restart. The panic has just ended the one whose vCPU it was
+// on, which is no more at fault than the others.
+func (n *Node) onOrCrashedByHost() (names []string) {
+	for _, v := range n.VMs.List() {
+		if s := v.Status(); vm.IsOn(s.State) || s.Reason.Cause == hv.CauseHost {
+			names = append(names, v.Name())
+		}
+	}
+	return names
 }
 
 // RestartAfterPanic restarts the node under the VMs that a panic cannot have harmed. It returns if it cannot, and the
 // caller then ends the program.
 func (n *Node) RestartAfterPanic(p *panics.Panic, reach panics.Reach) {
-	s, machine := &n.live, n.host.Live
-	if !n.canSalvage() {
-		return
+	if n.canSalvage() {
+		n.restartAfter(p, reach, nil)
 	}
+}
+
+// restartAfter does that. The VMs in boot run afterwards, also if they are off by now.
+func (n *Node) restartAfter(p *panics.Panic, reach panics.Reach, boot []string) {
+	s, machine := &n.live, n.host.Live
 	if p.InStorage { // it may have been raised again, on a stack without the storage's frames
 		reach = max(reach, panics.Storage)
 	}
@@ -87,7 +104,7 @@ func (n *Node) RestartAfterPanic(p *panics.Panic, reach panics.Reach) {
 		restart = machine.GoBack
 	}
 	fault := &live.Fault{Text: fmt.Sprint(p.Value), Place: p.Place, Stack: limits.Cut(string(p.Stack), maxStack)}
-	order := live.Order{Describe: n.describer(fault, n.slotOverwritten), Jump: restart}
+	order := live.Order{Describe: n.describer(fault, n.slotOverwritten), Jump: restart, Boot: boot}
 	failed := make(chan error, 1)
 	go func() { failed <- n.liveEnv().Salvage(reach, order) }()
 	select {
