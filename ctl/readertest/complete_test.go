@@ -17,6 +17,7 @@ import (
 
 // notFileReaders are the packages that look like readers of files, with what they do instead.
 var notFileReaders = map[string]string{
+	"control/backup/files":       "it only writes zip files",
 	"frontend/rfb":               "speaks RFB",
 	"frontend/screen":            "writes PNG",
 	"frontend/web":               "unpacks files of the image",
