@@ -43,13 +43,17 @@ func (i *Interrupt) Attend(f func() (more bool)) (attended bool) {
 		return false
 	}
 	s := &softirq{irq: i, f: f, done: make(chan struct{})}
-	if n, ok := addSoftirq(s); ok {
+	n, bound := addSoftirq(s)
+	if bound {
 		syscall.RawSyscall(callBindSoftirq, i.irq, uintptr(n), 0)
-		defer removeSoftirq(n, s)
-		defer syscall.RawSyscall(callBindSoftirq, i.irq, maxSoftirqs, 0)
 	}
 	for i.Wait() == nil {
 		s.run(false)
+	}
+	// This is not deferred: after a panic in f, the removal would wait for this very goroutine to leave f.
+	if bound {
+		syscall.RawSyscall(callBindSoftirq, i.irq, maxSoftirqs, 0)
+		removeSoftirq(n, s)
 	}
 	return true
 }

@@ -1,6 +1,7 @@
 package nucleus
 
 import (
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -141,4 +142,27 @@ func TestGuestsThreadServesNoInterruptWhileTheCollectorMarks(t *testing.T) {
 	c.deviceInterrupt(vectorDevice)
 	require.Zero(t, softDue[0].Load())
 	require.EqualValues(t, 1, fdTable[fd].count)
+}
+
+// A panic that never arrives would leave the device unserved, without a word in the log.
+func TestAPanicInAHandlerLeavesAttend(t *testing.T) {
+	events, signal, err := os.Pipe()
+	require.NoError(t, err)
+	defer events.Close()
+	defer signal.Close()
+	_, err = signal.Write(oneMore[:])
+	require.NoError(t, err)
+	t.Cleanup(func() { softirqs = [maxSoftirqs]atomic.Pointer[softirq]{} })
+
+	arrived := make(chan any, 1)
+	go func() {
+		defer func() { arrived <- recover() }()
+		(&Interrupt{f: events}).Attend(func() bool { panic("planted") })
+	}()
+	select {
+	case p := <-arrived:
+		require.Equal(t, "planted", p)
+	case <-time.After(30 * time.Second):
+		t.Fatal("the handler's goroutine waits for itself")
+	}
 }
