@@ -68,7 +68,8 @@ func (t *Tree) findLinux() (view, error) {
 	case unreadable != nil: // that may be the root, and without its fstab each mount would be an empty folder
 		return nil, unreadable
 	case fallback != nil:
-		if root := fallback["/"].volume; slices.ContainsFunc(fallbackLines, mountLine.isRoot) {
+		if slices.ContainsFunc(fallbackLines, mountLine.isRoot) {
+			root := fallback["/"].volume
 			root.Warning = cmp.Or(root.Warning, copyWarning)
 		}
 		return t.assemble(fallback, fallbackLines), nil
