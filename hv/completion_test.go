@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/machine"
+	"ringo/network/ether"
+	vswitch "ringo/network/switch"
 	"ringo/storage/block"
 	"ringo/storage/ram"
 )
@@ -39,6 +41,41 @@ func TestPanicAtTheEndOfARequest(t *testing.T) {
 	r := <-v.stopped
 	require.Equal(t, CauseHost, r.Cause)
 	require.Contains(t, r.Detail, "disk0 failed: the error broke")
+	require.Equal(t, StateCrashed, v.State())
+	require.NoError(t, v.Close())
+}
+
+// directLink passes frames to its NIC as the link of a driver VM does, without a switch that would recover a panic.
+type directLink struct {
+	ether.Link
+	nic chan ether.Port
+}
+
+func (l *directLink) Connect(to ether.Port) {
+	if to != nil {
+		l.nic <- to
+	}
+}
+
+// TestPanicUnderAFrame: it ends the VM that receives, and not the sender.
+func TestPanicUnderAFrame(t *testing.T) {
+	network, err := vswitch.New(vswitch.Config{})
+	require.NoError(t, err)
+	port, err := network.Add(vswitch.PortConfig{})
+	require.NoError(t, err)
+	link := &directLink{port, make(chan ether.Port, 1)}
+	v := newTestVM(t, func(c *Config) {
+		c.Machine = MachineRingo2
+		c.Backends = func() (*machine.Backends, error) {
+			return &machine.Backends{NICs: []machine.NIC{{Link: link, MAC: ether.MAC{2, 1}}}}, nil
+		}
+	}, forever)
+	require.NoError(t, v.Start())
+	withoutHeader := ether.Frame{}
+	(<-link.nic).Send([]ether.Frame{withoutHeader})
+	r := <-v.stopped
+	require.Equal(t, CauseHost, r.Cause)
+	require.Contains(t, r.Detail, "nic0 failed")
 	require.Equal(t, StateCrashed, v.State())
 	require.NoError(t, v.Close())
 }

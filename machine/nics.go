@@ -27,10 +27,7 @@ func (m *Machine) addNIC(n NIC) error {
 		}
 		return m.placeNIC(n, v)
 	}
-	wiring := nicio.Config{
-		Name: name, Link: n.Link, MAC: n.MAC,
-		Memory: c.Memory, Clock: c.Clock, Budget: c.Budget, Meter: c.Meter, Log: c.Log,
-	}
+	wiring := nicio.Config{Host: c.dmaHost(), Name: name, Link: n.Link, MAC: n.MAC}
 	var nic pluggable
 	var err error
 	if n.Model == ModelVmxnet3 {

@@ -64,6 +64,8 @@ type driver struct {
 	line      devtest.Line
 	messages  []uint32
 	logged    []string
+	onMessage func()
+	failed    []string // the devices that have ended the VM
 	port, far *vswitch.Port
 	wire      nettest.Sink // takes no offloads
 
@@ -95,12 +97,18 @@ func newDriverOn(t testing.TB, space *memory.Space) *driver {
 	d.far.Connect(&d.wire)
 	d.NIC, err = e1000e.New(e1000e.Config{
 		Name: "nic0", Link: d.port, MAC: own, Memory: d.space, Clock: d.clock, Budget: d.budget,
-		Log: func(format string, args ...any) { d.logged = append(d.logged, fmt.Sprintf(format, args...)) },
+		Log:    func(format string, args ...any) { d.logged = append(d.logged, fmt.Sprintf(format, args...)) },
+		Failed: func(device string, _ any, _ []byte) { d.failed = append(d.failed, device) },
 	})
 	require.NoError(t, err)
 	d.root = pci.New(pci.Config{
 		MMIO: devices.NewMMIOBus(), PIO: devices.NewPortBus(), INTx: [4]devices.Line{1: &d.line},
-		MSI: func(_ uint64, data uint32) { d.messages = append(d.messages, data) },
+		MSI: func(_ uint64, data uint32) {
+			d.messages = append(d.messages, data)
+			if d.onMessage != nil {
+				d.onMessage()
+			}
+		},
 		Low: pci.Window{Start: 1 << 31, Size: 1 << 20}, Ports: pci.Window{Start: 0x1000, Size: 0x1000},
 	})
 	require.NoError(t, d.root.Add(1, d.Function()))

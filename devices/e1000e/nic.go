@@ -24,6 +24,7 @@ type NIC struct {
 	devices.Passive
 	cfg      Config
 	function pci.Function
+	inlet    *nicio.Inlet
 	eeprom   eeprom
 	task     devices.Timer // runs a deferred turn
 
@@ -52,6 +53,7 @@ func New(c Config) (*NIC, error) {
 	n.function.BARs[0] = pci.BAR{Size: barSize, Handler: dwords{n.read, n.write}}
 	n.function.BARs[2] = pci.BAR{Size: portsSize, IO: true, Handler: dwords{n.readPort, n.writePort}}
 	n.intx = devices.NewOutput(devices.LineFunc(n.function.SetINTx))
+	n.inlet = n.cfg.NewInlet((*port)(n))
 	n.rx.backlog.Budget = c.Budget
 	n.task = c.Meter.NewTask(c.Clock, n.deferred)
 	n.Reset()
@@ -89,7 +91,7 @@ func (n *NIC) Resume() error {
 	n.setRunning(true)
 	n.cfg.Link.OnChange(n.followLink)
 	n.followLink()
-	n.cfg.Link.Connect((*port)(n))
+	n.cfg.Link.Connect(n.inlet)
 	n.later()
 	return nil
 }

@@ -254,3 +254,18 @@ func TestFrameLargerThanTheRingIsDropped(t *testing.T) {
 	require.Equal(t, largest, d.take().data)
 	require.EqualValues(t, 1, d.get(MPC))
 }
+
+func TestPanicUnderAFrameEndsTheVM(t *testing.T) {
+	const msi = 5
+	d := newDriver(t)
+	d.configure(d.capability(msi)+2, 1)
+	d.set(IMS, RXT0)
+	d.offer(2)
+	d.onMessage = func() { panic("a fault in the waking of a vCPU") }
+	d.arrive(plain(own, other, 60))
+	d.onMessage = nil
+	require.Equal(t, []string{"nic0"}, d.failed)
+
+	d.arrive(plain(own, other, 60))
+	require.EqualValues(t, 1, d.get(GPRC), "it gets no more frames")
+}

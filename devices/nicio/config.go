@@ -3,23 +3,16 @@ package nicio
 import (
 	"fmt"
 
-	"ringo/devices"
-	"ringo/memory"
-	"ringo/memory/budget"
+	"ringo/devices/dma"
 	"ringo/network/ether"
 )
 
 // Config describes a NIC and what it is wired to.
 type Config struct {
+	dma.Host
 	Name string
 	Link ether.Link // stays the caller's, who closes it after the NIC
 	MAC  ether.MAC
-
-	Memory *memory.Space
-	Clock  devices.Clock
-	Budget *budget.Account                  // lends the backlog; nil is unlimited
-	Meter  *devices.Meter                   // paces deferred turns, or nil
-	Log    func(format string, args ...any) // is told once what a driver did wrong, or nil
 }
 
 // Check refuses an address or a link that no NIC can have.

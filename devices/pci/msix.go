@@ -98,7 +98,7 @@ func (f *Function) Signal(n int) {
 		return
 	}
 	x.mu.Lock()
-	defer x.mu.Unlock() // a frame's sender recovers from a panic in the delivery, and the guest runs on
+	defer x.mu.Unlock() // after a panic in the delivery, the vCPUs must still get to their end
 	v := &x.vectors[n]
 	v.pending = true
 	x.deliver(v)

@@ -174,11 +174,12 @@ func (d *Device) tellChange() {
 	}
 }
 
-// Guard is deferred by what a Model has others call, such as a disk's driver. A panic
-// then ends the VM and not its caller, and the device touches nothing any more.
+// Guard is deferred by what a Model has others call, such as a disk's driver or a frame's sender.
+// A panic then ends the VM and not its caller, and the device touches nothing any more.
 func (d *Device) Guard() {
 	if p := recover(); p != nil {
 		d.broken.Store(true)
+		d.running.Store(false)
 		d.host.Panicked(d.name, p)
 	}
 }

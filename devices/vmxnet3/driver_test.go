@@ -52,6 +52,7 @@ type driver struct {
 	t         testing.TB
 	port, far *vswitch.Port
 	wire      nettest.Sink // takes no offloads
+	failed    []string     // the devices that have ended the VM
 
 	queued, heads, bodies, taken int // counts of descriptors and completions
 }
@@ -70,6 +71,7 @@ func newDriver(t testing.TB) *driver {
 	account := budget.Fixed(1 << 20)
 	d.nic, err = vmxnet3.New(nicio.Config{
 		Name: "nic0", Link: d.port, MAC: own, Memory: d.Memory, Clock: d.Clock, Budget: account, Log: d.Host.Log,
+		Failed: func(device string, _ any, _ []byte) { d.failed = append(d.failed, device) },
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() {

@@ -25,6 +25,7 @@ type NIC struct {
 	devices.Passive
 	cfg      nicio.Config
 	function pci.Function
+	inlet    *nicio.Inlet
 	task     devices.Timer // runs a deferred turn
 
 	turn sync.Mutex
@@ -53,6 +54,7 @@ func New(c nicio.Config) (*NIC, error) {
 	n.function.BARs[0] = pci.BAR{Size: barSize, Handler: doorbells{n}}
 	n.function.BARs[1] = pci.BAR{Size: barSize, Handler: registers{n}}
 	n.intx = devices.NewOutput(devices.LineFunc(n.function.SetINTx))
+	n.inlet = n.cfg.NewInlet((*port)(n))
 	n.rx.backlog.Budget = c.Budget
 	n.rx.recent, n.tx.recent = c.Memory.NewRecent(), c.Memory.NewRecent()
 	n.task = c.Meter.NewTask(c.Clock, n.deferred)
@@ -95,7 +97,7 @@ func (n *NIC) Resume() error {
 	n.setRunning(true)
 	n.cfg.Link.OnChange(n.followLink)
 	n.followLink()
-	n.cfg.Link.Connect((*port)(n))
+	n.cfg.Link.Connect(n.inlet)
 	n.later()
 	return nil
 }

@@ -180,3 +180,12 @@ func FuzzRings(f *testing.F) {
 		devtest.RoundTrip(t, d.nic, d.nic)
 	})
 }
+
+func TestPanicUnderAFrameEndsTheVM(t *testing.T) {
+	d := newDriver(t)
+	d.offer(2, 0)
+	d.OnMessage = func() { panic("a fault in the waking of a vCPU") }
+	d.arrive(frameTo(own, other, 60), frameTo(own, other, 61))
+	require.Equal(t, []string{"nic0"}, d.failed)
+	require.Len(t, d.received(), 1, "it gets no more frames")
+}

@@ -69,7 +69,7 @@ type PortConfig struct {
 	Learned int
 	// Down: the port is made down, for a VM that is not active yet.
 	Down bool
-	// Failed gets the panic of whoever receives frames on this port. The sender, who
+	// Failed gets the panic of a tap, or of whoever receives frames on this port. The sender, who
 	// is another VM, goes on; the port is disconnected, and an ether.Restarter is told so.
 	// Without it the panic goes to the sender.
 	Failed func(reason any, stack []byte)

@@ -144,7 +144,8 @@ func (s *Backends) diskBackend(v *bundle.VM, i int, disk *block.Handle) (hw.Disk
 // nicBackend connects NIC i of a definition to its network.
 func (s *Backends) nicBackend(v *bundle.VM, i int, down bool) (hw.NIC, error) {
 	nic, err := s.env.Networks.Plug(v, i, down, s.vm.heap, func(p any, stack []byte) {
-		s.env.Log.Errorf("VM %s: a NIC failed: %v\n%s", s.vm.Name(), p, stack)
+		// The NIC's device recovers its own panics, and ends the VM.
+		s.env.Log.Errorf("VM %s: the port of a NIC has failed, and receives no more frames: %v\n%s", s.vm.Name(), p, stack)
 	})
 	nic.Model, nic.Slot = hw.Model(v.NICs[i].Model), v.NICSlot(i)
 	label := bundle.ParseNICName(v.NICs[i].Name)

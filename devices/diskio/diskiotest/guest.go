@@ -38,6 +38,8 @@ type Guest struct {
 	Pin      devtest.Line
 	Messages []uint32 // the data of each MSI
 	Logged   []string
+	// OnMessage, if set, is called with each MSI, on the thread that signals.
+	OnMessage func()
 
 	t    T
 	root *pci.Root
@@ -67,7 +69,12 @@ func NewGuestOn(t T, space *memory.Space) *Guest {
 	}}
 	config := pci.Config{
 		MMIO: g.MMIO, Low: pci.Window{Start: 0xC000_0000, Size: 1 << 28},
-		MSI: func(_ uint64, data uint32) { g.Messages = append(g.Messages, data) },
+		MSI: func(_ uint64, data uint32) {
+			g.Messages = append(g.Messages, data)
+			if g.OnMessage != nil {
+				g.OnMessage()
+			}
+		},
 	}
 	config.INTx[pci.Swizzle(slot, 1)] = &g.Pin
 	g.root = pci.New(config)

@@ -118,7 +118,7 @@ func TestPanicUnderAFrameFreesTheQueue(t *testing.T) {
 	require.True(t, c.Reset(), "it takes the locks that the sender had")
 }
 
-// The guest outlives a panic in its NIC. It could free no memory any more, and never power off.
+// With a section open, the VM's memory could never be freed.
 func TestPanicUnderAFrameLeavesNoSectionOpen(t *testing.T) {
 	panics := virtiotest.PanicAtEachAccess(t, func(g *virtiotest.Guest) func() {
 		c, send := guestOnSwitch(t, g, all, nil)
@@ -136,6 +136,20 @@ func TestPanicInTheInterruptFreesTheVectors(t *testing.T) {
 	c.OnInterrupt = func() { panic("a fault in the waking of a vCPU") }
 	send("lost")
 	c.OnInterrupt = nil
-	c.device.ConfigChanged()
+	c.device.Function().Signal(0)
 	require.Equal(t, 1, c.ConfigInterrupts())
+}
+
+// The panic has left the frame's chain unreleased, so that a pause or a reset would wait for ever.
+func TestPanicUnderAFrameEndsTheVM(t *testing.T) {
+	var failed []string
+	c, send := onSwitch(t, all, func(h *virtio.Host) {
+		h.Failed = func(device string, _ any, _ []byte) { failed = append(failed, device) }
+	})
+	c.offer(2, 100)
+	c.Queues[0].WantInterrupt()
+	c.OnInterrupt = func() { panic("a fault in the waking of a vCPU") }
+	send("first")
+	require.Equal(t, []string{"net0"}, failed)
+	require.False(t, c.device.Running(), "it takes no more frames")
 }

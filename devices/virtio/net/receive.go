@@ -21,6 +21,7 @@ func (p *port) Features() ether.Features { return takes(p.offloads.Load(), p.mtu
 // backlog are not taken.
 func (p *port) Send(batch []ether.Frame) int {
 	m := (*model)(p)
+	defer m.device.Guard()
 	in := delivery{gather: len(batch) > 1}
 	defer in.end()
 	filter := m.filter.Load()
