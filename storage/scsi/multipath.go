@@ -37,7 +37,7 @@ func (s *Session) leaveToOthers(writes func(*Session) bool) bool {
 		return false
 	}
 	for _, p := range s.d.paths {
-		if o := p.session; s.canLeaveTo(o) && o.load+imbalance <= s.load && writes(o) {
+		if o := p.session; s.canLeaveTo(o, spareSlots) && o.load+imbalance <= s.load && writes(o) {
 			o.more.Signal()
 			return true
 		}
@@ -45,20 +45,26 @@ func (s *Session) leaveToOthers(writes func(*Session) bool) bool {
 	return false
 }
 
-// canLeaveTo reports whether o, which may be nil, is an equal path that rests and has room.
-func (s *Session) canLeaveTo(o *Session) bool {
-	return o != nil && o.resting && o.open && !o.pause && o.rank == s.rank && o.hasRoom()
+// canLeaveTo reports whether o, which may be nil, is an equal path that rests and has room besides some spare slots.
+func (s *Session) canLeaveTo(o *Session, spare int) bool {
+	return o != nil && o.resting && o.open && !o.pause && o.rank == s.rank && o.hasRoom(spare)
 }
 
-func (s *Session) hasRoom() bool { return !s.full(spareSlots) && s.link.Ready() }
+func (s *Session) hasRoom(spare int) bool { return !s.full(spare) && s.link.Ready() }
 
 // passOn has a full session wake the paths that may have left the waiting tasks to it.
+//
+// It wakes only those that have more room than itself, so that two paths never wake each other in turn.
 func (s *Session) passOn() {
-	if s.d.waiting.first == nil || s.hasRoom() {
+	if s.d.waiting.first == nil || s.hasRoom(spareSlots) {
 		return
 	}
+	spare := spareSlots
+	if !s.hasRoom(0) {
+		spare = 0
+	}
 	for _, p := range s.d.paths {
-		if s.canLeaveTo(p.session) {
+		if s.canLeaveTo(p.session, spare) {
 			p.session.more.Signal()
 		}
 	}
