@@ -9,20 +9,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"ringo/boot"
 	"ringo/hv"
 	"ringo/internal/passthrough"
 	"ringo/machine"
 	"ringo/node/log"
+	"ringo/node/packlinux"
 )
 
 // hugePages is the number of 2 MiB pages for the rings and buffers of disks.
 const hugePages = 40
 
-var (
-	errShutDown = errors.New("the node shuts down")
-	errReset    = errors.New("it has reset itself, as Linux does after a panic")
-)
+var errShutDown = errors.New("the node shuts down")
 
 // guest is an hv.VM.
 type guest interface {
@@ -44,7 +41,6 @@ type Run struct {
 	guest    guest
 	cards    *cards
 	prepared []Service
-	booted   atomic.Bool // the kernel is loaded
 	stopping atomic.Bool // the init was told to shut down
 }
 
@@ -110,9 +106,8 @@ func (r *Run) start() error {
 	c, pack := v.definition(), v.Pack
 	c.Cmdline = cmdline(pack.Cmdline, v.HasStorage(), a.Reserved())
 	c.Backends = func() (*machine.Backends, error) { return backends, nil }
-	c.Files = func() (*hv.Files, error) {
-		return &hv.Files{Kernel: bootOnce{pack.Kernel(), r}, Initrd: pack.Initramfs(), Close: func() error { return nil }}, nil
-	}
+	boot := &packlinux.Boot{Kernel: pack.Kernel(), Initrd: pack.Initramfs(), OnReset: func() { r.Fail(packlinux.ErrReset) }}
+	c.Files = boot.Files
 	c.OnStop = func(_ *hv.VM, why hv.Reason) {
 		if r.stopping.Load() && why.Cause == hv.CausePowerOff {
 			r.end(errShutDown)
@@ -125,8 +120,7 @@ func (r *Run) start() error {
 	}
 	r.guest = g
 	g.Console().SetOutput(v.console.write)
-	defer r.booted.Store(true)
-	return g.Start()
+	return boot.Start(g.Start)
 }
 
 // cmdline keeps Linux out of the memory that the firmware has reserved for the cards: their DMA to those
@@ -143,20 +137,6 @@ func cmdline(base string, storage bool, reserved []passthrough.Range) string {
 		}
 	}
 	return strings.Join(words, " ")
-}
-
-// bootOnce is a kernel that a guest's reset cannot load again.
-type bootOnce struct {
-	boot.File
-	run *Run
-}
-
-func (k bootOnce) ReadAt(p []byte, off int64) (int, error) {
-	if k.run.booted.Load() {
-		k.run.Fail(errReset)
-		return 0, errReset
-	}
-	return k.File.ReadAt(p, off)
 }
 
 // tearDown stops the vCPUs, then has the cards detached and reset.

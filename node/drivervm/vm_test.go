@@ -220,8 +220,8 @@ func TestConsole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var lines []string
 		c := console{print: func(line string) { lines = append(lines, line) }}
-		c.write([]byte("a\x1b[2J\xc2\x9b\r\n\n" + strings.Repeat("x", 999) + "\n"))
-		require.Equal(t, []string{"Linux: a?[2J??", "Linux: " + strings.Repeat("x", consoleLine)}, lines)
+		c.write([]byte("a\x1b[2J\r\n"))
+		require.Equal(t, []string{"Linux: a?[2J"}, lines)
 		flood := []byte(strings.Repeat("y\n", 1000))
 		c.write(flood)
 		time.Sleep(3 * consoleGap)

@@ -7,18 +7,17 @@ import (
 	"net"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
-	"ringo/boot"
 	"ringo/boot/driverpack"
 	"ringo/hv"
 	"ringo/internal/fileproto"
 	"ringo/internal/wait"
 	"ringo/machine"
 	"ringo/node/admission"
+	"ringo/node/packlinux"
 	"ringo/storage/block"
 )
 
@@ -57,9 +56,8 @@ type VM struct {
 	release func()
 	console console
 	// life ends when the helper has stopped, and its cause says why.
-	life   context.Context
-	end    context.CancelCauseFunc
-	booted atomic.Bool
+	life context.Context
+	end  context.CancelCauseFunc
 }
 
 // Check says why no helper can start on this node, whatever memory is free.
@@ -91,7 +89,9 @@ func (s *Starter) Start(disks []Disk) (*VM, error) {
 	v := &VM{}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	heap := s.Memory.Account(admission.VMs)
+	boot := &packlinux.Boot{Kernel: pack.Kernel(), Initrd: pack.FileReader(), OnReset: v.stopped}
 	c := v.definition(pack, disks)
+	c.Files = boot.Files
 	c.Budget = heap
 	ram, overhead := c.Memory+c.DeviceMemory(), c.HostMemory(len(disks), 0)
 	if err := s.Memory.Reserve(ram, overhead, heap); err != nil {
@@ -103,10 +103,9 @@ func (s *Starter) Start(disks []Disk) (*VM, error) {
 		return nil, err
 	}
 	v.guest.Console().SetOutput(v.console.write)
-	if err := v.guest.Start(); err != nil {
+	if err := boot.Start(v.guest.Start); err != nil {
 		return nil, errors.Join(err, v.Close())
 	}
-	v.booted.Store(true)
 	return v, nil
 }
 
@@ -119,25 +118,8 @@ func (v *VM) definition(pack *driverpack.Pack, disks []Disk) hv.Config {
 	return hv.Config{
 		Name: "file-reader", Machine: hv.MachineRingo4, Memory: Memory, VCPUs: 1, Vsock: true, Cmdline: pack.Cmdline,
 		Backends: func() (*machine.Backends, error) { return backends, nil },
-		Files: func() (*hv.Files, error) {
-			return &hv.Files{Kernel: bootOnce{pack.Kernel(), v}, Initrd: pack.FileReader(), Close: func() error { return nil }}, nil
-		},
-		OnStop: func(*hv.VM, hv.Reason) { v.stopped() },
+		OnStop:   func(*hv.VM, hv.Reason) { v.stopped() },
 	}
-}
-
-// bootOnce is a kernel that cannot be loaded again. Linux resets the VM after a panic, and would only panic once more.
-type bootOnce struct {
-	boot.File
-	vm *VM
-}
-
-func (k bootOnce) ReadAt(p []byte, off int64) (int, error) {
-	if k.vm.booted.Load() {
-		k.vm.stopped()
-		return 0, context.Cause(k.vm.life)
-	}
-	return k.File.ReadAt(p, off)
 }
 
 func (v *VM) stopped() { v.end(fmt.Errorf("its Linux has stopped: %s", v.console.cause())) }
