@@ -241,7 +241,7 @@ func TestObstaclesRefuseALiveRestart(t *testing.T) {
 	})
 	onBusyRig(t, func(t *testing.T, r *liveRig) {
 		require.Empty(t, r.obstacles())
-		release, err := r.vm("paused").Hold()
+		release, err := r.vm("paused").Hold(vm.Cloning)
 		require.NoError(t, err)
 		require.Equal(t, []string{"busy"}, r.obstacles())
 		release()

@@ -10,6 +10,7 @@ import (
 	"ringo/hv"
 	"ringo/internal/panics"
 	"ringo/node/live"
+	"ringo/node/vm"
 	"ringo/node/nodetest"
 	"ringo/storage/medium/mediumtest"
 )
@@ -162,7 +163,7 @@ func TestAPanicKeepsAVMWhoseDisksAreBeingCopied(t *testing.T) {
 	onLiveRig(t, 200*mib, "  - {name: a, memory: 8M, kernel: talk, disks: [{volume: main/a}]}\n", func(t *testing.T, r *liveRig) {
 		r.start("a")
 		require.NoError(t, r.vm("a").Pause(t.Context()))
-		_, err := r.vm("a").Hold()
+		_, err := r.vm("a").Hold(vm.Cloning)
 		require.NoError(t, err)
 		require.Empty(t, r.survive(panics.Node).Lost)
 		require.Equal(t, hv.StatePaused, r.stateOf("a"))

@@ -31,6 +31,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.ChooseEarlierPoint:         "choose an earlier recovery point, such as --point {subject}",
 	remedy.ClearBootOptions:           "remove them first with: ringoctl node set --boot-options=",
 	remedy.CloneThenMove:              "clone it without a pool, and then use ringoctl vm move-disk --all",
+	remedy.CloseFiles:                 "wait for the end of its downloads, or end them with: ringoctl backup files {subject}@{item} --close",
 	remedy.CompleteUpdate:             "complete the update with ringoctl cluster update",
 	remedy.ConvertDisk:                "convert that with ringoctl vm move-disk",
 	remedy.ConvertOrUploadRaw:         "do that, or take the file as it is with ringoctl's --format raw",

@@ -175,6 +175,9 @@ func (p *plan) describeSnapshots() error {
 			p.found.add("its snapshot %s is on a cluster pool, with which it migrates only within its cluster, and once the upgrade is final", c.Snapshot)
 		}
 		s.Stays = !p.isLocal(c.Volume) && recognized && s.Definition == a.Definition
+		if err := p.Snapshots.CheckUnread(name, c.Snapshot); err != nil && !s.Stays { // it could not be deleted here afterwards
+			return err
+		}
 		if c.Snapshot == v1.SavedState && !p.isLocal(c.Volume) && !s.Stays { // its checkpoint cannot have another name
 			p.found.add("it is hibernated, and its saved state on the cluster pool %s cannot be adapted to the other node; start it first", s.Pool)
 		}

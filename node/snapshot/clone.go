@@ -88,7 +88,7 @@ func (cl *Clones) Clone(of, name string, o CloneOptions) (*Clone, error) {
 	c := &Clone{clones: cl, snapshots: cl.snapshots, env: cl.env, options: o, original: v.Name(), of: v, end: sync.OnceValue(end), name: name}
 	if c.live = o.Snapshot == "" && v.Machine().State() == hv.StateRunning; c.live || o.Snapshot != "" {
 		c.release = cl.snapshots.jobs.begin(of) // the snapshot does not expire meanwhile
-	} else if c.release, err = v.Hold(); err != nil {
+	} else if c.release, err = v.Hold(vm.Cloning); err != nil {
 		return nil, errors.Join(err, end())
 	}
 	c.release = sync.OnceFunc(c.release)

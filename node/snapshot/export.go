@@ -79,7 +79,11 @@ func (d exportDisk) ReadAt(p []byte, at int64) (int, error) {
 func isBackup(name string) bool { return strings.HasPrefix(name, v1.BackupSnapshot) }
 
 // Export opens a VM for a backup. The caller closes the result.
-func (ex *Exports) Export(ctx context.Context, vmName string, o v1.NewExport) (_ *Export, err error) {
+func (ex *Exports) Export(ctx context.Context, vmName string, o v1.NewExport) (*Export, error) {
+	return ex.export(ctx, vmName, o, vm.Exporting)
+}
+
+func (ex *Exports) export(ctx context.Context, vmName string, o v1.NewExport, by vm.Holder) (_ *Export, err error) {
 	if o.Snapshot != "" && o.Owner+o.Resume.Name+o.Base.Name != "" {
 		return nil, errcode.Invalid.Errorf("snapshot: it does not go with owner, key, resume or base")
 	}
@@ -94,7 +98,7 @@ func (ex *Exports) Export(ctx context.Context, vmName string, o v1.NewExport) (_
 		}
 	}()
 	v.ApplyPending()
-	held, err := ex.hold(e, v, o)
+	held, err := ex.hold(e, v, o, by)
 	e.Holds = held
 	if held {
 		e.closers = append(e.closers, end)
@@ -153,7 +157,7 @@ func skips(o v1.NewExport, i int, d *bundle.Disk) bool {
 }
 
 // hold keeps a stopped VM off if it has disks that are read without a snapshot.
-func (ex *Exports) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err error) {
+func (ex *Exports) hold(e *Export, v *vm.VM, o v1.NewExport, by vm.Holder) (held bool, err error) {
 	d, direct := v.Definition(), false
 	if o.Snapshot != "" {
 		end := ex.snapshots.jobs.begin(d.Name) // it does not expire meanwhile
@@ -190,7 +194,7 @@ func (ex *Exports) hold(e *Export, v *vm.VM, o v1.NewExport) (held bool, err err
 	if on || !direct {
 		return false, nil
 	}
-	release, err := v.Hold()
+	release, err := v.Hold(by)
 	if err != nil {
 		return false, err
 	}

@@ -69,6 +69,8 @@ type Manager struct {
 	jobs      jobs
 	moving    sync.Map // its values are the names of the VMs of BeginMove
 	exporting sync.Map // the names of the temporary snapshots and checkpoints of open exports
+
+	fileReaders sync.Map // its keys are *fileReader
 }
 
 // New makes the manager of a node.
@@ -294,6 +296,9 @@ func (m *Manager) definitionOf(v *vm.VM, name string) (*bundle.VM, *checkpoint.A
 func (m *Manager) Delete(vm, name string) error {
 	s, err := m.findAfresh(vm, name)
 	if err != nil {
+		return err
+	}
+	if err := m.CheckUnread(vm, name); err != nil {
 		return err
 	}
 	if !isBackup(name) {

@@ -29,6 +29,9 @@ func (m *Manager) CheckRename(vm, to string) error {
 	if err != nil {
 		return err
 	}
+	if err := m.CheckUnread(vm, ""); err != nil {
+		return err
+	}
 	if identity.ID() == "" {
 		if err := m.checkCopyTo(vm, to); err != nil {
 			return err

@@ -267,7 +267,7 @@ func (m *Manager) revertDisks(v *vm.VM, a *checkpoint.About) error {
 
 // revertVolumes reverts the volumes and the NVRAM of a stopped VM. begun is false if nothing was changed.
 func (m *Manager) revertVolumes(v *vm.VM, a *checkpoint.About) (begun bool, err error) {
-	release, err := v.Hold()
+	release, err := v.Hold(vm.Reverting)
 	if err != nil {
 		return false, err
 	}

@@ -187,7 +187,7 @@ func (t *taking) plan(name string) (home *storage.NamedStore, err error) {
 
 // stopped snapshots the definition and the volumes of a stopped VM.
 func (t *taking) stopped(p storage.Store, volume string) error {
-	release, err := t.vm.Hold()
+	release, err := t.vm.Hold(vm.Snapshotting)
 	if err != nil {
 		return err
 	}

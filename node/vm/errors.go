@@ -16,8 +16,8 @@ var (
 	ErrHA = errcode.Conflict.Suggest("it belongs to the cluster", remedy.Unprotect)
 	// ErrTemplate means that the operation is not possible on a template.
 	ErrTemplate = errcode.Conflict.New("it is a template", "create a VM from it, or convert it to a VM first")
-	// ErrCopying means that a VM must not run while its disks are copied.
-	ErrCopying = errcode.Conflict.New("it is being cloned", "")
+	// ErrCopying means that a VM must not run while its disks are copied. A Holder says by what.
+	ErrCopying = errcode.Conflict.New("another operation uses its disks", "")
 	// ErrMovingDisk means that a disk move blocks the operation.
 	ErrMovingDisk = errcode.Conflict.New("one of its disks is being moved", "")
 	// ErrNoDisk means that a VM has no disk with the given number.

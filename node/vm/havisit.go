@@ -138,7 +138,7 @@ func (m *Manager) Pin(name string) (v *VM, unpin func(), err error) {
 		return v, func() {}, err
 	}
 	if !h.setPinned(x.Key, true) {
-		return nil, nil, fmt.Errorf("VM %s: %w", name, ErrCopying)
+		return nil, nil, fmt.Errorf("VM %s: %w; try again when that has ended", name, ErrCopying)
 	}
 	if err != nil {
 		v, err = h.claim(name, x)

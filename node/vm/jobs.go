@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -12,17 +11,17 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/node/log"
-	"ringo/node/storage"
 	"ringo/storage/block"
 )
 
 // beginJob reserves the VM for a job. Its error names the job that is in progress.
-func (v *VM) beginJob(j job) (err error) {
+func (v *VM) beginJob(j job) error {
 	if err := cmp.Or(v.keeper().checkJob(), v.CheckWhole()); err != nil {
 		return err
 	}
-	v.update(func(l *lifecycle) { err = errBusy(v, l.begin(j)) })
-	return err
+	var busy job
+	v.update(func(l *lifecycle) { busy = l.begin(j) })
+	return errBusy(v, busy)
 }
 
 // endJob releases the VM, and resumes the hot-plug that the job has deferred.
@@ -31,31 +30,6 @@ func (v *VM) endJob(j job) {
 	if v.Next() != nil || v.Definition().HasChipset() {
 		v.hotplug.start()
 	}
-}
-
-// Hold keeps a stopped or paused VM from running, so that its disks can be copied, until release
-// is called.
-func (v *VM) Hold() (release func(), err error) {
-	err = v.operate(func() error {
-		if v.machine().State() == hv.StateRunning {
-			return fmt.Errorf("clone VM %s: %w; shut it down or pause it first", v.Name(), ErrRunning)
-		}
-		if err := v.dropSecondariesIfOff(); err != nil {
-			return err
-		}
-		if err := v.beginJob(copying); errors.Is(err, ErrMovingDisk) || errors.Is(err, storage.ErrRestoring) {
-			return err
-		} else if errors.Is(err, hv.ErrState) {
-			return err
-		} else if err != nil {
-			return fmt.Errorf("clone VM %s: %w", v.Name(), hv.ErrMoving)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return func() { v.endJob(copying) }, nil
 }
 
 // MarkInDoubt keeps a VM from starting, since it may run on another node. It replaces the job

@@ -39,7 +39,7 @@ type job uint8
 
 const (
 	noJob      job = iota
-	copying        // its disks are cloned, snapshotted or reverted; several of these may overlap
+	copying        // a Holder reads or reverts its disks; several of these may overlap
 	outgoing       // it is the source of a live migration, or of a snapshot while it runs
 	incoming       // it is the destination of a live migration, or of a revert with memory
 	inDoubt        // its migration has ended with a restart of either node, and the outcome is not known
@@ -60,6 +60,7 @@ type lifecycle struct {
 	reverting bool
 	deleted   bool // set before the deletion is stored, and cleared again if that fails
 
+	holders   []*Holder   // see VM.Hold; replaced, never changed in place
 	resuming  *resumption // nil unless it starts from a saved state
 	kept      *Kept       // nil unless it is being restored after a live restart, or is reopening
 	primaries []*Primary  // one for each secondary; replaced, never changed in place

@@ -131,7 +131,7 @@ func errBusy(v *VM, j job) error {
 	case noJob:
 		return nil
 	case copying:
-		return fmt.Errorf("VM %s: %w; wait for the end of that, or cancel the task", v.Name(), ErrCopying)
+		return errHeld(v)
 	case switching:
 		return errSwitching(v.Name())
 	case renaming:

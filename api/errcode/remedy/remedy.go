@@ -28,6 +28,7 @@ var (
 	ChooseEarlierPoint         = errcode.Remedy{Name: "choose-earlier-point"}
 	ClearBootOptions           = errcode.Remedy{Name: "clear-boot-options"}
 	CloneThenMove              = errcode.Remedy{Name: "clone-then-move"}
+	CloseFiles                 = errcode.Remedy{Name: "close-files"}
 	CompleteUpdate             = errcode.Remedy{Name: "complete-update"}
 	ConvertDisk                = errcode.Remedy{Name: "convert-disk"}
 	ConvertOrUploadRaw         = errcode.Remedy{Name: "convert-or-upload-raw"}

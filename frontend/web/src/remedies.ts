@@ -36,6 +36,7 @@ const words: Record<string, string | null> = {
 	"choose-earlier-point": "choose an earlier recovery point, such as {subject}",
 	"clear-boot-options": "remove them first with Boot options under Node",
 	"clone-then-move": "clone it without a pool, and then choose Move storage",
+	"close-files": "wait for the end of the downloads from the snapshot {item} of {subject}, or cancel them in the browser",
 	"complete-update": "complete the update with Update under Cluster",
 	"convert-disk": "choose Move at that disk in the VM's tab Hardware, and give it a new volume",
 	"convert-or-upload-raw": null,
