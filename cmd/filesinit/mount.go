@@ -72,7 +72,7 @@ func mountAll(modules *linuxinit.Modules, volumes []*volume) (all []*filetree.Vo
 				btrfs[v.uuid] = v
 			}
 			if err := v.mount(modules, d, fmt.Sprintf("/mnt/%d", i), volumes); err != nil {
-				v.Problem = "Linux cannot mount it: " + err.Error()
+				v.Problem, v.IOError = "Linux cannot mount it: "+err.Error(), errors.Is(err, unix.EIO)
 			}
 		}
 	}

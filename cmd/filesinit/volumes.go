@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/sys/unix"
+
 	"ringo/internal/fileproto"
 	"ringo/internal/filetree"
 	"ringo/internal/linuxinit"
@@ -118,6 +120,7 @@ func (v *volume) probe() {
 	}
 	if err := v.readStart(); err != nil {
 		v.Type, v.Problem = "unknown", "its beginning cannot be read"
+		v.IOError = errors.Is(err, unix.EIO)
 	}
 }
 

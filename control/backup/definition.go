@@ -23,6 +23,10 @@ func diskNames(definition string) (names []string) {
 	return names
 }
 
+// DefinedDisks returns the bundle.Disk.Name of each disk in the definition of a backup's VM, also of those that the backup
+// lacks.
+func (b *Backup) DefinedDisks() []string { return diskNames(b.VM.Definition) }
+
 // sourceOf returns the volume, LUN or device of a disk, or "" for a disk in the node's memory.
 func sourceOf(disk *yaml.Node) string {
 	return word(disk, "volume") + word(disk, "san") + word(disk, "device")

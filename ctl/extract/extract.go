@@ -216,7 +216,7 @@ func (x *extraction) writeFile(parent *os.Root, name string, item fileproto.Item
 		return err
 	}
 	if broken, ok := errors.AsType[*fileproto.BrokenError](err); ok {
-		x.miss(item, broken.Why)
+		x.miss(item, broken.Text)
 		return nil
 	}
 	return fmt.Errorf("%s: %w", item.Path, err)

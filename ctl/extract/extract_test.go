@@ -77,7 +77,7 @@ func TestWhatIsMissedIsNamedAndLeavesNoFile(t *testing.T) {
 	s, dir, long := newStream(), t.TempDir(), strings.Repeat("z", 300)
 	s.add(1, fileproto.Entry{Name: "a", Kind: fileproto.File, Size: 9, Problem: "deduplicated"}, "")
 	s.add(1, fileproto.Entry{Name: "b", Kind: fileproto.File, Size: 9}, "half")
-	require.NoError(t, s.w.Break("damaged"))
+	require.NoError(t, s.w.Break(fileproto.Failure{Text: "damaged"}))
 	s.file(1, "c", "whole")
 	s.add(1, fileproto.Entry{Name: long, Kind: fileproto.Folder}, "")
 	s.file(2, "inside", "must not land in etc")

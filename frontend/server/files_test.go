@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"archive/zip"
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -443,4 +444,31 @@ func TestLargeDownloadsTakeBoundedMemory(t *testing.T) {
 		require.GreaterOrEqual(t, w.bytes, c.least)
 		require.Less(t, grown, c.heap, c)
 	}
+
+	// The manual states what fits a zip file.
+	zipOf := func(files int) error {
+		helpers.Answer = func(conn io.ReadWriter) { sendEmptyFiles(conn, files) }
+		before, w := liveHeap(), &heapWatcher{}
+		content, err := snapshot.Open(t.Context(), "/many", v1.FileFormatZip)
+		require.NoError(t, err)
+		defer content.Close()
+		_, err = io.Copy(w, content)
+		t.Logf("%d files with paths of 120 bytes as zip: %.1f MiB of heap; %v", files, float64(w.most-before)/mib, err)
+		require.Less(t, w.most, before+128*mib)
+		return err
+	}
+	require.NoError(t, zipOf(300_000))
+	require.Error(t, zipOf(310_000))
+}
+
+// sendEmptyFiles answers with a folder of files, whose paths have 120 bytes.
+func sendEmptyFiles(conn io.Writer, files int) {
+	out := bufio.NewWriter(conn)
+	w := fileproto.NewWriter(out)
+	_ = w.Entry(fileproto.Entry{Name: "many", Kind: fileproto.Folder}, 0)
+	for n := range files {
+		_ = w.Entry(fileproto.Entry{Name: fmt.Sprintf("%0115d", n), Kind: fileproto.File}, 1)
+	}
+	_ = w.End()
+	_ = out.Flush()
 }

@@ -19,7 +19,7 @@ func TestADamagedFileCompletesNoZipFile(t *testing.T) {
 			_ = w.Entry(fileproto.Entry{Name: "etc", Kind: fileproto.Folder}, 0)
 			_ = w.Entry(fileproto.Entry{Name: "a", Kind: fileproto.File, Size: 9}, 1)
 			_, _ = io.WriteString(w, "half")
-			_ = w.Break("it is damaged")
+			_ = w.Break(fileproto.Failure{Text: "it is damaged"})
 			_ = w.End()
 		}
 		_, err := io.ReadAll(s.get("/v1/vms/demo/files/content?path=/etc&skip-unreadable=true").Body)

@@ -17,6 +17,7 @@ const (
 	frameData    = 'D' // the next bytes of the current file
 	frameHole    = 'H' // how many zeroes come next in the current file, in 8 big-endian bytes
 	frameBroken  = 'X' // why the rest of the current file cannot be read, as a JSON string
+	frameIOError = 'I' // the same for a Failure with IOError
 	frameEnd     = '.' // the stream is complete
 
 	headerSize = 5

@@ -69,9 +69,23 @@ type Entry struct {
 	UID      uint32 `json:"uid,omitempty"`
 	GID      uint32 `json:"gid,omitempty"`
 	Target   string `json:"target,omitempty"`
-	// Problem says why the content cannot be read.
+	// Problem says why the content cannot be read. IOError is as in Failure.
 	Problem string `json:"problem,omitempty"`
+	IOError bool   `json:"io-error,omitempty"`
 }
+
+// Failure says why something cannot be read.
+type Failure struct {
+	Text string `json:"text"`
+	// IOError says that a read from a disk has failed. A helper does not learn why, but its node does.
+	IOError bool `json:"io-error,omitempty"`
+}
+
+// Failure returns the entry's problem.
+func (e *Entry) Failure() Failure { return Failure{Text: e.Problem, IOError: e.IOError} }
+
+// SetFailure gives the entry a problem.
+func (e *Entry) SetFailure(f Failure) { e.Problem, e.IOError = f.Text, f.IOError }
 
 // The times that JSON and zip can both hold.
 const (
@@ -198,8 +212,8 @@ func (l *Listing) check(q Request) error {
 
 // Error is the helper's refusal of a request.
 type Error struct {
-	NotFound bool   `json:"not-found,omitempty"`
-	Text     string `json:"text"`
+	NotFound bool `json:"not-found,omitempty"`
+	Failure
 }
 
 func (e *Error) Error() string { return e.Text }

@@ -51,7 +51,7 @@ func readAll(stream []byte) (lines []string, _ error) {
 			err = r.Content(&content)
 		}
 		if broken, ok := errors.AsType[*BrokenError](err); ok {
-			item.Problem = broken.Why
+			item.Problem = broken.Text
 		} else if err != nil {
 			return lines, err
 		}
@@ -66,7 +66,7 @@ func sample() []byte {
 		w.Entry(Entry{Name: "etc", Kind: Folder, Mode: 0o755, Modified: 1700000000}, 0),
 		w.Entry(Entry{Name: "a", Kind: Folder, UID: 1000, GID: 100}, 1),
 		w.Entry(Entry{Name: "sparse%E4", Kind: File, Size: 5<<30 + 2}, 2), w.Skip(5<<30), write(w, "xy"),
-		w.Entry(Entry{Name: "broken", Kind: File, Size: 9}, 1), write(w, "half"), w.Break("damaged"),
+		w.Entry(Entry{Name: "broken", Kind: File, Size: 9}, 1), write(w, "half"), w.Break(Failure{Text: "damaged"}),
 		w.Entry(Entry{Name: "link", Kind: Link, Target: "/a"}, 1),
 		w.Entry(Entry{Name: "locked", Kind: File, Size: 3, Problem: "encrypted"}, 1),
 		w.End(),
@@ -151,7 +151,7 @@ func TestHostileStreams(t *testing.T) {
 func TestAHelpersReasonsArePrintable(t *testing.T) {
 	var b bytes.Buffer
 	w := NewWriter(&b)
-	require.NoError(t, errors.Join(w.Entry(Entry{Name: "a", Kind: File, Size: 1}, 0), w.Break("\x1b[1J"), w.Fail("\x1b[2J")))
+	require.NoError(t, errors.Join(w.Entry(Entry{Name: "a", Kind: File, Size: 1}, 0), w.Break(Failure{Text: "\x1b[1J"}), w.Fail("\x1b[2J")))
 	r := NewReader(&b)
 	_, err := r.Next()
 	require.NoError(t, err)
@@ -203,4 +203,15 @@ func FuzzStream(f *testing.F) {
 			_ = r.Content(new(textSink))
 		}
 	})
+}
+
+func TestABrokenFileSaysWhetherItsDiskHasFailed(t *testing.T) {
+	for _, why := range []Failure{{Text: "input/output error"}, {Text: "unreadable", IOError: true}} {
+		var stream bytes.Buffer
+		w, r := NewWriter(&stream), NewReader(&stream)
+		require.NoError(t, errors.Join(w.Entry(Entry{Name: "a", Kind: File, Size: 1}, 0), w.Break(why)))
+		_, err := r.Next()
+		require.NoError(t, err)
+		require.Equal(t, &BrokenError{why}, r.Content(nil))
+	}
 }

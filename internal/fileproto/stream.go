@@ -45,7 +45,12 @@ func (w *Writer) Skip(zeroes uint64) error {
 }
 
 // Break says why the rest of the current file cannot be read. The stream goes on with the next file.
-func (w *Writer) Break(why string) error { return writeJSON(w.to, frameBroken, why) }
+func (w *Writer) Break(why Failure) error {
+	if why.IOError {
+		return writeJSON(w.to, frameIOError, why.Text)
+	}
+	return writeJSON(w.to, frameBroken, why.Text)
+}
 
 // Fail ends the stream with an error.
 func (w *Writer) Fail(why string) error { return WriteError(w.to, &Error{Text: why}) }
@@ -61,9 +66,9 @@ type Sink interface {
 }
 
 // BrokenError says that a file could be read only in part. The stream goes on after it.
-type BrokenError struct{ Why string }
+type BrokenError struct{ Failure }
 
-func (e *BrokenError) Error() string { return e.Why }
+func (e *BrokenError) Error() string { return e.Text }
 
 // Item is a file in a stream.
 type Item struct {
@@ -155,8 +160,8 @@ func (r *Reader) Content(to Sink) error {
 			if err = r.advance(zeroes); err == nil {
 				err = to.Skip(zeroes)
 			}
-		case kind == frameBroken:
-			err = r.broken(payload)
+		case kind == frameBroken || kind == frameIOError:
+			err = r.broken(kind, payload)
 		default:
 			err = invalid("found a frame %q, expected a file's content", kind)
 		}
@@ -175,11 +180,11 @@ func (r *Reader) advance(n uint64) error {
 	return nil
 }
 
-func (r *Reader) broken(payload []byte) error {
+func (r *Reader) broken(kind byte, payload []byte) error {
 	var why string
 	if err := decode(payload, &why); err != nil {
 		return err
 	}
 	r.left = 0
-	return &BrokenError{printable(why)}
+	return &BrokenError{Failure{Text: printable(why), IOError: kind == frameIOError}}
 }

@@ -15,13 +15,15 @@ import (
 
 // describe returns the entry of a file under an escaped name. It reads no content.
 func (n node) describe(name string) fileproto.Entry {
-	e := fileproto.Entry{Name: name, Kind: fileproto.Folder, Problem: n.problem}
-	if n.problem != "" {
+	e := fileproto.Entry{Name: name, Kind: fileproto.Folder}
+	if n.isMissing() {
+		e.SetFailure(n.problem)
 		return e
 	}
 	info, err := os.Lstat(n.file)
 	if err != nil {
-		e.Kind, e.Problem = fileproto.File, reason(err)
+		e.Kind = fileproto.File
+		e.SetFailure(reason(err))
 		return e
 	}
 	stat := info.Sys().(*syscall.Stat_t)
@@ -35,13 +37,13 @@ func (n node) describe(name string) fileproto.Entry {
 		target, err := os.Readlink(n.file)
 		e.Kind, e.Target = fileproto.Link, fileproto.Escape(target)
 		if err != nil {
-			e.Problem = reason(err)
+			e.SetFailure(reason(err))
 		}
 	default:
 		e.Kind = fileproto.Special
 	}
 	if n.volume.Type == "ntfs" && e.Kind == fileproto.File {
-		e.Problem = ntfsProblem(n.file)
+		e.SetFailure(ntfsProblem(n.file))
 	}
 	return e
 }
@@ -55,16 +57,16 @@ const (
 	ntfsRecall       = 0x400000
 )
 
-// ntfsProblem says why a file's own clusters are not its content, or returns "".
+// ntfsProblem says why a file's own clusters are not its content, if they are not.
 //
 // Windows' deduplication, its compression of system files and its cloud files keep the content elsewhere, and leave a
 // sparse file of the right size. Linux refuses to read some of those, and reads the others as zeroes.
-func ntfsProblem(file string) string {
+func ntfsProblem(file string) fileproto.Failure {
 	var value [4]byte
 	if _, err := unix.Lgetxattr(file, "system.ntfs_attrib", value[:]); err != nil {
-		return "its attributes cannot be read: " + reason(err)
+		return prefixed("its attributes cannot be read: ", reason(err))
 	}
-	return problemOfAttributes(binary.LittleEndian.Uint32(value[:]))
+	return because(problemOfAttributes(binary.LittleEndian.Uint32(value[:])))
 }
 
 func problemOfAttributes(attributes uint32) string {
@@ -101,7 +103,7 @@ func (n node) entryAt(names []string, i int) (child node, e fileproto.Entry, nex
 	child = n.child(fileproto.Unescape(names[i]))
 	e = child.describe(names[i])
 	for next = i + 1; next < len(names) && names[next] == names[i]; next++ {
-		e.Problem = "its folder has several files of this name"
+		e.SetFailure(because("its folder has several files of this name"))
 	}
 	return child, e, next
 }

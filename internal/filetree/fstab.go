@@ -48,7 +48,7 @@ func (t *Tree) findLinux() (view, error) {
 			candidate := viewOf(v, dir)
 			lines, err := candidate.readFstab()
 			if err != nil && !isAbsent(err) {
-				unreadable = fmt.Errorf("/etc/fstab of %s cannot be read: %s", v.Name, reason(err))
+				unreadable = fmt.Errorf("/etc/fstab of %s cannot be read: %s", v.Name, reason(err).Text)
 				continue
 			}
 			if err != nil && !candidate.has("/etc/os-release") {
@@ -123,7 +123,7 @@ func (t *Tree) assemble(v view, lines []mountLine) view {
 			v.bind(l, at.path)
 		case !l.isDisk():
 		case isMisnamed(l, t.volumeOf(l), names):
-			v[at.path] = missing(l, "it is not known which disk has that name")
+			v[at.path] = missing(l, because("it is not known which disk has that name"))
 		default:
 			mounted := t.placeOf(l)
 			v[at.path] = mounted
@@ -178,7 +178,7 @@ func (v view) bind(l mountLine, at string) {
 		}
 	}
 	if len(v)+len(added) > maxMounts {
-		added = view{at: missing(l, "there are too many mounts")}
+		added = view{at: missing(l, because("there are too many mounts"))}
 	}
 	maps.Copy(v, added)
 }
@@ -214,8 +214,8 @@ var families = map[string]string{
 	"ntfs": "ntfs", "ntfs3": "ntfs", "ntfs-3g": "ntfs",
 }
 
-func missing(l mountLine, why string) place {
-	return place{problem: "the guest mounts " + fileproto.Escape(l.source) + " here: " + why}
+func missing(l mountLine, why fileproto.Failure) place {
+	return place{problem: prefixed("the guest mounts "+fileproto.Escape(l.source)+" here: ", why)}
 }
 
 // volumeOf returns the first volume that has the name of a line's source, or nil.
@@ -235,19 +235,19 @@ func (t *Tree) placeOf(l mountLine) place {
 	v := t.volumeOf(l)
 	switch {
 	case v == nil && !l.hasDevice():
-		return missing(l, "the helper mounts only partitions, disks and logical volumes")
+		return missing(l, because("the helper mounts only partitions, disks and logical volumes"))
 	case v == nil:
-		return missing(l, "it is on none of the disks that can be read")
+		return missing(l, because("it is on none of the disks that can be read"))
 	}
 	if v.Dir == "" {
-		unreadable := missing(l, v.Problem)
+		unreadable := missing(l, v.failure())
 		unreadable.volume = v
 		return unreadable
 	}
 	subvolume, named := l.option("subvol")
 	if !named {
 		if id, numbered := l.option("subvolid"); numbered && id != "5" {
-			return missing(l, "its subvolume has only a number; look for it in "+v.Name+":/")
+			return missing(l, because("its subvolume has only a number; look for it in "+v.Name+":/"))
 		} else if numbered {
 			return place{volume: v, file: v.Dir}
 		}
@@ -255,7 +255,7 @@ func (t *Tree) placeOf(l mountLine) place {
 	}
 	n, err := viewOf(v, v.Dir).resolve(subvolume)
 	if err != nil {
-		return missing(l, "its subvolume: "+reason(err))
+		return missing(l, prefixed("its subvolume: ", reason(err)))
 	}
 	return n.place
 }

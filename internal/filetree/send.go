@@ -47,7 +47,7 @@ func (s *sender) sendFolder(n node, e fileproto.Entry, depth int) error {
 		err = syscall.ENAMETOOLONG
 	}
 	if err != nil {
-		e.Problem = reason(err)
+		e.SetFailure(reason(err))
 		return s.stream.Entry(e, depth)
 	}
 	if err := s.stream.Entry(e, depth); err != nil {
@@ -71,7 +71,7 @@ func (s *sender) sendFolder(n node, e fileproto.Entry, depth int) error {
 func (s *sender) sendFile(n node, e fileproto.Entry, depth int) error {
 	f, err := s.open(n.file, e.Size)
 	if err != nil {
-		e.Problem = reason(err)
+		e.SetFailure(reason(err))
 		return s.stream.Entry(e, depth)
 	}
 	defer f.Close()
@@ -121,9 +121,9 @@ func (s *sender) sendContent(f *os.File, size int64) error {
 	return nil
 }
 
-func readFailure(err error) string {
+func readFailure(err error) fileproto.Failure {
 	if err == io.EOF {
-		return "it is shorter than its size says"
+		return because("it is shorter than its size says")
 	}
 	return reason(err)
 }

@@ -37,7 +37,7 @@ func (t *Tree) answer(out *bufio.Writer, q fileproto.Request) error {
 	}
 	listing, err := t.list(n, self, q.After)
 	if err != nil {
-		return refuse(out, fmt.Errorf("%s cannot be read: %s", q.Path, reason(err)))
+		return refuse(out, refusal(q.Path+" cannot be read: ", reason(err)))
 	}
 	return fileproto.WriteListing(out, listing)
 }
@@ -45,7 +45,7 @@ func (t *Tree) answer(out *bufio.Writer, q fileproto.Request) error {
 func refuse(out io.Writer, why error) error {
 	e, ok := errors.AsType[*fileproto.Error](why)
 	if !ok {
-		e = &fileproto.Error{Text: why.Error()}
+		e = &fileproto.Error{Failure: reason(why)}
 	}
 	return fileproto.WriteError(out, e)
 }
@@ -71,7 +71,7 @@ func (t *Tree) list(n node, self fileproto.Entry, after string) (fileproto.Listi
 		return l, nil
 	}
 	if self.Problem != "" {
-		return l, errors.New(self.Problem)
+		return l, refusal("", self.Failure())
 	}
 	names, err := t.folders.read(n.file)
 	if err != nil {

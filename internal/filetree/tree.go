@@ -23,6 +23,8 @@ const windowsDrive = "C"
 // Volume is a partition, a logical volume or a disk, with what was found on it.
 type Volume struct {
 	fileproto.FileSystem
+	// IOError says that its Problem comes from a read that has failed.
+	IOError bool
 	// Dir is where it is mounted; "" if it has a Problem. For btrfs this is the top-level subvolume.
 	Dir string
 	// DefaultDir is where btrfs's default subvolume is mounted; "" if that is Dir.
@@ -33,15 +35,21 @@ type Volume struct {
 
 func (v *Volume) defaultDir() string { return cmp.Or(v.DefaultDir, v.Dir) }
 
+func (v *Volume) failure() fileproto.Failure {
+	return fileproto.Failure{Text: v.Problem, IOError: v.IOError}
+}
+
 // ignoresCase reports whether the guest finds the volume's files in any spelling.
 func (v *Volume) ignoresCase() bool { return v.Type == "ntfs" }
 
-// place is a file or a folder in a volume. If problem is set, the guest has a file system there that is missing.
+// place is a file or a folder in a volume. If it has a problem, the guest has a file system there that is missing.
 type place struct {
 	volume  *Volume
 	file    string
-	problem string
+	problem fileproto.Failure
 }
+
+func (p place) isMissing() bool { return p.problem.Text != "" }
 
 // view is a tree of files: what is mounted at each path. It has the path "/".
 type view map[string]place
@@ -100,7 +108,7 @@ func (t *Tree) find(escaped string) (n node, name string, err error) {
 	case isAbsent(err):
 		return node{}, "", notFound("there is no file %s", escaped)
 	case err != nil:
-		return node{}, "", fmt.Errorf("%s: %s", escaped, reason(err))
+		return node{}, "", refusal(escaped+": ", reason(err))
 	}
 	name = path.Base(path.Clean("/" + within))
 	if name == "/" {
@@ -126,7 +134,7 @@ func (t *Tree) viewFor(full string) (_ view, rootName, within string, _ error) {
 	case v == nil:
 		return nil, "", "", notFound("there is no file system %s; %s", fileproto.Escape(name), t.advice())
 	case v.Dir == "":
-		return nil, "", "", fmt.Errorf("%s cannot be read: %s", v.Name, v.Problem)
+		return nil, "", "", refusal(v.Name+" cannot be read: ", v.failure())
 	}
 	return viewOf(v, v.Dir), strings.ReplaceAll(name, "/", "-"), within, nil
 }
@@ -183,8 +191,8 @@ func (v view) resolve(name string) (node, error) {
 		case element == "..":
 			trail = trail[:max(len(trail)-1, 1)]
 			continue
-		case at.problem != "":
-			return node{}, errors.New(at.problem)
+		case at.isMissing():
+			return node{}, refusal("", at.problem)
 		}
 		next, isLink, err := at.lookup(element)
 		if err != nil {
@@ -213,7 +221,7 @@ func (v view) resolve(name string) (node, error) {
 // lookup finds an entry of a folder by a name that a user may have typed.
 func (n node) lookup(name string) (_ node, isLink bool, _ error) {
 	child := n.child(name)
-	if child.problem != "" {
+	if child.isMissing() {
 		return child, false, nil
 	}
 	info, err := os.Lstat(child.file)
@@ -239,20 +247,4 @@ func (n node) child(name string) node {
 		child.place = place{volume: n.volume, file: n.file + "/" + name}
 	}
 	return child
-}
-
-// reason words an error without the helper's own path.
-func reason(err error) string {
-	errno, ok := errors.AsType[syscall.Errno](err)
-	switch {
-	case !ok:
-		return err.Error()
-	case errno == syscall.ENOKEY:
-		return "the guest has encrypted it"
-	case errno == syscall.EOPNOTSUPP:
-		return "it is stored in a form that Linux cannot read"
-	case errno == syscall.EUCLEAN, errno == syscall.EBADMSG:
-		return "its file system is damaged"
-	}
-	return errno.Error()
 }

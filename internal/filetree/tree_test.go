@@ -209,7 +209,7 @@ func TestAFileThatEndsEarlyIsBroken(t *testing.T) {
 	r := fileproto.NewReader(&out)
 	_, err := r.Next()
 	require.NoError(t, err)
-	require.Equal(t, &fileproto.BrokenError{Why: "it is shorter than its size says"}, r.Content(new(textSink)))
+	require.Equal(t, &fileproto.BrokenError{Text: "it is shorter than its size says"}, r.Content(new(textSink)))
 }
 
 func TestANameThatAFolderHasTwiceIsAProblem(t *testing.T) {
@@ -232,4 +232,21 @@ func TestAFileOfNTFSIsNotTrustedWithoutItsAttributes(t *testing.T) {
 func TestAFileIsReadBeforeItsHolesAreTrusted(t *testing.T) {
 	_, err := newSender(nil).open(t.TempDir(), 1<<20)
 	require.ErrorIs(t, err, syscall.EISDIR)
+}
+
+func TestOnlyAFailedReadIsAnIOError(t *testing.T) {
+	require.True(t, reason(&os.PathError{Op: "read", Path: "/mnt/0/a", Err: syscall.EIO}).IOError)
+	require.False(t, reason(syscall.EUCLEAN).IOError)
+
+	root := volumeWith(t, "disk0p1", "ext4", map[string]string{"etc/fstab": "/dev/sdb1 /srv xfs defaults\n", "srv/.keep": ""})
+	tree := New([]*Volume{root, {Name: "disk1p1", Problem: "unreadable", IOError: true, Aliases: []string{"/dev/sdb1"}}})
+	l, err := list(t, tree, "/", "")
+	require.NoError(t, err)
+	require.Equal(t, []bool{false, true}, []bool{l.Entries[0].IOError, l.Entries[1].IOError})
+	for path, want := range map[string]bool{"/srv": true, "/srv/www": true, "disk1p1:/": true, "/input/output error": false} {
+		_, err := list(t, tree, path, "")
+		var refused *fileproto.Error
+		require.ErrorAs(t, err, &refused)
+		require.Equal(t, want, refused.IOError, path)
+	}
 }

@@ -92,7 +92,7 @@ func (d *Download) readRoot() (err error) {
 	}
 	switch {
 	case d.Root.Problem != "":
-		return d.unreadable(d.Path, d.Root.Problem)
+		return d.unreadable(d.Path, d.Root.Failure())
 	case !isFile && d.Root.Kind != fileproto.Folder:
 		return errcode.Conflict.Errorf("%s is a device, a pipe or a socket, and has no content", d.Path)
 	case !isFile && d.Format == v1.FileFormatRaw:
@@ -116,7 +116,7 @@ func (s *stallReader) Read(p []byte) (int, error) {
 	return c.answer.Read(p)
 }
 
-func (d *Download) unreadable(path, why string) error {
+func (d *Download) unreadable(path string, why fileproto.Failure) error {
 	return errcode.Conflict.Errorf("%s cannot be read: %s", path, d.call.reader.explain(why))
 }
 
@@ -181,7 +181,7 @@ func (d *Download) each(f func(fileproto.Item) error) error {
 func (d *Download) content(item fileproto.Item, to io.Writer) error {
 	err := d.stream.Content(zeroFiller{to, d.call.ctx})
 	if broken, ok := errors.AsType[*fileproto.BrokenError](err); ok {
-		return d.unreadable(item.Path, broken.Why)
+		return d.unreadable(item.Path, broken.Failure)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", item.Path, d.call.explain(err))
@@ -193,13 +193,13 @@ func (d *Download) content(item fileproto.Item, to io.Writer) error {
 func (d *Download) sendStream(out io.Writer) error {
 	w := fileproto.NewWriter(out)
 	err := d.each(func(item fileproto.Item) error {
-		item.Problem = d.call.reader.explain(item.Problem)
+		item.SetFailure(fileproto.Failure{Text: d.call.reader.explain(item.Failure())})
 		if err := w.Entry(item.Entry, item.Depth); err != nil || !item.HasContent() {
 			return err
 		}
 		err := d.stream.Content(w)
 		if broken, ok := errors.AsType[*fileproto.BrokenError](err); ok {
-			return w.Break(d.call.reader.explain(broken.Why))
+			return w.Break(fileproto.Failure{Text: d.call.reader.explain(broken.Failure)})
 		}
 		if err != nil {
 			return d.call.explain(err)

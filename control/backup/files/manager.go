@@ -14,8 +14,6 @@ import (
 	"ringo/control/user/owners"
 	"ringo/control/user/users"
 	"ringo/control/vm/vms"
-	"ringo/internal/locked"
-	"ringo/internal/panics"
 	"ringo/memory/budget"
 	"ringo/node"
 	"ringo/node/filevm"
@@ -23,13 +21,17 @@ import (
 )
 
 const (
-	// maxReaders is how many helper VMs a node runs at once.
+	// maxReaders is how many helper VMs a node has at once, also those that are stopping.
 	maxReaders = 4
 	// maxRequests is how many requests share a helper.
 	maxRequests = 8
 	// IdleTime is how long a helper waits for another request.
 	IdleTime = 10 * time.Minute
+	// stopLimit is how long a request waits for the place of a helper that is stopping.
+	stopLimit = 30 * time.Second
 )
+
+var errStopping = errcode.TooMany.New("a helper VM that has read files must stop first, and still waits for its disks", "repeat the request when their pool or target answers")
 
 // Helper is a helper VM; see filevm.VM.
 type Helper interface {
@@ -69,9 +71,12 @@ type Manager struct {
 
 	failures failures
 
-	mu      sync.Mutex // guards what follows, and the fields of each reader that say so
-	readers []*reader  // the one that was used last comes last
-	closed  bool
+	mu        sync.Mutex    // guards what follows, and the fields of each reader that say so
+	readers   []*reader     // that take requests; the one that was used last comes last
+	stopping  []*reader     // that are being closed
+	stuck     int           // how many helpers could not be stopped; they keep their memory
+	forgotten chan struct{} // is closed when a reader leaves stopping; nil while no request waits for that
+	closed    bool
 }
 
 // sourceOf returns the source of the reader with a key, or nil.
@@ -101,10 +106,7 @@ func (m *Manager) acquire(ctx context.Context, u users.User, q v1.FileSource) (*
 	if err != nil {
 		return nil, err
 	}
-	r, displaced, err := m.enlist(s)
-	if displaced != nil {
-		displaced.close() // first, since the new helper may need its memory
-	}
+	r, err := m.enlist(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -115,37 +117,91 @@ func (m *Manager) acquire(ctx context.Context, u users.User, q v1.FileSource) (*
 	return r, nil
 }
 
-// enlist counts a request for the reader of a source. A new reader displaces an idle one that is unfit, or one too many.
-func (m *Manager) enlist(s *source) (r, displaced *reader, _ error) {
+// enlist counts a request for the reader of a source. A new reader may have to wait until another one has stopped.
+func (m *Manager) enlist(ctx context.Context, s *source) (*reader, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, stopLimit, errStopping)
+	defer cancel()
+	for a := (applicant{source: s}); ctx.Err() == nil; {
+		if r, err := m.tryToEnlist(&a); r != nil || err != nil {
+			return r, err
+		}
+		select {
+		case <-a.retry:
+		case <-ctx.Done():
+		}
+	}
+	return nil, context.Cause(ctx)
+}
+
+// applicant is a request that has no reader yet.
+type applicant struct {
+	source *source
+	// displaced is the idle reader that was retired for it, or nil.
+	displaced *reader
+	// retry is closed when a reader has stopped.
+	retry <-chan struct{}
+}
+
+// tryToEnlist returns neither a reader nor an error if the applicant must wait.
+func (m *Manager) tryToEnlist(a *applicant) (*reader, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed {
-		return nil, nil, errcode.Unavailable.Errorf("the node is shutting down")
-	}
-	r = m.reader(s.key)
+	r := m.reader(a.source.key)
 	switch {
-	case r != nil && r.requests == 0 && r.isUnfit():
-		displaced, r = r, nil
+	case m.closed:
+		return nil, errcode.Unavailable.Errorf("the node is shutting down")
 	case r != nil && r.requests == maxRequests:
-		return nil, nil, errcode.TooMany.New(fmt.Sprintf("%d requests are reading the %s already", maxRequests, s), "wait for the end of one")
-	case r == nil && len(m.readers) == maxReaders:
-		i := slices.IndexFunc(m.readers, func(other *reader) bool { return other.requests == 0 })
-		if i < 0 {
-			return nil, nil, errcode.TooMany.New(fmt.Sprintf("this node is reading the files of %d backups or snapshots already", maxReaders), "wait for the end of a download")
-		}
-		displaced = m.readers[i]
+		return nil, errcode.TooMany.New(fmt.Sprintf("%d requests are reading the %s already", maxRequests, a.source), "wait for the end of one")
+	case r != nil && r.requests == 0 && r.isUnfit():
+		m.retire(r)
+		r = nil
 	}
 	if r == nil {
-		r = newReader(m, s)
+		if !m.hasRoomFor(a.source) {
+			return nil, m.makeRoom(a)
+		}
+		r = newReader(m, a.source)
 	}
-	m.remove(displaced)
 	m.remove(r)
 	m.readers = append(m.readers, r)
 	r.requests++
-	return r, displaced, nil
+	return r, nil
 }
 
-// remove takes a reader, which may be nil, off the list. The caller holds mu.
+// hasRoomFor reports whether a source can get a new helper now. The caller holds mu.
+func (m *Manager) hasRoomFor(s *source) bool {
+	return len(m.readers)+len(m.stopping)+m.stuck < maxReaders && !m.isStopping(s)
+}
+
+// isStopping reports whether the last helper of a source still stops. The next one may need its memory. The caller holds mu.
+func (m *Manager) isStopping(s *source) bool {
+	return slices.ContainsFunc(m.stopping, func(r *reader) bool { return r.source.key == s.key })
+}
+
+// makeRoom retires the reader that has been idle longest, unless one is stopping for the applicant already. It fails if
+// there is none to wait for. The caller holds mu.
+func (m *Manager) makeRoom(a *applicant) error {
+	idle := slices.IndexFunc(m.readers, func(r *reader) bool { return r.requests == 0 })
+	if idle >= 0 && !m.isStopping(a.source) && !slices.Contains(m.stopping, a.displaced) {
+		a.displaced = m.readers[idle]
+		m.retire(a.displaced)
+	}
+	switch {
+	case len(m.stopping) > 0:
+	case m.stuck > 0:
+		return errcode.TooMany.New(fmt.Sprintf("this node has %d helper VMs that read files, and %d of them cannot be stopped", maxReaders, m.stuck),
+			"wait for the end of a download, or restart the node")
+	default:
+		return errcode.TooMany.New(fmt.Sprintf("this node is reading the files of %d backups or snapshots already", maxReaders), "wait for the end of a download")
+	}
+	if m.forgotten == nil {
+		m.forgotten = make(chan struct{})
+	}
+	a.retry = m.forgotten
+	return nil
+}
+
+// remove takes a reader off the list of those that take requests. The caller holds mu.
 func (m *Manager) remove(r *reader) (was bool) {
 	i := slices.Index(m.readers, r)
 	if i < 0 {
@@ -166,61 +222,16 @@ func (m *Manager) release(r *reader) {
 
 // leave undoes enlist. After the last request a reader waits IdleTime for the next, unless it has no helper that runs.
 func (m *Manager) leave(r *reader) {
-	useless := locked.Get(&m.mu, func() bool {
-		r.requests--
-		if r.requests > 0 || !slices.Contains(m.readers, r) {
-			return false
-		}
-		if !r.runs() {
-			return m.remove(r)
-		}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r.requests--
+	switch {
+	case r.requests > 0 || !slices.Contains(m.readers, r):
+	case !r.runs():
+		m.retire(r)
+	default:
 		var timer *time.Timer
-		timer = time.AfterFunc(IdleTime, func() { m.closeIf(r, func() bool { return r.idle == timer && r.requests == 0 }) })
+		timer = time.AfterFunc(IdleTime, func() { m.retireIf(r, func() bool { return r.idle == timer && r.requests == 0 }) })
 		r.idle = timer
-		return false
-	})
-	if useless {
-		r.close()
 	}
-}
-
-// closeIf closes a reader that is on the list, if a condition holds under mu.
-func (m *Manager) closeIf(r *reader, condition func() bool) {
-	if locked.Get(&m.mu, func() bool { return condition() && m.remove(r) }) {
-		r.close()
-	}
-}
-
-// Close ends the helper of a source now, and so its downloads. It is no error if there is none.
-func (m *Manager) Close(ctx context.Context, u users.User, q v1.FileSource) error {
-	s, err := m.find(ctx, u, q)
-	if err != nil {
-		return err
-	}
-	if r := locked.Get(&m.mu, func() *reader { return m.reader(s.key) }); r != nil {
-		m.closeIf(r, func() bool { return true })
-	}
-	return nil
-}
-
-// CloseIdle ends the helpers of a backup that no request uses, so that their holds do not prevent its deletion.
-func (m *Manager) CloseIdle(target, id string) {
-	for _, r := range locked.Get(&m.mu, func() []*reader { return slices.Clone(m.readers) }) {
-		if about := &r.source.about; about.Target == target && about.Backup == id {
-			m.closeIf(r, func() bool { return r.requests == 0 })
-		}
-	}
-}
-
-// CloseAll ends all helpers, and refuses further requests.
-func (m *Manager) CloseAll() {
-	all := locked.Get(&m.mu, func() []*reader {
-		m.closed = true
-		return slices.Clone(m.readers)
-	})
-	var closing panics.Group
-	for _, r := range all {
-		closing.Go(func() { m.closeIf(r, func() bool { return true }) })
-	}
-	closing.Wait()
 }

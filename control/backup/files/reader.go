@@ -1,6 +1,7 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/control/fault"
+	"ringo/internal/fileproto"
 	"ringo/internal/oplock"
 	"ringo/internal/panics"
 	"ringo/memory/budget"
@@ -44,6 +46,8 @@ type reader struct {
 	// ready is closed when the helper has mounted the file systems, or life has ended.
 	ready   chan struct{}
 	started atomic.Bool
+	// closed is closed when the reader has released all that it can.
+	closed chan struct{}
 
 	turn     oplock.Mutex // guards what follows; it is held while disks are opened and closed
 	users    int          // of the open disks: the requests, and the helper's start
@@ -60,7 +64,7 @@ type reader struct {
 }
 
 func newReader(m *Manager, s *source) *reader {
-	r := &reader{manager: m, source: s, ready: make(chan struct{})}
+	r := &reader{manager: m, source: s, ready: make(chan struct{}), closed: make(chan struct{})}
 	r.life, r.stop = context.WithCancelCause(context.Background())
 	return r
 }
@@ -88,7 +92,7 @@ func (r *reader) begin(ctx context.Context) error {
 		return err
 	}
 	if r.helper == nil {
-		if err := r.start(); err != nil {
+		if err := r.start(ctx); err != nil {
 			r.detach()
 			return err
 		}
@@ -121,7 +125,7 @@ func (r *reader) attach(ctx context.Context) error {
 		for _, d := range open.disks {
 			r.overlays = append(r.overlays, overlay.New(d.Info(), account, r.noteDiskError))
 		}
-		r.setWarnings(missingDisks(open.omitted))
+		r.setWarnings(open.warnings())
 	}
 	if !slices.EqualFunc(open.disks, r.overlays, func(d filevm.Disk, o *overlay.Disk) bool { return d.Info().Size == o.Info().Size }) {
 		changed := errcode.Conflict.New("a read-only disk of the VM has changed", "repeat the request")
@@ -151,7 +155,10 @@ func (r *reader) detach() {
 
 // start boots the helper. It uses the disks until it is ready, also if the request that has started it leaves. The caller
 // holds turn.
-func (r *reader) start() error {
+func (r *reader) start(ctx context.Context) error {
+	if err := cmp.Or(context.Cause(r.life), context.Cause(ctx)); err != nil { // the disks have taken long to open
+		return err
+	}
 	var disks []filevm.Disk
 	for i, o := range r.overlays {
 		disks = append(disks, filevm.Disk{Disk: o, Number: r.open.disks[i].Number})
@@ -177,7 +184,7 @@ func (r *reader) watch(helper Helper) {
 		}
 		r.fail(context.Cause(helper.Life()))
 	}
-	r.manager.closeIf(r, func() bool { return true })
+	r.manager.retireIf(r, func() bool { return true })
 }
 
 func (r *reader) awaitMounts(helper Helper) error {
@@ -214,20 +221,23 @@ func (r *reader) warn(what string, err error) {
 	r.manager.Log.Logf(log.LevelWarn, "files of %s: %s: %s", r.source, what, fault.Summary(err))
 }
 
-// close ends the requests, the helper and the disks, in that order. The manager calls it once.
-func (r *reader) close() {
-	r.stop(errClosed)
+// close ends the helper and then the disks, and reports whether the helper has stopped. The manager calls it once, after
+// the end of life.
+func (r *reader) close() (stopped bool) {
 	r.turn.Lock()
 	defer r.turn.Unlock()
 	for _, o := range r.overlays {
 		_ = o.Close() // it has only memory; the helper's reads fail now, so that it can stop
 	}
+	var err error
 	if r.helper != nil {
-		if err := r.helper.Close(); err != nil {
-			r.warn("its helper VM does not stop", err)
-		}
+		err = r.helper.Close()
+	}
+	if err != nil {
+		r.warn("its helper VM does not stop", err)
 	}
 	r.detach()
+	return err == nil
 }
 
 func (r *reader) noteDiskError(err error) {
@@ -237,13 +247,13 @@ func (r *reader) noteDiskError(err error) {
 }
 
 // explain adds the reason to a helper's report of a failed read. The helper itself sees only an I/O error.
-func (r *reader) explain(problem string) string {
+func (r *reader) explain(f fileproto.Failure) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.diskError == nil || !isIOError(problem) {
-		return problem
+	if f.IOError && f.Text != "" && r.diskError != nil { // an entry without a problem must not get one
+		return f.Text + ": " + fault.Summary(r.diskError)
 	}
-	return problem + ": " + fault.Summary(r.diskError)
+	return f.Text
 }
 
 func (r *reader) setWarnings(warnings []string) {

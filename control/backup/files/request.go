@@ -15,6 +15,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/user/users"
 	"ringo/internal/fileproto"
+	"ringo/internal/panics"
 )
 
 const (
@@ -23,12 +24,17 @@ const (
 	answerLimit = 100 * time.Second
 	// stallLimit is how long a download waits for the helper's next bytes. It has to list each folder first.
 	stallLimit = 10 * time.Minute
+	// releaseLimit is how long the end of a request waits until a snapshot's volumes are closed.
+	releaseLimit = 10 * time.Second
 	// requestHeap is the host memory of a request: the largest frame, what it decodes to, and buffers.
 	requestHeap = 8 << 20
 	readBuffer  = 32 << 10
 )
 
-var errSlow = errcode.Timeout.New(fmt.Sprintf("the helper VM that reads the files has not answered within %v, and goes on", answerLimit), "repeat the request")
+var (
+	errSlow        = errcode.Timeout.New(fmt.Sprintf("the helper VM that reads the files has not answered within %v, and goes on", answerLimit), "repeat the request")
+	errSourceHangs = errcode.Timeout.New(fmt.Sprintf("the snapshot's pool or the backup's target has not answered within %v", answerLimit), "repeat the request when it does")
+)
 
 // call is a request to a helper.
 type call struct {
@@ -63,10 +69,14 @@ func (m *Manager) ask(ctx context.Context, u users.User, source v1.FileSource, q
 		c.limit.Stop()
 		c.cancel(nil)
 	})
-	if c.reader, err = m.acquire(c.ctx, u, source); err != nil {
+	c.reader, err = inTime(c.ctx, m.Heap, func() (*reader, error) { return m.acquire(c.ctx, u, source) }, m.release)
+	if errors.Is(err, errSlow) {
+		return nil, errSourceHangs
+	}
+	if err != nil {
 		return nil, err
 	}
-	c.onClose(func() { m.release(c.reader) })
+	c.onClose(c.release)
 	if err := c.connect(); err != nil {
 		return nil, c.explain(err)
 	}
@@ -83,6 +93,23 @@ func (c *call) close() {
 		last := c.ends[len(c.ends)-1]
 		c.ends = c.ends[:len(c.ends)-1]
 		last()
+	}
+}
+
+// release gives the reader back. It waits for that, so that the user's next request finds the snapshot free. A call that
+// has reached its limit waits no longer: the pool may hang.
+func (c *call) release() {
+	released := make(chan struct{})
+	panics.Go(func() {
+		defer close(released)
+		c.reader.manager.release(c.reader)
+	})
+	if errors.Is(context.Cause(c.ctx), errSlow) {
+		return
+	}
+	select {
+	case <-released:
+	case <-time.After(releaseLimit):
 	}
 }
 
@@ -113,7 +140,7 @@ func (c *call) explain(err error) error {
 	case refused && refusal.NotFound:
 		return errcode.NotFound.Errorf("%s: %w", c.reader.source, err)
 	case refused:
-		return errcode.Conflict.Errorf("%s: %s", c.reader.source, c.reader.explain(refusal.Text))
+		return errcode.Conflict.Errorf("%s: %s", c.reader.source, c.reader.explain(refusal.Failure))
 	case c.reader.life.Err() != nil:
 		return context.Cause(c.reader.life)
 	case c.ctx.Err() != nil:
@@ -124,9 +151,6 @@ func (c *call) explain(err error) error {
 
 // isDamage reports whether a read has failed because of the backup itself, and so will fail again.
 func isDamage(err error) bool { return errors.Is(err, backup.ErrDamaged) }
-
-// isIOError reports whether a helper's text ends with Linux's words for a read that its disk has failed.
-func isIOError(problem string) bool { return strings.HasSuffix(problem, "input/output error") }
 
 // List returns the file systems of a source if path is empty. Otherwise it describes a file, and for a folder the page of
 // entries behind the name after.
@@ -163,7 +187,7 @@ func (m *Manager) List(ctx context.Context, u users.User, source v1.FileSource, 
 }
 
 func (r *reader) describe(e fileproto.Entry) v1.FileEntry {
-	f := v1.FileEntry{Name: e.Name, Kind: string(e.Kind), Size: e.Size, Mode: e.Mode, UID: e.UID, GID: e.GID, Target: e.Target, Problem: r.explain(e.Problem)}
+	f := v1.FileEntry{Name: e.Name, Kind: string(e.Kind), Size: e.Size, Mode: e.Mode, UID: e.UID, GID: e.GID, Target: e.Target, Problem: r.explain(e.Failure())}
 	if e.Modified != 0 {
 		f.Modified = e.ModTime()
 	}

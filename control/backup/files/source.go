@@ -1,11 +1,11 @@
 package files
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringo/api/bundle"
@@ -34,9 +34,10 @@ type source struct {
 // openDisks are the read-only disks of a source.
 type openDisks struct {
 	disks []filevm.Disk
-	// omitted says which disks of the VM are missing.
-	omitted []string
-	close   func() error
+	// defined has the bundle.Disk.Name of each disk that the VM had, and included the numbers of those in the source.
+	defined  []string
+	included []int
+	close    func() error
 }
 
 func (s *source) String() string {
@@ -96,8 +97,9 @@ func (m *Manager) findBackup(ctx context.Context, u users.User, q v1.FileSource)
 
 // openBackup does not wait for the target: each disk connects at its first read.
 func (m *Manager) openBackup(target string, b *backup.Backup, numbers []int) *openDisks {
-	o := &openDisks{omitted: b.VM.Omitted}
+	o := &openDisks{defined: b.DefinedDisks()}
 	for _, d := range b.Disks() {
+		o.included = append(o.included, d.Number)
 		if slices.Contains(numbers, d.Number) {
 			definition := bundle.Disk{Backup: fmt.Sprintf("%s/%s/%d", target, b.ID, d.Number), Size: d.Size, Sector: int(d.Sector), ReadOnly: true}
 			o.disks = append(o.disks, filevm.Disk{Disk: m.Node.Backends.OpenBackup(&definition), Number: d.Number})
@@ -130,22 +132,24 @@ func (m *Manager) findSnapshot(q v1.FileSource) (*source, error) {
 }
 
 func (m *Manager) openSnapshot(ctx context.Context, s *source, vm vmid.Ref, made time.Time, wanted []int) (*openDisks, error) {
-	e, err := m.Node.Exports.Export(ctx, vm.Name, v1.NewExport{Snapshot: s.about.Snapshot})
+	e, err := m.Node.Exports.ReadFiles(ctx, vm.Name, s.about.Snapshot)
 	if err != nil {
 		return nil, err
 	}
-	var numbers []int
-	for _, d := range e.Disks {
-		numbers = append(numbers, d.Number)
+	o := &openDisks{close: e.Close}
+	for _, d := range e.VM.Disks {
+		o.defined = append(o.defined, d.Name())
 	}
-	numbers, err = choose(s, numbers, wanted)
+	for _, d := range e.Disks {
+		o.included = append(o.included, d.Number)
+	}
+	numbers, err := choose(s, o.included, wanted)
 	if !e.Made.Equal(made) {
 		err = errcode.Conflict.New("another snapshot has just taken the name "+s.about.Snapshot, "repeat the request")
 	}
 	if err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
-	o := &openDisks{omitted: e.Omitted, close: e.Close}
 	for _, n := range numbers {
 		d, _, err := e.OpenDisk(n)
 		if err != nil {
@@ -175,13 +179,13 @@ func choose(s *source, all, wanted []int) ([]int, error) {
 	return all, nil
 }
 
-// missingDisks returns the warnings about the disks that a source lacks. It leaves out the rest of what a backup omits,
-// such as a CD.
-func missingDisks(omitted []string) (warnings []string) {
-	for _, what := range omitted {
-		if strings.HasPrefix(what, "disk ") {
-			warnings = append(warnings, "not included: "+what)
+// warnings names the disks that the source lacks.
+func (o *openDisks) warnings() (all []string) {
+	for number, name := range o.defined {
+		if slices.Contains(o.included, number) {
+			continue
 		}
+		all = append(all, fmt.Sprintf("not included: disk %d, %s", number, cmp.Or(name, "which is no volume, LUN or device")))
 	}
-	return warnings
+	return all
 }

@@ -55,7 +55,7 @@ func (z *zipWriter) add(item fileproto.Item) error {
 		return errZipTooLarge
 	}
 	if item.Problem != "" {
-		unreadable := d.unreadable(item.Path, item.Problem)
+		unreadable := d.unreadable(item.Path, item.Failure())
 		if !d.SkipUnreadable {
 			return unreadable
 		}

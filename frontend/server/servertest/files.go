@@ -29,7 +29,9 @@ import (
 // disk's first sector, and the real helper's server serves that folder. As Linux does, a helper takes time to boot, writes
 // to its disks when it mounts them, and reads them again for each request.
 type FileHelpers struct {
-	Boot time.Duration
+	// Boot and Stop are how long a helper takes for that. StopError is what its Close returns.
+	Boot, Stop time.Duration
+	StopError  error
 	// Answer, if set, takes the place of the server.
 	Answer func(conn io.ReadWriter)
 
@@ -134,7 +136,7 @@ func (v *fileHelper) serve(conn net.Conn) {
 	}
 	for _, d := range v.disks {
 		if q.Path != "" && block.ReadAt(d, make([]byte, sectorSize), 0) != nil {
-			_ = fileproto.WriteError(conn, &fileproto.Error{Text: q.Path + ": input/output error"})
+			_ = fileproto.WriteError(conn, &fileproto.Error{Text: q.Path + " cannot be read", IOError: true})
 			return
 		}
 	}
@@ -149,6 +151,9 @@ func (v *fileHelper) serve(conn net.Conn) {
 func (v *fileHelper) Close() error {
 	v.end(net.ErrClosed)
 	v.running.Wait()
-	v.Running.Add(-1)
-	return nil
+	time.Sleep(v.Stop)
+	if v.StopError == nil {
+		v.Running.Add(-1)
+	}
+	return v.StopError
 }
