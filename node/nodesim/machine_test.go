@@ -74,6 +74,7 @@ type boot struct {
 	host   *memnet.Host
 	uplink *nodetest.Patch // nil without a world.lan
 	warm   *nodetest.Warm  // nil unless the world has live restarts
+	files  *fileHelpers
 	end    context.CancelFunc
 	off    time.Time // when it lost its power
 }
@@ -153,7 +154,11 @@ func (m *machine) boot(left *nodetest.Remains) {
 	})
 	var life context.Context
 	life, b.end = context.WithCancel(context.Background())
-	s := server.New(server.Config{Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.Dial, OpenTarget: w.target.opener(m, b), Machine: v1.Machine{Backend: "fake"}})
+	b.files = newFileHelpers(m, b)
+	s := server.New(server.Config{
+		Node: b.node, Keys: keys, Cluster: b.member, Dial: b.host.Dial, OpenTarget: w.target.opener(m, b), Machine: v1.Machine{Backend: "fake"},
+		FileHelpers: b.files,
+	})
 	listener := b.host.Listen(apiPort)
 	w.cleanup.Go(func() { _ = s.Serve(life, listener) })
 	if !first {

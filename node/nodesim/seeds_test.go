@@ -50,6 +50,8 @@ func TestSeeds(t *testing.T) {
 				runWithLiveRestores(newRoom(t, seed, medium))
 			case seed > nodeseeds.Share:
 				runWithShare(newRoom(t, seed, medium))
+			case seed > nodeseeds.Files:
+				runWithFiles(newRoom(t, seed, medium))
 			case seed > nodeseeds.Firewall:
 				runWithFirewall(newRoom(t, seed, medium))
 			case seed > nodeseeds.Standby:

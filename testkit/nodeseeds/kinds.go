@@ -11,6 +11,7 @@ const (
 	LocalPools    = 1_700_000
 	Standby       = 1_800_000
 	Firewall      = 1_900_000
+	Files         = 1_920_000
 	Share         = 1_950_000
 	LiveRestore   = 1_955_000
 	Live          = 1_960_000
@@ -47,6 +48,7 @@ var Kinds = []Kind{
 	{"node-local", "nodes on two disks, with local pools", LocalPools, 2, 100, 10_000},
 	{"node-standby", "replication between two clusters", Standby, 0, 4, 300},
 	{"node-firewall", "VLANs and a firewall", Firewall, 1, 30, 1_000},
+	{"node-files", "files are read in backups and snapshots", Files, 1, 40, 2_000},
 	{"node-share", "a CD on a failing NAS", Share, 1, 30, 2_000},
 	{"node-restore", "VMs run while they are restored", LiveRestore, 1, 60, 3_000},
 	{"node-live", "live restarts and panics", Live, 1, 60, 5_000},
