@@ -114,6 +114,39 @@ func TestAbortReachesAVolumeThatHangs(t *testing.T) {
 	})
 }
 
+// deafOnce misses the first Abort, like a disk that gets it while the request passes between two of its layers.
+type deafOnce struct {
+	faulty.Abortable
+	missed map[*block.Request]bool
+}
+
+func (d *deafOnce) Abort(mine func(*block.Request) bool) {
+	d.Abortable.Abort(func(r *block.Request) bool {
+		if !mine(r) {
+			return false
+		}
+		again := d.missed[r]
+		d.missed[r] = true
+		return again
+	})
+}
+
+func TestAbortIsRepeatedIfTheVolumeMissesIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		volume := &deafOnce{faulty.Hung(ram.NewBytes(make([]byte, mib), false)), map[*block.Request]bool{}}
+		d := openOn(t, volume, ram.NewBytes(emptyMap(t, mib, minSegment), false), &testSource{}, true)
+		r := &block.Request{Op: block.WriteZeroes, Length: minSegment}
+		written := inBackground(func() error { return block.Do(d, r) })
+		for range 3 {
+			d.Abort(func(other *block.Request) bool { return other == r })
+			time.Sleep(time.Second)
+		}
+		volume.Release()
+		require.ErrorIs(t, <-written, block.ErrAborted)
+		require.NoError(t, d.Close())
+	})
+}
+
 func TestDamageIsAnErrorAndNeverZeroes(t *testing.T) {
 	b, data := newBed(t, 4*mib, minSegment), make([]byte, 512)
 	b.source.damaged = [2]uint64{mib, mib + 1}

@@ -5,14 +5,19 @@ import (
 	"fmt"
 	"math/bits"
 	"sync/atomic"
+	"time"
 
 	"ringo/internal/oplock"
 	"ringo/storage/block"
 	"ringo/storage/layer"
 )
 
-// bridgedPages is how many unchanged pages of the map are written along to save a request.
-const bridgedPages = 16
+const (
+	// bridgedPages is how many unchanged pages of the map are written along to save a request.
+	bridgedPages = 16
+	// abortInterval is how often a request is aborted until it has ended: a disk may miss one that is just on its way.
+	abortInterval = 100 * time.Millisecond
+)
 
 // segmentMap knows which segments are present, and stores that.
 type segmentMap struct {
@@ -182,10 +187,21 @@ func do(ctx context.Context, d block.Disk, r *block.Request) error {
 	select {
 	case <-done:
 	case <-ctx.Done():
-		d.Abort(func(other *block.Request) bool { return other == r })
-		<-done
+		abort(d, r, done)
 	}
 	return r.Err
+}
+
+// abort returns when a request has ended. A guest's further calls of Abort do not reach it, since it is not the guest's.
+func abort(d block.Disk, r *block.Request, done completion) {
+	for {
+		d.Abort(func(other *block.Request) bool { return other == r })
+		select {
+		case <-done:
+			return
+		case <-time.After(abortInterval):
+		}
+	}
 }
 
 func write(ctx context.Context, d block.Disk, data []byte, at uint64) error {
