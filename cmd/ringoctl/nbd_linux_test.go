@@ -182,6 +182,48 @@ func TestNBDChainEqualsTheDisk(t *testing.T) {
 	require.Equal(t, nbdbridge.Incremental, c.backUp())
 }
 
+// TestNBDChainAcrossChangesOfTheVolume changes the disk behind the guest's back.
+func TestNBDChainAcrossChangesOfTheVolume(t *testing.T) {
+	tier.Long(t)
+	for _, volume := range []string{"tank/db", "main/db"} {
+		t.Run(volume, func(t *testing.T) {
+			inNBDFolder(t)
+			c := newChain(t, onRack(t, servertest.Install(t), "a").Nodes...)
+			ok(t, "pool", "create", "tank", "east/1")
+			startDB(t, volume)
+			ok(t, "snapshot", "create", "db", "first", "--disks-only")
+			c.backUp()
+			after := func(commands ...[]string) (mode string) {
+				t.Helper()
+				c.scribble(4)
+				ok(t, "vm", "stop", "db")
+				for _, args := range commands {
+					ok(t, args...)
+				}
+				ok(t, "vm", "start", "db")
+				return c.backUp()
+			}
+			other := write(t, strings.Repeat("\x00", 1<<20)+strings.Repeat("else", 1<<18))
+			for _, commands := range [][][]string{
+				{{"snapshot", "revert", "db", "first"}},
+				{{"snapshot", "delete", "db", "first"}},
+				{{"volume", "nbd", volume, "--write", "--", "sh", "-c", `nbdcopy "$0" "$RINGO_NBD_URI"`, other}},
+				{{"volume", "resize", volume, "1536K"}, {"volume", "resize", volume, "4M"}},
+				{{"volume", "resize", volume, "1100K"}},
+				{{"volume", "resize", volume, "3M"}},
+				{{"vm", "rename", "db", "old"}, {"vm", "rename", "old", "db"}},
+			} {
+				require.Equal(t, nbdbridge.Incremental, after(commands...), "after %q", commands)
+			}
+
+			// Another volume gets the name. A plain pool can still compare it with the checkpoint, so either mode is right.
+			after([]string{"vm", "set", "db", "--remove-disk", volume}, []string{"volume", "delete", volume},
+				[]string{"volume", "upload", other, volume}, []string{"vm", "set", "db", "--add-disk", volume})
+			require.Equal(t, nbdbridge.Full, after([]string{"vm", "move-disk", "db", "0", "--to", "main/moved"}))
+		})
+	}
+}
+
 // TestNBDChainInACluster adds migrations, reverts and failed runs. Only a migration that copies the disk ends a chain.
 func TestNBDChainInACluster(t *testing.T) {
 	tier.Long(t)

@@ -26,13 +26,14 @@ type memory struct {
 
 var errBadSector = errors.New("bad sector")
 
-func (m *memory) wait(ctx context.Context) {
+func (m *memory) wait(ctx context.Context) error {
 	if m.blocked != nil {
 		select {
 		case <-m.blocked:
 		case <-ctx.Done():
 		}
 	}
+	return ctx.Err()
 }
 
 type failingReader struct{}
@@ -40,7 +41,9 @@ type failingReader struct{}
 func (failingReader) Read([]byte) (int, error) { return 0, errBadSector }
 
 func (m *memory) read(ctx context.Context, offset, length uint64) (io.ReadCloser, error) {
-	m.wait(ctx)
+	if err := m.wait(ctx); err != nil {
+		return nil, err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.reads++
@@ -51,7 +54,9 @@ func (m *memory) read(ctx context.Context, offset, length uint64) (io.ReadCloser
 }
 
 func (m *memory) Write(ctx context.Context, offset uint64, data []byte) error {
-	m.wait(ctx)
+	if err := m.wait(ctx); err != nil {
+		return err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.full {
@@ -85,13 +90,14 @@ type bed struct {
 	t      testing.TB
 	disk   *memory
 	server *Server
+	life   context.Context // of the server
 
 	mu              sync.Mutex
 	failed, refused []error
 }
 
 func newBed(t testing.TB, size int) *bed {
-	b := &bed{t: t, disk: &memory{data: make([]byte, size)}}
+	b := &bed{t: t, life: t.Context(), disk: &memory{data: make([]byte, size)}}
 	for i := range b.disk.data {
 		b.disk.data[i] = byte(i + i>>8 + i>>16)
 	}
@@ -123,7 +129,7 @@ func (b *bed) dial(flags uint32) *client {
 	c := &client{t: b.t, Conn: near, ended: make(chan struct{})}
 	go func() {
 		defer close(c.ended)
-		b.server.serveConn(b.t.Context(), far)
+		b.server.serveConn(b.life, far)
 	}()
 	b.t.Cleanup(func() { <-c.ended })
 	require.Equal(b.t, "NBDMAGICIHAVEOPT\x00\x03", string(c.take(18)))

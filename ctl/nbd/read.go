@@ -45,9 +45,9 @@ func (t *transmission) queueRead(r request) {
 	}
 	run := &readRun{requests: []request{r}, length: uint64(r.length)}
 	t.lastRun = run
-	t.jobs <- func(ctx context.Context) {
+	t.jobs <- func(context.Context) {
 		run.take()
-		t.serveReads(ctx, run.requests)
+		t.serveReads(t.connected, run.requests)
 	}
 }
 

@@ -16,7 +16,7 @@ const maxConnections = 64
 // Server offers some exports. The first is also the default export, whose name is empty.
 type Server struct {
 	Exports []*Export
-	// Failed is told of each error of a backend, before the client is.
+	// Failed is told of each request that is refused or fails, before the client is. An unknown command does not count.
 	Failed func(error)
 	// Refused is told why a client's connection was closed.
 	Refused func(error)

@@ -2,6 +2,8 @@ package nbd
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"io"
 	"math"
 	"net"
@@ -96,7 +98,47 @@ func TestBadRequestsChangeNothing(t *testing.T) {
 	require.Equal(t, errnoInvalid, ro.do(cmdBlockStatus, 0, 0, 512))
 	require.Equal(t, errnoInvalid, ro.do(99, 0, 0, 512))
 	require.Equal(t, before, b.disk.data)
-	require.Empty(t, b.failed, "these are the client's mistakes")
+	require.Len(t, b.failed, 14, "a program may overlook any of them, and only the unknown command has moved no data")
+}
+
+func TestAWriteThatTheEndOfTheServerCutsShortHasFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t, 8192)
+		ctx, stop := context.WithCancel(t.Context())
+		b.life, b.disk.blocked = ctx, make(chan struct{})
+		c := b.open("rw")
+		c.send(cmdRead, 0, 0, 512)
+		c.send(cmdWrite, 0, 512, 512)
+		c.put(make([]byte, 512))
+		c.send(cmdDisconnect, 0, 0, 0)
+		synctest.Wait()
+		stop()
+		<-c.ended
+		require.Len(t, b.failed, 1)
+		require.ErrorContains(t, b.failed[0], "rw: 512 bytes at 512")
+	})
+}
+
+func TestAClientThatLeavesEndsItsReadsButNotItsWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t, 8192)
+		b.disk.blocked = make(chan struct{})
+		reader, writer := b.open("ro"), b.open("rw")
+		reader.send(cmdRead, 0, 0, 512)
+		writer.send(cmdWrite, 0, 512, 512)
+		writer.put(make([]byte, 512))
+		require.NoError(t, errors.Join(reader.Close(), writer.Close()))
+		synctest.Wait()
+		select {
+		case <-reader.ended:
+		default:
+			t.Error("the read still waits for its backend")
+		}
+		close(b.disk.blocked)
+		<-writer.ended
+		require.Equal(t, make([]byte, 512), b.disk.data[512:1024])
+		require.Empty(t, b.failed)
+	})
 }
 
 func TestWritesAndFlushes(t *testing.T) {

@@ -35,15 +35,21 @@ type transmission struct {
 	in       io.Reader
 	out      replier
 
+	// connected ends when the client has hung up. Its reads end with it, so that they do not keep the backend from others.
+	connected context.Context
+
 	jobs     chan func(context.Context)
 	payloads chan struct{} // has a token for each piece of a write that is in memory
 	lastRun  *readRun      // the next read may join it
 }
 
-// run serves requests until the client disconnects. It completes the ones that it has read.
+// run serves requests until the client disconnects. It completes the changes that it has read.
 func (t *transmission) run(ctx context.Context) error {
 	t.jobs = make(chan func(context.Context), maxQueued)
 	t.payloads = make(chan struct{}, workers+1)
+	var hangUp context.CancelFunc
+	t.connected, hangUp = context.WithCancel(ctx)
+	defer hangUp()
 	var working sync.WaitGroup
 	defer working.Wait()
 	defer close(t.jobs)
@@ -54,6 +60,15 @@ func (t *transmission) run(ctx context.Context) error {
 			}
 		})
 	}
+	err := t.receive()
+	if err != nil {
+		hangUp()
+	}
+	return err
+}
+
+// receive reads requests. It returns nil at NBD_CMD_DISC, after which the client may still wait for replies.
+func (t *transmission) receive() error {
 	var header [requestSize]byte
 	for {
 		if _, err := io.ReadFull(t.in, header[:]); err != nil {
@@ -81,6 +96,9 @@ func (t *transmission) run(ctx context.Context) error {
 // dispatch hands a request to the workers, and reads its payload.
 func (t *transmission) dispatch(r request) error {
 	if code, why := t.check(r); code != 0 {
+		if _, known := commands[r.command]; known {
+			t.report(r, errors.New(why))
+		}
 		t.jobs <- func(context.Context) { t.out.fail(r, code, why) }
 		if r.command == cmdWrite {
 			return discard(t.in, r.length)
@@ -93,7 +111,7 @@ func (t *transmission) dispatch(r request) error {
 	case cmdWrite:
 		return t.queueWrite(r)
 	case cmdBlockStatus:
-		t.jobs <- func(ctx context.Context) { t.blockStatus(ctx, r) }
+		t.jobs <- func(context.Context) { t.blockStatus(t.connected, r) }
 	case cmdFlush:
 		t.jobs <- func(ctx context.Context) { t.finishChange(ctx, r, nil) }
 	case cmdTrim, cmdWriteZeroes:
@@ -148,16 +166,16 @@ func (t *transmission) check(r request) (errno, string) {
 	return 0, ""
 }
 
-// report tells the server's owner of a backend's error, unless the end of the server has caused it.
-func (t *transmission) report(ctx context.Context, r request, err error) {
-	if ctx.Err() == nil {
-		t.server.Failed(fmt.Errorf("%s: %d bytes at %d: %w", t.export.Name, r.length, r.offset, err))
-	}
+func (t *transmission) report(r request, err error) {
+	t.server.Failed(fmt.Errorf("%s: %d bytes at %d: %w", t.export.Name, r.length, r.offset, err))
 }
 
-// fail answers a request with a backend's error.
+// fail answers a request with a backend's error. A read that the end of ctx has cut short is no failure, since nobody
+// waits for it. A change is one: its data is lost.
 func (t *transmission) fail(ctx context.Context, r request, err error) {
-	t.report(ctx, r, err)
+	if ctx.Err() == nil || commands[r.command].changes {
+		t.report(r, err)
+	}
 	code := errnoIO
 	if errors.Is(err, ErrNoSpace) {
 		code = errnoNoSpace
