@@ -38,17 +38,7 @@ func (s *Scheduler) requestsOf(subjects []subject) map[string][]byte {
 // rows describes some records and requests, by VM and job. It changes known.
 func (s *Scheduler) rows(known map[subject]record, requests map[string][]byte) (all []v1.BackupStatus) {
 	dropConverted(known)
-	for name, value := range requests { // the VM's node may not have seen the job yet
-		x := subjectOf(name)
-		if _, ok := known[x]; ok {
-			continue
-		}
-		var r record
-		if _, vm, _ := strings.Cut(string(value), " "); vm != x.vm {
-			r.Name = vm
-		}
-		known[x] = r
-	}
+	addRequested(known, requests)
 	jobs := s.cfg.Jobs()
 	for x, r := range known {
 		i := slices.IndexFunc(jobs, func(j bundle.BackupJob) bool { return j.Name == x.job })
@@ -64,6 +54,21 @@ func (s *Scheduler) rows(known map[subject]record, requests map[string][]byte) (
 		return cmp.Or(cmp.Compare(a.VM, b.VM), cmp.Compare(a.Job, b.Job), cmp.Compare(a.VMID, b.VMID))
 	})
 	return all
+}
+
+// addRequested adds an empty record for each request whose VM's node has not seen the job yet.
+func addRequested(known map[subject]record, requests map[string][]byte) {
+	for name, value := range requests {
+		x := subjectOf(name)
+		if _, ok := known[x]; ok {
+			continue
+		}
+		var r record
+		if _, vm, _ := strings.Cut(string(value), " "); vm != x.vm {
+			r.Name = vm
+		}
+		known[x] = r
+	}
 }
 
 // StatusOf returns the rows of Status that are about one VM.

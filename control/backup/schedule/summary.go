@@ -72,10 +72,12 @@ func (s *Summaries) Report(ofCluster bool, marks map[string]int64) (reports []al
 	}
 	s.scopes[ofCluster] = now
 	records := sync.OnceValue(func() map[subject]record {
-		if ofCluster {
-			return s.Scheduler.records.all()
+		if !ofCluster {
+			return s.Scheduler.records.of(s.Scheduler.cfg.Node)
 		}
-		return s.Scheduler.records.of(s.Scheduler.cfg.Node)
+		all := s.Scheduler.records.all()
+		addRequested(all, s.Scheduler.requests.All())
+		return all
 	})
 	next = map[string]int64{}
 	for _, j := range s.Scheduler.cfg.Jobs() {
@@ -137,8 +139,11 @@ func (s *Summaries) examine(j *bundle.BackupJob, run openRun, records map[subjec
 	busy := map[string]bool{}    // the nodes that work on the target, for any job
 	active := noticed
 	for x, r := range records {
-		if r.Target != j.Target {
+		if r.Target != j.Target && x.job != j.Name {
 			continue
+		}
+		if r.Target != j.Target { // its node has not seen the job as it is now, and may be lost
+			r = record{Node: r.Node, Name: r.Name, Since: r.Since}
 		}
 		busy[r.Node] = busy[r.Node] || r.Running
 		if tried := time.Unix(r.Tried, 0); tried.After(active) && r.Error == "" { // the retries of a failure are no progress

@@ -122,6 +122,32 @@ func TestRequestedRunHasItsNotesAndItsOwnSummary(t *testing.T) {
 	})
 }
 
+func TestSummaryCountsTheVMsOfANodeThatHasMissedAChangeOfTheTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, map[string]string{"db": "a", "web": "b"}, summedUp(bundle.SummaryOnFailure))
+		c, b := coordinatorOn(s.start("a"), true), s.start("b")
+		require.Empty(t, c.after(4*time.Hour))
+		b.stop()
+		moved := summedUp(bundle.SummaryOnFailure)
+		moved.Target = "nas"
+		s.with(func() { s.jobs = []bundle.BackupJob{moved} })
+		require.Equal(t, []string{"02:16 warning: 1 of 2 backups made on nas in 1m0s, 1.0 MiB added; 1 not finished: web. web: its node has not begun it"},
+			c.after(24*time.Hour))
+	})
+}
+
+func TestSummaryCountsARequestedVMWhoseNodeHasNeverSeenTheJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, map[string]string{"db": "a", "web": "b"}, summedUp(bundle.SummaryAlways))
+		a := s.start("a")
+		c := coordinatorOn(a, true)
+		c.after(10 * time.Minute)
+		require.NoError(t, a.Request(t.Context(), "night", []vmid.Ref{{Name: "db"}, {Name: "web"}}))
+		require.Equal(t, []string{"00:26 warning: 1 of 2 backups made on s3 in 1m0s, 1.0 MiB added; 1 not finished: web. web: its node has not begun it"},
+			c.after(time.Hour))
+	})
+}
+
 func TestOnlyTheLastMissedRunIsSummedUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, map[string]string{"db": "a"}, summedUp(bundle.SummaryAlways))
