@@ -240,7 +240,7 @@ func New(c Config) *Control {
 	x.Discovery = &discovery.Finder{NAS: n.Shares, SAN: n.SAN, Heap: l.Heap}
 	x.BackupTargets = &catalog.Manager{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
-		OpenStore: c.OpenTarget, Log: l.Log,
+		OpenStore: c.OpenTarget, Log: l.Log, Locator: x.Locator,
 	}
 	x.BackupDisks = &catalog.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}
 	x.Restores = &restore.Manager{

@@ -92,6 +92,11 @@ func (b Backups) Delete(ctx context.Context, target, id string) (v1.Task, error)
 	return call[v1.Task](ctx, b.c, http.MethodDelete, backupPath(target, id), "", nil)
 }
 
+// DeleteHeld is Delete for a backup that a node which is gone still holds.
+func (b Backups) DeleteHeld(ctx context.Context, target, id string) (v1.Task, error) {
+	return call[v1.Task](ctx, b.c, http.MethodDelete, backupPath(target, id)+"?break-holds=true", "", nil)
+}
+
 func backupPath(target, id string) string {
 	vm, time, _ := strings.Cut(id, "/")
 	return targetPath(target) + "/backups/" + url.PathEscape(vm) + "/" + url.PathEscape(time)

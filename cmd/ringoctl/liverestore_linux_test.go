@@ -17,6 +17,7 @@ import (
 	"ringo/frontend/server/servertest"
 	"ringo/internal/release"
 	"ringo/storage/block"
+	"ringo/storage/pool"
 )
 
 func isPackRead(o targettest.Operation) bool {
@@ -69,7 +70,8 @@ func TestAVMRunsWhileItIsRestored(t *testing.T) {
 	require.NoError(t, errors.Join(block.WriteAt(disk, []byte(written), 1<<20), block.Sync(disk)))
 	require.Regexp(t, `copy +running .* 11 % restored`, ok(t, "vm", "list"))
 
-	refusedWith(t, exitConflict, "a node reads it", "backup", "delete", id)
+	refusedWith(t, exitConflict, "It is held for the live restore of VM copy on the node "+servertest.Name, "backup", "delete", id)
+	refusedWith(t, exitConflict, "the VM copy is being restored from the backup", "backup", "delete", id, "--break-holds")
 	for _, state := range []string{"running", "stopped"} {
 		for _, args := range [][]string{
 			{"snapshot", "create", "copy", "early"},
@@ -124,7 +126,11 @@ func TestDeletingAVMDuringItsRestore(t *testing.T) {
 	deliver()
 	awaitOutput(t, `fetch the rest of VM kept +ann +done`, "task", "list")
 	requireContent(t, someDisk, "main/kept-data")
-	require.False(t, slices.ContainsFunc(bucket.Names("backups"), func(name string) bool { return strings.HasSuffix(name, ".held") }))
+	require.False(t, isHeld(bucket))
+}
+
+func isHeld(bucket *targettest.Memory) bool {
+	return slices.ContainsFunc(bucket.Names("backups"), func(name string) bool { return strings.HasSuffix(name, ".held") })
 }
 
 // damageData flips a bit in the data that the backup of demo has for its first bytes, and leaves its index whole.
@@ -165,6 +171,73 @@ func TestWhatALiveRestoreRefuses(t *testing.T) {
 	require.NotContains(t, ok(t, "volume", "list"), "copy")
 	ok(t, "backup", "restore", "--target", "offsite", all[0], "copy", "--live") // a kept backup needs no hold
 	ok(t, "backup", "test", all[1], "--within", "1s")                           // it restores the whole copy instead
+}
+
+// An ordinary restore of such a backup fails, and leaves the VM as it was.
+func TestALiveRestoreRefusesABackupThatIsKnownToLackData(t *testing.T) {
+	for want, spoil := range map[string]func(bucket *targettest.Memory, pack string){
+		"is missing": func(bucket *targettest.Memory, pack string) { require.NoError(t, bucket.Delete(t.Context(), pack)) },
+		"archive":    func(bucket *targettest.Memory, pack string) { bucket.Archive(pack, true) },
+		"verification": func(bucket *targettest.Memory, _ string) {
+			damageData(bucket)
+			fails(t, "backup", "verify", "--target", "offsite", "demo")
+		},
+	} {
+		_, bucket, _ := backedUpDemo(t)
+		id := newestBackupOfDemo(t)
+		spoil(bucket, bucket.Names("packs")[0])
+		refused(t, want, "backup", "restore", "--target", "offsite", id, "--replace", "--live")
+		requireContent(t, someDisk, "main/data")
+		require.False(t, isHeld(bucket))
+	}
+}
+
+func TestTheTargetOfALiveRestoreStays(t *testing.T) {
+	_, bucket, _ := backedUpDemo(t)
+	ok(t, "backup", "job", "delete", "nightly")
+	deliver := withholdData(bucket)
+	ok(t, "backup", "restore", "--target", "offsite", "demo", "copy", "--live")
+	refusedWith(t, exitConflict, "the VM copy is being restored", "backup", "target", "delete", "offsite")
+	ok(t, "backup", "target", "set", "offsite", "--region", "elsewhere")
+	ok(t, "backup", "target", "set", "offsite", "s3://s3.example.com/moved")
+	for _, name := range bucket.Names("backups") { // all URLs lead to this bucket
+		if strings.HasSuffix(name, ".manifest") {
+			require.NoError(t, bucket.Delete(t.Context(), name))
+		}
+	}
+	refusedWith(t, exitConflict, "which the new URL lacks", "backup", "target", "set", "offsite", "s3://s3.example.com/empty")
+	deliver()
+	awaitOutput(t, `fetch the rest of VM copy +ann +done`, "task", "list")
+	ok(t, "backup", "target", "delete", "offsite")
+}
+
+// A restore asks no question, since it can be undone from the trash. That does not take a half-filled volume.
+func TestARestoreDoesNotReplaceAHalfFilledVolume(t *testing.T) {
+	_, bucket, _ := backedUpDemo(t)
+	withholdData(bucket)
+	ok(t, "backup", "restore", "--target", "offsite", "demo", "--replace", "--live")
+	ok(t, "vm", "stop", "demo")
+	refusedWith(t, exitConflict, "main/data-2 is still being restored", "backup", "restore", "--target", "offsite", "demo", "--replace", "--live")
+	require.Contains(t, ok(t, "volume", "list"), "main/data-2")
+}
+
+func TestATestBootLeavesTheLastSpaceToOtherVMs(t *testing.T) {
+	s, _, _ := backedUpDemo(t)
+	ok(t, "volume", "create", "main/filler", "1G")
+	result := make(chan string)
+	go func() {
+		_, _, errOut := call("backup", "test", "demo", "--within", "10s")
+		result <- errOut
+	}()
+	awaitOutput(t, `demo-test-\w+ +running`, "vm", "list")
+	p, name, err := s.Node.Pools.Volume("main/filler")
+	require.NoError(t, err)
+	filler, err := p.Volume(name)
+	require.NoError(t, err)
+	defer filler.Close()
+	all, free := p.Space()
+	require.NoError(t, block.WriteAt(filler, slices.Repeat([]byte{1}, int(free-pool.ImportReserve(all)/2)&^511), 0))
+	require.Contains(t, <-result, "reserved for the writes of running VMs")
 }
 
 func TestALiveRestoreNeedsAFinalUpgrade(t *testing.T) {

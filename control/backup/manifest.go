@@ -40,6 +40,8 @@ type Backup struct {
 	Notes string `json:"notes,omitempty"`
 	// LockedUntil is when the object locks of a backup in format 2 end.
 	LockedUntil time.Time `json:"locked-until,omitzero"`
+	// HeldFor is only in the copy of a manifest that is a hold. It tells people who reads the backup.
+	HeldFor string `json:"held-for,omitempty"`
 	// Kept means that no prune removes the backup. Damage says why it cannot be restored, if that is known. Both
 	// are stored beside the manifest.
 	Kept   bool   `json:"-"`

@@ -26,7 +26,7 @@ func (m *Manager) List() (all []v1.Volume) {
 
 // Size returns the size of a volume, or 0 if this node knows none of that name. It is far cheaper than Find.
 func (m *Manager) Size(full string) uint64 {
-	p, name, err := m.node.Pools.Lookup(full)
+	p, name, err := m.node.Pools.Listing(full)
 	if err != nil {
 		return 0
 	}
@@ -46,7 +46,7 @@ func (m *Manager) Find(full string) (v1.Volume, error) {
 
 // Details returns a volume like Find, together with its copies, snapshots and linked clones.
 func (m *Manager) Details(full string) (v1.VolumeDetails, error) {
-	p, name, err := m.node.Pools.Lookup(full)
+	p, name, err := m.node.Pools.Listing(full)
 	if err != nil {
 		return v1.VolumeDetails{}, err
 	}

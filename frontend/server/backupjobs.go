@@ -35,9 +35,12 @@ func backupTargetRoutes(r *routes, c *control.Control) {
 			return listOf(c.BackupTargets.Backups(ctx, in.Name, in.VM))
 		})
 	add(r, v1.RoleAdminister, accepted(operation(http.MethodDelete, path+"/backups/{vm}/{time}", "delete-backup", "Delete a backup, in a task")),
-		func(ctx context.Context, in *OneBackup) (*body[v1.Task], error) {
+		func(ctx context.Context, in *struct {
+			OneBackup
+			BreakHolds bool `query:"break-holds" doc:"delete it although a node that is gone holds it; a VM that such a node restores from it is lost"`
+		}) (*body[v1.Task], error) {
 			c.Files.CloseIdle(in.Name, in.VM+"/"+in.Time)
-			return taskBody(c.BackupTargets.StartDelete(userOf(ctx), in.Name, in.VM, in.Time))
+			return taskBody(c.BackupTargets.StartDelete(ctx, userOf(ctx), in.Name, in.VM, in.Time, in.BreakHolds))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, path+"/backups/{vm}/{time}", "keep-backup", "Exempt a backup from pruning and deletion, or end that"),
 		func(ctx context.Context, in *struct {

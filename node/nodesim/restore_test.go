@@ -2,6 +2,7 @@ package nodesim
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -102,6 +103,47 @@ func TestAnHAVMGetsItsHAWhenItsLiveRestoreEnds(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		again := v1.TargetRestore{Backup: a.backup, Replace: true, Live: true}
 		require.ErrorContains(t, w.ask(a.home, http.MethodPost, "/v1/backup-targets/offsite/restores", again), "has HA")
+	})
+}
+
+func TestTheHoldOfALiveRestoreLastsUntilEachOfItsDisksIsWhole(t *testing.T) {
+	scenario(t, restoreLayout, func(t *testing.T, w *world) {
+		a := newRestorer(w, "main/"+restoredVM, nil)
+		deliver := a.withholdData()
+		a.begin()
+		w.must(a.home, http.MethodPost, restoredPath+"/stop", nil)
+
+		// The restore gets a second disk, whose map cannot be read after the next boot.
+		pools := a.home.up.Load().node.Pools
+		first, _ := pools.Restores.Status(a.volume)
+		require.NoError(t, pools.Restores.Create("main/second", restoredSize, first.RestoreOrigin))
+		w.must(a.home, http.MethodPut, restoredPath, definition(restoredVM, v1.DefinedDisk{Volume: a.volume}, v1.DefinedDisk{Volume: "main/second"}))
+		main := pools.Stores()[0]
+		stored, err := main.Volume(main.WithPrefix("restore-map.second.")[0].Name)
+		require.NoError(t, err)
+		require.NoError(t, errors.Join(block.WriteAt(stored, make([]byte, blockSize), 0), block.Sync(stored), stored.Close()))
+		a.home.cutPower()
+		a.home.start()
+
+		deliver()
+		a.await("the first disk is not whole", restoreTime, func() bool { return !a.isHalfFilled() })
+		time.Sleep(time.Minute)
+		require.Contains(t, a.problems(), "the live restore of the volume main/second cannot go on")
+		require.ErrorContains(t, w.ask(a.home, http.MethodDelete, "/v1/backup-targets/offsite/backups/"+a.backup, nil), "is in use")
+	})
+}
+
+func TestTheHoldOfALostNodeCanBeBroken(t *testing.T) {
+	scenario(t, restoreLayout, func(t *testing.T, w *world) {
+		a := newRestorer(w, "main/"+restoredVM, nil)
+		a.withholdData()
+		a.begin()
+		other, path := w.another(a.home), "/v1/backup-targets/offsite/backups/"+a.backup
+		require.ErrorContains(t, w.ask(other, http.MethodDelete, path+"?break-holds=true", nil), "the VM db is being restored")
+		a.home.cutPower()
+		time.Sleep(time.Minute)
+		require.ErrorContains(t, w.ask(other, http.MethodDelete, path, nil), "held for the live restore of VM db on the node "+a.home.name+" of the cluster")
+		w.must(other, http.MethodDelete, path+"?break-holds=true", nil)
 	})
 }
 

@@ -166,7 +166,7 @@ func (h *Housekeeper) wouldSeeCheckpoint(volume, name string) bool {
 // seesAllPools reports whether the node can read its own pools, and all that its VMs name.
 func (h *Housekeeper) seesAllPools() bool {
 	for volume := range h.env.VMs.VolumeUsers() {
-		if _, _, err := h.env.Pools.Lookup(volume); err != nil {
+		if _, _, err := h.env.Pools.Listing(volume); err != nil {
 			return false
 		}
 	}

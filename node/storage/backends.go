@@ -61,7 +61,7 @@ func (s *Backends) Open(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, heap *bu
 
 // volume opens a volume of a pool as it is. The VM lays the layer of a live restore over a half-filled one.
 func (s *Backends) volume(d *bundle.Disk, user string) (*block.Handle, error) {
-	p, name, err := s.pools.Lookup(d.Volume)
+	p, name, err := s.pools.locate(d.Volume)
 	if err != nil {
 		return nil, err
 	}

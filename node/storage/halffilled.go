@@ -37,7 +37,7 @@ func isMapName(name string) bool {
 // It refuses a half-filled volume and a map. Whatever reads, copies, snapshots, resizes or renames a volume finds its
 // pool here, and so never takes missing data for zeroes.
 func (s *Pools) Volume(full string) (Store, string, error) {
-	p, name, err := s.Lookup(full)
+	p, name, err := s.locate(full)
 	if err != nil {
 		return nil, name, err
 	}
@@ -47,11 +47,20 @@ func (s *Pools) Volume(full string) (Store, string, error) {
 	return p, name, nil
 }
 
+// Listing is the part of a Store that reaches no volume's content.
+type Listing interface {
+	WithPrefix(prefix string) []pool.Info
+	Stat(name string) (v pool.Info, ok bool)
+}
+
+// Listing is Volume for a caller that only describes the volume, and so accepts a half-filled one.
+func (s *Pools) Listing(full string) (Listing, string, error) { return s.locate(full) }
+
 // CheckWhole makes the refusals of Volume, for those who reach a pool in another way. It accepts a name that has no
 // usable pool.
 func (s *Pools) CheckWhole(volumes ...string) error {
 	for _, full := range volumes {
-		p, name, err := s.Lookup(full)
+		p, name, err := s.locate(full)
 		if err != nil {
 			continue
 		}
@@ -74,7 +83,7 @@ func checkWhole(p Store, full, name string) error {
 
 // IsHalfFilled reports whether a live restore has yet to fill a volume.
 func (s *Pools) IsHalfFilled(full string) bool {
-	p, name, err := s.Lookup(full)
+	p, name, err := s.locate(full)
 	return err == nil && p.Has(mapName(name))
 }
 
@@ -100,7 +109,7 @@ func (s *Pools) HalfFilled() (volumes, stray []string) {
 
 // DeleteStrayMap deletes a map that HalfFilled still lists as stray.
 func (s *Pools) DeleteStrayMap(full string) error {
-	p, name, err := s.Lookup(full)
+	p, name, err := s.locate(full)
 	if _, stray := s.HalfFilled(); err != nil || !slices.Contains(stray, full) {
 		return err
 	}

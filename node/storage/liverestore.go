@@ -108,7 +108,7 @@ func (s *LiveRestores) lock(full string) *halfFilled {
 // unlock drops the entry of a volume that is whole or gone.
 func (s *LiveRestores) unlock(v *halfFilled) {
 	defer v.op.Unlock()
-	if _, _, unusable := s.pools.Lookup(v.name); s.pools.IsHalfFilled(v.name) || unusable != nil && v.open != nil {
+	if _, _, unusable := s.pools.locate(v.name); s.pools.IsHalfFilled(v.name) || unusable != nil && v.open != nil {
 		return
 	}
 	if v.open != nil && !v.open.byVM {
@@ -258,16 +258,18 @@ func (s *LiveRestores) use(v *halfFilled) (*openVolume, error) {
 	s.mu.Lock()
 	closed := s.closed
 	s.mu.Unlock()
-	switch {
+	switch _, _, unusable := s.pools.locate(v.name); {
 	case closed:
 		return nil, errdefs.ErrClosing
+	case unusable != nil: // it must not pass for a deletion of the volume
+		return nil, unusable
 	case !s.pools.IsHalfFilled(v.name):
 		return nil, fmt.Errorf("volume %s: %w", v.name, pool.ErrAbsent)
 	case v.open != nil:
 		return v.open, nil
 	}
 	return s.open(v, func(full string) (block.Disk, error) {
-		p, name, err := s.pools.Lookup(full)
+		p, name, err := s.pools.locate(full)
 		if err != nil {
 			return nil, err
 		}
@@ -323,16 +325,16 @@ func (s *LiveRestores) Copy(ctx context.Context, full string) error {
 		if err != nil {
 			return err
 		}
-		err = d.Copy(ctx, func() error { return s.checkRoom(full) })
+		err = d.Copy(ctx, func() error { return s.CheckRoom(full) })
 		if err = s.endCopy(full, d, err); !errors.Is(err, hydrate.ErrClosed) { // else its VM has started or stopped
 			return err
 		}
 	}
 }
 
-// checkRoom keeps the copy out of the space that an import leaves to the running VMs.
-func (s *LiveRestores) checkRoom(full string) error {
-	p, _, err := s.pools.Lookup(full)
+// CheckRoom fails if a volume's pool has only the space that an import leaves to the running VMs.
+func (s *LiveRestores) CheckRoom(full string) error {
+	p, _, err := s.pools.locate(full)
 	if err != nil {
 		return err
 	}
@@ -362,7 +364,7 @@ func (s *LiveRestores) endCopy(full string, d *openVolume, err error) error {
 	if err != nil {
 		return err
 	}
-	p, name, err := s.pools.Lookup(full)
+	p, name, err := s.pools.locate(full)
 	if err != nil {
 		return err
 	}
@@ -374,7 +376,7 @@ func (s *LiveRestores) endCopy(full string, d *openVolume, err error) error {
 func (s *LiveRestores) Discard(full string) error {
 	v := s.lock(full)
 	defer s.unlock(v)
-	p, name, err := s.pools.Lookup(full)
+	p, name, err := s.pools.locate(full)
 	if err == nil {
 		err = s.takeFromCopy(v)
 	}

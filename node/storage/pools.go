@@ -125,8 +125,8 @@ func (s *Pools) Stores() (all []NamedStore) {
 // ErrVolumeName follows a name that lacks its pool.
 var ErrVolumeName = errcode.Invalid.New("is no volume; give POOL/NAME", "")
 
-// Lookup is Volume for a caller that does not touch the volume's content, and so accepts a half-filled one.
-func (s *Pools) Lookup(full string) (Store, string, error) {
+// locate is Volume without its refusal of half-filled volumes. Other packages get only its Listing.
+func (s *Pools) locate(full string) (Store, string, error) {
 	name, volume, ok := strings.Cut(full, "/")
 	if !ok {
 		return nil, "", fmt.Errorf("%q %w", full, ErrVolumeName)
@@ -148,7 +148,7 @@ func (s *Pools) Lookup(full string) (Store, string, error) {
 // SizeOf returns the sum of the sizes of some volumes. It leaves out those that this node does not find.
 func (s *Pools) SizeOf(volumes []string) (sum uint64) {
 	for _, full := range volumes {
-		if p, name, err := s.Lookup(full); err == nil {
+		if p, name, err := s.locate(full); err == nil {
 			sum += p.SizeOf(name)
 		}
 	}

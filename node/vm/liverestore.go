@@ -20,7 +20,7 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 	err := pools.CheckWhole(d.Volume)
 	switch {
 	case err == nil:
-		return s.openAsItIs(b, v, d, arriving)
+		return s.openWhole(b, v, d, arriving)
 	case !errors.Is(err, storage.ErrRestoring):
 		return nil, err
 	case arriving || d.ReadOnly || d.Format == bundle.FormatQcow2 || !s.vm.keeper().staysHere():
@@ -33,6 +33,19 @@ func (s *Backends) openDisk(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arri
 		}
 		return h, nil
 	})
+}
+
+// openWhole opens a disk without the layer. It checks again, since the first check accepts a volume whose pool is not
+// there yet, and a VM may start just when that pool comes.
+func (s *Backends) openWhole(b *bundle.Bundle, v *bundle.VM, d *bundle.Disk, arriving bool) (*block.Handle, error) {
+	h, err := s.openAsItIs(b, v, d, arriving)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.env.Storage.Pools().CheckWhole(d.Volume); err != nil {
+		return nil, errors.Join(err, h.Close())
+	}
+	return h, nil
 }
 
 // CheckWhole fails while a live restore fills one of the VM's volumes. No job may begin then: each would copy that

@@ -109,15 +109,24 @@ func (s *Manager) FindVM(ctx context.Context, name, id string) (b *backup.Backup
 }
 
 // StartDelete deletes a backup in a task, and frees the space that only it needs.
-func (s *Manager) StartDelete(u users.User, name, vm, time string) (*task.Task, error) {
+//
+// breakHolds is for the holds of nodes that are gone. It is refused if a node that answers still restores the backup.
+func (s *Manager) StartDelete(ctx context.Context, u users.User, name, vm, time string, breakHolds bool) (*task.Task, error) {
 	id := vm + "/" + time
+	if breakHolds {
+		for _, v := range s.restoredFrom(ctx, name) {
+			if v.Restore.Backup == id {
+				return nil, errRestoring(v, "the backup "+id)
+			}
+		}
+	}
 	return s.Tasks.OfVM(vm).StartReserving(u.Name, "delete backup "+id, repository.PruneHeap, func(ctx context.Context, work *task.Task) error {
 		t, err := s.Open(ctx, name, repository.Open)
 		if err != nil {
 			return Explain(name, err)
 		}
 		defer t.Close()
-		done, err := t.Prune(ctx, vm, repository.PruneOptions{Delete: []string{id}})
+		done, err := t.Prune(ctx, vm, repository.PruneOptions{Delete: []string{id}, BreakHolds: breakHolds})
 		if slices.Contains(done.Removed, id) {
 			s.Scheduler.Deleted(name, id)
 		}

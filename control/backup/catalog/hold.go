@@ -35,7 +35,7 @@ type Hold struct {
 	targets *Manager
 	target  string
 	id      string
-	holder  string
+	holder  repository.Holder
 	term    time.Duration
 	stop    context.CancelFunc
 	renewer panics.Group
@@ -43,12 +43,17 @@ type Hold struct {
 
 // Hold holds the backup with an ID on the named target, until Release.
 func (s *Manager) Hold(ctx context.Context, target, id string) (*Hold, error) {
-	return s.HoldAs(ctx, target, id, rand.Text(), ReaderTerm)
+	return s.HoldAs(ctx, target, id, rand.Text(), "an attached disk or the reading of files", ReaderTerm)
 }
 
 // HoldAs is for a holder that continues after a restart of its node. It takes over the earlier hold of that holder.
-func (s *Manager) HoldAs(ctx context.Context, target, id, holder string, term time.Duration) (_ *Hold, err error) {
-	h := &Hold{targets: s, target: target, id: id, holder: holder, term: term}
+// purpose tells whoever tries to delete the backup why it is held.
+func (s *Manager) HoldAs(ctx context.Context, target, id, holder, purpose string, term time.Duration) (_ *Hold, err error) {
+	purpose += " on the node " + s.Cluster.Self
+	if s.Cluster.Joined() {
+		purpose += " of the cluster " + s.Cluster.Origin()
+	}
+	h := &Hold{targets: s, target: target, id: id, holder: repository.Holder{Name: holder, Purpose: purpose}, term: term}
 	if h.Backup, err = h.place(ctx); err != nil {
 		return nil, err
 	}
@@ -99,7 +104,7 @@ func (h *Hold) Release() {
 
 // ReleaseAs ends a hold that the holder has placed before a restart of its node.
 func (s *Manager) ReleaseAs(target, id, holder string) {
-	h := &Hold{targets: s, target: target, id: id, holder: holder}
+	h := &Hold{targets: s, target: target, id: id, holder: repository.Holder{Name: holder}}
 	h.remove()
 }
 
@@ -108,7 +113,7 @@ func (h *Hold) remove() {
 	defer cancel()
 	t, err := h.targets.Open(ctx, h.target, repository.Open)
 	if err == nil {
-		err = t.Release(ctx, h.id, h.holder)
+		err = t.Release(ctx, h.id, h.holder.Name)
 		t.Close()
 	}
 	if err != nil {

@@ -25,6 +25,7 @@ import (
 	"ringo/control/secrets"
 	"ringo/control/task"
 	"ringo/control/user/users"
+	"ringo/control/vm/locate"
 	"ringo/internal/background"
 	"ringo/internal/limits"
 	"ringo/memory/budget"
@@ -47,6 +48,7 @@ type Manager struct {
 	Heap        *budget.Account
 	Log         *log.Source
 	Cluster     *peers.Cluster
+	Locator     *locate.Locator
 	Scheduler   *schedule.Scheduler
 	Definitions *configuration.Definitions
 	Secrets     *secrets.Manager
@@ -94,7 +96,11 @@ func (s *Manager) Put(ctx context.Context, u users.User, name string, given v1.B
 	if err != nil {
 		return v1.Applied{}, Explain(name, err)
 	}
+	err = s.checkKeepsRestores(limited, b.BackupTarget(name), open)
 	open.Close()
+	if err != nil {
+		return v1.Applied{}, err
+	}
 	done, err := s.Definitions.Put(ctx, u, targetsList, name, t)
 	if err == nil {
 		s.Scheduler.Opened(context.WithoutCancel(ctx), name, open.Owner())
@@ -104,6 +110,9 @@ func (s *Manager) Put(ctx context.Context, u users.User, name string, given v1.B
 
 // Delete removes the definition of a target. Its backups stay.
 func (s *Manager) Delete(ctx context.Context, u users.User, name string) (v1.Applied, error) {
+	if all := s.restoredFrom(ctx, name); len(all) > 0 {
+		return v1.Applied{}, errRestoring(all[0], "the target "+name)
+	}
 	return s.Definitions.Delete(ctx, u, targetsList, name)
 }
 
@@ -172,7 +181,7 @@ func Explain(name string, err error) error {
 	case errors.Is(err, backup.ErrKept):
 		return errcode.Conflict.Errorf("%s%w", prefix, err)
 	case errors.Is(err, repository.ErrHeld):
-		return errcode.InUse.New(text, "detach it from VMs, and wait for the tasks that read it")
+		return errcode.InUse.New(text, "detach it from VMs, and wait for the tasks that read it; if the node will not return, delete it with break-holds")
 	case errors.Is(err, backup.ErrDamaged):
 		return errcode.Conflict.New(text, "choose another backup")
 	case errors.Is(err, context.DeadlineExceeded):

@@ -11,10 +11,15 @@ import (
 	"time"
 
 	"ringo/control/backup"
+	"ringo/internal/limits"
 )
 
-// MaxHold is the longest time for which a hold can be placed at once.
-const MaxHold = 30 * 24 * time.Hour
+const (
+	// MaxHold is the longest time for which a hold can be placed at once.
+	MaxHold = 30 * 24 * time.Hour
+	// maxHeldFor is how many bytes of a hold's purpose an error has.
+	maxHeldFor = 300
+)
 
 // ErrHeld is returned for an attempt to delete a backup that is being read.
 var ErrHeld = errors.New("is in use")
@@ -74,15 +79,15 @@ func (d documents) holdsOf(id, holder string) []hold {
 	return d.holds(func(h hold) bool { return h.manifest == manifestOf(id) && h.holder == tag })
 }
 
-// heldUntil returns, by the name of its manifest, when the last hold on each held backup ends.
-func (d documents) heldUntil() map[string]time.Time {
-	ends := map[string]time.Time{}
+// lastHolds returns the hold that ends last on each held backup, by the name of its manifest.
+func (d documents) lastHolds() map[string]hold {
+	last := map[string]hold{}
 	for _, h := range d.holds(func(h hold) bool { return !h.lapsed() }) {
-		if h.until.After(ends[h.manifest]) {
-			ends[h.manifest] = h.until
+		if h.until.After(last[h.manifest].until) {
+			last[h.manifest] = h
 		}
 	}
-	return ends
+	return last
 }
 
 // heldCopies returns the holds in force that stand in for a deleted manifest.
@@ -98,9 +103,38 @@ func HeldError(id string) error {
 	return fmt.Errorf("backup %s %w: a node reads it", id, ErrHeld)
 }
 
+// explainHold returns a HeldError that says whose a hold is, and when it ends.
+func (n *namespace) explainHold(ctx context.Context, d documents, id string, h hold) error {
+	reader := "an unknown reader" // if the hold is damaged, or has just been renewed
+	if text, err := n.readDocument(ctx, h.name, d[h.name]); err == nil {
+		if b, err := backup.Decode(id, text); err == nil && b.HeldFor != "" {
+			reader = limits.Cut(b.HeldFor, maxHeldFor)
+		}
+	}
+	return fmt.Errorf("%w. It is held for %s; if that node is gone, the hold lapses at %s", HeldError(id), reader, h.until.Format(time.RFC3339))
+}
+
+// breakHolds deletes all holds on some backups, except those that the bucket has locked.
+func (n *namespace) breakHolds(ctx context.Context, d documents, ids []string) error {
+	for _, h := range d.holds(func(h hold) bool { return slices.Contains(ids, n.idOf(h.name)) }) {
+		if err := n.dropDocument(ctx, h.name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Holder is a reader of a backup.
+type Holder struct {
+	// Name is any text that no other reader uses.
+	Name string
+	// Purpose completes "It is held for", and names the reader's node.
+	Purpose string
+}
+
 // Hold keeps a backup from pruning and deletion for a term, and returns it. It replaces the earlier holds of the same
-// holder, so a holder renews its hold by calling Hold again. holder is any text that no other reader uses.
-func (r *Repository) Hold(ctx context.Context, id, holder string, term time.Duration) (b *backup.Backup, err error) {
+// holder, so a holder renews its hold by calling Hold again.
+func (r *Repository) Hold(ctx context.Context, id string, holder Holder, term time.Duration) (b *backup.Backup, err error) {
 	if term <= 0 || term > MaxHold {
 		return nil, fmt.Errorf("term: a hold lasts for at most %v, not for %v", MaxHold, term)
 	}
@@ -111,9 +145,9 @@ func (r *Repository) Hold(ctx context.Context, id, holder string, term time.Dura
 	return b, err
 }
 
-func (n *namespace) hold(ctx context.Context, d documents, id, holder string, until time.Time) (*backup.Backup, error) {
+func (n *namespace) hold(ctx context.Context, d documents, id string, holder Holder, until time.Time) (*backup.Backup, error) {
 	gone := backup.NotFoundError(id, n.store.String())
-	earlier := d.holdsOf(id, holder)
+	earlier := d.holdsOf(id, holder.Name)
 
 	// source is the document that has protected the packs so far.
 	source := manifestOf(id)
@@ -134,8 +168,12 @@ func (n *namespace) hold(ctx context.Context, d documents, id, holder string, un
 	if err != nil {
 		return nil, err
 	}
+	b.HeldFor = holder.Purpose
+	if text, err = b.Encode(); err != nil {
+		return nil, err
+	}
 
-	name := holdName(id, holder, until)
+	name := holdName(id, holder.Name, until)
 	if !d.has(name) {
 		if err := n.putDocument(ctx, name, text, time.Time{}); err != nil {
 			return nil, err

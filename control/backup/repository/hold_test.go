@@ -18,7 +18,7 @@ func (b *bed) holds() []string {
 
 func (b *bed) hold(id, holder string) *backup.Backup {
 	b.Helper()
-	held, err := b.repo.Hold(b.Context(), id, holder, time.Hour)
+	held, err := b.repo.Hold(b.Context(), id, Holder{holder, "the reader " + holder}, time.Hour)
 	require.NoError(b, err)
 	return held
 }
@@ -39,11 +39,29 @@ func TestAHeldBackupStaysUntilItsLastHolderReleasesIt(t *testing.T) {
 	require.Equal(t, earlier[:1], b.prune(keepLast(1)).Removed)
 	b.requireTidy(last)
 
-	_, err = b.repo.Hold(t.Context(), held.ID, "one", time.Hour)
+	_, err = b.repo.Hold(t.Context(), held.ID, Holder{Name: "one"}, time.Hour)
 	require.ErrorIs(t, err, backup.ErrNotFound)
-	_, err = b.repo.Hold(t.Context(), last.ID, "one", MaxHold+time.Hour)
+	_, err = b.repo.Hold(t.Context(), last.ID, Holder{Name: "one"}, MaxHold+time.Hour)
 	require.ErrorContains(t, err, "term")
 	require.Empty(t, b.holds())
+}
+
+func TestADeletionNamesTheHoldThatEndsLastOrBreaksAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, earlier := history(t)
+		b.run()
+		b.hold(earlier[0], "one")
+		b.hold(earlier[1], "neighbor")
+		time.Sleep(time.Minute)
+		b.hold(earlier[0], "two")
+		_, err := b.repo.Prune(t.Context(), "web", PruneOptions{Delete: earlier[:1]})
+		require.ErrorContains(t, err, "held for the reader two; if that node is gone, the hold lapses at "+time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+
+		done, err := b.repo.Prune(t.Context(), "web", PruneOptions{Delete: earlier[:1], BreakHolds: true})
+		require.NoError(t, err)
+		require.Equal(t, earlier[:1], done.Removed)
+		require.Len(t, b.holds(), 1, "the hold on another backup stays")
+	})
 }
 
 func TestAHoldLapsesUnlessItIsRenewed(t *testing.T) {
@@ -89,7 +107,7 @@ func TestEachOverlapOfAHoldAndAPrune(t *testing.T) {
 					var held *backup.Backup
 					var err error
 					prune := b.startUntil(i, func(r *Repository) { _, _ = r.Prune(t.Context(), "web", keepLast(1)) })
-					hold := b.startUntil(j, func(r *Repository) { held, err = r.Hold(t.Context(), old.ID, "one", time.Hour) })
+					hold := b.startUntil(j, func(r *Repository) { held, err = r.Hold(t.Context(), old.ID, Holder{Name: "one"}, time.Hour) })
 					if pruneEndsFirst {
 						pruneStopped, holdStopped = prune.finish(i), hold.finish(j)
 					} else {

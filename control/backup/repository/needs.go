@@ -97,6 +97,22 @@ func (r *Repository) Check(ctx context.Context, b *backup.Backup) error {
 	return nil
 }
 
+// CheckListed fails if a pack of a backup is missing, cut short, archived, or has failed a verification. It takes the packs
+// from the backup's marker, so a large backup costs only a longer listing.
+func (r *Repository) CheckListed(ctx context.Context, b *backup.Backup) error {
+	return r.each(ctx, []string{b.Name}, func(n *namespace, d documents) error {
+		v, err := n.inventory(ctx)
+		if err == nil {
+			manifest := func() (*backup.Backup, error) { return b, nil }
+			err = n.needsReader().each(ctx, d, manifestOf(b.ID), manifest, func(u packUse) error { return n.require(v, u, packArchived|packDamaged) })
+		}
+		if err != nil {
+			return fmt.Errorf("backup %s: %w", b.ID, err)
+		}
+		return nil
+	})
+}
+
 // needsReader finds the packs that backups need. It may skip packs that it has already reported, so each prune or
 // inspection needs its own reader. It is safe for concurrent use.
 type needsReader struct {

@@ -27,6 +27,8 @@ type PruneOptions struct {
 	Only func(*backup.Backup) bool
 	// Delete has IDs, or NAME/partial.
 	Delete []string
+	// BreakHolds deletes the backups in Delete even if they are held. Their readers then fail.
+	BreakHolds bool
 	// DryRun changes nothing.
 	DryRun bool
 }
@@ -51,8 +53,13 @@ func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (re
 		return result, err
 	}
 	err = r.each(ctx, []string{name}, func(n *namespace, d documents) error {
-		if err := n.checkDeletable(d, o.Delete); err != nil {
+		if err := n.checkDeletable(ctx, d, o); err != nil {
 			return err
+		}
+		if o.BreakHolds && !o.DryRun {
+			if err := n.breakHolds(ctx, d, o.Delete); err != nil {
+				return err
+			}
 		}
 		var retained map[string]bool
 		if !o.DryRun {
@@ -72,14 +79,14 @@ func (r *Repository) Prune(ctx context.Context, name string, o PruneOptions) (re
 	return result, err
 }
 
-func (n *namespace) checkDeletable(d documents, ids []string) error {
-	for _, id := range ids {
+func (n *namespace) checkDeletable(ctx context.Context, d documents, o PruneOptions) error {
+	for _, id := range o.Delete {
 		if len(n.documentsOf(d, id)) == 0 {
 			return errcode.WithRemedy(fmt.Errorf("%w: %q", backup.ErrNotFound, id), remedy.GiveBackupID)
 		} else if d.has(sibling(manifestOf(id), keptSuffix)) {
 			return backup.KeptError(id)
-		} else if until, held := d.heldUntil()[manifestOf(id)]; held {
-			return fmt.Errorf("%w; if that node is gone, its hold lapses at %s", HeldError(id), until.Format(time.RFC3339))
+		} else if h, held := d.lastHolds()[manifestOf(id)]; held && !o.BreakHolds {
+			return n.explainHold(ctx, d, id, h)
 		}
 	}
 	return nil
@@ -162,7 +169,7 @@ func (n *namespace) expire(ctx context.Context, d documents, retained map[string
 	for _, b := range all {
 		locked[b.ID] = b.LockedUntil.After(time.Now()) || retained[tagOf(manifestOf(b.ID))]
 	}
-	held := d.heldUntil()
+	held := d.lastHolds()
 	for _, id := range ids {
 		if _, isHeld := held[manifestOf(id)]; isHeld {
 			result.Held = append(result.Held, id)

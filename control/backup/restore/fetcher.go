@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -126,13 +127,13 @@ func (f *Fetcher) update(change func()) {
 	change()
 }
 
-// placeHold holds the backup of a restore that has no hold.
-func (f *Fetcher) placeHold(ctx context.Context, r *liveRestore) error {
-	term := liveTerm
+// placeHold holds the backup of a restore that has no hold. subject is what is restored, such as "VM db".
+func (f *Fetcher) placeHold(ctx context.Context, r *liveRestore, subject string) error {
+	term, purpose := liveTerm, "the live restore of "+subject
 	if r.origin.OnDemand { // a test does not continue after a restart
-		term = catalog.ReaderTerm
+		term, purpose = catalog.ReaderTerm, "a test"
 	}
-	hold, err := f.Targets.HoldAs(ctx, r.origin.Target, r.origin.Backup, r.origin.Restore, term)
+	hold, err := f.Targets.HoldAs(ctx, r.origin.Target, r.origin.Backup, r.origin.Restore, purpose, term)
 	if err == nil {
 		r.source.setBackup(hold.Backup)
 	}
@@ -161,10 +162,18 @@ func (f *Fetcher) dropHold(r *liveRestore, done bool) {
 	}
 }
 
-// isDone reports whether nothing needs the backup of a restore with these volumes any more. A pool that cannot be
-// read may have further ones.
+// isDone reports whether nothing needs the backup of a restore with these volumes any more. The restore may have further
+// ones, whose pools or maps cannot be read. So the other disks of their VM count too.
 func (f *Fetcher) isDone(volumes []string) bool {
-	return !f.Node.Pools.AnyUnreadable() && !slices.ContainsFunc(volumes, f.Node.Pools.IsHalfFilled)
+	pools := f.Node.Pools
+	if v := f.userOf(volumes...); v != nil {
+		volumes = slices.Concat(volumes, v.Latest().Volumes())
+	}
+	mayLackData := func(volume string) bool {
+		_, _, unusable := pools.Listing(volume)
+		return unusable != nil || pools.IsHalfFilled(volume)
+	}
+	return !pools.AnyUnreadable() && !slices.ContainsFunc(volumes, mayLackData)
 }
 
 // restoreView is a copy of a restore's fields, which is read without the lock.
@@ -262,7 +271,8 @@ func (s *scanner) carryOn(ctx context.Context, now restoreView, volumes []string
 	r := now.of
 	s.update(func() { r.volumes = volumes })
 	if now.hold == nil && time.Since(now.holdTried) >= holdRetry {
-		if err := s.placeHold(ctx, r); err != nil && now.holdErr == nil && ctx.Err() == nil {
+		_, subject := s.subjectOf(volumes)
+		if err := s.placeHold(ctx, r, subject); err != nil && now.holdErr == nil && ctx.Err() == nil {
 			s.Log.Logf(log.LevelWarn, "the backup %s cannot be held for its live restore: %s", r.origin.Backup, fault.Summary(err))
 		}
 	}
@@ -289,7 +299,7 @@ func (s *scanner) isOwn(ctx context.Context, volume string) bool {
 }
 
 func (s *scanner) isInUse(volume string) bool {
-	p, name, err := s.Node.Pools.Lookup(volume)
+	p, name, err := s.Node.Pools.Listing(volume)
 	if err != nil {
 		return true
 	}
@@ -315,4 +325,12 @@ func (f *Fetcher) userOf(volumes ...string) *vm.VM {
 		}
 	}
 	return nil
+}
+
+// subjectOf names some volumes for people: by their VM if they have one, whose name it also returns.
+func (f *Fetcher) subjectOf(volumes []string) (vmName, subject string) {
+	if v := f.userOf(volumes...); v != nil {
+		return v.Name(), "VM " + v.Name()
+	}
+	return "", strings.Join(volumes, ", ")
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"ringo/api/errcode"
@@ -31,15 +30,12 @@ const (
 
 // startCopy starts the task that fills the volumes of a restore.
 func (f *Fetcher) startCopy(r *liveRestore, volumes []string) {
-	name, what := "", "fetch the rest of "+strings.Join(volumes, ", ")
-	if v := f.userOf(volumes...); v != nil {
-		name, what = v.Name(), "fetch the rest of VM "+v.Name()
-	}
+	name, subject := f.subjectOf(volumes)
 	user := locked.Get(&f.mu, func() string { return r.user })
 
 	registered := make(chan struct{})
 	defer close(registered)
-	t, err := f.Tasks.OfVM(name).StartReserving(user, what, hydrate.CopyHeap, func(ctx context.Context, t *task.Task) error {
+	t, err := f.Tasks.OfVM(name).StartReserving(user, "fetch the rest of "+subject, hydrate.CopyHeap, func(ctx context.Context, t *task.Task) error {
 		<-registered
 		err := errdefs.ErrInternal // what ended gets if fill panics
 		defer func() { f.ended(r, err, ctx.Err() != nil) }()

@@ -76,7 +76,7 @@ func (r *restoring) beginLive(ctx context.Context, user, target string, onDemand
 		return err
 	}
 	live.source.setBackup(r.backup)
-	if err := r.Fetcher.placeHold(ctx, live); err != nil && !r.backup.Kept {
+	if err := r.Fetcher.placeHold(ctx, live, "VM "+r.plan.Name); err != nil && !r.backup.Kept {
 		r.Fetcher.end(live, false)
 		if errors.Is(err, backup.ErrNotFound) {
 			return catalog.Explain(target, err)
@@ -110,6 +110,9 @@ func (r *restoring) createHalfFilled(d *backup.Disk, volume string) error {
 // runLive makes the volumes and the VM, and starts the VM.
 func (r *restoring) runLive(ctx context.Context, t *task.Task, target string) error {
 	defer r.endLive()
+	if err := r.checkBackup(ctx, target, (*repository.Repository).CheckListed); err != nil {
+		return err
+	}
 	if err := r.runFromTarget(ctx, t, r, target); err != nil {
 		return err
 	}
@@ -122,16 +125,16 @@ func (r *restoring) runLive(ctx context.Context, t *task.Task, target string) er
 	return nil
 }
 
-// checkPacks fails if the target lacks a part of the backup. A test that reads only what its guest needs would not
-// notice that.
-func (r *restoring) checkPacks(ctx context.Context, target string) error {
+// checkBackup fails if check finds that the target lacks a part of the backup. A live restore would notice that only
+// after it has replaced a VM, and a test that reads only what its guest needs would not notice it at all.
+func (r *restoring) checkBackup(ctx context.Context, target string, check func(*repository.Repository, context.Context, *backup.Backup) error) error {
 	if r.live == nil {
 		return nil
 	}
 	open, err := r.Targets.Open(ctx, target, repository.Open)
 	if err == nil {
 		defer open.Close()
-		err = open.Check(ctx, r.backup)
+		err = check(open.Repository, ctx, r.backup)
 	}
 	return catalog.Explain(target, err)
 }

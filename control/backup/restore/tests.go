@@ -15,6 +15,7 @@ import (
 	"ringo/api/errcode/remedy"
 	v1 "ringo/api/v1"
 	"ringo/control/backup"
+	"ringo/control/backup/repository"
 	"ringo/control/backup/schedule"
 	"ringo/control/cluster/peers"
 	"ringo/control/replicated"
@@ -124,7 +125,7 @@ func (s *Tester) run(ctx context.Context, t *task.Task, r *restoring, target str
 	if _, err := s.Copies.Set(ctx, name, text); err != nil {
 		return err
 	}
-	err := r.checkPacks(ctx, target)
+	err := r.checkBackup(ctx, target, (*repository.Repository).Check)
 	if err == nil {
 		err = s.Restores.runFromTarget(ctx, t, r, target)
 	}
@@ -159,10 +160,12 @@ func (s *Tester) boot(ctx context.Context, name string, limit time.Duration) (ve
 	}
 	limit = cmp.Or(limit, agentPatience)
 	for wait.Sleep(ctx, time.Second) {
-		damage, waiting := damageMet(v), v.Backends().Waiting()
+		damage, full, waiting := damageMet(v), s.checkRoom(v), v.Backends().Waiting()
 		switch st := v.Status(); {
 		case damage != nil:
 			return "", errcode.Invalid.New(damage.Error(), "restore an earlier backup")
+		case full != nil:
+			return "", fmt.Errorf("the test has ended early: %w", full)
 		case st.State != hv.StateRunning:
 			return "", errcode.Conflict.Suggest(fmt.Sprintf("the backup's copy is %v after %.0f s: %v", st.State, time.Since(began).Seconds(), st.Reason), remedy.KeepTestCopy)
 		case agent && v.Agent().Answers(ctx):
@@ -185,6 +188,16 @@ func damageMet(v *vm.VM) error {
 	for _, status := range v.Restores() {
 		if status.Damage != nil {
 			return status.Damage
+		}
+	}
+	return nil
+}
+
+// checkRoom fails once the reads of a copy, which fill its volumes, would take the last space from the other VMs.
+func (s *Tester) checkRoom(v *vm.VM) error {
+	for volume := range v.Restores() {
+		if err := s.Node.Pools.Restores.CheckRoom(volume); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -34,6 +34,9 @@ func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) 
 	if err := checkTPMStays(last, r, content); err != nil && !r.DisksOnly {
 		return nil, err
 	}
+	if err := s.checkFitsTrash(last, r); err != nil {
+		return nil, err
+	}
 	if r.Check {
 		if err = s.checkRestore(r); err == nil {
 			err = last.Store.Check([]byte(r.Text))
@@ -72,19 +75,34 @@ func (s *Editor) replaceVM(ctx context.Context, r v1.RestoreVM, content []byte) 
 			notes = append(notes, backup.NotReplaced(volume))
 			continue
 		}
-		why, halfFilled := s.whyKept(ctx, old, volume), s.Node.Pools.IsHalfFilled(volume)
+		why := s.whyKept(ctx, old, volume)
 		if why == "" {
 			why = fault.Summary(s.Volumes.Delete(volume, nil))
 		}
-		if why == "" && halfFilled {
-			notes = append(notes, "the volume "+volume+" is deleted for good, since its live restore had not ended")
-		} else if why == "" {
+		if why == "" {
 			notes = append(notes, "the volume "+volume+" is in the trash")
 		} else {
 			notes = append(notes, "the volume "+volume+" stays: "+why)
 		}
 	}
 	return notes, nil
+}
+
+// checkFitsTrash refuses to replace a half-filled volume. The trash does not take one, so whatever its guest has written
+// would be lost without a question.
+func (s *Editor) checkFitsTrash(last *vms.Stored, r v1.RestoreVM) error {
+	b := s.Node.Config.Bundle()
+	old, next := b.SkimVM(last.Text), b.SkimVM([]byte(r.Text))
+	if old == nil || next == nil { // their validation reports that
+		return nil
+	}
+	for _, volume := range old.Volumes() {
+		if s.Node.Pools.IsHalfFilled(volume) && !slices.Contains(next.Volumes(), volume) && !slices.Contains(r.Keep, volume) {
+			return errcode.Conflict.New("the volume "+volume+" is still being restored from a backup, so the trash cannot keep it",
+				"wait for the end of that restore, or delete the VM with its disks first")
+		}
+	}
+	return nil
 }
 
 func (s *Editor) replaceNVRAM(last *vms.Stored, content []byte) error {

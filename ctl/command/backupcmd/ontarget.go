@@ -231,10 +231,16 @@ func backupDetachCommand() *cobra.Command {
 }
 
 func backupDeleteCommand() *cobra.Command {
-	return onTarget(cli.Irreversible("The backup $1 is deleted for good.", &cobra.Command{Use: "delete ID", Args: cli.Exactly(1), Short: "delete a backup on a target, and free the space that only it needs"}),
+	var breakHolds bool
+	command := &cobra.Command{Use: "delete ID", Args: cli.Exactly(1), Short: "delete a backup on a target, and free the space that only it needs"}
+	command.Flags().BoolVar(&breakHolds, "break-holds", false, "delete it although a node that is gone holds it; a VM that such a node restores from it is lost")
+	return onTarget(cli.Irreversible("The backup $1 is deleted for good.", command),
 		func(cmd *cobra.Command, c *client.Client, target string, args []string) error {
 			if err := checkBackupID(args[0]); err != nil {
 				return err
+			}
+			if breakHolds {
+				return cli.FollowStarted(cmd, c)(c.Backups().DeleteHeld(cmd.Context(), target, args[0]))
 			}
 			return cli.FollowStarted(cmd, c)(c.Backups().Delete(cmd.Context(), target, args[0]))
 		})
