@@ -16,6 +16,7 @@ import (
 	"ringo/control/backup/target/targettest"
 	"ringo/frontend/server/servertest"
 	"ringo/internal/release"
+	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/pool"
 )
@@ -81,6 +82,8 @@ func TestAVMRunsWhileItIsRestored(t *testing.T) {
 			{"vm", "move-disk", "copy", "0", "--to", "main/moved"},
 			{"volume", "clone", "main/copy-data", "main/cloned"},
 			{"volume", "resize", "main/copy-data", "8M"},
+			{"volume", "nbd", "main/copy-data", "--", "true"},
+			{"vm", "nbd", "copy", "--", "true"},
 			{"volume", "download", "main/copy-data", filepath.Join(t.TempDir(), "disk")},
 		} {
 			code, _, errOut := call(args...)
@@ -91,6 +94,9 @@ func TestAVMRunsWhileItIsRestored(t *testing.T) {
 			ok(t, "vm", "stop", "copy")
 		}
 	}
+	ok(t, "vm", "create", "-f", write(t, "{name: reader, memory: 8M, kernel: talk, disks: [{volume: main/copy-data, read-only: true}]}"))
+	refused(t, "it can only be a writable raw disk", "vm", "start", "reader")
+	ok(t, "vm", "delete", "reader")
 	stored := regexp.MustCompile(`main/restore-map\S+`).FindString(ok(t, "volume", "list"))
 	refusedWith(t, exitConflict, "reserved for the map", "volume", "delete", stored)
 
@@ -107,6 +113,16 @@ func TestAVMRunsWhileItIsRestored(t *testing.T) {
 	ok(t, "backup", "delete", id)
 	ok(t, "vm", "stop", "copy")
 	requireContent(t, someDisk[:1<<20]+written+someDisk[1<<20+len(written):], "main/copy-data")
+}
+
+func TestALiveRestoreFillsAReadOnlyDiskFirst(t *testing.T) {
+	backedUpDemo(t)
+	ok(t, "volume", "upload", write(t, someDisk), "main/tools")
+	ok(t, "vm", "create", "-f", write(t, "{name: reader, memory: 8M, kernel: talk, disks: [{volume: main/tools, read-only: true}]}"))
+	id := strings.TrimSpace(ok(t, "backup", "run", "nightly", "reader"))
+	ok(t, "backup", "restore", "--target", "offsite", id, "copy", "--live")
+	require.Regexp(t, `copy +running`, ok(t, "vm", "list"))
+	require.NotContains(t, ok(t, "task", "list"), "fetch the rest")
 }
 
 func TestDeletingAVMDuringItsRestore(t *testing.T) {
@@ -221,22 +237,41 @@ func TestARestoreDoesNotReplaceAHalfFilledVolume(t *testing.T) {
 	require.Contains(t, ok(t, "volume", "list"), "main/data-2")
 }
 
+// fillPool leaves half of its reserve free in the pool main, by the volume main/filler.
+func fillPool(t *testing.T, s *servertest.Site) {
+	ok(t, "volume", "create", "main/filler", "1G")
+	p, name, err := s.Node.Pools.Volume("main/filler")
+	require.NoError(t, err)
+	filler, err := p.Volume(name)
+	require.NoError(t, err)
+	all, free := p.Space()
+	require.NoError(t, block.WriteAt(filler, slices.Repeat([]byte{1}, int(free-pool.ImportReserve(all)/2)&^511), 0))
+	require.NoError(t, filler.Close())
+}
+
+func TestALiveRestoreLeavesTheLastSpaceToOtherVMs(t *testing.T) {
+	s, _, _ := backedUpDemo(t)
+	fillPool(t, s)
+	ok(t, "backup", "restore", "--target", "offsite", "demo", "copy", "--live")
+	awaitOutput(t, "reserved for the writes of running VMs", "task", "list")
+	require.Regexp(t, `copy +running .* % restored`, ok(t, "vm", "list"))
+}
+
+func TestALiveRestoreTakesOverNoVolume(t *testing.T) {
+	s, _, _ := backedUpDemo(t)
+	require.ErrorIs(t, s.Node.Pools.Restores.Create("main/data", 1<<20, storage.RestoreOrigin{Restore: "late"}), pool.ErrExists)
+	requireContent(t, someDisk, "main/data")
+}
+
 func TestATestBootLeavesTheLastSpaceToOtherVMs(t *testing.T) {
 	s, _, _ := backedUpDemo(t)
-	ok(t, "volume", "create", "main/filler", "1G")
 	result := make(chan string)
 	go func() {
 		_, _, errOut := call("backup", "test", "demo", "--within", "10s")
 		result <- errOut
 	}()
 	awaitOutput(t, `demo-test-\w+ +running`, "vm", "list")
-	p, name, err := s.Node.Pools.Volume("main/filler")
-	require.NoError(t, err)
-	filler, err := p.Volume(name)
-	require.NoError(t, err)
-	defer filler.Close()
-	all, free := p.Space()
-	require.NoError(t, block.WriteAt(filler, slices.Repeat([]byte{1}, int(free-pool.ImportReserve(all)/2)&^511), 0))
+	fillPool(t, s)
 	require.Contains(t, <-result, "reserved for the writes of running VMs")
 }
 

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -339,6 +340,50 @@ func TestNBDKeepsTheBaseUntilARunSucceeds(t *testing.T) {
 	require.Contains(t, checkpointsOf(t, "demo"), onlyBase[0])
 }
 
+func TestNBDFailsIfItsExportHasEndedEarly(t *testing.T) {
+	t.Chdir(t.TempDir())
+	at(t, servertest.New(t), "ann")
+	ok(t, "volume", "upload", write(t, someDisk), "main/data")
+	base := describedBy(t, ok(t, "vm", "nbd", "demo", "--key-file", "chain.key", "--", "true")).Checkpoint
+	rival := func() { fails(t, "vm", "nbd", "demo", "--key-file", "chain.key", "--", "false") }
+	code, _, errOut := callDuring(t, rival, "true", "vm", "nbd", "demo", "--key-file", "chain.key", "--since", base)
+	require.NotEqual(t, exitOK, code)
+	require.Contains(t, errOut, "may not be of one instant")
+	require.Equal(t, []string{nameOfCheckpoint(base)}, checkpointsOf(t, "demo"))
+}
+
+func TestNBDWritesShowInTheMapAndFailUnlessTheyAreStable(t *testing.T) {
+	inNBDFolder(t)
+	var flushesFail atomic.Bool
+	i := servertest.Install(t)
+	i.Customize = func(h *node.Host) {
+		h.Disks[0].Disk = &faulty.Injector{Disk: h.Disks[0].Disk, Before: func(r *block.Request) error {
+			if r.Op == block.Flush && flushesFail.Load() {
+				return block.ErrMedium
+			}
+			return nil
+		}}
+	}
+	at(t, i.Add(servertest.Name), "ann")
+	ok(t, "volume", "create", "main/new", "1M")
+	require.NoError(t, os.WriteFile("data", bytes.Repeat([]byte{1}, 1<<20), 0o600))
+	nbd := []string{"volume", "nbd", "main/new", "--write"}
+	code, _, errOut := callDuring(t, func() {}, `u=$RINGO_NBD_URI; nbdinfo --map "$u" >before && nbdcopy data "$u" && nbdinfo --map "$u" >after`, nbd...)
+	require.Equal(t, exitOK, code, errOut)
+	require.Contains(t, string(read(t, "before")), "hole")
+	require.NotContains(t, string(read(t, "after")), "hole")
+
+	for script, want := range map[string]string{
+		`nbdcopy --flush data "$RINGO_NBD_URI"`: "sh has failed",
+		`nbdcopy data "$RINGO_NBD_URI"`:         "the copy may be incomplete",
+	} {
+		code, _, errOut := callDuring(t, func() { flushesFail.Store(true) }, script, nbd...)
+		flushesFail.Store(false)
+		require.NotEqual(t, exitOK, code)
+		require.Contains(t, errOut, want)
+	}
+}
+
 func TestNBDWithoutAProgram(t *testing.T) {
 	inNBDFolder(t)
 	s := at(t, servertest.New(t), "ann")
@@ -372,6 +417,8 @@ func TestNBDWithoutAProgram(t *testing.T) {
 	require.NoError(t, err)
 	t.Setenv("RINGO_TOKEN", token.Token)
 	refusedWith(t, exitForbidden, "has the role export", "volume", "nbd", "main/second", "--", "true")
+	otherKey := write(t, "the-key-of-another-chain")
+	refusedWith(t, exitForbidden, "only the snapshots of the key", "vm", "nbd", "demo", "--key-file", otherKey, "--since", d.Checkpoint, "--", "true")
 	d = describedBy(t, ok(t, "vm", "nbd", "demo", "--key-file", "chain.key", "--since", d.Checkpoint, "--", "true"))
 	require.Equal(t, nbdbridge.Incremental, d.Disks[1].Mode)
 	t.Setenv("RINGO_TOKEN", "")

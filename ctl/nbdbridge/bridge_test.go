@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	v1 "ringo/api/v1"
+	"ringo/ctl/nbd"
 )
 
 func TestCacheAsksOncePerPageUntilAWrite(t *testing.T) {
@@ -82,6 +83,35 @@ func TestKeepAliveOutlastsAnOutageButNotTheExport(t *testing.T) {
 			return err
 		})
 		require.Same(t, gone, err)
+	})
+}
+
+// idleListener has no clients.
+type idleListener struct {
+	net.Listener
+	closed context.Context
+	close  context.CancelFunc
+}
+
+func (l idleListener) Accept() (net.Conn, error) {
+	<-l.closed.Done()
+	return nil, net.ErrClosed
+}
+
+func (l idleListener) Close() error {
+	l.close()
+	return nil
+}
+
+func TestASessionEndsWithItsExport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l idleListener
+		l.closed, l.close = context.WithCancel(t.Context())
+		e := &endpoint{Session: &Session{Note: t.Logf, Print: func(any) error { return nil }}, listener: l}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		gone := &v1.Error{Status: http.StatusNotFound}
+		require.ErrorIs(t, e.serve(ctx, []*nbd.Export{{}}, nil, func(context.Context) error { return gone }), gone)
 	})
 }
 

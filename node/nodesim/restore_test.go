@@ -17,6 +17,7 @@ import (
 	"ringo/control/backup/catalog"
 	"ringo/control/backup/target/targettest"
 	"ringo/node"
+	"ringo/node/storage"
 	"ringo/storage/block"
 	"ringo/storage/medium/mediumtest"
 )
@@ -130,6 +131,19 @@ func TestTheHoldOfALiveRestoreLastsUntilEachOfItsDisksIsWhole(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Contains(t, a.problems(), "the live restore of the volume main/second cannot go on")
 		require.ErrorContains(t, w.ask(a.home, http.MethodDelete, "/v1/backup-targets/offsite/backups/"+a.backup, nil), "is in use")
+	})
+}
+
+func TestAMapWithoutItsVolumeGoesAway(t *testing.T) {
+	scenario(t, restoreLayout, func(t *testing.T, w *world) {
+		m := w.machines[0]
+		pools := m.up.Load().node.Pools
+		require.NoError(t, pools.Restores.Create("main/db", mib, storage.RestoreOrigin{Restore: "cut", OnDemand: true}))
+		require.NoError(t, pools.Stores()[0].Delete("db")) // as a power cut leaves it
+		time.Sleep(4 * time.Minute)
+		require.ErrorIs(t, pools.CheckWhole("main/db"), storage.ErrRestoring, "its volume may still be on its way")
+		time.Sleep(2 * time.Minute)
+		require.NoError(t, pools.CheckWhole("main/db"))
 	})
 }
 
