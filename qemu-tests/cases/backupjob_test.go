@@ -65,28 +65,34 @@ func testBackupJobs(t *testing.T, name string, targets []v1.BackupTarget, secret
 		t.Fatal(err)
 	}
 	secrets["recovery-key"] = key
-	s := qt.Case{
+	s := backupNode(name, func(r *backupRun) error {
+		if err := r.prepare(secrets); err != nil {
+			return err
+		}
+		for _, target := range targets {
+			if err := r.useTarget(target); err != nil {
+				return fmt.Errorf("target %s: %w", target.Name, err)
+			}
+		}
+		return nil
+	})
+	s.Forbid = []string{s3test.SecretKey, "AGE-SECRET-KEY-1", "PRIVATE KEY"}
+	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
+}
+
+// backupNode is the machine of a backupRun.
+func backupNode(name string, manage func(*backupRun) error) qt.Case {
+	return qt.Case{
 		Name: name, SMP: 2, Memory: "1G", Timeout: 20 * time.Minute, Exit: qt.Killed, Files: nodeFiles(), Args: nodeDisks(),
 		Config: `
 node: {name: "{node}", state: nvme0n1}
 networks: [{name: lan, uplinks: [eth0], addresses: 10.0.2.100/24, gateway: 10.0.2.2}]
 pools: [{name: main, device: nvme1n1}]
 `,
-		Forbid: []string{s3test.SecretKey, "AGE-SECRET-KEY-1", "PRIVATE KEY"},
 		Manage: func(ctx context.Context, nodes []*qt.Managed) error {
-			r := &backupRun{ctx: ctx, nodes: nodes, at: nodes[0]}
-			if err := r.prepare(secrets); err != nil {
-				return err
-			}
-			for _, target := range targets {
-				if err := r.useTarget(target); err != nil {
-					return fmt.Errorf("target %s: %w", target.Name, err)
-				}
-			}
-			return nil
+			return manage(&backupRun{ctx: ctx, nodes: nodes, at: nodes[0]})
 		},
 	}
-	report(t, lab.Run(t.Context(), s, uint64(rand.Uint32())))
 }
 
 // backupRun has a guest that writes numbered blocks to its first disk. Its second disk has random data.
@@ -160,14 +166,18 @@ func (r *backupRun) useTarget(target v1.BackupTarget) error {
 		func() error { return r.restoreLive(name, stopped.ID, newestBlock(blocks.Bytes())) },
 		func() error { return r.restore(name, v1.TargetRestore{Backup: live.ID, Replace: true}) },
 		func() error { return r.download(clusterVM, 0, &restored) },
-		func() error {
-			found, later := newestBlock(restored.Bytes()), newestBlock(blocks.Bytes())
-			if found < flushed || found >= later {
-				return fmt.Errorf("the first backup has block %d; the guest had flushed %d before it, and %d after it", found, flushed, later)
-			}
-			return r.start(found)
-		},
+		func() error { return r.startFrom(restored.Bytes(), flushed, blocks.Bytes()) },
 	)
+}
+
+// startFrom starts the guest on a restored disk. That must have the block that was flushed before its backup, and must be
+// older than a later copy of the disk.
+func (r *backupRun) startFrom(restored []byte, flushed int, laterCopy []byte) error {
+	found, later := newestBlock(restored), newestBlock(laterCopy)
+	if found < flushed || found >= later {
+		return fmt.Errorf("the backup has block %d; the guest had flushed %d before it, and %d after it", found, flushed, later)
+	}
+	return r.start(found)
 }
 
 // restoreLive has the guest verify its disk and go on from a block, while it is restored. It ends with a stopped guest.

@@ -93,15 +93,25 @@ func (r *poolRun) ringoctl(commands ...string) error {
 
 // runRingoctl runs one command at the VM's node, and fails unless it exits with 0.
 func (r *poolRun) runRingoctl(args ...string) error {
+	_, err := ringoctlAt(r.ctx, r.at, args...)
+	return err
+}
+
+// ringoctlAt runs one command at a node, and returns its standard output. It fails unless the command exits with 0.
+func ringoctlAt(ctx context.Context, n *qt.Managed, args ...string) ([]byte, error) {
 	program, err := qt.FromRoot("build/ringoctl")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	all := append([]string{"--config", r.at.Keys, "--node", r.at.Name + "=" + r.at.Config.Address}, args...)
-	if out, err := exec.CommandContext(r.ctx, program, all...).CombinedOutput(); err != nil {
-		return fmt.Errorf("ringoctl %s: %w: %s", strings.Join(args, " "), err, out)
+	all := append([]string{"--config", n.Keys, "--node", n.Name + "=" + n.Config.Address}, args...)
+	var complaints strings.Builder
+	c := exec.CommandContext(ctx, program, all...)
+	c.Stderr = &complaints
+	out, err := c.Output()
+	if err != nil {
+		return nil, fmt.Errorf("ringoctl %s: %w: %s%s", strings.Join(args, " "), err, out, &complaints)
 	}
-	return nil
+	return out, nil
 }
 
 func (r *poolRun) until(what string, done func() bool) error {
