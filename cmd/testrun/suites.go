@@ -37,7 +37,7 @@ func cache(names ...string) (targets []string) {
 
 func testAll(o options) suite {
 	const (
-		bochs    = `^TestCases$/^bochs-`
+		bochs    = `^TestCases$/^bochs-|^TestFilesOnVTx$`
 		kvm      = `^TestCases$/^kvm-`
 		nested   = `^TestCases$/^nested-`
 		clusters = `^TestCases$/^nodes-|^Test(Witness|Sites|UPS|BackupJobs|BackupJobsToSamba|BackupJobsToGanesha|Replication|UpgradeAlone|UpgradePair|UpgradeBack|TryCluster|BlankMachines|InstallOnATrunk|OrdinaryDay|GuestsFromElsewhere|BootOptionsOnADiskOfTheLastRelease)$`
@@ -65,7 +65,7 @@ func testAll(o options) suite {
 		},
 		emulated("machines", "single machines in QEMU", "", bochs+"|"+kvm+"|"+nested+"|"+clusters,
 			slices.Concat(systems, cache("initramfs-bond.cpio", "initramfs-agent.cpio", "initramfs-usb.cpio", "debian.img", "tpm.iso", "elsewhere", "filesystems"), []string{"drivers", "need-openssh", "planted-image", "dist", "ringoctl", "need-swtpm", "need-opensmtpd", "need-slapd", "need-iso"})...),
-		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers"})...),
+		emulated("bochs", "VT-x in Bochs", bochs, "", slices.Concat(systems, []string{"drivers", "ringoctl"})...),
 		emulated("kvm", "Ringo under the KVM of an emulated Linux", kvm, "",
 			"test-image", "need-qemu", "ringoctl", "build/demo.bundle", "build/demo.img.gz"),
 		emulated("nested", "KVM and Ringo inside a VM", nested, "", "test-image", "need-qemu"),

@@ -23,6 +23,7 @@ import (
 	"ringo/internal/fileproto"
 	qt "ringo/qemu-tests"
 	"ringo/testkit/sshtest"
+	"ringo/testkit/tier"
 )
 
 // TestFilesInBackups has the driver pack's Linux read the disks of scripts/filesystems.sh, from a backup on OpenSSH and from
@@ -31,7 +32,7 @@ func TestFilesInBackups(t *testing.T) {
 	schedule(t)
 	sums, err := os.ReadFile(filepath.Join(lab.Build, qt.FileSystems, "sums"))
 	if err != nil {
-		t.Skip("the disks are missing; run: make build/" + qt.FileSystems)
+		tier.Missing(t, "the disks are missing; run: make build/"+qt.FileSystems)
 	}
 	ssh := sshtest.Start(t, lab.Build)
 	s := qt.FileSystemsCase("files", func(ctx context.Context, n *qt.Managed) error {

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -65,8 +66,8 @@ func newBlankLAN(ctx context.Context, t *testing.T, machines int) blankLAN {
 
 // blankMachine is a server with the stock image and two empty NVMe disks.
 type blankMachine struct {
-	number int // its port in the LAN
-	stock  string
+	number int    // its port in the LAN
+	stock  string // "": the medium has been taken out
 	uefi   bool
 	cd     bool   // the stock image is on a CD, also under UEFI
 	nvme   string // more properties of the disks
@@ -91,7 +92,6 @@ func emptyDisk(t *testing.T) (file string) {
 func (m blankMachine) arguments(lan blankLAN, disks ...string) []string {
 	args := append(lan.Arguments(m.number),
 		"-machine", "q35", "-accel", "tcg", "-cpu", qt.EPYC, "-m", m.memory, "-smp", fmt.Sprint(m.cpus), "-serial", "stdio",
-		"-drive", "if=none,id=stick,format=raw,readonly=on,file="+m.stock,
 	)
 	for disk, file := range disks {
 		kind, more := "nvme", ""
@@ -107,25 +107,46 @@ func (m blankMachine) arguments(lan blankLAN, disks ...string) []string {
 	if m.uefi {
 		args = append(args, "-drive", "if=pflash,format=raw,readonly=on,file="+qt.FirmwareCode, "-drive", "if=pflash,format=raw,snapshot=on,file="+qt.FirmwareVariables)
 	}
-	if m.uefi && !m.cd {
-		args = append(args, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2")
-	} else { // SeaBIOS tries no second hard disk, which a stick would be
-		args = append(args, "-device", "ide-cd,drive=stick,bootindex=2")
+	return slices.Concat(args, m.stockMedium(), m.more)
+}
+
+// stockMedium returns the emulator's arguments for the stick or the CD.
+func (m blankMachine) stockMedium() []string {
+	if m.stock == "" {
+		return nil
 	}
-	return append(args, m.more...)
+	drive := "if=none,id=stick,format=raw,readonly=on,file=" + m.stock
+	if m.uefi && !m.cd {
+		return []string{"-drive", drive, "-device", "qemu-xhci", "-device", "usb-storage,drive=stick,bootindex=2"}
+	}
+	// SeaBIOS tries no second hard disk, which a stick would be.
+	return []string{"-drive", drive, "-device", "ide-cd,drive=stick,bootindex=2"}
 }
 
 // bootWith is boot with the files of some disks.
 func (m blankMachine) bootWith(ctx context.Context, t *testing.T, lan blankLAN, disks ...string) (address, code string) {
+	var shown []string
+	m.run(ctx, t, lan, disks, func(console *output) {
+		shown = console.find(t, regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`))
+	})
+	return shown[1], shown[2]
+}
+
+// start boots a machine that is installed.
+func (m blankMachine) start(ctx context.Context, t *testing.T, lan blankLAN, disks ...string) {
+	m.run(ctx, t, lan, disks, func(*output) {})
+}
+
+// run starts the emulator, and lets first read its console. All of the console goes into a log.
+func (m blankMachine) run(ctx context.Context, t *testing.T, lan blankLAN, disks []string, first func(*output)) {
 	var logged sync.WaitGroup
 	t.Cleanup(logged.Wait)
 	console := emulate(ctx, t, m.arguments(lan, disks...)...)
-	shown := console.find(t, regexp.MustCompile(`ringoctl node adopt (\S+) --code (\S+)\r`))
+	first(console)
 	logged.Go(func() {
 		console.until("\x00never")
 		_ = os.WriteFile(filepath.Join(lab.Build, "qemu-tests", fmt.Sprintf("%s-%d.log", strings.ReplaceAll(t.Name(), "/", "-"), m.number+1)), console.all, 0o644)
 	})
-	return shown[1], shown[2]
 }
 
 // find reads until an expression matches, and returns the match and its groups.
