@@ -138,7 +138,7 @@ race: need-go need-gcc ## what VMs, node and console can do, all at once and at 
 	CGO_ENABLED=1 go test -count 1 -v -race -run '$(RACE_TESTS)' $(RACE_PACKAGES)
 
 bench: DEBUG := $(filter --profile --pgo,$(ARGS))
-bench: need-packages $(CACHE)/filesystems need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image planted-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-netfilter.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-nas.cpio $(CACHE)/initramfs-nfs-client.cpio $(CACHE)/initramfs-web.cpio $(CACHE)/initramfs-postgres.cpio ## measure applications, exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
+bench: need-packages $(CACHE)/filesystems $(CACHE)/debian.img need-qemu need-generic need-tgt need-restic need-seaweedfs release test-image path-image planted-image drivers guests $(CACHE)/initramfs-stack.cpio $(CACHE)/initramfs-path.cpio $(CACHE)/initramfs-thin.cpio $(CACHE)/initramfs-netfilter.cpio $(CACHE)/initramfs-nvmet.cpio $(CACHE)/initramfs-nas.cpio $(CACHE)/initramfs-nfs-client.cpio $(CACHE)/initramfs-web.cpio $(CACHE)/initramfs-postgres.cpio ## measure applications, exits, boot and memory; EMULATOR=bochs: on VT-x; ARGS=--json or --quick
 	go run ./qemu-tests/bench --emulator $(EMULATOR) $(ARGS)
 	$(if $(ARGS),,go test -run '^$$' -bench UnpackRelease -benchtime 5x ./cmd/mkimage)
 	$(if $(ARGS),,go test -run '^$$' -bench Administrators ./frontend/server)

@@ -55,6 +55,7 @@ var svmBudgets = append([]budget{
 	{rowLiveLargeMany, unitMillis, 900, 400},
 	{rowFirstListing, unitMillis, 10_000, 3_000},
 	{rowOneFile, unitMiB, 200, 30},
+	{rowBootRatio, unitPercent, 300, 150},
 	{rowLivePanic, unitMillis, 100, 20},
 	{rowLiveFallback, unitMillis, 300, 150},
 

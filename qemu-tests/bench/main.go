@@ -152,6 +152,7 @@ var parts = []part{
 	{"live-large", unlessQuickSVM, (*lab).largeLiveRestarts},
 	{"live-faults", unlessQuickSVM, (*lab).liveFaults},
 	{"files", unlessQuickSVM, (*lab).files},
+	{"live-restore", unlessQuickSVM, (*lab).liveRestore},
 	{"memory", unlessQuickSVM, (*lab).memory},
 	{"scanning", unlessQuickSVM, (*lab).scanning},
 	{"neighbours", unlessQuickSVM, (*lab).neighbours},

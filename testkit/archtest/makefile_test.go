@@ -29,6 +29,8 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("scripts/install.sh", "")
 	m.script("scripts/filesystems.sh", "")
 	m.script("qemu-tests/cases/testdata/filesystems-init", "")
+	m.script("scripts/debian.sh", "")
+	m.script("scripts/debootstrap.sh", "")
 	m.script("scripts/installer.sh", "")
 	m.script("scripts/page.sh", "")
 	m.script("scripts/with-test-flags.sh", `exec "$@"`)
