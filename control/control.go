@@ -72,6 +72,8 @@ type Config struct {
 	Peers  peers.Transport
 	// Dial connects to the servers that ringo.yaml names, such as the UPS server.
 	Dial outbound.Dialer
+	// DialTarget connects to the servers of backup targets.
+	DialTarget outbound.Dialer
 	// OpenTarget opens a backup target; nil is target.Open.
 	OpenTarget func(target.Config) (target.Store, error)
 	// FileHelpers starts what reads the files in backups; nil starts helper VMs.
@@ -239,7 +241,7 @@ func New(c Config) *Control {
 	x.Replicas = x.newReplicas(cluster, c.Dial)
 	x.Discovery = &discovery.Finder{NAS: n.Shares, SAN: n.SAN, Heap: l.Heap}
 	x.BackupTargets = &catalog.Manager{
-		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.Dial,
+		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.DialTarget,
 		OpenStore: c.OpenTarget, Log: l.Log, Locator: x.Locator,
 	}
 	x.BackupDisks = &catalog.Disks{Heap: l.Heap, Log: l.Log, VMs: x.VMs, Editor: x.Editor, Targets: x.BackupTargets}

@@ -51,7 +51,7 @@ type Config struct {
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialNode connects to the APIs of other nodes.
 	DialNode func(ctx context.Context, network, address string) (net.Conn, error)
-	// DialBulk connects to another member for a migration within the cluster.
+	// DialBulk connects to another member for a migration within the cluster, and to backup targets.
 	DialBulk func(ctx context.Context, network, address string) (net.Conn, error)
 	// MigrationAddresses gives the node's addresses on the networks that have the role migration and
 	// not management. The server takes nothing but live migrations there. It may be nil.
@@ -116,8 +116,8 @@ func New(c Config) *Server {
 		DialAPI: c.DialNode, DialMember: c.DialBulk, DialMigration: c.Dial, Warnf: c.Node.Log.Warnf,
 	})
 	s.control = control.New(control.Config{
-		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, OpenTarget: c.OpenTarget,
-		FileHelpers: c.FileHelpers, Software: c.Software, Machine: c.Machine,
+		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, DialTarget: c.DialBulk,
+		OpenTarget: c.OpenTarget, FileHelpers: c.FileHelpers, Software: c.Software, Machine: c.Machine,
 	})
 	s.api = sync.OnceValue(s.newRoutes)
 	s.apiText = sync.OnceValue(s.describeAPI)
