@@ -19,6 +19,7 @@
 //   - transactions of PostgreSQL, nginx and Redis, also beside Linux alone, in QEMU;
 //   - the cluster's data path beside Linux alone, in QEMU and in a network namespace of its own;
 //   - faults, evictions and scans of dynamic memory, and a busy guest beside idle ones, in QEMU;
+//   - Debian's boot on a live restore from a throttled S3 server, in QEMU;
 //   - with --only density, how many idle guests a node of 2 GiB runs, in real time;
 //   - the time to the first guest, and what image and host take of memory.
 //
