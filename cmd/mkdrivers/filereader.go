@@ -4,6 +4,7 @@ import (
 	"debug/elf"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -43,7 +44,11 @@ func (t *tree) fileReader(program string) ([]byte, error) {
 	if err := t.addLinked(sources, loader, libraries+loaderName); err != nil {
 		return nil, err
 	}
-	archive, err := archiveOf(map[string][]byte{"modules/needs": needs}, sources)
+	files := map[string][]byte{"modules/needs": needs}
+	if err := unpackModules(files, sources); err != nil {
+		return nil, err
+	}
+	archive, err := archiveOf(files, sources)
 	if err != nil {
 		return nil, err
 	}
@@ -53,6 +58,23 @@ func (t *tree) fileReader(program string) ([]byte, error) {
 	}
 	defer z.Close()
 	return z.EncodeAll(archive, nil), nil
+}
+
+// unpackModules moves the modules from the sources of an archive to its files, without their xz. The archive's zstd takes
+// a little more room, but is decompressed several times as fast. And internal/linuxinit loads an unpacked module faster.
+func unpackModules(files map[string][]byte, sources map[string]string) error {
+	for name, source := range sources {
+		if !strings.HasSuffix(name, ".ko.xz") {
+			continue
+		}
+		module, err := exec.Command("xz", "--decompress", "--stdout", source).Output()
+		if err != nil {
+			return fmt.Errorf("xz of %s: %w", source, err)
+		}
+		files[strings.TrimSuffix(name, ".xz")] = module
+		delete(sources, name)
+	}
+	return nil
 }
 
 // addLinked adds a file of Debian's packages to the sources of an archive under a name, with all libraries that it links.

@@ -22,7 +22,8 @@ import (
 // jitter entropy nor tracing, which would delay each restart. Large slabs make
 // a frame's buffers cheaper.
 const cmdline = "console=ttyS0 quiet panic=-1 oops=panic reboot=t ipv6.disable=1 mitigations=off init_on_alloc=0 slab_min_order=3 " +
-	"audit=0 nowatchdog no_timer_check cryptomgr.notests transparent_hugepage=never initcall_blacklist=jent_mod_init,trace_eval_init,tracer_init_tracefs"
+	"audit=0 nowatchdog no_timer_check cryptomgr.notests transparent_hugepage=never " +
+	"initcall_blacklist=jent_mod_init,trace_eval_init,tracer_init_tracefs,ftrace_check_for_weak_functions"
 
 func main() {
 	from := flag.String("from", "build/cache/drivers", "Debian's packages, unpacked")

@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-
-	"golang.org/x/sys/unix"
 )
 
 // Modules loads the kernel modules of an initramfs that cmd/mkdrivers has made. It is for one goroutine.
@@ -22,8 +20,8 @@ type Modules struct {
 	loaded map[string]bool
 }
 
-// ReadModules reads the list of the modules in a folder. That has each module as NAME.ko.xz, and the file "needs" with a
-// line for each: its name, then all to load for it, in order.
+// ReadModules reads the list of the modules in a folder. That has each module as NAME.ko or NAME.ko.xz, and the file
+// "needs" with a line for each: its name, then all to load for it, in order.
 func ReadModules(dir string) (*Modules, error) {
 	needs, err := os.ReadFile(filepath.Join(dir, "needs"))
 	if err != nil {
@@ -34,14 +32,7 @@ func ReadModules(dir string) (*Modules, error) {
 		names := strings.Fields(line)
 		m.needs[names[0]] = names[1:]
 	}
-	m.Insert = func(name string) error {
-		f, err := os.Open(filepath.Join(dir, name+".ko.xz"))
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		return unix.FinitModule(int(f.Fd()), m.Parameters[name], unix.MODULE_INIT_COMPRESSED_FILE)
-	}
+	m.Insert = func(name string) error { return insert(filepath.Join(dir, name), m.Parameters[name]) }
 	return m, nil
 }
 
