@@ -10,8 +10,8 @@ import (
 	"ringo/hv"
 	"ringo/internal/panics"
 	"ringo/node/live"
-	"ringo/node/vm"
 	"ringo/node/nodetest"
+	"ringo/node/vm"
 	"ringo/storage/medium/mediumtest"
 )
 

@@ -86,8 +86,6 @@ func (m *Manager) CloseIdle(target, id string) {
 
 // CloseAll ends all helpers, and refuses further requests.
 func (m *Manager) CloseAll() {
-	m.mu.Lock()
-	m.closed = true
-	m.mu.Unlock()
+	locked.Do(&m.mu, func() { m.closed = true })
 	m.closeWhere(func(*reader) bool { return true })
 }
