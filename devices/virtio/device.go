@@ -178,8 +178,13 @@ func (d *Device) tellChange() {
 // A panic then ends the VM and not its caller, and the device touches nothing any more.
 func (d *Device) Guard() {
 	if p := recover(); p != nil {
-		d.broken.Store(true)
-		d.running.Store(false)
-		d.host.Panicked(d.name, p)
+		d.Panicked(p)
 	}
+}
+
+// Panicked is Guard for a Model that has recovered the panic itself.
+func (d *Device) Panicked(reason any) {
+	d.broken.Store(true)
+	d.running.Store(false)
+	d.host.Panicked(d.name, reason)
 }

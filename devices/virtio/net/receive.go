@@ -19,27 +19,33 @@ func (p *port) Features() ether.Features { return takes(p.offloads.Load(), p.mtu
 // Send copies frames into the driver's buffers, with one interrupt for all that
 // one queue gets. Frames for which there is neither a buffer nor room in the
 // backlog are not taken.
-func (p *port) Send(batch []ether.Frame) int {
+func (p *port) Send(batch []ether.Frame) (taken int) {
 	m := (*model)(p)
-	defer m.device.Guard()
 	in := delivery{gather: len(batch) > 1}
-	defer in.end()
+	returned := false
+	defer func() { // cheaper than deferring both end and Guard
+		if !returned {
+			in.abandon(m.device, recover())
+		}
+	}()
 	filter := m.filter.Load()
-	for i := range batch {
-		f := &batch[i]
+	for ; taken < len(batch); taken++ {
+		f := &batch[taken]
 		if !filter.wants(ether.MAC(f.Pieces[0])) {
 			continue
 		}
 		if n := m.steer(f.Pieces); in.to != &m.pairs[n].receive {
 			if !in.begin(&m.pairs[n].receive, m.device.Queue(2*n)) {
-				return i
+				break
 			}
 		}
 		if !in.take(f) {
-			return i
+			break
 		}
 	}
-	return len(batch)
+	in.end()
+	returned = true
+	return taken
 }
 
 // A sender works for others too: it is an uplink's receiver, or another VM's vCPU. It copies a
@@ -92,7 +98,16 @@ func (d *delivery) take(f *ether.Frame) bool {
 	return r.deliver(d.queue, f, cheapBuffers) || r.backlog.Push(f)
 }
 
-// end frees the locks, also after a panic.
+// abandon ends the VM after a panic, and frees the locks.
+func (d *delivery) abandon(device *virtio.Device, reason any) {
+	defer device.Guard() // end may panic too
+	defer d.end()
+	if reason != nil {
+		device.Panicked(reason)
+	}
+}
+
+// end frees the locks.
 func (d *delivery) end() {
 	r := d.to
 	if r == nil {
