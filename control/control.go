@@ -193,7 +193,7 @@ func New(c Config) *Control {
 	x.Migrations = &migrations.Manager{Node: n, Cluster: cluster, Tasks: l.Tasks, VMs: x.VMs, Locator: x.Locator}
 	x.Host = &host.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
-		Moves: x.Migrations.Outgoing, Update: rollout.Status, Renewed: x.ACME.Renews, Software: c.Software, Machine: c.Machine,
+		Moves: x.Migrations.Outgoing, Update: rollout.Status, Tasks: l.Tasks, Renewed: x.ACME.Renews, Software: c.Software, Machine: c.Machine,
 	}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
 	x.Lists = &lists.Lister{Node: n, Cluster: cluster, Manager: l.Volumes, Host: x.Host, Definitions: definitions}

@@ -21,6 +21,11 @@ func (v Volumes) Pools(ctx context.Context) ([]v1.Pool, error) {
 	return Get[[]v1.Pool](ctx, v.c, "/v1/pools")
 }
 
+// ClusterPools returns the pools of all members, and each cluster pool once. The exceptions of ListCluster apply.
+func (v Volumes) ClusterPools(ctx context.Context) ([]v1.Pool, error) {
+	return listCluster[v1.Pool](ctx, v.c, "/v1/pools?")
+}
+
 // CreatePool formats the device of a pool that ringo.yaml defines.
 func (v Volumes) CreatePool(ctx context.Context, name string, p v1.NewPool) error {
 	return v.c.Do(ctx, http.MethodPost, "/v1/pools/"+url.PathEscape(name)+"/create", "", p, nil)

@@ -108,6 +108,8 @@ type Member struct {
 	Memory    Memory   `json:"memory"`
 	Load      Load     `json:"load"`
 	Health    Health   `json:"health"`
+	// TasksChanged lets a client that polls the cluster ask only those nodes for their tasks that have news.
+	TasksChanged time.Time `json:"tasks-changed,omitzero" required:"false" doc:"as in its own status"`
 	// Processor is the node's offer.
 	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`
 	Lacks     []string   `json:"lacks,omitempty" doc:"CPU features that all other nodes have and this one lacks"`

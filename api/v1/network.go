@@ -55,6 +55,18 @@ type Network struct {
 
 	Node    string `json:"node,omitempty" doc:"in a list of the whole cluster: the node whose uplinks, addresses and counters these are"`
 	Cluster bool   `json:"cluster,omitempty" doc:"in such a list: the cluster defines it, so its ports, its leases and the targets of its forwards cover all members"`
+
+	Nodes []NetworkOnNode `json:"nodes,omitempty" doc:"in such a list: its state on each node, which is one unless the cluster defines it"`
+}
+
+// NetworkOnNode is the state of a network on one node.
+type NetworkOnNode struct {
+	Node      string   `json:"node"`
+	MTU       int      `json:"mtu"`
+	Addresses []string `json:"addresses,omitempty" doc:"the node's addresses, with prefix length"`
+	Uplinks   []string `json:"uplinks,omitempty"`
+	Down      []string `json:"down,omitempty" doc:"the uplinks that are neither active nor on standby"`
+	Ports     int      `json:"ports" doc:"number of ports"`
 }
 
 // VLANNetworks returns the names of the networks that are a VLAN on another

@@ -18,6 +18,9 @@ type Node struct {
 	Health    Health    `json:"health"`
 	Links     []Link    `json:"links,omitempty" doc:"links to the other nodes of its cluster"`
 	Moves     []Moving  `json:"moves,omitempty" doc:"running live migrations from this node"`
+
+	TasksChanged time.Time `json:"tasks-changed,omitzero" required:"false" doc:"when a task has last begun, progressed or ended; absent before the first"`
+
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
 	// WWPNs are for the zoning and the host mapping of a SAN.

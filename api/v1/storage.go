@@ -60,6 +60,15 @@ type Pool struct {
 	DegradedVolumes int        `json:"degraded-volumes,omitempty" doc:"number of volumes that lack a current copy"`
 	ResyncLeft      uint64     `json:"resync-left,omitempty" doc:"bytes that the running resyncs have yet to copy"`
 	Integrity       *Integrity `json:"integrity,omitempty" doc:"absent for a plain pool"`
+
+	// Nodes is a pointer, so that a Pool stays comparable.
+	Nodes *[]PoolOnNode `json:"nodes,omitempty" doc:"in a list of the whole cluster: the nodes that have it, which is one unless it is a cluster pool"`
+}
+
+// PoolOnNode says whether a node can use a pool.
+type PoolOnNode struct {
+	Node    string `json:"node"`
+	Problem string `json:"problem,omitempty" doc:"why this node cannot use it"`
 }
 
 // ReleaseLUN is the body of POST /v1/disks/release.

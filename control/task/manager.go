@@ -42,8 +42,9 @@ type Manager struct {
 	settle func(context.Context)
 	findVM func(name string) (vmid.Ref, error)
 
-	mu  sync.Mutex // guards what follows, and the status of each task
-	all []*Task    // the oldest first
+	mu      sync.Mutex // guards what follows, and the status of each task
+	all     []*Task    // the oldest first
+	changed time.Time  // of the last event
 }
 
 // Env has the dependencies of a Manager.
@@ -176,6 +177,13 @@ func (m *Manager) Find(id string) (*Task, error) {
 		}
 	}
 	return nil, errcode.NotFound.New("there is no such task, or it ended long ago", "look at the list of tasks")
+}
+
+// Changed returns the time of the last event of any task.
+func (m *Manager) Changed() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.changed
 }
 
 // List returns the tasks, the newest first.

@@ -129,6 +129,7 @@ func (t *Task) guard(ctx context.Context, do Func) (err error) {
 // publish sends an event. The caller holds manager.mu.
 func (t *Task) publish() {
 	t.published = time.Now()
+	t.manager.changed = t.published
 	t.manager.events.Publish("task "+t.v.ID, v1.EventTask, t.v)
 }
 

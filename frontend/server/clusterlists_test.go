@@ -38,6 +38,44 @@ func TestVolumesOfAllMembers(t *testing.T) {
 	}, "east/1")
 }
 
+func TestPoolsOfAllMembers(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		places := func(all []v1.Pool, err error) (found []string) {
+			require.NoError(t, err)
+			for _, p := range all {
+				place := p.Name + " on "
+				for _, on := range *p.Nodes {
+					place += on.Node + on.Problem
+				}
+				found = append(found, place)
+			}
+			return found
+		}
+		require.ElementsMatch(t, []string{"tank on bac", "main on a", "main on b", "main on c"}, places(r.b.Volumes().ClusterPools(t.Context())))
+
+		r.Nodes[2].Fail()
+		require.ElementsMatch(t, []string{"tank on ba", "main on a", "main on b"}, places(r.b.Volumes().ClusterPools(t.Context())))
+		require.Equal(t, "c", r.b.Missing())
+	}, "east/1")
+}
+
+func TestTheOverviewTellsWhichMemberHasNewsOfTasks(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		changed := func() (byMember []time.Time) {
+			time.Sleep(2 * time.Second) // the overview is cached
+			for _, m := range r.Nodes[0].Cluster(t).Members {
+				byMember = append(byMember, m.TasksChanged)
+			}
+			return byMember
+		}
+		before := changed()
+		require.NoError(t, r.c.Upload(t.Context(), "main/image", strings.NewReader("data"), 4, nil))
+		after := changed()
+		require.Equal(t, before[:2], after[:2])
+		require.True(t, after[2].After(before[2]))
+	}, "east/1")
+}
+
 func TestSnapshotsOfAnotherNodesVMAreNoOrphans(t *testing.T) {
 	onRack(t, func(t *testing.T, r *rack) {
 		ctx := t.Context()

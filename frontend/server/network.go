@@ -6,6 +6,7 @@ import (
 
 	"ringo/api/v1"
 	"ringo/control"
+	"ringo/control/cluster/lists"
 	"ringo/frontend/server/auth"
 	"ringo/frontend/server/proxy"
 )
@@ -18,12 +19,21 @@ func networkRoutes(r *routes, c *control.Control) {
 			return nil, c.Host.RestartDriverVM(in.Name)
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks", "list-networks", "List the networks and their ports, of the node or of its cluster"),
-		func(ctx context.Context, in *clusterWide) (*body[[]v1.Network], error) {
-			if !in.Cluster {
-				return list(c.Host.Networks()), nil
+		func(ctx context.Context, in *struct {
+			Cluster bool `query:"cluster" doc:"include the other members of the cluster"`
+			Brief   bool `query:"brief" doc:"leave out the ports and the leases"`
+		}) (*body[[]v1.Network], error) {
+			var all []v1.Network
+			if in.Cluster {
+				var missing []string
+				all, missing = c.Lists.Networks(ctx, userOf(ctx))
+				markPartial(ctx, missing)
+			} else {
+				all = c.Host.Networks()
 			}
-			all, missing := c.Lists.Networks(ctx, userOf(ctx))
-			markPartial(ctx, missing)
+			if in.Brief {
+				lists.WithoutGuests(all)
+			}
 			return list(all), nil
 		})
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Show whether the last network change was kept or rolled back"),

@@ -19,6 +19,7 @@ import (
 // have a secret in its answer, since the length of compressed text tells about its content.
 var polledOperations = []string{
 	"get-node", "get-cluster", "get-loads", "get-pool", "list-volumes", "list-all-snapshots", "list-backup-status", "list-alerts",
+	"list-pools", "list-networks",
 }
 
 // leastCompressed is the length in bytes below which gzip's own header eats most of the gain.

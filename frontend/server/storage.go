@@ -34,7 +34,15 @@ func storageRoutes(r *routes, c *control.Control) {
 		}) (*nothing, error) {
 			return nil, c.Host.LocateDisk(in.Name, in.Body.On)
 		})
-	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes"), listing(c.Volumes.Pools))
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/pools", "list-pools", "List the pools of volumes, of the node or of its cluster"),
+		func(ctx context.Context, in *clusterWide) (*body[[]v1.Pool], error) {
+			if !in.Cluster {
+				return list(c.Volumes.Pools()), nil
+			}
+			all, missing := c.Lists.Pools(ctx, userOf(ctx))
+			markPartial(ctx, missing)
+			return list(all), nil
+		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, "/v1/pools/{name}/create", "create-pool", "Create a plain pool on its device"),
 		func(_ context.Context, in *struct {
 			Named

@@ -109,6 +109,7 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 				x.Memory = n.Memory
 				x.Load = n.Load
 				x.Health = n.Health
+				x.TasksChanged = n.TasksChanged
 				found[i] = vms
 				links[i] = n.Links
 				moves[i] = n.Moves

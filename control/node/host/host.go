@@ -14,6 +14,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/networks"
 	"ringo/control/node/load"
+	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/volume"
 	"ringo/internal/release"
@@ -37,6 +38,7 @@ type Host struct {
 	Health   *health.Registry // collects the problems of the other packages
 	Moves    func() []v1.Moving
 	Update   func() *v1.RollingUpdate
+	Tasks    *task.Manager
 	Renewed  func(certificate string) bool // reports whether ACME renews it; ACME then reports its problems
 	Software string
 	Machine  v1.Machine
@@ -54,7 +56,7 @@ func (h *Host) Status() v1.Node {
 		Level: n.Level().String(), CanGoBack: n.CanGoBack(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine(),
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
-		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(),
+		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(), TasksChanged: h.Tasks.Changed(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
 		NewVMMachine: h.NewVMMachine(), UPS: log.Printable(h.UPS.Status()), SingleBootDisk: n.HasSingleBootDisk(),
 		Image: h.runningImage(), NextImage: h.nextImage(), LiveStart: h.liveStart(), Security: h.security(),
