@@ -14,7 +14,7 @@ case ${1-} in
 build)
 	rm -rf static/app
 	# Tests import state.js, so it is an entry point too.
-	node_modules/.bin/esbuild src/main.tsx src/state.ts src/style.css --bundle --splitting --minify --format=esm --target=es2022 \
+	node_modules/.bin/esbuild src/main.tsx src/state.ts src/style.css --bundle --splitting --minify --format=esm --target=es2024 \
 		--external:'/xterm/*' --external:'/novnc/*' --outdir=static/app --log-level=warning
 	gzip -9n static/app/*
 	for library in preact uplot yaml; do

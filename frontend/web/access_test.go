@@ -86,7 +86,7 @@ func TestUsers(t *testing.T) {
 	p.Click("Revoke ci")
 	submit(p)
 	p.See("There are no tokens.")
-	p.Click("Audit log")
+	goTo(p, "Audit log")
 	p.Fill("Object", "tom")
 	p.Wait(`document.querySelectorAll("main tbody tr").length === 1 && document.querySelector("main tbody").textContent.includes("create-user")`)
 
@@ -99,7 +99,7 @@ func TestUsers(t *testing.T) {
 	}
 	enter("tom", password)
 	p.See("0 of 1 running")
-	require.Equal(t, "VMsNodeClusterTasksMy account", p.Eval(`document.querySelector("nav").textContent`))
+	require.Equal(t, "TasksVMsCluster", p.Eval(`document.querySelector("nav").textContent`))
 	p.Click("Start")
 	p.See("1 of 1 running")
 	for _, step := range [][2]string{{"other", "High availability"}, {"Hardware", "1 vCPU"}, {"Snapshots", "No snapshots"}, {"Node", "Memory for VMs"}, {"Tasks", "No tasks"}} {

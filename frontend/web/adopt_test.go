@@ -128,7 +128,7 @@ func TestInstallByOwnPage(t *testing.T) {
 			p.Click("Storage")
 			p.See("1 copy of new volumes")
 			p.Wait(`!document.querySelector(".lost")`)
-			p.Click("Node")
+			goTo(p, "Node")
 			p.Click("Mirror the boot disk")
 			p.Choose("New disk", "sdc, 384 MiB, RAM disk")
 			p.Click("dialog .danger")

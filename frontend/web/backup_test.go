@@ -137,19 +137,19 @@ func TestRestoreOfAnHAVM(t *testing.T) {
 	p.See("1 of")
 	file := backUp(p, "db")
 
-	p.Click("Cluster")
-	p.Click("Show c")
-	p.Wait(`document.querySelector(".brand").textContent === "c"`)
 	for i, choose := range []func(){
-		func() { chooseBackup(p, file) },
+		func() { p.Upload("dialog input[type=file]", file) },
 		func() {
-			p.Click("VMs")
-			p.Click("Restore a backup")
 			p.Choose("Restore from", "A folder of ringoctl backup")
 			p.Upload("dialog input[webkitdirectory]", dir)
 		},
 	} {
 		name := fmt.Sprint("db", i)
+		p.Click("VMs")
+		p.Choose("Import and restore on", "c")
+		p.Wait(`document.title.startsWith("VMs") && !document.querySelector("main .working")`)
+		p.Click("Restore a backup")
+		p.See("Restore a VM on c")
 		choose()
 		p.Fill("Name", name)
 		p.Choose("Pool", "main")

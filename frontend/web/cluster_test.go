@@ -50,13 +50,33 @@ func office(t *testing.T) (all []*servertest.Site) {
 }
 
 // logIn opens the page of a node as ann.
-func logIn(t *testing.T, s *servertest.Site) *browser.Page {
-	p := browser.Open(t, "https://"+s.Address)
+// logIn leaves the page at the list of VMs.
+func logIn(t *testing.T, s *servertest.Site) *browser.Page { return logInAt(t, s, "#/vms") }
+
+func logInAt(t *testing.T, s *servertest.Site, view string) *browser.Page {
+	p := browser.Open(t, "https://"+s.Address+"/"+view)
 	p.Fill("User", "ann")
 	p.Fill("Password", s.Passwords["ann"])
 	p.Key("Enter")
 	p.See("Log out")
 	return p
+}
+
+// groups has the views that are not the first of their group.
+var groups = map[string]string{
+	"Tasks": "Dashboard", "Log": "Dashboard", "Firewall": "Network", "Replicas": "Backups", "Node": "Cluster", "Audit log": "Users",
+}
+
+// goTo goes to such a view by the navigation.
+func goTo(p *browser.Page, view string) {
+	p.Click(groups[view])
+	p.Click(view)
+}
+
+// openPool goes to a pool of a cluster with several nodes.
+func openPool(p *browser.Page, name string) {
+	p.Click("Storage")
+	p.Click(name)
 }
 
 func TestANodeWithoutQuorumSaysSo(t *testing.T) {
@@ -93,9 +113,8 @@ func TestDrag(t *testing.T) {
 	p.Picture("cluster")
 	for i := range 3 {
 		if i == 1 { // the page may show another node meanwhile
-			p.Click("node3")
-			p.Wait(`document.querySelector("header strong")?.textContent === "node3"`)
-			p.Click("Cluster")
+			p.Choose("Act through", "node3")
+			p.Wait(`location.hash.endsWith("node=node3") && document.querySelector(".map")`)
 		}
 		from := where()
 		to := map[string]string{"node1": "node2", "node2": "node3", "node3": "node1"}[from]
@@ -113,7 +132,7 @@ func TestDrag(t *testing.T) {
 // loggedIn is the page of a node, as an administrator has it.
 func loggedIn(t *testing.T) *browser.Page {
 	_, address, password := site(t)
-	p := browser.Open(t, address)
+	p := browser.Open(t, address+"/#/vms")
 	p.Fill("User", "ann")
 	p.Fill("Password", password)
 	p.Key("Enter")

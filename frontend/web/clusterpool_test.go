@@ -105,7 +105,7 @@ func TestOnlyCopyOnThePage(t *testing.T) {
 	p.Click("dialog .main")
 	p.See("only current copy of tank/x")
 	p.See("Resume")
-	p.Click("Node")
+	goTo(p, "Node")
 	p.Click("Power off")
 	p.Click("dialog .danger")
 	p.See("Also if its disk has")
@@ -124,7 +124,7 @@ func TestClusterPoolFailures(t *testing.T) {
 	ctx := t.Context()
 	_, err := c.Pools().Create(ctx, v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "west/1"}})
 	require.NoError(t, err)
-	p.Click("Storage")
+	openPool(p, "tank")
 	p.Wait(routeIs("c", "west/1", "direct"))
 
 	r.Disconnect("a", "east")

@@ -156,7 +156,7 @@ func TestOrdinaryDay(t *testing.T) {
 	// Monitoring.
 	d.Click("Overview")
 	d.See("Disk latency")
-	d.Click(`nav a[href$="/alerts"]`)
+	d.Click("Alerts")
 	d.Click("New rule")
 	d.Fill("dialog input", "filling")
 	d.Choose("Metric", "Space usage of a pool")

@@ -119,7 +119,7 @@ func TestNodeDialogs(t *testing.T) {
 	}
 	s := i.Add("office", withPage(t))
 	p := logIn(t, s)
-	p.Click("Node")
+	goTo(p, "Node")
 	p.Click("Edit ringo.yaml")
 	p.Wait(`document.querySelector("textarea")`)
 	lines := strings.Split(p.Eval(`document.querySelector("textarea").value`).(string), "\n")
@@ -171,7 +171,7 @@ func TestNodeDialogs(t *testing.T) {
 	require.Empty(t, s.Node.Config.Bundle().Pools)
 	requireDone(t, s, "wipe-disk")
 
-	p.Click("Node")
+	goTo(p, "Node")
 	p.Click("Update")
 	p.Upload("dialog input[type=file]", tempFile(t, mediumtest.Image(7, 9000)))
 	submit(p)
@@ -211,7 +211,7 @@ func TestClusterDialogs(t *testing.T) {
 	p.Wait(`document.querySelector("dialog select")?.value === "node2"`)
 	submit(p)
 	arrives("web", "node2")
-	p.Wait(`document.querySelector(".brand").textContent === "node2"`)
+	p.See("on node2")
 	confirm(p, "Stop")
 	p.Wait(`document.querySelector("main .state.stopped")`)
 	confirm(p, "More", "Unprotect (HA)")
@@ -278,7 +278,7 @@ func TestSharedStorageDialogs(t *testing.T) {
 	_, err = c.Pools().Create(ctx, v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1"}})
 	require.NoError(t, err)
 	require.NoError(t, c.Volumes().Create(ctx, "tank/x", 1<<20))
-	p.Click("Storage")
+	openPool(p, "tank")
 	p.Click("Details of tank/x")
 	p.See("Linked clones")
 	submit(p)
@@ -325,7 +325,7 @@ func TestSalvageDialog(t *testing.T) {
 			f(node.Name, san)
 		}
 	}
-	p.Click("Storage")
+	openPool(p, "tank")
 	each(r.Disconnect, "west")
 	p.Wait(`document.querySelector(".failed")?.dataset.lun === "west/1"`)
 	require.NoError(t, c.Volumes().Resize(ctx, "tank/x", client.Any, 8<<20)) // west misses it

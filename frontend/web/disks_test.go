@@ -23,7 +23,7 @@ func TestDisksOnThePage(t *testing.T) {
 	_, err := c.Pools().Create(t.Context(), v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "b:data"}})
 	require.NoError(t, err)
 	require.NoError(t, c.Volumes().Create(t.Context(), "tank/x", 1<<20))
-	p.Click("Storage")
+	openPool(p, "tank")
 	p.Click("[aria-label='Scrub tank']")
 	p.See("no damage")
 	p.Click("[aria-label='Evacuate b:data']")
@@ -38,7 +38,9 @@ func TestDisksOnThePage(t *testing.T) {
 	p.Click("dialog .main")
 	p.Wait(noDialog + ` && document.querySelector("[data-lun-state='b:data']").innerText.trim() === "active"`)
 	p.Click("[aria-label='Replace b:data']")
-	p.Fill("Successor", "c:data")
+	const offer = `[...document.querySelectorAll("dialog option")].find(o => o.value === "c:data")?.textContent`
+	p.Wait(offer)
+	p.Choose("Unused", p.Eval(offer).(string))
 	p.Click("dialog .main")
 	p.Wait(noDialog + ` && !document.querySelector("[data-lun='b:data']") && ` + routeIs("a", "c:data", "peer"))
 }

@@ -23,6 +23,9 @@ import (
 // submit presses a dialog's main button, and waits until that dialog has closed. Another may follow at once.
 func submit(p *browser.Page) {
 	p.Wait(`(window.submitted = [...document.querySelectorAll("dialog")].at(-1))`)
+	if !tier.Quick() {
+		p.RequireNoBarriers()
+	}
 	p.Click("dialog :is(.main, .danger)")
 	p.Wait(`!window.submitted?.isConnected`)
 }

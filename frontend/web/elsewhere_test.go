@@ -10,7 +10,7 @@ import (
 	"ringo/testkit/tier"
 )
 
-// TestWhatAnotherNodeHas lists its volumes and networks, clones its template after its loss, and removes it.
+// TestWhatAnotherNodeHas finds its volumes, clones its template after its loss, and removes it.
 func TestWhatAnotherNodeHas(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -27,9 +27,8 @@ func TestWhatAnotherNodeHas(t *testing.T) {
 	require.NoError(t, err)
 
 	p := logIn(t, nodes[0])
-	p.Click(`nav a[href="#/network"]`)
-	p.See("Networks on other nodes")
 	p.Click("Storage")
+	p.Fill("Find a volume or a VM", "far")
 	p.See("main/far")
 	nodes[2].Fail()
 	p.See("The volumes of c are missing: no answer.")

@@ -33,17 +33,20 @@ func TestErrorBoxes(t *testing.T) {
 	failTask("before")
 	p := logIn(t, s)
 	boxes := func() any {
-		return p.Eval(`[...document.querySelectorAll(".tasks .wrong")].map(e => e.textContent.match(/main\/(\w+)/)[1]).join(" ")`)
+		return p.Eval(`[...document.querySelectorAll(".tasks .wrong")].map(e => e.textContent.match(/main\/(\w+)/)[1]).slice(0, 3).join(" ")`)
 	}
 	// Events keep their order, so a new failure shows that all older ones have arrived.
 	report := func(name string) {
 		failTask(name)
 		p.See("Upload main/" + name + ": ")
 	}
+	p.See("1 failed")
+	require.Empty(t, boxes(), "an old failure is counted, and does not open the pane")
 	report("first")
-	require.Equal(t, "before first", boxes())
+	require.Equal(t, "first before", boxes())
 	p.Click("Close")
-	gone(p, "main/before")
+	gone(p, "main/first")
+	p.Click("Recent tasks")
 	p.Click("Close")
 	p.Reload()
 	p.See("1 of 2 running")
@@ -52,13 +55,13 @@ func TestErrorBoxes(t *testing.T) {
 	failTask("missed")
 	p.Eval(`import("./app/state.js").then(s => s.connect())`)
 	report("second")
-	require.Equal(t, "missed second", boxes())
+	require.Equal(t, "second missed", boxes())
 
 	for i := range 5 {
 		failTask(fmt.Sprint("many", i))
 	}
 	report("last")
-	require.Equal(t, "many3 many4 last", boxes())
+	require.Equal(t, "last many4 many3", boxes())
 	for _, phone := range []bool{true, false} {
 		p.Size(map[bool]int{true: 390, false: 1280}[phone], 800, phone)
 		require.Equal(t, "", p.Eval(`[...document.querySelectorAll("header :is(a, button), main :is(a, button, input)")].filter(e => {
@@ -74,7 +77,7 @@ func TestErrorBoxes(t *testing.T) {
 	p.Reload()
 	p.See("Log out")
 	report("reloaded")
-	require.Equal(t, "many4 last reloaded", boxes())
+	require.Equal(t, "reloaded last many4", boxes())
 	sent := p.Eval(`import("./app/state.js").then(s => s.state.vms.get("other").uptime)`)
 	require.Greater(t, sent, before-1, "the uptime from which the page counts on")
 	require.Empty(t, p.Errors())
@@ -99,10 +102,10 @@ func TestOrderWithinOneMillisecond(t *testing.T) {
 	}
 	p.See("Upload item1")
 	assert.Equal(t, "item1 item2 item3", order(".tasks"))
-	p.Click("Log")
+	goTo(p, "Log")
 	p.See("entry item1")
 	assert.Equal(t, "item1 item2 item3", order(".log"))
-	p.Click("Tasks")
+	goTo(p, "Tasks")
 	p.See("Duration")
 	assert.Equal(t, "item3 item2 item1", order("main table"))
 	require.Empty(t, p.Errors())
@@ -120,7 +123,7 @@ func TestLogAfterNodeRestart(t *testing.T) {
 	p.Eval(`import("./app/state.js").then(s => {
 		s.state.log = Array.from({length: 200}, (_, seq) => ({seq, time: "2020-01-01T00:00:00Z", level: "info", text: "earlier boot " + seq}))
 	})`)
-	p.Click("Log")
+	goTo(p, "Log")
 	p.See("earlier boot 199")
 	s.Node.Log.Errorf("this boot")
 	p.See("this boot")

@@ -16,7 +16,7 @@ func TestFirewallView(t *testing.T) {
 	t.Parallel()
 	s := servertest.New(t, withPage(t))
 	p := logIn(t, s)
-	p.Click(`nav a[href="#/firewall"]`)
+	goTo(p, "Firewall")
 	p.Click("New address set")
 	p.Fill("Name", "admins")
 	p.Fill("dialog textarea", "10.0.0.0/28\n2001:db8::/64")
@@ -58,7 +58,7 @@ func TestFirewallView(t *testing.T) {
 	submit(p)
 	p.See("firewall web")
 
-	p.Click(`nav a[href="#/firewall"]`)
+	goTo(p, "Firewall")
 	p.See("2 rules")
 	p.Picture("firewall")
 	p.Click("Test a connection")

@@ -33,7 +33,7 @@ func TestFormsReachOtherNodes(t *testing.T) {
 	p.See("1 selected")
 	require.Equal(t, before, p.Eval(top))
 
-	p.Click(`nav a[href="#/node"]`)
+	goTo(p, "Node")
 	p.Click("Edit for all nodes")
 	p.Fill("NTP servers", "192.0.2.1, 192.0.2.2")
 	p.Fill("Syslog server", "ftp://log")
@@ -54,7 +54,7 @@ func TestFormsReachOtherNodes(t *testing.T) {
 	p.Eval(`{const s = document.querySelector("dialog select"); s.value = "node2"; s.dispatchEvent(new Event("change"))}`)
 	p.Fill("YAML", "{name: fresh, memory: 8M, kernel: talk}")
 	submit(p)
-	p.Wait(`document.querySelector(".brand").textContent === "node2"`)
+	p.See("on node2")
 	_, err := all[1].Node.VMs.Find("fresh")
 	require.NoError(t, err)
 }

@@ -21,7 +21,7 @@ func TestNodeKeys(t *testing.T) {
 	_, err = s.As("ann").Access().UpdateKeys(t.Context(), s.Name, u)
 	require.NoError(t, err)
 	p := logIn(t, s)
-	p.Click("Node")
+	goTo(p, "Node")
 	for _, text := range []string{
 		"Trusts the new CA too", "Never rotated, behind other nodes", "ringoctl key resume", "ringoctl key rotate-ca",
 		s.Keys.Authority().NotAfter.Local().Format(time.DateOnly),

@@ -145,7 +145,7 @@ func TestThePageNoticesThatItsNodeHasLostPower(t *testing.T) {
 	}
 	nodes := r.AddCluster(i, "a", "b", "c")
 	p := logIn(t, nodes[0])
-	p.Eval(`sessionStorage.setItem("node", "c"), location.hash = "#/cluster"`)
+	p.Eval(`location.hash = "#/cluster?node=c"`)
 	p.Reload()
 	p.See("3 of 3")
 

@@ -90,7 +90,7 @@ func TestDynamicMemory(t *testing.T) {
 		return tops.every((y, i) => y > 0 && (!i || y < tops[i - 1]))
 	})()`)
 	bothSchemes(p, "memory-vm")
-	p.Click("Node")
+	goTo(p, "Node")
 	p.See("4 GiB, 1 GiB free")
 	p.See("reserved VMs 64 MiB")
 	bothSchemes(p, "memory-node")

@@ -18,7 +18,7 @@ func TestStoredLogIsPaged(t *testing.T) {
 		s.Node.Log.Infof("line %d %s", i, strings.Repeat("x ", 2000))
 	}
 	p := logIn(t, s)
-	p.Click(`nav a[href="#/log"]`)
+	goTo(p, "Log")
 	p.See("no usable node.state")
 	p.Choose("Boot", "This boot")
 	p.Wait(`!document.body.textContent.includes("the first line")`)
@@ -50,7 +50,7 @@ func TestOrderByACME(t *testing.T) {
 	s := servertest.New(t, withPage(t))
 	ca := acmetest.New(t, "../../build", acmetest.Options{Target: s.Address})
 	p := logIn(t, s)
-	p.Click(`nav a[href="#/node"]`)
+	goTo(p, "Node")
 	p.Click("Register an account")
 	p.Choose("Certificate authority", "Another CA")
 	p.Fill("Directory URL", ca.Directory)

@@ -111,7 +111,7 @@ func TestPage(t *testing.T) {
 	for _, v := range n.VMs.List() {
 		require.NoError(t, v.Start())
 	}
-	p := browser.Open(t, address)
+	p := browser.Open(t, address+"/#/vms")
 	p.See("Log in")
 	p.Fill("User", "ann")
 	p.Fill("Password", "wrong")
@@ -178,12 +178,12 @@ func TestPage(t *testing.T) {
 	p.See("demo")
 	p.See("Bond: LACP at the slow rate, hashed by layer3+4.")
 	p.See("02:00:00:00:00:02, key 1, port 1")
-	p.Click("Log")
+	goTo(p, "Log")
 	p.See("no usable node.state") // the view is loaded, and moves no more
 	p.See("VM shop: deleted")
 	p.Click("With audit lines")
 	p.See("action=login")
-	p.Click("Node")
+	goTo(p, "Node")
 	p.See("the VM mail has crashed")
 	p.Dark(true)
 	p.Size(390, 844, true)
@@ -202,11 +202,11 @@ func TestHostileText(t *testing.T) {
 	n, address, password := site(t)
 	const evil = `<img src=x onerror="document.title='broken in'">`
 	n.Log.Errorf("%s", evil)
-	p := browser.Open(t, address)
+	p := browser.Open(t, address+"/#/vms")
 	p.Fill("User", "ann")
 	p.Fill("Password", password)
 	p.Key("Enter")
-	p.Click("Log")
+	goTo(p, "Log")
 	p.See(evil)
 	require.Equal(t, float64(0), p.Eval(`document.querySelectorAll("main img").length`))
 }
@@ -215,7 +215,7 @@ func TestHostileText(t *testing.T) {
 func TestClusterPage(t *testing.T) {
 	t.Parallel()
 	n, address, password := site(t)
-	p := browser.Open(t, address)
+	p := browser.Open(t, address+"/#/vms")
 	p.Fill("User", "ann")
 	p.Fill("Password", password)
 	p.Key("Enter")

@@ -48,7 +48,7 @@ func TestPCIDialogs(t *testing.T) {
 	gone(p, "gpu")
 	require.Empty(t, assigned())
 
-	p.Click("Node")
+	goTo(p, "Node")
 	p.See("no: Ringo's driver nvme uses it")
 	p.Click("Reserve 0000:01:00.0")
 	p.Fill("Name", "ssd")

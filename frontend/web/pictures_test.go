@@ -56,6 +56,10 @@ func TestPictures(t *testing.T) {
 	time.Sleep(plotTime)
 	p.Picture("vm")
 
+	p.Click("Dashboard")
+	p.Wait(`document.querySelector(".verdict.state")`)
+	p.Picture("dashboard")
+
 	p.Click("Cluster")
 	p.Wait(`document.querySelectorAll(".plan line[data-link=up]").length >= 3`)
 	p.Picture("cluster")

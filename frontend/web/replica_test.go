@@ -48,7 +48,7 @@ func TestReplicaPage(t *testing.T) {
 	first, p := logIn(t, source), logIn(t, standby)
 	const synced = `document.querySelector(".replicas time") && document.querySelector(".replicas .good")`
 
-	p.Click("Replicas")
+	goTo(p, "Replicas")
 	p.Click("New replica")
 	p.Fill("Name", "shop")
 	fillSource(t, p, source, first)
@@ -102,7 +102,7 @@ func TestReplicaPage(t *testing.T) {
 	_, err = far.VMs().Get(t.Context(), "shop")
 	require.NoError(t, err)
 
-	first.Click("Replicas")
+	goTo(first, "Replicas")
 	first.Click("Reverse")
 	first.Choose("VM", "shop")
 	fillSource(t, first, standby, p)

@@ -131,7 +131,7 @@ func openMetered(t *testing.T, s *servertest.Site) *meteredPage {
 			go m.relay(c, s.Address)
 		}
 	}()
-	m.page = browser.Open(t, "https://"+l.Addr().String())
+	m.page = browser.Open(t, "https://"+l.Addr().String()+"/#/vms")
 	m.page.See("Log in")
 	require.Equal(t, true, m.page.Eval(fmt.Sprintf(`fetch("/v1/login", {
 		method: "POST", headers: {"Content-Type": "application/json"}, body: JSON.stringify({user: "ann", password: %q}),

@@ -53,7 +53,7 @@ func TestRestartLiveListsTheObstacles(t *testing.T) {
 	page, err := web.Handler()
 	require.NoError(t, err)
 	p := logIn(t, servertest.Install(t).Add("node1", func(c *server.Config) { c.Page = page }))
-	p.Click("Node")
+	goTo(p, "Node")
 	p.Click("Restart live")
 	p.See("the machine has no way to restart without its firmware")
 	require.Empty(t, p.Errors())

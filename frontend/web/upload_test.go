@@ -19,7 +19,7 @@ import (
 func TestCostOfRequests(t *testing.T) {
 	t.Parallel()
 	n, address, password := site(t)
-	p := browser.Open(t, address)
+	p := browser.Open(t, address+"/#/vms")
 	p.See("Log in")
 	p.Fill("User", "ann")
 	p.Fill("Password", password)

@@ -35,7 +35,7 @@ func TestUSBDialog(t *testing.T) {
 		confirm(p, "Remove USB device 0")
 		gone(p, "USB device 0")
 	}
-	p.Click("Node")
+	goTo(p, "Node")
 	p.See("<b>UART")
 	p.See("no: it is a keyboard")
 	require.Empty(t, p.Errors())

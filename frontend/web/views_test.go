@@ -20,7 +20,7 @@ const unusable = `[
 	...[document.documentElement, document.querySelector("main")].filter(e => e.scrollWidth > e.clientWidth).map(e => e.tagName + " is too wide"),
 ].join("\n")`
 
-// TestEveryView shows each view of a cluster with 16 nodes and 500 VMs, on a laptop and on a phone.
+// TestEveryView shows each view of a cluster with 16 nodes and 500 VMs, on a laptop and, in the dark theme, on a phone.
 // With RINGO_LOOK it takes their pictures.
 func TestEveryView(t *testing.T) {
 	tier.Long(t)
@@ -48,21 +48,23 @@ func TestEveryView(t *testing.T) {
 		const inner = fetch, volumes = JSON.stringify(` + string(text) + `)
 		window.fetch = (path, ...rest) => String(path).endsWith("/volumes") ? Promise.resolve(new Response(volumes)) : inner(path, ...rest)
 	}`)
-	views := strings.Fields(p.Eval(`[...document.querySelectorAll("nav a")].map(a => a.hash.slice(2)).join(" ")`).(string))
-	views = append(views, "storage/sans", "storage/disks", "storage/trash", "vms/"+own)
+	views := strings.Fields(`dashboard alerts tasks log vms snapshots storage storage/pools/main storage/sans storage/shares storage/disks
+		storage/trash network network/node firewall backups replicas cluster node users audit account vms/` + own)
 	for _, tab := range []string{"console", "hardware", "cloud-init", "options", "snapshots", "backups", "tasks", "log", "yaml"} {
 		views = append(views, "vms/"+own+"/"+tab)
 	}
 	for _, view := range views {
 		p.Eval(`location.hash = "#/` + view + `"`)
-		p.Wait(`document.querySelector("[aria-current][href='#/` + view + `']") && !document.querySelector("main").innerText.includes("Loading…")`)
+		p.Eval(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`)
+		p.Wait(`!document.querySelector("main").innerText.includes("Loading…")`)
 		for device, size := range map[string][2]int{"laptop": {1366, 768}, "phone": {390, 800}} {
 			p.Size(size[0], size[1], device == "phone")
+			p.Dark(device == "phone")
 			p.Eval(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`)
 			if os.Getenv("RINGO_LOOK") != "" {
 				p.Picture("view-" + device + "-" + strings.NewReplacer("/"+own, "-vm", "/", "-").Replace(view))
 			}
-			if found := p.Eval(unusable); found != "" {
+			if found := p.Eval(unusable).(string) + p.Barriers(); found != "" {
 				t.Errorf("%s on a %s: %s", view, device, found)
 			}
 		}

@@ -76,7 +76,7 @@ vms:
 func usePage(ctx context.Context, t *testing.T, other *qt.Managed, password string) {
 	require.NoError(t, other.Do(ctx, http.MethodPost, "/v1/pools/main/create", client.Any, struct{}{}, nil))
 	require.NoError(t, other.Do(ctx, http.MethodPost, "/v1/vms", "", v1.Definition{Name: "giant", Memory: 64 << 30, Kernel: "talk"}, nil))
-	p := browser.Open(t, "https://"+other.Machine.APIPort)
+	p := browser.Open(t, "https://"+other.Machine.APIPort+"/#/vms")
 	failTask := func(volume string) {
 		const broken = "QFI\xfb is no qcow2 image"
 		require.Error(t, other.Upload(ctx, volume, strings.NewReader(broken), int64(len(broken)), nil))

@@ -191,7 +191,7 @@ func (a *administrator) addNode(address, code, signer string) {
 	a.install("node2")
 	a.succeeds(`!document.querySelector("dialog")`)
 	a.Click("Show node2")
-	a.Wait(`document.querySelector(".brand").textContent === "node2"`)
+	a.Wait(`document.querySelector("h1")?.textContent === "node2"`)
 }
 
 func (a *administrator) restore(file string) {

@@ -129,6 +129,13 @@ func (p *Page) Click(name string) {
 	}
 }
 
+// RightClick asks for the context menu of what a user would name so.
+func (p *Page) RightClick(name string) {
+	p.t.Helper()
+	x, y := p.place(name, "center")
+	p.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseClickXY(x, y, chromedp.ButtonRight))
+}
+
 // ClickAt presses the mouse within an element, at parts of its width and height.
 func (p *Page) ClickAt(name string, across, down float64) {
 	p.t.Helper()
@@ -209,11 +216,17 @@ func (p *Page) Upload(selector string, files ...string) {
 // Type inserts text at the keyboard focus.
 func (p *Page) Type(text string) { p.do(command(input.InsertText, input.InsertTextParams{Text: text})) }
 
-// Key presses Enter, Tab, Escape, ArrowDown, or the key of a character, each also after "Shift-".
+// namedKeys are the keys that have no character.
+var namedKeys = map[string]string{
+	"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown, "ArrowUp": kb.ArrowUp, "ContextMenu": kb.ContextMenu,
+}
+
+// Key presses one of namedKeys or the key of a character, each also after "Shift-" or "Ctrl-".
 func (p *Page) Key(name string) {
 	p.t.Helper()
 	name, shift := strings.CutPrefix(name, "Shift-")
-	for _, key := range cmp.Or(map[string]string{"Enter": kb.Enter, "Tab": kb.Tab, "Escape": kb.Escape, "ArrowDown": kb.ArrowDown}[name], name) {
+	name, control := strings.CutPrefix(name, "Ctrl-")
+	for _, key := range cmp.Or(namedKeys[name], name) {
 		events := kb.Encode(key) // keydown, the character if the key has one, keyup
 		down, up := *events[0], *events[len(events)-1]
 		// Send the character with the keydown. As a separate event it would
@@ -222,6 +235,10 @@ func (p *Page) Key(name string) {
 		for _, e := range []input.DispatchKeyEventParams{down, up} {
 			if shift {
 				e.Modifiers |= int64(chromedp.ModifierShift)
+			}
+			if control {
+				e.Modifiers |= int64(chromedp.ModifierCtrl)
+				e.Text = ""
 			}
 			p.do(command(input.DispatchKeyEvent, e))
 		}

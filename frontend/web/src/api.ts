@@ -3,6 +3,7 @@
 import {sentence} from "./format"
 import type {components, paths} from "./openapi"
 import {adviceOf, reword} from "./remedies"
+import {address} from "./route"
 
 export type Schema = components["schemas"]
 
@@ -72,7 +73,7 @@ export const serving = ""
 // target.node is the node that the page shows. The node that serves the page
 // forwards the requests to it. target.stale is true if the last overview of the
 // cluster was made without quorum.
-export const target = {node: sessionStorage.getItem("node") ?? serving, stale: false, loggedOut() {}}
+export const target = {node: address().node ?? serving, stale: false, loggedOut() {}}
 
 // Requests about logins and users always go to the node that serves the page.
 const unforwarded = /^\/v1\/(login\b|logout|session|users|tokens|certificates|audit)/
@@ -110,10 +111,24 @@ const conflict = {
 const isBusy = (e: unknown): e is Refused => hasStatus(e, 503) && e.headers.has("Retry-After")
 const busyTries = 6
 
+let changesUnderWay = 0
+
+// countChange marks the page while a request that changes something waits for its answer. style.css shows that after a second.
+function countChange(step: 1 | -1): void {
+	changesUnderWay += step
+	document.documentElement.classList.toggle("changing", changesUnderWay > 0)
+}
+
 // api sends a request, and repeats it while the node is busy.
 export async function api<R extends Route>(route: R, ...[options]: Arguments<R>): Promise<Answer<R>> {
 	const given = (options ?? {}) as Parts
 	const parts = {...given, node: given.node ?? target.node} // the page may show another one meanwhile
+	if (route.startsWith("GET ")) return persist(route, parts)
+	countChange(1)
+	return persist(route, parts).finally(() => countChange(-1))
+}
+
+async function persist<R extends Route>(route: R, parts: Parts): Promise<Answer<R>> {
 	for (let tries = 1; ; tries++) {
 		try {
 			return await send(route, parts)
@@ -132,6 +147,8 @@ let logins = 0
 const polledLists: Route[] = [
 	"GET /v1/alerts",
 	"GET /v1/backup-status",
+	"GET /v1/networks",
+	"GET /v1/pools",
 	"GET /v1/pools/{name}",
 	"GET /v1/snapshots",
 	"GET /v1/volumes",

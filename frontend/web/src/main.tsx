@@ -2,8 +2,10 @@
 import {render} from "preact"
 import {api, hasStatus, serving, target} from "./api"
 import {LoginDialog, LoginPage} from "./shell/login"
+import {onShortcut} from "./shell/palette"
 import {Shell} from "./shell/shell"
-import {changed, connect, disconnect, listen, may, poll, state, visit} from "./state"
+import {changed, connect, disconnect, followAddress, listen, may, poll, state, visit} from "./state"
+import {followTheme} from "./theme"
 import {closeDialogs} from "./ui/dialog"
 import {errors, say} from "./ui/notes"
 import {Button, type Content, Wrong} from "./ui/parts"
@@ -88,9 +90,10 @@ target.loggedOut = () => {
 }
 
 listen((...[kind]) => {
-	if (kind !== "visit") return
-	Object.assign(state, {node: null, loads: null, lost: false, log: [], vms: new Map()})
-	void start()
+	if (kind === "visit") void start()
 })
+addEventListener("hashchange", followAddress)
+addEventListener("keydown", onShortcut)
 
+followTheme()
 void start()

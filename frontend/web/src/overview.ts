@@ -1,5 +1,5 @@
 // The cluster with all its VMs. A poll fetches only what has changed, unless a view needs more.
-import {api, type Schema} from "./api"
+import {api, type Schema, serving} from "./api"
 
 export type ClusterVM = Schema["ClusterVM"] & {since: number} // when it was started, by the browser's clock
 export type Cluster = Omit<Schema["Cluster"], "vms"> & {vms: ClusterVM[]}
@@ -23,19 +23,19 @@ export const keyOf = (vm: {node?: string; name: string}): string => `${vm.node ?
 // maxLoads is how many characters name the VMs whose loads are wanted. It keeps the URL within the node's limit.
 const maxLoads = 4000
 
-let askedLast: string | undefined // the node that has answered last
+let hasAnswered = false // the last request has succeeded
 
-// fetchCluster asks a node. last is an earlier result, of any node.
-export async function fetchCluster(node: string, last: Cluster | null): Promise<Cluster> {
+// fetchCluster asks the node that serves the page, whichever is shown. last is an earlier result.
+export async function fetchCluster(last: Cluster | null): Promise<Cluster> {
 	// A node of release 0.4 refuses since, and its answers have no revision.
-	const since = askedLast === node && last?.revision
+	const since = hasAnswered && last?.revision
 	const links = needs.links > 0 || undefined
 	const query = since ? {since, loads: needs.loads.join().slice(0, maxLoads), measures: dueMeasures(), links} : {}
-	const answer = await api("GET /v1/cluster", {node, query}).catch(e => {
-		askedLast = undefined // it may have gone back to an earlier release
+	const answer = await api("GET /v1/cluster", {node: serving, query}).catch(e => {
+		hasAnswered = false // it may have gone back to an earlier release
 		throw e
 	})
-	askedLast = node
+	hasAnswered = true
 	const vms = answer.vms.map(vm => ({...vm, since: Date.now() - 1000 * vm.uptime}))
 	if (!answer.changes || !last) return {...answer, vms}
 

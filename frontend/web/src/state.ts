@@ -1,6 +1,8 @@
 // What the node is doing now. Its event stream keeps this up to date; only the cluster is polled.
 import {api, hasStatus, type Schema, serving, target, url} from "./api"
+import {to} from "./format"
 import {type Cluster, fetchCluster, fetchOwnLoads} from "./overview"
+import {address, on, vmOf} from "./route"
 
 export type VM = Schema["VM"] & {since: number} // when it was started, by the browser's clock
 export type Task = Schema["Task"] & {old?: boolean; endSeen?: number}
@@ -32,6 +34,7 @@ interface Events {
 	login: undefined
 	settings: undefined // this page has changed ringo.yaml
 	edited: undefined // this page has changed a VM, which has no events if it is on no node
+	command: string // the view that is shown shall run the command with this label
 	tray: undefined // an upload goes on, or an ended task has been shown long enough
 }
 export type Kind = keyof Events
@@ -69,15 +72,15 @@ export function connect(): void {
 	disconnect()
 	const source = new EventSource(url("GET /v1/events", {query: {log: 200, "most-loads": mostLoads}}))
 	stream = source
-	const on = <K extends Kind>(kind: K, f: (data: Events[K]) => void) =>
+	const handle = <K extends Kind>(kind: K, f: (data: Events[K]) => void) =>
 		source.addEventListener(kind, e => {
 			const data = JSON.parse(e.data)
 			f(data)
 			changed(kind, data)
 		})
-	on("vm", vm => state.vms.set(vm.name, Object.assign(vm, {since: Date.now() - 1000 * vm.uptime})))
-	on("gone", ({vm}) => state.vms.delete(vm))
-	on("task", task => {
+	handle("vm", vm => state.vms.set(vm.name, Object.assign(vm, {since: Date.now() - 1000 * vm.uptime})))
+	handle("gone", ({vm}) => state.vms.delete(vm))
+	handle("task", task => {
 		// Each connection brings the ended tasks again. They are news only once.
 		const last = state.tasks.get(task.id)
 		task.old = !!last && last.state !== "running"
@@ -95,12 +98,12 @@ export function connect(): void {
 		fetching = false
 		if (stream === source) setLoads(loads)
 	})
-	on("log", entry => {
+	handle("log", entry => {
 		// A node numbers its entries anew at each boot.
 		if (state.log.some(e => e.seq === entry.seq && e.time === entry.time)) return
 		if (state.log.push(entry) > maxLog) state.log.shift()
 	})
-	on("changed", () => {})
+	handle("changed", () => {})
 	source.onopen = () => {
 		// The present comes again: VMs and tasks that are gone meanwhile must not stay.
 		state.vms.clear()
@@ -142,25 +145,68 @@ async function pollNode(): Promise<Schema["Node"]> {
 export async function poll(): Promise<void> {
 	const asked = target.node,
 		number = ++polls
-	// If the shown node has failed, the serving one tells what has become of its VMs.
 	const [node, cluster] = await Promise.all([
 		pollNode(),
-		fetchCluster(state.lost ? serving : asked, state.cluster).catch(e => (hasStatus(e, 404) ? null : state.cluster)),
+		fetchCluster(state.cluster).catch(e => (hasStatus(e, 404) ? null : state.cluster)),
 	])
 	if (asked !== target.node || number < newestPoll) return
 	newestPoll = number
+	if (asked === serving) home = node
 	Object.assign(state, {node, cluster})
 	changed("polled")
 }
 
-// visit shows a view of another node of the cluster.
-export function visit(node: string, view = location.hash): void {
-	if (node === serving || node !== state.node?.name) {
-		target.node = node
-		sessionStorage.setItem("node", node)
-		changed("visit")
-	}
-	location.hash = view
+let home: Schema["Node"] | null = null // the node that serves the page, as it was last polled
+
+const homeName = (): string | undefined => state.cluster?.self ?? home?.name
+const asTarget = (node: string): string => (node === homeName() ? serving : node)
+
+// nodes returns the members that can run VMs.
+export const nodes = (): Schema["Member"][] => state.cluster?.members.filter(m => !m.witness) ?? []
+
+// isCluster is false for a single node, also if it has created a cluster.
+export const isCluster = (): boolean => nodes().length > 1
+
+export const siteName = (): string => state.cluster?.name ?? state.node?.name ?? "Ringo"
+
+// shownNode is known before that node has answered.
+export const shownNode = (): string | undefined => target.node || homeName()
+
+function showNode(node: string): void {
+	if (asTarget(node) === asTarget(target.node)) return
+	target.node = asTarget(node)
+	// The views of the whole cluster need not wait, since the page knows its own node.
+	const known = target.node === serving ? home : null
+	Object.assign(state, {node: known, loads: null, lost: false, log: [], vms: new Map(), tasks: new Map()})
+	changed("visit")
+}
+
+// followAddress shows the node that the address means.
+export function followAddress(): void {
+	const now = address()
+	if (now.node || !vmOf(now)) showNode(now.node ?? serving)
+}
+
+// visit shows a view of a node. A VM's address names the node only if the name of the VM is not enough.
+export function visit(node: string, view = to(...address().path)): void {
+	const vm = vmOf(address(view))
+	const isNamed = vm ? (state.cluster?.vms.filter(x => x.name === vm).length ?? 0) > 1 : asTarget(node) !== serving
+	showNode(node)
+	location.hash = on(isNamed ? node : undefined, view)
+}
+
+// arrival calls navigate, and waits until the page knows the node of the new view. Dialogs that open earlier are closed.
+export async function arrival(navigate: () => void): Promise<void> {
+	const before = location.hash
+	navigate()
+	if (location.hash !== before) await new Promise(done => addEventListener("hashchange", done, {once: true}))
+	if (state.node) return
+	const {promise, resolve, reject} = Promise.withResolvers<void>()
+	const stop = listen((...[kind]) => {
+		if (kind === "polled") resolve()
+		if (kind === "visit") reject(new Error("The node has not answered in time, so nothing was done."))
+	})
+	await promise.finally(stop)
 }
 
 export const roles = ["monitor", "view", "operate", "own", "administer"] as const

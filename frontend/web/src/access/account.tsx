@@ -1,6 +1,7 @@
 // The user's own password, one-time codes and tokens.
 import {api} from "../api"
 import {moment, roleName} from "../format"
+import {chooseTheme, chosenTheme, type Theme, themes} from "../theme"
 import {dialog, inform} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -87,6 +88,21 @@ function Quota() {
 	)
 }
 
+const Appearance = () => (
+	<Section title="Appearance">
+		<label class="check">
+			<span>Theme in this browser</span>
+			<select onChange={e => chooseTheme(e.currentTarget.value as Theme)}>
+				{Object.entries(themes).map(([id, label]) => (
+					<option value={id} selected={id === chosenTheme()}>
+						{label}
+					</option>
+				))}
+			</select>
+		</label>
+	</Section>
+)
+
 export function AccountView() {
 	const session = useLoad(() => api("GET /v1/session"))
 	return (
@@ -124,6 +140,7 @@ export function AccountView() {
 								]}
 							/>
 						</Section>
+						<Appearance />
 						{s.role === "own" && <Quota />}
 						{!s.directory && !s["needs-totp"] && <Tokens user={s.user} changes={s} />}
 					</>

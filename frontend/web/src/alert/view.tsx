@@ -1,10 +1,11 @@
 // The alerts of the cluster, with their silences and receivers.
-import {api, type Schema} from "../api"
+import {api, type Schema, serving} from "../api"
 import {moment, to} from "../format"
 import {reword} from "../remedies"
 import {may} from "../state"
-import {useEvents, useLoad} from "../ui/hooks"
-import {Await, Button, Head, Section, Table} from "../ui/parts"
+import {useLoad} from "../ui/hooks"
+import {Await, Button, Buttons, Head, Section, Table} from "../ui/parts"
+import {RemedyButton} from "../ui/remedy"
 import {Receivers} from "./receivers"
 import {Rules} from "./rules"
 import {Silences, silence} from "./silences"
@@ -26,13 +27,12 @@ const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "un
 )
 
 // AlertsLink has a badge with the number of open alerts that are not silenced.
-export function AlertsLink({current}: {current: boolean}) {
+export function AlertsLink() {
 	const open =
-		useLoad(() => api("GET /v1/alerts"), [useEvents("visit")], 2 * every).data?.open.filter(a => !a.silenced) ?? []
+		useLoad(() => api("GET /v1/alerts", {node: serving}), [], 2 * every).data?.open.filter(a => !a.silenced) ?? []
 	return (
 		<a
 			href={to("alerts")}
-			aria-current={current ? "page" : undefined}
 			data-count={open.length || undefined}
 			class={open.some(a => a.severity === "critical" && !a.unconfirmed) ? "critical" : undefined}
 		>
@@ -64,11 +64,14 @@ export function AlertsView() {
 								a.node,
 								<time>{moment(a.since)}</time>,
 								reword(a.text, a),
-								may("operate") && !a.silenced && (
-									<Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>
-										Silence
-									</Button>
-								),
+								<Buttons>
+									<RemedyButton remedy={a.remedy} node={a.node} />
+									{may("operate") && !a.silenced && (
+										<Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>
+											Silence
+										</Button>
+									)}
+								</Buttons>,
 							])}
 						/>
 					)}

@@ -1,7 +1,8 @@
 // The backups on a target, and what can be done with one.
 import {useState} from "preact/hooks"
 import {api, finished, type Schema} from "../api"
-import {join, moment, size, to} from "../format"
+import {join, moment, size} from "../format"
+import {here} from "../route"
 import {changed, state} from "../state"
 import {resources} from "../storage/resources"
 import {dialog, inform, warn} from "../ui/dialog"
@@ -330,7 +331,7 @@ export function Catalog({target}: {target: string}) {
 								.filter(x => [x.name, ...(x.renamed ?? [])].join(" ").toLowerCase().includes(wanted.toLowerCase()))
 								.map(x => [
 									<>
-										<a href={to("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>
+										<a href={here("backups", target, x.name)}>{x.name === settings ? "The settings" : x.name}</a>
 										{x.renamed && `, later ${x.renamed.join(", ")}`}
 									</>,
 									<>

@@ -184,6 +184,25 @@ const runWithNotes = (s: Status) =>
 		submit: v => run(s.job, [s.vm], v.notes || undefined),
 	})
 
+// runOneOf backs a VM up by one of the jobs that take it.
+export const runOneOf = (vm: string, jobs: Status[]) =>
+	dialog({
+		title: `Back up ${vm} now`,
+		yes: "Back up",
+		values: {job: jobs[0]?.job ?? "", notes: ""},
+		body: f => (
+			<>
+				{f.select(
+					"job",
+					"Job",
+					jobs.map(s => [s.job, `${s.job}, to ${s.target}`] as const),
+				)}
+				{f.area("notes", "Notes", 3, {help: "They replace the job's notes for this backup."})}
+			</>
+		),
+		submit: v => run(v.job, [vm], v.notes || undefined),
+	})
+
 export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>; targets?: Target[]; changed(): void}) => (
 	<Section
 		title="Jobs"

@@ -3,7 +3,7 @@
 import {reportChange} from "../access/change"
 import {storeSecret} from "../access/secrets"
 import {api, type Schema, suggests} from "../api"
-import {to} from "../format"
+import {here} from "../route"
 import {may} from "../state"
 import {FindShares, hasSMBUser} from "../storage/discovery"
 import {ask, dialog, warn} from "../ui/dialog"
@@ -198,7 +198,7 @@ export const Targets = ({targets}: {targets: Loaded<Target[]>}) => (
 						t.lock,
 						may("administer") && (
 							<Buttons>
-								<a class="button" href={to("backups", t.name!)} aria-label={`Backups on ${t.name}`}>
+								<a class="button" href={here("backups", t.name!)} aria-label={`Backups on ${t.name}`}>
 									Browse
 								</a>
 								<Button label={`Edit the target ${t.name}`} run={() => edit(t).then(targets.reload)}>

@@ -1,7 +1,7 @@
 // The backups that the nodes make: of all VMs, and of one.
 import {useState} from "preact/hooks"
 import {api, type Schema} from "../api"
-import {to} from "../format"
+import {here} from "../route"
 import {changed, latest, may} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Head, Hint, Search, Section} from "../ui/parts"
@@ -52,7 +52,7 @@ export function BackupsView({path: [target, vm]}: {path: string[]}) {
 	return (
 		<>
 			<Head title={`Backups of ${vm === settings ? "the settings" : vm}`}>
-				<a href={to("backups", target)}>All on {target}</a>
+				<a href={here("backups", target)}>All on {target}</a>
 			</Head>
 			{vm === settings && <Hint>ringoctl backup restore URL _settings --into FOLDER writes them as files.</Hint>}
 			<section>

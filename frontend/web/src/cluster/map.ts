@@ -45,7 +45,7 @@ export function clusterMap(load: () => void) {
 	picture.setAttribute("aria-hidden", "true") // the list of troubles and the table say it in words
 	const place = h("div")
 	const plan = h("div", {class: "plan"}, picture, place)
-	const news = h("ul", {class: "troubles", role: "status"})
+	const news = h("ul", {class: "troubles", "aria-live": "polite"})
 	const peace = h("p", {class: "hint"})
 	const sites = h("p", {class: "hint"})
 	const element = h(

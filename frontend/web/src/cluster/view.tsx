@@ -6,11 +6,12 @@ import {check} from "../node/check"
 import {editSharedServices} from "../node/services"
 import {editSharedSettings} from "../node/settings"
 import {Upgrade} from "../node/upgrade"
-import {problemsOf} from "../remedies"
-import {may, poll, state, visit} from "../state"
-import {useEvents, useInterval, useLinks} from "../ui/hooks"
+import {may, state, visit} from "../state"
+import {type Command, Commands, download, offered} from "../ui/commands"
+import {refresh, useEvents, useInterval, useLinks} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Button, Buttons, Head, Hint, Menu, Mount, Section, Status, Table} from "../ui/parts"
+import {Admin, Button, Buttons, Head, Hint, Mount, Section, Status, Table} from "../ui/parts"
+import {Problems} from "../ui/remedy"
 import {VMLink} from "../vm/inventory"
 import {canMigrate, migrate} from "../vm/migrate"
 import {act, Power} from "../vm/power"
@@ -37,8 +38,6 @@ import {condition, wires} from "./wires"
 interface Props {
 	c: Schema["Cluster"]
 }
-
-const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
 
 // Change is a button after which the cluster is shown anew.
 const Change = (p: Parameters<typeof Admin>[0]) => (
@@ -82,11 +81,13 @@ function Nodes({c}: Props) {
 							{m.name}
 						</Button>
 					),
-					m.problem || m.health.problems.length ? (
-						<span class="wrong">{m.problem ?? problemsOf(m.health).join("; ")}</span>
-					) : (
-						"up"
-					),
+					<>
+						<span class={`state ${m.problem ? "crashed" : m.health.problems.length ? "waiting" : "running"}`}>
+							{m.problem ? "no answer" : "up"}
+						</span>
+						{m.problem && <div class="wrong">{m.problem}</div>}
+						{!m.problem && m.health.problems.length > 0 && <Problems health={m.health} node={m.name} />}
+					</>,
 					!m.problem && percent(m.load.cpu / Math.max(1, m.cpus)),
 					m.problem ? size(m.memory.total) : `${size(m.memory.free)} of ${size(m.memory.total)} free`,
 					join(m.leads ? "leader" : m.witness ? "witness" : m.votes && "voter", m.away && "in maintenance mode"),
@@ -255,6 +256,38 @@ function totals(c: Schema["Cluster"]): string {
 	].join(" · ")
 }
 
+const outside = (): Command[] => [
+	{label: "Create a cluster", look: "main", run: create},
+	{label: "Join a cluster", run: joinCluster},
+	{label: "Add a node", run: addNode},
+	{label: "Check this node", run: () => check("node")},
+]
+
+const inside = (c: Schema["Cluster"]): (Command | false | undefined)[] => [
+	{label: "Add a node", run: addNode},
+	{label: "Check", run: () => check("cluster")},
+	c.members.length > 1 && {label: "Balance", run: balance},
+	c["can-update"] && !c.update && {label: "Update", run: () => update(c)},
+	{label: "Edit the shared settings", rare: true, run: editSharedSettings},
+	{label: "Time, syslog and UPS", rare: true, run: editSharedServices},
+	{label: "Suspend HA", rare: true, run: suspendHA},
+	{label: "Quorum disk", rare: true, run: quorumDisk},
+	c.members.some(m => m.site) && {label: "Preferred site", rare: true, run: () => preferSite(c)},
+	{
+		label: "Download the configuration",
+		rare: true,
+		run: () => download(url("GET /v1/cluster/configuration"), `${c.name}.json`),
+	},
+	{label: "Shut down", rare: true, run: shutDown},
+	{label: "Leave the cluster", rare: true, run: leave},
+]
+
+export const clusterCommands = (): Command[] =>
+	offered(state.cluster ? inside(state.cluster) : outside()).map(c => ({
+		...c,
+		run: () => Promise.resolve(c.run()).finally(refresh),
+	}))
+
 export function ClusterView() {
 	useEvents("polled")
 	useLinks()
@@ -268,14 +301,7 @@ export function ClusterView() {
 					<p>
 						This node is in no cluster. Nodes of a cluster restart the VMs of a lost one, and each shows all of them.
 					</p>
-					<Buttons>
-						<Change look="main" run={create}>
-							Create a cluster
-						</Change>
-						<Change run={joinCluster}>Join a cluster</Change>
-						<Change run={addNode}>Add a node</Change>
-						<Admin run={() => check("node")}>Check this node</Admin>
-					</Buttons>
+					<Commands all={clusterCommands()} />
 				</section>
 			</>
 		)
@@ -284,26 +310,7 @@ export function ClusterView() {
 		<>
 			<Head title={`Cluster ${c.name}`}>
 				<span class="sum">{totals(c)}</span>
-				{may("administer") && (
-					<Buttons>
-						<Change run={addNode}>Add a node</Change>
-						<Admin run={() => check("cluster")}>Check</Admin>
-						{several && <Change run={balance}>Balance</Change>}
-						{c["can-update"] && !c.update && <Change run={() => update(c)}>Update</Change>}
-						<Menu label="More">
-							<Admin run={editSharedSettings}>Edit the shared settings</Admin>
-							<Admin run={editSharedServices}>Time, syslog and UPS</Admin>
-							<Change run={suspendHA}>Suspend HA</Change>
-							<Change run={quorumDisk}>Quorum disk</Change>
-							{c.members.some(m => m.site) && <Change run={() => preferSite(c)}>Preferred site</Change>}
-							<a class="button" href={url("GET /v1/cluster/configuration")} download={`${c.name}.json`}>
-								Download the configuration
-							</a>
-							<Change run={shutDown}>Shut down</Change>
-							<Change run={leave}>Leave the cluster</Change>
-						</Menu>
-					</Buttons>
-				)}
+				<Commands all={clusterCommands()} />
 			</Head>
 			<Upgrade />
 			{several && <ClusterMap c={c} />}

@@ -1,7 +1,8 @@
 // The dialogs of firewall groups, their rules, address sets and the test.
 import {reportChange} from "../access/change"
 import {api, type Schema, serving} from "../api"
-import {to, words} from "../format"
+import {words} from "../format"
+import {here} from "../route"
 import {changed, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -55,7 +56,7 @@ export const editGroup = (old?: Group) =>
 			const keys = {tags: words(tags), priority: Number(priority) || undefined, log}
 			if (old) return save(old, keys)
 			stored(await api("POST /v1/firewall/groups", {body: {name, ...keys}}))
-			location.hash = to("firewall", name)
+			location.hash = here("firewall", name)
 		},
 	})
 
@@ -66,7 +67,7 @@ export const deleteGroup = ({name, vms = []}: Group) =>
 		"Delete",
 		async () => {
 			stored(await api("DELETE /v1/firewall/groups/{name}", {name}))
-			location.hash = to("firewall")
+			location.hash = here("firewall")
 		},
 	)
 

@@ -2,6 +2,7 @@
 import {api, type Schema} from "../api"
 import {count, sentence, to} from "../format"
 import {warningsOf} from "../remedies"
+import {here} from "../route"
 import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Button, Buttons, Facts, Head, Hint, Section, Table, Tags, Wrong} from "../ui/parts"
@@ -133,7 +134,7 @@ const AllGroups = ({firewall: {groups, "address-sets": sets}}: {firewall: Schema
 				head={["Name", "Tags", "Priority", "Inbound", "Outbound", "VMs", "Warnings"]}
 				none="There is no group, so no VM has a firewall."
 				rows={groups.map(g => [
-					<a href={to("firewall", g.name)}>{g.name}</a>,
+					<a href={here("firewall", g.name)}>{g.name}</a>,
 					<Tags tags={g.tags} />,
 					String(g.priority ?? 0),
 					rules(g.in),

@@ -1,14 +1,17 @@
 // Networks with what is plugged into them, and the node's NICs.
 import {api, type Schema} from "../api"
-import {OtherNetworks, useClusterNetworks} from "../cluster/elsewhere"
+import {Missing, useGathered} from "../cluster/lists"
 import {dropped, size, to} from "../format"
-import {state} from "../state"
+import {here} from "../route"
+import {isCluster, state} from "../state"
+import {type Command, Commands, offered} from "../ui/commands"
 import type {Form} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {Admin, Await, Buttons, Facts, Head, Hint, Section, Table, Wrong} from "../ui/parts"
 import {capture, captureSources} from "./capture"
 import {ping} from "./check"
 import {NAT, natFields, noNAT} from "./nat"
+import {AllNetworks} from "./networks"
 import {type Entry, editEntry, entries, removeEntry} from "./settings"
 
 const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
@@ -207,19 +210,40 @@ const Ports = ({network: n, entry, whole}: PortsProps) => (
 const neighbour = (o: Schema["Neighbour"]): string =>
 	`${o.name ?? o.chassis}, port ${o.port}${o.vlan ? `, VLAN ${o.vlan}` : ""}`
 
-export function NetworkView() {
-	const changes = useEvents("settings")
-	const now = useLoad(() => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")]), [changes], 5000)
-	const defined = useLoad(() => entries("networks"), [changes]).data
-	const everywhere = useClusterNetworks(changes)
+const loadNetworks = () => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")])
+
+export const networkCommands = (): Command[] =>
+	offered<Command>([{label: "New network", run: async () => edit(...(await loadNetworks()))}])
+
+export function NetworkView({path: [tab = ""]}: {path: string[]}) {
+	useEvents("polled")
 	return (
 		<>
 			<Head title="Network">
-				{state.cluster && <span class="sum">of {state.node?.name}</span>}
-				<Buttons>
-					<Admin run={() => edit(...(now.data ?? [[], []]))}>New network</Admin>
-				</Buttons>
+				{isCluster() && <span class="sum">of {tab ? state.node?.name : "all nodes"}</span>}
+				{isCluster() && (
+					<a href={tab ? here("network") : here("network", "node")}>{tab ? "All nodes" : "Ports and NICs"}</a>
+				)}
+				<Commands all={networkCommands()} />
 			</Head>
+			{isCluster() && !tab ? <AllNetworks /> : <NetworksOfNode />}
+		</>
+	)
+}
+
+function NetworksOfNode() {
+	const changes = useEvents("settings")
+	const now = useLoad(loadNetworks, [changes], 5000)
+	const defined = useLoad(() => entries("networks"), [changes]).data
+	// A NAT network's leases and forwards may be on any node. An older one lists only its own.
+	const needsAll = isCluster() && !!now.data?.[0].some(n => n.nat)
+	const everywhere = useGathered(
+		async options => (needsAll ? api("GET /v1/networks", {...options, query: {cluster: true}}) : []),
+		`${changes} ${needsAll}`,
+	)
+	return (
+		<>
+			<Missing what="NAT leases" nodes={everywhere.data?.missing} />
 			<Await from={now}>
 				{([networks, nics]) => (
 					<>
@@ -294,7 +318,6 @@ export function NetworkView() {
 								])}
 							/>
 						</Section>
-						<OtherNetworks {...everywhere} />
 					</>
 				)}
 			</Await>

@@ -1,14 +1,16 @@
 // The machine itself.
 import {Certificates} from "../access/certificates"
-import {any, api, hasStatus, type Schema, url} from "../api"
+import {any, api, hasStatus, type Schema, target, url} from "../api"
+import {drain, resume} from "../cluster/actions"
 import {clock, size, span} from "../format"
-import {problemsOf} from "../remedies"
-import {changed, may, seesNode, state} from "../state"
+import {changed, isCluster, may, nodes, seesNode, state} from "../state"
 import {Charts} from "../ui/charts"
+import {type Command, Commands, offered} from "../ui/commands"
 import {dialog} from "../ui/dialog"
-import {useEvents, useLoad} from "../ui/hooks"
+import {refresh, useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Await, Buttons, Facts, Head, Section} from "../ui/parts"
+import {Await, Facts, Head, Section} from "../ui/parts"
+import {Problems} from "../ui/remedy"
 import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown, mirrorBootDisk, replaceBootDisk} from "./install"
@@ -20,23 +22,17 @@ import {editSettings} from "./settings"
 import {Upgrade} from "./upgrade"
 import {USB} from "./usb"
 
+const lacksBootDisk = (health?: Schema["Health"]): boolean =>
+	!!health?.details?.some(p => p.kind === "boot-disk" && p.severity === "critical")
+
 const Health = ({health}: {health: Schema["Health"]}) => (
 	<Section title="Health">
 		{health.ok ? (
 			<p class="good">There are no problems.</p>
 		) : health.problems.length ? (
-			<ul class="wrong">
-				{problemsOf(health).map(p => (
-					<li>{p}</li>
-				))}
-			</ul>
+			<Problems health={health} node={target.node} />
 		) : (
 			<p class="wrong">The node has problems.</p>
-		)}
-		{health.details?.some(p => p.kind === "boot-disk" && p.severity === "critical") && (
-			<Buttons>
-				<Admin run={replaceBootDisk}>Replace a boot disk</Admin>
-			</Buttons>
 		)}
 	</Section>
 )
@@ -119,21 +115,30 @@ function Overcommit({
 	) : null
 }
 
+export function nodeCommands(): Command[] {
+	const n = state.node
+	const member = isCluster() ? nodes().find(m => m.name === n?.name) : undefined
+	return offered<Command>([
+		n?.stateless && {label: "Install on a disk", run: installShown},
+		n?.["single-boot-disk"] && {label: "Mirror the boot disk", run: mirrorBootDisk},
+		lacksBootDisk(n?.health) && {label: "Replace a boot disk", run: replaceBootDisk},
+		member && !member.away && {label: "Enter maintenance mode", run: () => drain(member).finally(refresh)},
+		member?.away && {label: "Exit maintenance mode", run: () => resume(member).finally(refresh)},
+		{label: "Edit ringo.yaml", run: editSettings},
+		{label: "Update", run: update},
+		{label: "Restart", run: () => turn("POST /v1/node/restart", "Restart")},
+		{label: "Restart live", run: restartLive},
+		{label: "Power off", run: () => turn("POST /v1/node/poweroff", "Power off")},
+	])
+}
+
 export function NodeView() {
 	const n = useLoad(() => api("GET /v1/node"), [useEvents("polled")]).data ?? state.node
 	return (
 		n && (
 			<>
 				<Head title={n.name}>
-					<Buttons>
-						{n.stateless && <Admin run={installShown}>Install on a disk</Admin>}
-						{n["single-boot-disk"] && <Admin run={mirrorBootDisk}>Mirror the boot disk</Admin>}
-						<Admin run={editSettings}>Edit ringo.yaml</Admin>
-						<Admin run={update}>Update</Admin>
-						<Admin run={() => turn("POST /v1/node/restart", "Restart")}>Restart</Admin>
-						<Admin run={restartLive}>Restart live</Admin>
-						<Admin run={() => turn("POST /v1/node/poweroff", "Power off")}>Power off</Admin>
-					</Buttons>
+					<Commands all={nodeCommands()} />
 				</Head>
 				<Upgrade node={n} />
 				<div class="columns">

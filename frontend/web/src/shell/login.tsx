@@ -3,7 +3,7 @@ import {api, Refused, type Schema, url} from "../api"
 import {sentence} from "../format"
 import {state} from "../state"
 import {Form} from "../ui/form"
-import {Hint} from "../ui/parts"
+import {Hint, Working} from "../ui/parts"
 
 interface Props {
 	then(): void // is called after a login
@@ -95,6 +95,7 @@ function Login({then}: Props) {
 			<button type="submit" class="main" disabled={values.busy}>
 				Log in
 			</button>
+			{values.busy && <Working>Checking the password…</Working>}
 			{methods
 				.filter(m => m.type === "oidc")
 				.map(({name}) => (

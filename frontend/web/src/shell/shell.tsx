@@ -1,71 +1,53 @@
 // The frame of the page, and the view that the address names.
-import type {FunctionComponent} from "preact"
 import {useLayoutEffect, useState} from "preact/hooks"
-import {AccountView} from "../access/account"
-import {AuditView} from "../access/audit"
-import {UsersView} from "../access/users"
-import {AlertsLink, AlertsView} from "../alert/view"
 import {target} from "../api"
-import {BackupsView} from "../backup/view"
-import {ClusterView} from "../cluster/view"
-import {FirewallView} from "../firewall/view"
-import {percent, roleName, size, to} from "../format"
 import {installShown} from "../node/install"
-import {LogView} from "../node/log"
-import {NetworkView} from "../node/network"
-import {HealthView, NodeView} from "../node/view"
 import {pollInterval} from "../overview"
-import {ReplicasView} from "../replica/view"
-import {may, poll, seesNode, state} from "../state"
-import {StorageView} from "../storage/view"
+import {address, vmOf} from "../route"
+import {listen, may, poll, shownNode, siteName, state} from "../state"
 import {closeDialogs} from "../ui/dialog"
 import {useEvents, useInterval} from "../ui/hooks"
-import {errors} from "../ui/notes"
-import {Admin, Button, Mount, Owner} from "../ui/parts"
-import {AllSnapshots} from "../vm/allsnapshots"
-import {createVM} from "../vm/create"
-import {VMList} from "../vm/list"
-import {createOwn} from "../vm/owner"
+import {errors, say} from "../ui/notes"
+import {Admin, Head, Mount, Working} from "../ui/parts"
 import {Screen} from "../vm/screen"
 import {VMView} from "../vm/view"
-import {TasksView, Tray} from "./tasks"
+import {Header} from "./header"
+import {Nav} from "./nav"
+import {TaskPane} from "./taskpane"
 import {Tree} from "./tree"
+import {viewOf} from "./views"
 
-const views: {
-	id: string
-	label: string
-	View: FunctionComponent<{path: string[]}>
-	allowed(): boolean
-	unlisted?: boolean
-}[] = [
-	{id: "vms", label: "VMs", View: VMList, allowed: () => may("view")},
-	{id: "storage", label: "Storage", View: StorageView, allowed: seesNode},
-	{id: "backups", label: "Backups", View: BackupsView, allowed: seesNode},
-	{id: "snapshots", label: "Snapshots", View: AllSnapshots, allowed: () => may("view"), unlisted: true},
-	{id: "network", label: "Network", View: NetworkView, allowed: seesNode},
-	{id: "firewall", label: "Firewall", View: FirewallView, allowed: seesNode},
-	{id: "node", label: "Node", View: NodeView, allowed: () => may("view")},
-	{id: "cluster", label: "Cluster", View: ClusterView, allowed: () => may("view")},
-	{id: "replicas", label: "Replicas", View: ReplicasView, allowed: seesNode},
-	{id: "alerts", label: "Alerts", View: AlertsView, allowed: seesNode},
-	{id: "tasks", label: "Tasks", View: TasksView, allowed: () => may("view")},
-	{id: "log", label: "Log", View: LogView, allowed: seesNode},
-	{id: "users", label: "Users", View: UsersView, allowed: () => may("administer")},
-	{id: "audit", label: "Audit log", View: AuditView, allowed: () => may("administer")},
-	{id: "health", label: "Health", View: HealthView, allowed: () => may("monitor") && !may("view")},
-	{id: "account", label: "My account", View: AccountView, allowed: () => true},
-]
+const SkipLink = ({to, children}: {to: string; children: string}) => (
+	// biome-ignore lint/a11y/useValidAnchor: the fragment names the view, so the link must not be followed
+	<a
+		class="skip"
+		href="#main"
+		onClick={e => {
+			e.preventDefault()
+			document.querySelector<HTMLElement>(to)?.focus()
+		}}
+	>
+		{children}
+	</a>
+)
 
-function address(): string[] {
-	try {
-		return location.hash.replace(/^#\/?/, "").split("/").map(decodeURIComponent)
-	} catch {
-		return [] // a stray percent sign
-	}
+const Waiting = ({title}: {title: string}) => (
+	<>
+		<Head title={title} />
+		<Working>Loading… Waiting for {shownNode()}.</Working>
+	</>
+)
+
+async function runCommand(label: string): Promise<void> {
+	const command = viewOf(address().path[0])
+		.commands?.()
+		.find(c => c.label === label)
+	if (!command || command.refusal) throw new Error(command?.refusal ?? `"${label}" is not offered now.`)
+	await command.run()
 }
 
 export function Shell({logout}: {logout(): void}) {
-	const [path, setPath] = useState(address)
+	const [now, setAddress] = useState(address)
 	const [treeOpen, setTreeOpen] = useState(false) // on a phone
 	useEvents("visit")
 	useInterval(() => {
@@ -75,21 +57,20 @@ export function Shell({logout}: {logout(): void}) {
 		const follow = () => {
 			closeDialogs()
 			errors.replaceChildren()
-			setPath(address())
+			setAddress(address())
 			document.querySelector("main")?.scrollTo(0, 0)
 		}
 		addEventListener("hashchange", follow)
 		return () => removeEventListener("hashchange", follow)
 	}, [])
-	useLayoutEffect(
-		() => void document.querySelector("nav [aria-current]")?.scrollIntoView({block: "nearest", inline: "center"}),
-		[path[0]],
-	) // on a phone
-	const allowed = views.filter(v => v.allowed())
-	const view = allowed.find(v => v.id === path[0]) ?? allowed[0]!
-	const vm = view.id === "vms" && path[0] === "vms" ? path[1] : undefined
+	useLayoutEffect(() => listen((kind, label) => kind === "command" && void runCommand(label).catch(say)), [])
+	const {path} = now
+	const view = viewOf(path[0])
+	const rest = view.id === path[0] ? path.slice(1) : []
+	const vm = view.id === "vms" ? vmOf(now) : undefined
 	const node = state.node?.name
-	document.title = `${vm || view.label} - ${node ?? "Ringo"}`
+	const ofNode = !!view.ofNode?.(rest)
+	document.title = `${vm || view.label} - ${((vm || ofNode) && node) || siteName()}`
 	if (path[0] === "screen" && path[1] && node) {
 		document.title = `${path[1]} - Screen`
 		return (
@@ -101,94 +82,27 @@ export function Shell({logout}: {logout(): void}) {
 	}
 	return (
 		<div class={treeOpen ? "shell open" : "shell"}>
-			{/* biome-ignore lint/a11y/useValidAnchor: the fragment names the view, so the link must not be followed */}
-			<a
-				class="skip"
-				href="#main"
-				onClick={e => {
-					e.preventDefault()
-					document.querySelector("main")?.focus()
-				}}
-			>
-				To the content
-			</a>
-			{/* biome-ignore lint/a11y/useValidAnchor: as above */}
-			<a
-				class="skip"
-				href="#views"
-				onClick={e => {
-					e.preventDefault()
-					document.querySelector<HTMLElement>("nav [aria-current]")?.focus()
-				}}
-			>
-				To the views
-			</a>
-			<header>
-				{may("view") && (
-					<Button look="toggle" label="Nodes and VMs" run={() => setTreeOpen(!treeOpen)}>
-						☰
-					</Button>
-				)}
-				<a class="brand" href={to("vms")}>
-					<img src="icon.svg" alt="" />
-					<strong>{node ?? "Ringo"}</strong>
-				</a>
-				<Usage />
-				<span class="who">
-					<Owner look="main" run={() => (may("administer") ? createVM() : createOwn())}>
-						New VM
-					</Owner>
-					<a href={to("account")}>
-						{state.session?.user} ({roleName(state.session?.role)})
-					</a>
-					<Button look="quiet" run={logout}>
-						Log out
-					</Button>
-				</span>
-			</header>
-			{may("view") && <Tree vm={vm} chosen={() => setTreeOpen(false)} />}
+			<SkipLink to="main">To the content</SkipLink>
+			<SkipLink to="nav [aria-current]">To the views</SkipLink>
+			<Header toggleTree={() => setTreeOpen(!treeOpen)} logout={logout} />
+			{may("view") && <Tree vm={vm} node={ofNode ? shownNode() : undefined} chosen={() => setTreeOpen(false)} />}
 			<div class="work">
-				<nav aria-label="Views">
-					{allowed
-						.filter(v => !v.unlisted)
-						.map(v =>
-							v.id === "alerts" ? (
-								<AlertsLink current={v === view} />
-							) : (
-								<a href={to(v.id)} aria-current={v === view ? "page" : undefined}>
-									{v.label}
-								</a>
-							),
-						)}
-				</nav>
+				<Nav view={view} path={rest} isVM={!!vm} />
 				<Warnings />
 				<Stale />
 				<Mount make={() => ({element: errors})} />
 				<main id="main" tabIndex={-1} key={node}>
 					{may("view") && !node ? (
-						<p class="none">Loading…</p>
+						<Waiting title={vm ?? view.label} />
 					) : vm ? (
 						<VMView key={vm} name={vm} tab={path[2]} />
 					) : (
-						<view.View path={view.id === path[0] ? path.slice(1) : []} />
+						<view.View path={rest} />
 					)}
 				</main>
-				<Tray />
+				{may("view") && <TaskPane />}
 			</div>
 		</div>
-	)
-}
-
-function Usage() {
-	useEvents("load", "polled")
-	const {node, loads} = state
-	return (
-		node && (
-			<span class="load">
-				CPU {percent((loads?.node ?? node.load).cpu / Math.max(1, node.machine["guest-cpus"]))} · RAM for VMs:{" "}
-				{size(node.memory.free)} of {size(node.memory.total)} free
-			</span>
-		)
 	)
 }
 

@@ -1,139 +1,41 @@
-// Tasks: the running and the failed ones below every view, and their history.
-import {useLayoutEffect, useState} from "preact/hooks"
-import {api, awaited, failureOf, hasStatus, type Schema, withAdvice} from "../api"
+// The history of tasks.
+import {useState} from "preact/hooks"
+import {api, hasStatus, type Schema, withAdvice} from "../api"
 import {byTime, moment, percent, sentence, size, span} from "../format"
-import {changed, listen, state} from "../state"
-import {uploads} from "../storage/upload"
+import {state} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Button, Head, Hint, Search, Section, Table, Wrong} from "../ui/parts"
+import {Admin, Await, Head, Hint, Search, Section, Table, Wrong} from "../ui/parts"
 import {byName} from "../vm/inventory"
+import {nodeOf} from "../vm/power"
 
 type Task = Schema["Task"]
 
-const shownAfterEnd = 8000
-const failureShown = 3600_000
-const maxInTray = 3 // running tasks, and as many ended ones
-
-const Progress = ({done, total, unit}: {done: number; total: number; unit?: string}) =>
+export const Progress = ({done, total, unit}: {done: number; total: number; unit?: string}) =>
 	total ? (
 		<>
-			<progress max={total} value={done} />{" "}
+			<progress max={total} value={done} aria-label="Progress" />{" "}
 			<span class="much">
 				{percent((100 * done) / total)}
 				{!unit && ` of ${size(total)}`}
 			</span>
 		</>
 	) : (
-		<progress key="unknown" />
+		<progress key="unknown" aria-label="Progress" />
 	)
 
-const Cancel = ({id, node}: {id: string; node?: string}) => (
-	<Admin look="quiet" run={() => api("DELETE /v1/tasks/{id}", {id, node})}>
+// The node's own name is no address for it outside a cluster.
+export const Cancel = ({task: {id, node, what}}: {task: Task}) => (
+	<Admin look="quiet" title={`Cancel: ${what}`} run={() => api("DELETE /v1/tasks/{id}", {id, node: nodeOf({node})})}>
 		Cancel
 	</Admin>
 )
-
-// dismissed has the IDs of the failed tasks that the user has seen, also before a reload.
-const dismissed = new Set<string>(sessionStorage.getItem("dismissed")?.split(" "))
-
-function dismiss(id: string): void {
-	sessionStorage.setItem("dismissed", [...dismissed.add(id)].slice(-200).join(" "))
-	changed("tray")
-}
-
-function inTray(t: Task & {endSeen?: number}): boolean {
-	if (t.state !== "failed") return Date.now() - (t.endSeen ?? 0) < shownAfterEnd
-	return (
-		!dismissed.has(t.id) &&
-		!awaited.has(t.id) &&
-		(!!t.endSeen || Date.parse(state.node?.time ?? "") - Date.parse(t.ended ?? "") < failureShown)
-	)
-}
-
-// causeOf drops the counts of failed backups from a failure, so that the
-// retries of a task have the same cause. It compares texts, because different
-// failures share one code and one remedy, and grouping them would hide some.
-const causeOf = (t: Task): string => failureOf(t).replace(/\d+ of \d+/g, "")
-
-export function Tray() {
-	useEvents("task", "connection", "tray")
-	useLayoutEffect(
-		() =>
-			listen((kind, task) => {
-				if (kind !== "task" || task.old || task.state === "running") return
-				if (task.state === "failed" && awaited.has(task.id)) dismiss(task.id)
-				setTimeout(() => changed("tray"), shownAfterEnd)
-			}),
-		[],
-	)
-	useLayoutEffect(() => void setTimeout(() => changed("tray"), shownAfterEnd), []) // for tasks that ended while the page started
-	const all = [...state.tasks.values()].sort((a, b) => byTime(a.started, b.started))
-	const running = all.filter(t => t.state === "running"),
-		ended = all.filter(t => t.state !== "running" && inTray(t))
-	const failures = ended.filter(t => t.state === "failed"),
-		alike = (t: Task) => failures.filter(other => causeOf(other) === causeOf(t))
-	const failed = [...new Map(failures.map(t => [causeOf(t), t])).values()]
-		.sort((a, b) => byTime(a.started, b.started))
-		.slice(-maxInTray)
-	const shown = [...failed, ...[...ended.filter(t => t.state !== "failed"), ...running].slice(-maxInTray)]
-	return (
-		<section class="tasks" aria-label="Recent tasks" hidden={!uploads.size && !shown.length}>
-			<ul>
-				{[...uploads].map(u => (
-					<li>
-						<span>Upload {u.volume}</span>
-						<Progress {...u} />
-						<Admin look="quiet" run={() => (u.canceled = true)}>
-							Cancel
-						</Admin>
-					</li>
-				))}
-				{shown.map(t =>
-					t.state === "failed" ? (
-						<li key={t.id} class="wrong" role="alert">
-							<span class="long">
-								{failureOf(t)}
-								{alike(t).length > 1 && ` (${alike(t).length} times)`}
-							</span>
-							<Button
-								look="quiet"
-								label="Close"
-								run={() => {
-									for (const {id} of alike(t)) dismiss(id)
-								}}
-							>
-								×
-							</Button>
-						</li>
-					) : (
-						<li key={t.id}>
-							<span>
-								{sentence(t.what)}
-								{t.step && `: ${t.step}`}
-							</span>
-							{t.state === "running" ? (
-								<>
-									<Progress {...t} />
-									<Cancel id={t.id} />
-								</>
-							) : (
-								<span class="much">{t.state}</span>
-							)}
-						</li>
-					),
-				)}
-				{running.length > maxInTray && <li class="much">and {running.length - maxInTray} more</li>}
-			</ul>
-		</section>
-	)
-}
 
 const outcome = (t: Placed) =>
 	t.state === "running" ? (
 		<>
 			{t.step && <span class="long">{t.step} </span>}
 			<Progress {...t} />
-			<Cancel id={t.id} node={t.node} />
+			<Cancel task={t} />
 		</>
 	) : (
 		<>
@@ -184,7 +86,7 @@ function History({vm, others, wanted = ""}: {vm?: string; others: boolean; wante
 		state.cluster && others ? 15_000 : 0,
 	)
 	const inCluster = <T,>(cell: T): T[] => (state.cluster ? [cell] : []),
-		nodeOf = (t: Placed) => t.node ?? state.node?.name
+		placeOf = (t: Placed) => t.node ?? state.node?.name
 	return (
 		<Await from={history}>
 			{({tasks, missing}) => {
@@ -194,7 +96,7 @@ function History({vm, others, wanted = ""}: {vm?: string; others: boolean; wante
 					.filter(
 						t =>
 							(!vm || concerns(t, vm)) &&
-							`${t.what} ${t.user} ${t.state} ${nodeOf(t)}`.toLowerCase().includes(wanted.toLowerCase()),
+							`${t.what} ${t.user} ${t.state} ${placeOf(t)}`.toLowerCase().includes(wanted.toLowerCase()),
 					)
 					.sort((a, b) => +(b.state === "running") - +(a.state === "running") || byTime(b.started, a.started))
 				return (
@@ -210,7 +112,7 @@ function History({vm, others, wanted = ""}: {vm?: string; others: boolean; wante
 								.map(t => [
 									<time>{moment(t.started)}</time>,
 									sentence(t.what),
-									...inCluster(nodeOf(t)),
+									...inCluster(placeOf(t)),
 									t.user,
 									t.id && t.ended && span((Date.parse(t.ended) - Date.parse(t.started)) / 1000),
 									outcome(t),

@@ -1,9 +1,11 @@
 // The nodes of the cluster with their VMs, beside every view.
 import {useState} from "preact/hooks"
 import {hasFailed, isTemplate, lookOf, stateOf, to} from "../format"
-import {state, visit} from "../state"
+import {on} from "../route"
+import {shownNode, state} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
 import {Button, Search, Tags} from "../ui/parts"
+import {vmMenu} from "../vm/commands"
 import {allVMs, type Listed, matches, VMLink} from "../vm/inventory"
 
 const rowHeight = 30
@@ -38,12 +40,12 @@ function branches(wanted: string): Branch[] {
 	return [...all.values()].filter(b => b.vms.length || b.node.toLowerCase().includes(wanted.trim().toLowerCase()))
 }
 
-// Tree marks the VM that is shown. chosen is called when the user goes somewhere.
-export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
+// Tree marks the VM or the node that is shown. chosen is called when the user goes somewhere.
+export function Tree({vm: current, node, chosen}: {vm?: string; node?: string; chosen(): void}) {
 	useEvents("vm", "gone", "polled", "connection")
 	const [wanted, setWanted] = useState("")
 	const [folded, setFolded] = useState(new Map<string, boolean>()) // by the user
-	const here = state.node?.name,
+	const here = shownNode(),
 		all = branches(wanted),
 		many = all.length > 1 && all.reduce((n, b) => n + b.vms.length, 0) > unfolded
 	const isFolded = (b: Branch) => !wanted && (folded.get(b.node) ?? (many && (b.node !== here || !current)))
@@ -65,7 +67,7 @@ export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 				<ul style={padding}>
 					{rows.map(r =>
 						"vms" in r ? (
-							<li key={r.node} class={r.node === here ? "branch here" : "branch"}>
+							<li key={r.node} class="branch" aria-current={r.node === node ? "page" : undefined}>
 								<Button
 									look="quiet"
 									label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`}
@@ -75,9 +77,7 @@ export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 								</Button>
 								<span class={`dot ${r.look}`} />
 								{r.reachable ? (
-									<a href={to("node")} onClick={() => visit(r.node, to("node"))}>
-										{r.node}
-									</a>
+									<a href={on(state.cluster ? r.node : undefined, to("node"))}>{r.node}</a>
 								) : (
 									<span>{r.node || "On no node"}</span>
 								)}
@@ -87,7 +87,11 @@ export function Tree({vm: current, chosen}: {vm?: string; chosen(): void}) {
 								</small>
 							</li>
 						) : (
-							<li key={r.id} aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}>
+							<li
+								key={r.id}
+								{...vmMenu(r)}
+								aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}
+							>
 								<span class={`dot ${lookOf(r)}`} role="img" aria-label={stateOf(r)} title={stateOf(r)} />
 								<VMLink vm={r} />
 								{isTemplate(r) && <span class="tag ha">template</span>}

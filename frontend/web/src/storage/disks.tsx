@@ -3,6 +3,7 @@ import {api, type Schema} from "../api"
 import {count, join, moment, percent, size} from "../format"
 import {ask, dialog, inform, warn} from "../ui/dialog"
 import {Admin, Button, Buttons, Hint, Table} from "../ui/parts"
+import {FreeLUN} from "./luns"
 import {removeLUN} from "./pools"
 import {poolDiskChoices} from "./resources"
 import {unreachable} from "./routes"
@@ -100,6 +101,7 @@ async function replace({name, cluster, luns}: Pool, lun: string): Promise<void> 
 		body: f => (
 			<>
 				<p>The successor gets its copies while VMs run. Then {lun} leaves the pool.</p>
+				{!disks && <FreeLUN value={f.values.new} set={name => f.set({new: name})} />}
 				{disks
 					? f.select("new", "Successor", disks, {
 							required: true,

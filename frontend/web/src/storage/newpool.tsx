@@ -1,21 +1,24 @@
 // The dialogs that make a pool, and that give a local pool another disk.
 import {api, type Schema} from "../api"
 import {words} from "../format"
-import {state} from "../state"
+import {here} from "../route"
+import {isCluster, state} from "../state"
 import {dialog} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {Hint} from "../ui/parts"
 import {createPool, encryptionFields, encryptionValues} from "./encryption"
+import {FreeLUNs} from "./luns"
 import {eraseLabel, lunHelp, shareSize} from "./pools"
 import {poolDiskChoices} from "./resources"
 import {copiesField} from "./volumes"
 
 const noDisks = <Hint>All disks of this node are in use.</Hint>
 
-const places = [
-	["cluster", "LUNs, shares or disks of the cluster, for all nodes"],
-	["node", "Disks of this node, for its own VMs"],
-] as const
+const places = () =>
+	[
+		["cluster", "LUNs, shares or disks of the cluster, for all nodes"],
+		["node", `Disks of ${state.node?.name}, for its own VMs`],
+	] as const
 
 // newPool makes a local pool or a cluster pool, by what it is made of.
 export async function newPool(): Promise<void> {
@@ -23,7 +26,8 @@ export async function newPool(): Promise<void> {
 	const chosen: Record<`disk ${string}`, boolean> = Object.fromEntries(disks.map(([name]) => [`disk ${name}`, false]))
 	const fields = {name: "", place: state.cluster ? "cluster" : "node", luns: "", size: 0, copies: "", erase: false}
 	const values: typeof fields & typeof encryptionValues & typeof chosen = {...fields, ...encryptionValues, ...chosen}
-	await dialog({
+	let made = ""
+	const done = await dialog({
 		title: "New pool",
 		yes: "Create",
 		values,
@@ -33,13 +37,14 @@ export async function newPool(): Promise<void> {
 				<>
 					{f.text("name", "Name", asName)}
 					{state.cluster &&
-						f.select("place", "Made of", places, {onChange: () => f.set({kind: encryptionValues.kind})})}
+						f.select("place", "Made of", places(), {onChange: () => f.set({kind: encryptionValues.kind})})}
 					{shared ? (
 						<>
+							<FreeLUNs>{choices => f.several("luns", "Unused", choices)}</FreeLUNs>
 							{f.text("luns", "LUNs", {
 								required: true,
 								placeholder: "array/1 node2:sdb",
-								help: `With spaces between them. Each is ${lunHelp}`,
+								help: `Tick them above, or name them. Each is ${lunHelp}`,
 							})}
 							{f.size("size", "Size on a share", 1 << 20, shareSize)}
 						</>
@@ -56,6 +61,7 @@ export async function newPool(): Promise<void> {
 			)
 		},
 		submit(v) {
+			made = v.name
 			const pool = {name: v.name, copies: +v.copies || undefined, erase: v.erase}
 			if (v.place === "cluster") return createPool({...pool, luns: words(v.luns), size: v.size || undefined}, v)
 			const luns = disks.map(([name]) => name).filter(name => v[`disk ${name}`])
@@ -63,6 +69,7 @@ export async function newPool(): Promise<void> {
 			return createPool({...pool, luns}, v)
 		},
 	})
+	if (done && isCluster()) location.hash = here("storage", "pools", made)
 }
 
 export async function addDisk({name, copies}: Schema["Pool"]): Promise<void> {

@@ -2,10 +2,12 @@
 import {api, finished, type Schema} from "../api"
 import {words} from "../format"
 import {attachPlainPool, type Entry, editEntry} from "../node/settings"
+import {state} from "../state"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {say} from "../ui/notes"
 import {FindTargets} from "./discovery"
+import {FreeLUN, FreeLUNs} from "./luns"
 
 type Pool = Schema["Pool"]
 
@@ -42,6 +44,7 @@ export const adoptPool = () =>
 					node, or one that was detached.
 				</p>
 				{f.text("name", "Name", asName)}
+				{state.cluster && <FreeLUNs>{choices => f.several("luns", "Unused", choices)}</FreeLUNs>}
 				{f.text("luns", "LUNs", {required: true, help: `Each is ${lunHelp} A pool of one node has DISK.`})}
 				{!f.values.plain && (
 					<>
@@ -89,6 +92,7 @@ export const addLUN = ({name}: Pool) =>
 		values: {lun: "", size: 0, erase: false},
 		body: f => (
 			<>
+				<FreeLUN value={f.values.lun} set={lun => f.set({lun})} />
 				{f.text("lun", "LUN", {required: true, placeholder: "array/2", help: lunHelp})}
 				{f.size("size", "Size on a share", 1 << 20, addedShareSize)}
 				{f.check("erase", eraseLabel)}

@@ -2,7 +2,8 @@
 
 import {reportChange} from "../access/change"
 import {api, type Schema} from "../api"
-import {moment, size, to} from "../format"
+import {moment, size} from "../format"
+import {here} from "../route"
 import {may} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -73,7 +74,7 @@ const Files = ({entries, folder, none}: {entries: Schema["ShareEntry"][]; folder
 		none={none}
 		rows={entries.map(e => [
 			e.kind === "folder" ? (
-				<a href={to("storage", "shares", ...folder, e.name)}>{e.name}</a>
+				<a href={here("storage", "shares", ...folder, e.name)}>{e.name}</a>
 			) : (
 				<span class="long">{e.name}</span>
 			),
@@ -97,7 +98,7 @@ function Folder({path}: {path: string[]}) {
 		<Section
 			title={`Share ${path.join("/")}`}
 			actions={
-				<a class="button" href={to("storage", "shares", ...path.slice(0, -1))}>
+				<a class="button" href={here("storage", "shares", ...path.slice(0, -1))}>
 					Up
 				</a>
 			}
@@ -149,7 +150,7 @@ function List() {
 									s["used-by"]?.join(", "),
 									may("administer") && (
 										<Buttons>
-											<a class="button" href={to("storage", "shares", s.name!)} aria-label={`Files of ${s.name}`}>
+											<a class="button" href={here("storage", "shares", s.name!)} aria-label={`Files of ${s.name}`}>
 												Browse
 											</a>
 											<Button label={`Edit the share ${s.name}`} run={() => edit(s).then(shares.reload)}>

@@ -1,12 +1,14 @@
 // Pools with their volumes, SANs, shares, and the node's disks.
-import {useState} from "preact/hooks"
+import {useLayoutEffect, useState} from "preact/hooks"
 import {api, hasStatus, type Schema} from "../api"
-import {OtherVolumes} from "../cluster/elsewhere"
-import {join, percent, size, to} from "../format"
+import {join, percent, size} from "../format"
 import {entries, removeEntry} from "../node/settings"
-import {may, state} from "../state"
+import {here} from "../route"
+import {isCluster, may, state} from "../state"
+import {type Command, Commands, offered} from "../ui/commands"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Wrong} from "../ui/parts"
+import {Admin, Await, Buttons, Head, Menu, Search, Section, Table, Working, Wrong} from "../ui/parts"
+import {AllPools, FoundVolumes, noPool} from "./all"
 import {errors, latency, PoolDisks, SMART} from "./disks"
 import {addUnlock, UnlockMethods, unlockPool} from "./encryption"
 import {fetchImage} from "./fetch"
@@ -21,11 +23,13 @@ import {createVolume, importImage, uploadImage} from "./volumes"
 
 type Pool = Schema["Pool"] | Schema["PoolDetails"]
 
-async function loadPools(): Promise<Pool[]> {
+// loadPools returns all pools of the shown node, with the details of all or of only one.
+async function loadPools(only?: string): Promise<Pool[]> {
 	// A pool that was deleted meanwhile is left out.
 	const details = ({name}: Pool) =>
 		api("GET /v1/pools/{name}", {name}).catch(e => (hasStatus(e, 404) ? [] : Promise.reject(e)))
-	return (await Promise.all((await api("GET /v1/pools")).map(p => (p.copies ? details(p) : p)))).flat()
+	const isDetailed = (p: Pool) => p.copies && (!only || p.name === only)
+	return (await Promise.all((await api("GET /v1/pools")).map(p => (isDetailed(p) ? details(p) : p)))).flat()
 }
 
 function PoolSection({
@@ -121,39 +125,30 @@ function PoolSection({
 
 const tabs = {"": "Pools", sans: "SANs", shares: "Shares", disks: "Disks of the node", trash: "Trash"}
 
-function Pools({wanted}: {wanted: string}) {
+function Pools({wanted, only}: {wanted: string; only?: string}) {
 	useEvents("vm", "gone", "polled")
 	const changes = useEvents("changed", "settings")
 	// Poll, because no event reports that another node has lost a path, or that
 	// a latency has changed.
-	const pools = useLoad(loadPools, [changes], 5000)
+	const pools = useLoad(() => loadPools(only), [changes], 5000)
 	const volumes = useLoad(() => api("GET /v1/volumes"), [changes])
 	const media = useLoad(() => api("GET /v1/volumes", {query: {content: "iso"}}), [changes]) // an older node of the cluster refuses it
 	// The sections come together, so that no button moves under the pointer.
-	if ([pools, volumes, media].some(x => !x.data && !x.error)) return <p class="none">Loading…</p>
+	if ([pools, volumes, media].some(x => !x.data && !x.error)) return <Working />
 	const isos = new Set(media.data?.map(v => v.name))
 	return (
 		<>
 			<Wrong>{volumes.error?.message}</Wrong>
 			<Await from={pools}>
-				{all =>
-					all.length ? (
-						all.map(p => (
-							<PoolSection
-								key={p.name}
-								pool={p}
-								volumes={volumes.data}
-								usable={all.filter(x => !x.problem).map(x => x.name)}
-								isos={isos}
-								wanted={wanted}
-							/>
-						))
-					) : (
-						<p class="none">There is no pool yet. A pool holds volumes on one or more disks.</p>
-					)
-				}
+				{all => {
+					const shown = all.filter(p => !only || p.name === only)
+					const usable = all.filter(p => !p.problem).map(p => p.name)
+					if (!shown.length) return <p class="none">{only ? `${state.node?.name} has no pool ${only}.` : noPool}</p>
+					return shown.map(p => (
+						<PoolSection key={p.name} pool={p} volumes={volumes.data} usable={usable} isos={isos} wanted={wanted} />
+					))
+				}}
 			</Await>
-			<OtherVolumes wanted={wanted} changes={changes} />
 		</>
 	)
 }
@@ -265,42 +260,52 @@ function Disks() {
 	)
 }
 
+export const storageCommands = (): Command[] =>
+	offered<Command>([
+		{label: "New pool", run: newPool},
+		{label: "Adopt a pool", run: adoptPool},
+	])
+
+function Tab({tab, below, wanted}: {tab: string; below: string[]; wanted: string}) {
+	if (tab === "sans") return <SANs />
+	if (tab === "shares") return <Shares path={below} />
+	if (tab === "disks") return <Disks />
+	if (tab === "trash") return <Trash />
+	if (below[0] || !isCluster()) return <Pools key={below[0]} only={below[0]} wanted={wanted} />
+	return wanted.trim() ? <FoundVolumes wanted={wanted} /> : <AllPools />
+}
+
+// The path of a pool is pools/NAME, and may end with a volume to look for.
 export function StorageView({path: [tab = "", ...below]}: {path: string[]}) {
-	const [wanted, setWanted] = useState("")
+	useEvents("polled")
+	const hasPools = !tab || tab === "pools"
+	const volume = (hasPools && below[1]) || ""
+	const [wanted, setWanted] = useState(volume)
+	useLayoutEffect(() => setWanted(volume), [below.join()])
 	return (
 		<>
 			<div class="top">
 				<Head title="Storage">
-					{state.cluster && <span class="sum">of {state.node?.name}</span>}
-					{!tab && (
+					{isCluster() && <span class="sum">of {tab ? state.node?.name : "all nodes"}</span>}
+					{hasPools && (
 						<>
 							<Search label="Find a volume or a VM" value={wanted} set={setWanted} />
-							<Buttons>
-								<Admin run={newPool}>New pool</Admin>
-								<Admin run={adoptPool}>Adopt a pool</Admin>
-							</Buttons>
+							<Commands all={storageCommands()} />
 						</>
 					)}
 				</Head>
 				<div class="tabs">
 					{Object.entries(tabs).map(([id, label]) => (
-						<a href={id ? to("storage", id) : to("storage")} aria-current={id === tab ? "page" : undefined}>
+						<a
+							href={id ? here("storage", id) : here("storage")}
+							aria-current={id === (hasPools ? "" : tab) ? "page" : undefined}
+						>
 							{label}
 						</a>
 					))}
 				</div>
 			</div>
-			{tab === "sans" ? (
-				<SANs />
-			) : tab === "shares" ? (
-				<Shares path={below} />
-			) : tab === "disks" ? (
-				<Disks />
-			) : tab === "trash" ? (
-				<Trash />
-			) : (
-				<Pools wanted={wanted} />
-			)}
+			<Tab tab={tab} below={below} wanted={wanted} />
 		</>
 	)
 }

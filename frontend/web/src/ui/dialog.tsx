@@ -1,10 +1,11 @@
 // Modal dialogs. One stays open, with its input, until what it submits has succeeded.
 import {render} from "preact"
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
-import {pause, Refused} from "../api"
+import {pause, Refused, target} from "../api"
 import {Form} from "./form"
 import {say} from "./notes"
 import {type Content, Wrong} from "./parts"
+import {RemedyButton} from "./remedy"
 
 interface Dialog<V> {
 	title: string
@@ -79,6 +80,7 @@ function Body<V>({d, end}: {d: Dialog<V>; end(done: boolean): void}) {
 			<Wrong>{form.explain() || error?.message}</Wrong>
 			<div class="buttons">
 				{d.footer && <div class="footer">{d.footer(form)}</div>}
+				{error instanceof Refused && <RemedyButton remedy={error.remedy} node={target.node} aside />}
 				{busy && <progress aria-label="Working" />}
 				{d.submit && (
 					<button type="button" onClick={() => end(false)}>

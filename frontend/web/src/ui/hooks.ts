@@ -39,7 +39,7 @@ export function useInterval(f: () => void, every: number): void {
 	}, [every])
 }
 
-const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
+export const refresh = (): void => void poll().catch(() => {}) // a lost connection has its own message
 
 // useLinks makes the polls fetch the links.
 export function useLinks(): void {

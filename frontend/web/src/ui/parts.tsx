@@ -145,6 +145,12 @@ export const Wrong = (p: {children: Content}) =>
 		</p>
 	) : null
 export const Hint = (p: {children: Content}) => <p class="hint">{p.children}</p>
+// Working says what the user waits for. Its bar appears after a second.
+export const Working = ({children = "Loading…"}: {children?: Content}) => (
+	<p class="none working" role="status">
+		{children} <progress aria-hidden="true" />
+	</p>
+)
 export const Tags = (p: {tags?: string[]}) => (
 	<>
 		{p.tags?.map(t => (
@@ -167,7 +173,7 @@ export const Search = (p: {label: string; value: string; set(text: string): void
 export const Await = <T,>({from, children}: {from: Loaded<T>; children(data: T): Content}) => (
 	<>
 		<Wrong>{from.error?.message}</Wrong>
-		{from.data !== undefined ? children(from.data) : !from.error && <p class="none">Loading…</p>}
+		{from.data !== undefined ? children(from.data) : !from.error && <Working />}
 	</>
 )
 

@@ -102,10 +102,10 @@ export function Plot(p: Props & {look?: string}) {
 		plot.current = u
 		const resize = new ResizeObserver(() => u.setSize({width: parent.clientWidth, height}))
 		resize.observe(parent)
-		const scheme = matchMedia("(prefers-color-scheme: dark)")
-		scheme.onchange = () => u.redraw()
+		const theme = new MutationObserver(() => u.redraw())
+		theme.observe(document.documentElement, {attributeFilter: ["data-theme"]})
 		return () => {
-			scheme.onchange = null
+			theme.disconnect()
 			resize.disconnect()
 			u.destroy()
 		}

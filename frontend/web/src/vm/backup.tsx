@@ -1,10 +1,12 @@
 // The dialogs that back a VM up into a file on this PC, and restore one.
 import {any, api, finished, pause, Refused, type Schema, suggests, target, url} from "../api"
+import {runOneOf} from "../backup/jobs"
 import {join, moment, size, to} from "../format"
 import {poll, state} from "../state"
 import {tarOf} from "../storage/images"
 import {resources} from "../storage/resources"
 import {mayPass} from "../storage/upload"
+import {download} from "../ui/commands"
 import {dialog, inform} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {useEvents} from "../ui/hooks"
@@ -23,14 +25,20 @@ const list = (all: string[]) => (
 	</ul>
 )
 
-export async function backUp({name, definition}: Schema["VM"]): Promise<void> {
+// backUp runs a job that takes the VM. Without one, it offers the download.
+export async function backUp(vm: Schema["VM"]): Promise<unknown> {
+	const jobs = (await api("GET /v1/vms/{name}/backup-status", {name: vm.name})).filter(s => s.job)
+	return jobs.length ? runOneOf(vm.name, jobs) : downloadBackup(vm)
+}
+
+export async function downloadBackup({name, definition}: Schema["VM"]): Promise<void> {
 	const disks = (definition.disks ?? [])
 		.map((d, number) => ({number, source: d.volume ?? d.san ?? d.device}))
 		.filter(d => d.source)
 	let lacks: string[] = []
 	await dialog({
-		title: `Back up ${name}`,
-		yes: "Back up",
+		title: `Download a backup of ${name}`,
+		yes: "Download",
 		values: Object.fromEntries(disks.map(d => [d.source, true])) as Record<string, boolean>,
 		body: f => (
 			<>
@@ -52,10 +60,7 @@ export async function backUp({name, definition}: Schema["VM"]): Promise<void> {
 				),
 			)
 			lacks = omitted ?? []
-			Object.assign(document.createElement("a"), {
-				href: url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}),
-				download: "",
-			}).click()
+			download(url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}), "")
 		},
 	})
 	if (lacks.length) await inform(`The backup of ${name} does not have`, list(lacks))

@@ -4,7 +4,7 @@ import {h} from "../dom"
 import {size} from "../format"
 import {dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
-import {Admin, Hint, Section, Table} from "../ui/parts"
+import {Hint, Section, Table} from "../ui/parts"
 
 type VM = Schema["VM"]
 
@@ -24,28 +24,7 @@ export const FileSystems = ({guest}: {guest?: Schema["Guest"]}) =>
 		</Section>
 	) : null
 
-export function GuestActions({vm}: {vm: VM}) {
-	const why = !vm.definition.agent
-		? "The VM has no guest agent; see Options."
-		: vm.state !== "running"
-			? "The VM must be running."
-			: undefined
-	return (
-		<>
-			<Admin disabled={!!why} title={why} run={() => setPassword(vm)}>
-				Set password
-			</Admin>
-			<Admin disabled={!!why} title={why} run={() => runCommand(vm)}>
-				Run command
-			</Admin>
-			<Admin disabled={!!why} title={why} run={() => copyFile(vm)}>
-				Copy file
-			</Admin>
-		</>
-	)
-}
-
-const setPassword = ({name}: VM) =>
+export const setPassword = ({name}: VM) =>
 	dialog({
 		title: `Set a password in ${name}`,
 		yes: "Set password",
@@ -105,7 +84,7 @@ const showExit = (name: string, p: Schema["GuestProcess"]) =>
 		),
 	})
 
-const runCommand = ({name, definition}: VM) =>
+export const runCommand = ({name, definition}: VM) =>
 	dialog({
 		title: `Run a command in ${name}`,
 		yes: "Run",
@@ -148,7 +127,7 @@ async function download(name: string, path: string): Promise<void> {
 	setTimeout(() => URL.revokeObjectURL(href), 60_000)
 }
 
-const copyFile = ({name}: VM) =>
+export const copyFile = ({name}: VM) =>
 	dialog({
 		title: `Copy a file to or from ${name}`,
 		yes: "Copy",

@@ -1,6 +1,6 @@
 // The VMs of the whole cluster. Events keep the shown node's VMs current; the
 // other VMs are as last polled.
-import type {Schema} from "../api"
+import {type Schema, target} from "../api"
 import {stateOf, to} from "../format"
 import {type ClusterVM, keyOf} from "../overview"
 import {isOn, latest, state, visit} from "../state"
@@ -17,7 +17,7 @@ export const byName = new Intl.Collator("en", {numeric: true}).compare
 
 export function allVMs(): Listed[] {
 	const node = state.node?.name ?? ""
-	const live = !state.lost || !state.cluster
+	const live = state.connected || !state.cluster
 	// A volume that has grown through another node causes no event here.
 	const polled = new Map(state.cluster?.vms.filter(vm => vm.node === node).map(vm => [vm.name, vm.storage]))
 	const own = [...(live ? state.vms.values() : [])].map(
@@ -71,7 +71,7 @@ export function matches(search: string): (vm: Listed) => boolean {
 // show navigates to a VM on its node. If that node is lost, it stays on the
 // current node.
 export const show = (vm: {name: string; node?: string; state?: string}, ...tab: string[]): void =>
-	visit((vm.state !== "unknown" && vm.node) || (state.node?.name ?? ""), to("vms", vm.name, ...tab))
+	visit((vm.state !== "unknown" && vm.node) || target.node, to("vms", vm.name, ...tab))
 
 export function VMLink({
 	vm,

@@ -1,15 +1,19 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
-import {percent, rate, size, span, stateOf, to} from "../format"
+import {percent, rate, size, span, stateOf} from "../format"
 import {type Measure, pollInterval} from "../overview"
 import {isOn, may, state} from "../state"
+import {type Command, Commands, offered} from "../ui/commands"
 import {useEvents, useLoads, useMeasures, useOwnLoads, useWindow} from "../ui/hooks"
-import {Admin, Buttons, type Content, Head, Search, Status, Tags} from "../ui/parts"
+import {type Content, Head, Search, Status, Tags} from "../ui/parts"
 import {restore} from "./backup"
 import {Bulk} from "./bulk"
+import {vmMenu} from "./commands"
+import {createVM} from "./create"
 import {importOVA} from "./import"
 import {allVMs, byName, type Listed, matches, show, VMLink} from "./inventory"
 import {importVMs} from "./movein"
+import {createOwn} from "./owner"
 import {Power} from "./power"
 
 const rowHeight = 42
@@ -75,6 +79,15 @@ const columns: Column[] = [
 // An HA VM stays selected when it goes to another node.
 const choice = (vm: Listed): string => (vm.protected ? vm.name : vm.id)
 
+export const newVM = () => (may("administer") ? createVM() : createOwn())
+
+export const listCommands = (): Command[] =>
+	offered<Command>([
+		{label: "Restore a backup", run: restore},
+		{label: "Import VMs", run: importVMs},
+		{label: "Import an OVA", run: importOVA},
+	])
+
 export function VMList() {
 	useEvents("vm", "gone", "load", "polled", "connection")
 	const [wanted, setWanted] = useState("")
@@ -104,14 +117,7 @@ export function VMList() {
 					</span>
 				)}
 				<Search label="Name, tag, state or IP address" value={wanted} set={setWanted} />
-				<Buttons>
-					<a class="button" href={to("snapshots")}>
-						All snapshots
-					</a>
-					<Admin run={restore}>Restore a backup</Admin>
-					<Admin run={importVMs}>Import VMs</Admin>
-					<Admin run={importOVA}>Import an OVA</Admin>
-				</Buttons>
+				<Commands all={listCommands()} />
 			</Head>
 			<div class="vms" onScroll={onScroll}>
 				<div style={padding}>
@@ -150,6 +156,7 @@ export function VMList() {
 							{rows.map(vm => (
 								<tr
 									key={vm.id}
+									{...vmMenu(vm)}
 									onClick={e => {
 										if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString()) show(vm)
 									}}

@@ -8,7 +8,7 @@ import {dialog} from "../ui/dialog"
 import type {Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Hint} from "../ui/parts"
+import {Hint, Working} from "../ui/parts"
 
 interface Placed {
 	name: string
@@ -91,7 +91,7 @@ function Precheck({
 		}),
 		[key],
 	)
-	if (data?.key !== key) return <Hint>Checking compatibility…</Hint>
+	if (data?.key !== key) return <Working>Checking compatibility…</Working>
 	if (!data.found.length) return <Hint>Compatibility checks succeeded.</Hint>
 	return (
 		<ul class="wrong" aria-label="Compatibility problems">

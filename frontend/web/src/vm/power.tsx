@@ -137,7 +137,7 @@ export async function stopWaiting({name}: {name: string}): Promise<void> {
 	await poll()
 }
 
-async function confirmAndAct(vm: Target, action: Action): Promise<void> {
+export async function confirmAndAct(vm: Target, action: Action): Promise<void> {
 	const {label, risk} = actions[action]
 	if (action === "start") return start(vm)
 	if (action === "stop" && awaitsStart(vm)) return stopWaiting(vm)

@@ -1,8 +1,9 @@
 // A VM's screen, in noVNC.
 import type RFB from "/novnc/core/rfb.js"
-import {api, serving, url} from "../api"
+import {api, serving, target, url} from "../api"
 import {button, fill, h, releasesKeyboard} from "../dom"
 import {stateOf, to} from "../format"
+import {on} from "../route"
 import {listen, may, state, visit} from "../state"
 import {dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -100,7 +101,12 @@ export class Screen {
 				!alone &&
 					button(
 						"New window",
-						() => void open(to("screen", name), `screen ${state.node?.name} ${name}`, "popup, width=1060, height=860"),
+						() =>
+							void open(
+								on(target.node, to("screen", name)),
+								`screen ${state.node?.name} ${name}`,
+								"popup, width=1060, height=860",
+							),
 					),
 				this.line,
 			),

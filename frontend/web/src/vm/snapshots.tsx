@@ -53,6 +53,14 @@ const take = (vm: VM, maxLength: number) =>
 		},
 	})
 
+const unknownSupport = ({name}: VM): Schema["SnapshotSupport"] => ({possible: true, "max-name": 57 - name.length})
+
+export async function takeSnapshot(vm: VM): Promise<void> {
+	const support = await api("GET /v1/vms/{name}/snapshot-support", {name: vm.name}).catch(() => unknownSupport(vm))
+	if (!support.possible) throw new Error(`${vm.name} cannot have snapshots: ${support.why}`)
+	await take(vm, support["max-name"])
+}
+
 const revert = ({name}: VM, s: Schema["Snapshot"]) =>
 	warn(
 		`Revert ${name} to ${s.name}?`,
@@ -82,7 +90,7 @@ export function Snapshots({vm}: {vm: VM}) {
 	const all = useLoad(() => api("GET /v1/vms/{name}/snapshots", {name}), [useEvents("task", "changed")], 10_000)
 	// An older node of the cluster does not tell.
 	const limits = useLoad(() => api("GET /v1/vms/{name}/snapshot-support", {name}), [vm.version])
-	const support: Schema["SnapshotSupport"] = limits.data ?? {possible: true, "max-name": 57 - name.length}
+	const support = limits.data ?? unknownSupport(vm)
 	return (
 		<Section
 			title="Snapshots"
