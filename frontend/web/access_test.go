@@ -102,12 +102,12 @@ func TestUsers(t *testing.T) {
 	require.Equal(t, "TasksVMsCluster", p.Eval(`document.querySelector("nav").textContent`))
 	p.Click("Start")
 	p.See("1 of 1 running")
-	for _, step := range [][2]string{{"other", "High availability"}, {"Hardware", "1 vCPU"}, {"Snapshots", "No snapshots"}, {"Node", "Memory for VMs"}, {"Tasks", "No tasks"}} {
+	for _, step := range [][2]string{{"other", "High availability"}, {"Hardware", "1 vCPU"}, {"Snapshots", "No snapshots"}, {"Cluster", "Node"}, {"Node", "Memory for VMs"}, {"Tasks", "No tasks"}} {
 		p.Click(step[0])
 		p.See(step[1])
 		require.Nil(t, p.Eval(`document.querySelector("[role=alert]")?.textContent ?? null`), step[0])
 	}
-	p.Click("My account")
+	p.Click(".account")
 	p.Click("Change password")
 	p.Fill("Current password", password)
 	password = "a long new password"
