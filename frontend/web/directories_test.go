@@ -54,7 +54,7 @@ func TestOIDCInTheBrowser(t *testing.T) {
 	p.Picture("login")
 	enter("ann")
 	p.See("sso/ann (Operator)")
-	p.Click("My account")
+	p.Click(".account")
 	p.Click("Token for ringoctl")
 	c := client.New(client.Config{Address: s.Address, Node: s.Name, Authority: s.Keys.Authority(), Token: shownSecret(p)})
 	defer c.Close()
