@@ -350,11 +350,7 @@ export function wordsFor(remedy?: Remedy): string | undefined {
 }
 
 // Place is where the page applies a remedy.
-export interface Place {
-	path: string[]
-	node?: string
-	command?: string
-}
+export type Place = {path: string[]; node?: string; command?: string}
 
 // placeOf returns nothing if the remedy has no place, or lacks a part of its path. vm is the one that the page shows.
 export function placeOf(remedy?: Remedy, vm?: string): Place | undefined {
