@@ -132,32 +132,64 @@ func TestAHangingPoolHoldsNoRequestForFilesPastItsLimit(t *testing.T) {
 	}
 }
 
+// beginFour has all helpers that a node runs at once serve a download. A client that does not read is cut off after 30 s.
+func (s *fileSite) beginFour() (sources []client.Files) {
+	s.helpers.Boot = 0
+	for i := range 4 {
+		sources = append(sources, s.takeSnapshot(fmt.Sprint("s", i)))
+		s.beginLarge(sources[i])
+	}
+	return sources
+}
+
+// stopSlowly begins to close the helper of a source, which takes some time.
+func (s *fileSite) stopSlowly(source client.Files, takes time.Duration) {
+	s.helpers.Stop = takes
+	go func() { _ = source.Close(s.t.Context()) }()
+	synctest.Wait()
+	s.helpers.Stop = 0
+}
+
 func TestAHelperCountsUntilItHasStopped(t *testing.T) {
 	onFileSite(t, func(t *testing.T, s *fileSite) {
-		ctx := t.Context()
-		s.helpers.Boot = 0 // a client that does not read is soon cut off
-		var sources []client.Files
-		for i := range 4 {
-			sources = append(sources, s.takeSnapshot(fmt.Sprint("s", i)))
-			s.beginLarge(sources[i])
-		}
-		s.helpers.Stop = 40 * time.Second
-		go func() { _ = sources[0].Close(ctx) }()
-		synctest.Wait()
-		_, err := s.ann.List(ctx, "", "")
+		s.stopSlowly(s.beginFour()[0], 10*time.Second)
+		began := time.Now()
+		s.list(s.ann, "")
+		require.GreaterOrEqual(t, time.Since(began), 10*time.Second)
+		require.EqualValues(t, 4, s.helpers.Running.Load())
+	})
+}
+
+func TestARequestWaitsOnlySoLongForAStoppingHelper(t *testing.T) {
+	onFileSite(t, func(t *testing.T, s *fileSite) {
+		s.stopSlowly(s.beginFour()[0], 40*time.Second)
+		_, err := s.ann.List(t.Context(), "", "")
 		require.Equal(t, errcode.TooMany, v1.CodeOf(err))
 		require.ErrorContains(t, err, "must stop first")
+		time.Sleep(time.Minute)
+	})
+}
 
-		s.list(s.ann, "") // it waits for the rest of that time
-		require.EqualValues(t, 4, s.helpers.Running.Load())
-
-		s.helpers.Stop, s.helpers.StopError = 0, errors.New("a vCPU does not stop")
-		require.NoError(t, s.ann.Close(ctx))
+func TestAHelperThatCannotBeStoppedKeepsCounting(t *testing.T) {
+	onFileSite(t, func(t *testing.T, s *fileSite) {
+		first := s.beginFour()[0]
+		s.helpers.StopError = errors.New("a vCPU does not stop")
+		require.NoError(t, first.Close(t.Context()))
 		s.helpers.StopError = nil
-		for _, source := range sources[1:] {
-			s.beginLarge(source)
-		}
-		_, err = s.ann.List(ctx, "", "")
+		_, err := s.ann.List(t.Context(), "", "")
 		require.ErrorContains(t, err, "1 of them cannot be stopped")
+	})
+}
+
+func TestAnIdleHelperGivesItsMemoryToAnother(t *testing.T) {
+	onFileSite(t, func(t *testing.T, s *fileSite) {
+		s.helpers.Room, s.helpers.Boot = 1, 0
+		snapshot := s.takeSnapshot("monday")
+		s.list(s.ann, "")
+		s.beginLarge(snapshot)
+		require.EqualValues(t, 2, s.helpers.Started.Load())
+
+		_, err := s.ann.List(t.Context(), "", "")
+		require.Equal(t, errcode.NoMemory, v1.CodeOf(err), "a helper that is in use stays")
 	})
 }

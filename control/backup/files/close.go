@@ -63,6 +63,28 @@ func (m *Manager) closeWhere(condition func(*reader) bool) {
 	}
 }
 
+// closeLongestIdle frees the memory of a helper that no request uses, and reports whether it has.
+func (m *Manager) closeLongestIdle(ctx context.Context) bool {
+	idle := locked.Get(&m.mu, func() *reader {
+		i := slices.IndexFunc(m.readers, func(r *reader) bool { return r.requests == 0 })
+		if i < 0 {
+			return nil
+		}
+		r := m.readers[i]
+		m.retire(r)
+		return r
+	})
+	if idle == nil {
+		return false
+	}
+	select {
+	case <-idle.closed:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // Close ends the helper of a source now, and so its downloads. It is no error if there is none.
 func (m *Manager) Close(ctx context.Context, u users.User, q v1.FileSource) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, answerLimit, errSourceHangs)

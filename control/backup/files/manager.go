@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"ringo/control/vm/vms"
 	"ringo/memory/budget"
 	"ringo/node"
+	"ringo/node/admission"
 	"ringo/node/filevm"
 	"ringo/node/log"
 )
@@ -106,15 +108,19 @@ func (m *Manager) acquire(ctx context.Context, u users.User, q v1.FileSource) (*
 	if err != nil {
 		return nil, err
 	}
-	r, err := m.enlist(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.begin(ctx); err != nil {
+	for {
+		r, err := m.enlist(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		if err = r.begin(ctx); err == nil {
+			return r, nil
+		}
 		m.leave(r)
-		return nil, err
+		if !errors.Is(err, admission.ErrNoMemory) || !m.closeLongestIdle(ctx) {
+			return nil, err
+		}
 	}
-	return r, nil
 }
 
 // enlist counts a request for the reader of a source. A new reader may have to wait until another one has stopped.

@@ -21,6 +21,7 @@ import (
 	"ringo/internal/fileproto"
 	"ringo/internal/filetree"
 	"ringo/internal/wait"
+	"ringo/node/admission"
 	"ringo/node/filevm"
 	"ringo/storage/block"
 )
@@ -34,6 +35,9 @@ type FileHelpers struct {
 	StopError  error
 	// Answer, if set, takes the place of the server.
 	Answer func(conn io.ReadWriter)
+
+	// Room is how many helpers the node has memory for; 0 is any number.
+	Room int32
 
 	Started, Running atomic.Int32
 	last             atomic.Pointer[fileHelper]
@@ -59,6 +63,9 @@ func (h *FileHelpers) Check() error { return nil }
 
 // Start implements files.Starter.
 func (h *FileHelpers) Start(disks []filevm.Disk) (files.Helper, error) {
+	if h.Room > 0 && h.Running.Load() >= h.Room {
+		return nil, admission.ErrNoMemory
+	}
 	v := &fileHelper{FileHelpers: h, disks: disks, mounted: make(chan struct{})}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	h.Started.Add(1)
