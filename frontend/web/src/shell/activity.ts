@@ -11,8 +11,9 @@ interface Fetched {
 
 const byNode = new Map<string, Fetched>()
 
-// fetchTasks renews the tasks of a member. A task that had ended before the first poll is no news.
-async function fetchTasks(node: string, stamp: string, isFirst: boolean): Promise<void> {
+let openedAt = 0 // by the nodes' clock; a task that has ended earlier is no news
+
+async function fetchTasks(node: string, stamp: string): Promise<void> {
 	const known = byNode.get(node) ?? {tasks: []}
 	byNode.set(node, known)
 	if (known.busy || known.changed === stamp) return
@@ -21,24 +22,29 @@ async function fetchTasks(node: string, stamp: string, isFirst: boolean): Promis
 	known.busy = false
 	if (!tasks) return
 	const ended = new Map(known.tasks.filter(t => t.state !== "running").map(t => [t.id, t]))
-	const endSeen = isFirst ? undefined : Date.now()
-	known.tasks = tasks.map(t => ended.get(t.id) ?? {...t, node, endSeen: t.state === "running" ? undefined : endSeen})
+	const endSeen = (t: Task) => (t.state !== "running" && Date.parse(t.ended ?? "") > openedAt ? Date.now() : undefined)
+	known.tasks = tasks.map(t => ended.get(t.id) ?? {...t, node, endSeen: endSeen(t)})
 	known.changed = stamp
 	changed("tray")
 }
 
-function fetchNews(isFirst: boolean): void {
-	const members = nodes()
-	// What a lost or restarted node was doing is unknown.
-	for (const node of byNode.keys()) if (!members.some(m => m.name === node && m["tasks-changed"])) byNode.delete(node)
-	for (const {name, "tasks-changed": stamp} of members) if (stamp) void fetchTasks(name, stamp, isFirst)
+function fetchNews(): void {
+	const stamps = new Map(nodes().map(m => [m.name, m["tasks-changed"]]))
+	for (const [node, known] of byNode) {
+		if (stamps.get(node)) continue
+		// The node is lost or has restarted, so what it was doing is unknown.
+		known.tasks = known.tasks.filter(t => t.state !== "running")
+		known.changed = undefined
+	}
+	for (const [node, stamp] of stamps) if (stamp) void fetchTasks(node, stamp)
 }
 
 // followTasks keeps allTasks current, until the function that it returns is called.
 export function followTasks(): () => void {
-	fetchNews(true)
+	openedAt = Date.parse(state.node?.time ?? "")
+	fetchNews()
 	const stop = listen((...[kind]) => {
-		if (kind === "polled") fetchNews(false)
+		if (kind === "polled") fetchNews()
 	})
 	return () => {
 		stop()
