@@ -255,6 +255,7 @@ func New(c Config) *Control {
 		Restores: x.Restores, Library: x.Library,
 	}
 	x.Files = &files.Manager{Node: n, Heap: l.Heap, Log: l.Log, VMs: x.VMs, Owners: x.Owners, Targets: x.BackupTargets, Starter: c.FileHelpers}
+	n.Memory.OnShortage(x.Files.Yield)
 	x.BackupTests = &restore.Tester{
 		Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, Scheduler: scheduler, Restores: x.Restores,
 		Copies: x.Tables.Table("backup-test"),

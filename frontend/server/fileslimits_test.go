@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -183,7 +184,7 @@ func TestAHelperThatCannotBeStoppedKeepsCounting(t *testing.T) {
 
 func TestAnIdleHelperGivesItsMemoryToAnother(t *testing.T) {
 	onFileSite(t, func(t *testing.T, s *fileSite) {
-		s.helpers.Room, s.helpers.Boot = 1, 0
+		s.helpers.Memory, s.helpers.Boot = s.Node.Memory.Usage().Free*2/3, 0
 		snapshot := s.takeSnapshot("monday")
 		s.list(s.ann, "")
 		s.beginLarge(snapshot)
@@ -191,5 +192,37 @@ func TestAnIdleHelperGivesItsMemoryToAnother(t *testing.T) {
 
 		_, err := s.ann.List(t.Context(), "", "")
 		require.Equal(t, errcode.NoMemory, v1.CodeOf(err), "a helper that is in use stays")
+	})
+}
+
+func TestAHelperGivesItsMemoryToAVM(t *testing.T) {
+	onFileSite(t, func(t *testing.T, s *fileSite) {
+		ctx, ann := t.Context(), s.As("ann")
+		snapshot := s.takeSnapshot("monday")
+		free := s.Node.Memory.Usage().Free
+		s.helpers.Memory, s.helpers.Boot = free/3, 0
+		download := s.beginLarge(snapshot)
+		s.list(s.ann, "")
+		n, err := ann.Node().Get(ctx)
+		require.NoError(t, err)
+		require.Greater(t, n.Memory.Free, free*2/3, "the cluster places VMs by it")
+
+		start := func(name string, memory uint64) {
+			text := fmt.Sprintf("{name: %s, memory: %dM, kernel: talk, autostart: false}", name, memory>>21<<1)
+			_, err := ann.VMs().Define(ctx, v1.NewDefinition{Text: text})
+			require.NoError(t, err)
+			require.NoError(t, s.Node.VMs.Fits(s.FindVM(name).Latest()))
+			_, err = ann.VMs().Act(ctx, name, client.Any, v1.ActionStart)
+			require.NoError(t, err)
+		}
+		start("first", free/2)
+		require.EqualValues(t, 1, s.helpers.Running.Load(), "one is enough")
+		_, err = io.CopyN(io.Discard, download, 4*mib)
+		require.NoError(t, err, "the idle one has gone")
+
+		start("second", free/3)
+		require.Zero(t, s.helpers.Running.Load())
+		_, err = io.Copy(io.Discard, download)
+		require.Error(t, err)
 	})
 }

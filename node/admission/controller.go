@@ -35,11 +35,13 @@ type Controller struct {
 	heap    heapGauge
 	owners  [numOwners]*budget.Account
 	lent    atomic.Int64
+	yield   atomic.Pointer[func() bool]
 
 	recalling oplock.Mutex // held while caches shrink, and taken before mu
 
 	mu          sync.Mutex // makes a check and its charge one step; guards what follows
 	reserved    uint64     // guest memory
+	yielding    uint64     // the part of reserved that gives way to VMs
 	lastHeld    uint64     // what held said last
 	lending     bool
 	limit       uint64 // that the runtime was given last
@@ -58,14 +60,25 @@ func New(total uint64, held func() uint64, r Runtime) *Controller {
 	return c
 }
 
-// Reserve admits a VM: ram of guest memory, and overhead of host memory on its account.
+// Reserve admits a VM: ram of guest memory, and overhead of host memory on its account. It may wait for the end of
+// yielding work.
 func (c *Controller) Reserve(ram, overhead uint64, a *budget.Account) error {
+	for {
+		err := c.tryToReserve(ram, overhead, a, 0)
+		if !c.makeRoom(err) {
+			return err
+		}
+	}
+}
+
+func (c *Controller) tryToReserve(ram, overhead uint64, a *budget.Account, yielding uint64) error {
 	defer c.recallLoans()
 	return c.decide(func() error {
 		err := c.fits(ram, overhead)
 		if err == nil {
 			a.Force(overhead)
 			c.reserved += ram
+			c.yielding += yielding
 			c.setLimit()
 		}
 		return err
@@ -74,7 +87,11 @@ func (c *Controller) Reserve(ram, overhead uint64, a *budget.Account) error {
 
 // Fits says why Reserve would refuse now.
 func (c *Controller) Fits(ram, overhead uint64) error {
-	return c.decide(func() error { return c.fits(ram, overhead) })
+	err := c.decide(func() error { return c.fits(ram, overhead) })
+	if wouldFit(err) {
+		return nil
+	}
+	return err
 }
 
 // Release undoes Reserve.
@@ -178,6 +195,9 @@ func (r *Refusal) Error() string {
 		text += fmt.Sprintf(" and %s of host memory for its devices", mib(r.Overhead+1<<20-1))
 	}
 	text += fmt.Sprintf(", the node has %s free of %s", mib(r.Usage.Free), mib(r.Usage.Total))
+	if yielding := r.Usage.Yielding; yielding > 0 {
+		text += fmt.Sprintf("; helpers that read files have %s", mib(yielding))
+	}
 	if held := r.Usage.Held; held > 0 {
 		text += fmt.Sprintf("; %s are still held by VMs that did not stop in time", mib(held))
 	}

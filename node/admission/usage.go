@@ -7,7 +7,9 @@ type Usage struct {
 	Total uint64 // guest memory
 	Free  uint64 // of that: not reserved, held or borrowed by the heap
 	Held  uint64 // by VMs that did not stop in time
-	Heap  HeapUsage
+	// Yielding is reserved, but a VM can have it.
+	Yielding uint64
+	Heap     HeapUsage
 
 	short bool // the heap needs more than it can borrow
 }
@@ -53,7 +55,7 @@ func (c *Controller) usage() Usage {
 
 // lastUsage returns the use of memory without asking for the held memory again.
 func (c *Controller) lastUsage() Usage {
-	u := Usage{Total: c.total, Held: c.lastHeld}
+	u := Usage{Total: c.total, Held: c.lastHeld, Yielding: c.yielding}
 	h := &u.Heap
 	h.Used = c.heap.used()
 	h.Other = h.Used

@@ -54,6 +54,7 @@ type Starter struct {
 type VM struct {
 	guest   *hv.VM
 	release func()
+	keep    func() // in place of release
 	console console
 	// life ends when the helper has stopped, and its cause says why.
 	life context.Context
@@ -94,10 +95,11 @@ func (s *Starter) Start(disks []Disk) (*VM, error) {
 	c.Files = boot.Files
 	c.Budget = heap
 	ram, overhead := c.Memory+c.DeviceMemory(), c.HostMemory(len(disks), 0)
-	if err := s.Memory.Reserve(ram, overhead, heap); err != nil {
-		return nil, fmt.Errorf("the helper VM that reads files: %w", err)
+	if err := s.Memory.ReserveYielding(ram, overhead, heap); err != nil {
+		return nil, errcode.NoMemory.Wrap(fmt.Errorf("the helper VM that reads files %w", err), "stop a VM, or ask a node that has more free memory")
 	}
-	v.release = sync.OnceFunc(func() { s.Memory.Release(ram, overhead, heap) })
+	v.release = sync.OnceFunc(func() { s.Memory.ReleaseYielding(ram, overhead, heap) })
+	v.keep = sync.OnceFunc(func() { s.Memory.StopYielding(ram) })
 	if v.guest, err = hv.New(s.HV, c); err != nil {
 		v.release()
 		return nil, err
@@ -146,6 +148,7 @@ func (v *VM) Dial(ctx context.Context) (net.Conn, error) {
 func (v *VM) Close() error {
 	v.end(errClosed)
 	if err := v.guest.Close(); err != nil {
+		v.keep()
 		return err
 	}
 	v.release()

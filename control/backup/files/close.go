@@ -63,26 +63,48 @@ func (m *Manager) closeWhere(condition func(*reader) bool) {
 	}
 }
 
-// closeLongestIdle frees the memory of a helper that no request uses, and reports whether it has.
-func (m *Manager) closeLongestIdle(ctx context.Context) bool {
-	idle := locked.Get(&m.mu, func() *reader {
-		i := slices.IndexFunc(m.readers, func(r *reader) bool { return r.requests == 0 })
-		if i < 0 {
-			return nil
+// closeFirst frees the memory of one helper, and reports whether it has. choose returns it under mu, or nil.
+func (m *Manager) closeFirst(ctx context.Context, choose func() *reader) bool {
+	chosen := locked.Get(&m.mu, func() *reader {
+		r := choose()
+		if r != nil {
+			r.stop(errYielded)
+			m.retire(r)
 		}
-		r := m.readers[i]
-		m.retire(r)
 		return r
 	})
-	if idle == nil {
+	if chosen == nil {
 		return false
 	}
 	select {
-	case <-idle.closed:
+	case <-chosen.closed:
 		return true
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// longestIdle returns nil if each reader has a request. The caller holds mu.
+func (m *Manager) longestIdle() *reader {
+	if i := slices.IndexFunc(m.readers, func(r *reader) bool { return r.requests == 0 }); i >= 0 {
+		return m.readers[i]
+	}
+	return nil
+}
+
+// Yield ends a helper for a VM that needs its memory, and reports whether one has ended. A helper that is in use goes last.
+func (m *Manager) Yield() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), yieldLimit)
+	defer cancel()
+	return m.closeFirst(ctx, func() *reader {
+		if len(m.stopping) > 0 {
+			return m.stopping[0]
+		}
+		if idle := m.longestIdle(); idle != nil || len(m.readers) == 0 {
+			return idle
+		}
+		return m.readers[0]
+	})
 }
 
 // Close ends the helper of a source now, and so its downloads. It is no error if there is none.

@@ -31,7 +31,11 @@ const (
 	IdleTime = 10 * time.Minute
 	// stopLimit is how long a request waits for the place of a helper that is stopping.
 	stopLimit = 30 * time.Second
+	// yieldLimit is how long the start of a VM waits for the memory of a helper.
+	yieldLimit = 10 * time.Second
 )
+
+var errYielded = errcode.NoMemory.New("the helper VM that read the files has given its memory to a VM", "repeat the request, or ask another node")
 
 var errStopping = errcode.TooMany.New("a helper VM that has read files must stop first, and still waits for its disks", "repeat the request when their pool or target answers")
 
@@ -117,7 +121,7 @@ func (m *Manager) acquire(ctx context.Context, u users.User, q v1.FileSource) (*
 			return r, nil
 		}
 		m.leave(r)
-		if !errors.Is(err, admission.ErrNoMemory) || !m.closeLongestIdle(ctx) {
+		if !errors.Is(err, admission.ErrNoMemory) || !m.closeFirst(ctx, m.longestIdle) {
 			return nil, err
 		}
 	}
@@ -187,9 +191,8 @@ func (m *Manager) isStopping(s *source) bool {
 // makeRoom retires the reader that has been idle longest, unless one is stopping for the applicant already. It fails if
 // there is none to wait for. The caller holds mu.
 func (m *Manager) makeRoom(a *applicant) error {
-	idle := slices.IndexFunc(m.readers, func(r *reader) bool { return r.requests == 0 })
-	if idle >= 0 && !m.isStopping(a.source) && !slices.Contains(m.stopping, a.displaced) {
-		a.displaced = m.readers[idle]
+	if idle := m.longestIdle(); idle != nil && !m.isStopping(a.source) && !slices.Contains(m.stopping, a.displaced) {
+		a.displaced = idle
 		m.retire(a.displaced)
 	}
 	switch {

@@ -18,7 +18,7 @@ func DynamicMemory(v *vm.VM) *v1.DynamicMemory {
 // NodeMemory is the memory of a node now, and the sum of its dynamic VMs, which is nil without any.
 func NodeMemory(n *node.Node) (v1.Memory, *v1.DynamicMemory) {
 	u, s := n.Memory.Usage(), n.Overcommit.Status()
-	m := v1.Memory{Total: u.Total, Free: u.Free, Held: u.Held}
+	m := v1.Memory{Total: u.Total, Free: u.Free + u.Yielding, Held: u.Held}
 	if s.VMs.Size+s.SwapSize+s.UnbackedLimit > 0 {
 		m.Overcommit = &v1.Overcommit{Lent: s.Lent, Wanted: s.Wanted, Swap: s.SwapSize, UnbackedLimit: s.UnbackedLimit}
 	}

@@ -36,15 +36,16 @@ type FileHelpers struct {
 	// Answer, if set, takes the place of the server.
 	Answer func(conn io.ReadWriter)
 
-	// Room is how many helpers the node has memory for; 0 is any number.
-	Room int32
+	// Memory is what each helper reserves.
+	Memory uint64
+	memory *admission.Controller
 
 	Started, Running atomic.Int32
 	last             atomic.Pointer[fileHelper]
 }
 
 // Option has a node use the helpers.
-func (h *FileHelpers) Option(c *server.Config) { c.FileHelpers = h }
+func (h *FileHelpers) Option(c *server.Config) { c.FileHelpers, h.memory = h, c.Node.Memory }
 
 // DiskWithFiles writes files into a new folder. It returns that, and the content of a disk that stands for it.
 func DiskWithFiles(t testing.TB, contents map[string]string) (dir string, disk []byte) {
@@ -63,10 +64,10 @@ func (h *FileHelpers) Check() error { return nil }
 
 // Start implements files.Starter.
 func (h *FileHelpers) Start(disks []filevm.Disk) (files.Helper, error) {
-	if h.Room > 0 && h.Running.Load() >= h.Room {
-		return nil, admission.ErrNoMemory
+	if err := h.memory.ReserveYielding(h.Memory, 0, nil); err != nil {
+		return nil, err
 	}
-	v := &fileHelper{FileHelpers: h, disks: disks, mounted: make(chan struct{})}
+	v := &fileHelper{FileHelpers: h, node: h.memory, reserved: h.Memory, disks: disks, mounted: make(chan struct{})}
 	v.life, v.end = context.WithCancelCause(context.Background())
 	h.Started.Add(1)
 	h.Running.Add(1)
@@ -80,12 +81,14 @@ func (h *FileHelpers) Crash(why string) { h.last.Load().end(errors.New(why)) }
 
 type fileHelper struct {
 	*FileHelpers
-	disks   []filevm.Disk
-	life    context.Context
-	end     context.CancelCauseFunc
-	running sync.WaitGroup
-	mounted chan struct{}
-	tree    *filetree.Tree
+	node     *admission.Controller
+	reserved uint64
+	disks    []filevm.Disk
+	life     context.Context
+	end      context.CancelCauseFunc
+	running  sync.WaitGroup
+	mounted  chan struct{}
+	tree     *filetree.Tree
 }
 
 const sectorSize = 512
@@ -161,6 +164,7 @@ func (v *fileHelper) Close() error {
 	time.Sleep(v.Stop)
 	if v.StopError == nil {
 		v.Running.Add(-1)
+		v.node.ReleaseYielding(v.reserved, 0, nil)
 	}
 	return v.StopError
 }
