@@ -96,8 +96,8 @@ run-bochs: need-bochs image build/alone.bundle
 	go run ./qemu-tests/terminal -options "$(OPTIONS)" -bundle build/alone.bundle
 
 cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM, cut a node's power or storage link, turn an array off
-	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator build/demo.bundle build/demo.img.gz
-	@build/ringoctl try --accel $(or $(ACCEL),auto) --nodes 3 --data build/cluster
+	@$(MAKE) $(AT_ONCE) tools image ringoctl need-emulator $(if $(FILES),drivers) build/demo.bundle build/demo.img.gz
+	@build/ringoctl try --accel $(or $(ACCEL),auto) $(if $(FILES),--files) --nodes 3 --data build/cluster
 
 # The sources that git lacks come first, and the tools compile meanwhile. The release image is the longest
 # chain, so it begins before lint.

@@ -94,7 +94,7 @@ func Cluster(ctx context.Context, o Options, nodes int, show func(io.Writer, *v1
 		r.data = dir
 	}
 	r.keys = cmp.Or(o.Keys, filepath.Join(r.data, "keys"))
-	if err := r.prepare(ctx, o.Machine, nodes); err != nil {
+	if err := r.prepare(ctx, o, nodes); err != nil {
 		return errors.Join(err, r.close())
 	}
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
@@ -120,8 +120,8 @@ func Cluster(ctx context.Context, o Options, nodes int, show func(io.Writer, *v1
 }
 
 // prepare makes what the machines boot with, and the arrays.
-func (r *cluster) prepare(ctx context.Context, m emulator.Machine, nodes int) error {
-	demo := &single{Machine: m}
+func (r *cluster) prepare(ctx context.Context, o Options, nodes int) error {
+	demo := &single{Machine: o.Machine, Drivers: o.Drivers, Files: o.Files}
 	if err := demo.find(); err != nil {
 		return err
 	}
@@ -196,6 +196,9 @@ func (r *cluster) newNode(demo *single, i int) (*node, error) {
 	m.Bundle = filepath.Join(dir, bundleFile)
 	m.Log = filepath.Join(dir, "console.log")
 	m.Memory = nodeMemory
+	if demo.Files {
+		m.Memory += fileReaderMemory
+	}
 	m.More = r.lan.Arguments(i)
 	c, err := client.Keys(r.keys)
 	if err != nil {
@@ -203,7 +206,7 @@ func (r *cluster) newNode(demo *single, i int) (*node, error) {
 	}
 	c.Address, c.Node = fmt.Sprintf("127.0.0.1:%d", m.Ports.Page), s.name
 	s.client = client.New(c)
-	return s, workstation.WriteFile(m.Bundle, archive.Bytes(), 0o600)
+	return s, workstation.WriteFile(m.Bundle, append(archive.Bytes(), demo.pack...), 0o600)
 }
 
 // wireAddress returns the address of node number i on the cluster network.

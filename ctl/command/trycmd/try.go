@@ -32,7 +32,7 @@ func New() *cobra.Command {
 	m.Hardware = emulator.Basic
 	f.Var(&m.Hardware, "hardware", "basic, or server: an IOMMU, and a RAID controller and a NIC that need driver VMs")
 	f.StringVar(&o.Drivers, "drivers", "", "the driver pack for a server or for --files (default: ringo.drivers beside ringoctl, or in share/ringo)")
-	f.BoolVar(&o.Files, "files", false, "give the node the driver pack and more memory, so that it can read the files in backups and snapshots")
+	f.BoolVar(&o.Files, "files", false, "give each node the driver pack and more memory, so that it can read the files in backups and snapshots")
 	f.StringVar(&m.Options, "options", "", "Ringo's command line")
 	f.StringVar(&m.Disks.First, "disk", "", "file of the first disk (default: disk.img in the folder of --data)")
 	f.StringVar(&o.Data, "data", "", "folder of the node's disks and keys (default: one in the user's data folder, named as the bundle)")
@@ -46,8 +46,8 @@ func New() *cobra.Command {
 		o.Out = cmd.OutOrStdout()
 		o.Err = cmd.ErrOrStderr()
 		if nodes != 1 {
-			if nodes < 2 || nodes > try.MaxNodes || len(args) > 0 || m.Hardware == emulator.Server || o.Files {
-				return fmt.Errorf("%w: --nodes takes 2 to %d, and no bundle, no --hardware server and no --files", cli.ErrUsage, try.MaxNodes)
+			if nodes < 2 || nodes > try.MaxNodes || len(args) > 0 || m.Hardware == emulator.Server {
+				return fmt.Errorf("%w: --nodes takes 2 to %d, and neither a bundle nor --hardware server", cli.ErrUsage, try.MaxNodes)
 			}
 			return try.Cluster(cmd.Context(), o, nodes, clustercmd.WriteCluster)
 		}
