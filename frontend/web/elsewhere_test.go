@@ -31,7 +31,7 @@ func TestWhatAnotherNodeHas(t *testing.T) {
 	p.Fill("Find a volume or a VM", "far")
 	p.See("main/far")
 	nodes[2].Fail()
-	p.See("The volumes of c are missing: no answer.")
+	p.See("The volumes of c are unknown: no answer.")
 
 	p.Click(`nav a[href="#/vms"]`)
 	p.Click("New VM")

@@ -67,8 +67,11 @@ func TestThePageIsTheClusters(t *testing.T) {
 	gone(p, "Upload main/far: ")
 	p.See("1 failed")
 
-	p.Click("Dashboard")
+	p.Click("on-c")
+	p.See("on c")
 	nodes[2].Fail()
+	p.See("Its node c does not answer")
+	p.Click("Dashboard")
 	p.See("2 of 3 nodes up")
 	p.See("Needs attention: Nodes, Storage, VMs")
 	p.See("The own pools of c are unknown")

@@ -41,7 +41,7 @@ const report = (title: string, task: Schema["Task"], node?: string) =>
 
 async function restore(target: string, b: Backup): Promise<void> {
 	const r = await resources(),
-		exists = (name: string) => allVMs().some(v => v.name === name)
+		exists = (name: string) => allVMs().some(v => v.name === name && (v.protected || v.state !== "unknown"))
 	await dialog({
 		title: `Restore ${titleOf(b)}`,
 		yes: "Restore",

@@ -26,5 +26,5 @@ export function useGathered<T>(ask: Ask<T>, changes?: unknown, every = 0): Loade
 }
 
 export const Missing = ({what, nodes = []}: {what: string; nodes?: string[]}) => (
-	<Wrong>{nodes.length > 0 && `The ${what} of ${nodes.join(", ")} are missing: no answer.`}</Wrong>
+	<Wrong>{nodes.length > 0 && `The ${what} of ${nodes.join(", ")} are unknown: no answer.`}</Wrong>
 )

@@ -117,7 +117,7 @@ export function ofBackups({all, missing}: Gathered<Schema["BackupStatus"]>): Rep
 	const saved = `${count(vms(covered.filter(s => s.made)))} of ${some(vms(covered), "VM")} in jobs backed up`
 	return {
 		summary: covered.length ? join(saved, uncovered > 0 && `${count(uncovered)} in no job`) : "No backup job",
-		neutral: uncovered > 0 || !covered.length,
+		neutral: !all.length || all.some(s => !s.made),
 		findings: present(
 			...covered.filter(isBad).map(ofBackup),
 			missing.length > 0 && warning(`The backups of ${missing.join(", ")} are unknown: no answer.`),

@@ -63,13 +63,13 @@ function ofVMs(words: string[]): {exact: Entry[]; others: Entry[]} {
 		.slice(0, maxVMs)
 	const opening = ({vm, rest}: (typeof found)[number]): Entry[] =>
 		rest.length ? [] : [{label: vm.name, where: `VM, ${stateOf(vm)}${placeOf(vm)}`, run: () => show(vm)}]
-	const commands = ({vm, rest}: (typeof found)[number]): Entry[] =>
-		rest.length || found.length === 1
-			? fromAfar(vm)
-					.flat()
-					.filter(c => rest.every(w => begins(c.label, w)))
-					.map(c => ({...c, where: vm.name + placeOf(vm)}))
-			: []
+	const commands = ({vm, rest}: (typeof found)[number]): Entry[] => {
+		if (!rest.length && found.length > 1) return []
+		const [tabs, power, others] = fromAfar(vm)
+		return (rest.length ? [...power, ...others, ...tabs] : [...tabs, ...power, ...others])
+			.filter(c => rest.every(w => begins(c.label, w)))
+			.map(c => ({...c, where: vm.name + placeOf(vm)}))
+	}
 	const entries = (some: typeof found) => [...some.flatMap(opening), ...some.flatMap(commands)]
 	return {exact: entries(found.filter(f => isExact(f.vm))), others: entries(found.filter(f => !isExact(f.vm)))}
 }

@@ -116,7 +116,7 @@ function Warnings() {
 			</p>
 		)
 	const text = state.lost
-		? "No connection to the node. This page reconnects automatically."
+		? `No connection to the node${state.cluster ? ` ${shownNode()}` : ""}. This page reconnects automatically.`
 		: state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
 	return text ? (
 		<p class="lost" role="status">

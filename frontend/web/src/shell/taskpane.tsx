@@ -61,10 +61,12 @@ function Row({task: t, look, children}: {task: Task; look?: string; children: Co
 // Failure shows the last of some tasks that have failed alike.
 function Failure({alike}: {alike: Task[]}) {
 	const t = alike.at(-1)!
+	const text = failureOf(t)
 	return (
 		<Row task={t} look="wrong">
 			<span class="long" role={isNews(t) ? "alert" : undefined}>
-				{failureOf(t)}
+				{!text.startsWith(sentence(t.what)) && `${sentence(t.what)}: `}
+				{text}
 				{alike.length > 1 && ` (${alike.length} times)`}
 			</span>
 			<RemedyButton remedy={t.error?.remedy} node={t.node} />
@@ -128,8 +130,8 @@ export function TaskPane() {
 
 	const open = chosen ?? hasNews
 	const rows = [
-		...failures.map(alike => <Failure key={alike.at(-1)!.id} alike={alike} />),
 		...running.map(t => <Running key={t.id} task={t} />),
+		...failures.map(alike => <Failure key={alike.at(-1)!.id} alike={alike} />),
 		...ended.map(t => <Ended key={t.id} task={t} />),
 	]
 	const busy = running.length + uploads.size

@@ -41,7 +41,7 @@ export const FreeLUNs = ({children}: {children(choices: Choice[]): Content}) => 
 		{({choices, missing}) => (
 			<>
 				{choices.length ? children(choices) : <Hint>No node has a LUN, a share or a disk that is unused.</Hint>}
-				{missing.length > 0 && <Hint>The disks of {missing.join(", ")} are missing: no answer.</Hint>}
+				{missing.length > 0 && <Hint>The disks of {missing.join(", ")} are unknown: no answer.</Hint>}
 			</>
 		)}
 	</Await>

@@ -1,6 +1,6 @@
 // A VM whose node does not answer: what the cluster knows of it, and what can be done.
 import {api, type Schema, serving} from "../api"
-import {size} from "../format"
+import {size, to} from "../format"
 import {may} from "../state"
 import {useLoad} from "../ui/hooks"
 import {Admin, Button, Buttons, Facts, Head, Section, Status, Table, Tags, Wrong} from "../ui/parts"
@@ -43,6 +43,16 @@ function Definition({d}: {d: Schema["Definition"]}) {
 	)
 }
 
+// BackupLinks leads to the VM's backups on each target, from which another node can restore it.
+function BackupLinks({vm}: {vm: string}) {
+	const targets = useLoad(() => api("GET /v1/backup-targets", {node: serving})).data ?? []
+	return targets.map(({name = ""}) => (
+		<a class="button" href={to("backups", name, vm)}>
+			Restore from {name}
+		</a>
+	))
+}
+
 export function LostVM({vm}: {vm: VM}) {
 	// The page may show the lost node itself.
 	const name = vm.id ? `id:${vm.id}` : vm.name
@@ -64,6 +74,7 @@ export function LostVM({vm}: {vm: VM}) {
 				{!vm.protected && data && !data.unrecoverable && (
 					<Admin run={() => recover(vm)}>{vm.template ? "Move to another node" : "Start on another node"}</Admin>
 				)}
+				{!vm.protected && may("administer") && <BackupLinks vm={vm.name} />}
 			</Buttons>
 			{data ? <Definition d={data.definition} /> : <Wrong>{error?.message}</Wrong>}
 		</>

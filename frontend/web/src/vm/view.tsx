@@ -4,9 +4,10 @@ import {api, hasStatus} from "../api"
 import {VMBackups} from "../backup/view"
 import {sentence, span, statusOf, to} from "../format"
 import {VMLog} from "../node/log"
+import type {ClusterVM} from "../overview"
 import {here, on} from "../route"
 import {VMTasks} from "../shell/tasks"
-import {isCluster, isOn, latest, state, visit} from "../state"
+import {isCluster, isOn, latest, nodes, state, visit} from "../state"
 import {Commands} from "../ui/commands"
 import {useEvents, useLoad, useOwnLoads} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -27,18 +28,18 @@ const Console = ({name}: {name: string}) => (
 export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 	useEvents("vm", "gone", "load", "polled")
 	useOwnLoads([name])
-	const live = state.vms.get(name)
+	const nodeIsLost = state.lost && nodes().some(m => m.name === state.node?.name && m.problem)
+	const live = nodeIsLost ? undefined : state.vms.get(name)
 	// An HA VM that is on no node has no events.
 	const details = useLoad(
 		() => api("GET /v1/vms/{name}", {name}),
 		[live?.version, live?.state, useEvents("edited", "polled")],
 	)
-	const elsewhere =
-		live || !state.connected
-			? []
-			: (state.cluster?.vms.filter(
-					vm => vm.name === name && vm.node && vm.node !== state.node?.name && vm.state !== "unknown",
-				) ?? [])
+	const namesakes = state.cluster?.vms.filter(vm => vm.name === name) ?? []
+	const mayHaveMoved = (vm: ClusterVM) => (nodeIsLost ? vm.protected : !live && state.connected)
+	const elsewhere = namesakes.filter(
+		vm => mayHaveMoved(vm) && vm.node && vm.node !== state.node?.name && vm.state !== "unknown",
+	)
 	// The screen follows a migration by itself, so that it can stay in full screen.
 	const follow = elsewhere.length === 1 && tab !== "screen" && elsewhere[0]?.node
 	useEffect(() => {
@@ -46,7 +47,7 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 	}, [follow])
 	const absent = hasStatus(details.error, 404) || hasStatus(details.error, 403)
 	const vm = live ?? (absent && tab !== "screen" ? undefined : details.data)
-	const lost = !live && state.cluster?.vms.find(vm => vm.name === name && vm.state === "unknown")
+	const lost = !live && namesakes.find(vm => vm.state === "unknown")
 	if (lost) return <LostVM key={name} vm={lost} />
 	if (!vm)
 		return (
