@@ -22,6 +22,9 @@ import (
 // plotTime is how long the VMs run before the pictures are taken. A plot gets a point every 10 seconds.
 const plotTime = 3 * time.Minute
 
+// demoInTree is the VM. The cluster has the same name.
+const demoInTree = `.tree a[href="#/vms/demo"]`
+
 // TestPictures takes the manual's pictures from the emulated cluster of ringoctl try.
 func TestPictures(t *testing.T) {
 	if os.Getenv("RINGO_PICTURES") != "docs/pictures" {
@@ -41,7 +44,7 @@ func TestPictures(t *testing.T) {
 	p.Fill("User", printed["user"])
 	p.Fill("Password", printed["password"])
 	p.Key("Enter")
-	p.Click("demo")
+	p.Click(demoInTree)
 	p.Click("Serial console")
 	run := func(command, answer string) {
 		p.Type(command)
@@ -81,7 +84,7 @@ func TestPictures(t *testing.T) {
 
 	p.Dark(false)
 	p.Size(1280, 800, false)
-	p.Click("demo")
+	p.Click(demoInTree)
 	p.Click("Serial console")
 	awaitConsole(t, p, "feed.log")
 	run("uname -a", "x86_64")
