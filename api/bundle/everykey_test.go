@@ -227,6 +227,10 @@ vms:
     memory: 4M
     kernel: initrd
     vcpus-max: 4
+    cores-per-socket: 1
+    cpu-reservation: 50
+    cpu-pins: 1
+    second-serial-port: true
     watchdog: reset
     memory-hot-add: manual
     agent: true

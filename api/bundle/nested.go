@@ -30,6 +30,6 @@ func (v *VM) NestingMemory() uint64 {
 		return 0
 	}
 	const page, perVCPU = 2 << 20, 64 << 10
-	n := v.MaxMemory()/128 + page + perVCPU*uint64(max(v.VCPUs, v.VCPUsMax))
+	n := v.MaxMemory()/128 + page + perVCPU*uint64(v.PossibleVCPUs())
 	return (n + page - 1) / page * page
 }

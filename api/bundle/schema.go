@@ -123,6 +123,7 @@ func (f field) vm() VM {
 	v.checkMemory(lines, complain)
 	v.checkSchedule(lines, complain)
 	v.checkHotplug(complain)
+	v.checkCPUs(complain)
 	v.checkSCSI(complain)
 	v.checkPCI(complain)
 	v.checkUSB(complain)

@@ -62,6 +62,11 @@ type VM struct {
 	CPUID         CPUID
 	DebugExit     bool // a debug-exit port for tests
 
+	CoresPerSocket   int     // 0: all vCPUs are in one socket
+	CPUReservation   int     // guaranteed CPU time in percent of one CPU; 0: none
+	CPUPins          CPUPins // "": the vCPUs run on any CPU
+	SecondSerialPort bool
+
 	MemoryHotAdd     HotAddPolicy   // "": HotAddAuto
 	Watchdog         WatchdogAction // "": the VM has none
 	Keyboard         string         // the guest's layout; "": en-us
@@ -187,12 +192,30 @@ var vmKeys = table[VM]{
 		name: "vcpus-max", since: release.Level02,
 		read: func(f field, v *VM) { v.VCPUsMax = f.integer(1, MaxVCPUs) },
 	},
+	// Divides the vCPUs into sockets. It must be a divisor of `vcpus` or of `vcpus-max`. Default: all are in one socket.
+	// API: cores in each socket, a divisor of vcpus or of vcpus-max. Default: all vCPUs are in one socket
+	{
+		name: "cores-per-socket", since: release.Level05,
+		read: func(f field, v *VM) { v.CoresPerSocket = f.integer(1, MaxVCPUs) },
+	},
 	// Share against other VMs, when CPUs are short. Default: 100.
 	// API: the VM's share when CPUs are short
 	{name: "cpu-weight", read: func(f field, v *VM) { v.CPUWeight = f.integer(1, MaxWeight) }},
 	// Limit in percent of one CPU, split equally among the vCPUs. Timers and deferred work of devices count, and get at most 80 % of it. 200 or more for each vCPU is no cap.
 	// API: CPU limit, in percent of one CPU; 0: no limit
 	{name: "cpu-cap", read: func(f field, v *VM) { v.CPUCap = f.percent(1, 100*MaxVCPUs) }},
+	// Guaranteed CPU time in percent of one CPU, split equally among the vCPUs. The VM runs only on a node that can reserve it.
+	// API: guaranteed CPU time, in percent of one CPU; 0: none
+	{
+		name: "cpu-reservation", since: release.Level05,
+		read: func(f field, v *VM) { v.CPUReservation = f.percent(1, 100*MaxVCPUs) },
+	},
+	// The node's CPU for each vCPU in turn, such as `2,4-7`. A shorter list is repeated. The VM runs only on a node that has these CPUs.
+	// API: the node's CPU for each vCPU in turn, such as 2,4-7; a shorter list is repeated. Default: any
+	{
+		name: "cpu-pins", since: release.Level05, clone: CloneDrops,
+		read: func(f field, v *VM) { v.CPUPins = f.cpuPins() },
+	},
 	// Boot by firmware; excludes `kernel`, `initrd`, `cmdline` and `modules`. Default: none: the node loads a kernel.
 	// API: Default: none, and the node loads the kernel directly
 	{
@@ -293,6 +316,11 @@ var vmKeys = table[VM]{
 	{
 		name: "console", holds: vmConsoleKeys,
 		read: func(f field, v *VM) { nested(f, vmConsoleKeys, &v.Console) },
+	},
+	// Adds COM2, which is `ttyS1` in Linux, with a console of its own. Default: `false`.
+	{
+		name: "second-serial-port", since: release.Level05,
+		read: func(f field, v *VM) { v.SecondSerialPort = f.boolean() },
 	},
 	// The RTC shows UTC at each start, or keeps the time that the guest has set, as Windows expects. Default: `utc`.
 	{name: "clock", read: func(f field, v *VM) { v.Clock = choice(f, ClockUTC, ClockLocal) }},

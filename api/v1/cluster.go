@@ -113,6 +113,9 @@ type Member struct {
 	// Processor is the node's offer.
 	Processor *Processor `json:"processor,omitempty" doc:"CPU features offered to migratable guests"`
 	Lacks     []string   `json:"lacks,omitempty" doc:"CPU features that all other nodes have and this one lacks"`
+
+	Own        OwnLoad    `json:"own,omitzero" required:"false" doc:"as in its own status"`
+	CPUReserve CPUReserve `json:"cpu-reserve,omitzero" required:"false" doc:"as in its own status"`
 }
 
 // ClusterVM is a VM somewhere in a cluster.

@@ -22,8 +22,11 @@ type Definition struct {
 	MemoryGroup      string          `json:"memory-group,omitempty" doc:"for a dynamic VM: the group within which compressed pages are deduplicated"`
 	VCPUs            int             `json:"vcpus,omitempty" minimum:"1" doc:"number of vCPUs"`
 	VCPUsMax         int             `json:"vcpus-max,omitempty" doc:"limit of vCPU hot-add"`
+	CoresPerSocket   int             `json:"cores-per-socket,omitempty" doc:"cores in each socket, a divisor of vcpus or of vcpus-max. Default: all vCPUs are in one socket"`
 	CPUWeight        int             `json:"cpu-weight,omitempty" doc:"the VM's share when CPUs are short"`
 	CPUCap           int             `json:"cpu-cap,omitempty" doc:"CPU limit, in percent of one CPU; 0: no limit"`
+	CPUReservation   int             `json:"cpu-reservation,omitempty" doc:"guaranteed CPU time, in percent of one CPU; 0: none"`
+	CPUPins          string          `json:"cpu-pins,omitempty" doc:"the node's CPU for each vCPU in turn, such as 2,4-7; a shorter list is repeated. Default: any"`
 	Firmware         string          `json:"firmware,omitempty" enum:"uefi,bios" doc:"Default: none, and the node loads the kernel directly"`
 	SecureBoot       bool            `json:"secure-boot,omitempty" doc:"UEFI starts only what Microsoft's keys have signed. A change resets the UEFI variables, and so the boot entries. Default: false"`
 	TPM              *bool           `json:"tpm,omitempty" doc:"a TPM 2.0. Default: true when a VM for Windows with UEFI is created, else false"`
@@ -43,6 +46,7 @@ type Definition struct {
 	Watchdog         string          `json:"watchdog,omitempty" enum:"reset,poweroff,nmi,log" doc:"adds a watchdog, with its action. Default: none"`
 	OnPoweroff       string          `json:"on-poweroff,omitempty" enum:"stop,restart" doc:"After the guest has powered itself off. Default: stop"`
 	Console          DefinedConsole  `json:"console" required:"false"`
+	SecondSerialPort bool            `json:"second-serial-port,omitempty" doc:"Adds COM2, which is ttyS1 in Linux, with a console of its own. Default: false"`
 	Clock            string          `json:"clock,omitempty" enum:"utc,local" doc:"The RTC shows UTC at each start, or keeps the time that the guest has set, as Windows expects. Default: utc"`
 	ClockOffset      string          `json:"clock-offset,omitempty" doc:"offset of a local clock from UTC until the guest sets it, such as 2h or -5h"`
 	ClockPause       string          `json:"clock-pause,omitempty" enum:"catch-up,stand-still" doc:"how the guest's clocks behave during a pause"`

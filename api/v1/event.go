@@ -24,6 +24,8 @@ type Loads struct {
 	Node Load            `json:"node" doc:"all VMs together"`
 	VMs  map[string]Load `json:"vms" doc:"running and paused VMs, by name"`
 
+	Own OwnLoad `json:"own,omitzero" required:"false" doc:"what Ringo and its driver VMs use; absent up to release 0.4"`
+
 	Warnings []string `json:"warnings,omitempty" doc:"the node's problems that concern memory shortage or swap"`
 	Partial  bool     `json:"partial,omitempty" doc:"vms may lack some that are on, as the request has asked"`
 }

@@ -23,6 +23,9 @@ type Node struct {
 
 	// HostMemory is what Ringo itself uses.
 	HostMemory HostMemory `json:"host-memory,omitzero"`
+	// Own is all that the node uses for itself, of which HostMemory has the heap.
+	Own        OwnLoad    `json:"own,omitzero" required:"false" doc:"what Ringo and its driver VMs use; absent up to release 0.4"`
+	CPUReserve CPUReserve `json:"cpu-reserve,omitzero" required:"false" doc:"absent up to release 0.4"`
 	// WWPNs are for the zoning and the host mapping of a SAN.
 	WWPNs        []string `json:"wwpns,omitempty" doc:"the WWPNs and SAS addresses of the node's own adapter ports"`
 	NewVMMachine string   `json:"new-vm-machine,omitempty" doc:"the machine version that new VMs get; absent while the node or a member of its cluster has none after ringo-3"`
@@ -164,6 +167,8 @@ type History struct {
 	Until time.Time         `json:"until" doc:"time of the newest sample"`
 	Node  Series            `json:"node" doc:"all VMs together"`
 	VMs   map[string]Series `json:"vms" doc:"each VM by its name"`
+
+	Own *OwnSeries `json:"own,omitempty" doc:"what Ringo and its driver VMs use; absent up to release 0.4"`
 }
 
 // Series is a list for each number of Load.

@@ -37,6 +37,7 @@ var vmFields = withPlainKeys("", []field{
 	{name: "on_crash", mode: unmanaged, canonical: canonicalChoice},
 	{name: "vcpus_max", kind: kindNumber, mode: unmanaged},
 	{name: "cpu_cap", kind: kindNumber},
+	{name: "cpu_pins", mode: unmanaged, canonical: canonicalPins, about: "The node's CPU for each vCPU in turn, such as 2,4-7."},
 	{name: "memory_min", kind: kindSize, mode: unmanaged},
 	{name: "memory_max", kind: kindSize, mode: unmanaged},
 
@@ -148,4 +149,12 @@ func passwordID(hash string) string {
 	}
 	sum := sha256.Sum256([]byte(hash[:strings.LastIndex(hash, "$")+1]))
 	return hex.EncodeToString(sum[:4])
+}
+
+// canonicalPins returns a list of CPUs as the node stores it. The node reports a malformed one.
+func canonicalPins(text string) string {
+	if cpus := bundle.CPUPins(text).CPUs(); cpus != nil {
+		return string(bundle.PinsOf(cpus))
+	}
+	return text
 }

@@ -99,7 +99,7 @@ var restartSettings = []string{
 	"disks: [{ram: 2M}]", "disks: [{ram: 1M, bus: nvme}]", "disks: [{ram: 1M, serial: a, on-error: hold}]",
 	"disks: [{volume: main/one, format: qcow2, read-only: true}]", "disks: [{image: talk}]", "disks: [{device: sdb}]",
 	"disks: [{san: east/1, multi-writer: true}]", "disks: [{backup: offsite/a/20260101T020000Z/0, size: 1M}]",
-	"nics: [{network: lan, model: e1000e, name: ens192}]", "smbios-serial: a", "cdrom-bus: virtio-scsi",
+	"nics: [{network: lan, model: e1000e, name: ens192}]", "smbios-serial: a", "cores-per-socket: 1", "second-serial-port: true", "cdrom-bus: virtio-scsi",
 	"disks: [{ram: 1M, bus: virtio-scsi, slot: 1, vendor: a, product: b, wwn: 5000c50015ea71ac}]",
 	"nics: [{network: lan, mac: '02:00:00:00:00:07'}]",
 	"disks: [{ram: 1M, slot: 5}]\nnics: [{network: lan, slot: 20}]", // last, since the node keeps slots

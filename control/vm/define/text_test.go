@@ -131,6 +131,10 @@ vms:
   memory-hot-add: manual
   cpu-weight: 7
   cpu-cap: 50%
+  cores-per-socket: 1
+  cpu-reservation: 50
+  cpu-pins: 3,0-1
+  second-serial-port: true
   kernel: file
   initrd: file
   cmdline: "a: b"

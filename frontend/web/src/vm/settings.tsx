@@ -108,6 +108,13 @@ export const resizeMemory = ({name, definition, load}: VM) =>
 		submit: body => api("PUT /v1/vms/{name}/memory", {name, body, version: any}),
 	})
 
+/** Describes the sockets of so many vCPUs. cores is 0 if all are in one. */
+export function socketsText(vcpus: number, cores: number): string {
+	const each = Math.min(cores || vcpus, vcpus) || 1,
+		sockets = Math.ceil(vcpus / each) || 1
+	return `${sockets} ${sockets === 1 ? "socket" : "sockets"} of ${each} ${each === 1 ? "core" : "cores"}`
+}
+
 export function editProcessors(vm: VM) {
 	const d = latest(vm),
 		old = isBeforeRingo4(d)
@@ -118,6 +125,9 @@ export function editProcessors(vm: VM) {
 			"vcpus-max": String(d["vcpus-max"] ?? ""),
 			"cpu-weight": String(d["cpu-weight"] ?? ""),
 			"cpu-cap": String(d["cpu-cap"] ?? ""),
+			"cores-per-socket": String(d["cores-per-socket"] ?? ""),
+			"cpu-reservation": String(d["cpu-reservation"] ?? ""),
+			"cpu-pins": d["cpu-pins"] ?? "",
 			"cpuid.baseline": (d.cpuid?.baseline as string) ?? "",
 			nested: !!d.nested,
 		},
@@ -128,6 +138,10 @@ export function editProcessors(vm: VM) {
 					placeholder: "none",
 					help: "The limit for adding vCPUs while the VM runs.",
 				})}
+				{f.number("cores-per-socket", "Cores per socket", ...ranges["cores-per-socket"], {
+					placeholder: "all",
+					help: `The guest sees ${socketsText(Number(f.values.vcpus), Number(f.values["cores-per-socket"]))}.`,
+				})}
 				{f.select("cpuid.baseline", "CPU type", [["", "Default"], ...choices["cpuid.baseline"]], {
 					help: "With a named level the VM migrates between different processors.",
 				})}
@@ -136,6 +150,14 @@ export function editProcessors(vm: VM) {
 					help: "Its share against other VMs when CPUs are short.",
 				})}
 				{f.number("cpu-cap", "CPU limit", ...ranges["cpu-cap"], {placeholder: "none", help: "In percent of one CPU."})}
+				{f.number("cpu-reservation", "CPU reservation", ...ranges["cpu-reservation"], {
+					placeholder: "none",
+					help: "Guaranteed time, in percent of one CPU. The VM runs only on a node that can reserve it.",
+				})}
+				{f.text("cpu-pins", "Pin to host CPUs", {
+					placeholder: "any, or such as 2,4-7",
+					help: "One CPU for each vCPU in turn, counted from 0. The VM runs only on a node that has them.",
+				})}
 				{f.check("nested", "Nested virtualization")}
 				{f.values.nested && (
 					<Hint>
@@ -323,6 +345,7 @@ export function editAdvanced(vm: VM) {
 			"hyper-v": !!d["hyper-v"],
 			"ignore-msrs": !!d["ignore-msrs"],
 			vsock: !!d.vsock,
+			"second-serial-port": !!d["second-serial-port"],
 		},
 		body: f => (
 			<>
@@ -350,6 +373,7 @@ export function editAdvanced(vm: VM) {
 					["virtio", "Serial port and VirtIO console"],
 				])}
 				{f.text("console.scrollback", "Console output to keep", {placeholder: defaults["console.scrollback"]})}
+				{f.check("second-serial-port", "Second serial port (COM2)")}
 				{f.text("cpuid.hide", "Hidden CPU features", {placeholder: "none, or such as avx512f, kvm"})}
 				{f.check("hyper-v", "Hyper-V's paravirtual interface")}
 				{!isBeforeRingo4(d) && f.check("ignore-msrs", "Ignore accesses to MSRs that do not exist")}
