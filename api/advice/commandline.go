@@ -22,6 +22,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.ApplyClusterSettings:       "change it with ringoctl cluster export and ringoctl cluster apply",
 	remedy.AwaitLease:                 "repair its heartbeat network, or wait if it has just started; ringoctl node show has details",
 	remedy.AwaitSecondCopy:            "wait for the resync, add a copy with ringoctl volume copies, or force it",
+	remedy.BreakHolds:                 "detach it from VMs, and wait for the tasks that read it; if the node will not return, run ringoctl backup delete with --break-holds",
 	remedy.ChangeAllowedNodes:         "ask one of its nodes, or change them with ringoctl vm protect --nodes",
 	remedy.ChangeVolumeCopies:         "change the copies of a single volume with ringoctl volume copies",
 	remedy.CheckCluster:               "ringoctl cluster check tests such networks between nodes",

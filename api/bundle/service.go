@@ -2,6 +2,8 @@ package bundle
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -27,11 +29,43 @@ const (
 	protocolUDP    = 17
 	protocolICMPv6 = 58
 
-	expectedService = "a service such as tcp/443, udp/5000-5010, tcp, ping, icmp, gre, esp, proto/112 or any"
+	expectedService = "a service such as https, tcp/443, udp/5000-5010, tcp, ping, icmp, gre, esp, proto/112 or any"
 )
 
 // protocols maps the protocol names that rules may use to IP protocol numbers.
 var protocols = map[string]uint8{"tcp": protocolTCP, "udp": protocolUDP, "igmp": 2, "gre": 47, "esp": 50, "ospf": 89, "vrrp": 112, "sctp": 132}
+
+// namedServices maps the names that rules may use to the ports that IANA has registered for them. Stored rules have
+// these names, so an entry never changes: that would open or close a port at an update.
+var namedServices = map[string][]ServiceRange{
+	"dns":        {udpPort(53), tcpPort(53)},
+	"ntp":        {udpPort(123)},
+	"ssh":        {tcpPort(22)},
+	"rdp":        {tcpPort(3389), udpPort(3389)},
+	"winrm":      {{protocolTCP, 5985, 5986}},
+	"http":       {tcpPort(80)},
+	"https":      {tcpPort(443), udpPort(443)}, // HTTP/3 uses UDP
+	"smtp":       {tcpPort(25)},
+	"submission": {tcpPort(465), tcpPort(587)},
+	"imaps":      {tcpPort(993)},
+	"kerberos":   {tcpPort(88), udpPort(88)},
+	"ldap":       {tcpPort(389), udpPort(389)},
+	"ldaps":      {tcpPort(636)},
+	"smb":        {tcpPort(445)},
+	"nfs":        {tcpPort(2049)},
+	"iscsi":      {tcpPort(3260)},
+	"snmp":       {udpPort(161)},
+	"syslog":     {udpPort(514)},
+	"mysql":      {tcpPort(3306)},
+	"postgresql": {tcpPort(5432)},
+	"mssql":      {tcpPort(1433)},
+}
+
+// ServiceNames returns the names that stand for well-known ports, in alphabetical order.
+func ServiceNames() []string { return slices.Sorted(maps.Keys(namedServices)) }
+
+func tcpPort(port uint16) ServiceRange { return ServiceRange{protocolTCP, port, port} }
+func udpPort(port uint16) ServiceRange { return ServiceRange{protocolUDP, port, port} }
 
 func wholeProtocol(number uint8) ServiceRange { return ServiceRange{number, 0, 0xFFFF} }
 
@@ -53,6 +87,8 @@ func ParseService(text string) (Service, error) {
 		s.Ranges = []ServiceRange{{protocolICMP, 8, 8}, {protocolICMPv6, 128, 128}}
 	case s.Name == "icmp":
 		s.Ranges = []ServiceRange{wholeProtocol(protocolICMP), wholeProtocol(protocolICMPv6)}
+	case namedServices[s.Name] != nil:
+		s.Ranges = slices.Clone(namedServices[s.Name])
 	case known && !hasPorts:
 		s.Ranges = []ServiceRange{wholeProtocol(number)}
 	case name == "proto" && numeric && !isRange && first <= 255:

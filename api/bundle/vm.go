@@ -12,6 +12,7 @@ type VM struct {
 	Name          string
 	Tags          []string // for searches, and for roles that are limited to some VMs
 	Notes         string   // free text for people
+	Folder        string   // names with slashes between them; "": none
 	Template      bool     // it does not start; other VMs are cloned from it
 	Machine       string   // machine version, one of Machines()
 	UUID          string   // in lower case; "": one made of the name
@@ -114,6 +115,11 @@ var vmKeys = table[VM]{
 	{
 		name: "notes", since: release.Level02, live: true,
 		read: func(f field, v *VM) { v.Notes = f.notes() },
+	},
+	// Where the page files the VM: up to 8 names with slashes between them, such as `Shop/Databases`. It gives no rights.
+	{
+		name: "folder", since: release.Level05, live: true, survivesRevert: true,
+		read: func(f field, v *VM) { v.Folder = f.folder() },
 	},
 	// The VM is a template: it does not start, and new VMs are cloned from it. Default: `false`.
 	{

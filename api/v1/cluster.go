@@ -149,6 +149,8 @@ type ClusterVM struct {
 	Barred []string `json:"barred,omitempty" doc:"incompatible nodes: they lack CPU features that the guest has seen, until it is stopped and started"`
 
 	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
+	Restore        *LiveRestore    `json:"restore,omitempty" doc:"present until a live restore has filled its disks"`
+	Folder         string          `json:"folder,omitempty" doc:"as in its definition"`
 }
 
 // Moving is a VM on its way from a node to another one.

@@ -19,3 +19,13 @@ type ConsoleMessage struct {
 	Reason   string `json:"reason,omitempty" doc:"why the VM is off"`
 	Take     bool   `json:"take,omitempty" doc:"sent by a client to take the keyboard"`
 }
+
+// MaxTypedText is the most characters of Keys.Text.
+const MaxTypedText = 512
+
+// Keys is the body of POST /v1/vms/NAME/keys. The text is typed first.
+type Keys struct {
+	Text     string   `json:"text,omitempty" maxLength:"512" doc:"characters to type; the audit log does not record them"`
+	Keys     []string `json:"keys,omitempty" maxItems:"64" doc:"combinations to press one after the other, such as ctrl-alt-delete, f8 or enter"`
+	Keyboard string   `json:"keyboard,omitempty" maxLength:"16" doc:"the guest's keyboard layout, for the text. Default: the VM's key keyboard"`
+}

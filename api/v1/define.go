@@ -114,6 +114,14 @@ type Provision struct {
 	Edits    []Edit   `json:"edits,omitempty" maxItems:"256" doc:"any other keys"`
 	Protect  bool     `json:"protect,omitempty" doc:"make it an HA VM"`
 	Start    bool     `json:"start,omitempty"`
+
+	DataDisks []DataDisk `json:"data-disks,omitempty" maxItems:"15" doc:"empty disks behind the others"`
+}
+
+// DataDisk is a further disk of a Provision, in a new volume.
+type DataDisk struct {
+	Size uint64 `json:"size" minimum:"1" doc:"bytes"`
+	Pool string `json:"pool,omitempty" maxLength:"63" doc:"Default: the pool of the first disk"`
 }
 
 // ProvisionPlan is the answer of POST /v1/provision/check.

@@ -8,6 +8,7 @@ type Definition struct {
 	Name             string          `json:"name" maxLength:"63" doc:"Unique in the bundle"`
 	Tags             []string        `json:"tags,omitempty" doc:"For searches, and for roles that are limited to some VMs"`
 	Notes            string          `json:"notes,omitempty" doc:"free text"`
+	Folder           string          `json:"folder,omitempty" doc:"Where the page files the VM: up to 8 names with slashes between them, such as Shop/Databases. It gives no rights"`
 	Template         bool            `json:"template,omitempty" doc:"The VM is a template: it does not start, and new VMs are cloned from it. Default: false"`
 	Machine          string          `json:"machine,omitempty" doc:"version of the virtual machine that the guest sees"`
 	UUID             string          `json:"uuid,omitempty" doc:"the SMBIOS UUID. Default: a random one from machine ringo-3 on, else one derived from the name"`

@@ -5,6 +5,13 @@ type Firewall struct {
 	Groups      []FirewallGroupStatus `json:"groups" doc:"in the order in which those of one priority apply by tags"`
 	AddressSets []AddressSetStatus    `json:"address-sets"`
 	Missing     []string              `json:"missing,omitempty" doc:"the nodes that do not answer, whose hits and VMs are left out"`
+	Services    []NamedService        `json:"services,omitempty" doc:"the names that a rule can use in place of ports"`
+}
+
+// NamedService is a name for well-known ports.
+type NamedService struct {
+	Name  string   `json:"name"`
+	Ports []string `json:"ports" doc:"such as tcp/443"`
 }
 
 // FirewallGroup is a named list of rules. It applies to each NIC that names it,
@@ -22,7 +29,7 @@ type FirewallGroup struct {
 // FirewallRule allows or denies services: either Allow or Deny is set. Each
 // entry of From and To is an address, a subnet, an address set, or tag:NAME.
 type FirewallRule struct {
-	Allow   []string `json:"allow,omitempty" doc:"services such as tcp/443, udp/5000-5010, ping or any"`
+	Allow   []string `json:"allow,omitempty" doc:"services such as https, tcp/443, udp/5000-5010, ping or any"`
 	Deny    []string `json:"deny,omitempty" doc:"in the place of allow"`
 	From    []string `json:"from,omitempty" doc:"the peers of a rule of in. Default: any"`
 	To      []string `json:"to,omitempty" doc:"the peers of a rule of out. Default: any"`

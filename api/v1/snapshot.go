@@ -21,6 +21,15 @@ type Snapshot struct {
 	Node     string    `json:"node,omitempty" doc:"in that list: the VM's node; absent for an HA VM that is off"`
 
 	Checkpoint bool `json:"checkpoint,omitempty" doc:"with backup: another program has left it as the base of its next backup"`
+
+	StemsFrom string `json:"stems-from,omitempty" doc:"the snapshot before it in the VM's tree of snapshots; absent for a root, and for the base of a backup"`
+	StoredAs  string `json:"stored-as,omitempty" doc:"the name that its volumes bear, if that is not its own: they keep theirs when it is renamed"`
+}
+
+// SnapshotChange is the body of PATCH /v1/vms/{name}/snapshots/{snapshot}.
+type SnapshotChange struct {
+	Name  string  `json:"name,omitempty" maxLength:"57" doc:"its new name. Default: the name stays"`
+	Notes *string `json:"notes,omitempty" maxLength:"1024" doc:"its new notes. Default: they stay"`
 }
 
 // NewSnapshot is the body of POST /v1/vms/{name}/snapshots.

@@ -1,6 +1,9 @@
 package levels
 
 import (
+	"strings"
+
+	"ringo/api/bundle"
 	"ringo/internal/lazyregexp"
 	"ringo/internal/release"
 )
@@ -45,10 +48,18 @@ var values = []struct {
 	{release.Level05, "vms.machine", "the machine ringo-5", lazyregexp.New(`(?i)ringo-5`)},
 	{release.Level05, "vms.disks.bus", "a SCSI bus", lazyregexp.New(`(?i)scsi`)},
 	{release.Level05, "vms.nics.model", "model: vmxnet3", lazyregexp.New(`(?i)vmxnet3`)},
+	{release.Level05, "firewall-groups.in.allow", namedService, isNamedService},
+	{release.Level05, "firewall-groups.in.deny", namedService, isNamedService},
+	{release.Level05, "firewall-groups.out.allow", namedService, isNamedService},
+	{release.Level05, "firewall-groups.out.deny", namedService, isNamedService},
 	{release.Level05, "networks.forwards", newForward, isNewForward},
 	{release.Level05, "shares.url", unescapedURL, needsEscapes},
 	{release.Level05, "backup-targets.url", unescapedURL, needsEscapes},
 }
+
+const namedService = "the name of a service in a firewall rule, such as https,"
+
+var isNamedService = lazyregexp.New(`(?i)(^|[\s,])(` + strings.Join(bundle.ServiceNames(), "|") + `)($|[\s,])`)
 
 const newForward = "a forward of a range of ports, of tcp/443 or of port 7443"
 

@@ -19,6 +19,7 @@ var (
 	ApplyClusterSettings       = errcode.Remedy{Name: "apply-cluster-settings"}
 	AwaitLease                 = errcode.Remedy{Name: "await-lease"}
 	AwaitSecondCopy            = errcode.Remedy{Name: "await-second-copy"}
+	BreakHolds                 = errcode.Remedy{Name: "break-holds"}
 	ChangeAllowedNodes         = errcode.Remedy{Name: "change-allowed-nodes"}
 	ChangeVolumeCopies         = errcode.Remedy{Name: "change-volume-copies"}
 	CheckCluster               = errcode.Remedy{Name: "check-cluster"}

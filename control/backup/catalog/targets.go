@@ -181,7 +181,7 @@ func Explain(name string, err error) error {
 	case errors.Is(err, backup.ErrKept):
 		return errcode.Conflict.Errorf("%s%w", prefix, err)
 	case errors.Is(err, repository.ErrHeld):
-		return errcode.InUse.New(text, "detach it from VMs, and wait for the tasks that read it; if the node will not return, delete it with break-holds")
+		return errcode.InUse.Suggest(text, remedy.BreakHolds)
 	case errors.Is(err, backup.ErrDamaged):
 		return errcode.Conflict.New(text, "choose another backup")
 	case errors.Is(err, context.DeadlineExceeded):

@@ -12,6 +12,7 @@ func convertVM(d *bundle.VM) v1.Definition {
 		Name:             d.Name,
 		Tags:             d.Tags,
 		Notes:            d.Notes,
+		Folder:           d.Folder,
 		Template:         d.Template,
 		Machine:          d.Machine,
 		UUID:             d.UUID,

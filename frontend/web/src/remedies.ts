@@ -48,6 +48,8 @@ const words: Record<string, Wording | null> = {
 		"node",
 	],
 	"await-second-copy": ["wait for the resync, add a copy in the column Copies under Storage, or force it", "storage"],
+	"break-holds":
+		"detach it from VMs, and wait for the tasks that read it; if the node will not return, delete it although it is held",
 	"change-allowed-nodes": [
 		"choose one of its nodes, or change them under High availability in the VM's tab Options",
 		"vms/{vm}/options",

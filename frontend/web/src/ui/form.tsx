@@ -58,20 +58,32 @@ export class Form<V> {
 				autocomplete?: string
 				min?: number
 				max?: number
+				suggestions?: string[]
 			} = {},
 	) {
-		const {help: _, field: __, type, ...attributes} = o
+		const {help: _, field: __, type, suggestions, ...attributes} = o
+		const list = suggestions && `suggestions-${key}`
 		return this.field(
 			key,
 			label,
 			o,
-			<input
-				type={type as "text"}
-				{...verbatim}
-				{...attributes}
-				value={this.values[key] as string}
-				onInput={e => this.put(key, e.currentTarget.value)}
-			/>,
+			<>
+				<input
+					type={type as "text"}
+					{...verbatim}
+					{...attributes}
+					list={list}
+					value={this.values[key] as string}
+					onInput={e => this.put(key, e.currentTarget.value)}
+				/>
+				{suggestions && (
+					<datalist id={list}>
+						{suggestions.map(s => (
+							<option value={s} />
+						))}
+					</datalist>
+				)}
+			</>,
 		)
 	}
 

@@ -13,7 +13,7 @@ import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Facts, Hint, Wrong} from "../ui/parts"
 import {set, unset} from "./edit"
-import {type Folder, folderOf, manifests, unpack} from "./folder"
+import {type Folder, folderOf, manifests, unpack} from "./backupfolder"
 import {allVMs} from "./inventory"
 import {act} from "./power"
 

@@ -11,7 +11,7 @@ import {asName, Form} from "../ui/form"
 import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {type Content, Facts, Hint, Wrong} from "../ui/parts"
-import {type Folder, members} from "./folder"
+import {type Folder, members} from "./backupfolder"
 import {allVMs} from "./inventory"
 import {ranges} from "./schema"
 

@@ -28,6 +28,7 @@ export function allVMs(): Listed[] {
 			node,
 			protected: !!vm.protected,
 			tags: latest(vm).tags,
+			folder: latest(vm).folder,
 			memory: vm.definition.memory,
 			vcpus: vm.definition.vcpus ?? 1,
 			uptime: (Date.now() - vm.since) / 1000,

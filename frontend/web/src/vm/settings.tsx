@@ -8,6 +8,7 @@ import {dialog} from "../ui/dialog"
 import {Hint} from "../ui/parts"
 import {BootOrder} from "./bootorder"
 import {editKeys} from "./edit"
+import {asFolder} from "./folders"
 import {keyboards} from "./keyboards"
 import {choices, defaults, ranges, steps} from "./schema"
 import {hasScreen} from "./screen"
@@ -402,6 +403,13 @@ export const editNotes = (vm: VM) =>
 				{f.area("notes", "Notes", 8)}
 			</>
 		),
+	})
+
+export const editFolder = (vm: VM) =>
+	editKeys(vm, {
+		title: `Folder of ${vm.name}`,
+		values: {folder: latest(vm).folder ?? ""},
+		body: f => f.text("folder", "Folder", asFolder()),
 	})
 
 export const editSchedule = (vm: VM) =>
