@@ -48,6 +48,7 @@ type Edit struct {
 type NewDisk struct {
 	Size uint64 `json:"size" minimum:"1" doc:"bytes"`
 	Pool string `json:"pool,omitempty" maxLength:"63" doc:"Default: the pool of the VM's first volume, or the only pool"`
+	Bus  string `json:"bus,omitempty" maxLength:"32" doc:"as in the definition. Default: that of the VM's system"`
 }
 
 // VMPatch is the body of PATCH /v1/vms/NAME.
@@ -115,13 +116,7 @@ type Provision struct {
 	Protect  bool     `json:"protect,omitempty" doc:"make it an HA VM"`
 	Start    bool     `json:"start,omitempty"`
 
-	DataDisks []DataDisk `json:"data-disks,omitempty" maxItems:"15" doc:"empty disks behind the others"`
-}
-
-// DataDisk is a further disk of a Provision, in a new volume.
-type DataDisk struct {
-	Size uint64 `json:"size" minimum:"1" doc:"bytes"`
-	Pool string `json:"pool,omitempty" maxLength:"63" doc:"Default: the pool of the first disk"`
+	NewDisks []NewDisk `json:"new-disks,omitempty" maxItems:"16" doc:"further disks, behind the others"`
 }
 
 // ProvisionPlan is the answer of POST /v1/provision/check.
