@@ -105,7 +105,9 @@ func (b *Bundle) WithoutVMs() *Bundle {
 func (b *Bundle) SkimVM(text []byte) *VM {
 	d := decoder{files: b.files}
 	if entry, _ := d.entry(text); entry != nil {
-		return new(field{&d, "", entry}.vm())
+		v := field{&d, "", entry}.vm()
+		b.followRenames(&v)
+		return &v
 	}
 	return nil
 }

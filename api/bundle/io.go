@@ -419,6 +419,7 @@ func (d *decoder) join(b *Bundle) {
 				known(x.key, volume)
 			}
 		}
+		b.followRenames(v)
 		for _, n := range v.NICs {
 			at := slices.IndexFunc(b.Networks, func(o Network) bool { return o.Name == n.Network })
 			switch {

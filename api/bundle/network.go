@@ -17,11 +17,15 @@ type Network struct {
 	Own     Own
 	NAT     NAT
 	Roles   []Role // what it is used for; none given: see Has
+
+	FormerNames []string // its names before renames, the latest first
 }
 
 var networkKeys = slices.Concat([]key[Network]{
 	// Unique in the bundle. Required.
 	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
+	// Its names before renames. A NIC that names one, as in an older snapshot or backup, is in this network.
+	{"former-names", func(f field, n *Network) { n.FormerNames = f.names(MaxFormerNames) }},
 	// NICs of the host, by name or MAC address. Several form a bond. With
 	// `vlan`, repeating an earlier network's uplinks is the same as `on`.
 	{"uplinks", func(f field, n *Network) {
@@ -53,6 +57,7 @@ func (f field) networks(b *Bundle) []Network {
 			}
 			f.checkNAT(b, *n, lines)
 			f.checkOwn(n, lines)
+			f.checkFormerNames(b, *n, lines)
 		})
 }
 

@@ -53,6 +53,10 @@ var nodeKeys = []key[Node]{
 	{"lldp", func(f field, n *Node) { n.LLDP = f.boolean() }},
 	// Bytes a second that the node copies for the resync of mirrors. Default: `100M`.
 	{"resync-rate", func(f field, n *Node) { n.ResyncRate = f.size(1<<20, MaxMemory, 1) }},
+	// Bytes a second that all migrations between the cluster's nodes may send together. Default: no limit.
+	{"migration-rate", func(f field, n *Node) { n.MigrationRate = f.size(1<<20, MaxMemory, 1) }},
+	// Plain text of at most 4096 bytes that is shown before a login: on the page, at the serial console and by `ringoctl login`.
+	{"banner", func(f field, n *Node) { n.Banner = f.banner() }},
 	// A volume with the driver pack, in a pool on a disk with a native driver. It is read at the start, if the boot loader has passed no pack.
 	{"drivers", func(f field, n *Node) { n.Drivers = f.volume() }},
 	{"swap", func(f field, n *Node) { n.Swap = f.swap() }},

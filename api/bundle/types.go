@@ -22,6 +22,9 @@ type Node struct {
 	Drivers    string   // the volume with the driver pack, as POOL/NAME; "": none
 	ResyncRate uint64   // bytes a second for the resync of mirrors; 0: DefaultResyncRate
 
+	Banner        string // shown before each login; "": none
+	MigrationRate uint64 // bytes a second for all migrations of the cluster together; 0: no limit
+
 	PCI []PCIDevice
 	UPS *UPS // nil: none
 

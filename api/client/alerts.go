@@ -20,6 +20,16 @@ func (a Alerts) List(ctx context.Context) (v1.Alerts, error) {
 	return Get[v1.Alerts](ctx, a.c, "/v1/alerts")
 }
 
+// Acknowledge notes that the user knows of an open alert.
+func (a Alerts) Acknowledge(ctx context.Context, id string, n v1.NewAcknowledgement) (v1.Applied, error) {
+	return call[v1.Applied](ctx, a.c, http.MethodPut, "/v1/alerts/acknowledgements/"+url.PathEscape(id), "", n)
+}
+
+// Unacknowledge withdraws an acknowledgement.
+func (a Alerts) Unacknowledge(ctx context.Context, id string) (v1.Applied, error) {
+	return call[v1.Applied](ctx, a.c, http.MethodDelete, "/v1/alerts/acknowledgements/"+url.PathEscape(id), "", nil)
+}
+
 // Silences lists the silences that are in force.
 func (a Alerts) Silences(ctx context.Context) ([]v1.Silence, error) {
 	return Get[[]v1.Silence](ctx, a.c, "/v1/alerts/silences")

@@ -51,6 +51,11 @@ func (n Node) Networks(ctx context.Context) ([]v1.Network, error) {
 	return Get[[]v1.Network](ctx, n.c, "/v1/networks")
 }
 
+// RenameNetwork renames a network of the node, or of its cluster. All that names the network follows.
+func (n Node) RenameNetwork(ctx context.Context, name, to string) (v1.NetworkRenamed, error) {
+	return call[v1.NetworkRenamed](ctx, n.c, http.MethodPost, "/v1/networks/"+url.PathEscape(name)+"/rename", "", v1.NetworkRename{Name: to})
+}
+
 // ClusterNetworks returns the networks of all members, and each network that the cluster defines once. The node's own
 // come first. The exceptions of Volumes.ListCluster apply.
 func (n Node) ClusterNetworks(ctx context.Context) ([]v1.Network, error) {

@@ -18,10 +18,16 @@ type Directory struct {
 	Users        []User        `json:"users,omitempty"`
 	Tokens       []Token       `json:"tokens,omitempty"`
 	Certificates []Certificate `json:"certificates,omitempty"`
+
+	// Only nodes have these, from level 0.5 on.
+	Groups      []Group      `json:"groups,omitempty"`
+	CustomRoles []CustomRole `json:"roles,omitempty"`
 }
 
 // Empty reports whether the directory has no entry.
-func (d Directory) Empty() bool { return len(d.Users)+len(d.Tokens)+len(d.Certificates) == 0 }
+func (d Directory) Empty() bool {
+	return len(d.Users)+len(d.Tokens)+len(d.Certificates)+len(d.Groups)+len(d.CustomRoles) == 0
+}
 
 // Merge returns the union of both directories. Where both have an entry, the
 // newest changes win.
@@ -30,6 +36,8 @@ func (d Directory) Merge(o Directory) Directory {
 		Users:        mergeBy(d.Users, o.Users, func(u User) string { return u.Name + " " + u.ID }, User.merge),
 		Tokens:       mergeBy(d.Tokens, o.Tokens, func(t Token) string { return t.ID }, Token.merge),
 		Certificates: mergeBy(d.Certificates, o.Certificates, func(c Certificate) string { return c.Name }, Certificate.merge),
+		Groups:       mergeBy(d.Groups, o.Groups, func(g Group) string { return g.Name + " " + g.ID }, Group.merge),
+		CustomRoles:  mergeBy(d.CustomRoles, o.CustomRoles, func(r CustomRole) string { return r.Name }, CustomRole.merge),
 	}
 }
 
@@ -107,7 +115,7 @@ func (d Directory) supersedes(t Token) bool {
 }
 
 // Pruned returns the directory without the tokens that have expired or are
-// superseded. Of each user's unnamed tokens it keeps only the newest.
+// superseded, and without the memberships of removed users. Of each user's unnamed tokens it keeps only the newest.
 // Revocations are kept a day longer than their tokens, in case clocks differ.
 func (d Directory) Pruned(now time.Time) Directory {
 	tokens := slices.Clone(d.Tokens)
@@ -128,6 +136,7 @@ func (d Directory) Pruned(now time.Time) Directory {
 	if len(tokens) > 0 {
 		d.Tokens = tokens
 	}
+	d.Groups = d.groupsWithoutRemovedUsers()
 	return d
 }
 
@@ -137,17 +146,18 @@ func (d Directory) Pruned(now time.Time) Directory {
 func (d Directory) forEarlierVersions() []User {
 	all := []User{}
 	for _, u := range d.Active() {
-		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 && !u.hasAddress() && !u.IsNew() {
+		if u.Role != v1.RoleMonitor && len(u.Tags) == 0 && !u.hasAddress() && !u.HasNoRole() && !u.IsNew() {
 			all = append(all, User{Name: u.Name, Role: u.Role, Password: u.Password, ID: u.ID})
 		}
 	}
 	return all
 }
 
-// newUsers returns the users whose names are not mail addresses. It returns nil
+// newUsers returns the users that neither addressUsers nor groupUsers returns. It returns nil
 // if forEarlierVersions already says everything about them.
 func (d Directory) newUsers() []User {
-	if all := slices.DeleteFunc(slices.Clone(d.Users), User.hasAddress); slices.ContainsFunc(all, User.isChange) {
+	all := slices.DeleteFunc(slices.Clone(d.Users), func(u User) bool { return u.hasAddress() || u.HasNoRole() })
+	if slices.ContainsFunc(all, User.isChange) {
 		return all
 	}
 	return nil
@@ -156,7 +166,13 @@ func (d Directory) newUsers() []User {
 // addressUsers returns the users whose names are mail addresses. Files store
 // them under a key that earlier versions skip.
 func (d Directory) addressUsers() []User {
-	return slices.DeleteFunc(slices.Clone(d.Users), func(u User) bool { return !u.hasAddress() })
+	return slices.DeleteFunc(slices.Clone(d.Users), func(u User) bool { return !u.hasAddress() || u.HasNoRole() })
+}
+
+// groupUsers returns the users who have rights only through groups. Releases before 0.5 refuse a file with their
+// role, so files store them under a key that those releases skip.
+func (d Directory) groupUsers() []User {
+	return slices.DeleteFunc(slices.Clone(d.Users), func(u User) bool { return !u.HasNoRole() })
 }
 
 // isChange reports whether a version with a Directory has added, changed or removed the user.

@@ -19,6 +19,7 @@ type usersRecord struct {
 	// fully.
 	Directory []User `json:"directory,omitempty"`
 	Addresses []User `json:"address-users,omitempty"` // see addressUsers
+	InGroups  []User `json:"group-users,omitempty"`   // see groupUsers
 }
 
 func (f *Folder) readUsers() error {
@@ -34,12 +35,13 @@ func (f *Folder) readUsers() error {
 	if r.Directory == nil {
 		f.users.Users = r.Users
 	}
-	f.users.Users = append(f.users.Users, r.Addresses...)
+	f.users.Users = append(f.users.Users, slices.Concat(r.Addresses, r.InGroups)...)
 	return nil
 }
 
 func (f *Folder) saveUsers(d Directory) error {
-	text, err := json.MarshalIndent(usersRecord{Secret: f.secret, Users: d.forEarlierVersions(), Directory: d.newUsers(), Addresses: d.addressUsers()}, "", "  ")
+	r := usersRecord{Secret: f.secret, Users: d.forEarlierVersions(), Directory: d.newUsers(), Addresses: d.addressUsers(), InGroups: d.groupUsers()}
+	text, err := json.MarshalIndent(r, "", "  ")
 	if err == nil {
 		err = f.write(usersFile, append(text, '\n'), 0o600)
 	}

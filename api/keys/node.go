@@ -38,6 +38,7 @@ type nodeFileTail struct {
 	Directory []User        `json:"directory,omitempty"`
 	Rotation  *rotationFile `json:"rotation,omitempty"`
 	Addresses []User        `json:"address-users,omitempty"` // see addressUsers
+	InGroups  []User        `json:"group-users,omitempty"`   // see groupUsers
 }
 
 // fileVersion is the form of ringo.keys.
@@ -55,7 +56,7 @@ func (n *Node) Encode() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers(), n.Rotation.encode(), n.addressUsers()}
+	users, tail := n.forEarlierVersions(), nodeFileTail{map[string]string{}, n.newUsers(), n.Rotation.encode(), n.addressUsers(), n.groupUsers()}
 	for i := range users {
 		if u := &users[i]; u.ID != "" {
 			tail.UserIDs[u.Name], u.ID = u.ID, ""
@@ -65,7 +66,7 @@ func (n *Node) Encode() ([]byte, error) {
 		Version: fileVersion, Node: n.Name, Authority: string(EncodeCertificate(n.Authority)),
 		Pair: string(pair), Secret: n.Secret, Users: users,
 	}, "", "  ")
-	if err != nil || len(tail.UserIDs)+len(tail.Directory)+len(tail.Addresses) == 0 && tail.Rotation == nil {
+	if err != nil || len(tail.UserIDs)+len(tail.Directory)+len(tail.Addresses)+len(tail.InGroups) == 0 && tail.Rotation == nil {
 		return text, err
 	}
 	more, err := json.MarshalIndent(tail, "", "  ")
@@ -99,7 +100,7 @@ func parse(text []byte, witness bool) (*Node, error) {
 		if tail.Directory != nil {
 			f.Users = tail.Directory
 		}
-		f.Users = append(f.Users, tail.Addresses...)
+		f.Users = append(f.Users, slices.Concat(tail.Addresses, tail.InGroups)...)
 	}
 	n := &Node{Name: f.Node, Secret: f.Secret, Users: f.Users}
 	var err, pairErr, rotationErr error

@@ -3,24 +3,32 @@ package keys
 import "slices"
 
 // Saved is the part of a Directory that a backup contains: the users, including
-// removed ones, and the tokens with their revocations.
+// removed ones, the tokens with their revocations, and the groups and roles.
 type Saved struct {
 	Users  []User  `json:"users"`
 	Tokens []Token `json:"tokens,omitempty"`
 	// Secrets is true if the users include their password hashes and TOTP
 	// secrets. The stamps of both are always included.
 	Secrets bool `json:"secrets,omitempty"`
+
+	Groups      []Group      `json:"groups,omitempty"`
+	CustomRoles []CustomRole `json:"roles,omitempty"`
 }
 
 // Save makes a copy for a backup.
 func (d Directory) Save(secrets bool) Saved {
-	s := Saved{Users: slices.Clone(d.Users), Tokens: d.Tokens, Secrets: secrets}
+	s := Saved{Users: slices.Clone(d.Users), Tokens: d.Tokens, Secrets: secrets, Groups: d.Groups, CustomRoles: d.CustomRoles}
 	for i := range s.Users {
 		if !secrets {
 			s.Users[i].Password, s.Users[i].TOTP = "", ""
 		}
 	}
 	return s
+}
+
+// OfNodes returns the part that nodes keep, and a key folder does not.
+func (s Saved) OfNodes() Directory {
+	return Directory{Tokens: s.Tokens, Groups: s.Groups, CustomRoles: s.CustomRoles}
 }
 
 // Restore returns the change that a directory must merge to get the saved users
@@ -30,7 +38,7 @@ func (d Directory) Save(secrets bool) Saved {
 // directory nor the backup. They cannot log in by password until they get a new
 // one.
 func (d Directory) Restore(s Saved) (change Directory, locked []string, err error) {
-	change.Tokens = s.Tokens
+	change = s.OfNodes()
 	for _, u := range s.Users {
 		if !u.Removed {
 			if err := u.Check(); err != nil {

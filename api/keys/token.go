@@ -165,6 +165,10 @@ func (n *Node) CheckToken(token string, now time.Time) (u *User, role string, en
 		return u, "", end, ErrRevoked
 	}
 	switch {
+	case len(n.GroupsOf(u)) > 0: // the role only limits the user's Access
+		if role == v1.RoleExport && !n.Access(u).All().Has(restOfExport) {
+			return nil, "", end, ErrToken
+		}
 	case role == v1.RoleOwn && u.Role == v1.RoleAdminister: // an administrator has no tags that would define the owned VMs
 		role = v1.RoleOperate
 	case Allows(u.Role, role):

@@ -60,6 +60,9 @@ func (u *User) CheckEnabled(now time.Time) error {
 // 0.4 do not know.
 func (u User) IsNew() bool { return u.Role == v1.RoleOwn || u.Login != Login{} }
 
+// HasNoRole reports whether the user has rights only through groups.
+func (u User) HasNoRole() bool { return u.Role == v1.RoleNone }
+
 // Stamps order the changes of a user, separately for each part. So a new
 // password does not undo a concurrent change of the role on another node.
 // Versions without stamps write 0.
@@ -111,11 +114,11 @@ func (u *User) Apply(c v1.UserChange) (password string) {
 	role, tags := cmp.Or(c.Role, u.Role), u.Tags
 	if c.Tags != "" {
 		tags = c.Tags.List()
-	} else if c.AllVMs {
+	} else if c.AllVMs || role == v1.RoleNone {
 		tags = nil
 	}
 	quota := *cmp.Or(c.Quota, &u.Quota)
-	if role != v1.RoleOwn && c.Quota == nil {
+	if role != v1.RoleOwn && role != v1.RoleNone && c.Quota == nil {
 		quota = v1.Quota{}
 	}
 	if role != u.Role || !slices.Equal(tags, u.Tags) || quota != u.Quota {
@@ -240,8 +243,8 @@ func (u *User) Check() error {
 	if err := CheckUserName(u.Name); err != nil || u.Removed {
 		return err
 	}
-	if !slices.Contains(Roles(), u.Role) {
-		return fmt.Errorf("user %s: found the role %q; there are %q", u.Name, u.Role, Roles())
+	if !slices.Contains(Roles(), u.Role) && !u.HasNoRole() {
+		return fmt.Errorf("user %s: found the role %q; there are %q, and none for a user who gets a role from a group", u.Name, u.Role, Roles())
 	}
 	if err := u.checkTags(); err != nil {
 		return fmt.Errorf("user %s: tags: %w", u.Name, err)
@@ -265,7 +268,7 @@ func (u *User) checkTags() error {
 	switch {
 	case len(u.Tags) == 0 && u.Role == v1.RoleOwn:
 		return errors.New("the role own needs the tag of the VMs that the user owns")
-	case len(u.Tags) > 0 && (u.Role == v1.RoleMonitor || u.Role == v1.RoleAdminister):
+	case len(u.Tags) > 0 && (u.Role == v1.RoleMonitor || u.Role == v1.RoleAdminister || u.HasNoRole()):
 		return fmt.Errorf("the role %s cannot be limited to some VMs; %s, %s and %s can", u.Role, v1.RoleView, v1.RoleOperate, v1.RoleOwn)
 	}
 	return CheckTags(u.Tags)
@@ -275,8 +278,8 @@ func (u *User) checkQuota() error {
 	switch q := u.Quota; {
 	case q == v1.Quota{}:
 		return nil
-	case u.Role != v1.RoleOwn:
-		return errors.New("only the role own has one")
+	case u.Role != v1.RoleOwn && !u.HasNoRole():
+		return errors.New("only the role own has one, or the role none of an owner by a group")
 	case q.VCPUs <= 0 || q.Memory == 0 || q.Space == 0:
 		return errors.New("it needs all of vcpus, memory and space")
 	}

@@ -11,6 +11,9 @@ const (
 	RoleAdminister = "administer" // all else
 )
 
+// RoleNone is the role of a user who has rights only through groups.
+const RoleNone = "none"
+
 // RoleExport is a role that only tokens can have, and only administrators can
 // grant. It allows opening and reading exports of VMs, and nothing else.
 const RoleExport = "export"
@@ -29,13 +32,16 @@ const CodeHeader = "Ringo-Code-Needed"
 // Session describes the authenticated user, and when the session expires.
 type Session struct {
 	User      string     `json:"user"`
-	Role      string     `json:"role" enum:"monitor,view,operate,own,administer,export"`
+	Role      string     `json:"role" enum:"none,monitor,view,operate,own,administer,export" doc:"for a member of groups: the highest role whose rights the user has for some VMs"`
 	By        string     `json:"by" enum:"session,token,certificate" doc:"how the user has authenticated"`
 	Expires   *time.Time `json:"expires,omitempty" doc:"a session ends earlier if it is not used"`
 	Tags      Names      `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
 	TOTP      bool       `json:"totp,omitempty" doc:"a login needs a one-time code"`
 	NeedsTOTP bool       `json:"needs-totp,omitempty" doc:"the session can only set up one-time codes, which the user must have"`
 	Directory string     `json:"directory,omitempty" doc:"the entry of logins that has authenticated the user; none for a local user"`
+
+	Groups Names `json:"groups,omitempty" doc:"the local groups that have the user"`
+	Rights Names `json:"rights,omitempty" doc:"for a member of groups: all rights that the user has, some perhaps only for VMs with certain tags"`
 }
 
 // NewToken is the body of POST /v1/tokens.
@@ -71,7 +77,7 @@ type ListedToken struct {
 // User is an account.
 type User struct {
 	Name string `json:"name"`
-	Role string `json:"role" enum:"monitor,view,operate,own,administer"`
+	Role string `json:"role" enum:"none,monitor,view,operate,own,administer"`
 	Tags Names  `json:"tags,omitempty" doc:"the role is limited to VMs with one of these tags"`
 	TOTP bool   `json:"totp,omitempty" doc:"a login needs a one-time code"`
 
@@ -79,6 +85,8 @@ type User struct {
 	Disabled    bool      `json:"disabled,omitempty" doc:"the user's password, certificates and tokens are refused"`
 	Expires     time.Time `json:"expires,omitzero" doc:"from then on the user counts as disabled"`
 	RequireTOTP bool      `json:"require-totp,omitempty" doc:"after a login by password the user must set up one-time codes first"`
+
+	Groups Names `json:"groups,omitempty" doc:"the local groups that have the user; their roles add to the user's own"`
 }
 
 // Resources are the amounts that a quota limits.
@@ -104,7 +112,7 @@ type QuotaUsage struct {
 // NewUser is the body of POST /v1/users.
 type NewUser struct {
 	Name     string `json:"name" maxLength:"63"`
-	Role     string `json:"role" enum:"monitor,view,operate,own,administer"`
+	Role     string `json:"role" enum:"none,monitor,view,operate,own,administer"`
 	Tags     Names  `json:"tags,omitempty" doc:"limit the role view, operate or own to VMs with one of these tags"`
 	Password string `json:"password,omitempty" doc:"the first password, of 12 to 256 characters. Default: a generated one"`
 	Quota    Quota  `json:"quota,omitzero" doc:"for the role own"`
@@ -112,7 +120,7 @@ type NewUser struct {
 
 // UserChange is the body of PATCH /v1/users/NAME. What it leaves out stays.
 type UserChange struct {
-	Role        string `json:"role,omitempty" enum:"monitor,view,operate,own,administer"`
+	Role        string `json:"role,omitempty" enum:"none,monitor,view,operate,own,administer"`
 	Tags        Names  `json:"tags,omitempty" doc:"limit the role view, operate or own to VMs with one of these tags"`
 	AllVMs      bool   `json:"all-vms,omitempty" doc:"remove the limit to tags"`
 	NewPassword bool   `json:"new-password,omitempty" doc:"generate a password, which ends the user's sessions and tokens"`
@@ -157,6 +165,7 @@ type Certificate struct {
 	Hosts   []string  `json:"hosts" doc:"the names and addresses that the certificate is served for"`
 	Issuer  string    `json:"issuer"`
 	Expires time.Time `json:"expires"`
+	Node    string    `json:"node,omitempty" doc:"the only node that has its key, which it made for a certificate request; absent if all nodes have the key"`
 }
 
 // NewCertificate is the body of POST /v1/certificates.

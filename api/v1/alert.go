@@ -28,7 +28,22 @@ type Alert struct {
 
 	// Only an open alert has these; events do not.
 	Unconfirmed bool `json:"unconfirmed,omitempty" doc:"no node reports the problem now, but one has restarted or does not answer, and may not know of it yet"`
+	Ended       bool `json:"ended,omitempty" doc:"the problem is gone; the alert is cleared once the problem has stayed away for a while"`
+
+	Acknowledged Acknowledgement `json:"acknowledged,omitzero" required:"false" doc:"of an open alert; it ends when the alert clears or gets worse"`
 	Advice
+}
+
+// NewAcknowledgement is the body of PUT /v1/alerts/acknowledgements/ID.
+type NewAcknowledgement struct {
+	Comment string `json:"comment,omitempty" maxLength:"255"`
+}
+
+// Acknowledgement says that somebody knows of an open alert.
+type Acknowledgement struct {
+	User    string    `json:"user"`
+	Time    time.Time `json:"time"`
+	Comment string    `json:"comment,omitempty"`
 }
 
 // The values of AlertEvent.Event.

@@ -161,6 +161,7 @@ type Moving struct {
 	Done  uint64 `json:"done" doc:"bytes that were sent"`
 	Total uint64 `json:"total" doc:"total bytes, as far as known; 0 at first"`
 	Task  string `json:"task,omitempty" doc:"the migration's task on the source node; canceling it leaves the VM there"`
+	Limit uint64 `json:"limit,omitempty" doc:"its present share of node.migration-rate, in bytes a second"`
 }
 
 // StateUnknown is the state of a VM whose node does not answer.

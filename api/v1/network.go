@@ -43,6 +43,8 @@ type Network struct {
 	Bond      *Bond    `json:"bond,omitempty" doc:"absent without uplinks of its own"`
 	NAT       *NAT     `json:"nat,omitempty"`
 
+	FormerNames []string `json:"former-names,omitempty" doc:"its names before renames, by which snapshots and backups still find it"`
+
 	On        string   `json:"on,omitempty" doc:"the network whose uplinks it shares, and which counts their traffic"`
 	VLAN      int      `json:"vlan,omitempty" doc:"of the node's own traffic"`
 	GuestVLAN int      `json:"guest-vlan,omitempty" doc:"of the NICs that name none"`

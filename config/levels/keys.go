@@ -25,7 +25,10 @@ var keys = map[release.Level][]string{
 		"shares", "pools.id", "networks.nat", "networks.nat-via", "networks.forwards",
 		"networks.on", "networks.routes", "networks.allowed-sources", "firewall-groups", "address-sets",
 	},
-	release.Level05: {"networks.node-vlan", "firewall-groups.priority", "backup-jobs.notes", "backup-jobs.summary", "backup-jobs.summary-to"},
+	release.Level05: {
+		"networks.node-vlan", "firewall-groups.priority", "backup-jobs.notes", "backup-jobs.summary", "backup-jobs.summary-to",
+		"networks.former-names", "node.banner", "node.migration-rate",
+	},
 }
 
 // values lists the values that were added in a later release than their key.

@@ -110,6 +110,7 @@ var (
 	ListDirectories            = errcode.Remedy{Name: "list-directories"}
 	ListDisks                  = errcode.Remedy{Name: "list-disks"}
 	ListFirewallGroups         = errcode.Remedy{Name: "list-firewall-groups"}
+	ListGroups                 = errcode.Remedy{Name: "list-groups"}
 	ListHeldPoints             = errcode.Remedy{Name: "list-held-points"}
 	ListMedia                  = errcode.Remedy{Name: "list-media"}
 	ListNodes                  = errcode.Remedy{Name: "list-nodes"}
@@ -117,7 +118,9 @@ var (
 	ListReceivers              = errcode.Remedy{Name: "list-receivers"}
 	ListRecoveryPoints         = errcode.Remedy{Name: "list-recovery-points"}
 	ListReplicas               = errcode.Remedy{Name: "list-replicas"}
+	ListRoles                  = errcode.Remedy{Name: "list-roles"}
 	ListSecrets                = errcode.Remedy{Name: "list-secrets"}
+	ListSessions               = errcode.Remedy{Name: "list-sessions"}
 	ListShares                 = errcode.Remedy{Name: "list-shares"}
 	ListSilences               = errcode.Remedy{Name: "list-silences"}
 	ListTokens                 = errcode.Remedy{Name: "list-tokens"}
@@ -161,6 +164,7 @@ var (
 	ReplaceByNamesake          = errcode.Remedy{Name: "replace-by-namesake"}
 	ReplaceDisk                = errcode.Remedy{Name: "replace-disk"}
 	ReplaceOrRebuild           = errcode.Remedy{Name: "replace-or-rebuild"}
+	RequestCertificate         = errcode.Remedy{Name: "request-certificate"}
 	RequireOneTimeCodes        = errcode.Remedy{Name: "require-one-time-codes"}
 	RestartNode                = errcode.Remedy{Name: "restart-node"}
 	RestoreDiscardingTPM       = errcode.Remedy{Name: "restore-discarding-tpm"}
