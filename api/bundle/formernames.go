@@ -10,6 +10,15 @@ func (n *Network) IsCalled(name string) bool {
 	return n.Name == name || slices.Contains(n.FormerNames, name)
 }
 
+// FirstName returns the name with which the network was made. What is derived from it, such as the node's MAC
+// address there, survives a rename.
+func (n *Network) FirstName() string {
+	if len(n.FormerNames) == 0 {
+		return n.Name
+	}
+	return n.FormerNames[len(n.FormerNames)-1]
+}
+
 // PresentNetworkName returns the name that a network has now. It returns any name that is no former one as it is.
 func (b *Bundle) PresentNetworkName(name string) string {
 	for i := range b.Networks {
@@ -34,7 +43,7 @@ func (b *Bundle) followRenames(v *VM) {
 func (f field) checkFormerNames(b *Bundle, n Network, lines map[string]int) {
 	f.d.later = append(f.d.later, func() {
 		for i, name := range n.FormerNames {
-			if name == n.Name || slices.Contains(n.FormerNames[:i], name) {
+			if slices.Contains(n.FormerNames[:i], name) {
 				f.badKey(lines, "former-names", "the network has the name %s twice", quote(name))
 			}
 			for _, other := range b.Networks {

@@ -24,7 +24,7 @@ type Network struct {
 var networkKeys = slices.Concat([]key[Network]{
 	// Unique in the bundle. Required.
 	{"name", func(f field, n *Network) { n.Name = f.word(63) }},
-	// Its names before renames. A NIC that names one, as in an older snapshot or backup, is in this network.
+	// Its names before renames, the latest first. A NIC that names one, as in an older snapshot or backup, is in this network.
 	{"former-names", func(f field, n *Network) { n.FormerNames = f.names(MaxFormerNames) }},
 	// NICs of the host, by name or MAC address. Several form a bond. With
 	// `vlan`, repeating an earlier network's uplinks is the same as `on`.

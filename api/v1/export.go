@@ -58,6 +58,8 @@ type Export struct {
 	Disks      []ExportDisk `json:"disks"`
 	Omitted    []string     `json:"omitted,omitempty" doc:"what the VM uses and the export lacks"`
 	Firewall   []string     `json:"firewall,omitempty" doc:"the firewall groups that the VM has by its tags"`
+
+	NetworkNames [][]string `json:"network-names,omitempty" doc:"for each renamed network of the VM: its present name, and then its former ones"`
 }
 
 // ExportDisk is a disk as the guest sees it.
