@@ -47,6 +47,7 @@ type board struct {
 	files     *Files            // the boot files, or nil
 	backends  *machine.Backends // the backends of its disks and NICs, or nil
 	wire      *wire             // from the console to the first serial port
+	com2Wire  *wire             // nil without the second
 	all       deviceList
 	waker     func(a *vcpu.Area) // wake, as a value that is made only once
 
@@ -97,7 +98,7 @@ const apicTimerHz = 1_000_000_000
 func newPolicy(h *Host, c *Config) (*cpuid.Policy, error) {
 	caps := h.Backend.Caps()
 	config := cpuid.Config{
-		VCPUs: c.possibleVCPUs(), Hide: slices.Concat(caps.HideCPUID, c.HideCPUID), TSCHz: h.TSCHz, APICHz: apicTimerHz,
+		VCPUs: c.possibleVCPUs(), Cores: c.Cores, Hide: slices.Concat(caps.HideCPUID, c.HideCPUID), TSCHz: h.TSCHz, APICHz: apicTimerHz,
 		PhysAddrBits: caps.PhysAddrBits, Add: caps.AddCPUID, ArchCapabilities: caps.ArchCapabilities,
 	}
 	version, _ := c.version() // check has found it

@@ -25,6 +25,9 @@ const (
 // HideKVM in Config.HideCPUID hides the leaves of KVM's paravirtual interface.
 const HideKVM = "kvm"
 
+// maxXAPICID is the highest APIC ID that firmware and the tables of hot-add can name.
+const maxXAPICID = 254
+
 // Module is a boot module of a PVH or Multiboot kernel.
 type Module struct {
 	Data          []byte
@@ -49,6 +52,11 @@ type Config struct {
 	// one CPU, is CapPercent for each vCPU plus CapRemainder; 0 means no cap. The vCPUs share it
 	// equally.
 	Weight, CapPercent, CapRemainder uint32
+	// ReservePercent is the guaranteed time in percent of one CPU. The vCPUs share it equally.
+	ReservePercent uint32
+	// Pins has the only CPU on which each vCPU runs, counted from 0 among those that run guests. A vCPU beyond its
+	// end runs on any.
+	Pins []int
 
 	// IgnoreMSRs makes an MSR that does not exist read as 0 and drop writes, instead of raising #GP.
 	IgnoreMSRs bool
@@ -147,6 +155,8 @@ func (c *Config) check() error {
 		return fmt.Errorf("%w: VM %s asks for %d vCPUs; 1 to %d are possible", ErrConfig, c.Name, c.VCPUs, vcpu.MaxVCPUs)
 	case c.VCPUsMax != 0 && (c.VCPUsMax < c.VCPUs || c.VCPUsMax > vcpu.MaxVCPUs || !version.Has(machine.Q35)):
 		return fmt.Errorf("%w: VM %s asks for a vcpus-max of %d; %d to %d are possible, on %s", ErrConfig, c.Name, c.VCPUsMax, c.VCPUs, vcpu.MaxVCPUs, MachineRingo3)
+	case c.Cores != 0 && c.Cores.APICID(c.possibleVCPUs()-1) > maxXAPICID:
+		return fmt.Errorf("%w: VM %s asks for %d cores per socket, with which its vCPUs need APIC IDs above %d", ErrConfig, c.Name, c.Cores, maxXAPICID)
 	case c.Agent && !version.Has(machine.PCI):
 		return fmt.Errorf("%w: VM %s asks for a guest agent, and %s has no PCI", ErrConfig, c.Name, c.Machine)
 	case c.Memory == 0 || c.Memory%uint64(memory.Page2M) != 0:

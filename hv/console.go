@@ -2,13 +2,14 @@ package hv
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
 	"ringo/devices"
 )
 
-// Console connects the VM's first serial port to a terminal. It belongs to the VM rather than to its
+// Console connects a serial port of the VM to a terminal. It belongs to the VM rather than to its
 // board, so that an attached user stays attached across resets.
 type Console struct {
 	mu      sync.Mutex
@@ -117,4 +118,21 @@ func (c *Console) disconnect(ctx context.Context, w *wire) error {
 		return fmt.Errorf("input of the console: %w", err)
 	}
 	return nil
+}
+
+// connectConsoles lets input reach the board's serial ports.
+func (b *board) connectConsoles() {
+	b.vm.console.connect(b.wire)
+	if b.com2Wire != nil {
+		b.vm.com2.connect(b.com2Wire)
+	}
+}
+
+// disconnectConsoles ends the input to all serial ports, also if one of them does not come to rest.
+func (b *board) disconnectConsoles(ctx context.Context) error {
+	err := b.vm.console.disconnect(ctx, b.wire)
+	if b.com2Wire != nil {
+		err = errors.Join(err, b.vm.com2.disconnect(ctx, b.com2Wire))
+	}
+	return err
 }

@@ -46,6 +46,7 @@ func (b builder) addDevices() (err error) {
 		LINT0:       b.cpus[0].lapic.LINT(apic.LINT0), Deliver: b.deliver,
 		VMCALL: b.vm.host.Backend.Caps().VMCALL, FlushTLBs: b.backVM.FlushTLBs,
 		Print:           b.vm.console.print,
+		PrintCOM2:       b.vm.com2.print,
 		PowerOff:        func() { b.end(Reason{Cause: CausePowerOff}) },
 		Reset:           b.restart,
 		WatchdogExpired: b.watchdogExpired, BootOnce: b.vm.bootOnce,
@@ -55,6 +56,9 @@ func (b builder) addDevices() (err error) {
 		return err
 	}
 	b.wire = newWire(b.machine.Serial(), b.inputPanicked)
+	if cfg.COM2 {
+		b.com2Wire = newWire(b.machine.COM2(), b.inputPanicked)
+	}
 	b.all = append(b.all, b.machine.Devices()...)
 	channels := &guestChannels{vsock: b.machine.Vsock(), output: b.output}
 	if port := b.machine.Agent(); port != nil {

@@ -11,13 +11,17 @@ import (
 )
 
 // CPUs is the part of a Config about vCPUs that can change while the VM is on.
-type CPUs struct{ Count, Weight, CapPercent, CapRemainder uint32 }
+type CPUs struct {
+	Count, Weight, CapPercent, CapRemainder, ReservePercent uint32
+	Pins                                                    []int
+}
 
 func (vm *VM) cpus() CPUs {
 	if c := vm.changedCPUs.Load(); c != nil {
 		return *c
 	}
-	return CPUs{vm.cfg.VCPUs, vm.cfg.Weight, vm.cfg.CapPercent, vm.cfg.CapRemainder}
+	c := &vm.cfg
+	return CPUs{Count: c.VCPUs, Weight: c.Weight, CapPercent: c.CapPercent, CapRemainder: c.CapRemainder, ReservePercent: c.ReservePercent, Pins: c.Pins}
 }
 
 // present returns the vCPUs that the guest has. The others have no goroutine, so no IPI can start them.

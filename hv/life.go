@@ -25,7 +25,7 @@ func (b *board) quit() error {
 	defer cancel()
 	err := b.rest(ctx)
 	if err != nil { // something still runs; at least stop new input and timers
-		_ = b.vm.console.disconnect(ctx, b.wire)
+		_ = b.disconnectConsoles(ctx)
 		_ = b.clock.Pause(ctx)
 		return err
 	}
@@ -45,7 +45,7 @@ func (b *board) rest(ctx context.Context) error {
 // quiet quiesces everything but the vCPUs: console input, timers and devices. It skips the devices
 // of a poisoned board.
 func (b *board) quiet(ctx context.Context, devices func(context.Context) error) error {
-	err := b.vm.console.disconnect(ctx, b.wire)
+	err := b.disconnectConsoles(ctx)
 	if err == nil {
 		err = b.stopTime(ctx)
 	}
@@ -71,7 +71,7 @@ func (b *board) spawn(m mode) {
 		go c.main()
 	}
 	if m == modeRun {
-		b.vm.console.connect(b.wire)
+		b.connectConsoles()
 	}
 }
 
@@ -89,7 +89,7 @@ func (b *board) pause(ctx context.Context) error {
 			return nil
 		}
 		b.runTime() // deviceList.pause has resumed the devices, at the time at which the clock stopped
-		b.vm.console.connect(b.wire)
+		b.connectConsoles()
 	}
 	b.gate.set(modeRun)
 	return err
@@ -123,7 +123,7 @@ func (b *board) resume() error {
 // runVCPUs is the last step of a resume.
 func (b *board) runVCPUs() {
 	b.goOn()
-	b.vm.console.connect(b.wire)
+	b.connectConsoles()
 }
 
 // releaseKeys lets go of the keys and buttons of a user whose connection ends.

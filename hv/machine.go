@@ -64,6 +64,7 @@ func (b builder) addCPUs() (err error) {
 		return fmt.Errorf("backend: %w", err)
 	}
 	b.backVM.Area().TSCPerSec, b.backVM.Area().CR4 = b.vm.host.TSCHz, b.cr4
+	b.backVM.Area().Cores = b.vm.cfg.Cores
 	if err := b.actForeign(); err != nil {
 		return err
 	}

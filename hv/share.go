@@ -8,7 +8,7 @@ import (
 )
 
 func (c CPUs) share() vcpu.Share {
-	return vcpu.Share{Weight: c.Weight, CapPercent: c.CapPercent*c.Count + c.CapRemainder, VCPUs: c.Count}
+	return vcpu.Share{Weight: c.Weight, CapPercent: c.CapPercent*c.Count + c.CapRemainder, ReservePercent: c.ReservePercent, VCPUs: c.Count}
 }
 
 // throttled returns percent of the CPU time that s allows. It leaves each vCPU 1 % of a CPU, if s does.
@@ -39,8 +39,16 @@ func (c *cpu) followShare() {
 	if s != c.share {
 		c.pay() // under the old cap
 		c.share = s
-		c.v.SetShare(*s)
+		c.v.SetShare(c.pinned(*s))
 	}
+}
+
+// pinned adds the vCPU's pin to its VM's share. Whoever changes the pins sets the share afterwards.
+func (c *cpu) pinned(s vcpu.Share) vcpu.Share {
+	if pins := c.board.vm.cpus().Pins; int(c.id) < len(pins) {
+		s.Pin = uint32(pins[c.id]) + 1
+	}
+	return s
 }
 
 // changeShare briefly pauses a powered-on board to change its share. If the pause fails, the vCPUs

@@ -32,6 +32,7 @@ type VM struct {
 	host        *Host
 	cfg         Config
 	console     *Console
+	com2        Console
 	nvram       NVRAM
 	channels    atomic.Pointer[guestChannels] // of the last start; nil before the first
 	changedCPUs atomic.Pointer[CPUs]          // nil while the values in cfg hold
@@ -115,6 +116,8 @@ func (vm *VM) Config() Config {
 	c.Weight = now.Weight
 	c.CapPercent = now.CapPercent
 	c.CapRemainder = now.CapRemainder
+	c.ReservePercent = now.ReservePercent
+	c.Pins = now.Pins
 	return c
 }
 
@@ -128,6 +131,9 @@ func (vm *VM) Agent() *AgentPort {
 
 // Console returns the VM's serial console, which outlives resets and restarts.
 func (vm *VM) Console() *Console { return vm.console }
+
+// COM2 returns the console of the second serial port. It is silent unless the VM has that.
+func (vm *VM) COM2() *Console { return &vm.com2 }
 
 // State returns the VM's lifecycle state.
 func (vm *VM) State() State {

@@ -9,6 +9,7 @@ import (
 	"ringo/devices/pvscsi"
 	"ringo/devices/scsi"
 	"ringo/devices/tpm"
+	"ringo/devices/uart"
 	"ringo/devices/virtio/balloon"
 	"ringo/devices/virtio/blk"
 	"ringo/devices/virtio/console"
@@ -42,12 +43,14 @@ const (
 // HostMemory returns the worst-case heap of the machine's devices. fixed suffices for each of them
 // to make progress; they need shared in Config.Budget to run at full speed.
 func (s Shape) HostMemory() (fixed, shared uint64) {
-	if !s.Version.Has(PCI) {
-		return pcBytes, 0
+	fixed = pcBytes
+	if s.COM2 {
+		fixed += 2 * uart.QueueSize // its input, and as much for the rest
 	}
-	fixed = pcBytes +
-		uint64(s.Disks)*s.diskMemory() +
-		uint64(s.NICs)*s.nicMemory()
+	if !s.Version.Has(PCI) {
+		return fixed, 0
+	}
+	fixed += uint64(s.Disks)*s.diskMemory() + uint64(s.NICs)*s.nicMemory()
 	if s.Version.Has(Q35) {
 		fixed += q35Bytes
 	}

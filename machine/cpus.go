@@ -35,3 +35,6 @@ func (m *Machine) PlugVCPUs(n int) {
 	m.cpuCount.n.Store(int32(n))
 	m.q35.gpe.Raise(layout.CPUHotplugGPE)
 }
+
+// apicIDLimit returns the highest APIC ID plus 1. Firmware takes it for the most processors that there can be.
+func (m *Machine) apicIDLimit() int { return int(m.cfg.Cores.APICID(uint32(len(m.cfg.Areas)-1))) + 1 }

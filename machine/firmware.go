@@ -66,7 +66,7 @@ func (m *Machine) addFirmware() error {
 	if err := c.Memory.AddSlot(memory.Slot{Name: "firmware", GPA: r.base, Size: size, ReadOnly: true}); err != nil {
 		return err
 	}
-	r.fwcfg = fwcfg.New(fwcfg.Config{Memory: c.Memory, VCPUs: len(c.Areas), Present: m.VCPUs, Late: m.finalTables, LateNames: tableFiles})
+	r.fwcfg = fwcfg.New(fwcfg.Config{Memory: c.Memory, VCPUs: m.apicIDLimit(), Present: m.VCPUs, Late: m.finalTables, LateNames: tableFiles})
 	m.all = append(m.all, r.fwcfg)
 	places := []place{{c.PIO, "fw-cfg", layout.FWConfigPort, layout.FWConfigSize, r.fwcfg}}
 	if c.Firmware.Kind == UEFI {

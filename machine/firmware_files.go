@@ -76,6 +76,7 @@ func (m *Machine) q35Tables() (*acpi.Tables, error) {
 	c := &m.cfg
 	q := acpi.Q35{
 		VCPUs: m.VCPUs(), ECAM: layout.Q35ECAMBase, HPET: hpet.ID, Layout: c.Layout, TPM: m.describeTPM(), Watchdog: m.describeWatchdog(),
+		Cores: c.Cores, COM2: c.COM2,
 		PCI: acpi.PCI{High: c.Layout.PCIHigh(c.AddressBits), Line: m.pci.Line, LastBus: m.lastBus, Bridges: uint8(m.pci.Bridges())},
 	}
 	m.describeNICs(&q)

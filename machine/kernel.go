@@ -54,14 +54,14 @@ func (m *Machine) installTables() error {
 	if m.pci != nil {
 		m.routePCI(layout.PCIIRQ)
 	}
-	_, err := acpi.Install(c.Memory, c.Layout, acpi.Config{VCPUs: len(c.Areas), PCI: m.tables()})
+	_, err := acpi.Install(c.Memory, c.Layout, acpi.Config{VCPUs: len(c.Areas), Cores: c.Cores, COM2: c.COM2, PCI: m.tables()})
 	return err
 }
 
 // identity returns the machine's SMBIOS data.
 func (m *Machine) identity() smbios.Config {
 	c := &m.cfg
-	id := smbios.Config{Name: cmp.Or(c.SMBIOSSerial, c.Name), UUID: c.UUID, VCPUs: len(c.Areas), Version: c.Version.Name, Full: c.Version.FullSMBIOS}
+	id := smbios.Config{Name: cmp.Or(c.SMBIOSSerial, c.Name), UUID: c.UUID, VCPUs: len(c.Areas), Cores: c.Cores, Version: c.Version.Name, Full: c.Version.FullSMBIOS}
 	if c.Version.Has(Q35) {
 		id.Machine, id.UEFI = c.Version.Name, c.Firmware.Kind == UEFI
 	}

@@ -92,12 +92,12 @@ type Config struct {
 	Log func(format string, args ...any)
 	// Failed ends the VM after a panic in a device that a driver or another VM called.
 	Failed func(device string, reason any, stack []byte)
-	// Print receives the guest's console output. PowerOff, Reset and Exit receive the guest's requests.
+	// Print and PrintCOM2 receive the guest's output. PowerOff, Reset and Exit receive the guest's requests.
 	// None of them may block; they are called from a vCPU or a timer in the middle of an access.
-	Print           func([]byte)
-	PowerOff, Reset func()
-	Exit            func(code uint32)
-	WatchdogExpired func()
+	Print, PrintCOM2 func([]byte)
+	PowerOff, Reset  func()
+	Exit             func(code uint32)
+	WatchdogExpired  func()
 }
 
 // Machine is the hardware of one VM.
@@ -172,6 +172,9 @@ func (m *Machine) Devices() []devices.Device {
 
 // Serial returns the port to which the VM's console is connected.
 func (m *Machine) Serial() Serial { return m.serial }
+
+// COM2 returns the second serial port of a machine that has it.
+func (m *Machine) COM2() Serial { return m.pc.com2 }
 
 // Serial is the host side of a serial port or a virtio console.
 type Serial interface {

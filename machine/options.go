@@ -1,6 +1,10 @@
 package machine
 
-import "time"
+import (
+	"time"
+
+	"ringo/x86"
+)
 
 // Options are the VM settings that select and configure devices. hv.Config, Config and Shape embed
 // them, so a new setting is declared only here.
@@ -9,6 +13,10 @@ type Options struct {
 	UUID [16]byte
 	// SMBIOSSerial is the machine's serial number; empty for the VM's name.
 	SMBIOSSerial string
+	// Cores divides the vCPUs into sockets.
+	Cores x86.CoresPerSocket
+	// COM2 adds the second serial port.
+	COM2 bool
 	// VirtioConsole adds a virtio console (hvc0 in Linux) beside the first serial port.
 	VirtioConsole bool
 	// Vsock adds sockets between the guest and the node.

@@ -22,10 +22,11 @@ type pc struct {
 	pit    *pit.PIT
 	rtc    *rtc.RTC
 	com1   *uart.UART
+	com2   *uart.UART // nil unless the definition asks for it
 	pm     *acpipm.PM
 	i8042  *i8042.Controller
 	clock  *kvmclock.Clock
-	exit   *debugexit.Device // nil unless the definition asks for it
+	exit   *debugexit.Device // the same
 	con    *debugcon.Console // the same
 }
 
@@ -59,6 +60,11 @@ func (m *Machine) addPC() error {
 		Clock: c.Clock, Memory: c.Memory, TSC: c.TSC, Hz: c.TSCHz, Areas: c.Areas,
 	})
 	m.all = append(m.all, p.pit, p.rtc, p.com1, p.pm, p.i8042, p.clock)
+	if c.COM2 {
+		p.com2 = uart.New("com2", m.isa(layout.COM2IRQ, layout.COM2IRQ))
+		p.com2.SetOutput(c.PrintCOM2)
+		m.all = append(m.all, p.com2)
+	}
 	if c.DebugExit {
 		p.exit = debugexit.New(c.Exit)
 		p.con = debugcon.New()
@@ -110,6 +116,9 @@ func (m *Machine) mapPC() error {
 	}
 	if !m.cfg.Version.Has(PCI) { // else the root complex has the port
 		places = append(places, place{pio, "reset", layout.ResetPort, 1, p.pm.ResetPort()})
+	}
+	if p.com2 != nil {
+		places = append(places, place{pio, "com2", layout.COM2Port, 8, p.com2.Handler()})
 	}
 	if p.exit != nil {
 		places = append(places,

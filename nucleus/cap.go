@@ -49,10 +49,13 @@ func (g *Guest) capPeriod() (period, quota uint64) {
 func (g *Guest) capLeft(now uint64) uint64 {
 	period, quota := g.capPeriod()
 	if passed := (now - g.capStart) / period; passed != 0 {
+		paid := min(g.capUsed, passed*quota)
 		if g.capStart == 0 {
-			g.capUsed = 0 // it also counts without a cap, which saves a branch for each exit
+			paid = g.capUsed // it also counts without a cap, which saves a branch for each exit
 		}
-		g.capStart, g.capUsed = now, g.capUsed-min(g.capUsed, passed*quota)
+		g.capStart = now
+		g.capUsed -= paid
+		g.capPaid += paid
 	}
 	if g.capUsed >= quota {
 		return 0

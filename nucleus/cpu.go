@@ -101,6 +101,8 @@ type CPU struct {
 
 	polls      atomic.Uint32 // 1 while it sees kicks without an IPI: haltpoll.go
 	coalescing coalescing
+
+	pinnedCount atomic.Uint32 // the waiting guests that are pinned
 }
 
 type cpuStats struct {

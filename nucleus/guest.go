@@ -68,6 +68,10 @@ type Guest struct {
 	pollAt     uint64        // TSC at which its thread polls a queue next, or 0: EnterPolling
 	interrupts atomic.Uint32 // of device models since its CPU last looked: coalesce.go
 	early      earlyHalt
+
+	pin         uint32 // the only CPU that may run it, plus 1; 0 is any: pinned.go
+	capPaid     uint64 // ticks that were taken off capUsed
+	reservation reservation
 }
 
 // Arm sets the CPU's timer so that the run function is called at WakeTSC at

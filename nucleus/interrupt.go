@@ -109,6 +109,8 @@ func (c *CPU) leave(t *Thread) *Thread {
 		case c.turn == turnReserved && c.sliceOver == 0:
 		case c.turn != turnOrdinary || t.inBackground():
 			t = c.yield(t)
+		case c.runCount.Load() == 0 && c.pinnedCount.Load() != 0:
+			t = c.makeWay(t)
 		case c.runCount.Load() == 0:
 			c.sliceOver = 0
 		case c.sliceOver != 0:

@@ -290,9 +290,9 @@ func schedule(c *CPU) *Thread {
 	}
 }
 
-// steal takes a host thread that waits on another CPU.
+// steal takes a host thread that waits on another CPU, unless a pinned guest waits for c.
 func (c *CPU) steal() *Thread {
-	if c.interleaving.until != 0 {
+	if c.interleaving.until != 0 || c.pinnedCount.Load() != 0 {
 		return nil
 	}
 	for i := nextQueued(c.number + 1); i < MaxCPUs; i = nextQueued(i + 1) {
@@ -342,10 +342,10 @@ func (c *CPU) mayHalt() bool {
 	return c.offerIdle() && background.waiting.Load() == 0
 }
 
-// offerIdle lets others claim c, and reports whether still no host thread waits on any CPU, and no guest.
+// offerIdle lets others claim c, and reports whether still no host thread waits on any CPU, and no guest that can move.
 func (c *CPU) offerIdle() bool {
 	setIdle(c.number)
-	if c.resched.Load() != 0 || c.runsGuests() && guestsWaiting.Load() != 0 || c.anyPending() {
+	if c.resched.Load() != 0 || c.runsGuests() && movableWaits() || c.anyPending() {
 		return false
 	}
 	return nextQueued(0) == MaxCPUs

@@ -102,6 +102,10 @@ func (g *Guest) Wake() {
 // that the guest does not wait behind such a thread for long (startSlice).
 func guestReady(g *Guest) {
 	self := thisCPU()
+	if g.pin != 0 {
+		pinnedReady(g, self)
+		return
+	}
 	n := g.cpu.Load()
 	if !cpus[n].runsGuests() {
 		n = firstGuestCPU
@@ -166,10 +170,16 @@ func (c *CPU) pushGuest(g *Guest) {
 	*link = g.addr()
 	c.guestCount.Store(c.guestCount.Load() + 1)
 	c.publishHead()
+	if g.pin != 0 {
+		c.pinnedCount.Add(1)
+	}
+	if g.reserves() {
+		c.addReserved(g, now)
+	}
 	if g.expected != 0 {
 		c.expects.Store(c.expects.Load() + 1)
 	} else {
-		addWaiting(1, now)
+		addWaiting(g.waitUnit(), now)
 	}
 }
 
@@ -177,20 +187,26 @@ func (c *CPU) pushGuest(g *Guest) {
 const preferMicros = 250
 
 // preferWaiting ends the turn of the guest that runs here if one that waits
-// has had clearly less.
+// comes before it: by a reservation, or else because it has had clearly less.
 func (c *CPU) preferWaiting() {
 	if c.guest == 0 || c.guestCount.Load() == 0 || guestAt(c.guest).owed != 0 {
 		return
 	}
-	now := reg.ReadTSC()
+	g, now := guestAt(c.guest), reg.ReadTSC()
+	if c.quick != 0 || c.blocksPinned(g) && anyIdleGuestCPU() {
+		c.guestOver = 1
+		return
+	}
+	if c.preferDue(g, now) {
+		return
+	}
 	c.lock.lock()
 	least := uint64(1<<64 - 1)
 	if c.guestHead != 0 {
 		least = guestAt(c.guestHead).vtime + preferMicros*ticksPerUs
 	}
 	c.lock.unlock()
-	g := guestAt(c.guest)
-	if c.quick != 0 || least < g.vtime+g.weighted(now-c.guestStart) {
+	if least < g.vtime+g.weighted(now-c.guestStart) {
 		c.guestOver = 1
 	}
 }
@@ -215,9 +231,15 @@ func (c *CPU) takeGuest(link *uintptr) *Guest {
 	*link = g.next
 	c.guestCount.Store(c.guestCount.Load() - 1)
 	c.publishHead()
+	if g.pin != 0 {
+		c.pinnedCount.Add(^uint32(0))
+	}
+	if g.reserves() {
+		c.removeReserved()
+	}
 	if g.expected != 0 {
 		c.expects.Store(c.expects.Load() - 1)
-	} else if guestsWaiting.Add(^uint32(0)) == 0 {
+	} else if guestsWaiting.Add(-g.waitUnit()) == 0 {
 		calm.Store(reg.ReadTSC())
 	}
 	return g

@@ -68,10 +68,13 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 	if c.runCount.Load()|c.guestCount.Load() != 0 && c.othersFirst(t, g) || g.turns > quickTurns || t.sigPending.Load() != 0 || !c.runsGuests() {
 		return c.notQuick(t, g), false
 	}
-	g.thread, t.lends = t.id, 1
 	if g.cpu.Load() != c.number {
+		if g.isPinnedElsewhere(c) {
+			return c.notQuick(t, g), false
+		}
 		g.cpu.Store(c.number)
 	}
+	g.thread, t.lends = t.id, 1
 	g.state.Store(guestRunning) // before the run function looks for kicks
 	c.guestOver, c.quick = 0, 1
 	if g.resumes == 0 {
@@ -122,7 +125,7 @@ func quickEnter(t *Thread, c *CPU, guest uintptr) (next *Thread, same bool) {
 // about to enter, must give way to.
 func (c *CPU) othersFirst(t *Thread, g *Guest) bool {
 	h := headTime[c.number].Load()
-	return c.runCount.Load() != 0 || h != 0 && h+preferMicros*ticksPerUs < g.vtime && g.pollAt == 0 && !t.sendsMore()
+	return c.runCount.Load() != 0 || h != 0 && h+preferMicros*ticksPerUs < g.vtime && g.pollAt == 0 && !t.sendsMore() && !g.isDue()
 }
 
 // notQuick ends a quick entry of g because something else is due. The monitor

@@ -11,8 +11,8 @@ import (
 // a CPU whose guest has had its turn takes the one that has had least.
 
 var (
-	// guestsWaiting is how many guests wait in all queues, but for those that an
-	// idle CPU is about to take. While it is 0 no guest has a time slice.
+	// guestsWaiting counts the guests that wait in all queues, but for those that an
+	// idle CPU is about to take; see pinnedUnit. While it is 0 no guest has a time slice.
 	guestsWaiting atomic.Uint32
 	// headTime and runTime are virtual times plus 1; 0 stands for no guest.
 	headTime, runTime [MaxCPUs]atomic.Uint64
@@ -32,7 +32,7 @@ const (
 	leadMicros     = 200_000
 )
 
-// addWaiting counts n more guests that wait.
+// addWaiting adds to guestsWaiting.
 func addWaiting(n uint32, now uint64) {
 	if guestsWaiting.Add(n) == n && now-calm.Load() > leadMicros*ticksPerUs {
 		contest.Store(now)
@@ -46,6 +46,7 @@ func (c *CPU) publishHead() {
 		v = guestAt(c.guestHead).vtime + 1
 	}
 	headTime[c.number].Store(v)
+	c.publishMovable()
 }
 
 // sampleCPUs bounds the CPUs that one decision looks at, so that waking a guest costs no more on a large
@@ -107,6 +108,11 @@ func (c *CPU) nextGuest() *Guest {
 	if g := c.nextOwed(c.chosen); g != nil {
 		return g
 	}
+	if reservedWaiting.Load() != 0 {
+		if g := c.nextDue(c.chosen); g != nil {
+			return g
+		}
+	}
 	return c.nextLeast()
 }
 
@@ -117,17 +123,20 @@ func (c *CPU) nextLeast() *Guest {
 	if best == nil {
 		best = c.leastHead(0, nCPU.Load())
 	}
-	if best == nil {
+	switch best {
+	case nil:
 		return nil
+	case c:
+		return c.popGuest()
 	}
-	return best.popGuest()
+	return best.popMovable()
 }
 
 // leastHead returns c or that CPU of a range whose first waiting guest should run next on c, or nil.
 func (c *CPU) leastHead(from, to uint32) *CPU {
 	least, best := headTime[c.number].Load(), c
 	for i := from; i < to; i++ {
-		h := headTime[i].Load()
+		h := offeredTime(i)
 		if h != 0 && (least == 0 || h+preferMicros*ticksPerUs < least) {
 			least, best = h, &cpus[i]
 		}
@@ -144,7 +153,7 @@ func (c *CPU) passOver() {
 	n := uint32(0)
 	c.lock.lock()
 	for p := c.guestHead; p != 0; p = guestAt(p).next {
-		n += guestAt(p).expected
+		n += guestAt(p).expected * guestAt(p).waitUnit()
 		guestAt(p).expected = 0
 	}
 	c.expects.Store(0)
@@ -152,7 +161,7 @@ func (c *CPU) passOver() {
 		addWaiting(n, reg.ReadTSC())
 	}
 	c.lock.unlock()
-	for ; n != 0; n-- {
+	for n %= pinnedUnit; n != 0; n-- {
 		wakeIdle(c.number, &guestFree, c)
 	}
 }

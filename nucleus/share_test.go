@@ -21,7 +21,10 @@ func resetGuests(n uint32) {
 		headTime[i].Store(0)
 		runTime[i].Store(0)
 		waitSince[i].Store(0)
+		movableTime[i].Store(0)
+		dueAt[i].Store(0)
 	}
+	reservedWaiting.Store(0)
 	guestsWaiting.Store(1)
 	now := reg.ReadTSC()
 	contest.Store(now)

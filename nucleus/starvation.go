@@ -24,7 +24,7 @@ const longAgo = 1
 
 // starvationLimit returns how long a guest may wait, in ticks.
 func starvationLimit() uint64 {
-	perCPU := guestsWaiting.Load() / max(nCPU.Load()-sparedCPUs, 1)
+	perCPU := allWaiting() / max(nCPU.Load()-sparedCPUs, 1)
 	return (starvationMicros + starvationEachMicros*uint64(perCPU)) * ticksPerUs
 }
 
@@ -48,13 +48,13 @@ func (g *Guest) endWait() {
 func (c *CPU) nextOwed(now uint64) *Guest {
 	limit := now - min(now, starvationLimit())
 	if c.owes(limit) {
-		if g := c.popOwed(limit); g != nil {
+		if g := c.popOwed(limit, c); g != nil {
 			return g
 		}
 	}
 	for i, to := sample(now); i < to; i++ {
 		if v := &cpus[i]; v != c && v.owes(limit) {
-			if g := v.popOwed(limit); g != nil {
+			if g := v.popOwed(limit, c); g != nil {
 				return g
 			}
 		}
@@ -69,8 +69,8 @@ func (c *CPU) owes(limit uint64) bool {
 }
 
 // popOwed takes the guest from c's queue that has waited longest, if that was before
-// limit. Otherwise it corrects waitSince, which knows of no guest that was taken.
-func (c *CPU) popOwed(limit uint64) *Guest {
+// limit and taker may run it. Otherwise it corrects waitSince, which knows of no guest that was taken.
+func (c *CPU) popOwed(limit uint64, taker *CPU) *Guest {
 	c.lock.lock()
 	first, since := (*uintptr)(nil), ^uint64(0)
 	for link := &c.guestHead; *link != 0; link = &guestAt(*link).next {
@@ -82,7 +82,7 @@ func (c *CPU) popOwed(limit uint64) *Guest {
 	switch {
 	case first == nil:
 		waitSince[c.number].Store(0)
-	case since < limit:
+	case since < limit && !guestAt(*first).isPinnedElsewhere(taker):
 		g = c.takeGuest(first)
 		g.owed = 1
 	default:

@@ -92,11 +92,13 @@ func (r *race) pass() {
 	back(&calm)
 	for i := range r.run {
 		back(&waitSince[i])
+		back(&dueAt[i])
 	}
 	for i := range r.guests {
 		g := &r.guests[i]
 		back(&g.waits)
 		g.clamped -= min(step, g.clamped)
+		g.reservation.clock -= min(step, g.reservation.clock)
 		if !slices.Contains(r.run, g) {
 			r.waited[g]++
 			r.longest = max(r.longest, r.waited[g])

@@ -136,16 +136,16 @@ func (c *CPU) stopGuest(g *Guest, before uint64) {
 	c.charge(g, g.RunTicks-before)
 }
 
-// requeueGuest puts g back to wait, on an idle CPU if a host thread takes
+// requeueGuest puts g back to wait, on an idle CPU if a host thread or a pinned guest takes
 // this one.
 func (c *CPU) requeueGuest(g *Guest, before uint64) {
 	c.stopGuest(g, before)
-	if c.runCount.Load() != 0 {
+	if c.runCount.Load() != 0 || c.blocksPinned(g) || g.isPinnedElsewhere(c) {
 		g.state.Store(guestClaimed)
 		guestReady(g)
 		return
 	}
-	if c.slow != 0 && c.promote(g) {
+	if c.slow != 0 && g.pin == 0 && c.promote(g) {
 		return
 	}
 	g.state.Store(guestRunnable)
@@ -248,7 +248,7 @@ func (c *CPU) runsAtOnce(t *Thread, g *Guest) *Guest {
 	now, yields := t.started, g.yields != 0 // t was just accounted for
 	g.yields = 0
 	switch {
-	case !c.runsGuests():
+	case !c.runsGuests(), g.isPinnedElsewhere(c):
 	case g.halts != 0 || c.runCount.Load()|guestsWaiting.Load() == 0 && !g.limited():
 		g.clampTime(now)
 		return g

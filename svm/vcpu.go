@@ -319,7 +319,11 @@ func (v *VCPU) Pending() (vcpu.Event, bool) {
 }
 
 // SetShare implements vcpu.VCPU.
-func (v *VCPU) SetShare(s vcpu.Share) { v.c.guest.SetShare(s.Weight, s.CapPercent, s.VCPUs) }
+func (v *VCPU) SetShare(s vcpu.Share) {
+	v.c.guest.SetShare(s.Weight, s.CapPercent, s.VCPUs)
+	v.c.guest.SetReservation(s.ReservePercent, s.VCPUs)
+	v.c.guest.SetPin(s.Pin)
+}
 
 // Charge implements vcpu.VCPU.
 func (v *VCPU) Charge(ticks uint64) { v.c.guest.Charge(ticks) }

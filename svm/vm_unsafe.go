@@ -91,6 +91,7 @@ func (vm *VM) initVCPU(v *VCPU, id uint32) {
 	c.saveMask, c.mxcsr, c.features = b.saveMask, b.cpu.mxcsr, b.features
 	c.id = b.nextID.Add(1)
 	c.area.ID = id
+	c.area.APICID = vm.Area().Cores.APICID(id)
 	c.area.Sched = uintptr(unsafe.Pointer(&c.guest))
 	c.area.VM = uintptr(unsafe.Pointer(vm.Area()))
 	b.initControl(&c.vmcb.Control)

@@ -104,7 +104,7 @@ type Area struct {
 	RIP    uint64
 	RFLAGS uint64
 
-	// ID is the vCPU's number and x2APIC ID.
+	// ID is the vCPU's number. Its APIC ID is APICID.
 	ID uint32
 	// Activity is an x86.Activity.
 	Activity uint32
@@ -170,6 +170,9 @@ type Area struct {
 
 	// ReflectedExits counts L2's exits to L1, and ShadowFaults the pages entered in shadow tables.
 	ReflectedExits, ShadowFaults uint64
+
+	// APICID is the x2APIC ID, as VMArea.Cores gives it.
+	APICID uint32
 }
 
 // Bits of Area.HyperV.
@@ -235,6 +238,18 @@ type VMArea struct {
 	Memory memory.Walker
 	// Shadow is used by a NestingVM.
 	Shadow memory.ShadowState
+	// Cores determines the APIC IDs, which must be below MaxVCPUs. It is set before the first vCPU is made.
+	Cores x86.CoresPerSocket
+	// byAPICID is Areas by APIC ID.
+	byAPICID [MaxVCPUs]uintptr
+}
+
+// WithAPICID returns the Area of the vCPU that has an APIC ID, or nil.
+func (v *VMArea) WithAPICID(id uint32) *Area {
+	if id >= MaxVCPUs {
+		return nil
+	}
+	return *(**Area)(unsafe.Pointer(&v.byAPICID[id]))
 }
 
 // Vcpu returns the Area of vCPU i, or nil.
@@ -248,8 +263,12 @@ func (v *VMArea) Vcpu(i uint32) *Area {
 // Put registers a as the Area of vCPU a.ID, which is below MaxVCPUs. It does not keep a alive.
 func (v *VMArea) Put(a *Area) {
 	v.Areas[a.ID] = uintptr(unsafe.Pointer(a))
+	v.byAPICID[a.APICID] = uintptr(unsafe.Pointer(a))
 	v.NumVCPUs = max(v.NumVCPUs, a.ID+1)
 }
 
 // Remove takes a out again.
-func (v *VMArea) Remove(a *Area) { v.Areas[a.ID] = 0 }
+func (v *VMArea) Remove(a *Area) {
+	v.Areas[a.ID] = 0
+	v.byAPICID[a.APICID] = 0
+}

@@ -116,6 +116,7 @@ func (vm *VM) initVCPU(v *VCPU, id uint32) {
 	c.entryLimit, c.timerShift = entryLimitTicks(vm.Area().TSCPerSec, b.cpu.misc), uint8(b.cpu.misc&preemptionShift)
 	c.id, c.vpid = b.nextID.Add(1), id+1
 	c.area.ID = id
+	c.area.APICID = vm.Area().Cores.APICID(id)
 	c.area.Sched = uintptr(unsafe.Pointer(&c.guest))
 	c.area.VM = uintptr(unsafe.Pointer(vm.Area()))
 	apic.Reset(&c.area)

@@ -5,7 +5,7 @@
 // The machine always is in ACPI mode (no SMI command port), has a fixed
 // hardware power button, a PM timer, a reset register and the legacy devices.
 //
-// Imports allowed: boot/acpi/aml, boot/layout, memory.
+// Imports allowed: boot/acpi/aml, boot/layout, memory, x86.
 //
 // Sources: ACPI Specification 6.3, chapters 5 "ACPI Software Programming
 // Model", 4 "ACPI Hardware Specification" and 8 "Processor Configuration and

@@ -16,7 +16,7 @@ const staPresent = 0xF
 
 // newDSDT makes the DSDT.
 func newDSDT(c *Config) ([]byte, error) {
-	devices := []aml.Term{board(c.PCI != nil), pic(), pit(), rtc(), com1()}
+	devices := []aml.Term{board(c.PCI != nil), pic(), pit(), rtc(), serialPorts(c.COM2)}
 	if c.PCI != nil {
 		devices = append(devices, c.PCI.root())
 	}
@@ -87,12 +87,20 @@ func rtc() aml.Term {
 	)
 }
 
-// com1 is the first 16550.
-func com1() aml.Term {
-	return aml.Device("COM1",
+// serialPorts are the first 16550, and the second if the machine has it.
+func serialPorts(com2 bool) aml.Term {
+	all := serialPort(1, layout.COM1Port, layout.COM1IRQ)
+	if com2 {
+		all = append(all, serialPort(2, layout.COM2Port, layout.COM2IRQ)...)
+	}
+	return all
+}
+
+func serialPort(number uint64, port uint16, irq uint8) aml.Term {
+	return aml.Device(fmt.Sprint("COM", number),
 		aml.Name("_HID", aml.EISAID("PNP0501")),
-		aml.Name("_UID", aml.Integer(1)),
+		aml.Name("_UID", aml.Integer(number)),
 		aml.Name("_STA", aml.Integer(staPresent)),
-		aml.Name("_CRS", aml.Resources(aml.IO(layout.COM1Port, 8), aml.IRQ(layout.COM1IRQ))),
+		aml.Name("_CRS", aml.Resources(aml.IO(port, 8), aml.IRQ(irq))),
 	)
 }

@@ -6,6 +6,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/memory"
+	"ringo/x86"
 )
 
 // ErrConfig says that no tables can be made for that machine.
@@ -16,7 +17,9 @@ const MaxVCPUs = 0x1000
 
 // Config is what the tables depend on.
 type Config struct {
-	VCPUs int  // 1 to MaxVCPUs; their APIC IDs are 0 to VCPUs-1
+	VCPUs int                // 1 to MaxVCPUs
+	Cores x86.CoresPerSocket // gives their APIC IDs
+	COM2  bool
 	PCI   *PCI // nil: the machine has none
 }
 
@@ -40,14 +43,14 @@ func Install(mem memory.Guest, l *layout.Layout, c Config) (memory.GPA, error) {
 	w := writer{mem: mem, area: l.ACPI}
 	dsdt := w.add(newDSDT(&c))
 	fadt := w.add(newFADT(l.NVS.Start, dsdt))
-	madt := w.add(newMADT(c.VCPUs))
+	madt := w.add(newMADT(c.VCPUs, c.Cores))
 	short, long := []uint32{uint32(fadt), uint32(madt)}, []uint64{uint64(fadt), uint64(madt)}
 	if c.PCI != nil {
 		mcfg := w.add(newMCFG(layout.PCIConfigBase, 0))
 		short, long = append(short, uint32(mcfg)), append(long, uint64(mcfg))
 	}
 	if l.Hotplug.Size != 0 {
-		srat := w.add(newSRAT(c.VCPUs, l))
+		srat := w.add(newSRAT(c.VCPUs, c.Cores, l))
 		short, long = append(short, uint32(srat)), append(long, uint64(srat))
 	}
 	rsdt := w.add(table("RSDT", rsdtRevision, short))

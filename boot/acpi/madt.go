@@ -1,6 +1,9 @@
 package acpi
 
-import "ringo/boot/layout"
+import (
+	"ringo/boot/layout"
+	"ringo/x86"
+)
 
 // madtRevision is the revision of the table in ACPI 6.3.
 const madtRevision = 5
@@ -80,11 +83,11 @@ type localX2APICNMI struct {
 }
 
 // newMADT describes the interrupt controllers of a machine with n processors,
-// whose APIC IDs and UIDs are 0 to n-1. absent are the entries of those that can be hot-added.
-func newMADT(n int, absent ...any) ([]byte, error) {
+// whose UIDs are 0 to n-1. absent are the entries of those that can be hot-added.
+func newMADT(n int, cores x86.CoresPerSocket, absent ...any) ([]byte, error) {
 	parts := []any{madt{uint32(layout.LAPICBase), madtPCATCompat}}
-	for id := range n {
-		parts = append(parts, processor(uint32(id)))
+	for uid := range uint32(n) {
+		parts = append(parts, processor(uid, cores.APICID(uid)))
 	}
 	parts = append(parts, absent...)
 	parts = append(parts,
@@ -93,7 +96,7 @@ func newMADT(n int, absent ...any) ([]byte, error) {
 		sourceOverride{typeSourceOverride, 10, busISA, layout.SCIIRQ, layout.SCIIRQ, intiActiveHighLevel},
 		localAPICNMI{typeLocalAPICNMI, 6, allProcessors, intiActiveHighEdge, nmiLINT},
 	)
-	if n > maxXAPICID+1 {
+	if cores.APICID(uint32(n-1)) > maxXAPICID {
 		parts = append(parts, localX2APICNMI{
 			Type: typeLocalX2APICNMI, Length: 12, Flags: intiActiveHighEdge,
 			ProcessorUID: allX2APICProcessors, LINT: nmiLINT,
@@ -103,9 +106,9 @@ func newMADT(n int, absent ...any) ([]byte, error) {
 }
 
 // processor is the entry of one local APIC, in the short form if its ID fits.
-func processor(id uint32) any {
+func processor(uid, id uint32) any {
 	if id <= maxXAPICID {
-		return localAPIC{typeLocalAPIC, 8, uint8(id), uint8(id), localAPICEnabled}
+		return localAPIC{typeLocalAPIC, 8, uint8(uid), uint8(id), localAPICEnabled}
 	}
-	return localX2APIC{Type: typeLocalX2APIC, Length: 16, X2APIC: id, Flags: localAPICEnabled, ProcessorUID: id}
+	return localX2APIC{Type: typeLocalX2APIC, Length: 16, X2APIC: id, Flags: localAPICEnabled, ProcessorUID: uid}
 }

@@ -102,7 +102,11 @@ type mpInterruptEntry struct {
 // mpEntries describe the machine in the order that the specification asks for.
 func mpEntries(c *Config) []any {
 	var list []any
-	for id := range min(c.VCPUs, mpMaxID+1) {
+	for i := range uint32(c.VCPUs) {
+		id := c.Cores.APICID(i)
+		if id > mpMaxID {
+			break
+		}
 		flags := uint8(mpEnabled)
 		if id == 0 {
 			flags |= mpBootstrap

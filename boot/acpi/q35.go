@@ -5,6 +5,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/memory"
+	"ringo/x86"
 )
 
 // Q35 is what the tables of machine version ringo-3 depend on.
@@ -12,6 +13,8 @@ type Q35 struct {
 	VCPUs int
 	// MaxVCPUs is the limit of hot-add; 0 if the machine has none.
 	MaxVCPUs int
+	Cores    x86.CoresPerSocket
+	COM2     bool
 	PCI      PCI
 	// ECAM is where configuration space is, in the hole below 4 GiB.
 	ECAM memory.GPA
@@ -69,13 +72,13 @@ func (q *Q35) Tables() (*Tables, error) {
 	const minimumTick = 10_000 // 100 µs
 	long := []memory.GPA{
 		fadt,
-		t.add(newMADT(q.VCPUs, q.absent()...)),
+		t.add(newMADT(q.VCPUs, q.Cores, q.absent()...)),
 		t.add(newMCFG(q.ECAM, q.PCI.Bridges)),
 		t.add(table("HPET", 1, hpet{BlockID: q.HPET, Address: gas{Address: uint64(layout.HPETBase)}, MinimumTick: minimumTick})),
 		t.add(table("WAET", 1, waetPMTimerGood)),
 	}
 	if q.Layout != nil && q.Layout.Hotplug.Size != 0 {
-		long = append(long, t.add(newSRAT(q.possible(), q.Layout)))
+		long = append(long, t.add(newSRAT(q.possible(), q.Cores, q.Layout)))
 	}
 	if q.TPM != nil {
 		long = append(long, q.TPM.addTable(t))

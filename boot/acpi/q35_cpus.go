@@ -12,8 +12,8 @@ func (q *Q35) possible() int { return max(q.VCPUs, q.MaxVCPUs) }
 
 // absent are the MADT's entries of the processors that can be hot-added.
 func (q *Q35) absent() (all []any) {
-	for id := q.VCPUs; id < q.MaxVCPUs; id++ {
-		all = append(all, localAPIC{typeLocalAPIC, 8, uint8(id), uint8(id), onlineCapable})
+	for uid := q.VCPUs; uid < q.MaxVCPUs; uid++ {
+		all = append(all, localAPIC{typeLocalAPIC, 8, uint8(uid), uint8(q.Cores.APICID(uint32(uid))), onlineCapable})
 	}
 	return all
 }
@@ -41,7 +41,7 @@ func (q *Q35) processors() (all []aml.Term) {
 		all = append(all, aml.Device(name,
 			aml.Name("_HID", aml.String("ACPI0007")),
 			aml.Name("_UID", aml.Integer(i)),
-			aml.Name("_MAT", aml.Buffer([]byte{typeLocalAPIC, 8, byte(i), byte(i), localAPICEnabled, 0, 0, 0})),
+			aml.Name("_MAT", aml.Buffer([]byte{typeLocalAPIC, 8, byte(i), byte(q.Cores.APICID(uint32(i))), localAPICEnabled, 0, 0, 0})),
 			aml.Method("_STA", 0,
 				aml.If(aml.Greater(aml.Ref("CPUN"), aml.Integer(i)), aml.Return(aml.Integer(staPresent))),
 				aml.Return(aml.Integer(0))),

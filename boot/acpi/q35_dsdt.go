@@ -63,7 +63,7 @@ func (q *Q35) root() aml.Term {
 		aml.Name("PRTP", q.PCI.routes(func(line int) int { return int(layout.Q35PCIIRQ[line]) })),
 		aml.Method("_PRT", 0, aml.If(aml.Ref(`\APIC`), aml.Return(aml.Ref("PRTA"))), aml.Return(aml.Ref("PRTP"))),
 		capabilities(),
-		lpcBridge(),
+		lpcBridge(q.COM2),
 	)
 	return aml.Device("PCI0", slices.Concat(body, q.hotplugSlots(), q.bridges())...)
 }
@@ -92,11 +92,11 @@ func capabilities() aml.Term {
 }
 
 // lpcBridge has the ISA devices.
-func lpcBridge() aml.Term {
+func lpcBridge(com2 bool) aml.Term {
 	const hidden = staPresent &^ 4 // no system has a driver for it
 	return aml.Device("LPC",
 		aml.Name("_ADR", aml.Integer(layout.LPCSlot<<16)),
-		pic(), pit(), rtc(), com1(),
+		pic(), pit(), rtc(), serialPorts(com2),
 		aml.Device("KBD",
 			aml.Name("_HID", aml.EISAID("PNP0303")),
 			aml.Name("_CRS", aml.Resources(aml.IO(layout.KeyboardDataPort, 1), aml.IO(layout.KeyboardCommandPort, 1), aml.IRQ(layout.KeyboardIRQ)))),

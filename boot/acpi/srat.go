@@ -1,6 +1,9 @@
 package acpi
 
-import "ringo/boot/layout"
+import (
+	"ringo/boot/layout"
+	"ringo/x86"
+)
 
 // The System Resource Affinity Table (ACPI Specification 6.5, section 5.2.16) tells a guest where
 // memory may be hot-added. All processors and memory are in proximity domain 0.
@@ -46,10 +49,10 @@ type memoryAffinity struct {
 }
 
 // newSRAT describes a machine with n processors and a region for hot-add.
-func newSRAT(n int, l *layout.Layout) ([]byte, error) {
+func newSRAT(n int, cores x86.CoresPerSocket, l *layout.Layout) ([]byte, error) {
 	parts := []any{srat{One: 1}}
-	for id := range uint32(n) {
-		if id <= maxXAPICID {
+	for i := range uint32(n) {
+		if id := cores.APICID(i); id <= maxXAPICID {
 			parts = append(parts, apicAffinity{Type: typeAPICAffinity, Length: 16, APIC: uint8(id), Flags: affinityEnabled})
 		} else {
 			parts = append(parts, x2APICAffinity{Type: typeX2APICAffinity, Length: 24, X2APIC: id, Flags: affinityEnabled})

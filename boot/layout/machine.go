@@ -26,6 +26,7 @@ const (
 	PIC2Port      = 0x0A0 // 2 ports
 	DebugConPort  = 0x0E9
 	DebugExitPort = 0x0F4
+	COM2Port      = 0x2F8 // 8 ports, if the VM has it
 	COM1Port      = 0x3F8 // 8 ports
 	ELCRPort      = 0x4D0 // 2 ports
 	PMBase        = 0x600
@@ -40,6 +41,7 @@ const (
 const (
 	PITIRQ  = 0
 	PITGSI  = 2 // the IOAPIC input that IRQ 0 is wired to
+	COM2IRQ = 3
 	COM1IRQ = 4
 	RTCIRQ  = 8
 	SCIIRQ  = 9 // active high, level-triggered

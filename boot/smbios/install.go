@@ -7,6 +7,7 @@ import (
 
 	"ringo/boot/layout"
 	"ringo/memory"
+	"ringo/x86"
 )
 
 // ErrConfig says that no structures can be made for that machine.
@@ -19,6 +20,7 @@ type Config struct {
 	// UUID identifies the VM; its bytes in the order in which it is printed.
 	UUID  [16]byte
 	VCPUs int
+	Cores x86.CoresPerSocket
 	// Version is Ringo's version.
 	Version string
 	// Machine is the system's version; empty means layout.Machine.
@@ -100,7 +102,10 @@ func build(l *layout.Layout, c Config) *table {
 		Manufacturer: 1, Type: chassisOther, BootUpState: stateSafe,
 		PowerSupplyState: stateSafe, ThermalState: stateSafe, SecurityStatus: unknown,
 	}, manufacturer)
-	addProcessor(t, c.VCPUs, speed)
+	cores := int(c.Cores.Of(uint32(c.VCPUs)))
+	for socket := 0; socket*cores < c.VCPUs; socket++ {
+		addProcessor(t, socket, min(cores, c.VCPUs-socket*cores), speed)
+	}
 	addMemory(t, l)
 	t.add(typeBoot, 0, bootInformation{})
 	t.add(typeEnd, 0, nil)
@@ -114,18 +119,18 @@ func wireUUID(u [16]byte) [16]byte {
 		u[8], u[9], u[10], u[11], u[12], u[13], u[14], u[15]}
 }
 
-// addProcessor describes the vCPUs as the cores of one processor.
-func addProcessor(t *table, n int, mhz uint16) {
+// addProcessor describes a socket with n cores.
+func addProcessor(t *table, socket, n int, mhz uint16) {
 	short := uint8(min(n, countInSecondWord))
 	long := uint16(n)
-	t.add(typeProcessor, 0, processor{
+	t.add(typeProcessor, uint8(socket), processor{
 		SocketDesignation: 1, Type: processorCentral, Family: processorOther, Manufacturer: 2,
 		Status: processorEnabled, Upgrade: processorOther, Family2: processorOther,
 		L1Handle: noHandle, L2Handle: noHandle, L3Handle: noHandle,
 		CoreCount: short, CoreEnabled: short, ThreadCount: short,
 		CoreCount2: long, CoreEnabled2: long, ThreadCount2: long,
 		Characteristics: processor64, MaxSpeed: mhz, CurrentSpeed: mhz,
-	}, "CPU 0", manufacturer)
+	}, fmt.Sprint("CPU ", socket), manufacturer)
 }
 
 // addMemory describes the RAM as one device in one array, mapped in one or

@@ -104,3 +104,13 @@ func TestRefuses(t *testing.T) {
 		require.ErrorContains(t, err, "give 1 to 65535")
 	}
 }
+
+func TestEachSocketIsAProcessor(t *testing.T) {
+	all, err := install(t, 64<<20, smbios.Config{VCPUs: 8, Cores: 3}).GetProcessorInfo()
+	require.NoError(t, err)
+	cores := map[string]int{}
+	for _, p := range all {
+		cores[p.SocketDesignation] = p.GetCoreCount()
+	}
+	require.Equal(t, map[string]int{"CPU 0": 3, "CPU 1": 3, "CPU 2": 2}, cores)
+}

@@ -33,7 +33,7 @@ type Files = map[string][]byte
 // Config is what the device needs of the machine.
 type Config struct {
 	Memory memory.Guest
-	VCPUs  int // the most that the machine can have
+	VCPUs  int // above each APIC ID that the machine can have
 	// Present tells how many vCPUs it has now; nil means all.
 	Present func() int
 	// Late gives the final content of the files that LateNames lists. It is called once after

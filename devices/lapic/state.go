@@ -70,7 +70,7 @@ func (l *LAPIC) Restore(from snapshot.Schema, d *snapshot.Decoder) error {
 	}
 	if !apic.Import(l.a, s.base, &s.regs, s.errors) {
 		d.Refuse("registers", "IA32_APIC_BASE %#x, ID %#x, version %#x are not a state of vCPU %d's APIC",
-			s.base, s.regs[vcpu.APICID], s.regs[vcpu.APICVersion], l.a.ID)
+			s.base, s.regs[vcpu.APICID], s.regs[vcpu.APICVersion], l.a.APICID)
 		return d.Err()
 	}
 	l.a.TSCDeadline = s.deadline

@@ -17,7 +17,8 @@ type Host func(leaf, subleaf uint32) (eax, ebx, ecx, edx uint32)
 
 // Config is what a policy depends on besides the host.
 type Config struct {
-	VCPUs uint32   // 1 or more; each is a core of one socket
+	VCPUs uint32 // 1 or more; each is a core
+	Cores x86.CoresPerSocket
 	Hide  []string // names of x86.Features that the guest must not see
 	TSCHz uint64   // frequency of the guest's TSC, Hz
 	// APICHz is the frequency of the APIC timer's clock, Hz.

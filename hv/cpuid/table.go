@@ -41,8 +41,8 @@ func (t *table) slow(leaf, subleaf uint32, r registers) {
 // to Go. A leaf that is not in the table answers zeros.
 func (p *Policy) Table(id uint32) ([]vcpu.CPUIDEntry, error) {
 	t := &table{}
-	p.basicLeaves(t, id)
-	p.topologyLeaves(t, id)
+	p.basicLeaves(t, p.cfg.Cores.APICID(id))
+	p.topologyLeaves(t, p.cfg.Cores.APICID(id))
 	p.xsaveLeaves(t)
 	p.hypervisorLeaves(t)
 	p.extendedLeaves(t, id)
@@ -52,7 +52,7 @@ func (p *Policy) Table(id uint32) ([]vcpu.CPUIDEntry, error) {
 	return t.entries, nil
 }
 
-// basicLeaves appends leaves 0 to 7.
+// basicLeaves appends leaves 0 to 7. id is the APIC ID.
 func (p *Policy) basicLeaves(t *table, id uint32) {
 	v := p.hostLeaf(x86.CPUIDVendor, 0)
 	v[x86.EAX] = maxBasicLeaf
@@ -61,9 +61,9 @@ func (p *Policy) basicLeaves(t *table, id uint32) {
 	r := p.hostLeaf(x86.CPUIDVersion, 0)
 	t.any(x86.CPUIDVersion, registers{
 		r[x86.EAX],
-		r[x86.EBX]&clflushSizeMask | min(p.cfg.VCPUs, logicalNumMax)<<logicalNumShift | id<<logicalIDShift,
+		r[x86.EBX]&clflushSizeMask | min(p.cores(), logicalNumMax)<<logicalNumShift | id<<logicalIDShift,
 		p.features(x86.CPUIDVersion, 0, x86.ECX),
-		p.features(x86.CPUIDVersion, 0, x86.EDX) | p.ifSMP(x86.CPUID1EDXHTT),
+		p.features(x86.CPUIDVersion, 0, x86.EDX) | p.ifMulticore(x86.CPUID1EDXHTT),
 	})
 	if !p.AMD() {
 		t.any(x86.CPUIDCaches2, p.hostLeaf(x86.CPUIDCaches2, 0))
@@ -88,9 +88,9 @@ func (p *Policy) basicLeaves(t *table, id uint32) {
 	}
 }
 
-// ifSMP gives bits to a guest with more than one vCPU.
-func (p *Policy) ifSMP(bits uint32) uint32 {
-	if p.cfg.VCPUs > 1 {
+// ifMulticore gives bits to a guest with more than one core in a socket.
+func (p *Policy) ifMulticore(bits uint32) uint32 {
+	if p.cores() > 1 {
 		return bits
 	}
 	return 0
@@ -123,7 +123,8 @@ func (p *Policy) extendedLeaves(t *table, id uint32) {
 	}
 	if p.Has("topoext") && last >= x86.CPUIDProcTopology {
 		p.cacheLeaves(t, x86.CPUIDCacheTopology)
-		t.any(x86.CPUIDProcTopology, registers{id, id & nodesOneIDMask, 0, 0})
+		socket, core := p.cfg.Cores.Place(id) // each socket is one node
+		t.any(x86.CPUIDProcTopology, registers{p.cfg.Cores.APICID(id), core & nodesOneIDMask, socket & nodesOneIDMask, 0})
 	}
 	if last >= x86.CPUIDExtFeatures2 {
 		t.any(x86.CPUIDExtFeatures2, registers{
@@ -146,7 +147,7 @@ func (p *Policy) extendedFeatures(t *table) {
 	eax := uint32(0)
 	if p.AMD() {
 		eax = r[x86.EAX]
-		ecx |= p.ifSMP(x86.CPUID80000001ECXCmpLegacy)
+		ecx |= p.ifMulticore(x86.CPUID80000001ECXCmpLegacy)
 	}
 	t.any(x86.CPUIDExtFeatures, registers{eax, 0, ecx, edx})
 }
@@ -156,7 +157,7 @@ func (p *Policy) addressSizes(t *table) {
 	r := p.hostLeaf(x86.CPUIDAddressSizes, 0)
 	ecx := uint32(0)
 	if p.AMD() {
-		ecx = (p.cfg.VCPUs-1)&extSizeNCMask | p.coreBits()<<extSizeIDShift
+		ecx = (p.cores()-1)&extSizeNCMask | p.coreBits()<<extSizeIDShift
 	}
 	// GuestTable fills bits 23:16.
 	eax := r[x86.EAX]&0xFF00 | uint32(p.PhysAddrBits())

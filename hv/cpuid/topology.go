@@ -12,16 +12,19 @@ const (
 	levelCore = 2 << 8
 )
 
-// coreBits is the width of the APIC ID within the one socket.
+// cores is the number of cores in a socket.
+func (p *Policy) cores() uint32 { return p.cfg.Cores.Of(p.cfg.VCPUs) }
+
+// coreBits is the width of the APIC ID within a socket.
 func (p *Policy) coreBits() uint32 {
-	return uint32(bits.Len32(p.cfg.VCPUs - 1))
+	return uint32(bits.Len32(p.cores() - 1))
 }
 
-// topologyLeaves appends the extended topology: one socket of single-threaded
-// cores, with the vCPU's number as x2APIC ID.
+// topologyLeaves appends the extended topology: sockets of single-threaded
+// cores. id is the x2APIC ID.
 func (p *Policy) topologyLeaves(t *table, id uint32) {
 	t.sub(x86.CPUIDTopology, 0, registers{0, 1, levelSMT, id})
-	t.sub(x86.CPUIDTopology, 1, registers{p.coreBits(), p.cfg.VCPUs, levelCore | 1, id})
+	t.sub(x86.CPUIDTopology, 1, registers{p.coreBits(), p.cores(), levelCore | 1, id})
 	t.sub(x86.CPUIDTopology, 2, registers{0, 0, 2, id})
 }
 
@@ -50,7 +53,7 @@ const (
 )
 
 // cacheLeaves appends the host's caches under leaf (4 or 8000_001DH), with
-// the guest's sharing: the last level belongs to all cores, the others to one.
+// the guest's sharing: the last level belongs to a socket, the others to one.
 func (p *Policy) cacheLeaves(t *table, leaf uint32) {
 	for i := uint32(0); i < cacheMaxSubleaf; i++ {
 		r := p.hostLeaf(leaf, i)

@@ -38,6 +38,8 @@ func (v *fakeCPU) SetShare(s vcpu.Share) {
 	v.vm.fake.Cap.Store(s.CapPercent)
 	v.vm.fake.Weight.Store(s.Weight)
 	v.vm.fake.CapParts.Store(s.VCPUs)
+	v.vm.fake.Reserve.Store(s.ReservePercent)
+	v.vm.fake.Pins[v.area.ID].Store(s.Pin)
 }
 
 // Notify implements vcpu.VCPU.

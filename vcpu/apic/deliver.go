@@ -52,8 +52,7 @@ func deliver(vm *vcpu.VMArea, m Message, from, skip *vcpu.Area, wake func(*vcpu.
 		return t != nil && accept(t, m, from, wake)
 	}
 	if !m.Logical && m.Dest != Broadcast {
-		// The APIC ID is the vCPU's number.
-		t := vm.Vcpu(m.Dest)
+		t := vm.WithAPICID(m.Dest)
 		return t != nil && t != skip && matches(t, m) && accept(t, m, from, wake)
 	}
 	for i := uint32(0); i < vm.NumVCPUs; i++ {
@@ -94,10 +93,10 @@ func arbitrate(vm *vcpu.VMArea, m Message, skip *vcpu.Area) *vcpu.Area {
 func matches(t *vcpu.Area, m Message) bool {
 	x2 := X2APIC(t)
 	if !m.Logical {
-		return m.Dest == Broadcast || m.Dest == t.ID && (x2 || m.Dest < xAPICBroadcast)
+		return m.Dest == Broadcast || m.Dest == t.APICID && (x2 || m.Dest < xAPICBroadcast)
 	}
 	if x2 {
-		return m.Dest == Broadcast || m.Dest>>16 == t.ID>>4 && m.Dest>>(t.ID&15)&1 != 0
+		return m.Dest == Broadcast || m.Dest>>16 == t.APICID>>4 && m.Dest>>(t.APICID&15)&1 != 0
 	}
 	if m.Dest > 0xFF {
 		return m.Dest == Broadcast

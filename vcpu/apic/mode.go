@@ -70,8 +70,8 @@ func validTransition(from, to uint64) bool {
 // enterX2APIC sets what the switch from xAPIC mode changes: the ID in its
 // 32-bit form, the logical ID derived from it, no ICR destination.
 func enterX2APIC(a *vcpu.Area) {
-	setReg(a, vcpu.APICID, a.ID)
-	setReg(a, vcpu.APICLDR, LogicalID(a.ID))
+	setReg(a, vcpu.APICID, a.APICID)
+	setReg(a, vcpu.APICLDR, LogicalID(a.APICID))
 	*a.APIC.Reg(vcpu.APICICRHigh) = 0
 }
 

@@ -48,7 +48,7 @@ func resetRegisters(a *vcpu.Area) {
 		switch i {
 		case vcpu.APICSVR:
 		case vcpu.APICID:
-			setReg(a, i, a.ID<<24)
+			setReg(a, i, a.APICID<<24)
 		case vcpu.APICVersion:
 			setReg(a, i, version)
 		case vcpu.APICDFR:

@@ -24,9 +24,9 @@ func Export(a *vcpu.Area, regs *[StateRegs]uint32) (errors uint32) {
 // registers are to be read. It is false, and nothing has changed, if no APIC
 // can be in that state. The timer is not armed; Resume does that.
 func Import(a *vcpu.Area, base uint64, regs *[StateRegs]uint32, errors uint32) bool {
-	id, mode := a.ID<<24, base&modeBits
+	id, mode := a.APICID<<24, base&modeBits
 	if mode == modeBits {
-		id = a.ID
+		id = a.APICID
 	}
 	if base&^(modeBits|x86.APICBaseBSP) != x86.APICBaseDefault || mode == x86.APICBaseX2APIC ||
 		regs[vcpu.APICID] != id || regs[vcpu.APICVersion] != version {
@@ -37,7 +37,7 @@ func Import(a *vcpu.Area, base uint64, regs *[StateRegs]uint32, errors uint32) b
 		setReg(a, uint32(i), v)
 	}
 	if mode == modeBits {
-		setReg(a, vcpu.APICLDR, LogicalID(a.ID))
+		setReg(a, vcpu.APICLDR, LogicalID(a.APICID))
 	}
 	atomic.StoreUint32(newErrors(a), errors)
 	takeTimer(a)

@@ -9,7 +9,7 @@ import "ringo/vcpu"
 func Written(a *vcpu.Area, r uint32, now uint64) Action {
 	switch r {
 	case vcpu.APICID: // it can only be read
-		setReg(a, r, a.ID<<24)
+		setReg(a, r, a.APICID<<24)
 		return 0
 	case vcpu.APICEOI:
 		*a.APIC.Reg(r) = 0

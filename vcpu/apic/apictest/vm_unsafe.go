@@ -18,7 +18,7 @@ type VM struct {
 func New(n int, hz uint64) *VM {
 	v := &VM{Shared: &vcpu.VMArea{TSCPerSec: hz}, Woken: make([]int, n)}
 	for i := range n {
-		a := &vcpu.Area{ID: uint32(i)}
+		a := &vcpu.Area{ID: uint32(i), APICID: uint32(i)}
 		// The uintptrs do not keep their targets alive; v does, and Go's heap
 		// does not move.
 		a.VM = uintptr(unsafe.Pointer(v.Shared))
