@@ -151,6 +151,7 @@ type ClusterVM struct {
 	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
 	Restore        *LiveRestore    `json:"restore,omitempty" doc:"present until a live restore has filled its disks"`
 	Folder         string          `json:"folder,omitempty" doc:"as in its definition"`
+	Leased         []string        `json:"leased,omitempty" doc:"as in the VM's own description"`
 }
 
 // Moving is a VM on its way from a node to another one.

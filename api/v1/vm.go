@@ -61,6 +61,8 @@ type VM struct {
 	FaultTolerance *FaultTolerance `json:"fault-tolerance,omitempty" doc:"of a fault-tolerant VM that is on"`
 	Restore        *LiveRestore    `json:"restore,omitempty" doc:"present until a live restore has filled its disks"`
 
+	Leased []string `json:"leased,omitempty" doc:"the addresses that the guest uses on NAT networks, as the node has seen them"`
+
 	Node        string `json:"node,omitempty" doc:"in the list of a cluster, and in the details: its node; absent for an HA VM that is off"`
 	Incoming    bool   `json:"incoming,omitempty" doc:"this is the copy on the destination of a migration that is not committed"`
 	MigratingTo string `json:"migrating-to,omitempty" doc:"the destination of its migration, from the switchover on"`
