@@ -188,7 +188,9 @@ func (v *servedVM) exportOf(d v1.ExportDisk, about DiskDescription) *nbd.Export 
 		Description: fmt.Sprintf("%s of VM %s, %s", d.Source, v.export.Definition.Name, about.Mode),
 		Size:        d.Size,
 		Read: func(ctx context.Context, offset, length uint64) (io.ReadCloser, error) {
-			return requests.ReadRange(ctx, v.selector, v.export.ID, d.Number, offset, length)
+			return openYielding(func(offset, length uint64) (io.ReadCloser, error) {
+				return requests.ReadRange(ctx, v.selector, v.export.ID, d.Number, offset, length)
+			}, offset, length)
 		},
 		Contexts: []nbd.MetaContext{nbd.Allocation(runsOf(v1.ExtentsAllocated)), nbd.DirtyBitmap(bitmapName, dirty)},
 	}

@@ -71,7 +71,9 @@ func (s *Session) ServeVolume(ctx context.Context, c *client.Client, name string
 }
 
 func (v *servedVolume) read(ctx context.Context, offset, length uint64) (io.ReadCloser, error) {
-	return v.requests.ReadRange(ctx, v.id, offset, length)
+	return openYielding(func(offset, length uint64) (io.ReadCloser, error) {
+		return v.requests.ReadRange(ctx, v.id, offset, length)
+	}, offset, length)
 }
 
 func (v *servedVolume) Write(ctx context.Context, offset uint64, data []byte) error {
