@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
+	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/node"
 	"ringo/storage/faulty"
@@ -168,6 +169,37 @@ func TestCheckpointsExpireAndAreLimited(t *testing.T) {
 		time.Sleep(4 * time.Minute)
 		require.Len(t, list(), 1)
 		require.Equal(t, standby.Snapshot.Name, list()[0].Name)
+	})
+}
+
+func TestExportsThatWaitForTheirSnapshotsCountToo(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		pool := new(faulty.Injector)
+		r := newRig(t, false, func(h *node.Host) {
+			pool.Disk = h.Disks[0].Disk
+			h.Disks[0].Disk = pool
+		})
+		c, results := r.As("ann"), make(chan error, 18)
+		for i := range cap(results) {
+			name := fmt.Sprint("vm", i)
+			require.NoError(t, c.Volumes().Create(t.Context(), "main/"+name, mib))
+			_, err := c.VMs().Define(t.Context(), v1.NewDefinition{Text: fmt.Sprintf("{name: %s, memory: 2M, kernel: talk, disks: [{volume: main/%[1]s}]}", name)})
+			require.NoError(t, err)
+		}
+		pool.Hold(faulty.All)
+		for i := range cap(results) {
+			go func() {
+				_, err := c.Exports().Open(t.Context(), fmt.Sprint("vm", i), v1.NewExport{})
+				results <- err
+			}()
+		}
+		time.Sleep(time.Second)
+		pool.Release()
+		outcomes := map[errcode.Code]int{}
+		for range cap(results) {
+			outcomes[v1.CodeOf(<-results)]++
+		}
+		require.Equal(t, map[errcode.Code]int{v1.CodeOf(nil): 16, errcode.TooMany: 2}, outcomes)
 	})
 }
 

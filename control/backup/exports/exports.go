@@ -51,8 +51,9 @@ type Manager struct {
 	Heap    *budget.Account
 	VMs     *vms.Manager
 
-	mu  sync.Mutex // guards all
-	all []*export
+	mu      sync.Mutex // guards the fields below
+	all     []*export
+	opening int // how many wait for their snapshots
 }
 
 type export struct {
@@ -80,10 +81,10 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 			return v1.Export{}, err
 		}
 	}
-	full := locked.Get(&s.mu, func() bool { return len(s.all) >= maxExports })
-	if full {
+	if !s.reserve() {
 		return v1.Export{}, errcode.TooMany.New(fmt.Sprintf("%d exports are open already", maxExports), "wait for the end of one")
 	}
+	defer locked.Do(&s.mu, func() { s.opening-- })
 	if err := fault.Reserve(s.Heap, exportHeap, "an export"); err != nil {
 		return v1.Export{}, err
 	}
@@ -105,6 +106,17 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 	e.gate = access.NewGate(func() { _ = s.end(e) })
 	s.all = append(s.all, e)
 	return x.Export, nil
+}
+
+// reserve counts an export that is being opened, unless there are too many.
+func (s *Manager) reserve() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.all)+s.opening >= maxExports {
+		return false
+	}
+	s.opening++
+	return true
 }
 
 // identify adds the VM's identity to an export. It fails if the name has passed to another VM meanwhile.
