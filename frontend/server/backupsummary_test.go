@@ -3,11 +3,13 @@ package server_test
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/internal/release"
 )
@@ -68,5 +70,43 @@ func TestNotesAndSummariesWaitForTheEndOfAnUpgrade(t *testing.T) {
 			_, err = l.admin.Backups().PutJob(t.Context(), "nightly", job)
 			require.ErrorContains(t, err, "new in release 0.5")
 		}
+	})
+}
+
+func TestOnlyAdministratorsWriteNotesAndOwnersReadOnlyTheirs(t *testing.T) {
+	onBackupLab(t, release.Level05, []string{"a"}, func(t *testing.T, l *backupLab) {
+		ctx := t.Context()
+		l.define(0, "web", "web", "")
+		l.job(1)
+		l.run()
+		all, err := l.owner.VMs().Backups(ctx, "web")
+		require.NoError(t, err)
+		set := func(c *client.Client, text string) error {
+			_, err := c.Backups().SetNotes(ctx, "offsite", all[0].ID, text)
+			return err
+		}
+		refused(t, http.StatusForbidden, set(l.owner, "mine"))
+		_, err = l.owner.Backups().RunWith(ctx, "nightly", v1.BackupRun{Notes: "mine"})
+		refused(t, http.StatusForbidden, err)
+		for _, path := range []string{"/v1/alerts", "/v1/vms/demo/backups", "/v1/backup-targets/offsite/backups"} {
+			refused(t, http.StatusForbidden, l.owner.Do(ctx, http.MethodGet, path, "", nil, nil))
+		}
+		_, err = l.owner.Exports().Open(ctx, "web", v1.NewExport{})
+		refused(t, http.StatusForbidden, err)
+
+		for _, hostile := range []string{"\x1b[2J", "\u009b2J", "a\r\nBcc: x", "\x00", strings.Repeat("ä", 513)} {
+			require.ErrorContains(t, set(l.admin, hostile), "notes", hostile)
+			_, err = l.admin.Backups().RunWith(ctx, "nightly", v1.BackupRun{Notes: hostile})
+			require.ErrorContains(t, err, "notes", hostile)
+			_, err = l.admin.Backups().PutJob(ctx, "other", v1.BackupJob{Target: "offsite", Every: "1h", Notes: hostile})
+			require.ErrorContains(t, err, "notes", hostile)
+		}
+
+		// A client that edits notes sends back what it has read.
+		const text = "a\tb\n<b>c</b> \u0645\u06cc\u200c\u0634\u0648\u062f \U0001f469\u200d\U0001f4bb"
+		require.NoError(t, set(l.admin, text))
+		all, err = l.owner.VMs().Backups(ctx, "web")
+		require.NoError(t, err)
+		require.Equal(t, text, all[0].Notes)
 	})
 }

@@ -73,7 +73,7 @@ func (s *Manager) Select(ctx context.Context, name string, vm backup.Subject, wa
 
 func describeBackup(b *backup.Backup) v1.Backup {
 	x := v1.Backup{ID: b.ID, Origin: b.Origin, Made: b.Made, Damage: log.Printable(b.Damage), Kept: b.Kept, Disks: []v1.BackupDisk{}}
-	x.Notes = log.Printable(b.Notes)
+	x.Notes = b.Notes // they were checked when they were read, and a client that edits them sends them back
 	if b.VM == nil {
 		x.Omitted = b.Settings.Omitted
 		return x
