@@ -14,6 +14,7 @@ import (
 	"ringo/api/v1"
 	"ringo/control/alert"
 	"ringo/internal/vmid"
+	"ringo/testkit/tier"
 )
 
 // coordinator asks for summaries as the alerts do, and keeps the marks as their ledger does.
@@ -178,4 +179,28 @@ func TestSummaryOfManyVMsIsShortAndBeginsWithTheFailures(t *testing.T) {
 	text, err := json.Marshal(n.Run)
 	require.NoError(t, err)
 	require.Less(t, len(text), 8<<10)
+}
+
+func TestARunOf2000VMsHasOneSummary(t *testing.T) {
+	tier.Long(t)
+	synctest.Test(t, func(t *testing.T) {
+		placed, all := map[string]string{}, []vmid.Ref{}
+		for i := range 2000 {
+			name := fmt.Sprint("vm", i)
+			placed[name], all = []string{"a", "b"}[i%2], append(all, vmid.Ref{Name: name})
+		}
+		s := newSite(t, placed, summedUp(bundle.SummaryAlways))
+		s.takes, s.tick = 3*time.Second, time.Minute
+		s.failing["vm7"] = errors.New("two\nlines \x1b[2J\xff")
+		a, _ := s.start("a"), s.start("b")
+		c := coordinatorOn(a, true)
+		c.after(10 * time.Minute)
+		require.NoError(t, a.RequestWithNotes(t.Context(), "night", all, "by hand"))
+		got := c.after(3 * time.Hour)
+		require.Len(t, got, 2, "the requested run, and the scheduled one")
+		for _, text := range got {
+			require.Regexp(t, "1999 of 2000 backups made on s3 in 5[01]m", text)
+			require.NotContains(t, text, "\x1b")
+		}
+	})
 }
