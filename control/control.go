@@ -248,7 +248,7 @@ func New(c Config) *Control {
 	x.Restores = &restore.Manager{
 		Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, VMs: x.VMs, Overview: x.Overview, HA: x.HA,
 		Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,
-		Fetcher: &restore.Fetcher{Node: n, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, Log: l.Log, HA: x.HA, Targets: x.BackupTargets},
+		Fetcher: &restore.Fetcher{Node: n, Cluster: cluster, Events: l.Events, Tasks: l.Tasks, Heap: l.Heap, Log: l.Log, HA: x.HA, Targets: x.BackupTargets},
 	}
 	x.Owners = &owners.Manager{
 		Node: n, Cluster: cluster, Users: c.Users, VMs: x.VMs, Volumes: l.Volumes, Locator: x.Locator, Editor: x.Editor, Targets: x.BackupTargets,

@@ -237,24 +237,55 @@ func TestARestoreDoesNotReplaceAHalfFilledVolume(t *testing.T) {
 	require.Contains(t, ok(t, "volume", "list"), "main/data-2")
 }
 
-// fillPool leaves half of its reserve free in the pool main, by the volume main/filler.
+// fillPool leaves half of its reserve free in the pool main.
 func fillPool(t *testing.T, s *servertest.Site) {
+	fillPoolTo(t, s, func(reserve uint64) uint64 { return reserve / 2 })
+}
+
+// fillPoolTo has the volume main/filler take all of the pool main but the bytes that left returns.
+func fillPoolTo(t *testing.T, s *servertest.Site, left func(reserve uint64) uint64) {
 	ok(t, "volume", "create", "main/filler", "1G")
 	p, name, err := s.Node.Pools.Volume("main/filler")
 	require.NoError(t, err)
 	filler, err := p.Volume(name)
 	require.NoError(t, err)
 	all, free := p.Space()
-	require.NoError(t, block.WriteAt(filler, slices.Repeat([]byte{1}, int(free-pool.ImportReserve(all)/2)&^511), 0))
+	require.NoError(t, block.WriteAt(filler, slices.Repeat([]byte{1}, int(free-left(pool.ImportReserve(all)))&^511), 0))
 	require.NoError(t, filler.Close())
 }
 
 func TestALiveRestoreLeavesTheLastSpaceToOtherVMs(t *testing.T) {
-	s, _, _ := backedUpDemo(t)
-	fillPool(t, s)
+	s, bucket, _ := backedUpDemo(t)
+	deliver := withholdData(bucket)
 	ok(t, "backup", "restore", "--target", "offsite", "demo", "copy", "--live")
+	fillPool(t, s)
+	deliver()
 	awaitOutput(t, "reserved for the writes of running VMs", "task", "list")
 	require.Regexp(t, `copy +running .* % restored`, ok(t, "vm", "list"))
+}
+
+// The pool would make room by emptying its trash, which is all that can undo the restore.
+func TestALiveRestoreReplacesNothingUnlessItsDataFits(t *testing.T) {
+	s, bucket, _ := backedUpDemo(t)
+	fillPoolTo(t, s, func(reserve uint64) uint64 { return reserve + 128<<10 })
+	refused(t, "the pool main has room for", "backup", "restore", "--target", "offsite", "demo", "--replace", "--live")
+	requireContent(t, someDisk, "main/data")
+	require.False(t, isHeld(bucket))
+	refused(t, "the pool main has room for", "backup", "test", "demo", "--within", "1s", "--keep")
+	ok(t, "backup", "test", "demo", "--within", "1s")
+
+	ok(t, "volume", "delete", "main/filler")
+	fillPoolTo(t, s, func(reserve uint64) uint64 { return reserve + 1<<20 }) // less than the disk's size
+	ok(t, "backup", "restore", "--target", "offsite", "demo", "--replace", "--live")
+	awaitOutput(t, `fetch the rest of VM demo +ann +done`, "task", "list")
+}
+
+func TestNoTestBootBeginsInAFullPool(t *testing.T) {
+	s, _, _ := backedUpDemo(t)
+	fillPool(t, s)
+	_, _, errOut := call("backup", "test", "demo", "--within", "1s")
+	require.Contains(t, errOut, "reserved for the writes of running VMs")
+	require.NotContains(t, errOut, "has ended early")
 }
 
 func TestALiveRestoreTakesOverNoVolume(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -33,6 +34,8 @@ type backupTarget struct {
 	fault  atomic.Pointer[targetFault]
 	// always applies beside fault, and outlasts it.
 	always atomic.Pointer[targetFault]
+	// silent, if set, is the end of a URL at which no request is answered.
+	silent atomic.Pointer[string]
 	// linked, if set, takes the place of bucket and its faults.
 	linked target.Store
 	// panicAt is the number of the operation that panics in each new client; 0 for none.
@@ -41,12 +44,15 @@ type backupTarget struct {
 
 // opener returns the access of one boot, which ends with its power.
 func (t *backupTarget) opener(m *machine, b *boot) func(target.Config) (target.Store, error) {
-	return func(target.Config) (target.Store, error) {
+	return func(c target.Config) (target.Store, error) {
 		if t.linked != nil {
 			return t.linked, nil
 		}
 		client := t.bucket.Client()
 		client.SetFaults(targettest.Faults{Delay: 10 * latency, PanicAt: int(t.panicAt.Load()), Before: func(ctx context.Context, o targettest.Operation) (err error) {
+			if silent := t.silent.Load(); silent != nil && strings.HasSuffix(c.URL, *silent) {
+				return delayedBy(time.Minute, targettest.ErrVanished)(ctx, o)
+			}
 			if fault := t.fault.Load(); fault != nil {
 				err = (*fault)(ctx, o)
 			}

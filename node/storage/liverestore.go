@@ -334,14 +334,21 @@ func (s *LiveRestores) Copy(ctx context.Context, full string) error {
 
 // CheckRoom fails if a volume's pool has only the space that an import leaves to the running VMs.
 func (s *LiveRestores) CheckRoom(full string) error {
-	p, _, err := s.pools.locate(full)
+	_, err := s.Room(poolOf(full))
+	return err
+}
+
+// Room returns how many bytes restores may still add to a pool. It fails as CheckRoom does.
+func (s *LiveRestores) Room(poolName string) (uint64, error) {
+	p, _, err := s.pools.locate(poolName + "/")
 	if err != nil {
-		return err
+		return 0, err
 	}
-	if all, free := p.Space(); free < pool.ImportReserve(all) {
-		return errcode.NoSpace.Errorf("the pool %s has only the space left that is reserved for the writes of running VMs", poolOf(full))
+	all, free := p.Space()
+	if free < pool.ImportReserve(all) {
+		return 0, errcode.NoSpace.Errorf("the pool %s has only the space left that is reserved for the writes of running VMs", poolName)
 	}
-	return nil
+	return free - pool.ImportReserve(all), nil
 }
 
 // endCopy takes the result of a layer's Copy.

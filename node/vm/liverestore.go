@@ -77,6 +77,9 @@ func (v *VM) Restores() (all map[string]storage.RestoreStatus) {
 	return all
 }
 
+// NotifyRestores fires the watches for a change of what Restores returns.
+func (v *VM) NotifyRestores() { v.notify() }
+
 // awaitedBackup says which disk waits for the target of its live restore; empty if none does.
 func (s *Backends) awaitedBackup() string {
 	for _, d := range s.vm.Definition().Disks {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ringo/control/backup/catalog"
+	"ringo/control/cluster/peers"
 	"ringo/control/event"
-	"ringo/control/fault"
 	"ringo/control/task"
 	"ringo/control/vm/ha"
 	"ringo/internal/wait"
@@ -29,17 +29,13 @@ const (
 	liveTerm = 14 * 24 * time.Hour
 	// scanInterval is the time between two looks for half-filled volumes.
 	scanInterval = 10 * time.Second
-	// holdRetry is the pause after a hold has failed.
-	holdRetry = time.Minute
-	// orphanDelay is how long a map without a volume, or a cluster volume without a VM, is left alone. The restore
-	// that has made it may still be at work on another node.
-	orphanDelay = 5 * time.Minute
 )
 
 // Fetcher carries live restores on: it reads their backups for the guests, holds those backups, and runs the tasks that
 // fetch the rest. Its state follows from the half-filled volumes in the pools, so it resumes after a restart.
 type Fetcher struct {
 	Node    *node.Node
+	Cluster *peers.Cluster
 	Events  *event.Feed
 	Tasks   *task.Manager
 	Heap    *budget.Account
@@ -86,7 +82,7 @@ func (f *Fetcher) register(o storage.RestoreOrigin) *liveRestore {
 		f.restores = map[string]*liveRestore{}
 	}
 	if f.restores[o.Restore] == nil {
-		f.restores[o.Restore] = &liveRestore{origin: o, source: newBackupSource(f.Targets, f.Heap, o.Target, o.Backup)}
+		f.restores[o.Restore] = &liveRestore{origin: o, source: newBackupSource(f.Targets, f.Heap, o)}
 	}
 	return f.restores[o.Restore]
 }
@@ -219,102 +215,6 @@ func (f *Fetcher) stop() {
 		}
 		f.dropHold(was.of, false)
 	}
-}
-
-// scanner is the state of Run.
-type scanner struct {
-	*Fetcher
-	orphans, lastOrphans map[string]time.Time // since when each was seen, in this scan and in the one before
-}
-
-func (s *scanner) scan(ctx context.Context) {
-	pools := s.Node.Pools
-	s.orphans, s.lastOrphans = map[string]time.Time{}, s.orphans
-	before := s.settled() // first: a restore that settles later may have volumes that the list below lacks
-	volumes, stray := pools.HalfFilled()
-	pools.Restores.Forget()
-	for _, m := range stray {
-		if s.isLongOrphaned(m) {
-			_ = pools.DeleteStrayMap(m) // the next scan tries again
-		}
-	}
-
-	own, unreadable := map[string][]string{}, map[string]error{}
-	for _, volume := range volumes {
-		if !s.isOwn(ctx, volume) {
-			continue
-		}
-		status, err := pools.Restores.Load(volume)
-		if err != nil {
-			unreadable[volume] = err
-			continue
-		}
-		s.restoreOf(status.RestoreOrigin)
-		own[status.Restore] = append(own[status.Restore], volume)
-	}
-	s.update(func() { s.unreadable = unreadable })
-
-	for _, was := range before {
-		if len(own[was.origin.Restore]) == 0 && was.task == nil {
-			s.end(was.of, len(unreadable) == 0 && s.isDone(was.volumes)) // else they may be another node's now
-		}
-	}
-	for _, now := range s.settled() {
-		if volumes := own[now.origin.Restore]; len(volumes) > 0 {
-			s.carryOn(ctx, now, volumes)
-		}
-	}
-}
-
-// carryOn starts the copy of a restore and holds its backup, as far as that is due.
-func (s *scanner) carryOn(ctx context.Context, now restoreView, volumes []string) {
-	r := now.of
-	s.update(func() { r.volumes = volumes })
-	if now.hold == nil && time.Since(now.holdTried) >= holdRetry {
-		_, subject := s.subjectOf(volumes)
-		if err := s.placeHold(ctx, r, subject); err != nil && now.holdErr == nil && ctx.Err() == nil {
-			s.Log.Logf(log.LevelWarn, "the backup %s cannot be held for its live restore: %s", r.origin.Backup, fault.Summary(err))
-		}
-	}
-	if now.task == nil && !r.origin.OnDemand && !time.Now().Before(now.retryAt) && ctx.Err() == nil {
-		s.startCopy(r, volumes)
-	}
-}
-
-// isOwn reports whether this node is the one to fill a volume. In a cluster pool that is the node of its VM. A volume
-// that has outlived its VM stays with that node, and after a restart goes to any.
-func (s *scanner) isOwn(ctx context.Context, volume string) bool {
-	if s.Node.Pools.ClusterPool(volume) == nil {
-		return true
-	}
-	if v := s.userOf(volume); v != nil {
-		return v.CheckNotTaken() == nil
-	}
-	users, err := s.Node.VMs.OtherUsers(ctx, "", []string{volume})
-	if len(users[volume]) > 0 {
-		return false
-	}
-	_, known := s.Node.Pools.Restores.Status(volume)
-	return known || err == nil && s.isLongOrphaned(volume) && !s.isInUse(volume)
-}
-
-func (s *scanner) isInUse(volume string) bool {
-	p, name, err := s.Node.Pools.Listing(volume)
-	if err != nil {
-		return true
-	}
-	info, _ := p.Stat(name)
-	return info.InUse
-}
-
-// isLongOrphaned notes an orphan, and reports whether each scan has seen it for orphanDelay.
-func (s *scanner) isLongOrphaned(volume string) bool {
-	since, seen := s.lastOrphans[volume]
-	if !seen {
-		since = time.Now()
-	}
-	s.orphans[volume] = since
-	return time.Since(since) >= orphanDelay
 }
 
 // userOf returns the VM without HA on this node that has one of some volumes, or nil.

@@ -30,12 +30,16 @@ const (
 
 // startCopy starts the task that fills the volumes of a restore.
 func (f *Fetcher) startCopy(r *liveRestore, volumes []string) {
+	if err := r.source.reserve(); err != nil {
+		f.ended(r, err, false)
+		return
+	}
 	name, subject := f.subjectOf(volumes)
 	user := locked.Get(&f.mu, func() string { return r.user })
 
 	registered := make(chan struct{})
 	defer close(registered)
-	t, err := f.Tasks.OfVM(name).StartReserving(user, "fetch the rest of "+subject, hydrate.CopyHeap, func(ctx context.Context, t *task.Task) error {
+	t, err := f.Tasks.OfVM(name).Start(user, "fetch the rest of "+subject, 0, func(ctx context.Context, t *task.Task) error {
 		<-registered
 		err := errdefs.ErrInternal // what ended gets if fill panics
 		defer func() { f.ended(r, err, ctx.Err() != nil) }()
@@ -56,7 +60,9 @@ func (f *Fetcher) startCopy(r *liveRestore, volumes []string) {
 
 // ended records the outcome of a copy.
 func (f *Fetcher) ended(r *liveRestore, err error, canceled bool) {
+	var volumes []string
 	f.update(func() {
+		volumes = r.volumes
 		r.task, r.failure = nil, err
 		switch {
 		case canceled:
@@ -66,7 +72,7 @@ func (f *Fetcher) ended(r *liveRestore, err error, canceled bool) {
 		}
 		r.retryAt = time.Now().Add(r.pause)
 	})
-	f.Node.VMs.Notify()
+	f.notifyVM(volumes)
 	f.Events.Changed("volumes")
 	f.changed.Notify()
 }
@@ -107,10 +113,19 @@ func (f *Fetcher) report(ctx context.Context, t *task.Task, r *liveRestore, volu
 		t.Progress(done, total)
 		f.update(func() { r.advanced, r.failure = time.Now(), nil })
 		if 100*done/total != 100*last/total {
-			f.Node.VMs.Notify()
+			f.notifyVM(volumes)
 		}
 		last = done
 	}
+}
+
+// notifyVM announces that the restore of some volumes has advanced or ended.
+func (f *Fetcher) notifyVM(volumes []string) {
+	if v := f.userOf(volumes...); v != nil {
+		v.NotifyRestores()
+		return
+	}
+	f.Node.VMs.Notify() // a VM may have them until its next start
 }
 
 func (f *Fetcher) missing(volumes []string) (bytes uint64) {

@@ -126,7 +126,8 @@ func (r *restoring) runLive(ctx context.Context, t *task.Task, target string) er
 }
 
 // checkBackup fails if check finds that the target lacks a part of the backup. A live restore would notice that only
-// after it has replaced a VM, and a test that reads only what its guest needs would not notice it at all.
+// after it has replaced a VM, and a test that reads only what its guest needs would not notice it at all. It also
+// fails if the pools lack the space.
 func (r *restoring) checkBackup(ctx context.Context, target string, check func(*repository.Repository, context.Context, *backup.Backup) error) error {
 	if r.live == nil {
 		return nil
@@ -136,5 +137,8 @@ func (r *restoring) checkBackup(ctx context.Context, target string, check func(*
 		defer open.Close()
 		err = check(open.Repository, ctx, r.backup)
 	}
-	return catalog.Explain(target, err)
+	if err != nil {
+		return catalog.Explain(target, err)
+	}
+	return r.checkSpace(ctx, open.Repository)
 }

@@ -14,6 +14,7 @@ import (
 	"ringo/internal/locked"
 	"ringo/internal/panics"
 	"ringo/memory/budget"
+	"ringo/node/storage"
 	"ringo/storage/hydrate"
 )
 
@@ -22,13 +23,14 @@ import (
 type backupSource struct {
 	targets    *catalog.Manager
 	heap       *budget.Account
+	heapBytes  uint64
 	target, id string
 	connecting chan struct{} // a lock whose wait can be canceled
 
 	mu      sync.Mutex
 	backup  *backup.Backup // nil until it is known
 	current *connection    // nil while there is none
-	charged bool           // heap has been charged for the reader
+	charged bool           // heap has been charged heapBytes
 	closed  bool
 }
 
@@ -40,11 +42,16 @@ type connection struct {
 	users  int // the reads, and the source while this is its current connection
 }
 
-func newBackupSource(targets *catalog.Manager, heap *budget.Account, target, id string) *backupSource {
-	return &backupSource{targets: targets, heap: heap, target: target, id: id, connecting: make(chan struct{}, 1)}
+func newBackupSource(targets *catalog.Manager, heap *budget.Account, o storage.RestoreOrigin) *backupSource {
+	s := &backupSource{targets: targets, heap: heap, heapBytes: repository.ReaderHeap, target: o.Target, id: o.Backup, connecting: make(chan struct{}, 1)}
+	if !o.OnDemand {
+		s.heapBytes += hydrate.CopyHeap
+	}
+	return s
 }
 
-// reserve charges the memory of the reader, once.
+// reserve charges the memory of the reader and the copy, once. Only the copy ends a restore and so frees its memory, so it
+// must not depend on memory that others can take.
 func (s *backupSource) reserve() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +61,7 @@ func (s *backupSource) reserve() error {
 	if s.charged {
 		return nil
 	}
-	err := fault.Reserve(s.heap, repository.ReaderHeap, "a live restore")
+	err := fault.Reserve(s.heap, s.heapBytes, "a live restore")
 	s.charged = err == nil
 	return err
 }
@@ -141,7 +148,7 @@ func (s *backupSource) release(c *connection, retire bool) {
 func (s *backupSource) close() {
 	locked.Do(&s.mu, func() {
 		if s.charged {
-			s.heap.Give(repository.ReaderHeap)
+			s.heap.Give(s.heapBytes)
 		}
 		s.closed, s.charged = true, false
 	})
