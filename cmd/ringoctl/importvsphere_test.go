@@ -50,10 +50,10 @@ func TestImportFromVSphere(t *testing.T) {
 
 	require.Contains(t, fails(t, v.args("*")...), "--network DC0_DVPG0=NETWORK")
 	require.YAMLEq(t, `{name: web, notes: "Owner: ann", uuid: 5c241f42-a87f-fa60-6af6-a46351ced0eb, autostart: false, machine: ringo-4, os: linux,
-  firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M, disks: [{volume: main/web-disk0, bus: sata}, {volume: main/web-disk1, bus: sata}],
+  firmware: uefi, secure-boot: true, vcpus: 2, cores-per-socket: 1, memory: 16M, disks: [{volume: main/web-disk0, bus: sata}, {volume: main/web-disk1, bus: sata}],
   nics: [{network: lan, model: e1000e, mac: "00:50:56:aa:00:01", vlan: 30}]}`, ok(t, v.args("DC0/vm/*/DC0_H0_VM0", "web", "--dry-run", "--devices", "modern")...))
 	require.YAMLEq(t, `{name: web, notes: "Owner: ann", uuid: 5c241f42-a87f-fa60-6af6-a46351ced0eb, autostart: false, machine: ringo-4, os: linux,
-  smbios-serial: "VMware-42 1f 24 5c 7f a8 60 fa-6a f6 a4 63 51 ce d0 eb", firmware: uefi, secure-boot: true, vcpus: 2, memory: 16M,
+  smbios-serial: "VMware-42 1f 24 5c 7f a8 60 fa-6a f6 a4 63 51 ce d0 eb", firmware: uefi, secure-boot: true, vcpus: 2, cores-per-socket: 1, memory: 16M,
   boot-order: [disk1, disk, cdrom],
   disks: [{volume: main/web-disk1, bus: pvscsi, scsi-id: "0:0", vendor: VMware, product: Virtual disk},
     {volume: main/web-disk0, bus: pvscsi, scsi-id: "3:0", vendor: VMware, product: Virtual disk}],

@@ -217,6 +217,7 @@ type item struct {
 	AddressOnParent     string
 	Connection          string
 	Config              []setting // VMware's
+	CoresPerSocket      string    // likewise
 
 	// The rest is oVirt's.
 	OVirtID           string `xml:"InstanceId"`

@@ -133,6 +133,7 @@ func (r *systemReader) addItem(i *item) (err error) {
 		if i.VirtualQuantity == "" {
 			r.VCPUs = number(i.Sockets, 0) * number(i.Cores, 1) * number(i.Threads, 1)
 		}
+		r.CoresPerSocket = number(r.expand(i.CoresPerSocket), number(i.Cores, 0)*number(i.Threads, 1))
 		if r.VCPUs < 1 {
 			return fmt.Errorf("found %.40q, expected a number of CPUs", i.VirtualQuantity)
 		}

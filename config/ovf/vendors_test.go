@@ -124,6 +124,7 @@ func TestOVirtDevices(t *testing.T) {
 		hardware: twoDisks(typeDisk, "", "") + device(typeNIC, "Connection=lan ResourceSubType=3") + device(typeCPU, "num_of_sockets=2 cpu_per_socket=3")}
 	a := p.read(t)
 	require.Equal(t, []any{bundle.BusVirtio, bundle.BusVirtio, []NIC{{Network: "lan", Model: bundle.ModelVirtio}}, 6, "shop\nold"}, []any{a.Disks[0].Bus, a.Disks[1].Bus, a.NICs, a.VCPUs, a.Annotation})
+	require.Equal(t, 3, a.CoresPerSocket)
 	p.system = `<OperatingSystemSection id="122"/>`
 	a = p.read(t)
 	require.Equal(t, []any{bundle.BusSATA, bundle.BusVirtio}, []any{a.Disks[0].Bus, a.Disks[1].Bus})
@@ -278,4 +279,9 @@ func TestNestingIsKept(t *testing.T) {
 		require.True(t, p.read(t).Nested, p)
 	}
 	require.False(t, parts{}.read(t).Nested)
+}
+
+func TestSocketsOfVMware(t *testing.T) {
+	require.Equal(t, 2, parts{hardware: device(typeCPU, "VirtualQuantity=4 CoresPerSocket=2")}.read(t).CoresPerSocket)
+	require.Zero(t, parts{hardware: device(typeCPU, "VirtualQuantity=4")}.read(t).CoresPerSocket)
 }

@@ -18,10 +18,10 @@ import (
 // /etc/pve/qemu-server/100.conf, without snapshots and pending changes.
 type VM struct {
 	vmimport.Findings
-	settings    map[string]string
-	description string
-	vcpus       int
-	memory      uint64
+	settings     map[string]string
+	description  string
+	vcpus, cores int
+	memory       uint64
 }
 
 // Parse reads a configuration in UTF-8.
@@ -79,6 +79,7 @@ func (vm *VM) readSize() error {
 	memory, errMemory := number("memory", cmp.Or(vm.options("memory", "current")["current"], "512"))
 	cores, errCores := number("cores", cmp.Or(s["cores"], "1"))
 	sockets, errSockets := number("sockets", cmp.Or(s["sockets"], "1"))
+	vm.cores = cores
 	vm.vcpus, vm.memory = cores*sockets, uint64(memory)<<20
 	if online, err := number("vcpus", s["vcpus"]); err == nil {
 		vm.vcpus = online

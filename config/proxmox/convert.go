@@ -20,7 +20,7 @@ func (vm *VM) Convert(find func(names []string) string, open vmimport.Opener, sk
 	s := &vmimport.System{
 		Name: vm.settings["name"], Annotation: vm.description, UUID: strings.ToLower(vm.options("smbios1", "")["uuid"]), VCPUs: vm.vcpus, Memory: vm.memory,
 		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.settings["tpmstate0"] != "", SerialNumber: vm.serialNumber(),
-		HasAgent: isOn(vm.options("agent", "enabled")["enabled"]),
+		HasAgent: isOn(vm.options("agent", "enabled")["enabled"]), CoresPerSocket: vm.cores,
 	}
 	if strings.HasPrefix(vm.settings["ostype"], "w") {
 		s.OS = bundle.OSWindows
@@ -245,7 +245,7 @@ func (vm *VM) noteLosses(s *vmimport.System) {
 		vm.Note("the disk %.200q is left out, since it is not connected to the VM", vm.settings[key])
 	}
 	lost := vm.devices("hostpci", "usb", "virtiofs", "serial", "parallel", "audio", "rng")
-	for _, key := range []string{"args", "hookscript", "ivshmem", "watchdog", "amd-sev", "intel-tdx"} {
+	for _, key := range []string{"args", "hookscript", "ivshmem", "watchdog", "amd-sev", "intel-tdx", "affinity"} {
 		if vm.settings[key] != "" {
 			lost = append(lost, key)
 		}

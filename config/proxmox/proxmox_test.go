@@ -63,7 +63,7 @@ vmstate: nas:101/vm-101-state-before.raw
 	require.EqualValues(t, 32<<30, s.Disks[0].Capacity)
 	s.Disks, s.CDROMs = nil, nil
 	require.Equal(t, &vmimport.System{
-		Name: "web", Annotation: "Owner: ann\nsecond line", UUID: "7d1a2b3c-0000-4000-8000-00000000000a", VCPUs: 4, Memory: 3 << 30, OS: bundle.OSLinux,
+		Name: "web", Annotation: "Owner: ann\nsecond line", UUID: "7d1a2b3c-0000-4000-8000-00000000000a", VCPUs: 4, CoresPerSocket: 2, Memory: 3 << 30, OS: bundle.OSLinux,
 		Firmware: bundle.FirmwareUEFI, SecureBoot: true, TPM: true, CDFirst: true, NICs: []vmimport.NIC{
 			{Network: "vmbr0", Model: bundle.ModelVirtio, MAC: "bc:24:11:aa:00:01", VLAN: 30, Device: vmimport.NICDevice{Model: bundle.ModelVirtio, Slot: 18}},
 			{
@@ -138,4 +138,10 @@ smbios1: manufacturer=QWNtZQ==,base64=1
 	for i, want := range wanted {
 		require.Contains(t, vm.Notes[i], want)
 	}
+}
+
+func TestSockets(t *testing.T) {
+	vm, s, _ := convert(t, "memory: 64\nsockets: 2\ncores: 6\naffinity: 0-11\n")
+	require.Equal(t, []int{12, 6}, []int{s.VCPUs, s.CoresPerSocket})
+	require.Contains(t, strings.Join(vm.Notes, "\n"), "affinity")
 }

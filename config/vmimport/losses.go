@@ -29,6 +29,7 @@ var lostSettings = []struct {
 	{[]string{"smbios.reflecthost", "serialnumber.reflecthost", "smbios.assettag", "hw.model", "board-id"}, LostSMBIOS},
 	{[]string{"cpuid.1.eax", "cpuid.1.ecx", "cpuid.1.edx", "cpuid.80000001.edx"}, "the VM had a CPUID mask, which is not kept; see the key cpuid"},
 	{[]string{"tools.synctime", "tools.synctimewithhost"}, "VMware Tools kept the guest's clock right; give the guest a time server"},
+	{[]string{"sched.cpu.min"}, "the VM had a CPU reservation in MHz, which is not kept; see the key cpu-reservation"},
 	{[]string{"rtc.starttime"}, "the VM's clock started at a fixed time (rtc.startTime), and here has the real time"},
 	{[]string{"sharedfolder0.present"}, "the VM's shared folders are left out"},
 	{[]string{"usb.autoconnect.device0"}, "the USB devices that were connected to the VM are left out"},

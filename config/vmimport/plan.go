@@ -30,6 +30,7 @@ type definition struct {
 	Agent        bool            `yaml:"agent,omitempty"`
 	BootOrder    []string        `yaml:"boot-order,omitempty,flow"`
 	VCPUs        int             `yaml:"vcpus"`
+	Cores        int             `yaml:"cores-per-socket,omitempty"`
 	Memory       string          `yaml:"memory"`
 	Disks        []definedDisk   `yaml:"disks,omitempty"`
 	CDROMs       []definedDisk   `yaml:"cdroms,omitempty"`
@@ -128,6 +129,7 @@ func Make(s *System, o Options) (*Plan, error) {
 	case s.Nested && s.OS == bundle.OSWindows:
 		p.note("the VM keeps nested virtualization, but Hyper-V, which VBS and WSL 2 use, is untested in Ringo; if Windows does not boot, set nested=false")
 	}
+	vm.Cores = p.coresPerSocket(s, o)
 	if s.CDFirst {
 		vm.BootOrder = []string{"cdrom", "disk"}
 	}

@@ -7,26 +7,27 @@ import (
 
 // System is a VM of another hypervisor, in Ringo's terms.
 type System struct {
-	Name          string // as the source has it
-	Annotation    string
-	UUID          string // as the guest has seen it; "" for a new one
-	SerialNumber  string // in SMBIOS; "" if it is not known
-	VCPUs         int
-	Memory        uint64 // bytes
-	OS            bundle.OS
-	Firmware      bundle.Firmware
-	SecureBoot    bool
-	TPM           bool
-	UEFIVariables []byte // an image of OVMF's flash; nil if they are not kept
-	Nested        bool   // the guest could run a hypervisor
-	CDFirst       bool   // it boots from a CD before its disks
-	HasAgent      bool   // it had a port for qemu-guest-agent
-	IsFromVMware  bool
-	Disks         []Disk // the boot disk first
-	Detached      []Disk // the disks with a file that are not connected to the VM
-	CDROMs        []Disk // the drives that hold an image
-	NICs          []NIC
-	Properties    []Property
+	Name           string // as the source has it
+	Annotation     string
+	UUID           string // as the guest has seen it; "" for a new one
+	SerialNumber   string // in SMBIOS; "" if it is not known
+	VCPUs          int
+	CoresPerSocket int    // 0 if it is not known
+	Memory         uint64 // bytes
+	OS             bundle.OS
+	Firmware       bundle.Firmware
+	SecureBoot     bool
+	TPM            bool
+	UEFIVariables  []byte // an image of OVMF's flash; nil if they are not kept
+	Nested         bool   // the guest could run a hypervisor
+	CDFirst        bool   // it boots from a CD before its disks
+	HasAgent       bool   // it had a port for qemu-guest-agent
+	IsFromVMware   bool
+	Disks          []Disk // the boot disk first
+	Detached       []Disk // the disks with a file that are not connected to the VM
+	CDROMs         []Disk // the drives that hold an image
+	NICs           []NIC
+	Properties     []Property
 }
 
 // Disk is a disk or a CD.

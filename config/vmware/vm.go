@@ -34,6 +34,7 @@ type VM struct {
 	UUID             string // uuid.bios, in any notation
 	HardwareVersion  int
 	VCPUs            int
+	CoresPerSocket   int    // 0 if VMware chooses them at each start
 	Memory           uint64 // bytes
 	EFI, SecureBoot  bool
 	TPM              bool
@@ -90,7 +91,7 @@ func (vm *VM) Convert(open vmimport.Opener, skip []string) *vmimport.System {
 	s := &vmimport.System{
 		Name: vm.Name, Annotation: strings.TrimSpace(strings.ReplaceAll(vm.Annotation, "\r\n", "\n")), UUID: vm.guestUUID(), VCPUs: vm.VCPUs, Memory: vm.Memory,
 		OS: bundle.OSLinux, Firmware: bundle.FirmwareBIOS, TPM: vm.TPM, NICs: vm.NICs, Properties: vm.Properties,
-		Nested: vmimport.HadNesting(vm.setting), SerialNumber: vm.serialNumber(), IsFromVMware: true,
+		Nested: vmimport.HadNesting(vm.setting), SerialNumber: vm.serialNumber(), IsFromVMware: true, CoresPerSocket: vm.CoresPerSocket,
 	}
 	if vm.isWindows() {
 		s.OS = bundle.OSWindows

@@ -100,6 +100,10 @@ func ParseVMX(text []byte) (*VM, error) {
 	if vm.VCPUs, err = strconv.Atoi(cmp.Or(s["numvcpus"], "1")); err != nil || vm.VCPUs < 1 {
 		return nil, fmt.Errorf("numvcpus: found %.40q, expected a number of CPUs", s["numvcpus"])
 	}
+	cores := cmp.Or(s["cpuid.corespersocket"], "1")
+	if vm.CoresPerSocket, err = strconv.Atoi(cores); err != nil || vm.CoresPerSocket < 0 {
+		return nil, fmt.Errorf("cpuid.coresPerSocket: found %.40q, expected a number of cores", cores)
+	}
 	vm.HardwareVersion, _ = strconv.Atoi(s["virtualhw.version"])
 	if s["checkpoint.vmstate"] != "" {
 		vm.Refuse("the VM is suspended; resume it, and shut its guest down")

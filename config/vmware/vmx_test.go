@@ -71,7 +71,7 @@ ethernet3.present = "FALSE"
 `+drive("scsi0:10", "c.vmdk", "")+drive("SCSI0:2", `sub\b.vmdk`, "scsi-hardDisk")+drive("nvme0:0", "a.vmdk", "")+
 		drive("ide1:0", "x.iso", "cdrom-image")+drive("sata0:1", "auto detect", "cdrom-raw"))
 	require.Equal(t, &vmimport.System{
-		Name: "Büro 100%", Annotation: "say \"hi\"\na|b # c|22", UUID: "5c241f42-a87f-fa60-6af6-a46351ced0eb", VCPUs: 4, Memory: 64 << 20,
+		Name: "Büro 100%", Annotation: "say \"hi\"\na|b # c|22", UUID: "5c241f42-a87f-fa60-6af6-a46351ced0eb", VCPUs: 4, CoresPerSocket: 1, Memory: 64 << 20,
 		OS: bundle.OSWindows, Firmware: bundle.FirmwareUEFI, SecureBoot: true, CDFirst: true,
 		SerialNumber: "VMware-42 1f 24 5c 7f a8 60 fa-6a f6 a4 63 51 ce d0 eb", IsFromVMware: true,
 		Disks:  []vmimport.Disk{{Bus: bundle.BusNVMe, Name: "a.vmdk"}, {Bus: bundle.BusSATA, Name: "sub/b.vmdk"}, {Bus: bundle.BusSATA, Name: "c.vmdk"}},
@@ -213,4 +213,11 @@ func TestCDWithoutDeviceType(t *testing.T) {
 	require.Equal(t, []vmimport.Disk{{Name: "a.ISO"}}, s.CDROMs)
 	require.Empty(t, s.Disks)
 	require.Empty(t, vm.Obstacles)
+}
+
+func TestSockets(t *testing.T) {
+	for setting, want := range map[string]int{"": 1, `cpuid.coresPerSocket = "2"`: 2, `cpuid.coresPerSocket = "0"`: 0} {
+		_, s := convert(t, "memsize = \"64\"\nnumvcpus = \"4\"\n"+setting+"\n")
+		require.Equal(t, want, s.CoresPerSocket, setting)
+	}
 }

@@ -58,6 +58,7 @@ func (s *Session) Read(ctx context.Context, e Entry) (*VM, error) {
 	if len(r.devices) > maxDevices {
 		return nil, fmt.Errorf("the VM has more than %d devices", maxDevices)
 	}
+	vm.CoresPerSocket = c.number("hardware", "numCoresPerSocket")
 	vm.HardwareVersion, _ = strconv.Atoi(strings.TrimPrefix(c.str("version"), "vmx-"))
 	for _, o := range c.all("extraConfig") {
 		vm.Settings[strings.ToLower(o.str("key"))] = o.str("value")
@@ -144,6 +145,7 @@ func (r *reader) readFeatures() {
 	r.set("vpmc.enable", c.is("vPMCEnabled"))
 	r.set("sev.enable", c.is("sevEnabled"))
 	r.set("sgx.epcsize", c.number("sgxInfo", "epcSize") > 0)
+	r.set("sched.cpu.min", c.number("cpuAllocation", "reservation") > 0)
 	r.set("tools.synctime", c.is("tools", "syncTimeWithHost"))
 }
 
