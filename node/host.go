@@ -53,6 +53,9 @@ type Host struct {
 	// run on each, on average. That may be nil.
 	GuestCPUs int
 	HostTime  func() time.Duration
+	// OwnUse returns the time that all CPUs have spent on Ringo itself, and the bytes of its heap and stacks. It may be
+	// nil.
+	OwnUse func() (cpu time.Duration, memory uint64)
 	// Progress shows a line on the machine's consoles while Load waits. It may be nil.
 	Progress func(line string)
 	// PowerOff turns the machine off. It returns only if that failed.

@@ -99,6 +99,7 @@ type Node struct {
 
 	mu      sync.Mutex
 	closers []func()
+	ownCPU  time.Duration // the most that OwnUse has returned
 }
 
 // New makes a node without VMs.
@@ -154,8 +155,8 @@ func New(h Host) (*Node, error) {
 	})
 	n.VMs = vm.NewManager(vm.Env{
 		HV: h.HV, Log: n.Log, Memory: n.Memory, Overcommit: n.Overcommit, Storage: n.Backends, SAN: n.SAN, Shares: n.Shares, Networks: n.Networks, Config: n.Config, PCI: guestPCI{h.PCI, n.DriverVMs},
-		RemoteUsers: n.management.remoteUsers,
-		USB:         n.USB, Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
+		RemoteUsers: n.management.remoteUsers, CPUs: h.GuestCPUs,
+		USB: n.USB, Life: life, EndLife: end, StoreEject: func(v *vm.VM, drive int) error { return n.Editor.StoreEject(v, drive) },
 	})
 	n.Log.IdentifyVMs(n.VMs.KnownID)
 	n.HA = n.VMs.HA()

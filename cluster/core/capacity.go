@@ -7,6 +7,7 @@ import (
 
 	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
+	"ringo/internal/cpuclaim"
 	"ringo/memory/backing"
 )
 
@@ -35,9 +36,10 @@ func CapacityOf(s *state.State, up func(node string) bool, changed *state.VM) *C
 }
 
 // Report replaces what a node has reported for HA VMs.
-func (c *Capacity) Report(node string, a backing.Amounts) {
+func (c *Capacity) Report(node string, a backing.Amounts, localCPUs cpuclaim.Claim) {
 	if n := c.byName[node]; n != nil {
 		n.Memory, n.Swap, n.Unbacked = a.RAM, a.Swap, a.Unbacked
+		n.Claimed = localCPUs
 	}
 }
 
@@ -119,6 +121,9 @@ func (s Shortfalls) String() string {
 	}
 	if x.Best == "" {
 		return text + "no other is up and takes VMs; add a node, or end a node's maintenance"
+	}
+	if x.LackOfCPUs != "" {
+		return text + "it " + x.LackOfCPUs + "; stop a VM that reserves CPU time, change cpu-reservation or cpu-pins, or add a node"
 	}
 	return text + fmt.Sprintf("it needs %d MiB, and the most that a node would have left is %d MiB on %s; "+
 		"stop an HA VM, delete a local one, lower memory or memory-min, or add RAM, swap or a node", x.Needs>>20, x.Left>>20, x.Best)

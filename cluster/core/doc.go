@@ -24,5 +24,5 @@
 //
 // Package state has the replicated state, package place chooses nodes.
 //
-// Imports allowed: api/errcode, cluster/core/place, cluster/core/state, memory/backing.
+// Imports allowed: api/errcode, cluster/core/place, cluster/core/state, internal/cpuclaim, memory/backing.
 package core

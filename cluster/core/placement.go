@@ -19,6 +19,7 @@ func placementNodes(s *state.State, up func(node string) bool) (nodes []*place.N
 		}
 		o := m.Overcommit
 		n := &place.Node{Name: name, Site: m.Site, Memory: m.Memory, CPUs: m.CPUs, Swap: o.Swap, Unbacked: o.Unbacked, Wanted: o.Wanted, Nests: m.Nests()}
+		n.Reserves, n.Claimed = m.CPUs, m.LocalCPUs
 		nodes, byName[name] = append(nodes, n), n
 	}
 	return nodes, byName
@@ -55,6 +56,7 @@ func addOwned(nodes map[string]*place.Node, vms iter.Seq[*state.VM]) {
 func placementOf(v *state.VM) *place.VM {
 	p := &place.VM{Name: v.Name, Memory: v.TotalMemory(), CPUs: v.CPUs, Priority: v.Priority, AntiAffinity: v.AntiAffinity, Site: v.Site, Nodes: v.Nodes, Last: v.Owner, Refused: v.Refused}
 	p.Preferred, p.Affinity, p.Nested = v.Preferred, v.Affinity, v.Nested
+	p.Claim = v.CPUClaim
 	if v.MemoryMin != 0 {
 		p.Dynamic = &place.Dynamic{Min: v.MemoryMin, Device: v.DeviceMemory, Demand: v.Memory}
 	}

@@ -21,8 +21,11 @@ func SitesSuit(v *state.VM, primary, secondary string) bool {
 	return secondary == v.SecondarySite
 }
 
-// standbyOf returns what a secondary takes of its node. That is only memory, since its vCPUs do not run.
-func standbyOf(v *state.VM) *place.VM { return &place.VM{Name: v.Name, Memory: v.TotalMemory()} }
+// standbyOf returns what a secondary takes of its node. Its vCPUs do not run, but need their reservation
+// after a takeover.
+func standbyOf(v *state.VM) *place.VM {
+	return &place.VM{Name: v.Name, Memory: v.TotalMemory(), Claim: v.CPUClaim}
+}
 
 // roomForSecondaries returns the nodes with their VMs, and with the VMs that are about to fail over to them. A takeover
 // comes before the failover of a lost node's other VMs, and the next secondary must not take their room.
@@ -149,6 +152,12 @@ func (p *secondaryPlanner) chooseNode(v *state.VM, excluded func(node string) bo
 		return "", "no other node is up and takes VMs"
 	case len(candidates) > 0:
 		best := place.Closest(candidates, standbyOf(v))
+		if best == nil {
+			return "", "no other node that is up has the CPUs of its cpu-pins"
+		}
+		if why := best.LackOfCPUs(standbyOf(v)); why != "" {
+			return "", "a secondary " + why
+		}
 		return "", fmt.Sprintf("a secondary needs %d MiB of memory, and the most that a node has left is %d MiB on %s", v.TotalMemory()>>20, best.Free().RAM>>20, best.Name) +
 			reservedFor(p.state, best.Name)
 	case !slices.ContainsFunc(free, func(n *place.Node) bool { return v.MayRunOn(n.Name) }):

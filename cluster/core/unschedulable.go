@@ -36,7 +36,7 @@ func (l *leaderState) inBackoff(c *Core, vm string) bool {
 
 // WhyUnschedulable explains why no node can run a VM, or returns "" if a node that is up could.
 func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) string {
-	var refusing, gone, away, far, flat []string
+	var refusing, gone, away, far, flat, small []string
 	var candidates []*place.Node
 	_, nodes := placementNodes(s, up)
 	addOwned(nodes, others(s, v.Name))
@@ -52,6 +52,8 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 			far = append(far, name)
 		case v.Nested && !m.Nests():
 			flat = append(flat, name)
+		case !v.CPUClaim.HasPinsOn(m.CPUs):
+			small = append(small, name)
 		case v.Refused[name] != "":
 			refusing = append(refusing, name)
 		default:
@@ -62,25 +64,34 @@ func WhyUnschedulable(s *state.State, v *state.VM, up func(node string) bool) st
 	p := placementOf(v)
 	if len(candidates) > 0 {
 		best := place.Closest(candidates, p)
-		needs, left := best.Grant(p).RAM, best.Free().RAM
-		if needs <= left {
+		if best.Fits(p) {
 			return ""
 		}
-		text := fmt.Sprintf("it needs %d MiB of memory, and the most that a node has left is %d MiB on %s", needs>>20, left>>20, best.Name)
-		if v.MemoryMin != 0 && needs > v.MemoryMin+v.DeviceMemory {
-			text += fmt.Sprintf(", with %d MiB of swap for its %d MiB", best.Free().Swap>>20, v.Memory>>20)
-		}
-		all = append(all, text+reservedFor(s, best.Name))
+		all = append(all, whyNoRoom(s, v, best))
 	}
 	for _, x := range []struct {
 		names []string
 		is    string
-	}{{far, "not among its nodes"}, {flat, "without nested virtualization"}, {away, "in maintenance mode"}, {gone, "not up"}} {
+	}{{far, "not among its nodes"}, {flat, "without nested virtualization"}, {small, "without the CPUs of its cpu-pins"}, {away, "in maintenance mode"}, {gone, "not up"}} {
 		if len(x.names) > 0 {
 			all = append(all, x.is+": "+strings.Join(x.names, ", "))
 		}
 	}
 	return strings.Join(all, "; ")
+}
+
+// whyNoRoom says what the node lacks that comes closest to having room for a VM.
+func whyNoRoom(s *state.State, v *state.VM, best *place.Node) string {
+	p := placementOf(v)
+	if why := best.LackOfCPUs(p); why != "" {
+		return "it " + why
+	}
+	needs, left := best.Grant(p).RAM, best.Free().RAM
+	text := fmt.Sprintf("it needs %d MiB of memory, and the most that a node has left is %d MiB on %s", needs>>20, left>>20, best.Name)
+	if v.MemoryMin != 0 && needs > v.MemoryMin+v.DeviceMemory {
+		text += fmt.Sprintf(", with %d MiB of swap for its %d MiB", best.Free().Swap>>20, v.Memory>>20)
+	}
+	return text + reservedFor(s, best.Name)
 }
 
 // describeRefusals gives each reason once, with the nodes that have refused the VM for it.

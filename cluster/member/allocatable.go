@@ -8,6 +8,7 @@ import (
 	"ringo/api/advice"
 	"ringo/cluster/agent"
 	"ringo/cluster/core/state"
+	"ringo/internal/release"
 	"ringo/node/log"
 )
 
@@ -32,13 +33,17 @@ func (s *session) reportAllocatable(sessionCtx context.Context, r *allocatableRe
 	n := s.m.c.Node
 	c := n.HA.Capacity()
 	now := state.SetAllocatable{Name: s.m.Self(), Memory: c.RAM, Overcommit: state.Overcommit{Swap: c.Swap, Unbacked: c.Unbacked}}
-	if now != r.reading {
+	if s.m.level() >= release.Level05 { // a bundle can have the keys before that
+		now.LocalCPUs = n.HA.LocalCPUs()
+	}
+	if !now.Equal(r.reading) {
 		r.reading = now
 		return
 	}
 	known, boots := now, bootIDs{}
 	if self, _ := agent.Read(s.agent, func(v agent.View) *state.Member { return clone(v.Members[now.Name]) }); self != nil {
 		known.Memory, known.Overcommit = self.Memory, self.Overcommit
+		known.LocalCPUs = self.LocalCPUs
 		boots, _ = agent.Read(s.agent, func(v agent.View) bootIDs { return bootsOf(v.State) })
 	}
 	wanted, was := n.Overcommit.Status().Wanted, known.Overcommit.Wanted
@@ -46,7 +51,7 @@ func (s *session) reportAllocatable(sessionCtx context.Context, r *allocatableRe
 	if time.Since(r.at) >= demandInterval && max(wanted, was)-min(wanted, was) > c.RAM/demandSteps {
 		now.Overcommit.Wanted = wanted
 	}
-	if now == known && (now.Overcommit == state.Overcommit{} || maps.Equal(boots, r.boots)) {
+	if now.Equal(known) && (now.Overcommit == state.Overcommit{} || maps.Equal(boots, r.boots)) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(sessionCtx, 5*time.Second)

@@ -14,6 +14,7 @@ import (
 	"ringo/cluster/agent/heartbeat"
 	"ringo/cluster/core"
 	"ringo/cluster/core/state"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/release"
 	"ringo/memory/backing"
 )
@@ -159,6 +160,8 @@ func redefined(next *state.VM) func(state.VM) (state.VM, bool) {
 		}
 		grows := v.On && (next.TotalMemory() > v.TotalMemory() || least(next) > least(&v) || next.Nested && !v.Nested ||
 			next.FaultTolerant && !v.FaultTolerant || len(next.Nodes) > 0 && !slices.Equal(next.Nodes, v.Nodes))
+		grows = grows || v.On && !next.CPUClaim.IsWithin(v.CPUClaim)
+		v.CPUClaim = next.CPUClaim
 		v.Memory = next.Memory
 		v.MemoryMin = next.MemoryMin
 		v.DeviceMemory = next.DeviceMemory
@@ -170,14 +173,14 @@ func redefined(next *state.VM) func(state.VM) (state.VM, bool) {
 }
 
 // AdmitLocal implements vm.Cluster.
-func (s *session) AdmitLocal(name string, with, without backing.Amounts) error {
+func (s *session) AdmitLocal(name string, with, without backing.Amounts, localCPUs, itsCPUs cpuclaim.Claim) error {
 	c := s.capacity(nil)
 	if c == nil {
 		return nil
 	}
-	c.Report(s.m.Self(), with)
+	c.Report(s.m.Self(), with, localCPUs.Plus(itsCPUs))
 	short := c.Shortfalls()
-	c.Report(s.m.Self(), without)
+	c.Report(s.m.Self(), without, localCPUs)
 	if len(short) > 0 && short.Worse(c.Shortfalls()) {
 		return fmt.Errorf("VM %s: %w: %v", name, ErrFailoverCapacity, short)
 	}

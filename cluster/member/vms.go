@@ -248,6 +248,7 @@ func (m *Member) validate(v *state.VM, replaces string) (*bundle.VM, error) {
 	v.Volumes = slices.DeleteFunc(d.Volumes(), func(volume string) bool { return !shared(volume) })
 	v.Memory, v.DeviceMemory, v.CPUs = d.Memory, d.TotalMemory()-d.Memory, d.VCPUs
 	v.Nested, v.FaultTolerant, v.SecondarySite = d.Nested, d.FaultTolerant, d.SecondarySite
+	v.CPUClaim = vm.CPUClaimOf(d)
 	v.MemoryMin = 0
 	if d.Dynamic() {
 		v.MemoryMin = d.MinMemory()

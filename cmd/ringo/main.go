@@ -200,6 +200,7 @@ func newHost(r *report, opt options) (node.Host, error) {
 		DriverPack:       pack,
 		DriverSilence:    driverSilence(),
 		HostTime:         hostTime,
+		OwnUse:           ownUse,
 		GuestCPUs:        nucleus.GuestCPUs(),
 		Progress:         func(line string) { fmt.Fprintln(startOutput(), "ringo:", line) },
 		Report:           r.text,

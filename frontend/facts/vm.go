@@ -10,6 +10,7 @@ import (
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
+	"ringo/internal/plural"
 )
 
 // Style selects the format of the few values that ringoctl and the console print differently.
@@ -137,12 +138,24 @@ func (w vmWriter) resources(v *v1.VM) {
 	if d.VCPUsMax != 0 {
 		w.value("vcpus-max", d.VCPUsMax)
 	}
+	if n := d.CoresPerSocket; n != 0 {
+		w.value("cores-per-socket", fmt.Sprintf("%d, in %s", n, plural.Of((d.VCPUs+n-1)/n, "socket")))
+	}
 	w.value("cpu-weight", d.CPUWeight)
 	limit := ""
 	if d.CPUCap != 0 {
 		limit = fmt.Sprintf("%d %% of one CPU", d.CPUCap)
 	}
 	w.value("cpu-cap", limit)
+	if d.CPUReservation != 0 {
+		w.value("cpu-reservation", fmt.Sprintf("%d %% of one CPU", d.CPUReservation))
+	}
+	if d.CPUPins != "" {
+		w.value("cpu-pins", d.CPUPins)
+	}
+	if d.SecondSerialPort {
+		w.value("second-serial-port", "yes")
+	}
 	if d.Nested {
 		w.value("nested", "yes")
 	}

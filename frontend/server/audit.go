@@ -111,7 +111,7 @@ func audited(op *huma.Operation) bool {
 		return false
 	case "write-volume", "zero-volume", "flush-volume": // parts of open-volume
 		return false
-	case "open-console", "open-screen", "get-screenshot", "connect-vsock":
+	case "open-console", "open-second-console", "open-screen", "get-screenshot", "connect-vsock":
 		return true
 	}
 	return op.Method != http.MethodGet || strings.HasPrefix(op.OperationID, "download-")

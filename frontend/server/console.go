@@ -16,6 +16,7 @@ import (
 	"ringo/internal/jsonscan"
 	"ringo/internal/limits"
 	"ringo/node/log"
+	"ringo/node/terminal"
 	"ringo/node/vm"
 )
 
@@ -30,14 +31,15 @@ const (
 
 // consoleClient is one client at the console of a VM.
 type consoleClient struct {
-	server *Server
-	vm     *vm.VM
-	who    *auth.Identity
-	viewer *viewer
-	socket *websocket.Conn
-	at     uint64 // position in the output
-	live   uint64
-	sent   v1.ConsoleMessage
+	server   *Server
+	vm       *vm.VM
+	terminal *terminal.Terminal
+	who      *auth.Identity
+	viewer   *viewer
+	socket   *websocket.Conn
+	at       uint64 // position in the output
+	live     uint64
+	sent     v1.ConsoleMessage
 	// backlog is set when typed text has had to wait for the guest since the last ping.
 	backlog atomic.Bool
 }
@@ -54,7 +56,26 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 		fail(w, r, err)
 		return
 	}
-	t := v.Terminal()
+	s.serveTerminal(w, r, v, v.Terminal())
+}
+
+// secondConsole answers GET /v1/vms/NAME/second-console. It has a path of its own, because an earlier release would
+// ignore a parameter, and connect to the first port.
+func (s *Server) secondConsole(w http.ResponseWriter, r *http.Request) {
+	v, err := s.findVM(r)
+	if err != nil {
+		fail(w, r, err)
+		return
+	}
+	t, err := v.SecondTerminal()
+	if err != nil {
+		fail(w, r, err)
+		return
+	}
+	s.serveTerminal(w, r, v, t)
+}
+
+func (s *Server) serveTerminal(w http.ResponseWriter, r *http.Request, v *vm.VM, t *terminal.Terminal) {
 	lines, err := number(r, "lines", 0)
 	if err != nil {
 		fail(w, r, err)
@@ -72,13 +93,13 @@ func (s *Server) console(w http.ResponseWriter, r *http.Request) {
 	defer socket.CloseNow()
 	who := auth.From(r.Context())
 	c := &consoleClient{
-		server: s, vm: v, who: who, socket: socket, at: min(from, t.End()), live: t.End(),
+		server: s, vm: v, terminal: t, who: who, socket: socket, at: min(from, t.End()), live: t.End(),
 		viewer: &viewer{user: who.Name, mayWrite: keys.Allows(who.Role, v1.RoleOperate), changed: make(chan struct{}, 1)},
 	}
-	s.writers.join(v, c.viewer)
-	defer s.writers.leave(v, c.viewer)
+	s.writers.join(t, c.viewer)
+	defer s.writers.leave(t, c.viewer)
 	if r.URL.Query().Get("watch") != "1" {
-		s.writers.take(v, c.viewer, false)
+		s.writers.take(t, c.viewer, false)
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
@@ -99,11 +120,11 @@ func (c *consoleClient) listen(ctx context.Context) {
 		if kind == websocket.MessageText {
 			var m v1.ConsoleMessage
 			if jsonscan.Unmarshal(p, limits.JSONValues, &m) == nil && m.Take {
-				c.server.writers.take(c.vm, c.viewer, true)
+				c.server.writers.take(c.terminal, c.viewer, true)
 			}
 			continue
 		}
-		if !c.server.writers.take(c.vm, c.viewer, false) {
+		if !c.server.writers.take(c.terminal, c.viewer, false) {
 			continue // input of a read-only viewer is dropped
 		}
 		if !c.typed(ctx, p) {
@@ -115,7 +136,7 @@ func (c *consoleClient) listen(ctx context.Context) {
 // typed passes input to the guest as fast as the guest reads; false if ctx ends.
 func (c *consoleClient) typed(ctx context.Context, p []byte) bool {
 	for end := time.Now().Add(typeTime); ; {
-		p = p[c.vm.Terminal().Type(p):]
+		p = p[c.terminal.Type(p):]
 		if len(p) == 0 || time.Now().After(end) {
 			return true
 		}
@@ -130,7 +151,7 @@ func (c *consoleClient) typed(ctx context.Context, p []byte) bool {
 
 // show sends the guest's output and status changes.
 func (c *consoleClient) show(ctx context.Context) {
-	printed, changed := c.vm.Terminal().Watch(), c.server.cfg.Node.VMs.Watch()
+	printed, changed := c.terminal.Watch(), c.server.cfg.Node.VMs.Watch()
 	defer printed.Close()
 	defer changed.Close()
 	beat := time.NewTicker(beatTime)
@@ -166,7 +187,7 @@ func (c *consoleClient) alive(ctx context.Context) bool {
 
 // catchUp sends all pending output; false if the client has disconnected.
 func (c *consoleClient) catchUp(ctx context.Context) bool {
-	t := c.vm.Terminal()
+	t := c.terminal
 	buf := make([]byte, pieceSize)
 	for {
 		n, first := t.Read(buf, c.at)
@@ -189,9 +210,9 @@ func (c *consoleClient) catchUp(ctx context.Context) bool {
 // output.
 func (c *consoleClient) status(ctx context.Context, lost uint64) bool {
 	m := v1.ConsoleMessage{At: c.at, Live: c.live, Lost: lost, State: c.sent.State, Reason: c.sent.Reason}
-	m.Keyboard, m.Typist = c.server.writers.who(c.vm, c.viewer)
+	m.Keyboard, m.Typist = c.server.writers.who(c.terminal, c.viewer)
 	st := c.vm.Status()
-	if m.State == "" || c.at == c.vm.Terminal().End() {
+	if m.State == "" || c.at == c.terminal.End() {
 		m.State, m.Reason = st.State.String(), ""
 		if st.State != hv.StateRunning {
 			m.Reason = log.Printable(st.Reason.String())

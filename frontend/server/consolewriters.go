@@ -1,17 +1,17 @@
 package server
 
 import (
-	"ringo/node/vm"
-
 	"slices"
 	"sync"
+
+	"ringo/node/terminal"
 )
 
 // consoleWriters tracks the clients of each VM's console. At most one is the console writer, so that
 // input does not interleave.
 type consoleWriters struct {
 	mu      sync.Mutex
-	viewers map[*vm.VM][]*viewer // by the VM itself, whose name may change meanwhile
+	viewers map[*terminal.Terminal][]*viewer
 }
 
 // viewer is a client that looks at a console.
@@ -22,16 +22,16 @@ type viewer struct {
 	changed  chan struct{}
 }
 
-func (t *consoleWriters) join(console *vm.VM, v *viewer) {
+func (t *consoleWriters) join(console *terminal.Terminal, v *viewer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.viewers == nil {
-		t.viewers = map[*vm.VM][]*viewer{}
+		t.viewers = map[*terminal.Terminal][]*viewer{}
 	}
 	t.viewers[console] = append(t.viewers[console], v)
 }
 
-func (t *consoleWriters) leave(console *vm.VM, v *viewer) {
+func (t *consoleWriters) leave(console *terminal.Terminal, v *viewer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.viewers[console] = slices.DeleteFunc(t.viewers[console], func(x *viewer) bool { return x == v })
@@ -43,7 +43,7 @@ func (t *consoleWriters) leave(console *vm.VM, v *viewer) {
 
 // take makes a viewer the console writer, if there is none or with force. It reports whether the
 // viewer is the writer afterwards.
-func (t *consoleWriters) take(console *vm.VM, v *viewer, force bool) bool {
+func (t *consoleWriters) take(console *terminal.Terminal, v *viewer, force bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	has := t.writer(console)
@@ -58,7 +58,7 @@ func (t *consoleWriters) take(console *vm.VM, v *viewer, force bool) bool {
 	return true
 }
 
-func (t *consoleWriters) writer(console *vm.VM) *viewer {
+func (t *consoleWriters) writer(console *terminal.Terminal) *viewer {
 	for _, x := range t.viewers[console] {
 		if x.writing {
 			return x
@@ -68,7 +68,7 @@ func (t *consoleWriters) writer(console *vm.VM) *viewer {
 }
 
 // notify wakes all viewers of a console.
-func (t *consoleWriters) notify(console *vm.VM) {
+func (t *consoleWriters) notify(console *terminal.Terminal) {
 	for _, x := range t.viewers[console] {
 		select {
 		case x.changed <- struct{}{}:
@@ -78,7 +78,7 @@ func (t *consoleWriters) notify(console *vm.VM) {
 }
 
 // who reports whether a viewer is the console writer, and otherwise which user is.
-func (t *consoleWriters) who(console *vm.VM, v *viewer) (has bool, user string) {
+func (t *consoleWriters) who(console *terminal.Terminal, v *viewer) (has bool, user string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	x := t.writer(console)

@@ -133,6 +133,12 @@ func (p *tunedVM) cpuShare() any {
 	return []any{f.Weight.Load(), f.Cap.Load(), f.CapParts.Load(), p.port(layout.CPUCountPort), len(p.machine().CPUStats())}
 }
 
+// cpuClaim returns what the scheduler was told, and what the node has admitted.
+func (p *tunedVM) cpuClaim() any {
+	time.Sleep(time.Second)
+	return []any{p.backend.Reserve.Load(), p.backend.Pins[0].Load(), p.Node.VMs.ClaimedCPUs()}
+}
+
 func (p *tunedVM) memoryShare() any {
 	p.vm().Terminal().Type([]byte("W"))
 	time.Sleep(time.Second)

@@ -34,6 +34,8 @@ func disksWith(values ...string) (all []string) {
 var liveSettings = []liveSetting{
 	{name: "cpu-cap", effect: (*tunedVM).cpuShare, values: []string{"", "cpu-cap: 5", "cpu-cap: 10", "cpu-cap: 2"}},
 	{name: "cpu-weight", effect: (*tunedVM).cpuShare, values: []string{"", "cpu-weight: 300", "cpu-weight: 900", "cpu-weight: 10"}},
+	{name: "cpu-reservation", effect: (*tunedVM).cpuClaim, values: []string{"", "cpu-reservation: 50", "cpu-reservation: 90", "cpu-reservation: 10"}},
+	{name: "cpu-pins", effect: (*tunedVM).cpuClaim, values: []string{"", "cpu-pins: 0", "cpu-pins: 1", "cpu-pins: 1\ncpu-reservation: 10"}},
 	{name: "vcpus", effect: (*tunedVM).cpuShare, onlyGrows: true, values: []string{"cpu-cap: 5", "cpu-cap: 5\nvcpus: 2", "cpu-cap: 5\nvcpus: 3"}},
 	{name: "memory-min", effect: (*tunedVM).memoryShare, values: []string{
 		"memory: 64M\nmemory-min: 40M", "memory: 64M\nmemory-min: 48M", "memory: 64M\nmemory-min: 32M",

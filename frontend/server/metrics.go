@@ -69,6 +69,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	s.alertMetrics(&e)
 	overcommitMetrics(&e, &n)
 	s.hostMemoryMetrics(&e, n.HostMemory)
+	s.ownMetrics(&e, n.CPUReserve)
 	s.vmMetrics(&e)
 	s.backupMetrics(&e)
 	s.poolMetrics(&e)

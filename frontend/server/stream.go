@@ -2,8 +2,10 @@ package server
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 
 	"github.com/coder/websocket"
@@ -49,7 +51,10 @@ func (s *Server) streamRoutes(r *routes) {
 		Description: "binary messages carry what the guest prints and what is typed, text messages carry the console's state",
 		Content:     r.json(v1.ConsoleMessage{}),
 	}}
+	second := operation(http.MethodGet, "/v1/vms/{name}/second-console", "open-second-console", "Open the console of a VM's second serial port as a WebSocket")
+	second.Parameters, second.Responses = slices.Clone(console.Parameters), maps.Clone(console.Responses)
 	r.stream(v1.RoleView, console, s.console)
+	r.stream(v1.RoleView, second, s.secondConsole)
 
 	connect := operation(http.MethodGet, "/v1/vms/{name}/vsock/{port}", "connect-vsock", "Connect to a program in a VM that listens on a port of AF_VSOCK, by a WebSocket")
 	connect.Parameters = []*huma.Param{path("name"), path("port")}

@@ -130,21 +130,25 @@ func TestScreenInItsOwnWindow(t *testing.T) {
 	require.Empty(t, p.Errors())
 }
 
-func TestPlotsOfADayAndAWeek(t *testing.T) {
+func TestPlotsOfADayToAYear(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	p := logIn(t, servertest.New(t, withPage(t)))
 	p.Eval(`{
 		const inner = fetch, wave = top => Array.from({length: 672}, (_, i) => top * (1 + Math.sin(i / 15)) / 2)
 		const demo = {cpu: wave(80), memory: wave(8e6), read: wave(1e6), written: wave(5e5), received: wave(1e4), sent: wave(2e4)}
-		window.fetch = (path, ...rest) => String(path).includes("week") ? Promise.resolve(Response.json({step: 900, until: new Date(), vms: {demo}})) : inner(path, ...rest)
+		window.fetch = (path, ...rest) => {
+			const query = new URL(path, location).searchParams
+			const step = query.has("week") ? 900 : {month: 14400, year: 86400}[query.get("range")]
+			return step ? Promise.resolve(Response.json({step, until: new Date(), vms: {[query.get("vm")]: demo}})) : inner(path, ...rest)
+		}
 	}`)
 	p.Click("demo")
-	for period, days := range map[string]int{"day": 1, "week": 7} {
+	for period, days := range map[string]int{"day": 1, "week": 7, "month": 31, "year": 366} {
 		p.Choose("Period", "Last "+period)
 		p.ClickAt(".plot .u-over", 0.1, 0.5)
 		p.Picture("plots-" + period)
-		p.Wait(fmt.Sprintf(`(text => Math.abs((Date.now() - new Date(text.length > 8 ? text : new Date().toDateString() + " " + text)) / 864e5 - 0.9 * %d) < 0.1)(
+		p.Wait(fmt.Sprintf(`(text => Math.abs((Date.now() - new Date(text.length > 8 ? text : new Date().toDateString() + " " + text)) / 864e5 - 0.9 * %[1]d) < Math.max(0.1, %[1]d / 100))(
 			document.querySelector(".plot .legend li").textContent)`, days))
 	}
 	require.Empty(t, p.Errors())

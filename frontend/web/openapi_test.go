@@ -90,7 +90,6 @@ var notInTheClient = map[string]string{
 	"check-cluster-settings":   "only nodes call it",
 	"get-health":               "get-node has it; this is for the role monitor",
 	"get-metrics":              "it is for Prometheus",
-	"get-history":              "it is for the page's plots; ringoctl top follows the events",
 	"get-loads":                "it is for the page; ringoctl top follows the events",
 	"get-obstacles":            "move-vm with check does the same",
 	"list-luns":                "get-pool has them",

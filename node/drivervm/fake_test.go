@@ -121,6 +121,8 @@ type fakeGuest struct {
 	conn     net.Conn // the init's end
 }
 
+func (g *fakeGuest) Stats() hv.Stats { return hv.Stats{GuestTicks: 30, HostTicks: 4, Memory: 1 << 20} }
+
 func (g *fakeGuest) Console() *hv.Console { return &g.console }
 
 func (g *fakeGuest) Start() (err error) {

@@ -26,6 +26,7 @@ type guest interface {
 	Start() error
 	Close() error
 	Console() *hv.Console
+	Stats() hv.Stats
 	Dial(ctx context.Context, port uint32) (hv.Stream, error)
 }
 
@@ -119,6 +120,7 @@ func (r *Run) start() error {
 		return err
 	}
 	r.guest = g
+	v.count(g)
 	g.Console().SetOutput(v.console.write)
 	return boot.Start(g.Start)
 }

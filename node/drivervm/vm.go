@@ -59,9 +59,11 @@ type VM struct {
 	off      chan struct{}
 	restart  chan struct{} // ends the back-off
 
-	mu     sync.Mutex
-	run    *Run // the latest
-	status Status
+	mu           sync.Mutex
+	run          *Run // the latest
+	status       Status
+	counted      guest  // of the latest run that has had one
+	earlierTicks uint64 // of the runs before that
 }
 
 // Status is the state of a driver VM.

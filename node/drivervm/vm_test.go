@@ -86,6 +86,7 @@ func TestFailures(t *testing.T) {
 			require.Contains(t, r.Problems()[0].Text, want)
 			r.boot(port(0, true))
 			require.Empty(t, r.Problems())
+			require.Equal(t, Usage{Ticks: 2 * 34, Memory: 1 << 20}, r.Usage(), "the time of both runs, and the memory of one")
 		})
 	}
 }

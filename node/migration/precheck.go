@@ -64,8 +64,11 @@ func (d *destination) Obstacles(h *migrate.Hello) []string {
 	d.addDisks(m, h, def)
 	if !h.Stopped {
 		found = d.checkMachine(h, def, dry)
-	} else if def.Nested {
-		found = problemsOf(d.VMs.CheckNesting(nil, 0))
+	} else {
+		found = problemsOf(d.VMs.CanEverKeepCPUs(def))
+		if def.Nested {
+			found = append(found, problemsOf(d.VMs.CheckNesting(nil, 0))...)
+		}
 	}
 	if m.Stored && d.Stateless() {
 		found.add("this node has no node.state, and would lose the VM at its next restart; name a disk there, or migrate the VM by hand")

@@ -88,9 +88,10 @@ func NewMachine(t testing.TB, ram uint64) *Machine {
 			Backend: fake, Frames: arena, TSCHz: hvtest.FakeTSCHz, TSC: fake.TSC, CPUID: cpuid, Firmware: firmwaretest.Open,
 			NewTPM: tpmtest.NewEngine,
 		},
-		Memory:   ram,
-		PowerOff: m.powerOff,
-		Disks:    []hostdisk.Disk{{Name: "sda", Driver: "ram", Disk: ramdisk.NewBytes(zeroed.Bytes(t, diskSize), false)}},
+		Memory:    ram,
+		GuestCPUs: 2,
+		PowerOff:  m.powerOff,
+		Disks:     []hostdisk.Disk{{Name: "sda", Driver: "ram", Disk: ramdisk.NewBytes(zeroed.Bytes(t, diskSize), false)}},
 	}
 	return m
 }

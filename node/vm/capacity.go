@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/locked"
 	"ringo/memory/backing"
 )
@@ -61,11 +62,16 @@ func (h *HA) capacity(without *VM) backing.Amounts {
 	return all
 }
 
+// LocalCPUs returns the sum of the claims that the cluster's state does not show: those of the VMs without HA.
+func (h *HA) LocalCPUs() cpuclaim.Claim {
+	return h.manager.cpus.sum(func(v *VM) bool { return !v.IsHA() })
+}
+
 // admitLocal refuses to start a local VM that would use capacity reserved for failover.
 func (h *HA) admitLocal(v *VM) error {
 	c := h.member()
 	if c == nil || v.IsHA() || IsOn(v.machine().State()) {
 		return nil
 	}
-	return c.AdmitLocal(v.Name(), h.Capacity(), h.capacity(v))
+	return c.AdmitLocal(v.Name(), h.Capacity(), h.capacity(v), h.LocalCPUs(), CPUClaimOf(v.Latest()))
 }

@@ -8,6 +8,7 @@ import (
 	hw "ringo/machine"
 	"ringo/node/guestagent"
 	"ringo/node/storage"
+	"ringo/x86"
 )
 
 // settingsOf translates the settings of a definition that do not depend on the node.
@@ -17,6 +18,7 @@ func settingsOf(d *bundle.VM) hv.Config {
 		Name: d.Name, Machine: d.Machine, Memory: d.Memory, MemoryMax: d.MemoryMax,
 		VCPUs: cpus.Count, VCPUsMax: uint32(d.VCPUsMax),
 		Weight: cpus.Weight, CapPercent: cpus.CapPercent, CapRemainder: cpus.CapRemainder,
+		ReservePercent: cpus.ReservePercent, Pins: cpus.Pins, Cores: x86.CoresPerSocket(d.CoresPerSocket), COM2: d.SecondSerialPort,
 		Cmdline: d.Cmdline, Protocol: string(d.BootProtocol), KernelName: fileName(d.Kernel),
 		HideCPUID: d.CPUID.Hide, IgnoreMSRs: d.IgnoreMSRs, Nested: d.Nested, StandStill: d.ClockPause == bundle.ClockStandStill,
 		UUID: d.UUIDBytes(), SMBIOSSerial: d.SMBIOSSerial, VirtioConsole: d.Console.Device == bundle.ConsoleVirtio,
@@ -78,7 +80,7 @@ func overheadOf(d *bundle.VM) uint64 {
 // cpusOf translates the CPU settings of a definition. A cap of 100 % per vCPU still limits the VM,
 // since device time counts too; twice that cannot be reached and means no cap.
 func cpusOf(d *bundle.VM) hv.CPUs {
-	c := hv.CPUs{Count: uint32(d.VCPUs), Weight: uint32(d.CPUWeight)}
+	c := hv.CPUs{Count: uint32(d.VCPUs), Weight: uint32(d.CPUWeight), ReservePercent: uint32(d.CPUReservation), Pins: d.PinOfEachVCPU()}
 	if d.CPUCap < 200*d.VCPUs {
 		c.CapPercent, c.CapRemainder = uint32(d.CPUCap/d.VCPUs), uint32(d.CPUCap%d.VCPUs)
 	}

@@ -12,6 +12,7 @@ import (
 	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/memory/backing"
@@ -84,8 +85,8 @@ type Cluster interface {
 	// DropSecondaries waits until none of the present secondaries of a VM on this node can take over.
 	DropSecondaries(ctx context.Context, key string) error
 	// AdmitLocal fails if a local VM would use capacity that is reserved for failover. with and without
-	// are the node's Capacity with and without that VM.
-	AdmitLocal(vm string, with, without backing.Amounts) error
+	// are the node's Capacity with and without that VM. localCPUs is LocalCPUs, and itsCPUs the VM's own claim.
+	AdmitLocal(vm string, with, without backing.Amounts, localCPUs, itsCPUs cpuclaim.Claim) error
 }
 
 // HA manages the VMs that the cluster has placed on this node. The cluster stores their definitions

@@ -82,18 +82,20 @@ func count(all []device, id string) (n int) {
 	return n
 }
 
-// cpuStep adds vCPUs, and changes their weight and cap.
+// cpuStep adds vCPUs, and changes their share of the node's CPUs. A secondary must be admitted for another
+// reservation or other pins, so it is replaced then.
 func cpuStep(last, next *instance) (step, bool) {
 	was, is := last.def, next.def
-	keys, about := []string{"cpu-weight", "cpu-cap"}, ""
+	keys, about := []string{"cpu-weight", "cpu-cap", "cpu-reservation", "cpu-pins"}, ""
 	if is.VCPUs > was.VCPUs && is.VCPUs <= was.VCPUsMax {
 		keys, about = append(keys, "vcpus"), fmt.Sprintf("has %d vCPUs now", is.VCPUs)
 	}
+	needsRoom := about != "" || is.CPUReservation != was.CPUReservation || is.CPUPins != was.CPUPins
 	return step{
-		slot: CPUSlot, about: about, tunes: about == "",
+		slot: CPUSlot, about: about, tunes: !needsRoom,
 		text:  func() ([]byte, error) { return settings.CopyKeys(last.text, next.text, keys...) },
-		apply: func(v *VM, now *bundle.VM) error { return v.machine().SetCPUs(cpusOf(now)) },
-	}, about != "" || is.CPUWeight != was.CPUWeight || is.CPUCap != was.CPUCap
+		apply: (*VM).setCPUs,
+	}, needsRoom || is.CPUWeight != was.CPUWeight || is.CPUCap != was.CPUCap
 }
 
 func removeStep(last *instance, c device) step {

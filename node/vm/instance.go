@@ -78,6 +78,7 @@ type instance struct {
 	def      *bundle.VM
 	machine  machine
 	console  terminal.Port
+	com2     terminal.Port
 	overhead uint64          // the budget of its devices
 	budget   *budget.Account // from which they take that
 	cpu      *cpuid.Baseline // nil: the host's
@@ -123,7 +124,7 @@ func newInstance(v *VM, b *bundle.Bundle, definition *bundle.VM) (*instance, err
 	if err != nil {
 		return nil, d.Problem("", bundle.ErrValue, "%s", advice.Text(err))
 	}
-	return &instance{def: d, machine: m, console: m.Console(), overhead: c.Budget.Limit(), budget: c.Budget, cpu: c.CPU}, nil
+	return &instance{def: d, machine: m, console: m.Console(), com2: m.COM2(), overhead: c.Budget.Limit(), budget: c.Budget, cpu: c.CPU}, nil
 }
 
 // instances are the current and the next instance of one VM. Only the holder of VM.op replaces them.
@@ -286,6 +287,7 @@ func (v *VM) switchToNext() {
 	next.machine.NVRAM().Set(kept)
 	v.instances.advance()
 	v.terminal.Attach(next.console, next.def.Console.Scrollback)
+	v.com2.Attach(next.com2, next.def.Console.Scrollback)
 	v.backends.forget()
 }
 
@@ -297,6 +299,7 @@ func (v *VM) destroy() {
 		v.memory.releaseIfOff()
 		v.manager.env.Storage.FreeRAMDisks(v.Definition())
 		v.terminal.Shrink()
+		v.com2.Shrink()
 		return err
 	})
 }

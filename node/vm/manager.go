@@ -11,6 +11,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/hv"
 	"ringo/hv/cpuid"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/passthrough"
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
@@ -31,6 +32,7 @@ type Env struct {
 	HV         hv.Host
 	Log        *log.Log
 	Memory     *admission.Controller
+	CPUs       int // that run guests
 	Overcommit *overcommit.Manager
 	Storage    *storage.Backends
 	SAN        *san.Manager
@@ -54,6 +56,7 @@ type Manager struct {
 	ha          HA
 	saved       SavedStates
 	changes     changeLog
+	cpus        cpuClaims
 	stopping    atomic.Bool // since BeginStopping
 	keepsHA     atomic.Bool // the cluster is not told of HA VMs that stop
 	anyHeld     atomic.Bool // some VM has failed to stop in time
@@ -72,6 +75,7 @@ type Manager struct {
 func NewManager(env Env) *Manager {
 	m := &Manager{env: env, named: map[string]*VM{}}
 	m.ha.manager = m
+	m.cpus = cpuClaims{cpus: env.CPUs, byVM: map[*VM]cpuclaim.Claim{}}
 	m.env.HV.OnHold = func() { m.anyHeld.Store(true) }
 	return m
 }

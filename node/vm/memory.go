@@ -8,6 +8,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/hv"
+	"ringo/internal/cpuclaim"
 	"ringo/node/admission"
 	"ringo/node/overcommit"
 )
@@ -18,7 +19,7 @@ type Memory struct {
 	pager atomic.Pointer[overcommit.Guest] // of its last dynamic run, or nil
 
 	mu       sync.Mutex // guards reserved
-	reserved bool       // admission control has its memory
+	reserved bool       // admission control has its memory, and its claim on CPUs
 }
 
 // reserve admits the VM, unless it still has its reservation because it is on or was kept after a
@@ -30,14 +31,27 @@ func (mem *Memory) reserve() error {
 	var err error
 	had := mem.reserved
 	if !had {
-		err = env.Memory.Reserve(fixedMemory(i.def), i.overhead, v.heap)
+		err = mem.admit(i)
 		mem.reserved = err == nil
 	}
 	mem.mu.Unlock()
 	if err == nil && !had && !i.def.Dynamic() {
-		if err = env.Overcommit.AwaitReservations(); err != nil {
+		if err = refusal(i.def, env.Overcommit.AwaitReservations()); err != nil {
 			mem.releaseIfOff()
 		}
+	}
+	return err
+}
+
+// admit takes both the CPUs and the memory of an instance, or neither.
+func (mem *Memory) admit(i *instance) error {
+	v, m := mem.vm, mem.vm.manager
+	if err := m.cpus.claim(v, i.def); err != nil {
+		return err
+	}
+	err := m.env.Memory.Reserve(fixedMemory(i.def), i.overhead, v.heap)
+	if err != nil {
+		m.cpus.set(v, cpuclaim.Claim{})
 	}
 	return refusal(i.def, err)
 }
@@ -85,6 +99,7 @@ func (mem *Memory) releaseIfOff() {
 	i := v.instances.current.Load()
 	if mem.reserved {
 		mem.reserved = false
+		v.manager.cpus.set(v, cpuclaim.Claim{})
 		v.manager.env.Memory.Release(fixedMemory(i.def), i.overhead, v.heap)
 	}
 }
@@ -114,7 +129,7 @@ func (m *Manager) Fits(d *bundle.VM) error {
 	if err != nil {
 		return fmt.Errorf("%w: it %s", admission.ErrNoMemory, whyRefused(err))
 	}
-	return nil
+	return m.keepsCPUs(d, m.ClaimedCPUs())
 }
 
 // Held returns the memory of all VMs that did not stop in time.

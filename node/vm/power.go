@@ -102,6 +102,7 @@ func (v *VM) bootBy(start func(machine) error) error {
 	}
 	if !IsOn(v.machine().State()) {
 		v.terminal.DropInput()
+		v.com2.DropInput()
 	}
 	if err := start(v.machine()); err != nil {
 		v.memory.releaseIfOff()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/errcode"
 	"ringo/hv"
 	"ringo/hv/cpuid"
 	"ringo/internal/oplock"
@@ -26,6 +27,7 @@ import (
 type VM struct {
 	manager  *Manager
 	terminal *terminal.Terminal
+	com2     *terminal.Terminal // takes no memory for output unless the VM has that port
 	heap     *budget.Account
 
 	standbyBuffers atomic.Pointer[CheckpointBuffers] // nil unless it is or was a secondary
@@ -71,6 +73,7 @@ func newVM(m *Manager, b *bundle.Bundle, d *bundle.VM, ha *haState) (*VM, error)
 	}
 	v.instances.current.Store(first)
 	v.terminal = terminal.New(first.console, d.Console.Scrollback, v.heap)
+	v.com2 = terminal.New(first.com2, d.Console.Scrollback, v.heap)
 	return v, nil
 }
 
@@ -126,6 +129,17 @@ func (v *VM) IsHA() bool { return v.ha.Load() != nil }
 
 // Terminal returns the VM's serial console.
 func (v *VM) Terminal() *terminal.Terminal { return v.terminal }
+
+// SecondTerminal returns the console of the VM's second serial port.
+func (v *VM) SecondTerminal() (*terminal.Terminal, error) {
+	switch {
+	case v.Definition().SecondSerialPort:
+		return v.com2, nil
+	case v.Latest().SecondSerialPort:
+		return nil, errcode.Conflict.New("VM "+v.Name()+" gets its second serial port at its next start", "")
+	}
+	return nil, errcode.Conflict.New("VM "+v.Name()+" has no second serial port", "set second-serial-port: true in its definition, and start it again")
+}
 
 // Backends returns the backends of the VM's disks and NICs.
 func (v *VM) Backends() *Backends { return &v.backends }

@@ -94,6 +94,7 @@ func newFake(t *testing.T, crash bundle.CrashPolicy) (*VM, *fakeMachine) {
 	vms.env.Overcommit = overcommit.New(overcommit.Env{Memory: vms.env.Memory})
 	m := &fakeMachine{onHold: vms.env.HV.OnHold}
 	v := &VM{manager: vms, log: vms.env.Log.Source(), terminal: terminal.New(mutePort{}, 10, nil)}
+	v.com2 = terminal.New(mutePort{}, 10, nil)
 	v.instances.current.Store(&instance{def: &bundle.VM{Name: "a", Memory: 60, OnCrash: crash}, machine: m})
 	v.linkParts()
 	vms.local, vms.named[v.Name()] = []*VM{v}, v

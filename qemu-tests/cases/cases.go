@@ -26,6 +26,7 @@ func Cases() []qt.Case {
 	all = append(all, bootLoaders()...)
 	all = append(all, emulatedNICs()...)
 	all = append(all, guestIdentities()...)
+	all = append(all, guestSockets())
 	all = append(all, installers()...)
 	all = append(all, cardGuests()...)
 	all = append(all, driverVMs()...)

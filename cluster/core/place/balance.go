@@ -279,6 +279,7 @@ func (n *Node) remove(v *VM, g backing.Amounts) {
 	n.setUsed(n.used().Minus(g))
 	n.Wanted -= min(n.Wanted, v.wanted(g))
 	n.UsedCPUs -= v.CPUs
+	n.Claimed = n.Claimed.Minus(v.Claim)
 	count(&n.AntiAffinity, v.AntiAffinity, -1)
 	count(&n.Affinity, v.Affinity, -1)
 }

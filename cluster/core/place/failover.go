@@ -15,6 +15,8 @@ type Shortfall struct {
 	// has Left. Best is empty if no node is allowed for it.
 	VM, Best    string
 	Needs, Left uint64
+	// LackOfCPUs is set if Best cannot keep its claim on CPUs.
+	LackOfCPUs string
 }
 
 // Shortfalls lists the nodes after whose loss Choose would leave VMs out, the worst first. running are
@@ -60,7 +62,7 @@ func allowedOn(nodes []*Node, vms []*VM) []*VM {
 func surelyFit(nodes []*Node, vms []*VM) bool {
 	var largest, sum, room uint64
 	for _, v := range vms {
-		if v.bound() {
+		if v.bound() || !v.Claim.IsZero() {
 			return false
 		}
 		largest, sum = max(largest, v.Memory), sum+v.Memory
@@ -83,6 +85,7 @@ func describe(lost string, nodes []*Node, vms []*VM, chosen map[string]string) S
 		best = &Node{}
 	}
 	s.Best, s.Needs, s.Left = best.Name, best.Grant(first).RAM, best.Free().RAM
+	s.LackOfCPUs = best.LackOfCPUs(first)
 	for _, v := range out {
 		s.Memory += best.Grant(v).RAM
 	}
@@ -90,11 +93,15 @@ func describe(lost string, nodes []*Node, vms []*VM, chosen map[string]string) S
 }
 
 // Closest is the allowed node that lacks the least RAM for a VM, or has the most to spare; nil if there
-// is none.
+// is none. Nodes that can keep the VM's claim on CPUs come first.
 func Closest(nodes []*Node, v *VM) (best *Node) {
 	lack := func(n *Node) int64 { return int64(n.Grant(v).RAM) - int64(n.Free().RAM) }
 	for _, n := range nodes {
-		if n.allowed(v) && (best == nil || lack(n) < lack(best)) {
+		switch {
+		case !n.allowed(v):
+		case best == nil, n.keepsClaim(v) && !best.keepsClaim(v):
+			best = n
+		case n.keepsClaim(v) == best.keepsClaim(v) && lack(n) < lack(best):
 			best = n
 		}
 	}

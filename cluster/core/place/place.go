@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"ringo/internal/cpuclaim"
 	"ringo/memory/backing"
 )
 
@@ -24,6 +25,10 @@ type Node struct {
 	Unbacked, UsedUnbacked uint64
 	// Wanted is the demand of its VMs beyond their reservations.
 	Wanted uint64
+
+	// Reserves is the number of its CPUs for reservations and pins. CPUs may have another unit.
+	Reserves int
+	Claimed  cpuclaim.Claim // by its VMs
 }
 
 // VM is a VM to be placed.
@@ -32,6 +37,7 @@ type VM struct {
 	Memory       uint64   // including its devices' memory
 	Dynamic      *Dynamic // nil if all of Memory is reserved
 	CPUs         int
+	Claim        cpuclaim.Claim
 	Priority     int
 	AntiAffinity string
 	Affinity     string   // the group whose VMs share a node where possible
@@ -60,13 +66,14 @@ func (n *Node) add(v *VM, g backing.Amounts) {
 	n.Count(v)
 }
 
-// back adds a VM's memory.
+// back adds what a VM reserves: its memory, and its claim on CPUs.
 func (n *Node) back(v *VM, g backing.Amounts) {
 	n.setUsed(n.used().Plus(g))
 	n.Wanted += v.wanted(g)
+	n.Claimed = n.Claimed.Plus(v.Claim)
 }
 
-// Count adds a VM to the node without its memory, which the node's figures include already.
+// Count adds a VM to the node without what it reserves, which the node's figures include already.
 func (n *Node) Count(v *VM) {
 	n.UsedCPUs += v.CPUs
 	count(&n.AntiAffinity, v.AntiAffinity, 1)
@@ -84,13 +91,13 @@ func count(groups *map[string]int, group string, by int) {
 	(*groups)[group] += by
 }
 
-// Choose picks a node for each VM, by descending priority and then size, and updates nodes. A VM
+// Choose picks a node for each VM, by descending priority, CPU reservation and size, and updates nodes. A VM
 // whose reservation fits nowhere is left out. CPUs and demand can exceed what a node has, so they only
 // affect the ranking. The VMs of an affinity group are placed in one go, unless that leaves a VM out.
 func Choose(nodes []*Node, vms []*VM) map[string]string {
 	vms = slices.Clone(vms)
 	slices.SortFunc(vms, func(a, b *VM) int {
-		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(b.Memory, a.Memory), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(b.Priority, a.Priority), cmp.Compare(b.Claim.Percent, a.Claim.Percent), cmp.Compare(b.Memory, a.Memory), cmp.Compare(a.Name, b.Name))
 	})
 	if order := byGroup(vms); order != nil && len(chooseInOrder(clones(nodes), order)) == len(vms) {
 		vms = order
@@ -123,17 +130,25 @@ func Best(nodes []*Node, v *VM) (best *Node) {
 	return best
 }
 
-// Fits reports whether the node is allowed for a VM, and has the RAM for its reservation.
+// Fits reports whether the node is allowed for a VM, and has the RAM and the CPU time that it reserves.
 func (n *Node) Fits(v *VM) bool {
-	return n.Memory >= n.UsedMemory && n.Grant(v).RAM <= n.Memory-n.UsedMemory && n.allowed(v)
+	return n.Memory >= n.UsedMemory && n.Grant(v).RAM <= n.Memory-n.UsedMemory && n.allowed(v) && n.keepsClaim(v)
+}
+
+func (n *Node) keepsClaim(v *VM) bool { return v.Claim.Fits(n.Reserves, n.Claimed) }
+
+// LackOfCPUs says why the node cannot keep a VM's claim, in words that follow "it"; "" if it can.
+func (n *Node) LackOfCPUs(v *VM) string {
+	_, why := v.Claim.Lack(n.Name, n.Reserves, n.Claimed)
+	return why
 }
 
 func (n *Node) allowed(v *VM) bool {
-	return (len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name)) && (n.Nests || !v.Nested)
+	return (len(v.Nodes) == 0 || slices.Contains(v.Nodes, n.Name)) && (n.Nests || !v.Nested) && v.Claim.HasPinsOn(n.Reserves)
 }
 
 // bound reports whether some nodes may not be allowed for the VM.
-func (v *VM) bound() bool { return len(v.Nodes) > 0 || v.Nested }
+func (v *VM) bound() bool { return len(v.Nodes) > 0 || v.Nested || len(v.Claim.OnCPU) > 0 }
 
 // prefers reports whether a node is among the VM's preferred ones, if it has any.
 func (v *VM) prefers(n *Node) bool {

@@ -8,5 +8,5 @@
 // Each time a VM gets an owner it also gets an epoch, a number never used before in this cluster.
 // The epoch is the key by which the VM's LUNs are fenced.
 //
-// Imports allowed: api/errcode, internal/release, internal/vmid, storage/catalog.
+// Imports allowed: api/errcode, internal/cpuclaim, internal/release, internal/vmid, storage/catalog.
 package state

@@ -3,6 +3,8 @@ package state
 import (
 	"fmt"
 	"maps"
+
+	"ringo/internal/cpuclaim"
 )
 
 // SetProcessor reports the CPU model that a member offers. Earlier versions skip this change, so it
@@ -15,9 +17,15 @@ type SetProcessor struct {
 // SetAllocatable reports the memory that a member has for HA VMs now. Only the leader reads it, so
 // earlier versions may keep the value from the member's start.
 type SetAllocatable struct {
-	Name       string     `json:"name"`
-	Memory     uint64     `json:"memory"`
-	Overcommit Overcommit `json:"overcommit,omitzero"`
+	Name       string         `json:"name"`
+	Memory     uint64         `json:"memory"`
+	Overcommit Overcommit     `json:"overcommit,omitzero"`
+	LocalCPUs  cpuclaim.Claim `json:"localCPUs,omitzero"`
+}
+
+// Equal reports whether two reports say the same.
+func (l SetAllocatable) Equal(o SetAllocatable) bool {
+	return l.Name == o.Name && l.Memory == o.Memory && l.Overcommit == o.Overcommit && l.LocalCPUs.Equal(o.LocalCPUs)
 }
 
 func (s *State) setProcessor(o *SetProcessor) error {
@@ -35,6 +43,7 @@ func (s *State) setAllocatable(l *SetAllocatable) error {
 		return fmt.Errorf("%w: node %q", ErrNotFound, l.Name)
 	}
 	m.Memory, m.Overcommit = l.Memory, l.Overcommit
+	m.LocalCPUs = l.LocalCPUs
 	return nil
 }
 

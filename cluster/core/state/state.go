@@ -9,6 +9,7 @@ import (
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/release"
 	"ringo/internal/vmid"
 	"ringo/storage/catalog"
@@ -84,6 +85,8 @@ type Member struct {
 	Features   []string   `json:"features,omitempty"`
 	Site       string     `json:"site,omitempty"`
 	Overcommit Overcommit `json:"overcommit,omitzero"`
+	// LocalCPUs is what its VMs without HA claim of its CPUs now. It needs level 0.5.
+	LocalCPUs cpuclaim.Claim `json:"localCPUs,omitzero"`
 	// LogSize is how many bytes its journal holds; 0 if it has not announced that.
 	LogSize int `json:"logSize,omitempty"`
 	Endpoints
@@ -149,6 +152,8 @@ type VM struct {
 	MemoryMin uint64 `json:"memoryMin,omitempty"`
 	// Nested keeps it to members that offer nested virtualization, of either vendor. It needs level 0.4.
 	Nested bool `json:"nested,omitempty"`
+	// CPUClaim keeps it to members that can keep its reservation and its pins. It needs level 0.5.
+	CPUClaim cpuclaim.Claim `json:"cpuClaim,omitzero"`
 
 	// FaultTolerant asks for a secondary while it runs. It needs level 0.4.
 	FaultTolerant bool `json:"faultTolerant,omitempty"`

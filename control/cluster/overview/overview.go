@@ -108,6 +108,8 @@ func (o *Collector) Get(ctx context.Context, u users.User) (v1.Cluster, error) {
 				x.Software = n.Software
 				x.Memory = n.Memory
 				x.Load = n.Load
+				x.Own = n.Own
+				x.CPUReserve = n.CPUReserve
 				x.Health = n.Health
 				x.TasksChanged = n.TasksChanged
 				found[i] = vms

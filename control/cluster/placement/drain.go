@@ -151,10 +151,11 @@ func (m *Drainer) evacuees(c *v1.Cluster, known map[string]state.VM, leaving []*
 			k = known[v.Name()]
 		}
 		need := &place.VM{Name: v.Name(), CPUs: milliCPUs(average[v.Name()]), Near: k.Near(hosts)}
+		setRules(need, &k)
 		if v.IsHA() || vm.IsOn(v.Machine().State()) {
 			need.Memory = v.Definition().TotalMemory()
+			need.Claim = vm.CPUClaimOf(v.Definition())
 		}
-		setRules(need, &k)
 		setDynamic(need, load.DynamicMemory(v), &k)
 		all = append(all, evacuee{v, need})
 	}

@@ -42,6 +42,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 			continue
 		}
 		setRules(p, &k)
+		x.nodes[at].Claimed.OnCPU = x.nodes[at].Claimed.Plus(p.Claim).OnCPU // a member reports only the sum
 		x.nodes[at].Count(p)
 		p.Nodes = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 			return name != v.Node && (slices.Contains(v.Barred, name) || !k.MayRunOn(name) || !keepsSecondary(c, &k, name))
@@ -56,6 +57,7 @@ func newPlacement(c *v1.Cluster, known map[string]state.VM) *placement {
 // placementNode is a member with the memory of all its VMs, and without their CPUs.
 func placementNode(m *v1.Member) *place.Node {
 	n := &place.Node{Name: m.Name, Site: m.Site, Memory: m.Memory.Total, CPUs: 1000 * m.CPUs, UsedMemory: m.Memory.Total - min(m.Memory.Free, m.Memory.Total)}
+	n.Reserves, n.Claimed.Percent = m.CPUs, m.CPUReserve.Reserved
 	if o := m.Memory.Overcommit; o != nil {
 		n.Swap, n.Unbacked, n.Wanted = o.Swap, o.UnbackedLimit, o.Wanted
 	}
@@ -86,8 +88,9 @@ func (x *placement) fits(v *place.VM, node string) bool {
 // milliCPUs converts percent of one CPU.
 func milliCPUs(percent float64) int { return int(10 * percent) }
 
-// setRules copies the priority and the placement rules of an HA VM.
+// setRules copies the claim on CPUs, the priority and the placement rules of an HA VM.
 func setRules(p *place.VM, k *state.VM) {
+	p.Claim = k.CPUClaim
 	p.Priority = k.Priority
 	p.AntiAffinity = k.AntiAffinity
 	p.Affinity = k.Affinity

@@ -14,6 +14,7 @@ import (
 	"ringo/cluster/core/place"
 	"ringo/cluster/core/state"
 	"ringo/cluster/member"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/wait"
 )
 
@@ -50,6 +51,7 @@ func placePrimary(ctx context.Context, c *v1.Cluster, k *state.VM, nodes []*plac
 	}
 	present := *v
 	present.Memory = 0
+	present.Claim = cpuclaim.Claim{}
 	var failed []error
 	try := func(nodes []*place.Node, v *place.VM) bool {
 		if len(nodes) == 0 {

@@ -17,6 +17,7 @@ import (
 	"ringo/control/task"
 	"ringo/control/user/users"
 	"ringo/control/volume"
+	"ringo/internal/cpuclaim"
 	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/admission"
@@ -56,6 +57,7 @@ func (h *Host) Status() v1.Node {
 		Level: n.Level().String(), CanGoBack: n.CanGoBack(),
 		Time: time.Now(), Uptime: n.Uptime().Seconds(), Machine: h.machine(),
 		WWPNs: n.WWPNs(), Memory: memory, HostMemory: describeHostMemory(n.Memory.Usage().Heap),
+		Own: h.Meter.Latest().Own, CPUReserve: v1.CPUReserve{Total: cpuclaim.Reservable(n.VMs.CPUs()), Reserved: n.VMs.ClaimedCPUs().Percent},
 		Load: used, Health: h.health(), Links: h.Links(), Moves: h.Moves(), Update: h.Update(), TasksChanged: h.Tasks.Changed(),
 		UploadFormats: v1.NamesOf(volume.UploadFormats()...), Stateless: n.Config.Node().State == "", Adopted: b != nil && install.IsPlaceholder(b),
 		NewVMMachine: h.NewVMMachine(), UPS: log.Printable(h.UPS.Status()), SingleBootDisk: n.HasSingleBootDisk(),

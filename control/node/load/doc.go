@@ -1,2 +1,2 @@
-// Package load samples what the VMs of a node use, and keeps a history of two hours and one of a week.
+// Package load samples what a node and its VMs use, and keeps histories of two hours, a week, a month and a year.
 package load

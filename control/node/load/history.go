@@ -2,20 +2,15 @@ package load
 
 import (
 	"cmp"
-	"encoding/json"
-	"io"
 	"maps"
 	"math"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 	"weak"
 
 	"ringo/api/bundle"
 	"ringo/api/v1"
-	"ringo/internal/locked"
-	"ringo/internal/vmid"
 	"ringo/memory/budget"
 	"ringo/node/vm"
 )
@@ -26,9 +21,9 @@ const (
 	historyBytesPerVM = 12288 + 256
 	// historyBytesPerDynamicVM is the additional heap for a VM that has used dynamic memory.
 	historyBytesPerDynamicVM = 10240
-	// maxHistories is the number of VMs that can have a history: as many as a node can have. The histories of VMs
-	// that are off or gone make room for new ones.
-	maxHistories = bundle.MaxVMs
+	// maxHistories is the number of VMs that can have a history: as many as a node can have, and the two
+	// for its own load. The histories of VMs that are off or gone make room for new ones.
+	maxHistories = bundle.MaxVMs + 2
 )
 
 // history keeps the last samples of the load: a ring buffer for each VM.
@@ -57,6 +52,10 @@ type dynamicPoint [7]gauge
 
 func lists(s *v1.Series) [len(point{})]*[]float32 {
 	return [...]*[]float32{&s.CPU, &s.Memory, &s.Read, &s.Written, &s.Received, &s.Sent, &s.IOPS, &s.Latency}
+}
+
+func dynamicLists(d *v1.DynamicSeries) [len(dynamicPoint{})]*[]float32 {
+	return [...]*[]float32{&d.Size, &d.Demand, &d.Assigned, &d.Ballooned, &d.Compressed, &d.Shared, &d.Swapped}
 }
 
 // microseconds converts seconds to the unit in which a point stores latency. A gauge cannot represent small
@@ -235,20 +234,27 @@ func samplesIn(window time.Duration) int {
 // recent returns a VM's track, and how many of the newest samples it has without a gap, up to most. The caller holds mu.
 func (m *Meter) recent(name string, most int) (t *track, n int) {
 	h := &m.history
-	t = h.vms[cmp.Or(m.selectors[name], name)]
-	if name == "" {
-		t = h.node
-	}
+	t = h.trackOf(cmp.Or(m.selectors[name], name))
 	if t == nil || t.last != h.samples {
 		return nil, 0
 	}
 	return t, min(t.last-max(t.first, 1)+1, most)
 }
 
-// series fills s with the samples of a track up to the one numbered newest. Those that the ring
-// has dropped since then are 0, and so are all if t is nil.
-func (h *history) series(s *v1.Series, t *track, newest int) {
-	n := min(newest, historySize)
+// trackOf returns a VM's track, or the node's for the selector "". It is nil if there is none.
+func (h *history) trackOf(selector string) *track {
+	if selector == "" {
+		return h.node
+	}
+	return h.vms[selector]
+}
+
+func (h *history) extent() extent {
+	return extent{until: h.until, newest: h.samples, selectors: slices.Sorted(maps.Keys(h.vms))}
+}
+
+func (h *history) fill(s *v1.Series, selector string, newest int) {
+	t, n := h.trackOf(selector), min(newest, historySize)
 	pick := func(list *[]float32, f func(i int) gauge) {
 		*list = slices.Grow((*list)[:0], historySize)[:n]
 		clear(*list)
@@ -269,81 +275,7 @@ func (h *history) series(s *v1.Series, t *track, newest int) {
 	if s.Dynamic == nil {
 		s.Dynamic = &v1.DynamicSeries{}
 	}
-	d := s.Dynamic
-	for figure, list := range []*[]float32{&d.Size, &d.Demand, &d.Assigned, &d.Ballooned, &d.Compressed, &d.Shared, &d.Swapped} {
+	for figure, list := range dynamicLists(s.Dynamic) {
 		pick(list, func(i int) gauge { return t.dynamic[i][figure] })
-	}
-}
-
-// WriteHistory writes a v1.History of two hours, or of a week, as JSON. It holds one series at a time,
-// and no lock while it writes.
-func (m *Meter) WriteHistory(w io.Writer, week bool, wanted func(vm string) bool) (err error) {
-	var series v1.Series
-	h, step := &m.history, historyInterval
-	if week {
-		h, step = &m.week, weekSamples*historyInterval
-	}
-	var newest int
-	var until time.Time
-	var selectors []string
-	locked.Do(&m.mu, func() {
-		newest, until, selectors = h.samples, h.until, slices.Sorted(maps.Keys(h.vms))
-		h.series(&series, h.node, newest)
-	})
-
-	encoder := json.NewEncoder(w)
-	put := func(before string, value any) {
-		if err == nil {
-			_, err = io.WriteString(w, before)
-		}
-		if err == nil {
-			err = encoder.Encode(value)
-		}
-	}
-	put(`{"step":`, step.Seconds())
-	put(`,"until":`, until)
-	put(`,"node":`, &series)
-	if err == nil {
-		_, err = io.WriteString(w, `,"vms":{`)
-	}
-	separator, nameOf := "", m.presentNames()
-	for _, selector := range selectors {
-		name := nameOf(selector)
-		if err != nil || name == "" || !wanted(name) {
-			continue
-		}
-		locked.Do(&m.mu, func() { h.series(&series, h.vms[selector], newest) })
-		put(separator, name)
-		put(":", &series)
-		separator = ","
-	}
-	if err == nil {
-		_, err = io.WriteString(w, "}}\n")
-	}
-	return err
-}
-
-// presentNames returns a function that gives the name under which a track is shown. That is "" if the track's VM is
-// neither on this node nor an HA VM, since its last name may be another VM's by now.
-func (m *Meter) presentNames() func(selector string) string {
-	here := sync.OnceValue(func() map[string]*vm.VM {
-		all := map[string]*vm.VM{}
-		for _, v := range m.node.VMs.List() {
-			all[v.Ref().Selector()] = v
-		}
-		return all
-	})
-	return func(selector string) string {
-		if _, isID := vmid.Selected(selector); !isID {
-			return selector
-		}
-		if v := here()[selector]; v != nil {
-			return v.Name()
-		}
-		ha, _ := m.node.HA.Lookup(selector)
-		if _, err := m.node.VMs.Find(ha.Name); err == nil { // a namesake on this node comes first
-			return ""
-		}
-		return ha.Name
 	}
 }

@@ -40,7 +40,7 @@ func everyVM(string) bool { return true }
 
 func historyOf(t *testing.T, m *Meter, wanted func(string) bool, before func([]byte)) (h v1.History) {
 	w := &watchedBuffer{before: before}
-	require.NoError(t, m.WriteHistory(w, false, wanted))
+	require.NoError(t, m.WriteHistory(w, v1.RangeHours, Selection{Name: wanted}))
 	require.NoError(t, json.Unmarshal(w.b.Bytes(), &h))
 	return h
 }
@@ -143,7 +143,7 @@ func TestWeekHasMeans(t *testing.T) {
 		m.record(l)
 	}
 	var text bytes.Buffer
-	require.NoError(t, m.WriteHistory(&text, true, everyVM))
+	require.NoError(t, m.WriteHistory(&text, v1.RangeWeek, Selection{Name: everyVM}))
 	var h v1.History
 	require.NoError(t, json.Unmarshal(text.Bytes(), &h))
 	require.GreaterOrEqual(t, h.Step*historySize, 7*86400.0)

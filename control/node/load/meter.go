@@ -12,6 +12,7 @@ import (
 	"ringo/internal/oplock"
 	"ringo/internal/panics"
 	"ringo/internal/vmid"
+	"ringo/memory/budget"
 	"ringo/node"
 	"ringo/node/admission"
 	"ringo/node/network"
@@ -24,7 +25,8 @@ const (
 	historyInterval = 10 * time.Second // between the samples of the history
 	historySize     = 720              // two hours
 	weekSamples     = 90               // history samples per sample of the week, which thus covers 7.5 days
-	timedRequests   = 16               // requests timed per disk and sample
+	weekStep        = weekSamples * historyInterval
+	timedRequests   = 16 // requests timed per disk and sample
 )
 
 // Meter samples the load of a node's VMs.
@@ -35,17 +37,29 @@ type Meter struct {
 	saving oplock.Mutex // guards warned
 	warned bool         // a warning about an incomplete save was logged
 
-	mu        sync.Mutex // guards what follows
-	loads     v1.Loads
-	selectors map[string]string // of the VMs in loads, by name
-	history   history
-	week      history
-	mean      mean // of the samples not yet added to week
+	mu          sync.Mutex // guards what follows
+	loads       v1.Loads
+	selectors   map[string]string // of the VMs in loads, by name
+	history     history
+	week        history
+	month, year tier
+	mean        mean // of the samples not yet added to week
 }
 
 // NewMeter makes a meter that publishes its samples to events.
 func NewMeter(n *node.Node, events *event.Feed) *Meter {
-	return &Meter{node: n, events: events, history: history{heap: n.Memory.Account(admission.VMs)}, week: history{heap: n.Memory.Account(admission.VMs)}}
+	m := newMeter(func() *budget.Account { return n.Memory.Account(admission.VMs) })
+	m.node, m.events = n, events
+	return m
+}
+
+func newMeter(account func() *budget.Account) *Meter {
+	return &Meter{
+		history: history{heap: account()},
+		week:    history{heap: account()},
+		month:   tier{step: monthStep, size: monthSize, heap: account()},
+		year:    tier{step: yearStep, size: yearSize, heap: account()},
+	}
 }
 
 // Counters are a VM's counters at one time.
@@ -67,6 +81,7 @@ type Counters struct {
 type sampler struct {
 	at   time.Time
 	last map[string]Counters // by the VM's selector
+	own  node.OwnUse
 }
 
 // Run samples until ctx ends.
@@ -113,8 +128,10 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	}
 	short.refile(selectors)
 	long.refile(selectors)
-	hz := m.node.TSCHz()
+	hz, use := m.node.TSCHz(), m.node.OwnUse()
+	own := short.nextOwn(use, now)
 	loads := short.next(all, now, hz)
+	loads.Own = own
 	loads.VMs = byName(loads.VMs, selectors)
 	loads.Node.Dynamic, loads.Warnings = describeDynamic(m.node.Overcommit.Status().VMs), Warnings(m.node)
 	if now.Sub(long.at) >= historyInterval {
@@ -124,9 +141,15 @@ func (m *Meter) sample(short, long *sampler, now time.Time) {
 	locked.Do(&m.mu, func() {
 		m.loads, m.selectors = loads, selectors
 		if now.Sub(long.at) >= historyInterval {
+			since, own := long.at, long.nextOwn(use, now)
 			past := long.next(all, now, hz)
 			past.Node.Dynamic = loads.Node.Dynamic
+			addOwn(past, own)
 			m.record(past)
+			if !since.IsZero() {
+				m.month.add(past, now.Sub(since))
+				m.year.add(past, now.Sub(since))
+			}
 		}
 	})
 	m.events.Publish("load", v1.EventLoad, loads)
@@ -169,17 +192,36 @@ func (m *Meter) ForgetReplaced() {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, name := range m.history.claim(owners) {
+	replaced := m.history.claim(owners)
+	for _, name := range replaced {
 		delete(m.mean.vms, name)
 	}
-	m.week.claim(owners)
+	for _, name := range append(replaced, m.week.claim(owners)...) {
+		m.month.drop(name)
+		m.year.drop(name)
+	}
 	for name, selector := range heirs {
 		m.history.refile(name, selector)
 		m.week.refile(name, selector)
+		m.month.refile(name, selector)
+		m.year.refile(name, selector)
 		if sum, ok := m.mean.vms[name]; ok && selector != "" {
 			m.mean.vms[selector] = sum
 		}
 		delete(m.mean.vms, name)
+	}
+	m.dropUnowned(&m.month)
+	m.dropUnowned(&m.year)
+}
+
+// dropUnowned drops a tier's tracks that are filed under names of which the shorter histories know nothing. Only those
+// tell a VM from a later namesake. The caller holds mu.
+func (m *Meter) dropUnowned(t *tier) {
+	for name := range t.tracks {
+		_, isID := vmid.Selected(name)
+		if !isID && name != "" && !isOwn(name) && m.history.vms[name] == nil && m.week.vms[name] == nil {
+			t.drop(name)
+		}
 	}
 }
 

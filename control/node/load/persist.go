@@ -10,10 +10,11 @@ import (
 	"ringo/api/v1"
 	"ringo/internal/locked"
 	"ringo/internal/panics"
+	"ringo/internal/release"
 )
 
 // storedFormat is the first byte of the histories in the cache of node.state, where they survive a restart. A
-// cache in another format is ignored.
+// node writes it until its upgrade to 0.5 is final, and packedFormat afterwards. A cache in an unknown format is ignored.
 //
 // The week's history follows, and then optionally the two-hour history. Each is a historyHead followed by its
 // tracks. A track is a trackHead, the VM's selector, the UUID of a VM without an ID, and the rings of samples. The node's own track has no
@@ -34,7 +35,7 @@ type trackHead struct {
 // closeTimeout is how long a shutdown waits for the histories to be saved.
 const closeTimeout = 5 * time.Second
 
-// Close stores both histories.
+// Close stores the histories.
 func (m *Meter) Close() {
 	saved := make(chan struct{})
 	panics.Go(func() {
@@ -47,8 +48,8 @@ func (m *Meter) Close() {
 	}
 }
 
-// save stores as much of the histories as fits. Periodic saves pass weekOnly, which reduces wear on the disk.
-func (m *Meter) save(weekOnly bool) {
+// save stores as much of the histories as fits. Periodic saves leave the two hours out, which reduces wear on the disk.
+func (m *Meter) save(periodic bool) {
 	disk := m.node.Config.Store().Disk()
 	if disk == nil || m.Latest().Time.IsZero() { // Run has not restored the histories yet, so saving would erase them
 		return
@@ -57,9 +58,14 @@ func (m *Meter) save(weekOnly bool) {
 	defer m.saving.Unlock()
 	var data []byte
 	var whole bool
+	packs := m.node.Level() >= release.Level05
 	locked.Do(&m.mu, func() {
+		if packs {
+			data, whole = m.pack(disk.CacheCapacity(), !periodic)
+			return
+		}
 		data, whole = m.week.encode([]byte{storedFormat}, disk.CacheCapacity())
-		if !weekOnly {
+		if !periodic {
 			data, _ = m.history.encode(data, disk.CacheCapacity())
 		}
 	})
@@ -80,14 +86,20 @@ func (m *Meter) restore(now time.Time) {
 	if disk == nil {
 		return
 	}
-	r := bytes.NewReader(disk.ReadCache())
-	if format, _ := r.ReadByte(); format != storedFormat {
-		return
-	}
+	m.load(disk.ReadCache(), now)
+}
+
+func (m *Meter) load(cache []byte, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.week.decode(r, now, weekSamples*historyInterval)
-	m.history.decode(r, now, historyInterval)
+	r := bytes.NewReader(cache)
+	switch format, _ := r.ReadByte(); format {
+	case packedFormat:
+		m.unpack(r, now)
+	case storedFormat:
+		m.week.decode(r, now, weekStep)
+		m.history.decode(r, now, historyInterval)
+	}
 }
 
 // encode appends the history to data, with as many tracks as fit within limit bytes. whole reports whether all of
@@ -99,12 +111,12 @@ func (h *history) encode(data []byte, limit int) (_ []byte, whole bool) {
 	}
 	data, whole = append(data, make([]byte, binary.Size(head))...), true
 	for _, name := range append([]string{""}, slices.Sorted(maps.Keys(h.vms))...) {
-		t := h.vms[name]
-		if name == "" {
-			t = h.node
-		}
+		t := h.trackOf(name)
 		if t == nil {
 			break
+		}
+		if isOwn(name) { // an earlier release would show it as a VM
+			continue
 		}
 		longer := t.encode(data, name)
 		if whole = len(longer) <= limit; !whole {
@@ -167,6 +179,11 @@ func (h *history) decode(r *bytes.Reader, now time.Time, step time.Duration) {
 		})
 		vms[string(names[:x.Name])] = t
 	}
+	h.resume(head, vms, now, step)
+}
+
+// resume takes over stored tracks, among which the node's has no name.
+func (h *history) resume(head historyHead, vms map[string]*track, now time.Time, step time.Duration) {
 	until := time.UnixMilli(head.Until)
 	gap := int(now.Sub(until) / step)
 	if vms[""] == nil || gap >= historySize {

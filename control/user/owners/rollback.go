@@ -60,6 +60,7 @@ func hardwareOf(d *bundle.VM) *bundle.VM {
 	h := &bundle.VM{
 		Machine: d.Machine, OS: d.OS, Firmware: d.Firmware, SecureBoot: d.SecureBoot, TPM: d.TPM,
 		VCPUs: d.VCPUs, VCPUsMax: d.VCPUsMax, CPUID: d.CPUID, HyperV: d.HyperV, Nested: d.Nested,
+		CoresPerSocket: d.CoresPerSocket, SecondSerialPort: d.SecondSerialPort,
 		MemoryMax: d.MemoryMax, MemoryHotAdd: d.MemoryHotAdd,
 		Kernel: d.Kernel, Initrd: d.Initrd, Modules: d.Modules, BootProtocol: d.BootProtocol,
 		Agent: d.Agent, Vsock: d.Vsock, DebugExit: d.DebugExit, Console: bundle.VMConsole{Device: d.Console.Device},

@@ -69,6 +69,9 @@ func (s *Editor) obstacles(d *draft, stored *vms.Stored, planned []string) (all 
 	if least := d.vm.MinMemory(); least > total && least > last.MinMemory() {
 		say("memory", "%s is more than this node has for VMs (%dM)", bundle.FormatSize(least), total>>20)
 	}
+	if key, why := s.whyCPUsNeverFit(d.vm, stored); why != "" {
+		say(key, "the VM %s", why)
+	}
 	for i, a := range d.vm.USB {
 		if slices.Contains(last.USB, a) {
 			continue

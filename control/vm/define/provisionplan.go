@@ -122,7 +122,9 @@ func (p *provisioning) withDefaults(d *draft) (*draft, error) {
 		if open("agent") && d.vm.HasCards() {
 			edits = append(edits, setKey("agent", "true"))
 		}
-		if most := min(p.Host.Machine.GuestCPUs, max(minVCPUsMax, 2*d.vm.VCPUs), bundle.MaxVCPUs); open("vcpus-max") && most > d.vm.VCPUs && d.vm.HasChipset() && d.vm.OS != bundle.OSWindows {
+		most := min(p.Host.Machine.GuestCPUs, max(minVCPUsMax, 2*d.vm.VCPUs), bundle.MaxVCPUs)
+		most -= most % max(d.vm.CoresPerSocket, 1) // whole sockets
+		if open("vcpus-max") && most > d.vm.VCPUs && d.vm.HasChipset() && d.vm.OS != bundle.OSWindows {
 			edits = append(edits, setKey("vcpus-max", strconv.Itoa(most)))
 		}
 	}

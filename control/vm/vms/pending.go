@@ -49,7 +49,7 @@ func pendingChanges(old, next v1.Definition, problem func(slot int) error) (all 
 			}
 		case "usb":
 			add(key, was[key], is[key], bundle.USBSlot)
-		case "vcpus", "cpu-weight", "cpu-cap":
+		case "vcpus", "cpu-weight", "cpu-cap", "cpu-reservation", "cpu-pins":
 			add(key, was[key], is[key], vm.CPUSlot)
 		default:
 			add(key, was[key], is[key], noSlot)

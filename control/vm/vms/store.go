@@ -32,6 +32,8 @@ type Store interface {
 	Confirm(ctx context.Context) error
 	// MaxMemory is the most memory for VMs on a node that may run this one.
 	MaxMemory() uint64
+	// MaxCPUs is the most CPUs for VMs on such a node.
+	MaxCPUs() int
 	// CheckLiveRestore fails if the VM could start on a node that does not fill its volumes.
 	CheckLiveRestore() error
 }
@@ -70,6 +72,8 @@ func (s *nodeStore) NVRAM() ([]byte, error) {
 func (s *nodeStore) Confirm(context.Context) error { return nil }
 
 func (s *nodeStore) MaxMemory() uint64 { return s.manager.MaxMemory() }
+
+func (s *nodeStore) MaxCPUs() int { return s.manager.Node.VMs.CPUs() }
 
 // MaxMemory is this node's memory for VMs.
 func (l *Local) MaxMemory() uint64 {
@@ -132,4 +136,14 @@ func (s *clusterStore) MaxMemory() uint64 {
 		return most
 	})
 	return max(most, s.manager.MaxMemory())
+}
+
+func (s *clusterStore) MaxCPUs() int {
+	most, _ := member.Read(s.manager.Cluster.Member, func(v agent.View) (most int) {
+		for _, m := range v.Members {
+			most = max(most, m.CPUs)
+		}
+		return most
+	})
+	return max(most, s.manager.Node.VMs.CPUs())
 }

@@ -17,6 +17,7 @@ import (
 	"ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/clustercmd"
+	"ringo/ctl/command/historycmd"
 	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/command/settingscmd"
 )
@@ -26,9 +27,10 @@ func New() *cobra.Command {
 	all.AddCommand(logCommand(), powerOnCommand(), reportCommand(), &cobra.Command{Use: "show", Short: "show the node, its machine and its health", Args: noNodeName, RunE: cli.OnNode(showNode)})
 	all.AddCommand(clustercmd.Nodes.List("list", "list the nodes of the cluster"), adoptCommand(), installCommand(), mirrorBootDiskCommand(), replaceBootDiskCommand(), settingscmd.NewNodeSet())
 	all.AddCommand(memberCommands()...)
+	all.AddCommand(historycmd.OfNode())
 	all.AddCommand(updateCommand(), restartCommand())
 	all.AddCommand(shutdownCommand("poweroff", "turn the machine off, after its guests have shut down", client.Node.PowerOff, client.Node.ForcePowerOff))
-	return cli.Complete(all, cli.Names{"MEMBER": cli.Nodes})
+	return cli.Complete(all, cli.Names{"MEMBER": cli.Nodes, "--range": cli.Fixed(historycmd.Ranges...)})
 }
 
 func updateCommand() *cobra.Command {
@@ -168,6 +170,7 @@ func showNode(cmd *cobra.Command, c *client.Client, _ []string) error {
 		row("uptime", cli.Span(n.Uptime))
 		row("clock", n.Time.Local().Format(time.DateTime))
 		row("load", fmt.Sprintf("%.0f%% of one CPU", n.Load.CPU))
+		showOwnLoad(n, row)
 		if n.Health.OK {
 			row("health", "good")
 		}

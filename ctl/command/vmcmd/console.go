@@ -29,14 +29,22 @@ const (
 
 func consoleCommand() *cobra.Command {
 	lines, watch, take := 100, false, false
+	port := 1
 	c := &cobra.Command{
 		Use: "console NAME", Short: "use a VM's console; Ctrl-] leaves it", Args: cli.Exactly(1),
 	}
 	c.Flags().IntVar(&lines, "lines", lines, "lines of earlier output to show")
 	c.Flags().BoolVar(&watch, "watch", false, "only look")
 	c.Flags().BoolVar(&take, "take", false, "take the keyboard from whoever has it")
+	c.Flags().IntVar(&port, "port", port, "the serial port: 1, or 2 for a VM with second-serial-port")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
-		s, err := c.Console(cmd.Context(), args[0], lines, watch)
+		open := c.Console
+		if port == 2 {
+			open = c.SecondConsole
+		} else if port != 1 {
+			return fmt.Errorf("%w: --port: found %d, expected 1 or 2", cli.ErrUsage, port)
+		}
+		s, err := open(cmd.Context(), args[0], lines, watch)
 		if err != nil {
 			return err
 		}

@@ -56,6 +56,7 @@ func createCommand() *cobra.Command {
 	f.Var((*cli.SizeFlag)(&o.Memory), "memory", "RAM (default: 2G)")
 	f.IntVar(&o.VCPUs, "vcpus", 0, "processors (default: 1)")
 	f.Int("vcpus-max", 0, "the limit of vCPU hot-add (default: 8 or twice --vcpus, at most the node's CPUs; none for Windows)")
+	f.Int("cores-per-socket", 0, "divide the processors into sockets of this size (default: one socket)")
 	f.Bool("agent", true, "a port for qemu-guest-agent; --agent=false leaves it out")
 	f.StringVar(&o.OS, "os", "", "linux or windows")
 	f.StringVar(&o.Firmware, "firmware", "", "uefi or bios (default: uefi)")
@@ -83,7 +84,7 @@ func createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "agent", "os", "firmware", "tpm", "nested", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "cores-per-socket", "agent", "os", "firmware", "tpm", "nested", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", cli.ErrUsage, name)
 			}
@@ -101,7 +102,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if o.Password, err = readGuestPassword(cmd, o.passwordFile); err != nil {
 		return err
 	}
-	for _, key := range []string{"agent", "vcpus-max", "tpm", "nested"} {
+	for _, key := range []string{"agent", "vcpus-max", "cores-per-socket", "tpm", "nested"} {
 		if f := cmd.Flags().Lookup(key); f.Changed {
 			o.Edits = append(o.Edits, v1.Edit{Op: v1.EditSet, Key: key, Value: f.Value.String()})
 		}

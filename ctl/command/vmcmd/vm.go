@@ -10,6 +10,7 @@ import (
 	"ringo/api/client"
 	"ringo/api/v1"
 	"ringo/ctl/cli"
+	"ringo/ctl/command/historycmd"
 	"ringo/frontend/facts"
 )
 
@@ -23,10 +24,12 @@ func New(more ...*cobra.Command) *cobra.Command {
 		cdromCommands(), resizeMemoryCommand(), moveCommand(), recoverCommand(), moveDiskCommand(), enrollCommand())
 	all.AddCommand(slices.Concat(more, protectCommands(), backupCommands())...)
 	all.AddCommand(powerCommands()...)
+	all.AddCommand(historycmd.OfVM())
 	all.AddCommand(passwordCommand(), execCommand(), copyCommand(), nbdCommand(), defineFromNBDCommand())
 	return cli.Complete(all, cli.Names{
 		"NAME": cli.VMs, "NAME@SNAPSHOT": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes, "recover --to": cli.Nodes,
-		"USER": cli.Fixed(), "COMMAND": cli.Fixed(), "DESTINATION": nil, "PROGRAM": nil,
+		"--range": cli.Fixed(historycmd.Ranges...),
+		"USER":    cli.Fixed(), "COMMAND": cli.Fixed(), "DESTINATION": nil, "PROGRAM": nil,
 		"--boot": cli.Fixed(v1.BootTargets()...), "--for": cli.Fixed(conditionNames()...), "--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
 		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,
 	})

@@ -46,7 +46,7 @@ func (i *Installation) memberOnLoopback(api func() string) func(*server.Config) 
 	return func(c *server.Config) {
 		var err error
 		c.Cluster, err = member.New(member.Config{
-			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
+			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, c.Node.VMs.CPUs()),
 			Listen: func() (net.Listener, error) {
 				if l := tcp; l != nil {
 					tcp = nil
@@ -97,7 +97,7 @@ func (i *Installation) addMemberInMemory(name string, change []func(*server.Conf
 	return i.add(name, !i.Stateless, append(change, func(c *server.Config) {
 		var err error
 		c.Cluster, err = member.New(member.Config{
-			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, 2),
+			Node: c.Node, Keys: c.Keys, CPUs: cmp.Or(i.CPUs, c.Node.VMs.CPUs()),
 			Listen:  func() (net.Listener, error) { return i.links.Listen(at.String()), nil },
 			Packets: func() (heartbeat.Socket, error) { return delayedSocket{i.packets.Listen(at)}, nil },
 			Dial:    i.links.Dial,

@@ -15,6 +15,7 @@ import {memoryUsage} from "../vm/overview"
 import {DriverVMs} from "./drivers"
 import {installShown, mirrorBootDisk, replaceBootDisk} from "./install"
 import {describeLiveStart, restartLive} from "./live"
+import {ownFacts} from "./own"
 import {PCI} from "./pci"
 import {readSignature, Security, signatureField} from "./security"
 import {Services} from "./services"
@@ -152,6 +153,7 @@ export function NodeView() {
 								["Nested virtualization", n.machine.nested?.length ? "offered" : "not offered"],
 								["Memory for VMs", `${size(n.memory.total)}, ${size(n.memory.free)} free`],
 								["Held by VMs that did not stop in time", n.memory.held > 0 && size(n.memory.held)],
+								...ownFacts(n),
 								["Uptime", span(n.uptime)],
 								["Clock", clock(n.time)],
 								["Ringo", n.software],

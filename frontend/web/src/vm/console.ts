@@ -5,6 +5,7 @@ import {statusOf} from "../format"
 import {may} from "../state"
 import {say} from "../ui/notes"
 import type {Widget} from "../ui/parts"
+import type {ConsoleRoute} from "./serial"
 
 const quiet = 1000 // ms to wait before the line is tried again, then twice as long, up to
 const most = 15000
@@ -12,7 +13,11 @@ const most = 15000
 // loadXterm is not part of the page's start, which would wait for it.
 export const loadXterm = () => Promise.all([import("/xterm/xterm.mjs"), import("/xterm/addon-fit.mjs")])
 
-export function terminal(name: string, [{Terminal}, {FitAddon}]: Awaited<ReturnType<typeof loadXterm>>): Widget {
+export function terminal(
+	name: string,
+	route: ConsoleRoute,
+	[{Terminal}, {FitAddon}]: Awaited<ReturnType<typeof loadXterm>>,
+): Widget {
 	const place = h("div", {class: "screen"})
 	const line = h("p", {class: "hint", role: "status"})
 	const term = new Terminal({
@@ -38,7 +43,7 @@ export function terminal(name: string, [{Terminal}, {FitAddon}]: Awaited<ReturnT
 
 	const connect = () => {
 		const query = position == null ? {lines: 500} : {from: position}
-		socket = new WebSocket(`wss://${location.host}${url("GET /v1/vms/{name}/console", {name, query})}`)
+		socket = new WebSocket(`wss://${location.host}${url(route, {name, query})}`)
 		socket.binaryType = "arraybuffer"
 		socket.onmessage = e => (typeof e.data === "string" ? tell(JSON.parse(e.data)) : show(new Uint8Array(e.data)))
 		socket.onclose = () => {

@@ -34,9 +34,11 @@ import {
 	editMemory,
 	editOptions,
 	editProcessors,
+	editSerialPorts,
 	isDynamic,
 	memoryRange,
 	resizeMemory,
+	socketsText,
 } from "./settings"
 import {editUnattend} from "./unattend"
 import {AssignedUSB, addUSB} from "./usb"
@@ -126,12 +128,20 @@ export function Hardware({vm}: Props) {
 			"Processors",
 			join(
 				d.vcpus === 1 ? "1 vCPU" : `${d.vcpus} vCPUs`,
+				d["cores-per-socket"] && socketsText(d.vcpus ?? 1, d["cores-per-socket"]),
 				d["vcpus-max"] && `hot-plug up to ${d["vcpus-max"]}`,
 				d.cpuid?.baseline,
 				d.nested && "nested virtualization",
 				d["cpu-cap"] && `at most ${d["cpu-cap"]} % of one CPU`,
+				d["cpu-reservation"] && `${d["cpu-reservation"]} % of one CPU reserved`,
+				d["cpu-pins"] && `pinned to the CPUs ${d["cpu-pins"]}`,
 			),
 			<Edit what="processors" run={() => editProcessors(vm)} />,
+		],
+		[
+			"Serial ports",
+			d["second-serial-port"] ? "COM1 and COM2" : "COM1",
+			<Edit what="serial ports" run={() => editSerialPorts(vm)} />,
 		],
 		[
 			"Boot",

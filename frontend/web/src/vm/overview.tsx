@@ -112,7 +112,7 @@ export function Overview({vm, details}: {vm: Schema["VM"]; details?: Schema["VMD
 					</Section>
 				</div>
 			</div>
-			<Charts vm={vm.name} roams={vm.protected} cpus={d.vcpus ?? 1} memory={d.memory} />
+			<Charts vm={vm.name} id={vm.id} roams={vm.protected} cpus={d.vcpus ?? 1} memory={d.memory} />
 			<div class="columns">
 				{isDynamic(d) && (
 					<Section title="Dynamic memory">

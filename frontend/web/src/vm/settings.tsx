@@ -109,7 +109,7 @@ export const resizeMemory = ({name, definition, load}: VM) =>
 		submit: body => api("PUT /v1/vms/{name}/memory", {name, body, version: any}),
 	})
 
-/** Describes the sockets of so many vCPUs. cores is 0 if all are in one. */
+// socketsText describes the sockets of so many vCPUs. cores is 0 if all are in one.
 export function socketsText(vcpus: number, cores: number): string {
 	const each = Math.min(cores || vcpus, vcpus) || 1,
 		sockets = Math.ceil(vcpus / each) || 1
@@ -329,6 +329,18 @@ export function editOptions(vm: VM) {
 	})
 }
 
+export const editSerialPorts = (vm: VM) =>
+	editKeys(vm, {
+		title: `Serial ports of ${vm.name}`,
+		values: {"second-serial-port": !!latest(vm)["second-serial-port"]},
+		body: f => (
+			<>
+				{f.check("second-serial-port", "Second serial port (COM2)")}
+				<Hint>The guest gets it at its next start. The tab Console then offers both ports.</Hint>
+			</>
+		),
+	})
+
 export function editAdvanced(vm: VM) {
 	const d = latest(vm)
 	return editKeys(vm, {
@@ -346,7 +358,6 @@ export function editAdvanced(vm: VM) {
 			"hyper-v": !!d["hyper-v"],
 			"ignore-msrs": !!d["ignore-msrs"],
 			vsock: !!d.vsock,
-			"second-serial-port": !!d["second-serial-port"],
 		},
 		body: f => (
 			<>
@@ -374,7 +385,6 @@ export function editAdvanced(vm: VM) {
 					["virtio", "Serial port and VirtIO console"],
 				])}
 				{f.text("console.scrollback", "Console output to keep", {placeholder: defaults["console.scrollback"]})}
-				{f.check("second-serial-port", "Second serial port (COM2)")}
 				{f.text("cpuid.hide", "Hidden CPU features", {placeholder: "none, or such as avx512f, kvm"})}
 				{f.check("hyper-v", "Hyper-V's paravirtual interface")}
 				{!isBeforeRingo4(d) && f.check("ignore-msrs", "Ignore accesses to MSRs that do not exist")}

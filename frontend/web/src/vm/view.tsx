@@ -11,19 +11,15 @@ import {isCluster, isOn, latest, nodes, state, visit} from "../state"
 import {Commands} from "../ui/commands"
 import {useEvents, useLoad, useOwnLoads} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Await, Head, Mount, Status, Tags, Wrong} from "../ui/parts"
+import {Head, Mount, Status, Tags, Wrong} from "../ui/parts"
 import {commandsOf, tabsOf} from "./commands"
-import {loadXterm, terminal} from "./console"
 import {CloudInit, Hardware, Options, Pending, YAML} from "./hardware"
 import {LostVM} from "./lost"
 import {Overview} from "./overview"
 import {Placement} from "./protection"
 import {Screen} from "./screen"
+import {Console} from "./serial"
 import {Snapshots} from "./snapshots"
-
-const Console = ({name}: {name: string}) => (
-	<Await from={useLoad(loadXterm)}>{xterm => <Mount look="fills" make={() => terminal(name, xterm)} />}</Await>
-)
 
 export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 	useEvents("vm", "gone", "load", "polled")
@@ -109,7 +105,7 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 			{tab === "screen" ? (
 				<Mount key={tab} look="fills" make={() => new Screen(name, deleted)} />
 			) : tab === "console" ? (
-				<Console name={name} />
+				<Console vm={vm} />
 			) : tab === "tasks" ? (
 				<VMTasks vm={vm} />
 			) : tab === "log" ? (
