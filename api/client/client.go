@@ -202,6 +202,7 @@ func (c *Client) Do(ctx context.Context, method, path, version string, in, out a
 	default:
 		r.Header.Set("If-Match", `"`+version+`"`)
 	}
+	defer observe(ctx)()
 	return c.roundTrip(r, out)
 }
 

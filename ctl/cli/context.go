@@ -27,6 +27,8 @@ type Context struct {
 	Via    string // the member of the cluster that answers (--on)
 	Output string
 	Dial   client.Dialer // nil for this computer's network; a simulation sets it
+
+	waiting *waitingLine // nil without a terminal
 }
 
 type contextKey struct{}

@@ -37,9 +37,17 @@ var ErrUsage = errors.New("invalid arguments")
 // flags.
 func InitRoot(ctx context.Context, root *cobra.Command, out, errOut io.Writer) {
 	x := &Context{}
+	stdout, stderr := textWriter{raw: Unfiltered(out)}, textWriter{raw: Unfiltered(errOut)}
+	if IsTerminal(stderr) {
+		stderr.waiting = &waitingLine{terminal: stderr.raw}
+	}
+	if IsTerminal(stdout) {
+		stdout.waiting = stderr.waiting
+	}
+	x.waiting = stderr.waiting
 	root.SetContext(context.WithValue(ctx, contextKey{}, x))
-	root.SetOut(TextOnly(out))
-	root.SetErr(TextOnly(errOut))
+	root.SetOut(stdout)
+	root.SetErr(stderr)
 	root.SilenceErrors, root.SilenceUsage = true, true
 	f := root.PersistentFlags()
 	f.StringVar(&x.Folder, "config", "", "folder of the keys (default: RINGO_CONFIG, or ringo in the user's configuration folder)")

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"ringo/api/client"
 )
 
 var formats = []string{"table", "json", "yaml"}
@@ -53,6 +55,9 @@ func formatted(run func(*cobra.Command, []string) error) func(*cobra.Command, []
 		x := From(cmd)
 		if f, ok := cmd.Flag("output").Value.(*outputFile); ok {
 			x.Output = cmp.Or(f.format, x.Output)
+		}
+		if x.waiting != nil && cmd.Annotations["output"] != "text" { // a console has the terminal to itself
+			cmd.SetContext(client.WithObserver(cmd.Context(), x.waiting.begin))
 		}
 		switch {
 		case !slices.Contains(formats, x.Output):

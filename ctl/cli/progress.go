@@ -12,11 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
+	"ringo/internal/limits"
 )
 
 const (
 	barWidth = 30
+	// maxTaskLine keeps a line within a narrow terminal, where a carriage return would not reach its beginning.
+	maxTaskLine = 66
 	// drawTime is how often a bar is drawn at most.
 	drawTime = 100 * time.Millisecond
 )
@@ -32,10 +35,37 @@ type Progress struct {
 }
 
 func NewProgress(out io.Writer, what string) *Progress {
-	if out = Unfiltered(out); !IsTerminal(out) {
-		out = nil
+	p := &Progress{what: OneLine(what), begun: time.Now()}
+	if IsTerminal(out) {
+		p.out = controlWriter(TextOnly(out).(textWriter))
 	}
-	return &Progress{out: out, what: OneLine(what), begun: time.Now()}
+	return p
+}
+
+// controlWriter is a textWriter that lets ringoctl's own control sequences pass.
+type controlWriter textWriter
+
+func (w controlWriter) Write(p []byte) (int, error) { return w.waiting.write(w.raw, p) }
+
+// ShowTask draws a task's progress. Of one that has no total, it draws the step and the time, after a second.
+func (p *Progress) ShowTask(t v1.Task) {
+	if t.Total > 0 && t.Unit == "" {
+		p.Show(t.Done, t.Total)
+		return
+	}
+	now := time.Now()
+	if p.out == nil || now.Sub(p.begun) < patience {
+		return
+	}
+	p.last = now
+	line := p.what
+	if t.Step != "" {
+		line += ": " + OneLine(t.Step)
+	}
+	if t.Total > 0 {
+		line += fmt.Sprintf(", %d of %d", t.Done, t.Total)
+	}
+	fmt.Fprintf(p.out, "\r%s, %v \x1b[K", limits.Cut(line, maxTaskLine), now.Sub(p.begun).Round(time.Second))
 }
 
 // Show draws how much is done.
@@ -94,7 +124,7 @@ func (p *Progress) End() {
 // Follow shows a task's progress until it ends. Ctrl-C cancels it.
 func Follow(cmd *cobra.Command, c *client.Client, task *v1.Task) error {
 	p := NewProgress(cmd.ErrOrStderr(), task.What)
-	err := c.Wait(cmd.Context(), task.ID, p.Show)
+	err := c.Watch(cmd.Context(), task.ID, p.ShowTask)
 	p.End()
 	if cmd.Context().Err() != nil {
 		err = errors.Join(err, c.Tasks().Cancel(context.WithoutCancel(cmd.Context()), task.ID))

@@ -13,10 +13,18 @@ import (
 // textWriter is the standard output or error of every command. Names from files, guests and nodes
 // reach the terminal only through it, and it lets no control function pass. Each Write must hold
 // whole characters.
-type textWriter struct{ raw io.Writer }
+type textWriter struct {
+	raw     io.Writer
+	waiting *waitingLine // nil unless it shares a terminal with one
+}
 
 // TextOnly wraps a stream in a textWriter.
-func TextOnly(w io.Writer) io.Writer { return textWriter{Unfiltered(w)} }
+func TextOnly(w io.Writer) io.Writer {
+	if t, ok := w.(textWriter); ok {
+		return t
+	}
+	return textWriter{raw: w}
+}
 
 // Unfiltered returns the stream behind a textWriter, for binary data, for ringoctl's own control
 // sequences, and for a guest's console, which has its own filter.
@@ -28,7 +36,7 @@ func Unfiltered(w io.Writer) io.Writer {
 }
 
 func (w textWriter) Write(p []byte) (int, error) {
-	if _, err := w.raw.Write(escapeControls(p)); err != nil {
+	if _, err := w.waiting.write(w.raw, escapeControls(p)); err != nil {
 		return 0, err
 	}
 	return len(p), nil

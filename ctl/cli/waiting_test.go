@@ -1,0 +1,54 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	v1 "ringo/api/v1"
+)
+
+const erased = "\r\x1b[K"
+
+// drawnAfter returns what a terminal has got since the last call, once some time has passed.
+func drawnAfter(d time.Duration, terminal *strings.Builder) string {
+	time.Sleep(d)
+	synctest.Wait()
+	defer terminal.Reset()
+	return terminal.String()
+}
+
+func TestASlowRequestShowsItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var terminal strings.Builder
+		line := &waitingLine{terminal: &terminal}
+		out := textWriter{&terminal, line}
+
+		line.begin()()
+		require.Empty(t, drawnAfter(time.Minute, &terminal), "a quick request")
+
+		end := line.begin()
+		require.Equal(t, "\rwaiting for the node: 1s\x1b[K\rwaiting for the node: 2s\x1b[K", drawnAfter(2*time.Second, &terminal))
+		fmt.Fprint(out, "Continue? ")
+		require.Equal(t, erased+"Continue? ", drawnAfter(2*time.Second, &terminal), "a line of other output stays")
+		fmt.Fprintln(out)
+		require.Equal(t, "\n\rwaiting for the node: 5s\x1b[K", drawnAfter(time.Second, &terminal))
+		end()
+		require.Equal(t, erased, drawnAfter(time.Minute, &terminal))
+	})
+}
+
+func TestATaskWithoutBytesShowsItsStepAndTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var terminal strings.Builder
+		p := &Progress{out: &terminal, what: "drain b", begun: time.Now()}
+		p.ShowTask(v1.Task{})
+		require.Empty(t, drawnAfter(3*time.Second, &terminal))
+		p.ShowTask(v1.Task{Step: "web\x1b", Unit: "steps", Done: 1, Total: 4})
+		require.Equal(t, "\rdrain b: web?, 1 of 4, 3s \x1b[K", drawnAfter(0, &terminal))
+	})
+}
