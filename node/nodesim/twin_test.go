@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/backup/repository"
 	"ringo/node/health"
 	"ringo/node/store"
@@ -207,5 +207,21 @@ func TestATakenCopyIsNotBackedUp(t *testing.T) {
 		for _, x := range all {
 			require.EqualValues(t, restoredSize, x.Disks[0].Size)
 		}
+	})
+}
+
+func TestATakenCopyDoesNotHideTheVMWhoseNodeIsOff(t *testing.T) {
+	withChangedCopy(t, func(t *testing.T, c *changer, _ *modelVM) {
+		c.machines[1].cutPower()
+		time.Sleep(silenceTime)
+		all, err := c.machines[2].api.VMs().ListCluster(t.Context())
+		require.NoError(t, err)
+		var nodes []string
+		for _, x := range all {
+			if x.Name == "web" {
+				nodes = append(nodes, x.Node)
+			}
+		}
+		require.Equal(t, []string{"a", "b"}, nodes)
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"ringo/api/errcode"
 	"ringo/api/errcode/remedy"
@@ -15,6 +14,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/user/users"
 	"ringo/control/vm/vms"
+	"ringo/internal/vmid"
 	"ringo/node"
 )
 
@@ -175,18 +175,37 @@ func (l *Locator) Merge(found map[string][]v1.VM) []v1.VM {
 		}
 		all = append(all, v)
 	}
-	listed := map[string]bool{} // by ID
-	for _, v := range all {
-		listed[v.ID] = v.ID != ""
-	}
-	inventories := sync.OnceValue(l.Cluster.Inventories)
-	for _, node := range l.Cluster.OtherNodes() {
-		if _, answered := found[node]; !answered {
-			all = append(all, slices.DeleteFunc(l.recorded(node, inventories()), func(v v1.VM) bool { return listed[v.ID] })...)
-		}
-	}
+	all = append(all, l.onSilentNodes(found, all)...)
 	l.VMs.CompleteStatus(all, found)
 	return sorted(all)
+}
+
+// onSilentNodes returns the VMs without HA of the members that have not answered.
+//
+// A node may be lost before it has reported that a VM has migrated away, so it leaves out those that another node lists.
+// But a copy that was taken over from a returned node is a twin, and does not stand for the VM.
+func (l *Locator) onSilentNodes(found map[string][]v1.VM, listed []v1.VM) (all []v1.VM) {
+	silent := slices.DeleteFunc(l.Cluster.OtherNodes(), func(node string) bool {
+		_, answered := found[node]
+		return answered
+	})
+	if len(silent) == 0 {
+		return nil
+	}
+	nodeOf := map[string][]string{} // by ID
+	for _, v := range listed {
+		if v.ID != "" {
+			nodeOf[v.ID] = append(nodeOf[v.ID], v.Node)
+		}
+	}
+	hasMoved := func(v v1.VM) bool {
+		return slices.ContainsFunc(nodeOf[v.ID], func(node string) bool { return !l.isTaken(node, vmid.ID(v.ID)) })
+	}
+	inventories := l.Cluster.Inventories()
+	for _, node := range silent {
+		all = append(all, slices.DeleteFunc(l.recorded(node, inventories), hasMoved)...)
+	}
+	return all
 }
 
 // sorted returns VMs by name and node. It sorts pointers, since a VM's description is too large to be swapped.

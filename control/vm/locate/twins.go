@@ -43,6 +43,15 @@ func (l *Locator) returnedWith(u users.User, name string) []string {
 	return slices.DeleteFunc(nodes, func(node string) bool { return l.hasLink(node, heartbeat.Lost) && !l.hasLink(node, heartbeat.Up) })
 }
 
+// isTaken reports whether a member's copy of a VM was taken over by another node.
+func (l *Locator) isTaken(node string, id vmid.ID) bool {
+	taken, _ := member.Read(l.Cluster.Member, func(view agent.View) bool {
+		v := view.Inventories[node][id]
+		return v != nil && v.Taken.Done
+	})
+	return taken
+}
+
 // hasLink reports whether a link to a member is in a state.
 func (l *Locator) hasLink(node string, state heartbeat.State) bool {
 	return slices.ContainsFunc(l.Cluster.Member.Links(), func(k member.Link) bool { return k.Peer == node && k.State == state })
