@@ -6,7 +6,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/cluster/member"
 	"ringo/control/alert/receivers"
 	"ringo/control/alert/thresholds"
@@ -42,6 +42,7 @@ import (
 	"ringo/control/replica"
 	"ringo/control/replicated"
 	"ringo/control/secrets"
+	"ringo/control/snapshots"
 	"ringo/control/supervisor"
 	"ringo/control/user/directories"
 	"ringo/control/user/owners"
@@ -154,7 +155,8 @@ func New(c Config) *Control {
 	cluster := &peers.Cluster{Self: c.Keys.Name, Member: c.Member, Peers: c.Peers, Users: c.Users}
 	tables := openTables(c.Local, cluster)
 	replicas := replica.NewCatalog(n.Pools, tables)
-	keyed := withKeys{userID: c.Users.UserID, replicaOf: replicas.Owner, reverts: new(tables.Table("revert"))}
+	keyed := withKeys{userID: c.Users.UserID, replicaOf: replicas.Owner}
+	keyed.snapshots = &snapshots.Tables{Reverts: tables.Table("revert"), Labels: tables.Table("snapshot-labels")}
 	if c.Member != nil {
 		keyed.cluster = pools.Members{Cluster: cluster}
 		keyed.settle = c.Member.AwaitReport // the task may have defined a VM, and its client may ask any member next
@@ -201,7 +203,7 @@ func New(c Config) *Control {
 		Config: n.Config, Networks: n.Networks, Cluster: cluster, Host: x.Host, Overview: x.Overview, Pinger: networks.Pinger{Networks: n.Networks},
 	}
 	x.Power = &power.Manager{Node: n, Cluster: cluster, Locks: l.Locks, Tasks: l.Tasks, VMs: x.VMs, Exports: x.Exports, Overview: x.Overview}
-	x.Guests = &guests.Manager{VMs: n.VMs}
+	x.Guests = &guests.Manager{VMs: n.VMs, Tasks: l.Tasks}
 	x.HA = &ha.Manager{Node: n, Cluster: cluster, Locks: l.Locks, VMs: x.VMs, Overview: x.Overview}
 	x.Editor = &define.Editor{
 		Node: n, Cluster: cluster, Locks: l.Locks, Events: l.Events, Tasks: l.Tasks, Volumes: l.Volumes, Snapshots: l.Snapshots,

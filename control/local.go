@@ -4,10 +4,9 @@ import (
 	"context"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/auditlog"
 	"ringo/control/event"
-	"ringo/control/replicated"
 	"ringo/control/snapshots"
 	"ringo/control/task"
 	"ringo/control/version"
@@ -48,7 +47,7 @@ type shared struct {
 type withKeys struct {
 	userID    func(name string) string
 	replicaOf func(volume string) string
-	reverts   *replicated.Table
+	snapshots *snapshots.Tables
 	settle    func(context.Context) // see task.Env.Settle
 	cluster   volume.Cluster        // also nil if the node cannot be in a cluster
 }
@@ -74,7 +73,7 @@ func newLocal(s *shared, k withKeys) *Local {
 		Node: n, Events: s.Events, Tasks: l.Tasks, Versions: s.volumeVersions, Cluster: k.cluster, ReplicaOf: k.replicaOf,
 	})
 	l.Uploads = volume.NewUploads(l.Volumes, s.Heap)
-	l.Snapshots = snapshots.NewManager(n, s.Events, l.Tasks, k.reverts)
+	l.Snapshots = snapshots.NewManager(n, s.Events, l.Tasks, s.Locks, k.snapshots)
 	return l
 }
 

@@ -126,6 +126,7 @@ func (n *Node) watchProblems() {
 		}
 		n.Networks.CheckBonds()
 		n.logDrops()
+		n.followLeases()
 		if now := n.Problems(); !slices.Equal(now, last) {
 			n.logMemoryProblems(last, now)
 			last = now
@@ -188,4 +189,13 @@ func (n *Node) logDrops() {
 		definitions = append(definitions, v.Definition())
 	}
 	n.Networks.LogDrops(definitions)
+}
+
+// followLeases tells the VMs their addresses on NAT networks. The router learns them on the data path, where it must not
+// call a VM.
+func (n *Node) followLeases() {
+	leased := n.Networks.Leased()
+	for _, v := range n.VMs.List() {
+		v.SetLeased(leased[v.Name()])
+	}
 }

@@ -26,6 +26,11 @@ func (v VMs) GuestProcess(ctx context.Context, name string, pid int64) (v1.Guest
 	return Get[v1.GuestProcess](ctx, v.c, vmPath(name)+"/guest/processes/"+fmt.Sprint(pid))
 }
 
+// Trim starts a task in which a guest discards the free blocks of its file systems.
+func (v VMs) Trim(ctx context.Context, name string) (v1.Task, error) {
+	return call[v1.Task](ctx, v.c, http.MethodPost, vmPath(name)+"/guest/trim", "", nil)
+}
+
 // ReadGuestFile copies a file of a guest to w.
 func (v VMs) ReadGuestFile(ctx context.Context, name, path string, w io.Writer) error {
 	a, err := v.c.open(ctx, vmPath(name)+"/guest/file?path="+url.QueryEscape(path))

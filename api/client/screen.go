@@ -4,8 +4,11 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/http"
 
 	"github.com/coder/websocket"
+
+	v1 "ringo/api/v1"
 )
 
 // Screen opens the screen of a VM. The connection carries RFB 3.8 without a
@@ -33,4 +36,9 @@ func (v VMs) Screenshot(ctx context.Context, name string) ([]byte, error) {
 	}
 	defer a.Body.Close()
 	return io.ReadAll(io.LimitReader(a.Body, maxAnswer))
+}
+
+// SendKeys types text and presses keys on the keyboard of a VM.
+func (v VMs) SendKeys(ctx context.Context, name string, k v1.Keys) error {
+	return v.c.Do(ctx, http.MethodPost, vmPath(name)+"/keys", "", k, nil)
 }

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 )
 
 // Snapshots groups the requests for the snapshots of VMs.
@@ -35,6 +35,11 @@ func (s Snapshots) Take(ctx context.Context, vm string, n v1.NewSnapshot) (v1.Ta
 // Revert starts to return a VM to a snapshot.
 func (s Snapshots) Revert(ctx context.Context, vm, name string) (v1.Task, error) {
 	return call[v1.Task](ctx, s.c, http.MethodPost, snapshotsPath(vm)+"/"+url.PathEscape(name)+"/revert", Any, nil)
+}
+
+// Change renames a snapshot, or replaces its notes.
+func (s Snapshots) Change(ctx context.Context, vm, name string, c v1.SnapshotChange) (v1.Applied, error) {
+	return call[v1.Applied](ctx, s.c, http.MethodPatch, snapshotsPath(vm)+"/"+url.PathEscape(name), Any, c)
 }
 
 // Delete removes a snapshot.

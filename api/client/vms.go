@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -130,4 +131,14 @@ func vmPath(name string) string { return "/v1/vms/" + url.PathEscape(name) }
 // not wait for the guest.
 func (v VMs) ResizeMemory(ctx context.Context, name, version string, size uint64) (v1.VM, error) {
 	return call[v1.VM](ctx, v.c, http.MethodPut, vmPath(name)+"/memory", version, v1.MemorySize{Size: size})
+}
+
+// InventoryCSV returns the VMs of the cluster as a CSV file.
+func (v VMs) InventoryCSV(ctx context.Context) ([]byte, error) {
+	a, err := v.c.open(ctx, "/v1/inventory")
+	if err != nil {
+		return nil, err
+	}
+	defer a.Body.Close()
+	return io.ReadAll(io.LimitReader(a.Body, maxAnswer))
 }

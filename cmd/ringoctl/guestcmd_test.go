@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/node/guestagent/agenttest"
 )
@@ -30,6 +30,7 @@ func TestGuestCommands(t *testing.T) {
 	ok(t, "vm", "start", "db")
 	s.RunAgent("db", a)
 
+	require.Contains(t, ok(t, "vm", "trim", "db"), "/: trimmed 10G\n")
 	ok(t, "vm", "password", "db", "bob", "--password-file", write(t, "pässword\r\n"))
 	a.Do(func(g *agenttest.Guest) { require.Equal(t, "pässword", g.Passwords["bob"]) })
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/rfb"
 	"ringo/frontend/server/servertest"
 )
@@ -32,6 +32,14 @@ func TestScreenshot(t *testing.T) {
 	picture, err := png.Decode(strings.NewReader(string(saved)))
 	require.NoError(t, err)
 	require.Equal(t, 320, picture.Bounds().Dx())
+}
+
+func TestSendKeys(t *testing.T) {
+	d := at(t, servertest.New(t), "oli").AddDesktop("desk")
+	refused(t, "ctrl-entre: there is no key", "vm", "send-keys", "desk", "ctrl-entre")
+	refused(t, "--text-file: the layout English (US) has no key for character 2", "vm", "send-keys", "desk", "--text-file", write(t, "aä"))
+	ok(t, "vm", "send-keys", "desk", "--text-file", write(t, "a\n"), "esc")
+	require.Equal(t, []byte{0x1E, 0x9E, 0x01, 0x81}, d.ScanCodes())
 }
 
 // skipWriter drops the first n bytes.

@@ -21,6 +21,16 @@ func TestSnapshotCommands(t *testing.T) {
 	require.Contains(t, ok(t, "node", "log"), "the guest's clock is behind")
 	require.Regexp(t, `web +running`, ok(t, "vm", "list"))
 
+	ok(t, "snapshot", "create", "web", "left")
+	call("snapshot", "revert", "web", "before")
+	ok(t, "snapshot", "create", "web", "right")
+	refused(t, "NEW: ", "snapshot", "rename", "web", "left", "no name")
+	require.Contains(t, ok(t, "snapshot", "rename", "web", "left", "first"), "snapshot left is now first")
+	ok(t, "snapshot", "set", "web", "first", "--notes", "a dead end")
+	require.Regexp(t, "\nbefore .*\n\\|- first .* a dead end\n`- right .* yes", ok(t, "snapshot", "tree", "web"))
+	ok(t, "snapshot", "delete", "web", "first")
+	ok(t, "snapshot", "delete", "web", "right")
+
 	ok(t, "vm", "stop", "web")
 	ok(t, "vm", "delete", "web")
 	ok(t, "vm", "create", "-f", write(t, "name: web\nmemory: 8M\nkernel: talk"))

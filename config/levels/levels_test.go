@@ -22,6 +22,8 @@ func TestAdded(t *testing.T) {
 		{two, "vms: [{name: a, tpm: true}, {name: b, tpm: true}]", "0.3 the key tpm"},
 		{"", "vms: [{tags: [a], machine: ringo-4}]", "0.3 the machine ringo-4"},
 		{"", "backup-targets: [{url: 'smb://nas/b'}]", "0.4 a backup target on NFS or SMB"},
+		{"firewall-groups: [{in: [{allow: tcp/22}]}]", "firewall-groups: [{in: [{allow: 'tcp/22, HTTPS'}]}]", "0.5 " + namedService},
+		{"firewall-groups: [{out: [{deny: udp}]}]", "firewall-groups: [{out: [{deny: [udp, ping]}]}]", "0.0 "},
 		{"", "node.ups.after: 5m", "0.4 the key node.ups.after"},
 		{"", "backup-jobs: [{skip-disks: [db:1, web:12]}]", "0.3 the key backup-jobs"},
 		{"", "backup-jobs: [{skip-disks: 'db:1, db:main/scratch'}]", "0.4 the name of a disk in skip-disks"},

@@ -14,13 +14,16 @@ import (
 	"ringo/control/cluster/peers"
 	"ringo/control/user/users"
 	"ringo/control/version"
+	"ringo/network/packet"
 	"ringo/node/health"
 )
 
 // Get returns the firewall's groups and address sets. The hit counts and VMs of each group are summed over all
 // nodes.
 func (m *Manager) Get(ctx context.Context, u users.User) (x v1.Firewall) {
-	if x = m.Local(); len(x.Groups) == 0 {
+	x = m.Local()
+	x.Services = namedServices()
+	if len(x.Groups) == 0 {
 		return x
 	}
 	for a := range peers.AskAll(ctx, m.Cluster, u, func(ctx context.Context, api peers.API) (v1.Firewall, error) { return api.OwnFirewall(ctx) }) {
@@ -40,6 +43,30 @@ func (m *Manager) Get(ctx context.Context, u users.User) (x v1.Firewall) {
 	}
 	slices.Sort(x.Missing)
 	return x
+}
+
+func namedServices() (all []v1.NamedService) {
+	for _, name := range bundle.ServiceNames() {
+		s, _ := bundle.ParseService(name) // it knows its own names
+		x := v1.NamedService{Name: name}
+		for _, r := range s.Ranges {
+			x.Ports = append(x.Ports, portsOf(r))
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+// portsOf writes a range of TCP or UDP ports as a rule would.
+func portsOf(r bundle.ServiceRange) string {
+	protocol := "udp"
+	if r.Protocol == packet.ProtocolTCP {
+		protocol = "tcp"
+	}
+	if r.First == r.Last {
+		return fmt.Sprintf("%s/%d", protocol, r.First)
+	}
+	return fmt.Sprintf("%s/%d-%d", protocol, r.First, r.Last)
 }
 
 // merge adds another node's VMs, warnings and hit counts to group g. Hits count only if that node has the same

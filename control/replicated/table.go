@@ -61,6 +61,15 @@ func (t Table) Set(ctx context.Context, name string, value []byte) (warnings []s
 	return t.tables.peers.Publish(ctx, t.tables.save), nil
 }
 
+// SetRecord is Set for a value that takes the room of the records. It is for what any user of a VM can write, which
+// must not keep an administrator from storing a secret.
+func (t Table) SetRecord(ctx context.Context, name string, value []byte) (warnings []string, err error) {
+	if err := t.set(name, value, asRecord); err != nil {
+		return nil, err
+	}
+	return t.tables.peers.Publish(ctx, t.tables.save), nil
+}
+
 // SetLater sets a value without waiting; it is stored and sent within seconds. SetLater is meant for a node's own
 // records. These have their own room, so that they never keep a user from storing a secret.
 func (t Table) SetLater(name string, value []byte) error { return t.set(name, value, asRecord) }

@@ -15,6 +15,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/control/task"
 	"ringo/control/user/users"
+	"ringo/control/version"
 	"ringo/internal/release"
 	"ringo/node"
 	"ringo/node/log"
@@ -22,31 +23,42 @@ import (
 	"ringo/node/vm"
 )
 
-// Manager takes, reverts and deletes snapshots, and clones VMs.
+// Manager takes, reverts, changes and deletes snapshots, and clones VMs.
 type Manager struct {
 	Node   *node.Node
 	Events *event.Feed
 	Tasks  *task.Manager
+	Locks  *version.Locks
 
-	reverts reverts
+	tables *Tables // nil on a node without keys
 }
 
-// NewManager makes a manager. lastReverts records each VM's last revert; it is nil on a node without keys.
-func NewManager(n *node.Node, events *event.Feed, tasks *task.Manager, lastReverts *replicated.Table) *Manager {
-	return &Manager{Node: n, Events: events, Tasks: tasks, reverts: reverts{table: lastReverts}}
+// Tables has what the cluster records about the snapshots of each VM.
+type Tables struct {
+	Reverts, Labels replicated.Table
+}
+
+// NewManager makes a manager. tables is nil on a node without keys.
+func NewManager(n *node.Node, events *event.Feed, tasks *task.Manager, locks *version.Locks, tables *Tables) *Manager {
+	return &Manager{Node: n, Events: events, Tasks: tasks, Locks: locks, tables: tables}
 }
 
 // List returns a VM's snapshots, the oldest first.
 func (s *Manager) List(vmName string) (all []v1.Snapshot, err error) {
-	list, err := s.Node.Snapshots.List(vmName)
+	list, err := s.listLabelled(vmName)
 	for _, x := range list {
-		all = append(all, v1.Snapshot{
-			Name: x.Name, Made: x.Made, Memory: x.Memory, Takes: x.Takes, Backup: x.Backup, Notes: log.Printable(x.Notes), Problem: log.Printable(x.Problem),
+		described := v1.Snapshot{
+			Name: x.name, Made: x.Made, Memory: x.Memory, Takes: x.Takes, Backup: x.Backup, Notes: log.Printable(x.notes), Problem: log.Printable(x.Problem),
 			WasOn: x.WasOn, DiskData: x.DiskData, LeftOut: log.Printable(strings.Join(x.LeftOut, "; ")), Expires: x.Expires,
 			Checkpoint: snapshot.IsCheckpoint(x.Name),
-		})
+		}
+		if x.name != x.Name {
+			described.StoredAs = x.Name
+		}
+		all = append(all, described)
 	}
-	s.reverts.markParent(s.revertKeys(vmName), all)
+	r, _ := s.revertsOf(s.keysOf(vmName)...)
+	drawTree(all, r.jumps(all))
 	return all, err
 }
 
@@ -69,8 +81,19 @@ func (s *Manager) Take(ctx context.Context, vmName string, n v1.NewSnapshot, pro
 
 func (s *Manager) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *snapshot.Quota, progress func(done uint64)) error {
 	defer s.Events.Changed("volumes")
+	stored, err := s.storedForNew(vmName, n.Name)
+	if err != nil {
+		return err
+	}
 	keep := time.Duration(n.Keep * float64(time.Second))
-	return s.Node.Snapshots.Take(ctx, vmName, n.Name, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Keep: keep, Progress: progress, Quota: q})
+	err = s.Node.Snapshots.Take(ctx, vmName, stored, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Keep: keep, Progress: progress, Quota: q})
+	if err != nil || stored == n.Name {
+		return err
+	}
+	if _, err := s.Change(ctx, vmName, stored, v1.SnapshotChange{Name: n.Name}); err != nil {
+		return fmt.Errorf("the snapshot was made, but has the name %s: %w", stored, err)
+	}
+	return nil
 }
 
 // quotaOf returns the quota for a user's snapshots, or nil for an administrator. tags returns the tags of a VM.
@@ -86,7 +109,11 @@ func quotaOf(u users.User, tags func(vm string) []string) *snapshot.Quota {
 
 // StartTake starts a task that takes a snapshot, within the user's quota.
 func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags func(vm string) []string) (*task.Task, error) {
-	if err := s.Node.Snapshots.Check(vmName, n.Name, n.DisksOnly); err != nil {
+	stored, err := s.storedForNew(vmName, n.Name)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Node.Snapshots.Check(vmName, stored, n.DisksOnly); err != nil {
 		return nil, err
 	}
 	if n.Keep > 0 { // an earlier release would ignore the expiry
@@ -111,8 +138,8 @@ func (s *Manager) StartTake(u users.User, vmName string, n v1.NewSnapshot, tags 
 // therefore has no memory either.
 func (s *Manager) leftOut(vmName, name, prefix string, wanted bool) string {
 	var lines []string
-	all, _ := s.Node.Snapshots.List(vmName) // the VM may be deleted by now
-	if i := slices.IndexFunc(all, func(x snapshot.Snapshot) bool { return x.Name == name }); i >= 0 {
+	all, _ := s.listLabelled(vmName) // the VM may be deleted by now
+	if i := indexOf(all, name); i >= 0 {
 		for _, disk := range all[i].LeftOut {
 			lines = append(lines, prefix+disk)
 		}
@@ -130,11 +157,15 @@ func (s *Manager) Revert(ctx context.Context, vmName, name string, progress func
 
 func (s *Manager) revert(ctx context.Context, vmName, name string, keys []string, progress func(done uint64)) error {
 	defer s.Events.Changed("volumes")
-	err := s.Node.Snapshots.RevertKeys(ctx, vmName, name, keys, progress)
-	if err == nil {
-		s.reverts.note(s.revertKeys(vmName), name)
+	stored, err := s.Stored(vmName, name)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := s.Node.Snapshots.RevertKeys(ctx, vmName, stored, keys, progress); err != nil {
+		return err
+	}
+	s.noteRevert(vmName, stored)
+	return nil
 }
 
 // StartRevert starts a task that reverts a VM to a snapshot. keys is as for snapshot.Manager.RevertKeys.
@@ -160,11 +191,18 @@ func (s *Manager) Adopt(vmName string) error {
 // Delete removes a snapshot.
 func (s *Manager) Delete(vmName, name string) error {
 	defer s.Events.Changed("volumes")
-	err := s.Node.Snapshots.Delete(vmName, name)
-	if err == nil && s.Node.Snapshots.Count(vmName) == 0 {
-		s.reverts.forget(s.revertKeys(vmName)...)
+	stored, err := s.Stored(vmName, name)
+	if err != nil {
+		return err
 	}
-	return err
+	if err := s.Node.Snapshots.Delete(vmName, stored); err != nil {
+		return err
+	}
+	if s.Node.Snapshots.Count(vmName) == 0 && len(s.Node.Pools.Unusable()) == 0 {
+		identity, _ := s.Node.VMs.Identity(vmName) // the snapshots of a deleted VM go by its name
+		s.Forget(vmName, identity)
+	}
+	return nil
 }
 
 // NoAutostart is the note in a task's result that a VM's copy has autostart turned off.
@@ -184,7 +222,11 @@ type AfterClone func(ctx context.Context, t *task.Task, volumes []string) error
 
 // StartClone starts a task that copies a VM and its volumes. then may be nil.
 func (s *Manager) StartClone(u users.User, vmName string, to v1.Clone, then AfterClone) (*task.Task, error) {
-	c, err := s.Node.Clones.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: to.Snapshot, Pool: to.Pool, Linked: to.Linked, Decrypt: to.Decrypt})
+	stored, err := s.Stored(vmName, to.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.Node.Clones.Clone(vmName, to.Name, snapshot.CloneOptions{Snapshot: stored, Pool: to.Pool, Linked: to.Linked, Decrypt: to.Decrypt})
 	if err != nil {
 		return nil, err
 	}

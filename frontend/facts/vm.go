@@ -82,6 +82,7 @@ func (w vmWriter) state(details *v1.VMDetails) {
 	v := &details.VM
 	w.value("name", v.Name)
 	w.row("id", w.style.pick(v.ID, ""))
+	w.row("folder", v.Latest().Folder)
 	w.row("tags", strings.Join(v.Latest().Tags, ", "))
 	for line := range strings.Lines(v.Latest().Notes) {
 		w.value("notes", strings.TrimSpace(line))
@@ -116,9 +117,17 @@ func (w vmWriter) state(details *v1.VMDetails) {
 	for _, change := range v.Pending {
 		w.value("pending", Pending(change))
 	}
-	if v.Definition.Agent {
-		w.value("addresses", strings.Join(v.Addresses, ", "))
+	if addresses := Addresses(v); v.Definition.Agent || len(addresses) > 0 {
+		w.value("addresses", strings.Join(addresses, ", "))
 	}
+}
+
+// Addresses returns the IP addresses that a guest's agent reports, or else those that it uses on NAT networks.
+func Addresses(v *v1.VM) []string {
+	if len(v.Addresses) > 0 {
+		return v.Addresses
+	}
+	return v.Leased
 }
 
 func (w vmWriter) resources(v *v1.VM) {
@@ -214,6 +223,8 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 	for i, k := range d.Disks {
 		t := v.Disks[i]
 		w.value(fmt.Sprint("disk ", i), w.disk(&k)+w.counted(fmt.Sprintf("; %d reads, %d writes", t.Reads, t.Writes)))
+		w.row("  serial", k.Serial)
+		w.row("  wwn", k.WWN)
 		if t.Failed+t.Retried > 0 {
 			w.row("  errors", fmt.Sprintf("%d failed requests, %d retries of held ones; last: %s", t.Failed, t.Retried, t.LastError))
 		}
@@ -231,6 +242,7 @@ func (w vmWriter) devices(v *v1.VMDetails) {
 		t := v.NICs[i]
 		traffic := fmt.Sprintf("; %d frames sent, %d received, %d dropped%s", t.Sent, t.Received, t.Dropped, reasons(t.Drops))
 		w.value(fmt.Sprint("nic ", i), w.nic(&n, cmp.Or(t.MAC, n.MAC))+w.counted(traffic))
+		w.row("  name", n.Name)
 		if f := t.Firewall; f != nil {
 			w.row("  firewall", fmt.Sprintf("%s; %d of %d connections; dropped: %d denied, %d without a connection, %d invalid, %d by a full table",
 				strings.Join(f.Groups, ", "), f.Connections, f.Limit, f.Denied, f.NoConnection, f.Invalid, f.TableFull))

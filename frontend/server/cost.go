@@ -60,7 +60,7 @@ var settingsUsers = []string{"create-vm", "change-vm", "get-settings", "put-shar
 // wholeAnswers lists the operations outside huma that build their whole answer
 // before they send it. Unlike a stream, they keep their connection when their
 // session ends. A logout needs that to send its answer.
-var wholeAnswers = []string{"get-metrics", "get-report", "logout"}
+var wholeAnswers = []string{"get-metrics", "get-report", inventoryOperation, "logout"}
 
 // cost estimates the memory of a request. An error says which limit its JSON body exceeds.
 func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.Class, uint64, error) {
@@ -91,7 +91,7 @@ func (s *Server) cost(op *huma.Operation, q *http.Request, body []byte) (quota.C
 		bytes += s.auditCost(q)
 	case id == "list-tasks" && q.URL.Query().Has("all"):
 		bytes += listCost + logCost
-	case id == "list-vms" || id == "list-vm-changes" || id == "list-firewall" || id == "get-vm-text":
+	case id == "list-vms" || id == inventoryOperation || id == "list-vm-changes" || id == "list-firewall" || id == "get-vm-text":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List()) + byteCost*s.configSize()
 	case id == "get-metrics" || id == "get-cluster":
 		bytes += listCost + vmCost*len(s.cfg.Node.VMs.List())

@@ -9,7 +9,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/backup/exports"
 	"ringo/node/log"
@@ -46,6 +46,7 @@ func (s *Server) exportRoutes(r *routes) {
 		Description: "records: an offset in 8 bytes, a number of zeroes in 8, the length of the data after them in 4, all big-endian, and that data; the last is empty, at the size of the disk",
 	}}}}}
 	r.stream(v1.RoleExport, disk, s.downloadExport)
+	s.ovaRoutes(r)
 	restoreRoutes(r, c)
 	exportRangeRoutes(r, c)
 	volumeHandleRoutes(r, c)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/internal/limits"
 	"ringo/internal/shell"
@@ -40,6 +40,10 @@ func guestRoutes(r *routes, c *control.Control) {
 			PID int64 `path:"pid"`
 		}) (*body[v1.GuestProcess], error) {
 			return bodyOf(c.Guests.Process(ctx, in.Name, in.PID))
+		})
+	add(r, v1.RoleOperate, accepted(operation(http.MethodPost, "/v1/vms/{name}/guest/trim", "trim-guest", "Have a guest discard the free blocks of its file systems, in a task")),
+		func(ctx context.Context, in *Named) (*body[v1.Task], error) {
+			return taskBody(c.Guests.StartTrim(userOf(ctx), in.Name))
 		})
 	guestFileRoutes(r, c)
 }

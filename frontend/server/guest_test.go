@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/node/guestagent/agenttest"
 )
 
@@ -83,5 +83,18 @@ func TestGuestOperationsByAnotherMemberAreAudited(t *testing.T) {
 		a.Override("guest-file-read", `{"return": {"count": 1, "buf-b64": "QQ==", "eof": false}}`+"\n")
 		time.AfterFunc(time.Second, func() { a.Override("guest-file-read", "{}\n") })
 		require.Error(t, vms.ReadGuestFile(ctx, "db", path, &back), "a part does not pass for the file")
+	})
+}
+
+func TestTrim(t *testing.T) {
+	withAgent(t, func(t *testing.T, s *site, a *agenttest.Agent, _ func()) {
+		c := s.As("oli")
+		require.Equal(t, "/: trimmed 10G\n/mnt: not trimmed: trim not supported", completes(t, c)(c.VMs().Trim(t.Context(), "db")))
+
+		a.Override("guest-fstrim", `{"return": {"paths": [{"path": "/\u001b[2J", "error": "no\ndiscard"}]}}`+"\n")
+		result, err := finish(t, c)(c.VMs().Trim(t.Context(), "db"))
+		require.ErrorContains(t, err, "could trim none")
+		require.NotContains(t, result, "\x1b")
+		require.Contains(t, result, "not trimmed: no discard")
 	})
 }

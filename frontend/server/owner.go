@@ -4,8 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
+	"ringo/frontend/server/auth"
 )
 
 func ownerRoutes(r *routes, c *control.Control) {
@@ -24,12 +25,24 @@ func ownerRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, operation(http.MethodGet, vmPrefix+"/backups", "list-vm-backups", "List a VM's backups on all targets, the newest first"),
 		func(ctx context.Context, in *Named) (*body[[]v1.Backup], error) {
-			all, missing, err := c.Owners.Backups(ctx, userOf(ctx), in.Name)
+			v, err := findOrLost(ctx, c, in.Name)
+			if err != nil {
+				return nil, err
+			}
+			all, missing := c.Owners.Backups(ctx, userOf(ctx), &v)
 			markPartial(ctx, missing)
-			return listOf(all, err)
+			return list(all), nil
 		})
 	add(r, v1.RoleOwn, accepted(operation(http.MethodPost, vmPrefix+"/restore", "restore-in-place", "Replace a stopped VM by one of its backups; it keeps its tags, and its disks go to the trash")),
 		func(ctx context.Context, in *namedBody[v1.RestoreInPlace]) (*body[v1.Task], error) {
 			return taskBody(c.Owners.StartRestore(ctx, userOf(ctx), in.Name, in.Body))
 		})
+}
+
+// findOrLost describes the VM of a request, also if this node stands in for its lost one.
+func findOrLost(ctx context.Context, c *control.Control, name string) (v1.VM, error) {
+	if lost := auth.From(ctx).Lost; lost != nil {
+		return c.Locator.Describe(*lost).VM, nil
+	}
+	return c.VMs.Find(name)
 }

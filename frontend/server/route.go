@@ -48,7 +48,7 @@ func (s *Server) route(r *http.Request, who *auth.Identity) (to, path string, er
 }
 
 // standsInFor reports whether this node answers a request about a VM whose node is lost. It shows the VM from that node's
-// inventory, recovers the VM, and clones a template.
+// inventory, lists its backups, recovers the VM, and clones a template.
 func (s *Server) standsInFor(r *http.Request, who *auth.Identity, name string) bool {
 	operation := r.Method + " " + strings.TrimPrefix(r.URL.Path, "/v1/vms/"+name)
 	if operation == "POST /recover" {
@@ -60,7 +60,7 @@ func (s *Server) standsInFor(r *http.Request, who *auth.Identity, name string) b
 		return false
 	case operation == "POST /provision", operation == "POST /provision/check":
 		return found.Template
-	case operation == "GET ", operation == "GET /text" && !found.Partial:
+	case operation == "GET ", operation == "GET /backups", operation == "GET /text" && !found.Partial:
 		who.Lost = found
 		return true
 	}

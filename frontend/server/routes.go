@@ -14,7 +14,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
 	"ringo/control/user/users"
 	"ringo/frontend/server/auth"
@@ -90,7 +90,7 @@ func (r *routes) addAll() {
 	s := r.server
 	r.mux = http.NewServeMux()
 	r.api = newAPI(new(boundOperation))
-	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.captureRoutes, s.exportRoutes, s.backupRoutes, s.fileRoutes} {
+	for _, add := range []func(*routes){s.accessRoutes, s.userRoutes, s.loginRoutes, s.nodeRoutes, s.pciRoutes, s.usbRoutes, s.updateRoutes, s.installRoutes, s.reportRoutes, s.migrationRoutes, s.streamRoutes, s.screenRoutes, s.inventoryRoute, s.captureRoutes, s.exportRoutes, s.backupRoutes, s.fileRoutes} {
 		add(r)
 	}
 	for _, add := range []func(*routes, *control.Control){vmRoutes, cdromRoutes, defineRoutes, provisionRoutes, snapshotRoutes, replicaRoutes, storageRoutes, clusterPoolRoutes, volumeRoutes, uploadRoutes, networkRoutes, taskRoutes, clusterRoutes, sharedRoutes, savedUsersRoute,

@@ -36,6 +36,7 @@ func (s *Server) screenRoutes(r *routes) {
 		Content:     map[string]*huma.MediaType{"image/png": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}},
 	}}
 	r.stream(v1.RoleView, shot, s.screenshot)
+	s.sendKeysRoute(r)
 }
 
 // screenshot answers GET /v1/vms/NAME/screenshot.

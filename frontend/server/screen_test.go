@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/rfb"
 	limits "ringo/frontend/screen"
 )
@@ -188,5 +188,27 @@ func TestScreenOutlastsBadViewers(t *testing.T) {
 		require.NoError(t, conn.Close())
 		time.Sleep(2 * time.Minute)
 		require.Less(t, s.Control.Heap.Used(), uint64(limits.ViewerMemory))
+	})
+}
+
+func TestSendKeys(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		s, ctx := &site{install(t).AddStateful("web"), t}, t.Context()
+		d, vms, since := s.AddDesktop("desk"), s.As("oli").VMs(), time.Now()
+		require.NoError(t, vms.SendKeys(ctx, "desk", v1.Keys{Text: "Z", Keyboard: "de", Keys: []string{"ctrl-delete"}}))
+		require.Equal(t, []byte{0x2A, 0x15, 0x95, 0xAA, 0x1D, 0xE0, 0x53, 0xE0, 0xD3, 0x9D}, d.ScanCodes())
+
+		bad := refused(t, http.StatusUnprocessableEntity, vms.SendKeys(ctx, "desk", v1.Keys{Text: "secret", Keys: []string{"enter", "entre"}}))
+		require.Equal(t, "keys[1]", (*bad.Problems)[0].Field)
+		refused(t, http.StatusForbidden, s.As("vic").VMs().SendKeys(ctx, "desk", v1.Keys{Text: "secret"}))
+		require.Empty(t, d.ScanCodes(), "a refused request types nothing")
+
+		time.AfterFunc(30*time.Millisecond, func() { _ = d.Pause(ctx) })
+		err := vms.SendKeys(ctx, "desk", v1.Keys{Text: "secret"})
+		require.Contains(t, refused(t, http.StatusConflict, err).Found, "only 2 of 6 key strokes were sent")
+
+		log := strings.Join(s.audited(since), "\n")
+		require.Contains(t, log, "send-keys desk characters=1 keys=ctrl-delete done")
+		require.NotContains(t, log, "secret")
 	})
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control"
 )
 
@@ -47,9 +47,20 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		func(_ context.Context, in *Named) (*nothing, error) {
 			return nil, c.Snapshots.Adopt(in.Name)
 		})
+	add(r, v1.RoleOwn, operation(http.MethodPatch, one, "change-snapshot", "Rename a snapshot, or replace its notes"),
+		func(ctx context.Context, in *struct {
+			SnapshotName
+			Body v1.SnapshotChange
+		}) (*body[v1.Applied], error) {
+			if err := c.Owners.CheckOwnSnapshot(userOf(ctx), in.Name, in.Snapshot); err != nil {
+				return nil, err
+			}
+			warnings, err := c.Snapshots.Change(ctx, in.Name, in.Snapshot, in.Body)
+			return bodyOf(v1.Applied{Warnings: warnings}, err)
+		})
 	add(r, v1.RoleOwn, operation(http.MethodDelete, one, "delete-snapshot", "Delete a snapshot; the VM stays as it is"),
 		func(ctx context.Context, in *SnapshotName) (*nothing, error) {
-			if err := c.Owners.CheckDeleteSnapshot(userOf(ctx), in.Name, in.Snapshot); err != nil {
+			if err := c.Owners.CheckOwnSnapshot(userOf(ctx), in.Name, in.Snapshot); err != nil {
 				return nil, err
 			}
 			return nil, c.Snapshots.Delete(in.Name, in.Snapshot)

@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/frontend/web"
 )
@@ -42,6 +42,7 @@ func TestWriteDescription(t *testing.T) {
 
 // notOnThePage are the operations that the page does not call, by their IDs, with the reason.
 var notOnThePage = map[string]string{
+	"send-keys":                "the page sends keys on the screen's connection",
 	"shutdown-vm":              "the page waits, by shut-down-vm",
 	"receive-vm":               "only nodes call it",
 	"check-cluster-settings":   "only nodes call it",
@@ -98,6 +99,8 @@ var notInTheClient = map[string]string{
 	"adopt-node":               "ringoctl gives the machine its keys itself",
 	"plan-appliance":           "ringoctl reads the descriptor itself",
 	"download-backup":          "ringoctl writes and reads a backup folder itself",
+	"prepare-ova":              "ringoctl writes a compressed OVA itself",
+	"download-ova":             "as prepare-ova",
 	"restore-backup":           "as download-backup",
 	"send-backup-files":        "as download-backup",
 	"change-vm":                "patch-vm and change-vm-text do the same",

@@ -36,6 +36,23 @@ func (w *Network) NAT() *NATStatus {
 	return s
 }
 
+// Leased returns the addresses that the running guests use on NAT networks, by the names of their VMs.
+func (m *Manager) Leased() map[string][]netip.Addr {
+	all := map[string][]netip.Addr{}
+	for _, w := range m.List() {
+		g := w.gateway.Load()
+		if g == nil {
+			continue
+		}
+		for _, l := range g.inside.Leases() {
+			if l.Running && l.InUse && l.VM != "" {
+				all[l.VM] = append(all[l.VM], l.Address)
+			}
+		}
+	}
+	return all
+}
+
 func (w *Network) ipv4Addresses() (all []netip.Addr) {
 	for _, a := range w.Addresses() {
 		if a.Addr().Is4() {

@@ -269,6 +269,16 @@ vms:
 	require.Equal(t, map[string]string{"seeded": "192.168.50.11", "web": "192.168.50.10"}, reserved)
 }
 
+func TestLeasedHasOnlyAddressesInUse(t *testing.T) {
+	n := newNATNode(t, `
+networks: [{name: lab, nat: 192.168.50.0/24}]
+vms: [{name: web, VM, nics: [{network: lab}]}, {name: silent, VM, nics: [{network: lab}]}, {name: "off", VM, nics: [{network: lab}]}]
+`)
+	web := n.start(0)
+	n.plug(1)
+	require.Equal(t, map[string][]netip.Addr{"web": {web.Addresses()[0].Addr()}}, n.Leased())
+}
+
 func TestNATProblems(t *testing.T) {
 	for networks, want := range map[string]string{
 		"{name: san, addresses: 10.9.0.5/24, gateway: 10.9.0.1, roles: storage}":   "has no way out, since the node has no IPv4 address on a management network",

@@ -74,6 +74,11 @@ func (m *Manager) checkFree(vmName, name string) error {
 	case s.foreign:
 		return errForeign(vmName, name)
 	}
+	return ErrTaken(vmName, name)
+}
+
+// ErrTaken says that a VM has a snapshot of a name already.
+func ErrTaken(vmName, name string) error {
 	taken := errcode.Restate(pool.ErrExists, fmt.Sprintf("VM %s already has a snapshot %s", vmName, name))
 	return errcode.Exists.Wrap(taken, "choose another name, or delete that snapshot first")
 }
@@ -94,6 +99,9 @@ func maxNameOf(d *bundle.VM) int {
 	}
 	return max(maxVolumeName-longest-len("@"), 0)
 }
+
+// CheckName checks a name that a user has chosen. maxName is the result of Support.
+func CheckName(name string, maxName int) error { return checkName(name, maxName, false) }
 
 // checkName checks a user's name, or one that the node has made. Only those have a plus sign.
 func checkName(name string, maxName int, own bool) error {

@@ -242,10 +242,15 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 	if orphan != nil {
 		return orphan, nil
 	}
+	return nil, ErrNotAmong(names, vm, name)
+}
+
+// ErrNotAmong says that a VM has no snapshot of a name, and which it has.
+func ErrNotAmong(names []string, vm, name string) error {
 	if len(names) == 0 {
-		return nil, fmt.Errorf("VM %s: %w: it has none", vm, ErrNotFound)
+		return fmt.Errorf("VM %s: %w: it has none", vm, ErrNotFound)
 	}
-	return nil, fmt.Errorf("VM %s: %w: %q; there are: %s", vm, ErrNotFound, name, strings.Join(names, ", "))
+	return fmt.Errorf("VM %s: %w: %q; there are: %s", vm, ErrNotFound, name, strings.Join(names, ", "))
 }
 
 // findAfresh is find for an operation on the snapshot. It also asks the nodes and disks that have just failed a list.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +39,8 @@ type VM struct {
 	id  atomic.Pointer[vmid.ID] // nil until Identity has seen one
 	key atomic.Pointer[string]  // nil until a local VM starts
 	cpu *cpuid.Baseline         // for a definition without one; nil: the host's. The config store's lock guards it
+
+	leased atomic.Pointer[[]netip.Addr]
 
 	instances instances
 	backends  Backends
@@ -155,6 +159,22 @@ func (v *VM) Agent() *Agent { return &v.agent }
 
 // HostMemory returns the account for the VM's use of the host's heap.
 func (v *VM) HostMemory() *budget.Account { return v.heap }
+
+// Leased returns the addresses that the guest uses on NAT networks. The result must not be modified.
+func (v *VM) Leased() []netip.Addr {
+	if all := v.leased.Load(); all != nil && IsOn(v.Machine().State()) {
+		return *all
+	}
+	return nil
+}
+
+// SetLeased records what Leased returns. Only one goroutine calls it.
+func (v *VM) SetLeased(now []netip.Addr) {
+	if was := v.leased.Load(); was == nil && len(now) > 0 || was != nil && !slices.Equal(*was, now) {
+		v.leased.Store(&now)
+		v.notify()
+	}
+}
 
 // Log returns the VM's source in the node's log.
 func (v *VM) Log() *log.Source { return v.log }

@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/task"
@@ -29,11 +29,16 @@ func (s *Manager) Archive(ctx context.Context, u users.User, vmName, id string, 
 		return err
 	}
 	defer s.Heap.Give(backup.ArchiveHeap)
+	return s.runAsTask(ctx, u, vmName, "back up VM "+vmName, func(ctx context.Context, t *task.Task) error { return s.archive(ctx, t, e, begin) })
+}
+
+// runAsTask runs a download as a task, and waits for its end. The end of ctx cancels it.
+func (s *Manager) runAsTask(ctx context.Context, u users.User, vmName, what string, download task.Func) error {
 	done := make(chan error, 1)
-	t, err := s.Tasks.OfVM(vmName).Start(u.Name, "back up VM "+vmName, 0, func(ctx context.Context, t *task.Task) error {
+	t, err := s.Tasks.OfVM(vmName).Start(u.Name, what, 0, func(ctx context.Context, t *task.Task) error {
 		err := errExportEnded // after a panic
 		defer func() { done <- err }()
-		err = s.archive(ctx, t, e, begin)
+		err = download(ctx, t)
 		return err
 	})
 	if err != nil {
@@ -80,15 +85,9 @@ func (e *export) archiveDisk(a *backup.Archive, from v1.ExportDisk, progress fun
 	if err != nil {
 		return d, err
 	}
-	write, err := e.Disk(from.Number, 0, false)
-	if err != nil {
-		return d, err
-	}
 	w := a.Writer(&d)
-	err = Piped(func(to io.Writer) error { return write(untilEnded{to, e.gate.Ended()}) }, func(delta io.Reader) error {
-		return sparse.ReadDelta(delta, 0, d.Size, func(at, zeroes uint64, data []byte) error {
-			return cmp.Or(w.Write(at, zeroes, data), progress(at))
-		})
+	err = e.readDisk(from, func(at, zeroes uint64, data []byte) error {
+		return cmp.Or(w.Write(at, zeroes, data), progress(at))
 	})
 	if err != nil {
 		_ = w.Sync() // waits for its workers
@@ -96,6 +95,17 @@ func (e *export) archiveDisk(a *backup.Archive, from v1.ExportDisk, progress fun
 	}
 	err = w.Finish()
 	return d, err
+}
+
+// readDisk passes a whole disk to visit, in ascending order: zeroes from an offset on, and then data.
+func (e *export) readDisk(d v1.ExportDisk, visit func(at, zeroes uint64, data []byte) error) error {
+	write, err := e.Disk(d.Number, 0, false)
+	if err != nil {
+		return err
+	}
+	return Piped(
+		func(to io.Writer) error { return write(untilEnded{to, e.gate.Ended()}) },
+		func(delta io.Reader) error { return sparse.ReadDelta(delta, 0, d.Size, visit) })
 }
 
 // Piped runs write and read concurrently, connected by a pipe, and waits for both. read sees an error of write as

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/errcode"
@@ -62,6 +63,8 @@ type export struct {
 	keyed bool // it is a standby's, or another backup program's
 	gate  *access.Gate
 	turn  chan struct{} // holds a token during a download, since exportHeap covers only one
+
+	imageSizes atomic.Pointer[[]int64] // of the disks in its OVA; nil until they are measured
 }
 
 // Open takes a snapshot of a VM, or finds an earlier one, and opens the disks.
@@ -71,6 +74,9 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 		return v1.Export{}, err
 	}
 	vmName = vm.Name
+	if n.Snapshot, err = s.VMs.Snapshots.Stored(vmName, n.Snapshot); err != nil {
+		return v1.Export{}, err
+	}
 	defer s.Locks.Lock("export " + vm.Key())()
 	n.Owner = ownerOf(n)
 	if old := s.find(func(e *export) bool { return n.Owner != "" && e.owner == n.Owner && e.isOf(vm) }); old != nil {

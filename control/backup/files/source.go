@@ -6,11 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/backup"
 	"ringo/control/fault"
 	"ringo/control/user/users"
@@ -119,7 +118,11 @@ func (m *Manager) findSnapshot(q v1.FileSource) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	made, err := m.Node.Snapshots.Made(vm.Name, q.Snapshot)
+	stored, err := m.VMs.Snapshots.Stored(vm.Name, q.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	made, err := m.Node.Snapshots.Made(vm.Name, stored)
 	if err != nil {
 		return nil, err
 	}
@@ -127,12 +130,12 @@ func (m *Manager) findSnapshot(q v1.FileSource) (*source, error) {
 		key:   fmt.Sprintf("snapshot %s %s %s %d %v", vm.Key(), vm.Name, q.Snapshot, made.UnixNano(), q.Disks),
 		about: v1.FileListing{Snapshot: q.Snapshot, Made: made},
 	}
-	s.open = func(ctx context.Context) (*openDisks, error) { return m.openSnapshot(ctx, s, vm, made, q.Disks) }
+	s.open = func(ctx context.Context) (*openDisks, error) { return m.openSnapshot(ctx, s, vm, stored, q.Disks) }
 	return s, nil
 }
 
-func (m *Manager) openSnapshot(ctx context.Context, s *source, vm vmid.Ref, made time.Time, wanted []int) (*openDisks, error) {
-	e, err := m.Node.Exports.ReadFiles(ctx, vm.Name, s.about.Snapshot)
+func (m *Manager) openSnapshot(ctx context.Context, s *source, vm vmid.Ref, stored string, wanted []int) (*openDisks, error) {
+	e, err := m.Node.Exports.ReadFiles(ctx, vm.Name, stored)
 	if err != nil {
 		return nil, err
 	}
@@ -144,7 +147,7 @@ func (m *Manager) openSnapshot(ctx context.Context, s *source, vm vmid.Ref, made
 		o.included = append(o.included, d.Number)
 	}
 	numbers, err := choose(s, o.included, wanted)
-	if !e.Made.Equal(made) {
+	if !e.Made.Equal(s.about.Made) {
 		err = errcode.Conflict.New("another snapshot has just taken the name "+s.about.Snapshot, "repeat the request")
 	}
 	if err != nil {

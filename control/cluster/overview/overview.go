@@ -160,6 +160,7 @@ func (o *Collector) summarize(members []v1.Member, reported [][]v1.VM) []v1.Clus
 			VCPUs: v.Definition.VCPUs, Memory: v.Definition.Memory, Load: v.Load, Usual: v.Usual, Barred: v.Barred, Tags: v.Latest().Tags,
 			Addresses: v.Addresses, Pending: len(v.Pending), Failure: v.Failure, Template: v.Definition.Template, Reverting: v.Reverting,
 			FaultTolerance: v.FaultTolerance, Status: v.Status, Storage: v.Storage, Starts: v.Starts,
+			Restore: v.Restore, Folder: v.Latest().Folder, Leased: v.Leased,
 		}
 		if p, ok := ha[v.Name]; ok && v.Protected {
 			x.Site, x.Protection = p.Site, new(vms.Protection(&p))

@@ -57,14 +57,18 @@ func (m *Manager) CheckChange(u users.User, name string) error {
 	return nil
 }
 
-// CheckDeleteSnapshot prevents an owner from deleting a snapshot that is not the owner's: the base of a backup or a replica,
+// CheckOwnSnapshot prevents an owner from changing or deleting a snapshot that is not the owner's: the base of a backup or a replica,
 // or one that an earlier VM of the same name has left.
-func (m *Manager) CheckDeleteSnapshot(u users.User, name, snapshot string) error {
-	switch {
-	case !isOwner(u):
-	case strings.HasPrefix(snapshot, v1.BackupSnapshot):
+func (m *Manager) CheckOwnSnapshot(u users.User, name, snapshot string) error {
+	if !isOwner(u) {
+		return nil
+	}
+	switch stored, err := m.VMs.Snapshots.Stored(name, snapshot); {
+	case err != nil:
+		return err
+	case strings.HasPrefix(stored, v1.BackupSnapshot):
 		return forbid("the snapshot " + snapshot + " is the base of a backup or a replica")
-	case m.Node.Snapshots.IsOrphan(name, snapshot):
+	case m.Node.Snapshots.IsOrphan(name, stored):
 		return forbid("the snapshot " + snapshot + " belongs to an earlier VM " + name)
 	}
 	return nil
@@ -111,36 +115,33 @@ func mayRestore(u users.User, v *v1.VM, b *backup.Backup) bool {
 }
 
 // Backups lists a VM's backups on all targets, newest first. missing lists the targets that could not be read.
-func (m *Manager) Backups(ctx context.Context, u users.User, name string) (all []v1.Backup, missing []string, err error) {
-	return m.backupsOn(ctx, u, name, "")
+func (m *Manager) Backups(ctx context.Context, u users.User, v *v1.VM) (all []v1.Backup, missing []string) {
+	return m.backupsOn(ctx, u, v, "")
 }
 
 // backupsOn is Backups for one target, so that no other one delays or fails it. An empty target stands for all.
-func (m *Manager) backupsOn(ctx context.Context, u users.User, name, target string) (all []v1.Backup, missing []string, err error) {
-	v, err := m.VMs.Find(name)
-	if err != nil {
-		return nil, nil, err
-	}
+func (m *Manager) backupsOn(ctx context.Context, u users.User, v *v1.VM, target string) (all []v1.Backup, missing []string) {
 	for _, t := range m.Targets.List() {
 		if target != "" && t.Name != target {
 			continue
 		}
-		some, err := m.Targets.Select(ctx, t.Name, backup.SubjectOf(&v), func(b *backup.Backup) bool { return mayRestore(u, &v, b) })
+		some, err := m.Targets.Select(ctx, t.Name, backup.SubjectOf(v), func(b *backup.Backup) bool { return mayRestore(u, v, b) })
 		if err != nil {
 			missing = append(missing, "backup target "+t.Name)
 		}
 		all = append(all, some...)
 	}
 	slices.SortStableFunc(all, func(a, b v1.Backup) int { return b.Made.Compare(a.Made) })
-	return all, missing, nil
+	return all, missing
 }
 
 // FindBackup returns one of Backups. An empty target stands for any, and an empty ID for the newest.
 func (m *Manager) FindBackup(ctx context.Context, u users.User, name, target, id string) (v1.Backup, error) {
-	all, missing, err := m.backupsOn(ctx, u, name, target)
+	v, err := m.VMs.Find(name)
 	if err != nil {
 		return v1.Backup{}, err
 	}
+	all, missing := m.backupsOn(ctx, u, &v, target)
 	i := slices.IndexFunc(all, func(b v1.Backup) bool { return b.ID == cmp.Or(id, b.ID) })
 	switch {
 	case len(missing) > 0 && (i < 0 || id == ""): // the wanted backup may be on the unreadable target

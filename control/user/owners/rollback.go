@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/user/users"
 )
 
@@ -28,7 +28,11 @@ func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot 
 	if !isOwner(u) {
 		return nil, nil
 	}
-	then, err := m.Node.Snapshots.Preview(name, snapshot)
+	stored, err := m.VMs.Snapshots.Stored(name, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	then, err := m.Node.Snapshots.Preview(name, stored)
 	if err != nil {
 		return nil, err
 	}

@@ -228,7 +228,7 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	if err != nil {
 		return result, err
 	}
-	volumes, err := s.nameDisks(last, p.NewDisks)
+	volumes, err := s.nameDisks(diskPlace{vm: last.Name, home: homeOf(last.Latest()), shared: last.Protected}, p.NewDisks)
 	if err != nil {
 		return result, err
 	}
@@ -238,8 +238,8 @@ func (s *Editor) Patch(ctx context.Context, name string, p v1.VMPatch, pre versi
 	}
 	memory := last.Store.MaxMemory()
 	edits := slices.Concat(p.Edits, password, raiseMemoryMax(last.Parsed, memory, p.Edits), endHotAdd(last.Parsed, memory, p.Edits))
-	for _, volume := range volumes {
-		edits = append(edits, withNewDisk(volume))
+	for i, volume := range volumes {
+		edits = append(edits, withNewDisk(volume, p.NewDisks[i].Bus))
 	}
 	text, err := edited([]byte(cmp.Or(p.Text, string(last.Text))), edits)
 	if err != nil {
@@ -280,30 +280,45 @@ func withVolume(list, volume string) v1.Edit {
 	return v1.Edit{Op: v1.EditAdd, Key: list, Value: fmt.Sprintf("{volume: %q}", volume), YAML: true}
 }
 
-// withNewDisk appends a disk whose volume is named after the VM.
-func withNewDisk(volume string) v1.Edit {
-	edit := withVolume("disks", volume)
-	if serial := bundle.SerialForNewVolume(volume); serial != "" {
-		edit.Value = fmt.Sprintf("{volume: %q, serial: %q}", volume, serial)
+// withNewDisk appends a disk whose volume is named after the VM. bus may be empty.
+func withNewDisk(volume, bus string) v1.Edit {
+	keys := fmt.Sprintf("volume: %q", volume)
+	if bus != "" {
+		keys += fmt.Sprintf(", bus: %q", bus)
 	}
-	return edit
+	if serial := bundle.SerialForNewVolume(volume); serial != "" {
+		keys += fmt.Sprintf(", serial: %q", serial)
+	}
+	return v1.Edit{Op: v1.EditAdd, Key: "disks", Value: "{" + keys + "}", YAML: true}
 }
 
-// nameDisks chooses unused names for the volumes of new disks.
-func (s *Editor) nameDisks(v *vms.Stored, disks []v1.NewDisk) (volumes []string, err error) {
-	home := ""
-	for _, k := range v.Latest().Disks {
+// homeOf returns the pool of a VM's first volume, or "".
+func homeOf(d *v1.Definition) (home string) {
+	for _, k := range d.Disks {
 		pool, _, _ := strings.Cut(k.Volume, "/")
 		home = cmp.Or(home, pool)
 	}
+	return home
+}
+
+// diskPlace says where the volumes of a VM's new disks go.
+type diskPlace struct {
+	vm     string
+	home   string   // the default pool; may be empty
+	shared bool     // they need a cluster pool
+	taken  []string // volumes that are about to be made
+}
+
+// nameDisks chooses unused names for the volumes of new disks.
+func (s *Editor) nameDisks(at diskPlace, disks []v1.NewDisk) (volumes []string, err error) {
 	for _, k := range disks {
-		pool, err := s.choosePool(cmp.Or(k.Pool, home), v.Protected)
+		pool, err := s.choosePool(cmp.Or(k.Pool, at.home), at.shared)
 		if err != nil {
 			return nil, err
 		}
 		for n := 0; ; n++ {
-			volume := volumeName(pool, v.Name, fmt.Sprint("-disk", n))
-			if _, absent := s.Volumes.Find(volume); absent != nil && !slices.Contains(volumes, volume) {
+			volume := volumeName(pool, at.vm, fmt.Sprint("-disk", n))
+			if _, absent := s.Volumes.Find(volume); absent != nil && !slices.Contains(volumes, volume) && !slices.Contains(at.taken, volume) {
 				volumes = append(volumes, volume)
 				break
 			}

@@ -50,8 +50,9 @@ func (s *Editor) DeleteWithDisks(ctx context.Context, name string, o v1.DeleteWi
 	if err := checkNoTPM(v, o.DiscardTPM); err != nil {
 		return nil, err
 	}
+	defer s.Events.Changed("volumes")
 	for _, x := range snapshots {
-		if err := s.Snapshots.Delete(name, x.Name); err != nil {
+		if err := s.Node.Snapshots.Delete(name, x.Name); err != nil {
 			return nil, err
 		}
 	}

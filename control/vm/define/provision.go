@@ -26,6 +26,8 @@ type provisioning struct {
 	clone  *snapshot.Clone // nil without From
 	made   []string        // volumes to delete after a failure
 
+	newVolumes []string // of NewDisks
+
 	autostart bool // as the definition has it
 }
 
@@ -96,6 +98,12 @@ func (p *provisioning) close() {
 // create makes the disk and the VM, or no VM.
 func (p *provisioning) create(ctx context.Context, t *task.Task) error {
 	defer p.Events.Changed("volumes")
+	for i, volume := range p.newVolumes { // first, since a clone defines its VM
+		if err := p.Volumes.Create(volume, p.NewDisks[i].Size, 0); err != nil {
+			return err
+		}
+		p.made = append(p.made, volume)
+	}
 	var err error
 	volumes, made := p.Volumes, []string{p.disk}
 	switch {
@@ -104,14 +112,14 @@ func (p *provisioning) create(ctx context.Context, t *task.Task) error {
 	case p.Template != "":
 		err = volumes.Clone(ctx, p.Template, v1.VolumeClone{Name: p.disk, Decrypt: p.Decrypt})
 	case p.Upload == v1.UploadImage:
-		made = p.made // a fetched image
+		made = nil // an uploaded image stays, and p.made has a fetched one
 	default:
 		err = volumes.Create(p.disk, cmp.Or(p.Disk, defaultDisk), 0)
 	}
 	if err != nil {
 		return err
 	}
-	p.made = made
+	p.made = append(p.made, made...)
 	if p.clone == nil {
 		if _, err := p.save(ctx, change{name: p.Name, text: p.text, proven: true}); err != nil {
 			return err

@@ -63,7 +63,11 @@ func (p *provisioning) plan(uploaded bool) error {
 	if err != nil {
 		return err
 	}
-	if p.text, err = edited(base, slices.Concat(edits, p.options(), p.Edits, password)); err != nil {
+	further, err := p.planNewDisks()
+	if err != nil {
+		return err
+	}
+	if p.text, err = edited(base, slices.Concat(edits, further, p.options(), p.Edits, password)); err != nil {
 		return err
 	}
 	d, err := p.parseAs(p.Name, p.text)
@@ -90,7 +94,7 @@ func (p *provisioning) plan(uploaded bool) error {
 			p.disk = planned[0]
 		}
 	}
-	_, err = p.check(d, change{planned: planned})
+	_, err = p.check(d, change{planned: slices.Concat(planned, p.newVolumes)})
 	if err := cmp.Or(err, p.checkVolumes(uploaded)); err != nil {
 		return err
 	}
@@ -104,6 +108,28 @@ func (p *provisioning) plan(uploaded bool) error {
 		}
 	}
 	return nil
+}
+
+// planNewDisks names the volumes of the further disks, and returns the edits that add them.
+func (p *provisioning) planNewDisks() (edits []v1.Edit, err error) {
+	at := diskPlace{vm: p.Name, shared: p.Protect, taken: []string{p.disk}}
+	if p.clone != nil {
+		at.taken = p.clone.Volumes()
+	}
+	if len(at.taken) > 0 {
+		at.home, _, _ = strings.Cut(at.taken[0], "/")
+	}
+	if p.newVolumes, err = p.nameDisks(at, p.NewDisks); err != nil {
+		return nil, fault.Field("new-disks", "%s", strings.TrimPrefix(fault.Summary(err), "pool: "))
+	}
+	for i, volume := range p.newVolumes {
+		k := p.NewDisks[i]
+		if pool, _, err := p.Node.Pools.Volume(volume); err == nil && k.Size%uint64(pool.Sector()) != 0 {
+			return nil, fault.Field("new-disks", "found %d, expected a multiple of %d bytes", k.Size, pool.Sector())
+		}
+		edits = append(edits, withNewDisk(volume, k.Bus))
+	}
+	return edits, nil
 }
 
 // withDefaults gives a new VM the guest agent, hot-add and the newest machine. It skips a key that the user has
@@ -183,7 +209,7 @@ func (p *provisioning) base(uploaded bool) (text []byte, edits []v1.Edit, err er
 		return nil, nil, err
 	}
 	p.disk, p.Memory, p.Firmware = volumeName(pool, p.Name, "-disk0"), cmp.Or(p.Memory, defaultMemory), cmp.Or(p.Firmware, string(bundle.FirmwareUEFI))
-	edits = []v1.Edit{setKey("name", p.Name), setKey("memory", ""), setKey("firmware", ""), withNewDisk(p.disk)}
+	edits = []v1.Edit{setKey("name", p.Name), setKey("memory", ""), setKey("firmware", ""), withNewDisk(p.disk, "")}
 	switch p.Upload {
 	case v1.UploadImage:
 		p.upload = p.disk
@@ -301,6 +327,8 @@ func (p *provisioning) fieldOf(key string) string {
 	switch {
 	case strings.HasSuffix(key, ".vlan"):
 		return "vlan"
+	case list == "disks" && len(p.NewDisks) > 0 && strings.HasSuffix(key, ".bus"):
+		return "new-disks"
 	case list == "disks" && p.From == "" && p.Pool == "":
 		return "name"
 	}

@@ -6,7 +6,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/cluster/peers"
 	"ringo/control/vm/locate"
 	"ringo/node/errdefs"
@@ -30,7 +30,11 @@ func (s *Editor) Original(from string) (*bundle.VM, error) {
 
 // planClone plans the clone of a VM on this node, of an HA VM, or of another member's template.
 func (p *provisioning) planClone() (*snapshot.Clone, error) {
-	o := snapshot.CloneOptions{Snapshot: p.Snapshot, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt, ShareReadOnly: p.ShareReadOnly}
+	stored, err := p.Snapshots.Stored(p.From, p.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	o := snapshot.CloneOptions{Snapshot: stored, Pool: p.Pool, Linked: p.Linked, Decrypt: p.Decrypt, ShareReadOnly: p.ShareReadOnly}
 	t, err := p.remoteTemplate(p.From)
 	if err != nil {
 		return nil, err

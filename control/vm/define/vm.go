@@ -120,7 +120,8 @@ func (s *Editor) deleteVM(ctx context.Context, v *vms.Stored) error {
 	if !shared {
 		s.Node.Snapshots.DeleteBackups(v.Name, identity)
 	}
-	if !taken { // else the records of its backup jobs are the other copy's
+	if !taken { // else the records of its snapshots and backup jobs are the other copy's
+		s.Snapshots.Forget(v.Name, identity)
 		s.Scheduler.Forget(vmid.Ref{ID: identity.ID(), Name: v.Name}.Key())
 	}
 	return nil

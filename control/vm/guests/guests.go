@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/control/fault"
+	"ringo/control/task"
 	"ringo/node/guestagent"
 	"ringo/node/health"
 	"ringo/node/vm"
@@ -22,7 +23,10 @@ const (
 )
 
 // Manager talks to the guest agents of this node's VMs. It is safe for concurrent use.
-type Manager struct{ VMs *vm.Manager }
+type Manager struct {
+	VMs   *vm.Manager
+	Tasks *task.Manager
+}
 
 func (m *Manager) agent(name string) (*guestagent.Client, error) {
 	v, err := m.VMs.Find(name)

@@ -62,6 +62,7 @@ func (l *Local) convert(v *vm.VM, st vm.Status) v1.VM {
 		Name: v.Name(), State: st.State.String(), Uptime: st.Uptime.Seconds(),
 		Starts: st.Starts, Held: st.Held, Definition: Definition(v.Definition()), Protected: v.IsHA(), Reverting: v.IsReverting(),
 		Waiting: log.Printable(v.Waiting()), Addresses: texts(v.Agent().Addresses()), AgentAnswers: v.Agent().HasAnswered(),
+		Leased: texts(v.Leased()),
 	}
 	if v.ID() != "" {
 		Identify(&x, v.Identity())

@@ -60,7 +60,7 @@ type publishedVM struct {
 func summaryOf(x *v1.VM, home string) publishedVM {
 	p := publishedVM{id: x.ID, version: x.Version, waiting: x.Waiting, status: x.Status, storage: x.Storage}
 	p.home = home
-	p.addresses = strings.Join(x.Addresses, " ")
+	p.addresses = strings.Join(x.Addresses, " ") + "," + strings.Join(x.Leased, " ")
 	if f := x.FaultTolerance; f != nil {
 		p.tolerance, p.secondary = f.State, f.Secondary
 	}

@@ -16,10 +16,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/control/backup"
+	"ringo/control/vm/vmexport"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/vmcmd"
 	"ringo/ctl/transfer"
-	"ringo/ctl/vmexport"
 	"ringo/internal/shell"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/internal/plural"
 )
@@ -91,7 +91,9 @@ func New() *cobra.Command {
 		})})
 	adopt := &cobra.Command{Use: "adopt VM", Args: cli.Exactly(1), Short: "adopt the snapshots of deleted VMs of the same name",
 		RunE: cli.OnNode(adoptOrphans)}
-	return cli.Complete(cli.Group("snapshot", "take snapshots of VMs, and revert to them", list, show, create, revert, remove, adopt), cli.Names{"NAME": table.Names, "create NAME": cli.Fixed()})
+	group := cli.Group("snapshot", "take snapshots of VMs, and revert to them",
+		list, treeCommand(), show, create, renameCommand(), setCommand(), revert, remove, adopt)
+	return cli.Complete(group, cli.Names{"NAME": table.Names, "create NAME": cli.Fixed(), "NEW": cli.Fixed()})
 }
 
 // awaitNoting is like cli.Await, but also prints each line of the task's result

@@ -15,7 +15,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/client"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/localfile"
 	"ringo/internal/limits"
@@ -31,6 +31,7 @@ type createOptions struct {
 	passwordFile   string
 	unattend       string
 	keyFiles, sets []string
+	newDisks       []string
 	dryRun         bool
 	unrouted       bool // the node has release 0.3 or earlier, and clones only its own VMs
 }
@@ -64,6 +65,7 @@ func createCommand() *cobra.Command {
 	f.Bool("tpm", false, "a TPM 2.0 (default: for Windows with UEFI; --tpm=false leaves it out)")
 	f.Var((*cli.SizeFlag)(&o.Disk), "disk", "the size of the disk (default: that of the image, or 32G)")
 	f.StringVar(&o.Pool, "pool", "", "the pool for the disk (default: that of the original, or the only one)")
+	f.StringArrayVar(&o.newDisks, "add-disk", nil, "a further, empty disk, as SIZE[,pool=POOL][,bus=BUS]")
 	f.StringVar(&o.Network, "network", "", "the network of the NIC, or none (default: the only one)")
 	f.IntVar(&o.VLAN, "vlan", 0, "the VLAN of the NIC")
 	f.StringSliceVar(&o.Address, "address", nil, "the guest's address, such as 192.168.1.7/24 (default: DHCP)")
@@ -75,6 +77,7 @@ func createCommand() *cobra.Command {
 	f.StringVar(&o.unattend, "unattend", "", "a file with the answers for Windows Setup or sysprep")
 	f.StringSliceVar(&o.Tags, "tag", nil, "a tag")
 	f.StringVar(&o.Notes, "notes", "", "notes, as free text")
+	f.String("folder", "", "where the page files the VM, such as Shop/Databases")
 	f.StringArrayVar(&o.sets, "set", nil, "any other key of the definition, as KEY=VALUE")
 	f.BoolVar(&o.Protect, "protect", false, "make it an HA VM")
 	f.BoolVar(&o.Start, "start", false, "start it")
@@ -84,7 +87,7 @@ func createCommand() *cobra.Command {
 
 func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string) error {
 	if len(args) == 0 {
-		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "cores-per-socket", "agent", "os", "firmware", "tpm", "nested", "disk", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
+		for _, name := range []string{"image", "iso", "template", "from", "linked", "keep-tpm", "memory", "vcpus", "vcpus-max", "cores-per-socket", "agent", "os", "firmware", "tpm", "nested", "disk", "add-disk", "folder", "pool", "network", "vlan", "address", "gateway", "dns", "ssh-key", "user", "password-file", "unattend", "tag", "notes", "set", "protect", "start"} {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs the VM's NAME, and does not go with a file", cli.ErrUsage, name)
 			}
@@ -102,7 +105,7 @@ func (o *createOptions) run(cmd *cobra.Command, c *client.Client, args []string)
 	if o.Password, err = readGuestPassword(cmd, o.passwordFile); err != nil {
 		return err
 	}
-	for _, key := range []string{"agent", "vcpus-max", "cores-per-socket", "tpm", "nested"} {
+	for _, key := range []string{"agent", "vcpus-max", "cores-per-socket", "tpm", "nested", "folder"} {
 		if f := cmd.Flags().Lookup(key); f.Changed {
 			o.Edits = append(o.Edits, v1.Edit{Op: v1.EditSet, Key: key, Value: f.Value.String()})
 		}
@@ -162,6 +165,13 @@ func (o *createOptions) check(ctx context.Context, c *client.Client) (plan v1.Pr
 func (o *createOptions) complete(ctx context.Context) (path string, err error) {
 	if o.Edits, err = assignments(o.sets); err != nil {
 		return "", err
+	}
+	for _, value := range o.newDisks {
+		k, err := parseNewDisk(value)
+		if err != nil {
+			return "", err
+		}
+		o.NewDisks = append(o.NewDisks, k)
 	}
 	if o.From, o.Snapshot, err = cutSnapshot(o.From); err != nil {
 		return "", err
@@ -297,6 +307,8 @@ func (o *createOptions) flagOf(p v1.Problem) string {
 		return ""
 	case "name":
 		return "NAME"
+	case "new-disks":
+		return "--add-disk"
 	case "password":
 		return "--password-file"
 	case "tags", "ssh-keys":

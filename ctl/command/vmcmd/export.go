@@ -16,11 +16,11 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
+	"ringo/control/vm/vmexport"
 	"ringo/ctl/cli"
 	"ringo/ctl/localfile"
 	"ringo/ctl/transfer"
-	"ringo/ctl/vmexport"
 )
 
 // exportVMCommand writes a VM to files that other hypervisors read.
@@ -90,18 +90,20 @@ func (e *vmExport) run(skip v1.NewExport) error {
 		return err
 	}
 	fmt.Fprintln(e.cmd.OutOrStdout(), strings.Join(names, "\n"))
-	for _, what := range x.Omitted {
-		cli.Note(e.cmd, e.vm)("not in the export: %s", what)
-	}
-	if !e.ova {
-		cli.Note(e.cmd, e.vm)("not in the export: the VM's definition; an OVA has a part of it, and a backup all")
-	} else if keys := settingsNotInOVA(&x); keys != "" {
-		cli.Note(e.cmd, e.vm)("not in the export: %s", keys)
-	}
-	if e.ova && x.Definition.Firmware == "" {
-		cli.Note(e.cmd, e.vm)("the node loads its kernel; elsewhere it boots only if its first disk has a boot loader for BIOS")
+	for _, note := range e.notes(&x) {
+		cli.Note(e.cmd, e.vm)("%s", note)
 	}
 	return nil
+}
+
+func (e *vmExport) notes(x *v1.Export) (all []string) {
+	if e.ova {
+		return vmexport.NotesOnOVA(x)
+	}
+	for _, what := range x.Omitted {
+		all = append(all, "not in the export: "+what)
+	}
+	return append(all, "not in the export: the VM's definition; an OVA has a part of it, and a backup all")
 }
 
 // names gives the files that the user gets, none of which exists.
@@ -109,10 +111,10 @@ func (e *vmExport) names(x *v1.Export) (all []string, err error) {
 	if len(x.Disks) == 0 {
 		return nil, fmt.Errorf("VM %s has no disk that can be exported: only volumes, LUNs and disks of the machine can", e.vm)
 	}
+	if err := vmexport.CheckOVA(x); err != nil && e.ova {
+		return nil, fmt.Errorf("%w; export to qcow2", err)
+	}
 	for _, d := range x.Disks {
-		if e.ova && (d.Size > vmexport.MaxVMDK || d.Sector != 512) {
-			return nil, fmt.Errorf("disk %d has %s in sectors of %d bytes, and an OVA takes at most 2T in sectors of 512; export to qcow2", d.Number, cli.Size(d.Size), d.Sector)
-		}
 		all = append(all, fmt.Sprintf("%s-disk%d.qcow2", strings.TrimSuffix(e.file, filepath.Ext(e.file)), d.Number))
 	}
 	if e.ova || len(all) == 1 {
@@ -170,52 +172,16 @@ func (e *vmExport) pack(x *v1.Export) error {
 		if err != nil {
 			return err
 		}
-		images = append(images, vmexport.File{ReaderAt: f, Size: n})
+		images = append(images, vmexport.File{Size: n, Write: func(w io.Writer) error {
+			_, err := io.Copy(w, io.NewSectionReader(f, 0, n))
+			return err
+		}})
 	}
 	f, err := e.create()
 	if err != nil {
 		return err
 	}
 	return vmexport.WriteOVA(f, x, images)
-}
-
-// settingsNotInOVA names the settings of a VM that its OVA does not have.
-func settingsNotInOVA(x *v1.Export) string {
-	d := &x.Definition
-	var keys []string
-	add := func(prefix string, set map[string]bool) {
-		for key, isSet := range set {
-			if isSet {
-				keys = append(keys, prefix+key)
-			}
-		}
-	}
-	add("", map[string]bool{
-		"tags": len(d.Tags) > 0, "memory-min": d.MemoryMin != 0 && d.MemoryMin != d.Memory, "memory-max": d.MemoryMax > d.Memory && d.MemoryHotAdd != string(bundle.HotAddManual), "memory-group": d.MemoryGroup != "",
-		"vcpus-max": d.VCPUsMax != 0, "cpu-cap": d.CPUCap != 0, "boot-order": len(d.BootOrder) > 0, "cmdline": d.Cmdline != "",
-		"on-crash": d.OnCrash != "" && d.OnCrash != "stop", "on-poweroff": d.OnPoweroff == "restart", "start-delay": d.StartDelay != 0,
-		"clock": d.Clock == "local" && d.OS != "windows", "clock-offset": d.ClockOffset != "" && d.ClockOffset != "0s",
-		"cloud-init": d.CloudInit != nil, "unattend": d.Unattend != "", "agent": d.Agent, "vsock": d.Vsock, "pci": len(d.PCI) > 0, "usb": len(d.USB) > 0, "snapshot-every": d.SnapshotEvery != "",
-		"cpuid": len(d.CPUID.Hide) > 0 || d.CPUID.Baseline != "" && d.CPUID.Baseline != "host",
-	})
-	for _, exported := range x.Disks {
-		k := &d.Disks[exported.Number]
-		add(fmt.Sprintf("disks[%d].", exported.Number), map[string]bool{"read-only": k.ReadOnly, "serial": k.Serial != "", "iops": k.IOPS != 0, "rate": k.Rate != 0, "on-error": k.OnError == "hold"})
-	}
-	for i, n := range d.NICs {
-		add(fmt.Sprintf("nics[%d].", i), map[string]bool{
-			"mac": true, "vlan": n.VLAN != 0, "addresses": len(n.Addresses) > 0, "isolated": n.Isolated, "rate": n.Rate != 0,
-			"trunk": n.Trunk != "", "extra-macs": len(n.ExtraMACs) > 0, "promiscuous": n.Promiscuous,
-		})
-	}
-	slices.Sort(keys)
-	if d.Firmware == "uefi" {
-		keys = append(keys, "the UEFI variables")
-	}
-	if d.TPM != nil && *d.TPM {
-		keys = append(keys, "the TPM with its keys")
-	}
-	return strings.Join(keys, ", ")
 }
 
 // ParseSkipped parses the values of --skip-disk, VM:DISK, into export options

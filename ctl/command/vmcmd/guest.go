@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/internal/wait"
 )
@@ -30,6 +30,15 @@ func passwordCommand() *cobra.Command {
 		return cli.Say(cmd, "%s: the password of %s is set", args[0], args[1])
 	})
 	return c
+}
+
+func trimCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "trim NAME", Short: "give the free space of a guest's file systems back to the pool, by its agent", Args: cli.Exactly(1),
+		RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return cli.NeedsUpdate(cli.FollowStarted(cmd, c)(c.VMs().Trim(cmd.Context(), args[0])))
+		}),
+	}
 }
 
 func execCommand() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/inventory"
 )
@@ -17,15 +17,19 @@ import (
 func NewInventory() *cobra.Command {
 	var host string
 	c := &cobra.Command{
-		Use: "inventory [--list | --host NAME]", Args: cli.Exactly(0), Short: "print the cluster's VMs as an inventory for Ansible",
+		Use: "inventory [--list | --host NAME | --csv]", Args: cli.Exactly(0), Short: "print the cluster's VMs as an inventory for Ansible, or for a spreadsheet",
 		Long:    "Prints the JSON of an Ansible inventory script: groups by tag, node and state, and the addresses of the guest agents.",
 		Example: "  printf '#!/bin/sh\\nexec ringoctl inventory \"$@\"\\n' > ringo.sh; chmod +x ringo.sh\n  ansible -i ringo.sh tag_web -m ping",
 	}
 	c.Flags().Bool("list", false, "all groups and hosts (the default)")
 	c.Flags().StringVar(&host, "host", "", "the variables of one host")
+	asCSV := c.Flags().Bool("csv", false, "a CSV file with a row for each VM")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		if cmd.Flags().Changed("list") && cmd.Flags().Changed("host") {
 			return fmt.Errorf("%w: give --list or --host", cli.ErrUsage)
+		}
+		if *asCSV {
+			return printCSV(cmd, c)
 		}
 		guests, err := guests(cmd, c)
 		if err != nil {
@@ -43,6 +47,18 @@ func NewInventory() *cobra.Command {
 		return out.Encode(all.Hosts[host])
 	})
 	return c
+}
+
+func printCSV(cmd *cobra.Command, c *client.Client) error {
+	if cmd.Flags().Changed("list") || cmd.Flags().Changed("host") || cli.Structured(cmd) {
+		return fmt.Errorf("%w: --csv does not go with --list, --host or -o", cli.ErrUsage)
+	}
+	file, err := c.VMs().InventoryCSV(cmd.Context())
+	if err != nil {
+		return cli.NeedsUpdate(err)
+	}
+	_, err = cmd.OutOrStdout().Write(file)
+	return err
 }
 
 // guests returns the VMs of all nodes that answer, and the HA VMs that none of them has.

@@ -3,6 +3,7 @@ package vmcmd
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/nbdbridge"
 	"ringo/internal/limits"
@@ -130,7 +131,24 @@ func defineFromNBDCommand() *cobra.Command {
 			if err := c.Exports().Restore(cmd.Context(), v1.RestoreVM{Name: r.Name, Text: r.Text, NVRAM: r.NVRAM, Identity: r.Identity}); err != nil {
 				return err
 			}
-			return cli.Say(cmd, "%s: defined", cli.OneLine(r.Name))
+			return errors.Join(cli.Say(cmd, "%s: defined", cli.OneLine(r.Name)), warnOfMissingVolumes(cmd, c, r.Name))
 		}),
 	}
+}
+
+// warnOfMissingVolumes names the volumes of a VM that have not been restored yet.
+func warnOfMissingVolumes(cmd *cobra.Command, c *client.Client, name string) error {
+	v, err := c.VMs().Get(cmd.Context(), name)
+	if err != nil {
+		return err
+	}
+	for _, d := range v.Definition.Disks {
+		if d.Volume == "" {
+			continue
+		}
+		if _, err := c.Volumes().Details(cmd.Context(), d.Volume); err != nil && cli.ExitCode(err) == cli.ExitAbsent {
+			cli.Warn(cmd, []string{"the VM cannot start until its volume " + d.Volume + " is restored"})
+		}
+	}
+	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 )
 
@@ -25,7 +25,7 @@ type setOptions struct {
 
 // setLists are the lists of a definition that have flags.
 var setLists = []struct{ key, word, add, remove string }{
-	{"disks", "disk", "the SIZE of a new volume, POOL/NAME, or keys such as san=array/1,bus=nvme", "its number from 0, or POOL/NAME; the volume stays"},
+	{"disks", "disk", "SIZE[,pool=POOL][,bus=BUS] for a new volume, POOL/NAME, or keys such as san=array/1,bus=nvme", "its number from 0, or POOL/NAME; the volume stays"},
 	{"nics", "nic", "NETWORK, or with more keys such as lan,vlan=5", "its number from 0, its MAC address or its network"},
 	{"cdroms", "cdrom", "POOL/NAME, share:SHARE/PATH, or none for an empty drive", "its number from 0, or POOL/NAME"},
 	{"pci", "pci", "a name of node.pci, or with more keys such as gpu,reset=none", "its number from 0, or its name"},
@@ -104,15 +104,16 @@ func (o *setOptions) patch(cmd *cobra.Command, args []string) (p v1.VMPatch, err
 		}
 		p.Edits = append(p.Edits, removals(l.key, *o.remove[l.key])...)
 		for _, value := range *o.add[l.key] {
-			if l.key != "disks" || strings.ContainsAny(value, "/=") {
+			if l.key != "disks" || !isNewDisk(value) {
 				p.Edits = append(p.Edits, addition(l.key, value))
 				continue
 			}
-			n, err := bundle.ParseSize(value)
+			k, err := parseNewDisk(value)
 			if err != nil {
-				return p, fmt.Errorf("%w: --add-disk: %w", cli.ErrUsage, err)
+				return p, err
 			}
-			p.NewDisks = append(p.NewDisks, v1.NewDisk{Size: n, Pool: o.pool})
+			k.Pool = cmp.Or(k.Pool, o.pool)
+			p.NewDisks = append(p.NewDisks, k)
 		}
 	}
 	return p, nil

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/historycmd"
 	"ringo/frontend/facts"
@@ -20,16 +20,16 @@ func New(more ...*cobra.Command) *cobra.Command {
 		listVMsCommand(), createCommand(), exportVMCommand(), setCommand(), renameCommand(), cloneCommand(), templateCommand(), deleteCommand(),
 		&cobra.Command{Use: "show NAME", Short: "show a VM's definition, state and counters", Args: cli.Exactly(1), RunE: cli.OnNode(showVM)},
 		&cobra.Command{Use: "edit NAME", Short: "change a VM's definition in your editor ($EDITOR)", Args: cli.Exactly(1), RunE: cli.OnNode(editVM)},
-		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(),
+		cli.TextOutput(consoleCommand()), cli.TextOutput(vncCommand()), cli.TextOutput(connectCommand()), screenshotCommand(), sendKeysCommand(),
 		cdromCommands(), resizeMemoryCommand(), moveCommand(), recoverCommand(), moveDiskCommand(), enrollCommand())
 	all.AddCommand(slices.Concat(more, protectCommands(), backupCommands())...)
 	all.AddCommand(powerCommands()...)
 	all.AddCommand(historycmd.OfVM())
-	all.AddCommand(passwordCommand(), execCommand(), copyCommand(), nbdCommand(), defineFromNBDCommand())
+	all.AddCommand(passwordCommand(), execCommand(), copyCommand(), trimCommand(), nbdCommand(), defineFromNBDCommand())
 	return cli.Complete(all, cli.Names{
 		"NAME": cli.VMs, "NAME@SNAPSHOT": cli.VMs, "create NAME": cli.Fixed(), "import NAME": cli.Fixed(), "MEDIUM": cli.Volumes, "--template": cli.Volumes, "--from": cli.VMs, "migrate --to": cli.Nodes, "recover --to": cli.Nodes,
 		"--range": cli.Fixed(historycmd.Ranges...),
-		"USER":    cli.Fixed(), "COMMAND": cli.Fixed(), "DESTINATION": nil, "PROGRAM": nil,
+		"USER":    cli.Fixed(), "COMMAND": cli.Fixed(), "KEYS": cli.Fixed("ctrl-alt-delete", "enter", "esc"), "DESTINATION": nil, "PROGRAM": nil,
 		"--boot": cli.Fixed(v1.BootTargets()...), "--for": cli.Fixed(conditionNames()...), "--add-tag": cli.Tags, "--remove-tag": cli.Tags, "--add-nic": cli.Networks, "--remove-nic": cli.Networks,
 		"--add-disk": cli.Volumes, "--remove-disk": cli.Volumes, "--add-cdrom": cli.Volumes, "--remove-cdrom": cli.Volumes,
 	})
@@ -51,8 +51,8 @@ func Remark(v *v1.VM) string {
 	if len(v.Pending) > 0 {
 		all = append(all, pendingHint(len(v.Pending)))
 	}
-	if len(v.Addresses) > 0 {
-		all = append(all, strings.Join(v.Addresses[:min(len(v.Addresses), 3)], " "))
+	if addresses := facts.Addresses(v); len(addresses) > 0 {
+		all = append(all, strings.Join(addresses[:min(len(addresses), 3)], " "))
 	}
 	return strings.Join(all, "; ")
 }
@@ -83,8 +83,12 @@ func listVMsCommand() *cobra.Command {
 		Use: "list", Args: cli.Exactly(0), Short: "list the VMs of the whole cluster; with --on, those of one node",
 	}
 	c.Flags().StringSliceVar(&tags, "tag", nil, "only the VMs that have all these tags")
+	folder := c.Flags().String("folder", "", "only the VMs in this folder, or in one below it")
 	c.RunE = cli.OnNode(func(cmd *cobra.Command, c *client.Client, _ []string) error {
 		lacks := func(v v1.VM) bool {
+			if *folder != "" && !strings.HasPrefix(v.Latest().Folder+"/", strings.TrimSuffix(*folder, "/")+"/") {
+				return true
+			}
 			return slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(v.Latest().Tags, tag) })
 		}
 		all, err := listVMs(cmd, c)

@@ -88,6 +88,11 @@ func (g *Guest) execute(command string, a arguments) string {
 		}
 		g.Passwords[a.Username] = string(a.Password)
 		return success(object{})
+	case "guest-fstrim":
+		return success(object{"paths": []object{
+			{"path": "/", "trimmed": RootSize - g.Used, "minimum": 0},
+			{"path": "/mnt", "error": "trim not supported"},
+		}})
 	case "guest-exec":
 		return g.start(a)
 	case "guest-exec-status":

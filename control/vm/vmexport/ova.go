@@ -12,14 +12,45 @@ import (
 	"strings"
 	"time"
 
-	"ringo/api/v1"
+	"ringo/api/bundle"
+	v1 "ringo/api/v1"
 )
 
 // File is the VMDK image of a disk.
 type File struct {
-	io.ReaderAt
 	Size int64
+	// Write writes exactly Size bytes.
+	Write func(io.Writer) error
 }
+
+// CheckOVA says why an export does not fit into an OVA.
+func CheckOVA(x *v1.Export) error {
+	for _, d := range x.Disks {
+		if d.Size > MaxVMDK || d.Sector != sector {
+			return fmt.Errorf("disk %d has %s in sectors of %d bytes, and an OVA takes at most 2T in sectors of 512", d.Number, bundle.FormatSize(d.Size), d.Sector)
+		}
+	}
+	return nil
+}
+
+// OVASize returns how many bytes WriteOVA writes. It needs only the sizes of the images.
+func OVASize(x *v1.Export, images []File) int64 {
+	const record = 512 // of a tar file; a header takes one, and the end two
+	name := x.Definition.Name
+	var size, manifest int64
+	add := func(name string, n int64) {
+		size += record + int64(units(uint64(n), record))*record
+		manifest += int64(len(manifestLine(name, make([]byte, sha256.Size))))
+	}
+	add(name+".ovf", int64(len(descriptor(x, images))))
+	for i, f := range images {
+		add(imageName(name, i), f.Size)
+	}
+	add(name+".mf", manifest)
+	return size + 2*record
+}
+
+func manifestLine(name string, sum []byte) string { return fmt.Sprintf("SHA256(%s)= %x\n", name, sum) }
 
 // WriteOVA writes an appliance, with an image for each disk of an export.
 func WriteOVA(to io.Writer, x *v1.Export, images []File) error {
@@ -35,11 +66,10 @@ func WriteOVA(to io.Writer, x *v1.Export, images []File) error {
 			return err
 		}
 		sum := sha256.New()
-		_, err := io.Copy(io.MultiWriter(archive, sum), io.NewSectionReader(f, 0, f.Size))
-		fmt.Fprintf(&manifest, "SHA256(%s)= %x\n", name, sum.Sum(nil))
+		err := f.Write(io.MultiWriter(archive, sum))
+		manifest.WriteString(manifestLine(name, sum.Sum(nil)))
 		return err
 	}
-	inMemory := func(text string) File { return File{strings.NewReader(text), int64(len(text))} }
 	err := add(name+".ovf", inMemory(text))
 	for i := 0; i < len(images) && err == nil; i++ {
 		err = add(imageName(name, i), images[i])
@@ -51,6 +81,13 @@ func WriteOVA(to io.Writer, x *v1.Export, images []File) error {
 		return err
 	}
 	return archive.Close()
+}
+
+func inMemory(text string) File {
+	return File{int64(len(text)), func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	}}
 }
 
 func imageName(vm string, i int) string { return fmt.Sprintf("%s-disk%d.vmdk", vm, i) }

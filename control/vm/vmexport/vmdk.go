@@ -39,9 +39,16 @@ type vmdk struct {
 }
 
 // NewVMDK begins a stream-optimized image of at most MaxVMDK bytes.
-func NewVMDK(to io.Writer, size uint64) *Image {
+func NewVMDK(to io.Writer, size uint64) *Image { return newVMDK(to, size, zlib.BestSpeed) }
+
+// NewUncompressedVMDK is NewVMDK with deflate's stored blocks, which cost next to no CPU time.
+func NewUncompressedVMDK(to io.Writer, size uint64) *Image {
+	return newVMDK(to, size, zlib.NoCompression)
+}
+
+func newVMDK(to io.Writer, size uint64, level int) *Image {
 	v := &vmdk{to: to, size: size, directory: make([]byte, 4*units(size, gtLength*grainSize))}
-	v.zip, _ = zlib.NewWriterLevel(nil, zlib.BestSpeed) // the level is valid
+	v.zip, _ = zlib.NewWriterLevel(nil, level) // the level is valid
 	v.add(v.header(math.MaxUint64))
 	descriptor := make([]byte, grainSize-sector)
 	copy(descriptor, fmt.Sprintf("# Disk DescriptorFile\nversion=1\nCID=7e5b80a7\nparentCID=ffffffff\ncreateType=\"streamOptimized\"\n\n"+

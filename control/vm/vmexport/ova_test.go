@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 )
 
 func TestManyDisksGetSeveralControllers(t *testing.T) {
