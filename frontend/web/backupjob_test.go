@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,8 +25,10 @@ func TestBackupJobs(t *testing.T) {
 	p.Click("Backups")
 	p.Click("New target")
 	p.Fill("Name", "offsite")
-	p.Fill("URL", "s3://s3.example.com/bucket")
-	p.Fill("Credentials", "wrong:password")
+	p.Fill("Server", "s3.example.com")
+	p.Fill("Bucket", "bucket")
+	p.Fill("Access key", "wrong")
+	p.Fill("Secret key", "password")
 	key, err := os.ReadFile(p.Download(func() { p.Click("Make a new key") }))
 	require.NoError(t, err)
 	require.NoError(t, repository.CheckKey(string(key)))
@@ -37,7 +40,9 @@ func TestBackupJobs(t *testing.T) {
 	secrets, err := c.Secrets().List(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, secrets, "after a refused target")
-	p.Fill("Credentials", servertest.TargetCredentials)
+	accessKey, secretKey, _ := strings.Cut(servertest.TargetCredentials, ":")
+	p.Fill("Access key", accessKey)
+	p.Fill("Secret key", secretKey)
 	submit(p)
 
 	p.Click("New job")

@@ -27,9 +27,9 @@ func TestFindAndPick(t *testing.T) {
 	i.Customize = func(h *node.Host) { h.DialSAN = network.Dial }
 	s := i.Add(servertest.Name, withPage(t))
 	p := logIn(t, s)
-	pickExport := func() {
+	pickExport := func(field string) {
 		p.Fill("Name", "nas")
-		p.Fill("URL", "nfs://192.0.2.1:2049")
+		p.Fill(field, "nfs://192.0.2.1:2049")
 		p.Click("Find shares")
 		p.Click("Use nfs://192.0.2.1:2049/data")
 	}
@@ -37,7 +37,7 @@ func TestFindAndPick(t *testing.T) {
 	p.Click("Storage")
 	p.Click("Shares")
 	p.Click("Add a share")
-	pickExport()
+	pickExport("URL")
 	submit(p)
 	require.Equal(t, "nfs://192.0.2.1:2049/data", s.Node.Config.Bundle().Share("nas").URL)
 
@@ -61,7 +61,7 @@ func TestFindAndPick(t *testing.T) {
 
 	p.Click("Backups")
 	p.Click("New target")
-	pickExport()
+	pickExport("Server") // which takes a whole URL too
 	p.Download(func() { p.Click("Make a new key") })
 	p.Click("I have stored the recovery key")
 	submit(p)

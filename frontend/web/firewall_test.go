@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/testkit/tier"
 )
@@ -28,7 +28,7 @@ func TestFirewallView(t *testing.T) {
 	p.See("Firewall group web")
 
 	p.Click("Add an inbound rule")
-	p.Fill("Services", "ssh")
+	p.Fill("Services", "shh")
 	refused(p, "Services: ")
 	p.Fill("Services", "tcp/22, ping")
 	p.Fill("From", "admins, tag:ops")

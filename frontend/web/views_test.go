@@ -48,9 +48,9 @@ func TestEveryView(t *testing.T) {
 		const inner = fetch, volumes = JSON.stringify(` + string(text) + `)
 		window.fetch = (path, ...rest) => String(path).endsWith("/volumes") ? Promise.resolve(new Response(volumes)) : inner(path, ...rest)
 	}`)
-	views := strings.Fields(`dashboard alerts tasks log vms snapshots storage storage/pools/main storage/sans storage/shares storage/disks
+	views := strings.Fields(`dashboard alerts tasks log vms folders snapshots storage storage/pools/main storage/sans storage/shares storage/disks
 		storage/trash network network/node firewall backups replicas cluster node users audit account vms/` + own)
-	for _, tab := range []string{"console", "hardware", "cloud-init", "options", "snapshots", "backups", "tasks", "log", "yaml"} {
+	for _, tab := range []string{"console", "hardware", "cloud-init", "options", "snapshots", "backups", "firewall", "tasks", "log", "yaml"} {
 		views = append(views, "vms/"+own+"/"+tab)
 	}
 	for _, view := range views {

@@ -142,5 +142,8 @@ export function lookOf(vm: Marked): string {
 	return looks[state] ?? state
 }
 
+// addressesOf returns the addresses that a guest's agent reports, or else those that it uses on NAT networks.
+export const addressesOf = (vm: {addresses?: string[]; leased?: string[]}): string[] => vm.addresses ?? vm.leased ?? []
+
 // hasFailed is true for a VM that is off against its administrator's will.
 export const hasFailed = (vm: Marked): boolean => lookOf(vm) === "crashed"

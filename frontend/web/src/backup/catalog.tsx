@@ -5,7 +5,7 @@ import {join, moment, size} from "../format"
 import {here} from "../route"
 import {changed, state} from "../state"
 import {resources} from "../storage/resources"
-import {dialog, inform, warn} from "../ui/dialog"
+import {dialog, inform} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
@@ -226,9 +226,23 @@ const attach = (target: string, b: Backup) =>
 	})
 
 const remove = (target: string, b: Backup) =>
-	warn(`Delete the backup ${b.id}?`, "The other backups stay whole.", "Delete", async () => {
-		const task = await api("DELETE /v1/backup-targets/{name}/backups/{vm}/{time}", pathOf(target, b))
-		await finished(task.id)
+	dialog({
+		title: `Delete the backup ${b.id}?`,
+		yes: "Delete",
+		danger: true,
+		values: {breakHolds: false},
+		body: f => (
+			<>
+				<p>The other backups stay whole.</p>
+				{f.check("breakHolds", "Delete it although it is held by a node that is gone")}
+				{f.values.breakHolds && <Hint>A VM that such a node is restoring from it is lost.</Hint>}
+			</>
+		),
+		async submit({breakHolds}) {
+			const query = {"break-holds": breakHolds || undefined}
+			const task = await api("DELETE /v1/backup-targets/{name}/backups/{vm}/{time}", {...pathOf(target, b), query})
+			await finished(task.id)
+		},
 	})
 
 // Backups lists a VM's backups on a target, the newest first. It reloads them

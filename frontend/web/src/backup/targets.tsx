@@ -5,11 +5,12 @@ import {storeSecret} from "../access/secrets"
 import {api, type Schema, suggests} from "../api"
 import {here} from "../route"
 import {may} from "../state"
-import {FindShares, hasSMBUser} from "../storage/discovery"
+import {FindShares} from "../storage/discovery"
 import {ask, dialog, warn} from "../ui/dialog"
-import {asName} from "../ui/form"
+import {asName, type Form} from "../ui/form"
 import type {Loaded} from "../ui/hooks"
 import {Admin, Await, Button, Buttons, Hint, Section, Table} from "../ui/parts"
+import {hasUser, kinds, parse, urlOf} from "./targeturl"
 
 export type Target = Schema["BackupTarget"]
 
@@ -60,113 +61,167 @@ async function put(t: Target): Promise<void> {
 	}
 }
 
-const schemeOf = (url: string) => /^\s*(sftp|nfs|smb):/i.exec(url)?.[1]?.toLowerCase() ?? "s3"
+const valuesOf = (old?: Target) => ({
+	name: "",
+	region: "",
+	lock: "",
+	ca: "",
+	proxy: "",
+	"host-key": "",
+	...old,
+	...(parse(old?.url ?? "") ?? {kind: "s3", server: "", user: "", path: "", plaintext: false}),
+	accessKey: "",
+	password: "",
+	byKey: false,
+	privateKey: "",
+	recovery: "",
+	made: false,
+	stored: false,
+})
+type Values = ReturnType<typeof valuesOf>
+
+const keep = "Leave it empty to keep the present one."
+
+const paths: Record<string, [label: string, example: string]> = {
+	s3: ["Bucket", "backups, or backups/ringo"],
+	sftp: ["Folder", "/srv/backups"],
+	nfs: ["Export and folder", "/volume1/backups"],
+	smb: ["Share and folder", "backups/ringo"],
+}
+
+// addressFields also take a whole URL, in the field Server.
+function addressFields(f: Form<Values>) {
+	const {kind} = f.values
+	const [label, placeholder] = paths[kind]!
+	const takingURLs = f.changing(change => parse(change.server ?? "") ?? change)
+	return (
+		<>
+			{f.select("kind", "Kind", kinds)}
+			<div class="pair">
+				{takingURLs.text("server", "Server", {required: true, placeholder: "HOST or HOST:PORT", field: "url"})}
+				{f.text("path", label, {required: true, placeholder})}
+			</div>
+			{kind === "s3" && f.check("plaintext", "The server has no TLS")}
+		</>
+	)
+}
+
+function credentialFields(f: Form<Values>, old?: Target) {
+	const {kind, user, byKey} = f.values
+	const required = !old?.secret && (kind !== "smb" || !!user)
+	const secret = {required, help: old?.secret && keep, field: "secret"}
+	const password = (label: string) =>
+		f.text("password", label, {...secret, type: "password", autocomplete: "new-password"})
+	if (kind === "nfs") return null
+	if (kind === "s3")
+		return (
+			<div class="pair">
+				{f.text("accessKey", "Access key", {required: required || !!f.values.password, autocomplete: "off"})}
+				{password("Secret key")}
+			</div>
+		)
+	return (
+		<>
+			<div class="pair">
+				{f.text("user", "User", {required: kind === "sftp", autocomplete: "off"})}
+				{!(kind === "sftp" && byKey) && password("Password")}
+			</div>
+			{kind === "sftp" && f.check("byKey", "Log in with a private key")}
+			{kind === "sftp" && byKey && f.area("privateKey", "Private key", 3, secret)}
+		</>
+	)
+}
+
+function credentialsOf(v: Values): string {
+	if (v.kind === "sftp" && v.byKey) return v.privateKey
+	return v.kind === "s3" && (v.accessKey || v.password) ? `${v.accessKey.trim()}:${v.password}` : v.password
+}
+
+const bucketFields = (f: Form<Values>) => (
+	<>
+		<div class="pair">
+			{f.text("region", "Region")}
+			{f.text("lock", "Lock each backup for", {placeholder: "30d", help: "The bucket needs Object Lock."})}
+		</div>
+		{f.area("ca", "CA certificates", 2, {help: "Only if no public CA has signed the server's certificate."})}
+	</>
+)
+
+function recoveryFields(f: Form<Values>, old?: Target) {
+	const makeKey = async () => {
+		const {text} = await api("POST /v1/recovery-keys")
+		download("ringo-recovery.key", text)
+		f.set({recovery: text, made: true, stored: false})
+	}
+	return (
+		<>
+			{f.area("recovery", "Recovery key", 2, {
+				required: !old,
+				field: "key",
+				help: old ? keep : "A target that has backups needs the key with which it was first added.",
+			})}
+			{f.values.made ? (
+				<>
+					<Hint>Without this key nobody can restore these backups. Keep the downloaded file outside the cluster.</Hint>
+					{f.check("stored", "I have stored the recovery key")}
+				</>
+			) : (
+				!old && <Button run={makeKey}>Make a new key</Button>
+			)}
+		</>
+	)
+}
+
+const needsSecret = ({kind, user}: Values): boolean => kind === "s3" || (hasUser(kind) && !!user.trim())
+
+// definitionOf leaves out what the form hides for the target's kind. A URL that was not changed keeps its spelling.
+function definitionOf(v: Values, old?: Target): Target {
+	const {kind, name} = v
+	const url = old && urlOf(valuesOf(old)) === urlOf(v) ? old.url : urlOf(v)
+	return {
+		...old,
+		name,
+		url,
+		region: kind === "s3" ? v.region : "",
+		lock: kind === "s3" ? v.lock : "",
+		ca: kind === "s3" ? v.ca : "",
+		"host-key": kind === "sftp" ? v["host-key"] : "",
+		proxy: kind === "nfs" ? "" : v.proxy,
+		secret: needsSecret(v) ? (old?.secret ?? "") : "",
+	}
+}
 
 const edit = (old?: Target) =>
 	dialog({
 		title: old ? `Backup target ${old.name}` : "New backup target",
 		yes: old ? "Save" : "Add",
-		values: {
-			name: "",
-			url: "",
-			region: "",
-			lock: "",
-			ca: "",
-			proxy: "",
-			"host-key": "",
-			...old,
-			credentials: "",
-			recovery: "",
-			made: false,
-			stored: false,
-		},
-		body(f) {
-			const scheme = schemeOf(f.values.url),
-				sftp = scheme === "sftp",
-				nas = scheme === "nfs" || scheme === "smb"
-			const keep = old && "Leave it empty to keep the present one."
-			const makeKey = async () => {
-				const {text} = await api("POST /v1/recovery-keys")
-				download("ringo-recovery.key", text)
-				f.set({recovery: text, made: true, stored: false})
-			}
-			return (
-				<>
-					{!old && f.text("name", "Name", asName)}
-					{f.text("url", "URL", {
-						required: true,
-						help: "s3://HOST/BUCKET, sftp://USER@HOST/PATH, nfs://HOST/EXPORT or smb://USER@HOST/SHARE",
+		values: valuesOf(old),
+		body: f => (
+			<>
+				{!old && f.text("name", "Name", asName)}
+				{addressFields(f)}
+				{credentialFields(f, old)}
+				<FindShares
+					url={urlOf(f.values)}
+					password={f.values.password}
+					pick={url => f.set({...parse(`${url.replace(/\/$/, "")}/ringo-backups`)})}
+				/>
+				{f.values.kind === "s3" && bucketFields(f)}
+				{f.values.kind === "sftp" &&
+					f.text("host-key", "Host key", {
+						help: "The server's public key or fingerprint. Without it you are asked to confirm the one that the node finds.",
 					})}
-					{hasSMBUser(f.values.url) &&
-						f.text("credentials", "Password", {
-							type: "password",
-							autocomplete: "new-password",
-							required: !old?.secret,
-							help: old?.secret && keep,
-							field: "secret",
-						})}
-					<FindShares
-						url={f.values.url}
-						password={f.values.credentials}
-						pick={url => f.set({url: `${url.replace(/\/$/, "")}/ringo-backups`})}
-					/>
-					{!nas &&
-						f.area("credentials", sftp ? "Password or private key" : "Credentials", 2, {
-							required: !old?.secret,
-							placeholder: sftp ? "" : "ACCESS-KEY:SECRET-KEY",
-							help: keep,
-							field: "secret",
-						})}
-					{sftp
-						? f.text("host-key", "Host key", {
-								help: "The server's public key or fingerprint. Without it you are asked to confirm the one that the node finds.",
-							})
-						: !nas && (
-								<>
-									<div class="pair">
-										{f.text("region", "Region")}
-										{f.text("lock", "Lock each backup for", {
-											placeholder: "30d",
-											help: "The bucket needs Object Lock.",
-										})}
-									</div>
-									{f.area("ca", "CA certificates", 2, {
-										help: "Only if no public CA has signed the server's certificate.",
-									})}
-								</>
-							)}
-					{scheme !== "nfs" && f.text("proxy", "Proxy", {placeholder: "http://HOST:PORT"})}
-					{f.area("recovery", "Recovery key", 2, {
-						required: !old,
-						field: "key",
-						help: keep || "A target that has backups needs the key with which it was first added.",
-					})}
-					{f.values.made ? (
-						<>
-							<Hint>
-								Without this key nobody can restore these backups. Keep the downloaded file outside the cluster.
-							</Hint>
-							{f.check("stored", "I have stored the recovery key")}
-						</>
-					) : (
-						!old && <Button run={makeKey}>Make a new key</Button>
-					)}
-				</>
-			)
-		},
-		async submit({credentials, recovery, made, stored, ...v}) {
-			if (made && !stored) throw new Error("Store the recovery key first.")
-			const scheme = schemeOf(v.url),
-				needsSecret = scheme === "s3" || scheme === "sftp" || hasSMBUser(v.url)
-			const hidden = {
-				...(scheme !== "s3" && {region: "", lock: "", ca: ""}),
-				...(scheme !== "sftp" && {"host-key": ""}),
-				...(scheme === "nfs" && {proxy: ""}),
-			}
-			const t: Target = {...v, ...hidden, secret: needsSecret ? (old?.secret ?? "") : "", key: old?.key}
+				{f.values.kind !== "nfs" && f.text("proxy", "Proxy", {placeholder: "http://HOST:PORT"})}
+				{recoveryFields(f, old)}
+			</>
+		),
+		async submit(v) {
+			if (v.made && !v.stored) throw new Error("Store the recovery key first.")
+			const t = definitionOf(v, old)
+			const credentials = needsSecret(v) && credentialsOf(v)
 			try {
-				if (credentials && needsSecret) t.secret = await storeSecret(`${secretPrefix(v.name)}credentials`, credentials)
-				if (recovery) t.key = await storeSecret(`${secretPrefix(v.name)}key`, recovery)
+				if (credentials) t.secret = await storeSecret(`${secretPrefix(v.name)}credentials`, credentials)
+				if (v.recovery) t.key = await storeSecret(`${secretPrefix(v.name)}key`, v.recovery)
 				await put(t)
 			} finally {
 				await deleteSecrets(old, t)

@@ -6,6 +6,7 @@ import {here} from "../route"
 import {changed, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
+import {useLoad} from "../ui/hooks"
 import {Hint} from "../ui/parts"
 
 export type Group = Schema["FirewallGroupStatus"]
@@ -71,6 +72,27 @@ export const deleteGroup = ({name, vms = []}: Group) =>
 		},
 	)
 
+// ServicePicker offers the names of well-known ports.
+function ServicePicker({pick}: {pick(name: string): void}) {
+	const services = useLoad(() => api("GET /v1/firewall")).data?.services ?? []
+	return (
+		<select
+			aria-label="Add a named service"
+			onChange={e => {
+				pick(e.currentTarget.value)
+				e.currentTarget.value = ""
+			}}
+		>
+			<option value="">Add a named service…</option>
+			{services.map(s => (
+				<option value={s.name}>
+					{s.name}: {s.ports.join(", ")}
+				</option>
+			))}
+		</select>
+	)
+}
+
 // editRule changes the rule at an index, or adds one.
 export function editRule(g: Group, direction: Direction, at?: number) {
 	const others = [...(g[direction] ?? [])],
@@ -98,8 +120,9 @@ export function editRule(g: Group, direction: Direction, at?: number) {
 				{f.text("services", "Services", {
 					required: true,
 					field: f.values.action,
-					placeholder: "such as tcp/443, udp/5000-5010, ping or any",
+					placeholder: "such as https, tcp/8443, udp/5000-5010, ping or any",
 				})}
+				<ServicePicker pick={name => f.set({services: [...new Set([...words(f.values.services), name])].join(", ")})} />
 				{f.text("peers", direction === "in" ? "From" : "To", {
 					field: peer,
 					placeholder: "any",

@@ -1,12 +1,15 @@
 // A restart of Ringo under its running VMs.
-import {any, api, type Schema} from "../api"
+import {any, api, hasStatus, type Schema, target} from "../api"
 import {state} from "../state"
-import {dialog} from "../ui/dialog"
+import {dialog, waitFor} from "../ui/dialog"
+import {say} from "../ui/notes"
 
 export async function restartLive() {
 	const {obstacles} = await api("GET /v1/node/live-restart")
 	const next = state.node?.["next-image"] ? "the image that was uploaded" : "Ringo"
-	return dialog({
+	const {name, version} = state.node ?? {}
+	const node = target.node
+	const begun = await dialog({
 		title: `Restart ${state.node?.name} live?`,
 		yes: "Restart live",
 		values: {},
@@ -25,6 +28,15 @@ export async function restartLive() {
 			),
 		submit: () => api("POST /v1/node/live-restart", {version: any}),
 	})
+	if (!begun) return
+	// The version changes with each start. A node that asks for a login has started too.
+	const hasStarted = () =>
+		api("GET /v1/node", {node}).then(
+			now => now.version !== version,
+			e => hasStatus(e, 401),
+		)
+	if (await waitFor(`${name} restarts live`, "Its VMs go on. This ends when the node answers again.", hasStarted))
+		say(`${name} has restarted.`)
 }
 
 export function describeLiveStart(start?: Schema["LiveStart"]) {

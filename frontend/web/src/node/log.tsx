@@ -147,9 +147,11 @@ export function LogView() {
 }
 
 // VMLog is a tab of a VM. An entry without an ID belongs to the VM that had its name when it got its ID.
-export function VMLog({vm}: {vm: Schema["VM"]}) {
+export function VMLog({vm, about = ""}: {vm: Schema["VM"]; about?: string}) {
 	const name = vm.id ? vm.claim?.name : vm.name
 	const named = name ? new RegExp(`\\bVM ${name.replace(/\W/g, "\\$&")}(?![\\w-]|\\.\\w)`) : undefined
 	const concerns = (e: Entry) => (vm.id && e["vm-id"] ? e["vm-id"] === vm.id : named?.test(e.text))
-	return <Lines entries={useLog().filter(e => !e.audit && e.level !== "debug" && concerns(e))} />
+	return (
+		<Lines entries={useLog().filter(e => !e.audit && e.level !== "debug" && concerns(e) && e.text.includes(about))} />
+	)
 }

@@ -13,6 +13,7 @@ import {ping} from "./check"
 import {NAT, natFields, noNAT} from "./nat"
 import {AllNetworks} from "./networks"
 import {type Entry, editEntry, entries, removeEntry} from "./settings"
+import {linkOf, neighboursOf, vmOfPort, Wiring} from "./wiring"
 
 const noUplinks = {uplinks: "", bond: "active-backup", "lacp-rate": "", "bond-hash": ""}
 const blank = {
@@ -135,10 +136,9 @@ const reversed = (t: Schema["Traffic"]): Schema["Traffic"] => ({
 })
 const trafficHead = ["Received", "Sent", "Dropped"]
 
-// A VM's port is called VM/NUMBER.
-function owner({name}: Schema["Port"]) {
-	const vm = name.slice(0, Math.max(0, name.lastIndexOf("/")))
-	return vm ? <a href={to("vms", vm)}>{vm}</a> : name
+function owner(port: Schema["Port"]) {
+	const vm = vmOfPort(port)
+	return vm ? <a href={to("vms", vm)}>{vm}</a> : port.name
 }
 
 const Bond = ({bond: b}: {bond: Schema["Bond"]}) => (
@@ -207,9 +207,6 @@ const Ports = ({network: n, entry, whole}: PortsProps) => (
 	</>
 )
 
-const neighbour = (o: Schema["Neighbour"]): string =>
-	`${o.name ?? o.chassis}, port ${o.port}${o.vlan ? `, VLAN ${o.vlan}` : ""}`
-
 const loadNetworks = () => Promise.all([api("GET /v1/networks"), api("GET /v1/nics")])
 
 export const networkCommands = (): Command[] =>
@@ -247,6 +244,7 @@ function NetworksOfNode() {
 			<Await from={now}>
 				{([networks, nics]) => (
 					<>
+						{networks.length > 0 && <Wiring networks={networks} nics={nics} />}
 						{networks.map(n => {
 							const entry = defined?.find(e => e.name === n.name)
 							return (
@@ -306,16 +304,7 @@ function NetworksOfNode() {
 							<Table
 								head={["Name", "MAC address", "Link", "Driver", "Uplink of", "LLDP neighbour"]}
 								none="No driver has found a NIC in this machine."
-								rows={nics.map(n => [
-									n.name,
-									n.mac,
-									n.up
-										? `up${n.speed ? `, ${n.speed < 1000 ? `${n.speed} Mbit/s` : `${n.speed / 1000} Gbit/s`}` : ""}`
-										: "down",
-									n.driver,
-									n.network,
-									n.neighbours?.map(neighbour).join("; "),
-								])}
+								rows={nics.map(n => [n.name, n.mac, linkOf(n), n.driver, n.network, neighboursOf(n)])}
 							/>
 						</Section>
 					</>

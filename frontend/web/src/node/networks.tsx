@@ -26,12 +26,19 @@ function stateOf(s: Schema["NetworkOnNode"], all: Schema["NetworkOnNode"][]): No
 	return {node: s.node, note: join(...(s.addresses ?? []), mtu), problem: lacksUplink ? "it has no uplink" : down}
 }
 
+const statesOf = (namesakes: Network[]) => namesakes.flatMap(n => n.nodes ?? [])
+
+export const addressOfNetwork = (namesakes: Network[]): string => on(statesOf(namesakes)[0]?.node, details)
+
+export const hasTrouble = (namesakes: Network[]): boolean =>
+	statesOf(namesakes).some((s, _, all) => stateOf(s, all).problem)
+
 // row has the networks of one name: one that the cluster defines, or one for each node that defines it itself.
 function row([name, namesakes]: [string, Network[]], missing: string[]) {
-	const states = namesakes.flatMap(n => n.nodes ?? [])
+	const states = statesOf(namesakes)
 	const shared = namesakes.some(n => n.cluster)
 	return [
-		<a href={on(states[0]?.node, details)}>{name}</a>,
+		<a href={addressOfNetwork(namesakes)}>{name}</a>,
 		[...new Set(namesakes.map(kindOf))].join("; "),
 		shared ? "all nodes" : "each node by itself",
 		count(states.reduce((sum, s) => sum + s.ports, 0)),
@@ -39,12 +46,15 @@ function row([name, namesakes]: [string, Network[]], missing: string[]) {
 	]
 }
 
-export function AllNetworks() {
-	const networks = useGathered(
+export const useAllNetworks = () =>
+	useGathered(
 		options => api("GET /v1/networks", {...options, node: serving, query: {cluster: true, brief: true}}),
 		useEvents("settings"),
 		slowly,
 	)
+
+export function AllNetworks() {
+	const networks = useAllNetworks()
 	return (
 		<Section title="Networks">
 			<Await from={networks}>

@@ -1,107 +1,136 @@
-// The nodes of the cluster with their VMs, beside every view.
+// The cluster's VMs by node or by folder, or its pools or networks, beside every view.
 import {useState} from "preact/hooks"
-import {hasFailed, isTemplate, lookOf, stateOf, to} from "../format"
-import {on} from "../route"
-import {shownNode, state} from "../state"
+import {hasFailed, isTemplate, lookOf, stateOf} from "../format"
+import {seesNode, shownNode} from "../state"
 import {useEvents, useWindow} from "../ui/hooks"
-import {Button, Search, Tags} from "../ui/parts"
+import {Button, type Content, Search, Tags} from "../ui/parts"
 import {vmMenu} from "../vm/commands"
 import {allVMs, type Listed, matches, VMLink} from "../vm/inventory"
+import {type Branch, byFolder, byNode} from "./branches"
+import {NetworkLeaves, PoolLeaves} from "./resources"
 
 const rowHeight = 30
-const unfolded = 40 // VMs up to which all nodes show theirs at first
+const unfolded = 40 // VMs up to which all branches show theirs at first
 
-interface Branch {
-	node: string // empty: the HA VMs that are on no node
-	reachable: boolean
-	look: string
-	vms: Listed[]
-}
+const modes = {nodes: "Nodes", folders: "Folders", pools: "Pools", networks: "Networks"}
+type Mode = keyof typeof modes
 
-function branches(wanted: string): Branch[] {
-	const members =
-		state.cluster?.members.filter(m => !m.witness) ??
-		(state.node ? [{...state.node, problem: undefined, away: false}] : [])
-	const all = new Map<string, Branch>(
-		members.map(m => [
-			m.name,
-			{
-				node: m.name,
-				reachable: !m.problem,
-				look: m.problem ? "crashed" : m.away || !m.health.ok ? "paused" : "running",
-				vms: [],
-			},
-		]),
-	)
-	for (const vm of allVMs().filter(matches(wanted))) {
-		if (!all.has(vm.node)) all.set(vm.node, {node: vm.node, reachable: false, look: "", vms: []})
-		all.get(vm.node)?.vms.push(vm)
-	}
-	return [...all.values()].filter(b => b.vms.length || b.node.toLowerCase().includes(wanted.trim().toLowerCase()))
+const offeredModes = (): Mode[] => (seesNode() ? ["nodes", "folders", "pools", "networks"] : ["nodes", "folders"])
+
+interface Props {
+	vm?: string
+	node?: string
+	chosen(): void
 }
 
 // Tree marks the VM or the node that is shown. chosen is called when the user goes somewhere.
-export function Tree({vm: current, node, chosen}: {vm?: string; node?: string; chosen(): void}) {
-	useEvents("vm", "gone", "polled", "connection")
+export function Tree(p: Props) {
 	const [wanted, setWanted] = useState("")
+	const [preferred, setPreferred] = useState(localStorage.getItem("tree"))
+	const mode = offeredModes().find(m => m === preferred) ?? "nodes"
+	const choose = (m: Mode) => {
+		localStorage.setItem("tree", m)
+		setPreferred(m)
+	}
+	return (
+		<aside aria-label="Nodes and VMs">
+			<div class="modes">
+				{offeredModes().map(m => (
+					<button type="button" aria-label={`Tree of ${m}`} aria-pressed={m === mode} onClick={() => choose(m)}>
+						{modes[m]}
+					</button>
+				))}
+			</div>
+			<Search
+				label={mode === "nodes" || mode === "folders" ? `Search ${mode} and VMs` : `Search ${mode}`}
+				value={wanted}
+				set={setWanted}
+			/>
+			{mode === "pools" || mode === "networks" ? (
+				<Scroller chosen={p.chosen}>
+					{mode === "pools" ? <PoolLeaves wanted={wanted} /> : <NetworkLeaves wanted={wanted} />}
+				</Scroller>
+			) : (
+				<VMs key={mode} {...p} wanted={wanted} inFolders={mode === "folders"} />
+			)}
+		</aside>
+	)
+}
+
+const Scroller = (p: {chosen(): void; onScroll?(e: {currentTarget: Element}): void; children: Content}) => (
+	// biome-ignore lint/a11y: the clicks are those on the links inside, which the keyboard makes too
+	<div
+		class="tree"
+		onScroll={p.onScroll}
+		onClick={e => {
+			if ((e.target as Element).closest("a")) p.chosen()
+		}}
+	>
+		{p.children}
+	</div>
+)
+
+// A Row is a branch, or a VM in it.
+type Row = {branch: Branch; vm?: Listed}
+
+function VMs({vm: current, node, chosen, wanted, inFolders}: Props & {wanted: string; inFolders: boolean}) {
+	useEvents("vm", "gone", "polled", "connection")
 	const [folded, setFolded] = useState(new Map<string, boolean>()) // by the user
-	const here = shownNode(),
-		all = branches(wanted),
-		many = all.length > 1 && all.reduce((n, b) => n + b.vms.length, 0) > unfolded
-	const isFolded = (b: Branch) => !wanted && (folded.get(b.node) ?? (many && (b.node !== here || !current)))
+	const here = shownNode()
+	const vms = allVMs().filter(matches(wanted))
+	const all = inFolders ? byFolder(vms) : byNode(vms, wanted)
+	const isCurrent = (vm: Listed) => vm.name === current && (vm.node === here || !vm.node)
+	const many = all.length > 1 && vms.length > unfolded
+	const closed = new Set(
+		all.filter(b => !wanted && (folded.get(b.key) ?? (many && !b.all.some(isCurrent)))).map(b => b.key),
+	)
 	const {rows, padding, onScroll} = useWindow(
-		all.flatMap((b): (Branch | Listed)[] => (isFolded(b) ? [b] : [b, ...b.vms])),
+		all
+			.filter(b => !b.above.some(key => closed.has(key)))
+			.flatMap((branch): Row[] => [{branch}, ...(closed.has(branch.key) ? [] : branch.vms.map(vm => ({branch, vm})))]),
 		rowHeight,
 	)
 	return (
-		<aside aria-label="Nodes and VMs">
-			<Search label="Search nodes and VMs" value={wanted} set={setWanted} />
-			{/* biome-ignore lint/a11y: the clicks are those on the links inside, which the keyboard makes too */}
-			<div
-				class="tree"
-				onScroll={onScroll}
-				onClick={e => {
-					if ((e.target as Element).closest("a")) chosen()
-				}}
-			>
-				<ul style={padding}>
-					{rows.map(r =>
-						"vms" in r ? (
-							<li key={r.node} class="branch" aria-current={r.node === node ? "page" : undefined}>
-								<Button
-									look="quiet"
-									label={`${isFolded(r) ? "Expand" : "Collapse"} ${r.node}`}
-									run={() => setFolded(new Map(folded).set(r.node, !isFolded(r)))}
-								>
-									{isFolded(r) ? "▸" : "▾"}
-								</Button>
-								<span class={`dot ${r.look}`} />
-								{r.reachable ? (
-									<a href={on(state.cluster ? r.node : undefined, to("node"))}>{r.node}</a>
-								) : (
-									<span>{r.node || "On no node"}</span>
-								)}
-								<small>
-									{r.vms.some(hasFailed) && <span class="wrong">{r.vms.filter(hasFailed).length} failed, </span>}
-									{r.vms.length}
-								</small>
-							</li>
-						) : (
-							<li
-								key={r.id}
-								{...vmMenu(r)}
-								aria-current={r.name === current && (r.node === here || !r.node) ? "page" : undefined}
+		<Scroller chosen={chosen} onScroll={onScroll}>
+			<ul style={padding}>
+				{rows.map(({branch: b, vm}) =>
+					vm ? (
+						<li
+							key={vm.id}
+							{...vmMenu(vm)}
+							style={{"--depth": b.above.length}}
+							aria-current={isCurrent(vm) ? "page" : undefined}
+						>
+							<span class={`dot ${lookOf(vm)}`} role="img" aria-label={stateOf(vm)} title={stateOf(vm)} />
+							<VMLink vm={vm} />
+							{isTemplate(vm) && <span class="tag ha">template</span>}
+							<Tags tags={vm.tags} />
+						</li>
+					) : (
+						<li
+							key={`branch ${b.key}`}
+							class="branch"
+							style={{"--depth": b.above.length}}
+							aria-current={!inFolders && b.key === node ? "page" : undefined}
+						>
+							<Button
+								look="quiet"
+								label={`${closed.has(b.key) ? "Expand" : "Collapse"} ${b.key || b.label}`}
+								run={() => setFolded(new Map(folded).set(b.key, !closed.has(b.key)))}
 							>
-								<span class={`dot ${lookOf(r)}`} role="img" aria-label={stateOf(r)} title={stateOf(r)} />
-								<VMLink vm={r} />
-								{isTemplate(r) && <span class="tag ha">template</span>}
-								<Tags tags={r.tags} />
-							</li>
-						),
-					)}
-				</ul>
-				{!rows.length && wanted && <p class="none">Nothing matches.</p>}
-			</div>
-		</aside>
+								{closed.has(b.key) ? "▸" : "▾"}
+							</Button>
+							{!inFolders && <span class={`dot ${b.look}`} />}
+							{b.address ? <a href={b.address}>{b.label}</a> : <span>{b.label}</span>}
+							<small>
+								{b.all.some(hasFailed) && <span class="wrong">{b.all.filter(hasFailed).length} failed, </span>}
+								{b.all.length}
+							</small>
+						</li>
+					),
+				)}
+			</ul>
+			{!rows.length && wanted && <p class="none">Nothing matches.</p>}
+		</Scroller>
 	)
 }

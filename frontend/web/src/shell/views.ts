@@ -16,6 +16,7 @@ import {may, seesNode} from "../state"
 import {StorageView, storageCommands} from "../storage/view"
 import type {Command} from "../ui/commands"
 import {AllSnapshots} from "../vm/allsnapshots"
+import {FolderView} from "../vm/folderview"
 import {listCommands, VMList} from "../vm/list"
 import {TasksView} from "./tasks"
 
@@ -46,6 +47,7 @@ const groups: View[][] = [
 	],
 	[
 		{id: "vms", label: "VMs", View: VMList, allowed: viewer, commands: listCommands, actsOn: "Import and restore on"},
+		{id: "folders", label: "Folders", View: FolderView, allowed: viewer},
 		{id: "snapshots", label: "All snapshots", View: AllSnapshots, allowed: viewer},
 	],
 	[

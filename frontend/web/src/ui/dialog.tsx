@@ -16,6 +16,7 @@ interface Dialog<V> {
 	values: V
 	signal?: AbortSignal // closes it
 	body(form: Form<V>): Content
+	summary?(values: V): Content // of what submit will do; it stays in sight
 	footer?(form: Form<V>): Content // stays in sight beside the buttons
 	submit?(values: V, form: Form<V>): unknown
 }
@@ -77,6 +78,7 @@ function Body<V>({d, end}: {d: Dialog<V>; end(done: boolean): void}) {
 		<form onSubmit={submit}>
 			<h2>{d.title}</h2>
 			<div class="content">{d.body(form)}</div>
+			{d.summary && <p class="summary">{d.summary(values)}</p>}
 			<Wrong>{form.explain() || error?.message}</Wrong>
 			<div class="buttons">
 				{d.footer && <div class="footer">{d.footer(form)}</div>}

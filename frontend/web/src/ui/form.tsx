@@ -31,13 +31,17 @@ const concerns = (p: Schema["Problem"], key: string): boolean =>
 	`.${p.field?.replace(/\[\d+\]$/, "")}`.endsWith(`.${key}`)
 
 export class Form<V> {
-	private readonly labels = new Map<string, string>()
-
 	constructor(
 		readonly values: V,
 		readonly set: (change: Partial<V>) => void,
 		private readonly problems: Schema["Problem"][] = [],
+		private readonly labels = new Map<string, string>(),
 	) {}
+
+	// changing returns the same form, except that what its fields change passes through a function.
+	changing(adapt: (change: Partial<V>) => Partial<V>): Form<V> {
+		return new Form(this.values, change => this.set(adapt(change)), this.problems, this.labels)
+	}
 
 	// explain names the line or the label of each problem. The fields must have been drawn.
 	explain(): string {

@@ -122,6 +122,14 @@ export function LongTable<T>(p: {head: string[]; all: T[]; row(x: T): Content[];
 	)
 }
 
+export const Points = (p: {all: string[]}) => (
+	<ul>
+		{p.all.map(text => (
+			<li>{text}</li>
+		))}
+	</ul>
+)
+
 export type Fact = [name: string, value: Content]
 
 // Facts lists names and values. It leaves out the entries without a value.

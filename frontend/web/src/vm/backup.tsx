@@ -1,69 +1,26 @@
-// The dialogs that back a VM up into a file on this PC, and restore one.
-import {any, api, finished, pause, Refused, type Schema, suggests, target, url} from "../api"
+// The dialogs that back a VM up, and that restore one from a file on this PC.
+import {any, api, finished, pause, type Schema, target} from "../api"
 import {runOneOf} from "../backup/jobs"
 import {join, moment, size, to} from "../format"
 import {poll, state} from "../state"
 import {tarOf} from "../storage/images"
 import {resources} from "../storage/resources"
 import {mayPass} from "../storage/upload"
-import {download} from "../ui/commands"
 import {dialog, inform} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {useEvents} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Facts, Hint, Wrong} from "../ui/parts"
+import {Facts, Hint, Points, Wrong} from "../ui/parts"
 import {type Folder, folderOf, manifests, unpack} from "./backupfolder"
 import {set, unset} from "./edit"
+import {downloadBackup} from "./export"
 import {allVMs} from "./inventory"
 import {act} from "./power"
-
-const list = (all: string[]) => (
-	<ul>
-		{all.map(text => (
-			<li>{text}</li>
-		))}
-	</ul>
-)
 
 // backUp runs a job that takes the VM. Without one, it offers the download.
 export async function backUp(vm: Schema["VM"]): Promise<unknown> {
 	const jobs = (await api("GET /v1/vms/{name}/backup-status", {name: vm.name})).filter(s => s.job)
 	return jobs.length ? runOneOf(vm.name, jobs) : downloadBackup(vm)
-}
-
-export async function downloadBackup({name, definition}: Schema["VM"]): Promise<void> {
-	const disks = (definition.disks ?? [])
-		.map((d, number) => ({number, source: d.volume ?? d.san ?? d.device}))
-		.filter(d => d.source)
-	let lacks: string[] = []
-	await dialog({
-		title: `Download a backup of ${name}`,
-		yes: "Download",
-		values: Object.fromEntries(disks.map(d => [d.source, true])) as Record<string, boolean>,
-		body: f => (
-			<>
-				<p>
-					The browser downloads one file with the definition, the UEFI variables and these disks, as they are at this
-					instant. The VM runs on.
-				</p>
-				{disks.map(d => f.check(d.source!, `Disk ${d.number}, ${d.source}`))}
-				<Hint>The file is not encrypted. The view Backups has encrypted, incremental backups on a schedule.</Hint>
-			</>
-		),
-		async submit(v) {
-			const {id, omitted} = await api("POST /v1/vms/{name}/exports", {
-				name,
-				body: {skip: disks.filter(d => !v[d.source!]).map(d => d.number)},
-			}).catch(e =>
-				Promise.reject(
-					suggests(e, "skip-disk") ? new Refused(e.status, {found: e.found, do: "clear its box above"}) : e,
-				),
-			)
-			lacks = omitted ?? []
-			download(url("GET /v1/vms/{name}/exports/{id}/backup", {name, id}), "")
-		},
-	})
-	if (lacks.length) await inform(`The backup of ${name} does not have`, list(lacks))
 }
 
 // Manifest is the part of a backup's description that the dialog shows. The node checks all of it.
@@ -269,5 +226,5 @@ export async function restore(): Promise<void> {
 	if (!done) return
 	location.hash = to("vms", name)
 	await poll()
-	if (notes) await inform(`${name} is restored`, list(notes.split("\n")))
+	if (notes) await inform(`${name} is restored`, <Points all={notes.split("\n")} />)
 }

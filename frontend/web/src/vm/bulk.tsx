@@ -6,6 +6,8 @@ import {ask, dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
 import {Admin, Button, Hint} from "../ui/parts"
 import {deleteVM} from "./actions"
+import {set, unset} from "./edit"
+import {asFolder} from "./folders"
 import type {Listed} from "./inventory"
 import {canMigrate} from "./migrate"
 import {type Action, act, actions, nodeOf} from "./power"
@@ -101,6 +103,31 @@ const tag = (vms: Listed[]) =>
 			),
 	})
 
+// file gives each VM the folder that folderOf names. An empty one takes it out of its folder.
+export const file = (vms: Listed[], what: string, folderOf: (vm: Listed) => string) =>
+	forEach(vms, what, vm =>
+		api("PATCH /v1/vms/{name}", {
+			name: vm.name,
+			node: nodeOf(vm),
+			version: any,
+			body: {edits: folderOf(vm) ? [set("folder", folderOf(vm))] : unset("folder")},
+		}),
+	)
+
+const moveToFolder = (vms: Listed[]) =>
+	dialog({
+		title: `Move ${counted(vms)} to a folder`,
+		yes: "Move",
+		values: {folder: ""},
+		body: f => (
+			<>
+				{names(vms)}
+				{f.text("folder", "Folder", asFolder())}
+			</>
+		),
+		submit: ({folder}) => void file(vms, "Move to a folder", () => folder.trim()),
+	})
+
 const remove = (vms: Listed[]) =>
 	dialog({
 		title: `Delete ${counted(vms)}?`,
@@ -140,6 +167,7 @@ export function Bulk({vms}: {vms: Listed[]}) {
 				</Admin>
 			)}
 			<Admin run={() => tag(vms)}>Add tags</Admin>
+			<Admin run={() => moveToFolder(vms)}>Move to a folder</Admin>
 			<Admin label="Delete the selected VMs" disabled={!stopped.length} run={() => remove(stopped)}>
 				Delete
 			</Admin>

@@ -6,15 +6,17 @@ import {arrival, isOn, may, seesNode, state} from "../state"
 import {type Command, download, offered} from "../ui/commands"
 import {withMenu} from "../ui/contextmenu"
 import {clone, convert, remove, rename} from "./actions"
-import {backUp, downloadBackup} from "./backup"
+import {backUp} from "./backup"
 import {createVM} from "./create"
-import {copyFile, runCommand, setPassword} from "./guest"
+import {downloadBackup, exportOVA} from "./export"
+import {copyFile, runCommand, setPassword, trim} from "./guest"
 import {type Listed, show} from "./inventory"
 import {canMigrate, migrate, moveStorage, offHA} from "./migrate"
 import {createOwn, restoreInPlace} from "./owner"
 import {type Action, actions, bootOnce, confirmAndAct, type Target} from "./power"
 import {protect, unprotect} from "./protection"
 import {hasScreen} from "./screen"
+import {editFolder} from "./settings"
 import {takeSnapshot} from "./snapshots"
 
 type VM = Schema["VM"]
@@ -36,6 +38,7 @@ const tabs = {
 	options: "Options",
 	snapshots: "Snapshots",
 	backups: "Backups",
+	firewall: "Firewall",
 	tasks: "Tasks",
 	log: "Log",
 	yaml: "YAML",
@@ -43,8 +46,11 @@ const tabs = {
 
 const mayHaveScreen = ({definition}: Known): boolean => !definition || hasScreen(definition.machine)
 
+// These tabs show what a user who is limited to some VMs cannot read.
+const needsNode = ["firewall", "log"]
+
 export const tabsOf = (vm: Known): [id: string, label: string][] =>
-	Object.entries(tabs).filter(([id]) => (id === "screen" ? mayHaveScreen(vm) : id !== "log" || seesNode()))
+	Object.entries(tabs).filter(([id]) => (id === "screen" ? mayHaveScreen(vm) : !needsNode.includes(id) || seesNode()))
 
 const common: Action[] = ["start", "resume", "shutdown", "reboot", "stop"]
 const rare: Action[] = ["pause", "hibernate", "discard", "reset", "nmi"]
@@ -71,6 +77,7 @@ function guestSteps({definition, state}: Known): Step[] {
 		{label: "Set password", rare: true, refusal, run: setPassword},
 		{label: "Run command", rare: true, refusal, run: runCommand},
 		{label: "Copy file", rare: true, refusal, run: copyFile},
+		{label: "Trim", role: "operate", rare: true, refusal, run: trim},
 	]
 }
 
@@ -100,14 +107,16 @@ function steps(vm: Known): Step[] {
 		{label: "Clone", rare: true, run: clone},
 		{label: isTemplate(vm) ? "Convert to VM" : "Convert to template", rare: true, refusal: unlessStopped, run: convert},
 		{label: "Rename", rare: true, run: rename},
+		{label: "Move to a folder", rare: true, run: editFolder},
 		inCluster && !vm.protected && {label: "Protect (HA)", rare: true, run: protect},
 		inCluster && vm.protected && {label: "Unprotect (HA)", rare: true, run: unprotect},
 		{label: "Download a backup", rare: true, run: downloadBackup},
+		{label: "Export an OVA", rare: true, run: vm => exportOVA(vm)},
 		{label: "Restore a backup", role: "own", rare: true, refusal: unlessStopped, run: restoreInPlace},
 		{label: "Browse a backup", role: "own", rare: true, run: ({name}) => browseOwn(name)},
 		{
 			label: "Delete",
-			role: "own",
+			role: isTemplate(vm) ? "administer" : "own",
 			rare: true,
 			refusal: isUndeletable ? "Delete protection is on; see Options." : unlessStopped,
 			run: remove,

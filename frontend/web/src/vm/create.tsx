@@ -1,7 +1,7 @@
 // The dialog that creates a VM with its disk.
 
 import {any, api, finished, hasStatus, inPool, Refused, type Schema, serving} from "../api"
-import {GiB, isTemplate, lines, MiB, size, to, words} from "../format"
+import {GiB, isTemplate, join, lines, MiB, size, to, words} from "../format"
 import {poll, state, visit} from "../state"
 import {choicesOf, gapsOf, type Library, library, offers, sharePrefix} from "../storage/library"
 import {isos, type Resources, resources} from "../storage/resources"
@@ -14,7 +14,9 @@ import {Hint} from "../ui/parts"
 import {yamlField} from "../ui/text"
 import {cloneModes} from "./actions"
 import {set, unset} from "./edit"
+import {asFolder} from "./folders"
 import {allVMs} from "./inventory"
+import {type NewDisk, NewDisks} from "./newdisks"
 import {act} from "./power"
 import {ranges} from "./schema"
 import {firmwares, memoryStep, systems} from "./settings"
@@ -66,6 +68,7 @@ const initial = ({r}: Place) => ({
 	node: state.node?.name ?? "",
 	name: "",
 	tags: "",
+	folder: "",
 	mode: "full",
 	clonePool: "",
 	cloneNetwork: "",
@@ -86,6 +89,7 @@ const initial = ({r}: Place) => ({
 	memory: fittingMemory(),
 	pool: r.pools[0] ?? "",
 	disk: 0,
+	newDisks: [] as NewDisk[],
 	network: r.networks[0] ?? "none",
 	vlan: "",
 	mac: "",
@@ -253,6 +257,7 @@ function nodeField(f: Form<Values>) {
 							template: "",
 							clonePool: "",
 							cloneNetwork: "",
+							newDisks: f.values.newDisks.map(d => ({...d, pool: keep(d.pool, place.r.pools, "")})),
 							pool: keep(pool, place.r.pools, ""),
 							network: keep(network, place.r.networks, "none"),
 						}),
@@ -329,7 +334,14 @@ function fields(f: Form<Values>) {
 								: "There is none yet. Convert a stopped VM under More.",
 						},
 					)}
-				{f.text("tags", "Tags")}
+				<div class="pair">
+					{f.text("tags", "Tags")}
+					{f.text("folder", "Folder", {
+						...asFolder(),
+						help: undefined,
+						...(isClone(v) && {placeholder: "same as source"}),
+					})}
+				</div>
 				<UploadProgress />
 			</fieldset>
 			{isClone(v) ? (
@@ -358,6 +370,7 @@ function fields(f: Form<Values>) {
 								placeholder: isImage(v) ? "as image" : String(fittingDisk(r, v.pool) / GiB),
 							})}
 						</div>
+						<NewDisks disks={v.newDisks} pools={r.pools} home={v.pool} set={newDisks => f.set({newDisks})} />
 						{f.number("vcpus-max", "Maximum vCPUs", ...ranges["vcpus-max"], {placeholder: "automatic"})}
 						{f.check("agent", "Guest agent")}
 						{f.check("nested", "Nested virtualization")}
@@ -398,16 +411,35 @@ function fields(f: Form<Values>) {
 	)
 }
 
+// summaryOf says in a sentence what the dialog will make.
+function summaryOf(v: Values): string {
+	const where = state.cluster && v.source !== "from" ? ` on ${v.node}` : ""
+	const begin = `${v.name || "The VM"} will be ${v.protect ? "an HA VM" : "a VM"}${where}`
+	const end = v.start ? "It starts at once." : "It stays off."
+	if (isClone(v)) {
+		const kind = v.source === "from-template" ? v.mode : "full"
+		return `${begin}, as a ${kind} clone of ${v.from || "the original"}. ${end}`
+	}
+	const first = v.disk || (isImage(v) ? 0 : fittingDisk(v.place.r, v.pool))
+	const disks = [{size: first, pool: v.pool}, ...v.newDisks].map(
+		d => `${d.size ? size(d.size) : "the image"} in ${d.pool}`,
+	)
+	const nic = v.network === "none" ? "no NIC" : join(`a NIC in ${v.network}`, v.vlan && `VLAN ${v.vlan}`)
+	const vcpus = `${v.vcpus} ${+v.vcpus === 1 ? "vCPU" : "vCPUs"}`
+	return `${begin}, with ${vcpus}, ${size(v.memory)} of memory and ${nic}. ${disks.length > 1 ? "Disks" : "Disk"}: ${disks.join(", ")}. ${end}`
+}
+
 function request(v: Values, r: Resources): Schema["Provision"] {
 	const general = {name: v.name, tags: words(v.tags), start: v.start, protect: v.protect}
 	const autostart = v.protect ? [] : v.autostart ? unset("autostart") : [set("autostart", "false")]
 	const unattend = mayUnattend(v) && v.unattend ? [set("unattend", v.unattend)] : []
+	const folder = v.folder.trim() ? [set("folder", v.folder.trim())] : []
 	if (isClone(v)) {
 		const template = v.source === "from-template"
 		return {
 			...general,
 			from: v.from,
-			edits: [...autostart, ...unattend],
+			edits: [...autostart, ...unattend, ...folder],
 			network: v.cloneNetwork || undefined,
 			vlan: v.cloneNetwork === "none" ? 0 : +v.vlan,
 			...(template && v.mode === "linked" ? {linked: true} : {pool: v.clonePool || undefined}),
@@ -425,6 +457,7 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 		firmware,
 		pool: v.pool,
 		disk: v.disk || (isImage(v) ? 0 : fittingDisk(r, v.pool)),
+		"new-disks": v.newDisks.length ? v.newDisks : undefined,
 		network: v.network,
 		vlan: nic ? +v.vlan : 0,
 		upload: v.source === "upload-iso" ? "iso" : v.source === "upload-image" ? "image" : undefined,
@@ -435,6 +468,7 @@ function request(v: Values, r: Resources): Schema["Provision"] {
 		edits: [
 			...autostart,
 			...unattend,
+			...folder,
 			...(v.firmware ? [] : unset("firmware")),
 			...(v.firmware === "uefi" && v["secure-boot"] ? [set("secure-boot", "true")] : []),
 			...(v.firmware ? [set("tpm", String(v.tpm))] : []),
@@ -511,6 +545,7 @@ export async function createVM(from?: string): Promise<void> {
 		wide: true,
 		values,
 		body: fields,
+		summary: v => v.source !== "yaml" && summaryOf(v),
 		footer: choices,
 		async submit(v) {
 			node = nodeOfNew(v)

@@ -1,10 +1,10 @@
 // What the guest agent reports, and the dialogs that reach into a guest by it.
-import {api, pause, Refused, type Schema, url} from "../api"
+import {api, finished, pause, Refused, type Schema, url} from "../api"
 import {h} from "../dom"
-import {size} from "../format"
-import {dialog} from "../ui/dialog"
+import {lines, size} from "../format"
+import {ask, dialog, inform} from "../ui/dialog"
 import {say} from "../ui/notes"
-import {Hint, Section, Table} from "../ui/parts"
+import {Hint, Points, Section, Table} from "../ui/parts"
 
 type VM = Schema["VM"]
 
@@ -23,6 +23,17 @@ export const FileSystems = ({guest}: {guest?: Schema["Guest"]}) =>
 			/>
 		</Section>
 	) : null
+
+export async function trim({name}: VM): Promise<void> {
+	let result = ""
+	const text =
+		"The guest gives the free space of its file systems back to the pool. Its agent does nothing else meanwhile."
+	await ask(`Trim the file systems of ${name}?`, text, "Trim", async () => {
+		const task = await api("POST /v1/vms/{name}/guest/trim", {name})
+		result = (await finished(task.id)).result ?? ""
+	})
+	if (result) await inform(`${name} is trimmed`, <Points all={lines(result)} />)
+}
 
 export const setPassword = ({name}: VM) =>
 	dialog({

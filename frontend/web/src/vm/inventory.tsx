@@ -1,7 +1,7 @@
 // The VMs of the whole cluster. Events keep the shown node's VMs current; the
 // other VMs are as last polled.
 import {type Schema, target} from "../api"
-import {stateOf, to} from "../format"
+import {addressesOf, stateOf, to} from "../format"
 import {type ClusterVM, keyOf} from "../overview"
 import {isOn, latest, state, visit} from "../state"
 
@@ -53,7 +53,7 @@ export function allVMs(): Listed[] {
 	return [...own, ...others.map(listed)].sort((a, b) => byName(a.name, b.name))
 }
 
-// matches finds the VMs that have each word in their name, node, state, tags or addresses.
+// matches finds the VMs that have each word in their name, node, state, tags, folder or addresses.
 export function matches(search: string): (vm: Listed) => boolean {
 	const wanted = search.toLowerCase().split(/\s+/).filter(Boolean)
 	return vm =>
@@ -64,7 +64,8 @@ export function matches(search: string): (vm: Listed) => boolean {
 				vm.state === "created" ? "stopped" : vm.state,
 				stateOf(vm),
 				...(vm.tags ?? []),
-				...(vm.addresses ?? []),
+				vm.folder ?? "",
+				...addressesOf(vm),
 			].some(text => text.toLowerCase().includes(w)),
 		)
 }

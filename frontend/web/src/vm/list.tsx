@@ -1,9 +1,10 @@
 // All VMs at a glance. Only the rows that are in sight exist as elements.
 import {useState} from "preact/hooks"
-import {percent, rate, size, span, stateOf} from "../format"
+import {serving, url} from "../api"
+import {addressesOf, percent, rate, size, span, stateOf} from "../format"
 import {type Measure, pollInterval} from "../overview"
 import {isOn, may, state} from "../state"
-import {type Command, Commands, offered} from "../ui/commands"
+import {type Command, Commands, download, offered} from "../ui/commands"
 import {useEvents, useLoads, useMeasures, useOwnLoads, useWindow} from "../ui/hooks"
 import {type Content, Head, Search, Status, Tags} from "../ui/parts"
 import {restore} from "./backup"
@@ -57,6 +58,11 @@ const columns: Column[] = [
 						pending
 					</span>
 				)}
+				{vm.restore && (
+					<span class="tag waits" title={`It still needs the backup ${vm.restore.backup} on ${vm.restore.target}.`}>
+						{vm.restore.percent} % restored
+					</span>
+				)}
 				<Tags tags={vm.tags} />
 			</>
 		),
@@ -65,8 +71,8 @@ const columns: Column[] = [
 	{name: "Node", order: vm => vm.node, cell: vm => vm.node},
 	{
 		name: "IP address",
-		order: vm => vm.addresses?.[0] ?? "",
-		cell: vm => <span title={vm.addresses?.join("\n")}>{vm.addresses?.[0]}</span>,
+		order: vm => addressesOf(vm)[0] ?? "",
+		cell: vm => <span title={addressesOf(vm).join("\n")}>{addressesOf(vm)[0]}</span>,
 	},
 	sumOf("CPU", ["cpu"], percent),
 	{name: "Memory", order: vm => vm.memory, cell: vm => <span title={memory(vm, true)}>{memory(vm, false)}</span>},
@@ -86,14 +92,18 @@ export const listCommands = (): Command[] =>
 		{label: "Restore a backup", run: restore},
 		{label: "Import VMs", run: importVMs},
 		{label: "Import an OVA", run: importOVA},
+		{label: "Export as CSV", role: "view", run: () => download(url("GET /v1/inventory", {node: serving}), "vms.csv")},
 	])
 
-export function VMList() {
+export const VMList = () => <SomeVMs title="VMs" commands={listCommands()} />
+
+// SomeVMs lists the VMs that belong to a part of the cluster, or all.
+export function SomeVMs(p: {title: string; commands: Command[]; belongs?(vm: Listed): boolean}) {
 	useEvents("vm", "gone", "load", "polled", "connection")
 	const [wanted, setWanted] = useState("")
 	const [{column, sign}, setOrder] = useState({column: columns[0]!, sign: 1})
 	const [chosen, setChosen] = useState(new Set<string>())
-	const all = allVMs()
+	const all = allVMs().filter(p.belongs ?? (() => true))
 	const found = all.filter(matches(wanted)).sort((a, b) => {
 		const [x, y] = [column.order(a), column.order(b)]
 		return sign * (typeof x === "string" ? byName(x, String(y)) : +y - x)
@@ -110,14 +120,14 @@ export function VMList() {
 	const toggle = (vm: Listed) => setChosen(new Set(chosen.delete(choice(vm)) ? chosen : chosen.add(choice(vm))))
 	return (
 		<>
-			<Head title="VMs">
+			<Head title={p.title}>
 				{all.length > 0 && (
 					<span class="sum">
 						{all.filter(vm => vm.state === "running").length} of {all.length} running
 					</span>
 				)}
 				<Search label="Name, tag, state or IP address" value={wanted} set={setWanted} />
-				<Commands all={listCommands()} />
+				<Commands all={p.commands} />
 			</Head>
 			<div class="vms" onScroll={onScroll}>
 				<div style={padding}>
@@ -192,7 +202,7 @@ export function VMList() {
 			</div>
 			{/* Below the list, so that no row moves under the pointer. */}
 			{selected.length > 0 && <Bulk vms={selected} />}
-			{!found.length && <p class="none">{all.length ? "No VM matches." : "There are no VMs yet."}</p>}
+			{!found.length && <p class="none">{all.length || p.belongs ? "No VM matches." : "There are no VMs yet."}</p>}
 		</>
 	)
 }

@@ -1,14 +1,17 @@
 import type {Schema} from "../api"
 import {age, verified} from "../backup/jobs"
-import {count, dropped, size} from "../format"
+import {addressesOf, count, dropped, size} from "../format"
 import {isOn, latest} from "../state"
 import {Charts} from "../ui/charts"
 import {Admin, type Fact, Facts, Section, Table} from "../ui/parts"
 import {enrollCertificates} from "./actions"
 import {diskName, nicPort, sourceOf} from "./devices"
 import {FaultTolerance} from "./faulttolerance"
+import {folderAddress} from "./folders"
+import {Glance} from "./glance"
 import {FileSystems} from "./guest"
 import {bootOf} from "./hardware"
+import {hasScreen} from "./screen"
 import {editNotes, isDynamic, memoryRange} from "./settings"
 
 // memoryUsage are the facts of dynamic memory, of a VM or of a node.
@@ -55,7 +58,7 @@ const backupFacts = (vm?: Schema["VMDetails"]): Fact[] =>
 export function Overview({vm, details}: {vm: Schema["VM"]; details?: Schema["VMDetails"]}) {
 	const d = vm.definition,
 		disks = d.disks ?? [],
-		notes = latest(vm).notes,
+		{notes, folder} = latest(vm),
 		failing = details?.disks.some(t => t.failed || t.retried),
 		filtered = details?.nics.some(n => n.firewall)
 	return (
@@ -87,12 +90,13 @@ export function Overview({vm, details}: {vm: Schema["VM"]; details?: Schema["VMD
 						list={[
 							[
 								"IP addresses",
-								vm.addresses?.join(", ") ??
+								addressesOf(vm).join(", ") ||
 									(isOn(vm) &&
 										(d.agent
 											? "None reported. The guest agent may not be running."
 											: "Unknown without the guest agent; see Options.")),
 							],
+							["Folder", folder && <a href={folderAddress(folder)}>{folder}</a>],
 							["Operating system", details?.guest?.os],
 							["Kernel", details?.guest?.kernel],
 							["vCPUs", d.vcpus],
@@ -106,6 +110,7 @@ export function Overview({vm, details}: {vm: Schema["VM"]; details?: Schema["VMD
 					/>
 				</Section>
 				<div class="column">
+					{isOn(vm) && hasScreen(d.machine) && <Glance key={vm.starts} vm={vm} />}
 					<FaultTolerance vm={vm} details={details} />
 					<Section title="Notes" actions={<Admin run={() => editNotes(vm)}>Edit notes and tags</Admin>}>
 						<p class={notes ? "long" : "none"}>{notes ?? "No notes"}</p>

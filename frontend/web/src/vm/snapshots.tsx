@@ -1,3 +1,4 @@
+import {reportChange} from "../access/change"
 import {api, type Schema} from "../api"
 import {browseFiles, ofVM} from "../backup/files"
 import {moment, size} from "../format"
@@ -8,7 +9,9 @@ import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
 import {Admin, Await, Button, Buttons, Hint, Owner, Section, Table} from "../ui/parts"
 import {clone} from "./actions"
+import {exportOVA} from "./export"
 import {editSchedule} from "./settings"
+import {asTree} from "./snapshottree"
 
 type VM = Schema["VM"]
 
@@ -60,6 +63,28 @@ export async function takeSnapshot(vm: VM): Promise<void> {
 	if (!support.possible) throw new Error(`${vm.name} cannot have snapshots: ${support.why}`)
 	await take(vm, support["max-name"])
 }
+
+const edit = (vm: VM, s: Schema["Snapshot"], maxLength: number) =>
+	dialog({
+		title: `Snapshot ${s.name} of ${vm.name}`,
+		yes: "Save",
+		values: {name: s.name, notes: s.notes ?? ""},
+		body: f => (
+			<>
+				{s.name.includes("+") ? (
+					<Hint>The node finds this snapshot by its name, which therefore stays.</Hint>
+				) : (
+					f.text("name", "Name", {...asName, maxLength, help: `${asName.title}.`})
+				)}
+				{f.text("notes", "Description", {maxLength: 1024})}
+			</>
+		),
+		async submit({name, notes}) {
+			// The list has the notes as they can be printed, which need not be as they were written.
+			const body = {name, notes: notes === (s.notes ?? "") ? undefined : notes}
+			reportChange(await api("PATCH /v1/vms/{name}/snapshots/{snapshot}", {name: vm.name, snapshot: s.name, body}))
+		},
+	})
 
 const revert = ({name}: VM, s: Schema["Snapshot"]) =>
 	warn(
@@ -129,9 +154,12 @@ export function Snapshots({vm}: {vm: VM}) {
 					<Table
 						head={["Name", "Description", "Taken", "Memory", "Used", ""]}
 						none="No snapshots"
-						rows={list.map(s => [
+						rows={asTree(list).map(({snapshot: s, lines}) => [
 							<>
-								{s.name}
+								<span class="stem" aria-hidden="true">
+									{lines}
+								</span>
+								<span title={s["stems-from"] && `It stems from ${s["stems-from"]}.`}>{s.name}</span>
 								{s.parent && (
 									<span class="tag ha" title="The VM's present state stems from this snapshot.">
 										current
@@ -173,6 +201,12 @@ export function Snapshots({vm}: {vm: VM}) {
 										<Admin disabled={!!s.problem} label={`Clone ${s.name}`} run={() => clone(vm, s.name)}>
 											Clone
 										</Admin>
+										<Admin disabled={!!s.problem} label={`Export ${s.name}`} run={() => exportOVA(vm, s.name)}>
+											Export
+										</Admin>
+										<Owner label={`Edit ${s.name}`} run={() => edit(vm, s, support["max-name"]).then(all.reload)}>
+											Edit
+										</Owner>
 									</>
 								)}
 								<Owner label={`Delete ${s.name}`} run={() => removeSnapshot(vm, s.name).then(all.reload)}>

@@ -2,6 +2,7 @@
 import {useEffect} from "preact/hooks"
 import {api, hasStatus} from "../api"
 import {VMBackups} from "../backup/view"
+import {VMFirewall} from "../firewall/vm"
 import {sentence, span, statusOf, to} from "../format"
 import {VMLog} from "../node/log"
 import type {ClusterVM} from "../overview"
@@ -126,6 +127,8 @@ export function VMView({name, tab = "overview"}: {name: string; tab?: string}) {
 						<Snapshots vm={vm} />
 					) : tab === "backups" ? (
 						<VMBackups vm={vm} />
+					) : tab === "firewall" ? (
+						<VMFirewall vm={vm} details={details.data} />
 					) : tab === "yaml" ? (
 						<YAML vm={vm} />
 					) : (
