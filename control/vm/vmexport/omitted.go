@@ -40,6 +40,7 @@ func settingsNotInOVA(x *v1.Export) string {
 		"on-crash": d.OnCrash != "" && d.OnCrash != "stop", "on-poweroff": d.OnPoweroff == "restart", "start-delay": d.StartDelay != 0,
 		"clock": d.Clock == "local" && d.OS != "windows", "clock-offset": d.ClockOffset != "" && d.ClockOffset != "0s",
 		"cloud-init": d.CloudInit != nil, "unattend": d.Unattend != "", "agent": d.Agent, "vsock": d.Vsock, "pci": len(d.PCI) > 0, "usb": len(d.USB) > 0, "snapshot-every": d.SnapshotEvery != "",
+		"cores-per-socket": d.CoresPerSocket != 0 && d.VCPUs%d.CoresPerSocket != 0, "cpu-reservation": d.CPUReservation != 0, "cpu-pins": d.CPUPins != "", "second-serial-port": d.SecondSerialPort,
 		"cpuid": len(d.CPUID.Hide) > 0 || d.CPUID.Baseline != "" && d.CPUID.Baseline != "host",
 	})
 	for _, exported := range x.Disks {

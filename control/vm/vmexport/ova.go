@@ -108,6 +108,17 @@ func (l *lines) add(format string, args ...any) {
 	fmt.Fprintf(l, format+"\n", args...)
 }
 
+// coresPerSocket is VMware's extension of an item. Without it, vSphere gives each vCPU a socket.
+const coresPerSocket = "vmw:CoresPerSocket"
+
+// coresOf returns the cores of a socket in an OVA, whose sockets must all be full.
+func coresOf(d *v1.Definition) int {
+	if d.CoresPerSocket == 0 || d.VCPUs%d.CoresPerSocket != 0 {
+		return d.VCPUs
+	}
+	return d.CoresPerSocket
+}
+
 // item writes a device of a CIM resource type, and returns its ID. The schema wants its elements in
 // alphabetical order.
 func (l *lines) item(kind int, name string, more map[string]any) int {
@@ -115,7 +126,11 @@ func (l *lines) item(kind int, name string, more map[string]any) int {
 	more["ElementName"], more["InstanceID"], more["ResourceType"] = name, l.items, kind
 	l.add("      <Item>")
 	for _, key := range slices.Sorted(maps.Keys(more)) {
-		l.add("        <rasd:%[1]s>%[2]s</rasd:%[1]s>", key, more[key])
+		if key == coresPerSocket {
+			l.add(`        <%[1]s ovf:required="false">%[2]s</%[1]s>`, key, more[key])
+		} else {
+			l.add("        <rasd:%[1]s>%[2]s</rasd:%[1]s>", key, more[key])
+		}
 	}
 	l.add("      </Item>")
 	return l.items
@@ -164,7 +179,7 @@ func (l *lines) hardware(x *v1.Export) {
 	l.add("    <VirtualHardwareSection>\n      <Info>Virtual hardware</Info>\n      <System>")
 	l.add("        <vssd:ElementName>Virtual Hardware Family</vssd:ElementName>\n        <vssd:InstanceID>0</vssd:InstanceID>")
 	l.add("        <vssd:VirtualSystemType>vmx-13</vssd:VirtualSystemType>\n      </System>")
-	l.item(3, "CPUs", map[string]any{"VirtualQuantity": d.VCPUs})
+	l.item(3, "CPUs", map[string]any{"VirtualQuantity": d.VCPUs, coresPerSocket: coresOf(d)})
 	l.item(4, "Memory", map[string]any{"AllocationUnits": "byte * 2^20", "VirtualQuantity": d.Memory >> 20})
 	controllers, counts := map[string]int{}, map[string]int{} // by name, and by bus
 	var order []string
