@@ -33,11 +33,11 @@ func guestSockets() qt.Case {
 			qt.Step{Expect: `RINGO-CPUS 0/0/0 0/1/1 0/2/2 1/0/4 1/1/5 1/2/6\.`},
 			qt.Step{Expect: `RINGO-PACKAGE 3-5\.`},
 			qt.Step{Expect: `RINGO-COM2 \S+\.COM2 1: uart:16550A port:000002F8 irq:3 tx:392 `, Send: "\x1dvm stop " + name + "\r"},
-			qt.Step{Expect: name + ": stopped"})
+			qt.Step{Expect: name + ": turned off"})
 	}
 	return qt.Case{
 		Name: "guest-sockets", About: "Linux finds two sockets of three cores and COM2, on vCPUs that are pinned and have a reservation",
-		SMP: 3, Memory: "1536M", Timeout: 8 * time.Minute, Exit: qt.Killed, Files: map[string]qt.Source{"cd": cd},
+		SMP: 3, Memory: "1536M", Timeout: 4 * time.Minute, Exit: qt.Killed, Files: map[string]qt.Source{"cd": cd},
 		Config: `
 vms:
 - {name: a, firmware: bios, cpu-pins: "0,1", ` + socketsKeys + `}
