@@ -336,7 +336,7 @@ export const editSerialPorts = (vm: VM) =>
 		body: f => (
 			<>
 				{f.check("second-serial-port", "Second serial port (COM2)")}
-				<Hint>The guest gets it at its next start. The tab Console then offers both ports.</Hint>
+				<Hint>The guest gets it at its next start. The tab Serial console then offers both ports.</Hint>
 			</>
 		),
 	})
