@@ -24,6 +24,7 @@ func TestFolders(t *testing.T) {
 	p.See("done for 2 VMs")
 	p.Click("Select on-b")
 	p.Click("Move to a folder")
+	p.Wait(`[...document.querySelector("dialog input").list.options].map(o => o.value).join() === "Shop,Shop/<b>DB"`)
 	p.Fill("Folder", "Shop")
 	submit(p)
 	p.See("done for 1 VM")

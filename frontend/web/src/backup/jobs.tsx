@@ -3,6 +3,7 @@
 import {reportChange} from "../access/change"
 import {api, type Schema} from "../api"
 import {join, moment, sentence, span, to, words} from "../format"
+import * as offers from "../offers"
 import {state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -88,11 +89,11 @@ function edit(targets: Target[], old?: Job) {
 					"VMs",
 					allVMs().map(vm => vm.name),
 				)}
-				{f.text("tags", "VMs with the tags")}
+				{f.text("tags", "VMs with the tags", {offer: offers.tags})}
 				<Hint>With neither, the job takes all VMs, also later ones.</Hint>
 				<div class="pair">
-					{f.text("except-tags", "Except those with the tags")}
-					{f.text("skip-disks", "Excluded disks", {placeholder: "VM:VOLUME"})}
+					{f.text("except-tags", "Except those with the tags", {offer: offers.tags})}
+					{f.text("skip-disks", "Excluded disks", {offer: offers.volumesOfVMs, placeholder: "VM:VOLUME"})}
 				</div>
 				{f.check("settings", "Include the host configuration")}
 				<div class="pair">
@@ -116,7 +117,8 @@ function edit(targets: Target[], old?: Job) {
 					{f.text("verify-within", "Read all data back within", {placeholder: "28d, or never"})}
 					{f.text("test-every", "Boot a restored copy every", {placeholder: "such as 7d"})}
 				</div>
-				{f.values["test-every"] && f.text("test-pool", "Pool for the copies", {placeholder: "as in the backup"})}
+				{f.values["test-every"] &&
+					f.text("test-pool", "Pool for the copies", {offer: offers.pools, placeholder: "as in the backup"})}
 				<div class="pair">
 					{f.size("rate", "Rate per node and second", 1024, {placeholder: "no limit", unit: 2 ** 20})}
 					{f.text("warn-after", "Warn when overdue for", {placeholder: "12h"})}
@@ -131,7 +133,7 @@ function edit(targets: Target[], old?: Job) {
 						["always", "After each run"],
 					])}
 					{f.values.summary !== "never" &&
-						f.text("summary-to", "To the receivers", {placeholder: "all that get warnings"})}
+						f.text("summary-to", "To the receivers", {offer: offers.receivers, placeholder: "all that get warnings"})}
 				</div>
 			</>
 		),

@@ -3,6 +3,7 @@
 import {api, finished, hasStatus, type Schema} from "../api"
 import {percent, size} from "../format"
 import {readSignature, signatureField} from "../node/security"
+import * as offers from "../offers"
 import {state} from "../state"
 import {ask, dialog} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -136,6 +137,7 @@ export const quorumDisk = () =>
 		values: {unit: ""},
 		body: f =>
 			f.text("unit", "LUN", {
+				offer: offers.freeLUNs,
 				required: true,
 				placeholder: "array/9",
 				help: "It breaks the tie between two nodes. It must hold zeros, and have no other use.",

@@ -1,7 +1,9 @@
 // The dialogs of firewall groups, their rules, address sets and the test.
+
 import {reportChange} from "../access/change"
 import {api, type Schema, serving} from "../api"
 import {words} from "../format"
+import * as offers from "../offers"
 import {here} from "../route"
 import {changed, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
@@ -43,6 +45,7 @@ export const editGroup = (old?: Group) =>
 			<>
 				{!old && f.text("name", "Name", asName)}
 				{f.text("tags", "Tags", {
+					offer: offers.tags,
 					placeholder: "none",
 					help: "It applies to all NICs of the VMs with one of them, and to the NICs that name it.",
 				})}

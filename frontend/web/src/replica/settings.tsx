@@ -3,6 +3,7 @@
 import {setSecret} from "../access/secrets"
 import {api, type Schema} from "../api"
 import {lines, words} from "../format"
+import * as offers from "../offers"
 import {isOn, state} from "../state"
 import {dialog, inform} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
@@ -89,7 +90,7 @@ const fields = (f: Form<Values>, isNew: boolean) => (
 			placeholder: "the secret has it",
 			help: "It is stored as that secret.",
 		})}
-		{isNew && f.text("pool", "Pool", {placeholder: "the only one"})}
+		{isNew && f.text("pool", "Pool", {offer: offers.pools, placeholder: "the only one"})}
 		{f.area("networks", "Networks", 2, {
 			placeholder: "THEIRS=OWN",
 			help: "One on each line. NICs of other networks are disconnected.",

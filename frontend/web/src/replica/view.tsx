@@ -1,6 +1,8 @@
 // The replicas of other installations' VMs, with their ages.
+
 import {api, finished, type Schema} from "../api"
 import {join, moment, size, span} from "../format"
+import * as offers from "../offers"
 import {warningsOf} from "../remedies"
 import {may} from "../state"
 import {dialog, warn} from "../ui/dialog"
@@ -38,6 +40,7 @@ const test = ({name, points}: Replica) =>
 				<p>The VM {name}-test starts on copies of the replica's disks. The syncs go on.</p>
 				{f.select("point", "Recovery point", pointChoices(points))}
 				{f.text("network", "Network", {
+					offer: offers.networks,
 					placeholder: "none",
 					help: "Its NICs keep the source's MAC addresses, so name only an isolated network.",
 				})}

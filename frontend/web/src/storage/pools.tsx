@@ -1,7 +1,9 @@
 // The dialogs of pools, SANs and the node's disks.
+
 import {api, finished, type Schema} from "../api"
 import {words} from "../format"
 import {attachPlainPool, type Entry, editEntry} from "../node/settings"
+import * as offers from "../offers"
 import {state} from "../state"
 import {dialog, inform, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
@@ -156,7 +158,7 @@ export const editSAN = (san?: Entry) =>
 						placeholder: "50:06:01:60:3e:a0:12:34",
 						help: "For Fibre Channel or SAS, in the place of the above: all ports of the array.",
 					})}
-				{f.text("site", "Site")}
+				{f.text("site", "Site", {offer: offers.sites})}
 			</>
 		),
 	)
@@ -169,6 +171,7 @@ export const releaseLUN = () =>
 		values: {lun: ""},
 		body: f =>
 			f.text("lun", "LUN", {
+				offer: offers.freeLUNs,
 				required: true,
 				placeholder: "array/1",
 				help: "Its reservations are removed. Do this only if the node that holds them is gone.",

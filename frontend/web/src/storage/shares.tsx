@@ -3,6 +3,7 @@
 import {reportChange} from "../access/change"
 import {api, type Schema} from "../api"
 import {moment, size} from "../format"
+import * as offers from "../offers"
 import {here} from "../route"
 import {may} from "../state"
 import {dialog, warn} from "../ui/dialog"
@@ -37,7 +38,7 @@ const edit = (old?: Share) =>
 						help: old?.secret && "Leave it empty to keep the present one.",
 					})}
 				<FindShares url={f.values.url} password={f.values.secret} pick={url => f.set({url})} />
-				{f.text("site", "Site")}
+				{f.text("site", "Site", {offer: offers.sites})}
 				{f.check("library", "List its ISOs and images in the library")}
 			</>
 		),

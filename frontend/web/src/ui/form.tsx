@@ -3,6 +3,7 @@ import {useState} from "preact/hooks"
 import type {Schema} from "../api"
 import {words} from "../format"
 import type {Content} from "./parts"
+import {type Offer, Suggestions} from "./suggestions"
 
 type KeyOf<V, T> = {[K in keyof V]: V[K] extends T ? K : never}[keyof V] & string
 
@@ -62,11 +63,11 @@ export class Form<V> {
 				autocomplete?: string
 				min?: number
 				max?: number
-				suggestions?: string[]
+				offer?: Offer
 			} = {},
 	) {
-		const {help: _, field: __, type, suggestions, ...attributes} = o
-		const list = suggestions && `suggestions-${key}`
+		const {help: _, field: __, type, offer, ...attributes} = o
+		const list = offer && `suggestions-${key}`
 		return this.field(
 			key,
 			label,
@@ -80,13 +81,7 @@ export class Form<V> {
 					value={this.values[key] as string}
 					onInput={e => this.put(key, e.currentTarget.value)}
 				/>
-				{suggestions && (
-					<datalist id={list}>
-						{suggestions.map(s => (
-							<option value={s} />
-						))}
-					</datalist>
-				)}
+				{offer && <Suggestions id={list!} offer={offer} typed={this.values[key] as string} />}
 			</>,
 		)
 	}

@@ -1,6 +1,8 @@
 // Actions on the VMs that are selected in the list.
+
 import {any, api, finished} from "../api"
 import {words} from "../format"
+import * as offers from "../offers"
 import {isOn, may, poll, state} from "../state"
 import {ask, dialog} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -89,7 +91,7 @@ const tag = (vms: Listed[]) =>
 		body: f => (
 			<>
 				{names(vms)}
-				{f.text("tags", "Tags", {required: true})}
+				{f.text("tags", "Tags", {offer: offers.tags, required: true})}
 			</>
 		),
 		submit: ({tags}) =>

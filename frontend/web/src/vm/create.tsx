@@ -2,6 +2,7 @@
 
 import {any, api, finished, hasStatus, inPool, Refused, type Schema, serving} from "../api"
 import {GiB, isTemplate, join, lines, MiB, size, to, words} from "../format"
+import {tags} from "../offers"
 import {poll, state, visit} from "../state"
 import {choicesOf, gapsOf, type Library, library, offers, sharePrefix} from "../storage/library"
 import {isos, type Resources, resources} from "../storage/resources"
@@ -335,7 +336,7 @@ function fields(f: Form<Values>) {
 						},
 					)}
 				<div class="pair">
-					{f.text("tags", "Tags")}
+					{f.text("tags", "Tags", {offer: tags})}
 					{f.text("folder", "Folder", {
 						...asFolder(),
 						help: undefined,

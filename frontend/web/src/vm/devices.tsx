@@ -2,6 +2,7 @@
 
 import {any, api, hasStatus, inPool, type Schema} from "../api"
 import {GiB, join, MiB, size} from "../format"
+import {freeLUNs} from "../offers"
 import {changed, isOn, latest} from "../state"
 import {decrypting} from "../storage/encryption"
 import {volumeName} from "../storage/images"
@@ -103,7 +104,8 @@ export async function addDisk(vm: VM): Promise<void> {
 					{kind === "new" && f.select("pool", "Pool", r.pools)}
 					{(kind === "new" || kind === "ram") && f.size("size", "Size", steps["disks.ram"], {required: true})}
 					{kind === "upload" && uploadFields(f, r, "Disk image")}
-					{kind === "san" && f.text("source", "LUN", {required: true, placeholder: "array/1", field: "san"})}
+					{kind === "san" &&
+						f.text("source", "LUN", {offer: freeLUNs, required: true, placeholder: "array/1", field: "san"})}
 					{choices && f.select("source", "Source", choices, {required: true, field: kind})}
 					{f.select("bus", "Bus", buses)}
 				</>

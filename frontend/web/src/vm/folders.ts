@@ -25,5 +25,5 @@ export const foldersOf = (vms: {folder?: string}[]): string[] =>
 export const asFolder = () => ({
 	placeholder: "none",
 	help: "Such as Shop/Databases. A new name makes the folder.",
-	suggestions: foldersOf(allVMs()),
+	offer: {load: () => foldersOf(allVMs())},
 })

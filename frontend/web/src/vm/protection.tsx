@@ -1,6 +1,8 @@
 // High availability of a VM: its priority and its placement rules.
+
 import {any, api, type Schema} from "../api"
 import {join} from "../format"
+import * as offers from "../offers"
 import {poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import type {Form} from "../ui/form"
@@ -47,9 +49,15 @@ function fields(f: Form<Values>) {
 				))}
 			</fieldset>
 			{nodes.length > 0 && f.check("strict", "Never run on another node")}
-			{f.text("together", "Affinity group", {help: "VMs of a group run on one node where possible."})}
-			{f.text("apart", "Anti-affinity group", {help: "VMs of a group run on different nodes where possible."})}
-			{members.some(m => m.site) && f.text("site", "Preferred site")}
+			{f.text("together", "Affinity group", {
+				offer: offers.groups("together"),
+				help: "VMs of a group run on one node where possible.",
+			})}
+			{f.text("apart", "Anti-affinity group", {
+				offer: offers.groups("apart"),
+				help: "VMs of a group run on different nodes where possible.",
+			})}
+			{members.some(m => m.site) && f.text("site", "Preferred site", {offer: offers.sites})}
 		</>
 	)
 }

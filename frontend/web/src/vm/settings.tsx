@@ -2,6 +2,7 @@
 
 import {any, api, type Schema} from "../api"
 import {exactSize} from "../format"
+import * as offers from "../offers"
 import {latest} from "../state"
 import {resources} from "../storage/resources"
 import {dialog} from "../ui/dialog"
@@ -78,6 +79,7 @@ export function editMemory(vm: VM) {
 							help: "Its share against other VMs when RAM is short.",
 						})}
 						{f.text("memory-group", "Group", {
+							offer: offers.memoryGroups,
 							help: "VMs of a group trust each other: their equal pages are stored once.",
 						})}
 					</>
@@ -409,7 +411,10 @@ export const editNotes = (vm: VM) =>
 		values: {tags: latest(vm).tags?.join(", ") ?? "", notes: latest(vm).notes ?? ""},
 		body: f => (
 			<>
-				{f.text("tags", "Tags", {help: "For searches, and for roles that are limited to some VMs."})}
+				{f.text("tags", "Tags", {
+					offer: offers.tags,
+					help: "For searches, and for roles that are limited to some VMs.",
+				})}
 				{f.area("notes", "Notes", 8)}
 			</>
 		),
