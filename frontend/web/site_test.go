@@ -29,7 +29,7 @@ var (
 	siteNodes     = flag.Int("nodes", 16, "the site's nodes")
 	sitePerNode   = flag.Int("vms", 125, "the VMs of each node")
 	siteSnapshots = flag.Int("snapshots", 10, "the snapshots of each VM")
-	siteViews     = flag.String("views", "cluster,storage,backups,snapshots", "the views that are measured after the list")
+	siteViews     = flag.String("views", "dashboard,cluster,storage,storage/pools/main,backups,snapshots", "the views that are measured after the list")
 )
 
 // idleTime is how long the open list is watched.
@@ -57,17 +57,28 @@ func TestSite(t *testing.T) {
 	m.measureIdle("sorted-idle", idleTime)
 
 	shown := map[string]string{
-		"cluster":   fmt.Sprintf(`document.querySelectorAll("[data-node]").length === %d`, *siteNodes),
-		"storage":   `document.querySelectorAll("main td[data-head=Volume]").length && document.querySelector("main td[data-head=Node]")`,
-		"backups":   `document.querySelector("main td[data-head='Last backup']")`,
-		"snapshots": `document.querySelector("main td[data-head=Age]")`,
+		"dashboard":          `document.querySelector(".verdict[role=status]")`,
+		"cluster":            fmt.Sprintf(`document.querySelectorAll("[data-node]").length === %d`, *siteNodes),
+		"storage":            fmt.Sprintf(`document.querySelectorAll("main td[data-head=Pool]").length === %d`, *siteNodes),
+		"storage/pools/main": `document.querySelector("main td[data-head=Volume]")`,
+		"backups":            `document.querySelector("main td[data-head='Last backup']")`,
+		"snapshots":          `document.querySelector("main td[data-head=Age]")`,
 	}
 	for view := range strings.FieldsFuncSeq(*siteViews, func(r rune) bool { return r == ',' }) {
 		require.Contains(t, shown, view)
-		m.measureOpening(view, view, 1, shown[view])
-		m.measureIdle(view+"-idle", 30*time.Second) // the slowest of their polls
+		name := strings.Replace(view, "storage/pools/main", "pool", 1)
+		m.measureOpening(name, view, 1, shown[view])
+		m.measureIdle(name+"-idle", slowestPoll(view))
 	}
 	require.Empty(t, m.page.Errors())
+}
+
+// slowestPoll returns a time within which a view repeats each of its requests.
+func slowestPoll(view string) time.Duration {
+	if view == "dashboard" {
+		return time.Minute
+	}
+	return 30 * time.Second
 }
 
 // largeSite makes the cluster, and returns its first node.

@@ -24,6 +24,8 @@ var siteBudgets = []budget{
 	{"site-page-list", unitMillis, 1000, 300},
 	{"site-page-idle", unitKBPerSecond, 10, 1},
 	{"site-page-sorted-idle", unitKBPerSecond, 10, 1},
+	{"site-page-dashboard", unitMillis, 2000, 1000},
+	{"site-page-dashboard-idle", unitKBPerSecond, 10, 1},
 	{"site-backup-stored", unitKiB, 8, 0},
 	{"site-snapshot-room", unitKiB, 1024, 64},
 	{"site-change", unitMillis, 200, 50},
