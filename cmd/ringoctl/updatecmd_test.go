@@ -77,6 +77,6 @@ func TestConsoleLoginOnAllNodesOfASingleNode(t *testing.T) {
 	s := servertest.Install(t).AddMember(servertest.Name)
 	at(t, s, "ann")
 	require.Contains(t, succeeds(t, "cluster", "check"), "ringoctl node set --console-login --all")
-	succeeds(t, "node", "set", "--console-login", "--all")
+	require.Contains(t, succeeds(t, "node", "set", "--console-login", "--all"), "its consoles ask for a login")
 	require.True(t, s.Node.ConsoleNeedsLogin())
 }

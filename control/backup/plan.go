@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"ringo/api/bundle"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/limits"
 	"ringo/internal/shell"
 	"ringo/internal/yamltext"
@@ -292,6 +292,15 @@ func renameBootEntries(top *yaml.Node, renamed map[string]string) {
 	set(top, "boot-order", strings.Join(all, ", "))
 }
 
+// separator keeps the number of a renamed VM apart from that of its volume: db0 of a VM that becomes db2 is db2-0.
+func separator(name, original, rest string) string {
+	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
+	if name != original && name != "" && rest != "" && isDigit(name[len(name)-1]) && isDigit(rest[0]) {
+		return "-"
+	}
+	return ""
+}
+
 // addVolume chooses a pool and an unused volume name for disk d. was is the disk's former volume, or "" if it was
 // not a volume.
 func (p *Plan) addVolume(t *Target, d Disk, was string) error {
@@ -308,7 +317,7 @@ func (p *Plan) addVolume(t *Target, d Disk, was string) error {
 	}
 	name, _, _ = strings.Cut(name, "@")
 	if rest, ok := strings.CutPrefix(name, p.original); ok {
-		name = t.Name + rest
+		name = t.Name + separator(t.Name, p.original, rest) + rest
 	} else if name != "" && t.Name != p.original {
 		name = t.Name + "-" + name
 	}

@@ -13,3 +13,10 @@ func TestASCSIDiskKeepsItsPlaceWhenAnotherIsNotInTheBackup(t *testing.T) {
 	_, p := planOf(t, "web", disks, Disk{Number: 0}, Disk{Number: 2})
 	require.Regexp(t, `main/data[^}]*scsi-id: ['"]?2`, p.Text)
 }
+
+func TestAVolumesNumberStaysApartFromItsVMs(t *testing.T) {
+	for name, want := range map[string]string{"web": "main/web0", "web2": "main/web2-0", "shop": "main/shop0"} {
+		_, p := planOf(t, name, "disks: [{volume: main/web0}]", Disk{Number: 0})
+		require.Equal(t, want, p.Volumes[0].Name)
+	}
+}

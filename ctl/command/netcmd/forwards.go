@@ -13,7 +13,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/settingscmd"
@@ -68,6 +68,10 @@ func editForwards(flags *pflag.FlagSet, now forwards) (removed []string, err err
 		}
 	}
 	for _, text := range adding {
+		_, forward := cutNode(text)
+		if _, ok := bundle.ParseForward(forward); !ok { // the node would name the whole list, as --forward
+			return nil, fmt.Errorf("--add-forward: found %q, expected a forward such as tcp/2222=web:22", text)
+		}
 		next.add(text)
 	}
 	flag := flags.Lookup("forward")

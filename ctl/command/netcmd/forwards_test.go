@@ -18,6 +18,7 @@ func TestEditingForwards(t *testing.T) {
 		{args: "--forward tcp/80=web", list: "tcp/80=web", removed: "tcp/22=web b=tcp/22=db"},
 		{args: "--forward b=tcp/80=web", list: "b=tcp/80=web", removed: "b=tcp/22=db"},
 		{args: "--remove-forward tcp/23", err: `no forward "tcp/23"`},
+		{args: "--add-forward tcp/http=web", err: "--add-forward: found"},
 		{args: "--forward tcp/80=web --add-forward tcp/81=web", err: "excludes --add-forward"},
 	} {
 		flags := setCommand().Flags()

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 )
 
@@ -41,6 +41,9 @@ func NewNodeSet() *cobra.Command {
 					return err
 				}
 			}
+			if err := reportConsoleLogin(cmd, c); err != nil {
+				return err
+			}
 			return setBootOptions(cmd, c)
 		}
 		if all {
@@ -64,6 +67,20 @@ func ownKeys(cmd *cobra.Command) (keys []nodeKey, err error) {
 		keys = append(keys, nodeKey{[]string{"console", "login"}, login})
 	}
 	return keys, nil
+}
+
+func reportConsoleLogin(cmd *cobra.Command, c *client.Client) error {
+	if !cmd.Flags().Changed(consoleLoginFlag) {
+		return nil
+	}
+	n, err := c.Node().Get(cmd.Context())
+	if err != nil {
+		return err
+	}
+	if login, _ := cmd.Flags().GetBool(consoleLoginFlag); !login {
+		return cli.Say(cmd, "%s: its consoles ask for no login", n.Name)
+	}
+	return cli.Say(cmd, "%s: its consoles ask for a login", n.Name)
 }
 
 func setBootOptions(cmd *cobra.Command, c *client.Client) error {
