@@ -22,6 +22,7 @@ var vmFields = withPlainKeys("", []field{
 	{name: "cloud_init", kind: kindObject, fields: cloudInitFields, indirect: true},
 	{name: "ha", kind: kindObject, fields: haFields, indirect: true, about: "Makes it an HA VM."},
 
+	{name: "folder", mode: unmanaged, about: "Where the page files the VM, such as Shop/Databases."},
 	{name: "machine", mode: unmanaged, canonical: canonicalChoice, about: "Default: " + newMachine + "."},
 	{name: "os", mode: unmanaged, canonical: canonicalChoice},
 	{name: "firmware", mode: unmanaged, canonical: canonicalChoice, about: "uefi, bios, or \"\" for none. Default: uefi, unless kernel is set."},

@@ -75,7 +75,7 @@ var liveSettings = []liveSetting{
 	}},
 	{name: "disks in snapshots", effect: (*tunedVM).snapshottedDisks, values: []string{volumeKeys, "disks: [{volume: main/one, snapshot: false}]"}},
 	{name: "keys that the node looks up", effect: (*tunedVM).nodeKeys, values: []string{
-		"", "tags: [a]\nnotes: b\nautostart: false\nstart-order: 3\nstart-delay: 5s\nshutdown-timeout: 5m\ndelete-protection: true\nkeyboard: de", "tags: [c, d]\nstart-order: 1",
+		"", "tags: [a]\nnotes: b\nfolder: Shop/Web\nautostart: false\nstart-order: 3\nstart-delay: 5s\nshutdown-timeout: 5m\ndelete-protection: true\nkeyboard: de", "tags: [c, d]\nstart-order: 1",
 	}},
 }
 

@@ -116,6 +116,7 @@ vms:
 - name: direct
   tags: [a]
   notes: "two\nlines"
+  folder: Shop/Web
   machine: ringo-3
   uuid: 01234567-89ab-cdef-0123-456789abcdef
   smbios-serial: VMware-56 4d
