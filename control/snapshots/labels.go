@@ -15,6 +15,7 @@ import (
 	"ringo/control/fault"
 	"ringo/control/replicated"
 	"ringo/internal/release"
+	"ringo/internal/vmid"
 	"ringo/node/snapshot"
 )
 
@@ -44,12 +45,27 @@ type labelled struct {
 }
 
 // labelsOf returns the labels of a VM's snapshots.
-func (s *Manager) labelsOf(vmName string) []label {
+func (s *Manager) labelsOf(vmName string) []label { return s.labelsAt(s.keysOf(vmName)[0]) }
+
+func (s *Manager) labelsAt(key string) []label {
 	if s.tables == nil {
 		return nil
 	}
-	all, _ := replicated.Decode[[]label](s.tables.Labels, s.keysOf(vmName)[0])
+	all, _ := replicated.Decode[[]label](s.tables.Labels, key)
 	return all
+}
+
+// namesOf is the node's snapshot.Labels.
+func (s *Manager) namesOf(vm vmid.Ref, stored []snapshot.Snapshot) (names []string) {
+	for _, x := range applyLabels(stored, s.labelsAt(vm.Key())) {
+		names = append(names, x.name)
+	}
+	return names
+}
+
+// lockNames serializes the changes of the names of a VM's snapshots.
+func (s *Manager) lockNames(vmName string) (unlock func()) {
+	return s.Locks.Lock("labels " + s.keysOf(vmName)[0])
 }
 
 // listLabelled returns a VM's snapshots, the oldest first.
@@ -90,9 +106,21 @@ func isStored(all []labelled, name string) bool {
 	return slices.ContainsFunc(all, func(x labelled) bool { return x.Name == name })
 }
 
+// isGenerated reports whether the node has chosen a name. No such snapshot is renamed.
+func isGenerated(name string) bool { return strings.Contains(name, "+") }
+
+// Found is a snapshot whose name was looked up. It means the same one after any rename.
+type Found struct{ Name, Stored string }
+
+// Find looks a name up once, for an operation of several steps.
+func (s *Manager) Find(vmName, name string) (Found, error) {
+	stored, err := s.Stored(vmName, name)
+	return Found{name, stored}, err
+}
+
 // Stored returns the stored name of a VM's snapshot. An empty name stays empty, and so does the name of an orphan.
 func (s *Manager) Stored(vmName, name string) (string, error) {
-	if name == "" || len(s.labelsOf(vmName)) == 0 {
+	if name == "" || isGenerated(name) || len(s.labelsOf(vmName)) == 0 {
 		return name, nil
 	}
 	all, err := s.listLabelled(vmName)
@@ -118,6 +146,9 @@ func errNotAmong(all []labelled, vmName, name string) error {
 
 // storedForNew returns the stored name for a new snapshot. That is its own name, unless the volumes of a renamed one bear it.
 func (s *Manager) storedForNew(vmName, name string) (string, error) {
+	if s.isBeingTaken(vmName, name) {
+		return "", errBeingTaken(vmName, name)
+	}
 	if len(s.labelsOf(vmName)) == 0 {
 		return name, nil
 	}
@@ -130,15 +161,53 @@ func (s *Manager) storedForNew(vmName, name string) (string, error) {
 	}
 	maxName, _, err := s.Node.Snapshots.Support(vmName)
 	stored := name
-	for n := 2; isStored(all, stored) || indexOf(all, stored) >= 0; n++ {
+	for n := 2; isStored(all, stored) || indexOf(all, stored) >= 0 || s.isBeingTaken(vmName, stored); n++ {
 		suffix := "." + strconv.Itoa(n)
 		stored = name[:max(min(len(name), maxName-len(suffix)), 1)] + suffix
 	}
 	return stored, err
 }
 
+// nameOfVM is a name among the snapshots of a VM.
+type nameOfVM struct{ vm, name string }
+
+// reserve chooses the stored name of a new snapshot. Until release is called, no other snapshot gets either name: no list
+// has the new one before it is complete, which takes minutes with much memory.
+func (s *Manager) reserve(vmName, name string) (stored string, release func(), err error) {
+	defer s.lockNames(vmName)()
+	if stored, err = s.storedForNew(vmName, name); err != nil {
+		return "", nil, err
+	}
+	s.taking.Store(nameOfVM{vmName, name}, nil)
+	s.taking.Store(nameOfVM{vmName, stored}, nil)
+	return stored, func() {
+		s.taking.Delete(nameOfVM{vmName, name})
+		s.taking.Delete(nameOfVM{vmName, stored})
+	}, nil
+}
+
+func (s *Manager) isBeingTaken(vmName, name string) bool {
+	_, is := s.taking.Load(nameOfVM{vmName, name})
+	return is
+}
+
+func errBeingTaken(vmName, name string) error {
+	return errcode.Exists.New("a snapshot "+name+" of VM "+vmName+" is being taken", "choose another name")
+}
+
 // Change renames a snapshot, or replaces its notes. The warnings name the nodes that have not stored the change yet.
 func (s *Manager) Change(ctx context.Context, vmName, name string, c v1.SnapshotChange) (warnings []string, err error) {
+	defer s.lockNames(vmName)()
+	for _, wanted := range []string{name, c.Name} {
+		if s.isBeingTaken(vmName, wanted) {
+			return nil, errBeingTaken(vmName, wanted)
+		}
+	}
+	return s.change(ctx, vmName, name, c)
+}
+
+// change is Change for a caller that holds lockNames.
+func (s *Manager) change(ctx context.Context, vmName, name string, c v1.SnapshotChange) (warnings []string, err error) {
 	if c.Name == "" && c.Notes == nil {
 		return nil, fault.Field("name", "give a new name or new notes")
 	}
@@ -149,7 +218,6 @@ func (s *Manager) Change(ctx context.Context, vmName, name string, c v1.Snapshot
 		return nil, errcode.Conflict.New("the node has no keys yet, and so cannot store a change of a snapshot", "")
 	}
 	defer s.Events.Changed("volumes")
-	defer s.Locks.Lock("labels " + s.keysOf(vmName)[0])()
 	all, err := s.listLabelled(vmName)
 	if err != nil {
 		return nil, err
@@ -171,11 +239,11 @@ func (s *Manager) Change(ctx context.Context, vmName, name string, c v1.Snapshot
 	if c.Notes != nil {
 		x.notes = *c.Notes
 	}
-	return s.storeLabel(ctx, vmName, all, x)
+	return s.storeLabels(ctx, vmName, all)
 }
 
 func (s *Manager) checkRename(all []labelled, vmName, from, to string) error {
-	if strings.Contains(from, "+") {
+	if isGenerated(from) {
 		found := fmt.Sprintf("VM %s: snapshot %s belongs to a schedule, a backup or a hibernation, which finds it by its name", vmName, from)
 		return errcode.Conflict.New(found, "take another snapshot to keep")
 	}
@@ -189,21 +257,53 @@ func (s *Manager) checkRename(all []labelled, vmName, from, to string) error {
 	if indexOf(all, to) >= 0 {
 		return snapshot.ErrTaken(vmName, to)
 	}
-	return nil
+	return s.Node.Snapshots.CheckNoOrphan(vmName, to)
 }
 
-// storeLabel stores the label of one snapshot. It also drops those of deleted snapshots, unless a pool that may have
-// them cannot be read.
-func (s *Manager) storeLabel(ctx context.Context, vmName string, all []labelled, x *labelled) (warnings []string, err error) {
+// storeLabels makes a VM's record say what all has. The caller holds lockNames.
+func (s *Manager) storeLabels(ctx context.Context, vmName string, all []labelled) (warnings []string, err error) {
 	complete := len(s.Node.Pools.Unusable()) == 0
-	labels := slices.DeleteFunc(s.labelsOf(vmName), func(l label) bool {
-		exists := slices.ContainsFunc(all, func(other labelled) bool { return l.isOf(&other.Snapshot) })
-		return l.Stored == x.Name || complete && !exists
-	})
-	l := label{Stored: x.Name, Made: x.Made, Name: x.name}
-	if x.notes != x.Notes {
-		l.Notes = &x.notes
-	}
-	text, _ := json.Marshal(append(labels, l)) // it cannot fail
+	text, _ := json.Marshal(labelsFor(all, s.labelsOf(vmName), complete)) // it cannot fail
 	return s.tables.Labels.SetRecord(ctx, s.keysOf(vmName)[0], text)
+}
+
+// labelsFor returns the labels that give the snapshots their names and notes. Unless the list is complete, it keeps the
+// old labels of those that the list lacks.
+func labelsFor(all []labelled, old []label, complete bool) (labels []label) {
+	for _, l := range old {
+		i := slices.IndexFunc(all, func(x labelled) bool { return x.Name == l.Stored })
+		if i < 0 && !complete || i >= 0 && all[i].Made.IsZero() {
+			labels = append(labels, l)
+		}
+	}
+	for _, x := range all {
+		l := label{Stored: x.Name, Made: x.Made, Name: x.name}
+		if x.notes != x.Notes {
+			l.Notes = &x.notes
+		}
+		if !x.Made.IsZero() && (l.Name != l.Stored || l.Notes != nil) {
+			labels = append(labels, l)
+		}
+	}
+	return labels
+}
+
+// dropOverruled drops the labels that have given way to the name of another snapshot. One would else come back when that
+// snapshot is deleted, and a repeated request would delete its bearer too.
+func (s *Manager) dropOverruled(vmName string) error {
+	if len(s.labelsOf(vmName)) == 0 {
+		return nil
+	}
+	defer s.lockNames(vmName)()
+	all, err := s.listLabelled(vmName)
+	if err == nil && hasOverruled(all, s.labelsOf(vmName)) {
+		_, err = s.storeLabels(context.Background(), vmName, all)
+	}
+	return err
+}
+
+func hasOverruled(all []labelled, labels []label) bool {
+	return slices.ContainsFunc(labels, func(l label) bool {
+		return slices.ContainsFunc(all, func(x labelled) bool { return l.isOf(&x.Snapshot) && x.name != l.Name })
+	})
 }

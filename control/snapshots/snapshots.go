@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"ringo/api/advice"
@@ -30,7 +31,8 @@ type Manager struct {
 	Tasks  *task.Manager
 	Locks  *version.Locks
 
-	tables *Tables // nil on a node without keys
+	tables *Tables  // nil on a node without keys
+	taking sync.Map // its keys are the nameOfVM of the snapshots that are being taken
 }
 
 // Tables has what the cluster records about the snapshots of each VM.
@@ -40,7 +42,11 @@ type Tables struct {
 
 // NewManager makes a manager. tables is nil on a node without keys.
 func NewManager(n *node.Node, events *event.Feed, tasks *task.Manager, locks *version.Locks, tables *Tables) *Manager {
-	return &Manager{Node: n, Events: events, Tasks: tasks, Locks: locks, tables: tables}
+	s := &Manager{Node: n, Events: events, Tasks: tasks, Locks: locks, tables: tables}
+	if tables != nil {
+		n.Snapshots.SetLabels(s.namesOf)
+	}
+	return s
 }
 
 // List returns a VM's snapshots, the oldest first.
@@ -81,16 +87,18 @@ func (s *Manager) Take(ctx context.Context, vmName string, n v1.NewSnapshot, pro
 
 func (s *Manager) take(ctx context.Context, vmName string, n v1.NewSnapshot, q *snapshot.Quota, progress func(done uint64)) error {
 	defer s.Events.Changed("volumes")
-	stored, err := s.storedForNew(vmName, n.Name)
+	stored, release, err := s.reserve(vmName, n.Name)
 	if err != nil {
 		return err
 	}
+	defer release()
 	keep := time.Duration(n.Keep * float64(time.Second))
 	err = s.Node.Snapshots.Take(ctx, vmName, stored, snapshot.Options{DisksOnly: n.DisksOnly, Notes: n.Notes, Keep: keep, Progress: progress, Quota: q})
 	if err != nil || stored == n.Name {
 		return err
 	}
-	if _, err := s.Change(ctx, vmName, stored, v1.SnapshotChange{Name: n.Name}); err != nil {
+	defer s.lockNames(vmName)()
+	if _, err := s.change(ctx, vmName, stored, v1.SnapshotChange{Name: n.Name}); err != nil {
 		return fmt.Errorf("the snapshot was made, but has the name %s: %w", stored, err)
 	}
 	return nil
@@ -152,15 +160,15 @@ func (s *Manager) leftOut(vmName, name, prefix string, wanted bool) string {
 
 // Revert returns a VM to a snapshot.
 func (s *Manager) Revert(ctx context.Context, vmName, name string, progress func(done uint64)) error {
-	return s.revert(ctx, vmName, name, nil, progress)
-}
-
-func (s *Manager) revert(ctx context.Context, vmName, name string, keys []string, progress func(done uint64)) error {
-	defer s.Events.Changed("volumes")
 	stored, err := s.Stored(vmName, name)
 	if err != nil {
 		return err
 	}
+	return s.revert(ctx, vmName, stored, nil, progress)
+}
+
+func (s *Manager) revert(ctx context.Context, vmName, stored string, keys []string, progress func(done uint64)) error {
+	defer s.Events.Changed("volumes")
 	if err := s.Node.Snapshots.RevertKeys(ctx, vmName, stored, keys, progress); err != nil {
 		return err
 	}
@@ -169,14 +177,14 @@ func (s *Manager) revert(ctx context.Context, vmName, name string, keys []string
 }
 
 // StartRevert starts a task that reverts a VM to a snapshot. keys is as for snapshot.Manager.RevertKeys.
-func (s *Manager) StartRevert(u users.User, vmName, name string, keys []string) (*task.Task, error) {
+func (s *Manager) StartRevert(u users.User, vmName string, to Found, keys []string) (*task.Task, error) {
 	if _, err := s.Node.VMs.Identity(vmName); err != nil {
 		return nil, err
 	}
-	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("revert VM %s to snapshot %s", vmName, name), 0, func(ctx context.Context, t *task.Task) error {
-		err := s.revert(ctx, vmName, name, keys, func(done uint64) { t.Progress(done, done) })
+	return s.Tasks.OfVM(vmName).Start(u.Name, fmt.Sprintf("revert VM %s to snapshot %s", vmName, to.Name), 0, func(ctx context.Context, t *task.Task) error {
+		err := s.revert(ctx, vmName, to.Stored, keys, func(done uint64) { t.Progress(done, done) })
 		if err == nil {
-			t.SetResult(s.leftOut(vmName, name, "not reverted, since the snapshot leaves it out: ", false))
+			t.SetResult(s.leftOut(vmName, to.Name, "not reverted, since the snapshot leaves it out: ", false))
 		}
 		return err
 	})
@@ -193,6 +201,9 @@ func (s *Manager) Delete(vmName, name string) error {
 	defer s.Events.Changed("volumes")
 	stored, err := s.Stored(vmName, name)
 	if err != nil {
+		return err
+	}
+	if err := s.dropOverruled(vmName); err != nil {
 		return err
 	}
 	if err := s.Node.Snapshots.Delete(vmName, stored); err != nil {

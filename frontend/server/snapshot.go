@@ -37,11 +37,15 @@ func snapshotRoutes(r *routes, c *control.Control) {
 		})
 	add(r, v1.RoleOwn, accepted(operation(http.MethodPost, one+"/revert", "revert-vm", "Revert a VM to a snapshot; its current state is lost")),
 		func(ctx context.Context, in *SnapshotName) (*body[v1.Task], error) {
-			keys, err := c.Owners.CheckRevert(ctx, userOf(ctx), in.Name, in.Snapshot)
+			to, err := c.Snapshots.Find(in.Name, in.Snapshot) // once, or a rename could swap the snapshot after its check
 			if err != nil {
 				return nil, err
 			}
-			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, in.Snapshot, keys))
+			keys, err := c.Owners.CheckRevert(ctx, userOf(ctx), in.Name, to)
+			if err != nil {
+				return nil, err
+			}
+			return taskBody(c.Snapshots.StartRevert(userOf(ctx), in.Name, to, keys))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPost, all+"/adopt", "adopt-snapshots", "Adopt the snapshots of deleted VMs of the same name"),
 		func(_ context.Context, in *Named) (*nothing, error) {

@@ -2,9 +2,11 @@ package server_test
 
 import (
 	"net/http"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
@@ -98,4 +100,59 @@ func TestNoSnapshotIsRenamedBeforeTheUpgradeIsFinal(t *testing.T) {
 		_, err := l.admin.Snapshots().Change(t.Context(), "other", "one", v1.SnapshotChange{Name: "two"})
 		require.ErrorContains(t, err, "a change of a snapshot")
 	})
+}
+
+// renameSnapshot renames a snapshot of the VM web.
+func (r *rack) renameSnapshot(from, to string) error {
+	_, err := r.b.Snapshots().Change(r.t.Context(), "web", from, v1.SnapshotChange{Name: to})
+	return err
+}
+
+// Whoever follows an advice with the stored name deletes the snapshot that has this name now.
+func TestErrorsCallASnapshotByItsPresentName(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, done := t.Context(), completes(t, r.b)
+		r.defineOn("tank", "web")
+		volume := r.definition("web").Disks[0].Volume
+		done(r.b.Snapshots().Take(ctx, "web", v1.NewSnapshot{Name: "latest"}))
+		require.NoError(t, r.renameSnapshot("latest", "monday"))
+		time.Sleep(5 * time.Second)
+
+		for _, c := range []*client.Client{r.b, r.c} {
+			e := refused(t, http.StatusConflict, c.Do(ctx, http.MethodDelete, "/v1/volumes/"+volume+"@latest", client.Any, nil, nil))
+			assert.Contains(t, e.Found, "the snapshot monday of VM web")
+			assert.Contains(t, e.Do, "snapshot delete web monday")
+		}
+		assert.ErrorContains(t, r.convert("web", true), "VM web has: monday")
+	}, "east/1")
+}
+
+// No list has it yet. A snapshot that got its name would lose that again without a word.
+func TestASnapshotThatIsBeingTakenHasItsName(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, snapshots := t.Context(), r.Nodes[0].Control.Snapshots
+		r.defineOn("tank", "db")
+		r.act(v1.ActionStart)
+		require.NoError(t, snapshots.Take(ctx, "db", v1.NewSnapshot{Name: "first"}, func(uint64) {}))
+		var renamed error
+		rename := sync.OnceFunc(func() { _, renamed = snapshots.Change(ctx, "db", "first", v1.SnapshotChange{Name: "monday"}) })
+		require.NoError(t, snapshots.Take(ctx, "db", v1.NewSnapshot{Name: "monday"}, func(uint64) { rename() }))
+		require.ErrorContains(t, renamed, "a snapshot monday of VM db is being taken")
+	}, "east/1")
+}
+
+// After an adoption the name would mean the other snapshot.
+func TestNoSnapshotGetsTheNameOfAnOrphan(t *testing.T) {
+	onRack(t, func(t *testing.T, r *rack) {
+		ctx, done := t.Context(), completes(t, r.b)
+		r.defineOn("tank", "web")
+		done(r.b.Snapshots().Take(ctx, "web", v1.NewSnapshot{Name: "monday"}))
+		require.NoError(t, r.a.VMs().Delete(ctx, "web", client.Any))
+		r.upload(r.a, "tank/new")
+		_, err := r.a.VMs().Define(ctx, v1.NewDefinition{Text: "{name: web, memory: 8M, kernel: talk, disks: [{volume: tank/new}]}"})
+		require.NoError(t, err)
+		time.Sleep(5 * time.Second)
+		done(r.b.Snapshots().Take(ctx, "web", v1.NewSnapshot{Name: "latest"}))
+		require.Contains(t, refused(t, http.StatusConflict, r.renameSnapshot("latest", "monday")).Found, "belongs to an earlier VM")
+	}, "east/1")
 }

@@ -149,7 +149,7 @@ func (d *destination) receiveParts(m *manifest, checkpoints []string, in *incomi
 			continue
 		}
 		if err := d.Snapshots.WriteCopy(checkpoints[i], &s.Copy, snapshot.ThisNode, fill); err != nil {
-			return fmt.Errorf("snapshot %s: %w", s.Snapshot, err)
+			return fmt.Errorf("snapshot %s: %w", s.shown(), err)
 		}
 		in.volumes = append(in.volumes, checkpoints[i])
 	}

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"fmt"
 
 	"ringo/hv/migrate"
@@ -37,9 +38,13 @@ type movingSnapshot struct {
 	Stays  bool   `json:"stays,omitempty"`  // the checkpoint is in a cluster pool, and is not copied
 	Bytes  uint64 `json:"bytes,omitempty"`  // the checkpoint's size
 	Usable bool   `json:"usable,omitempty"` // its definition is valid on the source
+	Shown  string `json:"shown,omitempty"`  // see snapshot.Checkpoint; an earlier release sends none
 	// Files are the checksums of the files that the VM used, for a snapshot with memory.
 	Files map[string]string `json:"files,omitempty"`
 }
+
+// shown returns the name by which the source's users know the snapshot.
+func (s *movingSnapshot) shown() string { return cmp.Or(s.Shown, s.Snapshot) }
 
 // movingVolume is a volume of a local pool.
 type movingVolume struct {

@@ -206,11 +206,11 @@ func (d *destination) checkLater(h *migrate.Hello, m *manifest, def *bundle.VM) 
 	}
 	for _, s := range m.Snapshots {
 		if s.Usable {
-			check("its snapshot "+s.Snapshot, s.Definition)
+			check("its snapshot "+s.shown(), s.Definition)
 		}
 		for name, want := range s.Files {
 			if sum, ok := d.Config.FileChecksum(name); ok && sum != want {
-				found.add("its snapshot %s: the file %s of this node's bundle has another content", s.Snapshot, name)
+				found.add("its snapshot %s: the file %s of this node's bundle has another content", s.shown(), name)
 			}
 		}
 	}

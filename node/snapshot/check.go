@@ -77,6 +77,14 @@ func (m *Manager) checkFree(vmName, name string) error {
 	return ErrTaken(vmName, name)
 }
 
+// CheckNoOrphan refuses the name of a snapshot that an earlier VM of the same name has left.
+func (m *Manager) CheckNoOrphan(vmName, name string) error {
+	if m.IsOrphan(vmName, name) {
+		return errForeign(vmName, name)
+	}
+	return nil
+}
+
 // ErrTaken says that a VM has a snapshot of a name already.
 func ErrTaken(vmName, name string) error {
 	taken := errcode.Restate(pool.ErrExists, fmt.Sprintf("VM %s already has a snapshot %s", vmName, name))

@@ -92,7 +92,7 @@ func (m *Manager) errUndecided(c listed, unread error) error {
 	if !m.isEmbedded(c.full()) || !errors.Is(unread, clusterpool.ErrUnavailable) {
 		return nil
 	}
-	return fmt.Errorf("it may be a part of the snapshot %s of VM %s: %w", c.name, c.vm, unread)
+	return fmt.Errorf("it may be a part of the snapshot %s of VM %s: %w", m.shown(c.vm, c.name), c.vm, unread)
 }
 
 // mayHideCheckpoints reports whether a volume of a VM may have checkpoints that its pool does not list.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringo/api/bundle"
@@ -71,6 +72,7 @@ type Manager struct {
 	exporting sync.Map // the names of the temporary snapshots and checkpoints of open exports
 
 	fileReaders sync.Map // its keys are *fileReader
+	labels      atomic.Pointer[Labels]
 }
 
 // New makes the manager of a node.
@@ -227,7 +229,7 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	var names []string
+	var others []Snapshot
 	var orphan *Snapshot
 	for i := range all {
 		switch s := &all[i]; {
@@ -236,13 +238,13 @@ func (m *Manager) find(vm, name string) (*Snapshot, error) {
 		case s.Name == name:
 			orphan = s
 		case !s.foreign:
-			names = append(names, s.Name)
+			others = append(others, *s)
 		}
 	}
 	if orphan != nil {
 		return orphan, nil
 	}
-	return nil, ErrNotAmong(names, vm, name)
+	return nil, ErrNotAmong(m.allShown(vm, others), vm, name)
 }
 
 // ErrNotAmong says that a VM has no snapshot of a name, and which it has.
@@ -280,7 +282,7 @@ func (m *Manager) usable(vm, name string) (*checkpoint.About, error) {
 	case s.Backup:
 		return nil, fmt.Errorf("VM %s: snapshot %s is %w as the base of a backup, and may lack disks; restore that backup instead", vm, name, errdefs.ErrInUse)
 	case s.Problem != "":
-		return nil, errcode.Conflict.Errorf("VM %s: snapshot %s: %s", vm, name, s.Problem)
+		return nil, errcode.Conflict.Errorf("VM %s: snapshot %s: %s", vm, m.shown(vm, name), s.Problem)
 	default:
 		return m.as(vm, s.about), nil
 	}
@@ -316,7 +318,7 @@ func (m *Manager) Delete(vm, name string) error {
 		}
 	}
 	if user, _ := m.namesakeUsing(vm, s.about); user != "" { // as far as the nodes answer
-		return fmt.Errorf("VM %s: snapshot %s is %w by VM %s, which has its volumes", vm, name, errdefs.ErrInUse, user)
+		return fmt.Errorf("VM %s: snapshot %s is %w by VM %s, which has its volumes", vm, m.shown(vm, name), errdefs.ErrInUse, user)
 	}
 	return m.remove(s.volume)
 }

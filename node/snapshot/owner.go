@@ -191,13 +191,14 @@ func (m *Manager) CheckDeleteVolume(full string) error {
 		if s, err := m.find(c.vm, part); err == nil && s.volume == c.full() && !s.foreign {
 			user = c.vm
 		} else if r := m.remoteOwner(c, a); r != nil {
-			user, c.vm = r.Name+" on "+r.Node, r.Name
+			user = r.Name + " on " + r.Node
 		} else {
 			user, _ = m.namesakeUsing(c.vm, a) // as far as the nodes answer
 		}
 		if user != "" {
-			err := fmt.Errorf("it is %w as a part of the snapshot %s of VM %s", errdefs.ErrInUse, part, user)
-			return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(c.vm, part))
+			vm, shown := m.shownOwner(c, a)
+			err := fmt.Errorf("it is %w as a part of the snapshot %s of VM %s", errdefs.ErrInUse, shown, user)
+			return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(vm, shown))
 		}
 	}
 	return nil
@@ -277,7 +278,8 @@ func (m *Manager) ReleaseVolume(full string) (vms []string, err error) {
 		case strings.HasPrefix(c.name, v1.BackupSnapshot+keyed):
 			return nil, fmt.Errorf("volume %s is %w by a replica of VM %s, whose base is the snapshot %s", full, errdefs.ErrInUse, c.vm, c.name)
 		case !isBackup(c.name):
-			return nil, fmt.Errorf("volume %s is %w by the snapshot %s of VM %s; delete that first", full, errdefs.ErrInUse, c.name, c.vm)
+			vm, shown := m.shownOwner(c, a)
+			return nil, fmt.Errorf("volume %s is %w by the snapshot %s of VM %s; delete that first", full, errdefs.ErrInUse, shown, vm)
 		default:
 			bases, vms = append(bases, c.full()), append(vms, c.vm)
 		}

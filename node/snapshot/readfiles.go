@@ -25,7 +25,7 @@ type fileReader struct{ vm, snapshot string }
 // ReadFiles exports a snapshot for a request that lists or downloads its files. The caller closes the result. What is
 // refused until then says how to end the request.
 func (ex *Exports) ReadFiles(ctx context.Context, vmName, name string) (*Export, error) {
-	e, err := ex.export(ctx, vmName, v1.NewExport{Snapshot: name}, vm.ReadingFiles(vmName, name))
+	e, err := ex.export(ctx, vmName, v1.NewExport{Snapshot: name}, vm.ReadingFiles(vmName, ex.snapshots.shown(vmName, name)))
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func (ex *Exports) ReadFiles(ctx context.Context, vmName, name string) (*Export,
 func (m *Manager) CheckUnread(vmName, name string) error {
 	for key := range m.fileReaders.Range {
 		if r := key.(*fileReader); r.vm == vmName && (name == "" || r.snapshot == name) {
-			return vm.ReadingFiles(r.vm, r.snapshot).Refusal(vmName, errdefs.ErrInUse)
+			return vm.ReadingFiles(r.vm, m.shown(r.vm, r.snapshot)).Refusal(vmName, errdefs.ErrInUse)
 		}
 	}
 	return nil

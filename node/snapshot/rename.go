@@ -42,7 +42,7 @@ func (m *Manager) CheckRename(vm, to string) error {
 	all, err := m.List(vm)
 	for _, s := range all {
 		if len(to)+len(s.Name) > maxNames && !isBackup(s.Name) {
-			return fmt.Errorf("%w: with its snapshot %s, the name of VM %s may have at most %d characters", errdefs.ErrInUse, s.Name, vm, maxNames-len(s.Name))
+			return fmt.Errorf("%w: with its snapshot %s, the name of VM %s may have at most %d characters", errdefs.ErrInUse, m.shown(vm, s.Name), vm, maxNames-len(s.Name))
 		}
 	}
 	return err

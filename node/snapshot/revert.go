@@ -53,7 +53,7 @@ func (m *Manager) RevertKeys(ctx context.Context, vmName, name string, keys []st
 		return fmt.Errorf("VM %s: snapshot %s is %w as the base of a backup, and may lack disks; restore that backup instead", vmName, name, errdefs.ErrInUse)
 	}
 	if name != v1.SavedState && len(m.savedStatesOf(vmName)) > 0 {
-		return vm.ErrHibernated(vmName, "revert to "+name)
+		return vm.ErrHibernated(vmName, "revert to "+m.shown(vmName, name))
 	}
 	p, volume, err := m.env.Pools.Volume(s.volume)
 	if err != nil {
@@ -92,9 +92,9 @@ func (m *Manager) RevertKeys(ctx context.Context, vmName, name string, keys []st
 		err = restoreMemory(ctx, v, f, progress)
 	}
 	if err != nil {
-		return fmt.Errorf("VM %s: revert to snapshot %s: %w", vmName, name, err)
+		return fmt.Errorf("VM %s: revert to snapshot %s: %w", vmName, m.shown(vmName, name), err)
 	}
-	v.Log().Logf(log.LevelInfo, "VM %s: was reverted to snapshot %s", vmName, name)
+	v.Log().Logf(log.LevelInfo, "VM %s: was reverted to snapshot %s", vmName, m.shown(vmName, name))
 	if withMemory && !v.Agent().SetClock() {
 		v.Log().Logf(log.LevelWarn, "VM %s: %s", vmName, v1.ClockAfterRevert)
 	}

@@ -108,10 +108,11 @@ func (h *Housekeeper) expire() (problems []health.Problem) {
 			if s, err := h.snapshots.find(c.vm, c.name); err != nil || s.volume != c.full() { // it belongs to another VM with that name
 				return
 			}
+			shown := h.snapshots.shown(c.vm, c.name)
 			if err := h.snapshots.Delete(c.vm, c.name); err != nil {
-				problems = append(problems, health.Warningf(health.Snapshot, "vm "+c.vm+" snapshot "+c.name, "the snapshot %s of VM %s has expired, and cannot be deleted: %v", c.name, c.vm, err))
+				problems = append(problems, health.Warningf(health.Snapshot, "vm "+c.vm+" snapshot "+shown, "the snapshot %s of VM %s has expired, and cannot be deleted: %v", shown, c.vm, err))
 			} else {
-				h.env.Log.Infof("VM %s: snapshot %s has expired, and was deleted", c.vm, c.name)
+				h.env.Log.Infof("VM %s: snapshot %s has expired, and was deleted", c.vm, shown)
 			}
 		})
 	}

@@ -66,9 +66,9 @@ func (cl *Clones) CheckTemplate(d *bundle.VM) error {
 	}
 	all, err := cl.snapshots.List(d.Name)
 	var names []string
-	for _, s := range all {
-		if !s.Backup {
-			names = append(names, s.Name)
+	for i, shown := range cl.snapshots.allShown(d.Name, all) {
+		if !all[i].Backup {
+			names = append(names, shown)
 		}
 	}
 	if len(names) > 0 {

@@ -65,7 +65,7 @@ func (m *Manager) Download(ctx context.Context, u users.User, source v1.FileSour
 	if err != nil {
 		return nil, err
 	}
-	d := &Download{Selection: s, Source: c.reader.source.about, manager: m, user: u.Name, call: c}
+	d := &Download{Selection: s, Source: c.about, manager: m, user: u.Name, call: c}
 	err = d.readRoot()
 	m.failures.set(u.Name, c.reader.source, err)
 	if err != nil {

@@ -39,6 +39,7 @@ var (
 // call is a request to a helper.
 type call struct {
 	reader *reader
+	about  v1.FileListing // as the request names the source: a snapshot may have been renamed since the reader began
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	conn   net.Conn
@@ -77,6 +78,8 @@ func (m *Manager) ask(ctx context.Context, u users.User, source v1.FileSource, q
 		return nil, err
 	}
 	c.onClose(c.release)
+	c.about = c.reader.source.about
+	c.about.Snapshot = source.Snapshot
 	if err := c.connect(); err != nil {
 		return nil, c.explain(err)
 	}
@@ -165,7 +168,7 @@ func (m *Manager) List(ctx context.Context, u users.User, source v1.FileSource, 
 	if err != nil {
 		return v1.FileListing{}, c.explain(err)
 	}
-	l := c.reader.source.about
+	l := c.about
 	l.Warnings = c.reader.notes()
 	l.Failed = m.failures.get(u.Name, c.reader.source)
 	if found.Warning != "" {

@@ -127,7 +127,7 @@ func (m *Manager) findSnapshot(q v1.FileSource) (*source, error) {
 		return nil, err
 	}
 	s := &source{
-		key:   fmt.Sprintf("snapshot %s %s %s %d %v", vm.Key(), vm.Name, q.Snapshot, made.UnixNano(), q.Disks),
+		key:   fmt.Sprintf("snapshot %s %s %s %d %v", vm.Key(), vm.Name, stored, made.UnixNano(), q.Disks),
 		about: v1.FileListing{Snapshot: q.Snapshot, Made: made},
 	}
 	s.open = func(ctx context.Context) (*openDisks, error) { return m.openSnapshot(ctx, s, vm, stored, q.Disks) }

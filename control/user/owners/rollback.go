@@ -7,6 +7,7 @@ import (
 
 	"ringo/api/bundle"
 	v1 "ringo/api/v1"
+	"ringo/control/snapshots"
 	"ringo/control/user/users"
 )
 
@@ -24,15 +25,11 @@ func rollbackKeys(u users.User) []string {
 }
 
 // CheckRevert checks an owner's revert to a snapshot. It returns the keys that the revert takes from the snapshot.
-func (m *Manager) CheckRevert(ctx context.Context, u users.User, name, snapshot string) (keys []string, err error) {
+func (m *Manager) CheckRevert(ctx context.Context, u users.User, name string, to snapshots.Found) (keys []string, err error) {
 	if !isOwner(u) {
 		return nil, nil
 	}
-	stored, err := m.VMs.Snapshots.Stored(name, snapshot)
-	if err != nil {
-		return nil, err
-	}
-	then, err := m.Node.Snapshots.Preview(name, stored)
+	then, err := m.Node.Snapshots.Preview(name, to.Stored)
 	if err != nil {
 		return nil, err
 	}
