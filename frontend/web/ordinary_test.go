@@ -29,7 +29,7 @@ func TestFolders(t *testing.T) {
 	submit(p)
 	p.See("done for 1 VM")
 
-	p.Click("Tree of folders")
+	p.Choose("Tree", "VMs by folder")
 	p.Wait(`document.querySelector(".tree").innerText.replace(/\s+/g, " ").trim().startsWith("▾ Shop 2 on-a ▾ <b>DB 1 on-c ▾ In no folder 7 demo")`)
 	p.RequireNoBarriers()
 	p.Click("Shop")
@@ -48,10 +48,10 @@ func TestFolders(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, string(file), "on-a,Sales/Web shop,a,")
 
-	p.Click("Tree of pools")
+	p.Choose("Tree", "All pools")
 	p.Click("main on b")
 	showsNode(p, "b")
-	p.Click("Tree of networks")
+	p.Choose("Tree", "All networks")
 	p.Click(".tree a")
 	p.See("Diagram")
 	p.RequireNoBarriers()

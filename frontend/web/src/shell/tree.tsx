@@ -12,7 +12,7 @@ import {NetworkLeaves, PoolLeaves} from "./resources"
 const rowHeight = 30
 const unfolded = 40 // VMs up to which all branches show theirs at first
 
-const modes = {nodes: "Nodes", folders: "Folders", pools: "Pools", networks: "Networks"}
+const modes = {nodes: "VMs by node", folders: "VMs by folder", pools: "All pools", networks: "All networks"}
 type Mode = keyof typeof modes
 
 const offeredModes = (): Mode[] => (seesNode() ? ["nodes", "folders", "pools", "networks"] : ["nodes", "folders"])
@@ -34,13 +34,11 @@ export function Tree(p: Props) {
 	}
 	return (
 		<aside aria-label="Nodes and VMs">
-			<div class="modes">
+			<select aria-label="Tree" value={mode} onChange={e => choose(e.currentTarget.value as Mode)}>
 				{offeredModes().map(m => (
-					<button type="button" aria-label={`Tree of ${m}`} aria-pressed={m === mode} onClick={() => choose(m)}>
-						{modes[m]}
-					</button>
+					<option value={m}>{modes[m]}</option>
 				))}
-			</div>
+			</select>
 			<Search
 				label={mode === "nodes" || mode === "folders" ? `Search ${mode} and VMs` : `Search ${mode}`}
 				value={wanted}
