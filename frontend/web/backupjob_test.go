@@ -57,6 +57,9 @@ func TestBackupJobs(t *testing.T) {
 	p.Click("main td a[href$='demo/backups']")
 	p.Click("Overview")
 	p.See("Last verified")
+	p.Click("Back up")
+	p.See("nightly, to offsite") // and not the download
+	p.Click("Cancel")
 	p.Click(`nav a[href="#/backups"]`)
 	p.Click("Browse")
 	p.Click("main td a[href$=demo]")

@@ -2,6 +2,8 @@ package web_test
 
 import (
 	"archive/tar"
+	"fmt"
+	"net/http"
 	"os"
 	"testing"
 
@@ -10,6 +12,7 @@ import (
 	v1 "ringo/api/v1"
 	"ringo/frontend/server/servertest"
 	"ringo/node/guestagent/agenttest"
+	"ringo/testkit/browser"
 	"ringo/testkit/tier"
 )
 
@@ -145,4 +148,37 @@ func TestAVMsPictureFirewallAndTrim(t *testing.T) {
 	confirm(p, "More", "Trim")
 	p.See("/mnt: not trimmed")
 	require.Empty(t, p.Errors())
+}
+
+// answerWith has the page's requests for a path wait, and then get an answer.
+func answerWith(p *browser.Page, path, wait string, status int, body string) {
+	p.Eval(fmt.Sprintf(`{
+		const inner = fetch
+		window.fetch = (path, ...rest) => String(path).endsWith(%q) ? (%s).then(() => new Response(%q, {status: %d})) : inner(path, ...rest)
+	}`, path, wait, body, status))
+}
+
+func TestAdviceHasAButton(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	p := logIn(t, servertest.New(t, withPage(t)))
+	const alerts = `{"history": [], "open": [{"id": "1", "kind": "pool", "severity": "warning", "node": "web", "object": "pool", "since": "2027-01-01T00:00:00Z",
+		"text": "there is no pool", "remedy": {"name": "create-pool"}}]}`
+	answerWith(p, "/alerts", "Promise.resolve()", http.StatusOK, alerts)
+	p.Click(`header a[href$=alerts]`)
+	p.Click("New pool")
+	p.Wait(`location.hash.startsWith("#/storage") && document.querySelector("dialog h2")?.textContent === "New pool"`)
+}
+
+func TestASlowChangeShowsThatItGoesOn(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	p := logInAt(t, servertest.New(t, withPage(t)), "#/vms/other")
+	answerWith(p, "/start", "new Promise(done => window.release = done)", http.StatusOK, "{}")
+	const shown = `getComputedStyle(document.body, "::before").height === "3px"`
+	p.Wait("!(" + shown + ")")
+	p.Click("Start")
+	p.Wait(shown)
+	p.Eval("release()")
+	p.Wait("!(" + shown + ")")
 }
