@@ -49,6 +49,12 @@ export function VMFirewall({vm, details}: {vm: Schema["VM"]; details?: Schema["V
 	const firewall = useLoad(() => api("GET /v1/firewall", {query: {local: true}}), [useEvents("settings")])
 	const nics = vm.definition.nics ?? []
 	if (!nics.length) return <p class="none">It has no NICs.</p>
+	if (vm.protected && details && !details.node)
+		return (
+			<p class="none">
+				An HA VM that is off is on no node, so its rules are not in effect. Its tags and NICs name its groups.
+			</p>
+		)
 	return (
 		<Await from={firewall}>
 			{({groups}) => (
