@@ -20,6 +20,9 @@ const (
 	// clockPatience is how long a clock may be behind the newest sample before it is believed. A node can boot with a
 	// clock that is years slow, until it hears of a time server.
 	clockPatience = 24 * time.Hour
+	// leapPatience is the same for a clock that is so far ahead that over a quarter of the samples would go. It is
+	// shorter, since the node may really have been off for that long.
+	leapPatience = time.Hour
 )
 
 // tier keeps the means of a month or a year.
@@ -32,7 +35,7 @@ type tier struct {
 	heap *budget.Account
 
 	began, until time.Time             // of all that was added; zero before that
-	behind       time.Duration         // for how long the clock has been before the newest slot
+	doubted      time.Duration         // for how long the clock has not been believed
 	tracks       map[string]*tierTrack // by selector; the node's is ""
 }
 
@@ -96,19 +99,23 @@ func (t *tier) add(l v1.Loads, period time.Duration) {
 	}
 }
 
-// follow moves the tier's end to a time. It reports false while that is before the newest slot.
+// follow moves the tier's end to a time. It reports false while it does not believe that.
 func (t *tier) follow(now time.Time, period time.Duration) bool {
 	switch slots := t.slotOf(now) - t.newest(); {
 	case slots > 0:
+		t.doubted += period
+		if slots > t.size/4 && t.doubted <= leapPatience {
+			return false
+		}
 		t.advance(slots)
 	case slots < 0:
-		t.behind += period
-		if t.behind < clockPatience {
+		t.doubted += period
+		if t.doubted < clockPatience {
 			return false
 		}
 		t.shift(slots)
 	}
-	t.behind = 0
+	t.doubted = 0
 	if now.After(t.until) {
 		t.until = now
 	}

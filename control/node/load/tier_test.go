@@ -67,7 +67,7 @@ func TestLatencyIsTheMeanOfAllRequests(t *testing.T) {
 func TestATierForgetsWhatIsOlderThanItsRange(t *testing.T) {
 	m := testMeter()
 	now := keep(m, midnight, 2*day, map[string]v1.Load{"a": {CPU: 9}, "gone": {CPU: 1}})
-	keep(m, now.Add(365*day), day, busy(7))
+	keep(m, now.Add(365*day-leapPatience), leapPatience+day, busy(7))
 	h := rangeOf(t, m, v1.RangeYear)
 	require.InDeltaSlice(t, append(make([]float32, 365), 7), h.VMs["a"].CPU, 0.01)
 	require.NotContains(t, h.VMs, "gone")
@@ -85,6 +85,14 @@ func TestAClockThatIsBehindErasesNothing(t *testing.T) {
 	now = keep(m, midnight.Add(-500*day), day, nil) // it was the earlier clock that was wrong
 	keep(m, now, day, busy(40))
 	require.InDeltaSlice(t, []float32{10, 20, 30, 40}, rangeOf(t, m, v1.RangeYear).VMs["a"].CPU, 0.1)
+}
+
+func TestAClockThatIsAheadErasesNothing(t *testing.T) {
+	m := testMeter()
+	now := keep(m, midnight, day, busy(10))
+	keep(m, midnight.Add(9000*day), time.Hour, busy(99)) // until a time server corrects it
+	keep(m, now, day, busy(20))
+	require.InDeltaSlice(t, []float32{10, 20}, rangeOf(t, m, v1.RangeYear).VMs["a"].CPU, 0.1)
 }
 
 // The cache of node.state has 4 MiB at most.
