@@ -98,7 +98,7 @@ func (w vmWriter) state(details *v1.VMDetails) {
 		w.value("also on", strings.Join(details.AlsoOn, ", ")+": another VM of this name; choose a node with --on")
 	}
 	w.row("unrecoverable", details.Unrecoverable)
-	w.value("ha", yesOrNo(v.Protected))
+	w.value("ha", HA(v))
 	w.value("uptime", Uptime(v))
 	w.value("last end", join("; ", end, afterEnd(v, w.style, w.size)))
 	w.value("starts", w.counted(fmt.Sprint(v.Starts)))
@@ -121,6 +121,9 @@ func (w vmWriter) state(details *v1.VMDetails) {
 		w.value("addresses", strings.Join(addresses, ", "))
 	}
 }
+
+// HA says with "yes" or "no" whether a VM is an HA VM.
+func HA(v *v1.VM) string { return yesOrNo(v.Protected) }
 
 // Addresses returns the IP addresses that a guest's agent reports, or else those that it uses on NAT networks.
 func Addresses(v *v1.VM) []string {

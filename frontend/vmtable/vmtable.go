@@ -21,7 +21,7 @@ var columns = []struct {
 	{"folder", func(v *v1.VM) string { return v.Latest().Folder }},
 	{"node", func(v *v1.VM) string { return v.Node }},
 	{"state", func(v *v1.VM) string { return v.CurrentStatus().State }},
-	{"ha", func(v *v1.VM) string { return strconv.FormatBool(v.Protected) }},
+	{"ha", facts.HA},
 	{"vcpus", func(v *v1.VM) string { return strconv.Itoa(v.Definition.VCPUs) }},
 	{"memory-mib", func(v *v1.VM) string { return mebibytes(v.Definition.Memory) }},
 	{"storage-mib", func(v *v1.VM) string { return mebibytes(v.Storage) }},

@@ -32,5 +32,5 @@ func TestWrite(t *testing.T) {
 	var file strings.Builder
 	require.NoError(t, Write(&file, []v1.VM{v}))
 	require.Equal(t, "\uFEFFname,folder,node,state,ha,vcpus,memory-mib,storage-mib,os,firmware,machine,volumes,networks,addresses,tags,uptime-seconds,last-backup,id,notes\r\n"+
-		`db,'=Shop,b,running,false,2,1024,2,,,,main/db,lan:5,10.0.0.7 ::7,,61,,,"say ""a,b"""`+"\r\n", file.String())
+		`db,'=Shop,b,running,no,2,1024,2,,,,main/db,lan:5,10.0.0.7 ::7,,61,,,"say ""a,b"""`+"\r\n", file.String())
 }
