@@ -29,10 +29,12 @@ import (
 	"ringo/control/firewall"
 	"ringo/control/imports"
 	"ringo/control/keys/acmecert"
+	"ringo/control/keys/certrequest"
 	"ringo/control/keys/nodekeys"
 	"ringo/control/nas"
 	"ringo/control/nas/discovery"
 	"ringo/control/networks"
+	"ringo/control/networks/rename"
 	"ringo/control/node/host"
 	"ringo/control/node/load"
 	"ringo/control/node/maintenance"
@@ -46,6 +48,7 @@ import (
 	"ringo/control/supervisor"
 	"ringo/control/user/directories"
 	"ringo/control/user/owners"
+	"ringo/control/user/sessions"
 	"ringo/control/user/users"
 	"ringo/control/vm/define"
 	"ringo/control/vm/guests"
@@ -130,6 +133,10 @@ type Control struct {
 	ACME        *acmecert.Manager
 	Waker       *wake.Waker
 
+	Sessions            *sessions.Members
+	CertificateRequests *certrequest.Manager
+	NetworkRenames      *rename.Renamer
+
 	Discovery     *discovery.Finder
 	BackupTargets *catalog.Manager
 	BackupJobs    *jobs.Jobs
@@ -177,6 +184,8 @@ func New(c Config) *Control {
 		Self: cluster.Self, Table: x.Tables.Table("acme"), Certificates: x.Users, Tasks: l.Tasks, Log: l.Log, Level: n.Level, Dial: c.Dial,
 		ListenHTTP: func() (net.Listener, error) { return n.Networks.Listen(bundle.RoleManagement, 80) },
 	}
+	x.CertificateRequests = &certrequest.Manager{Self: cluster.Self, Store: n.Config.Store(), Changed: func() { l.Events.Changed("users") }}
+	x.Sessions = &sessions.Members{Cluster: cluster}
 	x.Waker = &wake.Waker{
 		Log: n.Log, HA: n.HA, Networks: n.Networks, Cluster: cluster, Tasks: l.Tasks, Addresses: x.Tables.Table("wake-addresses"),
 	}
@@ -196,6 +205,7 @@ func New(c Config) *Control {
 	x.Host = &host.Host{
 		Node: n, Cluster: cluster, Users: c.Users, Boot: l.boot, Volumes: l.Volumes, Meter: x.Load, UPS: battery, Health: problems,
 		Moves: x.Migrations.Outgoing, Update: rollout.Status, Tasks: l.Tasks, Renewed: x.ACME.Renews, Software: c.Software, Machine: c.Machine,
+		Requested: x.CertificateRequests.Installed,
 	}
 	x.Overview = &overview.Collector{Cluster: cluster, VMs: x.VMs, Host: x.Host, Locator: x.Locator}
 	x.Lists = &lists.Lister{Node: n, Cluster: cluster, Manager: l.Volumes, Host: x.Host, Definitions: definitions}
@@ -241,6 +251,10 @@ func New(c Config) *Control {
 	x.Thresholds = &thresholds.Rules{Node: n, Table: x.Tables.Table("alert-rule"), Meter: x.Load, Pools: l.Volumes.Pools, Machine: c.Machine}
 
 	x.Replicas = x.newReplicas(cluster, c.Dial)
+	x.NetworkRenames = &rename.Renamer{
+		Node: n, Cluster: cluster, Log: l.Log, Definitions: definitions, Users: x.Users, Replicas: x.Replicas,
+		Pending: x.Tables.Table("network-rename"),
+	}
 	x.Discovery = &discovery.Finder{NAS: n.Shares, SAN: n.SAN, Heap: l.Heap}
 	x.BackupTargets = &catalog.Manager{
 		Node: n, Cluster: cluster, Tasks: l.Tasks, Heap: l.Heap, Scheduler: scheduler, Definitions: definitions, Secrets: x.Secrets, Dial: c.DialTarget,
@@ -278,6 +292,7 @@ func New(c Config) *Control {
 
 	problems.Add(x.Thresholds.Problems, x.Guests.Problems, x.Shared.Problems, x.Logins.Problems, x.Shutdown.Problems, x.Alerts.Problems, x.Replicas.Problems, scheduler.Problems, x.Firewall.Problems)
 	problems.Add(x.Imports.Snapshots.Problems, x.ACME.Problems, x.VMs.Problems, x.Tables.Problems, x.supervisor.Problems, x.Restores.Fetcher.Problems)
+	problems.Add(x.NetworkRenames.Problems)
 	x.attach(cluster, c.Dial)
 	return x
 }
@@ -318,6 +333,7 @@ func (c *Control) parts() []supervisor.Part {
 		{Name: "the replication of users", Run: c.Users.Run, Vital: true},
 		{Name: "the replication of tables", Run: c.Tables.Run},
 		{Name: "the following of the cluster's settings", Run: c.Shared.Run},
+		{Name: "the renames of networks", Run: c.NetworkRenames.Run},
 		{Name: "the probes of directories", Run: c.Logins.Run},
 		{Name: "the syncs of replicas", Run: c.Replicas.Run},
 		{Name: "the alerts", Run: c.Alerts.Run, Vital: true},

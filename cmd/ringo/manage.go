@@ -144,10 +144,11 @@ func consoleLogin(n *node.Node) func(user, password string) error {
 		if err != nil {
 			n.Log.Errorf("only the users of the bundle are known: %v", err)
 		}
-		if u := k.With(changes).User(user); u == nil || u.Password == "" || !keys.CheckPassword(password, u.Password) {
+		k = k.With(changes)
+		if u := k.User(user); u == nil || u.Password == "" || !keys.CheckPassword(password, u.Password) {
 			return errors.New("wrong user name or password")
-		} else if !keys.Allows(u.Role, v1.RoleAdminister) {
-			return fmt.Errorf("the console is for the role %s; %s has %s, which is enough for the web page", v1.RoleAdminister, u.Name, u.Role)
+		} else if role := k.Access(u).All().Role(); role != v1.RoleAdminister {
+			return fmt.Errorf("the console is for the role %s; %s has %s, which is enough for the web page", v1.RoleAdminister, u.Name, role)
 		}
 		return nil
 	}

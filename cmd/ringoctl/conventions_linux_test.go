@@ -22,7 +22,8 @@ import (
 
 // lacking has the verbs that a group with a list does not have, since they make no sense there.
 var lacking = map[string]string{
-	"alert": "show create set delete", "alert silence": "set", "task": "create set delete", "token": "set",
+	"session": "create set",
+	"alert":   "show create set delete", "alert silence": "set", "task": "create set delete", "token": "set",
 	"disk": "create set delete", "nic": "create set delete", "driver": "create set delete", "pci": "create delete", "usb": "create set delete", // hardware
 	"node": "create delete", "context": "show", "backup": "show",
 	"bundle": "show create set delete", "file": "show create set delete",

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +21,7 @@ import (
 )
 
 var networkFields = []field{
-	{name: "name", mode: required, replaces: true, indirect: true},
+	{name: "name", mode: required, indirect: true, about: "A change renames the network, whose VMs keep their links."},
 	{name: "uplinks", kind: kindList, about: "NICs of each node. Several form a bond."},
 	{name: "on", about: "In the place of uplinks: the network whose uplinks it shares. It needs vlan."},
 	{name: "vlan", kind: kindNumber, mode: unmanaged},
@@ -96,7 +97,8 @@ func (networks) read(o *operation, state object) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := t.entry(state.text("name"))
+	name := t.PresentNetworkName(state.text("name")) // after a rename by hand, the plan renames it back
+	keys, err := t.entry(name)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +109,7 @@ func (networks) read(o *operation, state object) (object, error) {
 		}
 	}
 	actual := networkOf(keys)
-	actual["name"], actual["node"] = state["name"], o.self()
+	actual["name"], actual["node"] = name, o.self()
 	return actual, nil
 }
 
@@ -135,13 +137,28 @@ func (networks) create(o *operation, config object) (object, error) {
 }
 
 func (networks) update(o *operation, config, prior object) (object, error) {
-	name := prior.text("name")
+	name := config.text("name")
+	if name != prior.text("name") {
+		if err := renameNetwork(o, prior.text("name"), name); err != nil {
+			return prior, err
+		}
+		prior = maps.Clone(prior)
+		prior["name"] = name
+	}
 	return prior, editNetwork(o, name, func(t *networkText, keys map[string]any) error {
 		if keys == nil {
 			return errors.New("it exists no more")
 		}
 		return t.change(name, config, keys)
 	})
+}
+
+func renameNetwork(o *operation, from, to string) error {
+	editingNetworks.Lock()
+	defer editingNetworks.Unlock()
+	done, err := o.on("").Node().RenameNetwork(o.ctx, from, to)
+	o.warnAll(done.Warnings)
+	return err
 }
 
 // change writes the keys that differ, and keeps all others.

@@ -61,6 +61,8 @@ func (ringoProvider) Resources(context.Context) (all []func() resource.Resource)
 		{name: "firewall_group", about: "A firewall group of all nodes of the cluster, or of a single node.", fields: firewallGroupFields, backend: firewallGroups{}},
 		{name: "address_set", about: "A list of addresses for firewall rules.", fields: addressSetFields, backend: addressSets{}},
 		{name: "user", about: "A local user.", fields: userFields, backend: users{}},
+		{name: "group", about: "A group of local users, to which it gives a role.", fields: groupFields, backend: groups{}},
+		{name: "role", about: "A custom role, for groups.", fields: roleFields, backend: roles{}},
 	} {
 		all = append(all, func() resource.Resource { return new(r) })
 	}

@@ -63,6 +63,14 @@ func TestLifeOfAVM(t *testing.T) {
 
 	require.False(t, tofu.imported("ringo_vm", "shop").differs(shop("second")))
 
+	network.apply(`{"name": "front", "mtu": 1400}`)
+	require.Equal(t, "front", onNode().Definition.NICs[0].Network)
+	_, err = c.Node().RenameNetwork(t.Context(), "front", "by-hand")
+	require.NoError(t, err)
+	network.apply(`{"name": "dmz", "mtu": 1400}`)
+	require.False(t, vm.differs(shop("second")))
+	require.Equal(t, created.Starts, onNode().Starts, "the renames need no restart")
+
 	_, err = volume.plan(`{"name": "main/root", "size": "1M"}`)
 	require.ErrorContains(t, err, "would cut off data")
 
@@ -172,4 +180,23 @@ func TestTheKeyOfASCSIDiskIsItsPlace(t *testing.T) {
 	require.ErrorContains(t, err, "only a disk with a SCSI bus")
 	_, err = vm.plan(with(disk("1/2", "a", "pvscsi")))
 	require.ErrorContains(t, err, `such as "1/1:0"`)
+}
+
+func TestLifeOfAGroup(t *testing.T) {
+	tofu, c := onTestNode(t)
+	role, group := tofu.resource("ringo_role"), tofu.resource("ringo_group")
+	role.apply(`{"name": "night", "rights": ["power", "console"]}`)
+	group.apply(`{"name": "shift", "role": "night", "tags": ["shop"], "members": ["oli", "vic"]}`)
+	const changed = `{"name": "shift", "role": "night", "members": ["vic"], "comment": "at night"}`
+	group.apply(changed)
+	all, err := c.Access().Groups(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []v1.Group{{Name: "shift", Role: "night", Members: "vic", Comment: "at night"}}, all)
+	require.False(t, tofu.imported("ringo_group", "shift").differs(changed))
+
+	role.apply(`{"name": "night", "rights": ["power"]}`)
+	require.False(t, tofu.imported("ringo_role", "night").differs(`{"name": "night", "rights": ["power"]}`))
+	require.ErrorContains(t, role.tryToDestroy(), "these groups have the role night: shift")
+	group.destroy()
+	role.destroy()
 }

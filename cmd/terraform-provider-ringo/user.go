@@ -8,7 +8,7 @@ import (
 
 var userFields = []field{
 	{name: "name", mode: required, replaces: true},
-	{name: "role", mode: required, about: "monitor, view, operate or administer."},
+	{name: "role", mode: required, about: "monitor, view, operate, own or administer; or none, for a user who gets roles only from groups."},
 	{name: "tags", kind: kindSet, about: "Limits the role view, operate or own to VMs with one of these tags."},
 	{name: "initial_password_wo", mode: writeOnly, indirect: true, about: "The first password, which the user may change. Default: a random one that nobody learns."},
 }

@@ -67,7 +67,11 @@ func (m *merger) list(key string, base, node, bundle *yaml.Node) *yaml.Node {
 	if bundle != nil {
 		out.HeadComment, out.FootComment = bundle.HeadComment, bundle.FootComment
 	}
-	for _, n := range union(content(bundle), content(node)) {
+	order := content(bundle)
+	if key == "networks" {
+		order = withSuccessors(order, node)
+	}
+	for _, n := range union(order, content(node)) {
 		name := nameOf(n)
 		_, b := findByName(base, name)
 		_, mine := findByName(node, name)
@@ -77,6 +81,18 @@ func (m *merger) list(key string, base, node, bundle *yaml.Node) *yaml.Node {
 		}
 	}
 	return out
+}
+
+// withSuccessors returns a bundle's networks, each followed by the one to which the node has renamed it. The order of
+// networks matters, so a rename must not move one to the end.
+func withSuccessors(networks []*yaml.Node, ofNode *yaml.Node) (all []*yaml.Node) {
+	for _, d := range networks {
+		all = union(all, []*yaml.Node{d})
+		if renamed := successorOf(ofNode, nameOf(d)); renamed != nil {
+			all = union(all, []*yaml.Node{renamed})
+		}
+	}
+	return all
 }
 
 func isMapping(n *yaml.Node) bool { return n != nil && n.Kind == yaml.MappingNode }

@@ -11,7 +11,7 @@ import (
 
 // sharedServices are the keys in the section node that a cluster can define. In a node's ringo.yaml, such a key
 // has the comment sharedMark above it.
-var sharedServices = []string{"ntp", "syslog", "ups"}
+var sharedServices = []string{"ntp", "syslog", "ups", "banner", "migration-rate"}
 
 // checkServices checks the section node of a cluster's text, which may be nil.
 func checkServices(section *yaml.Node) error {

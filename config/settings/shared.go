@@ -147,7 +147,9 @@ func (s Shared) nodes() (all []*yaml.Node) {
 // Render brings a node's ringo.yaml in line. Keys that may differ stay as they are there, unless the
 // cluster gives them; an empty value removes one. A pool without a device for the node is none of that node's.
 func (s Shared) Render(t *Tree, node string) {
+	s.takeOverRenames(t)
 	s.render(t, node, sharedOrder)
+	t.FollowNetworkRenames()
 	s.renderServices(t)
 }
 

@@ -1,6 +1,7 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"ringo/api/bundle"
 	"ringo/api/v1"
 	"ringo/control/replicated"
+	"ringo/internal/release"
 	"ringo/internal/vmid"
 	"ringo/node/health"
 )
@@ -24,6 +26,7 @@ type bed struct {
 	vms []vmid.Ref
 	*testing.T
 	names []string
+	level release.Level // 0: the newest
 
 	mu        sync.Mutex
 	nodes     map[string]*machine
@@ -113,7 +116,7 @@ func (b *bed) start(name string) {
 	require.NoError(b, err)
 	e := New(Config{
 		Node: name, Tables: tables, Cluster: func() *Cluster { return b.cluster(name) },
-		FindVM: b.findVM, Reporter: b,
+		FindVM: b.findVM, Reporter: b, Level: func() release.Level { return cmp.Or(b.level, release.Newest) },
 		Problems: func() (all []health.Problem) {
 			var e *Engine
 			b.set(func() { all, e = m.problems, m.engine })

@@ -110,7 +110,7 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 	if !existed {
 		next.Epoch = c.Epoch
 	}
-	r := round{now: time.Now(), found: findings{}, silenced: e.Silences.matcher(), doubt: e.doubts(answers, quiet)}
+	r := round{now: time.Now(), found: findings{}, silenced: e.Silences.matcher(), acknowledged: e.isAcknowledged, doubt: e.doubts(answers, quiet)}
 	r.failedOver = recordFailovers(next, c, r)
 	maintenance := slices.ContainsFunc(c.Members, func(m Member) bool { return m.Maintenance })
 	for _, a := range answers {
@@ -245,6 +245,7 @@ func recordFailovers(l *ledger, c *Cluster, r round) []string {
 // former receivers.
 func (e *Engine) tidy(c *Cluster) {
 	e.Silences.expire()
+	e.expireAcknowledgements()
 	e.store.prune(func(entry string) bool {
 		name, receiver, isCursor := strings.Cut(entry, "/")
 		if name == clusterLedger(c.ID) {

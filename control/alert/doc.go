@@ -10,7 +10,11 @@
 //
 // A tracker debounces each ledger: a problem must persist for a while before it is raised, and stay away for a
 // while before it is cleared. After a restart, nodes need minutes to find all their problems again. Meanwhile an
-// open alert that none of them reports is marked as unconfirmed.
+// open alert that none of them reports is marked as unconfirmed. One whose problem is known to be gone is marked
+// as ended until it is cleared.
+//
+// An acknowledgement is in a table of its own, so any node can write it. It holds until its alert gets worse, and
+// keeps that alert from the receivers that have not heard of it.
 //
 // A Reporter adds events that are no problems, such as the summaries of backup jobs.
 //

@@ -12,6 +12,7 @@ import (
 	"ringo/control/replicated"
 	"ringo/internal/locked"
 	"ringo/internal/panics"
+	"ringo/internal/release"
 	"ringo/internal/vmid"
 	"ringo/internal/wait"
 	"ringo/node/health"
@@ -33,6 +34,7 @@ const (
 type Config struct {
 	Node   string
 	Tables *replicated.Tables
+	Level  func() release.Level
 	// Cluster describes the node's cluster now; nil if it is in none.
 	Cluster func() *Cluster
 	// Problems returns this node's problems, and Ask fetches another member's.
@@ -57,6 +59,8 @@ type Engine struct {
 	store    *store
 	Silences Silences
 
+	acknowledgements replicated.Table
+
 	// Only Run uses these, and makes them anew.
 	started     time.Time
 	own, shared *tracker
@@ -69,7 +73,10 @@ type Engine struct {
 
 // New starts no goroutine.
 func New(c Config) *Engine {
-	return &Engine{cfg: c, store: newStore(c.Tables.Table("alert").Reserved()), Silences: Silences{c.Tables.Table("silence"), c.FindVM}}
+	return &Engine{
+		cfg: c, store: newStore(c.Tables.Table("alert").Reserved()),
+		Silences: Silences{c.Tables.Table("silence"), c.FindVM}, acknowledgements: c.Tables.Table("acknowledgement"),
+	}
 }
 
 // Run raises, clears and delivers alerts until ctx ends.
@@ -93,6 +100,7 @@ func (e *Engine) run(ctx context.Context, running *panics.Group) {
 		}
 		if c == nil {
 			e.Silences.expire()
+			e.expireAcknowledgements()
 		}
 		e.dispatch(ctx, e.cfg.Cluster()) // the lease may have ended meanwhile
 	}
@@ -137,6 +145,7 @@ func (e *Engine) trackOwn(ctx context.Context, c *Cluster, problems []health.Pro
 		}
 		return 0
 	}}
+	r.acknowledged = e.isAcknowledged
 	for _, p := range problems {
 		delay := delayOf(p, quiet)
 		r.found.add(e.cfg.Node, p, delay, delay == never || c != nil && (c.Ready || p.Cluster))

@@ -30,8 +30,8 @@ type ledger struct {
 	Marks map[string]int64 `json:"marks,omitempty"`
 }
 
-// openAlert is an alert that is raised, and not cleared. A node of release 0.4 or earlier ignores its Advice and
-// Unconfirmed, and drops them when it writes the ledger.
+// openAlert is an alert that is raised, and not cleared. A node of release 0.4 or earlier ignores its Advice,
+// Unconfirmed and Ended, and drops them when it writes the ledger.
 type openAlert struct {
 	v1.Alert
 	// Told is the highest severity that was queued for the receivers, and Seq identifies that event. Told stays
@@ -76,7 +76,7 @@ func (l *ledger) has(k key) bool {
 
 // record appends an event, and returns it. An event has no Advice, since receivers show only its text.
 func (l *ledger) record(what string, a v1.Alert, now time.Time) *event {
-	a.Advice, a.Unconfirmed = v1.Advice{}, false
+	a.Advice, a.Unconfirmed, a.Ended = v1.Advice{}, false, false
 	l.Last = max(l.Last+1, now.UnixMilli())
 	if a.ID == "" {
 		sum := sha256.Sum256(fmt.Append(nil, keyOf(a), l.Last))

@@ -19,7 +19,7 @@ type queue struct {
 
 func (e *Engine) queue(name, source string) queue {
 	l, _ := e.store.ledger(name)
-	return queue{name, source, l}
+	return queue{name, source, e.withAcknowledgements(l)}
 }
 
 // batch holds the next events for a receiver. They may be delivered in several
@@ -30,11 +30,14 @@ type batch struct {
 	end    cursor   // the cursor after the whole batch, including events that the receiver does not want
 }
 
+// isNews reports whether a new receiver should hear of an open alert now.
+func (a *openAlert) isNews() bool { return !a.Unconfirmed && !a.Ended && a.Acknowledged.User == "" }
+
 // newCursor returns the cursor of a new receiver.
 func (l *ledger) newCursor() cursor {
 	c := cursor{Seq: l.Last, New: true}
 	for _, a := range l.Open {
-		if a.Unconfirmed {
+		if !a.isNews() {
 			c.Withheld = append(c.Withheld, a.ID)
 		}
 	}
@@ -68,7 +71,7 @@ func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 	b.end = cursor{Seq: max(at.Seq, l.Dropped), Withheld: at.Withheld}
 	for _, a := range open {
 		// An alert with a later Seq has an event of its own below.
-		if !a.Unconfirmed && a.Seq <= b.end.Seq && wants(a.Told) && b.end.release(a.ID) {
+		if a.isNews() && a.Seq <= b.end.Seq && wants(a.Told) && b.end.release(a.ID) {
 			add(a.raised(), b.end)
 		}
 	}
@@ -93,7 +96,7 @@ func (l *ledger) batch(at cursor, r bundle.Receiver) (b batch) {
 // raised returns the event that tells a receiver of an alert which it has missed.
 func (a *openAlert) raised() v1.AlertEvent {
 	e := v1.AlertEvent{Alert: a.Alert, Event: v1.AlertRaised, Time: a.Since}
-	e.Unconfirmed = false
+	e.Unconfirmed, e.Ended, e.Acknowledged = false, false, v1.Acknowledgement{}
 	return e
 }
 

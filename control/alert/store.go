@@ -37,8 +37,8 @@ type cursor struct {
 	// Seq is at most Open.
 	New  bool  `json:"new,omitempty"`
 	Open int64 `json:"open,omitempty"`
-	// Withheld has the IDs of the alerts that were unconfirmed when the receiver was new. It gets such an alert once
-	// that is confirmed, and otherwise never hears of it.
+	// Withheld has the IDs of the alerts that were unconfirmed, ended or acknowledged when the receiver was new. It
+	// gets such an alert once that is none of these, and otherwise never hears of it.
 	Withheld []string `json:"withheld,omitempty"`
 }
 

@@ -96,9 +96,10 @@ func (all findings) add(node string, p health.Problem, delay time.Duration, held
 
 // round is what a tracker needs to know of the present.
 type round struct {
-	now      time.Time
-	found    findings
-	silenced func(v1.Alert) bool
+	now          time.Time
+	found        findings
+	silenced     func(v1.Alert) bool
+	acknowledged func(*openAlert) bool
 	// doubt returns how much longer a problem must be gone, because a node may not know of it yet; never if it cannot be cleared.
 	doubt func(v1.Alert) time.Duration
 	// node is the Node of the summary alerts, which stand for the problems beyond the limit of a kind.
@@ -123,17 +124,18 @@ const never = time.Duration(1 << 62)
 
 // tracker debounces the problems of one ledger.
 type tracker struct {
-	pending map[key]*candidate // seen, and not raised
-	gone    map[key]time.Time  // open, and not seen since then
-	grown   map[key]time.Time  // since when an open alert has had more problems than were sent
-	changed bool
-	stepped bool // false until the first round has ended
+	pending  map[key]*candidate // seen, and not raised
+	gone     map[key]time.Time  // open, and not seen since then
+	grown    map[key]time.Time  // since when an open alert has had more problems than were sent
+	returned map[key]bool       // open, and its problem was back after it was marked as ended
+	changed  bool
+	stepped  bool // false until the first round has ended
 }
 
 type candidate struct{ first, due, last time.Time }
 
 func newTracker() *tracker {
-	return &tracker{pending: map[key]*candidate{}, gone: map[key]time.Time{}, grown: map[key]time.Time{}}
+	return &tracker{pending: map[key]*candidate{}, gone: map[key]time.Time{}, grown: map[key]time.Time{}, returned: map[key]bool{}}
 }
 
 // step brings a ledger up to date, and reports whether it has changed.
@@ -145,6 +147,7 @@ func (t *tracker) step(l *ledger, r round) bool {
 	for i := range l.Open {
 		a := &l.Open[i]
 		t.confirm(r, a)
+		t.markEnded(r, a)
 		if f := r.found[keyOf(a.Alert)]; f != nil {
 			t.update(l, r, a, f)
 		}
@@ -168,12 +171,24 @@ func (t *tracker) learnIDs(l *ledger, r round) {
 }
 
 // confirm marks an open alert as unconfirmed if its problem is not reported, and either the alert is older than this
-// tracker or a node may not know of the problem. Only a report removes the mark. A problem that has simply ended
-// gets none, so one that comes and goes causes no writes.
+// tracker or a node may not know of the problem. Only a report removes the mark.
 func (t *tracker) confirm(r round, a *openAlert) {
 	unconfirmed := r.found[keyOf(a.Alert)] == nil && (a.Unconfirmed || !t.stepped || r.doubt(a.Alert) > 0)
 	if a.Unconfirmed != unconfirmed {
 		a.Unconfirmed, t.changed = unconfirmed, true
+	}
+}
+
+// markEnded marks an open alert whose problem is known to be gone. Lists show that at once, while the receivers wait
+// for the clear. An alert whose problem has returned is not marked again, so one that comes and goes causes two writes.
+func (t *tracker) markEnded(r round, a *openAlert) {
+	k := keyOf(a.Alert)
+	gone := r.found[k] == nil
+	if a.Ended && !gone {
+		t.returned[k] = true
+	}
+	if ended := gone && !a.Unconfirmed && !t.returned[k]; a.Ended != ended {
+		a.Ended, t.changed = ended, true
 	}
 }
 
@@ -257,7 +272,7 @@ func (t *tracker) update(l *ledger, r round, a *openAlert, f *finding) {
 	if grows {
 		text = newFirst(f.problems(), a.Text)
 	}
-	tell := (grows || a.Told != a.Severity) && !r.silenced(a.Alert)
+	tell := (grows || a.Told != a.Severity && !r.acknowledged(a)) && !r.silenced(a.Alert)
 	if rises || tell || renamed || t.grown[keyOf(a.Alert)].IsZero() && a.Text != f.Text && r.outdates(a, f) {
 		a.Text, a.Written, t.changed = text, stamp(r.now), true
 		a.Advice = v1.Advice{}
@@ -321,6 +336,7 @@ func (t *tracker) clear(l *ledger, r round, a openAlert) bool {
 	l.record(v1.AlertCleared, a.Alert, r.now)
 	delete(t.gone, k)
 	delete(t.grown, k)
+	delete(t.returned, k)
 	t.changed = true
 	return true
 }

@@ -44,6 +44,8 @@ type Target struct {
 	VMs []v1.VM
 	// VLANs maps each of the node's networks that is a VLAN on another network to its VLAN ID.
 	VLANs map[string]int
+	// Renamed maps the former names of the node's networks to the present ones.
+	Renamed map[string]string
 	// Groups maps each of the node's firewall groups to its tags.
 	Groups map[string][]string
 }
@@ -339,6 +341,10 @@ func (p *Plan) connectNICs(b *Backup, t *Target, nics *yaml.Node) error {
 		network := word(nic, "network")
 		had = append(had, network)
 		to := cmp.Or(t.Networks[network], t.Networks[""], network)
+		if present := t.Renamed[to]; present != "" {
+			p.Notes = append(p.Notes, fmt.Sprintf("NIC %d is in the network %s, which was called %s", i, present, to))
+			to = present
+		}
 		set(nic, "network", to)
 		if !slices.Contains(t.Switches, to) {
 			return &TargetError{"network", fmt.Sprintf("the node has no network %q; choose one of %q for NIC %d", to, t.Switches, i), "--network " + shell.Quote(network+"=NETWORK")}

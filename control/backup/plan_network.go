@@ -45,3 +45,16 @@ func (p *Plan) noteLostGroups(b *Backup, t *Target, top *yaml.Node) {
 		}
 	}
 }
+
+// AddNetwork tells the target of one of its node's networks.
+func (t *Target) AddNetwork(name string, formerNames []string) {
+	t.Switches = append(t.Switches, name)
+	if t.Renamed == nil {
+		t.Renamed = map[string]string{}
+	}
+	for _, former := range formerNames {
+		if former != name {
+			t.Renamed[former] = name
+		}
+	}
+}

@@ -78,3 +78,13 @@ func TestANetworkThatIsAVLANReplacesThoseOfTheNIC(t *testing.T) {
 	require.Contains(t, p.Text, "[{network: dmz}, {network: dmz, vlan: 40}]")
 	require.Len(t, p.Notes, 1)
 }
+
+func TestABackupFindsItsNetworkAfterARename(t *testing.T) {
+	b := &Backup{Name: "web", VM: &VM{Definition: "nics: [{network: lab}]"}}
+	target := Target{Name: "web"}
+	target.AddNetwork("test", []string{"lab"})
+	p, err := NewPlan(b, target)
+	require.NoError(t, err)
+	require.Contains(t, p.Text, "[{network: test}]")
+	require.Equal(t, []string{"NIC 0 is in the network test, which was called lab"}, p.Notes)
+}

@@ -103,6 +103,12 @@ func (d *Definitions) Delete(ctx context.Context, u users.User, list, name strin
 	})
 }
 
+// Edit changes an entry where it is defined.
+func (d *Definitions) Edit(ctx context.Context, u users.User, list, name string, change func(*settings.Tree) error) (v1.Applied, error) {
+	defer d.Locks.Lock("definitions")()
+	return d.edit(ctx, u, list, d.IsShared(list, name), change)
+}
+
 // CheckUnused fails if VMs in this node's ringo.yaml use an entry. The error names them.
 func (d *Definitions) CheckUnused(list, name string) error {
 	var vms []*bundle.VM

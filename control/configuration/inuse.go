@@ -15,6 +15,13 @@ import (
 	"ringo/config/settings"
 )
 
+// withoutRenames leaves out the deletions of networks that next has under new names.
+func withoutRenames(changes []settings.Change, next *settings.Tree) []settings.Change {
+	return slices.DeleteFunc(changes, func(c settings.Change) bool {
+		return c.Key == "networks" && c.Action == settings.Deleted && next.HasFormerName(c.Name)
+	})
+}
+
 // checkHAVMs refuses the deletion of what an HA VM uses, wherever that is.
 func (s *Shared) checkHAVMs(changes []settings.Change) error {
 	if !slices.ContainsFunc(changes, func(c settings.Change) bool { return c.Action == settings.Deleted }) {
@@ -96,7 +103,7 @@ func (s *Shared) explainRefusal(text []byte, refusal error) error {
 	if err != nil || unreadable != nil {
 		return refusal
 	}
-	changes, changed := settings.Diff(now, next), map[string]bool{}
+	changes, changed := withoutRenames(settings.Diff(now, next), next), map[string]bool{}
 	for _, c := range changes {
 		if c.Key == "vms" {
 			changed[c.Name] = true

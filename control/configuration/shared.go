@@ -104,7 +104,7 @@ func (s *Shared) Apply(ctx context.Context, u users.User, text []byte, pre versi
 	if err != nil {
 		return v1.SharedChanges{}, errcode.Invalid.New(advice.Text(err), "")
 	}
-	changes := settings.Diff(was.Tree, next.Tree)
+	changes := withoutRenames(settings.Diff(was.Tree, next.Tree), next.Tree)
 	if err := cmp.Or(s.checkHAVMs(changes), s.checkSANs(changes)); err != nil {
 		return v1.SharedChanges{}, err
 	}

@@ -12,6 +12,7 @@ import (
 func Describe(n *network.Network) v1.Network {
 	x := v1.Network{Name: n.Name, MTU: n.MTU, Uplinks: append([]string{}, n.Carrier().Uplinks...), Outside: Traffic(n.UplinkStats()), Ports: []v1.Port{}}
 	x.Bond, x.NAT = describeBond(n.Bond()), describeNAT(n)
+	x.FormerNames = n.Definition().FormerNames
 	own := &n.Definition().Own
 	x.VLAN, x.GuestVLAN = own.VLAN, n.GuestVLAN()
 	if n.Carrier() != n {

@@ -228,7 +228,7 @@ func (m *Manager) newDefinition(name string, s v1.ReplicaSettings) (*definition,
 		}
 	}
 	for _, network := range s.Networks {
-		if !slices.Contains(m.networks(), network) {
+		if !slices.Contains(m.networks(), m.env.Node.Config.Bundle().PresentNetworkName(network)) {
 			return nil, fault.Field("networks", "the node has no network %s; there are %q", limits.Quote(network), m.networks())
 		}
 	}

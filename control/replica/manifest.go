@@ -28,6 +28,8 @@ type instant struct {
 	NVRAM    []byte         `json:"nvram,omitempty"`
 	Disks    []disk         `json:"disks"`
 
+	NetworkNames [][]string `json:"network-names,omitempty"` // see v1.Export
+
 	// Number identifies the instant's recovery point, and Others lists the replica's other points. A partial
 	// instant has neither.
 	Number int     `json:"number,omitempty"`

@@ -63,6 +63,7 @@ func (h *lockedReplica) plan(x *instant, name string, volumes []string, networks
 		set(disks[k.Number], "volume", volumes[i])
 	}
 	p.dropBackups(get(top, "disks"))
+	networks = followRenames(networks, h.env.Node.Config.Bundle(), x.NetworkNames)
 	allowed := p.connect(top, x.MACs, networks, h.networks())
 	p.fitVLANs(h.env.Node.Config.Bundle(), get(top, "nics").Content)
 	text, err := yaml.Dump(top, yaml.WithLineWidth(-1))

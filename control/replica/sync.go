@@ -205,6 +205,11 @@ func (s *syncing) describe(e *v1.Export, taken time.Time) (*instant, error) {
 	for _, nic := range e.Definition.NICs {
 		x.MACs = append(x.MACs, nic.MAC)
 	}
+	x.NetworkNames = e.NetworkNames[:min(len(e.NetworkNames), bundle.MaxNICs)]
+	for i, names := range x.NetworkNames {
+		x.NetworkNames[i] = names[:min(len(names), 1+bundle.MaxFormerNames)]
+		texts = append(texts, x.NetworkNames[i]...)
+	}
 	last := -1
 	for _, k := range e.Disks {
 		if k.Number <= last || k.Number >= bundle.MaxAllDisks || k.Size == 0 || k.Sector == 0 || k.Size%uint64(k.Sector) != 0 {

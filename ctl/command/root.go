@@ -75,7 +75,7 @@ func New(ctx context.Context, version string, out, errOut io.Writer) *cobra.Comm
 	section("Nodes and clusters", nodecmd.New(), clustercmd.New(), clustercmd.NewWitness(), nodecmd.NewPCI(), nodecmd.NewUSB(), nodecmd.NewDriver())
 	section("Storage and networks", volumecmd.New(), poolcmd.New(), poolcmd.NewDisk(), poolcmd.NewSAN(), sharecmd.New(), netcmd.New(), netcmd.NewNIC(), firewallcmd.New())
 	section("Monitoring", alertcmd.New(), nodecmd.NewTop(), nodecmd.NewEvents(), nodecmd.NewTask(), usercmd.NewAudit())
-	section("Access", usercmd.New(), usercmd.NewToken(), usercmd.NewDirectory(), keycmd.NewCertificate(), keycmd.NewACME(), keycmd.NewSecret(), keycmd.New(), imagecmd.NewSign())
+	section("Access", usercmd.New(), usercmd.NewGroup(), usercmd.NewRole(), usercmd.NewSession(), usercmd.NewToken(), usercmd.NewDirectory(), keycmd.NewCertificate(), keycmd.NewACME(), keycmd.NewSecret(), keycmd.New(), imagecmd.NewSign())
 	section("Automation", settingscmd.NewApply(), settingscmd.NewExport(), vmcmd.NewInventory(), bundlecmd.New(), bundlecmd.NewFile())
 	root.AddCommand(manualCommand(version), versionCommand(version))
 	cli.Complete(root, cli.CommonNames)

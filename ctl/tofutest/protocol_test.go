@@ -25,4 +25,5 @@ func TestProviderWithoutTofu(t *testing.T) {
 	out, err := test.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "--- PASS: TestLifeOfAVM")
+	require.Contains(t, string(out), "--- PASS: TestLifeOfAGroup")
 }

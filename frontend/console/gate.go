@@ -54,14 +54,14 @@ func (g *Gate) Run(ctx context.Context) error {
 	}
 }
 
-// whileLoginIs returns a context that ends with errLoginChanged when the node's demand for a login changes.
-func (g *Gate) whileLoginIs(ctx context.Context, needed bool) (context.Context, context.CancelFunc) {
+// while returns a context that ends with errLoginChanged when a condition on the node's settings ends.
+func (g *Gate) while(ctx context.Context, holds func() bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	changed := g.Node.WatchSettings()
 	panics.Go(func() {
 		defer changed.Close()
 		defer cancel(errLoginChanged) // also after a panic, so that no session outlasts a new demand
-		for g.Node.ConsoleNeedsLogin() == needed {
+		for holds() {
 			select {
 			case <-changed.C:
 			case <-ctx.Done():
@@ -74,7 +74,7 @@ func (g *Gate) whileLoginIs(ctx context.Context, needed bool) (context.Context, 
 
 // serveAnyone serves the console until a login is demanded.
 func (g *Gate) serveAnyone(ctx context.Context, line *typed) error {
-	session, end := g.whileLoginIs(ctx, false)
+	session, end := g.while(ctx, func() bool { return !g.Node.ConsoleNeedsLogin() })
 	defer end()
 	line.ctx = session
 	c := g.Config
@@ -93,10 +93,15 @@ func (g *Gate) serveAnyone(ctx context.Context, line *typed) error {
 
 // serveUser asks for a login, and serves the console until its user logs out.
 func (g *Gate) serveUser(ctx context.Context, line *typed) error {
-	if _, err := io.WriteString(g.Out, g.Clear+strings.ReplaceAll(g.Banner, "\n", "\r\n")); err != nil {
+	greeting, banner := g.Banner, g.Node.Config.Node().Banner
+	if banner != "" {
+		greeting += "\n" + banner + "\n\n"
+	}
+	if _, err := io.WriteString(g.Out, g.Clear+strings.ReplaceAll(greeting, "\n", "\r\n")); err != nil {
 		return fmt.Errorf("console: %w", err)
 	}
-	prompt, endPrompt := g.whileLoginIs(ctx, true)
+	// A prompt can stand for months, so it begins again with a new banner.
+	prompt, endPrompt := g.while(ctx, func() bool { return g.Node.ConsoleNeedsLogin() && g.Node.Config.Node().Banner == banner })
 	line.ctx = prompt
 	user, err := g.admit(line)
 	endPrompt()

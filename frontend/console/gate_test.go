@@ -12,7 +12,23 @@ import (
 
 	"ringo/api/v1"
 	"ringo/config/settings"
+	"ringo/node/store"
 )
+
+func TestTheBannerPrecedesTheLogin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, `node: {console: {login: true}, banner: "Keep\nout"}`)
+		in, keys := io.Pipe()
+		defer keys.Close()
+		var screen screenBuffer
+		go func() { _ = (&Gate{In: in, Out: &screen, Node: n}).Run(context.Background()) }()
+		synctest.Wait()
+		require.Equal(t, "\r\nKeep\r\nout\r\n\r\nuser: ", screen.take())
+		require.NoError(t, n.Editor.Apply([]byte("node: {console: {login: true}, banner: Welcome}"), store.Any))
+		synctest.Wait()
+		require.Equal(t, "\r\nWelcome\r\n\r\nuser: ", screen.take())
+	})
+}
 
 // TestGate: nobody sees or does anything before he has logged in, and after "logout" the
 // next one is asked again.

@@ -10,6 +10,7 @@ import (
 // Network describes a network with the members of its bond.
 func (w Writer) Network(n *v1.Network) {
 	w.row("name", n.Name)
+	w.row("former-names", strings.Join(n.FormerNames, ", "))
 	if n.Cluster {
 		w.row("node", "all; the addresses, uplinks and counters are "+n.Node+"'s")
 	} else {

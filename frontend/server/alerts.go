@@ -13,6 +13,7 @@ func alertRoutes(r *routes, c *control.Control) {
 	a := c.Alerts
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts", "list-alerts", "List the open alerts of the cluster, and the recent events"),
 		func(context.Context, *nothing) (*body[v1.Alerts], error) { return bodyOf(a.List(), nil) })
+	acknowledgementRoutes(r, c)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/alerts/silences", "list-silences", "List the silences that are in force"), listing(a.Silences.List))
 	add(r, v1.RoleOperate, created(operation(http.MethodPost, "/v1/alerts/silences", "add-silence", "Keep some alerts from the receivers for a time")),
 		func(ctx context.Context, in *body[v1.NewSilence]) (*body[v1.Silenced], error) {

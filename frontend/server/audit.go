@@ -132,7 +132,7 @@ func objectOf(op *huma.Operation, q *http.Request) string {
 // that is there names the object, if the path does not.
 var (
 	objectFields = []string{"name", "volume", "lun", "unit", "node", "member", "site", "portal"}
-	detailFields = []string{"to", "size", "copies", "luns", "san", "share", "device", "image", "file", "force", "dry-run", "template", "from", "erase", "decrypt", "method", "days", "role", "tags", "all-vms", "new-password", "reset-totp", "kind", "object", "for", "names", "write"}
+	detailFields = []string{"rights", "members", "add", "remove", "hosts", "to", "size", "copies", "luns", "san", "share", "device", "image", "file", "force", "dry-run", "template", "from", "erase", "decrypt", "method", "days", "role", "tags", "all-vms", "new-password", "reset-totp", "kind", "object", "for", "names", "write"}
 )
 
 // describe completes an entry from the body of its request.
@@ -236,7 +236,7 @@ func (s *Server) recordRequest(q *http.Request, op *huma.Operation) (_ *http.Req
 		if mayQuoteSecret(status, request) {
 			e.Error = "the request is not valid"
 		}
-		s.audit.record(e, who.Role)
+		s.audit.record(e, who.Ceiling())
 	}
 }
 
@@ -257,7 +257,7 @@ const maxRecorded = 16 << 10
 
 func (s *Server) recordStream(w http.ResponseWriter, q *http.Request, op *huma.Operation) *streamRecorder {
 	who := auth.From(q.Context())
-	r := &streamRecorder{ResponseWriter: w, auditor: &s.audit, role: who.Role, entry: s.entryOf(q, who), stream: q.Method == http.MethodGet}
+	r := &streamRecorder{ResponseWriter: w, auditor: &s.audit, role: who.Ceiling(), entry: s.entryOf(q, who), stream: q.Method == http.MethodGet}
 	r.entry.Action, r.entry.Object = op.OperationID, objectOf(op, q)
 	return r
 }

@@ -94,7 +94,7 @@ func (s *Server) serveTerminal(w http.ResponseWriter, r *http.Request, v *vm.VM,
 	who := auth.From(r.Context())
 	c := &consoleClient{
 		server: s, vm: v, terminal: t, who: who, socket: socket, at: min(from, t.End()), live: t.End(),
-		viewer: &viewer{user: who.Name, mayWrite: keys.Allows(who.Role, v1.RoleOperate), changed: make(chan struct{}, 1)},
+		viewer: &viewer{user: who.Name, mayWrite: who.May(keys.RightConsole), changed: make(chan struct{}, 1)},
 	}
 	s.writers.join(t, c.viewer)
 	defer s.writers.leave(t, c.viewer)

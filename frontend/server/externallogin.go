@@ -15,6 +15,7 @@ import (
 
 const (
 	methodsPath = "/v1/login/methods"
+	bannerPath  = "/v1/login/banner"
 	// refusalCookie tells the page why a login by OIDC has failed. In the URL, any link could put words there.
 	refusalCookie = "__Host-ringo-refusal"
 )
@@ -56,7 +57,7 @@ func (s *Server) concludeLogin(w http.ResponseWriter, r *http.Request, name stri
 		e.Object = g.User
 	}
 	if err == nil {
-		session, err = s.auth.BeginExternalSession(w, g)
+		session, err = s.auth.BeginExternalSession(w, clientOf(r), g)
 	}
 	if err != nil {
 		s.audit.refused(e, "login", e.Object, err)
@@ -85,6 +86,8 @@ func (s *Server) beforeLogin(w http.ResponseWriter, r *http.Request) {
 	switch r.Method + " " + r.URL.Path {
 	case "GET " + methodsPath:
 		reply(w, http.StatusOK, s.control.Logins.Methods())
+	case "GET " + bannerPath:
+		reply(w, http.StatusOK, v1.Banner{Text: s.cfg.Node.Config.Node().Banner})
 	case "GET " + v1.OIDCPath(name):
 		to, err := s.control.Logins.Begin(r.Context(), s.auth.BeginFlow(w, r, name))
 		if err != nil {

@@ -46,7 +46,7 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, who *auth.Ident
 			e.Object = path
 			e.Result = v1.AuditFailed
 			e.Error = fault.Summary(err)
-			s.audit.record(e, who.Role)
+			s.audit.record(e, who.Ceiling())
 		}
 		fail(w, r, err)
 	})

@@ -53,8 +53,8 @@ func (s *Server) login(w http.ResponseWriter, r *http.Request) {
 		e.By = auth.BySession
 		e.Action = "login"
 		e.Result = v1.AuditDone
-		s.audit.record(e, u.Role)
-		reply(w, http.StatusOK, s.auth.BeginSession(w, u))
+		s.audit.record(e, s.control.Users.Keys().Access(u).All().Ceiling())
+		reply(w, http.StatusOK, s.auth.BeginSession(w, clientOf(r), u))
 		return
 	case errors.Is(err, auth.ErrCodeNeeded):
 		w.Header().Set(v1.CodeHeader, "true")

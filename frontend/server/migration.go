@@ -28,6 +28,8 @@ func (s *Server) migrationRoutes(r *routes) {
 		}) (*body[[]string], error) {
 			return listOf(s.control.Migrations.Precheck(ctx, userOf(ctx), in.Name, v1.Move{To: in.To, Pools: v1.NamesOf(in.Pools...), Networks: v1.NamesOf(in.Networks...), Decrypt: in.Decrypt}))
 		})
+	add(r, v1.RoleView, operation(http.MethodGet, "/v1/migrations", "list-migrations", "List the migrations that this node sends, with their share of the cluster's limit"),
+		listing(s.control.Migrations.Outgoing))
 	add(r, v1.RoleAdminister, operation(http.MethodGet, proxy.ArrivalsPath, "list-migration-addresses", "For other nodes: this node's addresses on networks that have the role migration and not management"),
 		func(context.Context, *struct{}) (*body[[]string], error) {
 			var all []string

@@ -36,6 +36,7 @@ func networkRoutes(r *routes, c *control.Control) {
 			}
 			return list(all), nil
 		})
+	networkRenameRoute(r, c)
 	add(r, v1.RoleView, operation(http.MethodGet, "/v1/networks/change", "get-network-change", "Show whether the last network change was kept or rolled back"),
 		func(_ context.Context, _ *nothing) (*body[v1.NetworkChange], error) {
 			return bodyOf(c.Host.NetworkChange(), nil)

@@ -13,7 +13,7 @@ import (
 func readsSecrets(ctx context.Context) bool { return keys.Allows(auth.From(ctx).Role, v1.RoleOperate) }
 
 // readsAudit reports whether the user may read the lines of the log that repeat the audit log.
-func readsAudit(ctx context.Context) bool { return keys.Allows(auth.From(ctx).Role, v1.RoleAdminister) }
+func readsAudit(ctx context.Context) bool { return auth.From(ctx).May(keys.RightAudit) }
 
 // visible is a VM as the user may see it.
 func visible(ctx context.Context, v v1.VM) v1.VM {

@@ -62,13 +62,17 @@ func vmOf(op *huma.Operation, q *http.Request) string {
 func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operation) bool {
 	r.server.resolve(op, q)
 	who, role := auth.From(q.Context()), op.Extensions[roleKey].(string)
+	vm, right := vmOf(op, q), rightOf(op, role)
+	var vmTags func() []string
+	if vm != "" {
+		vmTags = func() []string { return r.server.tagsOfVM(who) }
+	}
 	var why string
-	switch vm := vmOf(op, q); {
-	case !keys.Allows(who.Role, role):
-		why = who.Name + " has the role " + who.Role + "; this needs " + role
-		if role == v1.RoleExport {
-			why += " or " + v1.RoleAdminister
-		}
+	switch {
+	case who.Role == v1.RoleNone && role == v1.RoleMonitor && op.Extensions[scopeKey] != nil: // the user's own account
+		return true
+	case !who.Narrow(right, vmTags):
+		why = lacking(who, role, right)
 	case len(who.Tags) == 0 || op.Extensions[scopeKey] != nil || vm != "" && r.server.seesVM(who):
 		if role != v1.RoleOwn || op.Extensions[onTemplateKey] != nil {
 			return true
@@ -86,27 +90,45 @@ func (r *routes) allowed(w http.ResponseWriter, q *http.Request, op *huma.Operat
 	return false
 }
 
+// lacking says why a user may not call an operation for any VM.
+func lacking(who *auth.Identity, role string, right keys.Rights) string {
+	if role == v1.RoleExport {
+		role += " or " + v1.RoleAdminister
+	}
+	switch names := right.Names(); {
+	case !who.InGroups():
+		return who.Name + " has the role " + who.Role + "; this needs " + role
+	case len(names) > 0:
+		return who.Name + " lacks the right " + names[0] + ", which is a part of the role " + role
+	}
+	return who.Name + " lacks the role " + role
+}
+
 var errAccessEnded = errcode.Forbidden.New("the user's credentials or rights have changed since the request began", "send it again")
 
 // checkAccess fails if a request that was allowed has lost its access since. vm is the one that it is
 // about, or empty.
 func (s *Server) checkAccess(who *auth.Identity, vm string) error {
-	if !s.auth.Valid(who, time.Now()) || vm != "" && len(who.Tags) > 0 && !s.seesVM(who) {
+	if !s.auth.Valid(who, time.Now()) || vm != "" && who.DependsOnTags() && !s.seesVM(who) {
 		return errAccessEnded
 	}
 	return s.checkSameVM(who)
 }
 
-// seesVM reports whether the user may see the VM of the request, whatever its name is by now.
-func (s *Server) seesVM(who *auth.Identity) bool {
+// seesVM reports whether the user has the rights of the request for its VM.
+func (s *Server) seesVM(who *auth.Identity) bool { return who.HoldsFor(s.tagsOfVM(who)) }
+
+// tagsOfVM returns the tags of the request's VM, whatever its name is by now.
+func (s *Server) tagsOfVM(who *auth.Identity) []string {
 	if who.Lost != nil {
-		return who.Sees(who.Lost.Tags)
+		return who.Lost.Tags
 	}
-	return who.Sees(s.control.VMs.Tags(who.VM.Selector()))
+	return s.control.VMs.Tags(who.VM.Selector())
 }
 
 // endWithAccess closes the connection of a long request as soon as its user is removed or gets other
-// rights, its token is revoked, or the VM that it is about loses the user's tag. stop ends the watch.
+// rights, its token is revoked, its session is ended, or the VM that it is about loses the user's tag. stop ends
+// the watch.
 func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 	who := auth.From(q.Context())
 	c, ok := q.Context().Value(connKey{}).(*conn)
@@ -115,10 +137,12 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	users := s.control.Users.Watch()
+	ended, done := s.auth.BeginStream(who)
 	s.spawn("the watch over a request", func() {
 		defer users.Close()
+		defer done()
 		var vms <-chan struct{}
-		limited := vm != "" && len(who.Tags) > 0
+		limited := vm != "" && who.DependsOnTags()
 		if limited {
 			w := s.cfg.Node.VMs.Watch()
 			defer w.Close()
@@ -128,8 +152,9 @@ func (s *Server) endWithAccess(q *http.Request, vm string) (stop func()) {
 		if who.CanExpire() { // nothing announces the end of that access
 			beat = time.Tick(beatTime)
 		}
-		for !s.auth.Revoked(who) && (!limited || s.seesVM(who)) {
+		for open := true; open && !s.auth.Revoked(who) && (!limited || s.seesVM(who)); {
 			select {
+			case _, open = <-ended:
 			case <-users.C:
 			case <-vms:
 			case <-beat:

@@ -135,7 +135,7 @@ func add[I, O any](r *routes, role string, op huma.Operation, f func(context.Con
 // add registers an operation. It uses reflection instead of generics, so that
 // all operations share its code.
 func (r *routes) add(role string, op *huma.Operation, handler any) {
-	mark(op, roleKey, role)
+	markRole(op, role)
 	if r.describing {
 		r.register(r.api, op, handler)
 		return
@@ -204,7 +204,7 @@ func mark(op *huma.Operation, key string, value any) {
 
 // stream makes an operation whose handler reads or writes by itself.
 func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
-	mark(&op, roleKey, role)
+	markRole(&op, role)
 	r.api.OpenAPI().AddOperation(&op)
 	r.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, q *http.Request) {
 		if !r.allowed(w, q, &op) {
@@ -220,7 +220,8 @@ func (r *routes) stream(role string, op huma.Operation, f http.HandlerFunc) {
 			return
 		}
 		defer share.Release()
-		if op.OperationID != receiveOperation { // an arriving VM does not depend on who has sent it
+		// An arriving VM does not depend on who has sent it, and a logout ends its own access.
+		if op.OperationID != receiveOperation && op.OperationID != "logout" {
 			defer r.server.endWithAccess(q, vmOf(&op, q))()
 		}
 		if !audited(&op) {

@@ -64,7 +64,7 @@ func (s *Server) admitViewer(r *http.Request) (v *vm.VM, leave func(), err error
 	if _, err := v.Screen(); errors.Is(err, hv.ErrNoScreen) {
 		return nil, nil, err
 	}
-	leave, err = s.viewers.Admit(v.Ref(), keys.Allows(auth.From(r.Context()).Role, v1.RoleOperate))
+	leave, err = s.viewers.Admit(v.Ref(), auth.From(r.Context()).May(keys.RightConsole))
 	if errors.Is(err, screen.ErrViewers) {
 		err = errcode.TooMany.New(err.Error(), "close one of them")
 	}
@@ -94,7 +94,7 @@ func (s *Server) openScreen(w http.ResponseWriter, r *http.Request) {
 	viewer := screen.NewViewer(v.Screen)
 	defer viewer.Close()
 	c := rfb.Config{Name: v.Name(), Screen: viewer}
-	if keys.Allows(who.Role, v1.RoleOperate) && r.URL.Query().Get("watch") != "1" {
+	if who.May(keys.RightConsole) && r.URL.Query().Get("watch") != "1" {
 		c.Input = screen.Source(v.Screen)
 	}
 	conn := viewerConn{websocket.NetConn(ctx, socket, websocket.MessageBinary), socket}

@@ -119,6 +119,7 @@ func New(c Config) *Server {
 		Local: c.Control, Keys: c.Keys, Users: registry, Member: c.Cluster, Peers: s.proxy, Dial: c.DialNode, DialTarget: c.DialBulk,
 		OpenTarget: c.OpenTarget, FileHelpers: c.FileHelpers, Software: c.Software, Machine: c.Machine,
 	})
+	s.certs.own.requested = s.control.CertificateRequests.Installed
 	s.api = sync.OnceValue(s.newRoutes)
 	s.apiText = sync.OnceValue(s.describeAPI)
 	return s

@@ -24,6 +24,12 @@ func (s *Server) accessRoutes(r *routes) {
 	}
 	r.api.OpenAPI().AddOperation(&login) // front serves it
 
+	banner := operation(http.MethodGet, bannerPath, "get-banner", "Show the text that precedes a login")
+	banner.Security = []map[string][]string{}
+	banner.Responses = map[string]*huma.Response{"200": {Description: "the text", Content: r.json(v1.Banner{})}}
+	r.api.OpenAPI().AddOperation(&banner) // front serves it
+
+	s.sessionRoutes(r)
 	add(r, v1.RoleMonitor, personal(operation(http.MethodGet, "/v1/session", "get-session", "Show the current user")),
 		func(ctx context.Context, _ *nothing) (*body[v1.Session], error) {
 			return bodyOf(auth.From(ctx).Describe(), nil)

@@ -28,23 +28,24 @@ func (s *Server) userRoutes(r *routes) {
 			if err := notByToken(auth.From(ctx)); err != nil {
 				return nil, err
 			}
-			return bodyOf(users.Add(ctx, in.Body))
+			return bodyOf(users.Add(granting(ctx), in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodPatch, "/v1/users/{name}", "change-user", "Change a user on all nodes of the cluster"),
 		func(ctx context.Context, in *namedBody[v1.UserChange]) (*body[v1.AccessChange], error) {
 			if err := notByToken(auth.From(ctx)); err != nil {
 				return nil, err
 			}
-			return bodyOf(users.Change(ctx, in.Name, in.Body))
+			return bodyOf(users.Change(granting(ctx), in.Name, in.Body))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodDelete, "/v1/users/{name}", "delete-user", "Remove a user on all nodes of the cluster; open sessions and consoles end"),
 		func(ctx context.Context, in *Named) (*body[v1.AccessChange], error) {
-			return bodyOf(users.Remove(ctx, in.Name))
+			return bodyOf(users.Remove(granting(ctx), in.Name))
 		})
 	add(r, v1.RoleAdminister, operation(http.MethodGet, "/v1/audit", "list-audit", "List the audit log of all nodes of the cluster"),
 		func(ctx context.Context, q *v1.AuditQuery) (*body[v1.Audit], error) {
 			return bodyOf(s.control.Audit.List(ctx, userOf(ctx), *q), nil)
 		})
+	s.groupRoutes(r)
 	s.tokenRoutes(r)
 	s.certificateRoutes(r)
 	s.keyRoutes(r)
@@ -63,11 +64,9 @@ func (s *Server) tokenRoutes(r *routes) {
 			if err := cmp.Or(onlyLocal(who), notByToken(who)); err != nil {
 				return nil, err
 			}
-			if in.Body.Role = cmp.Or(in.Body.Role, who.Role); !keys.Allows(who.Role, in.Body.Role) {
-				return nil, errcode.Forbidden.New(who.Name+" has the role "+who.Role+", and asked for "+in.Body.Role, "")
-			}
-			if in.Body.Role == v1.RoleOwn && who.Role != v1.RoleOwn {
-				return nil, fault.Field("role", "only a user with the role own has such tokens")
+			in.Body.Role = cmp.Or(in.Body.Role, who.Ceiling())
+			if err := checkTokenRole(who, in.Body.Role); err != nil {
+				return nil, err
 			}
 			t, err := users.NewToken(ctx, who.Name, in.Body)
 			noteAudit(ctx, cmp.Or(in.Body.Name, t.ID), "")
@@ -88,6 +87,19 @@ func (s *Server) tokenRoutes(r *routes) {
 			}
 			return bodyOf(done, err)
 		})
+}
+
+// checkTokenRole refuses a role that a user's token cannot have. For a member of groups the role is only an upper
+// limit, so it may be one of which the user has a part.
+func checkTokenRole(who *auth.Identity, role string) error {
+	most := who.Ceiling()
+	switch {
+	case !keys.Allows(most, role), role == v1.RoleExport && who.Role != v1.RoleAdminister:
+		return errcode.Forbidden.New(who.Name+" has the role "+who.Describe().Role+", and asked for "+role, "")
+	case role == v1.RoleOwn && who.Access().Limit(role).All().Ceiling() != role:
+		return fault.Field("role", "only a user with the role own has such tokens")
+	}
+	return nil
 }
 
 // tokenOwner is the user whose tokens the caller manages; empty for all.

@@ -45,6 +45,12 @@ func TestAlerts(t *testing.T) {
 	p.See("Node node1 cannot deliver to alive: the server answers 502")
 
 	p.See("the receiver alive of alerts fails")
+	p.Click("Acknowledge receiver of receiver alive")
+	p.Fill("Comment", "asked the provider")
+	submit(p)
+	p.See("Acknowledged by ann")
+	p.See("asked the provider")
+	p.Click("Unacknowledge receiver of receiver alive")
 	p.Click("Silence receiver of receiver alive")
 	p.Fill("Comment", "<b>known</b>")
 	submit(p)

@@ -46,6 +46,7 @@ var notOnThePage = map[string]string{
 	"shutdown-vm":              "the page waits, by shut-down-vm",
 	"receive-vm":               "only nodes call it",
 	"check-cluster-settings":   "only nodes call it",
+	"list-migrations":          "other nodes call it; the page has the moves of the whole cluster",
 	"exchange-directory":       "only nodes and the key folder call it",
 	"finish-oidc-login":        "the provider sends the browser there",
 	"update-keys":              "only the key folder can sign keys",
@@ -80,6 +81,7 @@ var notOnThePage = map[string]string{
 
 // notInTheClient are those that package client, and so ringoctl, does not call.
 var notInTheClient = map[string]string{
+	"list-migrations":          "other nodes call it; the cluster's status has the moves of all",
 	"make-recovery-key":        "ringoctl makes it itself",
 	"change-password":          "it is for browsers",
 	"propose-totp":             "as change-password",

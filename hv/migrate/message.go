@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -78,7 +77,6 @@ type stream struct {
 	sending oplock.Mutex // held by sendNow, which a destination's heartbeats call from another goroutine
 
 	*meter
-	throttle   *throttle // nil: no limit
 	compressor compressor
 	flushed    time.Time // by flushIfDue
 	listener   *listener // reads r, or nil
@@ -101,20 +99,21 @@ func (l *stream) sendContent(k kind, place, p []byte) error {
 	if packed := l.compressor.compress(p); packed != nil {
 		k, place, p = kindCompressed, append([]byte{byte(k)}, place...), packed
 	}
-	if l.throttle == nil || l.throttle.limit == 0 {
+	if l.throttle.limit() == 0 {
 		return l.send(k, place, p)
 	}
-	// The destination gives up on a silent source, so a chunk goes in pieces of a second at most.
 	if err := l.begin(k, len(place)+len(p), place); err != nil {
 		return err
 	}
-	for piece := range slices.Chunk(p, int(min(l.throttle.limit, maxChunk))) {
-		if err := l.throttle.wait(len(piece)); err != nil {
+	for len(p) > 0 {
+		n, err := l.throttle.admit(len(p))
+		if err != nil {
 			return err
 		}
-		if _, err := l.w.Write(piece); err != nil {
+		if _, err := l.w.Write(p[:n]); err != nil {
 			return err
 		}
+		p = p[n:]
 		if err := l.flushIfDue(); err != nil {
 			return err
 		}
@@ -131,8 +130,10 @@ func (l *stream) flushIfDue() error {
 	return l.w.Flush()
 }
 
-// meter has the progress of all connections of a migration.
+// meter has the progress and the limit of all connections of a migration.
 type meter struct {
+	throttle *throttle // nil: no limit; replaced only between rounds
+
 	mu             sync.Mutex // guards the counts
 	sent, reported uint64     // bytes of content: sent, and passed to progress
 	progress       func(sent uint64)

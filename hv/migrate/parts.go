@@ -27,7 +27,7 @@ type NextPart func(Sink) error
 // sendParts sends all parts. The destination answers before each, and after the last one as it does to a Hello
 // without any.
 func sendParts(ctx context.Context, l *stream, a answer, o *Options) (_ answer, err error) {
-	l.throttle = &throttle{ctx: ctx, limit: o.Limit}
+	l.throttle = newThrottle(ctx, o)
 	defer func() { l.throttle = nil }()
 	for _, send := range o.Parts {
 		l.compressor.beginRound()

@@ -30,7 +30,7 @@ func precopy(ctx context.Context, l *stream, vm PreCopier, o *Options, postpone 
 		limit = DefaultDowntime
 	}
 	speed, last, postponed := uint32(100), time.Duration(0), false
-	l.throttle = &throttle{ctx: ctx, limit: o.Limit}
+	l.throttle = newThrottle(ctx, o)
 	defer func() { l.throttle = nil }()
 	for round := range maxRounds {
 		begun, rested := time.Now(), l.throttle.slept

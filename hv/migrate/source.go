@@ -146,7 +146,10 @@ type Options struct {
 	// Limit is the bandwidth in bytes a second while the VM runs; 0 is unlimited. It does not apply
 	// once the VM is frozen.
 	Limit uint64
-	// Connections is how many may carry the rounds, unless there is a Limit. Dial opens the further ones.
+	// Share returns a further limit, which may change at any time; 0 is unlimited. Unlike Limit it also applies to
+	// the disks of a stopped VM. It may be nil.
+	Share func() uint64
+	// Connections is how many may carry the rounds, unless there is a limit at the beginning. Dial opens the further ones.
 	Connections int
 	Dial        func(context.Context) (io.ReadWriteCloser, error)
 	// Parts go first, and have about PartBytes of data.
@@ -251,7 +254,7 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 			o.Progress(sent, max(sent, o.PartBytes+size()))
 		}
 	}
-	h.PostCopy, h.FanOut = o.PostCopy != nil, o.Connections > 1 && o.Limit == 0
+	h.PostCopy, h.FanOut = o.PostCopy != nil, o.Connections > 1 && newThrottle(ctx, &o).limit() == 0
 	h.FanOutHeartbeats = h.FanOut
 	a, err := handshake(l, h)
 	if err == nil {
@@ -274,10 +277,10 @@ func Send(ctx context.Context, c io.ReadWriter, h Hello, vm Outgoing, o Options)
 	if h.PostCopy {
 		postpone = func() error { return o.PostCopy.start(ctx, vm.StartPostCopy(), question{ID: h.ID, Node: a.Node}) }
 	}
-	if !h.Stopped {
-		if err := precopy(ctx, l, vm, &o, postpone); err != nil {
-			return err
-		}
+	if h.Stopped { // its only round is the last one, for which no guest waits
+		l.throttle = newThrottle(ctx, &Options{Share: o.Share})
+	} else if err := precopy(ctx, l, vm, &o, postpone); err != nil {
+		return err
 	}
 	if o.BeforeFreeze != nil {
 		if err := o.BeforeFreeze(Target{a.Node, a.Stateless}); err != nil {

@@ -12,9 +12,8 @@ import (
 
 const idleTime = 10 * time.Second // of a guest's connection
 
-// Server is the name server of one network. Its fields are set before it serves.
+// Server is the name server of one network. Its fields and its domains are set before it serves.
 type Server struct {
-	Domain string // in lower case
 	Subnet netip.Prefix
 	Hosts  Hosts
 	// Upstreams returns the node's servers, the preferred one first.
@@ -22,10 +21,14 @@ type Server struct {
 	// Go runs a function on a new goroutine.
 	Go func(func())
 
+	domains   atomic.Pointer[[]string]
 	preferred atomic.Uint32 // the index of the upstream that has answered last
 	counts    struct{ queries, failed atomic.Uint64 }
 	limits    limits
 }
+
+// SetDomains says in which domains the VMs have their names, at least one, in lower case. Reverse lookups give the first.
+func (s *Server) SetDomains(domains ...string) { s.domains.Store(&domains) }
 
 // Stats count queries.
 type Stats struct {

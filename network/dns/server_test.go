@@ -32,10 +32,12 @@ func (h hosts) VMAt(a netip.Addr) string {
 var web, db = netip.MustParseAddr("192.168.50.10"), netip.MustParseAddr("192.168.50.11")
 
 func newServer(upstreams ...Upstream) *Server {
-	return &Server{
-		Domain: "lab.internal", Subnet: netip.MustParsePrefix("192.168.50.0/24"), Hosts: hosts{"web": web, "db": db, "off": {}, "example.com": db.Next()},
+	s := &Server{
+		Subnet: netip.MustParsePrefix("192.168.50.0/24"), Hosts: hosts{"web": web, "db": db, "off": {}, "example.com": db.Next()},
 		Upstreams: func() []Upstream { return upstreams }, Go: func(f func()) { go f() },
 	}
+	s.SetDomains("lab.internal", "former.internal")
+	return s
 }
 
 func question(name string, kind dnsmessage.Type) dnsmessage.Message {

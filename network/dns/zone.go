@@ -17,7 +17,11 @@ type Hosts interface {
 // local answers a query for a VM's name or address. It returns nil for any other query.
 func (s *Server) local(q *query) []byte {
 	name := strings.Join(q.labels, ".")
-	vm, inDomain := strings.CutSuffix(name, "."+s.Domain)
+	domains := *s.domains.Load()
+	vm, inDomain := name, false
+	for i := 0; i < len(domains) && !inDomain; i++ {
+		vm, inDomain = strings.CutSuffix(name, "."+domains[i])
+	}
 	if inDomain || len(q.labels) == 1 && (q.kind == typeA || q.kind == typeAAAA) {
 		if a, known := s.Hosts.Lookup(vm); known {
 			return q.record(typeA, a.AsSlice())
@@ -25,10 +29,10 @@ func (s *Server) local(q *query) []byte {
 	}
 	a, isReverse := reverseOf(q.labels)
 	switch isReverse = isReverse && s.Subnet.Contains(a); {
-	case name == s.Domain:
+	case slices.Contains(domains, name):
 		return q.record(typeA, nil)
 	case isReverse && s.Hosts.VMAt(a) != "":
-		return q.record(typePTR, encodeName(s.Hosts.VMAt(a)+"."+s.Domain))
+		return q.record(typePTR, encodeName(s.Hosts.VMAt(a)+"."+domains[0]))
 	case isReverse, inDomain:
 		return q.answer(nameError, flagAuthoritative)
 	}

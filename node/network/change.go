@@ -26,7 +26,7 @@ func (m *Manager) replace(next []*Network) (err error) {
 	last := m.List()
 	keepUnchanged(last, next)
 	for _, old := range last { // first, because a NIC may go to another network
-		if w := byName(next, old.Name); w != old {
+		if w := successor(last, next, old); w != old {
 			err = errors.Join(err, m.handOver(old, w))
 		}
 	}
@@ -52,6 +52,7 @@ func (m *Manager) replace(next []*Network) (err error) {
 	m.mu.Lock()
 	m.networks = slices.DeleteFunc(next, func(w *Network) bool { return w.Switch == nil })
 	m.mu.Unlock()
+	m.guests.followRenames(m.List())
 	for _, w := range newBonds {
 		m.startLLDP(w)
 	}
@@ -118,7 +119,9 @@ func (m *Manager) handOver(old, next *Network) (err error) {
 	if keepsSwitch {
 		next.Switch = old.Switch
 	}
-	if !reflect.DeepEqual(old.def, next.def) || !old.sameNICs(next) {
+	if old.Name != next.Name {
+		m.env.Log.Infof("network %s: renamed to %s", old.Name, next.Name)
+	} else if !reflect.DeepEqual(old.def, next.def) || !old.sameNICs(next) {
 		m.env.Log.Infof("network %s: changed", old.Name)
 	}
 	if vms := old.Users(); old.MTU != next.MTU && len(vms) > 0 {
@@ -152,7 +155,7 @@ func (m *Manager) Check(list []bundle.Network) error {
 	next, unusable := newNetworks(list, m.NICs(), last)
 	var moved error // a loss of reachability is reported first
 	for _, old := range last {
-		w := byName(next, old.Name)
+		w := successor(last, next, old)
 		if users := old.Users(); len(users) > 0 && (w == nil || old.def.Has(bundle.RoleGuests) && !w.def.Has(bundle.RoleGuests)) {
 			return fmt.Errorf("network %s is %w by %s", old.Name, errdefs.ErrInUse, strings.Join(users, ", "))
 		}
@@ -181,9 +184,10 @@ func (m *Manager) Endangered(list []bundle.Network, role bundle.Role) (names []s
 	if !m.listens(role) {
 		return nil
 	}
-	next, _ := newNetworks(list, m.NICs(), m.List())
+	last := m.List()
+	next, _ := newNetworks(list, m.NICs(), last)
 	for _, old := range m.withRole(role) {
-		if w := byName(next, old.Name); w == nil || !w.def.Has(role) || !reflect.DeepEqual(reachability(old), reachability(w)) {
+		if w := successor(last, next, old); w == nil || !w.def.Has(role) || !reflect.DeepEqual(reachability(old), reachability(w)) {
 			names = append(names, old.Name)
 		}
 	}
@@ -194,7 +198,8 @@ func (m *Manager) Endangered(list []bundle.Network, role bundle.Role) (names []s
 // the other keys.
 func reachability(w *Network) bundle.Network {
 	d, carrier := w.def, &w.Carrier().def
-	d.On, d.Uplinks, d.Bond = carrier.Name, carrier.Uplinks, carrier.Bond.Complete()
+	d.Name, d.FormerNames = d.FirstName(), nil
+	d.On, d.Uplinks, d.Bond = carrier.FirstName(), carrier.Uplinks, carrier.Bond.Complete()
 	d.Own.DNS, d.Roles, d.Bond.Hash = nil, nil, ""
 	return d
 }

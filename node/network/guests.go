@@ -157,7 +157,7 @@ func (g *guests) update(n *guestNIC) error {
 		return nil
 	}
 	c := n.config
-	c.Group, c.MTU, c.VLAN = w.Name, now.mtu, uint16(now.vlan)
+	c.Group, c.MTU, c.VLAN = w.group, now.mtu, uint16(now.vlan)
 	c.Tagged = slices.DeleteFunc(slices.Clone(c.Tagged), func(id uint16) bool { return id == c.VLAN || now.confined })
 	if n.firewall != nil {
 		c.Filter = n.firewall

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 
 	"ringo/api/bundle"
@@ -14,10 +15,10 @@ import (
 
 // gateways keeps the routers of the NAT networks in line with the networks, the VMs and the node's addresses.
 type gateways struct {
-	mu       sync.Mutex      // taken after Manager.changing, and before guests.mu and the stacks' locks
-	router   *nat.Router     // nil without NAT networks
-	account  *budget.Account // of router
-	byName   map[string]*gateway
+	mu       sync.Mutex          // taken after Manager.changing, and before guests.mu and the stacks' locks
+	router   *nat.Router         // nil without NAT networks
+	account  *budget.Account     // of router
+	byGroup  map[string]*gateway // see Network.group
 	outsides map[*own]*nat.Outside
 	defined  []bundle.VM // the VMs in ringo.yaml
 	portals  []netip.AddrPort
@@ -45,10 +46,11 @@ func (m *Manager) updateNAT() (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := m.List()
-	for name, g := range s.byName {
-		if w := byName(all, name); s.closed || w == nil || w.Switch != g.sw || w.def.NAT.Subnet != g.subnet {
+	for group, g := range s.byGroup {
+		i := slices.IndexFunc(all, func(w *Network) bool { return w.group == group })
+		if s.closed || i < 0 || all[i].Switch != g.sw || all[i].def.NAT.Subnet != g.subnet {
 			err = errors.Join(err, g.close())
-			delete(s.byName, name)
+			delete(s.byGroup, group)
 		}
 	}
 	used := map[*own]bool{}
@@ -67,7 +69,7 @@ func (m *Manager) updateNAT() (err error) {
 			delete(s.outsides, o)
 		}
 	}
-	if len(s.byName) == 0 && s.router != nil {
+	if len(s.byGroup) == 0 && s.router != nil {
 		s.router = nil
 		s.account.Give(nat.Cost())
 	}
@@ -90,14 +92,14 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 		s.account = m.env.Memory.Account(admission.Network)
 		s.account.Force(nat.Cost())
 		s.router = nat.New(m.coarse.now, func(reason any, trace []byte) { m.env.Log.Errorf("NAT has failed inside Ringo: %v\n%s", reason, trace) })
-		s.byName, s.outsides = map[string]*gateway{}, map[*own]*nat.Outside{}
+		s.byGroup, s.outsides = map[string]*gateway{}, map[*own]*nat.Outside{}
 	}
-	g := s.byName[w.Name]
+	g := s.byGroup[w.group]
 	if g == nil {
 		if g, err = m.newGateway(w, s.router); err != nil {
 			return err
 		}
-		s.byName[w.Name] = g
+		s.byGroup[w.group] = g
 	}
 	via := outsideNetwork(w, all)
 	settings := m.natSettings(w, via, all)
@@ -105,6 +107,7 @@ func (m *Manager) updateGateway(w *Network, all []*Network, used map[*own]bool) 
 		settings.Via, used[via.own] = m.outsideOf(via), true
 	}
 	g.inside.Configure(settings)
+	g.names.SetDomains(w.domains()...)
 	w.gateway.Store(g)
 	return m.serveNames(g, w)
 }

@@ -37,16 +37,15 @@ type gateway struct {
 }
 
 func (m *Manager) newGateway(w *Network, r *nat.Router) (g *gateway, err error) {
-	name := w.Name
 	// All nodes have the same MAC address, so a guest's ARP cache stays valid when it migrates.
-	g = &gateway{manager: m, sw: w.Switch, subnet: w.def.NAT.Subnet, mac: derivedMAC("ringo gateway of " + name)}
-	if g.port, err = w.Add(vswitch.PortConfig{Name: GatewayPort, Group: name, MAC: g.mac}); err != nil {
+	g = &gateway{manager: m, sw: w.Switch, subnet: w.def.NAT.Subnet, mac: derivedMAC("ringo gateway of " + w.def.FirstName())}
+	if g.port, err = w.Add(vswitch.PortConfig{Name: GatewayPort, Group: w.group, MAC: g.mac}); err != nil {
 		return nil, err
 	}
-	g.inside = r.AddInside(g.port, g.mac, g.subnet, func(format string, args ...any) { m.env.Log.Warnf("network "+name+": "+format, args...) })
+	g.inside = r.AddInside(g.port, g.mac, g.subnet, func(format string, args ...any) { m.env.Log.Warnf("network "+m.presentName(w)+": "+format, args...) })
 	g.names = &dns.Server{
-		Domain: w.Domain(), Subnet: g.subnet, Hosts: g.inside, Go: m.goNames,
-		Upstreams: func() []dns.Upstream { return m.upstreams(name) },
+		Subnet: g.subnet, Hosts: g.inside, Go: m.goNames,
+		Upstreams: func() []dns.Upstream { return m.upstreams(m.presentName(w)) },
 	}
 	g.port.Connect(g.inside)
 	return g, nil

@@ -55,8 +55,19 @@ func (m *Manager) natSettings(w, via *Network, all []*Network) nat.Settings {
 func single(a netip.Addr) netip.Prefix { return netip.PrefixFrom(a, a.BitLen()) }
 
 // Domain returns the DNS domain in which a NAT network's VMs have their names.
-func (w *Network) Domain() string {
-	return strings.Trim(strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(w.Name)), "-") + ".internal"
+func (w *Network) Domain() string { return domainOf(w.Name) }
+
+// domains returns Domain, and then the former ones, which guests may still use.
+func (w *Network) domains() []string {
+	all := []string{w.Domain()}
+	for _, name := range w.def.FormerNames {
+		all = append(all, domainOf(name))
+	}
+	return all
+}
+
+func domainOf(network string) string {
+	return strings.Trim(strings.NewReplacer(".", "-", "_", "-").Replace(strings.ToLower(network)), "-") + ".internal"
 }
 
 // natNICs lists the NICs of a network. The NICs in ringo.yaml come first, in its order, so that a new VM does not take
@@ -66,7 +77,7 @@ func (m *Manager) natNICs(w *Network) (all []nat.NIC) {
 	for i := range m.gateways.defined {
 		v := &m.gateways.defined[i]
 		for n := 0; n < len(v.NICs) && !v.Template; n++ {
-			if v.NICs[n].Network != w.Name {
+			if !w.def.IsCalled(v.NICs[n].Network) {
 				continue
 			}
 			mac, _ := MACOf(v, n) // the definition was checked
@@ -86,7 +97,7 @@ func (g *guests) runningOn(w *Network) (all []nat.NIC) {
 	defer g.mu.Unlock()
 	var list []*guestNIC
 	for _, n := range g.nics {
-		if n.def.Network == w.Name {
+		if w.def.IsCalled(n.def.Network) {
 			list = append(list, n)
 		}
 	}

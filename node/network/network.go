@@ -50,6 +50,7 @@ type Network struct {
 	Uplinks []string // its own, by their Name, the preferred one first
 
 	def    bundle.Network
+	group  string   // of its ports on the switch; unlike Name it never changes
 	parent *Network // whose switch and uplinks it shares; nil if it has its own
 	// linkMTU is the largest MTU of the networks on its switch.
 	linkMTU int
@@ -72,7 +73,7 @@ func switchConfig(w *Network) vswitch.Config {
 
 // Ports lists the switch's ports that are in this network.
 func (w *Network) Ports() []*vswitch.Port {
-	return slices.DeleteFunc(w.Switch.Ports(), func(p *vswitch.Port) bool { return cmp.Or(p.Group(), w.Carrier().Name) != w.Name })
+	return slices.DeleteFunc(w.Switch.Ports(), func(p *vswitch.Port) bool { return cmp.Or(p.Group(), w.Carrier().group) != w.group })
 }
 
 // UplinkStats returns the counters of the network's own uplinks.
@@ -100,7 +101,7 @@ func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network
 	kept := map[*Network]bool{}
 	for i, d := range list {
 		all[i] = &Network{Name: d.Name, MTU: d.MTU, linkMTU: d.MTU, def: d}
-		if old := byName(last, d.Name); old != nil && slices.Equal(old.def.Uplinks, d.Uplinks) {
+		if old := predecessor(last, &d); old != nil && slices.Equal(old.def.Uplinks, d.Uplinks) {
 			kept[all[i]], all[i].ownVia = true, old.ownVia
 			for _, nic := range old.nics {
 				take(all[i], nic)
@@ -124,6 +125,7 @@ func newNetworks(list []bundle.Network, nics []NIC, last []*Network) ([]*Network
 		}
 	}
 	linkParents(all)
+	assignGroups(all, last)
 	return all, errors.Join(errs...)
 }
 
@@ -131,9 +133,9 @@ func (w *Network) addNIC(nic *NIC) {
 	w.Uplinks, w.nics = append(w.Uplinks, nic.Name), append(w.nics, nic)
 }
 
-// byName finds a network in a list, or gives nil.
+// byName finds a network in a list by its present or a former name, or gives nil.
 func byName(list []*Network, name string) *Network {
-	if i := slices.IndexFunc(list, func(w *Network) bool { return w.Name == name }); i >= 0 {
+	if i := slices.IndexFunc(list, func(w *Network) bool { return w.def.IsCalled(name) }); i >= 0 {
 		return list[i]
 	}
 	return nil

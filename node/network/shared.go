@@ -88,7 +88,7 @@ func (m *Manager) AddsVLANNetwork(list []bundle.Network) bool {
 	last := m.List()
 	next, _ := newNetworks(list, m.NICs(), last)
 	return slices.ContainsFunc(next, func(w *Network) bool {
-		old := byName(last, w.Name)
+		old := predecessor(last, &w.def)
 		return w.GuestVLAN() != 0 && (old == nil || old.GuestVLAN() == 0 || w.HasGuestOnlyVLAN() && !old.HasGuestOnlyVLAN())
 	})
 }

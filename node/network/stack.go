@@ -55,8 +55,8 @@ func (m *Manager) updateStack(w *Network, announce bool) error {
 	}
 	s, err := stack.New(stack.Config{
 		Link: p, MAC: c.MAC, Name: m.env.Node().Name, Account: m.env.Memory.Account(admission.Network),
-		Log:       func(format string, args ...any) { m.env.Log.Infof("network "+w.Name+": "+format, args...) },
-		Warn:      func(format string, args ...any) { m.env.Log.Warnf("network "+w.Name+": "+format, args...) },
+		Log:       func(format string, args ...any) { m.env.Log.Infof("network "+m.presentName(w)+": "+format, args...) },
+		Warn:      func(format string, args ...any) { m.env.Log.Warnf("network "+m.presentName(w)+": "+format, args...) },
 		Leased:    func() { go m.refreshNAT() },
 		Addresses: o.Addresses, Gateways: o.Gateways, Routes: routesOf(o), DNS: o.DNS, DHCP: o.DHCP, SLAAC: o.SLAAC, Announce: announce,
 		Lease: lease,
@@ -71,13 +71,13 @@ func (m *Manager) updateStack(w *Network, announce bool) error {
 func (m *Manager) ownPortConfig(w *Network) vswitch.PortConfig {
 	name := w.Name
 	c := vswitch.PortConfig{
-		Name: OwnPort, Group: name, MAC: m.ownMAC(w), MTU: w.MTU, VLAN: uint16(w.def.Own.VLAN), Priority: true, Private: true,
+		Name: OwnPort, Group: w.group, MAC: m.ownMAC(w), MTU: w.MTU, VLAN: uint16(w.def.Own.VLAN), Priority: true, Private: true,
 		Failed: func(reason any, trace []byte) {
 			m.env.Log.Errorf("network %s: the node's own port has failed inside Ringo: %v\n%s", name, reason, trace)
 		},
 	}
 	if via := w.Carrier().ownVia; via != nil { // that network may have a port of the node already
-		c.Name, c.Group, c.MTU = OwnPort+"@"+name, via.Name, min(w.MTU, via.MTU)
+		c.Name, c.Group, c.MTU = OwnPort+"@"+name, via.group, min(w.MTU, via.MTU)
 	}
 	if allowed := w.def.Own.AllowedSources; len(allowed) > 0 {
 		c.Filter = &sourceFilter{allowed: allowed, members: &m.members}
@@ -107,7 +107,7 @@ func (m *Manager) keepsStack(w, next *Network) bool {
 		return false // a connection that outlived its listener would pass for a way in
 	}
 	return w.own != nil && is.Any() && w.MTU == next.MTU && m.ownMAC(w) == m.ownMAC(next) &&
-		w.Carrier().Name == next.Carrier().Name && w.Carrier().ownVia == next.Carrier().ownVia &&
+		w.Carrier().group == next.Carrier().group && w.Carrier().ownVia == next.Carrier().ownVia &&
 		was.VLAN == is.VLAN && was.DHCP == is.DHCP && was.SLAAC == is.SLAAC && was.HasIPv6() == is.HasIPv6()
 }
 
@@ -118,10 +118,10 @@ func (m *Manager) ownMAC(w *Network) ether.MAC {
 		if nic, err := findNIC(m.NICs(), uplinks[0]); err == nil && w.parent == nil {
 			return nic.MAC
 		} else if err == nil {
-			return derivedMAC(fmt.Sprintf("ringo NIC %s on %s", nic.MAC, w.Name))
+			return derivedMAC(fmt.Sprintf("ringo NIC %s on %s", nic.MAC, w.def.FirstName()))
 		}
 	}
-	return derivedMAC(fmt.Sprintf("ringo node %s on %s", m.env.Node().Name, w.Name))
+	return derivedMAC(fmt.Sprintf("ringo node %s on %s", m.env.Node().Name, w.def.FirstName()))
 }
 
 // Addresses returns the addresses that the node has on the network now.

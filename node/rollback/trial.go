@@ -133,7 +133,7 @@ func (g *Guard) used(name string) bool {
 // added returns the wanted ones of the new networks, without uplinks and addresses.
 func (t *trial) added(wanted func(name string) bool) (all []bundle.Network) {
 	for _, d := range t.next.Bundle.Networks {
-		if !slices.ContainsFunc(t.last.Bundle.Networks, func(o bundle.Network) bool { return o.Name == d.Name }) && wanted(d.Name) {
+		if !slices.ContainsFunc(t.last.Bundle.Networks, func(o bundle.Network) bool { return d.IsCalled(o.Name) }) && wanted(d.Name) {
 			all = append(all, bundle.Network{Name: d.Name, MTU: d.MTU})
 		}
 	}

@@ -50,6 +50,7 @@ type record struct {
 	Level       release.Level       `yaml:"level,omitempty"`
 	PoolSecrets string              `yaml:"pool-secrets,omitempty"` // see poolsecrets.go
 	SingleDisk  bool                `yaml:"single-disk,omitempty"`  // the mirror has never had a second disk, so none is missing
+	OwnKeys     string              `yaml:"own-keys,omitempty"`     // see ownkeys.go
 }
 
 // decode reads a record within limits: a guest may have written the disk that has the name in node.state.
@@ -83,6 +84,7 @@ type Store struct {
 	// These are read without mu, so that a disk that hangs does not hold logins up.
 	level     atomic.Int32 // a release.Level
 	access    atomic.Pointer[string]
+	ownKeys   atomic.Pointer[string]       // replaced under mu
 	keys      atomic.Pointer[storedKeys]   // replaced under mu
 	transfers atomic.Pointer[[]Transfer]   // replaced under mu
 	usable    atomic.Pointer[state.Keeper] // disk, unless err is set
@@ -184,7 +186,7 @@ func (s *Store) writeWith(text pieces, migrations []Migration, level release.Lev
 		Format: formatVersion, Migrations: migrations, NVRAM: s.nvram, PoolSecrets: s.poolSecretsText(),
 		Seal: s.seal, Inventory: s.inventory, Identities: marks, IDs: ids, Access: s.accessText(),
 		Keys: rotated.text, RotatedSeal: rotated.seal, Trial: s.trial, Transfers: s.Transfers(), Running: s.running, Level: level,
-		SingleDisk: s.singleDisk,
+		SingleDisk: s.singleDisk, OwnKeys: s.OwnKeys(),
 	}
 	tables := s.tables.text()
 	data, err := e.encode(r, s.bundle.Config(), text, tables)
@@ -263,6 +265,7 @@ func (s *Store) read() (*record, error) {
 	s.tables.stored = s.tables.sealed
 	s.noteUsage(len(s.disk.Text()))
 	s.access.Store(&r.Access)
+	s.ownKeys.Store(&r.OwnKeys)
 	s.poolSecrets.Store(&r.PoolSecrets)
 	s.transfers.Store(&r.Transfers)
 	s.keys.Store(&storedKeys{r.Keys, r.RotatedSeal})

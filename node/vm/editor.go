@@ -194,7 +194,14 @@ func (e *Editor) Preview(text []byte, seen string) ([]settings.Change, error) {
 // draft returns the validated result of a change, with MAC addresses for new NICs and UUIDs for new VMs.
 func draft(tx store.Tx, mode editMode, change store.Change) (*store.Draft, error) {
 	d, err := tx.Draft(change)
-	if err == nil && mode&keepMACs == 0 && assignIDs(tx, d.Tree, tx.Bundle().VMs, d.Bundle.VMs) {
+	if err != nil || mode&keepMACs != 0 {
+		return d, err
+	}
+	last := slices.Clone(tx.Bundle().VMs)
+	for i := range last {
+		last[i] = *withPresentNetworks(d.Bundle, &last[i])
+	}
+	if assignIDs(tx, d.Tree, last, d.Bundle.VMs) {
 		err = tx.Reparse(d)
 	}
 	return d, err
@@ -289,6 +296,9 @@ func (e *Editor) commitDraft(tx store.Tx, mode editMode, d *store.Draft) error {
 		next.text, _, _ = tx.VMText(next.def.Name)
 	}
 	e.Extend(last, d)
+	if d.OnlyVM == "" {
+		e.VMs.followNetworkRenames(d.Bundle)
+	}
 	p.apply()
 	if !addsOneWithoutDevices(last.Bundle, d) {
 		e.Applied(tx)
@@ -308,7 +318,7 @@ func (e *Editor) checkTransfers(last, next *bundle.Bundle) error {
 	for _, t := range e.VMs.env.Config.Store().Transfers() {
 		named := func(d bundle.VM) bool { return d.Name == t.VM }
 		was, is := slices.IndexFunc(last.VMs, named), slices.IndexFunc(next.VMs, named)
-		if (was < 0) != (is < 0) || is >= 0 && !last.VMs[was].Same(&next.VMs[is]) {
+		if (was < 0) != (is < 0) || is >= 0 && !withPresentNetworks(next, &last.VMs[was]).Same(&next.VMs[is]) {
 			return e.VMs.checkTransfer(t.VM)
 		}
 	}

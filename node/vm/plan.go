@@ -82,7 +82,7 @@ func (p *plan) add(b *bundle.Bundle, d *bundle.VM, v *VM) (err error) {
 		p.added = append(p.added, v)
 	case v.IsHA() && !p.switches(v):
 		return fmt.Errorf("VM %s: %w: %w", d.Name, ErrExists, ErrHA)
-	case v.Latest().Same(d):
+	case withPresentNetworks(b, v.Latest()).Same(d):
 	case v.state().leaving:
 		return fmt.Errorf("VM %s: cannot be changed during its live migration: %w", d.Name, hv.ErrMoving)
 	default:

@@ -52,7 +52,7 @@ type Manager struct {
 func New(a Manager, tables *replicated.Tables, problems func() []health.Problem, dial outbound.Dialer) *Manager {
 	a.Engine = alert.New(alert.Config{
 		Node: a.Cluster.Self, Tables: tables, Cluster: a.describeCluster, Problems: problems, Ask: a.ask, Receivers: a.defined,
-		FindVM: a.Locator.Resolve, Reporter: a.Reporter,
+		FindVM: a.Locator.Resolve, Reporter: a.Reporter, Level: a.Definitions.Node.Level,
 		Send:    notify.Sender{Node: a.Cluster.Self, Dial: dial, Secret: a.Secrets.Value}.Send,
 		Warnf:   func(format string, args ...any) { a.Log.Logf(log.LevelWarn, format, args...) },
 		Changed: func() { a.Events.Changed(receiverList) },

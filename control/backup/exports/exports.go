@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringo/api/bundle"
 	"ringo/api/errcode"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent"
@@ -162,6 +163,11 @@ func (s *Manager) describe(x *snapshot.Export) {
 	for i := range x.Definition.NICs {
 		mac, _ := network.MACOf(x.VM, i) // the definition was checked
 		x.Definition.NICs[i].MAC = mac.String()
+	}
+	for _, n := range s.Node.Config.Bundle().Networks {
+		if len(n.FormerNames) > 0 && slices.ContainsFunc(x.VM.NICs, func(nic bundle.NIC) bool { return n.IsCalled(nic.Network) }) {
+			x.NetworkNames = append(x.NetworkNames, append([]string{n.Name}, n.FormerNames...))
+		}
 	}
 	x.Firewall = s.Node.Config.Bundle().TagGroupsOf(x.VM)
 	own, err := s.Node.VMs.Find(x.VM.Name)

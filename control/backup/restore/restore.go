@@ -267,7 +267,7 @@ func (r *restoring) describeNode(t *backup.Target) {
 	}
 	t.VLANs, t.Groups = map[string]int{}, map[string][]string{}
 	for _, n := range b.Networks {
-		t.Switches = append(t.Switches, n.Name)
+		t.AddNetwork(n.Name, n.FormerNames)
 	}
 	for _, n := range r.Node.Networks.List() {
 		if n.Carrier() != n {

@@ -63,7 +63,7 @@ func (o other) Status(ctx context.Context) (v1.Node, error) { return o.Node().Ge
 
 // Check validates the cluster, or this node if it is in none.
 func (c *Checker) Check(ctx context.Context, u users.User) (v1.ClusterCheck, error) {
-	s := &survey{users: c.Host.Users.Keys().Users}
+	s := &survey{users: c.Host.Users.Keys().Directory}
 	for _, name := range slices.Sorted(slices.Values(append(c.Cluster.OtherNodes(), c.Cluster.Self))) {
 		s.nodes = append(s.nodes, &nodeInfo{name: name})
 	}

@@ -47,8 +47,8 @@ func hardening(s *survey) []v1.Finding {
 // oneTimeCodes advises a second factor for the administrators who log in by password.
 func (r *report) oneTimeCodes() {
 	var names []string
-	for _, u := range r.users {
-		if u.Role == v1.RoleAdminister && u.Password != "" && u.TOTP == "" && !u.RequireTOTP {
+	for _, u := range r.users.Users {
+		if r.users.Access(&u).All().Role() == v1.RoleAdminister && u.Password != "" && u.TOTP == "" && !u.RequireTOTP {
 			names = append(names, u.Name)
 		}
 	}

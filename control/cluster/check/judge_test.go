@@ -251,7 +251,7 @@ func TestTrunkWithoutUntaggedVLAN(t *testing.T) {
 
 func TestHardeningListsEachDefenceOnce(t *testing.T) {
 	careful := v1.NodeSecurity{Signatures: v1.SignaturesRequired, Secrets: v1.SecretsSealed, ConsoleLogin: true, Syslog: true}
-	s := &survey{users: []keys.User{{Name: "ann", Role: v1.RoleAdminister, Password: "x", TOTP: "y"}}}
+	s := &survey{users: keys.Directory{Users: []keys.User{{Name: "ann", Role: v1.RoleAdminister, Password: "x", TOTP: "y"}}}}
 	for _, name := range []string{"a", "b", "c"} {
 		s.nodes = append(s.nodes, &nodeInfo{name: name, status: &v1.Node{Slot: "a", Security: new(careful)}})
 	}
@@ -263,7 +263,7 @@ func TestHardeningListsEachDefenceOnce(t *testing.T) {
 		n.status.Health.Details = []v1.HealthProblem{{Kind: string(smt.Kind), Text: smt.Text, Advice: smt.Advice}}
 	}
 	s.nodes[2].status.Security = nil // of release 0.4
-	s.users[0].TOTP = ""
+	s.users.Users[0].TOTP = ""
 	var texts []string
 	for _, f := range hardening(s) {
 		require.Contains(t, f.Fix, "ringoctl", f.Text)

@@ -14,7 +14,7 @@ import (
 
 // survey holds everything that a check has learned about the nodes.
 type survey struct {
-	users []keys.User
+	users keys.Directory
 	nodes []*nodeInfo
 	// cluster is nil on a single node.
 	cluster *v1.Cluster

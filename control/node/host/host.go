@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringo/api/bundle"
+	"ringo/api/keys"
 	"ringo/api/rolling"
 	v1 "ringo/api/v1"
 	"ringo/cluster/agent/heartbeat"
@@ -29,20 +30,22 @@ import (
 
 // Host describes the node itself: its status, health and hardware.
 type Host struct {
-	Node     *node.Node
-	Cluster  *peers.Cluster
-	Users    *users.Registry
-	Boot     string // identifies this run of the node
-	Volumes  *volume.Manager
-	Meter    *load.Meter
-	UPS      *ups.Monitor
-	Health   *health.Registry // collects the problems of the other packages
-	Moves    func() []v1.Moving
-	Update   func() *v1.RollingUpdate
-	Tasks    *task.Manager
-	Renewed  func(certificate string) bool // reports whether ACME renews it; ACME then reports its problems
-	Software string
-	Machine  v1.Machine
+	Node    *node.Node
+	Cluster *peers.Cluster
+	Users   *users.Registry
+	Boot    string // identifies this run of the node
+	Volumes *volume.Manager
+	Meter   *load.Meter
+	UPS     *ups.Monitor
+	Health  *health.Registry // collects the problems of the other packages
+	Moves   func() []v1.Moving
+	Update  func() *v1.RollingUpdate
+	Tasks   *task.Manager
+	Renewed func(certificate string) bool // reports whether ACME renews it; ACME then reports its problems
+	// Requested returns the certificates whose keys only this node has.
+	Requested func() []keys.Certificate
+	Software  string
+	Machine   v1.Machine
 }
 
 // Status describes the node.

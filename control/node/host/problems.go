@@ -66,5 +66,11 @@ func (h *Host) certificateProblems(now time.Time) (all []health.Problem) {
 				"the certificate for %s is valid until %s", c.Name, end.UTC().Format(time.DateOnly)).Suggest(remedy.RenewCertificate).OfCluster())
 		}
 	}
+	for _, c := range h.Requested() {
+		if end, ok := c.End(); ok && end.Sub(now) < browserExpiry {
+			all = append(all, health.Warningf(health.Certificate, "certificate "+c.Name,
+				"the certificate for %s is valid until %s, and its renewal needs a new request", c.Name, end.UTC().Format(time.DateOnly)).Suggest(remedy.RequestCertificate))
+		}
+	}
 	return all
 }

@@ -192,7 +192,7 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 	if q.Quota == (v1.Quota{}) {
 		return plan, forbid(u.Name + " has no quota for new VMs")
 	}
-	if err := checkNetwork(q.Quota, n.Network); err != nil {
+	if err := m.checkNetwork(q.Quota, n.Network); err != nil {
 		return plan, err
 	}
 	if plan, err = m.Editor.CheckProvision(*n); err != nil {
@@ -203,7 +203,7 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 		return plan, err
 	}
 	for _, nic := range d.NICs {
-		if err := checkNetwork(q.Quota, nic.Network); err != nil {
+		if err := m.checkNetwork(q.Quota, nic.Network); err != nil {
 			return v1.ProvisionPlan{}, err
 		}
 	}
@@ -216,8 +216,10 @@ func (m *Manager) plan(ctx context.Context, u users.User, n *v1.Provision) (plan
 	return plan, admit(q, more)
 }
 
-func checkNetwork(q v1.Quota, network string) error {
-	if network == "" || network == v1.NoNetwork || slices.Contains(q.Networks.List(), network) {
+func (m *Manager) checkNetwork(q v1.Quota, network string) error {
+	b := m.Node.Config.Bundle()
+	same := func(name string) bool { return b.PresentNetworkName(name) == b.PresentNetworkName(network) }
+	if network == "" || network == v1.NoNetwork || slices.ContainsFunc(q.Networks.List(), same) {
 		return nil
 	}
 	return errcode.Forbidden.New("the quota does not have the network "+network, "choose one of: "+strings.Join(append(q.Networks.List(), v1.NoNetwork), ", "))

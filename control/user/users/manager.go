@@ -25,7 +25,7 @@ type Manager struct {
 	mu    oplock.Mutex // one change at a time, with its checks
 }
 
-var errFull = errcode.NoSpace.New("the node has no room for more users, tokens and certificates", "revoke tokens that are not needed, or give node.state a larger device")
+var errFull = errcode.NoSpace.New("the node has no room for more users, groups, tokens and certificates", "revoke tokens that are not needed, or give node.state a larger device")
 
 // edit applies the change that a function makes of the present directory.
 func (m *Manager) edit(ctx context.Context, f func(*keys.Node) (keys.Directory, error)) (v1.AccessChange, error) {
@@ -43,7 +43,11 @@ func (m *Manager) apply(ctx context.Context, f func(*keys.Node) (keys.Directory,
 	if err := CheckGuards(ctx); err != nil {
 		return false, err
 	}
-	change, err := f(m.Keys())
+	k := m.Keys()
+	change, err := f(k)
+	if err == nil {
+		err = checkGranter(ctx, k.Directory, change)
+	}
 	return err == nil && m.merge(change), err
 }
 
@@ -62,6 +66,9 @@ func (m *Manager) Import(ctx context.Context, d keys.Directory) (x keys.Exchange
 // checkLevel fails if the change gives a user a setting that nodes of an earlier release would ignore, and the
 // level still allows such nodes.
 func (m *Manager) checkLevel(change keys.Directory) error {
+	if len(change.Groups)+len(change.CustomRoles) > 0 || slices.ContainsFunc(change.Users, keys.User.HasNoRole) {
+		return m.Level().Require(release.Level05, "a group, a custom role, or a user with the role none,")
+	}
 	if !slices.ContainsFunc(change.Users, keys.User.IsNew) {
 		return nil
 	}
@@ -104,13 +111,26 @@ func differences(before, after keys.Directory) (all []v1.AuditEntry) {
 			note("change-user", u.Name, "totp="+strconv.FormatBool(u.TOTP != ""))
 		}
 	}
+	for _, g := range after.ActiveGroups() { // from a backup
+		if old, x := before.Group(g.Name), after.DescribeGroup(g); old == nil || before.DescribeGroup(old) != x {
+			note("change-group", g.Name, fmt.Sprintf("role=%s tags=%s members=%s", x.Role, x.Tags, x.Members))
+		}
+	}
+	for _, r := range after.CustomRoles {
+		if old := before.CustomRole(r.Name); !r.Removed && (old == nil || !slices.Equal(old.Rights, r.Rights)) {
+			note("set-role", r.Name, "rights="+strings.Join(r.Rights, ","))
+		}
+	}
 	return all
 }
 
 // List returns the users by name.
 func (m *Manager) List() (all []v1.User) {
-	for _, u := range m.Keys().Active() {
-		all = append(all, u.Describe())
+	k := m.Keys()
+	for _, u := range k.Active() {
+		x := u.Describe()
+		x.Groups = k.GroupNames(&u)
+		all = append(all, x)
 	}
 	return all
 }
@@ -134,7 +154,9 @@ func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error
 		}
 		return change, m.checkLevel(change)
 	})
-	done.Password = password
+	if err == nil {
+		done.Password = password
+	}
 	return done, err
 }
 
@@ -142,7 +164,9 @@ func (m *Manager) Add(ctx context.Context, n v1.NewUser) (v1.AccessChange, error
 func (m *Manager) Change(ctx context.Context, name string, c v1.UserChange) (v1.AccessChange, error) {
 	password := ""
 	done, err := m.Update(ctx, name, func(u *keys.User) { password = u.Apply(c) })
-	done.Password = password
+	if err == nil {
+		done.Password = password
+	}
 	return done, err
 }
 
@@ -159,7 +183,7 @@ func (m *Manager) Update(ctx context.Context, name string, f func(*keys.User)) (
 			return keys.Directory{}, errcode.Invalid.New(err.Error(), "")
 		}
 		change := keys.Directory{Users: []keys.User{u}}
-		if u.IsNew() && (u.Role != old.Role || u.Login != old.Login) {
+		if (u.IsNew() || u.HasNoRole()) && (u.Role != old.Role || u.Login != old.Login) {
 			if err := m.checkLevel(change); err != nil {
 				return change, err
 			}

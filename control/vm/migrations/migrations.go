@@ -46,7 +46,8 @@ type Manager struct {
 	VMs     *vms.Manager
 	Locator *locate.Locator
 
-	outgoing outgoing
+	outgoing  outgoing
+	elsewhere elsewhere
 }
 
 // Start migrates a VM of this node in a task, or only runs the precheck.
@@ -59,6 +60,10 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 	if err != nil {
 		return nil, err
 	}
+	sender, err := m.senderFor(u, move)
+	if err != nil {
+		return nil, err
+	}
 	what := "migrate " + name + " to "
 	if move.Check {
 		what = "check the migration of " + name + " to "
@@ -66,7 +71,7 @@ func (m *Manager) Start(u users.User, name string, move v1.Move, pre version.Pre
 	return m.Tasks.OfVM(name).ForceStart(u.Name, what+move.To, v.Definition().Memory, func(ctx context.Context, t *task.Task) error {
 		o.Progress = t.Progress
 		t.SetResult(m.Node.Networks.MigrationWarnings(v.Definition())...)
-		return m.Migrate(ctx, u, v, t.ID(), o)
+		return m.Migrate(ctx, sender, v, t.ID(), o)
 	})
 }
 
@@ -93,6 +98,9 @@ func (m *Manager) Precheck(ctx context.Context, u users.User, name string, move 
 	if err != nil {
 		return nil, err
 	}
+	if u, err = m.senderFor(u, move); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, precheckTimeout)
 	defer cancel()
 	err = m.Migrate(ctx, u, v, "", o)
@@ -115,6 +123,10 @@ func (m *Manager) Migrate(ctx context.Context, u users.User, v *vm.VM, taskID st
 		if err := v.AwaitReboot(ctx); err != nil {
 			return err
 		}
+		if m.lastShare() != 0 {
+			m.countElsewhere(ctx) // so that this migration does not begin with the whole limit
+		}
+		o.Share = m.share
 	}
 	if !v.IsHA() {
 		if len(o.Networks) > 0 {
@@ -227,10 +239,11 @@ func (m *outgoing) begin(x v1.Moving, o *migration.Options) (end func()) {
 
 // Outgoing lists the migrations from this node, sorted by VM.
 func (s *Manager) Outgoing() (all []v1.Moving) {
-	m := &s.outgoing
+	m, share := &s.outgoing, s.lastShare()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, x := range m.all {
+		x.Limit = share
 		all = append(all, *x)
 	}
 	slices.SortFunc(all, func(a, b v1.Moving) int { return cmp.Compare(a.VM, b.VM) })

@@ -32,13 +32,14 @@ func New() *cobra.Command {
 	silence.AddCommand(silenceCommand("create"), silences.List("list", "list the silences that are in force"), silences.Show("show ID", "show one silence"), end("delete ID"))
 	oldList, oldDelete := silences.List("silences", "the same as alert silence list"), end("unsilence ID")
 	oldList.Hidden, oldDelete.Hidden = true, true
-	return cli.Complete(cli.Group("alert", "list and silence alerts, and send them by mail and webhook", silence, oldList, oldDelete, ruleCommands(),
+	return cli.Complete(cli.Group("alert", "list, acknowledge and silence alerts, and send them by mail and webhook", silence, oldList, oldDelete, ruleCommands(),
+		acknowledgeCommand(), unacknowledgeCommand(),
 		&cobra.Command{Use: "list", Short: "list the open alerts", Args: cli.Exactly(0), RunE: cli.OnNode(listAlerts)},
 		&cobra.Command{Use: "history", Short: "list the recent events of alerts, the newest first", Args: cli.Exactly(0), RunE: cli.OnNode(alertHistory)},
 		&cobra.Command{Use: "test [RECEIVER...]", Short: "send a test message from this node; by default to all receivers", RunE: cli.OnNode(testReceivers)},
 		receivers.Group("receiver", "manage the mail addresses and webhooks that get alerts", "list the receivers", append(putReceiverCommands(receivers),
 			cli.DeleteOf((*client.Client).Alerts, client.Alerts.DeleteReceiver, "delete a receiver", "The receiver $1 is deleted, and gets no more alerts."))...),
-	), cli.Names{"ID": silences.Names, "RECEIVER": receivers.Names})
+	), cli.Names{"ID": silences.Names, "ALERT": openIDs, "RECEIVER": receivers.Names})
 }
 
 func severityOf(a v1.Alert) string {
@@ -49,6 +50,9 @@ func severityOf(a v1.Alert) string {
 	if a.Unconfirmed {
 		text += " (awaiting confirmation)"
 	}
+	if a.Ended {
+		text += " (ended)"
+	}
 	return text
 }
 
@@ -58,9 +62,9 @@ func listAlerts(cmd *cobra.Command, c *client.Client, _ []string) error {
 		return err
 	}
 	return cli.Show(cmd, all.Open, func(row func(...any)) {
-		row("SEVERITY", "KIND", "OBJECT", "NODE", "SINCE", "PROBLEM")
+		row("SEVERITY", "KIND", "OBJECT", "NODE", "SINCE", "PROBLEM", "ID", "ACKNOWLEDGED")
 		for _, a := range all.Open {
-			row(severityOf(a), a.Kind, a.Object, a.Node, a.Since.Local().Format(time.DateTime), a.Text)
+			row(severityOf(a), a.Kind, a.Object, a.Node, a.Since.Local().Format(time.DateTime), a.Text, a.ID, acknowledgementOf(a))
 		}
 	})
 }

@@ -193,7 +193,7 @@ func (o *restoreOptions) plan(ctx context.Context, c *client.Client, b *backup.B
 	}
 	t.VLANs, t.Groups = map[string]int{}, map[string][]string{}
 	for _, n := range networks {
-		t.Switches = append(t.Switches, n.Name)
+		t.AddNetwork(n.Name, n.FormerNames)
 		if n.On != "" {
 			t.VLANs[n.Name] = n.GuestVLAN
 		}

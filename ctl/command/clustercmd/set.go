@@ -23,7 +23,7 @@ type setFlags struct {
 func clusterSetCommand() *cobra.Command {
 	var s setFlags
 	c := &cobra.Command{
-		Use: "set [flags]", Args: cli.Exactly(0), Short: "set failover capacity, balancing, NTP, syslog and the UPS; suspend HA", RunE: cli.OnNode(s.run),
+		Use: "set [flags]", Args: cli.Exactly(0), Short: "set failover capacity, balancing, NTP, syslog, the UPS, the banner and the migrations' limit; suspend HA", RunE: cli.OnNode(s.run),
 		Long: "Changes settings of the cluster. NTP, syslog and the UPS replace those of all nodes, also of those\n" +
 			"that join later. An empty value removes the cluster's setting; ringoctl cluster export shows them.",
 	}
@@ -48,7 +48,7 @@ func (s *setFlags) check(cmd *cobra.Command) error {
 	case given("for") && (s.duration < time.Minute || s.duration > 24*time.Hour):
 		return fmt.Errorf("%w: --for: found %q, expected 1m to 24h", cli.ErrUsage, s.length)
 	case !given("failover") && s.balance+s.ha == "" && !settingscmd.HasServiceFlags(cmd):
-		return fmt.Errorf("%w: give --failover 0 or --failover 1, or --balance, --ha, --ntp, --syslog or --ups", cli.ErrUsage)
+		return fmt.Errorf("%w: give --failover 0 or --failover 1, or --balance, --ha, --ntp, --syslog, --ups, --banner or --migration-rate", cli.ErrUsage)
 	}
 	return nil
 }

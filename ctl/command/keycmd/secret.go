@@ -35,10 +35,11 @@ func NewSecret() *cobra.Command {
 }
 
 func NewCertificate() *cobra.Command {
-	table := cli.TableOf((*client.Client).Access, client.Access.Certificates, []any{"NAME", "HOSTS", "EXPIRES", "ISSUER"}, func(c *v1.Certificate) []any {
-		return []any{c.Name, strings.Join(c.Hosts, ","), c.Expires.Local().Format(time.DateOnly), c.Issuer}
+	table := cli.TableOf((*client.Client).Access, client.Access.Certificates, []any{"NAME", "HOSTS", "EXPIRES", "ISSUER", "ONLY ON"}, func(c *v1.Certificate) []any {
+		return []any{c.Name, strings.Join(c.Hosts, ","), c.Expires.Local().Format(time.DateOnly), c.Issuer, c.Node}
 	})
 	return table.Group("certificate", "install TLS certificates for the web page", "list the certificates",
+		requestCommand(), installCommand(), cancelRequestCommand(),
 		&cobra.Command{Use: "set CHAIN.pem [KEY.pem]", Aliases: []string{"create"}, Short: "add or renew a certificate on all nodes of the cluster", Args: cli.Between(1, 2), RunE: cli.OnNode(setCertificate)},
 		cli.Irreversible("The certificate $1 and its private key are deleted from all nodes.", &cobra.Command{Use: "delete NAME", Aliases: []string{"remove"}, Short: "delete a certificate", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			done, err := c.Access().RemoveCertificate(cmd.Context(), args[0])
@@ -48,19 +49,28 @@ func NewCertificate() *cobra.Command {
 	)
 }
 
-func setCertificate(cmd *cobra.Command, c *client.Client, files []string) error {
+// readPEM joins files with certificates and keys.
+func readPEM(cmd *cobra.Command, files []string) (string, error) {
 	var pem strings.Builder
 	for _, name := range files {
 		text, err := cli.ReadFile(cmd.Context(), name, limits.TextFile)
 		if err != nil {
-			return err
+			return "", err
 		}
 		if plain, err := certfile.Read(text); err == nil { // otherwise the file has a private key, or the node reports its fault
 			text = []byte(plain)
 		}
 		pem.WriteString(string(bundle.ToUTF8(text)) + "\n")
 	}
-	done, err := c.Access().SetCertificate(cmd.Context(), pem.String())
+	return pem.String(), nil
+}
+
+func setCertificate(cmd *cobra.Command, c *client.Client, files []string) error {
+	pem, err := readPEM(cmd, files)
+	if err != nil {
+		return err
+	}
+	done, err := c.Access().SetCertificate(cmd.Context(), pem)
 	cli.Warn(cmd, done.Warnings)
 	return err
 }

@@ -23,10 +23,11 @@ func New() *cobra.Command {
 		warnOfVLANs(setCommand()),
 		cli.Irreversible("The network $1 is deleted, with the addresses that nodes have on it.", settingscmd.DeleteEntry("delete NAME", "delete a network that no VM uses", "networks")),
 		&cobra.Command{Use: "list", Short: "list the networks of the whole cluster and their ports; with --on, those of one node", Args: cli.Exactly(0), RunE: cli.OnNode(listNetworks)},
+		renameCommand(),
 		pingCommand(),
 		captureCommand(),
 		&cobra.Command{Use: "show NAME", Short: "show a network with its bond and the state of each uplink", Args: cli.Exactly(1), RunE: cli.OnNode(showNetwork)}),
-		cli.Names{"NAME": cli.Networks, "create NAME": cli.Fixed(), "HOST": cli.Fixed()})
+		cli.Names{"NAME": cli.Networks, "create NAME": cli.Fixed(), "HOST": cli.Fixed(), "NEW": cli.Fixed()})
 }
 
 func listNetworks(cmd *cobra.Command, c *client.Client, _ []string) error {

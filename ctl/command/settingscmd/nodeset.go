@@ -21,7 +21,7 @@ const (
 func NewNodeSet() *cobra.Command {
 	all := false
 	c := &cobra.Command{
-		Use: "set [flags]", Short: "set the time servers, the syslog server, the UPS, the console's login and the boot options", Args: cli.Exactly(0),
+		Use: "set [flags]", Short: "set the time servers, the syslog server, the UPS, the banner, the migrations' limit, the console's login and the boot options", Args: cli.Exactly(0),
 		Long: "Sets a node's own time servers, syslog server and UPS. An empty value removes the setting.\n" +
 			"ringoctl cluster set defines them for all nodes, also for those that join later.\n\n" +
 			"New boot options are on trial like an image: the next boot tries them, and keeps them if it is healthy.",

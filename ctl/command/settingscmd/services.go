@@ -12,14 +12,16 @@ import (
 	"ringo/ctl/cli"
 )
 
-// serviceFlags set the keys below node that name the time, syslog and UPS
-// servers.
+// serviceFlags set the keys below node that a cluster can define for all of
+// its nodes.
 var serviceFlags = []settings.Flag{
 	{Name: "ntp", Key: "node.ntp", Help: "time servers, the preferred one first", List: true},
 	{Name: "syslog", Key: "node.syslog", Help: "the server that gets the log: HOST, HOST:PORT or tcp://HOST"},
 	{Name: "ups", Key: "node.ups", Help: "the UPS on a NUT server, as NAME@SERVER"},
 	{Name: "ups-below", Key: "node.ups.below", Help: "the battery runtime below which the shutdown begins, such as 10m"},
 	{Name: "ups-scope", Key: "node.ups.scope", Help: "what shuts down: cluster or node"},
+	{Name: "banner", Key: "node.banner", Help: "the text that is shown before each login; empty removes it"},
+	{Name: "migration-rate", Key: "node.migration-rate", Help: "bytes a second for all migrations together, such as 500M; empty removes the limit"},
 }
 
 // nodeKey is a key below node with its new value. A nil value removes the key.
@@ -28,7 +30,8 @@ type nodeKey struct {
 	value any
 }
 
-// AddServiceFlags gives a command the flags for the time servers, the syslog server and the UPS.
+// AddServiceFlags gives a command the flags for the time servers, the syslog server, the UPS, the banner and the
+// limit of migrations.
 func AddServiceFlags(c *cobra.Command) {
 	for _, f := range serviceFlags {
 		if f.List {

@@ -147,6 +147,9 @@ func NewLogin() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := showBanner(cmd, config); err != nil {
+				return err
+			}
 			if config.Token, err = beginSession(cmd, config, file, args); err != nil {
 				return err
 			}

@@ -147,7 +147,8 @@ func SavedUsers(cmd *cobra.Command, c *client.Client, secrets bool) (json.RawMes
 	}
 	if secrets {
 		_, err := withUserSync(cmd, func(f *keys.Folder) error {
-			saved = f.Save(saved.Tokens)
+			withSecrets := f.Save(saved.Tokens)
+			saved.Users, saved.Secrets = withSecrets.Users, withSecrets.Secrets
 			return nil
 		})
 		if err != nil {
@@ -174,7 +175,7 @@ func importUsersCommand() *cobra.Command {
 	}
 }
 
-// importUsers changes the key folder and the nodes. Only these keep the records of tokens.
+// importUsers changes the key folder and the nodes. Only these keep groups, roles and the records of tokens.
 func importUsers(cmd *cobra.Command, saved keys.Saved) error {
 	var folder *keys.Folder
 	var locked []string
@@ -196,7 +197,7 @@ func importUsers(cmd *cobra.Command, saved keys.Saved) error {
 	defer s.Close()
 	warned = warned || len(s.nodes) == 0
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
-		answer, err := s.nodes[name].Access().Exchange(cmd.Context(), keys.Directory{Tokens: saved.Tokens})
+		answer, err := s.nodes[name].Access().Exchange(cmd.Context(), saved.OfNodes())
 		warned = warned || err != nil || len(answer.Warnings) > 0
 	}
 	if warned {

@@ -102,6 +102,8 @@ func roleFlag(c *cobra.Command, role *string, usual string) {
 	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(keys.Roles(), cobra.ShellCompDirectiveNoFileComp))
 }
 
+const noRoleHelp = "; or none, for a user who gets roles only from groups"
+
 const tagHelp = "limit the role view, operate or own to the VMs with this tag; may be repeated"
 
 func New() *cobra.Command {
@@ -162,10 +164,11 @@ func addUserCommand() *cobra.Command {
 	c := &cobra.Command{Use: "create USER", Aliases: []string{"add"}, Short: "create a user, with a generated password or a chosen one", Args: cli.Exactly(1)}
 	c.Flags().StringVar(&file, "password-file", "", "read the first password from this `FILE`; - asks for it, or reads the standard input")
 	roleFlag(c, &u.Role, v1.RoleView)
+	c.Flags().Lookup("role").Usage += noRoleHelp
 	quota.addTo(c)
 	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
 	c.RunE = withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
-		if err := checkTags(cmd, tags); err != nil {
+		if err := cmp.Or(checkTags(cmd, tags), checkRole(u.Role)); err != nil {
 			return err
 		}
 		if cmd.Flags().Changed("password-file") {
@@ -184,6 +187,14 @@ func addUserCommand() *cobra.Command {
 	return c
 }
 
+// checkRole refuses a name that may be a custom role's. The key folder and the node would only list their own roles.
+func checkRole(role string) error {
+	if role == "" || keys.IsBuiltIn(role) {
+		return nil
+	}
+	return fmt.Errorf("found the role %q; there are %q and none, and a group gives a custom role", role, keys.Roles())
+}
+
 // checkTags refuses an empty --tag, as from a variable that is not set: the user would get all VMs.
 func checkTags(cmd *cobra.Command, tags []string) error {
 	if cmd.Flags().Changed("tag") && (len(tags) == 0 || slices.Contains(tags, "")) {
@@ -197,6 +208,7 @@ func setUserCommand() *cobra.Command {
 	var tags []string
 	c := &cobra.Command{Use: "set USER", Short: "change a user's role, quota or one-time codes, or disable the user", Args: cli.Exactly(1)}
 	roleFlag(c, &change.Role, "")
+	c.Flags().Lookup("role").Usage += noRoleHelp
 	c.Flags().StringSliceVar(&tags, "tag", nil, tagHelp)
 	c.Flags().BoolVar(&change.AllVMs, "all-vms", false, "remove that limit")
 	c.Flags().BoolVar(&change.ResetTOTP, "reset-totp", false, "let the user log in without a one-time code")
@@ -214,7 +226,7 @@ func setUserCommand() *cobra.Command {
 	}
 	c.RunE = withAccounts(func(cmd *cobra.Command, a accounts, args []string) error {
 		present, err := quotaOf(cmd.Context(), a, args[0])
-		if err = cmp.Or(checkTags(cmd, tags), err); err != nil {
+		if err = cmp.Or(checkTags(cmd, tags), checkRole(change.Role), err); err != nil {
 			return err
 		}
 		change.Quota = quota.applyTo(cmd, present)

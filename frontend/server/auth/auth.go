@@ -43,10 +43,12 @@ type Identity struct {
 	Token string // the name of the token, or its ID
 	TOTP  bool   // a login needs a one-time code
 
-	account   *keys.User // as it was when the request came
-	session   string
-	token     string
-	authority *x509.Certificate // that has signed the certificate
+	account    *keys.User // as it was when the request came
+	membership            // of a user who is in groups
+	live       *session
+	session    string
+	token      string
+	authority  *x509.Certificate // that has signed the certificate
 }
 
 // identify makes the identity of a user.
@@ -164,7 +166,7 @@ func (a *Authenticator) byCertificate(chain []*x509.Certificate) (*Identity, err
 	case u == nil || !u.Owns(c):
 		return refused, ErrUnknownUser
 	}
-	who := identify(u, ByCertificate)
+	who := identifyLocal(k, u, ByCertificate)
 	who.authority = authority
 	return who, nil
 }
@@ -184,11 +186,9 @@ func (a *Authenticator) byToken(text string) (*Identity, error) {
 	if u == nil {
 		return nil, err
 	}
-	who := identify(u, ByToken)
-	who.Role, who.Expires, who.token = role, end, text
-	if plain, tags := keys.SplitRole(role); tags != nil { // its user is an administrator, who has none
-		who.Role, who.Tags = plain, tags
-	}
+	who := identifyLocal(k, u, ByToken)
+	who.Expires, who.token = end, text
+	who.limitTo(role)
 	id := keys.TokenID(text)
 	if t := k.Token(id); t != nil {
 		who.Token = t.Name
@@ -206,6 +206,9 @@ func (a *Authenticator) Revoked(who *Identity) bool {
 	k, was := a.keys(), who.account
 	u := k.User(who.Name)
 	if u == nil || u.ID != was.ID || u.Role != was.Role || !slices.Equal(u.Tags, was.Tags) || u.CheckEnabled(time.Now()) != nil {
+		return true
+	}
+	if who.groupsChanged(k, u) {
 		return true
 	}
 	switch who.Method {

@@ -62,7 +62,7 @@ func TestWhatEndsEachKindOfCredential(t *testing.T) {
 		i := &installation{node: first.node}
 		i.Authenticator = New(func() *keys.Node { return i.node })
 		now, ann, chain := time.Now(), i.node.User("ann"), i.chain()
-		session, token := i.begin(ann, nil, now), i.node.NewToken(ann, ann.Role, now.Add(time.Hour))
+		session, token := i.begin(Client{}, ann, nil, now), i.node.NewToken(ann, ann.Role, now.Add(time.Hour))
 		logins := map[string]func() (*Identity, error){
 			ByCertificate: func() (*Identity, error) { return i.byCertificate(chain) },
 			ByToken:       func() (*Identity, error) { return i.byToken(token) },
@@ -97,8 +97,8 @@ func TestTokensAndSessionsExpire(t *testing.T) {
 	require.True(t, i.Valid(who, now))
 	require.False(t, i.Valid(who, now.Add(time.Hour)))
 
-	require.Nil(t, i.use(i.begin(ann, nil, now), now.Add(sessionIdle)))
-	busy := i.begin(ann, nil, now)
+	require.Nil(t, i.use(i.begin(Client{}, ann, nil, now), now.Add(sessionIdle)))
+	busy := i.begin(Client{}, ann, nil, now)
 	for age := time.Duration(0); age <= sessionLifetime; age += sessionIdle / 2 {
 		require.Equal(t, age < sessionLifetime, i.use(busy, now.Add(age)) != nil, age)
 	}

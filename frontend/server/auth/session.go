@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"ringo/api/keys"
@@ -19,6 +20,7 @@ const (
 	sessionIdle     = time.Hour
 	sessionLifetime = 12 * time.Hour
 	maxSessions     = limits.Sessions
+	nameLength      = 10
 )
 
 // CookieName has the prefix that binds a cookie to one host.
@@ -29,6 +31,11 @@ type session struct {
 	user        *keys.User   // at the login
 	grant       *login.Grant // of a directory user
 	begun, used time.Time
+
+	name    string // for lists; unlike the ID it is no secret
+	client  Client
+	streams int
+	ended   chan struct{} // closed when somebody has ended it
 }
 
 func (s *session) end() time.Time {
@@ -40,26 +47,26 @@ func (s *session) end() time.Time {
 }
 
 // BeginSession starts a session, and sets its cookie.
-func (a *Authenticator) BeginSession(w http.ResponseWriter, u *keys.User) v1.Session {
-	return a.beginSession(w, u, nil)
+func (a *Authenticator) BeginSession(w http.ResponseWriter, c Client, u *keys.User) v1.Session {
+	return a.beginSession(w, c, u, nil)
 }
 
 // BeginExternalSession begins a session for a directory user.
-func (a *Authenticator) BeginExternalSession(w http.ResponseWriter, g *login.Grant) (v1.Session, error) {
+func (a *Authenticator) BeginExternalSession(w http.ResponseWriter, c Client, g *login.Grant) (v1.Session, error) {
 	u, err := userOf(g)
 	if err != nil {
 		return v1.Session{}, err
 	}
-	return a.beginSession(w, u, g), nil
+	return a.beginSession(w, c, u, g), nil
 }
 
-func (a *Authenticator) beginSession(w http.ResponseWriter, u *keys.User, g *login.Grant) v1.Session {
+func (a *Authenticator) beginSession(w http.ResponseWriter, c Client, u *keys.User, g *login.Grant) v1.Session {
 	now := time.Now()
 	http.SetCookie(w, &http.Cookie{
-		Name: CookieName, Value: a.begin(u, g, now), Path: "/",
+		Name: CookieName, Value: a.begin(c, u, g, now), Path: "/",
 		Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 	})
-	who := identify(u, BySession)
+	who := identifyLocal(a.keys(), u, BySession)
 	who.Expires = now.Add(sessionLifetime)
 	return who.Describe()
 }
@@ -73,6 +80,9 @@ func (who *Identity) Describe() v1.Session {
 	if directory, _, ok := keys.SplitExternal(who.Name); ok {
 		s.Directory = directory
 	}
+	if who.InGroups() {
+		who.describeGroups(&s)
+	}
 	return s
 }
 
@@ -85,11 +95,19 @@ func (a *Authenticator) EndSession(w http.ResponseWriter, who *Identity) {
 func (a *Authenticator) drop(id string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delete(a.sessions, id)
+	a.end(id)
+}
+
+// end removes a session, and ends its streams. The caller holds mu.
+func (a *Authenticator) end(id string) {
+	if s := a.sessions[id]; s != nil {
+		close(s.ended)
+		delete(a.sessions, id)
+	}
 }
 
 // begin adds a session and gives its ID. It evicts one if need be.
-func (a *Authenticator) begin(u *keys.User, g *login.Grant, now time.Time) string {
+func (a *Authenticator) begin(c Client, u *keys.User, g *login.Grant, now time.Time) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.sessions, func(_ string, s *session) bool { return !now.Before(s.end()) })
@@ -97,7 +115,10 @@ func (a *Authenticator) begin(u *keys.User, g *login.Grant, now time.Time) strin
 		a.evict()
 	}
 	id := rand.Text()
-	a.sessions[id] = &session{user: u, grant: g, begun: now, used: now}
+	a.sessions[id] = &session{
+		user: u, grant: g, begun: now, used: now,
+		name: strings.ToLower(rand.Text()[:nameLength]), client: c, ended: make(chan struct{}),
+	}
 	return id
 }
 
@@ -117,11 +138,21 @@ func (a *Authenticator) evict() {
 func (a *Authenticator) use(id string, now time.Time) *Identity {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	who := a.identifySession(id, now)
+	if who != nil {
+		who.live.used = now
+	}
+	return who
+}
+
+// identifySession gives the identity of a session; nil if it has ended. The caller holds mu.
+func (a *Authenticator) identifySession(id string, now time.Time) *Identity {
 	s := a.sessions[id]
 	if s == nil || !now.Before(s.end()) {
 		return nil
 	}
-	u := a.keys().User(s.user.Name)
+	k := a.keys()
+	u := k.User(s.user.Name)
 	if s.grant != nil {
 		if u, _ = userOf(s.grant); u == nil {
 			return nil // WatchExternal removes it
@@ -130,8 +161,7 @@ func (a *Authenticator) use(id string, now time.Time) *Identity {
 		delete(a.sessions, id)
 		return nil
 	}
-	s.used = now
-	who := identify(u, BySession)
-	who.Expires, who.session = s.begun.Add(sessionLifetime), id
+	who := identifyLocal(k, u, BySession)
+	who.Expires, who.session, who.live = s.begun.Add(sessionLifetime), id, s
 	return who
 }

@@ -12,9 +12,9 @@ import (
 func TestManyLoginsEndOnlyTheUsersOwnSessions(t *testing.T) {
 	k := &keys.Node{Users: []keys.User{{Name: "ann"}, {Name: "vic"}}}
 	a, now := New(func() *keys.Node { return k }), time.Now()
-	ann, first := a.begin(k.User("ann"), nil, now), a.begin(k.User("vic"), nil, now.Add(time.Second))
+	ann, first := a.begin(Client{}, k.User("ann"), nil, now), a.begin(Client{}, k.User("vic"), nil, now.Add(time.Second))
 	for range maxSessions {
-		a.begin(k.User("vic"), nil, now.Add(time.Minute))
+		a.begin(Client{}, k.User("vic"), nil, now.Add(time.Minute))
 	}
 	require.Len(t, a.sessions, maxSessions)
 	require.NotNil(t, a.use(ann, now.Add(time.Minute)))

@@ -168,5 +168,5 @@ func (p *Proxy) tokenUntil(who users.User, end time.Time) (string, error) {
 	if u == nil {
 		return "", auth.ErrUnknownUser
 	}
-	return k.NewToken(u, keys.LimitedRole(who.Role, who.Tags), end), nil
+	return k.NewToken(u, who.TokenRole(), end), nil
 }

@@ -76,7 +76,7 @@ export const serving = ""
 export const target = {node: address().node ?? serving, stale: false, loggedOut() {}}
 
 // Requests about logins and users always go to the node that serves the page.
-const unforwarded = /^\/v1\/(login\b|logout|session|users|tokens|certificates|audit)/
+const unforwarded = /^\/v1\/(login\b|logout|session|users|groups|roles|tokens|audit)/
 
 interface Parts extends Record<string, unknown> {
 	query?: Record<string, unknown>

@@ -86,6 +86,7 @@ const roleNames: Record<string, string> = {
 	operate: "Operator",
 	view: "Viewer",
 	monitor: "Monitor",
+	none: "No role",
 }
 export const roleName = (role = ""): string => roleNames[role] ?? role
 

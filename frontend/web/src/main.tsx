@@ -90,7 +90,7 @@ target.loggedOut = () => {
 }
 
 listen((...[kind]) => {
-	if (kind === "visit") void start()
+	if (kind === "visit" || kind === "rights") void start()
 })
 addEventListener("hashchange", followAddress)
 addEventListener("keydown", onShortcut)

@@ -32,6 +32,7 @@ interface Events {
 	polled: undefined // node and cluster
 	visit: undefined
 	login: undefined
+	rights: undefined // the user has got others
 	settings: undefined // this page has changed ringo.yaml
 	edited: undefined // this page has changed a VM, which has no events if it is on no node
 	command: string // the view that is shown shall run the command with this label
@@ -112,9 +113,15 @@ export function connect(): void {
 	}
 	source.onerror = () => {
 		setConnected(false)
-		api("GET /v1/session").catch(() => {}) // leads to the login if that has ended
+		// The node ends the stream when the user's rights change. This also leads to the login if that has ended.
+		api("GET /v1/session").then(noteRights, () => {})
 		if (source.readyState === EventSource.CLOSED) retry = setTimeout(connect, 3000)
 	}
+}
+
+function noteRights(now: Schema["Session"]): void {
+	const rightsOf = (s: Schema["Session"]) => JSON.stringify([s.role, s.tags, s.rights])
+	if (state.session && rightsOf(state.session) !== rightsOf(now)) changed("rights")
 }
 
 function setConnected(yes: boolean): void {
@@ -212,8 +219,37 @@ export async function arrival(navigate: () => void): Promise<void> {
 export const roles = ["monitor", "view", "operate", "own", "administer"] as const
 export type Role = (typeof roles)[number]
 
-export const may = (role: Role): boolean =>
-	!!state.session && !state.session["needs-totp"] && roles.indexOf(state.session.role as Role) >= roles.indexOf(role)
+// roleWith has the lowest built-in role of each right that a custom role can have.
+const roleWith = {
+	power: "operate",
+	console: "operate",
+	snapshot: "operate",
+	resize: "operate",
+	alerts: "operate",
+	sync: "operate",
+	revert: "own",
+	restore: "own",
+	media: "own",
+	create: "own",
+	delete: "own",
+	migrate: "administer",
+	backup: "administer",
+	audit: "administer",
+	users: "administer",
+} as const satisfies Record<string, Role>
+export type Right = keyof typeof roleWith
+
+// may tells whether the user has a role or a right. A member of groups may have it only for some VMs; the node decides.
+export function may(needed: Role | Right): boolean {
+	const {session} = state
+	if (!session || session["needs-totp"]) return false
+	const role = needed in roleWith ? roleWith[needed as Right] : (needed as Role)
+	return roles.indexOf(session.role as Role) >= roles.indexOf(role) || !!session.rights?.includes(needed)
+}
+
+// hasPartOf tells whether a token with a role would give the user more than one with the role below it.
+export const hasPartOf = (role: Role): boolean =>
+	may(role) || !!state.session?.rights?.some(right => roleWith[right as Right] === role)
 
 // seesNode is false for a role that is limited to some VMs, which gets no storage, networks, settings or log.
 export const seesNode = (): boolean => may("view") && !state.session?.tags?.length

@@ -1,6 +1,7 @@
 // The user's own password, one-time codes and tokens.
 import {api} from "../api"
 import {moment, roleName} from "../format"
+import {may} from "../state"
 import {chooseTheme, chosenTheme, type Theme, themes} from "../theme"
 import {dialog, inform} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
@@ -8,6 +9,7 @@ import {say} from "../ui/notes"
 import {Await, Button, Buttons, Facts, Head, Hint, Section} from "../ui/parts"
 import {Usage} from "../vm/owner"
 import {reportChange, Secret} from "./change"
+import {Sessions} from "./sessions"
 import {Tokens} from "./tokens"
 
 const present = {type: "password", required: true, autocomplete: "current-password"} as const
@@ -132,6 +134,8 @@ export function AccountView() {
 							<Facts
 								list={[
 									["Role", roleName(s.role)],
+									["Groups", s.groups?.join(", ")],
+									["Rights", s.role !== "administer" && s.rights?.join(", ")],
 									["Limited to VMs with the tags", s.tags?.join(", ")],
 									s.directory
 										? ["Directory", s.directory]
@@ -141,7 +145,8 @@ export function AccountView() {
 							/>
 						</Section>
 						<Appearance />
-						{s.role === "own" && <Quota />}
+						{may("create") && !may("administer") && <Quota />}
+						{!s["needs-totp"] && <Sessions user={s.user} />}
 						{!s.directory && !s["needs-totp"] && <Tokens user={s.user} changes={s} />}
 					</>
 				)}

@@ -1,11 +1,13 @@
 import {api} from "../api"
 import {moment} from "../format"
+import {may} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
-import {Admin, Await, Section, Table} from "../ui/parts"
+import {Admin, Await, Buttons, Section, Table} from "../ui/parts"
 import {ACME} from "./acme"
 import {reportChange} from "./change"
 import {Keys} from "./keys"
+import {PendingRequest, pendingRequest, requestCertificate} from "./request"
 
 const add = () =>
 	dialog({
@@ -39,20 +41,32 @@ export const Certificates = () => (
 function BrowserCertificates() {
 	const certificates = useLoad(() => api("GET /v1/certificates")),
 		acme = useLoad(() => api("GET /v1/acme"))
+	const request = useLoad(async () => (may("administer") ? pendingRequest() : null))
 	const reload = () => {
+		request.reload()
 		certificates.reload()
 		acme.reload()
 	}
 	return (
 		<>
-			<Section title="TLS certificates" actions={<Admin run={() => add().then(reload)}>Upload a certificate</Admin>}>
+			<Section
+				title="TLS certificates"
+				actions={
+					<Buttons>
+						<Admin run={() => add().then(reload)}>Upload a certificate</Admin>
+						{!request.data && <Admin run={() => requestCertificate().then(reload)}>Request a certificate</Admin>}
+					</Buttons>
+				}
+			>
 				<Await from={certificates}>
 					{all => (
 						<Table
 							head={["Hosts", "Issuer", "Expires", ""]}
 							none="Browsers get the certificate of the installation's own CA."
 							rows={all.map(c => [
-								c.hosts.join(", "),
+								<>
+									{c.hosts.join(", ")} {c.node && <span class="tag">only {c.node}</span>}
+								</>,
 								c.issuer,
 								<time>{moment(c.expires)}</time>,
 								<Admin label={`Delete ${c.name}`} run={() => remove(c.name).then(reload)}>
@@ -63,6 +77,7 @@ function BrowserCertificates() {
 					)}
 				</Await>
 			</Section>
+			{request.data && <PendingRequest request={request.data} changed={reload} />}
 			{acme.data && <ACME acme={acme.data} reload={reload} />}
 		</>
 	)

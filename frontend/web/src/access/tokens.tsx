@@ -1,6 +1,6 @@
 import {api, type Schema} from "../api"
 import {moment, words} from "../format"
-import {may, type Role, state} from "../state"
+import {hasPartOf, may, type Role, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Section, Table, Tags} from "../ui/parts"
@@ -23,7 +23,7 @@ const create = () =>
 			<>
 				{f.text("name", "Name", {required: true, maxLength: 63, help: "For lists and the audit log."})}
 				{f.select("role", "Role", [
-					...roleChoices.filter(([role]) => may(role)),
+					...roleChoices.filter(([role]) => hasPartOf(role)),
 					...(may("administer") ? [["export", "Export: replication of VMs"] as const] : []),
 				])}
 				{f.values.role === "export" && f.text("tags", "Only VMs with one of these tags", {placeholder: "all VMs"})}

@@ -1,17 +1,21 @@
 import {api, type Schema} from "../api"
 import {GiB, MiB, moment, roleName, size, words} from "../format"
-import type {Role} from "../state"
+import {may} from "../state"
 import {resources} from "../storage/resources"
 import {dialog, warn} from "../ui/dialog"
 import {asName, type Form} from "../ui/form"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Buttons, Head, Table, Tags} from "../ui/parts"
+import {LoginBanner} from "./banner"
 import {reportChange} from "./change"
 import {Directories} from "./directories"
+import {GroupsAndRoles} from "./groups"
 import {Secrets} from "./secrets"
+import {Sessions} from "./sessions"
 import {roleChoices, Tokens} from "./tokens"
 
 type User = Schema["User"]
+type Role = User["role"]
 
 interface Rights {
 	role: Role
@@ -24,6 +28,8 @@ interface Rights {
 }
 
 const mayBeLimited = (role: Role): boolean => role === "view" || role === "operate" || role === "own"
+// A user without a role can be an owner through a group.
+const mayHaveQuota = (role: Role): boolean => role === "own" || role === "none"
 const tagsOf = (v: Rights): string[] | undefined =>
 	mayBeLimited(v.role) && words(v.tags).length ? words(v.tags) : undefined
 
@@ -40,7 +46,9 @@ const rightsOf = ({role = "view", tags, quota}: Partial<User>): Rights => ({
 // Unset fields are left out, because an older node of the cluster refuses
 // fields that it does not know.
 const quotaOf = (v: Rights): User["quota"] =>
-	v.role === "own" && v.creates ? {vcpus: +v.vcpus, memory: v.memory, space: v.space, networks: v.networks} : undefined
+	mayHaveQuota(v.role) && v.creates
+		? {vcpus: +v.vcpus, memory: v.memory, space: v.space, networks: v.networks}
+		: undefined
 
 function quota(f: Form<Rights>, all: string[]) {
 	const {networks} = f.values
@@ -75,14 +83,14 @@ function quota(f: Form<Rights>, all: string[]) {
 
 const rights = (f: Form<Rights>, networks: string[]) => (
 	<>
-		{f.select("role", "Role", roleChoices)}
+		{f.select("role", "Role", [...roleChoices, ["none", "None: only the roles of the user's groups"]])}
 		{mayBeLimited(f.values.role) &&
 			f.text(
 				"tags",
 				"Only VMs with one of these tags",
 				f.values.role === "own" ? {required: true} : {placeholder: "all VMs"},
 			)}
-		{f.values.role === "own" && quota(f, networks)}
+		{mayHaveQuota(f.values.role) && may("administer") && quota(f, networks)}
 	</>
 )
 
@@ -194,11 +202,12 @@ export function UsersView() {
 				<Await from={users}>
 					{all => (
 						<Table
-							head={["Name", "Role", "VMs", "Quota", "Two-factor", "Status", ""]}
+							head={["Name", "Role", "VMs", "Groups", "Quota", "Two-factor", "Status", ""]}
 							rows={all.map(u => [
 								u.name,
 								roleName(u.role),
-								u.tags?.length ? <Tags tags={u.tags} /> : u.role === "monitor" ? "none" : "all",
+								u.tags?.length ? <Tags tags={u.tags} /> : u.role === "monitor" || u.role === "none" ? "none" : "all",
+								u.groups?.join(", "),
 								u.quota &&
 									`${u.quota.vcpus} vCPUs, ${size(u.quota.memory ?? 0)} memory, ${size(u.quota.space ?? 0)} space`,
 								u.totp ? "TOTP" : u["require-totp"] ? "required" : "no",
@@ -226,9 +235,16 @@ export function UsersView() {
 			{/* They come with the users, so that no button moves under the pointer. */}
 			{(users.data || users.error) && (
 				<>
-					<Tokens changes={users.data} />
-					<Secrets />
-					<Directories />
+					{users.data && <GroupsAndRoles users={users.data} changed={users.reload} />}
+					<Sessions />
+					{may("administer") && (
+						<>
+							<Tokens changes={users.data} />
+							<Secrets />
+							<Directories />
+							<LoginBanner />
+						</>
+					)}
 				</>
 			)}
 		</>

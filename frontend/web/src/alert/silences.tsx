@@ -53,10 +53,7 @@ const ask = (kinds: string[], like?: Schema["Alert"]) =>
 const end = (id: string) => api("DELETE /v1/alerts/silences/{id}", {id}).then(reportChange)
 
 export const Silences = ({from, changed}: {from: Loaded<Schema["Silence"][]>; changed(): void}) => (
-	<Section
-		title="Silences"
-		actions={may("operate") && <Button run={() => silence().then(changed)}>New silence</Button>}
-	>
+	<Section title="Silences" actions={may("alerts") && <Button run={() => silence().then(changed)}>New silence</Button>}>
 		<Await from={from}>
 			{all => (
 				<Table
@@ -69,7 +66,7 @@ export const Silences = ({from, changed}: {from: Loaded<Schema["Silence"][]>; ch
 						<time>{moment(s.until)}</time>,
 						s.user,
 						s.comment,
-						may("operate") && (
+						may("alerts") && (
 							<Button
 								label={`End the silence of ${s.object ?? s.kind ?? s.node ?? "all alerts"}`}
 								run={() => end(s.id).then(changed)}

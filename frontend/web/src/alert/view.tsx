@@ -6,18 +6,26 @@ import {may} from "../state"
 import {useLoad} from "../ui/hooks"
 import {Await, Button, Buttons, Head, Section, Table} from "../ui/parts"
 import {RemedyButton} from "../ui/remedy"
+import {AcknowledgeButton, Acknowledgement} from "./acknowledge"
 import {Receivers} from "./receivers"
 import {Rules} from "./rules"
 import {Silences, silence} from "./silences"
 
 const every = 5000 // ms
 
-const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "unconfirmed">}) => (
+const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "unconfirmed" | "ended">}) => (
 	<>
-		<span class={`state ${{critical: "crashed", warning: "waiting", info: "running"}[of.severity]}`}>
+		<span
+			class={`state ${of.ended ? "stopped" : {critical: "crashed", warning: "waiting", info: "running"}[of.severity]}`}
+		>
 			{of.severity}
 		</span>
 		{of.silenced && <span class="tag">silenced</span>}
+		{of.ended && (
+			<span class="tag" title="The problem is gone. The alert is cleared once it has stayed away for a while.">
+				ended
+			</span>
+		)}
 		{of.unconfirmed && (
 			<span class="tag" title="No node reports this problem now, but one has restarted or does not answer.">
 				awaiting confirmation
@@ -26,10 +34,12 @@ const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "un
 	</>
 )
 
-// AlertsLink has a badge with the number of open alerts that are not silenced.
+// AlertsLink has a badge with the number of open alerts that still need somebody.
 export function AlertsLink() {
 	const open =
-		useLoad(() => api("GET /v1/alerts", {node: serving}), [], 2 * every).data?.open.filter(a => !a.silenced) ?? []
+		useLoad(() => api("GET /v1/alerts", {node: serving}), [], 2 * every).data?.open.filter(
+			a => !a.silenced && !a.ended && !a.acknowledged,
+		) ?? []
 	return (
 		<a
 			href={to("alerts")}
@@ -63,10 +73,14 @@ export function AlertsView() {
 								a.object,
 								a.node,
 								<time>{moment(a.since)}</time>,
-								reword(a.text, a),
+								<>
+									{reword(a.text, a)}
+									<Acknowledgement of={a} />
+								</>,
 								<Buttons>
 									<RemedyButton remedy={a.remedy} node={a.node} />
-									{may("operate") && !a.silenced && (
+									<AcknowledgeButton alert={a} changed={reload} />
+									{may("alerts") && !a.silenced && (
 										<Button label={`Silence ${a.kind} of ${a.object}`} run={() => silence(a).then(reload)}>
 											Silence
 										</Button>

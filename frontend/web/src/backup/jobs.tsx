@@ -9,7 +9,7 @@ import {dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import type {Loaded} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Await, Buttons, Hint, LongTable, Section, Table} from "../ui/parts"
+import {Admin, Await, Buttons, Entitled, Hint, LongTable, Section, Table} from "../ui/parts"
 import {allVMs} from "../vm/inventory"
 import type {Target} from "./targets"
 
@@ -231,9 +231,9 @@ export const Jobs = ({jobs, targets = [], changed}: {jobs: Loaded<Job[]>; target
 						retention(j),
 						checks(j),
 						<Buttons>
-							<Admin label={`Run ${j.name} now`} run={() => run(j.name!).then(changed)}>
+							<Entitled to="backup" label={`Run ${j.name} now`} run={() => run(j.name!).then(changed)}>
 								Run now
-							</Admin>
+							</Entitled>
 							<Admin label={`Edit the job ${j.name}`} run={() => edit(targets, j).then(changed)}>
 								Edit
 							</Admin>
@@ -311,20 +311,22 @@ export const StatusTable = ({all, none, changed}: {all: Status[]; none: string; 
 			</>,
 			s.job && (
 				<Buttons>
-					<Admin
+					<Entitled
+						to="backup"
 						label={`Back up ${s.vm} by ${s.job} now`}
 						disabled={s.requested || s.state === "running"}
 						run={() => run(s.job, [s.vm]).then(changed)}
 					>
 						Back up now
-					</Admin>
-					<Admin
+					</Entitled>
+					<Entitled
+						to="backup"
 						label={`Back up ${s.vm} by ${s.job} with notes`}
 						disabled={s.requested || s.state === "running"}
 						run={() => runWithNotes(s).then(changed)}
 					>
 						With notes
-					</Admin>
+					</Entitled>
 				</Buttons>
 			),
 		]}

@@ -4,7 +4,7 @@ import {api, type Schema} from "../api"
 import {here} from "../route"
 import {changed, latest, may} from "../state"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Head, Hint, Owner, Search, Section} from "../ui/parts"
+import {Admin, Await, Entitled, Head, Hint, Search, Section} from "../ui/parts"
 import {Backups, Catalog} from "./catalog"
 import {Checkpoints} from "./checkpoints"
 import {browseOwn} from "./files"
@@ -71,7 +71,16 @@ export function VMBackups({vm}: {vm: Schema["VM"]}) {
 	const attached = latest(vm).disks?.filter(d => d.backup) ?? []
 	return (
 		<>
-			<Section title="Jobs" actions={!may("administer") && <Owner run={() => browseOwn(name)}>Browse a backup</Owner>}>
+			<Section
+				title="Jobs"
+				actions={
+					!may("administer") && (
+						<Entitled to="restore" run={() => browseOwn(name)}>
+							Browse a backup
+						</Entitled>
+					)
+				}
+			>
 				<Await from={status}>
 					{all => <StatusTable all={all} none="No job backs this VM up." changed={status.reload} />}
 				</Await>

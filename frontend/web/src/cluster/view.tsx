@@ -33,6 +33,7 @@ import {
 } from "./actions"
 import {addNode} from "./add"
 import {clusterMap} from "./map"
+import {limitMigrations} from "./rate"
 import {condition, wires} from "./wires"
 
 interface Props {
@@ -216,7 +217,7 @@ function VMs({c}: Props) {
 					<Buttons>
 						{canMigrate(vm) && c.members.length > 1 && <Change run={() => migrate(vm)}>Migrate</Change>}
 						{awaitsNode(vm)
-							? may("operate") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button>
+							? may("power") && <Button run={() => act(vm, "stop").finally(refresh)}>Do not start</Button>
 							: vm.state !== "unknown" &&
 								(vm.protected ? (
 									<>
@@ -270,6 +271,7 @@ const inside = (c: Schema["Cluster"]): (Command | false | undefined)[] => [
 	c["can-update"] && !c.update && {label: "Update", run: () => update(c)},
 	{label: "Edit the shared settings", rare: true, run: editSharedSettings},
 	{label: "Time, syslog and UPS", rare: true, run: editSharedServices},
+	{label: "Bandwidth of migrations", rare: true, run: limitMigrations},
 	{label: "Suspend HA", rare: true, run: suspendHA},
 	{label: "Quorum disk", rare: true, run: quorumDisk},
 	c.members.some(m => m.site) && {label: "Preferred site", rare: true, run: () => preferSite(c)},

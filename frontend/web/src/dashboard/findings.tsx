@@ -126,11 +126,13 @@ export function ofBackups({all, missing}: Gathered<Schema["BackupStatus"]>): Rep
 }
 
 export function ofAlerts({open}: Schema["Alerts"]): Report {
-	const heard = open.filter(a => !a.silenced && a.severity !== "info")
+	const heard = open.filter(a => !a.silenced && !a.ended && !a.acknowledged && a.severity !== "info")
+	const acknowledged = open.filter(a => a.acknowledged && !a.silenced && !a.ended).length
 	const silenced = open.filter(a => a.silenced).length
 	return {
 		summary: join(
 			heard.length ? some(heard.length, "open alert") : "No open alert",
+			acknowledged && `${acknowledged} acknowledged`,
 			silenced && `${silenced} silenced`,
 		),
 		findings: heard.map(a =>

@@ -1,4 +1,5 @@
 // Networks with what is plugged into them, and the node's NICs.
+
 import {api, type Schema} from "../api"
 import {Missing, useGathered} from "../cluster/lists"
 import {dropped, size, to} from "../format"
@@ -12,6 +13,7 @@ import {capture, captureSources} from "./capture"
 import {ping} from "./check"
 import {NAT, natFields, noNAT} from "./nat"
 import {AllNetworks} from "./networks"
+import {renameNetwork} from "./renamenetwork"
 import {type Entry, editEntry, entries, removeEntry} from "./settings"
 import {linkOf, neighboursOf, vmOfPort, Wiring} from "./wiring"
 
@@ -267,6 +269,9 @@ function NetworksOfNode() {
 												)}
 												<Admin label={`Edit ${n.name}`} run={() => edit(networks, nics, entry)}>
 													Edit
+												</Admin>
+												<Admin label={`Rename ${n.name}`} run={() => renameNetwork(n.name)}>
+													Rename
 												</Admin>
 												<Admin
 													label={`Delete ${n.name}`}

@@ -149,3 +149,17 @@ export function changeConsoleLogin(text: string, login: boolean): string {
 	node.setIn(["console", "login"], String(login))
 	return replaceSection(text, doc, "node", node)
 }
+
+export const readNodeKey = (text: string, key: string): string =>
+	parseDocument(text, {schema}).toJS()?.node?.[key] ?? ""
+
+// changeNodeKey sets a key below node. An empty value removes it.
+export function changeNodeKey(text: string, key: string, value: string): string {
+	const doc = parseDocument(text, {schema})
+	const old = pairOf(doc, "node")?.value
+	const node = isMap(old) ? (old as YAMLMap) : new YAMLMap()
+	// The node's parser would read a plain null or ~ as no text.
+	if (value) node.set(key, Object.assign(doc.createNode(value), /^(null|~)$/i.test(value) && {type: "QUOTE_DOUBLE"}))
+	else node.delete(key)
+	return replaceSection(text, doc, "node", node)
+}

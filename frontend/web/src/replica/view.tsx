@@ -156,7 +156,7 @@ export function ReplicasView() {
 								r.points?.length,
 								<State r={r} />,
 								<Buttons>
-									{may("operate") && action(r, "Sync", sync, Button)}
+									{may("sync") && action(r, "Sync", sync, Button)}
 									{r["needs-resync"] && action(r, "Resync", resync)}
 									{r["test-node"]
 										? action(r, "End the test", endTest)

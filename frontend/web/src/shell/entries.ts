@@ -80,7 +80,7 @@ const placeOf = (vm: Listed): string => (vm.node && nodes().length > 1 ? ` on ${
 export function search(text: string, inView: Entry[], shown?: View): Entry[] {
 	const words = text.toLowerCase().split(/\s+/).filter(Boolean)
 	if (!words.length) return places()
-	const create = may("own") ? [{label: "New VM", where: "VMs", run: newVM}] : []
+	const create = may("create") ? [{label: "New VM", where: "VMs", run: newVM}] : []
 	const elsewhere = allowedViews()
 		.filter(v => v !== shown)
 		.flatMap(commandsOf)

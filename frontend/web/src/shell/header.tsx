@@ -4,7 +4,7 @@ import {capacity} from "../cluster/capacity"
 import {percent, roleName, size, to} from "../format"
 import {may, seesNode, siteName, state} from "../state"
 import {useEvents} from "../ui/hooks"
-import {Button, Owner} from "../ui/parts"
+import {Button, Entitled} from "../ui/parts"
 import {newVM} from "../vm/list"
 import {openPalette} from "./palette"
 
@@ -41,9 +41,9 @@ export function Header({toggleTree, logout}: {toggleTree(): void; logout(): void
 					</Button>
 				)}
 				{seesNode() && <AlertsLink />}
-				<Owner look="main" run={newVM}>
+				<Entitled to="create" look="main" run={newVM}>
 					New VM
-				</Owner>
+				</Entitled>
 				<a class="account" href={to("account")}>
 					{state.session?.user} ({roleName(state.session?.role)})
 				</a>

@@ -40,6 +40,15 @@ function Login({then}: Props) {
 			}),
 		[],
 	)
+	const [banner, setBanner] = useState("")
+	useEffect(
+		() =>
+			void api("GET /v1/login/banner").then(
+				b => setBanner(b.text),
+				(e: Error) => setBanner(`The login banner cannot be shown: ${e.message}`),
+			),
+		[],
+	)
 	const ldap = methods.filter(m => m.type === "ldap").map(m => m.name)
 	const directory = ldap.includes(values.directory) ? values.directory : ""
 	const f = new Form(values, change => setValues(last => ({...last, ...change})))
@@ -70,6 +79,7 @@ function Login({then}: Props) {
 	}
 	return (
 		<form ref={form} onSubmit={submit}>
+			{banner && <p class="banner">{banner}</p>}
 			{f.text("user", "User", {required: true, maxLength: 128, autocomplete: "username"})}
 			{f.text("password", "Password", {
 				type: "password",

@@ -33,7 +33,6 @@ export interface View {
 }
 
 const viewer = () => may("view")
-const administrator = () => may("administer")
 const always = () => true
 const inTabs = ([tab]: string[]) => !!tab
 
@@ -89,8 +88,8 @@ const groups: View[][] = [
 		{id: "node", label: "Node", View: NodeView, allowed: viewer, commands: nodeCommands, ofNode: always},
 	],
 	[
-		{id: "users", label: "Users", View: UsersView, allowed: administrator},
-		{id: "audit", label: "Audit log", View: AuditView, allowed: administrator},
+		{id: "users", label: "Users", View: UsersView, allowed: () => may("users")},
+		{id: "audit", label: "Audit log", View: AuditView, allowed: () => may("audit")},
 	],
 	[{id: "health", label: "Health", View: HealthView, allowed: () => may("monitor") && !may("view")}],
 ]

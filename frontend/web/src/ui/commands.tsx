@@ -1,11 +1,11 @@
 // What the user can do with an object. Its buttons, its context menu and the palette all offer the same list.
-import {may, type Role} from "../state"
+import {may, type Right, type Role} from "../state"
 import {Button, Buttons, Menu} from "./parts"
 
 export interface Command {
 	label: string
 	run(): unknown
-	role?: Role // that it needs; the default is administer
+	role?: Role | Right // that it needs; the default is administer
 	refusal?: string // why it cannot be done now
 	look?: string
 	rare?: boolean // it is in the menu More

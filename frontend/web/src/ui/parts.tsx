@@ -2,7 +2,7 @@
 import type {ComponentChildren as Content} from "preact"
 import {useLayoutEffect, useRef, useState} from "preact/hooks"
 import {count, lookOf, type Marked, stateOf, statusOf} from "../format"
-import {may} from "../state"
+import {may, type Right} from "../state"
 import type {Loaded} from "./hooks"
 import {say} from "./notes"
 
@@ -34,7 +34,8 @@ export const Button = (p: ButtonProps) => (
 // Admin is a Button that only administrators see.
 export const Admin = (p: ButtonProps) => (may("administer") ? <Button {...p} /> : null)
 
-export const Owner = (p: ButtonProps) => (may("own") ? <Button {...p} /> : null)
+// Entitled is a Button that only users with a right see.
+export const Entitled = ({to, ...p}: ButtonProps & {to: Right}) => (may(to) ? <Button {...p} /> : null)
 
 export const Buttons = (p: {children: Content}) => <span class="buttons">{p.children}</span>
 

@@ -154,7 +154,7 @@ export function Bulk({vms}: {vms: Listed[]}) {
 	return (
 		<div class="buttons bulk" role="toolbar" aria-label="Bulk actions">
 			<span class="sum">{vms.length} selected</span>
-			{may("operate") &&
+			{may("power") &&
 				(["start", "shutdown", "reboot", "stop"] as const).map(a => {
 					const able = vms.filter(actions[a].can)
 					return (

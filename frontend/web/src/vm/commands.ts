@@ -61,7 +61,7 @@ const power = (vm: Known): Command[] =>
 			(a): Command | false =>
 				actions[a].can(vm) && {
 					label: actions[a].label,
-					role: "operate",
+					role: "power",
 					look: a === "start" || a === "resume" ? "main" : undefined,
 					rare: rare.includes(a),
 					run: () => confirmAndAct(vm, a),
@@ -90,17 +90,17 @@ function steps(vm: Known): Step[] {
 	const isUndeletable = (vm.next ?? vm.definition)?.["delete-protection"]
 	const inCluster = !!state.cluster
 	return offered<Step>([
-		inCluster && {label: "Migrate", refusal: canMigrate(vm) ? undefined : offHA, run: migrate},
+		inCluster && {label: "Migrate", role: "migrate", refusal: canMigrate(vm) ? undefined : offHA, run: migrate},
 		isTemplate(vm) && {
 			label: "New VM from template",
-			role: "own",
+			role: "create",
 			look: "main",
 			run: ({name}) => (may("administer") ? createVM : createOwn)(name),
 		},
 		{label: "Back up", run: backUp},
-		canChooseBoot && {label: "Start from…", role: "operate", rare: true, run: bootOnce},
-		!stopped && mayHaveScreen(vm) && {label: "Screenshot", role: "operate", rare: true, run: screenshot},
-		{label: "New snapshot", role: "operate", rare: true, run: takeSnapshot},
+		canChooseBoot && {label: "Start from…", role: "power", rare: true, run: bootOnce},
+		!stopped && mayHaveScreen(vm) && {label: "Screenshot", role: "console", rare: true, run: screenshot},
+		{label: "New snapshot", role: "snapshot", rare: true, run: takeSnapshot},
 		!inCluster && {label: "Migrate to another server", rare: true, run: migrate},
 		...guestSteps(vm),
 		{label: "Move storage", rare: true, run: moveStorage},
@@ -112,11 +112,11 @@ function steps(vm: Known): Step[] {
 		inCluster && vm.protected && {label: "Unprotect (HA)", rare: true, run: unprotect},
 		{label: "Download a backup", rare: true, run: downloadBackup},
 		{label: "Export an OVA", rare: true, run: vm => exportOVA(vm)},
-		{label: "Restore a backup", role: "own", rare: true, refusal: unlessStopped, run: restoreInPlace},
-		{label: "Browse a backup", role: "own", rare: true, run: ({name}) => browseOwn(name)},
+		{label: "Restore a backup", role: "restore", rare: true, refusal: unlessStopped, run: restoreInPlace},
+		{label: "Browse a backup", role: "restore", rare: true, run: ({name}) => browseOwn(name)},
 		{
 			label: "Delete",
-			role: isTemplate(vm) ? "administer" : "own",
+			role: isTemplate(vm) ? "administer" : "delete",
 			rare: true,
 			refusal: isUndeletable ? "Delete protection is on; see Options." : unlessStopped,
 			run: remove,

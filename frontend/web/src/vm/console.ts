@@ -71,7 +71,7 @@ export function terminal(
 					? `${m.typist} has the keyboard. `
 					: "You are watching. ",
 			!keyboard &&
-				may("operate") &&
+				may("console") &&
 				button(
 					"Take the keyboard",
 					() => {
@@ -122,7 +122,7 @@ export function terminal(
 			"div",
 			{class: "buttons"},
 			document.fullscreenEnabled && button("Full screen", fullScreen),
-			may("operate") &&
+			may("console") &&
 				button("Set the terminal size", tellSize, {
 					title: "Types an stty command. Press Enter at a shell prompt to run it.",
 				}),

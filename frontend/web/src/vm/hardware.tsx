@@ -5,7 +5,7 @@ import {join, rate, size, span} from "../format"
 import {isOn, latest, may, seesNode} from "../state"
 import {MissingVolume} from "../storage/trash"
 import {useEvents, useLoad} from "../ui/hooks"
-import {Admin, Await, Buttons, type Content, Facts, Hint, Owner, Section, Table} from "../ui/parts"
+import {Admin, Await, Buttons, type Content, Entitled, Facts, Hint, Section, Table} from "../ui/parts"
 import {editText} from "../ui/text"
 import {
 	addDisk,
@@ -194,8 +194,14 @@ export function Hardware({vm}: Props) {
 				{mark(drive.volume)}
 			</>,
 			<Buttons>
-				<Owner run={() => (may("administer") ? insert : insertOwn)(vm, i)}>Insert</Owner>
-				{sourceOf(drive) && <Owner run={() => eject(vm, i)}>Eject</Owner>}
+				<Entitled to="media" run={() => (may("administer") ? insert : insertOwn)(vm, i)}>
+					Insert
+				</Entitled>
+				{sourceOf(drive) && (
+					<Entitled to="media" run={() => eject(vm, i)}>
+						Eject
+					</Entitled>
+				)}
 				<Remove
 					what={`CD drive ${i}`}
 					run={() => removeDevice(vm, "cdroms", i, `CD drive ${i}`, "The ISO stays where it is.")}

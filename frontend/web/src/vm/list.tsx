@@ -134,7 +134,7 @@ export function SomeVMs(p: {title: string; commands: Command[]; belongs?(vm: Lis
 					<table>
 						<thead>
 							<tr>
-								{may("operate") && (
+								{may("power") && (
 									<th class="pick">
 										<input
 											type="checkbox"
@@ -171,7 +171,7 @@ export function SomeVMs(p: {title: string; commands: Command[]; belongs?(vm: Lis
 										if (!(e.target as Element).closest("a, button, .pick") && !getSelection()?.toString()) show(vm)
 									}}
 								>
-									{may("operate") && (
+									{may("power") && (
 										<td class="pick">
 											<input
 												type="checkbox"

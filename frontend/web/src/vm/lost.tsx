@@ -70,7 +70,7 @@ export function LostVM({vm}: {vm: VM}) {
 				{(data || error) && outlook(vm, data?.unrecoverable)}
 			</p>
 			<Buttons>
-				{vm.protected && may("operate") && <Button run={() => stopWaiting({name: vm.name})}>Stop</Button>}
+				{vm.protected && may("power") && <Button run={() => stopWaiting({name: vm.name})}>Stop</Button>}
 				{!vm.protected && data && !data.unrecoverable && (
 					<Admin run={() => recover(vm)}>{vm.template ? "Move to another node" : "Start on another node"}</Admin>
 				)}

@@ -172,7 +172,7 @@ export const bootOnce = (vm: Target) =>
 // Power has a button for each of some actions that the VM's state allows.
 export const Power = ({vm, only}: {vm: Target; only: Action[]}) => (
 	<>
-		{may("operate") &&
+		{may("power") &&
 			only
 				.filter(a => actions[a].can(vm))
 				.map(a => (

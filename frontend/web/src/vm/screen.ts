@@ -90,7 +90,7 @@ export class Screen {
 			h(
 				"div",
 				{class: "buttons"},
-				may("operate") && [
+				may("console") && [
 					button("Ctrl-Alt-Del", () => this.ctrlAltDel()),
 					keys,
 					button("Send", () => this.press(combinations[keys.value]!)),
@@ -132,7 +132,7 @@ export class Screen {
 				? `The VM is ${stateOf(vm)}.`
 				: !this.connected
 					? "Connecting to the screen..."
-					: may("operate")
+					: may("console")
 						? "Keys and pointer go to the guest. Shift-Esc releases the keyboard."
 						: "You are watching.",
 		)
@@ -153,7 +153,7 @@ export class Screen {
 			`wss://${location.host}${url("GET /v1/vms/{name}/screen", {name: this.name, node: this.node || undefined})}`,
 		)
 		this.rfb = rfb
-		rfb.viewOnly = !may("operate")
+		rfb.viewOnly = !may("console")
 		rfb.scaleViewport = this.scaled
 		rfb.showDotCursor = true // the guest draws its own pointer, or none
 		rfb.background = "none"

@@ -7,7 +7,7 @@ import {ask, dialog, warn} from "../ui/dialog"
 import {asName} from "../ui/form"
 import {useEvents, useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {Admin, Await, Button, Buttons, Hint, Owner, Section, Table} from "../ui/parts"
+import {Admin, Await, Button, Buttons, Entitled, Hint, Section, Table} from "../ui/parts"
 import {clone} from "./actions"
 import {exportOVA} from "./export"
 import {editSchedule} from "./settings"
@@ -121,7 +121,7 @@ export function Snapshots({vm}: {vm: VM}) {
 			title="Snapshots"
 			actions={
 				<Buttons>
-					{may("operate") && (
+					{may("snapshot") && (
 						<Button disabled={!support.possible} run={() => take(vm, support["max-name"])}>
 							Take a snapshot
 						</Button>
@@ -188,30 +188,39 @@ export function Snapshots({vm}: {vm: VM}) {
 							<Buttons>
 								{!s.backup && (
 									<>
-										<Owner disabled={!!s.problem} run={() => revert(vm, s)}>
+										<Entitled to="revert" disabled={!!s.problem} run={() => revert(vm, s)}>
 											Revert
-										</Owner>
-										<Owner
+										</Entitled>
+										<Entitled
+											to="restore"
 											disabled={!!s.problem}
 											label={`Browse the files of ${s.name}`}
 											run={() => browseFiles(`${name}@${s.name}`, ofVM(name, {snapshot: s.name}))}
 										>
 											Browse files
-										</Owner>
+										</Entitled>
 										<Admin disabled={!!s.problem} label={`Clone ${s.name}`} run={() => clone(vm, s.name)}>
 											Clone
 										</Admin>
 										<Admin disabled={!!s.problem} label={`Export ${s.name}`} run={() => exportOVA(vm, s.name)}>
 											Export
 										</Admin>
-										<Owner label={`Edit ${s.name}`} run={() => edit(vm, s, support["max-name"]).then(all.reload)}>
+										<Entitled
+											to="revert"
+											label={`Edit ${s.name}`}
+											run={() => edit(vm, s, support["max-name"]).then(all.reload)}
+										>
 											Edit
-										</Owner>
+										</Entitled>
 									</>
 								)}
-								<Owner label={`Delete ${s.name}`} run={() => removeSnapshot(vm, s.name).then(all.reload)}>
+								<Entitled
+									to="revert"
+									label={`Delete ${s.name}`}
+									run={() => removeSnapshot(vm, s.name).then(all.reload)}
+								>
 									Delete
-								</Owner>
+								</Entitled>
 							</Buttons>,
 						])}
 					/>
