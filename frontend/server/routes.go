@@ -179,15 +179,16 @@ func (r *routes) register(api huma.API, op *huma.Operation, handler any) {
 			out = f.Call([]reflect.Value{reflect.ValueOf(ctx), in})
 			err, _ = out[1].Interface().(error)
 		}
+		var answer any
+		if err == nil && !empty {
+			answer, err = visibleAnswer(ctx, out[0].Elem().Field(0).Interface())
+		}
 		if err != nil {
 			e := errorFor(auth.From(ctx), r.locateVolume(ctx, op.Path, in.Interface(), err))
 			r.server.hideInError(userOf(ctx), e)
 			return nil, e
 		}
-		if empty {
-			return nil, nil
-		}
-		return out[0].Elem().Field(0).Interface(), nil
+		return answer, nil
 	})
 	if empty {
 		success.Content = nil

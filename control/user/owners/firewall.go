@@ -75,8 +75,12 @@ func nicEdit(nic bundle.NIC) v1.Edit {
 // already has a tag of the owner that selects a group.
 func (m *Manager) decidingTags(b *bundle.Bundle, u users.User, template *bundle.VM) []string {
 	var others []string
-	for _, x := range m.Users.Keys().Users {
+	k := m.Users.Keys()
+	for _, x := range k.Users {
 		others = append(others, x.Tags...)
+	}
+	for _, g := range k.ActiveGroups() {
+		others = append(others, g.Tags...)
 	}
 	for _, l := range b.Logins {
 		for _, g := range l.Groups {

@@ -26,10 +26,11 @@ func (m *Manager) Usage(ctx context.Context, u users.User) (v1.QuotaUsage, error
 	if account := m.Users.Keys().User(u.Name); account != nil {
 		q.Quota = account.Quota
 	}
-	if !isOwner(u) {
+	owner, owns := m.asOwner(u)
+	if !isOwner(u) || !owns {
 		return q, nil
 	}
-	for _, v := range m.Locator.List(ctx, u) {
+	for _, v := range m.Locator.List(ctx, owner) {
 		d := v.Latest()
 		if d.Template {
 			continue
@@ -122,10 +123,13 @@ func admit(q v1.QuotaUsage, more v1.Resources) error {
 }
 
 // CheckResize fails if growing a VM's memory to size would exceed the owner's quota. An owner without a quota is
-// not limited.
+// not limited, nor is a VM that the user merely operates.
 func (m *Manager) CheckResize(ctx context.Context, u users.User, name string, size uint64) error {
 	v, err := m.VMs.Find(name)
 	if account := m.Users.Keys().User(u.Name); err != nil || account == nil || account.Quota == (v1.Quota{}) || size <= memoryOf(&v) {
+		return nil
+	}
+	if owner, owns := m.asOwner(u); !owns || !owner.Sees(v.Latest().Tags) {
 		return nil
 	}
 	q, err := m.Usage(ctx, u)

@@ -24,6 +24,9 @@ func checkGranter(ctx context.Context, before, change keys.Directory) error {
 	if !limited || own.All().Role() == v1.RoleAdminister {
 		return nil
 	}
+	if account := before.User(by.Name); account != nil && account.Quota != (v1.Quota{}) {
+		own = withoutQuotaRights(own)
+	}
 	for _, d := range []keys.Directory{before, before.Merge(change)} {
 		for _, changed := range change.Users {
 			u := d.User(changed.Name)
@@ -51,6 +54,15 @@ func checkGranter(ctx context.Context, before, change keys.Directory) error {
 	return nil
 }
 
+// withoutQuotaRights leaves out the rights that a quota limits. Whoever got them would have them without that limit.
+func withoutQuotaRights(a keys.Access) (rest keys.Access) {
+	for _, g := range a {
+		g.Rights &^= keys.RightCreate | keys.RightResize | keys.RightRevert | keys.RightRestore
+		rest = append(rest, g)
+	}
+	return rest
+}
+
 // concerns reports whether a change has a group, or its role.
 func concerns(change keys.Directory, g *keys.Group) bool {
 	for _, changed := range change.Groups {
@@ -71,5 +83,5 @@ func beyond(by User, what string, lacking keys.Rights) error {
 	if names := lacking.Names(); len(names) > 0 {
 		rights = strings.Join(names, ", ")
 	}
-	return errcode.Forbidden.New("the "+what+" has or would get rights that "+by.Name+" lacks for some VMs: "+rights, "ask an administrator")
+	return errcode.Forbidden.New("the "+what+" has or would get rights that "+by.Name+" lacks for some VMs, or has only within a quota: "+rights, "ask an administrator")
 }
