@@ -144,14 +144,19 @@ func consoleLogin(n *node.Node) func(user, password string) error {
 		if err != nil {
 			n.Log.Errorf("only the users of the bundle are known: %v", err)
 		}
-		k = k.With(changes)
-		if u := k.User(user); u == nil || u.Password == "" || !keys.CheckPassword(password, u.Password) {
-			return errors.New("wrong user name or password")
-		} else if role := k.Access(u).All().Role(); role != v1.RoleAdminister {
-			return fmt.Errorf("the console is for the role %s; %s has %s, which is enough for the web page", v1.RoleAdminister, u.Name, role)
-		}
-		return nil
+		return checkConsoleUser(k.With(changes).Directory, user, password)
 	}
+}
+
+func checkConsoleUser(d keys.Directory, user, password string) error {
+	u := d.User(user)
+	if u == nil || u.Password == "" || !keys.CheckPassword(password, u.Password) {
+		return errors.New("wrong user name or password")
+	}
+	if role := d.Access(u).All().Role(); role != v1.RoleAdminister {
+		return fmt.Errorf("the console is for the role %s; %s has %s, which is enough for the web page", v1.RoleAdminister, u.Name, role)
+	}
+	return u.CheckEnabled(time.Now())
 }
 
 // logURL logs the address of the web page.
