@@ -34,7 +34,7 @@ var notFileReaders = map[string]string{
 	"ctl/try/emulator":           "prepares an emulator's disks",
 	"config/vmimport":            "writes the OVF environment",
 	"control/imports/vsphere":    "speaks SOAP; its own tests bound the answers",
-	"ctl/vmexport":               "writes images",
+	"control/vm/vmexport":        "writes images",
 	"frontend/server":            "compresses answers",
 	"memory/zpool":               "reads what it has compressed",
 	"storage/iscsi":              "speaks iSCSI",
