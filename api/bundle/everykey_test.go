@@ -29,6 +29,8 @@ node:
     scope: node
   lldp: false
   resync-rate: 200M
+  migration-rate: 500M
+  banner: For authorized use only.
   drivers: main/drivers
   site: east
   swap:

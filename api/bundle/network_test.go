@@ -36,7 +36,7 @@ func TestProblemsOfVLANsRoutesAndFirewalls(t *testing.T) {
 		rule("{allow: []}"):                             "in[0].allow: bad value: found nothing",
 		rule("{allow: tcp, from: }"):                    "in[0].from: bad value: found nothing",
 		rule("{allow: tcp, to: 10.0.0.1}"):              "in[0].to: bad value: that end is the guest",
-		rule("{allow: 443}"):                            "expected a service such as tcp/443",
+		rule("{allow: 443}"):                            "expected a service such as https, tcp/443",
 		rule("{allow: tcp/90-80}"):                      "expected a service",
 		rule("{allow: tcp/65536}"):                      "expected a service",
 		rule("{allow: gre/1}"):                          "expected a service",

@@ -73,7 +73,7 @@ func TestFewPlacesBypassTheFilter(t *testing.T) {
 		}
 	}
 	require.Equal(t, []string{
-		"main.go", "cli/progress.go", "cli/textwriter.go",
+		"main.go", "cli/execute.go", "cli/textwriter.go",
 		"command/netcmd/capture.go",  // pcap, which it refuses to a terminal
 		"command/nodecmd/monitor.go", // top clears the screen
 		"command/trycmd/try.go",      // a node's serial console
