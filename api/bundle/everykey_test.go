@@ -63,6 +63,7 @@ networks:
     uplinks: [eth2]
     addresses: [192.168.2.5/24]
     node-vlan: 6
+    former-names: [branch]
   - name: lab
     nat: 192.168.50.0/24
     nat-via: lan
