@@ -146,6 +146,7 @@ vms:
     start-delay: 2s
     tags: [shop, prod]
     notes: shop
+    folder: Shop/Web
     on-crash: keep
     on-poweroff: restart
     console:
