@@ -15,7 +15,6 @@ import (
 	"ringo/control/fault"
 	"ringo/control/replicated"
 	"ringo/internal/release"
-	"ringo/internal/vmid"
 	"ringo/node/snapshot"
 )
 
@@ -53,14 +52,6 @@ func (s *Manager) labelsAt(key string) []label {
 	}
 	all, _ := replicated.Decode[[]label](s.tables.Labels, key)
 	return all
-}
-
-// namesOf is the node's snapshot.Labels.
-func (s *Manager) namesOf(vm vmid.Ref, stored []snapshot.Snapshot) (names []string) {
-	for _, x := range applyLabels(stored, s.labelsAt(vm.Key())) {
-		names = append(names, x.name)
-	}
-	return names
 }
 
 // lockNames serializes the changes of the names of a VM's snapshots.

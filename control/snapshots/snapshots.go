@@ -44,7 +44,7 @@ type Tables struct {
 func NewManager(n *node.Node, events *event.Feed, tasks *task.Manager, locks *version.Locks, tables *Tables) *Manager {
 	s := &Manager{Node: n, Events: events, Tasks: tasks, Locks: locks, tables: tables}
 	if tables != nil {
-		n.Snapshots.SetLabels(s.namesOf)
+		n.Snapshots.SetLabels(nodeLabels{s})
 	}
 	return s
 }

@@ -156,3 +156,37 @@ func TestNoSnapshotGetsTheNameOfAnOrphan(t *testing.T) {
 		require.Contains(t, refused(t, http.StatusConflict, r.renameSnapshot("latest", "monday")).Found, "belongs to an earlier VM")
 	}, "east/1")
 }
+
+// The other node has none of this one's records, and the stored names are swapped.
+func TestSnapshotsKeepTheirNamesAndNotesInAnotherCluster(t *testing.T) {
+	onFakeClock(t, func(t *testing.T) {
+		i, ctx := install(t), t.Context()
+		a, b := i.AddStateful("a"), i.AddStateful("b")
+		ca, cb := a.As("ann"), b.As("ann")
+		_, err := ca.VMs().Define(ctx, v1.NewDefinition{Text: "{name: desk, memory: 8M, kernel: talk}"})
+		require.NoError(t, err)
+		take := func() {
+			completes(t, ca)(ca.Snapshots().Take(ctx, "desk", v1.NewSnapshot{Name: "latest", Notes: "as taken"}))
+			time.Sleep(time.Second)
+		}
+		take()
+		_, err = ca.Snapshots().Change(ctx, "desk", "latest", v1.SnapshotChange{Name: "monday", Notes: new("before the update")})
+		require.NoError(t, err)
+		take()
+
+		completes(t, ca)(ca.VMs().Migrate(ctx, "desk", client.Any, v1.Move{To: b.Address}))
+		all, err := cb.Snapshots().List(ctx, "desk")
+		require.NoError(t, err)
+		require.Len(t, all, 2)
+		require.Equal(t, []string{"monday", "before the update"}, []string{all[0].Name, all[0].Notes})
+		require.Equal(t, []string{"latest", "as taken"}, []string{all[1].Name, all[1].Notes})
+
+		// The first node still has the record from before.
+		_, err = cb.Snapshots().Change(ctx, "desk", "monday", v1.SnapshotChange{Name: "tuesday"})
+		require.NoError(t, err)
+		completes(t, cb)(cb.VMs().Migrate(ctx, "desk", client.Any, v1.Move{To: a.Address}))
+		all, err = ca.Snapshots().List(ctx, "desk")
+		require.NoError(t, err)
+		require.Equal(t, "tuesday", all[0].Name)
+	})
+}

@@ -109,7 +109,7 @@ func (m *Move) copySnapshots(ctx context.Context, progress func(done uint64)) er
 			err = snapshots.WriteCopy(name, moved, why, func(to relocate.Sink) error { return snapshots.SendCheckpoint(ctx, c.Volume, c.Size, counted(to)) })
 		}
 		if err != nil {
-			return fmt.Errorf("snapshot %s: %w", c.Shown, err)
+			return fmt.Errorf("snapshot %s: %w", c.Label.Name, err)
 		}
 	}
 	_, err := m.chain.Build(m.manager.Pools, func(i int, to relocate.Sink) error { return m.chain.Send(ctx, m.manager.Pools, i, counted(to)) })

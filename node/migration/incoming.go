@@ -129,6 +129,11 @@ func (d *destination) prepareLocal(h *migrate.Hello, t *hv.Traits, in *incoming,
 	if err := d.define(h, identity, in); err != nil {
 		return err
 	}
+	if m.Relabel {
+		if err := d.Snapshots.ReplaceLabels(h.VM, m.labels()); err != nil {
+			return fmt.Errorf("VM %s: %s cannot keep the new names and notes of its snapshots: %w", h.VM, d.Name(), err)
+		}
+	}
 	if h.Stopped {
 		in.Incoming, err = in.vm.ReceiveStopped(slices.Collect(maps.Keys(h.Disks)))
 		return err

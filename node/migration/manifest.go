@@ -29,6 +29,8 @@ type manifest struct {
 	Encrypted []string `json:"encrypted,omitempty"`
 	// Stored says that the destination must keep the VM's definition through a restart.
 	Stored bool `json:"stored,omitempty"`
+	// Relabel says that the destination may lack the labels of the snapshots, as it may be in another cluster.
+	Relabel bool `json:"relabel,omitempty"`
 }
 
 // movingSnapshot describes a snapshot, with the names that it gets on the destination.
@@ -38,13 +40,23 @@ type movingSnapshot struct {
 	Stays  bool   `json:"stays,omitempty"`  // the checkpoint is in a cluster pool, and is not copied
 	Bytes  uint64 `json:"bytes,omitempty"`  // the checkpoint's size
 	Usable bool   `json:"usable,omitempty"` // its definition is valid on the source
-	Shown  string `json:"shown,omitempty"`  // see snapshot.Checkpoint; an earlier release sends none
+	// Label is what users see of it on the source. An earlier release sends none.
+	Label snapshot.Label `json:"label,omitzero"`
 	// Files are the checksums of the files that the VM used, for a snapshot with memory.
 	Files map[string]string `json:"files,omitempty"`
 }
 
 // shown returns the name by which the source's users know the snapshot.
-func (s *movingSnapshot) shown() string { return cmp.Or(s.Shown, s.Snapshot) }
+func (s *movingSnapshot) shown() string { return cmp.Or(s.Label.Name, s.Snapshot) }
+
+// labels returns the labels of the snapshots, by the names with which they were taken.
+func (m *manifest) labels() map[string]snapshot.Label {
+	all := map[string]snapshot.Label{}
+	for _, s := range m.Snapshots {
+		all[s.Snapshot] = s.Label
+	}
+	return all
+}
 
 // movingVolume is a volume of a local pool.
 type movingVolume struct {

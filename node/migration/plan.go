@@ -152,11 +152,11 @@ func (p *plan) describeSnapshots() error {
 		a := c.About
 		s := movingSnapshot{
 			Snapshot: c.Snapshot, Pool: snapshot.PoolOf(p.mapper.volume(c.Volume)), Size: c.Size, Volumes: map[string]string{},
-			From: c.Volume, Bytes: c.Used, Shown: c.Shown,
+			From: c.Volume, Bytes: c.Used, Label: c.Label,
 		}
 		var invalid error
 		if s.Definition, invalid = p.mapper.definition([]byte(a.Definition)); invalid != nil {
-			return fmt.Errorf("VM %s: snapshot %s: %w", name, c.Shown, invalid)
+			return fmt.Errorf("VM %s: snapshot %s: %w", name, c.Label.Name, invalid)
 		}
 		_, invalid = p.VMs.Validate(name, []byte(a.Definition))
 		if s.Usable = invalid == nil; s.Usable && a.Memory > 0 {
@@ -172,7 +172,7 @@ func (p *plan) describeSnapshots() error {
 			recognized, shared = recognized || slices.Contains(p.latest.Volumes(), volume), shared || !p.isLocal(volume)
 		}
 		if shared && !p.sharesStorage {
-			p.found.add("its snapshot %s is on a cluster pool, with which it migrates only within its cluster, and once the upgrade is final", c.Shown)
+			p.found.add("its snapshot %s is on a cluster pool, with which it migrates only within its cluster, and once the upgrade is final", c.Label.Name)
 		}
 		s.Stays = !p.isLocal(c.Volume) && recognized && s.Definition == a.Definition
 		if err := p.Snapshots.CheckUnread(name, c.Snapshot); err != nil && !s.Stays { // it could not be deleted here afterwards
@@ -181,7 +181,9 @@ func (p *plan) describeSnapshots() error {
 		if c.Snapshot == v1.SavedState && !p.isLocal(c.Volume) && !s.Stays { // its checkpoint cannot have another name
 			p.found.add("it is hibernated, and its saved state on the cluster pool %s cannot be adapted to the other node; start it first", s.Pool)
 		}
-		p.checkpoints, p.manifest.Snapshots = append(p.checkpoints, c), append(p.manifest.Snapshots, s)
+		p.checkpoints = append(p.checkpoints, c)
+		p.manifest.Snapshots = append(p.manifest.Snapshots, s)
+		p.manifest.Relabel = !p.sharesStorage
 	}
 	return nil
 }

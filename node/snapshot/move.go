@@ -28,7 +28,7 @@ var ErrMoving = errcode.Conflict.New("its snapshots are being moved", "wait for 
 // Checkpoint describes the volume that has a snapshot's definition and memory.
 type Checkpoint struct {
 	Snapshot   string
-	Shown      string // the name by which users know it
+	Label      Label
 	Volume     string // POOL/NAME
 	Size, Used uint64
 	About      *checkpoint.About // nil if it cannot be read
@@ -39,12 +39,12 @@ type Checkpoint struct {
 // move: without its base, the next backup is a full one.
 func (m *Manager) Checkpoints(vm string) (all []Checkpoint, err error) {
 	list, err := m.List(vm)
-	shown := m.allShown(vm, list)
+	labels := m.allLabels(vm, list)
 	for i, s := range list {
 		if isBackup(s.Name) {
 			continue
 		}
-		c := Checkpoint{Snapshot: s.Name, Shown: shown[i], Volume: s.volume, Used: s.Takes, About: m.as(vm, s.about), Problem: s.Problem}
+		c := Checkpoint{Snapshot: s.Name, Label: labels[i], Volume: s.volume, Used: s.Takes, About: m.as(vm, s.about), Problem: s.Problem}
 		if s.about != nil {
 			c.Size = s.about.Size()
 		}
@@ -58,8 +58,8 @@ func (c *Checkpoint) Check(vm string) error {
 	if c.Problem == "" {
 		return nil
 	}
-	err := errcode.Conflict.Errorf("its snapshot %s is incomplete: %s", c.Shown, c.Problem)
-	return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(vm, c.Shown))
+	err := errcode.Conflict.Errorf("its snapshot %s is incomplete: %s", c.Label.Name, c.Problem)
+	return errcode.WithRemedy(err, remedy.DeleteSnapshot.ForItem(vm, c.Label.Name))
 }
 
 // Parts returns the snapshots of one volume, in the order of the checkpoints.

@@ -10,11 +10,31 @@ import (
 // Users can rename snapshots, but this package knows a snapshot only by the name with which it was taken. By now that
 // name may mean another one to the user. So every text for users takes its names from here.
 
-// Labels returns the name by which users know each of a VM's snapshots.
-type Labels func(vm vmid.Ref, all []Snapshot) []string
+// Label has the name and the notes by which users know a snapshot.
+type Label struct {
+	Name  string `json:"name"`
+	Notes string `json:"notes,omitempty"`
+}
+
+// Labels knows what users have changed of snapshots.
+type Labels interface {
+	// Of returns the label of each of a VM's snapshots.
+	Of(vm vmid.Ref, all []Snapshot) []Label
+	// Replace stores the labels of a VM's snapshots, which are given by the names with which they were taken.
+	Replace(vm string, labels map[string]Label) error
+}
 
 // SetLabels sets what knows the new names of snapshots.
 func (m *Manager) SetLabels(l Labels) { m.labels.Store(&l) }
+
+// ReplaceLabels gives a VM's snapshots the labels that they had in another cluster. The keys are the names with which they
+// were taken.
+func (m *Manager) ReplaceLabels(vm string, all map[string]Label) error {
+	if labels := m.labels.Load(); labels != nil {
+		return (*labels).Replace(vm, all)
+	}
+	return nil // a node without keys receives no VM
+}
 
 // shown returns the name by which users know a snapshot of a VM.
 func (m *Manager) shown(vm, name string) string {
@@ -34,24 +54,32 @@ func (m *Manager) shownOwner(c listed, a *checkpoint.About) (vm, name string) {
 		return c.vm, m.shown(c.vm, c.name)
 	}
 	if r := m.remoteOwner(c, a); r != nil {
-		return r.Name, m.shownOf(vmid.Ref{ID: r.ID, Name: r.Name}, Snapshot{Name: c.name, Made: a.Made})[0]
+		return r.Name, m.labelsOf(vmid.Ref{ID: r.ID, Name: r.Name}, Snapshot{Name: c.name, Made: a.Made})[0].Name
 	}
 	return c.vm, c.name
 }
 
 // allShown is shown for each snapshot of a VM's List.
-func (m *Manager) allShown(vm string, all []Snapshot) []string {
-	identity, _ := m.env.VMs.Identity(vm) // the snapshots of a deleted VM go by its name
-	return m.shownOf(vmid.Ref{ID: identity.ID(), Name: vm}, all...)
-}
-
-// shownOf is allShown for a VM that may be on another node.
-func (m *Manager) shownOf(vm vmid.Ref, all ...Snapshot) (names []string) {
-	if labels := m.labels.Load(); labels != nil {
-		return (*labels)(vm, all)
-	}
-	for _, s := range all {
-		names = append(names, s.Name)
+func (m *Manager) allShown(vm string, all []Snapshot) (names []string) {
+	for _, l := range m.allLabels(vm, all) {
+		names = append(names, l.Name)
 	}
 	return names
+}
+
+// allLabels returns the label of each snapshot of a VM's List.
+func (m *Manager) allLabels(vm string, all []Snapshot) []Label {
+	identity, _ := m.env.VMs.Identity(vm) // the snapshots of a deleted VM go by its name
+	return m.labelsOf(vmid.Ref{ID: identity.ID(), Name: vm}, all...)
+}
+
+// labelsOf is allLabels for a VM that may be on another node.
+func (m *Manager) labelsOf(vm vmid.Ref, all ...Snapshot) (plain []Label) {
+	if labels := m.labels.Load(); labels != nil {
+		return (*labels).Of(vm, all)
+	}
+	for _, s := range all {
+		plain = append(plain, Label{s.Name, s.Notes})
+	}
+	return plain
 }
