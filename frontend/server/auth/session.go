@@ -46,6 +46,9 @@ func (s *session) end() time.Time {
 	return end
 }
 
+// isListed reports whether the session is valid, or has a download that has outlasted it. Somebody may want to end that.
+func (s *session) isListed(now time.Time) bool { return now.Before(s.end()) || s.streams > 0 }
+
 // BeginSession starts a session, and sets its cookie.
 func (a *Authenticator) BeginSession(w http.ResponseWriter, c Client, u *keys.User) v1.Session {
 	return a.beginSession(w, c, u, nil)
@@ -110,7 +113,7 @@ func (a *Authenticator) end(id string) {
 func (a *Authenticator) begin(c Client, u *keys.User, g *login.Grant, now time.Time) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	maps.DeleteFunc(a.sessions, func(_ string, s *session) bool { return !now.Before(s.end()) })
+	maps.DeleteFunc(a.sessions, func(_ string, s *session) bool { return !s.isListed(now) })
 	if len(a.sessions) >= maxSessions {
 		a.evict()
 	}
@@ -128,7 +131,7 @@ func (a *Authenticator) evict() {
 	for _, s := range a.sessions {
 		counts[s.user.Name]++
 	}
-	delete(a.sessions, slices.MinFunc(slices.Collect(maps.Keys(a.sessions)), func(x, y string) int {
+	a.end(slices.MinFunc(slices.Collect(maps.Keys(a.sessions)), func(x, y string) int {
 		s, o := a.sessions[x], a.sessions[y]
 		return cmp.Or(counts[o.user.Name]-counts[s.user.Name], s.used.Compare(o.used))
 	}))
@@ -138,19 +141,19 @@ func (a *Authenticator) evict() {
 func (a *Authenticator) use(id string, now time.Time) *Identity {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	who := a.identifySession(id, now)
-	if who != nil {
-		who.live.used = now
-	}
-	return who
-}
-
-// identifySession gives the identity of a session; nil if it has ended. The caller holds mu.
-func (a *Authenticator) identifySession(id string, now time.Time) *Identity {
 	s := a.sessions[id]
 	if s == nil || !now.Before(s.end()) {
 		return nil
 	}
+	who := a.identifySession(id, s)
+	if who != nil {
+		s.used = now
+	}
+	return who
+}
+
+// identifySession gives the identity of a session; nil if its user has lost access. The caller holds mu.
+func (a *Authenticator) identifySession(id string, s *session) *Identity {
 	k := a.keys()
 	u := k.User(s.user.Name)
 	if s.grant != nil {

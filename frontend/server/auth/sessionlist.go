@@ -44,7 +44,10 @@ func (a *Authenticator) eachSession(who *Identity, f func(id string, x v1.Listed
 	defer a.mu.Unlock()
 	node, now := a.keys().Name, time.Now()
 	for id, s := range a.sessions {
-		if other := a.identifySession(id, now); other != nil && who.manages(other) {
+		if !s.isListed(now) {
+			continue
+		}
+		if other := a.identifySession(id, s); other != nil && who.manages(other) {
 			f(id, v1.ListedSession{
 				ID: s.name, User: other.Name, Node: node, From: s.client.Address, Client: s.client.Agent,
 				Begun: s.begun.UTC().Truncate(time.Millisecond), Used: s.used.UTC().Truncate(time.Second),
