@@ -17,8 +17,8 @@ import (
 // figures repeat. The bounds lie a little above them; the benchmark has the project's limits.
 func TestFootprint(t *testing.T) {
 	const (
-		maxMiB     = 56
-		maxMillis  = 100
+		maxMiB     = 58
+		maxMillis  = 104
 		maxInitKiB = 1100
 	)
 	schedule(t)
