@@ -101,7 +101,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.LeaveCluster:               "leave it first, with ringoctl node leave",
 	remedy.ListAddressSets:            "ringoctl firewall address-set list shows them",
 	remedy.ListAlertRules:             "ringoctl alert rule list shows them",
-	remedy.ListAlerts:                 "ringoctl alert list shows the objects of the open alerts",
+	remedy.ListAlerts:                 "ringoctl alert list shows the open alerts, with their IDs and objects",
 	remedy.ListBackupJobs:             "ringoctl backup job list shows them",
 	remedy.ListBackupTargets:          "ringoctl backup target list shows them",
 	remedy.ListBackupsAt:              "see ringoctl backup list {quoted subject}",

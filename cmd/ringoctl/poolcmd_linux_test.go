@@ -40,7 +40,7 @@ func TestClusterPoolCommands(t *testing.T) {
 	require.Contains(t, ok(t, "pool", "create", "tank", "east/1", "b:data"), "copies of new volumes: 2")
 	require.Equal(t, "tank: has a:data now\n", ok(t, "pool", "add", "tank", "a:data"))
 	ok(t, "pool", "remove", "tank", "a:data")
-	require.Regexp(t, `REMARK +KIND +COPIES +DEGRADED\nmain .* local +- +-\ntank +b:data,east/1 .* cluster +2 +0\n`, ok(t, "pool", "list"))
+	require.Regexp(t, `REMARK +KIND +COPIES +DEGRADED +NODE\nmain .* local +- +- +a\ntank +b:data,east/1 .* cluster +2 +0 +-\nmain .* local +- +- +b\n`, ok(t, "pool", "list"))
 
 	ok(t, "volume", "upload", write(t, strings.Repeat("base", 1<<18)), "tank/base")
 	require.Regexp(t, `LUN b:data .*\n  from a +via b\n  from b +direct\nLUN east/1 .*site east\n  from a +direct; paths: .* active\n`, ok(t, "pool", "show", "tank"))

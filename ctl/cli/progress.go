@@ -28,14 +28,15 @@ const (
 // pipe.
 type Progress struct {
 	out         io.Writer
-	what        string
+	what, step  string
+	stepBegan   time.Time // or the phase; the speed is counted from then
 	begun, last time.Time
 	done        uint64
 	ResumedAt   uint64 // what an earlier run has done
 }
 
 func NewProgress(out io.Writer, what string) *Progress {
-	p := &Progress{what: OneLine(what), begun: time.Now()}
+	p := &Progress{what: OneLine(what), begun: time.Now(), stepBegan: time.Now()}
 	if IsTerminal(out) {
 		p.out = controlWriter(TextOnly(out).(textWriter))
 	}
@@ -49,6 +50,11 @@ func (w controlWriter) Write(p []byte) (int, error) { return w.waiting.write(w.r
 
 // ShowTask draws a task's progress. Of one that has no total, it draws the step and the time, after a second.
 func (p *Progress) ShowTask(t v1.Task) {
+	if step := OneLine(t.Step); step != p.step {
+		p.step = step
+		p.done = 0
+		p.stepBegan = time.Now()
+	}
 	if t.Total > 0 && t.Unit == "" {
 		p.Show(t.Done, t.Total)
 		return
@@ -58,21 +64,25 @@ func (p *Progress) ShowTask(t v1.Task) {
 		return
 	}
 	p.last = now
-	line := p.what
-	if t.Step != "" {
-		line += ": " + OneLine(t.Step)
-	}
+	line := p.title()
 	if t.Total > 0 {
 		line += fmt.Sprintf(", %d of %d", t.Done, t.Total)
 	}
 	fmt.Fprintf(p.out, "\r%s, %v \x1b[K", limits.Cut(line, maxTaskLine), now.Sub(p.begun).Round(time.Second))
 }
 
+func (p *Progress) title() string {
+	if p.step == "" {
+		return p.what
+	}
+	return p.what + ": " + p.step
+}
+
 // Show draws how much is done.
 func (p *Progress) Show(done, total uint64) {
 	now := time.Now()
 	if done < p.done { // a second phase, such as the conversion after an upload
-		p.begun, p.ResumedAt = now, 0
+		p.stepBegan, p.ResumedAt = now, 0
 	}
 	p.done = done
 	if p.out == nil || total == 0 || done < total && now.Sub(p.last) < drawTime {
@@ -81,8 +91,8 @@ func (p *Progress) Show(done, total uint64) {
 	p.last = now
 	part := float64(min(done, total)) / float64(total)
 	filled := int(part * barWidth)
-	speed := float64(done-min(done, p.ResumedAt)) / max(now.Sub(p.begun).Seconds(), 0.001)
-	fmt.Fprintf(p.out, "\r%s [%s%s] %3.0f%%  %s of %s, %s/s%s \x1b[K", p.what,
+	speed := float64(done-min(done, p.ResumedAt)) / max(now.Sub(p.stepBegan).Seconds(), 0.001)
+	fmt.Fprintf(p.out, "\r%s [%s%s] %3.0f%%  %s of %s, %s/s%s \x1b[K", limits.Cut(p.title(), maxTaskLine),
 		strings.Repeat("=", filled), strings.Repeat(" ", barWidth-filled), 100*part, Size(done), Size(total), Size(speed), TimeLeft(done, total, speed))
 }
 

@@ -52,3 +52,16 @@ func TestATaskWithoutBytesShowsItsStepAndTime(t *testing.T) {
 		require.Equal(t, "\rdrain b: web?, 1 of 4, 3s \x1b[K", drawnAfter(0, &terminal))
 	})
 }
+
+func TestEachStepOfATaskHasItsOwnBarAndSpeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var terminal strings.Builder
+		p := &Progress{out: &terminal, what: "drain b", begun: time.Now()}
+		p.ShowTask(v1.Task{Step: "VM db, 1 of 2", Done: 1 << 20, Total: 2 << 20})
+		drawnAfter(time.Minute, &terminal)
+		p.ShowTask(v1.Task{Step: "VM web, 2 of 2"})
+		drawnAfter(2*time.Second, &terminal)
+		p.ShowTask(v1.Task{Step: "VM web, 2 of 2", Done: 4 << 20, Total: 8 << 20})
+		require.Regexp(t, `^\rdrain b: VM web, 2 of 2 \[=+ +\]  50%  4M of 8M, 2M/s, 2s left`, drawnAfter(0, &terminal))
+	})
+}

@@ -94,7 +94,11 @@ func TestDrainMovesOrNamesEveryVMAndBringsThemBack(t *testing.T) {
 		require.Regexp(t, "db: migrated to [bc]", report)
 		require.NotContains(t, placements(t, r.Nodes[0]), "db@a:running")
 
-		require.Equal(t, "db: is back", completes(t, r.a)(r.a.Cluster().Failback(ctx)))
+		failback, err := r.a.Cluster().Failback(ctx)
+		require.Equal(t, "db: is back", completes(t, r.a)(failback, err))
+		failback, err = r.a.Tasks().Get(ctx, failback.ID)
+		require.NoError(t, err)
+		require.Greater(t, failback.Total, uint64(mib), "the bytes of the VM, and not the number of VMs")
 		r.advance(0, 1)
 		require.False(t, r.Nodes[0].Cluster(t).Members[0].Away)
 		require.Contains(t, completes(t, r.a)(r.a.Cluster().Failback(ctx)), "no VM has left")

@@ -93,6 +93,22 @@ func TestTheDashboardDoesNotCallTheUnknownWell(t *testing.T) {
 	p.Wait(`/Needs attention: .*Backups/.test(document.querySelector(".verdict")?.textContent)`)
 }
 
+// The text of such an alert may be about a problem that is solved, and advise to replace a disk.
+func TestTheDashboardOnlyCountsAlertsThatAwaitConfirmation(t *testing.T) {
+	t.Parallel()
+	p := logIn(t, servertest.New(t, withPage(t)))
+	p.Eval(`{
+		const inner = fetch
+		const open = [{severity: "critical", text: "Outdated words", unconfirmed: true}, {severity: "warning", text: "Present words"}]
+		window.fetch = async (path, ...rest) => String(path).endsWith("v1/alerts") ? Response.json({open}) : inner(path, ...rest)
+	}`)
+	p.Click("Dashboard")
+	p.See("Present words")
+	card := p.Eval(`document.querySelector("section[aria-label=Alerts]").textContent`)
+	require.Contains(t, card, "1 awaiting confirmation")
+	require.NotContains(t, card, "Outdated words")
+}
+
 // TestByKeyboardAlone acts on the VMs of other nodes with the palette and the context menu.
 func TestByKeyboardAlone(t *testing.T) {
 	t.Parallel()
@@ -120,6 +136,10 @@ func TestByKeyboardAlone(t *testing.T) {
 	p.Wait(`location.hash === "#/vms/shop"`)
 	nodes[2].FindVM("shop")
 
+	run("main pool", "main")
+	p.Wait(`location.hash.includes("/storage/pools/main")`)
+	run("banner", "Login banner") // a section of another view
+	p.Wait(`location.hash === "#/users"`)
 	run("new pool", "New pool")
 	p.See("Disks of a, for its own VMs")
 	p.Key("Escape")
@@ -127,6 +147,9 @@ func TestByKeyboardAlone(t *testing.T) {
 	p.Wait(`location.hash === "#/storage/trash"`)
 
 	p.Eval(`[...document.querySelectorAll(".tree a")].find(a => a.textContent === "on-b").focus()`)
+	p.Key("ArrowUp")
+	require.NotEqual(t, "on-b", p.Eval(`document.activeElement.textContent`))
+	p.Key("ArrowDown")
 	p.Key("ContextMenu")
 	p.Wait(`document.querySelector("[role=menu]")?.ariaLabel === "on-b"`)
 	p.RequireNoBarriers()

@@ -108,7 +108,7 @@ func TestANewVMWithASecondDisk(t *testing.T) {
 	p.Choose("Install from", "No medium")
 	p.Choose("Firmware", "BIOS")
 	p.Click("Add a disk")
-	p.Fill("Size of disk 1", "2")
+	p.Fill("Size of further disk 1", "2")
 	p.Click("Start now")
 	p.See("Disks: 1 GiB in main, 2 GiB in main. It stays off.")
 	p.Picture("new-second-disk")

@@ -1,6 +1,7 @@
 package nodesim
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -9,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/internal/release"
 )
 
@@ -93,5 +94,32 @@ func TestTheKeysOfProcessorsAndCOM2WaitForTheUpgrade(t *testing.T) {
 				require.ErrorContains(t, err, "0.5")
 			}
 		}
+	})
+}
+
+func TestNoRebootLeavesAVMOffForLackOfRoom(t *testing.T) {
+	scenario(t, layout{kind: oneArray, nodes: 1, lunSize: 16 * mib}, func(t *testing.T, w *world) {
+		a := w.machines[0]
+		for _, name := range []string{"db", "web"} {
+			w.addReserving(a, name, 60)
+			w.must(a, http.MethodPost, "/v1/vms/"+name+"/start", nil)
+		}
+		set := func(key, value string) {
+			w.must(a, http.MethodPatch, "/v1/vms/web", v1.VMPatch{Edits: []v1.Edit{{Op: v1.EditSet, Key: key, Value: value}}})
+		}
+		refuses := func(why string) {
+			err := w.ask(a, http.MethodPost, "/v1/vms/web/reboot", v1.GuestShutdown{Force: true})
+			require.ErrorContains(t, err, "was not rebooted")
+			require.ErrorContains(t, err, why)
+			require.Equal(t, v1.StateRunning, w.listed(a, "web").State)
+		}
+		set("cpu-reservation", "101")
+		refuses("has 100 % of 160 % left")
+
+		set("cpu-reservation", "60")
+		node, err := client.Get[v1.Node](t.Context(), a.api, "/v1/node")
+		require.NoError(t, err)
+		set("memory", fmt.Sprint(node.Memory.Total>>20, "M"))
+		refuses("memory")
 	})
 }

@@ -2,6 +2,7 @@ package vm
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"ringo/api/bundle"
@@ -74,4 +75,21 @@ func (h *HA) admitLocal(v *VM) error {
 		return nil
 	}
 	return c.AdmitLocal(v.Name(), h.Capacity(), h.capacity(v), h.LocalCPUs(), CPUClaimOf(v.Latest()))
+}
+
+// checkRoomForReboot refuses a reboot after which the VM would stay off, because its pending changes need CPUs or RAM
+// that the node lacks. An HA VM is not refused, since the cluster starts it on another node then.
+func (v *VM) checkRoomForReboot() error {
+	if v.IsHA() {
+		return nil
+	}
+	next, m := v.Latest(), v.manager
+	err := m.cpus.fits(v, next)
+	if has, needs := fixedMemory(v.Definition()), fixedMemory(next); err == nil && needs > has {
+		err = refusal(next, m.env.Memory.Fits(needs-has, 0))
+	}
+	if err != nil {
+		return fmt.Errorf("VM %s was not rebooted, since it could not start with its pending changes: %w", v.Name(), err)
+	}
+	return nil
 }

@@ -28,14 +28,27 @@ type cpuClaims struct {
 
 // claim replaces a VM's claim by the one of a definition. After an error it keeps the old one.
 func (c *cpuClaims) claim(v *VM, d *bundle.VM) error {
-	wanted := CPUClaimOf(d)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err := c.fitsLocked(v, d); err != nil {
+		return err
+	}
+	c.setLocked(v, CPUClaimOf(d))
+	return nil
+}
+
+// fits says why claim would refuse now.
+func (c *cpuClaims) fits(v *VM, d *bundle.VM) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fitsLocked(v, d)
+}
+
+func (c *cpuClaims) fitsLocked(v *VM, d *bundle.VM) error {
 	others := c.sumLocked(func(other *VM) bool { return other != v })
-	if key, why := wanted.Lack("this node", c.cpus, others); why != "" {
+	if key, why := CPUClaimOf(d).Lack("this node", c.cpus, others); why != "" {
 		return d.Problem(key, ErrNoCPU, "VM %s %s", d.Name, why)
 	}
-	c.setLocked(v, wanted)
 	return nil
 }
 

@@ -65,7 +65,13 @@ func (v *VM) BeginShutdown(o ShutdownOptions) (*GuestShutdown, error) {
 			return nil
 		case l.job != noJob && (o.Reboot || m.State() == hv.StatePaused):
 			return errBusy(v, l.job)
-		case m.State() == hv.StatePaused:
+		}
+		if o.Reboot {
+			if err := v.checkRoomForReboot(); err != nil {
+				return err
+			}
+		}
+		if m.State() == hv.StatePaused {
 			if err := m.Resume(); err != nil {
 				return err
 			}

@@ -108,14 +108,14 @@ func testTwoBootDisks(t *testing.T, later bool) {
 		if later {
 			ringoctl(t, "vm", "create", "idle", "--memory", "64M", "--disk", "16M", "--firmware", "bios", "--network", "none", "--set", "autostart=false", "--start")
 			ringoctl(t, "node", "mirror-boot-disk", "nvme1n1")
-			await(t, `(?m)^main +nvme0n1p\d,nvme1n1p\d .* 2 +0$`, "pool", "list")
+			await(t, `(?m)^main +nvme0n1p\d,nvme1n1p\d .* 2 +0 +\S+$`, "pool", "list")
 		}
 	})
 	step("second", func(t *testing.T, lan blankLAN) {
 		bootFrom(t, lan, b, c)
 		counts(t, "xx")
 		ringoctl(t, "node", "replace-boot-disk", "nvme1n1")
-		await(t, `(?m)^main +nvme0n1p\d,nvme1n1p\d .* 2 +0$`, "pool", "list")
+		await(t, `(?m)^main +nvme0n1p\d,nvme1n1p\d .* 2 +0 +\S+$`, "pool", "list")
 	})
 	step("replacement", func(t *testing.T, lan blankLAN) {
 		bootFrom(t, lan, c)

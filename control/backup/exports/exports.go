@@ -60,10 +60,11 @@ type Manager struct {
 
 type export struct {
 	*snapshot.Export
-	owner string
-	keyed bool // it is a standby's, or another backup program's
-	gate  *access.Gate
-	turn  chan struct{} // holds a token during a download, since exportHeap covers only one
+	snapshot string // as its user has named it; "" for the VM as it is
+	owner    string
+	keyed    bool // it is a standby's, or another backup program's
+	gate     *access.Gate
+	turn     chan struct{} // holds a token during a download, since exportHeap covers only one
 
 	imageSizes atomic.Pointer[[]int64] // of the disks in its OVA; nil until they are measured
 }
@@ -75,6 +76,7 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 		return v1.Export{}, err
 	}
 	vmName = vm.Name
+	shown := n.Snapshot
 	if n.Snapshot, err = s.VMs.Snapshots.Stored(vmName, n.Snapshot); err != nil {
 		return v1.Export{}, err
 	}
@@ -107,7 +109,7 @@ func (s *Manager) Open(ctx context.Context, vmName string, n v1.NewExport) (v1.E
 		return v1.Export{}, err
 	}
 	s.describe(x)
-	e := &export{Export: x, owner: n.Owner, keyed: n.Key != "", turn: make(chan struct{}, 1)}
+	e := &export{Export: x, snapshot: shown, owner: n.Owner, keyed: n.Key != "", turn: make(chan struct{}, 1)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.gate = access.NewGate(func() { _ = s.end(e) })

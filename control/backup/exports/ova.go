@@ -41,7 +41,7 @@ func (s *Manager) startMeasuring(u users.User, vmName string, e *export) (*task.
 	if err := vmexport.CheckOVA(&e.Export.Export); err != nil {
 		return nil, errcode.Conflict.New(err.Error(), "leave that disk out")
 	}
-	return s.Tasks.OfVM(vmName).StartReserving(u.Name, "prepare an OVA of VM "+vmName, ovaHeap, func(ctx context.Context, t *task.Task) error {
+	return s.Tasks.OfVM(vmName).StartReserving(u.Name, "prepare an OVA of VM "+e.title(vmName, "@"), ovaHeap, func(ctx context.Context, t *task.Task) error {
 		if err := e.use(ctx, func() error { return e.measure(ctx, t) }); err != nil {
 			_ = s.end(e)
 			return err
@@ -63,6 +63,14 @@ func (e *export) measure(ctx context.Context, t *task.Task) error {
 	}
 	e.imageSizes.Store(&sizes)
 	return nil
+}
+
+// title appends the name of the export's snapshot, if it has one, to that of its VM.
+func (e *export) title(vmName, separator string) string {
+	if e.snapshot == "" {
+		return vmName
+	}
+	return vmName + separator + e.snapshot
 }
 
 // counter counts the bytes that are written to it.
@@ -110,7 +118,7 @@ func (s *Manager) WriteOVA(ctx context.Context, u users.User, vmName, id string,
 		return err
 	}
 	defer s.Heap.Give(ovaHeap)
-	return s.runAsTask(ctx, u, vmName, "export VM "+vmName+" as an OVA", func(ctx context.Context, t *task.Task) error {
+	return s.runAsTask(ctx, u, vmName, "export VM "+e.title(vmName, "@")+" as an OVA", func(ctx context.Context, t *task.Task) error {
 		err := e.use(ctx, func() error { return e.writeOVA(ctx, t, *sizes, begin) })
 		return cmp.Or(err, s.end(e))
 	})
@@ -123,5 +131,5 @@ func (e *export) writeOVA(ctx context.Context, t *task.Task, sizes []int64, begi
 	for i := range images {
 		images[i].Size = sizes[i]
 	}
-	return vmexport.WriteOVA(begin(x.Definition.Name+".ova", vmexport.OVASize(x, images)), x, images)
+	return vmexport.WriteOVA(begin(e.title(x.Definition.Name, "-")+".ova", vmexport.OVASize(x, images)), x, images)
 }

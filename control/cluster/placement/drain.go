@@ -36,9 +36,20 @@ type Drainer struct {
 	Drained    replicated.Table // for each node, where its VMs have gone
 }
 
+// Progress is told which VM migrates, and how many of its bytes have been sent. A task is one.
+type Progress interface {
+	SetStep(text string, total uint64)
+	Progress(done, total uint64)
+}
+
+// beginVM announces VM number i of n, which counts from 0.
+func beginVM(p Progress, name string, i, n int) {
+	p.SetStep(fmt.Sprintf("VM %s, %d of %d", name, i+1, n), 0)
+}
+
 // Drain migrates this node's VMs to the nodes on which the cluster would start them. The report lists the VMs that
 // moved, and the VMs that the request left out. The error lists each VM that could not move, with the reason.
-func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress func(done, total uint64)) (report string, err error) {
+func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress Progress) (report string, err error) {
 	if !d.Check {
 		if err := m.Node.VMs.AwaitPostCopy(ctx); err != nil {
 			return "", err
@@ -58,9 +69,10 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 	var stay []error
 	for i, v := range vms {
 		name, selector := v.vm.Name(), v.vm.Ref().Selector()
+		beginVM(progress, name, i, len(vms))
 		k, following := m.Cluster.Member.VM(selector), companions(v.need, vms[i+1:])
 		migrate := func(to string) error {
-			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check, KeepStored: true})
+			err := m.Migrations.Migrate(ctx, u, v.vm, "", migration.Options{To: to, Check: d.Check, KeepStored: true, Progress: progress.Progress})
 			if err == nil && d.Check {
 				lines = append(lines, name+": can migrate to "+to)
 			} else if err == nil {
@@ -82,7 +94,6 @@ func (m *Drainer) Drain(ctx context.Context, u users.User, d v1.Drain, progress 
 		if err != nil {
 			stay = append(stay, errors.New(advice.Append(name+": "+err.Error(), advice.Find(err))))
 		}
-		progress(uint64(i+1), uint64(len(vms)))
 	}
 	moved, err := m.moveSecondaries(ctx, d.Check)
 	lines = append(lines, moved...)

@@ -84,7 +84,7 @@ func (m *Drainer) Begin() {
 
 // Failback migrates back the VMs that the last drain or restart moved away. A VM whose migration fails stays in
 // the record, so Failback can be repeated.
-func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done, total uint64)) (report string, err error) {
+func (m *Drainer) Failback(ctx context.Context, u users.User, progress Progress) (report string, err error) {
 	if _, err := m.Cluster.Membership(); err != nil {
 		return "", err
 	}
@@ -95,7 +95,8 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 	var failed []error
 	for i, selector := range selectors {
 		v := findDrained(all, selector, left[selector])
-		outcome, err := m.bringBack(ctx, u, v, left[selector])
+		beginVM(progress, cmp.Or(v.Name, nameOf(selector)), i, len(selectors))
+		outcome, err := m.bringBack(ctx, u, v, left[selector], progress)
 		if err != nil {
 			failed = append(failed, err)
 		} else {
@@ -103,7 +104,6 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 			delete(left, selector)
 			m.setDrained(left)
 		}
-		progress(uint64(i+1), uint64(len(selectors)))
 	}
 	if len(selectors) == 0 {
 		lines = []string{"no VM has left this node by a drain"}
@@ -115,14 +115,14 @@ func (m *Drainer) Failback(ctx context.Context, u users.User, progress func(done
 }
 
 // bringBack migrates a drained VM to this node, and says what has become of it.
-func (m *Drainer) bringBack(ctx context.Context, u users.User, v v1.VM, d drainedVM) (outcome string, err error) {
+func (m *Drainer) bringBack(ctx context.Context, u users.User, v v1.VM, d drainedVM, progress Progress) (outcome string, err error) {
 	self, began := m.Cluster.Self, time.Now()
 	selector := vmid.Ref{ID: vmid.ID(v.ID), Name: v.Name}.Selector()
 	if v.Node == "" {
 		return "is on no node any more", nil
 	}
 	if v.Node != self {
-		err = m.Migrations.Between(ctx, u, selector, v.Node, self, false, nil)
+		err = m.Migrations.Between(ctx, u, selector, v.Node, self, false, progress.Progress)
 	}
 	if err == nil {
 		return "is back", nil

@@ -63,7 +63,7 @@ func (m *Manager) StartDrain(ctx context.Context, u users.User, d v1.Drain) (*ta
 		}
 	}
 	return m.Tasks.ForceStart(u.Name, what, 0, func(ctx context.Context, t *task.Task) error {
-		report, err := m.Drainer.Drain(ctx, u, d, t.Progress)
+		report, err := m.Drainer.Drain(ctx, u, d, t)
 		switch sole := m.checkCopies(); {
 		case sole == nil:
 		case !d.Check || d.Force:
@@ -102,7 +102,7 @@ func (m *Manager) StartFailback(ctx context.Context, u users.User) (*task.Task, 
 		return nil, err
 	}
 	return m.Tasks.ForceStart(u.Name, "failback to "+m.Cluster.Self, 0, func(ctx context.Context, t *task.Task) error {
-		report, err := m.Drainer.Failback(ctx, u, t.Progress)
+		report, err := m.Drainer.Failback(ctx, u, t)
 		t.SetResult(report)
 		return err
 	})
@@ -130,8 +130,14 @@ func (m *Manager) PowerButton(ctx context.Context) error {
 		m.Log.Logf(log.LevelWarn, "%s", fault.Summary(err))
 	}
 	m.Rollout.Cancel()
-	return m.shutDown(ctx, m.Cluster.SystemUser(), func(_, _ uint64) {}, m.Node.PowerOff)
+	return m.shutDown(ctx, m.Cluster.SystemUser(), unwatched{}, m.Node.PowerOff)
 }
+
+// unwatched is the progress of work that has no task.
+type unwatched struct{}
+
+func (unwatched) SetStep(string, uint64)  {}
+func (unwatched) Progress(uint64, uint64) {}
 
 func (m *Manager) startShutdown(request context.Context, u users.User, force bool, pre version.Precondition, what string, last func(context.Context) error) (*task.Task, error) {
 	if err := pre.Check(m.Boot); err != nil {
@@ -143,12 +149,12 @@ func (m *Manager) startShutdown(request context.Context, u users.User, force boo
 	return m.Tasks.ForceStart(u.Name, what+" of the node", 0, func(ctx context.Context, t *task.Task) error {
 		m.Rollout.Cancel()
 		<-request.Done()
-		return m.shutDown(ctx, u, t.Progress, last)
+		return m.shutDown(ctx, u, t, last)
 	})
 }
 
 // shutDown evacuates the node, and calls last, which powers it off or restarts it.
-func (m *Manager) shutDown(ctx context.Context, u users.User, progress func(done, total uint64), last func(context.Context) error) error {
+func (m *Manager) shutDown(ctx context.Context, u users.User, progress placement.Progress, last func(context.Context) error) error {
 	defer m.Node.BeginGoingDown()()
 	if !wait.Sleep(ctx, replyDelay) {
 		return ctx.Err()
@@ -162,7 +168,7 @@ func (m *Manager) shutDown(ctx context.Context, u users.User, progress func(done
 
 // evacuate migrates the HA VMs away from a node that is about to go down. VMs that cannot migrate are shut down
 // with the node.
-func (m *Manager) evacuate(ctx context.Context, u users.User, progress func(done, total uint64)) {
+func (m *Manager) evacuate(ctx context.Context, u users.User, progress placement.Progress) {
 	u.Expires = time.Time{} // the node goes down even if the credentials expire, so its migrations must go on too
 	ctx, cancel := context.WithTimeout(ctx, evacuateTimeout)
 	defer cancel()

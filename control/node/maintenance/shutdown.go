@@ -111,7 +111,7 @@ func (s *Shutdown) batteryLow(ctx context.Context, u bundle.UPS, r ups.Reading) 
 		s.Log.Logf(log.LevelWarn, "the node migrates its HA VMs away: %s", plan.Reason)
 		plan.Within /= 2
 		draining, cancel := context.WithTimeout(ctx, plan.Within)
-		s.Maintenance.evacuate(draining, s.Cluster.SystemUser(), func(_, _ uint64) {})
+		s.Maintenance.evacuate(draining, s.Cluster.SystemUser(), unwatched{})
 		cancel()
 	} else if _, err := s.begin(ctx, plan); err == nil || errors.Is(err, member.ErrShuttingDown) {
 		return

@@ -103,7 +103,7 @@ func (r *Updater) run(ctx context.Context, u users.User, t *task.Task, plan *rol
 		return r.Maintenance.restartLive(ctx, nil)
 	}
 	r.report(rolling.RestartStep(r.Cluster.Self))
-	return r.Maintenance.shutDown(ctx, u, func(uint64, uint64) {}, r.Node.Restart)
+	return r.Maintenance.shutDown(ctx, u, unwatched{}, r.Node.Restart)
 }
 
 // installOnSelf gives this node the image, and reports whether it is to restart live.

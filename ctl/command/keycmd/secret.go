@@ -8,7 +8,7 @@ import (
 
 	"ringo/api/bundle"
 	"ringo/api/client"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 	"ringo/internal/certfile"
 	"ringo/internal/limits"
@@ -38,7 +38,7 @@ func NewCertificate() *cobra.Command {
 	table := cli.TableOf((*client.Client).Access, client.Access.Certificates, []any{"NAME", "HOSTS", "EXPIRES", "ISSUER", "ONLY ON"}, func(c *v1.Certificate) []any {
 		return []any{c.Name, strings.Join(c.Hosts, ","), c.Expires.Local().Format(time.DateOnly), c.Issuer, c.Node}
 	})
-	return table.Group("certificate", "install TLS certificates for the web page", "list the certificates",
+	return table.Group("certificate", "install TLS certificates for the web page", "list the cluster's certificates and those of the node that answers; --on shows another node's",
 		requestCommand(), installCommand(), cancelRequestCommand(),
 		&cobra.Command{Use: "set CHAIN.pem [KEY.pem]", Aliases: []string{"create"}, Short: "add or renew a certificate on all nodes of the cluster", Args: cli.Between(1, 2), RunE: cli.OnNode(setCertificate)},
 		cli.Irreversible("The certificate $1 and its private key are deleted from all nodes.", &cobra.Command{Use: "delete NAME", Aliases: []string{"remove"}, Short: "delete a certificate", Args: cli.Exactly(1), RunE: cli.OnNode(func(cmd *cobra.Command, c *client.Client, args []string) error {

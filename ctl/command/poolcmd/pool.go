@@ -10,7 +10,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/errcode"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/config/settings"
 	"ringo/ctl/cli"
 	"ringo/ctl/command/settingscmd"
@@ -86,17 +86,25 @@ func New() *cobra.Command {
 }
 
 func listCommand() *cobra.Command {
-	list := cli.TableOf((*client.Client).Volumes, client.Volumes.Pools,
-		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED"}, func(p *v1.Pool) []any {
+	list := cli.TableOf((*client.Client).Volumes, client.Volumes.ClusterPools,
+		[]any{"NAME", "DEVICE", "SIZE", "FREE", "VOLUMES", "REMARK", "KIND", "COPIES", "DEGRADED", "NODE"}, func(p *v1.Pool) []any {
 			line := []any{p.Name, p.Device, cli.Size(p.Size), cli.Size(p.Free), p.Volumes, remark(p)}
 			if p.Copies == 0 { // a plain pool; scripts rely on its released KIND
-				return append(line, "local", "", "")
+				return append(line, "local", "", "", homeOf(p))
 			}
-			return append(line, kindOf(p), p.Copies, p.DegradedVolumes)
-		}).List("list", "list the pools")
-	list.Long = "List the pools. KIND is cluster for a pool that all nodes use, and local for a pool of this node.\n" +
+			return append(line, kindOf(p), p.Copies, p.DegradedVolumes, homeOf(p))
+		}).List("list", "list the pools of the whole cluster; with --on, those that one node reaches")
+	list.Long = "List the pools. KIND is cluster for a pool that all nodes use, and local for a pool of one NODE.\n" +
 		"A pool with no number under COPIES is a plain pool: it has one disk, no mirror and no checksums."
 	return list
+}
+
+// homeOf returns the node of a pool that only one member of a cluster has.
+func homeOf(p *v1.Pool) string {
+	if p.Cluster || p.Nodes == nil || len(*p.Nodes) == 0 {
+		return ""
+	}
+	return (*p.Nodes)[0].Node
 }
 
 func remark(p *v1.Pool) string {

@@ -12,7 +12,7 @@ import (
 
 	"ringo/api/client"
 	"ringo/api/keys"
-	"ringo/api/v1"
+	v1 "ringo/api/v1"
 	"ringo/ctl/cli"
 )
 
@@ -108,8 +108,8 @@ const tagHelp = "limit the role view, operate or own to the VMs with this tag; m
 
 func New() *cobra.Command {
 	table := &cli.Table[v1.User]{
-		Head: []any{"USER", "ROLE", "TAGS", "TOTP", "STATUS", "QUOTA"}, Row: func(u *v1.User) []any {
-			return []any{u.Name, u.Role, u.Tags, totpOf(u), statusOf(u), quotaText(u.Quota)}
+		Head: []any{"USER", "ROLE", "TAGS", "TOTP", "STATUS", "QUOTA", "GROUPS"}, Row: func(u *v1.User) []any {
+			return []any{u.Name, u.Role, u.Tags, totpOf(u), statusOf(u), quotaText(u.Quota), u.Groups}
 		},
 		Fetch: func(cmd *cobra.Command, args []string) (all []v1.User, err error) {
 			err = withAccounts(func(cmd *cobra.Command, a accounts, _ []string) (err error) {

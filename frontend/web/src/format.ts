@@ -90,6 +90,10 @@ const roleNames: Record<string, string> = {
 }
 export const roleName = (role = ""): string => roleNames[role] ?? role
 
+// rolesOf describes the roles of a session. The one role of a member of groups says too little, so it names those.
+export const rolesOf = ({role, groups}: {role: string; groups?: string[]}): string =>
+	groups?.length && role !== "administer" ? `in ${groups.join(", ")}` : roleName(role)
+
 // Marked has the fields that a node's VM and a VM in the cluster's overview share.
 export interface Marked {
 	state: string

@@ -133,7 +133,8 @@ export function AccountView() {
 						>
 							<Facts
 								list={[
-									["Role", roleName(s.role)],
+									["Role", s.groups?.length && s.role !== "administer" ? "Those of the groups" : roleName(s.role)],
+									["Access", s.role === "none" && "None. Ask an administrator for a role, then reload this page."],
 									["Groups", s.groups?.join(", ")],
 									["Rights", s.role !== "administer" && s.rights?.join(", ")],
 									["Limited to VMs with the tags", s.tags?.join(", ")],

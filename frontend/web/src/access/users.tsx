@@ -132,6 +132,14 @@ const expired = ({expires}: User): boolean => !!expires && Date.parse(expires) <
 const statusOf = (u: User): string =>
 	u.disabled ? "disabled" : expired(u) ? "expired" : u.expires ? `until ${moment(u.expires)}` : "enabled"
 
+const isOnlyMember = (u: User): boolean => u.role === "none" && !!u.groups?.length
+
+// vmsOf says which VMs a user without tags sees.
+function vmsOf(u: User): string {
+	if (isOnlyMember(u)) return "by groups"
+	return u.role === "monitor" || u.role === "none" ? "none" : "all"
+}
+
 function edit(user: User, networks: string[]) {
 	const {name, totp, expires} = user,
 		required = !!user["require-totp"],
@@ -205,8 +213,8 @@ export function UsersView() {
 							head={["Name", "Role", "VMs", "Groups", "Quota", "Two-factor", "Status", ""]}
 							rows={all.map(u => [
 								u.name,
-								roleName(u.role),
-								u.tags?.length ? <Tags tags={u.tags} /> : u.role === "monitor" || u.role === "none" ? "none" : "all",
+								isOnlyMember(u) ? "By groups" : roleName(u.role),
+								u.tags?.length ? <Tags tags={u.tags} /> : vmsOf(u),
 								u.groups?.join(", "),
 								u.quota &&
 									`${u.quota.vcpus} vCPUs, ${size(u.quota.memory ?? 0)} memory, ${size(u.quota.space ?? 0)} space`,

@@ -38,13 +38,13 @@ const Severity = ({of}: {of: Pick<Schema["Alert"], "severity" | "silenced" | "un
 export function AlertsLink() {
 	const open =
 		useLoad(() => api("GET /v1/alerts", {node: serving}), [], 2 * every).data?.open.filter(
-			a => !a.silenced && !a.ended && !a.acknowledged,
+			a => !a.silenced && !a.ended && !a.acknowledged && !a.unconfirmed,
 		) ?? []
 	return (
 		<a
 			href={to("alerts")}
 			data-count={open.length || undefined}
-			class={open.some(a => a.severity === "critical" && !a.unconfirmed) ? "critical" : undefined}
+			class={open.some(a => a.severity === "critical") ? "critical" : undefined}
 		>
 			Alerts
 		</a>

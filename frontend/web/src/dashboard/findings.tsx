@@ -34,21 +34,25 @@ const linked = (href: string, name: string, text: string): Content => (
 	</>
 )
 
+// problemsOf gives a node's first problem in words, and counts the others.
+const problemsOf = ({problems: [first = "", ...others]}: Schema["Health"]): string =>
+	reword(first) + (others.length ? ` (and ${count(others.length)} more)` : "")
+
 function ofMember(m: Schema["Member"]): Finding | false {
 	if (m.problem) return critical(linked(to("cluster"), m.name, "no answer"))
 	const view = on(m.name, to("node"))
 	if (m.away) return warning(linked(view, m.name, "in maintenance mode"))
-	return !m.witness && !m.health.ok && warning(linked(view, m.name, some(m.health.problems.length, "problem")))
+	return !m.witness && !m.health.ok && warning(linked(view, m.name, problemsOf(m.health)))
 }
 
 export function ofNodes(): Report {
 	const {cluster: c, node, lost} = state
 	const silent = lost && critical("The node that serves this page does not answer, so all of this may be outdated.")
 	if (!c) {
-		const problems = node?.health.problems.length ?? 0
+		const troubled = !!node?.health.problems.length
 		return {
 			summary: "One node, in no cluster",
-			findings: present(silent, problems > 0 && warning(linked(to("node"), node!.name, some(problems, "problem")))),
+			findings: present(silent, troubled && warning(linked(to("node"), node!.name, problemsOf(node!.health)))),
 		}
 	}
 	const suspension = c["ha-suspension"]
@@ -66,7 +70,8 @@ export function ofNodes(): Report {
 
 function ofVM(vm: Listed): Finding | false {
 	const {state: now, reason} = statusOf(vm)
-	const isDown = hasFailed(vm) || !!vm.unplaced || now === "unknown"
+	const isHeld = now === "paused" && !!reason // not by a user
+	const isDown = hasFailed(vm) || !!vm.unplaced || now === "unknown" || isHeld
 	if (!isDown && now !== "waiting") return false
 	return (isDown ? critical : warning)(
 		<>
@@ -125,18 +130,23 @@ export function ofBackups({all, missing}: Gathered<Schema["BackupStatus"]>): Rep
 	}
 }
 
+// ofAlerts only counts the alerts that no node reports any more. Their texts and their advice may be outdated.
 export function ofAlerts({open}: Schema["Alerts"]): Report {
-	const heard = open.filter(a => !a.silenced && !a.ended && !a.acknowledged && a.severity !== "info")
+	const unheeded = open.filter(a => !a.silenced && !a.ended && !a.acknowledged && a.severity !== "info")
+	const current = unheeded.filter(a => !a.unconfirmed)
+	const unconfirmed = unheeded.length - current.length
 	const acknowledged = open.filter(a => a.acknowledged && !a.silenced && !a.ended).length
 	const silenced = open.filter(a => a.silenced).length
 	return {
 		summary: join(
-			heard.length ? some(heard.length, "open alert") : "No open alert",
+			current.length ? some(current.length, "open alert") : "No open alert",
+			unconfirmed && `${unconfirmed} awaiting confirmation`,
 			acknowledged && `${acknowledged} acknowledged`,
 			silenced && `${silenced} silenced`,
 		),
-		findings: heard.map(a =>
-			(a.severity === "critical" && !a.unconfirmed ? critical : warning)(
+		neutral: unconfirmed > 0,
+		findings: current.map(a =>
+			(a.severity === "critical" ? critical : warning)(
 				<>
 					{a.node && nodes().length > 1 && `${a.node}: `}
 					{sentence(reword(a.text, a))} <RemedyButton remedy={a.remedy} node={a.node} />

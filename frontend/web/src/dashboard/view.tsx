@@ -15,7 +15,7 @@ import {type Finding, ofAlerts, ofBackups, ofNodes, ofStorage, ofVMs, type Repor
 const maxLines = 5 // of each list
 
 // In ms. The state of the backups grows with the number of VMs, and a failed one also raises an alert.
-const alertsEvery = 10_000
+const alertsEvery = 5000
 const backupsEvery = 60_000
 
 interface Part {

@@ -27,7 +27,13 @@ function rowsOf(groups: Group[], direction: Direction) {
 }
 
 function NICRules({state, all}: {state?: Schema["NICFirewall"]; all: Group[]}) {
-	if (!state) return <p class="none">No group applies to it, so nothing is dropped.</p>
+	if (!state)
+		return (
+			<p class="none">
+				No group applies to it, so nothing is dropped. A group of the <a href={here("firewall")}>firewall</a> applies if
+				it has one of the VM's tags, or if the NIC names it.
+			</p>
+		)
 	const missing = state.groups.filter(name => !all.some(g => g.name === name))
 	if (missing.length) return <p class="wrong">It drops everything, since there is no group {missing.join(", ")}.</p>
 	const groups = state.groups.map(name => all.find(g => g.name === name)!)

@@ -1,6 +1,9 @@
 // What the palette finds for a search.
+import {api, serving} from "../api"
 import {stateOf, to} from "../format"
-import {arrival, changed, may, nodes, visit} from "../state"
+import {addressOfNetwork} from "../node/networks"
+import {arrival, changed, may, nodes, seesNode, visit} from "../state"
+import {addressOf, homeOf} from "../storage/all"
 import type {Command} from "../ui/commands"
 import {fromAfar} from "../vm/commands"
 import {allVMs, type Listed, show} from "../vm/inventory"
@@ -53,6 +56,47 @@ function places(): Entry[] {
 	return [...views, ...reachable.map(({name}) => ({label: name, where: "Node", run: () => visit(name, to("node"))}))]
 }
 
+const sectionWait = 3000 // ms for which a view may load before it has a section
+
+// reveal scrolls to the section with a title, as soon as the view has it.
+function reveal(title: string): void {
+	const scroll = () => {
+		const heading = [...document.querySelectorAll("main h2")].find(h => h.textContent === title)
+		heading?.scrollIntoView()
+		if (heading) observer.disconnect()
+	}
+	const observer = new MutationObserver(scroll)
+	observer.observe(document.body, {childList: true, subtree: true})
+	setTimeout(() => observer.disconnect(), sectionWait)
+	scroll()
+}
+
+const topics = (): Entry[] =>
+	allowedViews().flatMap(view =>
+		(view.topics ?? []).map(label => ({
+			label,
+			where: view.label,
+			run: () => arrival(go(to(view.id))).then(() => reveal(label)),
+		})),
+	)
+
+// loadResources returns an entry for each pool and each network of the cluster.
+export async function loadResources(): Promise<Entry[]> {
+	if (!seesNode()) return []
+	const [pools, networks] = await Promise.all([
+		api("GET /v1/pools", {node: serving, query: {cluster: true}}),
+		api("GET /v1/networks", {node: serving, query: {cluster: true, brief: true}}),
+	])
+	return [
+		...pools.map(p => ({label: p.name, where: homeOf(p) ? `Pool on ${homeOf(p)}` : "Pool", run: go(addressOf(p))})),
+		...[...Map.groupBy(networks, n => n.name)].map(([label, namesakes]) => ({
+			label,
+			where: "Network",
+			run: go(addressOfNetwork(namesakes)),
+		})),
+	]
+}
+
 // ofVMs finds the VMs that some words name, and those of their commands that the other words name.
 function ofVMs(words: string[]): {exact: Entry[]; others: Entry[]} {
 	const isExact = (vm: Listed) => words.includes(vm.name.toLowerCase())
@@ -76,18 +120,25 @@ function ofVMs(words: string[]): {exact: Entry[]; others: Entry[]} {
 
 const placeOf = (vm: Listed): string => (vm.node && nodes().length > 1 ? ` on ${vm.node}` : "")
 
+const wordsOf = (text: string): string[] => text.toLowerCase().split(/\s+/).filter(Boolean)
+
+// among returns the entries that have all words of a text. An empty text has none.
+export function among(all: Entry[], text: string): Entry[] {
+	const words = wordsOf(text)
+	return words.length ? all.filter(e => words.every(w => begins(`${e.label} ${e.where}`, w))).slice(0, maxEntries) : []
+}
+
 // search returns the best entries first. inView has the result of controlsInView, and shown is that view.
 export function search(text: string, inView: Entry[], shown?: View): Entry[] {
-	const words = text.toLowerCase().split(/\s+/).filter(Boolean)
+	const words = wordsOf(text)
 	if (!words.length) return places()
 	const create = may("create") ? [{label: "New VM", where: "VMs", run: newVM}] : []
 	const elsewhere = allowedViews()
 		.filter(v => v !== shown)
 		.flatMap(commandsOf)
-	const general = [...places(), ...inView, ...create, ...elsewhere].filter(e =>
-		words.every(w => begins(`${e.label} ${e.where}`, w)),
-	)
+	const general = among([...places(), ...inView, ...create, ...elsewhere, ...topics()], text)
 	const inLabel = (e: Entry) => words.filter(w => begins(e.label, w)).length
 	const {exact, others} = ofVMs(words)
-	return [...exact, ...general.sort((a, b) => inLabel(b) - inLabel(a)), ...others].slice(0, maxEntries)
+	general.sort((a, b) => inLabel(b) - inLabel(a))
+	return [...exact, ...general, ...others].slice(0, maxEntries)
 }

@@ -1,7 +1,7 @@
 // The line above all views.
 import {AlertsLink} from "../alert/view"
 import {capacity} from "../cluster/capacity"
-import {percent, roleName, size, to} from "../format"
+import {percent, rolesOf, size, to} from "../format"
 import {may, seesNode, siteName, state} from "../state"
 import {useEvents} from "../ui/hooks"
 import {Button, Entitled} from "../ui/parts"
@@ -45,7 +45,7 @@ export function Header({toggleTree, logout}: {toggleTree(): void; logout(): void
 					New VM
 				</Entitled>
 				<a class="account" href={to("account")}>
-					{state.session?.user} ({roleName(state.session?.role)})
+					{state.session?.user} ({state.session && rolesOf(state.session)})
 				</a>
 				<Button look="quiet" run={logout}>
 					Log out

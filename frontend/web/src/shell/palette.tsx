@@ -3,8 +3,9 @@ import {render} from "preact"
 import {useLayoutEffect, useMemo, useState} from "preact/hooks"
 import {address, vmOf} from "../route"
 import {may} from "../state"
+import {useLoad} from "../ui/hooks"
 import {say} from "../ui/notes"
-import {controlsInView, type Entry, search} from "./entries"
+import {among, controlsInView, type Entry, loadResources, search} from "./entries"
 import {viewOf} from "./views"
 
 const title = "Go to or run"
@@ -14,11 +15,13 @@ function Palette({choose}: {choose(e: Entry): void}) {
 	const [text, setText] = useState("")
 	const [active, setActive] = useState(0)
 	const inView = useMemo(controlsInView, [])
-	// The entries change only with the text, so that no other one moves under Enter.
-	const found = useMemo(() => {
+	const resources = useLoad(loadResources)
+	// The order changes only with the text, so that no other entry moves under Enter.
+	const first = useMemo(() => {
 		const now = address()
 		return search(text, inView, vmOf(now) ? undefined : viewOf(now.path[0]))
 	}, [text])
+	const found = [...first, ...among(resources.data ?? [], text)]
 	useLayoutEffect(() => document.getElementById(idOf(active))?.scrollIntoView({block: "nearest"}), [active, text])
 	const onKeyDown = (e: KeyboardEvent) => {
 		const chosen = found[active]
@@ -65,7 +68,7 @@ function Palette({choose}: {choose(e: Entry): void}) {
 			</div>
 			{!found.length && (
 				<p class="none" role="status">
-					Nothing matches.
+					Nothing matches.{resources.error && " The pools and networks could not be searched."}
 				</p>
 			)}
 		</>

@@ -4,7 +4,7 @@ import {target} from "../api"
 import {installShown} from "../node/install"
 import {pollInterval} from "../overview"
 import {address, vmOf} from "../route"
-import {listen, may, poll, shownNode, siteName, state} from "../state"
+import {listen, may, nodes, poll, shownNode, siteName, state} from "../state"
 import {closeDialogs} from "../ui/dialog"
 import {useEvents, useInterval} from "../ui/hooks"
 import {errors, say} from "../ui/notes"
@@ -34,7 +34,11 @@ const SkipLink = ({to, children}: {to: string; children: string}) => (
 const Waiting = ({title}: {title: string}) => (
 	<>
 		<Head title={title} />
-		<Working>Loading… Waiting for {shownNode()}.</Working>
+		<Working>
+			{nodes().some(m => m.name === shownNode() && m.problem)
+				? `${shownNode()} has not answered the cluster lately. Trying to reach it…`
+				: `Loading… Waiting for ${shownNode()}.`}
+		</Working>
 	</>
 )
 
@@ -115,6 +119,7 @@ function Warnings() {
 				<Admin run={installShown}>Install on a disk</Admin>
 			</p>
 		)
+	if (!may("view")) return null // such a user has no stream
 	const text = state.lost
 		? `No connection to the node${state.cluster ? ` ${shownNode()}` : ""}. This page reconnects automatically.`
 		: state.loads?.warnings?.map(w => `Warning: ${w}.`).join(" ")
@@ -129,7 +134,8 @@ function Stale() {
 	useEvents("connection", "polled")
 	return target.stale && !state.lost ? (
 		<p class="lost stale" role="status">
-			The node has no quorum, so what it shows of the cluster may be outdated.
+			The node has no quorum, so its HA VMs cannot run, and what it shows of the cluster may be outdated. Bring the lost
+			nodes or their network back.
 		</p>
 	) : null
 }

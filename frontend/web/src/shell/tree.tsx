@@ -55,11 +55,27 @@ export function Tree(p: Props) {
 	)
 }
 
+// moveFocus gives the arrow keys their meaning in a tree: up and down go from row to row, left and right fold a branch.
+function moveFocus(e: KeyboardEvent): void {
+	const row = (e.target as Element).closest("li")
+	if (!row || e.altKey || e.ctrlKey || e.metaKey) return
+	const focus = (other: Element | null) =>
+		(other?.querySelector<HTMLElement>("a") ?? other?.querySelector("button"))?.focus()
+	const press = (verb: string) => row.querySelector<HTMLElement>(`button[aria-label^="${verb} "]`)?.click()
+	if (e.key === "ArrowDown") focus(row.nextElementSibling)
+	else if (e.key === "ArrowUp") focus(row.previousElementSibling)
+	else if (e.key === "ArrowLeft") press("Collapse")
+	else if (e.key === "ArrowRight") press("Expand")
+	else return
+	e.preventDefault()
+}
+
 const Scroller = (p: {chosen(): void; onScroll?(e: {currentTarget: Element}): void; children: Content}) => (
 	// biome-ignore lint/a11y: the clicks are those on the links inside, which the keyboard makes too
 	<div
 		class="tree"
 		onScroll={p.onScroll}
+		onKeyDown={moveFocus}
 		onClick={e => {
 			if ((e.target as Element).closest("a")) p.chosen()
 		}}

@@ -26,6 +26,8 @@ export interface View {
 	View: FunctionComponent<{path: string[]}>
 	allowed(): boolean
 	commands?(): Command[]
+	// topics are what the palette also finds the view by. One that is the title of a section leads to that section.
+	topics?: string[]
 	// ofNode says whether the view, with the rest of its path, shows one node.
 	ofNode?(path: string[]): boolean
 	// actsOn labels the choice of a node in a view of the whole cluster, whose dialogs make something on one node.
@@ -40,7 +42,7 @@ const inTabs = ([tab]: string[]) => !!tab
 const groups: View[][] = [
 	[
 		{id: "dashboard", label: "Dashboard", View: Dashboard, allowed: seesNode},
-		{id: "alerts", label: "Alerts", View: AlertsView, allowed: seesNode},
+		{id: "alerts", label: "Alerts", View: AlertsView, allowed: seesNode, topics: ["Silences", "Receivers", "Rules"]},
 		{id: "tasks", label: "Tasks", View: TasksView, allowed: viewer},
 		{id: "log", label: "Log", View: LogView, allowed: seesNode, ofNode: always},
 	],
@@ -83,12 +85,27 @@ const groups: View[][] = [
 			View: ClusterView,
 			allowed: viewer,
 			commands: clusterCommands,
+			topics: ["Drain a node"],
 			actsOn: "Act through",
 		},
-		{id: "node", label: "Node", View: NodeView, allowed: viewer, commands: nodeCommands, ofNode: always},
+		{
+			id: "node",
+			label: "Node",
+			View: NodeView,
+			allowed: viewer,
+			commands: nodeCommands,
+			ofNode: always,
+			topics: ["TLS certificates"],
+		},
 	],
 	[
-		{id: "users", label: "Users", View: UsersView, allowed: () => may("users")},
+		{
+			id: "users",
+			label: "Users",
+			View: UsersView,
+			allowed: () => may("users"),
+			topics: ["Groups", "Roles", "Sessions", "API tokens", "Secrets", "Directories", "Login banner"],
+		},
 		{id: "audit", label: "Audit log", View: AuditView, allowed: () => may("audit")},
 	],
 	[{id: "health", label: "Health", View: HealthView, allowed: () => may("monitor") && !may("view")}],

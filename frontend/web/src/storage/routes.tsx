@@ -74,6 +74,13 @@ function cell(l: LUN, r?: Schema["Route"]) {
 	)
 }
 
+// A snapshot's volumes keep the name with which it was taken, and which users may not know it by.
+function labelOf(v: Schema["VolumeDetails"]): string {
+	const {volume} = inPool(v.name)
+	if (v["snapshot-of"]) return `A snapshot of ${v["snapshot-of"]} (stored as ${volume})`
+	return volume
+}
+
 export function DegradedVolumes({pool}: {pool: Schema["PoolDetails"]}) {
 	const more = (pool["degraded-volumes"] ?? 0) - pool.degraded.length
 	return pool.degraded.length ? (
@@ -82,7 +89,7 @@ export function DegradedVolumes({pool}: {pool: Schema["PoolDetails"]}) {
 			<Table
 				head={["Volume", "Current copies", "Copies"]}
 				rows={pool.degraded.map(v => [
-					inPool(v.name).volume,
+					labelOf(v),
 					`${v["current-copies"] ?? 0} of ${v.copies}`,
 					v.legs.map(c => <Copy volume={v.name} copy={c} />),
 				])}

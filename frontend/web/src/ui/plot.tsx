@@ -24,9 +24,12 @@ const height = 150
 const powersOfTwo = Array.from({length: 50}, (_, i) => 2 ** i)
 const colour = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`)
 
-// tick writes a time of the axis; midnight is its date.
-function tick(seconds: number): string {
+const halfYear = 183 * 86_400 // seconds
+
+// tick writes a time of an axis that spans so many seconds. Midnight is its date, and on a long axis its month.
+function tick(seconds: number, span: number): string {
 	const text = moment(1000 * seconds)
+	if (span > halfYear) return text.slice(0, 7)
 	return text.endsWith(" 00:00:00") ? text.slice(5, 10) : text.slice(-8, seconds % 60 ? undefined : -3)
 }
 
@@ -62,7 +65,7 @@ function options(now: {current: Props}, pointed: (sample: number | null) => void
 			y: {range: (_, __, most) => [0, Math.max(now.current.least, most ?? 0) || 1]},
 		},
 		axes: [
-			{...axis, size: 24, space: 70, values: (_, ticks) => ticks.map(tick)},
+			{...axis, size: 24, space: 70, values: (_, ticks) => ticks.map(t => tick(t, now.current.seconds))},
 			{
 				...axis,
 				size: 72,

@@ -147,7 +147,7 @@ export function fromAfar(vm: Listed): [tabs: Command[], power: Command[], others
 	]
 }
 
-const tabsInMenu = [tabs.overview, tabs.screen, tabs.console]
+const tabsInMenu = [tabs.overview, tabs.screen, tabs.console, tabs.hardware]
 
 export const vmMenu = (vm: Listed) =>
 	withMenu(vm.name, () => {

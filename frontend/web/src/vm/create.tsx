@@ -371,7 +371,12 @@ function fields(f: Form<Values>) {
 								placeholder: isImage(v) ? "as image" : String(fittingDisk(r, v.pool) / GiB),
 							})}
 						</div>
-						<NewDisks disks={v.newDisks} pools={r.pools} home={v.pool} set={newDisks => f.set({newDisks})} />
+						<NewDisks
+							disks={v.newDisks}
+							pools={r.pools}
+							first={{pool: v.pool, size: fittingDisk(r, v.pool)}}
+							set={newDisks => f.set({newDisks})}
+						/>
 						{f.number("vcpus-max", "Maximum vCPUs", ...ranges["vcpus-max"], {placeholder: "automatic"})}
 						{f.check("agent", "Guest agent")}
 						{f.check("nested", "Nested virtualization")}
@@ -415,7 +420,7 @@ function fields(f: Form<Values>) {
 // summaryOf says in a sentence what the dialog will make.
 function summaryOf(v: Values): string {
 	const where = state.cluster && v.source !== "from" ? ` on ${v.node}` : ""
-	const begin = `${v.name || "The VM"} will be ${v.protect ? "an HA VM" : "a VM"}${where}`
+	const begin = `${v.name || "It"} will be ${v.protect ? "an HA VM" : "a VM"}${where}`
 	const end = v.start ? "It starts at once." : "It stays off."
 	if (isClone(v)) {
 		const kind = v.source === "from-template" ? v.mode : "full"

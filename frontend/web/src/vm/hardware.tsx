@@ -90,7 +90,7 @@ export const Pending = ({vm}: Props) =>
 					settingOf(c.key),
 					inWords(c.old),
 					inWords(c.new),
-					c.reason ?? "a stop and a start",
+					c.reason ?? "Reboot, or a stop and a start",
 				])}
 			/>
 		</Section>

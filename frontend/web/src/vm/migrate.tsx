@@ -42,7 +42,7 @@ const withSpace = (p: Schema["Pool"]) => [p.name, `${p.name}, ${size(p.free)} fr
 // otherNodes returns the members to which a VM can migrate.
 export const otherNodes = (from = state.node?.name) =>
 	(state.cluster?.members.filter(m => m.name !== from && !m.witness && !m.problem) ?? []).map(
-		m => [m.name, `${m.name}, ${size(m.memory.free)} free`] as const,
+		m => [m.name, `${m.name}, ${m.away ? "in maintenance mode" : `${size(m.memory.free)} free`}`] as const,
 	)
 
 function mappings(v: Values, sources: Sources) {
