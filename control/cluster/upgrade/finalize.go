@@ -27,6 +27,11 @@ var levelEffects = map[release.Level][]string{
 		"backups can be kept",
 		"replicas keep earlier recovery points, which take space in their pools",
 	},
+	release.Level05: {
+		"each VM gets an ID, by which its backups and replicas find it after a rename",
+		"snapshots without memory in local and cluster pools are converted, and take less space",
+		"writes to cluster volumes become stable at the guest's flush, and no longer each at once",
+	},
 }
 
 // Finalizer raises the release level of a node or its cluster, after which no node can go back.

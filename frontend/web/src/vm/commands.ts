@@ -99,7 +99,7 @@ function steps(vm: Known): Step[] {
 		},
 		{label: "Back up", run: backUp},
 		canChooseBoot && {label: "Start from…", role: "power", rare: true, run: bootOnce},
-		!stopped && mayHaveScreen(vm) && {label: "Screenshot", role: "console", rare: true, run: screenshot},
+		!stopped && mayHaveScreen(vm) && {label: "Screenshot", role: "view", rare: true, run: screenshot},
 		{label: "New snapshot", role: "snapshot", rare: true, run: takeSnapshot},
 		!inCluster && {label: "Migrate to another server", rare: true, run: migrate},
 		...guestSteps(vm),
