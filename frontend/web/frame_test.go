@@ -116,6 +116,7 @@ func TestByKeyboardAlone(t *testing.T) {
 	p := logIn(t, nodes[0])
 	p.See("on-c")
 	run := func(text, label string) {
+		p.Wait(`!document.querySelector("dialog[open]")`)
 		p.Key("Ctrl-k")
 		p.Wait(`document.activeElement.role === "combobox"`)
 		p.Type(text)
@@ -124,6 +125,8 @@ func TestByKeyboardAlone(t *testing.T) {
 		p.Picture("palette")
 		p.Key("Enter")
 	}
+	// A change of the address closes all dialogs, the palette included, a moment later. The title tells when it has.
+	arrives := func(title string) { p.Wait(`document.title.startsWith("` + title + ` - ")`) }
 	run("on-b start", "Start")
 	p.See("1 of 9 running")
 	require.Equal(t, "#/vms", p.Eval("location.hash"), "a start needs no other view")
@@ -133,13 +136,14 @@ func TestByKeyboardAlone(t *testing.T) {
 	p.Eval(`document.activeElement.select()`)
 	p.Type("shop")
 	p.Key("Enter")
-	p.Wait(`location.hash === "#/vms/shop"`)
+	arrives("shop")
 	nodes[2].FindVM("shop")
 
 	run("main pool", "main")
-	p.Wait(`location.hash.includes("/storage/pools/main")`)
+	arrives("Storage")
+	require.Contains(t, p.Eval("location.hash"), "/storage/pools/main")
 	run("banner", "Login banner") // a section of another view
-	p.Wait(`location.hash === "#/users"`)
+	arrives("Users")
 	run("new pool", "New pool")
 	p.See("Disks of a, for its own VMs")
 	p.Key("Escape")

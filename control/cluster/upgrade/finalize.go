@@ -30,7 +30,7 @@ var levelEffects = map[release.Level][]string{
 	release.Level05: {
 		"each VM gets an ID, by which its backups and replicas find it after a rename",
 		"snapshots without memory in local and cluster pools are converted, and take less space",
-		"writes to cluster volumes become stable at the guest's flush, and no longer each at once",
+		"writes to mirrored or checksummed cluster volumes become stable at the guest's flush, and no longer each at once",
 	},
 }
 
