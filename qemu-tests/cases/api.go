@@ -101,6 +101,7 @@ pools:
 			Manage: func(ctx context.Context, nodes []*qt.Managed) error {
 				vm := guestOn("web", v1.DefinedDisk{RAM: 1 << 20}, "travel-vendors")
 				vm.CPUID.Baseline = "x86-64-v3"
+				vm.CPUCap = capInBochs
 				return errors.Join(nodes[0].AwaitAPI(ctx), nodes[1].AwaitAPI(ctx), travel(ctx, nodes, vm, 2, v1.Move{Downtime: emulatedDowntime}, nil))
 			},
 		},
@@ -212,6 +213,10 @@ func hasAddress(ctx context.Context, n *qt.Managed, pattern string) error {
 // emulatedDowntime is in seconds. The link between emulated nodes carries some MiB a second,
 // so that a working guest would be slowed down for long to be moved within less.
 const emulatedDowntime = 1
+
+// capInBochs keeps a guest from saturating Bochs, in percent. A busy second there lasts longer than the 15 s for which a
+// migration's destination in QEMU waits, so one timeout of TCP would end the migration. Bochs skips idle time.
+const capInBochs = 25
 
 // postCopyDowntime is shorter than any round on that link.
 const postCopyDowntime = 0.001
