@@ -127,8 +127,8 @@ var vmKeys = table[VM]{
 		read: func(f field, v *VM) { v.Template = f.boolean() },
 	},
 	// `ringo-2` adds disks, NICs, `cloud-init`, a virtio console and `vsock`; `ringo-3` firmware, a screen and emulated devices;
-	// `ringo-4` what Windows and the BSDs expect. Default: the oldest that fits; `vm create`, `vm import` and the page write `ringo-4`
-	// in place of `ringo-3`.
+	// `ringo-4` what Windows and the BSDs expect; `ringo-5` clock registers for a nested Hyper-V. Default: the oldest that fits;
+	// `vm create`, `vm import` and the page write `ringo-4` in place of `ringo-3`.
 	// API: version of the virtual machine that the guest sees
 	{name: "machine", read: func(f field, v *VM) { v.Machine = choice(f, Machines()...) }},
 	// The SMBIOS UUID, to which licences are often bound. Default: derived from the name.

@@ -6,7 +6,7 @@ package main
 var plainKeys = []field{
 	{key: "name", kind: kindText, about: "Unique in the bundle. Required."},
 	{key: "template", kind: kindBool, about: "The VM is a template: it does not start, and new VMs are cloned from it. Default: false."},
-	{key: "machine", kind: kindText, canonical: canonicalChoice, about: "ringo-2 adds disks, NICs, cloud-init, a virtio console and vsock; ringo-3 firmware, a screen and emulated devices; ringo-4 what Windows and the BSDs expect. Default: the oldest that fits; vm create, vm import and the page write ringo-4 in place of ringo-3."},
+	{key: "machine", kind: kindText, canonical: canonicalChoice, about: "ringo-2 adds disks, NICs, cloud-init, a virtio console and vsock; ringo-3 firmware, a screen and emulated devices; ringo-4 what Windows and the BSDs expect; ringo-5 clock registers for a nested Hyper-V. Default: the oldest that fits; vm create, vm import and the page write ringo-4 in place of ringo-3."},
 	{key: "os", kind: kindText, canonical: canonicalChoice, implied: "linux", about: "windows changes these defaults: firmware: uefi, clock: local, hyper-v: true, bus: nvme, model: e1000e. Default: linux."},
 	{key: "memory", kind: kindSize, about: "RAM at boot, a multiple of 2M. With UEFI, less than 64M logs a warning at each start. Without memory-min and memory-max, all of it is reserved. Required."},
 	{key: "memory-min", kind: kindSize, about: "RAM that the node never reclaims, from 32M to memory. A VM whose minimum is below its maximum is dynamic. Default: memory."},
