@@ -182,7 +182,7 @@ packages_of() {
 	tshark) echo tshark ;;
 	openssh) echo libaudit1 libgssapi-krb5-2 libpam0g libselinux1 libssl3 libsystemd0 libwrap0 ;;
 	opensmtpd) echo libdb5.3 libevent-2.1-7 libpam0g libssl3 uidmap ;;
-	slapd) echo libldap-2.5-0 libltdl7 libsasl2-2 libwrap0 ;;
+	slapd) echo libgnutls30 libltdl7 libsasl2-2 libwrap0 ;;
 	samba) echo iproute2 python3 ;;
 	nfs) echo e2fsprogs ;;
 	swtpm) echo libglib2.0-0 libseccomp2 libssl3 ;;
@@ -628,10 +628,11 @@ step_nfs() {
 	unpack_debian nfs "$wanted $(apt-get -s --no-install-recommends install $wanted | sed -n 's/^Inst \([^ ]*\) .*/\1/p')"
 }
 
+# slapd runs only with the library of its own version, and the installed one may be older.
 step_slapd() {
-	[ ! -s build/cache/slapd/usr/sbin/slapd ] || return 0
-	is_debian || die "this is not Debian; unpack its package slapd into build/cache/slapd"
-	unpack_debian slapd slapd
+	[ ! -d build/cache/slapd/usr/share/doc/libldap-2.5-0 ] || return 0
+	is_debian || die "this is not Debian; unpack its packages slapd and libldap-2.5-0 into build/cache/slapd"
+	unpack_debian slapd "slapd libldap-2.5-0"
 }
 
 step_samba() {
