@@ -121,7 +121,7 @@ func (r *poolRun) partition(copies int, setCut func(bool)) error {
 func (r *poolRun) rejoined(last *qt.Managed) error {
 	if err := r.until(last.Name+" has discarded its VM", func() bool {
 		all, err := client.Get[[]v1.VM](r.ctx, last.Client, "/v1/vms")
-		return err == nil && len(all) == 0
+		return err == nil && !slices.ContainsFunc(all, func(v v1.VM) bool { return v.Protected || v.Name == clusterVM })
 	}); err != nil {
 		return err
 	}

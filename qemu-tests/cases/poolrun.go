@@ -62,13 +62,18 @@ func (r *poolRun) finish() error {
 	if err := r.at.FinishGuest(r.ctx, clusterVM); err != nil {
 		return err
 	}
-	if err := r.until("the volume is released", func() bool {
-		v, err := r.at.Volumes().Get(r.ctx, poolVolume)
-		return err == nil && v.Owner == ""
-	}); err != nil {
+	if err := r.awaitReleased(poolVolume); err != nil {
 		return err
 	}
 	return r.await(r.at)(r.at.Pools().Check(r.ctx, poolName, v1.PoolCheck{Data: true}))
+}
+
+// awaitReleased waits until no node owns a cluster volume.
+func (r *poolRun) awaitReleased(volume string) error {
+	return r.until(volume+" is released", func() bool {
+		v, err := r.at.Volumes().Get(r.ctx, volume)
+		return err == nil && v.Owner == ""
+	})
 }
 
 // await returns a function that waits for a task of a node.
@@ -230,6 +235,11 @@ func (r *poolRun) lastStep() (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	return lastStepIn(text)
+}
+
+// lastStepIn returns the number of the last step in a guest's output, which must have one.
+func lastStepIn(text string) (int, error) {
 	return strconv.Atoi(guestNumber.FindString(text[strings.LastIndex(text, "RINGO-STEP"):]))
 }
 

@@ -81,6 +81,7 @@ func TestUpgradePair(t *testing.T) {
 
 // TestUpgradeBack updates a cluster, works with it, and goes back, before it updates the cluster for good.
 // A third node has a replica of its VM, and takes each image first. Releases before 0.3 have no replicas.
+// A cluster from 0.4 is a releasedSite too, and is updated live in the end.
 func TestUpgradeBack(t *testing.T) {
 	t.Parallel()
 	for _, from := range releases[:2] {
@@ -91,12 +92,23 @@ func TestUpgradeBack(t *testing.T) {
 func upgradeAndGoBack(t *testing.T, from release) {
 	s := from.cluster(t, "nodes-upgrade-back", 3)
 	tie, sftp := serveQuorumDisk(t, &s), sshtest.Start(t, lab.Build)
+	if from.site {
+		equipSite(&s)
+	}
 	from.runWithOutsiders(t, s, 1, func(u *upgrade) []upgradeStep {
 		one, two, standby := u.nodes[0], u.nodes[1], u.outsiders[0]
 		job, replica := &releasedJob{u: u, server: sftp}, newReleasedReplica(u, standby)
 		armed := upgradeStep{"the quorum disk is armed", func() error { return awaitArmed(u.ctx, tie) }}
 		copies := upgradeStep{"back up and replicate", func() error { return inOrder(job.run, replica.continueSyncs) }}
 		restart := upgradeStep{"the VM with UEFI starts from what the other version has stored", u.restartUEFI}
+		site := &releasedSite{u: u, folder: t.TempDir()}
+		atSite := func(what string, do func() error) upgradeStep {
+			if !from.site {
+				return upgradeStep{what + ": not with this release", func() error { return nil }}
+			}
+			return upgradeStep{what, do}
+		}
+		useSite := atSite("use the other pools, the forward and the firewall", site.use)
 		update := func(what string, image []byte) upgradeStep {
 			return upgradeStep{what, func() error {
 				return inOrder(
@@ -113,10 +125,12 @@ func upgradeAndGoBack(t *testing.T, from release) {
 			{"name the quorum disk", func() error { return one.Cluster().SetQuorumDisk(u.ctx, "tie/1") }},
 			armed,
 		}, u.populate(), []upgradeStep{
+			atSite("create the other pools and VMs", site.create),
 			{"create a backup job and a replica", func() error { return inOrder(job.create, replica.create) }},
 			copies,
 			update("update", u.current),
 			restart,
+			useSite,
 			copies,
 			{"take a snapshot with the new version", func() error { return u.snapshot("new") }},
 			{"a key of release 0.4 is accepted only at its level", func() error {
@@ -131,13 +145,16 @@ func upgradeAndGoBack(t *testing.T, from release) {
 			}},
 			update("go back", u.released),
 			restart,
+			useSite,
 			copies,
 			{"the release reverts to that snapshot", func() error { return u.revertTo("new") }},
 			update("update again", u.current),
 		}, u.afterUpdate(
 			upgradeStep{"finalize the standby", func() error { return errorOf(standby.Cluster().Finalize(u.ctx, v1.Finalize{})) }},
 			copies,
+			atSite("update live", site.updateLive),
 		), []upgradeStep{
+			atSite("revert the local VMs to the release's snapshots", site.verify),
 			{"restore the job's backups", job.verify},
 			{"promote the replica", replica.verify},
 		})

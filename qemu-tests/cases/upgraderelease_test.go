@@ -31,10 +31,12 @@ type release struct {
 	tpm bool
 	// levels says that it stores its level, and knows the keys that came with release 0.4.
 	levels bool
+	// site says that it has all that a releasedSite needs.
+	site bool
 }
 
 var releases = []release{
-	{name: "6a4c0055", number: "0.4", pools: true, users: true, formats: true, tpm: true, levels: true},
+	{name: "6a4c0055", number: "0.4", pools: true, users: true, formats: true, tpm: true, levels: true, site: true},
 	{name: "51955e2c", number: "0.3", pools: true, users: true, formats: true, tpm: true},
 	{name: "140b9c87", number: "0.2", pools: true, users: true},
 	{name: "d24fb62", number: "0.1"},

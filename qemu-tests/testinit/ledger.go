@@ -54,9 +54,12 @@ func firstPCR() string {
 
 // listenOn configures the NIC, and opens a TCP port.
 func listenOn(port string) (net.Listener, error) {
-	own, _, err := netAddresses()
+	own, peer, err := netAddresses()
 	if err == nil {
 		err = configure("eth0", own)
+	}
+	if err == nil {
+		err = routeTo(peer, own)
 	}
 	if err != nil {
 		return nil, err
