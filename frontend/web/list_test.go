@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -80,6 +81,26 @@ func TestHAVMThatMayNotStartYetIsListed(t *testing.T) {
 	p.Click("VMs")
 	p.See("0 of 3 running")
 	p.Wait(`document.querySelector(".vms .state.waiting")?.title === "the node has no quorum"`)
+	require.Empty(t, p.Errors())
+}
+
+func TestVMThatIsPausedWithoutQuorumOffersNoResume(t *testing.T) {
+	t.Parallel()
+	s := servertest.New(t, withPage(t))
+	p := logIn(t, s)
+	c := crowd(2, 0, func(i int) string { return []string{s.Name, "far"}[i] })
+	c.VMs = append(c.VMs,
+		v1.ClusterVM{Name: "desk", Node: "far", State: v1.StatePaused, Status: v1.VMStatus{State: v1.StatusPaused}},
+		v1.ClusterVM{
+			Name: "shop", Node: "far", Protected: true, State: v1.StatePaused,
+			Status: v1.VMStatus{State: v1.StatusPaused, Reason: v1.ReasonNoQuorum},
+		},
+	)
+	shows(p, c)
+	p.Click("VMs")
+	const row = `[...document.querySelectorAll(".vms tr")].find(row => row.textContent.includes(%q))?.textContent`
+	p.Wait(fmt.Sprintf(row+`.includes("Resume")`, "desk"))
+	p.Wait(fmt.Sprintf(row+`.includes("Resume") === false`, "shop"))
 	require.Empty(t, p.Errors())
 }
 

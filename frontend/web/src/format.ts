@@ -112,6 +112,9 @@ export const isTemplate = (vm: Marked): boolean => !!(vm.template ?? vm.definiti
 
 type Status = Schema["VMStatus"]
 
+// noQuorum is ReasonNoQuorum of api/v1/status.go.
+export const noQuorum = "the node has no quorum"
+
 // statusOf is the state and the reason that the node has computed for a VM. Nodes of release 0.4 or earlier send none.
 // The rules for them are those of CurrentStatus in api/v1/status.go.
 export function statusOf(vm: Marked): Status {
@@ -119,7 +122,7 @@ export function statusOf(vm: Marked): Status {
 	if (vm.status) return vm.status
 	if (state === "unknown") return {state, reason}
 	if (vm.reverting) return {state: "reverting"}
-	if (state === "paused" && reason === "run-until deadline passed") return {state, reason: "the node has no quorum"}
+	if (state === "paused" && reason === "run-until deadline passed") return {state, reason: noQuorum}
 	if (state === "running" && waiting) return {state: "waiting", reason: waiting.replace(/^wait(s|ing) /, "")}
 	if (state === "running" || state === "paused") return {state, reason: waiting}
 	if (isTemplate(vm)) return {state: "template"}

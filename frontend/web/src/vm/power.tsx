@@ -1,6 +1,6 @@
 // Starting and stopping VMs.
 import {any, api, finished, serving} from "../api"
-import {isTemplate, type Marked, sentence, statusOf, to} from "../format"
+import {isTemplate, type Marked, noQuorum, sentence, statusOf, to} from "../format"
 import {isOn, may, poll, state} from "../state"
 import {dialog, warn} from "../ui/dialog"
 import {say} from "../ui/notes"
@@ -27,7 +27,8 @@ const table = {
 	resume: {
 		label: "Resume",
 		route: "POST /v1/vms/{name}/resume",
-		can: (vm: Target) => vm.state === "paused" && !vm.reverting,
+		// A VM that is paused for lack of quorum continues by itself, and not before its node has a lease.
+		can: (vm: Target) => vm.state === "paused" && !vm.reverting && statusOf(vm).reason !== noQuorum,
 	},
 	shutdown: {
 		label: "Shut down",
