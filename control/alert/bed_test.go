@@ -45,7 +45,9 @@ type machine struct {
 	bed      *bed
 	problems []health.Problem
 	cut      bool
-	saved    []byte
+	// lingers keeps a machine that is off among those that are heard, as its last heartbeat does for a moment.
+	lingers bool
+	saved   []byte
 
 	engine  *Engine // nil while it is off
 	tables  *replicated.Tables
@@ -167,7 +169,8 @@ func (b *bed) cluster(self string) *Cluster {
 	defer b.mu.Unlock()
 	c := &Cluster{ID: 1, Name: "office", Ready: !b.nodes[self].cut, Leader: b.leader, Epoch: uint64(len(b.failovers)), Failovers: b.failovers}
 	for _, name := range b.names {
-		m := Member{Name: name, Alerts: true, Heard: name == self || b.nodes[name].engine != nil && !b.nodes[name].cut}
+		n := b.nodes[name]
+		m := Member{Name: name, Alerts: true, Heard: name == self || n.lingers || n.engine != nil && !n.cut}
 		if !slices.ContainsFunc(b.failovers, func(f Failover) bool { return f.From == name }) {
 			m.VMs = 1
 		}

@@ -79,14 +79,14 @@ func (c *Cluster) chooses(self string, able func(node string) bool) bool {
 	return chosen == self
 }
 
-// vmsOf returns how many HA VMs a member should run.
-func (c *Cluster) vmsOf(name string) int {
+// member returns the zero Member if the cluster has none of that name.
+func (c *Cluster) member(name string) Member {
 	for _, m := range c.Members {
 		if m.Name == name {
-			return m.VMs
+			return m
 		}
 	}
-	return 0
+	return Member{}
 }
 
 type answer struct {
@@ -126,7 +126,10 @@ func (e *Engine) coordinate(ctx context.Context, c *Cluster, own []health.Proble
 			if slices.Contains(r.failedOver, a.Name) {
 				delay = 0
 			}
-			a.VMs = c.vmsOf(a.Name) // they may have failed over while ask waited for the node
+			// While ask waited for the node, its heartbeats may have ended, and its VMs may have failed over.
+			now := c.member(a.Name)
+			a.Heard = a.Heard && now.Heard
+			a.VMs = now.VMs
 			r.found.add(a.Name, lost(a), delay, quiet || a.Maintenance)
 		}
 	}

@@ -128,7 +128,13 @@ func TestAlertOfLostNodeFollowsTheFailover(t *testing.T) {
 	})
 	t.Run("while the coordinator waits for the node", func(t *testing.T) {
 		inBed(t, three, func(b *bed) {
-			b.set(func() { b.onSilence = func() { b.failovers = failover } })
+			b.set(func() {
+				b.nodes["c"].lingers = true
+				b.onSilence = func() {
+					b.nodes["c"].lingers = false
+					b.failovers = failover
+				}
+			})
 			b.stop("c")
 			b.expect(time.Minute, "raised node-lost node c", "occurred vm-failover node c")
 			require.Equal(b, "node c does not answer", text(b))
