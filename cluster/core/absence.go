@@ -6,8 +6,14 @@ import (
 )
 
 // MaxAbsence is how long the leader waits for a member that restarts live, before it fails its VMs over. Waiting is always
-// safe, so a new leader may know nothing of it.
+// safe, so another member that becomes the leader may know nothing of it.
 const MaxAbsence = time.Minute
+
+// grantedAbsences has, by member, the end of the absence that this node has granted as the leader. It outlasts the term:
+// the survivor of a pair loses its term with the other's vote, and leads again by the quorum disk.
+type grantedAbsences map[string]Time
+
+func (c *Core) isAway(member string) bool { return c.absences[member] > c.now }
 
 // absenceState is this node's request for an absence.
 type absenceState struct {
@@ -57,7 +63,7 @@ func (l *leaderState) stepAside(c *Core) {
 	bestRank := 0
 	for _, name := range c.state.Names() {
 		m, p := c.state.Members[name], l.peer(name)
-		if m.ID == c.id || !c.isVoter(m.ID) || p.suspect || p.awayUntil > c.now {
+		if m.ID == c.id || !c.isVoter(m.ID) || p.suspect || c.isAway(name) {
 			continue
 		}
 		rank := max(slices.Index(sites, m.Site), 0)

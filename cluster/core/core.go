@@ -73,6 +73,7 @@ type Core struct {
 	raftState
 	lease      leaseState
 	absence    absenceState
+	absences   grantedAbsences
 	suspension suspensionState
 	vms        localVMs
 	requests   requests
@@ -99,7 +100,7 @@ type Output struct {
 // node is new or has lost its log.
 func New(now Time, o Options, stored *Stored) *Core {
 	c := &Core{
-		o: o.Defaults(), now: now, names: map[uint64]string{}, requests: requests{},
+		o: o.Defaults(), now: now, names: map[uint64]string{}, requests: requests{}, absences: grantedAbsences{},
 		vms: localVMs{byKey: map[string]*localVM{}, owned: map[string]bool{}, due: map[string]bool{}, endedEpoch: map[string]uint64{}},
 	}
 	if stored != nil && stored.ID != 0 {

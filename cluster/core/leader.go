@@ -56,7 +56,6 @@ type peer struct {
 	registering  bool            // its new start is proposed and not yet applied
 	pendingStart *state.Register // a new start that waits for the old one's lease to expire
 	pendingAt    Time            // when that start last asked
-	awayUntil    Time            // it is not lost before, since it restarts live
 	suspect      bool
 	recovered    Time // when it last ceased to be suspect
 	lost         bool
@@ -184,7 +183,8 @@ func (l *leaderState) grant(c *Core, r renewal) {
 	if m != nil && m.ID == r.ID && m.Boot == r.Boot && !p.registering && !l.losingVMs[r.from] {
 		p.granted = max(p.granted, r.came)
 		g.Lease, g.Index = c.o.Lease, c.applied
-		p.awayUntil, g.Away = r.came+min(r.Away, MaxAbsence), r.Away > 0
+		g.Away = r.Away > 0
+		c.absences[r.from] = r.came + min(r.Away, MaxAbsence)
 	}
 	c.send(&Message{To: r.from, Grant: g})
 }
@@ -248,7 +248,7 @@ func (l *leaderState) checkLiveness(c *Core, name string) {
 		}
 		c.notice(Notice{Kind: kind, Node: name, Text: text})
 	}
-	lost := suspect && c.now >= max(l.leaseExpiry(c, p), p.awayUntil)
+	lost := suspect && c.now >= max(l.leaseExpiry(c, p), c.absences[name])
 	if lost && !p.lost {
 		c.notice(Notice{Kind: Lost, Node: name, Text: "is lost: its lease has expired"})
 	}

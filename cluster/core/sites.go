@@ -95,7 +95,7 @@ func (l *leaderState) transferLeadership(c *Core) {
 		case !p.lost && (p.suspect || l.awaitsRestart(c, p)):
 			return
 		case m.Witness || !c.isVoter(m.ID) || !slices.Contains(m.Features, state.FeatureSites):
-		case p.suspect || p.awayUntil > c.now || c.now < p.recovered+transferInterval || !self.Witness && m.Site != sites[0]:
+		case p.suspect || c.isAway(name) || c.now < p.recovered+transferInterval || !self.Witness && m.Site != sites[0]:
 		case best == nil || slices.Index(sites, m.Site) < slices.Index(sites, best.Site):
 			best = m
 		}
