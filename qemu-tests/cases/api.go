@@ -215,7 +215,7 @@ func hasAddress(ctx context.Context, n *qt.Managed, pattern string) error {
 const emulatedDowntime = 1
 
 // capInBochs keeps a guest from saturating Bochs, in percent. A busy second there lasts longer than the 15 s for which a
-// migration's destination in QEMU waits, so one timeout of TCP would end the migration. Bochs skips idle time.
+// migration's destination in QEMU waits for its source. Bochs skips idle time.
 const capInBochs = 25
 
 // postCopyDowntime is shorter than any round on that link.

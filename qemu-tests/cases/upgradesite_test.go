@@ -53,16 +53,13 @@ func equipSite(s *qt.Case) {
 // create uses the release's ringoctl where its users would.
 func (s *releasedSite) create() (err error) {
 	one, two := s.u.nodes[0], s.u.nodes[1]
-	for _, command := range []string{
+	err = s.runReleased(
 		"pool create mirror nvme3n1 nvme4n1",
-		"pool create vault node1:nvme5n1 node2:nvme5n1 --encrypt --unlock boot-disk --recovery-key-file " + filepath.Join(s.folder, "key"),
-		"firewall create web --tag web",
-		"firewall allow web --in tcp/80 --from " + qt.LANServer,
-		"net create lab --nat 192.168.50.0/24 --nat-via wire --forward tcp/" + shopPort + "=" + shopVM + ":80",
-	} {
-		if _, err := s.u.from.ringoctl().at(s.u.ctx, one, strings.Fields(command)...); err != nil {
-			return err
-		}
+		"pool create vault node1:nvme5n1 node2:nvme5n1 --encrypt --unlock boot-disk --recovery-key-file "+filepath.Join(s.folder, "key"),
+		"net create lab --nat 192.168.50.0/24 --nat-via wire --forward tcp/"+shopPort+"="+shopVM+":80",
+	)
+	if err != nil {
+		return err
 	}
 	s.stranger, err = one.LAN.AddHost("stranger", ether.MAC{2, 0, 0, 9, 0, 2}, 0, netip.MustParsePrefix("10.9.0.2/24"))
 	if err != nil {
@@ -77,9 +74,37 @@ func (s *releasedSite) create() (err error) {
 	return inOrder(
 		s.eachWriter((*localWriter).create),
 		s.startShop,
+		s.shutOutStranger,
 		s.use,
 		s.eachWriter((*localWriter).takeSnapshot),
 	)
+}
+
+func (s *releasedSite) runReleased(commands ...string) error {
+	for _, command := range commands {
+		if _, err := s.u.from.ringoctl().at(s.u.ctx, s.u.nodes[0], strings.Fields(command)...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// shutOutStranger first lets the stranger in, so that its later failures are the firewall's work.
+func (s *releasedSite) shutOutStranger() error {
+	at, err := awaitRunning(s.u.ctx, s.u.nodes, shopVM, "")
+	if err != nil {
+		return err
+	}
+	if err := retry(s.u.ctx, func() error { return errorOf(s.askShop(s.stranger, at)) }); err != nil {
+		return fmt.Errorf("the stranger, without a firewall: %w", err)
+	}
+	return s.runReleased("firewall create web --tag web", "firewall allow web --in tcp/80 --from "+qt.LANServer)
+}
+
+// askShop sends a host's request through a node's forward.
+func (s *releasedSite) askShop(from *stack.Stack, at *qt.Managed) (string, error) {
+	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: from.Dial}}
+	return qt.GetText(s.u.ctx, web, "http://"+wireAddress(slices.Index(s.u.nodes, at))+":"+shopPort)
 }
 
 func (s *releasedSite) eachWriter(do func(*localWriter) error) func() error {
@@ -123,15 +148,10 @@ func (s *releasedSite) visit() error {
 	if err != nil {
 		return err
 	}
-	url := "http://" + wireAddress(slices.Index(s.u.nodes, at)) + ":" + shopPort
-	get := func(host *stack.Stack) (string, error) {
-		web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DialContext: host.Dial}}
-		return qt.GetText(ctx, web, url)
-	}
 
 	var answer string
 	err = retry(ctx, func() (err error) {
-		answer, err = get(at.LAN.Server)
+		answer, err = s.askShop(at.LAN.Server, at)
 		return err
 	})
 	if err != nil {
@@ -143,7 +163,7 @@ func (s *releasedSite) visit() error {
 	}
 	s.answers = number
 
-	if answer, err := get(s.stranger); err == nil {
+	if answer, err := s.askShop(s.stranger, at); err == nil {
 		return fmt.Errorf("the firewall has admitted a stranger, who got %q", answer)
 	}
 	return nil
