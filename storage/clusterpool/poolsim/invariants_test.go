@@ -118,7 +118,8 @@ func (w *world) checkRebuild() {
 			continue
 		}
 		i := slices.IndexFunc(found, func(f slab.Found) bool { return f.ID == x.ID })
-		if i < 0 || found[i].Damage != nil || len(found[i].Missing) > 0 {
+		unexplained := func(number uint32) bool { return !leftWithItsLUN(x, number) }
+		if i < 0 || found[i].Damage != nil || slices.ContainsFunc(found[i].Missing, unexplained) {
 			w.broken("a rebuild does not find all of %s: %+v", x.Name, found)
 		}
 		for _, g := range x.Legs {
@@ -127,6 +128,14 @@ func (w *world) checkRebuild() {
 			}
 		}
 	}
+}
+
+// leftWithItsLUN reports whether a removed leg has lost slabs, because their LUN has left the pool. If its owner was
+// interrupted after the removal, the headers still name it, and an adoption warns of it. The next owner writes the
+// headers before it frees the leg.
+func leftWithItsLUN(v *catalog.Volume, number uint32) bool {
+	g := v.Leg(number)
+	return g != nil && g.State == catalog.Removed && g.Length() < v.Labelled
 }
 
 // healed reports whether all routes are closed that were retired, and all volumes have their copies.
