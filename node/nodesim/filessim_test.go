@@ -273,10 +273,12 @@ func (a *browser) awaitIdleEnd() {
 }
 
 func (a *browser) requireNothingReserved() {
+	const plots = 64 << 10 // of the one VM, which has them while it is off; a helper has megabytes
 	for _, m := range a.machines {
 		b := m.up.Load()
 		u := b.node.Memory.Usage()
-		if reserved := u.Total - u.Free - u.Heap.Borrowed; reserved+u.Heap.Owners[admission.VMs] > 0 || b.files.running.Load() > 0 {
+		reserved := u.Total - u.Free - u.Heap.Borrowed
+		if reserved > 0 || u.Heap.Owners[admission.VMs] > plots || b.files.running.Load() > 0 {
 			a.failf("%s still has %d helpers, and has reserved memory: %+v", m.name, b.files.running.Load(), u)
 		}
 		if management := u.Heap.Owners[admission.API]; management > 4*mib { // a request for files has 8 MiB
