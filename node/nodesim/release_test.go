@@ -3,6 +3,7 @@ package nodesim
 import (
 	"archive/tar"
 	"bytes"
+	"encoding/json"
 	"errors"
 	"io"
 	"io/fs"
@@ -69,12 +70,36 @@ func buildWithRelease(t *testing.T, version releasedVersion) simulation {
 	return buildWith(t, []string{"-modfile", filepath.Join(dir, "go.mod")}, deterministic.Edit{File: "releasestub_test.go", Old: string(stub), New: string(boot)})
 }
 
-// huma has global hooks that each version sets, so the released one gets a copy of it.
-const huma = "github.com/danielgtaylor/huma/v2"
+// library is a module of which the released version gets its own copy, since a program links one version of each.
+type library struct {
+	module string
+	copy   string // its folder in the module released
+	part   string // the folder that is copied
+}
+
+var copiedLibraries = []library{
+	{"github.com/danielgtaylor/huma/v2", "huma", "."}, // it has global hooks that each version sets
+	{"gvisor.dev/gvisor", "gvisor", "pkg"},            // its API is not stable
+}
+
+// source returns the library's files, in the version that the module in dir requires.
+func (l library) source(t *testing.T, dir string) fs.FS {
+	download := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", l.module)
+	download.Dir = dir
+	answer, err := download.Output()
+	require.NoError(t, err, "%s", answer)
+	var module struct{ Dir string }
+	require.NoError(t, json.Unmarshal(answer, &module))
+	return os.DirFS(module.Dir)
+}
 
 // unpackAsModule unpacks the project's source without its tests, and renames its module.
 func unpackAsModule(t *testing.T, archive []byte, dir string) {
-	rename := strings.NewReplacer(`"ringo/`, `"released/`, "module ringo\n", "module released\n", `"`+huma, `"released/huma`)
+	names := []string{`"ringo/`, `"released/`, "module ringo\n", "module released\n"}
+	for _, l := range copiedLibraries {
+		names = append(names, `"`+l.module, `"released/`+l.copy)
+	}
+	rename := strings.NewReplacer(names...)
 	write := func(name string, data []byte) {
 		if strings.HasSuffix(name, "_test.go") {
 			return
@@ -94,17 +119,17 @@ func unpackAsModule(t *testing.T, archive []byte, dir string) {
 			write(h.Name, data)
 		}
 	}
-	where, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}", huma).Output()
-	require.NoError(t, err)
-	library := os.DirFS(strings.TrimSpace(string(where)))
-	require.NoError(t, fs.WalkDir(library, ".", func(name string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(name, ".go") {
+	for _, l := range copiedLibraries {
+		source := l.source(t, dir)
+		require.NoError(t, fs.WalkDir(source, l.part, func(name string, _ fs.DirEntry, err error) error {
+			if kind := filepath.Ext(name); err != nil || kind != ".go" && kind != ".s" {
+				return err
+			}
+			data, err := fs.ReadFile(source, name)
+			write(filepath.Join(l.copy, name), data)
 			return err
-		}
-		data, err := fs.ReadFile(library, name)
-		write(filepath.Join("huma", name), data)
-		return err
-	}))
+		}))
+	}
 }
 
 func TestTheLastReleaseIsSimulated(t *testing.T) {
