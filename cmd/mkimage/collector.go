@@ -24,7 +24,11 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	if !slices.ContainsFunc(symbols, func(s elf.Symbol) bool { return s.Name == collectorSymbol }) {
 		return nil
 	}
-	r := runtimeLayout{file: f, symbols: symbols}
+	types, err := f.DWARF()
+	if err != nil {
+		return fmt.Errorf("%w: %w", errRuntime, err)
+	}
+	r := runtimeLayout{types: types, symbols: symbols}
 	const fsBaseInTLS = 8 // the runtime's settls points FS.base just past the slot of g
 	controller := r.symbol("runtime.gcController").Value
 	target, marking := r.symbol(collectorSymbol), r.symbol("runtime.gcBlackenEnabled")
@@ -48,14 +52,14 @@ func fillCollector(f *elf.File, symbols []elf.Symbol, p *entry.Payload) error {
 	if marking.Size != 4 || target.Size != 8*uint64(len(words)) || at+target.Size > uint64(len(p.Data)) {
 		return fmt.Errorf("%w: %s or %s has changed", errRuntime, marking.Name, target.Name)
 	}
-	_, err := binary.Encode(p.Data[at:], binary.LittleEndian, words)
+	_, err = binary.Encode(p.Data[at:], binary.LittleEndian, words)
 	return err
 }
 
 // runtimeLayout looks up the runtime's variables and fields in the image. err
 // collects the ones that are missing.
 type runtimeLayout struct {
-	file    *elf.File
+	types   *dwarf.Data
 	symbols []elf.Symbol
 	err     error
 }
@@ -69,7 +73,7 @@ func (r *runtimeLayout) symbol(name string) elf.Symbol {
 // offset returns the offset of a field in a struct variable. It records an
 // error unless the field exists and has the given size.
 func (r *runtimeLayout) offset(variable, field string, size int64) uint64 {
-	s, err := structOf(r.file, variable)
+	s, err := structOf(r.types, variable)
 	if err == nil {
 		for _, f := range s.Field {
 			if f.Name == field && f.Type.Size() == size {
@@ -82,11 +86,7 @@ func (r *runtimeLayout) offset(variable, field string, size int64) uint64 {
 	return 0
 }
 
-func structOf(f *elf.File, variable string) (*dwarf.StructType, error) {
-	d, err := f.DWARF()
-	if err != nil {
-		return nil, err
-	}
+func structOf(d *dwarf.Data, variable string) (*dwarf.StructType, error) {
 	for r := d.Reader(); ; {
 		e, err := r.Next()
 		switch {
