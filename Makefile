@@ -37,7 +37,7 @@ export GOTOOLCHAIN := local
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 endif
 
-LINK := -ldflags "$(strip -E ringo/nucleus.entry -funcalign 16 $(STAMP))"
+LINK := -ldflags "$(strip -E ringo/nucleus.entry -funcalign 16 -compressdwarf=false $(STAMP))"
 # The compiler inlines the calls that the image makes most while guests read and send.
 # A new profile is recorded without the old one, since a call that is inlined cannot be counted.
 PROFILE = $(if $(filter --pgo,$(ARGS)),-pgo=off,"-pgo=$$PWD/cmd/ringo/calls.pgo")
@@ -49,6 +49,10 @@ AS_IMAGE = $(PROFILE) $(FLAGS)
 # The compiler takes a quarter less time without garbage collection, and few packages need that much memory.
 NO_GC := GOGC=off GOMEMLIMIT=1GiB
 BUILD := $(NO_GC) go build
+# A compiler with one thread needs less processor time. A few cores are kept busy by one such compiler each.
+CORES := $(filter 2 3 4,$(shell nproc))
+ONE_THREAD := $(if $(CORES),GOMAXPROCS=1)
+ON_EACH_CORE := $(if $(CORES),-p=$(CORES))
 GOTEST = $(WITH_TEST_FLAGS) go test -json -vet off
 STAGE := scripts/stage.sh
 RACE_TESTS := TestStorm$$|TestRandom
@@ -184,7 +188,7 @@ endif
 
 compiled: $(FOR_IMAGE)
 	@echo "compiling the image and ringoctl"
-	@$(NO_GC) go list -export $(AS_IMAGE) ./cmd/ringo ./cmd/ringoctl >/dev/null # go build would link them too
+	@$(NO_GC) $(ONE_THREAD) go list -export $(ON_EACH_CORE) $(AS_IMAGE) ./cmd/ringo ./cmd/ringoctl >/dev/null # go build would link them too
 
 image: $(FOR_IMAGE) ## build build/ringo, for development: quick to make and to boot
 	@echo "building ./cmd/ringo"
@@ -215,7 +219,7 @@ ringoctl: need-go ## build build/ringoctl, the command line for this PC
 # The image and the demo guest are compiled side by side after this, and both would compile net/http.
 tools: need-go
 	@echo "building ./cmd/mkimage ./cmd/mkdemo"
-	@$(BUILD) $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo net/http
+	@$(ONE_THREAD) $(BUILD) $(ON_EACH_CORE) $(AS_IMAGE) -o build/bin/ ./cmd/mkimage ./cmd/mkdemo net/http
 
 build/bin/testreport: $(wildcard cmd/testreport/*.go testkit/testreport/*.go) | need-go
 	go build -o $@ ./cmd/testreport
@@ -282,7 +286,7 @@ clean: ## remove what was built; kernels and tools stay (rm -r build removes all
 	rm -rf frontend/web/static/app build/ringo build/ringo-release* build/ringo.drivers* build/driverinit build/filesinit build/ringo-test build/ringo-path build/ringo-planted build/planted build/*.elf build/*.bundle build/*.iso build/pxe build/dist build/tofu build/qemu-tests $(CACHE)/initramfs-* $(CACHE)/firmware
 
 $(CACHE)/initramfs-demo.cpio: $(INITRAMFS) | need-kernel tools
-	@$(NO_GC) GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
+	@$(NO_GC) $(ONE_THREAD) GOFLAGS="$$GOFLAGS $(subst ",\",$(AS_IMAGE))" build/bin/mkdemo -o $(CACHE) demo
 
 $(CACHE)/initramfs-test.cpio: $(INITRAMFS) $(wildcard qemu-tests/modules/*.go qemu-tests/linuxio/*.go qemu-tests/kexecinit/*.go qemu-tests/testinit/*.go qemu-tests/canary/*.go qemu-tests/canary/*.s x86/asm/*.go) | need-kernel tools
 	build/bin/mkdemo -o $(CACHE) test kexec bench

@@ -102,7 +102,7 @@ func imageFlags(t *testing.T) []string {
 	text, err := os.ReadFile("../../cmd/ringo/build.flags")
 	require.NoError(t, err)
 	flags := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return !strings.HasPrefix(line, "-") })
-	return append(flags, "-ldflags=-E ringo/nucleus.entry -funcalign 16", "-pgo="+calls)
+	return append(flags, "-ldflags=-E ringo/nucleus.entry -funcalign 16 -compressdwarf=false", "-pgo="+calls)
 }
 
 func TestRingo(t *testing.T) {
