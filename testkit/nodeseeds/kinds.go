@@ -48,7 +48,7 @@ var Kinds = []Kind{
 	{"node-local", "nodes on two disks, with local pools", LocalPools, 2, 100, 10_000},
 	{"node-standby", "replication between two clusters", Standby, 0, 4, 300},
 	{"node-firewall", "VLANs and a firewall", Firewall, 1, 30, 1_000},
-	{"node-files", "files are read in backups and snapshots", Files, 0, 20, 1_000},
+	{"node-files", "files are read in backups and snapshots", Files, 1, 20, 1_000},
 	{"node-share", "a CD on a failing NAS", Share, 1, 30, 2_000},
 	{"node-restore", "VMs run while they are restored", LiveRestore, 1, 60, 3_000},
 	{"node-live", "live restarts and panics", Live, 1, 60, 5_000},
