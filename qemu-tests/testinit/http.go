@@ -3,7 +3,9 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"net"
 	"net/textproto"
+	"sync/atomic"
 )
 
 // serveHTTP answers each request on port 80 with its number, for as long as the guest runs.
@@ -14,21 +16,25 @@ func serveHTTP() error {
 		return err
 	}
 	fmt.Println("RINGO-HTTP-READY")
-	for n := 1; ; n++ {
+	var answers atomic.Int64
+	for {
 		c, err := l.Accept()
 		if err != nil {
 			return err
 		}
-		request := textproto.NewReader(bufio.NewReader(c))
-		if _, err = request.ReadLine(); err == nil {
-			_, err = request.ReadMIMEHeader()
-		}
-		if err == nil {
-			_, err = fmt.Fprintf(c, "HTTP/1.0 200 OK\r\n\r\n%d", n)
-		}
-		c.Close()
-		if err != nil {
-			return fmt.Errorf("request %d: %w", n, err)
-		}
+		go answerHTTP(c, &answers)
 	}
+}
+
+// answerHTTP waits for a request, which may never come: a client that has timed out can still complete its connection.
+func answerHTTP(c net.Conn, answers *atomic.Int64) {
+	defer c.Close()
+	request := textproto.NewReader(bufio.NewReader(c))
+	if _, err := request.ReadLine(); err != nil {
+		return
+	}
+	if _, err := request.ReadMIMEHeader(); err != nil {
+		return
+	}
+	fmt.Fprintf(c, "HTTP/1.0 200 OK\r\n\r\n%d", answers.Add(1))
 }
