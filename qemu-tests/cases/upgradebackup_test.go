@@ -45,7 +45,7 @@ func (b *releasedBackups) verify() error {
 	return inOrder(
 		func() error { return b.run(currentRingoctl, "verify") },
 		func() error { return u.at.Download(u.ctx, poolVolume, &now, nil) },
-		func() error { return b.run(currentRingoctl, "create") },
+		func() error { return b.extend(currentRingoctl) },
 		func() (err error) {
 			ids, err = b.list()
 			return err
@@ -70,8 +70,16 @@ func (b *releasedBackups) verify() error {
 			return nil
 		},
 		// A PC that is not updated still works with the folder and with the nodes.
-		func() error { return b.run(u.from.ringoctl(), "create") },
+		func() error { return b.extend(u.from.ringoctl()) },
 		func() error { return b.run(u.from.ringoctl(), "verify") },
+	)
+}
+
+// extend backs up again what create did. It names the VMs, since one folder cannot take a site's namesakes.
+func (b *releasedBackups) extend(program ringoctlPath) error {
+	return inOrder(
+		func() error { return b.run(program, "create", "--settings-only") },
+		func() error { return b.run(program, "create", clusterVM, uefiVM) },
 	)
 }
 
