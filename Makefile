@@ -105,7 +105,7 @@ cluster: need-go ## boot three nodes and two arrays on this PC: migrate their VM
 
 # The sources that git lacks come first, and the tools compile meanwhile. The release image is the longest
 # chain, so it begins before lint.
-SOURCES := need-tpm tools build/bin/testreport page need-firmware need-packages
+SOURCES := need-tpm tools build/bin/testreport page need-typescript need-firmware need-packages
 QUICK_GUESTS := $(CACHE)/initramfs-demo.cpio $(CACHE)/initramfs-test.cpio
 SLOWEST := ./node/nodesim ./frontend/server ./cmd/ringoctl ./frontend/web ./storage/clusterpool/poolsim ./testkit/archtest ./testkit/nucleusrules
 # A cached result counts only under the same PATH, so this one names the checkout only if that has a toolchain.
@@ -169,10 +169,10 @@ reproduce: ## build the last commit's image, driver pack and stock image in two 
 mutate: need-go page ## take each safety check out, and list those that no quick test misses; ARGS="-time 30m -sample 50 fence"
 	go run ./cmd/mutate $(ARGS)
 
-pictures: need-packages image ringoctl build/demo.bundle build/demo.img.gz # docs/pictures, from an emulated cluster
+pictures: need-packages need-typescript image ringoctl build/demo.bundle build/demo.img.gz # docs/pictures, from an emulated cluster
 	RINGO_PICTURES=docs/pictures go test -timeout 20m -count 1 -run TestPictures ./frontend/web
 
-page: need-page need-typescript # what frontend/web embeds and git does not have
+page: need-page need-bundler # what frontend/web embeds and git does not have
 	scripts/page.sh build
 
 tpm: need-tpm ## give the images of this checkout a TPM 2.0 for VMs from now on, as release, test and dist do; installs clang
@@ -268,7 +268,7 @@ released: need-go need-page # the images and ringoctl of the earlier releases, f
 
 guests: $(QUICK_GUESTS) $(CACHE)/initramfs-test32.cpio ## build what the guests boot
 
-lint: need-go need-staticcheck page ## gofmt, go vet and staticcheck; the page's format, linter and types
+lint: need-go need-staticcheck need-typescript page ## gofmt, go vet and staticcheck; the page's format, linter and types
 	@files=$$(find . -path ./build -prune -o -name '*.go' ! -path ./$(TRANSLATED) -exec gofmt -l {} +); [ -z "$$files" ] || { echo "not formatted by gofmt:" $$files; exit 1; }
 	scripts/lint.sh . cmd/lint cmd/terraform-provider-ringo
 	scripts/page.sh check

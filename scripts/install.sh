@@ -30,8 +30,9 @@
 #   firmware     OVMF and SeaBIOS for guests, from Debian's packages, into boot/firmware/images
 #   tpm          the reference implementation of TPM 2.0, translated to Go by scripts/tpm.sh, into
 #                devices/tpm/translated; it installs clang and lld
-#   typescript   the compiler, the bundler, the linter and the bundled libraries of the node's page, by npm,
-#                into build/typescript, as frontend/web/package-lock.json pins them
+#   bundler      the bundler and the bundled libraries of the node's page, by npm, into build/typescript,
+#                as frontend/web/package-lock.json pins them
+#   typescript   "bundler", and the page's type checker, linter and check of accessibility
 #   kernel       Debian's kernel for clouds as a guest, into build/cache, with its
 #                modules for virtio devices, the host's clock, CDs, UEFI variables, and KVM
 #                (the benchmark's peer)
@@ -863,20 +864,38 @@ require_npm() {
 	is_newer "${have#v}" "$want" || die "the Node.js here is $have; install Node.js $want or later"
 }
 
-step_typescript() {
+# npm_install runs the npm command $@ in build/typescript.
+npm_install() {
+	(cd build/typescript && npm "$@" --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error) ||
+		die "npm could not fetch the page's packages; is its registry reachable?"
+}
+
+step_bundler() {
 	to=build/typescript
 	require_npm
 	ln -sfn ../../$to/node_modules frontend/web/node_modules
+	if cmp -s frontend/web/package-lock.json $to/bundler.json; then
+		return
+	fi
+	say "fetching the page's bundler and libraries by npm into $to"
+	rm -rf $to
+	mkdir -p $to
+	cp frontend/web/package.json frontend/web/package-lock.json $to
+	npm_install ci --omit=dev
+	cp frontend/web/package-lock.json $to/bundler.json
+}
+
+step_typescript() {
+	step_bundler
+	to=build/typescript
 	if [ -x build/bin/tsc ] && cmp -s frontend/web/package-lock.json $to/installed.json; then
 		return
 	fi
 	say "fetching TypeScript by npm into $to"
-	rm -rf $to
-	mkdir -p $to build/bin
-	cp frontend/web/package.json frontend/web/package-lock.json $to
-	(cd $to && npm ci --include=dev --include=optional --ignore-scripts --no-audit --no-fund --loglevel=error) ||
-		die "npm could not fetch TypeScript; is its registry reachable?"
+	# "npm ci" would first remove the bundler, which may be running.
+	npm_install install --include=dev --no-save
 	# The package "typescript" is the older compiler, which openapi-typescript needs as a library.
+	mkdir -p build/bin
 	ln -sf ../typescript/node_modules/typescript-native/bin/tsc build/bin/tsc
 	# npm goes on without the compiler's binary if it cannot fetch that.
 	build/bin/tsc --version || die "the TypeScript compiler does not run on this machine"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The node's page. "make page" and "make lint" install what this needs, and run it.
+# The node's page. "make page" installs what build needs, and "make lint" what format and check need.
 #
 #   build   bundles frontend/web/src into frontend/web/static/app, compressed as browsers take it
 #   format  formats the sources, and orders their imports

@@ -50,9 +50,9 @@ func testAll(o options) suite {
 	}
 	systems := slices.Concat([]string{"test-image", "need-kernels", "need-qemu"}, cache("installer.iso"))
 	return suite{name: "test-all", parts: []part{
-		{name: "lint", about: "make lint", needs: []string{"need-staticcheck", "page"}, work: makeTarget("lint")},
+		{name: "lint", about: "make lint", needs: []string{"need-staticcheck", "need-typescript", "page"}, work: makeTarget("lint")},
 		{
-			name: "unit", about: "unit tests and simulations", needs: []string{"page", "need-firmware", "need-tpm"},
+			name: "unit", about: "unit tests and simulations", needs: []string{"page", "need-typescript", "need-firmware", "need-tpm"},
 			wants: slices.Concat([]string{"need-packages", "need-staticcheck", "need-swtpm", "need-openssh", "need-seaweedfs", "need-minio", "need-nut", "need-tang", "need-pebble", "need-opensmtpd", "need-slapd", "need-samba", "need-oidc", "need-tgt", "need-generator", "need-kernels", "need-qemu", "need-linux-headers", "need-linux-source"},
 				cache("initramfs-lio.cpio", "initramfs-nvmet.cpio", "initramfs-nas.cpio"), []string{"need-opentofu", "need-ansible", "need-tshark", "image", "test-image", "guests", "dist"}),
 			work: eachPackage{goTest: goTest{packages: []string{"./..."}, flags: []string{"-p=4"}, timeout: 2 * time.Hour}, except: "ringo/qemu-tests/cases"},
@@ -145,7 +145,7 @@ func soak(o options) suite {
 		},
 		{
 			name: "installer", about: "Debian's graphical installer through the page",
-			needs: slices.Concat([]string{"need-packages", "image", "ringoctl"}, cache("netboot.iso")),
+			needs: slices.Concat([]string{"need-packages", "need-typescript", "image", "ringoctl"}, cache("netboot.iso")),
 			work: eachTest{goTest: goTest{
 				packages: []string{"./frontend/web"}, run: "^TestGraphicalInstaller", env: []string{"RINGO_NETBOOT_ISO={root}/build/cache/netboot.iso"},
 			}.within(30 * time.Minute)},

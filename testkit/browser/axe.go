@@ -20,7 +20,7 @@ func (p *Page) Barriers() string {
 	p.t.Helper()
 	if p.Eval(`!!window.axe`) != true {
 		source, err := os.ReadFile(filepath.Join(p.root(), axeFile))
-		require.NoError(p.t, err)
+		require.NoError(p.t, err, `"make need-typescript" fetches it`)
 		p.Eval(string(source) + "; 0")
 	}
 	found, ok := p.Eval(seriousViolations).(string)
