@@ -57,7 +57,7 @@ func TestPing(t *testing.T) {
 - {name: off, uplinks: [eth1], addresses: 10.5.0.1/24}`)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, n.Networks.Apply(nil)) })
-	for s, own := range map[*stack.Stack]string{n.Networks.Find("san").Stack(): "fd00::1", good: "fd00::2", small: "fd00::3"} {
+	for s, own := range map[network.Host]string{n.Networks.Find("san").Stack(): "fd00::1", good: "fd00::2", small: "fd00::3"} {
 		require.Eventually(t, func() bool { // IPv6 looks for duplicates first
 			from, _, _ := s.Route(netip.MustParseAddr("fd00::99"))
 			return from.String() == own

@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"errors"
+	"io"
 	"net/netip"
 	"slices"
 	"time"
@@ -31,7 +32,7 @@ type gateway struct {
 	names   *dns.Server
 
 	// The stack has the gateway's address, for names and pings. It is not the node's own, and has none of its listeners.
-	stack     *stack.Stack
+	stack     io.Closer
 	mtu       int
 	stopNames context.CancelFunc
 }

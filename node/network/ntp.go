@@ -18,7 +18,7 @@ const firstAnswerTime = 10 * time.Second
 
 // timeKeeper is the node's NTP client.
 type timeKeeper struct {
-	*sntp.Client
+	client  *sntp.Client
 	started time.Time
 }
 
@@ -51,11 +51,11 @@ func (m *Manager) AwaitTime() error {
 	ctx, cancel := context.WithDeadline(m.env.Life, c.started.Add(firstAnswerTime))
 	defer cancel()
 	select {
-	case <-c.Answered():
+	case <-c.client.Answered():
 	case <-ctx.Done():
 	}
 	select {
-	case <-c.Answered():
+	case <-c.client.Answered():
 	case <-m.env.Life.Done():
 	default:
 		return fmt.Errorf("no time server has answered within %v: %s", firstAnswerTime, strings.Join(servers, ", "))
@@ -70,7 +70,7 @@ func (m *Manager) AwaitsTime() bool {
 		return false
 	}
 	select {
-	case <-c.Answered():
+	case <-c.client.Answered():
 		return false
 	default:
 		return len(m.timeServers()) > 0
@@ -79,7 +79,7 @@ func (m *Manager) AwaitsTime() bool {
 
 func (m *Manager) timeProblems() []health.Problem {
 	if c := m.clock.Load(); c != nil {
-		if err := c.Problem(); err != nil {
+		if err := c.client.Problem(); err != nil {
 			return []health.Problem{health.Warningf(health.TimeServer, "", "%v", err)}
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"ringo/network/probe"
-	"ringo/network/stack"
 	vswitch "ringo/network/switch"
 )
 
@@ -14,11 +13,11 @@ import (
 func (m *Manager) Find(name string) *Network { return byName(m.List(), name) }
 
 // Stack is the node's TCP/IP on the network; nil if it has no address there.
-func (w *Network) Stack() *stack.Stack {
+func (w *Network) Stack() Host {
 	if w.own == nil {
 		return nil
 	}
-	return w.own.Stack
+	return w.own.Host
 }
 
 // HasLink reports whether one of the uplinks that carry the network has a link.

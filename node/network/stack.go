@@ -27,7 +27,7 @@ var ErrNoAddress = errcode.Conflict.New("the node has no address for this", "")
 
 // own is the node on a network.
 type own struct {
-	*stack.Stack
+	Host
 	port    *vswitch.Port
 	mac     ether.MAC
 	started time.Time

@@ -152,7 +152,7 @@ func (m *Mirror) Size() uint64 { return m.size.Load() }
 func (m *Mirror) SetSize(size uint64) {
 	m.size.Store(size)
 	if c := m.checksums.Load(); c != nil {
-		c.Grow(size)
+		c.table.Grow(size)
 	}
 }
 

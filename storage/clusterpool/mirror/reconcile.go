@@ -126,7 +126,7 @@ func (r *reconciliation) isCurrent(c *reading, i int) bool {
 // predate the last write, so a match there counts only on a current leg.
 func (r *reconciliation) proven(i int) *reading {
 	for _, c := range r.readings {
-		if r.want[i] > checksum.Exempt && c.errs[i] == nil && r.sums.Of(r.at(i)/checksum.Block, c.block(i)) == r.want[i] &&
+		if r.want[i] > checksum.Exempt && c.errs[i] == nil && r.sums.table.Of(r.at(i)/checksum.Block, c.block(i)) == r.want[i] &&
 			(!r.isUnequal(r.at(i), 1) || r.isCurrent(c, i)) {
 			return c
 		}
@@ -164,7 +164,7 @@ func (r *reconciliation) settleBlock(i int) {
 		copy(to, best.block(i))
 		if r.isUnequal(at, 1) && r.tracking.Load() {
 			// Perhaps only one leg has this checksum, and it may drop out before the segment is stored again.
-			r.sums.Record(at/checksum.Block, r.want[i:i+1])
+			r.sums.table.Record(at/checksum.Block, r.want[i:i+1])
 		}
 		r.compareWith(best, i)
 		return
@@ -173,7 +173,7 @@ func (r *reconciliation) settleBlock(i int) {
 	if best == nil {
 		r.unreadable = true
 		if r.sums != nil && r.isUnequal(at, 1) { // its checksum may predate the last write
-			r.sums.Record(at/checksum.Block, []checksum.Sum{checksum.Unverified})
+			r.sums.table.Record(at/checksum.Block, []checksum.Sum{checksum.Unverified})
 		}
 		r.lose(i, block.ErrMedium)
 		return

@@ -111,9 +111,9 @@ func newScenario(t *testing.T, legs, options string) *scenario {
 		c := s.checksums.Load()
 		c.record(probed, filledBlock('a'))
 		if has("unknown") {
-			c.Record(1, []checksum.Sum{checksum.Unknown})
+			c.table.Record(1, []checksum.Sum{checksum.Unknown})
 		} else if has("unverified") {
-			c.Record(1, []checksum.Sum{checksum.Unverified})
+			c.table.Record(1, []checksum.Sum{checksum.Unverified})
 		}
 		require.NoError(t, s.StoreChecksums())
 	}
@@ -153,11 +153,11 @@ func (s *scenario) sum(t *testing.T) string {
 		return "none"
 	}
 	require.NoError(t, c.withSegment(0, func(segment *checksum.Segment) error {
-		defer c.LookupIn(1, sums, segment)
+		defer c.table.LookupIn(1, sums, segment)
 		return s.readSegment(c, 0, segment, false)
 	}))
 	return map[checksum.Sum]string{
-		checksum.Unknown: "unknown", checksum.Unverified: "unverified", c.Of(1, filledBlock('a')): "a", c.Of(1, filledBlock('b')): "b",
+		checksum.Unknown: "unknown", checksum.Unverified: "unverified", c.table.Of(1, filledBlock('a')): "a", c.table.Of(1, filledBlock('b')): "b",
 	}[sums[0]]
 }
 

@@ -17,7 +17,7 @@ const parallelStores = 8
 
 // checksums holds a mirror's checksums, and the locks of their segments.
 type checksums struct {
-	*checksum.Table
+	table *checksum.Table
 	// complete says that each block in use has a checksum. A block without one then counts as damaged.
 	complete atomic.Bool
 	// segments locks a segment, by its number, while it is read as a whole or written.
@@ -28,17 +28,17 @@ type checksums struct {
 // its Sums, and a writer must call Track or Load too. An earlier table is dropped, together with the checksums that it
 // has not stored.
 func (m *Mirror) UseChecksums(salt uint64, complete bool) {
-	c := &checksums{Table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
-	c.OnDirty = m.c.Unstored
+	c := &checksums{table: checksum.NewTable(checksum.Salt(salt), m.c.Account)}
+	c.table.OnDirty = m.c.Unstored
 	c.complete.Store(complete)
-	c.UseIdleMemory()
+	c.table.UseIdleMemory()
 	last := m.checksums.Swap(c)
-	c.Grow(m.Size())
+	c.table.Grow(m.Size())
 	if last != nil {
-		last.Close()
+		last.table.Close()
 	}
 	if m.refunded.Load() {
-		c.Close()
+		c.table.Close()
 	}
 }
 
@@ -52,7 +52,7 @@ func (m *Mirror) CompleteChecksums() { m.checksums.Load().complete.Store(true) }
 func (m *Mirror) Refund() {
 	m.refunded.Store(true)
 	if c := m.checksums.Load(); c != nil {
-		c.Close()
+		c.table.Close()
 	}
 }
 
@@ -72,12 +72,12 @@ func (c *checksums) withSegment(number uint64, f func(*checksum.Segment) error) 
 // compare is set. One leg would not do: if it has lost both a write of data and the write of its checksum, it looks
 // sound by itself.
 func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, compare bool) error {
-	loaded, blank := c.Known(number)
+	loaded, blank := c.table.Known(number)
 	if blank && !compare {
 		clear(to[:])
 		return nil
 	}
-	if l := m.nearest(nil); loaded && !compare && l != nil && block.ReadAt(l.Sums, to[:], number*checksum.SegmentSize) == nil && c.Current(number, to) {
+	if l := m.nearest(nil); loaded && !compare && l != nil && block.ReadAt(l.Sums, to[:], number*checksum.SegmentSize) == nil && c.table.Current(number, to) {
 		return nil
 	}
 	legs := m.quickLegs()
@@ -107,7 +107,7 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 	if len(copies) == 0 {
 		return cmp.Or(failure, errNoLeg)
 	}
-	c.Load(number, to, copies)
+	c.table.Load(number, to, copies)
 	return nil
 }
 
@@ -118,16 +118,16 @@ func (m *Mirror) expected(c *checksums, offset uint64, want []checksum.Sum, comp
 		number, first := at/checksum.SegmentData, at/checksum.Block
 		some := rest[:min(uint64(len(rest)), (number+1)*checksum.SegmentData/checksum.Block-first)]
 		at, rest = at+uint64(len(some))*checksum.Block, rest[len(some):]
-		if _, ok := c.Lookup(first, some); ok && !compare {
+		if _, ok := c.table.Lookup(first, some); ok && !compare {
 			continue
 		}
 		err := c.withSegment(number, func(s *checksum.Segment) error {
-			if _, ok := c.Lookup(first, some); ok && !compare { // whoever held the lock before has read it
+			if _, ok := c.table.Lookup(first, some); ok && !compare { // whoever held the lock before has read it
 				return nil
 			}
 			err := m.readSegment(c, number, s, compare)
 			if err == nil {
-				c.LookupIn(first, some, s)
+				c.table.LookupIn(first, some, s)
 			}
 			return err
 		})
@@ -155,8 +155,8 @@ func (c *checksums) record(offset uint64, data []byte) {
 	var batch [checksum.Batch]checksum.Sum
 	for first, b := offset/checksum.Block, (checksum.Blocks{Piece: data}); len(b.Piece) > 0; {
 		sums := batch[:min(len(batch), len(b.Piece)/checksum.Block)]
-		c.Compute(first, &b, sums)
-		c.Record(first, sums)
+		c.table.Compute(first, &b, sums)
+		c.table.Record(first, sums)
 		first += uint64(len(sums))
 	}
 }
@@ -164,7 +164,7 @@ func (c *checksums) record(offset uint64, data []byte) {
 // storeSegment writes a segment to all legs, if it is dirty.
 func (m *Mirror) storeSegment(c *checksums, number uint64) error {
 	return c.withSegment(number, func(s *checksum.Segment) error {
-		if m.isBeyond(c, number) || !c.IsDirty(number) {
+		if m.isBeyond(c, number) || !c.table.IsDirty(number) {
 			return nil
 		}
 		if err := m.readSegment(c, number, s, false); err != nil {
@@ -184,7 +184,7 @@ func (m *Mirror) copySegment(c *checksums, number uint64, to *Leg) error {
 		if err := m.readSegment(c, number, s, false); err != nil {
 			return err
 		}
-		if c.IsDirty(number) {
+		if c.table.IsDirty(number) {
 			return m.seal(c, number, s)
 		}
 		return m.writeOne(to, segmentWrite(number, s), sumsOf)
@@ -197,7 +197,7 @@ func (m *Mirror) isBeyond(c *checksums, number uint64) bool {
 	if number*checksum.SegmentData < m.Size() {
 		return false
 	}
-	c.Forget(number)
+	c.table.Forget(number)
 	return true
 }
 
@@ -205,12 +205,12 @@ func (m *Mirror) isBeyond(c *checksums, number uint64) bool {
 func (m *Mirror) seal(c *checksums, number uint64, s *checksum.Segment) error {
 	// A stale leg gets a segment only when its resync copies a region of that segment. A scrub or a repair changes
 	// segments without writing data, so one region is marked here.
-	if err := m.bitmap.mark(m.regions(c.Seal(number, s), 1)); err != nil {
+	if err := m.bitmap.mark(m.regions(c.table.Seal(number, s), 1)); err != nil {
 		return err
 	}
 	err := m.writeAll(segmentWrite(number, s), sumsOf, nil)
 	if err == nil {
-		c.Stored(number, s)
+		c.table.Stored(number, s)
 	}
 	return err
 }
@@ -222,7 +222,7 @@ func segmentWrite(number uint64, s *checksum.Segment) block.Request {
 // HasUnstoredChecksums reports whether a segment is dirty.
 func (m *Mirror) HasUnstoredChecksums() bool {
 	c := m.checksums.Load()
-	return c != nil && c.Dirty() > 0
+	return c != nil && c.table.Dirty() > 0
 }
 
 // StoreChecksums makes all answered writes stable, with their checksums.
@@ -239,7 +239,7 @@ func (m *Mirror) StoreSomeChecksums(segments int) error {
 	if c == nil {
 		return nil
 	}
-	due := c.NextDirty(segments)
+	due := c.table.NextDirty(segments)
 	var next atomic.Int64
 	return errors.Join(layer.Parallel(min(len(due), parallelStores), func(int) error {
 		for i := int(next.Add(1)); i <= len(due); i = int(next.Add(1)) {

@@ -193,7 +193,7 @@ func TestNoChecksumIsStoredBeyondTheSize(t *testing.T) {
 	x.write(0, 1)
 	x.SetSize(0)
 	require.Equal(t, [2]uint64{}, x.requests(block.Write, func() { require.NoError(t, x.StoreChecksums()) }))
-	require.Zero(t, x.checksums.Load().Dirty())
+	require.Zero(t, x.checksums.Load().table.Dirty())
 }
 
 func TestAReadFetchesOnePageOfChecksumsOnce(t *testing.T) {

@@ -70,7 +70,7 @@ func (b *bitmap) idleGroups() (idle []groupOf) {
 		keep(region*m.c.Region, 1)
 	}
 	if c := m.checksums.Load(); c != nil {
-		c.EachPending(func(offset uint64) { keep(offset, 1) })
+		c.table.EachPending(func(offset uint64) { keep(offset, 1) })
 	}
 	for g := range b.activeGroups() {
 		if !g.page.touched.hasAny(g.first, b.group) {

@@ -37,7 +37,7 @@ func (j *job) beginVerified(queue int, plain bool) {
 		return
 	}
 	j.want = slices.Grow(j.want[:0], int(j.length/checksum.Block))[:j.length/checksum.Block]
-	miss, cached := j.sums.Lookup(j.offset/checksum.Block, j.want)
+	miss, cached := j.sums.table.Lookup(j.offset/checksum.Block, j.want)
 	if !cached && !miss.Single {
 		j.readPrivately(false)
 		return
@@ -73,13 +73,13 @@ func (j *job) verify(b *burst.Burst) {
 	first, ok := j.offset/checksum.Block, true
 	if j.page != nil {
 		if ok = j.pageRead.Err == nil; ok {
-			ok = j.sums.LookupWith(first, j.want, j.miss, j.page)
+			ok = j.sums.table.LookupWith(first, j.want, j.miss, j.page)
 		} else {
 			checksum.FreePage(j.page)
 		}
 		j.page = nil
 	}
-	if ok && j.read.Err == nil && j.sums.Matches(first, j.read.Pieces, j.want, j.sums.complete.Load()) {
+	if ok && j.read.Err == nil && j.sums.table.Matches(first, j.read.Pieces, j.want, j.sums.complete.Load()) {
 		j.end(nil, b)
 		return
 	}
@@ -163,7 +163,7 @@ func (m *Mirror) readNearest(c *checksums, buffer []byte, offset uint64, strict 
 			return false, cmp.Or(err, errNoLeg)
 		}
 		if err = block.ReadAt(l.Data, buffer, offset); err == nil || errors.Is(err, block.ErrMedium) {
-			return err == nil && c.Matches(offset/checksum.Block, [][]byte{buffer}, want, strict), nil
+			return err == nil && c.table.Matches(offset/checksum.Block, [][]byte{buffer}, want, strict), nil
 		}
 		tried = append(tried, l)
 	}
@@ -217,7 +217,7 @@ func (m *Mirror) recoverRange(c *checksums, offset, length uint64) error {
 
 // makeRoom stores one segment if the checksums in memory have reached their limit.
 func (m *Mirror) makeRoom(c *checksums) error {
-	if !c.Full() {
+	if !c.table.Full() {
 		return nil
 	}
 	return m.StoreSomeChecksums(1)

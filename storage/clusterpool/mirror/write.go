@@ -28,7 +28,7 @@ func (j *job) writeAtOnce() bool {
 	if j.op != block.Write || j.length > maxAtOnce || j.lock.granted != nil || m.bad.within(j.offset, j.length) != nil {
 		return false
 	}
-	if j.sums = m.checksums.Load(); j.sums != nil && (!j.isAligned() || j.sums.Full()) ||
+	if j.sums = m.checksums.Load(); j.sums != nil && (!j.isAligned() || j.sums.table.Full()) ||
 		!m.bitmap.set(m.regions(j.offset, j.length)) || !m.buffers.tryTake(j.length) {
 		return false
 	}
