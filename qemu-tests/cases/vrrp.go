@@ -181,8 +181,14 @@ func (r *router) sees(traffic func(context.Context) error, want bool) func(conte
 	}
 }
 
-// retry calls f until it succeeds. When the context ends, it returns the last error before that.
+// retryLimit is how long one step may go on failing. A case's own limit can be hours.
+const retryLimit = 5 * time.Minute
+
+// retry calls f until it succeeds. When the context or retryLimit ends, it returns the last two errors,
+// since the very last may only say that the context has ended.
 func retry(ctx context.Context, f func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, retryLimit)
+	defer cancel()
 	for last := error(nil); ; time.Sleep(500 * time.Millisecond) {
 		err := f()
 		if err == nil {
