@@ -37,7 +37,7 @@ export GOTOOLCHAIN := local
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -trimpath
 endif
 
-LINK := -ldflags "$(strip -E ringo/nucleus.entry -funcalign 16 -compressdwarf=false $(STAMP))"
+LINK := -ldflags "$(strip $(file <cmd/ringo/link.flags) $(STAMP))"
 # The compiler inlines the calls that the image makes most while guests read and send.
 # A new profile is recorded without the old one, since a call that is inlined cannot be counted.
 PROFILE = $(if $(filter --pgo,$(ARGS)),-pgo=off,"-pgo=$$PWD/cmd/ringo/calls.pgo")

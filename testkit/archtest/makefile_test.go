@@ -35,7 +35,7 @@ func newMakeTree(t *testing.T) makeTree {
 	m.script("scripts/page.sh", "")
 	m.script("scripts/with-test-flags.sh", `exec "$@"`)
 	m.script("cmd/ringo/calls.pgo", "")
-	for _, name := range []string{"Makefile", "demo", "testkit", "cmd/ringo/build.flags", "scripts/stage.sh"} {
+	for _, name := range []string{"Makefile", "demo", "testkit", "cmd/ringo/build.flags", "cmd/ringo/link.flags", "scripts/stage.sh"} {
 		require.NoError(t, os.Symlink(filepath.Join(root(t), name), filepath.Join(m.dir, name)))
 	}
 	return m

@@ -102,7 +102,9 @@ func imageFlags(t *testing.T) []string {
 	text, err := os.ReadFile("../../cmd/ringo/build.flags")
 	require.NoError(t, err)
 	flags := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return !strings.HasPrefix(line, "-") })
-	return append(flags, "-ldflags=-E ringo/nucleus.entry -funcalign 16 -compressdwarf=false", "-pgo="+calls)
+	link, err := os.ReadFile("../../cmd/ringo/link.flags")
+	require.NoError(t, err)
+	return append(flags, "-ldflags="+strings.TrimSpace(string(link)), "-pgo="+calls)
 }
 
 func TestRingo(t *testing.T) {
