@@ -43,7 +43,7 @@ func (p *Plan) GoesLive(ctx context.Context, name string, check func(context.Con
 	for end, told := time.Now().Add(busyTime), false; p.Live; told = true {
 		found, err := Within(ctx, CallTimeout, check)
 		switch {
-		case v1.CodeOf(err) == errcode.NotFound:
+		case v1.CodeOf(err) == errcode.NoRoute:
 			p.report(name + ": cannot restart live: its release is older than 0.5")
 			return false, nil
 		case err != nil || len(found.Obstacles) == 0:

@@ -73,7 +73,7 @@ func TestALiveUpdateDrainsOnlyANodeThatCannotRestartLive(t *testing.T) {
 		require.Equal(t, []string{waits, live}, steps(obstacleFor(time.Minute, v1.ObstacleBusy)))
 		require.Equal(t, []string{waits, cannot, drained}, steps(obstacleFor(time.Hour, v1.ObstacleBusy)))
 		require.Equal(t, []string{cannot, drained}, steps(obstacleFor(time.Minute, "passthrough")))
-		old := func() (v1.LiveCheck, error) { return v1.LiveCheck{}, &v1.Error{Code: errcode.NotFound} }
+		old := func() (v1.LiveCheck, error) { return v1.LiveCheck{}, &v1.Error{Code: errcode.NoRoute} }
 		require.Equal(t, []string{"b: cannot restart live: its release is older than 0.5", drained}, steps(old))
 	})
 }
