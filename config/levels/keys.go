@@ -1,6 +1,7 @@
 package levels
 
 import (
+	"fmt"
 	"strings"
 
 	"ringo/api/bundle"
@@ -51,6 +52,7 @@ var values = []struct {
 	{release.Level05, "vms.machine", "the machine ringo-5", lazyregexp.New(`(?i)ringo-5`)},
 	{release.Level05, "vms.disks.bus", "a SCSI bus", lazyregexp.New(`(?i)scsi`)},
 	{release.Level05, "vms.nics.model", "model: vmxnet3", lazyregexp.New(`(?i)vmxnet3`)},
+	{release.Level05, "backup-jobs.skip-disks", "a disk's number above 15 in skip-disks", isHighDiskNumber},
 	{release.Level05, "firewall-groups.in.allow", namedService, isNamedService},
 	{release.Level05, "firewall-groups.in.deny", namedService, isNamedService},
 	{release.Level05, "firewall-groups.out.allow", namedService, isNamedService},
@@ -59,6 +61,13 @@ var values = []struct {
 	{release.Level05, "shares.url", unescapedURL, needsEscapes},
 	{release.Level05, "backup-targets.url", unescapedURL, needsEscapes},
 }
+
+var isHighDiskNumber = lazyregexp.New(`:\+?0*(1[6-9]|[2-9]\d)\s*($|,)`)
+
+// bootOrderOf04 is how many entries of a VM's boot-order release 0.4 takes.
+const bootOrderOf04 = bundle.MaxDisks + bundle.MaxCDROMs + bundle.MaxNICs
+
+var longBootOrder = Need{release.Level05, fmt.Sprintf("a boot-order of more than %d entries", bootOrderOf04)}
 
 const namedService = "the name of a service in a firewall rule, such as https,"
 

@@ -79,6 +79,9 @@ func needsOf(path string, text []byte) needs {
 }
 
 func (all needs) walk(path string, n *yaml.Node) {
+	if path == "vms.boot-order" && max(len(n.Content), strings.Count(n.Value, ",")+1) > bootOrderOf04 {
+		all[longBootOrder]++
+	}
 	switch n.Kind {
 	case yaml.MappingNode:
 		for i := 0; i+1 < len(n.Content); i += 2 {
