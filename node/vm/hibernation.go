@@ -158,6 +158,11 @@ func (v *VM) restoreDefinition(definition []byte) error {
 	var pair [2]*instance
 	for i, text := range [][]byte{definition, stored} {
 		b, d, err := tx.ParseVM(v.Name(), text)
+		if err != nil && i == 0 && v.state().kept != nil {
+			// The guest has run with it until now. Another VM may have been promised what it gives up at its next start.
+			b = tx.Bundle().WithoutVMs()
+			d, err = b.ParseVM(text)
+		}
 		if err == nil {
 			pair[i], err = newInstance(v, b, d)
 		}
