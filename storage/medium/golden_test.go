@@ -20,7 +20,7 @@ func TestGoldenMedium(t *testing.T) {
 	next, err := m.Next()
 	require.NoError(t, err)
 	require.Equal(t, []string{"b", "a"}, []string{usual, next})
-	for slot, want := range [][]byte{mediumtest.Image(8, 6000), mediumtest.Image(7, 5000)} {
+	for slot, want := range [][]byte{mediumtest.EarlierImage(8, 6000), mediumtest.EarlierImage(7, 5000)} {
 		got := data[m.images[slot].at:][:len(want)]
 		require.NoError(t, checkHeader(got))
 		require.Equal(t, want[0x400:], got[0x400:])

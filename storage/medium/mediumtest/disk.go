@@ -15,13 +15,13 @@ import (
 // SlotSize is the room for an image.
 const SlotSize = 64 << 10
 
-// Image is one that medium.Check takes. If it is large enough, it has a place for boot options.
+// Image is an image of this release, with at least n bytes. It has a place for boot options, without which a node would
+// take it for one of 0.4.
 func Image(fill byte, n int) []byte {
-	b := EarlierImage(fill, n)
-	if options := 512 + 0x2e00; n >= options+512 {
-		clear(b[options:][:512])
-		copy(b[options:], "RINGOOPT")
-	}
+	const optionsAt, optionsSize = 512 + 0x2e00, 512
+	b := EarlierImage(fill, max(n, optionsAt+optionsSize))
+	clear(b[optionsAt:][:optionsSize])
+	copy(b[optionsAt:], "RINGOOPT")
 	return b
 }
 
