@@ -24,6 +24,19 @@ type bootDisk struct {
 	name string
 }
 
+// onceOnly returns the slot that the disk's next boot tries; "" if that takes the default, or is not known.
+func (d bootDisk) onceOnly() string {
+	usual, err := d.Default()
+	if err != nil {
+		return ""
+	}
+	next, err := d.Next()
+	if err != nil || next == usual {
+		return ""
+	}
+	return next
+}
+
 // bootDisks lists the disks that a node boots from: one, or two for a mirrored installation.
 type bootDisks []bootDisk
 

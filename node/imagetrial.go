@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"ringo/api/advice"
@@ -83,7 +84,7 @@ func (n *Node) detectTrial() {
 	n.identifyImage(disks)
 	n.repairKeySlots(disks)
 	n.compareBootDisks(disks)
-	if len(disks) == 1 || n.updated {
+	if n.updated || n.findWaitingImage(disks) || len(disks) == 1 {
 		return
 	}
 	// The boot loader has ended the trial only on the disk that it read.
@@ -92,9 +93,29 @@ func (n *Node) detectTrial() {
 	}
 }
 
+// findWaitingImage looks for an update that an earlier start has written. One still waits if no boot loader has run since,
+// as in a restart after a panic. The caller holds updating.
+func (n *Node) findWaitingImage(disks bootDisks) (found bool) {
+	slot := disks[0].onceOnly()
+	if slot == "" || slot == n.host.Slot && !n.slotOverwritten.Load() {
+		return false
+	}
+	if slices.ContainsFunc(disks, func(d bootDisk) bool { return d.onceOnly() != slot }) {
+		return false
+	}
+	next, err := disks[0].Contents(slices.Index(medium.Slots[:], slot))
+	if err != nil {
+		n.Log.Errorf("%s: the image for the next boot cannot be read: %v", disks[0].name, err)
+		return false
+	}
+	n.nextImage.Store(&next)
+	n.wantedOptions = next.Options
+	return true
+}
+
 // identifyImage reads the digest of the running image from its slot, once. The caller holds updating.
 func (n *Node) identifyImage(disks bootDisks) {
-	if n.runningImage.Load() != nil || n.slotOverwritten {
+	if n.runningImage.Load() != nil || n.slotOverwritten.Load() {
 		return
 	}
 	// Which of two disks the firmware has read is not known.
@@ -114,7 +135,7 @@ func (n *Node) identifyImage(disks bootDisks) {
 func (n *Node) keepImage() (why string) {
 	n.updating.Lock()
 	defer n.updating.Unlock()
-	if n.slotOverwritten {
+	if n.slotOverwritten.Load() {
 		return "an update has replaced it; restart the node"
 	}
 	disks, err := n.bootDisks()

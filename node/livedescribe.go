@@ -17,20 +17,20 @@ const (
 )
 
 // describer returns a live.Order's Describe. After a panic it goes on without the parts whose locks stay held.
-func (n *Node) describer(fault *live.Fault, slotOverwritten bool) func(context.Context) (*live.Node, func(), error) {
+func (n *Node) describer(fault *live.Fault, slots live.Overwritten) func(context.Context) (*live.Node, func(), error) {
 	afterPanic := fault != nil && fault.Place != ""
 	return func(ctx context.Context) (*live.Node, func(), error) {
 		d := &live.Node{
-			Swap:            (*live.DiskInfo)(partOf(afterPanic, n.Overcommit.SwapInfo)),
-			PoolKeys:        partOf(afterPanic, n.Pools.Keys),
-			Networks:        partOf(afterPanic, n.Networks.Export),
-			Ports:           partOf(afterPanic, n.describePorts),
-			ClusterPools:    partOf(afterPanic, n.clusterPoolNames),
-			Members:         n.memberStarts(),
-			MissingDisks:    n.live.missingDisks(),
-			SlotOverwritten: slotOverwritten,
-			Fault:           fault,
-			Panics:          n.live.recentPanics(),
+			Swap:         (*live.DiskInfo)(partOf(afterPanic, n.Overcommit.SwapInfo)),
+			PoolKeys:     partOf(afterPanic, n.Pools.Keys),
+			Networks:     partOf(afterPanic, n.Networks.Export),
+			Ports:        partOf(afterPanic, n.describePorts),
+			ClusterPools: partOf(afterPanic, n.clusterPoolNames),
+			Members:      n.memberStarts(),
+			MissingDisks: n.live.missingDisks(),
+			Overwritten:  slots,
+			Fault:        fault,
+			Panics:       n.live.recentPanics(),
 		}
 		if afterPanic {
 			var cancel func()
@@ -47,6 +47,11 @@ func (n *Node) describer(fault *live.Fault, slotOverwritten bool) func(context.C
 		}
 		return nil, nil, err
 	}
+}
+
+// overwritten is what a start needs to know if no new image is loaded for it.
+func (n *Node) overwritten() live.Overwritten {
+	return live.Overwritten{Running: n.slotOverwritten.Load(), Last: n.lastOverwritten.Load()}
 }
 
 // partOf returns the result of get. If limited, it is the zero value after partTime.

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"ringo/memory"
 	"ringo/node/live"
 	"ringo/node/vm"
-	"ringo/storage/medium"
 )
 
 // logTime is how long the frozen guests wait for the last lines of the logs to be stored.
@@ -72,7 +70,9 @@ func (n *Node) RestartLive(ctx context.Context, shutDown ...string) error {
 	if err != nil {
 		return err
 	}
+	slots := n.overwritten()
 	if next.slot != "" {
+		slots = live.Overwritten{Last: slots.Running}
 		if err := n.host.Live.Load(next.file); err != nil {
 			return fmt.Errorf("the image in slot %s: %w", next.slot, err)
 		}
@@ -86,7 +86,7 @@ func (n *Node) RestartLive(ctx context.Context, shutDown ...string) error {
 	stopped := n.shutDownGuests(ctx, given)
 	defer n.startAgain(stopped)
 
-	order := live.Order{Describe: n.describer(nil, false)}
+	order := live.Order{Describe: n.describer(nil, slots)}
 	for _, v := range stopped {
 		order.Boot = append(order.Boot, v.Name())
 	}
@@ -153,51 +153,5 @@ func (n *Node) storeLogs() {
 	select {
 	case <-stored:
 	case <-time.After(logTime):
-	}
-}
-
-// liveImage is an image other than the running one. Its zero value stands for the running one.
-type liveImage struct {
-	slot  string
-	file  []byte
-	disks bootDisks
-}
-
-// nextLiveImage reads the image that the next boot would take. The caller holds updating.
-func (n *Node) nextLiveImage() (liveImage, error) {
-	stock := medium.Blank(n.host.Boot.Passed) // it may run from a CD
-	if n.host.Slot == "" || stock && n.NextImage() == nil {
-		return liveImage{}, nil
-	}
-	disks, err := n.bootDisks()
-	if err != nil {
-		return liveImage{}, err
-	}
-	slot, err := disks[0].Next()
-	if err != nil || slot == n.host.Slot && !n.slotOverwritten {
-		return liveImage{}, err
-	}
-	file, found, err := disks[0].Read(slices.Index(medium.Slots[:], slot))
-	if err != nil {
-		return liveImage{}, fmt.Errorf("%s: slot %s: %w", disks[0].name, slot, err)
-	}
-	// The signature was checked when the image was uploaded.
-	if uploaded := n.NextImage(); uploaded != nil && found != *uploaded {
-		return liveImage{}, fmt.Errorf("%s: slot %s: %w: it is not the one that was uploaded", disks[0].name, slot, medium.ErrDamaged)
-	}
-	if err := n.host.Live.CheckImage(file); err != nil {
-		return liveImage{}, errcode.Conflict.Errorf("the image in slot %s cannot take over: %v", slot, err)
-	}
-	return liveImage{slot, file, disks}, nil
-}
-
-// resumeWaitingUpdate has the next boot try an uploaded image after all, since the live restart has failed.
-func (n *Node) resumeWaitingUpdate(m liveImage) {
-	if n.NextImage() == nil {
-		return
-	}
-	if err := m.disks.each(func(d bootDisk) error { return d.Try(slices.Index(medium.Slots[:], m.slot)) }); err != nil {
-		n.nextImage.Store(nil)
-		n.Log.Errorf("the uploaded image is no longer tried at the next start: %v", err)
 	}
 }

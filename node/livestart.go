@@ -54,7 +54,12 @@ func (n *Node) arrive() *live.Arrival {
 func (n *Node) loadLive(b *bundle.Bundle, a *live.Arrival) (err error) {
 	kept := a.Node
 	n.reportFault(kept.Fault)
-	n.slotOverwritten = kept.SlotOverwritten
+	if a.Result().FellBack {
+		n.slotOverwritten.Store(kept.Overwritten.Last)
+	} else {
+		n.slotOverwritten.Store(kept.Overwritten.Running)
+		n.lastOverwritten.Store(kept.Overwritten.Last)
+	}
 	n.live.missing.Store(&kept.MissingDisks)
 	n.Pools.KeepKeys(kept.PoolKeys)
 	n.Networks.TrustClock()
@@ -168,7 +173,7 @@ func (n *Node) goBack(why error) {
 	for _, lost := range n.LiveStart().Lost {
 		fault.Lost = append(fault.Lost, lost.Error())
 	}
-	order := live.Order{Describe: n.describer(fault, false), Jump: n.host.Live.GoBack}
+	order := live.Order{Describe: n.describer(fault, n.overwritten()), Jump: n.host.Live.GoBack}
 	n.Log.Errorf("it cannot go back: %v", n.liveEnv().Restart(n.life, order))
 }
 

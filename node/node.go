@@ -85,12 +85,13 @@ type Node struct {
 	settingsLost    atomic.Bool // node.state could not be used at the start
 	settingsChanged wait.Signal
 
-	updating         oplock.Mutex // guards the boot disks, and the next four fields
+	updating         oplock.Mutex // guards the boot disks, and the next three fields
 	updated          bool         // an image was written since the start
-	slotOverwritten  bool         // the running image is no longer in its slot
 	wantedOptions    string       // the boot options that were set last; an update gets them
 	keySlot          seal.Slot    // what all boot disks of a sealed node should have
 	onTrial          atomic.Bool
+	slotOverwritten  atomic.Bool                     // the running image is no longer in its slot
+	lastOverwritten  atomic.Bool                     // nor is the image that a live update has replaced
 	runningImage     atomic.Pointer[medium.Contents] // nil until it has been read from its slot
 	nextImage        atomic.Pointer[medium.Contents] // what the next boot tries; nil if nothing was written
 	keyInClear       atomic.Bool                     // the key slot of a sealed node is not protected by a TPM

@@ -104,7 +104,7 @@ func (n *Node) restartAfter(p *panics.Panic, reach panics.Reach, boot []string) 
 		restart = machine.GoBack
 	}
 	fault := &live.Fault{Text: fmt.Sprint(p.Value), Place: p.Place, Stack: limits.Cut(string(p.Stack), maxStack)}
-	order := live.Order{Describe: n.describer(fault, n.slotOverwritten), Jump: restart, Boot: boot}
+	order := live.Order{Describe: n.describer(fault, n.overwritten()), Jump: restart, Boot: boot}
 	failed := make(chan error, 1)
 	go func() { failed <- n.liveEnv().Salvage(reach, order) }()
 	select {

@@ -94,6 +94,8 @@ func (n *Node) Update(file []byte) error {
 // checkEarlierImage refuses an image of a release that cannot do what this node relies on.
 func (n *Node) checkEarlierImage(options string) error {
 	switch {
+	case n.Config.Store().Disk() != nil && n.Level() >= release.Level05:
+		return fmt.Errorf("%w, which cannot go on with this node's data: its level is %v", medium.ErrEarlierImage, n.Level())
 	case n.host.Boot.Sealed != nil:
 		return fmt.Errorf("%w, which cannot unseal this node's boot disk", medium.ErrEarlierImage)
 	case options != "":
@@ -126,7 +128,11 @@ func (n *Node) tryImage(options string, check func(disks bootDisks, slot int) er
 		return err
 	}
 	n.nextImage.Store(nil)
-	n.slotOverwritten = n.slotOverwritten || slot == n.runningSlot()
+	if slot == n.runningSlot() {
+		n.slotOverwritten.Store(true)
+	} else {
+		n.lastOverwritten.Store(true)
+	}
 	// No disk tries the image before all have it.
 	err = disks.each(func(d bootDisk) error {
 		if err := fill(d, slot); err != nil {
@@ -185,6 +191,15 @@ func (n *Node) RunningImage() medium.Contents {
 
 // NextImage describes the image that the next boot tries; nil if it takes the default.
 func (n *Node) NextImage() *medium.Contents { return n.nextImage.Load() }
+
+// EarlierImageWaits reports whether the next boot tries an image of release 0.4 or earlier.
+func (n *Node) EarlierImageWaits() bool {
+	next := n.NextImage()
+	return next != nil && next.Earlier
+}
+
+// MayBootEarlierRelease reports whether the next boot may take an earlier release. The upgrade must not become final then.
+func (n *Node) MayBootEarlierRelease() bool { return n.ImageOnTrial() || n.EarlierImageWaits() }
 
 func describeImage(c medium.Contents) string {
 	text := cmp.Or(c.Digest, "of unknown digest")

@@ -36,8 +36,8 @@ type Config struct {
 	// Changed, unless it is nil, is called whenever Watch fires. It must not block.
 	Changed func()
 	Site    string // where this node stands; may be empty
-	// ImageOnTrial reports whether the node's next boot uses another image; nil if it never does.
-	ImageOnTrial func() bool
+	// MayGoBack reports whether the node's next boot may take an earlier release; nil if it never does.
+	MayGoBack func() bool
 	// Drift is the fraction by which the clock of leases runs faster than Go's. Simulations set
 	// it, in which all nodes share Go's clock.
 	Drift float64
@@ -295,7 +295,7 @@ func (a *Agent) describe(now core.Time) {
 		return
 	}
 	features := state.Features()
-	if a.c.ImageOnTrial != nil && a.c.ImageOnTrial() {
+	if a.c.MayGoBack != nil && a.c.MayGoBack() {
 		features = slices.DeleteFunc(features, func(f string) bool { return f == state.FeatureDefaultImage })
 	}
 	d := state.Describe{Name: m.Name, Boot: m.Boot, Site: a.c.Site, Features: features, LogSize: a.core.LogSize()}

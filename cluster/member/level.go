@@ -71,7 +71,7 @@ func (m *Member) CheckFinalize() error {
 	}
 	onTrial, _ := agent.Read(s.agent, func(view agent.View) []string { return view.Lacking(state.FeatureDefaultImage) })
 	if len(onTrial) > 0 {
-		return fmt.Errorf("%w may return on %s, whose image is on trial, or was when that was last up", ErrEarlierVersion, strings.Join(onTrial, ", "))
+		return fmt.Errorf("%w may return on %s, whose image is on trial or whose next boot takes such a version, as far as it has last told", ErrEarlierVersion, strings.Join(onTrial, ", "))
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func newSession(m *Member, x *logVolume, k *bootstrap, j *journal.Journal) (*ses
 			Succeeds: m.predecessors(),
 		},
 		Journal: j, Enlarge: x.enlarge, Host: s.host, Send: s.links.Send, Notice: s.logNotice, Record: s.swapRecord, Drift: m.c.Drift,
-		Site: m.c.Node.Config.Node().Site, ImageOnTrial: m.c.Node.ImageOnTrial, Changed: m.changed.Notify,
+		Site: m.c.Node.Config.Node().Site, MayGoBack: m.c.Node.MayBootEarlierRelease, Changed: m.changed.Notify,
 	})
 	s.startPools(k.Cluster)
 	s.ft = ftvm.New(sessionCtx, ftvm.Env{Node: m.c.Node, Self: m.Self(), Agent: s.agent, Dial: m.dialer, Owned: s.host.owned, Timeout: m.c.CheckpointTimeout})

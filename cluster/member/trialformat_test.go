@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"ringo/cluster/member"
+	"ringo/internal/release"
 	"ringo/node/storage/hostdisk"
 	"ringo/storage/medium/mediumtest"
 	"ringo/storage/ram"
@@ -39,5 +41,26 @@ func TestFormatsWaitForAnImageOnTrial(t *testing.T) {
 		time.Sleep(40 * time.Second)
 		x.c.cut() // with its image kept, it need not be up
 		final(true)
+	})
+}
+
+func TestFinalizingWaitsWhileAnEarlierImageWaitsOnAMember(t *testing.T) {
+	onThree(t, func(t *testing.T, all []*machine) {
+		a, c := all[0], all[2]
+		c.cut()
+		h := &c.host.Host
+		h.Slot, h.Disks = "a", append(h.Disks, hostdisk.Disk{Name: "boot", Disk: ram.NewBytes(mediumtest.Disk(t), false)})
+		c.boot()
+		time.Sleep(15 * time.Second)
+		require.NoError(t, member.SetLevel(t.Context(), a.Member, release.Level04))
+		time.Sleep(5 * time.Second)
+
+		require.NoError(t, c.Node.Update(mediumtest.EarlierImage(4, 20<<10)))
+		time.Sleep(time.Second)
+		require.ErrorIs(t, a.Finalize(t.Context()), member.ErrEarlierVersion)
+
+		require.NoError(t, c.Node.Update(mediumtest.Image(5, 20<<10)))
+		time.Sleep(time.Second)
+		require.NoError(t, a.Finalize(t.Context()))
 	})
 }

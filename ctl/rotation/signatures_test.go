@@ -81,7 +81,8 @@ func TestDemandForSignaturesRefusesAnImageThatIgnoresIt(t *testing.T) {
 		image := mediumtest.EarlierImage(7, 16<<10)
 		signature, err := s.Keys.SignImages(sha256.Sum256(image))
 		require.NoError(t, err)
-		require.Error(t, s.admin(a).WithSignature(signature).Node().Update(t.Context(), bytes.NewReader(image), int64(len(image))))
+		err = s.admin(a).WithSignature(signature).Node().Update(t.Context(), bytes.NewReader(image), int64(len(image)))
+		require.ErrorContains(t, err, "would take unsigned images")
 	})
 }
 

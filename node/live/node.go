@@ -29,13 +29,20 @@ type Node struct {
 	Networks     *network.State `json:"networks,omitempty"`
 	// Ports has the NICs of the driver VMs.
 	Ports []drivervm.KeptPort `json:"ports,omitempty"`
-	// SlotOverwritten says that an update has replaced the running image in its boot slot.
-	SlotOverwritten bool `json:"slot-overwritten,omitempty"`
+	Overwritten
 
 	// Fault is the reason of a restart that nobody has asked for.
 	Fault *Fault `json:"fault,omitempty"`
 	// Panics has the times of the latest restarts after panics.
 	Panics []time.Time `json:"panics,omitempty"`
+}
+
+// Overwritten says which of the two images in memory an update has replaced in its boot slot.
+type Overwritten struct {
+	// Running is of the image for which the record is written.
+	Running bool `json:"slot-overwritten,omitempty"`
+	// Last is of the image that gets the VMs if that one fails.
+	Last bool `json:"last-slot-overwritten,omitempty"`
 }
 
 // Fault is a panic, or the reason for which the image of a live update has gone back.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"ringo/internal/wait"
 	"ringo/node"
 	qt "ringo/qemu-tests"
+	"ringo/storage/file"
+	"ringo/storage/medium"
 )
 
 // uefiVM counts its starts in a UEFI variable and in its TPM, and is idle then.
@@ -104,14 +107,47 @@ func (u *upgrade) awaitNVRAMVolume() error {
 	})
 }
 
-// refuseRelease gives a node the release's image after the finalization. The node must not keep it, and its next
-// start must make it a member again.
+// refuseRelease gives a node the release's image after the finalization, which the node must refuse. Then it boots that
+// image all the same. The node must not keep it, and its next start must make it a member again.
 func (u *upgrade) refuseRelease(n *qt.Managed) error {
-	if err := u.try(n, u.released); err != nil {
+	err := n.Node().Update(u.ctx, bytes.NewReader(u.released), int64(len(u.released)))
+	if err == nil || !strings.Contains(err.Error(), "its level is") {
+		return fmt.Errorf("the update to the release has answered: %v", err)
+	}
+	if err := selectImage(n.Machine.Disc, u.released); err != nil {
+		return err
+	}
+	if err := u.switchSlot(n); err != nil {
 		return err
 	}
 	if !wait.Sleep(u.ctx, node.ProofTime+10*time.Second) {
 		return u.ctx.Err()
 	}
 	return u.switchSlot(n)
+}
+
+// selectImage puts an image on a boot disk behind the node's back, for the next boot only.
+func selectImage(bootDisk string, image []byte) error {
+	f, err := os.OpenFile(bootDisk, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	m, err := medium.Open(file.New(f, uint64(info.Size())))
+	if err != nil {
+		return err
+	}
+	usual, err := m.Default()
+	if err != nil {
+		return err
+	}
+	slot, _ := medium.Other(usual)
+	if err := m.Write(slot, image); err != nil {
+		return err
+	}
+	return m.Try(slot)
 }

@@ -33,6 +33,8 @@ type Contents struct {
 	// Digest is the SHA-256 of the image as it was built, without options.
 	Digest  string
 	Options string
+	// Earlier says that the image is of release 0.4 or earlier.
+	Earlier bool
 }
 
 // DigestOf names a file by its SHA-256.
@@ -128,7 +130,7 @@ func (m *Medium) copyImage(slot int, to io.Writer) (Contents, error) {
 	}
 	room := optionsIn(header)
 	text, _, _ := bytes.Cut(room, []byte{0})
-	c := Contents{Options: string(text)}
+	c := Contents{Options: string(text), Earlier: room == nil}
 	header = header[:min(uint64(len(header)), size)]
 	if _, err := to.Write(header); err != nil {
 		return Contents{}, err

@@ -58,8 +58,8 @@ const FeatureNVRAMVolumes = "nvram-volumes"
 // FeaturePartialExtents is known to members that open volumes with partial extents.
 const FeaturePartialExtents = "partial-extents"
 
-// FeatureDefaultImage is announced by members whose image is not on trial: they cannot fall back to an
-// earlier one by themselves.
+// FeatureDefaultImage is announced by members that cannot go back to an earlier release by themselves:
+// their image is not on trial, and no image of such a release waits for their next boot.
 const FeatureDefaultImage = "default-image"
 
 // FeatureSANSessions is known to members that take a SAN with sessions in Policy.Settings.

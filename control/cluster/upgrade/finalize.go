@@ -58,6 +58,9 @@ func (f *Finalizer) Finalize(ctx context.Context, dryRun bool) (v1.Finalization,
 	if f.Node.ImageOnTrial() {
 		return x, errcode.Conflict.New("this node's image is on trial, so its next boot uses another", "wait until the node has kept it, a minute after its start")
 	}
+	if f.Node.EarlierImageWaits() {
+		return x, errcode.Conflict.New("this node's next boot takes an earlier release", "update the node with an image of this release")
+	}
 	err := member.ErrNoCluster
 	if f.Member != nil {
 		err = f.Member.CheckFinalize()
