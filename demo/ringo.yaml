@@ -24,7 +24,7 @@ vms:
     vcpus: 2
     kernel: vmlinuz-cloud
     initrd: initramfs-demo.cpio
-    cmdline: console=ttyS0 quiet
+    cmdline: console=ttyS0 quiet cryptomgr.notests # the self-tests of ciphers take seconds in an emulator
     on-crash: keep
     disks:
       - volume: main/demo # ringoctl try makes it

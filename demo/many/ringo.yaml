@@ -18,15 +18,15 @@ pools:
     device: nvme2n1
 
 vms:
-  - {name: guest01, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest02, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest03, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest04, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest05, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest06, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest07, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest08, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest09, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest10, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest11, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
-  - {name: guest12, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest01, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest02, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest03, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest04, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest05, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest06, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest07, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest08, memory: 512M, memory-min: 64M, memory-group: web, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest09, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest10, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest11, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
+  - {name: guest12, memory: 512M, memory-min: 64M, kernel: vmlinuz-cloud, initrd: initramfs-demo.cpio, cmdline: console=ttyS0 quiet cryptomgr.notests COPIES=12, nics: [{network: lan}], start-delay: 10s}
