@@ -40,9 +40,12 @@ func TestFailedInstallationNamesTheNextStep(t *testing.T) {
 	useKeyFolder(t, i.Keys)
 	b, image := i.AddBlank(), filepath.Join(t.TempDir(), nodecmd.StockImage)
 	require.NoError(t, os.WriteFile(image, nil, 0o600))
-	code, out, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--install", "/dev/sdz", "--image", image)
+	code, out, said := call("node", "adopt", b.Address, "--code", b.Code.String(), "--install", "/dev/sdz", "--image", image,
+		"--address", "10.0.2.11/24", "--no-restart", "--erase")
 	require.NotEqual(t, exitOK, code)
 	require.Equal(t, "node1: adopted\n", out)
 	require.Contains(t, said, "/dev/sdz")
 	require.Contains(t, said, "ringoctl --node node1 node install DISK")
+	require.Contains(t, said, " --address=10.0.2.11/24 --no-restart=true")
+	require.NotContains(t, said, "--erase")
 }

@@ -65,7 +65,7 @@ func adoptCommand() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: adopted\n", cli.From(cmd).Node)
-			next := fmt.Sprintf("The adoption lasts until the next boot. Choose a disk with ringoctl --node %[1]s disk list, and run: ringoctl --node %[1]s node install DISK", cli.From(cmd).Node)
+			next := fmt.Sprintf("The adoption lasts until the next boot. Choose a disk with ringoctl --node %s disk list, and run: %s", cli.From(cmd).Node, installAgain(cmd))
 			if in.Disk == "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), next)
 				return nil

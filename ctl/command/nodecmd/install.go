@@ -17,6 +17,7 @@ import (
 	"ringo/ctl/command/imagecmd"
 	"ringo/ctl/try"
 	"ringo/internal/limits"
+	"ringo/internal/shell"
 	"ringo/internal/wait"
 )
 
@@ -49,10 +50,25 @@ func (in *installation) flags(c *cobra.Command) {
 	f.BoolVar(&in.noRestart, "no-restart", false, "do not restart the node from the disk")
 }
 
+// installFlags names the flags that flags adds, except --yes.
+var installFlags = []string{"image", "mirror", "erase", "tpm", "signature", "pool", "network", "address", "gateway", "dns", "no-restart"}
+
+// installAgain returns the command that repeats an installation on another disk. It has all that the user has asked for,
+// except the permission to erase, which was meant for the first disk.
+func installAgain(cmd *cobra.Command) string {
+	words := []string{"ringoctl", "--node", cli.From(cmd).Node, "node", "install", "DISK"}
+	for _, name := range installFlags {
+		if f := cmd.Flags().Lookup(name); f.Changed && name != "erase" {
+			words = append(words, "--"+name+"="+f.Value.String())
+		}
+	}
+	return shell.Join(words...)
+}
+
 // prepare checks what it can without the node.
 func (in *installation) prepare(cmd *cobra.Command) (err error) {
 	if in.Disk == "" {
-		for _, name := range []string{"image", "mirror", "erase", "tpm", "signature", "pool", "network", "address", "gateway", "dns", "no-restart"} {
+		for _, name := range installFlags {
 			if cmd.Flags().Changed(name) {
 				return fmt.Errorf("%w: --%s needs a disk to install on", cli.ErrUsage, name)
 			}
