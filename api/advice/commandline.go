@@ -136,6 +136,7 @@ var commandLine = map[errcode.Remedy]string{
 	remedy.MoveDisksToClusterPool:     "move it to a cluster pool with: ringoctl vm move-disk {subject} --all --pool POOL",
 	remedy.NameNode:                   "name the node: ringoctl --on {subject}, or the path /v1/nodes/{subject}",
 	remedy.NameSuccessorOrRemoveLUN:   "name the successor, or take the old LUN out first: ringoctl pool remove {subject} {item}",
+	remedy.OtherwiseReplace:           "otherwise replace it with: ringoctl pool replace {subject} {item} NEW",
 	remedy.OtherwiseReplaceOrRebuild:  "otherwise replace it with: ringoctl pool replace {subject} {item} NEW, or rebuild its copies in free room now with: ringoctl pool rebuild {subject}",
 	remedy.PowerOffEachNode:           "power each node off with ringoctl node poweroff",
 	remedy.PromoteOrDeletePoints:      "repeat the promotion; or delete them, by: ringoctl replica delete {subject}",

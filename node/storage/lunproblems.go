@@ -92,19 +92,34 @@ func stepForUnreachable(m *clusterpool.Manager, s *catalog.State, l *catalog.LUN
 	case l.State != catalog.Active:
 		return nextStep{remedy: remedy.ReplaceDisk}
 	}
-	return stepForLost(l)
+	return stepForLost(l, canRebuildWithout(s, l))
+}
+
+// canRebuildWithout reports whether the other LUNs of a pool are in enough failure domains for its copies.
+func canRebuildWithout(s *catalog.State, l *catalog.LUN) bool {
+	domains := map[string]bool{}
+	for _, o := range s.LUNsOf(l.Pool) {
+		if o.ID != l.ID && o.State == catalog.Active {
+			domains[o.Domain()] = true
+		}
+	}
+	return len(domains) >= s.Pools[l.Pool].Copies
 }
 
 // stepForLost returns the advice for an unreachable LUN that is in use. If only its node or its array may be down, the
 // advice is to bring that back first.
-func stepForLost(l *catalog.LUN) nextStep {
+func stepForLost(l *catalog.LUN, canRebuild bool) nextStep {
+	replace, otherwise := remedy.ReplaceDisk, remedy.OtherwiseReplace
+	if canRebuild {
+		replace, otherwise = remedy.ReplaceOrRebuild, remedy.OtherwiseReplaceOrRebuild
+	}
 	switch l.Node {
 	case catalog.LocalNode:
-		return nextStep{remedy: remedy.ReplaceOrRebuild}
+		return nextStep{remedy: replace}
 	case "":
-		return nextStep{"if its array or its paths are down, bring them back", remedy.OtherwiseReplaceOrRebuild}
+		return nextStep{"if its array or its paths are down, bring them back", otherwise}
 	}
-	return nextStep{"if node " + l.Node + " is down, bring it back", remedy.OtherwiseReplaceOrRebuild}
+	return nextStep{"if node " + l.Node + " is down, bring it back", otherwise}
 }
 
 // isQuick reports whether a LUN can stand in for a slow one. The latency matters for a LUN in another site, which

@@ -77,9 +77,21 @@ func TestAnOutageIsNoReasonToReplaceADisk(t *testing.T) {
 		"":                "^if its array .*; otherwise replace it",
 		catalog.LocalNode: "^; replace it",
 	} {
-		next := stepForLost(&catalog.LUN{Pool: "shared", Node: node})
+		next := stepForLost(&catalog.LUN{Pool: "shared", Node: node}, true)
 		require.Regexp(t, want+".* pool rebuild shared$", next.remark+"; "+advice.For(next.remedy.For("shared")))
 	}
+}
+
+func TestRebuildIsAdvisedOnlyWithAPlaceForTheCopies(t *testing.T) {
+	lost := &catalog.LUN{ID: 1, Pool: "shared", Node: "node1"}
+	s := &catalog.State{
+		Pools: map[string]*catalog.Pool{"shared": {Copies: 2}},
+		LUNs:  map[catalog.ID]*catalog.LUN{1: lost, 2: {ID: 2, Pool: "shared", Node: "node2"}, 3: {ID: 3, Pool: "shared", Node: "node2"}},
+	}
+	step := func() errcode.Remedy { return stepForLost(lost, canRebuildWithout(s, lost)).remedy }
+	require.Equal(t, remedy.OtherwiseReplace, step())
+	s.LUNs[3].Node = "node1"
+	require.Equal(t, remedy.OtherwiseReplaceOrRebuild, step())
 }
 
 func TestRecoveringLUNIsNotToBeFailed(t *testing.T) {

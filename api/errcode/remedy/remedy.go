@@ -133,6 +133,7 @@ var (
 	MoveDisksToClusterPool     = errcode.Remedy{Name: "move-disks-to-cluster-pool"}
 	NameNode                   = errcode.Remedy{Name: "name-node"}
 	NameSuccessorOrRemoveLUN   = errcode.Remedy{Name: "name-successor-or-remove-lun"}
+	OtherwiseReplace           = errcode.Remedy{Name: "otherwise-replace"}
 	OtherwiseReplaceOrRebuild  = errcode.Remedy{Name: "otherwise-replace-or-rebuild"}
 	PowerOffEachNode           = errcode.Remedy{Name: "power-off-each-node"}
 	PromoteOrDeletePoints      = errcode.Remedy{Name: "promote-or-delete-points"}

@@ -215,6 +215,10 @@ const words: Record<string, Wording | null> = {
 	],
 	"name-node": "first open the node that you mean, such as {subject}",
 	"name-successor-or-remove-lun": "name the successor, or first remove {item} from the pool {subject}",
+	"otherwise-replace": [
+		"otherwise choose Replace at {item}, in the pool {subject} under Storage",
+		"storage/pools/{subject}",
+	],
 	"otherwise-replace-or-rebuild": [
 		"otherwise choose Replace at {item}, or Rebuild now, in the pool {subject} under Storage",
 		"storage/pools/{subject}",
