@@ -80,6 +80,9 @@ func (s *session) openPoolLUN(ctx context.Context, l *catalog.LUN, instance int)
 	if err != nil {
 		return nil, nil, err
 	}
+	if l.ID != 0 { // else it is only a candidate
+		n.Disks.KeepPooledName(l.Name, at)
+	}
 	local := &route.Local{Disk: d}
 	n.Disks.OnRemoval(at, func() { readUntilGone(local) })
 	return local, d.Close, nil

@@ -11,7 +11,10 @@ import (
 // Inventory is what the node remembers of its disks and NICs. It is stored with the settings.
 type Inventory struct {
 	Disks []Name `yaml:"disks,omitempty"`
-	Pools []Pool `yaml:"pools,omitempty"`
+	// Pooled has the names by which cluster pools know this node's disks. Unlike those in Disks, such a name is free
+	// while its disk is missing, since the node may never learn that the disk has left its pool.
+	Pooled []Name `yaml:"pooled,omitempty"`
+	Pools  []Pool `yaml:"pools,omitempty"`
 	// Guests are the devices that VMs were given, as ringo.yaml names them. What is on them
 	// now is the guest's, whatever it looks like.
 	Guests []string `yaml:"guests,omitempty"`
@@ -27,6 +30,9 @@ type Name struct {
 	Index int    `yaml:"index"`
 	Count int    `yaml:"count"`
 }
+
+// Clashes reports whether two records are of one name, or of one device.
+func (n Name) Clashes(o Name) bool { return n.Name == o.Name || n.ID == o.ID && n.Index == o.Index }
 
 // Pool is the ID in the header of a plain pool. A local pool has no Device, and its ID ends with its last branch.
 type Pool struct {
@@ -62,7 +68,13 @@ func (c *Current) Update(change func(*Inventory)) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	last := c.Get()
-	next := Inventory{slices.Clone(last.Disks), slices.Clone(last.Pools), slices.Clone(last.Guests), slices.Clone(last.NICs)}
+	next := Inventory{
+		Disks:  slices.Clone(last.Disks),
+		Pooled: slices.Clone(last.Pooled),
+		Pools:  slices.Clone(last.Pools),
+		Guests: slices.Clone(last.Guests),
+		NICs:   slices.Clone(last.NICs),
+	}
 	change(&next)
 	if reflect.DeepEqual(last, next) {
 		return

@@ -134,7 +134,7 @@ func (s *Store) restoreNames(disks *hostdisk.Disks, at hostdisk.Location) hostdi
 	}
 	at, renamed := disks.RestoreNames(r.Inventory, at)
 	if len(renamed) > 0 {
-		s.log.Warnf("the machine's disks have changed, and those in ringo.yaml keep their names: %s", strings.Join(renamed, ", "))
+		s.log.Warnf("the machine's disks have changed, and those in ringo.yaml or in cluster pools keep their names: %s", strings.Join(renamed, ", "))
 	}
 	return at
 }

@@ -43,7 +43,7 @@ func (s *Disks) RestoreNames(v inventory.Inventory, at Location) (_ Location, re
 	for i := range disks {
 		names = append(names, disks[i].Name)
 	}
-	names, renamed = inventory.AssignNames(names, v.Disks, func(id string) []int { return having(disks, id) }, nthName)
+	names, renamed = inventory.AssignNames(names, namesToRestore(v, disks), func(id string) []int { return having(disks, id) }, nthName)
 	for i := range disks {
 		disks[i].Name = names[i]
 	}
@@ -53,6 +53,34 @@ func (s *Disks) RestoreNames(v inventory.Inventory, at Location) (_ Location, re
 		return at, renamed
 	}
 	return Location{&disks[index], at.partition}, renamed
+}
+
+// namesToRestore returns the names in ringo.yaml, and those of the cluster pools' disks that are there and differ from them.
+func namesToRestore(v inventory.Inventory, disks []Disk) []inventory.Name {
+	all := slices.Clone(v.Disks)
+	for _, r := range v.Pooled {
+		if len(having(disks, r.ID)) == r.Count && !slices.ContainsFunc(all, r.Clashes) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+// KeepPooledName has a disk keep its name in later starts, if a cluster pool knows a location on it by that name. The
+// pool's name never changes, and must not lead an administrator to another disk.
+func (s *Disks) KeepPooledName(name string, at Location) {
+	disks := s.List()
+	found := matchEnumerated(disks, name)
+	if len(found) != 1 || !found[0].overlaps(at) {
+		return
+	}
+	r := recordOf(disks, found[0].disk)
+	s.inventory.Update(func(v *inventory.Inventory) {
+		if !slices.Contains(v.Pooled, r) {
+			v.Pooled = slices.DeleteFunc(v.Pooled, r.Clashes)
+			v.Pooled = append(v.Pooled, r)
+		}
+	})
 }
 
 // nthName counts through the names of a disk's kind: sda, sdb, or nvme0n1, nvme1n1.

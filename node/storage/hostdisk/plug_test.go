@@ -51,6 +51,31 @@ func TestNamesOfPluggedDisks(t *testing.T) {
 	require.ErrorIs(t, err, errdefs.ErrNoDevice, "the location is the old disk's")
 }
 
+func TestDiskOfAClusterPoolKeepsItsName(t *testing.T) {
+	var stored inventory.Current
+	s := New([]Disk{inBay("nvme0n1", "BOOT", "slot 1"), inBay("nvme2n1", "NEW", "slot 3")}, &stored)
+	at, err := s.Find("nvme2n1")
+	require.NoError(t, err)
+	s.KeepPooledName("nvme2n1", at)
+	s.KeepPooledName("nvme0n1", at) // a name that it no longer has
+
+	restart := func(serials ...string) (names []string) {
+		var disks []Disk
+		for i, serial := range serials {
+			disks = append(disks, inBay(nthName("nvme0n1", i), serial, "slot "+serial))
+		}
+		s := New(disks, new(inventory.Current))
+		s.RestoreNames(stored.Get(), Location{disk: &disks[0]})
+		for _, d := range s.List() {
+			names = append(names, d.Name)
+		}
+		return names
+	}
+	require.Equal(t, []string{"nvme0n1", "nvme2n1"}, restart("BOOT", "NEW"))
+	require.Equal(t, []string{"nvme0n1", "nvme2n1", "nvme1n1"}, restart("BOOT", "NEW", "THIRD"))
+	require.Equal(t, []string{"nvme0n1", "nvme1n1", "nvme2n1"}, restart("BOOT", "THIRD", "FOURTH"), "its name is free without it")
+}
+
 func TestRemovedDiskIsAProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := inBay("nvme0n1", "A", "slot 1")
