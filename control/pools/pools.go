@@ -80,6 +80,11 @@ func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool)
 	if err := p.checkName(ctx, u, n.Name); err != nil {
 		return err
 	}
+	for _, l := range luns {
+		if err := p.checkExists(ctx, u, l); err != nil {
+			return err
+		}
+	}
 	if err := createPool(ctx, m, n.Name, copies, n.Encryption); err != nil {
 		return err
 	}
@@ -89,6 +94,29 @@ func (p *Manager) Create(ctx context.Context, u users.User, n v1.NewClusterPool)
 		}
 	}
 	return nil
+}
+
+// checkExists finds a mistyped disk or SAN before any LUN of a new pool is written. Adding the LUN makes all other checks,
+// and reports a node that does not answer.
+func (p *Manager) checkExists(ctx context.Context, u users.User, l *catalog.LUN) error {
+	if l.Node == "" || l.Node == p.Cluster.Self {
+		_, err := p.Cluster.Member.NewLUN(l.Name, false)
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.Timeout)
+	defer cancel()
+	disks, err := p.Cluster.Peers.API(u, l.Node).Node().Disks(ctx)
+	if err != nil {
+		return nil
+	}
+	var names []string
+	for _, d := range disks {
+		if d.Name == l.Name || slices.ContainsFunc(d.Stable, func(s string) bool { return strings.EqualFold(s, l.Name) }) {
+			return nil
+		}
+		names = append(names, d.Name)
+	}
+	return errcode.NotFound.Errorf("%s: no such device: %s; there are %s", l, l.Name, strings.Join(names, ", "))
 }
 
 // abandon deletes a pool whose creation has failed after some LUNs were formatted.

@@ -133,7 +133,11 @@ func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 			{"tank", "north/1", 0, http.StatusUnprocessableEntity, "north/1"},
 			{"tank", "d:data", 0, http.StatusNotFound, "no node"},
 			{"tank", "b:sda", 0, http.StatusConflict, "b:sda"},
-			{"tank", "east/1 b:none", 0, http.StatusNotFound, "another attempt has to erase east/1"},
+			{"tank", "east/1 a:none", 0, http.StatusNotFound, "no such device: none"},
+			{"tank", "east/1 b:none", 0, http.StatusNotFound, "b:none: no such device"},
+			{"tank", "east/1 north/1", 0, http.StatusUnprocessableEntity, "north/1"},
+			// Those have left east/1 empty.
+			{"tank", "east/1 b:sda", 0, http.StatusConflict, "another attempt has to erase east/1"},
 			{"tank", "east/1", 0, http.StatusConflict, "erase it"},
 		} {
 			_, err := pools.Create(ctx, v1.NewClusterPool{Name: c.name, LUNs: strings.Fields(c.luns), Copies: c.copies})
@@ -144,6 +148,11 @@ func TestClusterPoolIsMadeAndDeleted(t *testing.T) {
 		p, err := pools.Create(ctx, v1.NewClusterPool{Name: "tank", LUNs: []string{"east/1", "B:data"}, Erase: true})
 		require.NoError(t, err)
 		require.Equal(t, []any{true, 2, "b:data,east/1", "east"}, []any{p.Cluster, p.Copies, p.Device, p.LUNs[1].Site})
+		time.Sleep(time.Second) // b opens its disk
+		stored, thaw, err := r.Nodes[1].Node.Config.Store().Freeze(ctx)
+		require.NoError(t, err)
+		thaw()
+		require.Contains(t, string(stored.Text), "pooled:", "b remembers the name of its disk")
 		require.NoError(t, r.b.Pools().Add(ctx, "tank", v1.AddLUN{LUN: "c:data"}))
 		refused(t, http.StatusConflict, r.b.Pools().Add(ctx, "tank", v1.AddLUN{LUN: "east/1", Erase: true}))
 		refused(t, http.StatusUnprocessableEntity, r.b.Pools().Add(ctx, "main", v1.AddLUN{LUN: "west/1"}))
