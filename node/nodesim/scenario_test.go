@@ -326,7 +326,9 @@ func TestHostDiskOfClusterPool(t *testing.T) {
 		w.must(a, http.MethodDelete, "/v1/vms/thief", nil)
 		a.cutPower()
 
+		// On another controller the node does not know the disk again, since it has no serial number. The pool does.
 		a.hardware.Host.Disks[3].Name = "sdx"
+		a.hardware.Host.Disks[3].Driver = "other"
 		for _, m := range w.machines {
 			m.start()
 		}
