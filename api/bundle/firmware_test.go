@@ -76,7 +76,7 @@ func TestFirmwareKeysThatConflict(t *testing.T) {
 		"firmware: uefi, machine: ringo-2":                           "ringo-2 has no firmware; use ringo-3",
 		"machine: ringo-2, disks: [{ram: 1M, bus: sata}]":            "ringo-2 has no bus sata",
 		"firmware: uefi, uuid: 00000000-0000-0000-0000-000000000000": "expected a UUID",
-		"firmware: uefi, cdroms: [{volume: other/iso}]":              "pools does not define",
+		"firmware: uefi, cdroms: [{volume: other/iso}]":              `the unknown pool "other"`,
 		"firmware: uefi, cdroms: [{image: missing.iso}]":             "missing.iso",
 		"firmware: uefi, cdroms: [{volume: main/a, device: sdb}]":    "only one of",
 	} {

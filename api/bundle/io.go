@@ -392,7 +392,7 @@ func (d *decoder) join(b *Bundle) {
 			pool, _, _ := strings.Cut(volume, "/")
 			defined := slices.ContainsFunc(b.Pools, func(p Pool) bool { return p.Name == pool })
 			if pool != "" && !defined && (d.files == nil || d.files.otherPool == nil || !d.files.otherPool(pool)) {
-				complain(key, ErrValue, "the volume %s is in a pool that pools does not define", quote(volume))
+				complain(key, ErrValue, "the volume %s is in the unknown pool %s", quote(volume), quote(pool))
 			}
 		}
 		defined := func(key, volume, lun string) {

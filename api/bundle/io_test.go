@@ -61,7 +61,7 @@ func TestProblemsOfDisksAndNetworks(t *testing.T) {
 		{"burst alone", vmWith("disks: [{ram: 1M, burst: 1s}]"), "ringo.yaml:5: vms[0].disks[0]: missing key: burst needs a limit", ErrMissing},
 		{"image absent", vmWith("disks: [{image: x.qcow2}]"), `vms[0].disks[0].image: no such file in the bundle: "x.qcow2"`, ErrNoFile},
 		{"volume without pool", vmWith("disks: [{volume: web}]"), `found "web", expected a volume as POOL/NAME`, ErrValue},
-		{"unknown pool", vmWith("disks: [{volume: a/web}]"), `ringo.yaml:5: vms[0].disks: bad value: the volume "a/web" is in a pool that pools does not define`, ErrValue},
+		{"unknown pool", vmWith("disks: [{volume: a/web}]"), `ringo.yaml:5: vms[0].disks: bad value: the volume "a/web" is in the unknown pool "a"`, ErrValue},
 		{"unknown network", vmWith("nics: [{network: lan}]"), `ringo.yaml:5: vms[0].nics: bad value: networks defines no network "lan"`, ErrValue},
 		{"card without network", net + vmWith("nics: [{vlan: 1}]"), "a NIC needs network", ErrMissing},
 		{"group address", net + vmWith("nics: [{network: n, mac: 01:00:5e:00:00:01}]"), "expected the MAC address of one NIC", ErrValue},

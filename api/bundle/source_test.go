@@ -33,7 +33,7 @@ vms:
 
 	for kernel, want := range map[string]string{
 		"volume:vmlinuz":       `vms[0].kernel: bad value: found "vmlinuz", expected a volume as POOL/NAME`,
-		"volume:other/vmlinuz": `vms[0].kernel: bad value: the volume "other/vmlinuz" is in a pool that pools does not define`,
+		"volume:other/vmlinuz": `vms[0].kernel: bad value: the volume "other/vmlinuz" is in the unknown pool "other"`,
 	} {
 		err := Make(&archive, []byte("vms: [{name: a, memory: 2M, kernel: "+kernel+"}]"), func(string) ([]byte, error) { return nil, errors.New("none") })
 		require.ErrorContains(t, err, want)
