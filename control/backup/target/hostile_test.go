@@ -170,6 +170,20 @@ func TestAHostileS3Server(t *testing.T) {
 	}
 }
 
+func TestAnS3ServerWithoutTLSIsNamedAsSuch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := &memnet.Network{Window: 256 << 10}
+		l := network.Listen("server:9000")
+		server := &http.Server{Handler: http.NotFoundHandler()}
+		defer server.Close()
+		go server.Serve(l)
+		s := open(t, target.Config{URL: "s3://server:9000/bucket", Secret: accessKey + ":" + secretKey, Outbound: outbound.Config{Dial: network.Dial}})
+		defer s.Close()
+		require.ErrorContains(t, operations["list"](t.Context(), s), "s3+http://")
+		time.Sleep(time.Minute) // for the server's goroutines
+	})
+}
+
 // Types of SFTP packets (draft-ietf-secsh-filexfer-02).
 const (
 	fxpInit, fxpVersion, fxpOpen, fxpOpendir = 1, 2, 3, 11

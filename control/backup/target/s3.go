@@ -103,6 +103,9 @@ func (s *s3Store) translate(err error) error {
 	if errors.Is(err, errTooLong) {
 		return transient{errTooLong}
 	}
+	if errors.Is(err, http.ErrSchemeMismatch) {
+		return errors.New("the server answers without TLS; the URL of such a server begins with s3+http://")
+	}
 	e, ok := errors.AsType[minio.ErrorResponse](err)
 	if !ok {
 		if inner, ok := errors.AsType[*url.Error](err); ok {
