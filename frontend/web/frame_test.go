@@ -109,6 +109,21 @@ func TestTheDashboardOnlyCountsAlertsThatAwaitConfirmation(t *testing.T) {
 	require.NotContains(t, card, "Outdated words")
 }
 
+func TestTheDashboardWordsTheAdviceForANodesProblem(t *testing.T) {
+	t.Parallel()
+	p := logIn(t, servertest.New(t, withPage(t)))
+	p.Eval(`{
+		const inner = fetch
+		const text = "it has no pool; run ringoctl pool create"
+		const health = {problems: [text], details: [{text, fact: "it has no pool", remedy: {name: "create-pool"}}]}
+		window.fetch = async (path, ...rest) =>
+			String(path).endsWith("v1/node") ? Response.json({...await (await inner(path)).json(), health}) : inner(path, ...rest)
+	}`)
+	p.Click("Dashboard")
+	p.Wait(`document.querySelector("section[aria-label=Nodes]")?.textContent.includes("it has no pool")`)
+	require.Contains(t, p.Eval(`document.querySelector("section[aria-label=Nodes]").textContent`), "create one under Storage")
+}
+
 // TestByKeyboardAlone acts on the VMs of other nodes with the palette and the context menu.
 func TestByKeyboardAlone(t *testing.T) {
 	t.Parallel()

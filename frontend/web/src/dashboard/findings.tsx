@@ -3,7 +3,7 @@ import {type Schema, target} from "../api"
 import {isBad, settings} from "../backup/jobs"
 import type {Gathered} from "../cluster/lists"
 import {count, hasFailed, join, moment, sentence, stateOf, statusOf, to} from "../format"
-import {reword} from "../remedies"
+import {problemsOf, reword} from "../remedies"
 import {on} from "../route"
 import {nodes, state} from "../state"
 import {addressOf, homeOf, troubleOf} from "../storage/all"
@@ -34,15 +34,17 @@ const linked = (href: string, name: string, text: string): Content => (
 	</>
 )
 
-// problemsOf gives a node's first problem in words, and counts the others.
-const problemsOf = ({problems: [first = "", ...others]}: Schema["Health"]): string =>
-	reword(first) + (others.length ? ` (and ${count(others.length)} more)` : "")
+// firstProblem gives a node's first problem in words, and counts the others.
+function firstProblem(health: Schema["Health"]): string {
+	const [first = "", ...others] = problemsOf(health)
+	return others.length ? `${first} (and ${count(others.length)} more)` : first
+}
 
 function ofMember(m: Schema["Member"]): Finding | false {
 	if (m.problem) return critical(linked(to("cluster"), m.name, "no answer"))
 	const view = on(m.name, to("node"))
 	if (m.away) return warning(linked(view, m.name, "in maintenance mode"))
-	return !m.witness && !m.health.ok && warning(linked(view, m.name, problemsOf(m.health)))
+	return !m.witness && !m.health.ok && warning(linked(view, m.name, firstProblem(m.health)))
 }
 
 export function ofNodes(): Report {
@@ -52,7 +54,7 @@ export function ofNodes(): Report {
 		const troubled = !!node?.health.problems.length
 		return {
 			summary: "One node, in no cluster",
-			findings: present(silent, troubled && warning(linked(to("node"), node!.name, problemsOf(node!.health)))),
+			findings: present(silent, troubled && warning(linked(to("node"), node!.name, firstProblem(node!.health)))),
 		}
 	}
 	const suspension = c["ha-suspension"]
