@@ -46,7 +46,7 @@ func readBlocks(l *Leg, d block.Disk, offset, length uint64) *reading {
 // readEach reads a range from each of the legs, and gives up on legs that become absent. The result is sorted by
 // distance, the nearest leg first. The caller frees it.
 func (m *Mirror) readEach(legs []*Leg, disk func(*Leg) block.Disk, offset, length uint64) (all []*reading) {
-	if len(legs) == 1 { // without this leg there would be no result, so it is never absent
+	if len(legs) == 1 && m.legs.Load().current <= 1 { // without this leg there would be no result, so it is never absent
 		return []*reading{readBlocks(legs[0], disk(legs[0]), offset, length)}
 	}
 	absent := func(l *Leg) bool { return m.c.Absent != nil && m.c.Absent(l) }

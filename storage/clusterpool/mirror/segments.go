@@ -84,6 +84,7 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 	if compare {
 		legs = m.currentLegs()
 	}
+	hasSlowLegs := !compare && len(legs) < m.legs.Load().current
 	all := m.readEach(legs, sumsOf, number*checksum.SegmentSize, checksum.SegmentSize)
 	defer free(all)
 	var copies []checksum.Copy
@@ -98,11 +99,14 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 			own.Unreadable[page] = err != nil
 		}
 		copies = append(copies, own)
-		if err := cmp.Or(r.errs...); err != nil && !compare && len(legs) < m.legs.Load().current {
+		if err := cmp.Or(r.errs...); err != nil && hasSlowLegs {
 			return m.readSegment(c, number, to, true)
 		} else if err != nil { // the next store repairs it
 			m.c.Repair(r.leg, &DamageError{Offset: number * checksum.SegmentData, Unreadable: 1, Err: fmt.Errorf("its checksums: %w", err)})
 		}
+	}
+	if len(copies) == 0 && hasSlowLegs {
+		return m.readSegment(c, number, to, true)
 	}
 	if len(copies) == 0 {
 		return cmp.Or(failure, errNoLeg)
