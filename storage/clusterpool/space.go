@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -238,19 +239,36 @@ func (p *space) reserve() uint32 {
 	return max(leastReserve, p.visible()/8, uint32(len(p.recent)))
 }
 
-// short reports whether a domain of a volume's current legs has less than a sixteenth of its slabs free.
-func short(s *catalog.State, v *catalog.Volume) bool {
+// limitReserve lowers a length to which the volume would like to grow. A reserve must not make a domain short of space:
+// others would empty the trash for slabs that nobody needs. Other volumes may ask at the same moment, so it takes only
+// a part of the spare slabs.
+func (p *space) limitReserve(length uint32) uint32 {
+	s, v, err := p.legs.owner()
+	if err != nil {
+		return length
+	}
+	return min(length, v.Length+spare(s, v)/4)
+}
+
+// spare counts the slabs that a volume can take before a domain of its current legs is short of space.
+func spare(s *catalog.State, v *catalog.Volume) uint32 {
+	least := uint32(math.MaxUint32)
 	for _, d := range s.Domains(v.Pool) {
 		for _, g := range v.Legs {
-			if g.Domain == d.Name && g.State == catalog.Current && isShortDomain(d) {
-				return true
+			if g.Domain == d.Name && g.State == catalog.Current {
+				least = min(least, spareIn(d))
 			}
 		}
 	}
-	return false
+	return least
 }
 
-func isShortDomain(d catalog.Domain) bool { return d.Free <= d.Slabs/16 }
+// spareIn counts the free slabs of a domain beyond a sixteenth of all its slabs.
+func spareIn(d catalog.Domain) uint32 { return d.Free - min(d.Free, d.Slabs/16) }
+
+func short(s *catalog.State, v *catalog.Volume) bool { return spare(s, v) == 0 }
+
+func isShortDomain(d catalog.Domain) bool { return spareIn(d) == 0 }
 
 // refill asks for slabs when half of the reserve is used.
 func (p *space) refill() {
@@ -264,6 +282,7 @@ func (p *space) refill() {
 func (p *space) take(least, most uint32) (err error) {
 	p.updating.Lock()
 	defer p.updating.Unlock()
+	most = max(least, p.limitReserve(most))
 	if p.importing.Load() {
 		if most, err = p.limitImport(least, most); err != nil {
 			return err
