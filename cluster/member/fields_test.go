@@ -32,7 +32,7 @@ var laterFields = map[string]string{
 	"suspending HA is refused":               "state.Change.suspend state.State.suspension state.Register.former",
 	"a running VM cannot change its HA":      "state.Change.runs-on",
 	"migration.Options.SharesStorage":        "catalog.Acquire.frozen",
-	"only local pools have them":             "catalog.Grant.Avoid catalog.Update.holder",
+	"only local pools have them":             "catalog.Grant.Avoid catalog.Update.holder catalog.SizeLUN.copies",
 	"encrypted pools are refused":            "catalog.Change.editUnlock catalog.Pool.encryption catalog.Description.key",
 	"evacuations are refused":                "catalog.Change.mark catalog.Change.replaced catalog.LUN.state catalog.LUN.successor catalog.LUN.toMove",
 	"renaming and unsealing are refused":     "catalog.Edit.rename catalog.Edit.unseal",

@@ -89,13 +89,11 @@ func (p *Manager) addLocal(ctx context.Context, pool *storage.LocalPool, a v1.Ad
 		return fault.Field("copies", "found %d, expected at least the pool's %d, and at most one for each of its %d disks", a.Copies, now.Copies, len(s.LUNs)+1)
 	}
 	disks, err := p.Node.NewPoolDisks(open, []string{a.LUN}, a.Erase)
-	if err == nil {
-		err = open.Manager.AddLUN(ctx, pool.Name, disks[0])
-	}
-	if err != nil || a.Copies == 0 {
+	if err != nil {
 		return err
 	}
-	return open.RaiseCopies(ctx, a.Copies)
+	disks[0].Copies = a.Copies
+	return open.Manager.AddLUN(ctx, pool.Name, disks[0])
 }
 
 // startAdoptLocal starts a task that adopts the local pool on the given disks.

@@ -209,12 +209,13 @@ func (r *Replacement) joinPool(ctx context.Context) (report string, err error) {
 		return r.raiseCopies(ctx)
 	}
 	lost := slices.DeleteFunc(m.State().LUNsOf(name), func(l *catalog.LUN) bool { return !m.Route(l.ID).Failed || l.Successor != 0 })
+	if r.first || len(lost) != 1 {
+		r.partition.Copies = max(r.copies(), store.MirrorCopies)
+		err := m.AddLUN(ctx, name, r.partition)
+		return fmt.Sprintf("has %s now, and keeps %d copies", r.partition.Name, r.copies()), err
+	}
 	if err := m.AddLUN(ctx, name, r.partition); err != nil {
 		return "", err
-	}
-	if r.first || len(lost) != 1 {
-		report, err = r.raiseCopies(ctx)
-		return fmt.Sprintf("has %s now, and %s", r.partition.Name, report), err
 	}
 	added, err := m.FindLUN(name, r.partition.Name)
 	if err == nil {

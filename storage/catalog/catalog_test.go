@@ -41,7 +41,7 @@ func history(t *testing.T, f func(*State, *Change)) *State {
 	for i, l := range []LUN{{Name: "x/1", WWN: "61", Site: "east"}, {Name: "disk", Node: "a"}, {Name: "z/1", WWN: "63"}} {
 		l.ID, l.Pool = ID(i+1), "p"
 		do("a", Change{AddLUN: &AddLUN{l, 1 << 20, 512}})
-		do("a", Change{SizeLUN: &SizeLUN{l.ID, 20}})
+		do("a", Change{SizeLUN: &SizeLUN{LUN: l.ID, Slabs: 20}})
 	}
 	do("a", Change{Adopt: &Adopt{Pool: *s.Pools["p"], Volumes: []Volume{{
 		ID: 6, Name: "t", Size: 512, Copies: 1, Extent: 4096, Sealed: true, Length: 1, LastLeg: 1,

@@ -10,7 +10,7 @@ import (
 func withSpare(t *testing.T, slabs uint32) world {
 	w := newWorld(t)
 	w.must("a", Change{AddLUN: &AddLUN{LUN{ID: 3, Pool: "p", Name: "x/2", WWN: "3"}, 1 << 20, 512}})
-	w.must("a", Change{SizeLUN: &SizeLUN{3, slabs}})
+	w.must("a", Change{SizeLUN: &SizeLUN{LUN: 3, Slabs: slabs}})
 	w.must("a", w.acquire(Task))
 	return w
 }
@@ -47,7 +47,7 @@ func TestPlaceLegGuards(t *testing.T) {
 
 func TestTwoLegsShareTheRoomOfTheirDomain(t *testing.T) {
 	w := withSpare(t, 4)
-	w.must("a", Change{SizeLUN: &SizeLUN{2, 30}})
+	w.must("a", Change{SizeLUN: &SizeLUN{LUN: 2, Slabs: 30}})
 	w.must("a", marking(Evacuating, 1))
 	w.must("a", w.update(placing(3)))
 	w.must("a", Change{Join: w.leg(3)})
@@ -73,7 +73,7 @@ func TestCurrentLegGrowsBeforeItsReplacement(t *testing.T) {
 
 func TestNoLegGrowsOntoAFailedLUN(t *testing.T) {
 	w := withSpare(t, 10)
-	w.must("a", Change{SizeLUN: &SizeLUN{2, 30}})
+	w.must("a", Change{SizeLUN: &SizeLUN{LUN: 2, Slabs: 30}})
 	w.must("a", marking(Failed, 3))
 	require.ErrorIs(t, w.try("a", w.update(growing(11, 11))), ErrNoSpace)
 	w.must("a", marking(Evacuating, 3))

@@ -215,7 +215,7 @@ func TestWhatAnUpdateKeeps(t *testing.T) {
 	require.Nil(t, w.v())
 	w = newWorld(t)
 	w.must("a", w.edit(Edit{Trash: 1}))
-	w.must("a", Change{SizeLUN: &SizeLUN{1, 5}})
+	w.must("a", Change{SizeLUN: &SizeLUN{LUN: 1, Slabs: 5}})
 	require.True(t, !w.v().Listed() && w.LUNs[1].Slabs == 10)
 }
 

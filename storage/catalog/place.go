@@ -74,14 +74,12 @@ func (s *State) Place(v *Volume, stays func(*Leg) bool, usable func(*LUN) bool) 
 // replaces.
 func (s *State) placeLeg(v *Volume, p *Placement) error {
 	luns := slices.DeleteFunc(s.LUNsOf(v.Pool), func(l *LUN) bool { return l.State != Active || !slices.Contains(p.LUNs, l.ID) })
-	free := uint32(0)
 	for _, l := range luns {
-		free += l.FreeSlabs()
 		if l.Domain() != luns[0].Domain() && !s.IsLocal() {
 			return fmt.Errorf("%w: a leg lies in one domain", ErrInvalid)
 		}
 	}
-	if v.Deleting || free < max(v.Length, 1) {
+	if v.Deleting || freeSlabsOf(luns) < max(v.Length, 1) {
 		return fmt.Errorf("another copy of volume %s: %w", v.FullName(), ErrNoSpace)
 	}
 	v.LastLeg++

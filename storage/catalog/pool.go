@@ -66,6 +66,8 @@ type AddLUN struct {
 type SizeLUN struct {
 	LUN   ID     `json:"lun"`
 	Slabs uint32 `json:"slabs"`
+	// Copies, unless it is 0, is passed to RaiseCopies. Only a local pool allows that.
+	Copies int `json:"copies,omitempty"`
 }
 
 func (s *State) createPool(p Pool) error {
@@ -130,6 +132,9 @@ func (s *State) sizeLUN(z *SizeLUN) error {
 	l.Adder = ""
 	if z.Slabs > l.Slabs {
 		l.Free, l.Slabs = addSpan(l.Free, Span{l.Slabs, z.Slabs - l.Slabs}), z.Slabs
+	}
+	if z.Copies != 0 {
+		return s.RaiseCopies(l.Pool, z.Copies)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 func TestAdoptionOfManyVolumes(t *testing.T) {
 	const volumes, runs = 8000, 8
 	s, p := New(), Pool{ID: 1, Name: "p", Copies: 1, Adopting: true}
-	for _, c := range []Change{{CreatePool: &p}, {AddLUN: &AddLUN{LUN{ID: 1, Pool: "p", Name: "x/1"}, 256 << 20, 512}}, {SizeLUN: &SizeLUN{1, 5 * volumes * runs}}} {
+	for _, c := range []Change{{CreatePool: &p}, {AddLUN: &AddLUN{LUN{ID: 1, Pool: "p", Name: "x/1"}, 256 << 20, 512}}, {SizeLUN: &SizeLUN{LUN: 1, Slabs: 5 * volumes * runs}}} {
 		require.NoError(t, s.Apply(&c))
 	}
 	a, places := &Adopt{Pool: p}, rand.Perm(volumes*runs)

@@ -32,6 +32,9 @@ func (s *State) IsLocal() bool { return s.Nodes[LocalNode] != 0 }
 // allot divides the free slabs of a local pool among the legs of a volume. Each leg gets the free slabs of the disks on
 // which it already lies. The remaining disks, except the ones in avoid, are dealt out whole: the emptiest goes to the
 // leg that has the least room so far.
+//
+// Each copy that the volume lacks takes part as a leg without slabs. Otherwise the other legs could grow onto the last
+// disk on which that copy can be made.
 func (s *State) allot(v *Volume, avoid []ID) allotments {
 	all := allotments{}
 	var unclaimed []*LUN
@@ -49,12 +52,24 @@ func (s *State) allot(v *Volume, avoid []ID) allotments {
 	takers := slices.DeleteFunc(slices.Clone(v.Legs), func(g Leg) bool {
 		return g.State == Removed || g.State != Current && (g.On(avoid...) || s.Leaving(&g))
 	})
+	if freeSlabsOf(unclaimed) >= v.Length {
+		for number := v.LastLeg + 1; len(takers) < v.Copies; number++ {
+			takers = append(takers, Leg{Number: number})
+		}
+	}
 	slices.SortStableFunc(unclaimed, func(a, b *LUN) int { return cmp.Compare(b.FreeSlabs(), a.FreeSlabs()) })
 	for i := 0; i < len(unclaimed) && len(takers) > 0; i++ {
 		g := slices.MinFunc(takers, func(a, b Leg) int { return cmp.Compare(a.Length()+all.room(&a), b.Length()+all.room(&b)) })
 		all[g.Number] = append(all[g.Number], allotment{unclaimed[i].ID, unclaimed[i].FreeSlabs()})
 	}
 	return all
+}
+
+func freeSlabsOf(luns []*LUN) (n uint32) {
+	for _, l := range luns {
+		n += l.FreeSlabs()
+	}
+	return n
 }
 
 // Room counts the slabs into which a volume's leg in a domain can grow.

@@ -20,7 +20,7 @@ func newWorld(t *testing.T) world {
 	w.must("a", Change{CreatePool: &Pool{ID: 1, Name: "p", Copies: 2}})
 	for _, l := range []LUN{{ID: 1, Pool: "p", Name: "x/1", WWN: "1"}, {ID: 2, Pool: "p", Name: "y/1", WWN: "2"}} {
 		w.must("a", Change{AddLUN: &AddLUN{l, 1 << 20, 512}})
-		w.must("a", Change{SizeLUN: &SizeLUN{l.ID, 10}})
+		w.must("a", Change{SizeLUN: &SizeLUN{LUN: l.ID, Slabs: 10}})
 		w.must("a", Change{Route: &NewRoute{LUN: l.ID, Number: 1, Drained: 1}})
 	}
 	w.must("a", create(theVolume, "v", 0))

@@ -106,6 +106,9 @@ type NewLUN struct {
 	Local bool   // it is a disk
 	Site  string
 	Erase bool // it may hold data, which is lost
+	// Copies, unless it is 0, raises a local pool's number of copies in the change that gives it the disk. In between,
+	// a volume that waits for space would grow onto the disk, and leave none for its new copy.
+	Copies int
 	// RecoveryKey is needed to adopt the first LUN of an encrypted pool.
 	RecoveryKey string
 }
@@ -126,7 +129,7 @@ func (m *Manager) AddLUN(ctx context.Context, pool string, n NewLUN) error {
 		}
 	}
 	h := &slab.Header{LUN: newID(), Pool: p.ID, Copies: p.Copies, Era: p.Era, KeyID: p.KeyID(), Slab: cmp.Or(slab.Size(p.Slab), slab.SizeFor(c.registry.Info().Size))}
-	return c.add(ctx, h, func() error {
+	return c.add(ctx, h, n.Copies, func() error {
 		// Keys that this cluster has left on it, in a pool of the past, are no obstacle.
 		if err := c.evict(ctx, func(key uint64) bool { return key>>48 == c.key(0)>>48 }); err != nil {
 			return err
@@ -149,7 +152,7 @@ const routeWait = 3 * time.Second
 // awaitRoutes waits a moment until each LUN of the pool is reachable or has failed.
 func (p *Pool) awaitRoutes() {
 	m := p.manager
-	ctx, cancel := context.WithTimeout(m.life, routeWait)
+	ctx, cancel := context.WithTimeout(m.life, routeWait+m.timeForCommits(1))
 	defer cancel()
 	_ = m.await(ctx, func(s *catalog.State) (bool, error) { // those that are not are avoided
 		return !slices.ContainsFunc(s.LUNsOf(p.name), func(l *catalog.LUN) bool {

@@ -42,7 +42,7 @@ func (m *Manager) AdoptLUN(ctx context.Context, name string, n NewLUN) error {
 	}
 	h := c.header
 	h.Era++
-	return c.add(ctx, h, func() error {
+	return c.add(ctx, h, 0, func() error {
 		// The header comes first: a node that registers after the keys were read then finds it.
 		if err := c.registry.Register(ctx, c.key(1)); err != nil {
 			return err

@@ -73,7 +73,7 @@ func (c *candidate) checkEmpty() error {
 }
 
 // add claims the LUN in the catalog, has prepare write its header, and lets the nodes use it.
-func (c *candidate) add(ctx context.Context, h *slab.Header, prepare func() error) error {
+func (c *candidate) add(ctx context.Context, h *slab.Header, copies int, prepare func() error) error {
 	m, info := c.manager, c.registry.Info()
 	c.ID = h.LUN
 	h.Cluster = m.env.Cluster
@@ -93,7 +93,7 @@ func (c *candidate) add(ctx context.Context, h *slab.Header, prepare func() erro
 		err = errcode.About(c.String(), err)
 	}
 	if err = errors.Join(err, c.free()); err == nil {
-		err = m.propose(ctx, &catalog.Change{SizeLUN: &catalog.SizeLUN{LUN: c.ID, Slabs: slabs}})
+		err = m.propose(ctx, &catalog.Change{SizeLUN: &catalog.SizeLUN{LUN: c.ID, Slabs: slabs, Copies: copies}})
 	}
 	if err != nil {
 		return errors.Join(err, m.propose(m.life, &catalog.Change{RemoveLUN: c.ID}))

@@ -54,9 +54,12 @@ func (m *Manager) Check(ctx context.Context, name string, data bool) (*Report, e
 		if v == after.Volumes[v.ID] { // a volume that has changed meanwhile cannot be compared with its LUNs
 			problems = compareLabels(v, byID[v.ID])
 		}
-		err := m.repair(v.ID, func(o *owned) error {
+		err := m.repair(v.ID, func(work context.Context, o *owned) error {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			defer context.AfterFunc(work, cancel)()
 			more, err := o.check(ctx, data, &r.Compared)
-			if _, _, lost := o.legs.owner(); lost != nil {
+			if _, _, lost := o.legs.owner(); lost != nil || work.Err() != nil {
 				return catalog.ErrStale
 			}
 			problems = append(problems, more...)

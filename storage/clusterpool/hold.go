@@ -24,7 +24,8 @@ func (m *Manager) hold(id catalog.ID, holder catalog.Holder, definition Definiti
 		o.users++
 		return o, nil
 	}
-	ctx, cancel := context.WithTimeout(m.life, openTimeout)
+	m.stopRepair(id)
+	ctx, cancel := context.WithTimeout(m.life, m.openTimeout())
 	defer cancel()
 	s, v, err := m.acquire(ctx, id, holder)
 	if err != nil {

@@ -2,7 +2,6 @@ package clusterpool
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"maps"
 	"math/rand/v2"
@@ -166,67 +165,6 @@ func (h *housekeeper) repairIdle() {
 func (m *Manager) needsRepair(s *catalog.State, v *catalog.Volume) bool {
 	usable := slices.ContainsFunc(v.Legs, func(g catalog.Leg) bool { return g.State == catalog.Current && m.reachable(&g) })
 	return (usable || v.Deleting) && (v.Unequal && m.retries.of(stepKey{volume: v.ID}).due() || !v.Unequal && m.plan(s, v) != repairStep{})
-}
-
-// repair takes a volume without an owner, takes all steps of repair that are possible, and then calls
-// f if that is not nil. Any other user may take the volume from it meanwhile.
-func (m *Manager) repair(id catalog.ID, f func(*owned) error) error {
-	o, err := m.holdForRepair(id)
-	if err != nil {
-		return err
-	}
-	defer o.close()
-	(&repairer{o}).takeSteps(o.legs.life)
-	if s, v, lost := o.legs.owner(); lost == nil && (v.Unequal || m.needsRepair(s, v)) {
-		return ErrUnavailable
-	}
-	if f == nil {
-		return nil
-	}
-	return f(o)
-}
-
-// equalizeIdle takes only the first step of repair, for a volume whose legs may differ. The others can take hours.
-func (m *Manager) equalizeIdle(id catalog.ID) {
-	o, err := m.holdForRepair(id)
-	if err != nil {
-		return
-	}
-	defer o.close()
-	if _, v, err := o.legs.owner(); err == nil && v.Unequal {
-		_ = (&repairer{o}).step(o.legs.life) // the housekeeping tries again
-	}
-}
-
-func (m *Manager) holdForRepair(id catalog.ID) (*owned, error) {
-	ctx, cancel := context.WithTimeout(m.life, openTimeout)
-	defer cancel()
-	holder := catalog.Holder{Kind: catalog.Repair}
-	unlock := m.lock(id)
-	s := m.State()
-	v := s.Volumes[id]
-	err := catalog.ErrStale
-	if v != nil && v.Owner == "" {
-		s, v, err = m.acquire(ctx, id, holder)
-	}
-	if err != nil {
-		unlock()
-		return nil, err
-	}
-	o := m.newOwned(m.newLegSet(s, v), holder)
-	o.legs.epoch.Store(v.Epoch)
-	unlock()
-	if v.Deleting {
-		return o, nil
-	}
-	if err = o.ownLegs(ctx, v, Definition{}); err == nil {
-		err = o.space.label(v.Length)
-	}
-	if err != nil {
-		o.close()
-		return nil, err
-	}
-	return o, nil
 }
 
 // purge deletes a volume for good, and frees its slabs now where they are reachable.

@@ -23,11 +23,7 @@ import (
 	"ringo/storage/clusterpool/unlock"
 )
 
-const (
-	commitTimeout = 5 * time.Second
-	// openTimeout is how long an open waits for the cluster and for the LUNs.
-	openTimeout = 15 * time.Second
-)
+const commitTimeout = 5 * time.Second
 
 // Env is what cluster pools need of their node.
 type Env struct {
@@ -44,6 +40,8 @@ type Env struct {
 	CheckEmpty func(block.Disk) error
 	// CheckRoom, unless it is nil, fails while the Log has no room for another volume or snapshot.
 	CheckRoom func() error
+	// CommitTime, unless it is nil, returns how long the Log takes to store a change. It must not block.
+	CommitTime func() time.Duration
 	// ResyncRate is how many bytes a second all resyncs of this node may copy together.
 	ResyncRate func() uint64
 	Account    *budget.Account
@@ -73,6 +71,24 @@ func (m *Manager) AllowsPartialExtents() bool {
 	return m.env.KnowsPartialExtents == nil || m.env.KnowsPartialExtents()
 }
 
+// timeForCommits is how long some changes take, one after the other. Each may have to wait for one that is being stored.
+func (m *Manager) timeForCommits(changes int) time.Duration {
+	if m.env.CommitTime == nil {
+		return 0
+	}
+	return 2 * time.Duration(changes) * m.env.CommitTime()
+}
+
+// fenceLimit is how long a new owner waits for the fence of a leg before it goes on without it. A fence commits a new
+// route, and then the end of the old one.
+func (m *Manager) fenceLimit() time.Duration { return 8*time.Second + m.timeForCommits(2) }
+
+// openTimeout is how long an open waits for the cluster and for the LUNs. Beside the fence, it commits the new owner and
+// perhaps the loss of a leg.
+func (m *Manager) openTimeout() time.Duration {
+	return m.fenceLimit() + 7*time.Second + m.timeForCommits(2)
+}
+
 // Manager has the cluster volumes that a node uses. Any goroutine may use it.
 type Manager struct {
 	env    Env
@@ -99,11 +115,12 @@ type Manager struct {
 
 	releases releases
 
-	mu     sync.Mutex // protects the maps
-	locks  map[catalog.ID]*volumeLock
-	owned  map[catalog.ID]*owned
-	shared map[catalog.ID]*shared
-	sets   []*legSet
+	mu      sync.Mutex // protects the maps
+	locks   map[catalog.ID]*volumeLock
+	owned   map[catalog.ID]*owned
+	shared  map[catalog.ID]*shared
+	repairs map[catalog.ID]*idleRepair
+	sets    []*legSet
 	// spent has the epoch in which this node last gave each volume up, while the catalog may not know.
 	spent map[catalog.ID]uint64
 
@@ -123,6 +140,7 @@ func NewManager(env Env) *Manager {
 		env: env, locks: map[catalog.ID]*volumeLock{}, owned: map[catalog.ID]*owned{}, shared: map[catalog.ID]*shared{},
 		spent: map[catalog.ID]uint64{}, pacer: pacer{rate: env.ResyncRate, turns: make(chan struct{}, parallelResyncs)},
 	}
+	m.repairs = map[catalog.ID]*idleRepair{}
 	m.scrubbing = make(turn, 1)
 	m.watches.signals = map[catalog.ID]*volumeSignal{}
 	m.life, m.end = context.WithCancel(context.Background())

@@ -13,8 +13,6 @@ const (
 	// The monitor looks at the legs seldom while all routes work, and often while one does not.
 	idleReview = 2 * time.Second
 	busyReview = 100 * time.Millisecond
-	// fenceLimit is how long a new owner waits for the fence of a leg before it goes on without it.
-	fenceLimit = 8 * time.Second
 	// takeoverFenceLimit replaces fenceLimit when a running VM has taken the volume over, for a leg on the lost node's
 	// own disk.
 	takeoverFenceLimit = busyReview
@@ -59,7 +57,7 @@ func (m *Manager) review() (busy bool) {
 	for _, set := range sets {
 		urgent := set.takenOver.Load() != nil
 		for _, l := range set.list() {
-			if !urgent && l.ready() && l.failure() == nil && time.Since(l.opened) > fenceLimit+idleReview && !l.failedByHand(state) {
+			if !urgent && l.ready() && l.failure() == nil && time.Since(l.opened) > m.fenceLimit()+idleReview && !l.failedByHand(state) {
 				continue
 			}
 			busy = busy || urgent || !l.ready() || l.failure() != nil
@@ -103,7 +101,7 @@ func (s *legSet) review(l *leg) (why error) {
 	if why == nil && l.failedByHand(state) {
 		why = errFailedByHand
 	}
-	if why == nil && (time.Since(l.opened) > fenceLimit && !state.Fenced(l.in(v)) || s.lostWithOwner(state, l)) {
+	if why == nil && (time.Since(l.opened) > s.manager.fenceLimit() && !state.Fenced(l.in(v)) || s.lostWithOwner(state, l)) {
 		why = errNotFenced
 	}
 	survivor := func(o *leg) bool {

@@ -76,7 +76,7 @@ func (m *Manager) OpenNVRAM(id catalog.ID, key, name string) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer time.AfterFunc(openTimeout, d.Sever).Stop() // no VM has the disk yet that could sever it if it hangs
+	defer time.AfterFunc(m.openTimeout(), d.Sever).Stop() // no VM has the disk yet that could sever it if it hangs
 	if content := d.owned.legs.compareNVRAM(); content != nil {
 		if err := errors.Join(block.WriteAt(d, content, 0), block.Sync(d)); err != nil {
 			return nil, errors.Join(fmt.Errorf("volume %s: %w", v.FullName(), err), d.Close())

@@ -54,7 +54,7 @@ func (p *Pool) SalvageUnverified(from, to string, progress func(uint64) error) e
 func (m *Manager) readStale(v *catalog.Volume, use func(source block.Disk, valid func() error) error) error {
 	var best *catalog.Leg
 	var s *catalog.State
-	ctx, cancel := context.WithTimeout(m.life, routeWait)
+	ctx, cancel := context.WithTimeout(m.life, routeWait+m.timeForCommits(1))
 	defer cancel()
 	_ = m.await(ctx, func(now *catalog.State) (bool, error) { // each failed start of its VM fences the legs anew
 		s, best = now, nil

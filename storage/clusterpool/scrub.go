@@ -107,7 +107,7 @@ func (h *housekeeper) scrubIdle() {
 			return
 		}
 		if s := h.State(); due(s, s.Volumes[v.ID]) {
-			err := h.repair(v.ID, func(o *owned) error { return o.scrub(o.legs.life) })
+			err := h.repair(v.ID, func(ctx context.Context, o *owned) error { return o.scrub(ctx) })
 			if err != nil && !errors.Is(err, catalog.ErrStale) {
 				h.scrubFailed[v.ID] = time.Now()
 			}

@@ -69,7 +69,7 @@ func (m *Manager) share(id catalog.ID, revocable bool) (*shared, error) {
 		r.users++
 		return r, nil
 	}
-	ctx, cancel := context.WithTimeout(m.life, openTimeout)
+	ctx, cancel := context.WithTimeout(m.life, m.openTimeout())
 	defer cancel()
 	err := m.propose(ctx, &catalog.Change{Share: &catalog.Share{Volume: id, Token: catalog.ReaderToken(m.serial.Add(1), revocable)}})
 	s := m.State()

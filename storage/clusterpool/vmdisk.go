@@ -131,7 +131,7 @@ func (d *Disk) StandBy() { d.arrival.standby.Store(true) }
 
 // follow reads the private pool of a volume that another node owns.
 func (o *owned) follow(v *catalog.Volume) (f *pool.Follower, err error) {
-	ctx, cancel := context.WithTimeout(o.manager.life, openTimeout)
+	ctx, cancel := context.WithTimeout(o.manager.life, o.manager.openTimeout())
 	defer cancel()
 	if err := o.manager.await(ctx, func(*catalog.State) (bool, error) { return o.legs.followAsReader(), nil }); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, o.legs.whyUnusable())

@@ -36,6 +36,8 @@ type log struct {
 	record record
 	size   int // of the record, as weigh counts it
 	newer  chan struct{}
+	// saveTime is how long the disks took to store the record.
+	saveTime time.Duration
 	// waiting has the proposals for the next save. The goroutine of the first one makes that save.
 	waiting []proposal
 }
@@ -51,6 +53,12 @@ func (l *log) latest() record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.record
+}
+
+func (l *log) commitTime() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.saveTime
 }
 
 // Propose implements catalog.Log.
@@ -220,6 +228,7 @@ func (l *log) store(next record) error {
 		return l.errFull(catalog.ErrInvalid)
 	}
 	l.mirror.SetCount(len(next.disks()))
+	began := time.Now()
 	switch err := l.mirror.Save(text); {
 	case errors.Is(err, state.ErrTooMuch):
 		return l.errFull(catalog.ErrInvalid)
@@ -229,6 +238,7 @@ func (l *log) store(next record) error {
 	l.mu.Lock()
 	close(l.newer)
 	l.record, l.size, l.newer = next, weigh(len(text), inflated), make(chan struct{})
+	l.saveTime = time.Since(began)
 	l.mu.Unlock()
 	if branch := l.mirror.Branch(); branch != l.branch && l.pool.env.Branched != nil {
 		l.branch = branch

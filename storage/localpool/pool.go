@@ -20,8 +20,8 @@ import (
 
 // Env is what a local pool needs of its node.
 type Env struct {
-	// Manager is the environment of the pool's Manager. The pool itself sets Node, Cluster, Log, Open, Dial and
-	// CheckRoom.
+	// Manager is the environment of the pool's Manager. The pool itself sets Node, Cluster, Log, Open, Dial,
+	// CheckRoom and CommitTime.
 	Manager clusterpool.Env
 	// Headers returns the pool headers of all disks and partitions of the machine.
 	Headers func() []slab.Header
@@ -78,6 +78,7 @@ func (p *Pool) start() {
 	env.Log = &p.log
 	env.Open = p.open
 	env.CheckRoom = p.log.checkRoom
+	env.CommitTime = p.log.commitTime
 	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.ErrUnsupported }
 	p.Manager = clusterpool.NewManager(env)
 }
