@@ -209,12 +209,11 @@ func grub() qt.Case {
 }
 
 // withoutACPI has Linux find its processors and interrupts as a system does that is
-// older than ACPI.
+// older than ACPI. Its vCPUs share one CPU, since QEMU can hang a Linux whose vCPUs run in parallel.
 func withoutACPI() qt.Case {
 	return qt.Case{
 		Name:    "linux-mp",
 		About:   "Linux without ACPI finds its vCPUs and interrupts in the MP tables",
-		SMP:     qt.ForGuests(qt.QEMU, 2),
 		Memory:  "2G",
 		Timeout: 4 * time.Minute,
 		Config: "vms:\n- name: linux\n  memory: 256M\n  vcpus: 2\n  kernel: vmlinuz\n  initrd: initramfs\n" +
