@@ -80,6 +80,9 @@ func (r *reconciliation) run() (err error) {
 			answered, err = answered || c.failure() == nil, cmp.Or(err, c.failure())
 		}
 	}
+	if !answered && r.legs.Load() != legs { // a successor may have become current meanwhile
+		return r.run()
+	}
 	if !answered {
 		return cmp.Or(err, errNoLeg)
 	}

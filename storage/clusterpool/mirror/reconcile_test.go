@@ -11,6 +11,7 @@ import (
 
 	"ringo/storage/block"
 	"ringo/storage/clusterpool/checksum"
+	"ringo/storage/faulty"
 	"ringo/storage/ram"
 )
 
@@ -332,4 +333,27 @@ func TestADamagedBlockIsNotCopiedIfTheComparisonFails(t *testing.T) {
 	}
 	err := s.copyVerified(s.checksums.Load(), make([]byte, checksum.Block), probed, func(block.Request, *Leg) error { return nil })
 	require.ErrorIs(t, err, block.ErrGone)
+}
+
+// A leg is removed as soon as its successor is current. A read that it has not answered by then must not fail.
+func TestAReadOutlastsTheReplacementOfItsLeg(t *testing.T) {
+	replaceAtFirstRead := func(s *scenario, d *block.Disk) {
+		*d = &faulty.Injector{Disk: *d, Before: func(*block.Request) error {
+			s.Attach(&s.copies[1].Leg, true)
+			s.Detach(&s.copies[0].Leg)
+			return block.ErrGone
+		}}
+	}
+	t.Run("data", func(t *testing.T) {
+		s := newScenario(t, "aa", "stale")
+		replaceAtFirstRead(s, &s.copies[0].Data)
+		r := reconciliation{Mirror: s.Mirror, sums: s.checksums.Load(), buffer: make([]byte, checksum.Block), offset: probed}
+		require.NoError(t, r.run())
+		require.Equal(t, filledBlock('a'), r.buffer)
+	})
+	t.Run("checksums", func(t *testing.T) {
+		s := newScenario(t, "aa", "stale")
+		replaceAtFirstRead(s, &s.copies[0].Sums)
+		require.NoError(t, s.readSegment(s.checksums.Load(), 0, new(checksum.Segment), true))
+	})
 }

@@ -80,11 +80,12 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 	if l := m.nearest(nil); loaded && !compare && l != nil && block.ReadAt(l.Sums, to[:], number*checksum.SegmentSize) == nil && c.table.Current(number, to) {
 		return nil
 	}
+	attached := m.legs.Load()
 	legs := m.quickLegs()
 	if compare {
 		legs = m.currentLegs()
 	}
-	hasSlowLegs := !compare && len(legs) < m.legs.Load().current
+	hasSlowLegs := !compare && len(legs) < attached.current
 	all := m.readEach(legs, sumsOf, number*checksum.SegmentSize, checksum.SegmentSize)
 	defer free(all)
 	var copies []checksum.Copy
@@ -105,7 +106,7 @@ func (m *Mirror) readSegment(c *checksums, number uint64, to *checksum.Segment, 
 			m.c.Repair(r.leg, &DamageError{Offset: number * checksum.SegmentData, Unreadable: 1, Err: fmt.Errorf("its checksums: %w", err)})
 		}
 	}
-	if len(copies) == 0 && hasSlowLegs {
+	if len(copies) == 0 && (hasSlowLegs || m.legs.Load() != attached) { // some current leg may not have been asked
 		return m.readSegment(c, number, to, true)
 	}
 	if len(copies) == 0 {
