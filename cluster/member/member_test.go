@@ -324,7 +324,7 @@ func TestMembers(t *testing.T) {
 		require.NoError(t, a.Create("office"))
 		time.Sleep(5 * time.Second)
 		for what, text := range map[string]string{
-			"does not define":       "name: web\nmemory: 8M\nkernel: talk\ndisks: [{volume: none/web}]\n",
+			"the unknown pool":      "name: web\nmemory: 8M\nkernel: talk\ndisks: [{volume: none/web}]\n",
 			"only this node":        "name: web\nmemory: 8M\nkernel: talk\ndisks: [{volume: main/web}]\n",
 			"boots from [main/web]": "name: web\nmemory: 8M\nkernel: volume:main/web\n",
 			"no such file":          "name: web\nmemory: 8M\nkernel: vmlinuz\n",
